@@ -190,7 +190,7 @@ func (c *Client) KeyPrefixes(ctx context.Context) ([]string, error) {
 	if len(caller.Prefixes) == 0 || !c.verifiesReads() {
 		return caller.Prefixes, nil
 	}
-	own, err := c.access.path(ctx)
+	own, err := c.access.prove(ctx, c.direct())
 	if err != nil || own.prefixes == nil {
 		return nil, cmp.Or(err, fmt.Errorf("%w: the server does not prove the prefixes of this client's access key", ErrUnprovable))
 	}

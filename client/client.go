@@ -149,9 +149,7 @@ type Client struct {
 	trustedKeys
 
 	history history
-	state   atomic.Pointer[stateFile] // nil without Options.StateFile
-	shared  flightGroup               // proof fetches in progress
-	times   signedTimes
+	shared  flightGroup // proof fetches in progress
 	sharing sharing
 	writers sync.Map // its keys are the Writers with unsent operations or unreported failures
 
@@ -159,15 +157,7 @@ type Client struct {
 
 	keyStates keyStates
 
-	own      ownWrites
-	access   accessProver
-	answers  answerProver
-	records  recordReader
-	states   stateProver
-	versions keyProver
-	ranges   rangeProver
-	writes   writeChecker
-	erasures provenErasures
+	provers
 }
 
 // New returns a client for the ledger whose nodes have the given base URLs. If endpoints is empty,
@@ -188,17 +178,12 @@ func New(endpoints []string, opts Options) (*Client, error) {
 		c.opts.HTTPClient.Transport = renewal.transport
 	}
 	c.trustedKeys = trustedKeys{policy: opts.Policy, history: &c.history, now: c.opts.Now}
-	c.own = ownWrites{history: &c.history, verifiers: c.Verifiers, hasKey: opts.Key != ""}
-	c.records = recordReader{d: &c.dispatcher, history: &c.history, shared: &c.shared}
-	c.versions, c.ranges, c.writes = keyProver{c: c}, rangeProver{c}, writeChecker{c}
-	c.access.c, c.answers.c, c.states.c = c, c, c
+	c.connectProvers()
 	for _, s := range []*writeSharer{&c.sharing.writes, &c.sharing.batches, &c.sharing.proven} {
 		s.isTentative, s.gathers, s.isSerial = writeResult.isRejection, s != &c.sharing.writes, s == &c.sharing.proven
 	}
 	c.opts.NoSharing = opts.NoSharing || hasCallHeader(opts.Header)
 	c.needsSignature = c.verifiesReads
-	c.access.hasConsent.Store(opts.SignedAnswers)
-	c.times.seen.Store(opts.RequireSignedTime)
 	for _, e := range endpoints {
 		base, err := parseEndpoint(e)
 		if err != nil {

@@ -55,7 +55,7 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 	case q.AsOfSeq != nil && !o.AsOfTime.IsZero():
 		return nil, errors.New("client: AsOfSeq cannot be combined with AsOfTime")
 	}
-	p := queryProver{c: c, want: evidence.IndexClaim{Index: q.Index, Eq: q.Eq, From: q.From, To: q.To, History: o.History, Values: !o.NoValues}}
+	p := queryProver{indexProver: &c.indexes, via: c.direct(), want: evidence.IndexClaim{Index: q.Index, Eq: q.Eq, From: q.From, To: q.To, History: o.History, Values: !o.NoValues}}
 	now, err := c.coverOwnWrites(ctx)
 	if err != nil {
 		return nil, err
@@ -65,7 +65,7 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 	case q.AsOfSeq != nil && *q.AsOfSeq < now.Size:
 		p.want.Size = *q.AsOfSeq + 1
 	case !o.AsOfTime.IsZero():
-		if p.want.Size, err = c.proveTimeBoundary(ctx, o.AsOfTime, now); err != nil {
+		if p.want.Size, err = c.times.proveSize(ctx, c.direct(), o.AsOfTime, now); err != nil {
 			return nil, proofRequestError("proving the time", err)
 		}
 		if p.want.Size == 0 {
@@ -73,9 +73,14 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 		}
 	}
 	if !o.Neighbors {
-		if f, err := p.makeExtractFile(ctx, o); !errors.Is(err, errNoStateProof) {
-			return f, err
+		s, isMade, err := c.fetchExtract(ctx, p, o)
+		if err != nil {
+			return nil, err
 		}
+		if isMade {
+			return c.trustFile(ctx, indexAttestation(s))
+		}
+		// An archive reader cannot record an extract, and gives a file with neighbors instead.
 	}
 	// A file cannot be extended with later entries, so its segments must cover the whole answer.
 	s, _, err := p.fetchFirst(ctx, p.want.Size)
@@ -89,27 +94,11 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 	return c.trustFile(ctx, a)
 }
 
-// makeExtractFile returns a file of version 2, or errNoStateProof if the server cannot make one. p.want.Size
-// must be the size that o selects under a current checkpoint.
-func (p queryProver) makeExtractFile(ctx context.Context, o *EvidenceOptions) (*EvidenceFile, error) {
-	p.want.IsExtract = true
-	if o.Query.AsOfSeq != nil {
-		p.want.Size = *o.Query.AsOfSeq + 1
-	} else if o.AsOfTime.IsZero() {
-		p.want.Size = 0 // MaxAge applies only to an answer that is not as of a requested size
-	}
-	s, err := p.fetchExtract(ctx, o)
-	if err != nil {
-		return nil, err
-	}
-	return p.c.trustFile(ctx, indexAttestation(s))
-}
-
 // coverOwnWrites returns a current checkpoint that covers the client's receipts.
 func (c *Client) coverOwnWrites(ctx context.Context) (tlog.Checkpoint, error) {
-	now, err := c.currentCheckpoint(ctx)
+	now, err := c.checkpoints.fetchCurrent(ctx, c.direct())
 	if known := c.own.knownSize(); err == nil && known > now.Size {
-		return c.awaitCheckpoint(ctx, known)
+		return c.checkpoints.awaitCheckpoint(ctx, c.direct(), known)
 	}
 	return now, err
 }
@@ -123,50 +112,57 @@ func wholeAnswer(s *verify.IndexStatement) (*attestation, error) {
 	return indexAttestation(s), nil
 }
 
-// fetchExtract returns a current answer to p.want, and accepts its checkpoint.
-func (p *queryProver) fetchExtract(ctx context.Context, o *EvidenceOptions) (*verify.IndexStatement, error) {
-	c := p.c
+// fetchExtract returns a current answer to p.want for a file of version 2, and accepts its checkpoint. It
+// reports whether the server can make one. p.want.Size must be the size that o selects under a current
+// checkpoint.
+func (c *Client) fetchExtract(ctx context.Context, p queryProver, o *EvidenceOptions) (_ *verify.IndexStatement, isMade bool, _ error) {
+	p.want.IsExtract = true
+	if o.Query.AsOfSeq != nil {
+		p.want.Size = *o.Query.AsOfSeq + 1
+	} else if o.AsOfTime.IsZero() {
+		p.want.Size = 0 // MaxAge applies only to an answer that is not as of a requested size
+	}
 	for attempt := 1; ; attempt++ {
 		atLeast := c.own.knownSize()
-		a, err := c.do(ctx, o.newCall(p.target(ctx, atLeast), true))
+		a, err := c.do(ctx, o.newCall(p.target(atLeast), true))
 		if IsCode(err, CodeProofUnavailable, CodePeriodNotProvable) {
-			return nil, errNoStateProof
+			return nil, false, nil
 		}
 		var s *verify.IndexStatement
 		if err == nil {
 			s, err = converted(verify.CheckIndexStatement(string(a.body)))
 		}
 		if err == nil {
-			err = p.checkExtract(ctx, s, atLeast)
+			err = c.checkExtract(ctx, &p, s, atLeast)
 		}
 		switch {
 		case err != nil:
-			return nil, proofRequestError("proving the query", err)
+			return nil, false, proofRequestError("proving the query", err)
 		case s.AsOf == p.want.Size:
-			return s, nil
+			return s, true, nil
 		case s.AsOf < p.want.Size && p.want.Size <= s.Checkpoint.Size && attempt <= 3: // The pin now covers the requested state.
-		case c.opts.MaxAge <= 0 || c.isRecent(provenTime{time: s.Extract.Until}):
-			return s, nil
+		case c.opts.MaxAge <= 0 || c.age.isRecent(s.Extract.Until):
+			return s, true, nil
 		case attempt > 2: // On an idle ledger, the third extract has the time of the second one's record.
-			return nil, &StaleError{Checkpoint: s.Checkpoint, MaxAge: c.opts.MaxAge, Newest: time.UnixMicro(s.Extract.Until).UTC()}
+			return nil, false, &StaleError{Checkpoint: s.Checkpoint, MaxAge: c.opts.MaxAge, Newest: time.UnixMicro(s.Extract.Until).UTC()}
 		}
 	}
 }
 
 // checkExtract compares the extract of s with the request, and with the prefixes of the access key.
-func (p *queryProver) checkExtract(ctx context.Context, s *verify.IndexStatement, atLeast uint64) error {
+func (c *Client) checkExtract(ctx context.Context, p *queryProver, s *verify.IndexStatement, atLeast uint64) error {
 	if s.Extract == nil {
 		return errOlderNode
 	}
-	if _, err := p.c.acceptCosigned(ctx, s.Note); err != nil {
+	if _, err := c.checkpoints.acceptCosigned(ctx, p.via, s.Note); err != nil {
 		return err
 	}
 	if s.ExtractSeq < atLeast || s.AsOf < min(atLeast, cmp.Or(p.want.Size, atLeast)) {
 		return shortProofError(s.AsOf, atLeast)
 	}
 	scope, span := s.Extract.Scope, stateproof.PrefixSpan(s.Definition.Prefix)
-	if err := p.checkClaim(s); err != nil || !p.c.verifiesReads() || scope.Covers(span, nil) {
+	if err := p.checkClaim(s); err != nil || !c.verifiesReads() || scope.Covers(span, nil) {
 		return err
 	}
-	return p.c.access.checkPrefixes(ctx, func(path *accessPath) bool { return scope.Covers(span, path.prefixes) })
+	return c.access.checkPrefixes(ctx, p.via, func(own *provenAccess) bool { return scope.Covers(span, own.prefixes) })
 }

@@ -70,7 +70,7 @@ func (c *Client) Uncovered(ctx context.Context, name string, o QueryOptions) ite
 	} else if err := o.validate(name); err != nil {
 		return failedList(err)
 	}
-	return c.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &queryWalk{name: name, o: o, trail: new(trail), uncovered: true} })
+	return c.direct().walkPages(ctx, o.Limit, o.PageSize, func() walker { return &queryWalk{name: name, o: o, trail: new(trail), uncovered: true} })
 }
 
 func (o *QueryOptions) validate(name string) error {
@@ -82,17 +82,17 @@ func (o *QueryOptions) validate(name string) error {
 	return nil
 }
 
-// listQuery implements Query, without its Paging. ctx must carry a trail.
-func (c *Client) listQuery(ctx context.Context, name string, o QueryOptions) iter.Seq2[*Entry, error] {
+// listQuery implements Query, without its Paging. via must have a trail.
+func (c *Client) listQuery(ctx context.Context, via sender, name string, o QueryOptions) iter.Seq2[*Entry, error] {
 	switch {
 	case !c.verifiesReads():
-		return c.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &queryWalk{name: name, o: o, trail: trailOf(ctx)} })
+		return via.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &queryWalk{name: name, o: o, trail: via.trail} })
 	case o.Filter.isSet() || o.Prefix != "":
 		f, prefix := c.newLocalFilter(cmp.Or(o.Filter, new(Filter)), unordered, o.Limit, o.KeysOnly), o.Prefix
 		o.Filter, o.Prefix, o.Limit, o.KeysOnly = nil, "", 0, !f.needsValues()
-		return f.apply(keepEntries(c.listQuery(ctx, name, o), func(e *Entry) bool { return strings.HasPrefix(e.Key, prefix) }))
+		return f.apply(keepEntries(c.listQuery(ctx, via, name, o), func(e *Entry) bool { return strings.HasPrefix(e.Key, prefix) }))
 	}
-	return c.provenList(func(yield func(*Entry) bool) error { return c.provenQuery(ctx, name, o, yield) })
+	return c.provenList(func(yield func(*Entry) bool) error { return c.indexes.query(ctx, via, name, o, yield) })
 }
 
 type queryWalk struct {

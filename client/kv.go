@@ -134,7 +134,7 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, o PutOptions
 	r := c.putCall(key, o)
 	r.body = value
 	op := BatchOp{Op: OpPut, Key: key, Value: value, ContentType: o.ContentType, If: o.If, Subject: o.Subject, NoSubject: o.NoSubject}
-	return c.writes.writeOne(ctx, r, op, o.IdempotencyKey != "", o.Prove)
+	return c.writeOne(ctx, r, op, o.IdempotencyKey != "", o.Prove)
 }
 
 func (c *Client) putCall(key string, o PutOptions) *call {
@@ -161,7 +161,7 @@ func (c *Client) Delete(ctx context.Context, key string, o DeleteOptions) (Recei
 	o.If.addTo(header)
 	r := &call{method: http.MethodDelete, target: keyPath("/v1/kv/", key), header: header, key: c.keyOr(o.IdempotencyKey),
 		hasGeneratedKeys: o.IdempotencyKey == ""}
-	return c.writes.writeOne(ctx, r, BatchOp{Op: OpDelete, Key: key, If: o.If}, o.IdempotencyKey != "", o.Prove)
+	return c.writeOne(ctx, r, BatchOp{Op: OpDelete, Key: key, If: o.If}, o.IdempotencyKey != "", o.Prove)
 }
 
 func (c *Client) keyOr(given string) string {
@@ -249,23 +249,23 @@ func (c *Client) Get(ctx context.Context, key string, o GetOptions) (*Value, err
 	if !c.verifiesReads() {
 		return c.getShared(ctx, key, o)
 	}
-	v, err := c.versions.getProven(ctx, key, o)
+	v, err := c.versions.get(ctx, c.direct(), newKeyRead(key, o))
 	if err == nil && v.Erased {
 		return nil, c.erasedError(v)
 	}
 	return v, err
 }
 
-func (c *Client) getUnverified(ctx context.Context, key string, o GetOptions) (*Value, error) {
+func (via sender) getUnverified(ctx context.Context, key string, o GetOptions) (*Value, error) {
 	target := o.requestTarget(key)
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: target, readsValue: true})
+	a, err := via.do(ctx, &call{method: http.MethodGet, target: target, readsValue: true})
 	if err != nil {
 		return nil, err
 	}
 	sum := sha256.Sum256(a.body)
 	if err := checkSum(a.header.Get("Repr-Digest"), sum[:]); err != nil {
 		err = (&ProtocolError{Path: target, Problem: err.Error()})
-		if c.verifiesReads() {
+		if via.d.needsSignature() {
 			err = &ProofError{Step: "value", Err: err}
 		}
 		return nil, err

@@ -44,6 +44,7 @@ type writeCall struct {
 	isGenerated   bool // no other call has the key
 	began         time.Time
 	isTransaction bool
+	position      string // that of the transaction's reads, which the write requires
 }
 
 // beginWriteCall starts a call. The caller must pass its result to end.

@@ -151,11 +151,11 @@ func (c *Client) callBatch(ctx context.Context, ops []BatchOp, idempotencyKey st
 
 // writeBatch sends a batch. A client with verifier keys checks the response.
 func (wc *writeChecker) writeBatch(ctx context.Context, attempts *writeCall, ops []BatchOp, prove bool) (out BatchReceipt, err error) {
-	if !wc.c.verifiesReads() {
+	if !wc.checkpoints.verifiesReads() {
 		out, _, err = attempts.sendBatchInAnyForm(ctx, ops, proveNothing)
 		return out, err
 	}
-	w, requested := wc.c.own.beginWrite(attempts.key, !attempts.isGenerated), newRequestedBatch(ops)
+	w, requested := wc.own.beginWrite(attempts.key, !attempts.isGenerated), newRequestedBatch(ops)
 	mode := wc.modeFor(ctx, requested, prove)
 	var proofs batchProofs
 	if err := wc.sendChecked(ctx, w, requested, true, func() (err error) {
@@ -171,18 +171,18 @@ func (wc *writeChecker) writeBatch(ctx context.Context, attempts *writeCall, ops
 		return out, nil
 	}
 	if err := acceptBalances(requested, out.Balances); err != nil {
-		return BatchReceipt{}, wc.c.own.unknownOutcome(w, err)
+		return BatchReceipt{}, wc.own.unknownOutcome(w, err)
 	}
 	if out.Repeated, err = wc.checkNew(ctx, w, requested, out.FirstSeq); err == nil {
 		wasKnown := out.Repeated
 		if err = wc.proveBatch(ctx, w, requested, &out, proofs, prove); err != nil {
-			wc.c.own.forgetReceipt(out.FirstSeq, wasKnown)
+			wc.own.forgetReceipt(out.FirstSeq, wasKnown)
 		}
 	}
 	if err != nil {
-		return BatchReceipt{}, wc.c.own.unknownOutcome(w, proofRequestError("proving the batch", err))
+		return BatchReceipt{}, wc.own.unknownOutcome(w, proofRequestError("proving the batch", err))
 	}
-	wc.c.own.recordWrite(withoutChecks(requested), out.FirstSeq, out.Time)
+	wc.own.recordWrite(withoutChecks(requested), out.FirstSeq, out.Time)
 	return out, nil
 }
 
@@ -229,6 +229,7 @@ func (w *writeCall) sendBatch(ctx context.Context, ops []BatchOp, mode proofMode
 	}
 	r := call{method: http.MethodPost, target: batchPath, body: body, limit: maxProofPageBytes, key: w.key, hasGeneratedKeys: w.isGenerated,
 		proofs: mode, header: w.c.addCommitHeader(map[string]string{"Content-Type": "application/json", inheritHeader: "1"})}
+	r.position = w.position
 	if w.isTransaction {
 		r.header["X-Scribe-Rerun"] = "1" // A list drops it, but a transaction that has read is not listed.
 	}

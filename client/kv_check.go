@@ -53,7 +53,7 @@ func (op *requestedOp) isViolatedBy(r *tlog.Record) bool {
 // findViolation returns the first proven entry with from <= seq < end that violates a range check
 // of ops, or nil.
 func (wc *writeChecker) findViolation(ctx context.Context, ops []requestedOp, from, end uint64) (*tlog.Record, Proven, error) {
-	f := feedChecker{c: wc.c, next: from, end: end}
+	f := feedChecker{prover: wc.feeds, via: wc.via, next: from, end: end}
 	for ; f.next < end; f.next = f.covered {
 		if err := f.load(ctx, end); err != nil {
 			return nil, Proven{}, err
@@ -79,7 +79,7 @@ func (wc *writeChecker) proveRangeRejection(ctx context.Context, rejection *Erro
 	if found == nil {
 		return invalidProof("record", "entry %d did not change the checked range", rejection.Seq)
 	}
-	rejection.Proven = Proven{Guarantee: Included, Checkpoint: proven.Checkpoint}
+	rejection.Proven = using(inclusionProof).proven(0, proven.Checkpoint)
 	return nil
 }
 
@@ -106,7 +106,7 @@ func (wc *writeChecker) confirmChecks(ctx context.Context, w pendingWrite, ops [
 	if !prove {
 		return nil
 	}
-	under, err := wc.c.awaitCheckpoint(ctx, out.FirstSeq)
+	under, err := wc.checkpoints.awaitCheckpoint(ctx, wc.via, out.FirstSeq)
 	if err == nil {
 		out.Proven, err = wc.proveConditions(ctx, ops, out.FirstSeq, under, new(writeProofs))
 	}

@@ -39,16 +39,16 @@ func (c *Client) GetMany(ctx context.Context, keys []string, o GetOptions) (*Val
 		return nil, errors.New("client: GetMany cannot use AtSeq, which selects a version of one key; use AsOfSeq")
 	}
 	if c.verifiesReads() {
-		return c.versions.getManyProven(ctx, keys, o)
+		return c.versions.getMany(ctx, c.direct(), keys, o)
 	}
-	return c.getManyUnverified(ctx, keys, o)
+	return c.direct().getManyUnverified(ctx, keys, o)
 }
 
 // getManyUnverified lets the first response select the state, and reads the other keys from it.
-func (d *dispatcher) getManyUnverified(ctx context.Context, keys []string, o GetOptions) (*Values, error) {
-	out, err := d.fetchValues(ctx, keys, o)
+func (via sender) getManyUnverified(ctx context.Context, keys []string, o GetOptions) (*Values, error) {
+	out, err := via.fetchValues(ctx, keys, o)
 	if err == nil {
-		out.Values, err = d.fetchRemaining(ctx, keys, out.Values, out)
+		out.Values, err = via.fetchRemaining(ctx, keys, out.Values, out)
 	}
 	if err != nil {
 		return nil, err
@@ -58,9 +58,9 @@ func (d *dispatcher) getManyUnverified(ctx context.Context, keys []string, o Get
 
 // fetchRemaining reads the keys that values does not cover yet, and appends their values. It reads
 // from the same state as the earlier result at.
-func (d *dispatcher) fetchRemaining(ctx context.Context, keys []string, values []*Value, at *Values) ([]*Value, error) {
+func (via sender) fetchRemaining(ctx context.Context, keys []string, values []*Value, at *Values) ([]*Value, error) {
 	for len(values) < len(keys) {
-		more, err := d.fetchValuesAt(ctx, keys[len(values):], at)
+		more, err := via.fetchValuesAt(ctx, keys[len(values):], at)
 		if err != nil {
 			return nil, err
 		}
@@ -70,13 +70,13 @@ func (d *dispatcher) fetchRemaining(ctx context.Context, keys []string, values [
 }
 
 // fetchValuesAt reads a non-empty prefix of keys, from the same state as the earlier result at.
-func (d *dispatcher) fetchValuesAt(ctx context.Context, keys []string, at *Values) ([]*Value, error) {
+func (via sender) fetchValuesAt(ctx context.Context, keys []string, at *Values) ([]*Value, error) {
 	if at.AsOf == 0 {
 		return make([]*Value, len(keys)), nil
 	}
 	// A node that has the position has the whole state, so it need not contact the leader.
 	o := GetOptions{Version: AsOfSeq(at.AsOf - 1), Consistency: Consistency{Stale: at.position != ""}}
-	page, err := d.fetchValues(withRequiredPosition(ctx, at.position), keys, o)
+	page, err := via.requiring(at.position).fetchValues(ctx, keys, o)
 	switch {
 	case err != nil:
 		return nil, err
@@ -88,9 +88,9 @@ func (d *dispatcher) fetchValuesAt(ctx context.Context, keys []string, at *Value
 
 // fetchValues sends one request. The result covers a prefix of keys, which is empty only if keys
 // is.
-func (d *dispatcher) fetchValues(ctx context.Context, keys []string, o GetOptions) (*Values, error) {
-	keys = d.firstRequestOf(keys)
-	page, err := d.fetchKeyPage(ctx, keys, o, false)
+func (via sender) fetchValues(ctx context.Context, keys []string, o GetOptions) (*Values, error) {
+	keys = via.d.firstRequestOf(keys)
+	page, err := via.fetchKeyPage(ctx, keys, o, false)
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +105,7 @@ func (d *dispatcher) fetchValues(ctx context.Context, keys []string, o GetOption
 
 // fetchKeyPage reads the entries of a prefix of keys, which must fit in one request.
 // A shared request omits large values, and is not retried, because its calls can be repeated alone.
-func (d *dispatcher) fetchKeyPage(ctx context.Context, keys []string, o GetOptions, isShared bool) (*listPage, error) {
+func (via sender) fetchKeyPage(ctx context.Context, keys []string, o GetOptions, isShared bool) (*listPage, error) {
 	var q query
 	o.Version.addTo(&q)
 	o.Consistency.addTo(&q)
@@ -116,7 +116,7 @@ func (d *dispatcher) fetchKeyPage(ctx context.Context, keys []string, o GetOptio
 	for _, key := range keys {
 		r.body = listwire.AppendKey(r.body, key)
 	}
-	a, err := d.do(ctx, r)
+	a, err := via.do(ctx, r)
 	if err != nil {
 		return nil, err
 	}

@@ -36,7 +36,7 @@ func (c *Client) PutReader(ctx context.Context, key string, value io.Reader, o P
 	}
 	r := c.putCall(key, o)
 	r.upload = &upload{once: value, section: sectionOf(value)}
-	return c.writes.writeOne(ctx, r, BatchOp{Op: OpPut, Key: key, ContentType: o.ContentType, If: o.If, Subject: o.Subject, NoSubject: o.NoSubject},
+	return c.writeOne(ctx, r, BatchOp{Op: OpPut, Key: key, ContentType: o.ContentType, If: o.If, Subject: o.Subject, NoSubject: o.NoSubject},
 		o.IdempotencyKey != "", false)
 }
 

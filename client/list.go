@@ -80,11 +80,15 @@ const defaultPageSize = 1000
 //
 // With Options.Verifiers, each entry and the completeness of the range are proven.
 func (c *Client) Range(ctx context.Context, o RangeOptions) iter.Seq2[*Entry, error] {
+	return c.rangeVia(ctx, c.direct(), o)
+}
+
+func (c *Client) rangeVia(ctx context.Context, via sender, o RangeOptions) iter.Seq2[*Entry, error] {
 	if o.AsOfSeq != nil && !o.AsOfTime.IsZero() {
 		return failedList(errors.New("client: RangeOptions.AsOfSeq cannot be combined with AsOfTime"))
 	}
 	if o.Paging != (Paging{}) {
-		return listOf(func(yield func(*Entry) bool) error { return c.pageRange(ctx, o, yield) })
+		return listOf(func(yield func(*Entry) bool) error { return c.pageRange(ctx, via, o, yield) })
 	}
 	if c.verifiesReads() && o.IndexRows {
 		return failedList(fmt.Errorf("%w: a proven range has no index entries; list them with Entries", ErrUnprovable))
@@ -92,18 +96,18 @@ func (c *Client) Range(ctx context.Context, o RangeOptions) iter.Seq2[*Entry, er
 	if c.verifiesReads() && o.Filter.isSet() {
 		f := c.newLocalFilter(o.Filter, unordered, o.Limit, o.KeysOnly)
 		o.Filter, o.Limit, o.KeysOnly = nil, 0, !f.needsValues()
-		return f.apply(c.Range(ctx, o))
+		return f.apply(c.rangeVia(ctx, via, o))
 	}
 	if c.verifiesReads() {
 		return c.provenList(func(yield func(*Entry) bool) error {
-			return proofRequestError("proving the range", c.ranges.provenRange(ctx, o, yield))
+			return proofRequestError("proving the range", c.ranges.list(ctx, via, o, yield))
 		})
 	}
-	return c.listRange(ctx, o)
+	return via.listRange(ctx, o)
 }
 
-func (d *dispatcher) listRange(ctx context.Context, o RangeOptions) iter.Seq2[*Entry, error] {
-	return d.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &rangeWalk{o: o} })
+func (via sender) listRange(ctx context.Context, o RangeOptions) iter.Seq2[*Entry, error] {
+	return via.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &rangeWalk{o: o} })
 }
 
 // History iterates over the versions of a key, newest first, including tombstones. For a key that
@@ -112,22 +116,26 @@ func (d *dispatcher) listRange(ctx context.Context, o RangeOptions) iter.Seq2[*E
 // With Options.Verifiers, the client proves that the list omits no version, or that the key is
 // absent. Entry.Proven describes the proof.
 func (c *Client) History(ctx context.Context, key string, o HistoryOptions) iter.Seq2[*Entry, error] {
+	return c.historyVia(ctx, c.direct(), key, o)
+}
+
+func (c *Client) historyVia(ctx context.Context, via sender, key string, o HistoryOptions) iter.Seq2[*Entry, error] {
 	if o.Paging != (Paging{}) || o.Reverse {
-		return listOf(func(yield func(*Entry) bool) error { return c.pageHistory(ctx, key, o, yield) })
+		return listOf(func(yield func(*Entry) bool) error { return c.pageHistory(ctx, via, key, o, yield) })
 	}
 	if c.verifiesReads() && o.Filter.isSet() {
 		f := c.newLocalFilter(o.Filter, newestFirst, o.Limit, !o.Values)
 		o.Filter, o.Limit, o.Values = nil, 0, f.needsValues()
-		return f.apply(c.History(ctx, key, o))
+		return f.apply(c.historyVia(ctx, via, key, o))
 	}
 	if c.verifiesReads() {
-		return c.provenList(func(yield func(*Entry) bool) error { return c.versions.provenHistory(ctx, key, o, yield) })
+		return c.provenList(func(yield func(*Entry) bool) error { return c.versions.history(ctx, via, key, o, yield) })
 	}
-	return c.listHistory(ctx, key, o)
+	return via.listHistory(ctx, key, o)
 }
 
-func (d *dispatcher) listHistory(ctx context.Context, key string, o HistoryOptions) iter.Seq2[*Entry, error] {
-	return d.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &historyWalk{o: o, key: key} })
+func (via sender) listHistory(ctx context.Context, key string, o HistoryOptions) iter.Seq2[*Entry, error] {
+	return via.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &historyWalk{o: o, key: key} })
 }
 
 // Entries iterates over the ledger in seq order.
@@ -149,12 +157,12 @@ func (c *Client) Entries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry
 	}
 	if c.verifiesReads() {
 		return c.provenList(func(yield func(*Entry) bool) error {
-			return proofRequestError("reading the ledger's entries", c.provenEntries(ctx, o, yield))
+			return proofRequestError("reading the ledger's entries", c.feeds.listEntries(ctx, c.direct(), o, yield))
 		})
 	}
-	return c.listEntries(ctx, o)
+	return c.direct().listEntries(ctx, o)
 }
 
-func (d *dispatcher) listEntries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry, error] {
-	return d.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &entriesWalk{o: o} })
+func (via sender) listEntries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry, error] {
+	return via.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &entriesWalk{o: o} })
 }

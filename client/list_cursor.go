@@ -1,7 +1,6 @@
 package client
 
 import (
-	"context"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
@@ -59,7 +58,7 @@ func decodeCursor(terms []string, text string) (listCursor, error) {
 	return k, nil
 }
 
-// A trail follows the requests and pages of one list, whose context carries it.
+// A trail follows the requests and pages of one list.
 type trail struct {
 	restart   string // the cursor or bound at which a query starts
 	place     string
@@ -67,14 +66,6 @@ type trail struct {
 
 	mu    sync.Mutex // A list that reads ahead has concurrent requests.
 	facts url.Values // the fields of the last X-Scribe-List
-}
-
-type trailKey struct{}
-
-// trailOf returns the trail of ctx, or nil.
-func trailOf(ctx context.Context) *trail {
-	t, _ := ctx.Value(trailKey{}).(*trail)
-	return t
 }
 
 // observe notes the X-Scribe-List of a response. t may be nil.

@@ -50,12 +50,13 @@ func (g Paging) begin(kind string, reverse bool, terms []string, seq **uint64, a
 	return p, nil
 }
 
-// follow returns the context for the requests of a list.
-func (p *pager) follow(ctx context.Context, t *trail) context.Context {
+// follow returns the sender of the requests of a list.
+func (p *pager) follow(via sender, t *trail) sender {
 	if p.After != "" {
-		ctx = withRequiredPosition(ctx, p.at.anchor.String())
+		via = via.requiring(p.at.anchor.String())
 	}
-	return context.WithValue(ctx, trailKey{}, t)
+	via.trail = t
+	return via
 }
 
 // mark sets the cursor of the result e.
@@ -77,7 +78,7 @@ func (p *pager) mark(e *Entry, t *trail, place string) error {
 	return nil
 }
 
-func (c *Client) pageRange(ctx context.Context, o RangeOptions, yield func(*Entry) bool) error {
+func (c *Client) pageRange(ctx context.Context, via sender, o RangeOptions, yield func(*Entry) bool) error {
 	keys := stateproof.PrefixSpan(o.Prefix)
 	start, end := max(o.Prefix, o.Start), cmp.Or(min(string(keys.End), o.End), string(keys.End), o.End)
 	p, err := o.Paging.begin("range", o.Reverse, []string{start, end}, &o.AsOfSeq, &o.AsOfTime)
@@ -95,7 +96,7 @@ func (c *Client) pageRange(ctx context.Context, o RangeOptions, yield func(*Entr
 	}
 	o.Paging = Paging{}
 	t := new(trail)
-	for e, err := range c.Range(p.follow(ctx, t), o) {
+	for e, err := range c.rangeVia(ctx, p.follow(via, t), o) {
 		if err == nil {
 			err = p.mark(e, t, e.Key)
 		}
@@ -106,7 +107,7 @@ func (c *Client) pageRange(ctx context.Context, o RangeOptions, yield func(*Entr
 	return nil
 }
 
-func (c *Client) pageHistory(ctx context.Context, key string, o HistoryOptions, yield func(*Entry) bool) error {
+func (c *Client) pageHistory(ctx context.Context, via sender, key string, o HistoryOptions, yield func(*Entry) bool) error {
 	p, err := o.Paging.begin("history", o.Reverse, []string{key}, new(*uint64), new(time.Time))
 	if err != nil || (o.After != "" && o.Before != nil && p.at.size > *o.Before) {
 		return ErrInvalidCursor
@@ -122,7 +123,7 @@ func (c *Client) pageHistory(ctx context.Context, key string, o HistoryOptions, 
 		o.Limit = 0
 	}
 	var held []*Entry
-	for e, err := range c.History(p.follow(ctx, nil), key, o) {
+	for e, err := range c.historyVia(ctx, p.follow(via, nil), key, o) {
 		if err != nil {
 			return err
 		}
@@ -169,7 +170,7 @@ func (c *Client) pageQuery(ctx context.Context, name string, o QueryOptions, yie
 				o.OnCoverage(v)
 			}
 		}
-		return c.listQuery(p.follow(ctx, t), name, part)
+		return c.listQuery(ctx, p.follow(c.direct(), t), name, part)
 	}
 	t, rest, isSkipping, count := new(trail), o, o.After != "", uint64(0)
 	if isSkipping {

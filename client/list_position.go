@@ -1,7 +1,6 @@
 package client
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -33,18 +32,4 @@ func reportBeyondEnd(h http.Header, report func(size uint64)) {
 func isPosition(cursor string) bool {
 	_, ok := position.Parse(cursor)
 	return ok
-}
-
-type requiredPositionKey struct{}
-
-// withRequiredPosition returns a context whose reads and batches fail with CodeHistoryChanged unless
-// the ledger's history contains the position. An empty position requires nothing.
-func withRequiredPosition(ctx context.Context, position string) context.Context {
-	return context.WithValue(ctx, requiredPositionKey{}, position)
-}
-
-func addRequiredPosition(ctx context.Context, h http.Header) {
-	if position, _ := ctx.Value(requiredPositionKey{}).(string); position != "" {
-		h.Set("X-Scribe-If-Position", position)
-	}
 }

@@ -134,7 +134,7 @@ func (w *entriesWalk) checkEntry(e *Entry) error {
 
 // walkPages returns an iterator over the entries of successive pages. Each use of the iterator
 // starts from the beginning.
-func (d *dispatcher) walkPages(ctx context.Context, limit, pageSize uint64, begin func() walker) iter.Seq2[*Entry, error] {
+func (via sender) walkPages(ctx context.Context, limit, pageSize uint64, begin func() walker) iter.Seq2[*Entry, error] {
 	if pageSize == 0 {
 		pageSize = defaultPageSize
 	}
@@ -146,7 +146,7 @@ func (d *dispatcher) walkPages(ctx context.Context, limit, pageSize uint64, begi
 				n = min(n, left)
 			}
 			path := w.nextTarget(n, cursor)
-			entries, next, err := d.fetchPage(ctx, w, path, cursor, n)
+			entries, next, err := via.fetchPage(ctx, w, path, cursor, n)
 			if err != nil {
 				yield(nil, err)
 				return
@@ -171,12 +171,12 @@ func (d *dispatcher) walkPages(ctx context.Context, limit, pageSize uint64, begi
 
 // fetchPage reads one page. To guarantee progress, every page except the last must contain an
 // entry. The exception is a filtered page, which can be empty as long as its cursor advances.
-func (d *dispatcher) fetchPage(ctx context.Context, w walker, path, cursor string, limit uint64) (entries []*Entry, next string, err error) {
+func (via sender) fetchPage(ctx context.Context, w walker, path, cursor string, limit uint64) (entries []*Entry, next string, err error) {
 	r := &call{method: http.MethodGet, target: path, header: acceptList}
 	if records, ok := w.(*recordsWalk); ok {
 		r.method, r.header, r.body = http.MethodPost, jsonRequest, records.body
 	}
-	a, err := d.do(ctx, r)
+	a, err := via.do(ctx, r)
 	if err != nil {
 		return nil, "", err
 	}

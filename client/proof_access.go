@@ -20,82 +20,87 @@ import (
 // prove less, so no response can make a client use them. The client requires a proof of the entry that
 // defines its own access key, or its caller's consent.
 
-// An accessPath determines the proofs that a client asks for with one credential.
-type accessPath struct {
-	credential    credential
-	prefixes      stateproof.Scope // proven, in any order; nil for all keys
-	usesAnswers   bool
-	seesNeighbors bool
+// A provenAccess is what the ledger has proven about the access key of one credential.
+type provenAccess struct {
+	credential        credential
+	prefixes          stateproof.Scope // in any order; nil for all keys
+	hasNeighborProofs bool
 }
 
-// An accessProver learns and remembers the client's accessPath.
+func (a *provenAccess) scope() accessScope {
+	return accessScope{hasPrefixes: a.prefixes != nil, hasNeighborProofs: a.hasNeighborProofs}
+}
+
+// An accessProver proves the limits of the client's access key, and remembers them.
 type accessProver struct {
-	c          *Client
-	known      atomic.Pointer[accessPath]
-	hasConsent atomic.Bool // Options.SignedAnswers
+	checkpoints *checkpointAcceptor
+	shared      *flightGroup
+
+	known atomic.Pointer[provenAccess]
 }
 
-// AcceptSignedAnswers turns on Options.SignedAnswers.
-func (c *Client) AcceptSignedAnswers() {
-	c.access.hasConsent.Store(true)
-	c.access.forget()
-}
-
-// path returns the path of the client's current credential.
-func (ap *accessProver) path(ctx context.Context) (*accessPath, error) {
-	for c := ap.c; c.verifiesReads(); {
-		current := c.currentCredential()
-		if p := ap.known.Load(); p != nil && p.credential == current {
-			return p, nil
+// prove returns the limits of the client's current credential. An access key whose limits the server
+// does not prove counts as unlimited, because that selects the strongest proofs.
+func (ap *accessProver) prove(ctx context.Context, via sender) (*provenAccess, error) {
+	for ap.checkpoints.verifiesReads() {
+		current := via.d.currentCredential()
+		if known := ap.known.Load(); known != nil && known.credential == current {
+			return known, nil
 		}
-		if err := c.shared.do(ctx, "access", func() error {
-			key, err := c.fetchOwnKey(ctx)
-			if errors.Is(err, errRetiredSigner) {
-				key, err = c.fetchOwnKey(ctx)
-			}
-			if err != nil {
-				return proofRequestError("proving the access key", err)
-			}
-			p := &accessPath{credential: current, usesAnswers: ap.hasConsent.Load(), seesNeighbors: true}
-			if key != nil && len(key.Prefixes) > 0 {
-				p = &accessPath{current, key.Prefixes, true, key.NeighborProofs}
-			}
-			if !p.usesAnswers && !hasAnswerConsent(ctx) {
-				c.answers.log.Load().warnIfEmpty(reasonUnlimited)
-			}
-			ap.known.Store(p)
-			return nil
-		}); err != nil {
+		// A concurrent call may be proving another credential, so the loop checks the result.
+		if err := ap.shared.do(ctx, "access", func() error { return ap.learn(ctx, via, current) }); err != nil {
 			return nil, err
 		}
 	}
-	return new(accessPath), nil
+	return new(provenAccess), nil
 }
 
-// forget makes the next call of path ask the ledger, because the credential's rights may have changed.
+// learn proves the limits of a credential, and remembers them.
+func (ap *accessProver) learn(ctx context.Context, via sender, current credential) error {
+	key, err := ap.fetchOwnKey(ctx, via)
+	if errors.Is(err, errRetiredSigner) {
+		key, err = ap.fetchOwnKey(ctx, via)
+	}
+	if err != nil {
+		return proofRequestError("proving the access key", err)
+	}
+	proven := &provenAccess{credential: current}
+	if key != nil && len(key.Prefixes) > 0 {
+		proven.prefixes = key.Prefixes
+		proven.hasNeighborProofs = key.NeighborProofs
+	}
+	ap.known.Store(proven)
+	return nil
+}
+
+// forget makes the next call of prove ask the ledger, because the credential's rights may have changed.
 func (ap *accessProver) forget() { ap.known.Store(nil) }
 
-// checkPrefixes returns an error unless the prefixes of a response suffice for the client's path.
-func (ap *accessProver) checkPrefixes(ctx context.Context, suffice func(*accessPath) bool) error {
-	was, err := ap.path(ctx)
+// checkPrefixes returns an error unless the prefixes of a response suffice for the client's access key.
+func (ap *accessProver) checkPrefixes(ctx context.Context, via sender, suffice func(*provenAccess) bool) error {
+	was, err := ap.prove(ctx, via)
 	if err != nil || suffice(was) {
 		return err
 	}
+	// The access key may have been redefined since it was proven.
 	ap.forget()
-	if now, err := ap.path(ctx); err != nil || suffice(now) {
+	now, err := ap.prove(ctx, via)
+	if err != nil || suffice(now) {
 		return err
-	} else if now.prefixes == nil || !slices.Equal(now.prefixes, was.prefixes) {
+	}
+	if now.prefixes == nil || !slices.Equal(now.prefixes, was.prefixes) {
+		// A gateway may have added another access key, or the definition is changing. That is no lie.
 		return fmt.Errorf("%w: the response is for other prefixes than the ledger proves for this client's access key", ErrUnprovable)
 	}
 	return invalidProof("document", "the response is not for the prefixes of the access key")
 }
 
 // fetchOwnKey returns the proven definition of the client's access key, or nil if the server proves none.
-func (c *Client) fetchOwnKey(ctx context.Context) (*access.Key, error) {
-	if len(c.sentSecrets()) == 0 && c.certificateName() == "" {
+func (ap *accessProver) fetchOwnKey(ctx context.Context, via sender) (*access.Key, error) {
+	if len(via.d.sentSecrets()) == 0 && via.d.certificateName() == "" {
 		return nil, nil
 	}
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/v1/proof/access?if_limited=1&consistency=stale", limit: 3 * maxProofBytes})
+	a, err := via.do(ctx, &call{method: http.MethodGet, target: "/v1/proof/access?if_limited=1&consistency=stale", limit: 3 * maxProofBytes})
 	if IsCode(err, CodeNoRoute, CodeForbidden) || (err == nil && a.status == http.StatusNoContent) {
 		return nil, nil
 	}
@@ -111,33 +116,35 @@ func (c *Client) fetchOwnKey(ctx context.Context) (*access.Key, error) {
 	if err := json.Unmarshal(a.body, &w); err != nil || json.Unmarshal(w.Value, &key) != nil || key.Validate() != nil {
 		return nil, invalidProof("document", "invalid definition of the access key")
 	}
-	own, err := c.acceptPortable(ctx, w.Proof)
-	if err == nil {
-		err = own.CheckValue(w.Value)
-	}
+	own, err := ap.acceptPortable(ctx, via, w.Proof)
 	if err != nil {
 		return nil, err
 	}
-	first, err := c.acceptPortable(ctx, w.First)
+	if err := own.CheckValue(w.Value); err != nil {
+		return nil, err
+	}
+	first, err := ap.acceptPortable(ctx, via, w.First)
 	if err != nil {
 		return nil, err
 	}
 	// Any writer can store an entry that looks like an access key outside the reserved prefix. A
 	// protected ledger accepts no anonymous write, so the anonymous entry of the first access key
 	// identifies that prefix.
-	folder, named := strings.CutSuffix(string(own.Record.Key), key.Name)
-	if !named || !strings.HasSuffix(folder, "/keys/") || !strings.HasPrefix(string(first.Record.Key), folder) ||
-		first.Record.Principal != "" || first.Record.Seq >= own.Record.Seq {
+	folder, hasName := strings.CutSuffix(string(own.Record.Key), key.Name)
+	isInKeyFolder := hasName && strings.HasSuffix(folder, "/keys/")
+	followsFirstKey := strings.HasPrefix(string(first.Record.Key), folder) &&
+		first.Record.Principal == "" && first.Record.Seq < own.Record.Seq
+	if !isInKeyFolder || !followsFirstKey {
 		return nil, invalidProof("record", "entry %d does not define an access key", own.Record.Seq)
 	}
-	if !c.authenticatesAs(&key) {
+	if !via.d.authenticatesAs(&key) {
 		return nil, nil
 	}
 	return &key, nil
 }
 
 // acceptPortable verifies a portable proof and accepts its checkpoint.
-func (c *Client) acceptPortable(ctx context.Context, text string) (*Evidence, error) {
+func (ap *accessProver) acceptPortable(ctx context.Context, via sender, text string) (*Evidence, error) {
 	p, _, err := parsePortable(text)
 	if err != nil {
 		return nil, err
@@ -146,7 +153,7 @@ func (c *Client) acceptPortable(ctx context.Context, text string) (*Evidence, er
 	if err != nil {
 		return nil, err
 	}
-	e.Checkpoint, err = c.acceptCosigned(ctx, p.Ledger.Checkpoint)
+	e.Checkpoint, err = ap.checkpoints.acceptCosigned(ctx, via, p.Ledger.Checkpoint)
 	return e, err
 }
 

@@ -1,12 +1,10 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"math"
 	"net/http"
 	"sync/atomic"
 	"time"
@@ -19,7 +17,12 @@ import (
 
 // An answerProver fetches and verifies signed answers (docs/reference/format/answer.md).
 type answerProver struct {
-	c     *Client
+	checkpoints *checkpointAcceptor
+	own         *ownWrites
+	access      *accessProver
+	values      *valueChecker
+	age         ageLimit
+
 	views viewCache
 	log   atomic.Pointer[answerLog] // nil without Options.AnswerLog
 }
@@ -37,67 +40,73 @@ type scopeError struct{ error }
 
 func (e *scopeError) Unwrap() error { return e.error }
 
-// answerConsentKey marks the context of a read that only checks another proof, and so can use signed
-// answers with any access key.
-type answerConsentKey struct{}
-
-func hasAnswerConsent(ctx context.Context) bool { return ctx.Value(answerConsentKey{}) != nil }
-
-// ask returns the current answer to q. It returns errNoStateProof if the client must use other proofs.
-func (ap *answerProver) ask(ctx context.Context, q stateproof.Question, consistency Consistency) (*provenState, error) {
-	c := ap.c
-	path, err := c.access.path(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if !path.usesAnswers && !hasAnswerConsent(ctx) {
-		return nil, errNoStateProof
-	}
-	floor := func() uint64 { return min(c.own.knownSize(), cmp.Or(q.AsOf, math.MaxUint64)) }
-	known := floor()
+// ask returns the current answer to q. choice must be that of a signed answer.
+func (ap *answerProver) ask(ctx context.Context, via sender, choice proofChoice, q stateproof.Question,
+	consistency Consistency) (*provenState, error) {
+	known := limitTo(ap.own.knownSize(), q.AsOf)
 	rand.Read(q.Nonce[:]) // never fails
-	q.AtLeast, q.Stale, q.Limit = max(q.AtLeast, known), consistency.Stale || localOf(ctx) != nil, min(q.Limit, stateproof.MaxLimit)
-	s, err := ap.exchange(ctx, stateproof.AnswerRequest{Question: &q}, consistency)
+	q.AtLeast = max(q.AtLeast, known)
+	q.Stale = consistency.Stale || via.local != nil
+	q.Limit = min(q.Limit, stateproof.MaxLimit)
+	s, err := ap.exchange(ctx, via, stateproof.AnswerRequest{Question: &q}, consistency, choice.isByConsent)
 	switch {
-	case IsCode(err, CodeCannotSign) && path.seesNeighbors && !hasAnswerConsent(ctx):
-		return nil, errNoStateProof
 	case IsCode(err, CodeCannotSign):
-		return nil, fmt.Errorf("%w: %w", ErrUnprovable, err)
+		return nil, declined(fmt.Errorf("%w: %w", ErrUnprovable, err))
 	case IsCode(err, CodeForbidden) && !isVerdict(err):
 		return nil, &scopeError{err}
 	case err != nil:
 		return nil, err
 	}
+
 	a := s.answer
-	if known = min(known, floor()); a.Checkpoint.Size < known { // A failover voids receipts.
+	known = min(known, ap.own.knownSize()) // A failover voids receipts.
+	if a.Checkpoint.Size < known {
 		return nil, &RollbackError{Pinned: tlog.Checkpoint{Origin: a.Checkpoint.Origin, Size: known}, Seen: a.Checkpoint,
 			Err: errors.New("the answer is older than a checkpoint or a receipt that this client has")}
 	}
-	if isPast := (q.AsOf > 0 && a.Size == q.AsOf) || a.Size < a.Checkpoint.Size; c.opts.MaxAge > 0 && !isPast && !c.isRecent(provenTime{time: a.Time}) {
-		if q.Stale { // Its time is that of its newest entry, so it is old on an idle ledger.
-			return ap.ask((*localRead)(nil).attachTo(ctx), q, Consistency{})
-		}
-		return nil, &StaleError{Checkpoint: s.proven.Checkpoint, MaxAge: c.opts.MaxAge, Newest: time.UnixMicro(a.Time).UTC()}
+	// Later entries cannot change an answer about the past, so it has no age.
+	isPast := (q.AsOf > 0 && a.Size == q.AsOf) || a.Size < a.Checkpoint.Size
+	if ap.age.maxAge <= 0 || isPast || ap.age.isRecent(a.Time) {
+		return s, nil
 	}
-	return s, nil
+	if q.Stale { // Its time is that of its newest entry, so it is old on an idle ledger.
+		return ap.ask(ctx, via.throughLeader(), choice, q, Consistency{})
+	}
+	return nil, &StaleError{Checkpoint: s.proven.Checkpoint, MaxAge: ap.age.maxAge, Newest: time.UnixMicro(a.Time).UTC()}
 }
 
+// proveEntries proves the entries that r lists. It asks no question, so it needs no member that can sign.
+func (ap *answerProver) proveEntries(ctx context.Context, via sender, r stateproof.AnswerRequest) (*provenState, error) {
+	return ap.exchange(ctx, via, r, Consistency{}, false)
+}
+
+// maxAnswerAttempts limits how often a request is sent whose response is outdated on arrival.
+const maxAnswerAttempts = 3
+
 // exchange sends r and verifies the response. It asks again if the response was outdated on arrival.
-func (ap *answerProver) exchange(ctx context.Context, r stateproof.AnswerRequest, consistency Consistency) (*provenState, error) {
+func (ap *answerProver) exchange(ctx context.Context, via sender, r stateproof.AnswerRequest, consistency Consistency,
+	hasConsent bool) (*provenState, error) {
 	for attempt := 1; ; attempt++ {
-		view := ap.views.current(&ap.c.history)
+		view := ap.views.current(ap.checkpoints.history)
 		r.Held = view.Held(view.pin)
-		a, err := ap.c.do(ctx, answerCall(&r, consistency))
+		a, err := via.do(ctx, answerCall(&r, consistency))
 		if err != nil {
 			return nil, explainOlderNode(err)
 		}
-		s, err := ap.verify(ctx, a.body, view, r.Question, false)
-		if err != errViewChanged && !errors.Is(err, errRetiredSigner) {
+		s, err := ap.verify(ctx, via, a.body, expectedAnswer{view: view, question: r.Question, hasConsent: hasConsent})
+		if !isOutdatedOnArrival(err) {
 			return s, err
-		} else if attempt == 3 {
+		}
+		if attempt == maxAnswerAttempts {
 			return nil, fmt.Errorf("%w: %v", ErrInconclusive, err)
 		}
 	}
+}
+
+// isOutdatedOnArrival reports whether a proof has failed only because the client's keys or history
+// changed while it was in flight.
+func isOutdatedOnArrival(err error) bool {
+	return err == errViewChanged || errors.Is(err, errRetiredSigner)
 }
 
 func answerCall(r *stateproof.AnswerRequest, consistency Consistency) *call {
@@ -109,68 +118,89 @@ func answerCall(r *stateproof.AnswerRequest, consistency Consistency) *call {
 		isQuery: r.Question != nil && r.Question.Kind == stateproof.AskQuery}
 }
 
-// verify verifies the response to q, which may be nil, and accepts its checkpoint. With isChosen, the
-// response supplies the question, and its claim is ignored if that is too long to keep.
-func (ap *answerProver) verify(ctx context.Context, body []byte, view heldView, q *stateproof.Question, isChosen bool) (*provenState, error) {
+// An expectedAnswer is what the client has asked for.
+type expectedAnswer struct {
+	view     heldView
+	question *stateproof.Question // nil if it has asked only for entries
+	// takesQuestion indicates that the response supplies the question, as the response to a write does.
+	// Its claim is ignored if that question is too long to keep.
+	takesQuestion bool
+	hasConsent    bool // as proofChoice.isByConsent
+}
+
+// verify verifies a response, and accepts its checkpoint.
+func (ap *answerProver) verify(ctx context.Context, via sender, body []byte, want expectedAnswer) (*provenState, error) {
 	w, err := stateproof.DecodeAnswer(body)
 	if err != nil {
 		return nil, invalidProof("document", "%w", err)
 	}
-	s, seen, err := ap.c.acceptProof(ctx, w.Proof, view)
+	view := want.view
+	seen, cosigned, err := view.acceptCheckpointOf(ctx, via, ap.checkpoints, w.Proof)
 	if err != nil {
 		return nil, err
 	}
-	if isChosen && !w.Question.IsTooLong() {
+	q := want.question
+	if want.takesQuestion && !w.Question.IsTooLong() {
 		q = w.Question
 	}
 	a := &answer{Statement: stateproof.Statement{Checkpoint: seen, Size: w.Size, Question: q}}
-	if a.Entries, view.View, err = view.VerifyEntries(w.Proof, seen); err != nil {
+	a.Entries, view.View, err = view.VerifyEntries(w.Proof, seen)
+	if err != nil {
 		return nil, invalidProof("segment", "%w", err)
 	}
-	s.answer, s.Contents, s.proven.Signed = a, a.Contents, true
+	s := &provenState{Proof: w.Proof, Contents: a.Contents, answer: a, proven: using(signedAnswer).proven(w.Size, cosigned)}
 	if q == nil {
 		return s, nil
 	}
-	if len(w.Entries) > 0 && !isChosen {
+	if len(w.Entries) > 0 && !want.takesQuestion {
 		ap.views.keep(view, seen)
 	}
-	var span stateproof.Span
-	if a.results, span, err = verify.CheckAnswer(a.Entries, &a.Statement, w); err != nil {
-		return nil, convertError(err)
-	}
-	if err := ap.checkSignature(ctx, &a.Statement, w.Signatures); err != nil {
-		return nil, err
-	}
-	a.byKey = make(map[stateproof.KeyAt]*tlog.Record, len(q.Keys))
-	for i, k := range q.Keys {
-		a.byKey[k] = a.results[i]
-	}
-	if err := ap.c.access.checkPrefixes(ctx, func(path *accessPath) bool {
-		isAllowed := (path.prefixes != nil && len(a.Scope) > 0) || ap.c.access.hasConsent.Load() || hasAnswerConsent(ctx)
-		return isAllowed && (q.Kind == stateproof.AskKeys || a.Scope.Covers(span, path.prefixes))
-	}); err != nil {
+	if err := ap.checkClaim(ctx, via, a, w, want.hasConsent); err != nil {
 		return nil, err
 	}
 	return s, ap.log.Load().keep(&a.Statement, w.Signatures)
 }
 
+// checkClaim verifies the signed part of a response, and sets the results of a.
+func (ap *answerProver) checkClaim(ctx context.Context, via sender, a *answer, w *stateproof.Answer, hasConsent bool) error {
+	results, span, err := verify.CheckAnswer(a.Entries, &a.Statement, w)
+	if err != nil {
+		return convertError(err)
+	}
+	if err := ap.checkSignature(ctx, via, &a.Statement, w.Signatures); err != nil {
+		return err
+	}
+	a.results = results
+	a.byKey = make(map[stateproof.KeyAt]*tlog.Record, len(a.Question.Keys))
+	for i, k := range a.Question.Keys {
+		a.byKey[k] = results[i]
+	}
+	return ap.access.checkPrefixes(ctx, via, func(own *provenAccess) bool {
+		// The access key may have lost its prefixes since the answer was chosen.
+		isForTenant := own.prefixes != nil && len(a.Scope) > 0
+		// A list that is signed for narrower prefixes than the access key has could omit results.
+		isComplete := a.Question.Kind == stateproof.AskKeys || a.Scope.Covers(span, own.prefixes)
+		return (isForTenant || hasConsent) && isComplete
+	})
+}
+
 // checkSignature checks that a trusted key has signed a statement.
-func (ap *answerProver) checkSignature(ctx context.Context, s *stateproof.Statement, signatures string) error {
-	c, statement, origin := ap.c, s.Append(nil), s.Checkpoint.Origin
+func (ap *answerProver) checkSignature(ctx context.Context, via sender, s *stateproof.Statement, signatures string) error {
+	keys, statement, origin := ap.checkpoints.trustedKeys, s.Append(nil), s.Checkpoint.Origin
 	isSignedBy := func(verifiers []string) bool {
 		return sign.CheckAnswer(statement, signatures, origin, verifiers...) == nil
 	}
-	if isSignedBy(c.verifiersOf(origin)) {
+	if isSignedBy(keys.verifiersOf(origin)) {
 		return nil
 	}
-	changes, err := c.FetchKeyChanges(ctx)
-	_ = c.applyKeyChanges(changes) // The checks below decide, even if a concurrent call has applied them.
+	changes, err := via.fetchKeyChanges(ctx)
+	_ = keys.applyKeyChanges(changes) // The checks below decide, even if a concurrent call has applied them.
 	switch {
-	case isSignedBy(c.verifiersOf(origin)):
+	case isSignedBy(keys.verifiersOf(origin)):
 		return nil
-	case isSignedBy(c.currentKeys().Known()):
+	case isSignedBy(keys.currentKeys().Known()):
 		return fmt.Errorf("%w: %w", ErrInconclusive, errRetiredSigner)
-	case (err != nil && !IsCode(err, CodeNoRoute)) || c.currentKeys().IsReplacedIn(changes, origin):
+	case (err != nil && !IsCode(err, CodeNoRoute)) || keys.currentKeys().IsReplacedIn(changes, origin):
 		return errors.Join(fmt.Errorf("%w: no trusted key has signed the answer, and the ledger's key may have changed", ErrInconclusive), err)
 	}
 	return invalidProof("signature", "no trusted key has signed this answer to the request")

@@ -62,14 +62,19 @@ type LatestOptions struct {
 // and those of the first checkpoint that the server returns. This normally takes one request.
 // Options.MaxAge applies to the entries that the result covers.
 func (c *Client) VerifyLatest(ctx context.Context, key string, o LatestOptions) (*Latest, error) {
-	ctx, err := c.startBoundedRead(ctx, o.Consistency)
+	via, err := c.checkpoints.startBoundedRead(ctx, c.direct(), o.Consistency)
 	if err != nil {
 		return nil, err
 	}
-	l, err := c.answers.verifyLatest(ctx, key, o)
-	if errors.Is(err, errNoStateProof) {
-		l, err = c.versions.proveLatest(ctx, key, o, false)
-	}
+	var l *Latest
+	err = c.chooser.plan(via, readReport, atNewest).run(ctx, func(choice proofChoice) (err error) {
+		if choice.proof == signedAnswer {
+			l, err = c.answers.verifyLatest(ctx, via, choice, key, o)
+		} else {
+			l, err = c.segments.proveLatest(ctx, via, key, o, false)
+		}
+		return err
+	})
 	if isAboutKey(err) { // Absence is a result with a proof, not an error.
 		err = proofRequestError("proving the newest version", err)
 	}
@@ -78,17 +83,17 @@ func (c *Client) VerifyLatest(ctx context.Context, key string, o LatestOptions) 
 
 // proveLatest implements VerifyLatest. If withValue is set, it also asks for the value, which the
 // server may omit.
-func (kp *keyProver) proveLatest(ctx context.Context, key string, o LatestOptions, withValue bool) (l *Latest, err error) {
+func (sp *segmentProver) proveLatest(ctx context.Context, via sender, key string, o LatestOptions, withValue bool) (l *Latest, err error) {
 	if o.SealedOnly {
-		return kp.proveLatestAsOf(ctx, key, o, withValue)
+		return sp.proveLatestAsOf(ctx, via, key, o, withValue)
 	}
-	err = kp.c.coveringOwnWrites(ctx, o.AsOf, func(atLeast uint64) (err error) {
+	err = sp.coveringOwnWrites(ctx, via, o.AsOf, func(atLeast uint64) (err error) {
 		covering := o
 		covering.AsOf = atLeast
-		l, err = kp.proveLatestAsOf(ctx, key, covering, withValue)
+		l, err = sp.proveLatestAsOf(ctx, via, key, covering, withValue)
 		if IsCode(err, CodeBadRequest) && o.Stale { // The node lags behind what the client has seen.
 			covering.Consistency = Consistency{}
-			l, err = kp.proveLatestAsOf(ctx, key, covering, withValue)
+			l, err = sp.proveLatestAsOf(ctx, via, key, covering, withValue)
 		}
 		return err
 	})
@@ -96,9 +101,9 @@ func (kp *keyProver) proveLatest(ctx context.Context, key string, o LatestOption
 }
 
 // proveLatestAsOf is like proveLatest, but disregards the client's own writes.
-func (kp *keyProver) proveLatestAsOf(ctx context.Context, key string, o LatestOptions, withValue bool) (l *Latest, err error) {
-	x, err := kp.c.extendToPin(ctx, func(atLeast uint64) (string, uint64, error) {
-		if l, err = kp.fetchLatest(ctx, key, o, atLeast, withValue); err != nil {
+func (sp *segmentProver) proveLatestAsOf(ctx context.Context, via sender, key string, o LatestOptions, withValue bool) (l *Latest, err error) {
+	x, err := sp.extendToPin(ctx, via, func(atLeast uint64) (string, uint64, error) {
+		if l, err = sp.fetchLatest(ctx, via, key, o, atLeast, withValue); err != nil {
 			return "", 0, err
 		}
 		return l.note, l.AsOf, nil
@@ -115,11 +120,11 @@ func (kp *keyProver) proveLatestAsOf(ctx context.Context, key string, o LatestOp
 
 // fetchLatest fetches and verifies one proof that covers atLeast entries or more. It accepts the
 // proof's checkpoint, unless the checkpoint still lacks cosignatures.
-func (kp *keyProver) fetchLatest(ctx context.Context, key string, o LatestOptions, atLeast uint64, withValue bool) (*Latest, error) {
+func (sp *segmentProver) fetchLatest(ctx context.Context, via sender, key string, o LatestOptions, atLeast uint64, withValue bool) (*Latest, error) {
 	var q query
 	o.addTo(&q)
-	q.addAsOf(ctx, atLeast)
-	since := kp.c.Pin().Size
+	q.addAsOf(via, atLeast)
+	since := sp.checkpoints.history.pinned().Size
 	if since > 0 {
 		q.addUint("since", since)
 	}
@@ -129,7 +134,7 @@ func (kp *keyProver) fetchLatest(ctx context.Context, key string, o LatestOption
 	if withValue {
 		q.addUint("value", 1)
 	}
-	a, err := kp.c.do(ctx, &call{method: http.MethodGet, target: keyPath("/v1/proof/latest/", key) + q.String(), limit: maxProofPageBytes})
+	a, err := via.do(ctx, &call{method: http.MethodGet, target: keyPath("/v1/proof/latest/", key) + q.String(), limit: maxProofPageBytes})
 	if err != nil {
 		return nil, err
 	}
@@ -138,14 +143,15 @@ func (kp *keyProver) fetchLatest(ctx context.Context, key string, o LatestOption
 		return nil, err
 	}
 	if l.Consistency != nil {
-		ctx = withConsistencyProof(ctx, since, l.Checkpoint.Size, l.Consistency)
+		via = via.withConsistencyProof(since, l.Checkpoint.Size, l.Consistency)
 	}
-	switch _, err := kp.c.Accept(ctx, l.Note); {
+	switch _, err := sp.checkpoints.accept(ctx, via, l.Note); {
 	case errors.As(err, new(*UnwitnessedError)):
+		// extendToPin waits for the cosignatures.
 	case err != nil:
 		return nil, err
 	case l.Last != nil:
-		kp.c.records.rememberTime(l.Last)
+		sp.records.rememberTime(l.Last)
 	}
 	return latestOf(l), nil
 }

@@ -3,9 +3,9 @@ package client
 import (
 	"cmp"
 	"context"
-	"errors"
 	"iter"
 	"net/http"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/verify"
 )
@@ -29,83 +29,109 @@ func (o *CompleteOptions) pageSize() uint64 { return cmp.Or(o.PageSize, defaultP
 // takes. AsOf is chosen as for VerifyLatest. Iteration stops at the first error. An empty range has
 // no parts. The range must be within the prefixes of the access key.
 func (c *Client) VerifyRange(ctx context.Context, o CompleteOptions) iter.Seq2[*Complete, error] {
-	return c.verifyRange(ctx, o, true)
-}
-
-// verifyRange implements VerifyRange. Without mayAsk, it uses only the JSON proofs.
-func (c *Client) verifyRange(ctx context.Context, o CompleteOptions, mayAsk bool) iter.Seq2[*Complete, error] {
-	whole := rangeOf(o.Prefix, o.Start, o.End)
-	claim := CompleteClaim{Start: whole.start, End: whole.end}
-	if o.AsOfSeq != nil {
-		claim.atMost = *o.AsOfSeq + 1
-	}
 	return func(yield func(*Complete, error) bool) {
-		if claim.End != "" && claim.Start >= claim.End {
-			return
-		}
-		yieldPart := func(p *Complete) bool { return yield(p, nil) }
 		began := c.currentCredential()
-		ctx, err := c.startBoundedRead(ctx, o.Consistency)
-		if err == nil && mayAsk {
-			err = c.answers.verifyRange(ctx, &o, claim, yieldPart)
-		}
-		if (err == nil && !mayAsk) || errors.Is(err, errNoStateProof) {
-			err = c.completeFromSegments(ctx, o, claim, yieldPart)
-		}
+		err := c.ranges.verify(ctx, c.direct(), o, func(p *Complete) bool { return yield(p, nil) })
 		if err != nil {
 			yield(nil, c.excuseIfReplaced(began, err))
 		}
 	}
 }
 
-// completeFromSegments implements VerifyRange with the JSON proofs.
-func (c *Client) completeFromSegments(ctx context.Context, o CompleteOptions, claim CompleteClaim, yield func(*Complete) bool) (err error) {
+// claim returns the claim of the first part, and reports whether the range can have a key.
+func (o *CompleteOptions) claim() (claim CompleteClaim, canHaveKeys bool) {
+	whole := rangeOf(o.Prefix, o.Start, o.End)
+	claim = CompleteClaim{Start: whole.start, End: whole.end}
+	if o.AsOfSeq != nil {
+		claim.atMost = *o.AsOfSeq + 1
+	}
+	return claim, claim.End == "" || claim.Start < claim.End
+}
+
+// verify implements VerifyRange.
+func (rp *rangeProver) verify(ctx context.Context, via sender, o CompleteOptions, yield func(*Complete) bool) error {
+	claim, canHaveKeys := o.claim()
+	if !canHaveKeys {
+		return nil
+	}
+	via, err := rp.checkpoints.startBoundedRead(ctx, via, o.Consistency)
+	if err != nil {
+		return err
+	}
+	plan := rp.chooser.plan(via, readReport, pointOf(o.AsOfSeq, time.Time{}))
+	return plan.run(ctx, func(choice proofChoice) error {
+		if choice.proof == signedAnswer {
+			return rp.answers.verifyRange(ctx, via, choice, &o, claim, yield)
+		}
+		return rp.segments.yieldParts(ctx, via, o, claim, yield)
+	})
+}
+
+// proveRange iterates over the parts of a range, each with a segment proof.
+func (sp *segmentProver) proveRange(ctx context.Context, via sender, o CompleteOptions) iter.Seq2[*Complete, error] {
+	return func(yield func(*Complete, error) bool) {
+		claim, canHaveKeys := o.claim()
+		if !canHaveKeys {
+			return
+		}
+		if err := sp.yieldParts(ctx, via, o, claim, func(p *Complete) bool { return yield(p, nil) }); err != nil {
+			yield(nil, err)
+		}
+	}
+}
+
+// yieldParts passes each part of a range to yield, until that returns false.
+func (sp *segmentProver) yieldParts(ctx context.Context, via sender, o CompleteOptions, claim CompleteClaim, yield func(*Complete) bool) (err error) {
 	var p *Complete
 	fetch := func(atLeast uint64) (_ string, _ uint64, err error) {
-		if p, err = c.ranges.fetchCompletePart(ctx, &o, &claim, "", atLeast); err != nil {
+		if p, err = via.fetchCompletePart(ctx, &o, &claim, "", atLeast); err != nil {
 			return "", 0, err
 		}
 		return p.note, p.AsOf, nil
 	}
 	var x extent
-	keys := span{claim.Start, claim.End, claim.atMost}
+	keys := span{start: claim.Start, end: claim.End, before: claim.atMost}
 	extend := func(atLeast uint64) (err error) {
-		x, err = c.extendToPin(ctx, fetch, keys, atLeast, o.SealedOnly)
+		x, err = sp.extendToPin(ctx, via, fetch, keys, atLeast, o.SealedOnly)
 		return err
 	}
-	if o.SealedOnly || keys.isCoveredBy(c.Pin().Size) {
+	if o.SealedOnly || keys.isCoveredBy(sp.checkpoints.history.pinned().Size) {
 		err = extend(o.AsOf)
 	} else {
-		err = c.coveringOwnWrites(ctx, o.AsOf, extend)
+		err = sp.coveringOwnWrites(ctx, via, o.AsOf, extend)
 	}
-	for err == nil {
+	if err != nil {
+		return err
+	}
+	for {
 		rest, cursor := CompleteClaim{Start: p.End, End: claim.End, AsOf: p.AsOf}, p.Next
 		p.AsOf, p.Checkpoint = x.asOf, x.checkpoint
-		p.Newest = append(p.Newest, x.versionsIn(p.Start, p.End)...)
-		p.Newest = verify.NewestByKey(p.Newest)
+		p.Newest = verify.NewestByKey(append(p.Newest, x.versionsIn(p.Start, p.End)...))
 		if !yield(p) || cursor == "" {
 			return nil
 		}
-		if p, err = c.ranges.fetchCompletePart(ctx, &o, &rest, cursor, 0); err == nil {
-			_, err = c.acceptCosigned(ctx, p.note)
+		if p, err = via.fetchCompletePart(ctx, &o, &rest, cursor, 0); err != nil {
+			return err
+		}
+		if _, err := sp.checkpoints.acceptCosigned(ctx, via, p.note); err != nil {
+			return err
 		}
 	}
-	return err
 }
 
 // fetchCompletePart fetches and verifies one part, which must cover at least asOf entries. The
 // caller must still accept its checkpoint.
-func (rp *rangeProver) fetchCompletePart(ctx context.Context, o *CompleteOptions, claim *CompleteClaim, cursor string, asOf uint64) (*Complete, error) {
+func (via sender) fetchCompletePart(ctx context.Context, o *CompleteOptions, claim *CompleteClaim, cursor string, asOf uint64) (*Complete, error) {
 	var q query
 	q.addIfSet("prefix", o.Prefix, "start", o.Start, "end", o.End, "cursor", cursor)
 	q.addUint("limit", o.pageSize())
-	q.addAsOf(ctx, asOf)
+	q.addAsOf(via, asOf)
 	q.add("compact", "1")
 	o.addTo(&q)
 	if o.AsOfSeq != nil {
 		q.addUint("as_of_seq", *o.AsOfSeq)
 	}
-	a, err := rp.c.do(ctx, &call{method: http.MethodGet, target: "/v1/proof/range" + q.String(), limit: maxProofPageBytes})
+	a, err := via.do(ctx, &call{method: http.MethodGet, target: "/v1/proof/range" + q.String(), limit: maxProofPageBytes})
 	if err != nil {
 		return nil, err
 	}

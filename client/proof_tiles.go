@@ -15,16 +15,16 @@ const maxRun = 8 * merkle.TileWidth
 
 // A recordReader reads records from entry bundles, and proves them with tiles.
 type recordReader struct {
-	d       *dispatcher
 	history *history
 	shared  *flightGroup
+	age     ageLimit
 	bundles provenBundles
 }
 
 // provenRecords returns the records of the entries [from, to), at most maxRun, under an accepted
 // checkpoint. Bundles and tiles are not trusted: the records must hash to the checkpoint's root,
 // and the tiles only supply the sibling hashes.
-func (rr *recordReader) provenRecords(ctx context.Context, under tlog.Checkpoint, from, to uint64) ([]tlog.Record, error) {
+func (rr *recordReader) provenRecords(ctx context.Context, via sender, under tlog.Checkpoint, from, to uint64) ([]tlog.Record, error) {
 	if from >= to {
 		return nil, nil
 	}
@@ -34,7 +34,7 @@ func (rr *recordReader) provenRecords(ctx context.Context, under tlog.Checkpoint
 		if seq == from || seq%merkle.TileWidth == 0 {
 			var err error
 			t := tileAt(merkle.EntryBundle, seq/merkle.TileWidth, under.Size)
-			if bundle, err = rr.fetchBundle(ctx, t.Index, t.Width); err != nil {
+			if bundle, err = via.fetchBundle(ctx, t.Index, t.Width); err != nil {
 				return nil, err
 			}
 		}
@@ -44,7 +44,7 @@ func (rr *recordReader) provenRecords(ctx context.Context, under tlog.Checkpoint
 		}
 		records, leaves = append(records, r), append(leaves, r.LeafHash())
 	}
-	nodes := rr.tileNodes(ctx, under.Size)
+	nodes := via.tileNodes(ctx, under.Size)
 	first, err := merkle.InclusionProof(from, under.Size, nodes)
 	if err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func (rr *recordReader) provenRecords(ctx context.Context, under tlog.Checkpoint
 
 // rememberTime keeps the timestamp of a proven record for checks against Options.MaxAge.
 func (rr *recordReader) rememberTime(r *tlog.Record) {
-	rr.history.recordTime(r, rr.d.isRecent(provenTime{time: r.Time}))
+	rr.history.recordTime(r, rr.age.isRecent(r.Time))
 }
 
 // tileAt returns a tile of the tree with size leaves.
@@ -72,13 +72,13 @@ func tileAt(level int, index, size uint64) merkle.Tile {
 
 // tileNodes returns a function that reads unverified nodes of the tree with size leaves from the
 // server's tiles. It fetches each tile once.
-func (rr *recordReader) tileNodes(ctx context.Context, size uint64) merkle.NodeFunc {
+func (via sender) tileNodes(ctx context.Context, size uint64) merkle.NodeFunc {
 	tiles := make(map[merkle.Tile][]merkle.Hash)
 	return func(level uint, index uint64) (merkle.Hash, error) {
 		width := uint64(1) << (level % merkle.TileHeight)
 		t := tileAt(int(level/merkle.TileHeight), index*width/merkle.TileWidth, size)
 		if tiles[t] == nil {
-			a, err := rr.d.do(ctx, &call{method: http.MethodGet, target: "/" + t.Path(), limit: maxProofBytes})
+			a, err := via.do(ctx, &call{method: http.MethodGet, target: "/" + t.Path(), limit: maxProofBytes})
 			if err != nil {
 				return merkle.Hash{}, err
 			}
@@ -98,12 +98,12 @@ func (rr *recordReader) tileNodes(ctx context.Context, size uint64) merkle.NodeF
 // starting at seq 256*index. Records contain only the hash of their value, so the auditor role may
 // read them. FetchBundle does not verify them against the ledger tree.
 func (c *Client) FetchBundle(ctx context.Context, index uint64, width int) ([]tlog.Record, error) {
-	return c.records.fetchBundle(ctx, index, width)
+	return c.direct().fetchBundle(ctx, index, width)
 }
 
-func (rr *recordReader) fetchBundle(ctx context.Context, index uint64, width int) ([]tlog.Record, error) {
+func (via sender) fetchBundle(ctx context.Context, index uint64, width int) ([]tlog.Record, error) {
 	target := "/" + merkle.Tile{Level: merkle.EntryBundle, Index: index, Width: width}.Path()
-	a, err := rr.d.do(ctx, &call{method: http.MethodGet, target: target, limit: merkle.TileWidth * (2 + tlog.MaxRecordBytes)})
+	a, err := via.do(ctx, &call{method: http.MethodGet, target: target, limit: merkle.TileWidth * (2 + tlog.MaxRecordBytes)})
 	if err != nil {
 		return nil, err
 	}

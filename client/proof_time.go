@@ -2,31 +2,52 @@ package client
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// proveTimeBoundary returns the number of entries of an accepted checkpoint whose time is at or
-// before t.
-func (c *Client) proveTimeBoundary(ctx context.Context, t time.Time, under tlog.Checkpoint) (uint64, error) {
-	size, err := c.answers.sizeAt(ctx, t, Consistency{})
-	if errors.Is(err, errNoStateProof) {
-		size, err = c.records.searchTime(ctx, t, under)
-	}
-	return min(size, under.Size), err
+// A timeProver proves how many entries the ledger had at a time.
+type timeProver struct {
+	chooser *proofChooser
+	answers *answerProver
+	records *recordReader
 }
 
-// searchTime finds a time boundary by a binary search over proven records, whose times never decrease.
-func (rr *recordReader) searchTime(ctx context.Context, t time.Time, under tlog.Checkpoint) (uint64, error) {
+// askSize returns the number of entries whose time is at or before t, if a signed answer is the proof
+// to use for that. Otherwise the caller must use proveSize, once it has a checkpoint to search.
+func (tp *timeProver) askSize(ctx context.Context, via sender, t time.Time, consistency Consistency) (size uint64, isAnswered bool, err error) {
+	err = tp.chooser.plan(via, readSizeAtTime, atNewest).run(ctx, func(choice proofChoice) (err error) {
+		isAnswered = choice.proof == signedAnswer
+		if isAnswered {
+			size, err = tp.answers.sizeAt(ctx, via, choice, t, consistency)
+		}
+		return err
+	})
+	return size, isAnswered, err
+}
+
+// proveSize returns the number of entries of an accepted checkpoint whose time is at or before t.
+func (tp *timeProver) proveSize(ctx context.Context, via sender, t time.Time, under tlog.Checkpoint) (uint64, error) {
+	size, isAnswered, err := tp.askSize(ctx, via, t, Consistency{})
+	if err != nil {
+		return 0, err
+	}
+	if isAnswered {
+		return min(size, under.Size), nil
+	}
+	return tp.searchBundles(ctx, via, t, under)
+}
+
+// searchBundles finds that number by a binary search over proven records, whose times never decrease.
+func (tp *timeProver) searchBundles(ctx context.Context, via sender, t time.Time, under tlog.Checkpoint) (uint64, error) {
 	low, high := uint64(0), under.Size
 	for low < high {
 		// Examine the bundle that holds the middle entry, which costs no more than one record.
 		middle := low + (high-low)/2
 		from := max(low, middle-middle%merkle.TileWidth)
-		records, err := rr.provenRecords(ctx, under, from, min(high, from-from%merkle.TileWidth+merkle.TileWidth))
+		records, err := tp.records.provenRecords(ctx, via, under, from, min(high, from-from%merkle.TileWidth+merkle.TileWidth))
 		if err != nil {
 			return 0, err
 		}

@@ -1,19 +1,29 @@
 package client
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/base/threshold"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
+// A segmentProver fetches and verifies the proofs in JSON, and makes them current.
+//
 // A proof built on segments covers no later entries, and the server chooses where the segments end.
 // The server could therefore hide a version by ending the segments before it, even under its newest
 // checkpoint. The client closes that gap by reading the entries from the end of the segments to the
 // pin. The client could ask the server to sort those entries instead, but sorting adds an entry, so
 // an idle ledger would grow with every read.
+type segmentProver struct {
+	checkpoints *checkpointAcceptor
+	own         *ownWrites
+	age         *ageChecker
+	records     *recordReader
+	thresholds  *threshold.Set
+}
 
 // An extent is the coverage of a proof together with the entries after its segments.
 type extent struct {
@@ -39,36 +49,42 @@ type sealedProof func(atLeast uint64) (note string, asOf uint64, err error)
 // extendToPin fetches a proof and accepts its checkpoint. Unless sealedOnly is set, it then extends
 // the proof to the pin, or to keys.before if that is less. It checks the result against
 // Options.MaxAge. If fetch is called more than once, the result corresponds to the last proof.
-func (c *Client) extendToPin(ctx context.Context, fetch sealedProof, keys span, atLeast uint64, sealedOnly bool) (x extent, err error) {
-	known := c.Pin().Size
+func (sp *segmentProver) extendToPin(ctx context.Context, via sender, fetch sealedProof, keys span, atLeast uint64,
+	sealedOnly bool) (x extent, err error) {
+	known := sp.checkpoints.history.pinned().Size
 	var note string
 	if note, x.asOf, err = fetch(atLeast); err != nil {
 		return x, err
 	}
-	if x.checkpoint, err = c.acceptCosigned(ctx, note); err != nil {
+	if x.checkpoint, err = sp.checkpoints.acceptCosigned(ctx, via, note); err != nil {
 		return x, err
 	}
-	pin := c.Pin()
-	target := min(pin.Size, cmp.Or(keys.before, pin.Size))
+	pin := sp.checkpoints.history.pinned()
+	target := limitTo(pin.Size, keys.before)
+	// Concurrent calls also move the pin, and this proof need not cover what they have seen since.
+	endsEarly := x.asOf < min(target, max(known, x.checkpoint.Size))
+	askToSeal := func() (extent, error) { return sp.extendToPin(ctx, via, fetch, keys, target, true) }
 	switch {
 	case keys.isCoveredBy(x.asOf):
-	case localOf(ctx) != nil:
-		if c.hasTooManyUnsealed(x.asOf, pin.Size) {
-			return c.extendToPin(ctx, fetch, keys, target, true)
+		// The segments have every version that the read can select.
+	case via.local != nil:
+		// Sealing needs the leader, so a local read prefers to read many entries.
+		if sp.hasTooManyUnsealed(x.asOf, pin.Size) {
+			return askToSeal()
 		}
-		if err := c.records.reachPin(ctx, &x, keys); err != nil {
+		if err := sp.records.reachPin(ctx, via, &x, keys); err != nil {
 			return x, err
 		}
-	case !sealedOnly && x.asOf < min(target, max(known, x.checkpoint.Size)): // concurrent calls also move the pin
-		if target-x.asOf > maxRun || c.records.bundles.forbidden.Load() {
-			return c.extendToPin(ctx, fetch, keys, target, true)
+	case endsEarly && !sealedOnly:
+		if target-x.asOf > maxRun || sp.records.bundles.forbidden.Load() {
+			return askToSeal()
 		}
-		x.unsealed, err = c.records.provenRecords(ctx, pin, x.asOf, target)
+		x.unsealed, err = sp.records.provenRecords(ctx, via, pin, x.asOf, target)
 		if IsCode(err, CodeForbidden) {
-			c.records.bundles.forbidden.Store(true)
+			sp.records.bundles.forbidden.Store(true)
 		}
 		if IsCode(err, CodeNoRoute, CodeForbidden) { // Tiles are served only for signed checkpoints.
-			return c.extendToPin(ctx, fetch, keys, target, true)
+			return askToSeal()
 		}
 		if err != nil {
 			return x, err
@@ -82,7 +98,36 @@ func (c *Client) extendToPin(ctx context.Context, fetch sealedProof, keys span, 
 	}
 	shown := x.checkpoint
 	shown.Size = x.asOf
-	return x, c.checkAge(ctx, shown)
+	return x, sp.age.checkAge(ctx, via, shown)
+}
+
+// coveringOwnWrites calls prove with the number of entries that a proof must cover: asOf, or more
+// if the client has a receipt beyond its pin. prove must cover the pin in any case.
+func (sp *segmentProver) coveringOwnWrites(ctx context.Context, via sender, asOf uint64, prove func(atLeast uint64) error) error {
+	known := sp.own.knownSize()
+	if known <= max(asOf, sp.checkpoints.history.pinned().Size) {
+		return prove(asOf)
+	}
+	err := prove(known)
+	if !IsCode(err, CodeBadRequest) || isVerdict(err) {
+		return err
+	}
+	// The ledger has fewer entries. That is legitimate only after a failover.
+	if _, err := sp.checkpoints.fetchPublished(ctx, via); err != nil {
+		return err
+	}
+	if sp.own.knownSize() < known {
+		return prove(asOf)
+	}
+	return err
+}
+
+// isUnsealable reports whether err can mean that the server cannot record further segments under a
+// signed checkpoint. An archive never can, and neither can a cluster in which no member can sign.
+func isUnsealable(err error) bool {
+	unsigned, isUnsigned := errors.AsType[*UnsignedError](err)
+	hasNoSignature := isUnsigned && len(unsigned.By) == 0
+	return hasNoSignature || (IsCode(err, CodeNotReady, CodeNoSigner) && !isVerdict(err))
 }
 
 // versionsIn returns the unsealed versions of the keys in [start, end), oldest first. An empty end
@@ -98,14 +143,14 @@ func (x *extent) versionsIn(start, end string) (out []tlog.Record) {
 
 // addAsOf requests a proof that covers at least size entries. In a localRead, a size of 0 keeps the
 // server from contacting the leader.
-func (q *query) addAsOf(ctx context.Context, size uint64) {
-	if size > 0 || localOf(ctx) != nil {
+func (q *query) addAsOf(via sender, size uint64) {
+	if size > 0 || via.local != nil {
 		q.addUint("as_of", size)
 	}
 }
 
 // hasTooManyUnsealed reports whether the entries in [from, to) are more than a localRead verifies.
-func (c *Client) hasTooManyUnsealed(from, to uint64) bool {
+func (sp *segmentProver) hasTooManyUnsealed(from, to uint64) bool {
 	entries := min(to-min(from, to), maxUnsealed+1)
-	return c.opts.thresholds.IsExceeded("client.maxUnsealed", int(entries), maxUnsealed)
+	return sp.thresholds.IsExceeded("client.maxUnsealed", int(entries), maxUnsealed)
 }

@@ -1,12 +1,11 @@
 package client
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"net/http"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -14,92 +13,147 @@ import (
 // A versionWalk proves the versions of a key that a selector admits, newest first and without gaps.
 // The selector must not be exact.
 type versionWalk struct {
-	c           *Client
+	checkpoints *checkpointAcceptor
+	own         *ownWrites
+	age         *ageChecker
+	binary      *binaryProver
+	segments    *segmentProver
+	times       *timeProver
+
+	via         sender
+	plan        *proofPlan
 	key         string
 	sel         Selector
 	consistency Consistency
 	limit       uint64 // versions per request
-	values      bool   // a state proof should include them
+	values      bool   // a signed answer or a state proof should include them
 
-	state  *provenState // the proof of the records that were returned last, if that is a state proof
+	state  *provenState // the proof of the records that were returned last, if it is in the binary form
 	proven Proven
 	rest   uint64 // the versions at or above this seq have been returned
-	scans  bool   // proofs make no progress, so the walk reads entry bundles
+	scans  bool   // segment proofs make no progress, so the walk reads entry bundles
 }
 
-// start proves the newest versions, and decides which entries the walk takes into account. Like
-// next, it returns no records only if there are none left.
-func (w *versionWalk) start(ctx context.Context) (records []tlog.Record, err error) {
-	if !w.sel.isByTime() {
-		if records, err = w.c.states.proveVersions(ctx, w, w.sel.before(), w.consistency); !errors.Is(err, errNoStateProof) {
-			if err == nil {
-				w.proven = w.state.proven
-			}
-			return records, err
-		}
+func (kp *keyProver) newVersionWalk(via sender, plan *proofPlan, key string, limit uint64) *versionWalk {
+	return &versionWalk{
+		checkpoints: kp.checkpoints, own: kp.own, age: kp.age, binary: kp.binary, segments: kp.segments, times: kp.times,
+		via: via, plan: plan, key: key, limit: limit,
 	}
-	c, keys := w.c, span{start: w.key, end: w.key + "\x00", before: w.sel.before()}
+}
+
+// start proves the newest versions with the chosen proof, and decides which entries the walk takes
+// into account. Like next, it returns no records only if there are none left.
+func (w *versionWalk) start(ctx context.Context, choice proofChoice) ([]tlog.Record, error) {
+	switch choice.proof {
+	case segmentProof:
+		return w.startFromSegments(ctx, choice)
+	case entryBundles:
+		return w.startFromBundles(ctx, choice, w.plan.refusal)
+	}
+	records, err := w.fetchBinary(ctx, choice, w.sel.before(), w.consistency)
+	if err != nil {
+		return nil, err
+	}
+	w.proven = w.state.proven
+	return records, nil
+}
+
+// next proves the versions that follow those returned so far.
+func (w *versionWalk) next(ctx context.Context) (records []tlog.Record, _ error) {
+	if w.rest == 0 {
+		return nil, nil
+	}
+	err := w.plan.run(ctx, func(choice proofChoice) (err error) {
+		w.state = nil
+		if !choice.isBinary() {
+			records, err = w.nextFromSegments(ctx)
+			return err
+		}
+		records, err = w.fetchBinary(ctx, choice, w.rest, Consistency{})
+		if err == nil && choice.isSigned {
+			w.proven.Signed = true // The access key may have been limited since the first page.
+		}
+		return err
+	})
+	return records, err
+}
+
+// fetchBinary returns the versions below the seq before, or the newest ones if that is 0, from a signed
+// answer or a state proof.
+func (w *versionWalk) fetchBinary(ctx context.Context, choice proofChoice, before uint64, consistency Consistency) ([]tlog.Record, error) {
+	history := stateproof.History{Key: []byte(w.key), Limit: min(w.limit, stateproof.MaxLimit)}
+	r := &stateproof.Request{Values: w.values, AsOf: before, Histories: []stateproof.History{history}}
+	s, err := w.binary.prove(ctx, w.via, choice, r, consistency)
+	if err != nil {
+		return nil, err
+	}
+	versions, isAll, err := s.versionsOf(w.key)
+	if err != nil {
+		return nil, err
+	}
+	w.state, w.rest = s, 0
+	if !isAll {
+		w.rest = versions[len(versions)-1].Seq
+	}
+	return versions, nil
+}
+
+// startFromSegments starts the walk with a segment proof, which it extends to the pin.
+func (w *versionWalk) startFromSegments(ctx context.Context, choice proofChoice) ([]tlog.Record, error) {
+	keys := span{start: w.key, end: w.key + "\x00", before: w.sel.before()}
 	var page *verify.VersionPage
+	fetch := func(atLeast uint64) (_ string, _ uint64, err error) {
+		if page, err = w.fetchPage(ctx, w.sel, w.consistency, atLeast); err != nil {
+			return "", 0, err
+		}
+		return page.Note, page.AsOf, nil
+	}
 	var x extent
-	err = c.coveringOwnWrites(ctx, 0, func(atLeast uint64) (err error) {
-		x, err = c.extendToPin(ctx, func(atLeast uint64) (_ string, _ uint64, err error) {
-			if page, err = w.fetchPage(ctx, w.sel, w.consistency, atLeast); err != nil {
-				return "", 0, err
-			}
-			return page.Note, page.AsOf, nil
-		}, keys, min(atLeast, cmp.Or(keys.before, atLeast)), false)
+	err := w.segments.coveringOwnWrites(ctx, w.via, 0, func(atLeast uint64) (err error) {
+		x, err = w.segments.extendToPin(ctx, w.via, fetch, keys, limitTo(atLeast, keys.before), false)
 		return err
 	})
 	if isUnsealable(err) {
-		return w.startWithoutSealing(ctx, err)
+		return nil, declined(err)
 	}
 	if err != nil {
 		return nil, err
 	}
-	w.proven, w.rest = Proven{Guarantee: Current, AsOf: x.asOf, Checkpoint: x.checkpoint}, min(page.From, x.asOf)
-	if pin := c.Pin(); pin.Size > x.checkpoint.Size {
+	w.proven = choice.proven(x.asOf, x.checkpoint)
+	w.rest = min(page.From, x.asOf)
+	if pin := w.checkpoints.history.pinned(); pin.Size > x.checkpoint.Size {
 		w.proven.Checkpoint = pin
 	}
-	if records = append(w.selectFrom(x.unsealed), page.Records...); len(records) > 0 {
+	if records := append(w.selectFrom(x.unsealed), page.Records...); len(records) > 0 {
 		return records, nil
 	}
-	return w.next(ctx)
+	return w.nextFromSegments(ctx)
 }
 
-// isUnsealable reports whether err can mean that the server cannot record further segments under a
-// signed checkpoint. An archive never can, and neither can a cluster in which no member can sign.
-func isUnsealable(err error) bool {
-	unsigned, ok := errors.AsType[*UnsignedError](err)
-	return (ok && len(unsigned.By) == 0) || (IsCode(err, CodeNotReady, CodeNoSigner) && !isVerdict(err))
-}
-
-// startWithoutSealing starts the walk at the published checkpoint, whose last entries it reads from
-// bundles. It returns cause if the server has a version that this checkpoint does not cover.
-func (w *versionWalk) startWithoutSealing(ctx context.Context, cause error) ([]tlog.Record, error) {
-	c, before := w.c, w.sel.before()
-	known := c.own.knownSize()
-	if _, err := c.Checkpoint(ctx); err != nil {
-		return nil, cause
+// startFromBundles starts the walk at the published checkpoint, whose last entries it reads from
+// bundles. It returns refusal if the server has a version that this checkpoint does not cover.
+func (w *versionWalk) startFromBundles(ctx context.Context, choice proofChoice, refusal error) ([]tlog.Record, error) {
+	before := w.sel.before()
+	known := w.own.knownSize()
+	if _, err := w.checkpoints.fetchPublished(ctx, w.via); err != nil {
+		return nil, refusal
 	}
-	pin := c.Pin()
-	w.rest = min(pin.Size, cmp.Or(before, pin.Size))
-	if before == 0 || before > pin.Size {
+	pin := w.checkpoints.history.pinned()
+	w.rest = limitTo(pin.Size, before)
+	if reachesPastPin := before == 0 || before > pin.Size; reachesPastPin {
 		if pin.Size < known || w.hasVersionFrom(ctx, pin.Size) {
-			return nil, cause
+			return nil, refusal
 		}
-		if err := c.checkAge(ctx, pin); err != nil {
+		if err := w.age.checkAge(ctx, w.via, pin); err != nil {
 			return nil, err
 		}
 	}
-	w.proven = Proven{Guarantee: Current, AsOf: w.rest, Checkpoint: pin}
+	w.proven = choice.proven(w.rest, pin)
 	// A stale read seals nothing. Without such a proof, the walk reads all entries.
-	page, err := w.fetchPage(ctx, w.sel, Consistency{Stale: true}, 0)
-	if err == nil {
-		_, err = c.acceptCosigned(ctx, page.Note)
-	}
+	page, err := w.fetchAcceptedPage(ctx, w.sel, Consistency{Stale: true}, 0)
 	if isUnsealable(err) || (err == nil && page.AsOf > pin.Size) {
 		w.scans = true
-		return w.next(ctx)
+		return w.nextFromSegments(ctx)
 	}
 	if err != nil {
 		return nil, err
@@ -112,13 +166,13 @@ func (w *versionWalk) startWithoutSealing(ctx context.Context, cause error) ([]t
 	if len(page.Records) > 0 {
 		return page.Records, nil
 	}
-	return w.next(ctx)
+	return w.nextFromSegments(ctx)
 }
 
 // hasVersionFrom reports whether the server may have a selected version at or after seq. It proves
 // nothing, and only keeps the client from missing writes on an honest server.
 func (w *versionWalk) hasVersionFrom(ctx context.Context, seq uint64) bool {
-	for e, err := range w.c.listHistory(ctx, w.key, HistoryOptions{PageSize: 16, Consistency: w.consistency}) {
+	for e, err := range w.via.listHistory(ctx, w.key, HistoryOptions{PageSize: 16, Consistency: w.consistency}) {
 		if err != nil || e.Seq < seq {
 			return err != nil && !isNotFound(err)
 		}
@@ -129,18 +183,10 @@ func (w *versionWalk) hasVersionFrom(ctx context.Context, seq uint64) bool {
 	return false
 }
 
-// next proves the versions that follow those returned so far.
-func (w *versionWalk) next(ctx context.Context) ([]tlog.Record, error) {
-	if (w.state != nil || w.proven.Signed) && w.rest > 0 {
-		if records, err := w.c.states.proveVersions(ctx, w, w.rest, Consistency{}); !errors.Is(err, errNoStateProof) {
-			return records, err
-		}
-	}
+// nextFromSegments is like next. It uses segment proofs, and the bundles where those make no progress.
+func (w *versionWalk) nextFromSegments(ctx context.Context) ([]tlog.Record, error) {
 	for w.rest > 0 && !w.scans {
-		page, err := w.fetchPage(ctx, AsOfSeq(w.rest-1), Consistency{}, w.rest)
-		if err == nil {
-			_, err = w.c.acceptCosigned(ctx, page.Note)
-		}
+		page, err := w.fetchAcceptedPage(ctx, AsOfSeq(w.rest-1), Consistency{}, w.rest)
 		if err != nil && !isUnsealable(err) {
 			return nil, err
 		}
@@ -163,7 +209,7 @@ func (w *versionWalk) next(ctx context.Context) ([]tlog.Record, error) {
 func (w *versionWalk) scanDownTo(ctx context.Context, floor uint64) (records []tlog.Record, err error) {
 	under := w.proven.Checkpoint
 	if w.sel.isByTime() && w.rest > floor+maxRun {
-		boundary, err := w.c.proveTimeBoundary(ctx, w.sel.time, under)
+		boundary, err := w.times.proveSize(ctx, w.via, w.sel.time, under)
 		if err != nil {
 			return nil, err
 		}
@@ -171,7 +217,7 @@ func (w *versionWalk) scanDownTo(ctx context.Context, floor uint64) (records []t
 	}
 	for w.rest > floor && len(records) == 0 {
 		from := max(floor, (w.rest-1)/maxRun*maxRun)
-		run, err := w.c.records.provenRecords(ctx, under, from, w.rest)
+		run, err := w.segments.records.provenRecords(ctx, w.via, under, from, w.rest)
 		if err != nil {
 			return nil, err
 		}
@@ -190,14 +236,24 @@ func (w *versionWalk) selectFrom(records []tlog.Record) (out []tlog.Record) {
 	return out
 }
 
+// fetchAcceptedPage is like fetchPage, and also accepts the checkpoint.
+func (w *versionWalk) fetchAcceptedPage(ctx context.Context, sel Selector, consistency Consistency, atLeast uint64) (*verify.VersionPage, error) {
+	page, err := w.fetchPage(ctx, sel, consistency, atLeast)
+	if err != nil {
+		return nil, err
+	}
+	_, err = w.checkpoints.acceptCosigned(ctx, w.via, page.Note)
+	return page, err
+}
+
 // fetchPage fetches and verifies a proof that covers atLeast entries or more.
 func (w *versionWalk) fetchPage(ctx context.Context, sel Selector, consistency Consistency, atLeast uint64) (*verify.VersionPage, error) {
 	var q query
 	consistency.addTo(&q)
-	q.addAsOf(ctx, atLeast)
+	q.addAsOf(w.via, atLeast)
 	sel.addTo(&q)
 	q.addUint("limit", w.limit)
-	a, err := w.c.do(ctx, &call{method: http.MethodGet, target: keyPath("/v1/proof/history/", w.key) + q.String(), limit: maxProofPageBytes})
+	a, err := w.via.do(ctx, &call{method: http.MethodGet, target: keyPath("/v1/proof/history/", w.key) + q.String(), limit: maxProofPageBytes})
 	switch {
 	case IsCode(err, CodeBadRequest) && consistency.Stale && atLeast > 0: // The node lags.
 		return w.fetchPage(ctx, sel, Consistency{}, atLeast)

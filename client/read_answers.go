@@ -18,27 +18,12 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// This file has the reads that differ with signed answers. Each returns errNoStateProof, before any result,
-// if the client must use other proofs. Keys, ranges and histories go through stateProver.prove.
-
-// questionOf returns the question for a request with only keys, one range or one history.
-func questionOf(r *stateproof.Request) stateproof.Question {
-	q := stateproof.Question{Kind: stateproof.AskKeys, Values: r.Values, Snapshot: r.WholeLedger, AtLeast: r.AtLeast, AsOf: r.AsOf}
-	for _, key := range r.Keys {
-		q.Keys = append(q.Keys, stateproof.KeyAt{Key: string(key)})
-	}
-	for _, x := range r.Ranges {
-		q.Kind, q.Span, q.Limit, q.Reverse = stateproof.AskRange, x.Span, x.Limit, x.Reverse
-	}
-	for _, h := range r.Histories {
-		q.Kind, q.Key, q.Limit = stateproof.AskHistory, h.Key, h.Limit
-	}
-	return q
-}
+// This file has the reads that differ with signed answers. The server can decline each only before its
+// first result. Keys, ranges and histories go through a binaryProver.
 
 // sizeAt returns the number of entries whose time is at or before t.
-func (ap *answerProver) sizeAt(ctx context.Context, t time.Time, consistency Consistency) (uint64, error) {
-	s, err := ap.ask(ctx, stateproof.Question{Kind: stateproof.AskKeys, ByTime: true, Time: t.UnixMicro()}, consistency)
+func (ap *answerProver) sizeAt(ctx context.Context, via sender, choice proofChoice, t time.Time, consistency Consistency) (uint64, error) {
+	s, err := ap.ask(ctx, via, choice, stateproof.Question{Kind: stateproof.AskKeys, ByTime: true, Time: t.UnixMicro()}, consistency)
 	if err != nil {
 		return 0, err
 	}
@@ -47,37 +32,51 @@ func (ap *answerProver) sizeAt(ctx context.Context, t time.Time, consistency Con
 
 // pages passes each page of a range, a list of changes or a query to visit, until that returns false. visit
 // can change q.Limit.
-func (ap *answerProver) pages(ctx context.Context, q *stateproof.Question, consistency Consistency, visit func(*provenState, []tlog.Record) (bool, error)) error {
-	for isFirst := true; ; isFirst, consistency = false, (Consistency{}) {
-		s, err := ap.ask(ctx, *q, consistency)
-		if !isFirst && errors.Is(err, errNoStateProof) {
-			return fmt.Errorf("%w: the server has stopped signing the pages; repeat the read", ErrUnprovable)
-		} else if err != nil {
+func (ap *answerProver) pages(ctx context.Context, via sender, choice proofChoice, q *stateproof.Question, consistency Consistency, visit func(*provenState, []tlog.Record) (bool, error)) error {
+	for isFirst := true; ; isFirst = false {
+		s, err := ap.ask(ctx, via, choice, *q, consistency)
+		if declined, ok := errors.AsType[*declinedError](err); ok && !isFirst {
+			// Another proof would repeat the results that the caller already has.
+			return fmt.Errorf("the server has stopped signing the pages; repeat the read: %w", declined.refusal)
+		}
+		if err != nil {
 			return err
 		}
 		records := verify.Records(s.answer.results)
-		q.AsOf, q.ByTime, q.Cursor = s.Size, false, s.answer.Cursor
-		if len(records) > 0 {
-			if last := &records[len(records)-1]; q.Kind == stateproof.AskChanges {
-				q.First = last.Seq + 1
-			} else if q.Kind == stateproof.AskRange {
-				q.Start = append(bytes.Clone(last.Key), 0)
-			}
-		}
-		if more, err := visit(s, records); err != nil || !more || !s.answer.More {
+		turnPage(q, s, records)
+		consistency = Consistency{} // The later pages are as of the first.
+		wantsMore, err := visit(s, records)
+		if err != nil || !wantsMore || !s.answer.More {
 			return err
 		}
 	}
 }
 
+// turnPage makes q ask for the results after the records of s, in the same state.
+func turnPage(q *stateproof.Question, s *provenState, records []tlog.Record) {
+	q.AsOf = s.Size
+	q.ByTime = false
+	q.Cursor = s.answer.Cursor
+	if len(records) == 0 {
+		return
+	}
+	last := &records[len(records)-1]
+	switch q.Kind {
+	case stateproof.AskChanges:
+		q.First = last.Seq + 1
+	case stateproof.AskRange:
+		q.Start = append(bytes.Clone(last.Key), 0)
+	}
+}
+
 // verifyRange implements VerifyRange.
-func (ap *answerProver) verifyRange(ctx context.Context, o *CompleteOptions, claim CompleteClaim, yield func(*Complete) bool) error {
+func (ap *answerProver) verifyRange(ctx context.Context, via sender, choice proofChoice, o *CompleteOptions, claim CompleteClaim, yield func(*Complete) bool) error {
 	q := &stateproof.Question{Kind: stateproof.AskRange, Superseded: true, AsOf: claim.atMost, AtLeast: min(o.AsOf, cmp.Or(claim.atMost, o.AsOf)),
 		Span: stateproof.Span{Start: []byte(claim.Start), End: []byte(claim.End)}, Limit: o.pageSize()}
-	return ap.pages(ctx, q, o.Consistency, func(s *provenState, records []tlog.Record) (bool, error) {
+	return ap.pages(ctx, via, choice, q, o.Consistency, func(s *provenState, records []tlog.Record) (bool, error) {
 		span := s.answer.Question.Span
 		if !s.answer.Scope.Covers(span, nil) {
-			return false, &Error{Endpoint: ap.c.describe(), Status: http.StatusForbidden, Code: CodeForbidden,
+			return false, &Error{Endpoint: via.d.describe(), Status: http.StatusForbidden, Code: CodeForbidden,
 				Detail: "the range extends beyond the prefixes that your access key allows"}
 		} else if s.Size < q.AtLeast {
 			return false, beyondEndError(q.AtLeast, s.Size)
@@ -91,9 +90,9 @@ func (ap *answerProver) verifyRange(ctx context.Context, o *CompleteOptions, cla
 }
 
 // verifyLatest implements VerifyLatest.
-func (ap *answerProver) verifyLatest(ctx context.Context, key string, o LatestOptions) (*Latest, error) {
-	own := ap.c.own.versionOf(key)
-	s, err := ap.ask(ctx, stateproof.Question{Kind: stateproof.AskKeys, Keys: []stateproof.KeyAt{{Key: key}}, AtLeast: o.AsOf}, o.Consistency)
+func (ap *answerProver) verifyLatest(ctx context.Context, via sender, choice proofChoice, key string, o LatestOptions) (*Latest, error) {
+	own := ap.own.versionOf(key)
+	s, err := ap.ask(ctx, via, choice, stateproof.Question{Kind: stateproof.AskKeys, Keys: []stateproof.KeyAt{{Key: key}}, AtLeast: o.AsOf}, o.Consistency)
 	if err != nil {
 		return nil, err
 	} else if s.Size < o.AsOf {
@@ -108,19 +107,15 @@ func beyondEndError(want, size uint64) error {
 	return fmt.Errorf("%w: %d entries are required, but the ledger has only %d", ErrUnprovable, want, size)
 }
 
-// changesOf returns the question for the puts and deletes of a prefix. needsAll indicates that an access
-// key without prefixes would also see segment records or system records, which no answer has.
-func (ap *answerProver) changesOf(ctx context.Context, prefix string, from uint64, needsAll bool) (*stateproof.Question, error) {
-	if path, err := ap.c.access.path(ctx); err != nil || (needsAll && path.prefixes == nil) {
-		return nil, cmp.Or(err, errNoStateProof)
-	}
-	return &stateproof.Question{Kind: stateproof.AskChanges, Span: stateproof.PrefixSpan(prefix), First: from, Limit: maxRun}, nil
+// changesOf returns the question for the puts and deletes of a prefix, from a seq on.
+func changesOf(prefix string, from uint64) *stateproof.Question {
+	return &stateproof.Question{Kind: stateproof.AskChanges, Span: stateproof.PrefixSpan(prefix), First: from, Limit: maxRun}
 }
 
 // runOf returns one page of the changes that q selects. The ledger must have size entries, more than q.First.
-func (ap *answerProver) runOf(ctx context.Context, q *stateproof.Question, size uint64) (run recordRun, err error) {
+func (ap *answerProver) runOf(ctx context.Context, via sender, choice proofChoice, q *stateproof.Question, size uint64) (run recordRun, err error) {
 	q.AtLeast = size
-	err = ap.pages(ctx, q, Consistency{}, func(s *provenState, records []tlog.Record) (bool, error) {
+	err = ap.pages(ctx, via, choice, q, Consistency{}, func(s *provenState, records []tlog.Record) (bool, error) {
 		run = (recordRun{records, s.Size, s.proven})
 		if s.answer.More {
 			run.next = q.First
@@ -133,34 +128,31 @@ func (ap *answerProver) runOf(ctx context.Context, q *stateproof.Question, size 
 }
 
 // listChanges implements Entries.
-func (ap *answerProver) listChanges(ctx context.Context, o EntriesOptions, yield func(*Entry) bool) error {
-	q, err := ap.changesOf(ctx, o.Prefix, o.From, o.IndexRows || o.Prefix == "")
-	if err != nil || o.Stored {
-		return cmp.Or(err, errNoStateProof)
-	}
+func (ap *answerProver) listChanges(ctx context.Context, via sender, choice proofChoice, o EntriesOptions, yield func(*Entry) bool) error {
+	q := changesOf(o.Prefix, o.From)
 	left := cmp.Or(o.Limit, math.MaxUint64)
 	q.Values, q.AtLeast, q.Limit = !o.KeysOnly, o.From, min(cmp.Or(o.PageSize, defaultPageSize), left)
-	return ap.pages(withRequiredPosition(ctx, o.After), q, o.Consistency, func(s *provenState, records []tlog.Record) (bool, error) {
+	return ap.pages(ctx, via.requiring(o.After), choice, q, o.Consistency, func(s *provenState, records []tlog.Record) (bool, error) {
 		if s.Size < o.From && o.BeyondEnd != nil {
 			o.BeyondEnd(s.Size)
 		}
-		return ap.yieldPage(ctx, s, records, &left, yield)
+		return ap.yieldPage(ctx, via, s, records, &left, yield)
 	})
 }
 
 // query implements Query, without its filters.
-func (ap *answerProver) query(ctx context.Context, name string, o *QueryOptions, yield func(*Entry) bool) error {
+func (ap *answerProver) query(ctx context.Context, via sender, choice proofChoice, name string, o *QueryOptions, yield func(*Entry) bool) error {
 	left := cmp.Or(o.Limit, math.MaxUint64)
 	q := &stateproof.Question{Kind: stateproof.AskQuery, Index: name, Eq: o.Eq, From: o.From, To: o.To, Superseded: o.History, Reverse: o.Reverse,
 		Values: !o.KeysOnly, Limit: min(cmp.Or(o.PageSize, defaultPageSize), left), ByTime: !o.AsOfTime.IsZero(), Time: o.AsOfTime.UnixMicro()}
 	if o.AsOfSeq != nil {
 		q.AsOf = *o.AsOfSeq + 1
 	}
-	t := trailOf(ctx)
+	t := via.trail
 	q.Cursor = []byte(t.restart)
 	var first *answer
 	seen := make(map[uint64]bool) // a version with several rows can be on several pages
-	return ap.pages(ctx, q, o.Consistency, func(s *provenState, records []tlog.Record) (bool, error) {
+	return ap.pages(ctx, via, choice, q, o.Consistency, func(s *provenState, records []tlog.Record) (bool, error) {
 		if a := s.answer; first == nil {
 			first = a
 			o.OnCoverage(IndexCoverage{Uncovered: a.Uncovered, Exact: a.Exact})
@@ -172,18 +164,19 @@ func (ap *answerProver) query(ctx context.Context, name string, o *QueryOptions,
 			isRepeated, seen[r.Seq] = seen[r.Seq], true
 			return isRepeated
 		})
-		return ap.yieldPage(ctx, s, records, &left, yield)
+		return ap.yieldPage(ctx, via, s, records, &left, yield)
 	})
 }
 
 // yieldPage yields the entries of up to *left records of a query or a list of changes, and counts them
 // down. It reports whether more are wanted.
-func (ap *answerProver) yieldPage(ctx context.Context, s *provenState, records []tlog.Record, left *uint64, yield func(*Entry) bool) (bool, error) {
+func (ap *answerProver) yieldPage(ctx context.Context, via sender, s *provenState, records []tlog.Record, left *uint64, yield func(*Entry) bool) (bool, error) {
 	q := s.answer.Question
-	for e, err := range s.entriesOf(records, q.Values, q.Kind == stateproof.AskChanges, func(run []tlog.Record) iter.Seq2[*Entry, error] {
-		return ap.c.checkedList(ctx, run, q.Values, ap.c.listEntries(withMinEntries(ctx, s.Size),
-			EntriesOptions{From: run[0].Seq, Prefix: string(q.Start), Limit: uint64(len(run)), KeysOnly: !q.Values}))
-	}) {
+	listRun := func(run []tlog.Record) iter.Seq2[*Entry, error] {
+		o := EntriesOptions{From: run[0].Seq, Prefix: string(q.Start), Limit: uint64(len(run)), KeysOnly: !q.Values}
+		return ap.values.checkedList(ctx, via, run, q.Values, via.withMinEntries(s.Size).listEntries(ctx, o))
+	}
+	for e, err := range s.entriesOf(records, q.Values, q.Kind == stateproof.AskChanges, listRun) {
 		if err != nil {
 			return false, err
 		}

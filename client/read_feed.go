@@ -3,7 +3,6 @@ package client
 import (
 	"bytes"
 	"context"
-	"errors"
 
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -16,10 +15,22 @@ type recordRun struct {
 	proven  Proven
 }
 
+// A feedProver proves the entries of Entries and Watch, which arrive in seq order.
+type feedProver struct {
+	chooser     *proofChooser
+	checkpoints *checkpointAcceptor
+	own         *ownWrites
+	age         *ageChecker
+	values      *valueChecker
+
+	answers *answerProver
+	records *recordReader
+}
+
 // provenRun returns the records of all entries from seq from on, but not beyond to, which under covers.
-func (c *Client) provenRun(ctx context.Context, under tlog.Checkpoint, from, to uint64) (run recordRun, err error) {
-	run = recordRun{next: min(to, from+maxRun), proven: Proven{Guarantee: Current, Checkpoint: under}}
-	run.records, err = c.records.provenRecords(ctx, under, from, run.next)
+func (fp *feedProver) provenRun(ctx context.Context, via sender, under tlog.Checkpoint, from, to uint64) (run recordRun, err error) {
+	run = recordRun{next: min(to, from+maxRun), proven: using(entryBundles).proven(0, under)}
+	run.records, err = fp.records.provenRecords(ctx, via, under, from, run.next)
 	return run, err
 }
 
@@ -27,7 +38,8 @@ func (c *Client) provenRun(ctx context.Context, under tlog.Checkpoint, from, to 
 // from signed answers, or those of all entries from the entry bundles. Either shows that no entry with the
 // prefix is omitted.
 type feedChecker struct {
-	c          *Client
+	prover     *feedProver
+	via        sender
 	prefix     []byte
 	values     bool            // values were requested
 	rows       bool            // index entries were requested
@@ -55,7 +67,7 @@ func (f *feedChecker) check(ctx context.Context, e *Entry) error {
 	if f.stored {
 		err = checkStoredEntry(e, r, f.values)
 	} else {
-		err = f.c.checkEntry(ctx, e, r, f.values)
+		err = f.prover.values.checkEntry(ctx, f.via, e, r, f.values)
 	}
 	if err != nil {
 		return err
@@ -124,25 +136,31 @@ func (f *feedChecker) load(ctx context.Context, size uint64) error {
 	if f.next < f.covered {
 		return nil
 	}
-	var run recordRun
-	q, err := f.c.answers.changesOf(ctx, string(f.prefix), f.next, f.rows || len(f.prefix) == 0 || f.ahead != nil)
-	if err == nil {
-		run, err = f.c.answers.runOf(ctx, q, size)
+	read := readChanges
+	// Once a run of bundles is on its way, the next one must come from bundles too.
+	if f.rows || len(f.prefix) == 0 || f.ahead != nil {
+		read = readRecords
 	}
-	if errors.Is(err, errNoStateProof) {
-		run, err = f.readBundles(ctx, size)
-	}
-	if err == nil {
+	return f.prover.chooser.plan(f.via, read, atNewest).run(ctx, func(choice proofChoice) (err error) {
+		var run recordRun
+		if choice.proof == signedAnswer {
+			run, err = f.prover.answers.runOf(ctx, f.via, choice, changesOf(string(f.prefix), f.next), size)
+		} else {
+			run, err = f.readBundles(ctx, size)
+		}
+		if err != nil {
+			return err
+		}
 		f.records, f.covered, f.proven = run.records, run.next, run.proven
-	}
-	return err
+		return nil
+	})
 }
 
 // readBundles returns the next run for load from the entry bundles.
 func (f *feedChecker) readBundles(ctx context.Context, size uint64) (run recordRun, err error) {
-	c, under := f.c, f.under
+	prover, via, under := f.prover, f.via, f.under
 	if size > under.Size {
-		if under, err = c.awaitCheckpoint(ctx, size); err != nil {
+		if under, err = prover.checkpoints.awaitCheckpoint(ctx, via, size); err != nil {
 			return run, err
 		}
 	}
@@ -154,12 +172,14 @@ func (f *feedChecker) readBundles(ctx context.Context, size uint64) (run recordR
 	if f.ahead != nil {
 		run, err = f.ahead.wait()
 	} else {
-		run, err = c.provenRun(ctx, under, f.next, to)
+		run, err = prover.provenRun(ctx, via, under, f.next, to)
 	}
 	f.ahead = nil
 	if err == nil && f.readsAhead && run.next < to {
 		from := run.next
-		f.ahead = startPrefetch(ctx, func(ctx context.Context) (recordRun, error) { return c.provenRun(ctx, under, from, to) })
+		f.ahead = startPrefetch(ctx, func(ctx context.Context) (recordRun, error) {
+			return prover.provenRun(ctx, via, under, from, to)
+		})
 	}
 	return run, err
 }
@@ -171,26 +191,47 @@ func (f *feedChecker) advance() {
 	}
 }
 
-// provenEntries implements Entries for a client with verifier keys. The list must extend to the
+// listEntries implements Entries for a client with verifier keys.
+func (fp *feedProver) listEntries(ctx context.Context, via sender, o EntriesOptions, yield func(*Entry) bool) error {
+	// This only checks the signed time. The list itself is not a local read.
+	if _, err := fp.checkpoints.startBoundedRead(ctx, via, o.Consistency); err != nil {
+		return err
+	}
+	return fp.chooser.plan(via, o.readKind(), atNewest).run(ctx, func(choice proofChoice) error {
+		if choice.proof == signedAnswer {
+			return fp.answers.listChanges(ctx, via, choice, o, yield)
+		}
+		return fp.listAndCheck(ctx, via, o, yield)
+	})
+}
+
+func (o *EntriesOptions) readKind() readKind {
+	switch {
+	case o.Stored:
+		return readStoredEntries
+	case o.IndexRows || o.Prefix == "":
+		return readRecords
+	default:
+		return readChanges
+	}
+}
+
+// listAndCheck reads the unverified list, and passes it through a feedChecker. The list must extend to the
 // checkpoint that was newest when it started, and to the client's own writes.
-func (c *Client) provenEntries(ctx context.Context, o EntriesOptions, yield func(*Entry) bool) error {
-	if _, err := c.startBoundedRead(ctx, o.Consistency); err != nil {
-		return err
-	}
-	if err := c.answers.listChanges(ctx, o, yield); !errors.Is(err, errNoStateProof) {
-		return err
-	}
-	begun, err := c.awaitCheckpoint(ctx, 0)
-	if known := c.own.knownSize(); err == nil && known > begun.Size {
-		begun, err = c.awaitCheckpoint(ctx, known)
-	}
-	if err == nil {
-		err = c.checkAge(ctx, begun)
-	}
+func (fp *feedProver) listAndCheck(ctx context.Context, via sender, o EntriesOptions, yield func(*Entry) bool) error {
+	begun, err := fp.checkpoints.awaitCheckpoint(ctx, via, 0)
 	if err != nil {
 		return err
 	}
-	feed := feedChecker{c: c, prefix: []byte(o.Prefix), values: !o.KeysOnly, rows: o.IndexRows || o.Prefix == "",
+	if known := fp.own.knownSize(); known > begun.Size {
+		if begun, err = fp.checkpoints.awaitCheckpoint(ctx, via, known); err != nil {
+			return err
+		}
+	}
+	if err := fp.age.checkAge(ctx, via, begun); err != nil {
+		return err
+	}
+	feed := feedChecker{prover: fp, via: via, prefix: []byte(o.Prefix), values: !o.KeysOnly, rows: o.IndexRows || o.Prefix == "",
 		stored: o.Stored, next: o.From, under: begun, readsAhead: o.ReadAhead}
 	defer func() { feed.ahead.stop() }()
 	if o.Limit > 0 && o.Prefix == "" {
@@ -198,7 +239,7 @@ func (c *Client) provenEntries(ctx context.Context, o EntriesOptions, yield func
 	}
 	o.Consistency = Consistency{} // A lagging node would stop before the checkpoint.
 	count := uint64(0)
-	for e, err := range c.listEntries(ctx, o) {
+	for e, err := range via.listEntries(ctx, o) {
 		if err == nil {
 			err = feed.check(ctx, e)
 		}
@@ -213,13 +254,13 @@ func (c *Client) provenEntries(ctx context.Context, o EntriesOptions, yield func
 	return feed.skipTo(ctx, begun.Size)
 }
 
-// startProvenWatch returns the checker for a watch. Without o.From, the watch starts at the end of
+// startWatch returns the checker for a watch. Without o.From, the watch starts at the end of
 // a signed checkpoint, because a start that the server names could skip entries.
-func (c *Client) startProvenWatch(ctx context.Context, o *WatchOptions) (*feedChecker, error) {
-	feed := &feedChecker{c: c, prefix: []byte(o.Prefix), values: !o.KeysOnly, rows: o.IndexRows}
+func (fp *feedProver) startWatch(ctx context.Context, via sender, o *WatchOptions) (*feedChecker, error) {
+	feed := &feedChecker{prover: fp, via: via, prefix: []byte(o.Prefix), values: !o.KeysOnly, rows: o.IndexRows}
 	if o.From == nil {
 		var err error
-		if feed.under, err = c.currentCheckpoint(ctx); err != nil {
+		if feed.under, err = fp.checkpoints.fetchCurrent(ctx, via); err != nil {
 			return nil, err
 		}
 		o.From = new(feed.under.Size)

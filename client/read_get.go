@@ -1,71 +1,130 @@
 package client
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"strings"
-	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
-	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// anyBytes is the content type that the server reports for a version that was stored without one.
-const anyBytes = "application/octet-stream"
-
-// A keyProver proves reads of one key: its newest version, a selected version, or its history.
+// A keyProver proves reads of single keys: the newest version, a selected version, or the history.
+// chooseProof decides which of its provers a read uses.
 type keyProver struct {
-	c *Client
-	// acceptsMissingKey makes a version whose key is missing a result instead of an error.
-	acceptsMissingKey bool
+	chooser     *proofChooser
+	checkpoints *checkpointAcceptor
+	own         *ownWrites
+	age         *ageChecker
+	values      *valueChecker
+
+	inclusion *inclusionProver
+	binary    *binaryProver
+	segments  *segmentProver
+	times     *timeProver
 }
 
-// getProven implements Get for a client with verifier keys. A proof identifies the version, and the
-// server supplies only its value. An erased version is not an error.
-func (kp *keyProver) getProven(ctx context.Context, key string, o GetOptions) (*Value, error) {
-	ctx, err := kp.c.startBoundedRead(ctx, o.Consistency)
+// A keyRead is a verified read of one version of a key.
+type keyRead struct {
+	key     string
+	version Selector
+	valueOptions
+	wantsValue    bool // the proof should include the value
+	inclusionOnly bool // GetOptions.InclusionOnly
+}
+
+func newKeyRead(key string, o GetOptions) keyRead {
+	return keyRead{
+		key:           key,
+		version:       o.Version,
+		valueOptions:  valueOptions{Consistency: o.Consistency},
+		wantsValue:    true,
+		inclusionOnly: o.InclusionOnly,
+	}
+}
+
+// get implements Get for a client with verifier keys. An erased version is not an error.
+func (kp *keyProver) get(ctx context.Context, via sender, r keyRead) (*Value, error) {
+	// With MaxStaleness, this proves a signed time, which then affects the choice of the proof.
+	via, err := kp.checkpoints.startBoundedRead(ctx, via, r.Consistency)
 	if err != nil {
 		return nil, err
 	}
-	// Inclusion is all there is to prove about an exact version. "Not found" always needs more.
-	if o.Version.isExact() || kp.wantsInclusion(ctx, o.InclusionOnly) {
-		if v, err := kp.getIncluded(ctx, key, o); !isNotFound(err) {
-			return v, err
+	var v *Value
+	plan := kp.chooser.plan(via, readKey, r.version.point()).allowingInclusion(r.inclusionOnly)
+	err = plan.run(ctx, func(choice proofChoice) (err error) {
+		if choice.proof == inclusionProof {
+			v, err = kp.getIncluded(ctx, via, choice, r)
+		} else {
+			v, err = kp.getCurrent(ctx, via, plan, choice, r)
 		}
-	}
-	s, err := kp.proveSelected(ctx, key, o.Version, o.Consistency, true)
-	switch {
-	case err != nil:
-		return nil, err
-	case !isLive(s.record):
-		return nil, kp.c.absenceError(o.Version, s.record, s.proven)
-	}
-	v, err := kp.readSelected(ctx, s, o.Consistency)
-	if read := localOf(ctx); err == nil && read != nil && o.Version == (Selector{}) {
-		v.NewestAt = read.signed.At
-	}
+		return err
+	})
 	return v, err
 }
 
-// readSelected returns a selected put. It reads the value unless the proof had it.
-func (kp *keyProver) readSelected(ctx context.Context, s *selection, consistency Consistency) (_ *Value, err error) {
-	read := new(Value)
-	if !s.content.HasValue {
-		if read, err = kp.fetchValue(ctx, s.record, consistency); err != nil {
-			return nil, err
+// getIncluded reads the version that the server selects, and proves that it is in the ledger.
+func (kp *keyProver) getIncluded(ctx context.Context, via sender, choice proofChoice, r keyRead) (v *Value, _ error) {
+	own := kp.own.versionOf(r.key)
+	err := kp.age.retryIfOutdated(func() error {
+		read, err := via.readVersion(ctx, r.key, r.version, r.valueOptions)
+		if isNotFound(err) {
+			return declined(err) // An absence needs one of the other proofs.
 		}
-		s.content = read.toContent()
-	}
-	return valueOf(s.record, s.content, s.proven).withKeyStateOf(read), nil
+		if err != nil {
+			return err
+		}
+		e, err := kp.proveIncluded(ctx, via, r, read, own)
+		if err != nil {
+			return proofRequestError("proving the version that was read", err)
+		}
+		v = valueOf(&e.Record, read.toContent(), choice.proven(0, e.Checkpoint)).withKeyStateOf(read)
+		return nil
+	})
+	return v, err
 }
 
-// wantsInclusion reports whether the caller has opted out of proving that a read is current. It
-// reports false for a read whose staleness is bounded by a signed time.
-func (kp *keyProver) wantsInclusion(ctx context.Context, forThisRead bool) bool {
-	return (forThisRead || kp.c.opts.InclusionOnly) && localOf(ctx) == nil
+// proveIncluded proves that read is in the ledger, and that it can be the result of r. own is the
+// client's last write of the key before the read.
+func (kp *keyProver) proveIncluded(ctx context.Context, via sender, r keyRead, read *Value, own ownVersion) (*Evidence, error) {
+	claim := Claim{Key: r.key, Seq: &read.Seq, Value: read.Data, HasValue: read.toContent().HasValue, Subject: read.Subject, Salt: read.Salt}
+	e, err := kp.inclusion.proveClaim(ctx, via, claim, r.Consistency)
+	if err != nil {
+		return nil, err
+	}
+	if err := kp.values.checkVersion(ctx, via, read, &e.Record); err != nil {
+		return nil, err
+	}
+	if !r.version.canSelect(&e.Record) {
+		return nil, invalidProof("record", "entry %d of %s is not the requested version", read.Seq, evidence.FormatTime(e.Record.Time))
+	}
+	if !r.Stale { // A stale read can reach a node that lacks the client's write.
+		if err := own.checkNotLost(r.version, &e.Record); err != nil {
+			return nil, err
+		}
+	}
+	if r.version.isExact() {
+		return e, nil // It never changes, so it has no age.
+	}
+	return e, kp.age.checkAge(ctx, via, e.Checkpoint)
+}
+
+// getCurrent proves which version r selects. The server supplies only its value.
+func (kp *keyProver) getCurrent(ctx context.Context, via sender, plan *proofPlan, choice proofChoice, r keyRead) (*Value, error) {
+	s, err := kp.selectWith(ctx, via, plan, choice, r)
+	if err != nil {
+		return nil, err
+	}
+	if !isLive(s.record) {
+		return nil, via.d.absenceError(r.version, s.record, s.proven)
+	}
+	v, err := kp.values.readSelected(ctx, via, s, r.valueOptions)
+	if err != nil {
+		return nil, err
+	}
+	if via.local != nil && r.version == (Selector{}) {
+		v.NewestAt = via.local.signed.At
+	}
+	return v, nil
 }
 
 // A selection is the version that a selector is proven to select.
@@ -75,178 +134,109 @@ type selection struct {
 	content content // verified if it has a value
 }
 
-// proveSelected proves which version of a key sel selects. If withValue is set, the result may include
-// the value.
-func (kp *keyProver) proveSelected(ctx context.Context, key string, sel Selector, consistency Consistency, withValue bool) (s *selection, err error) {
-	own := kp.c.own.versionOf(key)
-	if err := kp.retryIfOutdated(func() error {
-		if s, err = kp.selectFromState(ctx, key, sel, consistency, withValue); errors.Is(err, errNoStateProof) {
-			s, err = kp.selectFromJSON(ctx, key, sel, consistency, withValue)
-		}
+// proveSelected proves which version of a key sel selects, or that there is none. It never settles for
+// inclusion, and asks for no value.
+func (kp *keyProver) proveSelected(ctx context.Context, via sender, key string, sel Selector, consistency Consistency) (s *selection, _ error) {
+	r := keyRead{key: key, version: sel, valueOptions: valueOptions{Consistency: consistency}}
+	at := sel.point()
+	if at == atVersion {
+		at = atSeq // The version exists if it is the newest one as of its own seq.
+	}
+	plan := kp.chooser.plan(via, readKey, at)
+	err := plan.run(ctx, func(choice proofChoice) (err error) {
+		s, err = kp.selectWith(ctx, via, plan, choice, r)
 		return err
-	}); err != nil {
-		return nil, proofRequestError("proving the key's versions", err)
-	}
-	if s.record != nil && !sel.canSelect(s.record) {
-		s.record = nil
-	}
-	return s, own.checkNotLost(sel, s.record)
+	})
+	return s, err
 }
 
-// selectFromState returns the newest version up to the point that sel names, or errNoStateProof.
-func (kp *keyProver) selectFromState(ctx context.Context, key string, sel Selector, consistency Consistency, withValue bool) (*selection, error) {
-	if sel.isByTime() {
-		s, err := kp.c.answers.ask(ctx, stateproof.Question{Kind: stateproof.AskKeys, Keys: []stateproof.KeyAt{{Key: key}},
-			Values: withValue, ByTime: true, Time: sel.time.UnixMicro()}, consistency)
-		if err != nil {
-			return nil, err
+// selectWith proves which version r selects, with any proof but that of inclusion.
+func (kp *keyProver) selectWith(ctx context.Context, via sender, plan *proofPlan, choice proofChoice, r keyRead) (*selection, error) {
+	own := kp.own.versionOf(r.key)
+	var s *selection
+	err := kp.age.retryIfOutdated(func() (err error) {
+		switch {
+		case choice.proof == signedAnswer && r.version.isByTime():
+			s, err = kp.selectByTime(ctx, via, choice, r)
+		case choice.isBinary():
+			s, err = kp.selectFromBinary(ctx, via, choice, r)
+		case choice.proof == segmentProof && r.version == Selector{}:
+			s, err = kp.selectLatest(ctx, via, choice, r)
+		default:
+			// Segment proofs of an earlier version, and the search in bundles, are those of a history.
+			s, err = kp.selectFromHistory(ctx, via, plan, choice, r)
 		}
-		found, err := s.selectKey(key)
-		return &found, err
+		return err
+	})
+	if err != nil {
+		return nil, proofRequestError("proving the key's versions", err)
 	}
-	r := stateproof.Request{Values: withValue, AsOf: sel.before()}
-	if sel.isExact() {
-		r.AsOf = sel.seq + 1
+	if s.record != nil && !r.version.canSelect(s.record) {
+		s.record = nil // The key has only an earlier version than the exact one that was requested.
 	}
-	found, err := kp.c.states.selectKeys(ctx, []string{key}, r, consistency)
+	return s, own.checkNotLost(r.version, s.record)
+}
+
+// selectByTime returns the newest version at a time, from a signed answer.
+func (kp *keyProver) selectByTime(ctx context.Context, via sender, choice proofChoice, r keyRead) (*selection, error) {
+	q := stateproof.Question{
+		Kind:   stateproof.AskKeys,
+		Keys:   []stateproof.KeyAt{{Key: r.key}},
+		Values: r.wantsValue,
+		ByTime: true,
+		Time:   r.version.time.UnixMicro(),
+	}
+	s, err := kp.binary.answers.ask(ctx, via, choice, q, r.Consistency)
+	if err != nil {
+		return nil, err
+	}
+	found, err := s.selectKey(r.key)
+	return &found, err
+}
+
+// selectFromBinary returns the newest version up to the seq that r names, if any, from a signed answer
+// or a state proof.
+func (kp *keyProver) selectFromBinary(ctx context.Context, via sender, choice proofChoice, r keyRead) (*selection, error) {
+	request := stateproof.Request{Values: r.wantsValue, AsOf: r.upTo().before()}
+	found, err := kp.binary.selectKeys(ctx, via, choice, []string{r.key}, request, r.Consistency)
 	if err != nil {
 		return nil, err
 	}
 	return &found.selections[0], nil
 }
 
-// selectFromJSON is like selectFromState with the JSON proofs.
-func (kp *keyProver) selectFromJSON(ctx context.Context, key string, sel Selector, consistency Consistency, withValue bool) (_ *selection, err error) {
-	w := &versionWalk{c: kp.c, key: key, sel: sel, consistency: consistency, limit: 1}
-	if sel.isExact() {
-		w.sel = AsOfSeq(sel.seq)
+// upTo returns the selector of the newest version that r can select.
+func (r *keyRead) upTo() Selector {
+	if r.version.isExact() {
+		return AsOfSeq(r.version.seq)
 	}
-	var records []tlog.Record
-	var l *Latest
-	if sel != (Selector{}) {
-		records, err = w.start(ctx)
-	} else if l, err = kp.proveLatest(ctx, key, LatestOptions{Consistency: consistency}, withValue); err == nil {
-		return &selection{l.Newest, Proven{Guarantee: Current, AsOf: l.AsOf, Checkpoint: l.Checkpoint}, l.content}, nil
-	} else if isUnsealable(err) && localOf(ctx) == nil {
-		records, err = w.startWithoutSealing(ctx, err)
+	return r.version
+}
+
+// selectLatest returns the newest version, from a segment proof.
+func (kp *keyProver) selectLatest(ctx context.Context, via sender, choice proofChoice, r keyRead) (*selection, error) {
+	l, err := kp.segments.proveLatest(ctx, via, r.key, LatestOptions{Consistency: r.Consistency}, r.wantsValue)
+	if isUnsealable(err) {
+		return nil, declined(err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &selection{record: l.Newest, proven: choice.proven(l.AsOf, l.Checkpoint), content: l.content}, nil
+}
+
+// selectFromHistory returns the first version of the key's history, up to the point that r names.
+func (kp *keyProver) selectFromHistory(ctx context.Context, via sender, plan *proofPlan, choice proofChoice, r keyRead) (*selection, error) {
+	w := kp.newVersionWalk(via, plan, r.key, 1)
+	w.sel = r.upTo()
+	w.consistency = r.Consistency
+	records, err := w.start(ctx, choice)
+	if err != nil {
+		return nil, err
 	}
 	s := &selection{proven: w.proven}
 	if len(records) > 0 {
 		s.record = &records[0]
 	}
-	return s, err
+	return s, nil
 }
-
-// retryIfOutdated calls read. If read fails because its checkpoint is too old, and the client has
-// since learned of a recent one or of a new signing key, it calls read once more.
-func (kp *keyProver) retryIfOutdated(read func() error) error {
-	err := read()
-	if stale, ok := errors.AsType[*StaleError](err); (ok && kp.c.isRecent(kp.c.history.newestIn(kp.c.Pin().Size)) && stale.Signed.IsZero()) ||
-		errors.Is(err, errRetiredSigner) {
-		return read()
-	}
-	return err
-}
-
-// fetchValue reads the value of a proven put, and verifies it or its erasure.
-func (kp *keyProver) fetchValue(ctx context.Context, r *tlog.Record, consistency Consistency) (*Value, error) {
-	if localOf(ctx) != nil {
-		consistency = Consistency{} // The context selects it.
-	}
-	v, err := kp.readVersion(ctx, string(r.Key), GetOptions{Version: AtSeq(r.Seq), Consistency: consistency})
-	switch {
-	case isNotFound(err) && consistency.Stale: // This node lags behind the one that sent the proof.
-		return kp.fetchValue(ctx, r, Consistency{})
-	case isNotFound(err):
-		return nil, invalidProof("value", "entry %d is proven to be a put of the key: %v", r.Seq, err)
-	case err != nil:
-		return nil, err
-	case v.Seq != r.Seq:
-		return nil, invalidProof("record", "server returned entry %d, but the proven version is entry %d", v.Seq, r.Seq)
-	}
-	return v, kp.checkVersion(ctx, v, r)
-}
-
-// readVersion is like getUnverified, but returns an erased version instead of an error.
-func (kp *keyProver) readVersion(ctx context.Context, key string, o GetOptions) (*Value, error) {
-	v, err := kp.c.getUnverified(ctx, key, o)
-	if e, ok := errors.AsType[*Error](err); ok && e.Code == CodeErased {
-		return &Value{Seq: e.Seq, SubjectID: e.SubjectID, Erased: true}, nil
-	} else if kp.acceptsMissingKey && IsCode(err, CodeSubjectKeyMissing, CodeSubjectKeyLost, CodeCorrupt) && e.HasSeq && e.SubjectID != "" {
-		// CodeCorrupt comes with a subject id only if the key is corrupt.
-		return &Value{Seq: e.Seq, SubjectID: e.SubjectID, KeyMissing: true, Lost: e.Code == CodeSubjectKeyLost}, nil
-	}
-	return v, err
-}
-
-// checkVersion compares the result of readVersion with the version's proven record.
-func (kp *keyProver) checkVersion(ctx context.Context, v *Value, r *tlog.Record) error {
-	if err := kp.c.checkContent(ctx, v.toContent(), r); err != nil || v.Erased || v.KeyMissing {
-		return err
-	}
-	return v.matchRecord(r)
-}
-
-// getIncluded reads the version that the server selects, and proves that it is in the ledger. A
-// "not found" error that it returns is not proven.
-func (kp *keyProver) getIncluded(ctx context.Context, key string, o GetOptions) (v *Value, _ error) {
-	own := kp.c.own.versionOf(key)
-	err := kp.retryIfOutdated(func() error {
-		read, err := kp.readVersion(ctx, key, o)
-		if err != nil {
-			return err
-		}
-		claim := Claim{Key: key, Seq: &read.Seq, Value: read.Data, HasValue: read.toContent().HasValue, Subject: read.Subject, Salt: read.Salt}
-		e, err := kp.c.proveClaim(ctx, claim, o.Consistency)
-		if err == nil {
-			err = kp.checkVersion(ctx, read, &e.Record)
-		}
-		if err == nil && !o.Version.canSelect(&e.Record) {
-			err = invalidProof("record", "entry %d of %s is not the requested version", read.Seq, evidence.FormatTime(e.Record.Time))
-		}
-		if err == nil && !o.Stale {
-			err = own.checkNotLost(o.Version, &e.Record)
-		}
-		if err == nil && !o.Version.isExact() {
-			err = kp.c.checkAge(ctx, e.Checkpoint)
-		}
-		if err == nil {
-			v = valueOf(&e.Record, read.toContent(), Proven{Guarantee: Included, Checkpoint: e.Checkpoint}).withKeyStateOf(read)
-		}
-		return proofRequestError("proving the version that was read", err)
-	})
-	return v, err
-}
-
-// valueOf returns the version with a proven record and verified content.
-func valueOf(r *tlog.Record, c content, proven Proven) *Value {
-	if c.Value == nil && !c.Erased {
-		c.Value = []byte{}
-	}
-	contentType, subjectID := verify.DescribeValue(r)
-	return &Value{Data: c.Value, Seq: r.Seq, Time: time.UnixMicro(r.Time).UTC(), ContentType: cmp.Or(contentType, anyBytes),
-		Principal: r.Principal, Proven: proven, Subject: c.Subject, SubjectID: subjectID, Salt: c.Salt, Erased: c.Erased}
-}
-
-// withKeyStateOf marks v as lacking its key, if read does.
-func (v *Value) withKeyStateOf(read *Value) *Value {
-	if read.KeyMissing {
-		v.Data, v.KeyMissing, v.Lost = nil, true, read.Lost
-	}
-	return v
-}
-
-// matchRecord compares the metadata in a response with the version's proven record.
-func (v *Value) matchRecord(r *tlog.Record) error {
-	contentType, _ := verify.DescribeValue(r)
-	switch want := inHeader(contentType); {
-	case r.Time != v.Time.UnixMicro():
-		return invalidProof("record", "record has time %d µs, but the response has %d", r.Time, v.Time.UnixMicro())
-	case want != inHeader(v.ContentType) && (want != "" || v.ContentType != anyBytes):
-		return invalidProof("record", "record has content type %q, but the response has %q", contentType, v.ContentType)
-	}
-	return nil
-}
-
-// inHeader returns what remains of s when it is sent as an HTTP field value (RFC 9110 §5.5).
-func inHeader(s string) string { return strings.Trim(s, " \t") }

@@ -3,68 +3,85 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"iter"
+	"time"
 
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// provenHistory implements History for a client with verifier keys. The versions come from proofs,
-// and the server's list supplies only their values.
-func (kp *keyProver) provenHistory(ctx context.Context, key string, o HistoryOptions, yield func(*Entry) bool) error {
-	ctx, err := kp.c.startBoundedRead(ctx, o.Consistency)
+// history implements History for a client with verifier keys. The versions come from proofs, and the
+// server's list supplies only their values.
+func (kp *keyProver) history(ctx context.Context, via sender, key string, o HistoryOptions, yield func(*Entry) bool) error {
+	via, err := kp.checkpoints.startBoundedRead(ctx, via, o.Consistency)
 	if err != nil {
 		return err
 	}
-	if kp.wantsInclusion(ctx, o.InclusionOnly) {
-		if listed, err := kp.includedVersions(ctx, key, o, yield); listed || err != nil {
-			return err
-		}
-	}
-	return kp.completeHistory(ctx, key, o, yield)
+	plan := kp.chooser.plan(via, readHistory, o.point()).allowingInclusion(o.InclusionOnly)
+	return kp.listVersions(ctx, via, plan, key, o, yield)
 }
 
-// completeHistory is like provenHistory, but always proves that no version is omitted.
-func (kp *keyProver) completeHistory(ctx context.Context, key string, o HistoryOptions, yield func(*Entry) bool) error {
-	w := &versionWalk{c: kp.c, key: key, consistency: o.Consistency, values: o.Values, limit: cmp.Or(o.PageSize, defaultPageSize)}
+// completeHistory is like history for a linearizable read, but never settles for inclusion.
+func (kp *keyProver) completeHistory(ctx context.Context, via sender, key string, o HistoryOptions, yield func(*Entry) bool) error {
+	return kp.listVersions(ctx, via, kp.chooser.plan(via, readHistory, o.point()), key, o, yield)
+}
+
+func (o *HistoryOptions) point() readPoint { return pointOf(o.Before, time.Time{}) }
+
+func (kp *keyProver) listVersions(ctx context.Context, via sender, plan *proofPlan, key string, o HistoryOptions, yield func(*Entry) bool) error {
+	return plan.run(ctx, func(choice proofChoice) error {
+		if choice.proof == inclusionProof {
+			return kp.listIncludedVersions(ctx, via, choice, key, o, yield)
+		}
+		return kp.listAllVersions(ctx, via, plan, choice, key, o, yield)
+	})
+}
+
+// listAllVersions yields the versions, and proves that none is omitted.
+func (kp *keyProver) listAllVersions(ctx context.Context, via sender, plan *proofPlan, choice proofChoice, key string,
+	o HistoryOptions, yield func(*Entry) bool) error {
+	w := kp.newVersionWalk(via, plan, key, cmp.Or(o.PageSize, defaultPageSize))
+	w.consistency = o.Consistency
+	w.values = o.Values
 	if o.Limit > 0 {
 		w.limit = min(w.limit, o.Limit)
 	}
 	if o.Before != nil {
 		w.sel = AsOfSeq(max(*o.Before, 1) - 1)
 	}
-	own := kp.c.own.versionOf(key)
+	own := kp.own.versionOf(key)
 	var records []tlog.Record
-	err := kp.retryIfOutdated(func() (err error) {
-		records, err = w.start(ctx)
+	err := kp.age.retryIfOutdated(func() (err error) {
+		records, err = w.start(ctx, choice)
 		return err
 	})
 	switch {
 	case err != nil:
 		return proofRequestError("proving the key's versions", err)
 	case o.Before != nil && (len(records) == 0 || *o.Before == 0):
-		return kp.checkWritten(ctx, key, o.Consistency)
+		return kp.checkWritten(ctx, via, key, o.Consistency)
 	case len(records) == 0:
-		return cmp.Or(own.checkNotLost(w.sel, nil), kp.c.absenceError(w.sel, nil, w.proven))
+		return cmp.Or(own.checkNotLost(w.sel, nil), via.d.absenceError(w.sel, nil, w.proven))
 	}
 	if err := own.checkNotLost(w.sel, &records[0]); err != nil {
 		return err
 	}
-	return proofRequestError("reading the key's history", kp.yieldVersions(ctx, w, records, o, yield))
+	return proofRequestError("reading the key's history", kp.yieldVersions(ctx, via, w, records, o, yield))
 }
 
 // checkWritten returns a proven "not found" error if the key has no version at all.
-func (kp *keyProver) checkWritten(ctx context.Context, key string, consistency Consistency) error {
-	s, err := kp.proveSelected(ctx, key, Selector{}, consistency, false)
+func (kp *keyProver) checkWritten(ctx context.Context, via sender, key string, consistency Consistency) error {
+	s, err := kp.proveSelected(ctx, via, key, Selector{}, consistency)
 	if err == nil && s.record == nil {
-		return kp.c.absenceError(Selector{}, nil, s.proven)
+		return via.d.absenceError(Selector{}, nil, s.proven)
 	}
 	return err
 }
 
 // yieldVersions yields records, and then the remaining versions of the walk.
-func (kp *keyProver) yieldVersions(ctx context.Context, w *versionWalk, records []tlog.Record, o HistoryOptions, yield func(*Entry) bool) (err error) {
+func (kp *keyProver) yieldVersions(ctx context.Context, via sender, w *versionWalk, records []tlog.Record, o HistoryOptions, yield func(*Entry) bool) (err error) {
 	list := func(records []tlog.Record) iter.Seq2[*Entry, error] {
-		return listOf(func(yield func(*Entry) bool) error { return kp.versionsOf(ctx, records, o, yield) })
+		return listOf(func(yield func(*Entry) bool) error { return kp.versionsOf(ctx, via, records, o, yield) })
 	}
 	for count := uint64(0); len(records) > 0; {
 		if o.Limit > 0 {
@@ -92,21 +109,21 @@ func (kp *keyProver) yieldVersions(ctx context.Context, w *versionWalk, records 
 }
 
 // versionsOf yields the entries of records, which are consecutive versions of a key.
-func (kp *keyProver) versionsOf(ctx context.Context, records []tlog.Record, o HistoryOptions, yield func(*Entry) bool) error {
+func (kp *keyProver) versionsOf(ctx context.Context, via sender, records []tlog.Record, o HistoryOptions, yield func(*Entry) bool) error {
 	if !needsList(records, o.Values) {
 		yieldRecords(records, yield)
 		return nil
 	}
 	list := HistoryOptions{Before: new(records[0].Seq + 1), Limit: uint64(len(records)), PageSize: o.PageSize, Values: o.Values}
-	if localOf(ctx) == nil {
+	if via.local == nil {
 		list.Consistency = o.Consistency
 	}
-	for e, err := range kp.c.listHistory(withMinEntries(ctx, *list.Before), string(records[0].Key), list) {
+	for e, err := range via.withMinEntries(*list.Before).listHistory(ctx, string(records[0].Key), list) {
 		if list.Stale && (isNotFound(err) || (err == nil && e.Seq != records[0].Seq)) {
 			break
 		}
 		if err == nil {
-			err = kp.c.checkEntry(ctx, e, &records[0], o.Values)
+			err = kp.values.checkEntry(ctx, via, e, &records[0], o.Values)
 		}
 		if err != nil || !yield(e) {
 			return err
@@ -118,39 +135,53 @@ func (kp *keyProver) versionsOf(ctx context.Context, records []tlog.Record, o Hi
 		return nil
 	case list.Stale: // This node may lag behind the one that sent the proof.
 		o.Consistency = Consistency{}
-		return kp.versionsOf(ctx, records, o, yield)
+		return kp.versionsOf(ctx, via, records, o, yield)
 	}
 	return invalidProof("record", "list omits entry %d", records[0].Seq)
 }
 
-// includedVersions proves the inclusion of each version that the server lists, and yields it. It
-// reports whether the server has answered with versions, or with the end of the list. "Not found"
-// is not an error.
-func (kp *keyProver) includedVersions(ctx context.Context, key string, o HistoryOptions, yield func(*Entry) bool) (listed bool, _ error) {
-	for e, err := range kp.c.listHistory(ctx, key, o) {
-		if isNotFound(err) && !listed {
-			return false, nil
-		}
-		var evidence *Evidence
-		if err == nil {
-			err = kp.retryIfOutdated(func() (err error) {
-				if evidence, err = kp.c.proveClaim(ctx, Claim{Key: key, Seq: &e.Seq}, o.Consistency); err != nil || listed {
-					return err
-				}
-				return kp.c.checkAge(ctx, evidence.Checkpoint)
-			})
+// listIncludedVersions proves the inclusion of each version that the server lists, and yields it.
+func (kp *keyProver) listIncludedVersions(ctx context.Context, via sender, choice proofChoice, key string,
+	o HistoryOptions, yield func(*Entry) bool) error {
+	hasListed := false
+	for e, err := range via.listHistory(ctx, key, o) {
+		if isNotFound(err) && !hasListed {
+			return declined(err) // An absence needs one of the other proofs.
 		}
 		if err == nil {
-			err = kp.c.checkEntry(ctx, e, &evidence.Record, o.Values)
+			err = kp.proveListedVersion(ctx, via, choice, key, e, o, !hasListed)
 		}
 		if err != nil {
-			return listed, proofRequestError("reading the key's history", err)
+			return proofRequestError("reading the key's history", err)
 		}
-		e.Proven = Proven{Guarantee: Included, Checkpoint: evidence.Checkpoint}
-		listed = true
+		hasListed = true
 		if !yield(e) {
-			break
+			return nil
 		}
 	}
-	return listed || o.Before != nil, nil
+	if !hasListed && o.Before == nil {
+		return declined(errors.New("the list is empty")) // That is an absence too.
+	}
+	return nil
+}
+
+// proveListedVersion proves the inclusion of a listed version. Only the first one must be recent.
+func (kp *keyProver) proveListedVersion(ctx context.Context, via sender, choice proofChoice, key string, e *Entry,
+	o HistoryOptions, isFirst bool) error {
+	var evidence *Evidence
+	err := kp.age.retryIfOutdated(func() (err error) {
+		evidence, err = kp.inclusion.proveClaim(ctx, via, Claim{Key: key, Seq: &e.Seq}, o.Consistency)
+		if err != nil || !isFirst {
+			return err
+		}
+		return kp.age.checkAge(ctx, via, evidence.Checkpoint)
+	})
+	if err != nil {
+		return err
+	}
+	if err := kp.values.checkEntry(ctx, via, e, &evidence.Record, o.Values); err != nil {
+		return err
+	}
+	e.Proven = choice.proven(0, evidence.Checkpoint)
+	return nil
 }

@@ -47,7 +47,7 @@ func yieldRecords(records []tlog.Record, yield func(*Entry) bool) {
 
 // checkedList yields the entries of proven records. If the records do not suffice, it reads list, which
 // must be limited to that many entries.
-func (c *Client) checkedList(ctx context.Context, records []tlog.Record, values bool, list iter.Seq2[*Entry, error]) iter.Seq2[*Entry, error] {
+func (vc *valueChecker) checkedList(ctx context.Context, via sender, records []tlog.Record, values bool, list iter.Seq2[*Entry, error]) iter.Seq2[*Entry, error] {
 	return listOf(func(yield func(*Entry) bool) error {
 		if !needsList(records, values) {
 			yieldRecords(records, yield)
@@ -56,7 +56,7 @@ func (c *Client) checkedList(ctx context.Context, records []tlog.Record, values 
 		left := records
 		for e, err := range list {
 			if err == nil {
-				err = c.checkEntry(ctx, e, &left[0], values)
+				err = vc.checkEntry(ctx, via, e, &left[0], values)
 			}
 			if err != nil || !yield(e) {
 				return err
@@ -72,11 +72,11 @@ func (c *Client) checkedList(ctx context.Context, records []tlog.Record, values 
 
 // checkEntry compares a listed entry with its proven record. wantValue indicates that values were
 // requested.
-func (c *Client) checkEntry(ctx context.Context, e *Entry, r *tlog.Record, wantValue bool) error {
+func (vc *valueChecker) checkEntry(ctx context.Context, via sender, e *Entry, r *tlog.Record, wantValue bool) error {
 	if err := e.matchFields(entryOf(r), wantValue && !e.Erased && !e.KeyMissing); err != nil {
 		return err
 	}
-	return c.checkContent(ctx, e.toContent(), r)
+	return vc.checkContent(ctx, via, e.toContent(), r)
 }
 
 // checkStoredEntry is like checkEntry for an entry as it is stored.

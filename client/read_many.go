@@ -2,98 +2,163 @@ package client
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // maxConcurrentProofs is the number of keys that one call proves at a time.
 const maxConcurrentProofs = 8
 
-// getManyProven implements GetMany for a client with verifier keys.
-func (kp *keyProver) getManyProven(ctx context.Context, keys []string, o GetOptions) (*Values, error) {
-	ctx, err := kp.c.startBoundedRead(ctx, o.Consistency)
+// getMany implements GetMany for a client with verifier keys.
+func (kp *keyProver) getMany(ctx context.Context, via sender, keys []string, o GetOptions) (*Values, error) {
+	via, err := kp.checkpoints.startBoundedRead(ctx, via, o.Consistency)
 	if err != nil {
 		return nil, err
 	}
 	if o.Version.isByTime() {
-		if size, err := kp.c.answers.sizeAt(ctx, o.Version.time, o.Consistency); size > 0 {
+		size, isAnswered, err := kp.times.askSize(ctx, via, o.Version.time, o.Consistency)
+		switch {
+		case err != nil:
+			return nil, err
+		case isAnswered && size == 0:
+			return &Values{Values: make([]*Value, len(keys))}, nil
+		case isAnswered:
 			o.Version = AsOfSeq(size - 1)
-		} else if err != nil && !errors.Is(err, errNoStateProof) {
-			return nil, err
 		}
 	}
-	if !o.Version.isByTime() && !kp.wantsInclusion(ctx, o.InclusionOnly) {
-		before := o.Version.before()
-		r := stateproof.Request{AsOf: before, WholeLedger: !o.Stale && (before == 0 || before > kp.c.Pin().Size)}
-		if out, err := kp.c.states.readValues(ctx, keys, r, o.Consistency); err == nil {
-			return out, nil
-		} else if !errors.Is(err, errNoStateProof) {
-			return nil, err
+	var out *Values
+	plan := kp.chooser.plan(via, readKey, o.Version.point()).allowingInclusion(o.InclusionOnly)
+	err = plan.run(ctx, func(choice proofChoice) (err error) {
+		// A time that no answer has turned into a seq needs a search, which getSeparately makes.
+		if choice.isBinary() && !o.Version.isByTime() {
+			before := o.Version.before()
+			// A state beyond the pin must include all committed entries, and not only those of these keys.
+			needsWholeLedger := !o.Stale && (before == 0 || before > kp.checkpoints.history.pinned().Size)
+			r := stateproof.Request{AsOf: before, WholeLedger: needsWholeLedger}
+			out, err = kp.getTogether(ctx, via, choice, keys, r, o.Consistency)
+		} else {
+			out, err = kp.getSeparately(ctx, via, keys, o)
 		}
-	}
-	out := &Values{}
-	if out.AsOf, err = kp.proveStateSize(ctx, o); err != nil {
-		return nil, proofRequestError("selecting the state to read", err)
-	}
-	if out.Values, err = kp.proveValues(ctx, keys, out.AsOf, o); err != nil {
+		return err
+	})
+	if err != nil {
 		return nil, err
 	}
 	return out, nil
 }
 
+// getTogether returns the live values of keys in the state that r selects, from one signed answer or state
+// proof. It reads the values that the proof omits.
+func (kp *keyProver) getTogether(ctx context.Context, via sender, choice proofChoice, keys []string,
+	r stateproof.Request, consistency Consistency) (*Values, error) {
+	r.Values = true
+	found, err := kp.binary.selectKeys(ctx, via, choice, keys, r, consistency)
+	if err != nil {
+		return nil, err
+	}
+	out := &Values{Values: make([]*Value, len(keys)), AsOf: found.size, position: found.position}
+	var omitted []int
+	for i := range found.selections {
+		s := &found.selections[i]
+		if !isLive(s.record) {
+			continue
+		}
+		if s.content.HasValue {
+			out.Values[i] = valueOf(s.record, s.content, s.proven)
+		} else {
+			omitted = append(omitted, i)
+		}
+	}
+	o := valueOptions{Consistency: consistency, acceptsMissingKey: true}
+	return out, proveEach(ctx, len(omitted), func(ctx context.Context, i int) (err error) {
+		at := omitted[i]
+		out.Values[at], err = kp.values.readSelected(ctx, via, &found.selections[at], o)
+		return err
+	})
+}
+
+// getSeparately selects a state, and then proves each key as of that state with a proof of its own.
+func (kp *keyProver) getSeparately(ctx context.Context, via sender, keys []string, o GetOptions) (*Values, error) {
+	size, err := kp.proveStateSize(ctx, via, o)
+	if err != nil {
+		return nil, proofRequestError("selecting the state to read", err)
+	}
+	values, err := kp.getEach(ctx, via, keys, size, o)
+	if err != nil {
+		return nil, err
+	}
+	return &Values{Values: values, AsOf: size}, nil
+}
+
 // proveStateSize returns the number of entries in the state that o selects. The pin covers that
 // state, and so does every later proof. The newest state includes the client's own writes.
-func (kp *keyProver) proveStateSize(ctx context.Context, o GetOptions) (size uint64, err error) {
-	c, before := kp.c, o.Version.before()
-	if before > 0 && before <= c.Pin().Size {
+func (kp *keyProver) proveStateSize(ctx context.Context, via sender, o GetOptions) (size uint64, err error) {
+	before := o.Version.before()
+	if before > 0 && before <= kp.checkpoints.history.pinned().Size {
 		return before, nil
 	}
-	err = kp.retryIfOutdated(func() (err error) {
-		known, mayLag := c.own.knownSize(), localOf(ctx) != nil // The pin then covers a signed time.
-		if o.Stale && o.MaxStaleness <= 0 {
-			if _, err := c.Checkpoint((&localRead{want: o.Consistency}).attachTo(ctx)); err != nil {
-				return err
-			}
-			mayLag = true
-		}
-		pin := c.Pin()
-		if !mayLag || pin.Size < known {
-			if pin, err = c.currentCheckpoint((*localRead)(nil).attachTo(ctx)); err != nil {
-				return err
-			}
-		}
-		// A failover makes the client forget the receipts that it knew of.
-		if known = min(known, c.own.knownSize()); pin.Size < known {
-			return shortProofError(pin.Size, known)
-		}
-		size = pin.Size
-		if o.Version.isByTime() {
-			size, err = c.proveTimeBoundary(ctx, o.Version.time, pin)
-		} else if before > 0 {
-			size = min(size, before)
-		}
-		if err != nil || size < pin.Size {
+	err = kp.age.retryIfOutdated(func() error {
+		pin, err := kp.pinRecentState(ctx, via, o.Consistency)
+		if err != nil {
 			return err
 		}
-		return c.checkAge(ctx, pin)
+		size = limitTo(pin.Size, before)
+		if o.Version.isByTime() {
+			size, err = kp.times.proveSize(ctx, via, o.Version.time, pin)
+			if err != nil {
+				return err
+			}
+		}
+		if size < pin.Size {
+			return nil // Later entries cannot change the state, so it has no age.
+		}
+		return kp.age.checkAge(ctx, via, pin)
 	})
 	return size, err
 }
 
-// proveValues proves the live version of each key among the first size entries, which the pin must
+// pinRecentState returns a pin that is as recent as consistency requires, and covers the client's own writes.
+func (kp *keyProver) pinRecentState(ctx context.Context, via sender, consistency Consistency) (tlog.Checkpoint, error) {
+	known := kp.own.knownSize()
+	mayLag := via.local != nil // The pin then covers a signed time.
+	if consistency.Stale && consistency.MaxStaleness <= 0 {
+		if _, err := kp.checkpoints.fetchPublished(ctx, via.locally(localRead{want: consistency})); err != nil {
+			return tlog.Checkpoint{}, err
+		}
+		mayLag = true
+	}
+	pin := kp.checkpoints.history.pinned()
+	if !mayLag || pin.Size < known {
+		var err error
+		pin, err = kp.checkpoints.fetchCurrent(ctx, via.throughLeader())
+		if err != nil {
+			return pin, err
+		}
+	}
+	known = min(known, kp.own.knownSize()) // A failover voids receipts.
+	if pin.Size < known {
+		return pin, shortProofError(pin.Size, known)
+	}
+	return pin, nil
+}
+
+// getEach proves the live version of each key among the first size entries, which the pin must
 // cover. If a key has no live version, its element is nil. o.Version is ignored.
-func (kp *keyProver) proveValues(ctx context.Context, keys []string, size uint64, o GetOptions) ([]*Value, error) {
+func (kp *keyProver) getEach(ctx context.Context, via sender, keys []string, size uint64, o GetOptions) ([]*Value, error) {
 	values := make([]*Value, len(keys))
 	if size == 0 {
 		return values, nil
 	}
 	o.Version = AsOfSeq(size - 1)
-	kp = &keyProver{c: kp.c, acceptsMissingKey: true}
-	return values, proveEach(withMinEntries(ctx, size), len(keys), func(ctx context.Context, i int) (err error) {
-		if values[i], err = kp.getProven(ctx, keys[i], o); isNotFound(err) && !isVerdict(err) {
+	via = via.withMinEntries(size)
+	return values, proveEach(ctx, len(keys), func(ctx context.Context, i int) (err error) {
+		r := newKeyRead(keys[i], o)
+		r.acceptsMissingKey = true
+		values[i], err = kp.get(ctx, via, r)
+		if isNotFound(err) && !isVerdict(err) {
 			return nil
 		}
 		return err

@@ -1,175 +1,164 @@
 package client
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"iter"
-	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/threshold"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// A rangeProver fetches range proofs, and verifies listed keys and values against them.
-type rangeProver struct{ c *Client }
+// A rangeProver proves the live keys of a range, and verifies their values.
+type rangeProver struct {
+	chooser     *proofChooser
+	checkpoints *checkpointAcceptor
+	values      *valueChecker
+	thresholds  *threshold.Set
 
-// provenRange implements Range for a client with verifier keys.
-func (rp *rangeProver) provenRange(ctx context.Context, o RangeOptions, yield func(*Entry) bool) error {
-	ctx, err := rp.c.startBoundedRead(ctx, o.Consistency)
+	answers  *answerProver
+	binary   *binaryProver
+	segments *segmentProver
+	times    *timeProver
+}
+
+// list implements Range for a client with verifier keys.
+func (rp *rangeProver) list(ctx context.Context, via sender, o RangeOptions, yield func(*Entry) bool) error {
+	via, err := rp.checkpoints.startBoundedRead(ctx, via, o.Consistency)
 	if err != nil {
 		return err
 	}
-	if !o.AsOfTime.IsZero() {
-		if size, err := rp.c.answers.sizeAt(ctx, o.AsOfTime, o.Consistency); size > 0 {
-			o.AsOfSeq, o.AsOfTime = new(size-1), time.Time{}
-		} else if !errors.Is(err, errNoStateProof) {
-			return err
-		}
-	}
 	if o.AsOfTime.IsZero() {
-		if err := rp.c.states.listRange(ctx, &o, yield); !errors.Is(err, errNoStateProof) {
-			return err
-		}
+		return rp.listPages(ctx, via, o, yield)
 	}
-	proof := CompleteOptions{Prefix: o.Prefix, Start: o.Start, End: o.End, PageSize: o.PageSize, AsOfSeq: o.AsOfSeq,
-		Consistency: o.Consistency}
-	if o.Reverse || !o.AsOfTime.IsZero() {
-		size, err := rp.provenSize(ctx, proof, o.AsOfTime)
+	return rp.chooser.plan(via, readRange, atTime).run(ctx, func(choice proofChoice) error {
+		if choice.proof == segmentProof {
+			return rp.listFromSegments(ctx, via, o, yield)
+		}
+		// A first answer turns the time into a seq, which all pages then share.
+		size, err := rp.answers.sizeAt(ctx, via, choice, o.AsOfTime, o.Consistency)
 		if err != nil || size == 0 {
 			return err
 		}
-		ctx, proof.AsOfSeq, proof.Consistency = withMinEntries(ctx, size), new(size-1), Consistency{}
-	}
-	if o.Reverse {
-		return rp.provenBackward(ctx, &o, proof, yield)
-	}
-	return rp.provenForward(ctx, &o, proof, yield)
+		o.AsOfSeq, o.AsOfTime = new(size-1), time.Time{}
+		return rp.listPages(ctx, via, o, yield)
+	})
 }
 
-// provenSize returns the ledger size as of which a range is proven. If the time asOf is not zero,
-// only entries at or before that time count. It returns 0 if the range cannot contain any key.
-func (rp *rangeProver) provenSize(ctx context.Context, proof CompleteOptions, asOf time.Time) (uint64, error) {
-	proof.PageSize = 1
-	for p, err := range rp.c.verifyRange(ctx, proof, false) {
-		switch {
-		case err != nil:
-			return 0, err
-		case asOf.IsZero():
-			return p.AsOf, nil
+// A rangePage is the proof that was chosen for the next page of a range.
+type rangePage struct {
+	choice proofChoice
+	state  *provenState // set if the proof is in the binary form
+}
+
+// provePage chooses the proof of a page, and fetches it unless it is a segment proof.
+func (rp *rangeProver) provePage(ctx context.Context, via sender, plan *proofPlan, r *stateproof.Request,
+	consistency Consistency) (page rangePage, err error) {
+	err = plan.run(ctx, func(choice proofChoice) (err error) {
+		page.choice = choice
+		if choice.isBinary() {
+			page.state, err = rp.binary.prove(ctx, via, choice, r, consistency)
 		}
-		size, err := rp.c.proveTimeBoundary(ctx, asOf, p.Checkpoint)
-		return min(size, p.AsOf), err
-	}
-	return 0, nil
+		return err
+	})
+	return page, err
 }
 
-// provenForward reads the keys of a range from its proofs, and their values from a list as of the
-// same entries.
-func (rp *rangeProver) provenForward(ctx context.Context, o *RangeOptions, proof CompleteOptions, yield func(*Entry) bool) error {
-	count := uint64(0)
-	for p, err := range rp.c.verifyRange(ctx, proof, false) {
+// listPages yields the entries of a range without AsOfTime. It chooses the proof for each page, because
+// the access key or the server can change during a long list. A segment proof is then used for the rest.
+func (rp *rangeProver) listPages(ctx context.Context, via sender, o RangeOptions, yield func(*Entry) bool) error {
+	whole := rangeOf(o.Prefix, o.Start, o.End)
+	if whole.end != "" && whole.start >= whole.end {
+		return nil
+	}
+	plan := rp.chooser.plan(via, readRange, pointOf(o.AsOfSeq, o.AsOfTime))
+	pageSize := min(cmp.Or(o.PageSize, defaultPageSize), stateproof.MaxLimit)
+	rest := stateproof.Range{Span: stateproof.Span{Start: []byte(whole.start), End: []byte(whole.end)}, Reverse: o.Reverse}
+	var ahead *prefetch[rangePage]
+	defer func() { ahead.stop() }()
+	for {
+		var page rangePage
+		var err error
+		rest.Limit = limitTo(pageSize, o.Limit)
+		if ahead != nil {
+			page, err = ahead.wait()
+		} else {
+			page, err = rp.provePage(ctx, via, plan, o.requestFor(rest), o.Consistency)
+		}
 		if err != nil {
 			return err
 		}
-		live := p.takeLive()
-		if o.Limit > 0 {
-			live = live[:min(uint64(len(live)), o.Limit-count)]
+		if !page.choice.isBinary() {
+			return rp.listFromSegments(ctx, via, o, yield)
 		}
-		for e, err := range rp.entriesOf(withMinEntries(ctx, p.AsOf), live, p.AsOf, !o.KeysOnly) {
-			if err != nil {
-				return err
-			}
-			e.Proven = p.proven()
-			count++
-			if !yield(e) || count == o.Limit {
-				return nil
-			}
+
+		s := page.state
+		var live []tlog.Record
+		var hasRest bool
+		if live, rest, hasRest, err = s.pageOf(rest); err != nil {
+			return invalidProof("leaf", "%w", err)
 		}
-	}
-	return nil
-}
-
-func (p *Complete) proven() Proven {
-	return Proven{Guarantee: Current, AsOf: p.AsOf, Checkpoint: p.Checkpoint}
-}
-
-// takeLive removes the deletes from p.Newest and returns the rest.
-func (p *Complete) takeLive() []tlog.Record {
-	p.Newest = slices.DeleteFunc(p.Newest, func(r tlog.Record) bool { return r.Op != tlog.OpPut })
-	return p.Newest
-}
-
-// entriesOf lists the entries that correspond to live. live holds the proven live records of a
-// range, as of the first asOf entries.
-func (rp *rangeProver) entriesOf(ctx context.Context, live []tlog.Record, asOf uint64, values bool) iter.Seq2[*Entry, error] {
-	list := RangeOptions{AsOfSeq: new(asOf - 1), Limit: uint64(len(live)), KeysOnly: !values}
-	if len(live) > 0 {
-		list.Start = string(live[0].Key)
-	}
-	return rp.c.checkedList(ctx, live, values, rp.c.listRange(ctx, list))
-}
-
-// maxBackwardBytes limits the values that provenBackward holds while it waits for their proof.
-const maxBackwardBytes = 16 << 20
-
-// provenBackward lists a range as of proof.AsOfSeq in descending order. Range proofs only run
-// forward, so it reads a page of the unverified list, proves the keys that the page spans, and
-// compares the two.
-func (rp *rangeProver) provenBackward(ctx context.Context, o *RangeOptions, proof CompleteOptions, yield func(*Entry) bool) error {
-	list := RangeOptions{Prefix: o.Prefix, Start: o.Start, End: o.End, AsOfSeq: proof.AsOfSeq, Limit: o.Limit,
-		PageSize: o.PageSize, Reverse: true, KeysOnly: o.KeysOnly}
-	var page []*Entry
-	held, count := 0, uint64(0)
-	for e, err := range rp.c.listRange(ctx, list) {
-		if err != nil {
+		reachesLimit := o.Limit > 0 && uint64(len(live)) >= o.Limit
+		if reachesLimit {
+			live = live[:o.Limit]
+		}
+		if !hasRest || reachesLimit || s.Size == 0 {
+			_, err := rp.yieldPage(ctx, via, s, live, &o, yield)
 			return err
 		}
-		page, held, count = append(page, e), held+len(e.Value), count+1
-		holdsTooMuch := rp.c.opts.thresholds.IsReached("client.maxBackwardBytes", held, maxBackwardBytes)
-		if uint64(len(page)) < proof.pageSize() && !holdsTooMuch && count != o.Limit {
-			continue
+
+		// From here on, o selects the entries after this page, in the same state.
+		o.Start, o.End = string(rest.Start), string(rest.End)
+		o.AsOfSeq, o.Consistency = new(s.Size-1), Consistency{}
+		o.Limit -= min(o.Limit, uint64(len(live)))
+		if o.ReadAhead && o.Limit == 0 {
+			rest.Limit = pageSize
+			next := o.requestFor(rest)
+			ahead = startPrefetch(ctx, func(ctx context.Context) (rangePage, error) {
+				return rp.provePage(ctx, via, plan, next, Consistency{})
+			})
 		}
-		proof.Start = e.Key
-		if more, err := rp.yieldBackward(ctx, page, proof, !o.KeysOnly, yield); !more || count == o.Limit {
+		if wantsMore, err := rp.yieldPage(ctx, via, s, live, &o, yield); !wantsMore {
 			return err
 		}
-		page, held, proof.End = nil, 0, e.Key
 	}
-	proof.Start = o.Start
-	_, err := rp.yieldBackward(ctx, page, proof, !o.KeysOnly, yield)
-	return err
 }
 
-// yieldBackward verifies that page holds exactly the live keys of a range, in descending order, and
-// then yields them. It reports whether the caller wants more.
-func (rp *rangeProver) yieldBackward(ctx context.Context, page []*Entry, proof CompleteOptions, values bool,
-	yield func(*Entry) bool) (more bool, _ error) {
-	left := page
-	for p, err := range rp.c.verifyRange(ctx, proof, false) {
+// requestFor returns the request for one page of the range.
+func (o *RangeOptions) requestFor(page stateproof.Range) *stateproof.Request {
+	r := &stateproof.Request{Values: !o.KeysOnly, Ranges: []stateproof.Range{page}}
+	if o.AsOfSeq != nil {
+		r.AsOf = *o.AsOfSeq + 1
+	}
+	return r
+}
+
+// yieldPage yields the entries of the live records that s proves. It reports whether the caller wants more.
+func (rp *rangeProver) yieldPage(ctx context.Context, via sender, s *provenState, live []tlog.Record, o *RangeOptions,
+	yield func(*Entry) bool) (wantsMore bool, _ error) {
+	listRun := func(run []tlog.Record) iter.Seq2[*Entry, error] {
+		return rp.entriesOf(ctx, via, run, s.Size, !o.KeysOnly)
+	}
+	for e, err := range s.entriesOf(live, !o.KeysOnly, !o.Reverse, listRun) {
 		if err != nil {
 			return false, err
 		}
-		if p.AsOf != *proof.AsOfSeq+1 { // The caller replaced the pin concurrently.
-			return false, invalidProof("document", "proof is as of %d entries, want %d", p.AsOf, *proof.AsOfSeq+1)
-		}
-		for _, r := range p.takeLive() {
-			if len(left) == 0 {
-				return false, invalidProof("record", "list omits key %.100q", r.Key)
-			}
-			if err := rp.c.checkEntry(ctx, left[len(left)-1], &r, values); err != nil {
-				return false, err
-			}
-			left[len(left)-1].Proven = p.proven()
-			left = left[:len(left)-1]
-		}
-	}
-	if len(left) > 0 {
-		return false, invalidProof("record", "listed key %.100q is proven to have no value", left[0].Key)
-	}
-	for _, e := range page {
+		e.Proven = s.proven
 		if !yield(e) {
 			return false, nil
 		}
 	}
 	return true, nil
+}
+
+// entriesOf lists the entries that correspond to live. live holds the proven live records of a
+// range, as of the first asOf entries.
+func (rp *rangeProver) entriesOf(ctx context.Context, via sender, live []tlog.Record, asOf uint64, values bool) iter.Seq2[*Entry, error] {
+	list := RangeOptions{AsOfSeq: new(asOf - 1), Limit: uint64(len(live)), KeysOnly: !values}
+	if len(live) > 0 {
+		list.Start = string(live[0].Key)
+	}
+	return rp.values.checkedList(ctx, via, live, values, via.listRange(ctx, list))
 }

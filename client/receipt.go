@@ -16,7 +16,25 @@ import (
 
 // A writeChecker sends the writes of a client with verifier keys, and verifies their receipts and
 // rejections.
-type writeChecker struct{ c *Client }
+type writeChecker struct {
+	via         sender // of the requests for proofs
+	chooser     *proofChooser
+	checkpoints *checkpointAcceptor
+	own         *ownWrites
+	values      *valueChecker
+
+	inclusion *inclusionProver
+	answers   *answerProver
+	states    *stateProver
+	binary    *binaryProver
+	versions  *keyProver
+	feeds     *feedProver
+}
+
+// planConditions returns the plan for the proofs of the versions on which a write depends.
+func (wc *writeChecker) planConditions() *proofPlan {
+	return wc.chooser.plan(wc.via, readKey, atSeq).allowingInclusion(false)
+}
 
 // A requestedOp is an operation that a client with verifier keys has sent.
 type requestedOp struct {
@@ -79,7 +97,7 @@ func (wc *writeChecker) checkReceipt(ctx context.Context, w pendingWrite, op *re
 	if record, err := op.appendRecord(nil, r.Seq, r.Time, r.Principal); err != nil || merkle.LeafHash(record) != r.LeafHash {
 		return invalidProof("record", "entry %d does not match the request", r.Seq)
 	}
-	if err := wc.c.own.checkPrincipal(r.Principal, false); err != nil {
+	if err := wc.own.checkPrincipal(r.Principal, false); err != nil {
 		return err
 	}
 	r.Repeated, err = wc.checkNew(ctx, w, []requestedOp{*op}, r.Seq)
@@ -97,54 +115,58 @@ func (wc *writeChecker) checkNew(ctx context.Context, w pendingWrite, ops []requ
 			return false, invalidProof("record", "entry %d cannot succeed version %d", first, condition.seq)
 		}
 	}
-	if first < w.known && w.mayRepeat && !wc.c.own.hasReceipt(first) {
+	if first < w.known && w.mayRepeat && !wc.own.hasReceipt(first) {
 		if err := wc.proveRepeated(ctx, &withoutChecks(ops)[0].record, first); err != nil {
 			return false, err
 		}
-		w.known = min(w.known, wc.c.own.knownSize()) // A failover voids receipts.
+		w.known = min(w.known, wc.own.knownSize()) // A failover voids receipts.
 	}
-	if repeated, err = wc.c.own.claimSeq(w, first); err == nil {
+	if repeated, err = wc.own.claimSeq(w, first); err == nil {
 		return repeated, nil
 	}
 	// A failover or a restore may have reassigned the seq, which the ledger's checkpoint then shows.
-	pinned := wc.c.Pin().Size
-	if _, fetchErr := wc.c.Checkpoint(ctx); fetchErr != nil && !IsCode(fetchErr, CodeNoRoute) {
+	pinned := wc.checkpoints.history.pinned().Size
+	if _, fetchErr := wc.checkpoints.fetchPublished(ctx, wc.via); fetchErr != nil && !IsCode(fetchErr, CodeNoRoute) {
 		return false, fmt.Errorf("checking the receipt of entry %d: %w", first, fetchErr)
 	}
-	if first < pinned || wc.c.own.receiptSize() > 0 {
+	if first < pinned || wc.own.receiptSize() > 0 {
 		return repeated, err
 	}
 	w.known = 0
-	_, err = wc.c.own.claimSeq(w, first)
+	_, err = wc.own.claimSeq(w, first)
 	return false, err
 }
 
 // proveRepeated proves that entry seq, which existed before the write, is the requested one. The
 // ciphertext of an encrypted value cannot be predicted, so only its key is compared.
 func (wc *writeChecker) proveRepeated(ctx context.Context, want *tlog.Record, seq uint64) error {
-	e, err := wc.c.proveClaim(ctx, Claim{Key: string(want.Key), Seq: &seq}, Consistency{})
+	e, err := wc.inclusion.proveClaim(ctx, wc.via, Claim{Key: string(want.Key), Seq: &seq}, Consistency{})
 	if err == nil && (e.Record.Op != want.Op || (!verify.IsEncrypted(&e.Record) && e.Record.ValueHash != want.ValueHash)) {
 		return invalidProof("record", "entry %d does not match the request", seq)
 	}
 	return err
 }
 
-// writeOne sends a put or delete. If prove is set, it asks for a proof with the receipt. A client
-// with verifier keys checks the receipt. If that fails, the outcome is unknown, because only the
-// server claims that the write was applied.
-func (wc *writeChecker) writeOne(ctx context.Context, r *call, request BatchOp, callersKey, prove bool) (out Receipt, err error) {
+// writeOne makes the call of a put or delete. If prove is set, it asks for a proof with the receipt.
+func (c *Client) writeOne(ctx context.Context, r *call, request BatchOp, callersKey, prove bool) (Receipt, error) {
 	if err := checkSubject(request.Subject); err != nil {
 		return Receipt{}, err
 	}
-	attempts := wc.c.beginWriteCall(ctx, r.key, !callersKey)
-	defer func() { err = attempts.end(err) }()
+	attempts := c.beginWriteCall(ctx, r.key, !callersKey)
+	out, err := c.writes.writeOne(ctx, attempts, r, request, prove)
+	return out, attempts.end(err)
+}
+
+// writeOne sends a put or delete. A client with verifier keys checks the receipt. If that fails, the
+// outcome is unknown, because only the server claims that the write was applied.
+func (wc *writeChecker) writeOne(ctx context.Context, attempts *writeCall, r *call, request BatchOp, prove bool) (out Receipt, err error) {
 	r.wantsPortable = prove
-	if !wc.c.verifiesReads() {
+	if !wc.checkpoints.verifiesReads() {
 		sent := attempts.send(ctx, *r, request.Key, !prove)
 		return sent.receipt, sent.err
 	}
 	request.ContentType = inHeader(request.ContentType)
-	w, ops := wc.c.own.beginWrite(r.key, callersKey), []requestedOp{newRequestedOp(&request)}
+	w, ops := wc.own.beginWrite(r.key, !attempts.isGenerated), []requestedOp{newRequestedOp(&request)}
 	if r.upload != nil {
 		r.upload.hashes = true
 	}
@@ -160,7 +182,7 @@ func (wc *writeChecker) writeOne(ctx context.Context, r *call, request BatchOp, 
 	if r.upload != nil {
 		var whole bool
 		if ops[0].record.ValueSize, ops[0].record.ValueHash, whole = r.upload.sentValue(); !whole {
-			return Receipt{}, wc.c.own.unknownOutcome(w, invalidProof("value", "the receipt arrived before the whole value was sent"))
+			return Receipt{}, wc.own.unknownOutcome(w, invalidProof("value", "the receipt arrived before the whole value was sent"))
 		}
 	}
 	ops[0].isInherited = ops[0].canInherit && out.Encrypted
@@ -169,16 +191,16 @@ func (wc *writeChecker) writeOne(ctx context.Context, r *call, request BatchOp, 
 	}
 	if err == nil && out.Proof != "" {
 		if err = wc.proveReceipt(ctx, &ops[0], &out, proofs); err != nil {
-			wc.c.own.forgetReceipt(out.Seq, out.Repeated)
+			wc.own.forgetReceipt(out.Seq, out.Repeated)
 		}
 	}
 	if err != nil {
-		return Receipt{}, wc.c.own.unknownOutcome(w, proofRequestError("proving the write", err))
+		return Receipt{}, wc.own.unknownOutcome(w, proofRequestError("proving the write", err))
 	}
 	if prove && out.Proof == "" && out.Unproven == "" {
 		out.Unproven = "the server sent no proof"
 	}
-	wc.c.own.recordWrite(ops, out.Seq, out.Time)
+	wc.own.recordWrite(ops, out.Seq, out.Time)
 	return out, nil
 }
 
@@ -195,12 +217,15 @@ func (wc *writeChecker) proveReceipt(ctx context.Context, op *requestedOp, out *
 	if e.Leaf != out.LeafHash {
 		return invalidProof("record", "receipt does not match the record of entry %d", out.Seq)
 	}
-	if hashes, err := verify.ParseHashes(proofs.Consistency); err != nil {
+	hashes, err := verify.ParseHashes(proofs.Consistency)
+	if err != nil {
 		return invalidProof("history", "%w", err)
-	} else if len(hashes) > 0 {
-		ctx = withConsistencyProof(ctx, proofs.view.pin, e.Checkpoint.Size, hashes)
 	}
-	if err := wc.c.acceptEvidence(ctx, e); err != nil {
+	via := wc.via
+	if len(hashes) > 0 {
+		via = via.withConsistencyProof(proofs.view.pin, e.Checkpoint.Size, hashes)
+	}
+	if err := wc.inclusion.acceptEvidence(ctx, via, e); err != nil {
 		return err
 	}
 	if e.proof != p { // A newer proof replaced the receipt's.
@@ -208,7 +233,7 @@ func (wc *writeChecker) proveReceipt(ctx context.Context, op *requestedOp, out *
 			return err
 		}
 	}
-	if err := wc.c.own.checkPrincipal(out.Principal, !out.Repeated); err != nil {
+	if err := wc.own.checkPrincipal(out.Principal, !out.Repeated); err != nil {
 		return err
 	}
 	out.Unproven = ""
@@ -220,8 +245,8 @@ func (wc *writeChecker) proveReceipt(ctx context.Context, op *requestedOp, out *
 // first. A record does not contain its condition, so a proxy could otherwise remove it unnoticed.
 // The same holds for the amount of an add. proofs must be verified.
 func (wc *writeChecker) proveConditions(ctx context.Context, ops []requestedOp, first uint64, under tlog.Checkpoint, proofs *writeProofs) (_ Proven, err error) {
-	proven := Proven{Guarantee: Included, Checkpoint: under}
-	if wc.c.opts.InclusionOnly {
+	proven := using(inclusionProof).proven(0, under)
+	if wc.planConditions().settlesForInclusion() {
 		return proven, nil
 	}
 	if proven.Signed, err = wc.proveRangeChecks(ctx, ops, first); err != nil {
@@ -246,8 +271,8 @@ func (wc *writeChecker) proveConditions(ctx context.Context, ops []requestedOp, 
 		if len(before) > 0 {
 			s, before = &before[0], before[1:]
 		} else if first > 0 {
-			if s, err = wc.c.versions.proveSelected(ctx, string(op.record.Key), AsOfSeq(first-1), Consistency{}, false); err != nil {
-				return Proven{Guarantee: Included, Checkpoint: under}, err
+			if s, err = wc.versions.proveSelected(ctx, wc.via, string(op.record.Key), AsOfSeq(first-1), Consistency{}); err != nil {
+				return using(inclusionProof).proven(0, under), err
 			}
 		}
 		if holds := op.condition.holds(s.record); !holds && op.isCheck {
@@ -256,7 +281,7 @@ func (wc *writeChecker) proveConditions(ctx context.Context, ops []requestedOp, 
 			return proven, invalidProof("record", "entry %d was appended although its condition did not hold", first+uint64(len(withoutChecks(ops[:i]))))
 		}
 		if op.add.readsLedger() {
-			if err := wc.c.versions.proveSum(ctx, op.add, s.record); err != nil {
+			if err := wc.proveSum(ctx, op.add, s.record); err != nil {
 				return proven, err
 			}
 		}
@@ -287,10 +312,13 @@ func (wc *writeChecker) proveDependentKeys(ctx context.Context, ops []requestedO
 	if len(keys) < 2 || size == 0 {
 		return nil, nil
 	}
-	found, err := wc.c.states.selectKeys(ctx, keys, stateproof.Request{AsOf: size}, Consistency{})
-	if errors.Is(err, errNoStateProof) {
-		return nil, nil
-	}
+	var found keySelection
+	err := wc.planConditions().run(ctx, func(choice proofChoice) (err error) {
+		if choice.isBinary() {
+			found, err = wc.binary.selectKeys(ctx, wc.via, choice, keys, stateproof.Request{AsOf: size}, Consistency{})
+		}
+		return err
+	})
 	return found.selections, err
 }
 
@@ -304,7 +332,7 @@ func (wc *writeChecker) proveBatch(ctx context.Context, w pendingWrite, requeste
 		isCommitted, err = acceptCommitments(ops, inHeader(w.idempotencyKey))
 	}
 	for i := 0; all && i < len(ops) && err == nil; i++ {
-		err = errors.Join(ops[i].checkStored(r.Time), wc.c.own.checkPrincipal(ops[i].stored.Principal, !r.Repeated))
+		err = errors.Join(ops[i].checkStored(r.Time), wc.own.checkPrincipal(ops[i].stored.Principal, !r.Repeated))
 	}
 	if all && err == nil {
 		hasAdds := r.Balances != ""

@@ -113,8 +113,8 @@ func (a *requestedAdd) checkSum(before operand) error {
 }
 
 // proveSum is checkSum for an add that follows the proven version r, which may be nil.
-func (kp *keyProver) proveSum(ctx context.Context, a *requestedAdd, r *tlog.Record) error {
-	before, err := kp.proveOperand(ctx, r, new(big.Int).Sub(a.balance, a.steps[0].Amount))
+func (wc *writeChecker) proveSum(ctx context.Context, a *requestedAdd, r *tlog.Record) error {
+	before, err := wc.proveOperand(ctx, r, new(big.Int).Sub(a.balance, a.steps[0].Amount))
 	if err != nil {
 		return err
 	}
@@ -123,7 +123,7 @@ func (kp *keyProver) proveSum(ctx context.Context, a *requestedAdd, r *tlog.Reco
 
 // proveOperand returns the operand of the proven version r. It reads the value unless that is the
 // canonical form of guess. Both may be nil.
-func (kp *keyProver) proveOperand(ctx context.Context, r *tlog.Record, guess *big.Int) (operand, error) {
+func (wc *writeChecker) proveOperand(ctx context.Context, r *tlog.Record, guess *big.Int) (operand, error) {
 	switch value := []byte(decimalOrEmpty(guess)); {
 	case !isLive(r):
 		return zeroOperand(), nil
@@ -132,7 +132,7 @@ func (kp *keyProver) proveOperand(ctx context.Context, r *tlog.Record, guess *bi
 	case sha256.Sum256(value) == r.ValueHash:
 		return parseOperand(value, false), nil
 	}
-	v, err := kp.fetchValue(ctx, r, Consistency{})
+	v, err := wc.values.fetchValue(ctx, wc.via, r, valueOptions{})
 	if err != nil {
 		return operand{}, err
 	}
@@ -146,8 +146,8 @@ func isAboutBalance(err error) bool {
 
 // justifyAddRejection reports whether the ledger rejects the add with the code of e if the key's
 // newest version before the batch is r. If so, it replaces the claims of e with the proven ones.
-func (kp *keyProver) justifyAddRejection(ctx context.Context, e *Error, a *requestedAdd, r *tlog.Record) (bool, error) {
-	x, err := kp.proveOperand(ctx, r, e.Balance)
+func (wc *writeChecker) justifyAddRejection(ctx context.Context, e *Error, a *requestedAdd, r *tlog.Record) (bool, error) {
+	x, err := wc.proveOperand(ctx, r, e.Balance)
 	if err != nil {
 		return false, err
 	}

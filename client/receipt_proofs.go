@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
-	"errors"
 	"slices"
 	"sync"
 
@@ -34,15 +33,21 @@ func (wc *writeChecker) modeFor(ctx context.Context, ops []requestedOp, prove bo
 	if !prove {
 		return proveEncrypted
 	}
-	if wc.c.opts.InclusionOnly || len(dependentKeys(ops)) == 0 {
+	if len(dependentKeys(ops)) == 0 {
 		return proveEntries
 	}
-	if path, err := wc.c.access.path(ctx); err != nil { // The write does not depend on it.
+	choice, err := wc.planConditions().choose(ctx)
+	switch {
+	case err != nil:
+		// The write does not depend on the choice. Its conditions get proofs of their own afterwards.
 		return proveEntries
-	} else if path.usesAnswers {
+	case choice.proof == signedAnswer:
 		return proveSigned
+	case choice.proof == stateProof:
+		return proveState
+	default:
+		return proveEntries
 	}
-	return proveState
 }
 
 // writeProofs is the proofs in the response to one write, or to a list whose writes share them.
@@ -81,18 +86,24 @@ func (c *Client) requestProofs(r *call) *writeProofs {
 	return p
 }
 
-// verify verifies the proofs, unless another write has done so.
-func (p *writeProofs) verify(ctx context.Context, c *Client) (err error) {
+// verifyAttached verifies the proofs that came with a receipt, unless another write has done so.
+func (wc *writeChecker) verifyAttached(ctx context.Context, p *writeProofs) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	var entries, keys *provenState
 	if len(p.Answer) == 0 {
 		return nil
 	}
-	if entries, err = c.answers.verify(ctx, p.Answer, heldView{pin: p.view.pin}, nil, p.mode == proveSigned); err == nil && len(p.State) > 0 {
-		keys, _, err = c.states.verify(ctx, p.State, p.view)
+	want := expectedAnswer{
+		view:          heldView{pin: p.view.pin},
+		takesQuestion: p.mode == proveSigned,
+		hasConsent:    wc.chooser.signedAnswers.Load(),
 	}
-	if err != nil && err != errViewChanged && !errors.Is(err, errRetiredSigner) {
+	entries, err := wc.answers.verify(ctx, wc.via, p.Answer, want)
+	var keys *provenState
+	if err == nil && len(p.State) > 0 {
+		keys, _, err = wc.states.verify(ctx, wc.via, p.State, p.view)
+	}
+	if err != nil && !isOutdatedOnArrival(err) { // The client asks again for what an outdated proof had.
 		return err
 	}
 	p.Answer, p.entries, p.keys = nil, entries, keys
@@ -149,7 +160,7 @@ const maxIncludedBytes = 4 << 20
 // that those puts were stored encrypted, with the requested value and subject. It returns a checkpoint
 // that covers the records, and modifies the slice.
 func (wc *writeChecker) proveStored(ctx context.Context, p *writeProofs, ops []appendedOp, all bool) (under tlog.Checkpoint, err error) {
-	if err := p.verify(ctx, wc.c); err != nil {
+	if err := wc.verifyAttached(ctx, p); err != nil {
 		return under, err
 	}
 	ops = slices.DeleteFunc(ops, func(op appendedOp) bool { return !all && !op.isEncrypted() })
@@ -180,13 +191,13 @@ func (wc *writeChecker) fetchEntries(ctx context.Context, ops []appendedOp) (*pr
 	var r stateproof.AnswerRequest
 	size := 0
 	for _, op := range ops[:min(len(ops), stateproof.MaxLimit)] {
-		if wc.c.opts.thresholds.IsReached("client.maxIncludedBytes", size, maxIncludedBytes) {
+		if wc.via.d.opts.thresholds.IsReached("client.maxIncludedBytes", size, maxIncludedBytes) {
 			break
 		}
 		r.Included = stateproof.AppendSeq(r.Included, op.seq)
 		size += int(op.record.ValueSize)
 	}
-	return wc.c.answers.exchange(ctx, r, Consistency{})
+	return wc.answers.proveEntries(ctx, wc.via, r)
 }
 
 // checkStoredValue compares a put with its stored record, which s proves.
@@ -201,7 +212,7 @@ func (wc *writeChecker) checkStoredValue(ctx context.Context, op appendedOp, s *
 	if err != nil {
 		return err
 	}
-	v, err := wc.c.versions.readSelected(ctx, &selection{record: r, content: c}, Consistency{})
+	v, err := wc.values.readSelected(ctx, wc.via, &selection{record: r, content: c}, valueOptions{})
 	if err == nil && !v.Erased && ((v.Subject != op.subject && !op.isInherited) || sha256.Sum256(v.Data) != want.ValueHash) {
 		return invalidProof("value", "entry %d has another value or subject than the request", r.Seq)
 	}

@@ -35,7 +35,7 @@ func (wc *writeChecker) justifyRejection(ctx context.Context, e *Error, op *requ
 	case e.Code == CodePreconditionFailed:
 		return !op.condition.holds(r), nil
 	case op.add != nil:
-		return wc.c.versions.justifyAddRejection(ctx, e, op.add, r)
+		return wc.justifyAddRejection(ctx, e, op.add, r)
 	}
 	return isNotFound(e) && op.record.Op == tlog.OpDelete && !isLive(r), nil
 }
@@ -56,11 +56,11 @@ func (wc *writeChecker) sendChecked(ctx context.Context, w pendingWrite, ops []r
 	err := wc.checkRejection(ctx, send(), ops, since)
 	unknown := errors.As(err, new(*OutcomeUnknownError))
 	if repeatable && errors.Is(err, errRejectionOutdated) {
-		since = wc.c.own.knownSize()
+		since = wc.own.knownSize()
 		err = wc.checkRejection(ctx, send(), ops, since)
 	}
 	if err != nil && (unknown || isVerdict(err) || errors.As(err, new(*OutcomeUnknownError))) {
-		return wc.c.own.unknownOutcome(w, err)
+		return wc.own.unknownOutcome(w, err)
 	}
 	return err
 }
@@ -70,7 +70,7 @@ func (wc *writeChecker) sendChecked(ctx context.Context, w pendingWrite, ops []r
 // statement. Otherwise, the key's state at any ledger size >= since can justify it.
 func (wc *writeChecker) checkRejection(ctx context.Context, err error, ops []requestedOp, since uint64) error {
 	rejection, ok := errors.AsType[*Error](err)
-	if !ok || !isAboutKey(err) || wc.c.opts.InclusionOnly {
+	if !ok || !isAboutKey(err) || wc.planConditions().settlesForInclusion() {
 		return err
 	}
 	i := 0
@@ -96,12 +96,13 @@ func (wc *writeChecker) proveRejection(ctx context.Context, rejection *Error, op
 		return wc.proveRangeRejection(ctx, rejection, op)
 	}
 	key := string(op.record.Key)
-	s, err := wc.c.versions.proveSelected(ctx, key, Selector{}, Consistency{}, false)
+	s, err := wc.versions.proveSelected(ctx, wc.via, key, Selector{}, Consistency{})
 	if err != nil {
 		return err
 	}
 	state := s.record
-	w := &versionWalk{c: wc.c, key: key, limit: 64, proven: s.proven}
+	w := wc.versions.newVersionWalk(wc.via, wc.chooser.plan(wc.via, readHistory, atSeq), key, 64)
+	w.proven = s.proven
 	if state != nil {
 		w.rest = state.Seq
 	}
@@ -116,7 +117,7 @@ func (wc *writeChecker) proveRejection(ctx context.Context, rejection *Error, op
 		}
 		if op.add != nil { // Skip to the version that the server names.
 			seq := min(state.Seq-1, max(rejection.Seq, since-1))
-			if s, err = wc.c.versions.proveSelected(ctx, key, AsOfSeq(seq), Consistency{}, false); err != nil {
+			if s, err = wc.versions.proveSelected(ctx, wc.via, key, AsOfSeq(seq), Consistency{}); err != nil {
 				return err
 			}
 			state = s.record

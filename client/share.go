@@ -40,9 +40,11 @@ type sharing struct {
 	nextPin atomic.Uint64
 }
 
-// canShare reports whether a call may use a request that lacks the values of ctx.
-func (d *dispatcher) canShare(ctx context.Context) bool {
-	return !d.opts.NoSharing && localOf(ctx) == nil && ctx.Value(requiredPositionKey{}) == nil && httptrace.ContextClientTrace(ctx) == nil
+// canShare reports whether a call may use a request that has neither the rules of its sender nor the
+// values of ctx.
+func (via sender) canShare(ctx context.Context) bool {
+	hasRules := via.local != nil || via.position != ""
+	return !via.d.opts.NoSharing && !hasRules && httptrace.ContextClientTrace(ctx) == nil
 }
 
 // hasCallHeader reports whether h has a header that changes the meaning of a single read or write.

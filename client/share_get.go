@@ -10,8 +10,8 @@ import (
 
 // getShared is getUnverified, but shares a request with concurrent reads of the newest version.
 func (c *Client) getShared(ctx context.Context, key string, o GetOptions) (*Value, error) {
-	if o.Version != (Selector{}) || o.MaxStaleness != 0 || !c.canShare(ctx) {
-		return c.getUnverified(ctx, key, o)
+	if o.Version != (Selector{}) || o.MaxStaleness != 0 || !c.direct().canShare(ctx) {
+		return c.direct().getUnverified(ctx, key, o)
 	}
 	s := &c.sharing.gets
 	if o.Stale {
@@ -21,11 +21,11 @@ func (c *Client) getShared(ctx context.Context, key string, o GetOptions) (*Valu
 		if len(keys) > 1 {
 			return c.fetchReadableValues(ctx, keys, o)
 		}
-		v, err := c.getUnverified(ctx, keys[0], o)
+		v, err := c.direct().getUnverified(ctx, keys[0], o)
 		return []*Value{v}, err
 	})
 	if v == nil && err == nil {
-		return c.getUnverified(ctx, key, o)
+		return c.direct().getUnverified(ctx, key, o)
 	}
 	return v, err
 }
@@ -33,7 +33,7 @@ func (c *Client) getShared(ctx context.Context, key string, o GetOptions) (*Valu
 // fetchReadableValues returns what Get returns for each key. An element is nil if the response
 // omits its key or value, or if Get may return an error, whose details a list lacks.
 func (d *dispatcher) fetchReadableValues(ctx context.Context, keys []string, o GetOptions) ([]*Value, error) {
-	page, err := d.fetchKeyPage(ctx, d.firstRequestOf(keys), o, true)
+	page, err := d.direct().fetchKeyPage(ctx, d.firstRequestOf(keys), o, true)
 	if err != nil {
 		return nil, err
 	}
@@ -58,13 +58,13 @@ func (e *Entry) matchesLeaf() bool {
 // readNewestState returns the newest state, with the values of a prefix of keys. The prefix may be
 // empty or complete. Concurrent calls share a request.
 func (c *Client) readNewestState(ctx context.Context, keys []string) (*Values, error) {
-	if !c.canShare(ctx) {
-		return c.fetchValues(ctx, keys, GetOptions{})
+	if !c.direct().canShare(ctx) {
+		return c.direct().fetchValues(ctx, keys, GetOptions{})
 	}
 	// Counting a key as this many bytes limits the keys of a request too.
 	const keyBytes = maxSharedBytes / maxSharedCalls
 	return c.sharing.txReads.do(ctx, slices.Clone(keys), len(keys)*keyBytes, func(ctx context.Context, lists [][]string) ([]*Values, error) {
-		state, err := c.fetchValues(ctx, slices.Concat(lists...), GetOptions{})
+		state, err := c.direct().fetchValues(ctx, slices.Concat(lists...), GetOptions{})
 		if err != nil {
 			return nil, err
 		}

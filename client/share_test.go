@@ -170,17 +170,23 @@ func TestCallsThatCannotShare(t *testing.T) {
 	for name, tt := range map[string]struct {
 		o    Options
 		ctx  context.Context
+		via  sender
 		want bool
 	}{
-		"a plain call":      {Options{Header: http.Header{"User-Agent": {"x"}}}, plain, true},
-		"NoSharing":         {Options{NoSharing: true}, plain, false},
-		"a default subject": {Options{Header: http.Header{"x-scribe-subject": {"ann"}}}, plain, false},
-		"a position":        {Options{}, withRequiredPosition(plain, "1-00"), false},
-		"a local read":      {Options{}, new(localRead).attachTo(plain), false},
-		"a trace":           {Options{}, httptrace.WithClientTrace(plain, new(httptrace.ClientTrace)), false},
+		"a plain call":      {Options{Header: http.Header{"User-Agent": {"x"}}}, plain, sender{}, true},
+		"NoSharing":         {Options{NoSharing: true}, plain, sender{}, false},
+		"a default subject": {Options{Header: http.Header{"x-scribe-subject": {"ann"}}}, plain, sender{}, false},
+		"a position":        {Options{}, plain, sender{position: "1-00"}, false},
+		"a local read":      {Options{}, plain, sender{local: new(localRead)}, false},
+		"a trace":           {Options{}, httptrace.WithClientTrace(plain, new(httptrace.ClientTrace)), sender{}, false},
 	} {
-		if c, err := New(nil, tt.o); err != nil || c.canShare(tt.ctx) != tt.want {
-			t.Errorf("%s: canShare is not %t, or %v", name, tt.want, err)
+		c, err := New(nil, tt.o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		tt.via.d = &c.dispatcher
+		if tt.via.canShare(tt.ctx) != tt.want {
+			t.Errorf("%s: canShare is not %t", name, tt.want)
 		}
 	}
 }

@@ -56,7 +56,7 @@ func (r writeResult) isRejection() bool {
 // shareWrite sends r, which is a batch or a write of key, together with others if it is eligible and small.
 func (c *Client) shareWrite(ctx context.Context, r *call, key string, isEligible bool) writeResult {
 	size := len(key) + len(r.body) + len(r.key) + len(r.header["Content-Type"])
-	if !isEligible || size > maxSharedValueBytes || !r.isListable() || !c.canShare(ctx) || r.checkSendable(ctx) != nil {
+	if !isEligible || size > maxSharedValueBytes || !r.isListable() || !c.direct().requiring(r.position).canShare(ctx) || r.checkSendable(ctx) != nil {
 		return c.sendUnlisted(ctx, r)
 	}
 	s := &c.sharing.writes

@@ -96,10 +96,10 @@ func (c *Client) statementVersions(ctx context.Context, key string, o StatementO
 	}
 	if !c.verifiesReads() {
 		list.Filter = &Filter{To: o.To}
-		return c.listHistory(ctx, key, list)
+		return c.direct().listHistory(ctx, key, list)
 	}
 	if !o.To.IsZero() { // A filter would read all later versions.
-		s, err := c.versions.proveSelected(ctx, key, AsOfTime(o.To.Add(-time.Nanosecond)), Consistency{}, false)
+		s, err := c.versions.proveSelected(ctx, c.direct(), key, AsOfTime(o.To.Add(-time.Nanosecond)), Consistency{})
 		if err != nil {
 			return failedList(err)
 		}
@@ -109,7 +109,9 @@ func (c *Client) statementVersions(ctx context.Context, key string, o StatementO
 		}
 		list.Before = new(min(end, *cmp.Or(o.Before, &end)))
 	}
-	return listOf(func(yield func(*Entry) bool) error { return c.versions.completeHistory(ctx, key, list, yield) })
+	return listOf(func(yield func(*Entry) bool) error {
+		return c.versions.completeHistory(ctx, c.direct(), key, list, yield)
+	})
 }
 
 func (l *StatementLine) setAmount(preceding *big.Int) {

@@ -38,7 +38,7 @@ func (c *Client) addOthers(ctx context.Context, lines []*StatementLine) error {
 	} else if err != nil {
 		return err
 	}
-	path, err := c.access.path(ctx)
+	own, err := c.access.prove(ctx, c.direct())
 	if err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ func (c *Client) addOthers(ctx context.Context, lines []*StatementLine) error {
 		l.Incomplete = l.Entry.Batch.Count > maxStatementBatch
 		for _, seq := range l.otherSeqs() {
 			switch e := entries[seq]; {
-			case e == nil && c.verifiesReads() && path.prefixes == nil:
+			case e == nil && c.verifiesReads() && own.prefixes == nil:
 				return invalidProof("record", "the batch of entry %d lacks entry %d", l.Seq, seq)
 			case e == nil:
 			case !e.Time.Equal(l.Time) || e.Principal != l.Entry.Principal:
@@ -67,11 +67,11 @@ func (c *Client) fetchIncluded(ctx context.Context, seqs []uint64) (map[uint64]*
 	for _, seq := range seqs {
 		r.Included = stateproof.AppendSeq(r.Included, seq)
 	}
-	exchange := c.exchangeUnverified
+	fetch := fetchEntriesUnverified
 	if c.verifiesReads() {
-		exchange = c.answers.exchange
+		fetch = c.answers.proveEntries
 	}
-	s, err := exchange(ctx, r, Consistency{})
+	s, err := fetch(ctx, c.direct(), r)
 	if err != nil {
 		return nil, err
 	}
@@ -98,16 +98,15 @@ func (c *Client) fetchIncluded(ctx context.Context, seqs []uint64) (map[uint64]*
 		}
 		entries[seq] = e
 		if c.verifiesReads() {
-			e.Proven = Proven{Guarantee: Included, Checkpoint: s.proven.Checkpoint}
+			e.Proven = using(inclusionProof).proven(0, s.proven.Checkpoint)
 		}
 	}
 	return entries, nil
 }
 
-// exchangeUnverified is like answerProver.exchange without a question, but trusts the checkpoint and
-// does not pin it.
-func (c *Client) exchangeUnverified(ctx context.Context, r stateproof.AnswerRequest, consistency Consistency) (*provenState, error) {
-	a, err := c.do(ctx, answerCall(&r, consistency))
+// fetchEntriesUnverified is like answerProver.proveEntries, but trusts the checkpoint and does not pin it.
+func fetchEntriesUnverified(ctx context.Context, via sender, r stateproof.AnswerRequest) (*provenState, error) {
+	a, err := via.do(ctx, answerCall(&r, Consistency{}))
 	if err != nil {
 		return nil, explainOlderNode(err)
 	}

@@ -98,7 +98,7 @@ func (c *Client) erase(ctx context.Context, s Subject, allPrefixes bool) (*Erasu
 	if w.Receipt == nil {
 		return nil, fmt.Errorf("client: %w; its id is %s", ErrNoReceipt, sanitizeText(w.ID))
 	}
-	r, err := c.acceptErasureReceipt(ctx, append(w.Receipt, '\n'), w.ID)
+	r, err := c.values.acceptErasureReceipt(ctx, c.direct(), append(w.Receipt, '\n'), w.ID)
 	switch {
 	case err != nil:
 	case (s.Name != "" && r.Subject != s.Name) || (s.ID != "" && !strings.EqualFold(r.SubjectID, s.ID)):

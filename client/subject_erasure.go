@@ -120,24 +120,24 @@ func (p *provenErasures) add(id erasure.SubjectID, through uint32, era uint64, t
 }
 
 // checkContent verifies what a response claims about the value of a proven record.
-func (c *Client) checkContent(ctx context.Context, claimed content, r *tlog.Record) error {
+func (vc *valueChecker) checkContent(ctx context.Context, via sender, claimed content, r *tlog.Record) error {
 	if err := convertError(claimed.Check(r)); err != nil || !claimed.Erased {
 		return err
 	}
 	envelope, _, _ := verify.EnvelopeOf(r)
-	_, era := c.history.currentPin()
-	if c.erasures.covers(envelope.Key, era) {
+	_, era := vc.checkpoints.history.currentPin()
+	if vc.erasures.covers(envelope.Key, era) {
 		return nil
 	}
 	// A node that serves stale reads may lag behind the node that reported the value as erased.
-	receipt, err := c.fetchErasureReceipt((*localRead)(nil).attachTo(ctx), claimed.SubjectID)
+	receipt, err := vc.fetchErasureReceipt(ctx, via.throughLeader(), claimed.SubjectID)
 	switch {
 	case IsCode(err, CodeSubjectNotFound, CodeNoRoute):
 		return invalidProof("status", "the server calls entry %d erased, but has no receipt: %v", r.Seq, err)
 	case err != nil:
 		return proofRequestError("proving the erasure", err)
 	}
-	c.erasures.add(envelope.Key.Subject, receipt.ErasedThrough, era, c.opts.thresholds)
+	vc.erasures.add(envelope.Key.Subject, receipt.ErasedThrough, era, vc.thresholds)
 	return receipt.checkCovers(r)
 }
 
@@ -148,27 +148,27 @@ func (c *Client) checkContent(ctx context.Context, claimed content, r *tlog.Reco
 // It verifies the receipt, and accepts its checkpoint as Verify does. Without Options.Verifiers, it
 // verifies the receipt with the key that the receipt names.
 func (c *Client) ErasureReceipt(ctx context.Context, subjectID string) (*ErasureReceipt, error) {
-	r, err := c.fetchErasureReceipt(ctx, subjectID)
+	r, err := c.values.fetchErasureReceipt(ctx, c.direct(), subjectID)
 	if err == nil {
 		c.embedKeyChain(ctx, &r.Checkpoint, &r.document)
 	}
 	return r, err
 }
 
-func (c *Client) fetchErasureReceipt(ctx context.Context, subjectID string) (*ErasureReceipt, error) {
+func (vc *valueChecker) fetchErasureReceipt(ctx context.Context, via sender, subjectID string) (*ErasureReceipt, error) {
 	id, err := erasure.ParseSubjectID(subjectID)
 	if err != nil {
 		return nil, fmt.Errorf("client: %w", err)
 	}
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/v1/proof/erasure/" + id.String(), limit: maxProofBytes})
+	a, err := via.do(ctx, &call{method: http.MethodGet, target: "/v1/proof/erasure/" + id.String(), limit: maxProofBytes})
 	if err != nil {
 		return nil, err
 	}
-	return c.acceptErasureReceipt(ctx, a.body, id.String())
+	return vc.acceptErasureReceipt(ctx, via, a.body, id.String())
 }
 
 // acceptErasureReceipt verifies the receipt for a subject, and accepts its checkpoint.
-func (c *Client) acceptErasureReceipt(ctx context.Context, data []byte, subjectID string) (*ErasureReceipt, error) {
+func (vc *valueChecker) acceptErasureReceipt(ctx context.Context, via sender, data []byte, subjectID string) (*ErasureReceipt, error) {
 	r, err := checkErasureReceipt(data)
 	if err != nil {
 		return nil, err
@@ -176,11 +176,11 @@ func (c *Client) acceptErasureReceipt(ctx context.Context, data []byte, subjectI
 	if r.SubjectID != subjectID {
 		return nil, invalidProof("status", "the receipt is for subject %s, want %s", r.SubjectID, subjectID)
 	}
-	if _, err := c.acceptCosigned(ctx, r.Checkpoint.Note); err != nil {
+	if _, err := vc.checkpoints.acceptCosigned(ctx, via, r.Checkpoint.Note); err != nil {
 		return nil, err
 	}
-	if c.verifiesReads() {
-		if r.VerifierKey, err = trustedSigner(r.Checkpoint, r.VerifierKey, c.verifiersOf(r.Checkpoint.Origin)); err != nil {
+	if vc.checkpoints.verifiesReads() {
+		if r.VerifierKey, err = trustedSigner(r.Checkpoint, r.VerifierKey, vc.checkpoints.verifiersOf(r.Checkpoint.Origin)); err != nil {
 			return nil, err
 		}
 	}

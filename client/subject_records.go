@@ -43,12 +43,12 @@ func (c *Client) SubjectRecords(ctx context.Context, s Subject, o SubjectRecords
 
 func (c *Client) proveSubjectRecord(ctx context.Context, s Subject, e *Entry, wantValue bool) error {
 	var evidence *Evidence
-	err := c.versions.retryIfOutdated(func() (err error) {
-		evidence, err = c.proveClaim(ctx, Claim{Key: e.Key, Seq: &e.Seq}, Consistency{})
+	err := c.age.retryIfOutdated(func() (err error) {
+		evidence, err = c.inclusion.proveClaim(ctx, c.direct(), Claim{Key: e.Key, Seq: &e.Seq}, Consistency{})
 		return err
 	})
 	if err == nil {
-		err = c.checkEntry(ctx, e, &evidence.Record, wantValue)
+		err = c.values.checkEntry(ctx, c.direct(), e, &evidence.Record, wantValue)
 	}
 	if err != nil {
 		return err
@@ -56,7 +56,7 @@ func (c *Client) proveSubjectRecord(ctx context.Context, s Subject, e *Entry, wa
 	if id := entryOf(&evidence.Record).SubjectID; id == "" || (s.ID != "" && !strings.EqualFold(id, s.ID)) || (s.Name != "" && e.HasValue && e.Subject != s.Name) {
 		return invalidProof("subject", "entry %d is not a value of this subject", e.Seq)
 	}
-	e.Proven = Proven{Guarantee: Included, Checkpoint: evidence.Checkpoint}
+	e.Proven = using(inclusionProof).proven(0, evidence.Checkpoint)
 	return nil
 }
 
@@ -66,7 +66,7 @@ func (c *Client) listSubjectRecords(ctx context.Context, s Subject, o SubjectRec
 	if err = cmp.Or(err, s.check()); err != nil {
 		return failedList(err)
 	}
-	return c.walkPages(ctx, 0, 0, func() walker { return &recordsWalk{body: body, o: o} })
+	return c.direct().walkPages(ctx, 0, 0, func() walker { return &recordsWalk{body: body, o: o} })
 }
 
 type recordsWalk struct {

@@ -62,6 +62,10 @@ type call struct {
 	params        string
 
 	upload *upload // replaces body if set
+
+	// These come from the sender.
+	position string
+	trail    *trail
 }
 
 // A response is an HTTP response whose body has been read.
@@ -81,9 +85,6 @@ const maxDeclinedRounds = 32
 // do sends a call until an endpoint returns a final response or the rounds are exhausted. A final
 // response is a 2xx or an *Error.
 func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
-	if read := localOf(ctx); read != nil {
-		return d.doLocally(ctx, r, read)
-	}
 	if err := r.checkSendable(ctx); err != nil {
 		return nil, err
 	}

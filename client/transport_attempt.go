@@ -68,7 +68,9 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 	if r.countsRejections {
 		req.Header.Set(rejectionsHeader, strconv.FormatUint(r.rejections, 10))
 	}
-	addRequiredPosition(ctx, req.Header)
+	if r.position != "" {
+		req.Header.Set("X-Scribe-If-Position", r.position)
+	}
 	if r.key != "" {
 		req.Header.Set("Idempotency-Key", r.key)
 		disableAutoRetry(req)
@@ -97,7 +99,7 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 	if names := resp.Header.Get("X-Scribe-Ignored"); names != "" && d.opts.Ignored != nil {
 		d.opts.Ignored(names)
 	}
-	trailOf(ctx).observe(resp.Header.Get("X-Scribe-List"))
+	r.trail.observe(resp.Header.Get("X-Scribe-List"))
 	d.opts.reportHint(resp.Header.Get("X-Scribe-Hint"))
 	return resp, nil
 }

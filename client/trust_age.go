@@ -65,75 +65,109 @@ func (h *history) newestIn(size uint64) (newest provenTime) {
 	return newest
 }
 
+// An ageLimit is Options.MaxAge with its clock.
+type ageLimit struct {
+	maxAge time.Duration // 0 if there is no limit
+	now    func() time.Time
+}
+
+// isRecent reports whether a time in microseconds is within the limit, in either direction.
+func (l ageLimit) isRecent(micros int64) bool {
+	return micros != 0 && l.now().Sub(time.UnixMicro(micros)).Abs() <= l.maxAge
+}
+
+// An ageChecker enforces Options.MaxAge.
+type ageChecker struct {
+	ageLimit
+	history   *history
+	shared    *flightGroup
+	inclusion *inclusionProver
+}
+
+// retryIfOutdated calls read, and calls it once more if a concurrent call has overtaken its response.
+func (ac *ageChecker) retryIfOutdated(read func() error) error {
+	err := read()
+	if errors.Is(err, errRetiredSigner) {
+		return read()
+	}
+	stale, isStale := errors.AsType[*StaleError](err)
+	exceedsMaxAge := isStale && stale.Signed.IsZero() // and not MaxStaleness
+	if exceedsMaxAge && ac.hasRecentEntry(ac.history.pinned().Size) {
+		// The client has since learned of a recent checkpoint, which the next response must cover.
+		return read()
+	}
+	return err
+}
+
+// hasRecentEntry reports whether one of the first size entries is proven to be recent.
+func (ac *ageChecker) hasRecentEntry(size uint64) bool {
+	return ac.isRecent(ac.history.newestIn(size).time)
+}
+
 // checkAge checks that the state described by an accepted checkpoint is no older than
 // Options.MaxAge. It returns a *StaleError, or the error of fetching the checkpoint's last entries.
-func (c *Client) checkAge(ctx context.Context, seen tlog.Checkpoint) error {
-	if c.opts.MaxAge <= 0 {
+func (ac *ageChecker) checkAge(ctx context.Context, via sender, seen tlog.Checkpoint) error {
+	if ac.maxAge <= 0 {
 		return nil
 	}
-	newest := c.history.newestIn(seen.Size)
-	if c.isRecent(newest) {
+	newest := ac.history.newestIn(seen.Size)
+	if ac.isRecent(newest.time) {
 		return nil
 	}
-	stale := &StaleError{Checkpoint: seen, MaxAge: c.opts.MaxAge}
+	stale := &StaleError{Checkpoint: seen, MaxAge: ac.maxAge}
 	if seen.Size > 0 {
-		err := c.shared.do(ctx, fmt.Sprintf("last of %d", seen.Size), func() error { return c.proveLastTime(ctx, seen.Size) })
+		err := ac.shared.do(ctx, fmt.Sprintf("last of %d", seen.Size), func() error { return ac.proveLastTime(ctx, via, seen.Size) })
 		if err != nil && !IsCode(err, CodeForbidden) {
 			return fmt.Errorf("determining the age of the checkpoint: %w", proofRequestError("proving an entry", err))
 		}
-		stale.Err, newest = err, c.history.newestIn(seen.Size)
+		stale.Err, newest = err, ac.history.newestIn(seen.Size)
 	}
-	if c.isRecent(newest) {
+	if ac.isRecent(newest.time) {
 		return nil
 	}
 	if newest.time != 0 {
 		stale.Newest = time.UnixMicro(newest.time).UTC()
 	}
-	if stale.Newest.After(c.opts.Now()) {
+	if stale.Newest.After(ac.now()) {
 		stale.Err = errors.New("the ledger's clock or the local clock is wrong")
 	}
 	return stale
 }
 
-// isRecent reports whether t is within MaxAge of the current time, in either direction.
-func (d *dispatcher) isRecent(t provenTime) bool {
-	return t.time != 0 && d.opts.Now().Sub(time.UnixMicro(t.time)).Abs() <= d.opts.MaxAge
-}
-
 // proveLastTime proves the timestamp of a client-written entry that this client can see. It first
 // tries the last such entry among the first size entries. If that entry is missing or too old, it
 // looks for a recent entry. That entry can be newer than size, in which case the pin advances.
-func (c *Client) proveLastTime(ctx context.Context, size uint64) error {
+func (ac *ageChecker) proveLastTime(ctx context.Context, via sender, size uint64) error {
 	n := min(size, maxTail)
 	w := &entriesWalk{o: EntriesOptions{From: size - n, KeysOnly: true}}
-	entries, _, err := c.fetchPage(ctx, w, w.nextTarget(n, ""), "", n)
+	entries, _, err := via.fetchPage(ctx, w, w.nextTarget(n, ""), "", n)
 	if err != nil {
 		return err
 	}
 	for _, e := range slices.Backward(entries) {
 		if e.Op != OpSegment && e.Seq < size {
-			if _, err = c.proveClaim(ctx, Claim{Key: e.Key, Seq: &e.Seq}, Consistency{}); err != nil || c.isRecent(c.history.newestIn(size)) {
+			if _, err = ac.inclusion.proveClaim(ctx, via, Claim{Key: e.Key, Seq: &e.Seq}, Consistency{}); err != nil || ac.hasRecentEntry(size) {
 				return err
 			}
 			break
 		}
 	}
-	return c.proveRecentTime(ctx, size)
+	return ac.proveRecentTime(ctx, via, size)
 }
 
 // proveRecentTime lists the first few recent entries that this client can see, and proves the
 // timestamp of the newest of them. It prefers those among the ledger's first size entries.
-func (c *Client) proveRecentTime(ctx context.Context, size uint64) error {
-	since := c.opts.Now().Add(-c.opts.MaxAge)
+func (ac *ageChecker) proveRecentTime(ctx context.Context, via sender, size uint64) error {
+	since := ac.now().Add(-ac.maxAge)
 	w := &entriesWalk{o: EntriesOptions{KeysOnly: true, Filter: &Filter{From: since}}}
 	var found *Entry
 	for page, cursor := 0, ""; page < maxRecentPages && found == nil && (page == 0 || cursor != ""); page++ {
-		entries, next, err := c.fetchPage(ctx, w, w.nextTarget(defaultPageSize, cursor), cursor, defaultPageSize)
+		entries, next, err := via.fetchPage(ctx, w, w.nextTarget(defaultPageSize, cursor), cursor, defaultPageSize)
 		if err != nil {
 			return err
 		}
 		for _, e := range entries {
-			if e.Op != OpSegment && c.isRecent(provenTime{time: e.Time.UnixMicro()}) && (found == nil || e.Seq < size) {
+			if e.Op != OpSegment && ac.isRecent(e.Time.UnixMicro()) && (found == nil || e.Seq < size) {
 				found = e
 			}
 		}
@@ -142,6 +176,6 @@ func (c *Client) proveRecentTime(ctx context.Context, size uint64) error {
 	if found == nil {
 		return nil
 	}
-	_, err := c.proveClaim(ctx, Claim{Key: found.Key, Seq: &found.Seq}, Consistency{})
+	_, err := ac.inclusion.proveClaim(ctx, via, Claim{Key: found.Key, Seq: &found.Seq}, Consistency{})
 	return err
 }

@@ -49,14 +49,14 @@ func (c *Client) Audited(ctx context.Context, result Proven, auditorKey string) 
 		}
 		out, err := openConfirmation(&key, a.Checkpoint)
 		if err == nil {
-			err = c.checkSameTree(ctx, result.Checkpoint, out.Checkpoint)
+			err = c.direct().checkSameTree(ctx, result.Checkpoint, out.Checkpoint)
 		}
-		if isOther := errors.As(err, new(*ForkError)) || errors.As(err, new(*RollbackError)); isOther && out.Checkpoint.Origin != result.Checkpoint.Origin {
+		if isOtherHistory(err) && out.Checkpoint.Origin != result.Checkpoint.Origin {
 			return out, nil // A restore or a failover has lost the result.
 		}
 		out.Entries = err == nil && out.Checkpoint.Size >= result.Checkpoint.Size
 		out.Complete = out.Entries && result.Guarantee == Current && !result.Signed
-		return out, c.withNotes(err, a.Checkpoint)
+		return out, c.checkpoints.withNotes(err, a.Checkpoint)
 	}
 	return Audited{Auditor: key.Name()}, nil
 }

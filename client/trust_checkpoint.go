@@ -23,13 +23,18 @@ type SignedCheckpoint struct {
 // Options.Verifiers it is verified and pinned like the checkpoint of a proof; otherwise its
 // signatures are not checked. If there is no checkpoint, the error is an *Error with CodeNoRoute.
 func (c *Client) Checkpoint(ctx context.Context) (SignedCheckpoint, error) {
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/checkpoint", limit: tlog.MaxCheckpointBytes})
+	return c.checkpoints.fetchPublished(ctx, c.direct())
+}
+
+// fetchPublished implements Client.Checkpoint.
+func (ca *checkpointAcceptor) fetchPublished(ctx context.Context, via sender) (SignedCheckpoint, error) {
+	a, err := via.do(ctx, &call{method: http.MethodGet, target: "/checkpoint", limit: tlog.MaxCheckpointBytes})
 	if err != nil {
 		return SignedCheckpoint{}, err
 	}
 	s := SignedCheckpoint{Note: string(a.body)}
-	if c.verifiesReads() {
-		s.Checkpoint, err = c.Accept(ctx, s.Note)
+	if ca.verifiesReads() {
+		s.Checkpoint, err = ca.accept(ctx, via, s.Note)
 		return s, err
 	}
 	var signatures string
@@ -43,11 +48,12 @@ func (c *Client) Checkpoint(ctx context.Context) (SignedCheckpoint, error) {
 // committed, and waits for the cosignatures that a policy requires. Even without Options.Verifiers,
 // the checkpoint must be consistent with the pin.
 func (c *Client) CurrentCheckpoint(ctx context.Context) (SignedCheckpoint, error) {
-	note, err := c.fetchCurrentNote(ctx)
-	if err == nil {
-		_, err = c.acceptCosigned(ctx, note)
-	}
+	via := c.direct()
+	note, err := via.fetchCurrentNote(ctx)
 	if err != nil {
+		return SignedCheckpoint{}, err
+	}
+	if _, err := c.checkpoints.acceptCosigned(ctx, via, note); err != nil {
 		return SignedCheckpoint{}, err
 	}
 	s := SignedCheckpoint{Note: cmp.Or(c.PinNote(), note)}
@@ -55,19 +61,19 @@ func (c *Client) CurrentCheckpoint(ctx context.Context) (SignedCheckpoint, error
 	return s, err
 }
 
-// currentCheckpoint asks for a checkpoint of everything that is committed, accepts it, and returns
-// the pin.
-func (c *Client) currentCheckpoint(ctx context.Context) (tlog.Checkpoint, error) {
-	note, err := c.fetchCurrentNote(ctx)
-	if err == nil {
-		_, err = c.acceptCosigned(ctx, note)
+// fetchCurrent asks for a checkpoint of everything that is committed, accepts it, and returns the pin.
+func (ca *checkpointAcceptor) fetchCurrent(ctx context.Context, via sender) (tlog.Checkpoint, error) {
+	note, err := via.fetchCurrentNote(ctx)
+	if err != nil {
+		return ca.history.pinned(), err
 	}
-	return c.Pin(), err
+	_, err = ca.acceptCosigned(ctx, via, note)
+	return ca.history.pinned(), err
 }
 
-// fetchCurrentNote returns the note for currentCheckpoint, without verifying it.
-func (c *Client) fetchCurrentNote(ctx context.Context) (string, error) {
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/checkpoint?current=1", limit: tlog.MaxCheckpointBytes})
+// fetchCurrentNote returns the note for fetchCurrent, without verifying it.
+func (via sender) fetchCurrentNote(ctx context.Context) (string, error) {
+	a, err := via.do(ctx, &call{method: http.MethodGet, target: "/checkpoint?current=1", limit: tlog.MaxCheckpointBytes})
 	if err != nil {
 		return "", err
 	}
@@ -76,16 +82,19 @@ func (c *Client) fetchCurrentNote(ctx context.Context) (string, error) {
 
 // awaitCheckpoint waits for a published checkpoint of at least size entries, accepts it, and
 // returns the pin. With a size of 0, it does not cause a new checkpoint to be signed.
-func (c *Client) awaitCheckpoint(ctx context.Context, size uint64) (tlog.Checkpoint, error) {
+func (ca *checkpointAcceptor) awaitCheckpoint(ctx context.Context, via sender, size uint64) (tlog.Checkpoint, error) {
 	if size > 0 {
-		pin, err := c.currentCheckpoint(ctx)
-		if (err == nil && pin.Size >= size) || (err != nil && !IsCode(err, CodeNoRoute)) {
+		pin, err := ca.fetchCurrent(ctx, via)
+		if err == nil && pin.Size >= size {
+			return pin, nil
+		}
+		if err != nil && !IsCode(err, CodeNoRoute) { // That code means that nothing is signed yet.
 			return pin, err
 		}
 	}
 	uncovered := fmt.Errorf("%w: no signed checkpoint covers the entry", ErrUnprovable)
-	err := c.awaitPublished(ctx, size, uncovered)
-	pin := c.Pin()
+	err := ca.awaitPublished(ctx, via, size, uncovered)
+	pin := ca.history.pinned()
 	if err == nil && pin.Size < size { // The caller replaced the pin concurrently.
 		err = uncovered
 	}
@@ -96,7 +105,11 @@ func (c *Client) awaitCheckpoint(ctx context.Context, size uint64) (tlog.Checkpo
 // reported by the server. Compare them with the keys that the ledger's operator provides before you
 // pass them to a client as Options.Verifiers.
 func (c *Client) FetchVerifiers(ctx context.Context) ([]string, error) {
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/checkpoint/key", limit: 64 << 10})
+	return c.direct().fetchVerifiers(ctx)
+}
+
+func (via sender) fetchVerifiers(ctx context.Context) ([]string, error) {
+	a, err := via.do(ctx, &call{method: http.MethodGet, target: "/checkpoint/key", limit: 64 << 10})
 	if err != nil {
 		return nil, err
 	}

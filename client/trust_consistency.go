@@ -13,15 +13,15 @@ import (
 
 // checkConsistent checks that the smaller of two checkpoints is a prefix of the larger. A
 // checkpoint smaller than the pin is valid, because one node may lag behind another.
-func (c *Client) checkConsistent(ctx context.Context, pin, seen tlog.Checkpoint) error {
+func (t *trustedKeys) checkConsistent(ctx context.Context, via sender, pin, seen tlog.Checkpoint) error {
 	if pin.Origin != seen.Origin {
-		return c.consistentAcross(ctx, pin, seen)
+		return t.checkAcrossOrigins(ctx, via, pin, seen)
 	}
-	return c.checkSameTree(ctx, pin, seen)
+	return via.checkSameTree(ctx, pin, seen)
 }
 
 // checkSameTree checks the consistency of two checkpoints' trees, ignoring their origins.
-func (c *Client) checkSameTree(ctx context.Context, pin, seen tlog.Checkpoint) error {
+func (via sender) checkSameTree(ctx context.Context, pin, seen tlog.Checkpoint) error {
 	from, to := pin, seen
 	if from.Size > to.Size {
 		from, to = to, from
@@ -29,9 +29,10 @@ func (c *Client) checkSameTree(ctx context.Context, pin, seen tlog.Checkpoint) e
 	var proof []merkle.Hash
 	if from.Size > 0 && from.Size < to.Size {
 		var err error
-		proof, err = c.fetchConsistency(ctx, from.Size, to.Size)
+		proof, err = via.fetchConsistency(ctx, from.Size, to.Size)
 		switch {
 		case err != nil && seen.Size < pin.Size && IsCode(err, CodeBadRequest):
+			// The server does not have the pinned entries. It may only lag, so this is not a fork.
 			return &RollbackError{Pinned: pin, Seen: seen, Err: err}
 		case err != nil:
 			return fmt.Errorf("checking against the pinned checkpoint of %d entries: %w", pin.Size, err)
@@ -44,23 +45,27 @@ func (c *Client) checkSameTree(ctx context.Context, pin, seen tlog.Checkpoint) e
 	return nil
 }
 
-// A consistencyKey is the context key of a consistency proof that arrived with another response.
-type consistencyKey struct{ from, to uint64 }
-
-// withConsistencyProof returns a context in which fetchConsistency uses an unverified proof between
-// two sizes, given in either order, instead of sending a request.
-func withConsistencyProof(ctx context.Context, a, b uint64, proof []merkle.Hash) context.Context {
-	return context.WithValue(ctx, consistencyKey{min(a, b), max(a, b)}, proof)
+// An attachedConsistency is an unverified consistency proof that arrived with another response.
+type attachedConsistency struct {
+	from, to uint64
+	proof    []merkle.Hash
 }
 
-func (d *dispatcher) fetchConsistency(ctx context.Context, from, to uint64) ([]merkle.Hash, error) {
-	if proof, ok := ctx.Value(consistencyKey{from, to}).([]merkle.Hash); ok {
-		return proof, nil
+// withConsistencyProof returns a sender that uses proof between two sizes, given in either order,
+// instead of requesting one. The proof is verified like any other.
+func (via sender) withConsistencyProof(a, b uint64, proof []merkle.Hash) sender {
+	via.attached = &attachedConsistency{from: min(a, b), to: max(a, b), proof: proof}
+	return via
+}
+
+func (via sender) fetchConsistency(ctx context.Context, from, to uint64) ([]merkle.Hash, error) {
+	if known := via.attached; known != nil && known.from == from && known.to == to {
+		return known.proof, nil
 	}
 	var q query
 	q.addUint("from", from)
 	q.addUint("to", to)
-	a, err := d.do(ctx, &call{method: http.MethodGet, target: "/v1/proof/consistency" + q.String(), limit: maxProofBytes})
+	a, err := via.do(ctx, &call{method: http.MethodGet, target: "/v1/proof/consistency" + q.String(), limit: maxProofBytes})
 	if err != nil {
 		return nil, err
 	}

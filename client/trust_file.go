@@ -32,32 +32,32 @@ func newStateFile(name string) *stateFile {
 // the first request.
 func (c *Client) SetStateFile(name string) error {
 	f := newStateFile(name)
-	if err := c.loadState(f); err != nil {
+	if err := c.checkpoints.loadState(f); err != nil {
 		return err
 	}
-	c.state.Store(f)
+	c.checkpoints.state.Store(f)
 	return nil
 }
 
 // LoadState loads a state file like SetStateFile, but leaves saving to the caller. With SaveState,
 // it suits a program that reads too often to write the file for every new checkpoint.
-func (c *Client) LoadState(name string) error { return c.loadState(newStateFile(name)) }
+func (c *Client) LoadState(name string) error { return c.checkpoints.loadState(newStateFile(name)) }
 
 // SaveState merges the client's keys and pin into a state file. The pin must be consistent with the
 // file's checkpoint, and the file keeps the newer of the two. [Refused] reports true if they
 // contradict each other. An error from writing the file wraps ErrStateNotSaved.
 func (c *Client) SaveState(ctx context.Context, name string) error {
-	_, err := c.saveState(ctx, newStateFile(name))
+	_, err := c.checkpoints.saveState(ctx, c.direct(), newStateFile(name))
 	return err
 }
 
-func (c *Client) loadState(f *stateFile) error {
+func (ca *checkpointAcceptor) loadState(f *stateFile) error {
 	stored, err := trust.Load(f.name)
 	if err != nil {
 		return err
 	}
-	c.mergeKeys(stored.Keys)
-	h := &c.history
+	ca.mergeKeys(stored.Keys)
+	h := ca.history
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.pin.Origin == "" { // Otherwise the first save checks the two pins against each other.
@@ -70,7 +70,7 @@ func (c *Client) loadState(f *stateFile) error {
 
 // saveState writes the client's state to f unless f already has it. If another process has changed
 // the file, it merges that state first. rekeyed reports whether that changed the trusted keys.
-func (c *Client) saveState(ctx context.Context, f *stateFile) (rekeyed bool, err error) {
+func (ca *checkpointAcceptor) saveState(ctx context.Context, via sender, f *stateFile) (rekeyed bool, err error) {
 	select {
 	case f.turn <- struct{}{}:
 		defer func() { <-f.turn }()
@@ -78,8 +78,8 @@ func (c *Client) saveState(ctx context.Context, f *stateFile) (rekeyed bool, err
 		return false, context.Cause(ctx)
 	}
 	for {
-		pin, era := c.history.pinnedNote()
-		mine := trust.State{Keys: c.currentKeys(), Pin: pin}
+		pin, era := ca.history.pinnedNote()
+		mine := trust.State{Keys: ca.currentKeys(), Pin: pin}
 		if pin.Origin == "" || isSameState(mine, f.known) {
 			return rekeyed, nil
 		}
@@ -94,9 +94,9 @@ func (c *Client) saveState(ctx context.Context, f *stateFile) (rekeyed bool, err
 			f.known, f.era = mine, era
 			return rekeyed, nil
 		}
-		changed := c.mergeKeys(found.Keys)
+		changed := ca.mergeKeys(found.Keys)
 		rekeyed = rekeyed || changed
-		if era, err = c.mergePin(ctx, found.Pin, changed); err != nil {
+		if era, err = ca.mergePin(ctx, via, found.Pin, changed); err != nil {
 			return rekeyed, fmt.Errorf("the checkpoint in %s: %w", f.name, err)
 		}
 		f.known, f.era = found, era
@@ -129,26 +129,24 @@ func (f *stateFile) replace(ctx context.Context, next trust.State) (trust.State,
 // mergePin checks that a stored checkpoint is consistent with the pin, and pins the newer of the
 // two. If the keys have changed, it discards a newer pin that no trusted key has signed. It returns
 // the era in which the pin covers stored.
-func (c *Client) mergePin(ctx context.Context, stored sign.Signed, rekeyed bool) (uint64, error) {
+func (ca *checkpointAcceptor) mergePin(ctx context.Context, via sender, stored sign.Signed, rekeyed bool) (uint64, error) {
 	for {
-		pin, era := c.history.pinnedNote()
-		if rekeyed && pin.Size > stored.Size && c.verifiesReads() &&
-			openSigned(pin.Note, pin.Checkpoint, c.verifiersOf(pin.Origin)) != nil {
-			c.history.reset(stored)
+		pin, era := ca.history.pinnedNote()
+		if rekeyed && pin.Size > stored.Size && ca.verifiesReads() && ca.checkTrustedSigner(pin.Note, pin.Checkpoint) != nil {
+			ca.history.reset(stored)
 			continue
 		}
 		older, newer := stored, pin
-		isLater := sign.Descends(pin.Origin, stored.Origin) || (isNewer(stored.Checkpoint, pin.Checkpoint) && !sign.Descends(stored.Origin, pin.Origin))
-		if isLater && stored.Origin != pin.Origin {
+		if hasLaterOrigin(stored.Checkpoint, pin.Checkpoint) {
 			older, newer = pin, stored // The origins must be compared in the order of succession.
 		}
-		if err := c.checkConsistent(ctx, older.Checkpoint, newer.Checkpoint); err != nil {
+		if err := ca.checkConsistent(ctx, via, older.Checkpoint, newer.Checkpoint); err != nil {
 			if fork, ok := err.(*ForkError); ok {
 				fork.PinnedNote, fork.SeenNote = older.Note, newer.Note
 			}
 			return era, err
 		}
-		if c.history.advance(stored, pin.Checkpoint, era) {
+		if ca.history.advance(stored, pin.Checkpoint, era) {
 			return era, nil
 		}
 	}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/sign"
-	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // maxChanges limits the number of signing key changes in a response, and therefore its size.
@@ -24,7 +23,11 @@ var errKeysLost = errors.New("the ledger's signing keys have changed, and no tru
 // FetchKeyChanges returns the ledger's signing key changes as signed notes, oldest first. It does
 // not verify them; see sign.ParseChange and sign.HandOver.
 func (c *Client) FetchKeyChanges(ctx context.Context) ([]string, error) {
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/checkpoint/key/changes", limit: maxChanges * 2 * sign.MaxChangeBytes,
+	return c.direct().fetchKeyChanges(ctx)
+}
+
+func (via sender) fetchKeyChanges(ctx context.Context) ([]string, error) {
+	a, err := via.do(ctx, &call{method: http.MethodGet, target: "/checkpoint/key/changes", limit: maxChanges * 2 * sign.MaxChangeBytes,
 		lastsLong: CodeColdUnavailable})
 	if err != nil {
 		return nil, fmt.Errorf("fetching signing key changes: %w", err)
@@ -40,87 +43,39 @@ func (c *Client) FetchKeyChanges(ctx context.Context) ([]string, error) {
 
 // followKeys fetches the signing key changes and trusts each new key that an already trusted key
 // has endorsed.
-func (c *Client) followKeys(ctx context.Context) error {
-	changes, err := c.FetchKeyChanges(ctx)
+func (t *trustedKeys) followKeys(ctx context.Context, via sender) error {
+	changes, err := via.fetchKeyChanges(ctx)
 	if err != nil {
 		return err
 	}
-	return c.applyKeyChanges(changes)
+	return t.applyKeyChanges(changes)
 }
 
 // refreshKeys follows the key changes if a validly signed checkpoint suggests that one of the
 // trusted keys has been retired, and reports whether it did. It asks once for each set of signers.
 // A failed request does not fail the read, because a server can equally omit a change.
-func (c *Client) refreshKeys(ctx context.Context, note string) bool {
-	if !c.currentKeys().MayBeOutdated(note) {
+func (t *trustedKeys) refreshKeys(ctx context.Context, via sender, note string) bool {
+	if !t.currentKeys().MayBeOutdated(note) {
 		return false
 	}
 	origin, _, _ := strings.Cut(note, "\n")
 	ids, _ := trust.Signers(note)
 	signers := strings.Join(slices.DeleteFunc(ids, func(id string) bool { return !strings.HasPrefix(id, origin+"+") }), " ")
-	c.signersMu.Lock()
-	asked := c.refreshed == signers
-	c.signersMu.Unlock()
+	t.signersMu.Lock()
+	asked := t.refreshed == signers
+	t.signersMu.Unlock()
 	if asked {
 		return false
 	}
-	changes, err := c.FetchKeyChanges(ctx)
+	changes, err := via.fetchKeyChanges(ctx)
 	if err != nil && !IsCode(err, CodeNoRoute) {
 		return false // The next checkpoint tries again.
 	}
-	_ = c.applyKeyChanges(changes) // The trusted keys may be current after all.
-	c.signersMu.Lock()
-	defer c.signersMu.Unlock()
-	c.refreshed = signers
+	_ = t.applyKeyChanges(changes) // The trusted keys may be current after all.
+	t.signersMu.Lock()
+	defer t.signersMu.Unlock()
+	t.refreshed = signers
 	return true
-}
-
-// errRetiredSigner is the cause of a *RollbackError for a response that a rotation has overtaken.
-var errRetiredSigner = errors.New("the signing key of the response has since been retired")
-
-// checkNotOvertaken examines a checkpoint that no trusted key has signed. If a retired key has
-// signed it and a trusted checkpoint is larger, it returns a *RollbackError, or the error of checking
-// their consistency.
-func (c *Client) checkNotOvertaken(ctx context.Context, text string, seen tlog.Checkpoint) error {
-	if openSigned(text, seen, c.currentKeys().Known()) != nil {
-		return nil
-	}
-	newer := c.Pin()
-	if newer.Size <= seen.Size { // The pin moves only after the keys have changed.
-		note, err := c.fetchCurrentNote(ctx)
-		if errors.As(err, new(*ProtocolError)) {
-			return err // A gateway's page does not show that the ledger has no newer checkpoint.
-		}
-		if err == nil {
-			newer, _, err = tlog.ParseCheckpoint(note)
-		}
-		if err == nil && openSigned(note, newer, c.verifiersOf(newer.Origin)) != nil {
-			// The key may have been rotated again.
-			if err := c.followKeys(ctx); errors.As(err, new(*ProtocolError)) {
-				return err
-			}
-		}
-		if err != nil || openSigned(note, newer, c.verifiersOf(newer.Origin)) != nil {
-			return nil
-		}
-	}
-	if newer.Origin != seen.Origin || newer.Size <= seen.Size {
-		return nil
-	}
-	if err := c.checkSameTree(ctx, newer, seen); err != nil {
-		return c.withNotes(err, text)
-	}
-	return &RollbackError{Pinned: newer, Seen: seen, Err: errRetiredSigner}
-}
-
-// archiveMayPredate reports whether the server presents an archive whose checkpoint may be from
-// before the trusted keys.
-func (c *Client) archiveMayPredate(ctx context.Context, text string, seen tlog.Checkpoint, changes []string) bool {
-	if !c.opts.Archive {
-		return false
-	}
-	own, err := c.FetchVerifiers(ctx)
-	return err != nil || trust.CopyMayPredate(text, c.verifiersOf(seen.Origin), own, changes, c.PinNote())
 }
 
 // applyKeyChanges applies the changes that trusted keys have signed. It returns an error if the

@@ -91,7 +91,7 @@ func TestCheckpointFromBeforeRotationIsBehind(t *testing.T) {
 		f.signer.keys, f.signer.changes = []*sign.Key{b}, []string{change(t, 1, []sign.Public{public(b, time.Time{})}, a, b)}
 		if isPinned {
 			f.mustAccept(c)
-		} else if err := c.followKeys(t.Context()); err != nil {
+		} else if err := c.followKeys(t.Context(), c.direct()); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := c.Accept(t.Context(), delayed); Refused(err) || !errors.As(err, new(*RollbackError)) {
@@ -122,7 +122,7 @@ func TestCheckpointRevealsThatItsSignerIsRetired(t *testing.T) {
 	if _, err := c.Accept(t.Context(), delayed); !errors.Is(err, errRetiredSigner) {
 		t.Error(err)
 	}
-	if err := c.acceptEvidence(t.Context(), e); err != nil || e.Checkpoint.Size != uint64(len(f.leaves)) {
+	if err := c.inclusion.acceptEvidence(t.Context(), c.direct(), e); err != nil || e.Checkpoint.Size != uint64(len(f.leaves)) {
 		t.Errorf("the entry was not proven again: %v", err)
 	}
 }

@@ -1,18 +1,12 @@
 package client
 
 import (
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/trust"
-	"github.com/scribe-ledger/scribe/sign"
-	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // trustedKeys holds the verifier keys and the policy that a checkpoint must satisfy.
@@ -100,68 +94,11 @@ func (t *trustedKeys) verifiesReads() bool { return len(t.currentKeys().Current)
 // Verifiers returns the verifier keys that are trusted now: the configured keys and their
 // successors, without the retired ones. The list omits expiry times, so use Options.StateFile to
 // keep the keys for a later client.
-func (c *Client) Verifiers() []string { return c.currentKeys().Valid(c.now()) }
+func (c *Client) Verifiers() []string { return c.validVerifiers() }
+
+func (t *trustedKeys) validVerifiers() []string { return t.currentKeys().Valid(t.now()) }
 
 // verifiersOf returns the verifier keys that are valid for checkpoints of an origin.
 func (t *trustedKeys) verifiersOf(origin string) []string {
 	return t.currentKeys().ValidFor(origin, t.now())
-}
-
-// checkSignature checks that a trusted key has signed a checkpoint and that it meets the policy. If
-// the client has no verifier keys, it returns false and no error. If only unknown keys have signed,
-// it fetches the ledger's key changes and tries again.
-func (c *Client) checkSignature(ctx context.Context, text string, seen tlog.Checkpoint) (signed bool, err error) {
-	if !c.verifiesReads() {
-		return false, nil
-	}
-	err = openSigned(text, seen, c.verifiersOf(seen.Origin))
-	if unsigned, ok := err.(*UnsignedError); ok && len(unsigned.By) > 0 {
-		changes, fetchErr := c.FetchKeyChanges(ctx)
-		unsigned.Err = fetchErr
-		if fetchErr == nil {
-			unsigned.Err = c.applyKeyChanges(changes)
-		}
-		isUnfetched := fetchErr != nil && !IsCode(fetchErr, CodeNoRoute) && !Refused(fetchErr)
-		isExplained := isUnfetched || c.currentKeys().IsReplacedIn(changes, seen.Origin)
-		// A concurrent call may already have applied the changes.
-		if again := openSigned(text, seen, c.verifiersOf(seen.Origin)); again == nil || unsigned.Err == nil {
-			err = again
-		} else if sign.Precedes(seen.Origin, c.Verifiers()) {
-			unsigned.Err, unsigned.isInconclusive = errFormerOrigin, true
-		}
-		if final, ok := err.(*UnsignedError); ok && isExplained {
-			final.isInconclusive = true
-		} else if ok && c.archiveMayPredate(ctx, text, seen, changes) {
-			final.Err, final.isInconclusive = errOtherKey, true
-		} else if ok {
-			err = cmp.Or(c.checkNotOvertaken(ctx, text, seen), err)
-		}
-	}
-	if err == nil && c.refreshKeys(ctx, text) {
-		if err = openSigned(text, seen, c.verifiersOf(seen.Origin)); err != nil {
-			err = cmp.Or(c.checkNotOvertaken(ctx, text, seen), err)
-		}
-	}
-	if err == nil {
-		err = c.checkPolicy(text, seen)
-	}
-	return err == nil, err
-}
-
-// signersOf returns the name and key ID of each signature on a checkpoint. It reports false if a
-// signature line is malformed.
-func signersOf(text string) (by []string, readable bool) {
-	by, readable = trust.Signers(text)
-	for i := range by {
-		by[i] = sanitizeText(by[i])
-	}
-	return by, readable
-}
-
-// trustedOf returns the signers of a checkpoint that are among verifiers.
-func trustedOf(text string, verifiers []string) []string {
-	by, _ := signersOf(text)
-	return slices.DeleteFunc(by, func(name string) bool {
-		return !slices.ContainsFunc(verifiers, func(v string) bool { return strings.HasPrefix(v, name+"+") })
-	})
 }

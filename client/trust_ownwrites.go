@@ -1,7 +1,6 @@
 package client
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -209,26 +208,5 @@ func (own *ownWrites) checkPrincipal(name string, proven bool) (err error) {
 			own.principal = name
 		}
 	})
-	return err
-}
-
-// coveringOwnWrites calls prove with the number of entries that a proof must cover: asOf, or more
-// if the client has a receipt beyond its pin. prove must cover the pin in any case.
-func (c *Client) coveringOwnWrites(ctx context.Context, asOf uint64, prove func(atLeast uint64) error) error {
-	known := c.own.knownSize()
-	if known <= max(asOf, c.Pin().Size) {
-		return prove(asOf)
-	}
-	err := prove(known)
-	if !IsCode(err, CodeBadRequest) || isVerdict(err) {
-		return err
-	}
-	// The ledger has fewer entries. That is legitimate only after a failover.
-	if _, err := c.Checkpoint(ctx); err != nil {
-		return err
-	}
-	if c.own.knownSize() < known {
-		return prove(asOf)
-	}
 	return err
 }

@@ -1,8 +1,6 @@
 package client
 
 import (
-	"cmp"
-	"context"
 	"sync"
 	"sync/atomic"
 
@@ -29,15 +27,23 @@ type history struct {
 // Pin returns the newest checkpoint accepted so far, or the zero value. Passing it to a later
 // client as Options.Pin binds that client to the same history.
 func (c *Client) Pin() tlog.Checkpoint {
-	pin, _ := c.history.currentPin()
-	return pin
+	return c.history.pinned()
 }
 
 // PinNote returns the pinned checkpoint as a note, with any signatures that it arrived with. It is
 // empty if there is no pin. A saved note serves as evidence, and tlog.ParseCheckpoint turns it into
 // Options.Pin for a later client.
 func (c *Client) PinNote() string {
-	pin, _ := c.history.pinnedNote()
+	return c.history.pinNote()
+}
+
+func (h *history) pinned() tlog.Checkpoint {
+	pin, _ := h.currentPin()
+	return pin
+}
+
+func (h *history) pinNote() string {
+	pin, _ := h.pinnedNote()
 	return pin.Note
 }
 
@@ -96,14 +102,18 @@ func (h *history) hasAccepted(note string) bool {
 func (h *history) add(note string, seen, pin tlog.Checkpoint, era uint64, signed bool) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	prefix := pin.Origin != "" && seen.Size <= pin.Size
-	if h.era != era || (h.pin != pin && !prefix) {
+	if h.era != era {
 		return false
 	}
-	if !prefix || isNewer(seen, h.pin) {
+	switch decidePinChange(seen, pin, h.pin) {
+	case verifyAgain:
+		return false
+	case movePin:
 		h.pin, h.note = seen, note
-	} else if h.pin == seen && h.note == "" {
-		h.note = note
+	case keepPin:
+		if h.pin == seen && h.note == "" { // The caller has set the pin, without its signatures.
+			h.note = note
+		}
 	}
 	if signed && seen.Size >= h.signed.Size {
 		h.signed = seen
@@ -116,11 +126,6 @@ func (h *history) add(note string, seen, pin tlog.Checkpoint, era uint64, signed
 	}
 	h.accepted[note] = seen
 	return true
-}
-
-// isNewer reports whether a is the later of two consistent checkpoints.
-func isNewer(a, b tlog.Checkpoint) bool {
-	return a.Size > b.Size || (a.Size == b.Size && a.Origin != b.Origin && sign.Descends(b.Origin, a.Origin))
 }
 
 // advance is like add for a checkpoint from a state file. It only moves the pin, because the
@@ -136,59 +141,4 @@ func (h *history) advance(stored sign.Signed, pin tlog.Checkpoint, era uint64) b
 	}
 	h.pin, h.note = stored.Checkpoint, stored.Note
 	return true
-}
-
-// Accept verifies a checkpoint from any source. If the client has verifier keys, Accept checks the
-// signature. It then checks that the checkpoint is consistent with the pin, and pins the newer of
-// the two. To check that the ledger shows two clients the same history, pass one client's
-// checkpoint to the other. Concurrent calls with the same note share the work. [Refused] reports
-// true for verification errors.
-func (c *Client) Accept(ctx context.Context, note string) (tlog.Checkpoint, error) {
-	for {
-		seen, err := c.acceptNote(ctx, note)
-		f := c.state.Load()
-		if err != nil || f == nil {
-			return seen, err
-		}
-		// The file may show that the checkpoint's signer has been retired.
-		if rekeyed, err := c.saveState(ctx, f); err != nil || !rekeyed {
-			return seen, err
-		}
-	}
-}
-
-// acceptNote implements Accept, except for the state file.
-func (c *Client) acceptNote(ctx context.Context, note string) (tlog.Checkpoint, error) {
-	seen, _, err := tlog.ParseCheckpoint(note)
-	if err != nil {
-		return seen, invalidProof("checkpoint", "%w", err)
-	}
-	if c.history.hasAccepted(note) {
-		return seen, nil
-	}
-	return seen, c.shared.do(ctx, note, func() error {
-		for {
-			pin, era := c.history.currentPin()
-			signed, err := c.checkSignature(ctx, note, seen)
-			if err := cmp.Or(c.checkEnd(seen), err); err != nil {
-				return err
-			}
-			if pin.Origin != "" {
-				if err := c.checkConsistent(ctx, pin, seen); err != nil {
-					return c.withNotes(err, note)
-				}
-			}
-			if c.history.add(note, seen, pin, era, signed) {
-				return nil
-			}
-		}
-	})
-}
-
-// withNotes adds the two signed notes to a *ForkError as evidence.
-func (c *Client) withNotes(err error, seen string) error {
-	if fork, ok := err.(*ForkError); ok {
-		fork.SeenNote, fork.PinnedNote = seen, cmp.Or(fork.PinnedNote, c.PinNote())
-	}
-	return err
 }

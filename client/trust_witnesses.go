@@ -87,63 +87,39 @@ const (
 	cosignPoll = 250 * time.Millisecond
 )
 
-// proveCosigned proves an entry again under the published checkpoint. It is called if the
-// checkpoint in e does not meet the policy. That is normal for a new entry, which the ledger proves
-// before its witnesses have responded. If no checkpoint is published in time, it returns unmet, the
-// policy's error.
-func (c *Client) proveCosigned(ctx context.Context, e *Evidence, unmet error) error {
-	if err := c.awaitPublished(ctx, e.Record.Seq+1, unmet); err != nil {
-		return err
-	}
-	return c.proveAgain(ctx, e)
-}
-
-// proveAgain replaces e with a new proof of the same entry, and accepts its checkpoint.
-func (c *Client) proveAgain(ctx context.Context, e *Evidence) error {
-	seq := e.Record.Seq
-	p, err := c.FetchProof(ctx, e.proof.Key, &seq)
-	if err != nil {
-		return err
-	}
-	again, err := p.Check(Claim{Key: e.proof.Key, Seq: &seq, Value: e.Value, HasValue: e.ValueChecked, Subject: e.Subject, Salt: e.Salt})
-	if err != nil {
-		return err
-	}
-	if again.Leaf != e.Leaf {
-		return invalidProof("record", "two proofs of entry %d have different records", seq)
-	}
-	*e = *again
-	_, err = c.Accept(ctx, p.Ledger.Checkpoint)
-	return err
-}
-
-// acceptCosigned is like Accept, for a checkpoint that may be too recent to be cosigned. If the
+// acceptCosigned is like accept, for a checkpoint that may be too recent to be cosigned. If the
 // checkpoint does not meet the policy, it must be a prefix of a published checkpoint that meets the
 // policy. In that case acceptCosigned returns the published checkpoint.
-func (c *Client) acceptCosigned(ctx context.Context, note string) (tlog.Checkpoint, error) {
-	seen, err := c.Accept(ctx, note)
+func (ca *checkpointAcceptor) acceptCosigned(ctx context.Context, via sender, note string) (tlog.Checkpoint, error) {
+	seen, err := ca.accept(ctx, via, note)
 	if !errors.As(err, new(*UnwitnessedError)) {
 		return seen, err
 	}
-	if err := c.awaitPublished(ctx, seen.Size, err); err != nil {
+	unmet := err
+	if err := ca.awaitPublished(ctx, via, seen.Size, unmet); err != nil {
 		return seen, err
 	}
-	cosigned := c.history.newestSigned()
+	cosigned := ca.history.newestSigned()
 	if cosigned.Size < seen.Size { // The caller replaced the pin concurrently.
-		return seen, err
+		return seen, unmet
 	}
-	return cosigned, c.withNotes(c.checkConsistent(ctx, cosigned, seen), note)
+	return cosigned, ca.withNotes(ca.checkConsistent(ctx, via, cosigned, seen), note)
 }
 
 // awaitPublished waits until the published checkpoint has at least size entries, and returns the
 // result of verifying it. It returns unmet on timeout.
-func (c *Client) awaitPublished(ctx context.Context, size uint64, unmet error) error {
+func (ca *checkpointAcceptor) awaitPublished(ctx context.Context, via sender, size uint64, unmet error) error {
 	for range cosignWait / cosignPoll {
-		s, err := c.Checkpoint(ctx)
-		if (s.Note != "" && s.Size >= size) || (err != nil && !IsCode(err, CodeNoRoute) && !errors.As(err, new(*UnwitnessedError))) {
+		published, err := ca.fetchPublished(ctx, via)
+		if published.Note != "" && published.Size >= size {
 			return err
 		}
-		if err := c.opts.Sleep(ctx, cosignPoll); err != nil {
+		// The ledger may have published nothing yet, or only an earlier checkpoint that lacks cosignatures.
+		canWait := err == nil || IsCode(err, CodeNoRoute) || errors.As(err, new(*UnwitnessedError))
+		if !canWait {
+			return err
+		}
+		if err := via.d.opts.Sleep(ctx, cosignPoll); err != nil {
 			return err
 		}
 	}

@@ -29,7 +29,7 @@ type Tx struct {
 	err      error
 
 	reads  map[string]*Value // the keys read from the snapshot; nil if absent
-	ranges []*readRange
+	ranges []*listedRange
 	writes map[string]BatchOp
 	puts   map[string]TxPutOptions // of the last put of each key, even if a delete follows
 

@@ -20,19 +20,19 @@ type TxRangeOptions struct {
 	KeysOnly           bool   // omit values
 }
 
-// A readRange is the keys in [start, end) that a transaction has seen. An empty end is unbounded.
-type readRange struct{ start, end string }
+// A listedRange is the keys in [start, end) that a transaction has seen. An empty end is unbounded.
+type listedRange struct{ start, end string }
 
 // rangeOf returns the keys in [start, end) that have the prefix.
-func rangeOf(prefix, start, end string) (r readRange) {
+func rangeOf(prefix, start, end string) (r listedRange) {
 	r.start, r.end = verify.KeyRange(prefix, start, end)
 	return r
 }
 
-func (r readRange) contains(key string) bool { return key >= r.start && (r.end == "" || key < r.end) }
+func (r listedRange) contains(key string) bool { return key >= r.start && (r.end == "" || key < r.end) }
 
 // upTo returns the part of r that an iteration has passed when it reaches key, including key.
-func (r readRange) upTo(key string, reverse bool) readRange {
+func (r listedRange) upTo(key string, reverse bool) listedRange {
 	switch {
 	case reverse:
 		r.start = key
@@ -88,7 +88,7 @@ func (tx *Tx) Range(o TxRangeOptions) iter.Seq2[*Entry, error] {
 
 // writesIn returns the buffered writes of a range in the order of iteration. It returns the adds
 // of a key as a put of their result.
-func (tx *Tx) writesIn(r readRange, reverse bool) (ops []BatchOp, _ error) {
+func (tx *Tx) writesIn(r listedRange, reverse bool) (ops []BatchOp, _ error) {
 	added := slices.DeleteFunc(slices.Sorted(maps.Keys(tx.addsByKey)), func(key string) bool { return !r.contains(key) })
 	sums, err := tx.GetMany(added...)
 	if err != nil {

@@ -114,7 +114,8 @@ func (t *transaction) attempt(ctx context.Context) (_ TxResult, isConflict bool,
 		}
 		return TxResult{}, false, err
 	}
-	receipt, err := t.c.writes.writeBatch(tx.snapshot.attachTo(ctx), t.writeCall, ops, false)
+	t.position = tx.snapshot.position()
+	receipt, err := t.c.writes.writeBatch(ctx, t.writeCall, ops, false)
 	if IsCode(err, CodeIdempotencyMismatch) {
 		if result, lookupErr := t.findEarlierCommit(ctx); result.Repeated || lookupErr != nil {
 			return result, false, lookupErr

@@ -18,12 +18,16 @@ type txSnapshot struct {
 	state *Values // nil until the first read
 }
 
-func (s *txSnapshot) attachTo(ctx context.Context) context.Context {
+// position returns the position of the state, or "" before the first read.
+func (s *txSnapshot) position() string {
 	if s.state == nil {
-		return ctx
+		return ""
 	}
-	return withRequiredPosition(ctx, s.state.position)
+	return s.state.position
 }
+
+// sender returns the sender of the attempt's next read.
+func (s *txSnapshot) sender() sender { return s.c.direct().requiring(s.position()) }
 
 // open fixes the ledger state that the attempt reads, unless an earlier read has fixed it.
 func (s *txSnapshot) open(ctx context.Context) (err error) {
@@ -56,18 +60,30 @@ func (s *txSnapshot) openWith(ctx context.Context, keys []string) ([]*Value, err
 
 // selectProvenState returns the state that a current signed checkpoint covers, with the values of
 // either all keys or none.
-func (s *txSnapshot) selectProvenState(ctx context.Context, keys []string) (*Values, error) {
-	if !s.c.opts.InclusionOnly {
-		state, err := s.c.states.readValues(ctx, keys, stateproof.Request{WholeLedger: true}, Consistency{})
-		if (err == nil && state.position != "") || (err != nil && !errors.Is(err, errNoStateProof)) {
-			return state, err
+func (s *txSnapshot) selectProvenState(ctx context.Context, keys []string) (state *Values, err error) {
+	via := s.sender()
+	plan := s.c.chooser.plan(via, readKey, atNewest).allowingInclusion(false)
+	err = plan.run(ctx, func(choice proofChoice) (err error) {
+		if choice.isBinary() {
+			state, err = s.c.versions.getTogether(ctx, via, choice, keys, stateproof.Request{WholeLedger: true}, Consistency{})
+			if err != nil || state.position != "" {
+				return err
+			}
+			// The proof has no position, so a plain read must supply one.
 		}
-	}
-	size, err := s.c.versions.proveStateSize(ctx, GetOptions{})
+		state, err = s.selectStateWithoutValues(ctx, via)
+		return err
+	})
+	return state, err
+}
+
+// selectStateWithoutValues proves the size of the newest state, and asks for its position.
+func (s *txSnapshot) selectStateWithoutValues(ctx context.Context, via sender) (*Values, error) {
+	size, err := s.c.versions.proveStateSize(ctx, via, GetOptions{})
 	if err != nil {
 		return nil, proofRequestError("selecting the state to read", err)
 	}
-	state, err := s.c.fetchValues(ctx, nil, GetOptions{Version: AsOfSeq(max(size, 1) - 1)})
+	state, err := via.fetchValues(ctx, nil, GetOptions{Version: AsOfSeq(max(size, 1) - 1)})
 	if err == nil && state.AsOf != size {
 		err = shortProofError(state.AsOf, size)
 	}
@@ -82,16 +98,31 @@ func (s *txSnapshot) readKeys(ctx context.Context, keys []string) (values []*Val
 		}
 	}
 	if !s.c.verifiesReads() || len(values) == len(keys) {
-		return s.c.fetchRemaining(ctx, keys, values, s.state)
+		return s.c.direct().fetchRemaining(ctx, keys, values, s.state)
 	}
-	if s.state.AsOf > 0 && !s.c.opts.InclusionOnly {
-		if read, err := s.c.states.readValues(s.attachTo(ctx), keys, stateproof.Request{AsOf: s.state.AsOf}, Consistency{}); err == nil {
-			return read.Values, nil
-		} else if !errors.Is(err, errNoStateProof) {
-			return nil, err
+	return s.proveKeys(ctx, keys)
+}
+
+// proveKeys is readKeys for a client with verifier keys. The snapshot must be open.
+func (s *txSnapshot) proveKeys(ctx context.Context, keys []string) (values []*Value, err error) {
+	if s.state.AsOf == 0 {
+		return make([]*Value, len(keys)), nil
+	}
+	via := s.sender()
+	plan := s.c.chooser.plan(via, readKey, atSeq).allowingInclusion(false)
+	err = plan.run(ctx, func(choice proofChoice) (err error) {
+		if !choice.isBinary() {
+			values, err = s.c.versions.getEach(ctx, via, keys, s.state.AsOf, GetOptions{})
+			return err
 		}
-	}
-	return s.c.versions.proveValues(s.attachTo(ctx), keys, s.state.AsOf, GetOptions{})
+		read, err := s.c.versions.getTogether(ctx, via, choice, keys, stateproof.Request{AsOf: s.state.AsOf}, Consistency{})
+		if err != nil {
+			return err
+		}
+		values = read.Values
+		return nil
+	})
+	return values, err
 }
 
 // readRange lists a range without a limit. The snapshot must be open.
@@ -99,6 +130,6 @@ func (s *txSnapshot) readRange(ctx context.Context, o TxRangeOptions, pageSize u
 	if s.state.AsOf == 0 {
 		return func(func(*Entry, error) bool) {}
 	}
-	return s.c.Range(s.attachTo(ctx), RangeOptions{Prefix: o.Prefix, Start: o.Start, End: o.End, AsOfSeq: new(s.state.AsOf - 1),
+	return s.c.rangeVia(ctx, s.sender(), RangeOptions{Prefix: o.Prefix, Start: o.Start, End: o.End, AsOfSeq: new(s.state.AsOf - 1),
 		PageSize: pageSize, Reverse: o.Reverse, KeysOnly: o.KeysOnly, Consistency: Consistency{Stale: !s.c.verifiesReads()}})
 }

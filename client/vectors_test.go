@@ -169,7 +169,8 @@ func (v *vector) encrypted() (vectorResult, error) {
 	}
 	e := entryOf(&p.Record)
 	e.Value, e.HasValue, e.SubjectID, e.Subject, e.Salt = v.Request.Value, true, c.SubjectID, c.Subject, c.Salt
-	if err := v.newClient().checkEntry(v.t.Context(), e, &p.Record, true); err != nil {
+	reader := v.newClient()
+	if err := reader.values.checkEntry(v.t.Context(), reader.direct(), e, &p.Record, true); err != nil {
 		return nil, err
 	}
 	if err := p.CheckPlaintext(e.Value, e.Subject, e.Salt); err != nil {
@@ -220,7 +221,7 @@ func (v *vector) latest() (_ vectorResult, err error) {
 	} else {
 		c := v.newClient()
 		if _, err = c.Accept(v.t.Context(), r.Since); err == nil {
-			l, err = c.versions.fetchLatest(v.t.Context(), string(r.Key), LatestOptions{}, r.MinAsOf, true)
+			l, err = c.segments.fetchLatest(v.t.Context(), c.direct(), string(r.Key), LatestOptions{}, r.MinAsOf, true)
 		}
 	}
 	if err != nil {
@@ -349,7 +350,7 @@ func (v *vector) trust() (vectorResult, error) {
 		c.mergeKeys(stored.Keys)
 		got["pin"] = describeCheckpoint(stored.Pin.Checkpoint)
 	}
-	_ = c.followKeys(v.t.Context()) // It fails if the keys stay the same.
+	_ = c.followKeys(v.t.Context(), c.direct()) // It fails if the keys stay the same.
 	seen, err := c.Accept(v.t.Context(), v.Proof)
 	var trusted []any
 	for _, key := range slices.Sorted(slices.Values(c.Verifiers())) {
@@ -374,7 +375,7 @@ func (v *vector) signedAnswer() (vectorResult, error) {
 	if err := c.KeepAnswers(log); err != nil {
 		v.t.Fatal(err)
 	}
-	s, err := c.answers.verify(v.t.Context(), body, heldView{}, q, false)
+	s, err := c.answers.verify(v.t.Context(), c.direct(), body, expectedAnswer{question: q, hasConsent: true})
 	if err != nil {
 		return nil, err
 	}

@@ -129,7 +129,7 @@ func (w *watch) start(ctx context.Context) (err error) {
 	if !w.c.verifiesReads() {
 		return w.run(ctx)
 	}
-	if w.feed, err = w.c.startProvenWatch(ctx, &w.o); err == nil {
+	if w.feed, err = w.c.feeds.startWatch(ctx, w.c.direct(), &w.o); err == nil {
 		err = w.run(ctx)
 	}
 	if w.callbackErr != nil {

@@ -68,7 +68,7 @@ func (f *feedChecker) checkErasure(ctx context.Context, claimed Erasure, status 
 // checkErasureByReceipt is for a status that a signed answer has skipped. The receipt proves the erasure, but
 // not its seq and time.
 func (f *feedChecker) checkErasureByReceipt(ctx context.Context, e Erasure) (Erasure, error) {
-	receipt, err := f.c.fetchErasureReceipt(ctx, e.SubjectID)
+	receipt, err := f.prover.values.fetchErasureReceipt(ctx, f.via, e.SubjectID)
 	switch {
 	case IsCode(err, CodeSubjectNotFound), err == nil && (e.ErasedThrough == 0 || receipt.ErasedThrough < e.ErasedThrough):
 		return e, invalidProof("status", "no receipt covers the erasure in entry %d", e.Seq)

@@ -129,7 +129,7 @@ func TestWatch(t *testing.T) {
 func TestWatchOutlastsMissingSigner(t *testing.T) {
 	f, c, _ := signedFake(t, Options{Rounds: 1})
 	f.signer.declines = true
-	c.access.known.Store(&accessPath{prefixes: []string{"a"}, usesAnswers: true})
+	c.access.known.Store(&provenAccess{prefixes: []string{"a"}})
 	ctx, cancel := context.WithCancelCause(t.Context())
 	defer cancel(nil)
 	for _, err := range c.Watch(ctx, WatchOptions{From: new(uint64), Interrupted: cancel}) {

@@ -14,30 +14,46 @@ import (
 // A handover only narrows the trust in older keys. A key with an expiry is dropped if the change
 // omits it. Its expiry never moves later. If such a key was not trusted before, it is not added.
 func HandOver(trusted []Public, change *Change, signed []string) ([]Public, bool) {
-	next, ok := slices.Clone(trusted), false
-	for _, k := range trusted {
-		stays := slices.Contains(change.Keys, Public{Verifier: k.Verifier})
-		if stays || k.Until != 0 || !slices.Contains(signed, k.Verifier) || !strings.HasPrefix(k.Verifier, change.Origin+"+") {
-			continue
-		}
-		ok = true
-		next = slices.DeleteFunc(next, func(p Public) bool { return p.Verifier == k.Verifier })
+	handsOver := func(k Public) bool {
+		isCurrent := k.Until == 0 && strings.HasPrefix(k.Verifier, change.Origin+"+")
+		hasSigned := slices.Contains(signed, k.Verifier)
+		isRetired := !slices.Contains(change.Keys, Public{Verifier: k.Verifier})
+		return isCurrent && hasSigned && isRetired
 	}
-	if !ok {
+	next := slices.Clone(trusted)
+	for _, k := range trusted {
+		if handsOver(k) {
+			next = slices.DeleteFunc(next, func(p Public) bool { return p.Verifier == k.Verifier })
+		}
+	}
+	if len(next) == len(trusted) {
 		return next, false
 	}
+
+	// A key with an expiry stays trusted only if the change lists it again.
 	next = slices.DeleteFunc(next, func(p Public) bool { return p.Until != 0 && p.Origin() == change.Origin })
-	for _, p := range change.Keys {
-		if i := slices.Index(VerifiersOf(trusted), p.Verifier); i < 0 && p.Until != 0 {
-			continue
-		} else if i >= 0 && trusted[i].Until != 0 && (p.Until == 0 || trusted[i].Until < p.Until) {
-			p.Until = trusted[i].Until
-		}
-		if !slices.Contains(VerifiersOf(next), p.Verifier) {
-			next = append(next, p)
+	for _, listed := range change.Keys {
+		key, isTrusted := narrowTrust(trusted, listed)
+		if isTrusted && !slices.Contains(VerifiersOf(next), key.Verifier) {
+			next = append(next, key)
 		}
 	}
 	return next, true
+}
+
+// narrowTrust returns a key that a valid handover lists, with the earlier of its listed expiry and its
+// known one. It reports whether the key is to be trusted.
+func narrowTrust(trusted []Public, listed Public) (Public, bool) {
+	i := slices.Index(VerifiersOf(trusted), listed.Verifier)
+	if i < 0 {
+		// A new key with an expiry is a former key, which this verifier has no reason to start trusting.
+		return listed, listed.Until == 0
+	}
+	knownExpiry := trusted[i].Until
+	if knownExpiry != 0 && (listed.Until == 0 || knownExpiry < listed.Until) {
+		listed.Until = knownExpiry
+	}
+	return listed, true
 }
 
 // VerifiersOf returns the verifier strings of keys, including expired ones.

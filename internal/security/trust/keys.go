@@ -48,46 +48,59 @@ func (k Keys) WithGiven(given []string) Keys {
 	return k.Follow(k.Changes...)
 }
 
-// Follow returns the keys after applying changes in order. It ignores a change that is malformed or
-// that no trusted key has signed, so the list may come from an untrusted source.
+// Follow returns the keys after applying changes in order. It decides which new keys a verifier trusts:
+// those of a rotation that sign.HandOver accepts, and those of a failover that sign.Succeed accepts. It
+// ignores a change that is malformed or that no trusted key has signed, so the list may come from an
+// untrusted source.
 func (k Keys) Follow(changes ...string) Keys {
 	for _, text := range changes {
 		change, signed, err := sign.ParseChange(text, sign.VerifiersOf(k.Current)...)
 		if err != nil {
 			continue
 		}
-		endorsed := slices.ContainsFunc(k.Current, func(p sign.Public) bool {
+		// The verifier may have been given the key that a change introduces. The change then alters no
+		// key, but it is kept, so that the keys which it retires stay retired if they are given later.
+		isEndorsed := slices.ContainsFunc(k.Current, func(p sign.Public) bool {
 			return p.Until == 0 && p.Origin() == change.Origin && slices.Contains(signed, p.Verifier)
 		})
-		var applied bool
-		if _, failedOver := change.End(); failedOver {
-			applied, endorsed = k.applySuccession(&change, signed, text, endorsed)
+		var isApplied bool
+		if end, isFailover := change.End(); !isFailover {
+			k.Current, isApplied = sign.HandOver(k.Current, &change, signed)
+		} else if k.canRecordEnd(end, change.Origin) {
+			isApplied = k.applySuccession(&change, signed, text, isEndorsed)
 		} else {
-			k.Current, applied = sign.HandOver(k.Current, &change, signed)
+			continue
 		}
-		if applied || endorsed {
-			k.keepChange(text, applied)
+		if isApplied || isEndorsed {
+			k.keepChange(text, isApplied)
 		}
 	}
 	return k
 }
 
-// applySuccession records the end of an origin if a trusted key of that origin signed the change,
-// or if a key of the new origin endorsed it. It replaces the trusted keys only in the first case. A
-// verifier without keys checks no signature and relies on its pin.
-func (k *Keys) applySuccession(change *sign.Change, signed []string, text string, endorsed bool) (applied, trusted bool) {
-	at, _ := change.End()
-	end, known := k.ends[at.Origin]
-	if (known && (end.Checkpoint != at || end.Next != change.Origin)) || (!known && len(k.ends) >= MaxChanges) {
-		return false, false
+// canRecordEnd reports whether an origin can end at a checkpoint, and continue as the origin next.
+func (k *Keys) canRecordEnd(at tlog.Checkpoint, next string) bool {
+	if end, isKnown := k.ends[at.Origin]; isKnown {
+		// An origin ends only once. Of two competing failovers, the verifier follows the first that it sees.
+		return end.Checkpoint == at && end.Next == next
 	}
-	next, applied := sign.Succeed(k.Current, change, signed)
-	unchecked := len(k.Current) == 0 && strings.Contains(text, "\n— "+at.Origin+" ")
-	if applied || (!known && (endorsed || unchecked)) {
-		k.setEnd(End{at, change.Origin, text, k.Current})
+	return len(k.ends) < MaxChanges
+}
+
+// applySuccession records the end of an origin, if the change is credible. It reports whether a trusted
+// key of that origin has signed the change. Only then does it replace the trusted keys.
+func (k *Keys) applySuccession(change *sign.Change, signed []string, text string, isEndorsed bool) (isApplied bool) {
+	at, _ := change.End()
+	_, isKnown := k.ends[at.Origin]
+	next, isApplied := sign.Succeed(k.Current, change, signed)
+	// A verifier without keys checks no signature, and relies on its pin.
+	isUnchecked := len(k.Current) == 0 && strings.Contains(text, "\n— "+at.Origin+" ")
+	// A known end keeps the former keys that were recorded with it, unless this change replaces them.
+	if isApplied || (!isKnown && (isEndorsed || isUnchecked)) {
+		k.setEnd(End{Checkpoint: at, Next: change.Origin, Statement: text, keys: k.Current})
 	}
 	k.Current = next
-	return applied, applied || endorsed
+	return isApplied
 }
 
 func (k *Keys) setEnd(end End) {

@@ -1,0 +1,105 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+)
+
+// A proofChooser gathers the client's inputs to chooseProof.
+type proofChooser struct {
+	access *accessProver
+	keys   *trustedKeys
+	log    *atomic.Pointer[answerLog]
+
+	inclusionOnly bool        // Options.InclusionOnly
+	signedAnswers atomic.Bool // Options.SignedAnswers
+}
+
+// AcceptSignedAnswers turns on Options.SignedAnswers.
+func (c *Client) AcceptSignedAnswers() { c.chooser.signedAnswers.Store(true) }
+
+// A proofPlan follows chooseProof for one read. It remembers which proofs the server has declined, so the
+// later pages of a list do not ask for them again. It is not safe for concurrent use.
+type proofPlan struct {
+	chooser *proofChooser
+	via     sender
+	request proofRequest
+	options proofOptions
+
+	declined proofKind
+	refusal  error // why the server has declined the last of them
+}
+
+// plan returns the plan of a read whose result must be complete and current, whatever
+// Options.InclusionOnly says.
+func (pc *proofChooser) plan(via sender, read readKind, at readPoint) *proofPlan {
+	return &proofPlan{
+		chooser: pc,
+		via:     via,
+		request: proofRequest{read: read, at: at, hasSignedTime: via.local != nil},
+		// Without verifier keys, the client could not check the signature of an answer.
+		options: proofOptions{signedAnswers: pc.signedAnswers.Load() && pc.keys.verifiesReads()},
+	}
+}
+
+// allowingInclusion applies Options.InclusionOnly, and the same option of this read. It returns p.
+func (p *proofPlan) allowingInclusion(forThisRead bool) *proofPlan {
+	p.options.inclusionOnly = forThisRead || p.chooser.inclusionOnly
+	return p
+}
+
+// settlesForInclusion reports whether the next proof is one of inclusion. That choice is the same for
+// every access key, so it needs no request.
+func (p *proofPlan) settlesForInclusion() bool {
+	return chooseProof(p.request, accessScope{}, p.options, p.declined).proof == inclusionProof
+}
+
+// choose returns the next proof to ask for. It first proves the scope of the access key, unless that is
+// known. If no proof is left, it returns the server's last refusal.
+func (p *proofPlan) choose(ctx context.Context) (proofChoice, error) {
+	if p.settlesForInclusion() {
+		return using(inclusionProof), nil
+	}
+	access, err := p.chooser.access.prove(ctx, p.via)
+	if err != nil {
+		return proofChoice{}, err
+	}
+	scope := access.scope()
+	if !p.options.acceptsAnswers(p.request.read, scope) {
+		p.chooser.log.Load().warnIfEmpty(reasonUnlimited)
+	}
+	choice := chooseProof(p.request, scope, p.options, p.declined)
+	if choice.proof == noProof {
+		return choice, p.refusal
+	}
+	return choice, nil
+}
+
+// run calls attempt with the chosen proof, and again with the next one whenever the server declines.
+// An attempt must not have passed a result to the caller when it returns a *declinedError.
+func (p *proofPlan) run(ctx context.Context, attempt func(proofChoice) error) error {
+	for {
+		choice, err := p.choose(ctx)
+		if err != nil {
+			return err
+		}
+		err = attempt(choice)
+		declined, isDeclined := errors.AsType[*declinedError](err)
+		if !isDeclined {
+			return err
+		}
+		p.declined |= choice.proof
+		p.refusal = declined.refusal
+	}
+}
+
+// A declinedError is the failure to obtain one kind of proof, for a reason that need not affect the others.
+// It never leaves proofPlan.run. It does not unwrap, because its cause must not be mistaken for a result.
+type declinedError struct {
+	refusal error // what the read returns if no other proof is left
+}
+
+func (e *declinedError) Error() string { return "the server declines the proof: " + e.refusal.Error() }
+
+func declined(refusal error) error { return &declinedError{refusal: refusal} }

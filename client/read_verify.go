@@ -1,0 +1,120 @@
+package client
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/scribe-ledger/scribe/internal/security/verify"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// VerifyOptions holds the optional parameters of [Client.Verify].
+type VerifyOptions struct {
+	Seq           *uint64 // the version to prove; nil means the newest
+	Value         []byte  // the expected value, if HasValue is set
+	HasValue      bool
+	NoValue       bool // do not fetch and check the value; only its hash is proven
+	InclusionOnly bool // like Options.InclusionOnly, for this call
+}
+
+// Verify fetches the proof of a version, verifies it locally, checks that its checkpoint is
+// consistent with the pin, and pins the newer of the two. The package documentation describes what
+// this proves. [Refused] reports true for verification errors. With an error, the returned
+// Evidence, if not nil, lists the steps that passed and proves nothing.
+//
+// With Options.Verifiers, it also proves that the version is the newest, unless o.Seq is set. "Not
+// found" is proven as in Get.
+//
+// The record of an erased value is still proven, and Evidence.Erased is set. An expected value can
+// then no longer be checked, so passing one results in an *Error with CodeErased.
+func (c *Client) Verify(ctx context.Context, key string, o VerifyOptions) (*Evidence, error) {
+	e, err := c.verifyIncluded(ctx, key, o)
+	if !c.verifiesReads() || (err != nil && !isNotFound(err)) {
+		return e, err
+	}
+	var sel Selector
+	if o.Seq != nil {
+		sel = AtSeq(*o.Seq)
+	}
+	via := c.direct()
+	plan := c.chooser.plan(via, readKey, sel.point()).allowingInclusion(o.InclusionOnly)
+	if err == nil && plan.settlesForInclusion() {
+		return e, nil
+	}
+	s, proofErr := c.versions.proveSelected(ctx, via, key, sel, Consistency{})
+	switch {
+	case proofErr != nil:
+		return e, proofErr
+	case s.record == nil && e != nil:
+		return e, invalidProof("segment", "the proof of the newest version omits entry %d", e.Record.Seq)
+	case s.record == nil:
+		return nil, c.absenceError(sel, nil, s.proven)
+	case err != nil || e.Record.Seq < s.record.Seq: // The key may have been written since.
+		o.Seq = &s.record.Seq
+		if e, err = c.verifyIncluded(ctx, key, o); err != nil {
+			return e, proofRequestError("proving the newest version", err)
+		}
+	}
+	if e.Leaf != s.record.LeafHash() {
+		return e, invalidProof("segment", "the proof of the newest version omits entry %d", e.Record.Seq)
+	}
+	if !sel.isExact() {
+		e.Proven = s.proven
+		e.addStep("newest", "the key has no later version among the first %d entries", s.proven.AsOf)
+		if s.proven.Signed {
+			e.addStep("signed", "a member has signed that there is no later version; that is not proven")
+		}
+	}
+	return e, nil
+}
+
+// verifyIncluded is like Verify, but lets the server select the version, and passes on its "not
+// found".
+func (c *Client) verifyIncluded(ctx context.Context, key string, o VerifyOptions) (*Evidence, error) {
+	via := c.direct()
+	p, err := via.fetchProof(ctx, key, o.Seq, Consistency{})
+	if err != nil {
+		return nil, err
+	}
+	claim := Claim{Key: key, Seq: o.Seq, Value: o.Value, HasValue: o.HasValue}
+	if r, _ := tlog.ParseRecord(p.Record); verify.IsEncrypted(&r) {
+		claim.HasValue = false // until a read has supplied the salt
+	}
+	e, err := p.Check(claim)
+	if err != nil {
+		return e, err
+	}
+	read := &Value{}
+	if !claim.HasValue && (o.HasValue || !o.NoValue) && e.Record.Op == tlog.OpPut {
+		if read, err = via.readVersion(ctx, key, AtSeq(e.Record.Seq), valueOptions{}); err != nil {
+			return e, fmt.Errorf("reading the value of entry %d: %w", e.Record.Seq, err)
+		}
+		claim.HasValue, claim.Subject, claim.Salt = !read.Erased, read.Subject, read.Salt
+		if !o.HasValue {
+			claim.Value = read.Data
+		}
+		// Repeat the checks in order, now including the value.
+		if e, err = p.Check(claim); err != nil {
+			return e, err
+		}
+	}
+	if err := c.inclusion.acceptEvidence(ctx, via, e); err != nil {
+		return e, err
+	}
+	if read.Erased || read.SubjectID != "" {
+		if err := c.values.checkContent(ctx, via, read.toContent(), &e.Record); err != nil {
+			return e, err
+		}
+	}
+	if read.Erased {
+		e.addStep("erased", "the ledger records the erasure of subject %s", read.SubjectID)
+		e.Erased = true
+		if o.HasValue {
+			return e, c.erasedError(valueOf(&e.Record, read.toContent(), e.Proven))
+		}
+	}
+	if o.Seq != nil {
+		return e, nil
+	}
+	return e, c.age.checkAge(ctx, via, e.Checkpoint)
+}

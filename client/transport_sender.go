@@ -1,0 +1,101 @@
+package client
+
+import (
+	"context"
+	"strconv"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/sign"
+)
+
+// A sender sends the requests of one call. A verified call can need many, such as for a consistency
+// proof or a key change, and the same rules apply to all of them. Every function that sends a request
+// on behalf of a call therefore takes its sender, by convention as via. It is an immutable value.
+type sender struct {
+	d *dispatcher
+	// local, if set, makes each request a stale read, so that the call does not need the leader.
+	local *localRead
+	// position, if set, makes each request fail with CodeHistoryChanged unless the ledger's history
+	// contains it.
+	position string
+	// trail, if set, learns what the responses say about a list.
+	trail *trail
+	// attached, if set, replaces the request for one consistency proof.
+	attached *attachedConsistency
+}
+
+// A localRead is a read that one replica serves without the leader.
+type localRead struct {
+	want    Consistency
+	signed  sign.Time // proves the age of the read; see checkpointAcceptor.startBoundedRead
+	entries uint64    // number of entries that a server must have applied to serve the read
+}
+
+// direct returns the sender of a call without further rules.
+func (d *dispatcher) direct() sender { return sender{d: d} }
+
+// locally returns a sender whose requests are part of a local read.
+func (via sender) locally(read localRead) sender {
+	via.local = &read
+	return via
+}
+
+// throughLeader returns a sender whose requests are not part of a local read.
+func (via sender) throughLeader() sender {
+	via.local = nil
+	return via
+}
+
+// withMinEntries returns a sender whose requests need a server that has applied that many entries.
+// Only a local read can reach a server that has not.
+func (via sender) withMinEntries(entries uint64) sender {
+	if via.local == nil {
+		return via
+	}
+	read := *via.local
+	read.entries = entries
+	return via.locally(read)
+}
+
+// requiring returns a sender whose requests require a position. An empty one requires nothing.
+func (via sender) requiring(position string) sender {
+	via.position = position
+	return via
+}
+
+// do sends a call like dispatcher.do, under the sender's rules.
+func (via sender) do(ctx context.Context, r *call) (*response, error) {
+	r.position = via.position
+	r.trail = via.trail
+	if via.local != nil {
+		return via.doLocally(ctx, r)
+	}
+	return via.d.do(ctx, r)
+}
+
+// doLocally sends a request as a stale read. If the server lacks entries that another server has
+// returned, it repeats the request as a linearizable read.
+func (via sender) doLocally(ctx context.Context, r *call) (*response, error) {
+	path, params, hasParams := strings.Cut(r.target, "?")
+	if strings.Contains(params, "consistency=") {
+		// The request has chosen its own consistency, and its caller handles a server that lags.
+		return via.d.do(ctx, r)
+	}
+	var q query
+	via.local.want.addTo(&q)
+	stale := *r
+	stale.target = path + q.String()
+	if hasParams {
+		stale.target += "&" + params
+	}
+	a, err := via.d.do(ctx, &stale)
+	lags := isNotFound(err) || IsCode(err, CodeNoRoute, CodeBadRequest)
+	if err == nil && !r.unread {
+		lastApplied, parseErr := strconv.ParseUint(a.header.Get("X-Scribe-Applied"), 10, 64)
+		lags = parseErr == nil && lastApplied+1 < via.local.entries
+	}
+	if lags {
+		return via.d.do(ctx, r)
+	}
+	return a, err
+}
