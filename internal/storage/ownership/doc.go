@@ -7,6 +7,17 @@
 // random number that only the running members share ([Sessions]). Each member has a [Keeper] for each
 // shared store. The leader's Keeper renews the lease.
 //
+// # May this node delete from the bucket?
+//
+// Three files have the answer, in this order:
+//
+//  1. tier/deletion.go lists everything that deletes from an archive, and decides which member
+//     sweeps and which objects it keeps.
+//  2. decide.go decides whether the member's cluster owns the store.
+//  3. permission.go says how long that verdict stays valid, and what a takeover keeps.
+//
+// docs/internals/ownership.md gives the reasons for the design.
+//
 // # Invariants
 //
 //   - Only a member that knows the record's session may change the store.

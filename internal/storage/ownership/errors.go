@@ -68,6 +68,12 @@ func (k *Keeper) rejectedError(r *Record, why string) error {
 		k.opts.Kind.Noun(), k.StoreName(), owner, why, TakeAdvice)}
 }
 
+// otherUseError explains that the record r belongs to another kind of store.
+func (k *Keeper) otherUseError(r *Record) error {
+	return &Error{Message: fmt.Sprintf("%s is the %s of cluster %.64s; configure another location for the %s",
+		k.StoreName(), r.Kind.Noun(), r.Cluster, k.opts.Kind.Noun())}
+}
+
 func (k *Keeper) waitingError() error {
 	return &Error{IsWaiting: true, Message: fmt.Sprintf("this node is waiting to learn whether another cluster uses the %s %s",
 		k.opts.Kind.Noun(), k.opts.Store.Name())}

@@ -1,62 +1,14 @@
 package ownership
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"log/slog"
-	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
-
-// Role is what a member may do with the record.
-type Role uint8
-
-const (
-	// Isolated is a member without a leader. It cannot tell its cluster's session from a copy's.
-	Isolated Role = iota
-	// Following is a member that has a leader.
-	Following
-	// Leading is the member that acquires and renews the record.
-	Leading
-)
-
-// Host is the interface from a Keeper to its member. Its functions must not block for long.
-type Host struct {
-	LedgerID, ClusterID string
-	NodeID, Instance    uint64
-	Place               string  // the host name, and the path and inode number of Dir, joined by colons
-	Session             Session // this member's own; it must be in Sessions
-	Sessions            *Sessions
-	FS                  vfs.FS
-	Dir                 string // the data directory
-	Now                 func() time.Time
-	Logger              *slog.Logger
-	// IsManual indicates that Now is simulated, so no result may depend on the system clock.
-	IsManual bool
-
-	Role func() Role
-	// Members returns the instances of the cluster's members.
-	Members func() []uint64
-	// Root returns the ledger's size and root. RootAt returns merkle.ErrRange beyond that size.
-	Root   func() (uint64, merkle.Hash)
-	RootAt func(size uint64) (merkle.Hash, error)
-	// HasReplaced reports whether a failover made this cluster the successor of another. IsVoid
-	// reports whether members that this cluster had removed created another cluster.
-	HasReplaced, IsVoid func(cluster string) bool
-}
-
-// isAt reports whether a place has this member's host name and path.
-func (h *Host) isAt(place string) bool {
-	withoutInode := func(p string) string { return p[:max(strings.LastIndex(p, ":"), 0)] }
-	return place == h.Place || (withoutInode(place) != "" && withoutInode(place) == withoutInode(h.Place))
-}
 
 // Options configures a Keeper.
 type Options struct {
@@ -78,17 +30,12 @@ const (
 	MaxPeriod = 6 * time.Second
 )
 
-// FormerRetention is how long a former owner's objects are kept after a takeover.
-const FormerRetention = 7 * 24 * time.Hour
-
 // RetryPause is how long a check that has failed stays current.
 const RetryPause = 250 * time.Millisecond
 
 const (
 	// requestTimeout limits one attempt to read and write the record.
 	requestTimeout = 5 * time.Second
-	// releaseTimeout limits how long a stop waits for the store.
-	releaseTimeout = time.Second
 	// maxAttempts limits how often a check starts again after another writer came first.
 	maxAttempts = 4
 	// followerPeriods is the number of periods between the routine checks of the owner's followers.
@@ -109,21 +56,11 @@ type Keeper struct {
 	wroteAt      time.Time     // when this member began its last write of the record
 	watch        ownerWatch
 	waitingSince time.Time // zero unless the last check ended in a wait
-	contestedAt  time.Time // when this member first followed a leader without knowing the session
 	isTested     bool      // see renewUnread
 	ignoresTags  bool      // the store has failed that test
 	isRetained   bool      // the record's old versions cannot be deleted
-}
-
-// State is the result of a check.
-type State struct {
-	Record Record // zero if the store has none; the last known one if it could not be read
-	Err    error  // nil if this member may change the store
-
-	hasFailed   bool      // a request has failed, even if Err is still nil
-	at          time.Time // when the check ended
-	confirmedAt time.Time // when the last successful check began
-	wroteAt     time.Time // see Keeper
+	// awaitingSessionSince is when this member first followed a leader without knowing the session.
+	awaitingSessionSince time.Time
 }
 
 // NewKeeper returns a Keeper without accessing the store.
@@ -140,20 +77,9 @@ func (k *Keeper) Kind() Kind { return k.opts.Kind }
 // StoreName returns the name of the store.
 func (k *Keeper) StoreName() string { return k.opts.Store.Name() }
 
-// State returns the result of the last check. It never blocks.
-func (k *Keeper) State() *State { return k.state.Load() }
-
-// lease is how long another cluster must see the record unchanged. It allows two lost renewals.
-func (k *Keeper) lease() time.Duration { return 3*k.opts.Period + time.Second }
-
-// isConfirmed reports whether s lets this member change the store without another check. That
-// outlasts a failed renewal, but ends before the lease does.
-func (k *Keeper) isConfirmed(s *State) bool {
-	since := s.confirmedAt
-	if k.host.Role() == Leading && s.Record.Node == k.host.NodeID && !s.wroteAt.IsZero() {
-		since = s.wroteAt
-	}
-	return s.Err == nil && k.host.Now().Sub(since) < k.lease()-k.opts.Period/2
+// isOwn reports whether a running member of this cluster holds the record.
+func (k *Keeper) isOwn(r *Record) bool {
+	return r.Kind == k.opts.Kind && r.Cluster == k.host.ClusterID && k.host.Sessions.Has(r.Session)
 }
 
 func (k *Keeper) isRenewalDue(s *State) bool {
@@ -182,7 +108,7 @@ func (k *Keeper) Step(ctx context.Context) (worked bool) {
 	if k.Wait() > 0 {
 		return false
 	}
-	_ = k.update(ctx, k.decide, true) // State has the result
+	_ = k.update(ctx, k.checkRecord, true) // State has the result
 	return true
 }
 
@@ -207,96 +133,8 @@ func (k *Keeper) renewUnread(ctx context.Context) (Record, bool) {
 	return now, err == nil
 }
 
-// Check reads the record, and acquires or renews it if that is due. It returns nil if this member
-// may change the store. Otherwise it returns an *Error, an error of Options.Admit or of Read.
-func (k *Keeper) Check(ctx context.Context) error { return k.update(ctx, k.decide, false) }
-
-// CheckRecent is like Check, but uses the result of an earlier check while that is current.
-func (k *Keeper) CheckRecent(ctx context.Context) error {
-	if s := k.State(); k.isConfirmed(s) || (s.Err != nil && k.host.Now().Sub(s.at) < RetryPause) {
-		return s.Err
-	}
-	return k.Check(ctx)
-}
-
-// CheckDelete returns an error unless this member may delete objects that a former owner may need.
-func (k *Keeper) CheckDelete(ctx context.Context) error {
-	if err := k.Check(ctx); err != nil {
-		return err
-	}
-	if until := k.KeptUntil(time.Time{}); !until.IsZero() {
-		return &Error{Message: fmt.Sprintf("the %s %s keeps the contents that a former owner may need until %s (docs/operations/ownership.md)",
-			k.opts.Kind.Noun(), k.StoreName(), until.UTC().Format(time.RFC3339))}
-	}
-	return nil
-}
-
-// Keeps reports whether an object that was written at the given time, by the store's clock, may
-// belong to a former owner. It also reports true while this member may not change the store.
-func (k *Keeper) Keeps(written time.Time) bool {
-	s := k.State()
-	return s.Err != nil || s.Record.keeps(written)
-}
-
-// KeptUntil returns the time until which an object is kept for a former owner, or the zero time if it
-// is not. written is the object's time by the store's clock; the zero time stands for the oldest object.
-func (k *Keeper) KeptUntil(written time.Time) time.Time {
-	s := k.State()
-	if !s.Record.keeps(written) {
-		return time.Time{}
-	}
-	return cmp.Or(s.Record.Since, s.at).Add(FormerRetention)
-}
-
 // HeldSession returns the session with which this cluster last held the store, or 0.
 func (k *Keeper) HeldSession() Session { return Session(k.heldSession.Load()) }
-
-// Take makes this cluster the owner, on an operator's command. With discardFormer, the objects of
-// former owners are no longer kept. It does not take a store that has another use.
-func (k *Keeper) Take(ctx context.Context, discardFormer bool) error {
-	return k.update(ctx, func(ctx context.Context, r Record, readErr error) (Record, error) {
-		if err := k.checkUse(&r); readErr == nil && err != nil {
-			return r, err
-		}
-		next := r
-		if !k.isOwn(&r) {
-			next = k.takenFrom(&r, true)
-		}
-		if discardFormer {
-			next.KeepsFormer, next.Since = false, time.Time{}
-		}
-		return k.write(ctx, r, next)
-	}, false)
-}
-
-// Release records this member's root when it stops, so that no copy with fewer entries continues the
-// history. If isLast is set, no quorum remains, and the lease ends. No other method may be called
-// afterwards.
-func (k *Keeper) Release(ctx context.Context, isLast bool) error {
-	if s := k.State(); !k.isOwn(&s.Record) || s.hasFailed { // a store that hangs must not delay the stop
-		return nil
-	}
-	ctx, cancel := k.limit(ctx, releaseTimeout)
-	defer cancel()
-	_, err := k.readAndAct(ctx, func(ctx context.Context, r Record, readErr error) (Record, error) {
-		next := k.stamped(r)
-		// A member that is cut off cannot tell whether the others continue, so it believes the record.
-		endsLease := (len(r.Members) == 1 && r.Members[0] == k.host.Instance) ||
-			(isLast && k.host.Role() != Following && (r.Node == k.host.NodeID || r.Stopped))
-		if readErr != nil || !k.isOwn(&r) || (!endsLease && next.Size <= r.Size && r.Node != k.host.NodeID) {
-			return r, nil
-		}
-		if next.Size < r.Size {
-			next.Size, next.Root = r.Size, r.Root
-		}
-		next.Stopped, next.Members, next.LeaseMillis = true, r.Members, r.LeaseMillis
-		if endsLease {
-			next.LeaseMillis = 0
-		}
-		return Write(ctx, k.opts.Store, r, next)
-	})
-	return err
-}
 
 // An action receives the result of Read, whose error is nil, ErrNoRecord or a *vfs.CorruptError. It
 // returns the record that the store then holds.
@@ -324,17 +162,12 @@ func (k *Keeper) update(ctx context.Context, act action, mayRenewUnread bool) (e
 	if !isRenewed {
 		r, err = k.readAndAct(limited, act)
 	}
-	s := State{Record: r, Err: err, at: k.host.Now(), confirmedAt: began, wroteAt: k.wroteAt}
-	s.hasFailed = IsStoreFailure(err)
-	if s.hasFailed {
+	if IsStoreFailure(err) {
 		k.watch.hasFailed = true
-		s.Record, s.confirmedAt = was.Record, was.confirmedAt
-		if k.isConfirmed(was) {
-			s.Err = nil
-		}
 	}
-	if ctx.Err() == nil || err == nil {
-		k.publish(&s)
+	wasCanceled := err != nil && ctx.Err() != nil
+	if !wasCanceled {
+		k.publish(k.stateAfter(was, began, r, err))
 	}
 	return err
 }
@@ -344,10 +177,13 @@ func (k *Keeper) update(ctx context.Context, act action, mayRenewUnread bool) (e
 func (k *Keeper) readAndAct(ctx context.Context, act action) (r Record, err error) {
 	for attempt := range maxAttempts {
 		k.watch.readAt = k.host.Now()
-		if r, err = Read(ctx, k.opts.Store); err == nil || errors.Is(err, ErrNoRecord) || vfs.IsCorrupt(err) {
+		r, err = Read(ctx, k.opts.Store)
+		if err == nil || errors.Is(err, ErrNoRecord) || vfs.IsCorrupt(err) {
 			r, err = act(ctx, r, err)
 		}
-		if !errors.Is(err, objstore.ErrChanged) && (attempt > 0 || !IsStoreFailure(err) || ctx.Err() != nil) {
+		hasLostRace := errors.Is(err, objstore.ErrChanged)
+		isFirstFailure := attempt == 0 && IsStoreFailure(err) && ctx.Err() == nil
+		if !hasLostRace && !isFirstFailure {
 			break
 		}
 	}
@@ -366,7 +202,7 @@ func (k *Keeper) limit(ctx context.Context, timeout time.Duration) (context.Cont
 func (k *Keeper) publish(s *State) {
 	rejected, isRejected := errors.AsType[*Error](s.Err)
 	if s.Err == nil && s.Record.Cluster != "" {
-		k.held, k.contestedAt = s.Record, time.Time{}
+		k.held, k.awaitingSessionSince = s.Record, time.Time{}
 		k.watch.hold(s.Record.Session)
 	} else if isRejected {
 		k.held = Record{}
@@ -379,10 +215,13 @@ func (k *Keeper) publish(s *State) {
 	} else {
 		rejected.isOverdue = s.at.Sub(k.waitingSince) > 2*k.lease()
 	}
-	switch was := k.state.Swap(s); {
+	was := k.state.Swap(s)
+	isNewRejection := isRejected && !rejected.IsWaiting &&
+		(was.Err == nil || was.Err.Error() != rejected.Message)
+	switch {
 	case s.Err == nil && was.Err != nil && k.opts.OnAcquired != nil:
 		k.opts.OnAcquired()
-	case isRejected && !rejected.IsWaiting && k.opts.Kind == Keys && (was.Err == nil || was.Err.Error() != rejected.Message):
+	case isNewRejection && k.opts.Kind == Keys:
 		k.host.Logger.Error("key store is not owned by this cluster; writes with a subject and erasures are rejected", "problem", rejected.Message)
 	}
 }
@@ -394,11 +233,7 @@ func (k *Keeper) stamped(r Record) Record {
 	r.Node, r.Place, r.Stopped = k.host.NodeID, k.host.Place, false
 	r.Members = k.host.Members()
 	r.LeaseMillis, r.Size, r.Root = k.lease().Milliseconds(), size, root.String()
-	if r.KeepsFormer && r.Since.IsZero() {
-		r.Since = r.modified.UTC()
-	} else if r.modified.Sub(r.Since) >= FormerRetention {
-		r.KeepsFormer, r.Since = false, time.Time{}
-	}
+	r.advanceRetention()
 	return r
 }
 

@@ -138,9 +138,3 @@ func (r Record) withWrongTag() Record {
 func (r *Record) lease() time.Duration {
 	return time.Duration(min(max(r.LeaseMillis, 0), maxLease.Milliseconds())) * time.Millisecond
 }
-
-// keeps reports whether an object that was written at the given time, by the store's clock, may
-// belong to a former owner. That owner may have finished an upload just after the takeover.
-func (r *Record) keeps(written time.Time) bool {
-	return r.KeepsFormer && (r.Since.IsZero() || !written.After(r.Since.Add(r.lease())))
-}

@@ -70,8 +70,13 @@ func (w *ownerWatch) load() {
 // observe notes another owner's record that has just been read, and reports whether it has been
 // unchanged for its lease.
 func (w *ownerWatch) observe(r *Record) (isExpired bool) {
-	if isSame := r.Session == w.last.Session && r.Cluster == w.last.Cluster; !isSame || r.Version != w.last.Version {
-		w.IsReader = w.IsReader || (isSame && !r.Stopped)
+	isSameOwner := r.Session == w.last.Session && r.Cluster == w.last.Cluster
+	wasRewritten := isSameOwner && r.Version != w.last.Version
+	if wasRewritten && !r.Stopped {
+		// Only a running owner renews its record.
+		w.IsReader = true
+	}
+	if wasRewritten || !isSameOwner {
 		w.last, w.lastAt, w.hasFailed = *r, w.host.Now(), false
 	}
 	if w.IsReader {
