@@ -16,6 +16,8 @@
 // sweeps and scrubs objects. Every member scrubs its own files and decides which to keep, by size
 // and read frequency or by its RegionRule.
 //
+// To learn whether a node may delete an object from the store, start with deletion.go.
+//
 // # Goroutines
 //
 // One goroutine calls Daemon.Step and another calls Scrubber.Step. The other functions may be
@@ -39,7 +41,7 @@
 //     listed in the on-disk manifest (ledger.Evict).
 //   - A segment's object is deleted only when every member's log records its replacement, and every
 //     member that a failover left behind has returned. An object that predates a takeover is
-//     kept for ownership.FormerRetention (retention.go, handover.go).
+//     kept for ownership.FormerRetention (deletion.go).
 //   - A failing segment or object does not delay the others (backoff.go, scrubunreadable.go).
 //
 // # What the caller must not do

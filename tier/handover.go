@@ -22,7 +22,8 @@ func (t *Daemon) Admit(ctx context.Context) (hasFormer bool, err error) {
 		return true, &archive.OwnerError{Store: t.opts.Store.Name(), Owner: now.Owner, Own: t.host.ClusterID}
 	}
 	// A partitioned region may have published more entries than the cluster that has replaced it.
-	if now.Version > 0 && !(hasFormer && t.host.FailedOver) {
+	mayLackEntries := hasFormer && t.host.FailedOver
+	if now.Version > 0 && !mayLackEntries {
 		if _, err := t.checkExtends(now.Manifest, now.TreeSize, now.Root); err != nil {
 			return hasFormer, err
 		}
@@ -36,10 +37,13 @@ func (t *Daemon) checkClaim(ctx context.Context) error {
 	if errors.Is(err, objstore.ErrNotFound) {
 		return fmt.Errorf("%w: %s has no %s", ownership.ErrUnprepared, t.opts.Store.Name(), objstore.LedgerName)
 	}
-	if err == nil && has.LedgerID != t.host.LedgerID {
-		err = &archive.ForeignError{Store: t.opts.Store.Name(), Has: has, Want: t.archiveIdentity()}
+	if err != nil {
+		return err
 	}
-	return err
+	if has.LedgerID != t.host.LedgerID {
+		return &archive.ForeignError{Store: t.opts.Store.Name(), Has: has, Want: t.archiveIdentity()}
+	}
+	return nil
 }
 
 // CheckHandover returns an error if an operator cannot give the archive to this cluster. Without

@@ -78,14 +78,17 @@ func (t *Daemon) checkOwner(ctx context.Context) (archive.Latest, error) {
 		}
 	}
 	now, err := t.readLatest(ctx)
-	if err == nil && now.Version == 0 {
-		return now, nil
-	}
-	if err == nil && !now.Owner.Allows(t.host.ClusterID) {
-		now, err = t.takeOver(ctx, now)
-	}
 	if err != nil {
 		return archive.Latest{}, err
+	}
+	if now.Version == 0 { // nothing is published
+		return now, nil
+	}
+	if !now.Owner.Allows(t.host.ClusterID) {
+		now, err = t.takeOver(ctx, now)
+		if err != nil {
+			return archive.Latest{}, err
+		}
 	}
 	if seen := t.checkedLatest.Load(); seen != nil && *seen == now {
 		return now, nil

@@ -14,7 +14,8 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// sweepState is the progress of the sweep, which deletes unreferenced objects.
+// sweepState is the progress of the sweep, which deletes unreferenced objects. deletion.go has its
+// rules.
 type sweepState struct {
 	cursor     objstore.SweepCursor     // used only by the sweep job
 	failedOnce bool                     // an error occurred during the current sweep
@@ -35,12 +36,14 @@ type objectRecord struct {
 const sweepsPerDeleteAfter = 4
 
 func (t *Daemon) nextSweep(now time.Time) *task {
-	if !t.IsLeader() { // only the leader sweeps and reports sweep problems
+	isLeader := t.IsLeader()
+	if !isLeader { // only the leader sweeps and reports sweep problems
 		t.problems[jobSweep], t.sweep.records = condition.Report{}, nil
 		t.sweep.holding, t.sweep.held = heldObjects{}, heldObjects{}
-		return nil
 	}
-	if t.running[jobSweep] > 0 || !t.archive.known || now.Before(t.sweep.until) {
+	node := sweeperFacts{isStoreUsable: t.access.usable, isLeader: isLeader, knowsPublication: t.archive.known}
+	isDue := t.running[jobSweep] == 0 && !now.Before(t.sweep.until)
+	if !canSweep(node) || !isDue {
 		return nil
 	}
 	return &task{jobSweep, t.sweepPage}
@@ -50,7 +53,7 @@ func (t *Daemon) nextSweep(now time.Time) *task {
 func (t *Daemon) sweepPage(ctx context.Context) {
 	t.mu.Lock()
 	nonce, cursor, size := t.rand.Uint64(), t.sweep.cursor, t.archive.published.size
-	store := &checkedStore{t.opts.Store, t, t.archive.published.manifest}
+	store := &checkedStore{Store: t.opts.Store, t: t, manifest: t.archive.published.manifest}
 	t.mu.Unlock()
 	found, err := objstore.Sweep(ctx, store, objstore.SweepOptions{Keep: t.isNeeded, Instead: t.compactedObject,
 		Known: t.recordedFor, Uploading: t.Uploading, Published: size, Age: t.opts.DeleteAfter, Pages: 1, Now: t.host.Now,
@@ -66,6 +69,7 @@ func (t *Daemon) sweepPage(ctx context.Context) {
 	now := t.host.Now()
 	switch {
 	case ctx.Err() != nil:
+		// The node is stopping, so the error is not the store's.
 	case isForeign(err):
 		if t.access.usable {
 			t.fence(jobSweep, err)
@@ -111,9 +115,8 @@ func (t *Daemon) noteRecorded(name string) *objectRecord {
 	return s.records[name]
 }
 
-// isHeld reports whether a member (see holdFor) or a former owner may still need an object that is
-// due for deletion. Once a member has caught up, the object is kept for another
-// Options.DeleteAfter, so that the member can switch to the replacement.
+// isHeld applies isObjectHeld to an object that is due for deletion, and counts the objects that
+// are held for members.
 func (t *Daemon) isHeld(o objstore.Object) bool {
 	replacement, lost := t.compactedObject(o.Key), t.host.AwaitedMembers()
 	t.mu.Lock()
@@ -132,15 +135,22 @@ func (t *Daemon) isHeld(o objstore.Object) bool {
 	if sum := &t.sweep.holding; !h.isEmpty() {
 		*sum = heldObjects{sum.merged(h), sum.objects + 1, sum.bytes + o.Size}
 	}
-	return !h.isEmpty() || t.isFormerOwners(o) || now.Sub(record.heldAt) < t.opts.DeleteAfter
+	return isObjectHeld(holdFacts{
+		hasLaggingMember: len(h.lagging) > 0,
+		sinceLagging:     now.Sub(record.heldAt),
+		hasLostMember:    len(h.lost) > 0,
+		isFormerOwners:   t.isFormerOwners(o),
+	}, t.opts.DeleteAfter)
 }
 
-// isFormerOwners reports whether an object predates a takeover whose former owner may still need it.
+// isFormerOwners reports whether an object predates a takeover whose former owner may still need
+// it.
 func (t *Daemon) isFormerOwners(o objstore.Object) bool {
 	return t.host.Ownership != nil && t.host.Ownership.Keeps(o.Modified)
 }
 
-// forgetUnrecorded drops the records of objects that are no longer recorded. The caller must hold mu.
+// forgetUnrecorded drops the records of objects that are no longer recorded. The caller must hold
+// mu.
 func (t *Daemon) forgetUnrecorded() {
 	if len(t.sweep.records) == 0 {
 		return
@@ -152,29 +162,35 @@ func (t *Daemon) forgetUnrecorded() {
 	maps.DeleteFunc(t.sweep.records, func(name string, _ *objectRecord) bool { return !recorded[name] })
 }
 
-// isNeeded reports whether an object must be kept. These objects are needed: the object of any
-// recorded segment, even if its upload is not yet recorded; any object in the published state; and
-// the inputs of a compaction whose output is not yet published. Until the output is published, the
-// archive still references those inputs, and members may read them.
+// isNeeded applies isObjectNeeded to an object. It reports true if this node cannot tell.
 func (t *Daemon) isNeeded(name string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p, err := objstore.ParseSegmentName(name)
-	a := &t.archive
-	if err != nil || !t.IsLeader() || !a.known || a.published.objects[name] || t.uploads[p.First()] != nil {
+	if err != nil {
 		return true
 	}
-	span := manifest.Range{FirstSeq: p.FirstSeq, LastSeq: p.LastSeq}
-	now, ok := t.host.Ledger().SegmentContaining(span)
-	if !ok {
-		return span.LastSeq >= a.published.size || !t.crossesRecorded(span)
+	if !t.IsLeader() || !t.archive.known { // either can change during a page
+		return true
 	}
-	return now.Object.Name == name || !a.published.objects[now.Object.Name]
+	published := &t.archive.published
+	span := manifest.Range{FirstSeq: p.FirstSeq, LastSeq: p.LastSeq}
+	f := objectFacts{
+		isPublished:          published.objects[name],
+		isUploading:          t.uploads[p.First()] != nil,
+		endsAfterPublication: span.LastSeq >= published.size,
+	}
+	if now, ok := t.host.Ledger().SegmentContaining(span); ok {
+		f.isInRecordedSegment = true
+		f.isRecorded = now.Object.Name == name
+		f.isReplacementPublished = published.objects[now.Object.Name]
+	} else if !f.endsAfterPublication { // the search reads every segment's record
+		f.crossesRecorded = t.crossesRecorded(span)
+	}
+	return isObjectNeeded(f)
 }
 
-// crossesRecorded reports whether a range of seqs starts or ends inside a recorded segment. That is
-// never true of this ledger's own segments, because compaction only removes boundaries. Such an
-// object belongs to another cluster that was restored from an earlier state.
+// crossesRecorded reports whether a range of seqs starts or ends inside a recorded segment.
 func (t *Daemon) crossesRecorded(span manifest.Range) bool {
 	return slices.ContainsFunc(t.host.Ledger().Recorded(), func(r manifest.Recorded) bool {
 		return (r.FirstSeq < span.FirstSeq && span.FirstSeq <= r.LastSeq) || (r.FirstSeq <= span.LastSeq && span.LastSeq < r.LastSeq)
