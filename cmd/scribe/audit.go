@@ -124,11 +124,8 @@ func (ac *auditCmd) run(cmd *cobra.Command, _ []string) error {
 	if (cmd.Flags().Changed("cosign") && ac.flags.cosign == "") || slices.Contains(ac.flags.answers, "") {
 		return &usageError{"--cosign and --answers need a path, but got an empty value"}
 	}
-	if ac.flags.cosign != "" && ac.flags.noValues {
-		return &usageError{"--cosign cannot be combined with --no-values, which skips checks"}
-	}
-	if ac.flags.cosign != "" && ac.flags.state == "" {
-		return &usageError{"--cosign requires --state, which keeps the findings that forbid a confirmation"}
+	if err := ac.flags.checkCosign(); err != nil {
+		return err
 	}
 	if ac.flags.follow < 0 || (ac.flags.metrics != "" && ac.flags.follow == 0) {
 		return &usageError{"--follow must be a duration such as 1m, and --metrics requires --follow"}

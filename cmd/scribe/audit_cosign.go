@@ -52,41 +52,68 @@ the public key. Give the public key to those who rely on the audit.`,
 	return cmd
 }
 
-// A cosigner publishes an auditor's confirmations.
+// checkCosign returns an error if --cosign is combined with flags under which an audit cannot
+// confirm.
+func (f *auditFlags) checkCosign() error {
+	switch {
+	case f.cosign == "":
+		return nil
+	case f.noValues:
+		return &usageError{"--cosign cannot be combined with --no-values, which skips checks"}
+	case f.state == "":
+		return &usageError{"--cosign requires --state, which keeps the findings that forbid a confirmation"}
+	}
+	return nil
+}
+
+// A cosigner publishes an auditor's confirmations. The zero value, for an audit without --cosign,
+// publishes none.
 type cosigner struct {
 	key    *witness.Auditor
 	ledger *client.Client
 }
 
-func (ac *auditCmd) openCosigner(policy *witness.Policy) (c cosigner, _ error) {
+func (ac *auditCmd) openCosigner(policy *witness.Policy) (cosigner, error) {
 	if _, err := witness.ParseAuditor(ac.flags.cosign); err == nil {
-		return c, &usageError{"--cosign expects the path of a key file, but got a private key"}
+		return cosigner{}, &usageError{"--cosign expects the path of a key file, but got a private key"}
 	}
 	secret, err := os.ReadFile(ac.flags.cosign)
-	if err == nil {
-		c.key, err = witness.ParseAuditor(plaintext.Decode(secret))
-	}
 	if err != nil {
-		return c, fmt.Errorf("--cosign: %w", err)
-	} else if policy != nil && policy.HasKey(c.key.Verifier()) {
-		return c, &usageError{"the key of --cosign is a witness's in --policy; make another with scribe audit keygen"}
+		return cosigner{}, fmt.Errorf("--cosign: %w", err)
 	}
-	c.ledger, err = ac.conn.newClient(client.Options{})
-	return c, err
+	key, err := witness.ParseAuditor(plaintext.Decode(secret))
+	if err != nil {
+		return cosigner{}, fmt.Errorf("--cosign: %w", err)
+	}
+	if policy != nil && policy.HasKey(key.Verifier()) {
+		// A witness cosigns without an audit, and its cosignatures would pass for confirmations.
+		return cosigner{}, &usageError{"the key of --cosign is a witness's in --policy; make another with scribe audit keygen"}
+	}
+	ledger, err := ac.conn.newClient(client.Options{})
+	if err != nil {
+		return cosigner{}, err
+	}
+	return cosigner{key: key, ledger: ledger}, nil
 }
 
 // confirm cosigns and publishes the checkpoint of r, if c has a key and the audit allows it.
+// internal/admin/audit/confirm.go makes that decision.
 func (c cosigner) confirm(ctx context.Context, r *audit.Report) error {
 	if c.key == nil || !r.Confirmable {
 		return nil
 	}
-	note, err := c.key.Cosign(r.Note, time.Now())
-	if err == nil {
-		err = c.ledger.PublishAudit(ctx, c.key.Verifier(), note)
-	}
-	if err != nil {
+	if err := c.publish(ctx, r.Note); err != nil {
 		return fmt.Errorf("the first %d entries pass the audit, but publishing the confirmation failed: %w", r.Checkpoint.Size, err)
 	}
 	r.ConfirmedBy = c.key.Verifier()
 	return nil
+}
+
+// publish cosigns a checkpoint and sends it to the ledger.
+func (c cosigner) publish(ctx context.Context, checkpoint string) error {
+	cosigned, err := c.key.Cosign(checkpoint, time.Now())
+	if err != nil {
+		return err
+	}
+	return c.ledger.PublishAudit(ctx, c.key.Verifier(), cosigned)
 }

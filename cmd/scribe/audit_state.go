@@ -49,11 +49,13 @@ func (k *persistentAuditor) auditStep(ctx context.Context, from auditSource) (kn
 	}
 	known = k.State().Pin.Note
 	r, err = auditOnce(ctx, from, k.Auditor)
-	if err == nil && r.Audited > 0 && !r.Behind {
-		k.opts.All = false // do not reread everything after a reload
-		err = k.cosigner.confirm(ctx, r)
+	if err != nil {
+		return known, r, err
 	}
-	return known, r, err
+	if r.Audited > 0 && !r.Behind {
+		k.opts.All = false // do not reread everything after a reload
+	}
+	return known, r, k.cosigner.confirm(ctx, r)
 }
 
 // reloadState adopts any state that another process has saved in the meantime.

@@ -90,9 +90,12 @@ func New(state *State, opts Options) *Auditor {
 		a.state.Keys, a.state.answers = keys, nil // A new key may have signed skipped answers.
 	}
 	a.reported = a.state.findings
-	if opts.All || (a.state.NoValues && !opts.NoValues) || (opts.Confirm && !a.state.isComplete) {
+	if mustRestart(&a.state, &opts) {
 		a.state.restart()
-		a.state.answers, a.state.isComplete = nil, a.state.isComplete || opts.Confirm
+		a.state.answers = nil
+		if opts.Confirm {
+			a.state.isComplete = true
+		}
 	}
 	return a
 }

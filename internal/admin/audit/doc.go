@@ -32,6 +32,8 @@
 // entry and key. The state keeps the findings among audited entries, and each report repeats them.
 // Options.All clears a finding about an answer or an extract only by proving that statement true.
 //
+// confirm.go decides when an auditor may cosign the checkpoint of a step.
+//
 // # Algorithm
 //
 // Segment files yield entries in key order and a server yields them in seq order, but the audit

@@ -96,7 +96,7 @@ type Report struct {
 	// one. Skipped describes them too. A confirmation does not cover answers, so they do not prevent one.
 	LogProblems []error
 	// Confirmable indicates that every check has covered every entry of the checkpoint, without a
-	// finding. It requires Options.Confirm.
+	// finding (see canConfirm). It requires Options.Confirm.
 	Confirmable bool
 	ConfirmedBy string // the auditor key, if the caller has published a confirmation
 

@@ -53,7 +53,15 @@ func (a *Auditor) runStep(ctx context.Context, source Source, pass func() (*Repo
 	a.addKnownFindings(r)
 	r.Audited, r.AuditedTime = a.state.Audited(), a.state.LastTime
 	r, err = r.finishWithError(err)
-	r.Confirmable = err == nil && r.isAccepted && r.Clean() && a.state.isComplete && !r.NoValues
+	r.Confirmable = canConfirm(stepOutcome{
+		hasFailed:        err != nil,
+		isAccepted:       r.isAccepted,
+		isBehind:         r.Behind,
+		hasFindings:      !r.Clean(),
+		hasSkippedValues: r.NoValues,
+		isStateComplete:  a.state.isComplete,
+		audited:          r.Audited,
+	})
 	return r, err
 }
 
