@@ -6,7 +6,8 @@ from unittest.mock import AsyncMock
 import pytest
 
 from proxy import Proxy
-from scribe_ledger import Client
+from scribe_ledger import Client, UnprovableError
+from scribe_ledger._proof_driver import Declined
 from scribe_ledger._state_prover import StateProver
 from scribe_ledger.testing import Node, run_node
 
@@ -31,7 +32,8 @@ def client(
 ) -> Iterator[Client]:
     verify = None if request.param == "unverified" else node.verifier_key
     if "JSON" in request.param:
-        monkeypatch.setattr(StateProver, "_exchange", AsyncMock(return_value=None))
+        declined = Declined(UnprovableError("no state proof"))
+        monkeypatch.setattr(StateProver, "_exchange", AsyncMock(return_value=declined))
     with Client(node.url, verify=verify, signed_answers=request.param == "signed") as client:
         yield client
 

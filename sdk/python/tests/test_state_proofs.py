@@ -8,6 +8,7 @@ from base64 import b64encode
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
+from datetime import datetime, timezone
 
 import httpx
 import pytest
@@ -226,6 +227,48 @@ def test_fallback_within_a_list(name: str, client: Client, proxy: Proxy) -> None
     proxy.calls.clear()
     proxy.handle = lambda c: declined if c.method == "POST" and proxy.calls[1:] else c.forward()
     assert describe(read(client)) == want
+
+
+@pytest.mark.parametrize("name", ["get", "many", "history", "range"])
+def test_full_proof_replaces_an_unsigned_answer(
+    name: str, client: Client, proxy: Proxy, node: Node
+) -> None:
+    read, _ = READS[name]
+    declined = problem(409, "cannot_sign")
+    proxy.handle = lambda c: declined if c.target == "/v1/proof/answer" else c.forward()
+    with Client(proxy.url, verify=node.verifier_key, signed_answers=True, attempts=1) as signed:
+        found = list(read(signed))
+    assert take_routes(proxy)[-1] == STATE
+    assert not any(entry.proven.signed for entry in found if entry and entry.proven)
+    assert describe(found) == describe(read(client))
+
+
+def test_range_as_of_a_time_has_no_state_proof(client: Client, proxy: Proxy) -> None:
+    found = describe(client.range("k/00", as_of=datetime.now(timezone.utc)))
+    assert STATE not in take_routes(proxy)
+    assert found == describe(client.range("k/00"))
+
+
+@pytest.mark.parametrize("proof", ["state", "segments", "answer"])
+def test_all_requests_of_a_stale_read_are_stale(proof: str, proxy: Proxy, node: Node) -> None:
+    def read_linearizably(call: Call) -> Reply:
+        """Serve the read without a lag, after which the client would ask the leader."""
+        return replace(call, target=re.sub("[?&]consistency=stale", "", call.target)).forward()
+
+    proxy.has_state_proofs, proxy.handle = proof != "segments", read_linearizably
+    is_signed = proof == "answer"
+    with Client(proxy.url, verify=node.verifier_key, signed_answers=is_signed, max_age=3600) as c:
+        assert c.get("m/large", stale=True)
+        assert c.get("k/0000", seq=0, stale=True)
+        assert all(c.get_many(["m/a", "m/erased", "m/large"], stale=True))
+        assert list(c.history("h", page_size=4, stale=True))
+        assert list(c.range("m/", reverse=True, stale=True))
+        assert list(c.query("by-n", eq=2, stale=True))
+        assert list(c.entries("m/", stale=True))
+        assert [call.target for call in proxy.calls if "consistency=stale" not in call.target] == []
+        proxy.calls.clear()
+        assert list(c.query("by-n", eq=0, stale=True, on_coverage=lambda _: c.get("h")))
+        assert not all("consistency=stale" in call.target for call in proxy.calls)
 
 
 def test_older_node(client: Client, proxy: Proxy) -> None:

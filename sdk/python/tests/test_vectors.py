@@ -30,6 +30,7 @@ Fields = dict[str, Any]
 Result = tuple[scribe.Checkpoint, Fields]
 
 TESTDATA = Path(__file__).parents[2] / "testdata"
+PROOF_CHOICES = TESTDATA / "proof_choice.json"  # see test_proof_choice.py
 SPANS = TESTDATA / "index_spans.json"
 CURSORS = TESTDATA / "cursor.json"
 HINTS = TESTDATA / "hints.json"
@@ -274,7 +275,7 @@ RUNNERS: dict[str, Callable[[str, list[str], Fields], Result]] = {
 VECTORS = [
     pytest.param(path.stem, vector, id=f"{path.stem}: {vector['name']}")
     for path in sorted(TESTDATA.glob("*.json"))
-    if path not in (SPANS, HINTS, CURSORS)
+    if path not in (SPANS, HINTS, CURSORS, PROOF_CHOICES)
     for vector in json.loads(path.read_bytes())
 ]
 

@@ -9,9 +9,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import NamedTuple
 
-from ._consistency import StaleRead, reading
+from ._consistency import STALE, Consistency
 from ._credentials import Credentials
 from ._errors import ForkError, InconclusiveError, ServerError, VerificationError, require
+from ._proof_fetcher import ProofFetcher
 from ._proofs.inclusion import check_portable
 from ._proofs.prefixes import Prefixes
 from ._retired import repeat_if_retired
@@ -43,26 +44,32 @@ def excusing_replacement(credentials: Credentials) -> Iterator[None]:
 
 
 class Access:
-    def __init__(self, trust: Trust, credentials: Credentials) -> None:
-        self._trust, self._credentials = trust, credentials
+    def __init__(self, fetcher: ProofFetcher, trust: Trust, credentials: Credentials) -> None:
+        self._fetcher = fetcher
+        self._trust = trust
+        self._credentials = credentials
         self._proven = -1, 0, Limit()  # after the revision of the credentials and the denials
         self.least_seq = 0  # Earlier definitions of the access key are known to be replaced.
 
-    async def prove(self, claimed: Prefixes | None = None) -> Limit:
+    @property
+    def limit(self) -> Limit:
+        """The limit that was proven last."""
+        return self._proven[2]
+
+    async def prove(self, consistency: Consistency, claimed: Prefixes | None = None) -> Limit:
         """Return the limit. New credentials, a 403 or other claimed prefixes cause a request."""
-        now, proven = (self._credentials.refresh(), self._trust.denials), self._proven
+        now, proven = (self._credentials.refresh(), self._fetcher.denials), self._proven
         if now[0] != proven[0]:
             self.least_seq = 0
         if now != proven[:2] or claimed not in (None, proven[2].prefixes):
-            limit = await self._fetch() if self._credentials.has_identity else Limit()
+            limit = await self._fetch(consistency) if self._credentials.has_identity else Limit()
             self._proven = proven = *now, limit
         return proven[2]
 
     @repeat_if_retired
-    async def _fetch(self) -> Limit:
+    async def _fetch(self, consistency: Consistency) -> Limit:
         try:
-            with reading(StaleRead(None)):
-                body = await self._trust.fetch("/v1/proof/access", params={"if_limited": True})
+            body = await self._fetcher.fetch("/v1/proof/access", STALE, params={"if_limited": True})
         except ServerError as error:
             if error.status not in (404, 409):  # An archive may lack the definition.
                 raise
@@ -83,8 +90,8 @@ class Access:
             folder = own.key.removesuffix(key["name"].encode())
         if not is_own or not prefixes or own.seq < self.least_seq:
             return Limit()
-        await self._trust.accept(own_checkpoint)
-        await self._trust.accept(first_checkpoint)
+        await self._trust.accept(own_checkpoint, consistency)
+        await self._trust.accept(first_checkpoint, consistency)
         # Any writer can store a look-alike outside the reserved prefix. A protected ledger accepts
         # no anonymous write, so the anonymous entry of the first access key identifies that prefix.
         is_reserved = folder != own.key and folder.endswith(b"/keys/")

@@ -11,10 +11,12 @@ from ._balances import (
     find_violation,
     parse_balance,
 )
+from ._consistency import LINEARIZABLE
 from ._errors import AddRejectedError, VerificationError, require
+from ._key_prover import KeyProver
 from ._operations import INT128, Add, Operation
 from ._proofs.record import PUT, Record
-from ._prover import Prover
+from ._reads import Reads
 from ._results import Entry
 
 _WRONG_SUM = "a balance is not the preceding version plus the amount"
@@ -47,15 +49,19 @@ def resolve_adds(
 
 
 async def check_opening(
-    prover: Prover, opening: Mapping[bytes, int], states: Mapping[bytes, Record | None]
+    reads: Reads, opening: Mapping[bytes, int], states: Mapping[bytes, Record | None]
 ) -> None:
     """Check that the versions before a batch have the balances that its receipt implies."""
     for key, balance in opening.items():
-        require(await _read_balance(prover, states[key], balance) == balance, _WRONG_SUM)
+        require(await _read_balance(reads, states[key], balance) == balance, _WRONG_SUM)
 
 
 async def is_add_rejected(
-    prover: Prover, rejection: AddRejectedError, ops: Sequence[Operation], state: Record | None
+    keys: KeyProver,
+    reads: Reads,
+    rejection: AddRejectedError,
+    ops: Sequence[Operation],
+    state: Record | None,
 ) -> bool:
     """Report whether the last of ops gets the rejection if state is its key's newest version."""
     *earlier, add = ops
@@ -63,10 +69,10 @@ async def is_add_rejected(
         return False
     writes = [op for op in earlier if op.key == add.key and op.kind != "check"]
     if rejection.code == "add_to_subject":
-        return rejection.balance is None and await _has_subject(prover, writes, state)
+        return rejection.balance is None and await _has_subject(keys, writes, state)
     base, amount = _sum_adds(writes)
     likely = (rejection.balance or 0) - amount
-    start = balance_after(base) if base else await _read_balance(prover, state, likely)
+    start = balance_after(base) if base else await _read_balance(reads, state, likely)
     before = None if start is None else start + amount
     reported = before if before is not None and before in INT128 else None
     return (rejection.code, rejection.balance) == (find_violation(add, before), reported)
@@ -82,16 +88,16 @@ def _sum_adds(writes: Sequence[Operation]) -> tuple[Operation | None, int]:
     return None, amount
 
 
-async def _has_subject(prover: Prover, writes: list[Operation], state: Record | None) -> bool:
+async def _has_subject(keys: KeyProver, writes: list[Operation], state: Record | None) -> bool:
     for op in reversed(writes):
         if op.subject or op.no_subject:
             return bool(op.subject)
     while state and state.op != PUT and state.seq:  # A deleted key keeps its subject.
-        state = (await prover.prove_version(state.key, state.seq - 1)).record
+        state = (await keys.prove_version(state.key, state.seq - 1, LINEARIZABLE)).record
     return bool(state and state.envelope)
 
 
-async def _read_balance(prover: Prover, state: Record | None, likely: int) -> int | None:
+async def _read_balance(reads: Reads, state: Record | None, likely: int) -> int | None:
     """Return the integer in a version, or None. The likely one needs no request."""
     if not state or state.op != PUT:
         return 0
@@ -99,7 +105,7 @@ async def _read_balance(prover: Prover, state: Record | None, likely: int) -> in
         return None
     if state.digest == sha256(b"%d" % likely).digest():
         return likely
-    read = await prover.reads.fetch_value(state.key, state.seq, None)
+    read = await reads.fetch_value(state.key, state.seq, None, LINEARIZABLE)
     if not isinstance(read, Entry) or read.value is None:
         raise VerificationError(f"the server withholds the value of entry {state.seq}")
     state.check_value(read.value)

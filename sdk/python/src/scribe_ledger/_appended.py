@@ -4,15 +4,19 @@ from datetime import datetime
 from hashlib import sha256
 from typing import NamedTuple
 
+from ._answers import Answers
 from ._balances import Sum
+from ._consistency import LINEARIZABLE
 from ._encoding import to_micros
 from ._errors import ErasedError, VerificationError, require
 from ._operations import Operation
+from ._proof_choice import INCLUSION
 from ._proofs.answer import MAX_INCLUDED, Included
 from ._proofs.record import DELETE, PUT, Record, compute_leaf
-from ._prover import Prover
-from ._results import Checkpoint, Entry, Proven
+from ._reads import Reads
+from ._results import Checkpoint, Entry
 from ._streams import Spool
+from ._subjects import Subjects
 from ._values import check_read
 
 _MISMATCH = "an entry does not match the request"
@@ -61,56 +65,65 @@ class Appended(NamedTuple):
         return record.leaf == self.compute_leaf(record.principal, stored)
 
 
-async def prove_appended(
-    prover: Prover, writes: list[Appended], shown: Included | None
-) -> list[Record]:
-    """Return the proven records of writes. Ask for them unless their receipt has shown them."""
-    records: list[Record] = []
-    while some := writes[len(records) :][:MAX_INCLUDED]:
-        seqs = {write.seq for write in some}
-        if not shown or not seqs <= shown.records.keys():
-            shown = await prover.answers.fetch(sorted(seqs))
-        require(seqs <= shown.records.keys(), "the ledger lacks an entry of the receipt")
-        found = [shown.records[write.seq] for write in some]
-        await check_appended(prover, some, found, shown.checkpoint, shown)
-        records += found
-    return records
+class AppendedChecks:
+    """`reads` reads encrypted values back, and does not verify them."""
 
+    def __init__(self, answers: Answers, reads: Reads, subjects: Subjects) -> None:
+        self._answers = answers
+        self._reads = reads
+        self._subjects = subjects
 
-async def check_appended(
-    prover: Prover,
-    writes: list[Appended],
-    records: list[Record],
-    under: Checkpoint,
-    shown: Included | None,
-) -> None:
-    """Check the proven records of writes.
+    async def prove(self, writes: list[Appended], shown: Included | None) -> list[Record]:
+        """Return the proven records of writes. Ask for them unless their receipt shows them."""
+        records: list[Record] = []
+        while some := writes[len(records) :][:MAX_INCLUDED]:
+            seqs = {write.seq for write in some}
+            if not shown or not seqs <= shown.records.keys():
+                shown = await self._answers.fetch(sorted(seqs))
+            require(seqs <= shown.records.keys(), "the ledger lacks an entry of the receipt")
+            found = [shown.records[write.seq] for write in some]
+            await self.check(some, found, shown.checkpoint, shown)
+            records += found
+        return records
 
-    Only its salt shows what an encrypted value's record commits to, so it is shown or read back.
-    """
-    encrypted = []
-    for write, record in zip(writes, records, strict=True):
-        is_encrypted = write.is_encrypted or (write.op.can_inherit and bool(record.envelope))
-        if is_encrypted:
-            require(
-                record.envelope, "the value was stored without its subject, and cannot be erased"
-            )
-            require(record.plain_type == write.op.content_type.encode(), _MISMATCH)
-            if shown and (opened := shown.open(record)):
-                write.check_value(opened[0], opened[1].name)
-            else:
-                encrypted.append((write, record))
-        require(write.is_stored_in(record, is_encrypted=is_encrypted), _MISMATCH)
-    newest: list[Entry | None] = [None] * len(encrypted)
-    if len(encrypted) > 1:
-        keys = [record.key for _, record in encrypted]
-        newest, _ = await prover.reads.get_many(keys, max(record.seq for record in records))
-    for (write, record), listed in zip(encrypted, newest, strict=True):
-        read: Entry | ErasedError | None = listed
-        if not listed or listed.seq != record.seq or listed.value is None:
-            read = await prover.reads.fetch_value(record.key, record.seq, None)
-        if not read:
-            raise VerificationError(f"the server withholds the value of entry {record.seq}")
-        entry = await check_read(prover, read, None, record, Proven("inclusion", under))
-        if entry.value is not None:  # Otherwise it is proven to be erased already.
-            write.check_value(entry.value, entry.subject)
+    async def check(
+        self,
+        writes: list[Appended],
+        records: list[Record],
+        under: Checkpoint,
+        shown: Included | None,
+    ) -> None:
+        """Check the proven records of writes.
+
+        Only the salt shows what an encrypted value's record commits to, so the value is shown or
+        read back.
+        """
+        encrypted = []
+        for write, record in zip(writes, records, strict=True):
+            is_encrypted = write.is_encrypted or (write.op.can_inherit and bool(record.envelope))
+            if is_encrypted:
+                require(
+                    record.envelope,
+                    "the value was stored without its subject, and cannot be erased",
+                )
+                require(record.plain_type == write.op.content_type.encode(), _MISMATCH)
+                if shown and (opened := shown.open(record)):
+                    write.check_value(opened[0], opened[1].name)
+                else:
+                    encrypted.append((write, record))
+            require(write.is_stored_in(record, is_encrypted=is_encrypted), _MISMATCH)
+        newest: list[Entry | None] = [None] * len(encrypted)
+        if len(encrypted) > 1:
+            keys = [record.key for _, record in encrypted]
+            last = max(record.seq for record in records)
+            newest, _ = await self._reads.get_many(keys, last, LINEARIZABLE)
+        for (write, record), listed in zip(encrypted, newest, strict=True):
+            read: Entry | ErasedError | None = listed
+            if not listed or listed.seq != record.seq or listed.value is None:
+                read = await self._reads.fetch_value(record.key, record.seq, None, LINEARIZABLE)
+            if not read:
+                raise VerificationError(f"the server withholds the value of entry {record.seq}")
+            proven = INCLUSION.to_proven(under)
+            entry = await check_read(self._subjects, read, None, record, proven, LINEARIZABLE)
+            if entry.value is not None:  # Otherwise it is proven to be erased already.
+                write.check_value(entry.value, entry.subject)

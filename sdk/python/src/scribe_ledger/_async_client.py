@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 from ._access import excusing_replacement
 from ._answer_log import AnswerLog
 from ._audits import add_confirmation, check_audited
-from ._consistency import reading
+from ._consistency import LINEARIZABLE
 from ._credentials import DEFAULT_ENDPOINT, Credentials, Verify, load_verifiers, parse_endpoints
 from ._encoding import (
     AsOf,
@@ -42,10 +42,10 @@ from ._io import IO, AsyncIO
 from ._key_chain import add_key_chain
 from ._operations import NO_JSON, Add, Delete, Operation, Put
 from ._paging import list_history, list_query, list_range
+from ._proof_choice import ProofOptions
+from ._proof_fetcher import ProofFetcher
 from ._proofs.audit import load_auditor
 from ._proofs.policy import Policy
-from ._proven_reads import ProvenReads
-from ._prover import Prover
 from ._reads import Listing, Reads, take
 from ._results import (
     Audited,
@@ -73,8 +73,8 @@ from ._tenants import Tenant, TenantClosure, TenantRole, Tenants
 from ._transaction import AsyncTransaction, transact
 from ._transport import Transport
 from ._trust import Trust
+from ._verification import Verification
 from ._watch import OnErasure, flatten
-from ._write_checks import WriteChecks
 from ._writer import AsyncWriter, OnResult, flush_writers
 from ._writes import Writes
 
@@ -138,18 +138,13 @@ class AsyncClient:
         route = Route(urls, credentials, proxy, headers or {})
         layer, seconds = self._io_layer(route), to_seconds(timeout, "timeout")
         self._transport = transport = Transport(layer, urls, route, seconds, attempts)
-        self._trust, self._reads, checks = None, Reads(transport), None
-        self._prover: Prover | None = None
+        self._fetcher = fetcher = ProofFetcher(transport)
+        self._trust: Trust | None = None
         if verify is not None or state_file is not None:
             given = [] if verify is None else load_verifiers(verify)
             file = None if state_file is None else StateFile(state_file)
-            self._trust = Trust(transport, given, file, None if policy is None else Policy(policy))
-            age = None if max_age is None else to_seconds(max_age, "max_age")
-            self._prover = prover = Prover(transport, self._trust, age, signed_answers)
-            if answer_log is not None:
-                prover.answers.log = AnswerLog(answer_log, answer_sample, layer)
-            self._reads = ProvenReads(transport, prover)
-            checks = WriteChecks(prover, credentials)
+            witnesses = None if policy is None else Policy(policy)
+            self._trust = Trust(fetcher, layer, given, file, witnesses)
         elif max_age is not None:
             raise ValueError("max_age requires verify")
         elif policy is not None:
@@ -158,10 +153,20 @@ class AsyncClient:
             raise ValueError("signed_answers requires verify")
         elif answer_log is not None:
             raise ValueError("answer_log requires verify")
-        self._stale = StaleReads(transport, self._prover)
-        self._subjects = Subjects(transport, self._trust)
+        self._subjects = Subjects(transport, fetcher, self._trust)
+        verified = None
+        if self._trust:
+            age = None if max_age is None else to_seconds(max_age, "max_age")
+            log = None if answer_log is None else AnswerLog(answer_log, answer_sample, layer)
+            options = ProofOptions(signed_answers=signed_answers)
+            verified = Verification(
+                transport, fetcher, self._trust, self._subjects, options, age, log
+            )
+        self._verified = verified
+        self._reads = verified.reads if verified else Reads(transport)
+        self._stale = StaleReads(verified.signed_times if verified else None)
         self._tenants = Tenants(transport)
-        self._writes = Writes(transport, checks, commit_adds)
+        self._writes = Writes(transport, verified.writes if verified else None, commit_adds)
 
     async def __aenter__(self) -> "AsyncClient":
         return self
@@ -174,8 +179,8 @@ class AsyncClient:
         try:
             await flush_writers(self._transport)
         finally:
-            if self._prover and self._prover.answers.log:
-                self._prover.answers.log.finish()
+            if self._verified and self._verified.log:
+                self._verified.log.finish()
             await self._transport.close()
 
     @property
@@ -346,6 +351,7 @@ class AsyncClient:
         """
         form, seconds = Form(totals, neighbors), to_seconds(audit_timeout, "audit_timeout")
         key = None if auditor is None else load_auditor(auditor)
+        checks = self._verified.evidence if self._verified else None
         if key and neighbors:
             raise ValueError("an auditor cannot confirm a file with neighbors")
         if index is not None:
@@ -355,7 +361,7 @@ class AsyncClient:
             check_as_of(as_of)
             with excusing_replacement(self._transport.credentials):
                 file = await repeat_if_retired(request_index_evidence)(
-                    self._transport, self._prover, search, values, as_of, form
+                    self._transport, checks, search, values, as_of, form
                 )
         elif (eq, from_, to, as_of) != ((), None, None, None):
             raise ValueError("eq, from_, to and as_of require index")
@@ -365,7 +371,7 @@ class AsyncClient:
             asked = EvidenceClaim(prefix, start, end, history, values, *times)
             with excusing_replacement(self._transport.credentials):
                 file = await repeat_if_retired(request_evidence)(
-                    self._transport, self._prover, asked, form
+                    self._transport, checks, asked, form
                 )
         file = await add_key_chain(self._transport, file)
         return await add_confirmation(self._transport, file, key, seconds) if key else file
@@ -374,7 +380,7 @@ class AsyncClient:
         """Report whether the auditor with a public key has confirmed a result. It does not wait."""
         if not self._trust or not isinstance(proven, Proven):
             raise ValueError("audited requires verify, and the attribute proven of a result")
-        return await check_audited(self._trust, proven, load_auditor(auditor))
+        return await check_audited(self._fetcher, proven, load_auditor(auditor))
 
     async def add_index(
         self,
@@ -429,13 +435,14 @@ class AsyncClient:
         With `all_prefixes`, a name without a tenant reaches every tenant's subject that access keys
         without a tenant have written to. Otherwise the call fails if there are several.
         """
-        known_size = self._prover.own.known_size if self._prover else 0
+        known_size = self._verified.own.known_size if self._verified else 0
         receipt = await self._subjects.erase(subject, subject_id, tenant, known_size, all_prefixes)
         return await add_key_chain(self._transport, receipt)
 
     async def erasure_receipt(self, subject_id: str) -> ErasureReceipt:
         """Return the receipt of an earlier erasure, which does not have the subject's name."""
-        return await add_key_chain(self._transport, await self._subjects.fetch_receipt(subject_id))
+        receipt = await self._subjects.fetch_receipt(subject_id, LINEARIZABLE)
+        return await add_key_chain(self._transport, receipt)
 
     async def hold(
         self,
@@ -563,8 +570,9 @@ class AsyncClient:
         that, and limits the lag in seconds.
         """
         _check_version(seq, as_of)
-        read = partial(self._reads.get, encode_key(key), seq, as_of)
-        return await self._stale.call(read, stale, max_staleness)
+        encoded = encode_key(key)
+        consistency = await self._stale.begin(stale, max_staleness)
+        return await self._reads.get(encoded, seq, as_of, consistency)
 
     async def get_stream(
         self,
@@ -580,8 +588,9 @@ class AsyncClient:
         spool = Spool()
         with ExitStack() as cleanup:
             cleanup.enter_context(spool.file)
-            read = partial(self._reads.get, encode_key(key), seq, as_of, spool)
-            if not (entry := await self._stale.call(read, stale, max_staleness)):
+            encoded = encode_key(key)
+            consistency = await self._stale.begin(stale, max_staleness)
+            if not (entry := await self._reads.get(encoded, seq, as_of, consistency, spool)):
                 return None
             cleanup.pop_all()
         return ValueStream(spool, entry)
@@ -599,8 +608,10 @@ class AsyncClient:
         An erased version is returned with `erased` set, and without a value.
         """
         check_as_of(as_of)
-        read = partial(self._reads.get_many, encode_keys(keys), as_of)
-        return (await self._stale.call(read, stale, max_staleness))[0]
+        encoded = encode_keys(keys)
+        consistency = await self._stale.begin(stale, max_staleness)
+        entries, _ = await self._reads.get_many(encoded, as_of, consistency)
+        return entries
 
     def history(
         self,
@@ -625,8 +636,8 @@ class AsyncClient:
         """
         check_as_of(as_of)
         listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)
-        entries = list_history(self._reads, encode_key(key), as_of, listing, reverse, after)
-        return take(self._stale.iterate(entries, stale, max_staleness), limit)
+        read = list_history(self._reads, encode_key(key), as_of, listing, reverse, after)
+        return take(self._stale.iterate(read, stale, max_staleness), limit)
 
     def statement(
         self,
@@ -644,8 +655,10 @@ class AsyncClient:
         """
         check_int(before, "before")
         listing = Listing(from_time=from_time, to_time=to_time, limit=limit)
-        source = self._transport, self._prover, self._reads
-        return read_statement(*source, encode_key(key), before, listing)
+        checks = self._verified.statements if self._verified else None
+        return read_statement(
+            self._transport, checks, self._reads, encode_key(key), before, listing
+        )
 
     def range(
         self,
@@ -674,8 +687,8 @@ class AsyncClient:
         check_as_of(as_of)
         keys = KeyRange.of(prefix, start, end)
         listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)
-        entries = list_range(self._reads, keys, as_of, listing, reverse, after)
-        return take(self._stale.iterate(entries, stale, max_staleness), limit)
+        read = list_range(self._reads, keys, as_of, listing, reverse, after)
+        return take(self._stale.iterate(read, stale, max_staleness), limit)
 
     def query(
         self,
@@ -710,12 +723,9 @@ class AsyncClient:
         check_as_of(as_of)
         search = to_search(index, eq, from_, to, history)
         listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)
-        if on_coverage:  # The calls that it makes must not become stale.
-            on_coverage = reading(None)(on_coverage)
-        else:
-            on_coverage = warn_if_incomplete(self._transport, index)
-        entries = list_query(self._reads, search, as_of, listing, reverse, after, on_coverage)
-        return take(self._stale.iterate(entries, stale, max_staleness), limit)
+        on_coverage = on_coverage or warn_if_incomplete(self._transport, index)
+        read = list_query(self._reads, search, as_of, listing, reverse, after, on_coverage)
+        return take(self._stale.iterate(read, stale, max_staleness), limit)
 
     def uncovered(
         self,
@@ -756,8 +766,8 @@ class AsyncClient:
         """Iterate in seq order over puts and deletes, from a seq or after an `Entry.position`."""
         listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)
         first = _first_seq(from_seq, after) or 0
-        entries = self._reads.entries(to_bytes(prefix, "prefix"), first, after, listing)
-        return take(self._stale.iterate(entries, stale, max_staleness), limit)
+        read = partial(self._reads.entries, to_bytes(prefix, "prefix"), first, after, listing)
+        return take(self._stale.iterate(read, stale, max_staleness), limit)
 
     def watch(
         self,
@@ -818,7 +828,8 @@ class AsyncClient:
         read in full. If there are any, it is called first, with the seq at which the search starts.
         """
         target, listing = to_target(subject, subject_id, tenant), Listing(keys_only=keys_only)
-        return read_records(self._transport, self._prover, target, listing, on_skip)
+        prover = self._verified.inclusions if self._verified else None
+        return read_records(self._transport, prover, self._subjects, target, listing, on_skip)
 
     async def plaintext_versions(
         self, subject_id: str, *, on_skip: OnSkip | None = None
@@ -830,7 +841,8 @@ class AsyncClient:
         """
         seen: set[str] = set()
         target, listing = to_target(None, subject_id, None), Listing(keys_only=True)
-        async for entry in read_records(self._transport, None, target, listing, on_skip):
+        records = read_records(self._transport, None, self._subjects, target, listing, on_skip)
+        async for entry in records:
             if entry.key not in seen:
                 seen.add(entry.key)
                 async for version in self.history(entry.key, keys_only=True):

@@ -4,6 +4,7 @@ import json
 import time
 from dataclasses import replace
 
+from ._consistency import LINEARIZABLE
 from ._errors import (
     ForkError,
     RollbackError,
@@ -12,22 +13,24 @@ from ._errors import (
     UnprovableError,
     require,
 )
+from ._proof_fetcher import MAX_PROOF_BYTES, ProofFetcher
 from ._proofs.audit import check_audit, find_confirmation, peek_anchors
 from ._proofs.document import Document, parse_document
 from ._proofs.note import Verifier, parse_checkpoint
 from ._results import Audited, EvidenceFile, Proven
 from ._transport import Transport, backoff
-from ._trust import MAX_PROOF_BYTES, Trust
+from ._trust_trees import check_same_tree
 from ._wire import Request
 
 
-async def check_audited(trust: Trust, proven: Proven, auditor: Verifier) -> Audited:
-    audits = parse_document(await trust.fetch("/v1/audits")).take_list("audits", Document)
+async def check_audited(fetcher: ProofFetcher, proven: Proven, auditor: Verifier) -> Audited:
+    body = await fetcher.fetch("/v1/audits", LINEARIZABLE)
+    audits = parse_document(body).take_list("audits", Document)
     notes = [a.take("checkpoint", str) for a in audits if a.take("auditor", str) == auditor.text]
     if not notes or not (found := find_confirmation(parse_checkpoint(notes[0]), auditor)):
         return Audited(False, False, None)
     try:
-        await trust.check_same_tree(proven.checkpoint, found.checkpoint, {})
+        await check_same_tree(fetcher, proven.checkpoint, found.checkpoint, LINEARIZABLE)
     except (ForkError, RollbackError):
         if found.checkpoint.origin == proven.checkpoint.origin:
             raise

@@ -1,35 +1,25 @@
-"""The consistency of the current call, which applies to all its requests."""
+"""The consistency of a call, which it passes to all its requests."""
 
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
-from contextvars import ContextVar
+from collections.abc import Callable
 from typing import NamedTuple
 
 
-class StaleRead(NamedTuple):
-    """A read that a node may serve from its own state."""
+class Consistency(NamedTuple):
+    """How current the response to a read must be."""
 
-    max_staleness: float | None
-    # For a verified read, returns the number of entries that the node must have.
+    # A node may serve the read from its own state.
+    is_stale: bool = False
+    max_staleness: float | None = None
+    # For a verified stale read, returns the number of entries that the node must have.
     least_size: Callable[[], int] | None = None
+    # The ledger has signed a time within max_staleness, and the pin covers that time.
+    has_signed_time: bool = False
 
     def add_to(self, target: str) -> str:
+        """Return the target of a stale request."""
         bound = f"&max_staleness={self.max_staleness:.9f}s" if self.max_staleness else ""
         return f"{target}{'&' if '?' in target else '?'}consistency=stale{bound}"
 
 
-_CURRENT: ContextVar[StaleRead | None] = ContextVar("stale_read", default=None)
-
-
-def current_stale_read() -> StaleRead | None:
-    return _CURRENT.get()
-
-
-@contextmanager
-def reading(read: StaleRead | None) -> Iterator[None]:
-    """Make the requests of a block stale, or with None linearizable. The block must not yield."""
-    token = _CURRENT.set(read)
-    try:
-        yield
-    finally:
-        _CURRENT.reset(token)
+LINEARIZABLE = Consistency()
+STALE = Consistency(is_stale=True)

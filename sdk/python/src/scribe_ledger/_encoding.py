@@ -72,6 +72,11 @@ def check_time(time: datetime | None, name: str) -> None:
         raise ValueError(f"{name} has no time zone; add one, such as tzinfo=timezone.utc")
 
 
+def size_at(as_of: AsOf) -> int | None:
+    """Return the number of entries that as_of selects, if it is a seq."""
+    return as_of + 1 if isinstance(as_of, int) else None
+
+
 def check_as_of(as_of: AsOf) -> None:
     if isinstance(as_of, datetime):
         check_time(as_of, "as_of")

@@ -4,7 +4,10 @@ from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import asdict
 from datetime import datetime, timedelta, timezone
+from typing import NamedTuple
 
+from ._access import Access
+from ._consistency import LINEARIZABLE
 from ._encoding import AsOf, KeyRange, check_time, format_time, from_micros, to_bytes, to_micros
 from ._errors import (
     ForbiddenError,
@@ -14,25 +17,39 @@ from ._errors import (
     require,
 )
 from ._evidence import MAX_EVIDENCE_BYTES, accept_statement
-from ._evidence_read import compare_with_read
+from ._evidence_read import Comparison
+from ._own_writes import OwnWrites
 from ._proofs.binary import Search
 from ._proofs.claim import end_of
 from ._proofs.evidence import RangeStatement, check_document
 from ._proofs.prefixes import check_scope
 from ._proofs.query import QueryStatement
 from ._proofs.statement import Head, are_valid_totals
-from ._proven_queries import ProofRequest, fetch_document, prove_current
-from ._prover import Prover
+from ._query_pages import QueryPages, QueryRequest
 from ._reads import Reads
 from ._records import is_recent
 from ._results import EvidenceClaim, EvidenceFile
+from ._size_prover import SizeProver
 from ._transport import Transport
+from ._trust import Trust
 from ._wire import Params, Request, build_target, parsing
 
 # How far the ledger's clock may be behind the client's, in seconds.
 _MAX_SKEW = 300.0
 # On an idle ledger, the second attempt appends the entry whose time the third one shows.
 _ATTEMPTS = 3
+
+
+class EvidenceChecks(NamedTuple):
+    """What a verifying client needs to check that a new file is current and complete."""
+
+    trust: Trust
+    own: OwnWrites
+    access: Access
+    sizes: SizeProver
+    pages: QueryPages
+    comparison: Comparison
+    max_age: float | None
 
 
 class Form:
@@ -66,13 +83,13 @@ class Form:
 
 
 async def request_evidence(
-    transport: Transport, prover: Prover | None, asked: EvidenceClaim, form: Form
+    transport: Transport, checks: EvidenceChecks | None, asked: EvidenceClaim, form: Form
 ) -> EvidenceFile:
-    """Return verified evidence. Without a prover, trust the key that the document names."""
+    """Return verified evidence. Without checks, trust the key that the document names."""
     _check_arguments(asked)
-    max_age = min(prover.max_age, _MAX_SKEW) if prover and prover.max_age else _MAX_SKEW
+    max_age = min(checks.max_age, _MAX_SKEW) if checks and checks.max_age else _MAX_SKEW
     recent = datetime.now(timezone.utc) - timedelta(seconds=max_age)
-    written, micros = (prover.own.size, prover.own.micros) if prover else (0, None)
+    written, micros = (checks.own.size, checks.own.micros) if checks else (0, None)
     keys = {name: to_bytes(getattr(asked, name), name) for name in ("prefix", "start", "end")}
     text = await form.fetch(transport, "/v1/proof/evidence", asdict(asked) | keys)
     statement = check_document(text)
@@ -80,23 +97,23 @@ async def request_evidence(
         raise VerificationError("invalid proof: the evidence is that of a query, not of keys")
     form.check(statement.head)
     is_open_ended = _check_answers(statement, asked, recent)
-    if not prover:
+    if not checks:
         return accept_statement(text, statement, [statement.head.named_key])
-    await prover.trust.accept(statement.head.checkpoint)
+    await checks.trust.accept(statement.head.checkpoint, LINEARIZABLE)
     if is_open_ended:
-        written = min(written, prover.own.size)  # A failover voids receipts.
+        written = min(written, checks.own.size)  # A failover voids receipts.
         covers_writes = statement.size >= written
         if written and micros is not None and not statement.after:
             covers_writes &= micros < (end_of(statement.claim) or 0)
         require(covers_writes, "the period omits a write for which the client has a receipt")
     if not statement.head.chain:
-        await compare_with_read(prover.answers, statement)
-    return accept_statement(text, statement, prover.trust.keys.valid_at(datetime.now(timezone.utc)))
+        await checks.comparison.check(statement)
+    return accept_statement(text, statement, checks.trust.keys.valid_at(datetime.now(timezone.utc)))
 
 
 async def request_index_evidence(
     transport: Transport,
-    prover: Prover | None,
+    checks: EvidenceChecks | None,
     search: Search,
     values: bool,
     as_of: AsOf,
@@ -105,9 +122,9 @@ async def request_index_evidence(
     """Like `request_evidence`, for a query."""
 
     async def count_entries(as_of: AsOf) -> int:
-        if prover:
-            return (await prover.prove_size(as_of))[0]
-        return (await Reads(transport).get_many([], as_of))[1].size
+        if checks:
+            return (await checks.sizes.prove_size(as_of, LINEARIZABLE))[0]
+        return (await Reads(transport).get_many([], as_of, LINEARIZABLE))[1].size
 
     if not isinstance(values, bool):
         raise TypeError("values must be True or False")
@@ -116,40 +133,43 @@ async def request_index_evidence(
     if as_of == -1:
         raise ValueError("as_of_time precedes the ledger's first entry")
     # A file cannot be extended with later entries, so its segments must cover the whole answer.
-    size = (await prover.own.fetch_current()).size if prover else await count_entries(None)
-    request = ProofRequest(search, values, as_of)
+    if checks:
+        size = (await checks.own.fetch_current(LINEARIZABLE)).size
+    else:
+        size = await count_entries(None)
+    request = QueryRequest(search, values, as_of)
     size = request.size_in(size)
-    if not prover:
+    if not checks:
         text, statement = await _fetch_answer(transport, request, form, size)
         return accept_statement(text, statement, [statement.head.named_key])
-    found = None if form.neighbors else await _prove_answer(transport, prover, request, form)
+    found = None if form.neighbors else await _prove_answer(transport, checks, request, form)
     if not found:
-        page, _ = await prove_current(prover, request, fetch_document, size)
+        page = await checks.pages.prove_document(request, size)
         found = page.body.decode(), page.proof
-    return accept_statement(*found, prover.trust.keys.valid_at(datetime.now(timezone.utc)))
+    return accept_statement(*found, checks.trust.keys.valid_at(datetime.now(timezone.utc)))
 
 
 async def _prove_answer(
-    transport: Transport, prover: Prover, request: ProofRequest, form: Form
+    transport: Transport, checks: EvidenceChecks, request: QueryRequest, form: Form
 ) -> tuple[str, QueryStatement] | None:
     """Return a current file of version 2, unless the server records no extract."""
     for _ in range(_ATTEMPTS):
-        known = prover.own.known_size
+        known = checks.own.known_size
         text, statement = await _fetch_answer(transport, request, form, request.size_in(known))
         if not (x := statement.extract):
             return None
-        await prover.trust.accept(statement.head.checkpoint)
+        await checks.trust.accept(statement.head.checkpoint, LINEARIZABLE)
         require(x.record.seq >= known, "the proof covers too few entries")
-        own = (await prover.access.prove(x.prefixes)).prefixes if x.prefixes else ()
+        own = (await checks.access.prove(LINEARIZABLE, x.prefixes)).prefixes if x.prefixes else ()
         check_scope(x.prefixes, KeyRange.of(statement.definition.prefix, "", ""), own)
-        if x.size == request.end or not prover.max_age or is_recent(x.until, prover.max_age):
-            await compare_with_read(prover.answers, statement)
+        if x.size == request.end or not checks.max_age or is_recent(x.until, checks.max_age):
+            await checks.comparison.check(statement)
             return text, statement
     raise StaleError("the evidence is not within max_age; check the clocks, or raise max_age")
 
 
 async def _fetch_answer(
-    transport: Transport, request: ProofRequest, form: Form, at_least: int
+    transport: Transport, request: QueryRequest, form: Form, at_least: int
 ) -> tuple[str, QueryStatement]:
     text = await form.fetch(transport, request.path, request.params(at_least))
     statement = request.check(text, at_least)

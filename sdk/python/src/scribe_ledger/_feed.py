@@ -1,21 +1,35 @@
 """Proves lists in seq order."""
 
 from collections import deque
+from collections.abc import Awaitable, Callable
+from typing import NamedTuple
 
-from ._encoding import KeyRange
+from ._consistency import Consistency
 from ._errors import (
     ScribeError,
-    UnprovableError,
     VerificationError,
     require,
 )
-from ._proofs.binary import Question
+from ._proof_choice import Choice
 from ._proofs.erasure import check_status
 from ._proofs.record import Record
-from ._prover import Prover
 from ._reads import Listing
-from ._results import Checkpoint, Entry, Erasure, Proven
+from ._results import Checkpoint, Entry, Erasure
+from ._subjects import Subjects
 from ._values import check_entry
+
+
+class Run(NamedTuple):
+    """Proven records, which include all selected entries from the requested seq to before `end`."""
+
+    records: list[Record]
+    end: int
+    under: Checkpoint
+    choice: Choice
+
+
+# Takes the first seq, the least size of the checkpoint, and a checkpoint that may suffice.
+ProveRun = Callable[[int, int, Checkpoint], Awaitable[Run]]
 
 
 class Feed:
@@ -26,19 +40,34 @@ class Feed:
     """
 
     def __init__(
-        self, prover: Prover, under: Checkpoint, prefix: bytes, first: int, listing: Listing
+        self,
+        prove_run: ProveRun,
+        subjects: Subjects,
+        under: Checkpoint,
+        prefix: bytes,
+        first: int,
+        listing: Listing,
+        consistency: Consistency,
     ) -> None:
-        self._prover, self._under, self._prefix, self._listing = prover, under, prefix, listing
+        self._prove_run = prove_run
+        self._subjects = subjects
+        self._under = under
+        self._prefix = prefix
+        self._listing = listing
+        self._consistency = consistency
         self._next = first
         self._records: deque[Record] = deque()  # has all selected entries from _next to _covered
         self._covered = first
-        self._is_signed = False
+        self._choice: Choice | None = None  # the proof of _records
 
     async def check(self, entry: Entry) -> Entry:
         if not (record := await self._seek(entry.seq)) or not self._selects(record):
             raise VerificationError("invalid proof: a listed entry was not requested")
-        proven = Proven("current", self._under, entry.seq + 1, self._is_signed)
-        checked = await check_entry(self._prover, entry, record, proven, self._listing)
+        assert self._choice
+        proven = self._choice.to_proven(self._under, entry.seq + 1)
+        checked = await check_entry(
+            self._subjects, entry, record, proven, self._listing, self._consistency
+        )
         self._advance()
         return checked
 
@@ -64,7 +93,7 @@ class Feed:
             proven = check_status(record, status)
             claimed = Erasure(proven.subject_id, proven.erased_through, seq, record.position)
         else:  # The receipt proves the erasure, but not its seq.
-            receipt = await self._prover.subjects.require_receipt(claimed.subject_id)
+            receipt = await self._subjects.require_receipt(claimed.subject_id, self._consistency)
             require(receipt.erased_through >= claimed.erased_through, "no receipt has the erasure")
         require(claimed.erased_through > 0, "the status erases nothing")
         self._advance()
@@ -89,17 +118,11 @@ class Feed:
         """Cover the entry _next, under a checkpoint of at least size entries."""
         if self._next < self._covered:
             return
-        question = Question(changes=(KeyRange.of(self._prefix, "", ""), self._next))
-        if answer := await self._prover.answers.ask(question, size):
-            if answer.shown.size < size:
-                raise UnprovableError(f"the server proves fewer than {size} entries")
-            records, self._under = answer.results, answer.shown.checkpoint
-        else:
-            if size > self._under.size:
-                self._under = await self._prover.trust.fetch_current(size)
-            records = await self._prover.records.read(self._under, self._next, self._under.size)
-        self._records, self._is_signed = deque(records), bool(answer)
-        self._covered = answer.shown.size if answer and not answer.has_more else records[-1].seq + 1
+        run = await self._prove_run(self._next, size, self._under)
+        self._records = deque(run.records)
+        self._covered = run.end
+        self._under = run.under
+        self._choice = run.choice
 
     def _advance(self) -> None:
         self._next += 1

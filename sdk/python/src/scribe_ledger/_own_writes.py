@@ -7,7 +7,7 @@ import threading
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from ._consistency import current_stale_read, reading
+from ._consistency import LINEARIZABLE, Consistency
 from ._errors import RollbackError, require
 from ._recent import Recent
 from ._results import Checkpoint
@@ -56,13 +56,12 @@ class OwnWrites:
             self._forget_former_ledger()
             return max(self._size, self._trust.size)
 
-    async def fetch_current(self) -> Checkpoint:
+    async def fetch_current(self, consistency: Consistency) -> Checkpoint:
         """Return a checkpoint of all committed entries, including the client's own writes."""
         known = self.known_size
-        pin = await self._trust.fetch_current()
-        if pin.size < known and current_stale_read():
-            with reading(None):
-                pin = await self._trust.fetch_current()
+        pin = await self._trust.fetch_current(consistency)
+        if pin.size < known and consistency.is_stale:
+            pin = await self._trust.fetch_current(LINEARIZABLE)
         if pin.size < (known := min(known, self.known_size)):  # A failover voids receipts.
             raise lost_receipt(known)
         return pin

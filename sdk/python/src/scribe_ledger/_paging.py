@@ -5,11 +5,12 @@ from contextlib import aclosing, suppress
 from dataclasses import replace
 from datetime import datetime
 
+from ._consistency import Consistency
 from ._cursor import INVALID, PAGE, ROW, Cursor, Terms, Trail, decode_cursor, following
 from ._encoding import AsOf, KeyRange, seq_after
 from ._indexes import OnCoverage
 from ._proofs.binary import Search
-from ._reads import Entries, Listing, Reads
+from ._reads import Entries, Listing, Reads, StartList
 from ._results import Entry, IndexCoverage
 
 _MIN_REPLAY_PAGE = 100
@@ -57,15 +58,16 @@ async def _follow(entries: Entries, trail: Trail) -> Entries:
 
 def list_history(
     reads: Reads, key: bytes, as_of: AsOf, listing: Listing, reverse: bool, after: str | None
-) -> Entries:
+) -> StartList:
     pager = _Pager("history", reverse, (key,), as_of, after)
     last, trail = pager.after.seq if pager.after else -1, Trail(pager.anchor)
 
-    async def read() -> Entries:
+    async def read(consistency: Consistency) -> Entries:
         if last == 0 and not reverse:
             return
         at = last - 1 if last > 0 and not reverse else pager.as_of
-        versions = reads.history(key, at, replace(listing, limit=None) if reverse else listing)
+        options = replace(listing, limit=None) if reverse else listing
+        versions = reads.history(key, at, options, consistency)
         held = []
         async with aclosing(_follow(versions, trail)) as entries:
             async for entry in entries:
@@ -80,12 +82,12 @@ def list_history(
         for entry in reversed(held):
             yield entry
 
-    return read()
+    return read
 
 
 def list_range(
     reads: Reads, keys: KeyRange, as_of: AsOf, listing: Listing, reverse: bool, after: str | None
-) -> Entries:
+) -> StartList:
     pager = _Pager("range", reverse, (keys.start, keys.end), as_of, after)
     trail = Trail(pager.anchor)
     if pager.after:
@@ -93,13 +95,13 @@ def list_range(
             raise ValueError(INVALID)
         keys = KeyRange(keys.start, last) if reverse else KeyRange(last + b"\x00", keys.end)
 
-    async def read() -> Entries:
-        listed = reads.range(keys, pager.as_of, listing, reverse=reverse)
+    async def read(consistency: Consistency) -> Entries:
+        listed = reads.range(keys, pager.as_of, listing, consistency, reverse=reverse)
         async with aclosing(_follow(listed, trail)) as entries:
             async for entry in entries:
                 yield pager.mark(entry, trail, entry.key_bytes)
 
-    return read()
+    return read
 
 
 def list_query(
@@ -110,7 +112,7 @@ def list_query(
     reverse: bool,
     after: str | None,
     on_coverage: Callable[[IndexCoverage], object],
-) -> Entries:
+) -> StartList:
     terms = tuple(text.encode() for text in (search.index, search.from_, search.to, *search.eq))
     pager = _Pager("versions" if search.history else "query", reverse, terms, as_of, after)
     place = pager.after.place if pager.after else b""
@@ -119,7 +121,7 @@ def list_query(
         least = _MIN_REPLAY_PAGE if restart else listing.page_size
         listing = replace(listing, limit=max(listing.limit or listing.page_size, least))
 
-    def start(trail: Trail, options: Listing) -> Entries:
+    def start(trail: Trail, options: Listing, consistency: Consistency) -> Entries:
         def report(coverage: IndexCoverage) -> None:
             if coverage.uncovered and (erased := trail.count("erased")):
                 coverage = replace(
@@ -129,16 +131,18 @@ def list_query(
                 on_coverage(coverage)
 
         reports: OnCoverage = None if trail.restart else report
-        return _follow(reads.query(search, pager.as_of, options, reverse, reports), trail)
+        return _follow(
+            reads.query(search, pager.as_of, options, reverse, reports, consistency), trail
+        )
 
-    async def read() -> Entries:
+    async def read(consistency: Consistency) -> Entries:
         if restart:  # Only the first page counts the uncovered documents.
             async with aclosing(
-                start(Trail(pager.anchor), Listing(keys_only=True, limit=1))
+                start(Trail(pager.anchor), Listing(keys_only=True, limit=1), consistency)
             ) as first:
                 await anext(first, None)
         skipping, trail = pager.after, Trail(pager.anchor, restart)
-        async with aclosing(start(trail, listing)) as entries:
+        async with aclosing(start(trail, listing, consistency)) as entries:
             async for entry in entries:
                 if not skipping:
                     yield pager.mark(entry, trail, trail.place)
@@ -147,4 +151,4 @@ def list_query(
         if skipping:
             raise ValueError(INVALID)
 
-    return read()
+    return read

@@ -9,6 +9,7 @@ from datetime import datetime
 from hashlib import sha256
 from typing import NamedTuple, TypeVar
 
+from ._consistency import LINEARIZABLE, Consistency
 from ._cursor import PAGE, Trail, current_trail
 from ._encoding import AsOf, KeyRange, check_int, check_time, decode_key, parse_time
 from ._errors import ErasedError, NotFoundError, ProtocolError, erased_error
@@ -33,6 +34,8 @@ from ._wire import (
 
 T = TypeVar("T")
 Entries = AsyncGenerator[Entry, None]
+# Starts a list whose arguments have been checked.
+StartList = Callable[[Consistency], Entries]
 
 _MAX_PAGE_SIZE = 10_000
 _MAX_KEYS_PER_GET = 1000
@@ -83,23 +86,33 @@ class Reads:
         self._transport = transport
 
     async def get(
-        self, key: bytes, seq: int | None, as_of: AsOf, sink: Spool | None = None
+        self,
+        key: bytes,
+        seq: int | None,
+        as_of: AsOf,
+        consistency: Consistency,
+        sink: Spool | None = None,
     ) -> Entry | None:
         """Read a version. With a sink, the value is written to it instead of to the entry."""
-        read = await self.fetch_value(key, seq, as_of, sink)
+        read = await self.fetch_value(key, seq, as_of, consistency, sink)
         if isinstance(read, ErasedError):
             raise read
         return read
 
     async def fetch_value(
-        self, key: bytes, seq: int | None, as_of: AsOf, sink: Spool | None = None
+        self,
+        key: bytes,
+        seq: int | None,
+        as_of: AsOf,
+        consistency: Consistency,
+        sink: Spool | None = None,
     ) -> Entry | ErasedError | None:
         """Return what the server claims about a version, also if the client verifies."""
         target = build_target("/v1/kv/", key, {"seq": seq} | as_of_param(as_of))
         limit = MAX_VALUE_BYTES if sink else MAX_RESPONSE_BYTES
         request = Request("GET", target, limit=limit, sink=sink, reads_status=_GONE)
         try:
-            response = await self._transport.send(request)
+            response = await self._transport.send(request, consistency)
         except NotFoundError:
             return None
         headers, value = response.headers, None if sink else response.body
@@ -123,7 +136,11 @@ class Reads:
             )
 
     async def get_many(
-        self, keys: list[bytes], as_of: AsOf, snapshot: Snapshot | None = None
+        self,
+        keys: list[bytes],
+        as_of: AsOf,
+        consistency: Consistency,
+        snapshot: Snapshot | None = None,
     ) -> tuple[list[Entry | None], Snapshot]:
         """Read keys from a snapshot, or else from the one that as_of selects. Return it too."""
         entries: list[Entry | None] = []
@@ -139,7 +156,7 @@ class Reads:
                 headers | {"Content-Type": "application/json"},
                 json.dumps({"keys_b64": [b64encode(key).decode() for key in wanted]}).encode(),
             )
-            response = await self._transport.send(request)
+            response = await self._transport.send(request, consistency)
             with parsing("response to /v1/get"):
                 page = json.loads(response.body)
                 found = [fields and parse_entry(fields) for fields in page["entries"]]
@@ -150,10 +167,12 @@ class Reads:
             entries += [e and replace(e, content_type=e.content_type or ANY_BYTES) for e in found]
         return entries, snapshot
 
-    async def history(self, key: bytes, as_of: AsOf, listing: Listing) -> Entries:
+    async def history(
+        self, key: bytes, as_of: AsOf, listing: Listing, consistency: Consistency
+    ) -> Entries:
         params = as_of_param(as_of) | {"values": not listing.keys_only}
         try:
-            async for entry in self._list("/v1/history/", key, params, listing):
+            async for entry in self._list("/v1/history/", key, params, listing, consistency):
                 yield entry
         except NotFoundError:
             return
@@ -163,6 +182,7 @@ class Reads:
         keys: KeyRange,
         as_of: AsOf,
         listing: Listing,
+        consistency: Consistency,
         *,
         reverse: bool = False,
         position: str | None = None,
@@ -171,11 +191,17 @@ class Reads:
             return
         params: Params = {"start": keys.start, "end": keys.end, "reverse": reverse}
         params |= as_of_param(as_of) | {"keys_only": listing.keys_only}
-        async for entry in self._list("/v1/range", b"", params, listing, position):
+        async for entry in self._list("/v1/range", b"", params, listing, consistency, position):
             yield entry
 
     def query(
-        self, search: Search, as_of: AsOf, listing: Listing, reverse: bool, on_coverage: OnCoverage
+        self,
+        search: Search,
+        as_of: AsOf,
+        listing: Listing,
+        reverse: bool,
+        on_coverage: OnCoverage,
+        consistency: Consistency,
     ) -> Entries:
         reported = None
 
@@ -186,23 +212,32 @@ class Reads:
                 reported = header
                 on_coverage(parse_coverage(header))
 
+        index = search.index.encode()
         params = search_params(search) | as_of_param(as_of)
         params |= {"reverse": reverse, "keys_only": listing.keys_only}
-        return self._list("/v1/index/", search.index.encode(), params, listing, on_page=report)
+        return self._list("/v1/index/", index, params, listing, consistency, on_page=report)
 
     def uncovered(self, search: Search, as_of: AsOf, listing: Listing) -> Entries:
         def check(headers: Mapping[str, str]) -> None:
             if "uncovered" in headers.get("X-Scribe-Ignored", ""):
                 raise ProtocolError("the server cannot list uncovered documents; upgrade it")
 
+        index = search.index.encode()
         params = search_params(search) | as_of_param(as_of)
         params |= {"uncovered": True, "keys_only": listing.keys_only}
-        return self._list("/v1/index/", search.index.encode(), params, listing, on_page=check)
+        return self._list("/v1/index/", index, params, listing, LINEARIZABLE, on_page=check)
 
-    def entries(self, prefix: bytes, from_seq: int, after: str | None, listing: Listing) -> Entries:
+    def entries(
+        self,
+        prefix: bytes,
+        from_seq: int,
+        after: str | None,
+        listing: Listing,
+        consistency: Consistency,
+    ) -> Entries:
         params: Params = {"prefix": prefix, "keys_only": listing.keys_only}
         params |= {"cursor": after} if after else {"from": from_seq}
-        return self._list("/v1/entries", b"", params, listing)
+        return self._list("/v1/entries", b"", params, listing, consistency)
 
     def watch(
         self,
@@ -224,6 +259,7 @@ class Reads:
         key: bytes,
         params: Params,
         listing: Listing,
+        consistency: Consistency,
         position: str | None = None,
         on_page: Callable[[Mapping[str, str]], None] | None = None,
     ) -> Entries:
@@ -235,7 +271,7 @@ class Reads:
         start = trail.restart
         while True:
             request = Request("GET", build_target(path, key, params), position_header(position))
-            response = await self._transport.send(request)
+            response = await self._transport.send(request, consistency)
             is_filtered = "X-Scribe-Filtered" in response.headers
             with parsing(f"page of {path}"):
                 page = json.loads(response.body)

@@ -2,25 +2,22 @@
 
 import re
 import time
-from collections.abc import Awaitable, Callable
 from contextlib import aclosing
 from datetime import timedelta
-from typing import TypeVar
 
-from ._consistency import StaleRead, reading
+from ._consistency import LINEARIZABLE, STALE, Consistency
 from ._encoding import to_seconds
 from ._errors import InconclusiveError, ServerError, StaleError, VerificationError
+from ._own_writes import OwnWrites
 from ._proofs.document import decode_base64
 from ._proofs.note import MAX_NOTE_BYTES, parse_checkpoint
-from ._prover import Prover
-from ._reads import Entries
+from ._reads import Entries, StartList
 from ._results import Checkpoint
 from ._retired import repeat_if_retired
 from ._transport import Transport
 from ._trust import Trust
 from ._wire import Request
 
-T = TypeVar("T")
 Bound = float | timedelta | None
 
 _MAX_AHEAD = 5  # seconds by which a signed time may be ahead of the local clock
@@ -29,72 +26,83 @@ _SIGNED_TIME = re.compile(
 )
 
 
-class StaleReads:
-    def __init__(self, transport: Transport, prover: Prover | None) -> None:
-        self._transport, self._prover = transport, prover
+class SignedTimes:
+    """Prepares the stale reads of a verifying client."""
+
+    def __init__(self, transport: Transport, trust: Trust, own: OwnWrites) -> None:
+        self._transport = transport
+        self._trust = trust
+        self._own = own
         self._has_seen_time = False  # The ledger signs times, so every response must have one.
 
-    async def call(self, read: Callable[[], Awaitable[T]], stale: bool, bound: Bound) -> T:
-        if not (wanted := _parse_options(stale, bound)):
-            return await read()
-        with reading(await self._begin(wanted)):
-            return await read()
-
-    def iterate(self, entries: Entries, stale: bool, bound: Bound) -> Entries:
-        wanted = _parse_options(stale, bound)
-        return self._iterate(entries, wanted) if wanted else entries
-
-    async def _iterate(self, entries: Entries, wanted: StaleRead) -> Entries:
-        async with aclosing(entries):
-            read = await self._begin(wanted)
-            while True:
-                with reading(read):
-                    entry = await anext(entries, None)
-                if not entry:
-                    return
-                yield entry
-
-    async def _begin(self, read: StaleRead) -> StaleRead:
-        if not (prover := self._prover):
-            return read
-        read = read._replace(least_size=lambda: prover.own.known_size)
-        if read.max_staleness:
-            with reading(read):
-                await self._pin_signed_time(prover.trust, read.max_staleness)
-        return read
+    async def prepare(self, wanted: Consistency) -> Consistency:
+        """Return the consistency of a stale read that must not go back behind what is known."""
+        consistency = wanted._replace(least_size=lambda: self._own.known_size)
+        if not wanted.max_staleness:
+            return consistency
+        has_signed_time = await self._pin_signed_time(wanted.max_staleness, consistency)
+        return consistency._replace(has_signed_time=has_signed_time)
 
     @repeat_if_retired
-    async def _pin_signed_time(self, trust: Trust, bound: float) -> None:
-        """Pin a checkpoint with a time within the bound, if the ledger signs times."""
+    async def _pin_signed_time(self, bound: float, consistency: Consistency) -> bool:
+        """Pin a checkpoint with a time within the bound. Report whether the ledger signs times."""
         began, is_required = time.time(), self._has_seen_time
+        request = Request("GET", "/checkpoint", limit=MAX_NOTE_BYTES)
+        # With least_size, the response could be a linearizable one, which has no time.
+        always_stale = consistency._replace(least_size=None)
         try:
-            request = Request("GET", "/checkpoint", limit=MAX_NOTE_BYTES)
-            with reading(StaleRead(bound)):  # A linearizable response would have no time.
-                response = await self._transport.send(request)
+            response = await self._transport.send(request, always_stale)
         except ServerError as error:
             if error.code != "no_route" or is_required:
                 raise
-            return
+            return False
         if not (header := response.headers.get("X-Scribe-Signed-Time")):
             if is_required or "X-Scribe-Staleness" in response.headers:
                 raise InconclusiveError("the response has no signed time, so its age is not proven")
-            return
+            return False
         under = parse_checkpoint(response.body.decode(errors="surrogateescape"))
-        await trust.accept(under)
+        await self._trust.accept(under, consistency)
         covered, signed_at = _parse_signed_time(header)
-        await trust.check_signed_prefix(covered, under)
+        await self._trust.check_signed_prefix(covered, under, consistency)
         self._has_seen_time = True
         if not began - bound <= signed_at <= time.time() + min(bound, _MAX_AHEAD):
             raise StaleError(
                 f"the signed time is not within {bound:g} s of the local time; use another node, "
                 "check the clocks, or raise max_staleness"
             )
+        return True
 
 
-def _parse_options(stale: bool, bound: Bound) -> StaleRead | None:
+class StaleReads:
+    """Turns the arguments `stale` and `max_staleness` into the consistency of a call."""
+
+    def __init__(self, signed_times: SignedTimes | None) -> None:
+        self._signed_times = signed_times
+
+    async def begin(self, stale: bool, bound: Bound) -> Consistency:
+        return await self._prepare(_parse_options(stale, bound))
+
+    def iterate(self, start: StartList, stale: bool, bound: Bound) -> Entries:
+        """Check the arguments now, and send no request before the iteration begins."""
+        wanted = _parse_options(stale, bound)
+        return self._iterate(start, wanted) if wanted.is_stale else start(wanted)
+
+    async def _iterate(self, start: StartList, wanted: Consistency) -> Entries:
+        consistency = await self._prepare(wanted)
+        async with aclosing(start(consistency)) as entries:
+            async for entry in entries:
+                yield entry
+
+    async def _prepare(self, wanted: Consistency) -> Consistency:
+        if wanted.is_stale and self._signed_times:
+            return await self._signed_times.prepare(wanted)
+        return wanted
+
+
+def _parse_options(stale: bool, bound: Bound) -> Consistency:
     if bound is not None:
-        return StaleRead(to_seconds(bound, "max_staleness"))
-    return StaleRead(None) if stale else None
+        return Consistency(is_stale=True, max_staleness=to_seconds(bound, "max_staleness"))
+    return STALE if stale else LINEARIZABLE
 
 
 def _parse_signed_time(header: str) -> tuple[Checkpoint, float]:

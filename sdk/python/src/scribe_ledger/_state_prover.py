@@ -1,7 +1,7 @@
 """Fetches state proofs, and keeps the client's view.
 
-An archive or a lagging node may have no state proof. A read then uses the JSON proofs, which prove
-the same in more requests. An invalid proof is an error, with no fallback.
+An archive or a lagging node may have no state proof. It then declines, and `choose_proof` selects
+another proof. An invalid proof is an error, with no fallback.
 """
 
 import threading
@@ -9,14 +9,18 @@ from base64 import urlsafe_b64encode
 from collections.abc import Callable
 from typing import NamedTuple
 
-from ._errors import ProofDeniedError, ServerError, too_old
+from ._consistency import Consistency
+from ._errors import ProofDeniedError, ServerError, UnprovableError, too_old
+from ._proof_driver import Declined
+from ._proof_fetcher import MAX_PROOF_BYTES, ProofFetcher
 from ._proofs.binary import MEDIA_TYPE, Proof, Question, encode
 from ._proofs.stateproof import ShownEntries, ShownState, View
 from ._retired import repeat_if_retired
-from ._trust import MAX_PROOF_BYTES, Trust, link_sizes
+from ._trust import Trust
+from ._trust_trees import link_sizes
 from ._wire import Params, Request, build_target
 
-_DECLINED = 400, 404, 409, 413  # The JSON routes give the result, or a better reason.
+_DECLINED = 400, 404, 409, 413  # The segment proofs give the result, or a better reason.
 
 
 class Held(NamedTuple):
@@ -50,10 +54,11 @@ class HeldView:
         is_valid = (held.era, held.origin) == (era, origin)
         return Held(held.view if is_valid else View(), era, origin, size)
 
-    async def accept(self, proof: Proof, sent: Held) -> bool:
+    async def accept(self, proof: Proof, sent: Held, consistency: Consistency) -> bool:
         """Accept a proof's checkpoint. Report whether the view of its request is still valid."""
         seen = proof.checkpoint
-        await self._trust.accept(seen, link_sizes(sent.size, seen, proof.consistency))
+        paths = link_sizes(sent.size, seen, proof.consistency)
+        await self._trust.accept(seen, consistency, paths)
         return not sent.view.entries or (self._trust.era, seen.origin) == (sent.era, sent.origin)
 
     def keep(self, shown: ShownEntries, sent: Held) -> None:
@@ -67,41 +72,53 @@ class HeldView:
 
 
 class StateProver:
-    """Safe for concurrent use. A result of None means that the caller must use other proofs."""
+    """Safe for concurrent use."""
 
-    def __init__(self, trust: Trust) -> None:
-        self._trust, self.view = trust, HeldView(trust)
+    def __init__(self, fetcher: ProofFetcher, trust: Trust) -> None:
+        self._fetcher = fetcher
+        self.view = HeldView(trust)
 
-    async def fetch(self, question: Question, at_least: int) -> ShownState | None:
+    async def fetch(
+        self, question: Question, at_least: int, consistency: Consistency
+    ) -> ShownState | Declined:
         def build(held: Held) -> Request:
             headers, body = {"Content-Type": MEDIA_TYPE}, question.encode(at_least, held.encoded)
             return Request("POST", "/v1/proof/state", headers, body, MAX_PROOF_BYTES)
 
-        return await self._exchange(build)
+        return await self._exchange(build, consistency)
 
-    async def fetch_query(self, path: str, params: Params, limit: int) -> ShownState | None:
-        return await self._exchange(
-            lambda held: Request("GET", build_target(path, b"", params | held.params), limit=limit)
-        )
+    async def fetch_query(
+        self, path: str, params: Params, limit: int, consistency: Consistency
+    ) -> ShownState | Declined:
+        def build(held: Held) -> Request:
+            return Request("GET", build_target(path, b"", params | held.params), limit=limit)
 
-    async def open(self, body: bytes, sent: Held) -> ShownState | None:
+        return await self._exchange(build, consistency)
+
+    async def open(
+        self, body: bytes, sent: Held, consistency: Consistency
+    ) -> ShownState | Declined:
         """Verify a response, unless it may omit entries of a view that has become invalid."""
-        if not await self.view.accept(proof := Proof(body), sent):
-            return None
-        self.view.keep(state := ShownState(proof, sent.view), sent)
+        proof = Proof(body)
+        if not await self.view.accept(proof, sent, consistency):
+            return Declined(UnprovableError("the pin was replaced during the read; repeat it"))
+        state = ShownState(proof, sent.view)
+        self.view.keep(state, sent)
         return state
 
     @repeat_if_retired
-    async def _exchange(self, build: Callable[[Held], Request]) -> ShownState | None:
+    async def _exchange(
+        self, build: Callable[[Held], Request], consistency: Consistency
+    ) -> ShownState | Declined:
         sent = self.view.get()
         try:
-            response = await self._trust.send(build(sent))
-        except ProofDeniedError:
-            return None
+            response = await self._fetcher.send(build(sent), consistency)
+        except ProofDeniedError as error:  # The access key may turn out to have prefixes.
+            return Declined(error)
         except ServerError as error:
             if error.status in _DECLINED and error.code != "index_not_found":
-                return None
+                return Declined(error)
             raise
         if response.headers.get("Content-Type", "").startswith("application/json"):
             raise too_old()
-        return await self.open(response.body, sent)
+        return await self.open(response.body, sent, consistency)

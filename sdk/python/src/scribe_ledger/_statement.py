@@ -4,21 +4,25 @@ from collections.abc import AsyncGenerator
 from contextlib import aclosing
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from typing import NamedTuple
 
+from ._access import Access
+from ._answers import Answers
 from ._balances import parse_balance
+from ._consistency import LINEARIZABLE
 from ._encoding import AsOf
 from ._errors import ServerError, require
 from ._operations import INT128
+from ._proof_choice import INCLUSION
+from ._proof_fetcher import MAX_PROOF_BYTES
 from ._proofs.answer import MEDIA_TYPE, Included, encode_request, parse_response
 from ._proofs.envelope import SubjectClaim
 from ._proofs.erasure import check_status
 from ._proofs.stateproof import View
-from ._prover import Prover
 from ._reads import Listing, Reads, take
-from ._results import Entry, Proven
+from ._results import Entry
 from ._serializable import Serializable
 from ._transport import Transport
-from ._trust import MAX_PROOF_BYTES
 from ._wire import Request
 
 # A page of lines needs at most MAX_INCLUDED other entries, which is one request.
@@ -51,9 +55,16 @@ class StatementLine(Serializable):
 Lines = AsyncGenerator[StatementLine, None]
 
 
+class StatementChecks(NamedTuple):
+    """What a verifying client needs to prove the other entries of a line's batch."""
+
+    answers: Answers
+    access: Access
+
+
 async def read_statement(
     transport: Transport,
-    prover: Prover | None,
+    checks: StatementChecks | None,
     reads: Reads,
     key: bytes,
     before: int | None,
@@ -65,7 +76,7 @@ async def read_statement(
             if line := await anext(lines, None):
                 page.append(line)
             if not line or len(page) == _PAGE_LINES:
-                for completed in await _add_others(transport, prover, page):
+                for completed in await _add_others(transport, checks, page):
                     yield completed
                 page = []
             if not line:
@@ -78,7 +89,8 @@ async def _read_lines(reads: Reads, key: bytes, before: int | None, listing: Lis
         return
     start, end = listing.from_time, listing.to_time
     as_of: AsOf = before - 1 if before else end and end - timedelta(microseconds=1)
-    versions = reads.history(key, as_of, Listing(limit=listing.limit and listing.limit + 1))
+    with_preceding = Listing(limit=listing.limit and listing.limit + 1)
+    versions = reads.history(key, as_of, with_preceding, LINEARIZABLE)
     async with aclosing(versions):
         entry = await anext(versions, None)
         while entry and not (start and entry.time < start):
@@ -103,11 +115,11 @@ def _other_seqs(entry: Entry) -> list[int]:
 
 
 async def _add_others(
-    transport: Transport, prover: Prover | None, lines: list[StatementLine]
+    transport: Transport, checks: StatementChecks | None, lines: list[StatementLine]
 ) -> list[StatementLine]:
     seqs = sorted({seq for line in lines for seq in _other_seqs(line.entry)})
-    found = await _fetch_included(transport, prover, seqs) if seqs else {}
-    sees_all = prover is not None and not (await prover.access.prove()).prefixes
+    found = await _fetch_included(transport, checks, seqs) if seqs else {}
+    sees_all = checks is not None and not (await checks.access.prove(LINEARIZABLE)).prefixes
 
     def complete(line: StatementLine) -> StatementLine:
         own, batch = line.entry, line.entry.batch
@@ -124,12 +136,12 @@ async def _add_others(
 
 
 async def _fetch_included(
-    transport: Transport, prover: Prover | None, seqs: list[int]
+    transport: Transport, checks: StatementChecks | None, seqs: list[int]
 ) -> dict[int, Entry] | None:
     """Return the entries that the server shows, or None if it has no such proofs."""
     try:
-        if prover:
-            shown = await prover.answers.fetch(seqs, _TARGET)
+        if checks:
+            shown = await checks.answers.fetch(seqs, _TARGET)
         else:
             headers, body = {"Content-Type": MEDIA_TYPE}, encode_request(0, View(), seqs, b"")
             response = await transport.send(
@@ -145,7 +157,7 @@ async def _fetch_included(
         if record.is_system and (opened := shown.open(record)):
             status = check_status(record, opened[0].decode(errors="replace"))
             erased_through[status.subject_id] = status.erased_through
-    proven, entries = Proven("inclusion", shown.checkpoint) if prover else None, {}
+    proven, entries = INCLUSION.to_proven(shown.checkpoint) if checks else None, {}
     for record in filter(None, map(shown.records.get, seqs)):
         envelope = record.envelope
         is_erased = envelope and envelope.generation <= erased_through.get(envelope.subject_id, 0)

@@ -4,9 +4,12 @@ import json
 from collections.abc import Callable
 from contextlib import aclosing
 
+from ._consistency import LINEARIZABLE
 from ._errors import ProtocolError, require
-from ._prover import Prover
+from ._inclusion_prover import InclusionProver
+from ._proof_choice import INCLUSION
 from ._reads import Entries, Listing
+from ._subjects import Subjects
 from ._transport import Transport
 from ._values import check_entry
 from ._wire import Params, Request, build_target, parse_entry, parsing
@@ -16,7 +19,8 @@ OnSkip = Callable[[int], object]
 
 async def read_records(
     transport: Transport,
-    prover: Prover | None,
+    prover: InclusionProver | None,
+    subjects: Subjects,
     target: dict[str, str],
     listing: Listing,
     on_skip: OnSkip | None,
@@ -31,8 +35,9 @@ async def read_records(
             if not prover:
                 yield entry
                 continue
-            record, proven = await prover.prove_included(entry.key_bytes, entry.seq)
-            checked = await check_entry(prover, entry, record, proven, listing)
+            record, checkpoint = await prover.prove(entry.key_bytes, entry.seq, LINEARIZABLE)
+            proven = INCLUSION.to_proven(checkpoint)
+            checked = await check_entry(subjects, entry, record, proven, listing, LINEARIZABLE)
             own = record.envelope and record.envelope.subject_id
             is_named = checked.value is None or checked.subject == target.get("subject")
             is_own = own == target["subject_id"] if "subject_id" in target else own and is_named

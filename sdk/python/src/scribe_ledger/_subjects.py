@@ -6,8 +6,10 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
+from ._consistency import LINEARIZABLE, Consistency
 from ._encoding import check_subject, parse_time
 from ._errors import ServerError, UnprovableError, VerificationError, require
+from ._proof_fetcher import ProofFetcher
 from ._proofs.erasure import check_erased, check_receipt
 from ._proofs.record import Record
 from ._results import ErasureReceipt, Namesake, Namesakes, SubjectStatus
@@ -24,8 +26,10 @@ _ID = re.compile("[0-9a-f]{32}")
 class Subjects:
     """Without trust, a receipt is checked under the key that it names."""
 
-    def __init__(self, transport: Transport, trust: Trust | None) -> None:
-        self._transport, self._trust = transport, trust
+    def __init__(self, transport: Transport, fetcher: ProofFetcher, trust: Trust | None) -> None:
+        self._transport = transport
+        self._fetcher = fetcher
+        self._trust = trust
         # The last erased generation, by origin and subject. A failover may lose an erasure.
         self._proven: dict[tuple[str, str], int] = {}
 
@@ -54,7 +58,7 @@ class Subjects:
                 f"the server reports subject {status.subject_id} as erased, but no member can sign "
                 "a receipt; erase it again later"
             )
-        receipt = await self._accept(json.dumps(document, indent=2) + "\n")
+        receipt = await self._accept(json.dumps(document, indent=2) + "\n", LINEARIZABLE)
         is_requested = receipt.subject == name if name else receipt.subject_id == subject_id
         require(is_requested, "the receipt is that of another subject")
         # Every erasure adds a status, and an older one need not cover the newest values.
@@ -73,45 +77,47 @@ class Subjects:
         return replace(receipt, pending_reason=reason, destroy_at=destroy_at, left=left)
 
     @repeat_if_retired
-    async def fetch_receipt(self, subject_id: str) -> ErasureReceipt:
+    async def fetch_receipt(self, subject_id: str, consistency: Consistency) -> ErasureReceipt:
         target = f"/v1/proof/erasure/{_check_id(subject_id)}"
         if self._trust:
-            body = await self._trust.fetch(target, limit=_MAX_RECEIPT_BYTES)
+            body = await self._fetcher.fetch(target, consistency, limit=_MAX_RECEIPT_BYTES)
         else:
             request = Request("GET", target, limit=_MAX_RECEIPT_BYTES)
-            body = (await self._transport.send(request)).body
-        receipt = await self._accept(body.decode(errors="replace"))
+            body = (await self._transport.send(request, consistency)).body
+        receipt = await self._accept(body.decode(errors="replace"), consistency)
         require(receipt.subject_id == subject_id, "the receipt is that of another subject")
         return receipt
 
-    async def require_receipt(self, subject_id: str) -> ErasureReceipt:
+    async def require_receipt(self, subject_id: str, consistency: Consistency) -> ErasureReceipt:
         """Return the receipt of an erasure that the server has claimed."""
         require(_ID.fullmatch(subject_id), "the id of a subject is malformed")
         try:
-            return await self.fetch_receipt(subject_id)
+            return await self.fetch_receipt(subject_id, consistency)
         except ServerError as error:
             if error.code not in ("subject_not_found", "no_route"):
                 raise
             problem = f"the server has no receipt for the erasure of subject {subject_id}"
             raise VerificationError(f"invalid proof: {problem}") from error
 
-    async def prove_erased(self, record: Record, subject_id: str | None) -> None:
+    async def prove_erased(
+        self, record: Record, subject_id: str | None, consistency: Consistency
+    ) -> None:
         """Prove that the value of a proven record is erased. The server must name its subject."""
         if not (envelope := record.check_subject_id(subject_id)):
             raise VerificationError("invalid proof: a value without a subject is called erased")
         subject_id, pin = envelope.subject_id, self._trust and self._trust.pin
         if pin and envelope.generation <= self._proven.get((pin.origin, subject_id), 0):
             return
-        receipt = await self.require_receipt(subject_id)
+        receipt = await self.require_receipt(subject_id, consistency)
         check_erased(record, subject_id, receipt.erased_through)
         if len(self._proven) >= _REMEMBERED:
             self._proven.clear()
         self._proven[receipt.checkpoint.origin, subject_id] = receipt.erased_through
 
-    async def _accept(self, text: str) -> ErasureReceipt:
+    async def _accept(self, text: str, consistency: Consistency) -> ErasureReceipt:
         receipt = check_receipt(text)
         if self._trust:
-            await self._trust.accept(receipt.checkpoint)
+            await self._trust.accept(receipt.checkpoint, consistency)
         return receipt
 
     async def _post(self, action: str, target: Mapping[str, object]) -> dict[str, Any]:

@@ -8,6 +8,7 @@ from typing import Any, TypeVar
 
 from ._balances import Sum, balance_after, find_violation, parse_balance
 from ._calls import Call
+from ._consistency import LINEARIZABLE
 from ._encoding import Key, KeyRange, Value, decode_key, encode_key, encode_keys
 from ._errors import (
     AddRejectedError,
@@ -146,7 +147,9 @@ class AsyncTransaction:
     async def _read(self, keys: list[bytes]) -> Snapshot:
         with self._guard():
             unread = [key for key in dict.fromkeys(keys) if key not in self._reads]
-            entries, snapshot = await self._source.get_many(unread, None, self._snapshot)
+            entries, snapshot = await self._source.get_many(
+                unread, None, LINEARIZABLE, self._snapshot
+            )
             if not snapshot.position:
                 raise ProtocolError("transactions need feature level 5; run scribe upgrade confirm")
         if self._snapshot not in (None, snapshot):  # A concurrent read has selected the state.
@@ -164,7 +167,9 @@ class AsyncTransaction:
         # The buffered writes that are still to be merged, with the next one at the end.
         own = sorted(self._writes.items(), reverse=not reverse)
         own = [(key, writes.copy()) for key, writes in own if key in keys]
-        stored = self._source.range(keys, size - 1, listing, reverse=reverse, position=position)
+        stored = self._source.range(
+            keys, size - 1, listing, LINEARIZABLE, reverse=reverse, position=position
+        )
         head: Entry | None = None
         while True:
             with self._guard():

@@ -12,7 +12,7 @@ from dataclasses import replace
 
 import httpx
 
-from ._consistency import StaleRead, current_stale_read
+from ._consistency import LINEARIZABLE, Consistency
 from ._cursor import current_trail
 from ._errors import (
     CannotSignError,
@@ -112,17 +112,17 @@ class Transport:
         if self._preferred == endpoint:
             self._preferred = (endpoint + 1) % len(self.endpoints) if spare is None else spare
 
-    async def send(self, request: Request) -> Response:
-        if (read := current_stale_read()) and (response := await self._send_stale(request, read)):
+    async def send(self, request: Request, consistency: Consistency = LINEARIZABLE) -> Response:
+        if consistency.is_stale and (response := await self._send_stale(request, consistency)):
             return response
         return await self._send(request)
 
-    async def _send_stale(self, request: Request, read: StaleRead) -> Response | None:
+    async def _send_stale(self, request: Request, consistency: Consistency) -> Response | None:
         """Return None if the node may lack entries that a verified read needs."""
-        stale = replace(request, target=read.add_to(request.target))
-        if not read.least_size:
+        stale = replace(request, target=consistency.add_to(request.target))
+        if not consistency.least_size:
             return await self._send(stale)
-        size = read.least_size()
+        size = consistency.least_size()
         try:
             response = await self._send(stale)
         except ServerError as error:

@@ -1,20 +1,28 @@
 """Compares the values that the server sends with proven records."""
 
+from collections.abc import Callable
 from dataclasses import replace
 from hashlib import sha256
 
+from ._consistency import Consistency
 from ._errors import ErasedError, UnprovableError, VerificationError, require
 from ._proofs.envelope import NO_SUBJECT, SubjectClaim
 from ._proofs.record import PUT, Record
-from ._prover import Prover
-from ._reads import Listing, Reads
+from ._reads import Entries, Listing, Reads
 from ._results import Entry, Proven
+from ._selected import Selected
 from ._streams import Spool
+from ._subjects import Subjects
 from ._wire import ANY_BYTES
 
 
 async def check_entry(
-    prover: Prover, listed: Entry, record: Record, proven: Proven, listing: Listing
+    subjects: Subjects,
+    listed: Entry,
+    record: Record,
+    proven: Proven,
+    listing: Listing,
+    consistency: Consistency,
 ) -> Entry:
     """Return the entry of a record, with the value that the server listed for it."""
     claim = _claim_of(listed)
@@ -26,7 +34,7 @@ async def check_entry(
     if listed.value is not None:
         record.check_value(listed.value, claim)
     elif listed.erased:
-        await prover.subjects.prove_erased(record, listed.subject_id)
+        await subjects.prove_erased(record, listed.subject_id, consistency)
     elif record.op == PUT and not listing.keys_only and not listed.key_missing:
         raise UnprovableError(
             f"entry {record.seq} was listed without its value; pass keys_only=True if the access "
@@ -36,20 +44,30 @@ async def check_entry(
 
 
 async def read_value(
-    prover: Prover, reads: Reads, record: Record, proven: Proven, sink: Spool | None = None
+    subjects: Subjects,
+    reads: Reads,
+    record: Record,
+    proven: Proven,
+    consistency: Consistency,
+    sink: Spool | None = None,
 ) -> Entry:
     """Return the entry of a put whose value did not come with its proof."""
-    if not (read := await reads.fetch_value(record.key, record.seq, None, sink)):
+    if not (read := await reads.fetch_value(record.key, record.seq, None, consistency, sink)):
         raise VerificationError(f"the server withholds the value of entry {record.seq}")
-    return await check_read(prover, read, sink, record, proven)
+    return await check_read(subjects, read, sink, record, proven, consistency)
 
 
 async def check_read(
-    prover: Prover, read: Entry | ErasedError, sink: Spool | None, record: Record, proven: Proven
+    subjects: Subjects,
+    read: Entry | ErasedError,
+    sink: Spool | None,
+    record: Record,
+    proven: Proven,
+    consistency: Consistency,
 ) -> Entry:
     """Return the entry of a record, with the value or the erasure that a get has returned."""
     if isinstance(read, ErasedError):
-        await prover.subjects.prove_erased(record, read.subject_id)
+        await subjects.prove_erased(record, read.subject_id, consistency)
         return to_value(record, None, proven, SubjectClaim(erased=True))
     claim = _claim_of(read)
     entry, preamble = to_value(record, read.value, proven, claim), record.compute_preamble(claim)
@@ -59,6 +77,42 @@ async def check_read(
     is_same &= read.content_type == (entry.content_type.strip(" \t") or ANY_BYTES)
     require(is_same, "the response does not match its record")
     return entry
+
+
+async def join_values(
+    subjects: Subjects,
+    page: Selected,
+    list_run: Callable[[list[Record], Listing], Entries],
+    listing: Listing,
+    consistency: Consistency,
+) -> Entries:
+    """Yield the entries of a page. One list supplies the values that the proof lacks."""
+    records, proven, state = page
+
+    def needs_list(record: Record) -> bool:
+        if listing.keys_only:  # Only the list says which of the encrypted values are erased.
+            return record.envelope is not None
+        return not state or (record.op == PUT and not state.has_value(record))
+
+    lacking = [i for i, record in enumerate(records) if needs_list(record)]
+    first, end = (lacking[0], lacking[-1] + 1) if lacking else (0, 0)
+    for record in records[:first]:
+        yield _to_entry(record, page, listing)
+    if run := records[first:end]:
+        listed = list_run(run, Listing(keys_only=listing.keys_only, page_size=len(run)))
+        for record in run:
+            if not (entry := await anext(listed, None)):
+                raise VerificationError(f"invalid proof: the list omits entry {record.seq}")
+            yield await check_entry(subjects, entry, record, proven, listing, consistency)
+    for record in records[end:]:
+        yield _to_entry(record, page, listing)
+
+
+def _to_entry(record: Record, page: Selected, listing: Listing) -> Entry:
+    batch = page.state.proof.find_batch(record.seq) if page.state else None
+    if page.state and not listing.keys_only and (opened := page.state.open(record)):
+        return record.to_entry(opened[0], page.proven, opened[1], batch=batch)
+    return record.to_entry(None, page.proven, batch=batch)
 
 
 def to_value(

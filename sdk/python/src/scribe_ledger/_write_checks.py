@@ -1,15 +1,17 @@
 """Verifies the receipts and the rejections of writes."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from datetime import datetime
 from hashlib import sha256
 from typing import Any, NamedTuple
 
 from ._add_checks import check_opening, is_add_rejected, resolve_adds
-from ._appended import Appended, check_appended, prove_appended
+from ._answers import Answers
+from ._appended import Appended, AppendedChecks
 from ._attached import Attached
 from ._balances import Sum
+from ._consistency import LINEARIZABLE
 from ._credentials import Credentials
 from ._encoding import parse_time, to_micros
 from ._errors import (
@@ -20,16 +22,20 @@ from ._errors import (
     VerificationError,
     require,
 )
+from ._inclusion_prover import InclusionProver
+from ._key_prover import KeyProver
 from ._operations import Operation, RangeCheck, has_condition
-from ._own_writes import Pending
+from ._own_writes import OwnWrites, Pending
+from ._proof_choice import INCLUSION
 from ._proofs.answer import Included
 from ._proofs.inclusion import check_portable
 from ._proofs.record import PUT, Record, compute_leaf
-from ._prover import Prover
+from ._reads import Reads
 from ._results import Checkpoint, Proven, Receipt
 from ._retired import RetiredSignerError
 from ._streams import Spool
-from ._trust import link_sizes
+from ._trust import Trust
+from ._trust_trees import link_sizes
 from ._wire import parse_uint
 
 
@@ -62,10 +68,27 @@ def parse_claim(fields: dict[str, Any]) -> Claim:
 
 
 class WriteChecks:
-    def __init__(self, prover: Prover, credentials: Credentials) -> None:
-        self.own, self.trust = prover.own, prover.trust
-        self.prover = prover
+    def __init__(
+        self,
+        trust: Trust,
+        own: OwnWrites,
+        credentials: Credentials,
+        inclusions: InclusionProver,
+        keys: KeyProver,
+        answers: Answers,
+        reads: Reads,
+        appended: AppendedChecks,
+        attach: Callable[[], Attached],
+    ) -> None:
+        self.own = own
+        self.attach = attach  # starts the proofs of one write
+        self._trust = trust
         self._credentials = credentials
+        self._inclusions = inclusions
+        self._keys = keys
+        self._answers = answers
+        self._reads = reads
+        self._appended = appended
 
     async def check_receipt(
         self,
@@ -95,11 +118,10 @@ class WriteChecks:
             )
             paths = link_sizes(attached.sent.size, checkpoint, claim.consistency)
             try:
-                await self.trust.accept(checkpoint, paths)
+                await self._trust.accept(checkpoint, LINEARIZABLE, paths)
             except RetiredSignerError:
-                record, again = await self.prover.prove_included(op.key, claim.seq)
-                checkpoint = again.checkpoint
-            await check_appended(self.prover, [appended], [record], checkpoint, attached.shown)
+                record, checkpoint = await self._inclusions.prove(op.key, claim.seq, LINEARIZABLE)
+            await self._appended.check([appended], [record], checkpoint, attached.shown)
             self._check_principal(claim.principal, is_proven=not is_repeated)
             proven = await self._prove_conditions([op], {}, claim.seq, checkpoint, attached)
         self.own.record(write, [op.key], claim.seq)
@@ -108,7 +130,7 @@ class WriteChecks:
 
     async def prove_encrypted(self, writes: Iterable[Appended], shown: Included | None) -> None:
         """Prove the writes that have a subject, because their receipts cannot be recomputed."""
-        await prove_appended(self.prover, [w for w in writes if shown or w.is_encrypted], shown)
+        await self._appended.prove([w for w in writes if shown or w.is_encrypted], shown)
 
     def accept_in_bulk(
         self, ops: list[Operation], keys: list[str], claims: list[Claim], known_size: int
@@ -146,7 +168,7 @@ class WriteChecks:
         seqs = enumerate(writes, receipt.seq)
         appended = (Appended(op, seq, receipt.time) for seq, op in seqs if receipt.time)
         if prove:
-            records = await prove_appended(self.prover, list(appended), attached.shown)
+            records = await self._appended.prove(list(appended), attached.shown)
             pairs = zip(writes, records, strict=True)
             if any(
                 isinstance(op, Sum) and op.content_type.encode() == r.content_type
@@ -158,8 +180,8 @@ class WriteChecks:
                 receipt = replace(receipt, committed=True)
             for record in records:
                 self._check_principal(record.principal, is_proven=not receipt.repeated)
-            if not (under := self.trust.pin) or under.size < receipt.seq + len(writes):
-                under = await self.trust.fetch_current(receipt.seq + len(writes))
+            if not (under := self._trust.pin) or under.size < receipt.seq + len(writes):
+                under = await self._trust.fetch_current(LINEARIZABLE, receipt.seq + len(writes))
             proven = await self._prove_conditions(ops, opening, receipt.seq, under, attached)
             receipt = replace(receipt, proven=proven)
         else:
@@ -186,7 +208,7 @@ class WriteChecks:
             return await self._is_add_justified(rejection, ops[: index + 1], since)
         if isinstance(op, RangeCheck):
             return await self._is_range_changed(op, rejection.seq)
-        state, _, _ = await self.prover.prove_version(op.key)
+        state, _, _ = await self._keys.prove_version(op.key, None, LINEARIZABLE)
         while not _is_rejected(op, rejection, state):
             if since is None or state is None or state.seq < since:
                 return False
@@ -201,13 +223,13 @@ class WriteChecks:
         if ops[-1].kind != "add":
             return False
         if since is None or rejection.code == "add_to_subject":  # It names no version.
-            state, _, _ = await self.prover.prove_version(ops[-1].key)
+            state, _, _ = await self._keys.prove_version(ops[-1].key, None, LINEARIZABLE)
         else:
             size = since if rejection.seq is None else max(since, rejection.seq + 1)
-            await self.trust.fetch_current()
+            await self._trust.fetch_current(LINEARIZABLE)
             state = await self._prove_state(ops[-1].key, size)
         rejection.seq = state.seq if state else None
-        return await is_add_rejected(self.prover, rejection, ops, state)
+        return await is_add_rejected(self._keys, self._reads, rejection, ops, state)
 
     def _check_principal(self, name: bytes, *, is_proven: bool) -> None:
         """Only a secret fixes the principal, and a new one may belong to another access key."""
@@ -227,15 +249,15 @@ class WriteChecks:
             return self.own.check_new(write, first)
         except VerificationError:
             # A failover or a restore may have reassigned the seq, which the checkpoint then shows.
-            origins, pinned = self.own.origins, self.trust.size
-            pin = await self.trust.fetch_current()
+            origins, pinned = self.own.origins, self._trust.size
+            pin = await self._trust.fetch_current(LINEARIZABLE)
             if first < pinned or pin.origin in origins:
                 raise
         return False
 
     async def _prove_repeated(self, op: Operation, seq: int, spool: Spool | None) -> None:
         """Prove that an earlier entry is the requested one. Ciphertext cannot be predicted."""
-        record, _ = await self.prover.prove_included(op.key, seq)
+        record, _ = await self._inclusions.prove(op.key, seq, LINEARIZABLE)
         appended = Appended(op, seq, record.time, spool)
         is_encrypted_put = record.envelope and op.kind == "put"
         is_same = is_encrypted_put or appended.is_stored_in(record)
@@ -253,21 +275,23 @@ class WriteChecks:
         conditional = [op for op in ops if has_condition(op)]
         keys = list(dict.fromkeys([*(op.key for op in conditional), *opening]))
         if not keys:
-            return Proven("inclusion", under)
-        versions, is_signed = await attached.prove_before(keys, first)
+            return INCLUSION.to_proven(under)
+        versions, proven = await attached.prove_before(keys, first, under)
         states = dict(zip(keys, versions, strict=True))
         is_met = all(_holds(op, states[op.key]) for op in conditional)
         require(is_met, "the write was applied although a condition failed")
-        await check_opening(self.prover, opening, states)
-        return Proven("current", under, first, is_signed)
+        await check_opening(self._reads, opening, states)
+        return proven
 
     async def _prove_state(self, key: bytes, size: int) -> Record | None:
-        return (await self.prover.prove_version(key, size - 1))[0] if size else None
+        if size == 0:
+            return None
+        return (await self._keys.prove_version(key, size - 1, LINEARIZABLE)).record
 
     async def _is_range_changed(self, check: RangeCheck, seq: int | None) -> bool:
         if seq is None or seq < check.size:
             return False
-        record = (await self.prover.answers.fetch([seq])).records.get(seq)
+        record = (await self._answers.fetch([seq])).records.get(seq)
         return bool(record and record.is_client and record.key in check.keys)
 
 

@@ -5,7 +5,6 @@ import secrets
 from collections.abc import Sequence
 from typing import Any
 
-from ._attached import Attached
 from ._balances import MAX_BALANCE_BYTES
 from ._calls import Call, Calls
 from ._encoding import clean_header, decode_key, parse_time
@@ -21,10 +20,10 @@ from ._errors import (
 )
 from ._operations import Operation, encode_fields
 from ._own_writes import Pending
+from ._proof_fetcher import MAX_PROOF_BYTES
 from ._results import Receipt
 from ._streams import Spool
 from ._transport import Transport
-from ._trust import MAX_PROOF_BYTES
 from ._wire import Params, Request, Response, build_target, parse_uint, parsing, position_header
 from ._write_checks import WriteChecks, parse_claim
 
@@ -74,7 +73,7 @@ class Writes:
         # A server or proxy that ignored the header would store plaintext, but not on this route.
         route = "/v1/erasable/" if op.subject else "/v1/kv/"
         params: Params = {"wait": "checkpoint"} if prove else {}
-        if attached := self.checks and Attached(self.checks.prover):
+        if attached := self.checks and self.checks.attach():
             params |= await attached.request([op], prove, "encrypted")
         request = Request(op.kind.upper(), build_target(route, op.key, params))
         if op.kind == "put":
@@ -116,7 +115,7 @@ class Writes:
         headers = (
             position_header(position) | {"Content-Type": "application/json"} | self._commit_header
         )
-        attached = self.checks and Attached(self.checks.prover)
+        attached = self.checks and self.checks.attach()
         params = await attached.request(ops, prove, "entries") if attached else None
         request = Request("POST", build_target("/v1/batch", params=params), headers, body)
         write = self._begin(request, call)

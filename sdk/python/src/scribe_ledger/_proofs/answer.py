@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from .._encoding import KeyRange, to_micros
 from .._errors import require
-from .._results import Checkpoint, IndexCoverage, Proven
+from .._results import Checkpoint, IndexCoverage
 from .binary import MAX_UINT, Proof, Question, Reader, encode, encode_runs
 from .prefixes import has_key, take_prefixes
 from .query import check_documents
@@ -121,7 +121,6 @@ class SignedAnswer:
         self.shown, self._asked, size, reader = shown, asked, shown.size, Reader(shown.claim)
         _check_keepable(shown, q, asked)
         require(q.time or size == q.size_under(shown.checkpoint), "the answer is for another state")
-        self.proven = Proven("current", shown.checkpoint, size, signed=True)
         flags, self.micros = reader.take(1)[0], reader.take_uint()
         require(flags < 4, "the answer has an unknown flag")
         self.has_more, self.prefixes = bool(flags & 1), take_prefixes(reader)
