@@ -16,7 +16,8 @@ import {
 } from "./operation.js";
 import { type Appended, type Digest, proveAppended } from "./proven/appended.js";
 import { isJustified } from "./proven/conditions.js";
-import { type Prover, proofFailure } from "./proven/prover.js";
+import { proofFailure } from "./proven/failure.js";
+import type { Prover } from "./proven/prover.js";
 import { digestOf, forgiveFailover, unjustified, verifyReceipt } from "./proven/writes.js";
 import { type Claim, parsePlainReceipt, parseReceipt, randomKey } from "./writes.js";
 
@@ -79,7 +80,7 @@ export class ChunkSender {
   async send(chunk: Chunk, context: CallOptions): Promise<(Outcome | OutcomeUnknownError)[]> {
     const { prover, transport } = this;
     await prover?.trust.load(context);
-    chunk.known ??= prover?.knownSize ?? 0n;
+    chunk.known ??= prover?.known.size ?? 0n;
     let length = 0;
     const items = chunk.items.filter(
       ({ line }, i) => (length += line.length) <= this.maxLength || i === 0,
@@ -163,12 +164,12 @@ async function verifyOutcomes(
       continue;
     }
     const pending = { idempotencyKey, known, mayRepeat: false };
-    if (!prover.own.canClaim(pending, outcome.seq)) {
+    if (!prover.known.own.canClaim(pending, outcome.seq)) {
       await forgiveFailover(prover, pending, context);
       chunk.known = known = pending.known;
     }
     verifyReceipt(prover, pending, [op], digest, outcome);
-    prover.own.record(pending, [op.key], outcome);
+    prover.known.own.record(pending, [op.key], outcome);
     if (isEncrypted(op, outcome.encrypted)) encrypted.push({ ...outcome, op, digest });
   }
   await proveAppended(prover, encrypted, context);

@@ -68,7 +68,7 @@ import {
 } from "./options.js";
 import { type Auditable, type Audited, addConfirmation, checkAudited } from "./proven/audits.js";
 import { type Inclusion, proveInclusion } from "./proven/inclusion.js";
-import { Prover } from "./proven/prover.js";
+import { type Prover, newProver } from "./proven/prover.js";
 import { ProvenReader } from "./proven/reader.js";
 import { repeatIfRetired } from "./proven/retired.js";
 import { type CheckedWrite, sendChecked } from "./proven/writes.js";
@@ -159,7 +159,7 @@ export class Client extends Closable {
       certificateName: fetch?.certificateName,
     });
     const verifiers = verify === undefined ? [] : parseVerifiers(verify);
-    this.#prover = new Prover(this.#transport, verifiers, identity, options);
+    this.#prover = newProver(this.#transport, verifiers, identity, options);
     this.#reader = new ProvenReader(this.#prover);
   }
 
@@ -280,7 +280,12 @@ export class Client extends Closable {
   async *entries(options: EntriesOptions = {}): AsyncGenerator<Entry, void> {
     checkOptions(options, KNOWN.entries);
     const { prefix = "", after } = options;
-    const feed = { prefix: toByteString(prefix), from: toFirstSeq(options) ?? 0n, after };
+    const feed = {
+      prefix: toByteString(prefix),
+      from: toFirstSeq(options) ?? 0n,
+      after,
+      withSegments: options.op === "segment",
+    };
     yield* selectEntries(options, "oldestFirst", this.#filtering, (listing) =>
       this.#reader.entries(feed, listing, this.#readContext(options)),
     );
@@ -527,7 +532,7 @@ export class Client extends Closable {
     const { signal } = options;
     checkArgument(this.#prover, "checkpoint requires the option verify");
     await this.#prover.trust.load({ signal });
-    return serializable({ ...(await this.#prover.currentCheckpoint({ signal })) });
+    return serializable({ ...(await this.#prover.known.currentCheckpoint({ signal })) });
   }
 
   /**
@@ -614,7 +619,7 @@ export class Client extends Closable {
     );
     const prover = this.#prover;
     return stale
-      ? { signal, stale: { maxMs, minSize: prover && (() => prover.knownSize) } }
+      ? { signal, stale: { maxMs, minSize: prover && (() => prover.known.size) } }
       : { signal };
   }
 
@@ -628,6 +633,7 @@ export class Client extends Closable {
         from,
         after,
         wholeBatches,
+        withSegments: options.op === "segment",
         onInterrupt,
         onErasure,
         query: { ...query, keys_only: keysOnly },

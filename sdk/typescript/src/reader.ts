@@ -37,6 +37,8 @@ export interface Feed {
   prefix: ByteString;
   from: bigint;
   after?: string;
+  /** Indicates that the caller wants the ledger's segment records. */
+  withSegments?: boolean;
 }
 
 /** Values from one state of the ledger, which has `size` entries. */

@@ -8,8 +8,11 @@ import type { Context, Transport } from "./http/transport.js";
 import { withQuery } from "./http/url.js";
 import { JSON_TYPE, checkSubject } from "./operation.js";
 import type { CallOptions } from "./base/async.js";
-import { verifyListed } from "./proven/lists.js";
-import { type Prover, failProof } from "./proven/prover.js";
+import { GUARANTEES } from "./proven/choice.js";
+import { failProof } from "./proven/failure.js";
+import { fetchInclusion } from "./proven/inclusion.js";
+import { verifyListed } from "./proven/listvalues.js";
+import type { Using } from "./proven/prover.js";
 import { checkOrder } from "./reader.js";
 import type { Subject } from "./subjects.js";
 import { envelopeOf, isSubjectId } from "./verify/envelope.js";
@@ -31,7 +34,7 @@ export interface SubjectRecordsOptions extends SubjectSearchOptions {
 /** Lists a subject's records. With a prover, it proves each one, but not that none is omitted. */
 export async function* readRecords(
   transport: Transport,
-  prover: Prover | undefined,
+  prover: Using<"transport" | "trust" | "freshness" | "erasures"> | undefined,
   subject: Subject,
   options: SubjectRecordsOptions,
 ): AsyncGenerator<Listed, void> {
@@ -53,14 +56,14 @@ export async function* readRecords(
       yield listed;
       continue;
     }
-    const { record, checkpoint } = await prover.fetchInclusion(key, seq, context).catch(failProof);
+    const { record, checkpoint } = await fetchInclusion(prover, key, seq, context).catch(failProof);
     const proven = await verifyListed(prover, listed, record, !!options.keysOnly, context);
     const [own, name] = [envelopeOf(record)?.subjectId, proven.subject?.name];
     check(
       id ? own === id : own && (!proven.value || toText(name ?? toBytes("")) === subject),
       "an entry is not a value of this subject",
     );
-    yield { ...proven, proven: "inclusion", checkpoint };
+    yield { ...proven, ...GUARANTEES.inclusion, checkpoint };
   }
 }
 

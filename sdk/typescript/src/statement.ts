@@ -10,7 +10,9 @@ import { check, checkArgument, hasCode } from "./errors.js";
 import type { Context, Transport } from "./http/transport.js";
 import { type FilterOptions, type Seq, toSeq } from "./options.js";
 import { requestAnswer } from "./proven/answers.js";
-import { type Prover, failProof } from "./proven/prover.js";
+import { GUARANTEES } from "./proven/choice.js";
+import { failProof } from "./proven/failure.js";
+import type { Using } from "./proven/prover.js";
 import type { Reader } from "./reader.js";
 import { envelopeOf } from "./verify/envelope.js";
 import { verifyStatus } from "./verify/erasure.js";
@@ -51,7 +53,7 @@ export interface StatementLine {
 interface Source {
   transport: Transport;
   reader: Reader;
-  prover?: Prover;
+  prover?: Using<"trust" | "access" | "answers">;
 }
 
 /** A version of the account, with the preceding one if there is any. */
@@ -100,7 +102,7 @@ function otherSeqs({ batch, record }: Listed): bigint[] {
 async function toLines(source: Source, page: Change[], context: Context): Promise<StatementLine[]> {
   const seqs = [...new Set(page.flatMap(([own]) => otherSeqs(own)))].sort(compare);
   const found = seqs.length > 0 ? await fetchIncluded(source, seqs, context) : undefined;
-  const seesAll = found && source.prover && !source.prover.access.grant;
+  const seesAll = found && source.prover && !source.prover.access.scope.hasPrefixes;
   return page.map(([own, older]) => {
     const [wanted, { record, batch }, entry] = [otherSeqs(own), own, new Entry(own)];
     const others = wanted.flatMap((seq) => found?.get(seq) ?? []);
@@ -150,7 +152,7 @@ async function fetchIncluded({ transport, prover }: Source, seqs: bigint[], cont
     if (envelope && envelope.generation <= (erasedThrough.get(envelope.subjectId) ?? 0))
       listed.subject ??= { id: envelope.subjectId, erased: true };
     const checkpoint = prover?.trust.pin;
-    found.set(record.seq, { ...listed, proven: prover && "inclusion", checkpoint });
+    found.set(record.seq, { ...listed, ...(prover && GUARANTEES.inclusion), checkpoint });
   }
   return found;
 }

@@ -10,7 +10,7 @@ import { addKeyChain } from "./evidence/keychain.js";
 import type { Context, Transport } from "./http/transport.js";
 import { JSON_TYPE, checkSubject } from "./operation.js";
 import { MAX_PROOF_BYTES } from "./proven/lineage.js";
-import type { Prover } from "./proven/prover.js";
+import type { Using } from "./proven/prover.js";
 import { isSubjectId } from "./verify/envelope.js";
 import { type Erasure, verifyErasure } from "./verify/erasure.js";
 import { parseProof } from "./verify/inclusion.js";
@@ -71,7 +71,7 @@ export async function checkErasureReceipt(file: Data, keys: VerifierKeys): Promi
 export class Subjects {
   constructor(
     private readonly transport: Transport,
-    private readonly prover?: Prover,
+    private readonly prover?: Using<"trust" | "known">,
   ) {}
 
   async describe(subject: Subject, context: Context) {
@@ -85,7 +85,7 @@ export class Subjects {
 
   async erase(subject: Subject, allPrefixes: boolean, context: Context): Promise<ErasureReceipt> {
     await this.prover?.trust.load(context);
-    const known = this.prover?.knownSize ?? 0n;
+    const known = this.prover?.known.size ?? 0n;
     // An older server rejects the field, even if it is false.
     const extra = allPrefixes ? { all_prefixes: allPrefixes } : {};
     const fields = await this.post("erase", subject, context, extra);

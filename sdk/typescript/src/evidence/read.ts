@@ -4,18 +4,31 @@ import { type ByteString, toText } from "../base/bytes.js";
 import { ScribeError, check } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import type { Answers } from "../proven/answers.js";
+import { ProofDriver, requestOf } from "../proven/driver.js";
+import type { Using } from "../proven/prover.js";
 import { MICROSECOND, keysOf } from "../verify/claim.js";
 import { parseDefinition } from "../verify/definition.js";
 import type { Statement } from "../verify/evidence.js";
 import type { LedgerRecord } from "../verify/record.js";
 import type { Question } from "../verify/stateproof/answer.js";
 
-export async function compareWithRead(answers: Answers, file: Statement, context: Context) {
+/** Verifies that a file has the records that a read of the same state returns. */
+export async function compareWithRead(
+  { access, answers }: Using<"access" | "answers">,
+  file: Statement,
+  context: Context,
+): Promise<void> {
+  await new ProofDriver(access, context).obtain(requestOf("comparison", {}, context), {
+    answer: () => compareWithAnswers(answers, file, context),
+  });
+}
+
+async function compareWithAnswers(answers: Answers, file: Statement, context: Context) {
   const { history } = "query" in file ? file.query : file.claim;
   const q = await toQuestion(answers, file, context);
   const read = new Map<bigint | string, LedgerRecord>();
   for (;;) {
-    const { records, hasMore, query, state } = await answers.ask(q, context);
+    const { records, hasMore, query, state } = await answers.ask("comparison", q, context);
     if (query && "query" in file) {
       const isSame = parseDefinition(toText(query.text)).id === file.definition.id;
       if (!isSame || query.supplement !== (file.clear ?? -1) + 1)
@@ -38,7 +51,7 @@ export async function compareWithRead(answers: Answers, file: Statement, context
 }
 
 async function toQuestion(answers: Answers, file: Statement, context: Context): Promise<Question> {
-  const base = { limit: 10_000, values: false, consent: true };
+  const base = { limit: 10_000, values: false };
   if ("query" in file)
     return { kind: "query", ...file.query, ...base, asOf: file.query.size, cursor: "" };
   const { history, fromTime } = file.claim;
@@ -46,6 +59,6 @@ async function toQuestion(answers: Answers, file: Statement, context: Context): 
   if (fromTime === undefined)
     return history ? { kind: "changes", ...period, from: 0n } : { kind: "range", ...period };
   const before = { ...base, items: [], wholeLedger: true, time: fromTime - MICROSECOND };
-  const { state } = await answers.ask({ kind: "keys", ...before }, context);
+  const { state } = await answers.ask("comparison", { kind: "keys", ...before }, context);
   return { kind: "changes", ...period, from: state.size };
 }

@@ -14,7 +14,7 @@ import {
   checkArray,
   toSelector,
 } from "../options.js";
-import type { Prover } from "../proven/prover.js";
+import type { Using } from "../proven/prover.js";
 import { fetchQuery, proveCurrentQuery, queryPath, verifyRequested } from "../proven/queries.js";
 import { min } from "../proven/records.js";
 import type { Reader } from "../reader.js";
@@ -35,6 +35,8 @@ import {
 } from "./evidence.js";
 import { compareWithRead } from "./read.js";
 
+type EvidenceProver = Using<"transport" | "trust" | "known" | "freshness" | "access" | "answers">;
+
 /** How far the ledger's clock may be behind the client's. */
 const MAX_SKEW_MS = 300_000;
 /** How often a request is repeated if its extract is too old. */
@@ -43,15 +45,15 @@ const MAX_REPEATS = 2;
 /** Returns verified evidence. Without a prover, it trusts the key that the document names. */
 export async function requestEvidence(
   transport: Transport,
-  prover: Prover | undefined,
+  prover: EvidenceProver | undefined,
   options: EvidenceOptions,
 ): Promise<Evidence<EvidenceClaim>> {
   const [asked, context] = [toClaim(options), { signal: options.signal }];
   const form = toForm(options);
-  const maxAgeMs = Math.min(prover?.maxAgeMs ?? Infinity, MAX_SKEW_MS);
+  const maxAgeMs = Math.min(prover?.freshness.maxAgeMs ?? Infinity, MAX_SKEW_MS);
   const recent = toNanos(new Date(Date.now() - maxAgeMs));
   await prover?.trust.load(context);
-  const own = prover?.own;
+  const own = prover?.known.own;
   const { size: written = 0n, time: writtenAt } = own ?? {};
   const json =
     (form && (await fetchFile(transport, pathOf(asked, form), context).catch(ifUnavailable))) ??
@@ -66,19 +68,19 @@ export async function requestEvidence(
   // An extract can cover more entries than its period.
   const isLater = !statement.totals || writtenAt === undefined || time > writtenAt;
   // A failover resets the client's writes.
-  const coversWrites = (seq >= written && isLater) || prover.own !== own;
+  const coversWrites = (seq >= written && isLater) || prover.known.own !== own;
   check(
     !isOpenEnded || coversWrites,
     "the period omits a write for which the client has a receipt",
   );
-  if (statement.totals) await compareWithRead(prover.answers, statement, context);
+  if (statement.totals) await compareWithRead(prover, statement, context);
   return toEvidence(json, claim, statement, prover.trust.keysFor(statement.checkpoint));
 }
 
 /** Is like `requestEvidence` for a query. */
 export async function requestIndexEvidence(
   transport: Transport,
-  prover: Prover | undefined,
+  prover: EvidenceProver | undefined,
   reader: Reader,
   options: IndexEvidenceOptions,
 ): Promise<Evidence<IndexClaim>> {
@@ -94,7 +96,8 @@ export async function requestIndexEvidence(
   if (selector.time !== undefined) atMost = (await reader.getMany([], selector, context)).size;
   checkArgument(atMost !== 0n, "asOfTime precedes the ledger's first entry");
   await prover?.trust.load(context);
-  const { size } = await (prover?.currentCheckpoint(context) ?? reader.getMany([], {}, context));
+  const { size } = await (prover?.known.currentCheckpoint(context) ??
+    reader.getMany([], {}, context));
   // A file cannot be extended with later entries, so its segments must cover the whole answer.
   const [request, needed] = [{ ...search, values, atMost }, min(size, atMost)];
   const fetchExtract = async (atLeast: bigint) => {
@@ -114,11 +117,11 @@ export async function requestIndexEvidence(
   let extract = form && (await fetchExtract(needed));
   // The record of an extract gives an idle ledger a new time.
   for (let repeats = 0; prover && extract && extract.query.size !== atMost; repeats++) {
-    if (repeats === MAX_REPEATS) prover.checkTime(extract.completeBefore);
-    if (prover.isRecent(extract.completeBefore)) break;
-    extract = await fetchExtract(min(prover.knownSize, atMost));
+    if (repeats === MAX_REPEATS) prover.freshness.checkTime(extract.completeBefore);
+    if (prover.freshness.isRecent(extract.completeBefore)) break;
+    extract = await fetchExtract(min(prover.known.size, atMost));
   }
-  if (prover && extract) await compareWithRead(prover.answers, extract, context);
+  if (prover && extract) await compareWithRead(prover, extract, context);
   const proof =
     extract ??
     (await (prover

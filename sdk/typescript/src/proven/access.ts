@@ -6,13 +6,14 @@ import { type ByteString, fromByteString, toByteString } from "../base/bytes.js"
 import { Fields } from "../base/fields.js";
 import type { KeyRange } from "../base/keyrange.js";
 import { type Hash, sha256 } from "../base/sha256.js";
-import { ForbiddenError, UnprovableError, VerificationError, check, hasCode } from "../errors.js";
+import { UnprovableError, VerificationError, check, hasCode } from "../errors.js";
 import { explainIfTooOld } from "../http/problem.js";
 import type { Context, Transport } from "../http/transport.js";
 import { type Scope, covers } from "../verify/extract.js";
 import { parseProof, verifyPortable } from "../verify/inclusion.js";
 import { verifyValue } from "../verify/record.js";
 import { type AnswerLog, UNLIMITED } from "./answerlog.js";
+import { type AccessScope, type ProofOptions, type ReadKind, acceptsAnswer } from "./choice.js";
 import { MAX_PROOF_BYTES } from "./lineage.js";
 import { repeatIfRetired } from "./retired.js";
 import type { Trust } from "./trust.js";
@@ -29,9 +30,9 @@ interface Grant {
   hasNeighborProofs: boolean;
 }
 
-/** Chooses between signed answers and full proofs. */
+/** Proves the scope of the client's access key. */
 export class Access {
-  grant?: Grant;
+  private grant?: Grant;
   /** The credential for which `grant` was fetched. */
   #credential?: string;
   /** A size at which a state proof was served. Earlier definitions of the key are outdated. */
@@ -42,12 +43,24 @@ export class Access {
     private readonly transport: Transport,
     private readonly trust: Trust,
     readonly identity: () => Identity,
-    private readonly hasOptedIn: boolean,
+    readonly options: ProofOptions,
     private readonly log: AnswerLog,
   ) {}
 
+  /** The scope as of the last `load`. */
+  get scope(): AccessScope {
+    const { grant } = this;
+    return { hasPrefixes: !!grant, hasNeighborProofs: grant?.hasNeighborProofs ?? false };
+  }
+
+  /** Whether reads may rest on signed answers, as of the last `load`. */
   get usesAnswers(): boolean {
-    return this.hasOptedIn || !!this.grant;
+    return acceptsAnswer("key", this.scope, this.options);
+  }
+
+  /** Warns that the log of answers stays empty, if no read will get one. */
+  warnIfUnlimited(): void {
+    if (!this.usesAnswers) this.log.warnIfEmpty(UNLIMITED);
   }
 
   /** Records that a state proof was served after the ledger had `size` entries. */
@@ -70,37 +83,13 @@ export class Access {
     return this.grant;
   }
 
-  /** Runs one of two forms of a read, and the other one if the access key's rights have changed. */
-  async choose<T>(
-    signed: () => Promise<T>,
-    proven: () => Promise<T>,
-    context: Context,
-  ): Promise<T> {
-    await this.load(context);
-    const { usesAnswers } = this;
-    if (!usesAnswers) this.log.warnIfEmpty(UNLIMITED);
-    try {
-      return await (usesAnswers ? signed() : proven());
-    } catch (cause) {
-      if (cause instanceof ForbiddenError && !this.usesAnswers) await this.load(context, true);
-      if (usesAnswers !== this.usesAnswers) return usesAnswers ? proven() : signed();
-      if (hasCode(cause, "cannot_sign") && this.grant?.hasNeighborProofs) return proven();
-      throw cause;
-    }
-  }
-
-  /** Is like `choose` for a list. Its first item decides. */
-  async *chooseList<T>(signed: AsyncGenerator<T>, proven: AsyncGenerator<T>, context: Context) {
-    const start = (list: AsyncGenerator<T>) => async () => ({ list, first: await list.next() });
-    const { list, first } = await this.choose(start(signed), start(proven), context);
-    if (!first.done) yield first.value;
-    yield* list;
-  }
-
-  /** Verifies that the client may accept a signed answer with these prefixes. */
-  async verifyAnswer(scope: Scope, range: KeyRange | undefined, context: Context, consent = false) {
-    await this.load(context, JSON.stringify(scope) !== JSON.stringify(this.grant?.prefixes ?? []));
-    const isAllowed = consent || this.hasOptedIn || (this.grant && scope.length > 0);
+  /** Verifies that a read may accept an answer that is signed for these prefixes. */
+  async verifyAnswer(read: ReadKind, scope: Scope, range: KeyRange | undefined, context: Context) {
+    const isUnexpected = JSON.stringify(scope) !== JSON.stringify(this.grant?.prefixes ?? []);
+    await this.load(context, isUnexpected);
+    // An answer without prefixes shows that the access key could have had a full proof.
+    const hasPrefixes = this.scope.hasPrefixes && scope.length > 0;
+    const isAllowed = acceptsAnswer(read, { ...this.scope, hasPrefixes }, this.options);
     check(isAllowed, "the answer is signed for an access key without prefixes");
     if (range) await this.verifyScope(scope, range, context);
   }

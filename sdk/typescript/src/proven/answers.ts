@@ -20,19 +20,12 @@ import {
 import { type Shown, type View, addSegments, verifyShown } from "../verify/stateproof/view.js";
 import type { Access } from "./access.js";
 import type { AnswerLog } from "./answerlog.js";
+import type { ReadKind } from "./choice.js";
+import type { Freshness } from "./freshness.js";
+import type { KnownEntries } from "./known.js";
 import { MAX_PAGE_BYTES, max, min } from "./records.js";
 import { repeatIfRetired } from "./retired.js";
 import type { Trust } from "./trust.js";
-
-/** What the client knows about the ledger. */
-interface Knowledge {
-  transport: Transport;
-  trust: Trust;
-  access: Access;
-  knownSize: bigint;
-  isRecent(time: bigint): boolean;
-  checkTime(time: bigint): void;
-}
 
 export type Answer = Shown & ReturnType<typeof verifyClaim>;
 
@@ -51,14 +44,20 @@ export class Answers {
   private held?: { view: View; history: string };
 
   constructor(
-    private readonly client: Knowledge,
+    private readonly transport: Transport,
+    private readonly trust: Trust,
+    private readonly known: Pick<KnownEntries, "size">,
+    private readonly access: Pick<Access, "verifyAnswer">,
+    private readonly freshness: Pick<Freshness, "isRecent" | "checkTime">,
     private readonly log: AnswerLog,
   ) {}
 
-  /** Returns a verified answer that is no older than anything that the client has accepted. */
-  async ask(question: Question, context: Context): Promise<Answer> {
-    const { client } = this;
-    const atLeast = min(max(client.knownSize, question.atLeast ?? 0n), question.asOf);
+  /**
+   * Returns a verified answer that is no older than anything that the client has accepted. It
+   * rejects the answer unless `read` may rest on one.
+   */
+  async ask(read: ReadKind, question: Question, context: Context): Promise<Answer> {
+    const atLeast = min(max(this.known.size, question.atLeast ?? 0n), question.asOf);
     const encoded = encodeQuestion({ ...question, atLeast }, !!context.stale);
     const answer = await repeatIfRetired(async () => {
       const shown = await this.fetch([], encoded, context).catch((error: unknown) => {
@@ -66,20 +65,20 @@ export class Answers {
         check(!isStray, "the server withholds a proof");
         throw error;
       });
-      return this.verify(shown, question, encoded, context);
+      return this.verify(read, shown, question, encoded, context);
     });
     const { checkpoint, size } = answer.proof;
     // A failover or an accepted loss lowers the known size.
-    if (checkpoint.size < min(atLeast, client.knownSize)) {
-      if (context.stale) return this.ask(question, linearizable(context));
+    if (checkpoint.size < min(atLeast, this.known.size)) {
+      if (context.stale) return this.ask(read, question, linearizable(context));
       const sizes = `it shows ${checkpoint.size} entries, but ${atLeast} are known to exist`;
       throw new RollbackError(`the server is behind, or was rolled back: ${sizes}`);
     }
     if (size === question.asOf || size !== checkpoint.size) return answer;
     // A stale answer has the time of its newest entry, so it is old on an idle ledger.
-    if (context.stale && !client.isRecent(answer.time))
-      return this.ask(question, linearizable(context));
-    client.checkTime(answer.time);
+    if (context.stale && !this.freshness.isRecent(answer.time))
+      return this.ask(read, question, linearizable(context));
+    this.freshness.checkTime(answer.time);
     return answer;
   }
 
@@ -91,7 +90,7 @@ export class Answers {
   /** Verifies the entries that came with a receipt. `since` is the pin that the write has named. */
   async acceptAttached(body: Uint8Array, since: bigint, context: Context): Promise<Reply & Shown> {
     const reply = decodeReply(body);
-    await this.client.trust.acceptProof(reply.proof, since, context);
+    await this.trust.acceptProof(reply.proof, since, context);
     return { ...reply, ...verifyShown(reply.proof, new Map()) };
   }
 
@@ -100,17 +99,23 @@ export class Answers {
     // The question about a large write can be too long to keep. The client then asks in parts.
     if (shown.question.length > MAX_QUESTION_BYTES) return undefined;
     const question = decodeQuestion(shown.question);
-    const { results } = await this.verify(shown, question, shown.question, context);
+    const { results } = await this.verify("key", shown, question, shown.question, context);
     const found = new Map(question.items.map(({ key }, i) => [key, results[i]]));
     const isOwn = question.items.every(({ before }) => before === seq);
     return isOwn && keys.every((k) => found.has(k)) ? keys.map((k) => found.get(k)) : undefined;
   }
 
-  private async verify(shown: Reply & Shown, q: Question, encoded: string, context: Context) {
+  private async verify(
+    read: ReadKind,
+    shown: Reply & Shown,
+    q: Question,
+    encoded: string,
+    context: Context,
+  ) {
     const claim = verifyClaim(shown, shown.proven, q, encoded);
     const statement = { ...shown.proof.checkpoint, note: claim.note };
-    await this.client.trust.verifyStatement(statement, "answer", context);
-    await this.client.access.verifyAnswer(claim.prefixes, claim.range, context, q.consent);
+    await this.trust.verifyStatement(statement, "answer", context);
+    await this.access.verifyAnswer(read, claim.prefixes, claim.range, context);
     await this.log.keep(claim.statement, toText(shown.signatures));
     return { ...shown, ...claim };
   }
@@ -121,7 +126,7 @@ export class Answers {
     context: Context,
     query = "",
   ): Promise<Reply & Shown> {
-    const { transport, trust } = this.client;
+    const { transport, trust } = this;
     const [{ size: since, history }, held] = [trust, this.view];
     const body = encodeAnswerRequest(since, [...held.keys()], seqs, question);
     const reply = await requestAnswer(transport, body, context, query);
@@ -139,6 +144,6 @@ export class Answers {
   }
 
   private get view(): View {
-    return this.held?.history === this.client.trust.history ? this.held.view : new Map();
+    return this.held?.history === this.trust.history ? this.held.view : new Map();
   }
 }

@@ -10,7 +10,7 @@ import { envelopeOf } from "../verify/envelope.js";
 import { type LedgerRecord, leafOf } from "../verify/record.js";
 import type { Shown } from "../verify/stateproof/view.js";
 import { readBack } from "./inclusion.js";
-import type { Prover } from "./prover.js";
+import type { Using } from "./prover.js";
 
 /** The size and hash of a value that was sent. */
 export interface Digest {
@@ -32,7 +32,7 @@ const MISMATCH = "the proven entry does not match the request";
 
 /** Returns the proven records of writes. It asks for those that are not `shown` already. */
 export async function proveAppended(
-  prover: Prover,
+  prover: Using<"answers" | "plain" | "erasures">,
   writes: Appended[],
   context: Context,
   shown?: Partial<Shown>,

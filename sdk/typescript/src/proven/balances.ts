@@ -17,9 +17,9 @@ import type { Operation } from "../operation.js";
 import { envelopeOf } from "../verify/envelope.js";
 import type { LedgerRecord } from "../verify/record.js";
 import { readBack } from "./inclusion.js";
-import type { Prover } from "./prover.js";
+import type { Using } from "./prover.js";
 import { max } from "./records.js";
-import { select } from "./versions.js";
+import { type KeyProver, selectRecord } from "./versions.js";
 
 /** Replaces each add with the put that its claimed balance implies, which must be within bounds. */
 export function settleAdds(
@@ -47,7 +47,7 @@ export function settleAdds(
 
 /** Proves that each settled add has added its amount. `preceding` has the proven versions. */
 export async function proveSums(
-  prover: Prover,
+  prover: Using<"plain" | "erasures">,
   writes: Operation[],
   preceding: ReadonlyMap<ByteString, LedgerRecord | undefined>,
   context: Context,
@@ -67,7 +67,7 @@ export async function proveSums(
 
 /** Is like `isJustified` for the last of `ops`. It corrects the rejection's balance and seq. */
 export async function isAddJustified(
-  prover: Prover,
+  prover: KeyProver & Using<"plain" | "erasures">,
   rejection: AddRejectedError,
   ops: readonly Operation[],
   since: bigint | undefined,
@@ -84,24 +84,24 @@ export async function isAddJustified(
 
   // A busy key changes faster than its versions could be searched, so the rejection names one.
   const seq = since === undefined ? since : max(since - 1n, rejection.seq ?? -1n);
-  const state = await select(prover, key, { seq, values: false }, context);
-  let before = await readBalance(prover, state.record, rejection.balance, context);
+  const record = await selectRecord(prover, key, { seq }, context);
+  let before = await readBalance(prover, record, rejection.balance, context);
   for (const op of earlier)
     before = op.addition ? applyAddition(before, op.addition) : balanceWrittenBy(op);
-  rejection.seq = state.record?.seq;
+  rejection.seq = record?.seq;
   rejection.balance = typeof before === "bigint" ? before : undefined;
   return applyAddition(before, addition) === rejection.code;
 }
 
 /** Reports whether the newest put of a key has a subject now, or had one from `since` on. */
 async function hasSubject(
-  prover: Prover,
+  prover: KeyProver,
   key: ByteString,
   since: bigint | undefined,
   context: Context,
 ): Promise<boolean> {
   for (let seq: bigint | undefined; ;) {
-    const { record } = await select(prover, key, { seq, values: false }, context);
+    const record = await selectRecord(prover, key, { seq }, context);
     if (record && envelopeOf(record)) return true;
     if (!record || (record.op === "put" && record.seq < (since ?? Infinity))) return false;
     seq = record.seq - 1n;
@@ -114,7 +114,7 @@ function balanceWrittenBy({ op, value }: Operation): Balance {
 
 /** Returns the balance of a proven version. It fetches the value unless that is `expected`. */
 async function readBalance(
-  prover: Prover,
+  prover: Using<"plain" | "erasures">,
   record: LedgerRecord | undefined,
   expected: bigint | undefined,
   context: Context,

@@ -9,13 +9,14 @@ import { covers } from "../verify/extract.js";
 import { type LedgerRecord, isVersionIn } from "../verify/record.js";
 import { isAddJustified } from "./balances.js";
 import { proveChanges } from "./changes.js";
-import type { Prover } from "./prover.js";
+import { ProofDriver } from "./driver.js";
+import type { Using } from "./prover.js";
 import { min } from "./records.js";
-import { select } from "./versions.js";
+import { type KeyProver, selectRecord } from "./versions.js";
 
 /** Proves the conditions of `ops` among the first `size` entries, given their keys' versions. */
 export async function proveConditions(
-  prover: Prover,
+  prover: Using<"access" | "answers" | "trust" | "records">,
   ops: readonly Operation[],
   size: bigint,
   preceding: ReadonlyMap<ByteString, LedgerRecord | undefined>,
@@ -34,7 +35,7 @@ export async function proveConditions(
  * state or, if `since` is set, one that the key has had since the ledger had that many entries.
  */
 export async function isJustified(
-  prover: Prover,
+  prover: KeyProver & Using<"plain" | "erasures">,
   rejection: ServerError,
   ops: readonly Operation[],
   since: bigint | undefined,
@@ -53,7 +54,7 @@ export async function isJustified(
     return true;
   }
   for (let seq: bigint | undefined; ;) {
-    const { record } = await select(prover, op.key, { seq, values: false }, context);
+    const record = await selectRecord(prover, op.key, { seq }, context);
     if (isCondition ? !holds(op, record) : op.op === "delete" && record?.op !== "put") {
       rejection.seq = record?.seq;
       return true;
@@ -73,7 +74,7 @@ function holds(op: Operation, newest?: LedgerRecord): boolean {
 
 /** Reports whether an entry from `from` up to `to` violates one of the range checks. */
 async function hasChange(
-  prover: Prover,
+  prover: Using<"access" | "answers" | "trust" | "records">,
   checks: Operation[],
   from: bigint,
   to: bigint,
@@ -87,8 +88,10 @@ async function hasChange(
   let prefix = checks.at(0)?.range?.start ?? EMPTY;
   for (const { range } of checks)
     while (range && prefix && !covers([prefix], range)) prefix = prefix.slice(0, -1) as ByteString;
+  const driver = new ProofDriver(prover.access, context);
   while (from < to) {
-    const { records, end } = await proveChanges(prover, prefix, from, to, context);
+    const page = await proveChanges(prover, driver, { read: "changes", prefix, from, to }, context);
+    const { records, end } = page.result;
     if (records.some((record) => record.seq < to && violates(record))) return true;
     from = end;
   }

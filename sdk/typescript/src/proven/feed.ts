@@ -5,23 +5,34 @@ import type { Context } from "../http/transport.js";
 import type { Erasure } from "../options.js";
 import { verifyStatus } from "../verify/erasure.js";
 import { type LedgerRecord, isClientRecord, isSystemRecord } from "../verify/record.js";
-import { proveChanges } from "./changes.js";
-import { verifyListed } from "./lists.js";
-import type { Prover } from "./prover.js";
+import type { Changes } from "./changes.js";
+import type { ProofGuarantee } from "./choice.js";
+import type { Obtained } from "./driver.js";
+import { verifyListed } from "./listvalues.js";
+import type { Using } from "./prover.js";
+
+export type FeedProver = Using<"trust" | "erasures">;
 
 /** Verifies entries that arrive in seq order, and that none is omitted. A step can be repeated. */
 export class FeedChecker {
   /** The proven records below `end` that have not been passed yet, in reverse order. */
   private ahead: LedgerRecord[] = [];
-  private signed = false;
+  /** The guarantee of the page that `ahead` comes from. */
+  private guarantee?: ProofGuarantee;
+  private readonly prefix: ByteString;
+  private end: bigint;
 
+  /** `provePage` returns the next page of a ledger that has at least `to` entries. */
   constructor(
-    private readonly prover: Prover,
-    private readonly prefix: ByteString,
+    private readonly prover: FeedProver,
+    private readonly provePage: (from: bigint, to: bigint) => Promise<Obtained<Changes>>,
+    start: { prefix: ByteString; from: bigint },
     private readonly keysOnly: boolean,
-    private end: bigint,
     private readonly context: Context,
-  ) {}
+  ) {
+    this.prefix = start.prefix;
+    this.end = start.from;
+  }
 
   /** Verifies that an entry is the next one with the prefix. */
   async verify(listed: Listed): Promise<Listed> {
@@ -29,7 +40,7 @@ export class FeedChecker {
     check(record && this.isSelected(record), "an entry does not have the requested prefix");
     const proven = await verifyListed(this.prover, listed, record, this.keysOnly, this.context);
     this.ahead.pop();
-    return { ...proven, signed: this.signed, checkpoint: this.prover.trust.pin };
+    return { ...proven, ...this.guarantee, checkpoint: this.prover.trust.pin };
   }
 
   /** Verifies that the entries of an event are all the next ones below `end`. */
@@ -37,9 +48,9 @@ export class FeedChecker {
     const start = this.ahead.at(-1)?.seq ?? this.end;
     try {
       const verified: Listed[] = [];
-      for (const listed of entries)
-        if (isClientRecord(listed.record) || !this.prover.access.usesAnswers)
-          verified.push({ proven: "current", ...(await this.verify(listed)) });
+      for (const listed of entries) {
+        if (await this.isProvable(listed)) verified.push(await this.verify(listed));
+      }
       await this.skipTo(end);
       return verified;
     } catch (error) {
@@ -78,9 +89,18 @@ export class FeedChecker {
       for (let r; (r = this.ahead.at(-1)) && r.seq < seq; this.ahead.pop())
         check(isSystemRecord(r) || !this.isSelected(r), "the list omits an entry");
       if (this.end >= reach) return;
-      const page = await proveChanges(this.prover, this.prefix, this.end, reach, this.context);
-      [this.ahead, this.end, this.signed] = [page.records.reverse(), page.end, page.signed];
+      const { result, guarantee } = await this.provePage(this.end, reach);
+      this.ahead = result.records.reverse();
+      this.end = result.end;
+      this.guarantee = guarantee;
     }
+  }
+
+  /** Reports whether an entry's page can have it. A signed answer has only puts and deletes. */
+  private async isProvable({ record }: Listed): Promise<boolean> {
+    if (isClientRecord(record)) return true;
+    await this.seek(record.seq);
+    return !this.guarantee?.signed;
   }
 
   private async seek(seq: bigint): Promise<LedgerRecord | undefined> {

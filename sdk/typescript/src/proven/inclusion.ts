@@ -1,14 +1,17 @@
 import { type ByteString, type Bytes, fromByteString } from "../base/bytes.js";
 import { ErasedError, check } from "../errors.js";
 import type { Context } from "../http/transport.js";
+import { isDotSegment, keyPath, withQuery } from "../http/url.js";
 import { ProvenEntry } from "../offline.js";
 import type { PathInput } from "../trace.js";
 import { type SubjectClaim, envelopeOf } from "../verify/envelope.js";
-import { formatPortable } from "../verify/inclusion.js";
+import { type Included, formatPortable, verifyInclusion } from "../verify/inclusion.js";
 import type { Checkpoint } from "../verify/note.js";
 import { type LedgerRecord, verifyPlaintext } from "../verify/record.js";
 import { returnIfErased } from "./erasures.js";
-import { type Prover, failProof } from "./prover.js";
+import { failProof } from "./failure.js";
+import { MAX_PROOF_BYTES } from "./lineage.js";
+import type { Using } from "./prover.js";
 
 /** A verified inclusion proof. */
 export interface Inclusion {
@@ -22,7 +25,7 @@ export interface Inclusion {
 
 /** Proves that a version is in the ledger and, if requested, its value or its erasure. */
 export async function proveInclusion(
-  prover: Prover,
+  prover: Using<"transport" | "trust" | "freshness" | "plain" | "erasures">,
   key: ByteString,
   seq: bigint,
   expected: { value?: Uint8Array; erased?: boolean },
@@ -30,7 +33,7 @@ export async function proveInclusion(
 ): Promise<Inclusion> {
   const value = expected.value && new Uint8Array(expected.value);
   await prover.trust.load(context);
-  const included = await prover.fetchInclusion(key, seq, context).catch(failProof);
+  const included = await fetchInclusion(prover, key, seq, context).catch(failProof);
   const { record, checkpoint, data, siblings } = included;
   const envelope = envelopeOf(record);
   let subject: SubjectClaim | undefined;
@@ -57,9 +60,39 @@ export async function proveInclusion(
   };
 }
 
+/** Proves that a version is in the ledger, without proving that it is the newest. */
+export async function proveIncluded(
+  prover: Using<"transport" | "trust" | "freshness" | "answers">,
+  key: ByteString,
+  seq: bigint,
+  context: Context,
+): Promise<LedgerRecord> {
+  if (!isDotSegment(key)) return (await fetchInclusion(prover, key, seq, context)).record;
+  // No URL can name this key. The route of answers proves the inclusion of a seq, unsigned.
+  const { proven } = await prover.answers.include([seq], { signal: context.signal });
+  const record = proven.get(seq);
+  check(record?.key === key, "the record is not a version of the requested key");
+  return record;
+}
+
+/** Returns the verified inclusion proof of a version, whose checkpoint has been accepted. */
+export async function fetchInclusion(
+  { transport, trust, freshness }: Using<"transport" | "trust" | "freshness">,
+  key: ByteString,
+  seq: bigint,
+  context: Context,
+): Promise<Included> {
+  const path = withQuery(keyPath("/verify/", key), { seq });
+  const fetch = async () =>
+    verifyInclusion(await transport.get(path, context, MAX_PROOF_BYTES), key, seq);
+  const included = await trust.fetchAccepted(fetch, context);
+  freshness.rememberTime(included.record);
+  return included;
+}
+
 /** Returns the verified plaintext and subject of a proven record, or else proves its erasure. */
 export async function readBack(
-  prover: Prover,
+  prover: Using<"plain" | "erasures">,
   record: LedgerRecord,
   context: Context,
 ): Promise<{ value?: Bytes; subject?: SubjectClaim }> {

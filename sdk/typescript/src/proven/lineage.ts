@@ -1,4 +1,4 @@
-// Decides whether two checkpoints belong to one history, also across a failover or a restore.
+// Verifies that two checkpoints belong to one history, also across a failover or a restore.
 
 import type { Hash } from "../base/sha256.js";
 import {
@@ -13,10 +13,10 @@ import type { Context, Transport } from "../http/transport.js";
 import { withQuery } from "../http/url.js";
 import { parseConsistency } from "../verify/inclusion.js";
 import { parseChange } from "../verify/keychange.js";
-import { type Keyring, leadsTo } from "../verify/keyring.js";
+import type { Keyring } from "../verify/keyring.js";
 import { verifyPrefix } from "../verify/merkle.js";
 import type { Checkpoint } from "../verify/note.js";
-import { descends, isAcrossRestore } from "../verify/origin.js";
+import { countKept, relateOrigins } from "./origins.js";
 
 export const MAX_PROOF_BYTES = 512 << 10;
 
@@ -44,7 +44,9 @@ export async function verifySameTree(
           ? hint.proof
           : parseConsistency(await transport.get(path, context, MAX_PROOF_BYTES), older, newer);
     } catch (cause) {
-      if (seen.size >= pin.size || !hasCode(cause, "bad_request")) throw cause;
+      // A server rejects the request if it has fewer entries than the pin.
+      const lacksPinned = seen.size < pin.size && hasCode(cause, "bad_request");
+      if (!lacksPinned) throw cause;
       const sizes = `it shows ${seen.size} entries, but the pinned checkpoint has ${pin.size}`;
       throw new RollbackError(`the server is behind, or was rolled back: ${sizes}`, { cause });
     }
@@ -70,55 +72,53 @@ export async function verifyAcrossOrigins(
   seen: Checkpoint,
   context: Context,
 ): Promise<void> {
-  const fork = (reason: string) => new ForkError(reason, pin.note, seen.note);
-  const [older, newer] = leadsTo(keys, seen.origin, pin.origin) ? [seen, pin] : [pin, seen];
-  const end = leadsTo(keys, older.origin, newer.origin) && keys.ends.get(older.origin)?.checkpoint;
-  if (end) {
-    if (older.size > end.size) throw lostTail(older, newer, end.size, true);
-    await verifySameTree(transport, end, newer, context);
-    return verifySameTree(transport, pin, seen, context);
+  const relation = relateOrigins(keys, pin, seen);
+  switch (relation.kind) {
+    case "failover":
+      await verifySameTree(transport, relation.end, relation.newer, context);
+      return verifySameTree(transport, pin, seen, context);
+    case "lostInFailover":
+      throw lostTail(relation.older, relation.newer, relation.kept, "failover");
+    case "former":
+      throw formerOrigin(seen);
+    case "restore": {
+      const notes = [...changes, ...keys.changes.map(({ note }) => note)];
+      return verifyRestore(transport, notes, pin, seen, context);
+    }
+    case "unrelated":
+      throw new ForkError(`the origin is ${seen.origin}, not ${pin.origin}`, pin.note, seen.note);
   }
-  if (descends(seen.origin, pin.origin)) throw formerOrigin(seen);
-  if (
-    !descends(pin.origin, seen.origin) &&
-    !(pin.size > 0n && isSibling(pin.origin, seen.origin))
-  ) {
-    throw fork(`the origin is ${seen.origin}, not ${pin.origin}`);
-  }
+}
+
+/** Verifies that a restore has kept the pinned entries. Key changes can excuse that it has not. */
+async function verifyRestore(
+  transport: Transport,
+  notes: readonly string[],
+  pin: Checkpoint,
+  seen: Checkpoint,
+  context: Context,
+): Promise<void> {
   try {
     if (seen.size < pin.size) {
-      throw fork(
-        "the ledger was replaced, and pinned entries are missing; if that was intended, start with a new trust state",
-      );
+      const reason =
+        "the ledger was replaced, and pinned entries are missing; if that was intended, start with a new trust state";
+      throw new ForkError(reason, pin.note, seen.note);
     }
     await verifySameTree(transport, pin, seen, context);
   } catch (error) {
-    const notes = [...changes, ...keys.changes.map(({ note }) => note)];
-    const kept =
-      error instanceof ForkError ? await countKept(notes, pin.origin, seen.origin) : undefined;
-    throw kept !== undefined && kept < pin.size ? lostTail(pin, seen, kept, false) : error;
+    if (!(error instanceof ForkError)) throw error;
+    const parsed = await Promise.all(notes.map(parseChange));
+    const changes = parsed.filter((change) => change !== undefined);
+    const kept = countKept(changes, pin, seen);
+    throw kept === undefined ? error : lostTail(pin, seen, kept, "restore");
   }
 }
 
-/** Returns how many entries two origins share, if a restore leads from `pinned` to `seen`. */
-async function countKept(notes: string[], pinned: string, seen: string) {
-  let kept: bigint | undefined;
-  const formers: string[] = [];
-  for (const note of notes) {
-    const { origin = "", former } = (await parseChange(note)) ?? {};
-    if (!former || descends(origin, seen) === descends(origin, pinned)) continue;
-    if (kept === undefined || former.size < kept) kept = former.size;
-    if (descends(origin, seen)) formers.push(former.origin);
-  }
-  if (formers.some((former) => descends(former, pinned))) return kept;
-  // A ledger lists only its latest restore. An earlier one may have lost any entry.
-  return formers.some((former) => isAcrossRestore(former, [pinned])) ? 0n : undefined;
-}
-
-function lostTail(pin: Checkpoint, seen: Checkpoint, kept: bigint, isFailover: boolean) {
-  const [cause, recovery] = isFailover
-    ? ["has failed over and has lost", "ask the operator to recover them with scribe reconcile"]
-    : ["was restored and has lost some or all of the", "write them again if you need them"];
+function lostTail(pin: Checkpoint, seen: Checkpoint, kept: bigint, event: "failover" | "restore") {
+  const [cause, recovery] =
+    event === "failover"
+      ? ["has failed over and has lost", "ask the operator to recover them with scribe reconcile"]
+      : ["was restored and has lost some or all of the", "write them again if you need them"];
   const loss = { firstSeq: kept, lastSeq: pin.size - 1n };
   return new LostTailError(
     `the ledger ${cause} entries ${kept} to ${loss.lastSeq} of ${pin.origin}, which the pinned checkpoint covers; ${recovery}, and accept the loss with acceptLoss()`,
@@ -132,23 +132,4 @@ export function formerOrigin({ origin }: Checkpoint): InconclusiveError {
   return new InconclusiveError(
     `the origin ${origin} predates a failover or restore; use a member of the new cluster`,
   );
-}
-
-/** Reports whether `a` is the later of two consistent checkpoints. */
-export function isNewer(a: Checkpoint, b: Checkpoint): boolean {
-  return (
-    a.size > b.size || (a.size === b.size && a.origin !== b.origin && descends(b.origin, a.origin))
-  );
-}
-
-/** Returns two checkpoints in the order of their origins, and otherwise of their sizes. */
-export function inOrder(a: Checkpoint, b: Checkpoint): [Checkpoint, Checkpoint] {
-  const isRelated =
-    a.origin !== b.origin && (descends(a.origin, b.origin) || descends(b.origin, a.origin));
-  return (isRelated ? descends(b.origin, a.origin) : isNewer(a, b)) ? [b, a] : [a, b];
-}
-
-/** Reports whether two origins may come from two restores of one backup. */
-function isSibling(pinned: string, seen: string): boolean {
-  return pinned.includes("/") && descends(pinned.slice(0, pinned.indexOf("/")), seen);
 }

@@ -14,14 +14,17 @@ import { type LedgerRecord, isClientRecord } from "../verify/record.js";
 import type { Question } from "../verify/stateproof/answer.js";
 import { type QueryPage, findQueryPage } from "../verify/stateproof/query.js";
 import { proveSize } from "./changes.js";
+import { Declined, ProofDriver, type ProvenList, requestOf } from "./driver.js";
+import type { Covering } from "./freshness.js";
 import { readBack } from "./inclusion.js";
-import type { Covering, Prover } from "./prover.js";
+import type { Using } from "./prover.js";
 import { max, min } from "./records.js";
+import type { KeyProver } from "./versions.js";
 
 const USUAL_PAGE_SIZE = 1000;
 const REBUILT = "the index was rebuilt during the query; repeat it";
 
-interface ProofRequest extends Search {
+interface QueryRequest extends Search {
   values: boolean;
   /** Selects the documents of at most this many entries. */
   atMost?: bigint;
@@ -37,16 +40,43 @@ type ProvenPage = Omit<QueryPage, "matches"> &
 
 type QueryQuestion = Question & Search & { kind: "query"; values: boolean };
 
-export async function* proveQuery(prover: Prover, search: QueryQuestion, context: Context) {
+/** Yields the documents that an index selects. */
+export function proveQuery(
+  prover: KeyProver & Using<"plain" | "erasures">,
+  q: QueryQuestion,
+  context: Context,
+): AsyncGenerator<Listed> {
+  const driver = new ProofDriver(prover.access, context);
+  const selector = { seq: q.asOf === undefined ? undefined : q.asOf - 1n, time: q.time };
+  // The two full proofs have the same cursors, so each page chooses between them again.
+  const listProven = () => listProvenPages(prover, driver, q, context);
+  return driver.obtainList(requestOf("query", selector, context), {
+    answer: () => listAnswers(prover, q, context),
+    state: listProven,
+    segments: listProven,
+  });
+}
+
+async function* listProvenPages(
+  prover: KeyProver,
+  driver: ProofDriver,
+  search: QueryQuestion,
+  context: Context,
+): ProvenList {
   const { asOf, time, limit, reverse } = search;
-  const atMost = time === undefined ? asOf : await proveSize(prover, { time }, context);
+  const atMost = time === undefined ? asOf : await proveSize(prover, driver, { time }, context);
   const [near, far] = reverse ? (["end", "start"] as const) : (["start", "end"] as const);
   let bound = search.cursor;
   const paging = { limit, reverse, [near]: bound };
   // Even a state without entries needs a proof, which shows that the index exists.
   const request = { ...search, atMost: atMost === 0n ? 1n : atMost, paging };
   const fetch = (atLeast?: bigint) => provePage(prover, request, atLeast, context);
-  let { proof } = await prover.proveCurrent(fetch, request.atMost, context, changesOf(request));
+  let { proof } = await prover.freshness.proveCurrent(
+    fetch,
+    request.atMost,
+    context,
+    changesOf(request),
+  );
   search.onCoverage?.(atMost === 0n ? toCoverage(0, true) : proof.coverage);
   if (atMost === 0n) return;
   const { span, definition, query, clear } = proof;
@@ -80,9 +110,12 @@ export async function* proveQuery(prover: Prover, search: QueryQuestion, context
   }
 }
 
-/** Is like `proveQuery` with signed answers. */
-export async function* askQuery(prover: Prover, q: QueryQuestion, context: Context) {
-  let page = await prover.answers.ask(q, context);
+async function* listAnswers(
+  prover: Using<"answers" | "plain" | "erasures">,
+  q: QueryQuestion,
+  context: Context,
+): ProvenList {
+  let page = await prover.answers.ask("query", q, context);
   const [first, asOf, returned] = [page.query, page.state.size, new Set<bigint>()];
   q.onCoverage?.(first?.coverage ?? toCoverage());
   for (;;) {
@@ -91,28 +124,29 @@ export async function* askQuery(prover: Prover, q: QueryQuestion, context: Conte
       returned.add(record.seq);
       const row = await page.state.withValue(record);
       const read = q.values && !row.value ? await readBack(prover, record, context) : row;
-      yield { ...read, record, batch: row.batch, signed: true };
+      yield { ...read, record, batch: row.batch };
     }
     if (!page.query?.cursor || asOf === 0n) return;
     q = { ...q, time: undefined, asOf, cursor: page.query.cursor };
-    page = await prover.answers.ask(q, context);
+    page = await prover.answers.ask("query", q, context);
     check(page.query?.text === first?.text, "the index was replaced during the query");
     if (page.query?.supplement !== first?.supplement) throw new ScribeError(REBUILT);
   }
 }
 
-/** Obtains a JSON proof of at least `minSize` entries that no known entry changes. */
+/** Obtains an evidence file of at least `minSize` entries that no known entry changes. */
 export async function proveCurrentQuery(
-  prover: Prover,
-  request: ProofRequest,
+  prover: Using<"transport" | "trust" | "freshness">,
+  request: QueryRequest,
   context: Context,
   minSize?: bigint,
 ): Promise<QueryProof> {
   const fetch = (atLeast?: bigint) => {
     const size = atLeast === undefined ? minSize : max(atLeast, minSize ?? 0n);
-    return proveJsonPage(prover, request, size, context);
+    return proveSegmentPage(prover, request, size, context);
   };
-  return (await prover.proveCurrent(fetch, request.atMost, context, changesOf(request))).proof;
+  return (await prover.freshness.proveCurrent(fetch, request.atMost, context, changesOf(request)))
+    .proof;
 }
 
 /**
@@ -120,7 +154,7 @@ export async function proveCurrentQuery(
  * current even for an earlier state, or a dropped index of the same name could answer with other
  * fields.
  */
-function changesOf({ index, atMost }: ProofRequest) {
+function changesOf({ index, atMost }: QueryRequest) {
   return (record: LedgerRecord, { definition }: Pick<QueryPage, "definition">) =>
     isClientRecord(record)
       ? record.key.startsWith(definition.prefix) && (atMost === undefined || record.seq < atMost)
@@ -128,30 +162,41 @@ function changesOf({ index, atMost }: ProofRequest) {
 }
 
 async function provePage(
-  prover: Prover,
-  request: ProofRequest,
+  prover: Using<"transport" | "trust" | "access" | "states">,
+  request: QueryRequest,
   atLeast: bigint | undefined,
   context: Context,
 ): Promise<ProvenPage> {
-  const state = await prover.states.get(queryPath(request, atLeast), context, MAX_EVIDENCE_BYTES);
-  if (state) {
-    const { values, atMost } = request;
-    const { results, ...page } = findQueryPage(state, {
-      ...request,
-      size: min(state.size, atMost),
-    });
-    const rows: Listed[] = [];
-    for (const record of results) rows.push(values ? await state.withValue(record) : { record });
-    // Only the JSON proof has large values, and the proofs of erasures.
-    if (!values || rows.every((row) => row.value))
-      return { ...page, rows, checkpoint: state.proof.checkpoint, following: state.unsorted };
-  }
-  return proveJsonPage(prover, request, atLeast, context);
+  // Whether a state proof suffices depends on the values of the page, so each has its own driver.
+  const driver = new ProofDriver(prover.access, context);
+  const selector = { seq: request.atMost && request.atMost - 1n };
+  const { result } = await driver.obtain<ProvenPage>(requestOf("query_page", selector, context), {
+    state: () => proveStatePage(prover, request, atLeast, context),
+    segments: () => proveSegmentPage(prover, request, atLeast, context),
+  });
+  return result;
 }
 
-async function proveJsonPage(
-  prover: Prover,
-  request: ProofRequest,
+async function proveStatePage(
+  { states }: Using<"states">,
+  request: QueryRequest,
+  atLeast: bigint | undefined,
+  context: Context,
+): Promise<ProvenPage | Declined> {
+  const state = await states.get(queryPath(request, atLeast), context, MAX_EVIDENCE_BYTES);
+  if (state instanceof Declined) return state;
+  const { values, atMost } = request;
+  const { results, ...page } = findQueryPage(state, { ...request, size: min(state.size, atMost) });
+  const rows: Listed[] = [];
+  for (const record of results) rows.push(values ? await state.withValue(record) : { record });
+  // A state proof omits large values, and the proofs of erasures.
+  if (values && !rows.every((row) => row.value)) return new Declined();
+  return { ...page, rows, checkpoint: state.proof.checkpoint, following: state.unsorted };
+}
+
+async function proveSegmentPage(
+  prover: Using<"transport" | "trust">,
+  request: QueryRequest,
   atLeast: bigint | undefined,
   context: Context,
 ): Promise<QueryProof> {
@@ -160,7 +205,7 @@ async function proveJsonPage(
 }
 
 export function queryPath(
-  request: ProofRequest,
+  request: QueryRequest,
   atLeast: bigint | undefined,
   form?: Query,
 ): string {
@@ -173,7 +218,7 @@ export function queryPath(
 /** Returns a proof that answers the request. The caller must decide whether to trust its key. */
 export async function fetchQuery(
   transport: Transport,
-  request: ProofRequest,
+  request: QueryRequest,
   atLeast: bigint | undefined,
   context: Context,
 ): Promise<QueryProof> {
@@ -188,7 +233,7 @@ export async function fetchQuery(
   return { ...proof, json };
 }
 
-export function verifyRequested(query: QueryClaim, request: ProofRequest): void {
+export function verifyRequested(query: QueryClaim, request: QueryRequest): void {
   const isRequested =
     (["index", "from", "to", "history", "values"] as const).every((n) => query[n] === request[n]) &&
     JSON.stringify(query.eq) === JSON.stringify(request.eq);

@@ -16,7 +16,6 @@ import type { Context } from "../http/transport.js";
 import type { Search } from "../indexes.js";
 import type { Feed, Listing, Reader, Snapshot, Target } from "../reader.js";
 import { plainTypeOf, preambleOf } from "../verify/envelope.js";
-import { rangeOfPrefix } from "../verify/extract.js";
 import {
   type LedgerRecord,
   type Selector,
@@ -25,16 +24,23 @@ import {
   verifyValue,
 } from "../verify/record.js";
 import { type WatchRequest, watch } from "../watch.js";
-import { proveSize } from "./changes.js";
+import { proveChanges } from "./changes.js";
+import { Declined, type Obtained, ProofDriver, requestOf } from "./driver.js";
 import { returnIfErased } from "./erasures.js";
+import { failProof, proofFailure } from "./failure.js";
 import { FeedChecker } from "./feed.js";
-import { type ListQuestion, proveList } from "./lists.js";
-import { type Prover, proofFailure } from "./prover.js";
-import { askQuery, proveQuery } from "./queries.js";
-import { MAX_CONCURRENT_PROOFS, type Selection, atMostOf, select, selectAll } from "./versions.js";
+import { proveIncluded } from "./inclusion.js";
+import { proveEntries, proveList, toPaging } from "./lists.js";
+import type { Prover } from "./prover.js";
+import { proveQuery } from "./queries.js";
+import { MAX_CONCURRENT_PROOFS, type Selection, keyAttempts, selectAll } from "./versions.js";
 
 /** A proven version. Unless it is erased, it has a verified value or an unverified response. */
 type Located<R> = Listed & { record: LedgerRecord; response?: R };
+/** A selection, with the unverified response for its value if that was fetched before the proof. */
+type Fetched<R> = Selection & { response?: R | ErasedError };
+/** Requests a value, and returns null if the server reports that it has none. */
+type FetchValue<R> = (target: Target) => Promise<R | null>;
 type List = AsyncGenerator<Listed>;
 
 /** Reads and verifies. A proof identifies each version, and the server supplies only its value. */
@@ -60,7 +66,10 @@ export class ProvenReader implements Reader {
     };
     const close = () => opened.forEach((exchange) => exchange.close());
     try {
-      const found = await this.run(context, () => this.locate(key, target, false, context, open));
+      const found = await this.run(context, async () => {
+        const selected = await this.select(key, target, { values: false }, open, context);
+        return this.locate(selected, target, open, context);
+      });
       if (!found) return null;
       const { record, subject, response, value = new Uint8Array() } = found;
       if (subject?.erased) throw new ErasedError(record.seq, subject.id);
@@ -81,54 +90,59 @@ export class ProvenReader implements Reader {
   ): Promise<Snapshot> {
     return this.run(context, async () => {
       const wanted = { ...selector, values: keys.length > 0, wholeLedger: !isOnlyRead };
-      const { selections, size, position } = await selectAll(this.prover, keys, wanted, context);
+      const obtained = await selectAll(this.prover, keys, wanted, context);
+      const { selections, size, position } = obtained.result;
       const get = ([i, key]: [number, ByteString]) =>
-        this.getListed(key, { seq: size - 1n }, context, selections[i]);
+        this.getListed(key, { seq: size - 1n }, context, { ...obtained, result: selections[i] });
       const versions = await mapConcurrently([...keys.entries()], MAX_CONCURRENT_PROOFS, get);
       return { size, position, versions };
     });
   }
 
   history(key: ByteString, selector: Selector, listing: Listing, context: Context) {
-    return this.list({ kind: "history", key, ...toPaging(selector, listing) }, context);
+    const question = { kind: "history", key, ...toPaging(selector, listing) } as const;
+    return this.iterate(() => proveList(this.prover, question, context), context);
   }
 
   range(range: KeyRange, selector: Selector, reverse: boolean, listing: Listing, context: Context) {
-    return this.list({ kind: "range", ...range, reverse, ...toPaging(selector, listing) }, context);
+    const question = { kind: "range", ...range, reverse, ...toPaging(selector, listing) } as const;
+    return this.iterate(() => proveList(this.prover, question, context), context);
   }
 
   query(search: Search, selector: Selector, reverse: boolean, listing: Listing, context: Context) {
-    const [{ prover }, paging] = [this, toPaging(selector, listing)];
     const q = {
       kind: "query",
       ...search,
       reverse,
       cursor: search.restart ?? "",
-      ...paging,
+      ...toPaging(selector, listing),
     } as const;
-    return this.iterate(askQuery(prover, q, context), proveQuery(prover, q, context), context);
+    return this.iterate(() => proveQuery(this.prover, q, context), context);
   }
 
   entries(feed: Feed, listing: Listing, context: Context) {
-    const keys = rangeOfPrefix(feed.prefix);
-    const question = { kind: "changes", ...feed, ...keys, ...toPaging({}, listing) } as const;
-    const position = feed.after === "start" ? undefined : feed.after;
-    const signed = proveList(this.prover, question, true, { ...context, position });
-    return this.iterate(signed, this.proveEntries(feed, listing, context), context);
+    return this.iterate(() => proveEntries(this.prover, feed, listing, context), context);
   }
 
   async *watch(
-    request: WatchRequest,
+    request: WatchRequest & Pick<Feed, "withSegments">,
     keysOnly: boolean,
     context: Context,
   ): AsyncGenerator<Listed[]> {
     const { prover } = this;
     try {
-      await prover.beginRead(context);
+      await this.beginRead(context);
       await prover.access.load(context);
       // A start that the server names could skip entries.
-      const from = request.from ?? (await prover.currentCheckpoint(context)).size;
-      const checker = new FeedChecker(prover, request.prefix, keysOnly, from, context);
+      const from = request.from ?? (await prover.known.currentCheckpoint(context)).size;
+      const { prefix } = request;
+      const read = request.withSegments ? "records" : "changes";
+      // A watch can outlast the reason for which a proof was declined, so each page starts afresh.
+      const provePage = (from: bigint, to: bigint) => {
+        const driver = new ProofDriver(prover.access, context);
+        return proveChanges(prover, driver, { read, prefix, from, to }, context);
+      };
+      const checker = new FeedChecker(prover, provePage, { prefix, from }, keysOnly, context);
       yield* watch(prover.transport, { ...request, from, checker }, context);
     } catch (error) {
       throw proofFailure(error);
@@ -136,7 +150,12 @@ export class ProvenReader implements Reader {
   }
 
   /** Is like `getVersion`, but returns a version whose encryption key is missing or corrupt too. */
-  private async getListed(key: ByteString, at: Selector, context: Context, known?: Selection) {
+  private async getListed(
+    key: ByteString,
+    at: Selector,
+    context: Context,
+    known: Obtained<Selection>,
+  ) {
     try {
       return await this.getVersion(key, at, context, known);
     } catch (error) {
@@ -149,16 +168,17 @@ export class ProvenReader implements Reader {
     }
   }
 
-  /** Is like `get`, but returns an erased version too. */
+  /** Is like `get`, but returns an erased version too. `known` is a selection that is proven. */
   private getVersion(
     key: ByteString,
     target: Target,
     context: Context,
-    known?: Selection,
+    known?: Obtained<Selection>,
   ): Promise<Version | null> {
     return this.run(context, async () => {
       const fetch = (at: Target) => this.prover.plain.fetchValue(key, at, context);
-      const found = await this.locate(key, target, true, context, fetch, known);
+      const selected = known ?? (await this.select(key, target, { values: true }, fetch, context));
+      const found = await this.locate(selected, target, fetch, context);
       if (!found?.response) return found && toVersion(found);
       const { value } = found.response;
       await verifyPlaintext(found.record, value, found.subject);
@@ -166,58 +186,67 @@ export class ProvenReader implements Reader {
     });
   }
 
-  private async *proveEntries(feed: Feed, listing: Listing, context: Context): List {
-    const size = await proveSize(this.prover, {}, context);
-    const checker = new FeedChecker(this.prover, feed.prefix, listing.keysOnly, feed.from, context);
-    for await (const listed of this.prover.plain.entries(feed, listing, context)) {
-      yield await checker.verify(listed);
-    }
-    await checker.skipTo(size);
-  }
-
-  /**
-   * Proves the live version that a target selects, unless that is `known`, and calls `fetch` if it
-   * needs the value.
-   */
-  private async locate<R extends Described>(
+  /** Proves the version that a target selects, with the proof that `chooseProof` picks. */
+  private select<R extends Described>(
     key: ByteString,
     target: Target,
-    withValue: boolean,
+    { values }: { values: boolean },
+    fetch: FetchValue<R>,
     context: Context,
-    fetch: (target: Target) => Promise<R | null>,
-    known?: Selection,
-  ): Promise<Located<R> | null> {
+  ): Promise<Obtained<Fetched<R>>> {
     const { prover } = this;
-    const read = (at: Target) => fetch(at).catch(returnIfErased);
-    // Inclusion is all there is to prove about an exact version that exists.
-    let response = target.isExact ? await read(target) : null;
-    const proven = response ? "inclusion" : "current";
-    let record: LedgerRecord, signed;
-    if (response) {
-      const { seq } = response instanceof ErasedError ? response : response.record;
-      record = await prover.proveIncluded(key, seq, context);
-      check(seq === target.seq && record.op === "put", "the entry is not the requested version");
-    } else {
-      known ??= await select(prover, key, { ...target, values: withValue }, context);
-      if (known.record?.op !== "put") return null;
-      ({ record, signed } = known);
+    const driver = new ProofDriver(prover.access, context);
+    return driver.obtain<Fetched<R>>(requestOf("key", target, context), {
+      async inclusion() {
+        const response = await fetch(target).catch(returnIfErased);
+        if (!response) return new Declined();
+        const { seq } = response instanceof ErasedError ? response : response.record;
+        const record = await proveIncluded(prover, key, seq, context);
+        check(seq === target.seq && record.op === "put", "the entry is not the requested version");
+        return { record, response };
+      },
+      ...keyAttempts(prover, key, { ...target, values }, context),
+    });
+  }
+
+  /** Returns the selected version if it is live, and calls `fetch` if it still needs the value. */
+  private async locate<R extends Described>(
+    { result, guarantee }: Obtained<Fetched<R>>,
+    target: Target,
+    fetch: FetchValue<R>,
+    context: Context,
+  ): Promise<Located<R> | null> {
+    const { trust, erasures } = this.prover;
+    const { record, value } = result;
+    if (record?.op !== "put") return null;
+    let response: R | ErasedError | null | undefined = result.response;
+    if (!response) {
+      // The selection can be one of the ledger's own records or, if the exact version does not
+      // exist, an earlier one.
       if (isSystemRecord(record) || (target.isExact && record.seq !== target.seq)) return null;
-      if (known.value) return { ...known, record, proven, checkpoint: prover.trust.pin };
-      response = await read({ seq: record.seq, isExact: true });
+      if (value) {
+        return { record, value, subject: result.subject, checkpoint: trust.pin, ...guarantee };
+      }
+      response = await fetch({ seq: record.seq, isExact: true }).catch(returnIfErased);
       check(response, "the server withholds the value of a proven version");
     }
     if (response instanceof ErasedError) {
-      const subject = await prover.erasures.prove(record, response.subjectId, context);
-      return { record, proven, signed, subject, checkpoint: prover.trust.pin };
+      const subject = await erasures.prove(record, response.subjectId, context);
+      return { record, subject, checkpoint: trust.pin, ...guarantee };
     }
     verifyHeaders(response, record);
-    const checkpoint = prover.trust.pin;
-    return { record, proven, signed, checkpoint, subject: response.subject, response };
+    return { record, response, subject: response.subject, checkpoint: trust.pin, ...guarantee };
+  }
+
+  /** Loads the trust state, and proves the bound of a stale read. */
+  private async beginRead(context: Context): Promise<void> {
+    await this.prover.trust.load(context);
+    if (context.stale) await this.prover.times.proveBound(context.stale, context);
   }
 
   private async run<T>(context: Context, read: () => Promise<T>): Promise<T> {
     try {
-      await this.prover.beginRead(context);
+      await this.beginRead(context);
       return await read();
     } catch (error) {
       // The caller may not read the value at all, whether or not it could be proven.
@@ -225,29 +254,19 @@ export class ProvenReader implements Reader {
     }
   }
 
-  private list(question: ListQuestion, context: Context): List {
-    const read = (signed: boolean) => proveList(this.prover, question, signed, context);
-    return this.iterate(read(true), read(false), context);
-  }
-
-  private async *iterate(signed: List, proven: List, context: Context): List {
-    const { credentials } = this.prover.transport;
-    const began = credentials.current();
+  /** Yields a list, which it opens once the choice of a proof can depend on a signed time. */
+  private async *iterate(open: () => List, context: Context): List {
+    const { transport, trust } = this.prover;
+    const began = transport.credentials.current();
     try {
-      await this.prover.beginRead(context);
-      const list = this.prover.access.chooseList(signed, proven, context);
-      for await (const listed of list)
-        yield { proven: "current", checkpoint: this.prover.trust.pin, ...listed };
+      await this.beginRead(context).catch(failProof);
+      for await (const listed of open()) yield { checkpoint: trust.pin, ...listed };
     } catch (error) {
-      // A signed answer is denied only if the plain list is.
-      const isDenied = error instanceof ForbiddenError && this.prover.access.usesAnswers;
-      throw isDenied ? error : credentials.excuseIfReplaced(began, proofFailure(error));
+      // The driver has converted the error if only the proof is forbidden.
+      if (error instanceof ForbiddenError) throw error;
+      throw transport.credentials.excuseIfReplaced(began, proofFailure(error));
     }
   }
-}
-
-function toPaging(selector: Selector, { pageSize, keysOnly }: Listing) {
-  return { asOf: atMostOf(selector), time: selector.time, limit: pageSize, values: !keysOnly };
 }
 
 function verifyHeaders({ record: headers }: Described, record: LedgerRecord): void {

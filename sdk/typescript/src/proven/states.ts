@@ -1,11 +1,9 @@
-// An access key without prefixes first asks for a state proof. Where a node declines, such as an
-// archive reader, it uses the JSON proofs, which prove the same in more requests.
+// Fetches and verifies state proofs: docs/reference/format/state-proof.md.
 
 import type { ByteString } from "../base/bytes.js";
 import { ServerError, check, hasCode } from "../errors.js";
 import { explainIfTooOld } from "../http/problem.js";
 import type { Context, Request, Transport } from "../http/transport.js";
-import type { LedgerRecord } from "../verify/record.js";
 import {
   MEDIA_TYPE,
   type StateRequest,
@@ -16,65 +14,63 @@ import {
 import type { State } from "../verify/stateproof/state.js";
 import { type View, verifyState } from "../verify/stateproof/view.js";
 import type { Access } from "./access.js";
+import { Declined } from "./driver.js";
+import type { Freshness } from "./freshness.js";
+import type { KnownEntries } from "./known.js";
 import { MAX_PAGE_BYTES, min } from "./records.js";
 import { repeatIfRetired } from "./retired.js";
 import type { Trust } from "./trust.js";
 
-/** With these statuses, the JSON routes give the result, or a better reason. */
+/** These statuses decline a state proof. Another proof gives the result, or a better reason. */
 const DECLINED = [400, 403, 409, 413, 414, 431];
 
 /** The view that a request names, also as a query parameter, and the check of its response. */
 export interface Offer {
   encoded: ByteString;
   parameter: string;
-  accept(body: Uint8Array, context: Context): Promise<State | undefined>;
+  accept(body: Uint8Array, context: Context): Promise<State | Declined>;
 }
 
-/** The part of `Prover` that state proofs use. */
-interface Host {
-  readonly transport: Transport;
-  readonly trust: Trust;
-  readonly access: Access;
-  readonly knownSize: bigint;
-  readonly maxAgeMs?: number;
-  checkAge(size: bigint, context: Context): Promise<void>;
-  rememberTime(record: LedgerRecord | undefined): void;
-}
-
-/** Fetches and verifies state proofs. Its methods return undefined if the server offers none. */
 export class StateProver {
   /** A view with the history in which it is valid. `size` is that of its newest checkpoint. */
   private held?: { view: View; history: string; size: bigint };
 
-  constructor(private readonly prover: Host) {}
+  constructor(
+    private readonly transport: Transport,
+    private readonly trust: Trust,
+    private readonly known: Pick<KnownEntries, "size">,
+    private readonly access: Pick<Access, "markUnlimited">,
+    private readonly freshness: Pick<Freshness, "maxAgeMs" | "checkAge" | "rememberTime">,
+  ) {}
 
   /** Returns a state that satisfies a request and is current. */
-  async prove(request: StateRequest, context: Context): Promise<State | undefined> {
-    const [{ prover }, { asOf }, offer] = [this, request, this.offer()];
-    const atLeast = min(prover.knownSize, asOf);
+  async prove(request: StateRequest, context: Context): Promise<State | Declined> {
+    const { asOf } = request;
+    const offer = this.offer();
+    const atLeast = min(this.known.size, asOf);
     // A checkpoint that covers only the requested keys could be too old.
-    if (prover.maxAgeMs !== undefined && atLeast !== asOf)
+    if (this.freshness.maxAgeMs !== undefined && atLeast !== asOf)
       request = { ...request, wholeLedger: true };
     const body = encodeRequest(request, atLeast, offer.encoded);
     const post = { path: "/v1/proof/state", headers: { "content-type": MEDIA_TYPE }, body };
     const state = await this.send({ ...post, method: "POST" }, offer, context, MAX_PAGE_BYTES);
-    if (!state) return undefined;
+    if (state instanceof Declined) return state;
     const { size, checkpoint } = state.proof;
     check(size >= atLeast, "the proof covers fewer entries than are known to exist");
     check(size === min(checkpoint.size, asOf), "the proof is for another state than requested");
     // Later entries cannot change a result as of an earlier seq, so it has no age.
-    if (size !== asOf) await prover.checkAge(size, context);
+    if (size !== asOf) await this.freshness.checkAge(size, context);
     return state;
   }
 
   /** Returns the verified response to a GET whose path already has a query. */
-  get(path: string, context: Context, maxBytes: number): Promise<State | undefined> {
+  get(path: string, context: Context, maxBytes: number): Promise<State | Declined> {
     const offer = this.offer();
     return this.send({ path: `${path}&view=${offer.parameter}` }, offer, context, maxBytes);
   }
 
   offer(): Offer {
-    const { trust, access } = this.prover;
+    const { trust, access } = this;
     const { history, size: since } = trust;
     const valid = () => (this.held?.history === trust.history ? this.held : undefined);
     const held = valid()?.view ?? new Map<bigint, never>();
@@ -85,12 +81,12 @@ export class StateProver {
       await trust.acceptProof(proof, since, context);
       const isCurrent = trust.isCurrent(history, proof.checkpoint);
       // The proof may omit entries of a view that has become invalid.
-      if (held.size > 0 && !isCurrent) return undefined;
+      if (held.size > 0 && !isCurrent) return new Declined();
       const [{ state, view }, { size }] = [verifyState(proof, held), proof.checkpoint];
       if (view !== held && isCurrent && size >= (valid()?.size ?? 0n))
         this.held = { view, history: trust.history, size };
       access.markUnlimited(since);
-      this.prover.rememberTime(state.unsorted.at(-1));
+      this.freshness.rememberTime(state.unsorted.at(-1));
       return state;
     };
     return { encoded, parameter, accept };
@@ -101,19 +97,18 @@ export class StateProver {
   }
 
   private async sendOnce(request: Request, offer: Offer, context: Context, maxBytes: number) {
-    const { transport, access } = this.prover;
-    if (access.grant) return undefined;
     let body;
     try {
-      body = await transport.send(request, context, (exchange) => {
+      body = await this.transport.send(request, context, (exchange) => {
         const isState = exchange.response.headers.get("content-type") === MEDIA_TYPE;
         return isState ? exchange.bytes(maxBytes) : undefined;
       });
     } catch (error) {
-      const status = error instanceof ServerError ? error.status : 0;
-      if (status === 403 && (await access.load(context, true))) throw error;
-      if (!DECLINED.includes(status) || hasCode(error, "history_changed")) explainIfTooOld(error);
+      const hasDeclined = error instanceof ServerError && DECLINED.includes(error.status);
+      if (!hasDeclined || hasCode(error, "history_changed")) explainIfTooOld(error);
+      return new Declined(error);
     }
-    return body && offer.accept(body, context);
+    // The route of a query declines by responding in JSON.
+    return body ? offer.accept(body, context) : new Declined();
   }
 }

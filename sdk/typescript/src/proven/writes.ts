@@ -13,17 +13,22 @@ import { type Operation, hasCondition, isEncrypted } from "../operation.js";
 import { envelopeOf } from "../verify/envelope.js";
 import { formatPortable, verifyPortable } from "../verify/inclusion.js";
 import type { Reply } from "../verify/stateproof/answer.js";
+import { State } from "../verify/stateproof/state.js";
 import type { Shown } from "../verify/stateproof/view.js";
 import type { Claim, Send, WriteKey } from "../writes.js";
+import type { Access } from "./access.js";
 import { type Digest, expectedLeaf, isCommitted, proveAppended } from "./appended.js";
 import { proveSums, settleAdds } from "./balances.js";
+import { type ProofChoice, type ProofKind, chooseProof } from "./choice.js";
 import { isJustified, proveConditions } from "./conditions.js";
+import { proofFailure } from "./failure.js";
+import { fetchInclusion, proveIncluded } from "./inclusion.js";
 import type { PendingWrite } from "./ownwrites.js";
-import { type Prover, proofFailure } from "./prover.js";
+import type { Prover, Using } from "./prover.js";
 import { max, min } from "./records.js";
 import { ignoreIfRetired } from "./retired.js";
 import type { Offer } from "./states.js";
-import { selectAll } from "./versions.js";
+import { type KeyProver, selectAll } from "./versions.js";
 
 /** A longer view could make a proxy reject the write's URL. */
 const MAX_VIEW_LENGTH = 2048;
@@ -60,15 +65,17 @@ export async function sendChecked(
   const dependent = prove ? ops.filter((op) => !op.range && (op.addition ?? hasCondition(op))) : [];
   const keys = [...new Set(dependent.map((op) => op.key))];
   if (keys.length > 0) await prover.access.load(context);
-  const offer = keys.length > 0 && !prover.access.usesAnswers ? prover.states.offer() : undefined;
+  // The receipt can bring the proof of the versions that the write depends on.
+  const attached = keys.length > 0 ? chooseForConditions(prover.access)?.proof : undefined;
+  const offer = attached === "state" ? prover.states.offer() : undefined;
   const query = {
-    prove: offer ? "state" : keys.length > 0 ? "signed" : prove ? "entries" : "encrypted",
+    prove: toProveParameter(attached, prove),
     since: prover.trust.size,
     view: offer && offer.parameter.length <= MAX_VIEW_LENGTH && offer.parameter,
   };
-  const pending = prover.own.begin(key.idempotencyKey, prover.knownSize, !key.isGenerated);
+  const pending = prover.known.own.begin(key.idempotencyKey, prover.known.size, !key.isGenerated);
   const unknown = (cause: unknown) => {
-    prover.own.markUnsettled(pending);
+    prover.known.own.markUnsettled(pending);
     if (cause instanceof OutcomeUnknownError) return cause;
     return writes.length > 0
       ? new OutcomeUnknownError(toText(key.idempotencyKey), proofFailure(cause))
@@ -78,7 +85,7 @@ export async function sendChecked(
   // If the current state allows a rejected write, it is sent once more. The client then knows a
   // recent checkpoint, and a state since that checkpoint must justify a second rejection.
   let claim: Claim | undefined;
-  for (let since: bigint | undefined; !claim; since = prover.knownSize) {
+  for (let since: bigint | undefined; !claim; since = prover.known.size) {
     try {
       claim = await send(query);
     } catch (error) {
@@ -109,9 +116,9 @@ export async function sendChecked(
     }
     if (writes.length === 0)
       check(claim.seq >= pending.known, "the checks were evaluated on an old state");
-    else if (!prover.own.canClaim(pending, claim.seq))
+    else if (!prover.known.own.canClaim(pending, claim.seq))
       await forgiveFailover(prover, pending, context);
-    else if (claim.seq < pending.known && !prover.own.hasReceipt(claim.seq))
+    else if (claim.seq < pending.known && !prover.known.own.hasReceipt(claim.seq))
       await proveRepeated(
         prover,
         settled[0],
@@ -122,8 +129,8 @@ export async function sendChecked(
     verifyReceipt(prover, pending, ops, digests[0], claim);
     if (isProven || (writes.length === 1 && isEncrypted(writes[0], claim.encrypted))) {
       const { seq, time, answer, encrypted } = claim;
-      const attached = answer && prover.answers.acceptAttached(answer, query.since, context);
-      const shown = await attached?.catch(ignoreIfRetired);
+      const accepted = answer && prover.answers.acceptAttached(answer, query.since, context);
+      const shown = await accepted?.catch(ignoreIfRetired);
       const appended = settled
         .map((op, i) => ({ op, digest: digests[i], seq: seq + BigInt(i), time }))
         .filter(({ op }) => prove || isEncrypted(op, encrypted));
@@ -137,37 +144,56 @@ export async function sendChecked(
       }
       for (const { principal, leaf } of records) {
         check(leaf === (portable?.leaf ?? leaf), "the receipt has the proof of another entry");
-        prover.checkPrincipal(principal);
+        checkPrincipal(prover, principal);
         const isNew = seq >= pending.known && !claim.repeated;
-        if (isNew && prover.access.identity().accessKey) prover.own.principal = principal;
+        if (isNew && prover.access.identity().accessKey) prover.known.own.principal = principal;
       }
       if (prove) {
         await prover.trust.cover(seq, context);
         const preceding = await provePreceding(prover, keys, claim, { shown, offer }, context);
         await proveConditions(prover, ops, seq, preceding, context);
         await proveSums(prover, settled, preceding, context);
-        claim.signed = prover.access.usesAnswers && (keys.length > 0 || ops.some((op) => op.range));
+        // Each condition has the first choice, or a fallback that is at least as strong.
+        const hasConditions = keys.length > 0 || ops.some((op) => op.range);
+        claim.signed = hasConditions && !!chooseForConditions(prover.access)?.guarantee.signed;
       }
     }
   } catch (error) {
     throw unknown(error);
   }
   const written = writes.map((op) => op.key);
-  if (written.length > 0) prover.own.record(pending, written, claim);
-  else prover.own.size = max(prover.own.size, claim.seq);
+  if (written.length > 0) prover.known.own.record(pending, written, claim);
+  else prover.known.own.size = max(prover.known.own.size, claim.seq);
   return claim;
+}
+
+/** Returns the first choice for the state before a write, which its conditions are about. */
+function chooseForConditions({ scope, options }: Access): ProofChoice | undefined {
+  return chooseProof({ read: "key", at: "seq", hasSignedTime: false }, scope, options, []);
+}
+
+/** Returns which proofs the receipt should have. `attached` is the proof of its conditions. */
+function toProveParameter(attached: ProofKind | undefined, prove: boolean): string {
+  if (attached === "state") return "state";
+  if (attached === "answer") return "signed";
+  return prove ? "entries" : "encrypted";
+}
+
+function checkPrincipal({ known, transport }: Using<"known" | "transport">, name: ByteString) {
+  const isExpected = name === (known.own.principal ?? name) || transport.credentials.hasKeyChanged;
+  check(isExpected, "the entry names another writer than the access key");
 }
 
 /** Verifies that a receipt is new and, if it has a leaf hash, that it matches the request. */
 export function verifyReceipt(
-  prover: Prover,
+  prover: Using<"known" | "transport">,
   pending: PendingWrite,
   ops: readonly Operation[],
   digest: Digest,
   claim: Claim,
 ): void {
   const { seq, time, entry } = claim;
-  const { own } = prover;
+  const { own } = prover.known;
   if (entry) {
     // The leaf of an encrypted value cannot be predicted, so its entry is proven instead.
     const leaf = isEncrypted(ops[0], claim.encrypted)
@@ -175,7 +201,7 @@ export function verifyReceipt(
       : expectedLeaf({ op: ops[0], digest, seq, time }, entry.principal);
     const isSame = entry.size === BigInt(digest.size) && entry.leaf === leaf;
     check(isSame, "the receipt does not match the request");
-    prover.checkPrincipal(entry.principal);
+    checkPrincipal(prover, entry.principal);
   }
   check(
     ops.every(({ ifSeq }) => ifSeq === undefined || ifSeq < seq),
@@ -190,14 +216,14 @@ export function verifyReceipt(
 
 /** Forgets what a write knew from earlier receipts, if a failover has voided them. */
 export async function forgiveFailover(
-  prover: Prover,
+  { known, trust }: Using<"known" | "trust">,
   pending: PendingWrite,
   context: Context,
 ): Promise<void> {
-  const { own, trust } = prover;
+  const { own } = known;
   const pinned = trust.size;
   await trust.refresh(context);
-  if (prover.own !== own) pending.known = min(pending.known, pinned);
+  if (known.own !== own) pending.known = min(pending.known, pinned);
 }
 
 export function unjustified(): VerificationError {
@@ -208,13 +234,13 @@ export function unjustified(): VerificationError {
 
 /** Proves that an earlier entry is the requested one. Ciphertext cannot be predicted. */
 async function proveRepeated(
-  prover: Prover,
+  prover: Using<"transport" | "trust" | "freshness" | "answers">,
   op: Operation,
   digest: Digest,
   seq: bigint,
   context: Context,
 ): Promise<void> {
-  const record = await prover.proveIncluded(op.key, seq, context);
+  const record = await proveIncluded(prover, op.key, seq, context);
   const isSame = record.op === op.op && (envelopeOf(record) ?? record.valueHash === digest.hash);
   const isSameAdd =
     !op.addition || record.contentType === op.contentType || isCommitted(op, record);
@@ -222,7 +248,12 @@ async function proveRepeated(
 }
 
 /** Returns the record in the portable proof of a receipt, if it has one. */
-async function acceptPortable(prover: Prover, claim: Claim, since: bigint, context: Context) {
+async function acceptPortable(
+  prover: Using<"transport" | "trust" | "freshness">,
+  claim: Claim,
+  since: bigint,
+  context: Context,
+) {
   const { proof, consistency = [] } = claim;
   if (!proof) return undefined;
   let included = verifyPortable(proof);
@@ -230,7 +261,7 @@ async function acceptPortable(prover: Prover, claim: Claim, since: bigint, conte
     await prover.trust.acceptProof({ ...included, consistency }, since, context);
   } catch (error) {
     ignoreIfRetired(error);
-    included = await prover.fetchInclusion(included.record.key, claim.seq, context);
+    included = await fetchInclusion(prover, included.record.key, claim.seq, context);
     claim.proof = formatPortable(included);
   }
   return included.record;
@@ -238,7 +269,7 @@ async function acceptPortable(prover: Prover, claim: Claim, since: bigint, conte
 
 /** Returns the newest version of each key before a write. It asks unless the receipt proves them. */
 async function provePreceding(
-  prover: Prover,
+  prover: KeyProver,
   keys: ByteString[],
   { seq, state: body }: Claim,
   { shown, offer }: { shown?: Reply & Shown; offer?: Offer },
@@ -247,14 +278,18 @@ async function provePreceding(
   if (keys.length === 0 || seq === 0n) return new Map<ByteString, undefined>();
   const wanted = { seq: seq - 1n, values: false };
   const state = body && (await offer?.accept(body, context).catch(ignoreIfRetired));
-  let records = state?.size === seq ? keys.map((key) => state.findNewest(key)) : undefined;
+  const isUsable = state instanceof State && state.size === seq;
+  let records = isUsable ? keys.map((key) => state.findNewest(key)) : undefined;
   if (shown?.question && !offer) {
     // The access key may have lost its prefixes since the write was sent.
     const ignore = (e: unknown) => (prover.access.usesAnswers ? ignoreIfRetired(e) : undefined);
     records = await prover.answers.verifyDependents(shown, keys, seq, context).catch(ignore);
   }
-  records ??= (await selectAll(prover, keys, wanted, context)).selections.map((s) => s.record);
-  keys.forEach((key, i) => prover.own.expect(key, wanted)(records[i]));
+  if (!records) {
+    const { result } = await selectAll(prover, keys, wanted, context);
+    records = result.selections.map((selection) => selection.record);
+  }
+  keys.forEach((key, i) => prover.known.own.expect(key, wanted)(records[i]));
   return new Map(keys.map((key, i) => [key, records[i]]));
 }
 

@@ -31,8 +31,6 @@ const MAX_INDEX_PREFIX_BYTES = 1024;
 const MAX_RESULTS = 10_000;
 
 export type Question = {
-  /** Accepts an answer whatever the access key. It is not sent. */
-  consent?: boolean;
   values?: boolean;
   wholeLedger?: boolean;
   reverse?: boolean;

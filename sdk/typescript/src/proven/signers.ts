@@ -1,0 +1,186 @@
+// Verifies who has signed a note, and follows the ledger's key changes to find the signer.
+
+import { Fields } from "../base/fields.js";
+import { nowNanos } from "../base/time.js";
+import {
+  InconclusiveError,
+  ProtocolError,
+  ScribeError,
+  UnavailableError,
+  hasCode,
+} from "../errors.js";
+import { linearizable } from "../http/stale.js";
+import type { Context, Transport } from "../http/transport.js";
+import {
+  type Keyring,
+  MAX_CHANGES,
+  follow,
+  isReplacedIn,
+  knownKeys,
+  mayBeOutdated,
+  newKeyring,
+  validKeys,
+  verifyNotEnded,
+  withGiven,
+} from "../verify/keyring.js";
+import { type Checkpoint, isSigned, signersOf, verifySigned } from "../verify/note.js";
+import { MAX_STATE_BYTES } from "../verify/state.js";
+import { explainUntrusted, findOvertaking, needForKeyChanges } from "./acceptance.js";
+import { CURRENT, fetchCheckpoint } from "./checkpoints.js";
+import { formerOrigin, verifySameTree } from "./lineage.js";
+import { ROTATION_ATTEMPTS, RetiredSignerError } from "./retired.js";
+
+/** The trusted keys. The caller must not run two methods concurrently that can change them. */
+export class Signers {
+  keys: Keyring;
+  /** A checkpoint that a trusted key has signed after a rotation. It may be newer than the pin. */
+  private ahead?: Checkpoint;
+  /** The signers of the checkpoint for which the key changes were last fetched. */
+  private askedFor?: string;
+
+  constructor(
+    private readonly transport: Transport,
+    private readonly given: readonly string[],
+    private readonly onChange: () => void,
+  ) {
+    this.keys = newKeyring(given);
+  }
+
+  /** Returns the keys that may sign a checkpoint now. */
+  keysFor({ origin }: Checkpoint): string[] {
+    return validKeys(this.keys, origin, nowNanos());
+  }
+
+  /** Reports whether a key that is valid now has signed a note. */
+  isTrusted(signed: Checkpoint): Promise<boolean> {
+    return isSigned(signed, this.keysFor(signed));
+  }
+
+  /** Reports whether a key that is or was trusted has signed a note. */
+  isKnown(signed: Checkpoint): Promise<boolean> {
+    return isSigned(signed, knownKeys(this.keys));
+  }
+
+  /** Verifies that a trusted key has signed a checkpoint. It may change the keys. */
+  async verify(seen: Checkpoint, pin: Checkpoint | undefined, context: Context): Promise<void> {
+    const keysBefore = this.keys;
+    const signers = signersOf(seen.note).join();
+    const hasSignatures = signers !== "";
+    const isTrusted = await this.isTrusted(seen);
+    // A rotation overtakes all responses in flight. Only the first one needs the key changes.
+    if (!isTrusted) await this.verifyNotOvertaken(seen, pin, context);
+
+    const need = needForKeyChanges({
+      hasSignatures,
+      isTrusted,
+      suggestsRotation: mayBeOutdated(this.keys, seen),
+      hasAskedAboutSigners: signers === this.askedFor,
+    });
+    let changes: string[] = [];
+    if (need !== "none") {
+      try {
+        changes = await this.findSigner(seen, context);
+        this.askedFor = signers;
+      } catch (error) {
+        if (need === "required" || !(error instanceof ScribeError)) throw error;
+      }
+    }
+    verifyNotEnded(this.keys, seen);
+    if (isTrusted && this.keys === keysBefore) return;
+
+    // The changes may have introduced the signer, or retired one that was trusted.
+    if (hasSignatures && !(await this.isTrusted(seen))) {
+      await this.throwIfExcusable(seen, pin, changes, context);
+    }
+    await verifySigned(seen, this.keysFor(seen));
+  }
+
+  /** Follows the key changes up to a note's signer, which a member that lags may not know yet. */
+  async findSigner(signed: Checkpoint, context: Context): Promise<string[]> {
+    const changes = await this.followChanges(context);
+    const mayLag = context.stale && !(await this.isKnown(signed));
+    return mayLag ? this.followChanges(linearizable(context)) : changes;
+  }
+
+  /** Applies the ledger's valid key changes, and returns all that it lists. */
+  async followChanges(context: Context): Promise<string[]> {
+    let notes: string[] = [];
+    try {
+      const body = await this.transport.get("/checkpoint/key/changes", context, MAX_STATE_BYTES);
+      notes = Fields.parse(body).strings("changes");
+    } catch (error) {
+      if (!hasCode(error, "no_route")) throw error;
+    }
+    if (notes.length > MAX_CHANGES) throw new ProtocolError("the server sent too many key changes");
+    this.setKeys(await follow(this.keys, notes));
+    return notes;
+  }
+
+  /** Continues from the keys of a trust store, with the changes that this client has seen. */
+  async adopt(stored: Keyring): Promise<void> {
+    const own = this.keys.changes.map((change) => change.note);
+    this.setKeys(await follow(await withGiven(stored, this.given), own));
+  }
+
+  private setKeys(keys: Keyring): void {
+    if (keys !== this.keys) this.onChange();
+    this.keys = keys;
+  }
+
+  /** Throws an InconclusiveError if an honest ledger could have sent an untrusted checkpoint. */
+  private async throwIfExcusable(
+    seen: Checkpoint,
+    pin: Checkpoint | undefined,
+    changes: readonly string[],
+    context: Context,
+  ): Promise<void> {
+    const reason = explainUntrusted({
+      origin: seen.origin,
+      validKeys: this.keysFor(seen),
+      isReportedReplaced: await isReplacedIn(this.keys, changes, seen.origin),
+    });
+    if (reason === "formerOrigin") throw formerOrigin(seen);
+    if (reason === "replaced") {
+      throw new InconclusiveError(
+        "no trusted key signed the checkpoint; the ledger reports that it was restored or has lost its signing key, so ask its operator for the current verifier key",
+      );
+    }
+    // The client may have just learned that the signer is retired. The pin moves only after the
+    // keys have changed, so it takes a newer checkpoint to show that `seen` predates the rotation.
+    const isPinBehind = !pin || pin.size <= seen.size;
+    if (isPinBehind && (await this.isKnown(seen))) {
+      this.ahead = await this.fetchTrusted({ signal: context.signal });
+    }
+    await this.verifyNotOvertaken(seen, pin, context);
+  }
+
+  /** Throws an error if a retired key has signed a prefix of a trusted checkpoint. */
+  private async verifyNotOvertaken(
+    seen: Checkpoint,
+    pin: Checkpoint | undefined,
+    context: Context,
+  ): Promise<void> {
+    const newer = findOvertaking(seen, [pin, this.ahead]);
+    if (!newer || !(await this.isKnown(seen))) return;
+    await verifySameTree(this.transport, newer, seen, context);
+    throw new RetiredSignerError(
+      `the checkpoint of ${seen.size} entries is signed by a key that has since been retired; try again, or use another node`,
+    );
+  }
+
+  /** Returns the current checkpoint, if a trusted key has signed it. */
+  private async fetchTrusted(context: Context): Promise<Checkpoint | undefined> {
+    try {
+      for (let attempt = 0; attempt < ROTATION_ATTEMPTS; attempt++) {
+        const current = await fetchCheckpoint(this.transport, CURRENT, context);
+        if (!(await this.isTrusted(current))) await this.followChanges(context);
+        if (await this.isTrusted(current)) return current;
+      }
+    } catch (error) {
+      // An outage must not make an honest checkpoint look forged. A refusal excuses nothing.
+      const isUnanswered = error instanceof UnavailableError || error instanceof ProtocolError;
+      if (isUnanswered || !(error instanceof ScribeError)) throw error;
+    }
+    return undefined;
+  }
+}
