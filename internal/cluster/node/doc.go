@@ -10,7 +10,8 @@
 //	                 │        and resolves waiters)     │
 //	                 └───────── progress ───┴───────────┘
 //
-// The stages before the inbox run on the caller's goroutine. submitter.propose (write.go) has them all.
+// The stages before the inbox run on the caller's goroutine. submitter.propose (write.go) has them
+// all, and writechain.go decides which commands pass through them again.
 //
 // # Components
 //

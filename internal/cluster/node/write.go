@@ -32,7 +32,8 @@ import (
 //     subject. Nothing was appended.
 //   - *nodeapi.Unavailable, whose Reason indicates whether the write may still be applied.
 func (n *Node) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
-	if len(cmd.Ops) > 0 || len(cmd.Checks) == 0 {
+	hasOnlyChecks := len(cmd.Ops) == 0 && len(cmd.Checks) > 0
+	if !hasOnlyChecks {
 		var out [1]ledger.Result
 		n.submitter.write(ctx, []*ledger.Command{cmd}, out[:])
 		return out[0].Receipt, out[0].Err
@@ -41,10 +42,10 @@ func (n *Node) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, 
 		return ledger.Receipt{}, err
 	}
 	size, err := n.ledger.Evaluate(ctx, cmd.Checks)
-	if err == nil {
-		_, err = n.ledger.CheckErasures(ctx, cmd, size)
-	}
 	if err != nil {
+		return ledger.Receipt{}, writeplan.LookupError(ctx, err)
+	}
+	if _, err := n.ledger.CheckErasures(ctx, cmd, size); err != nil {
 		return ledger.Receipt{}, writeplan.LookupError(ctx, err)
 	}
 	return ledger.Receipt{FirstSeq: size}, nil
@@ -61,9 +62,9 @@ func (n *Node) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, 
 //
 // If the commands have too many index rows together, none is proposed, and every result is
 // command.ErrTooManyRows. Only its RowMeter can reject a single op in that way.
-// If a command with several ops, other than a batch, has a
-// *ledger.SubjectError, all later commands have it too, so that the caller can split that command
-// and keep the order.
+//
+// If a command with several ops, other than a batch, has a *ledger.SubjectError, all later commands
+// have it too, so that the caller can split that command and keep the order.
 func (n *Node) WriteAll(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
 	if len(cmds) == 0 {
 		return nil
@@ -72,9 +73,6 @@ func (n *Node) WriteAll(ctx context.Context, cmds []*ledger.Command) []ledger.Re
 	n.submitter.write(ctx, cmds, out)
 	return out
 }
-
-var errChainBroken = &nodeapi.Unavailable{Reason: nodeapi.NotReady,
-	Detail: "the write was not proposed because an earlier write in the chain was rejected"}
 
 // A writeAttempt is one pass of a chain of commands through the stages of the write path.
 type writeAttempt struct {
@@ -93,77 +91,95 @@ func (a *writeAttempt) release() {
 	attemptPool.Put(a)
 }
 
-// write stores the results of a chain of commands in out. A single write is a chain of one. No stage
-// starts again by itself: it reports ledger.ErrStaleLookups, and this loop catches up and repeats all.
+// write stores the results of a chain of commands in out. A single write is a chain of one.
+//
+// No stage starts again by itself. It reports ledger.ErrStaleLookups, and this loop catches up and
+// repeats all stages.
 func (s *submitter) write(ctx context.Context, cmds []*ledger.Command, out []ledger.Result) {
 	s.adaptToLevel(ctx, cmds)
-	for from, isCurrent := 0, false; ; isCurrent = true {
-		err := s.attempt(ctx, cmds[from:], isCurrent, out[from:])
-		// A stale command appends nothing. The commands are adjacent in the log, so the later ones are stale
-		// too, unless a check was the reason.
-		from = slices.IndexFunc(out, func(r ledger.Result) bool { return errors.Is(r.Err, ledger.ErrStaleLookups) })
-		if from < 0 || (err == nil && len(cmds[from].Checks) > 0 && from < len(cmds)-1) {
+	from := 0          // the earlier commands have their results
+	isCurrent := false // the first attempt saves the round trip of a barrier
+	for {
+		wasAborted := s.attempt(ctx, cmds[from:], isCurrent, out[from:])
+		facts := retryFacts{cmds: cmds, results: out, wasAborted: wasAborted}
+		next, shouldRetry := decideRetry(facts)
+		if !shouldRetry {
 			break
 		}
+		from = next
 		// A follower learns of a stale command before it has applied the cause.
 		if err := s.barrier(ctx); err != nil {
 			fillResults(out[from:], err)
 			break
 		}
+		isCurrent = true
 	}
 	s.settleRetries(ctx, cmds, out)
 }
 
-// attempt proposes cmds once, waits for the proposals, and stores the result of each command in out.
-// It returns the error of propose.
-func (s *submitter) attempt(ctx context.Context, cmds []*ledger.Command, isCurrent bool, out []ledger.Result) error {
+// attempt proposes cmds once, waits for the proposals, and stores each command's result in out. It
+// reports whether an error ended the attempt before it could propose any command.
+func (s *submitter) attempt(ctx context.Context, cmds []*ledger.Command, isCurrent bool,
+	out []ledger.Result) (wasAborted bool) {
 	a := attemptPool.Get().(*writeAttempt)
 	if err := s.propose(ctx, a, cmds, isCurrent, s.awaitAdmission); err != nil {
 		a.release()
-		failChain(out, err)
-		return err
+		decideAbortedResults(err, out)
+		return true
 	}
-	covered := a.storeDecisions(out)
+	facts := proposalFacts{writes: a.plan.Writes, proposed: len(a.proposals), failure: a.failure}
+	covered := decideResults(facts, out)
+
+	// The copy of a single proposal stays on the stack.
 	proposals := append(make([]*proposal, 0, 1), a.proposals...)
 	a.release() // before the wait, so that the next write finds it in the CPU's cache
+
 	for i := range covered {
-		if out[i].Err != nil {
+		wasProposed := out[i].Err == nil
+		if !wasProposed {
 			continue
 		}
-		r, err := s.awaitOutcome(ctx, proposals[0])
+		result, err := s.awaitOutcome(ctx, proposals[0])
+		proposals = proposals[1:]
 		if err != nil {
-			r.Err = err
+			// The command was not applied, or its outcome is unknown. The commands that wait for
+			// another attempt must not overtake the caller's retry of it.
+			result.Err = err
 			fillResults(out[covered:], errChainBroken)
 		}
-		r.Receipt.Inherited = out[i].Receipt.Inherited && r.Err == nil
-		out[i], proposals = r, proposals[1:]
+		result.Receipt.Inherited = out[i].Receipt.Inherited && result.Err == nil
+		out[i] = result
 	}
-	return nil
+	return false
 }
 
-// settleRetries completes the results of the commands whose idempotency keys were in use, whether the
-// lookup found that or the application.
+// settleRetries completes the results of the commands that their clients have sent before, if the
+// request hash alone cannot show whether both requests are the same.
 func (s *submitter) settleRetries(ctx context.Context, cmds []*ledger.Command, out []ledger.Result) {
 	hasCaughtUp := false
 	for i, cmd := range cmds {
-		isLate := s.planner.IsLateRetry(cmd, &out[i])
-		if isLate && !hasCaughtUp {
+		wasFoundByLookup := errors.Is(out[i].Err, writeplan.ErrRetry)
+		wasFoundByApply := s.planner.IsLateRetry(cmd, &out[i])
+		if !wasFoundByLookup && !wasFoundByApply {
+			continue
+		}
+		if wasFoundByApply && !hasCaughtUp {
+			// The leader has applied the first attempt, but the comparison reads it on this member.
 			if err := s.barrier(ctx); err != nil {
 				out[i] = ledger.Result{Err: err}
 				continue
 			}
 			hasCaughtUp = true
 		}
-		if isLate || errors.Is(out[i].Err, writeplan.ErrRetry) {
-			out[i] = s.planner.CompareRetry(ctx, cmd, out[i])
-		}
+		out[i] = s.planner.CompareRetry(ctx, cmd, out[i])
 	}
 }
 
-// propose runs the stages of the write path for a prefix of cmds, and does not wait for the outcome.
-// isCurrent states that the member has caught up since the client's call. admit is called just
-// before the proposals are queued. After an error, nothing was proposed.
-func (s *submitter) propose(ctx context.Context, a *writeAttempt, cmds []*ledger.Command, isCurrent bool, admit func(context.Context, ...*proposal)) error {
+// propose runs the stages of the write path for a prefix of cmds, and does not wait for the
+// outcome. isCurrent states that the member has caught up since the client's call. admit is called
+// just before the proposals are queued. After an error, nothing was proposed.
+func (s *submitter) propose(ctx context.Context, a *writeAttempt, cmds []*ledger.Command,
+	isCurrent bool, admit func(context.Context, ...*proposal)) error {
 	plan := &a.plan
 
 	// 1. Read the ledger's size, its erasure revision and its tenants.
@@ -181,90 +197,70 @@ func (s *submitter) propose(ctx context.Context, a *writeAttempt, cmds []*ledger
 		return err
 	}
 
-	// 4. Fetch or create the subjects' keys, and encrypt. A retry that stage 2 has found creates none.
+	// 4. Fetch or create the subjects' keys, and encrypt. A retry found in stage 2 creates none.
 	if err := plan.Encrypt(ctx); err != nil {
 		return err
 	}
 
 	// 5. Encode each write with its precondition lookups and its index rows.
-	a.proposals, a.failure = a.proposals[:0], nil
-	indexes, size := s.ledger.Indexes(), chainSize{}
-	isChain := plan.CountProposals() > 1
-	for _, w := range plan.Writes {
-		if w.Err != nil {
-			continue
-		}
-		p, err := s.encode(ctx, w.Cmd, indexes)
-		if err == nil && isChain && indexes.Revision() != 0 {
-			err = size.add(p)
-		}
-		if errors.Is(err, command.ErrTooManyRows) {
-			return err
-		}
-		a.failure = err
-		if err != nil {
-			break
-		}
-		p.chained, p.follows = isChain, len(a.proposals) > 0
-		a.proposals = append(a.proposals, p)
+	if err := s.encodeChain(ctx, a); err != nil {
+		return err
 	}
 
 	// 6. Queue the proposals for the raft loop, which proposes them or forwards them to the leader.
-	if len(a.proposals) > 0 {
-		admit(ctx, a.proposals...)
-		if err := s.enqueue(a.proposals...); err != nil {
-			clear(a.proposals)
-			a.proposals, a.failure = a.proposals[:0], err
-		}
+	if len(a.proposals) == 0 {
+		return nil
+	}
+	admit(ctx, a.proposals...)
+	if err := s.enqueue(a.proposals...); err != nil {
+		// The queue accepts all of the proposals or none.
+		clear(a.proposals)
+		a.proposals = a.proposals[:0]
+		a.failure = err
 	}
 	return nil
 }
 
-// storeDecisions stores an error in out for each command that was not proposed, and only
-// Receipt.Inherited for the others. It returns the number of commands that the plan covers. The later
-// ones are stale, unless they share the failure of an earlier one.
-func (a *writeAttempt) storeDecisions(out []ledger.Result) (covered int) {
-	proposed, failure, rest := len(a.proposals), a.failure, error(ledger.ErrStaleLookups)
-	for i, w := range a.plan.Writes {
-		out[i] = (ledger.Result{Err: w.Err})
-		switch {
-		case w.Err != nil:
-		case proposed == 0:
-			out[i].Err, failure = failure, errChainBroken
-		default:
-			out[i].Receipt.Inherited = w.Inherits
-			proposed--
+// encodeChain stores the proposals for the plan's accepted writes in a. It stops at the first write
+// that cannot be encoded, and stores the reason in a.failure. It returns an error only if none of
+// the writes may be proposed.
+func (s *submitter) encodeChain(ctx context.Context, a *writeAttempt) error {
+	a.proposals = a.proposals[:0]
+	a.failure = nil
+	indexes := s.ledger.Indexes()
+	isChain := a.plan.CountProposals() > 1
+	limitsRows := isChain && indexes.Revision() != 0
+	var size chainSize
+	for _, w := range a.plan.Writes {
+		if w.Err != nil {
+			continue
 		}
+		p, err := s.encode(ctx, w.Cmd, indexes)
+		if errors.Is(err, command.ErrTooManyRows) {
+			// The caller regroups the whole chain, so no part of it may be applied.
+			return err
+		}
+		if err != nil {
+			// The earlier writes do not depend on this one, and are still proposed.
+			a.failure = err
+			return nil
+		}
+		if limitsRows {
+			if err := size.add(p); err != nil {
+				return err
+			}
+		}
+		p.chained = isChain
+		p.follows = len(a.proposals) > 0
+		a.proposals = append(a.proposals, p)
 	}
-	covered = len(a.plan.Writes)
-	if last := a.plan.Writes[covered-1]; len(last.Cmd.Ops) > 1 && !last.Cmd.IsBatch && last.IsRejected() { // see Node.WriteAll
-		covered, rest = covered-1, last.Err
-	}
-	if a.failure != nil {
-		rest = errChainBroken
-	}
-	fillResults(out[covered:], rest)
-	return covered
-}
-
-// failChain stores the results of a chain of which nothing was proposed.
-func failChain(out []ledger.Result, err error) {
-	fillResults(out, err)
-	if !errors.Is(err, command.ErrTooManyRows) && !errors.Is(err, ledger.ErrStaleLookups) {
-		fillResults(out[1:], errChainBroken)
-	}
-}
-
-func fillResults(out []ledger.Result, err error) {
-	for i := range out {
-		out[i] = ledger.Result{Err: err}
-	}
+	return nil
 }
 
 func (s *submitter) level() uint16 { return s.status.Load().Members.Level }
 
-// adaptToLevel waits until a new cluster has its feature level, if the encoding of any of the commands
-// depends on it. It clears their CommitsAdds if that level is too low.
+// adaptToLevel waits until a new cluster has its feature level, if the encoding of any of the
+// commands depends on it. It clears their CommitsAdds if that level is too low.
 func (s *submitter) adaptToLevel(ctx context.Context, cmds []*ledger.Command) {
 	if slices.ContainsFunc(cmds, (*ledger.Command).IsExtended) && s.initialLevel.isPending() {
 		s.health.awaitReady(ctx)
@@ -297,7 +293,8 @@ func (s *submitter) encode(ctx context.Context, cmd *ledger.Command, indexes *in
 			cmd = cmd.WithCommitments()
 		}
 	}
-	if cmd, err = s.planner.DecryptForIndexes(ctx, cmd, indexes); err != nil {
+	cmd, err = s.planner.DecryptForIndexes(ctx, cmd, indexes)
+	if err != nil {
 		return nil, err
 	}
 	found, err := s.ledger.Check(ctx, cmd)
