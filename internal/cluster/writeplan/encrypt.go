@@ -16,78 +16,118 @@ import (
 )
 
 // Encrypt replaces the commands to propose with encrypted copies that carry the plan's assumptions,
-// unless there is neither a subject nor an assumption. Each copy after the first has Follows set, so it
-// is stale whenever the previous copy is, and never overtakes a command that must be encrypted again.
+// unless there is neither a subject nor an assumption. Each copy after the first has Follows set,
+// so it is stale whenever the previous copy is, and never overtakes a command that must be
+// encrypted again.
 //
 // It returns ledger.ErrStaleLookups if the plan is already outdated.
-func (p *Plan) Encrypt(ctx context.Context) (err error) {
-	var names []string
-	for _, w := range p.Writes {
-		if w.Err == nil && err == nil {
-			names, err = appendSubjects(names, w.Cmd, p.tenants)
-		}
-	}
-	var keys []*subject.Key
-	revision, guard := p.revision, p.guard
-	switch {
-	case err != nil:
-	case names == nil:
-		err = p.adoptStoreForEnvelopes(ctx)
-	case p.Keys == nil:
-		err = nodeapi.ErrNoErasure
-	case p.inherited == nil && (!guard.HasErasures || p.level < command.LevelGuard):
-		keys, revision, err = p.Keys.ForWrite(ctx, names) // Nothing else depends on the plan's revision.
-	default:
-		keys, err = p.chooseKeys(ctx, names)
-	}
-	// After an erasure since the plan, a key may be the subject's next one. Any later erasure covers the
-	// chosen key, and so makes the write stale or erases it.
-	if err == nil && p.checksErased && p.Ledger.Erasure().Revision != p.revision {
-		err = ledger.ErrStaleLookups
-	}
-	guard.Size = p.size
-	if p.level < command.LevelGuard {
-		guard = command.Guard{}
-	}
-	if err != nil || (names == nil && !guard.IsSet()) {
+func (p *Plan) Encrypt(ctx context.Context) error {
+	names, err := p.listSubjects()
+	if err != nil {
 		return err
 	}
-	if names == nil && p.Ledger.Erasure().Revision == 0 {
-		guard = command.Guard{AssumesNoSubjects: true}
+	keys, revision, err := p.fetchKeys(ctx, names)
+	if err != nil {
+		return err
+	}
+	currentRevision := p.Ledger.Erasure().Revision
+	if p.checksErased && currentRevision != p.revision {
+		// After an erasure since the plan, a key may be the subject's next one. Any later erasure
+		// covers the chosen key, and so makes the write stale or erases it.
+		return ledger.ErrStaleLookups
+	}
+
+	encrypts := len(names) > 0
+	guard := decideGuard(guardFacts{
+		assumed:           p.guard,
+		size:              p.size,
+		level:             p.level,
+		encrypts:          encrypts,
+		ledgerHasSubjects: currentRevision > 0,
+	})
+	if !encrypts && !guard.IsSet() {
+		return nil
 	}
 	follows := false
 	for i := range p.Writes {
-		if w := &p.Writes[i]; w.Err == nil {
-			w.Cmd, keys = encryptCommand(w.Cmd, keys)
-			w.Cmd.ErasureRevision, w.Cmd.Follows, w.Cmd.Guard, follows = revision, follows, guard, true
+		w := &p.Writes[i]
+		if w.Err != nil {
+			continue
 		}
+		w.Cmd, keys = encryptCommand(w.Cmd, keys)
+		w.Cmd.ErasureRevision = revision
+		w.Cmd.Guard = guard
+		w.Cmd.Follows = follows
+		follows = true
 	}
 	return nil
 }
 
-// chooseKeys returns the key for each of the names of the plan's subjects, including the inherited ones.
-func (p *Plan) chooseKeys(ctx context.Context, names []string) (keys []*subject.Key, err error) {
-	keys = make([]*subject.Key, 0, len(names))
-	var rest []string
+// listSubjects returns the qualified name of the subject of each put to encrypt, in order.
+func (p *Plan) listSubjects() (names []string, err error) {
 	for _, w := range p.Writes {
-		for i := range w.Cmd.Ops {
-			if op := &w.Cmd.Ops[i]; w.Err == nil && op.Subject != "" {
-				if p.inherited[op] == nil {
-					rest = append(rest, names[len(keys)])
-				}
-				keys = append(keys, p.inherited[op])
-			}
+		if w.Err != nil {
+			continue
 		}
-	}
-	var named []*subject.Key
-	if len(rest) > 0 {
-		if named, _, err = p.Keys.ForWrite(ctx, rest); err != nil {
+		names, err = appendSubjects(names, w.Cmd, p.tenants)
+		if err != nil {
 			return nil, err
 		}
 	}
+	return names, nil
+}
+
+// fetchKeys returns an encryption key for each of names, and the erasure revision that the plan's
+// commands assume.
+func (p *Plan) fetchKeys(ctx context.Context, names []string) ([]*subject.Key, uint64, error) {
+	guardsErasures := p.guard.HasErasures && p.level >= command.LevelGuard
+	dependsOnRevision := p.inherited != nil || guardsErasures
+	switch {
+	case len(names) == 0:
+		// No put needs encryption, but some may have arrived as ciphertext.
+		return nil, p.revision, p.adoptStoreForEnvelopes(ctx)
+	case p.Keys == nil:
+		// A put that names a subject is never stored unencrypted.
+		return nil, 0, nodeapi.ErrNoErasure
+	case dependsOnRevision:
+		// An inherited key or a condition is known to be valid only at the plan's revision.
+		keys, err := p.chooseKeys(ctx, names)
+		return keys, p.revision, err
+	default:
+		// The newer revision of the keys keeps an erasure since the plan from making it stale.
+		return p.Keys.ForWrite(ctx, names)
+	}
+}
+
+// chooseKeys returns the key for each of names. A put that has inherited a stored subject gets the
+// key of its previous put, and any other put the current key of its subject.
+func (p *Plan) chooseKeys(ctx context.Context, names []string) ([]*subject.Key, error) {
+	keys := make([]*subject.Key, 0, len(names))
+	var rest []string // the names for the nil elements of keys
+	for _, w := range p.Writes {
+		for i := range w.Cmd.Ops {
+			op := &w.Cmd.Ops[i]
+			if w.Err != nil || op.Subject == "" {
+				continue
+			}
+			key := p.inherited[op]
+			if key == nil {
+				rest = append(rest, names[len(keys)])
+			}
+			keys = append(keys, key)
+		}
+	}
+	if len(rest) == 0 {
+		return keys, nil
+	}
+	named, _, err := p.Keys.ForWrite(ctx, rest)
+	if err != nil {
+		return nil, err
+	}
 	for i := range keys {
 		if keys[i] == nil {
-			keys[i], named = named[0], named[1:]
+			keys[i] = named[0]
+			named = named[1:]
 		}
 	}
 	return keys, nil
@@ -115,13 +155,25 @@ func appendSubjects(names []string, cmd *ledger.Command, tenants subjectTenants)
 // adoptStoreForEnvelopes records the key store in the ledger before reconciliation appends
 // encrypted values. That is needed if the failover lost the ledger's record of the store along with
 // the values.
-func (p *Plan) adoptStoreForEnvelopes(ctx context.Context) (err error) {
-	if p.Keys != nil && p.Ledger.Erasure().Revision == 0 && slices.ContainsFunc(p.Writes, func(w Write) bool {
-		return w.Err == nil && slices.ContainsFunc(w.Cmd.Ops, func(op ledger.WriteOp) bool { return erasure.IsEnvelope(op.ContentType) })
-	}) {
-		_, _, err = p.Keys.ForWrite(ctx, nil)
+func (p *Plan) adoptStoreForEnvelopes(ctx context.Context) error {
+	canAdopt := p.Keys != nil && p.Ledger.Erasure().Revision == 0
+	if !canAdopt {
+		return nil
 	}
+	appendsCiphertext := slices.ContainsFunc(p.Writes, func(w Write) bool {
+		return w.Err == nil && hasEnvelope(w.Cmd.Ops)
+	})
+	if !appendsCiphertext {
+		return nil
+	}
+	_, _, err := p.Keys.ForWrite(ctx, nil)
 	return err
+}
+
+func hasEnvelope(ops []ledger.WriteOp) bool {
+	return slices.ContainsFunc(ops, func(op ledger.WriteOp) bool {
+		return erasure.IsEnvelope(op.ContentType)
+	})
 }
 
 // encryptCommand returns an encrypted copy of cmd. It uses one element of keys for each op with a
@@ -136,11 +188,12 @@ func encryptCommand(cmd *ledger.Command, keys []*subject.Key) (*ledger.Command, 
 		if op := &out.Ops[i]; op.Subject != "" {
 			op.Plaintext = new(op.Value)
 			op.ContentType, op.Value = keys[0].Encrypt(op.Key, op.ContentType, op.Value)
-			op.Subject, keys = "", keys[1:]
+			op.Subject = ""
+			keys = keys[1:]
 		}
 	}
 	// The caller's hashes cover plaintext, and would let anyone confirm a guess of it.
-	out.RequestHash = (merkle.Hash{})
+	out.RequestHash = merkle.Hash{}
 	if out.IdempotencyKey != "" {
 		out.RequestHash = hashEncrypted(out.Ops, out.Checks)
 	}

@@ -47,18 +47,26 @@ type Write struct {
 }
 
 // IsRejected reports whether the write has failed a rule of subjects.
-func (w Write) IsRejected() bool {
-	return w.Err != nil && (errors.As(w.Err, new(*ledger.SubjectError)) || errors.As(w.Err, new(*ledger.ErasedError)) ||
-		errors.As(w.Err, new(*ledger.AddError)))
+func (w Write) IsRejected() bool { return isRejection(w.Err) }
+
+func isRejection(err error) bool {
+	if err == nil {
+		return false // without allocating the targets below
+	}
+	return errors.As(err, new(*ledger.SubjectError)) ||
+		errors.As(err, new(*ledger.ErasedError)) ||
+		errors.As(err, new(*ledger.AddError))
 }
 
 // Read starts a plan for a chain of the given length. It reuses the memory of p.
 func (p *Plan) Read(planner *Planner, level uint16, chainLength int) {
-	// With the revision 0, the size must precede the first encrypted value. With any other, it must
-	// include the statuses of that revision.
-	*p = Plan{Writes: p.Writes[:0], Planner: planner, level: level, chainLength: chainLength,
-		size: planner.Ledger.NextSeq(), revision: planner.Ledger.Erasure().Revision, access: planner.Ledger.Access()}
+	*p = Plan{Writes: p.Writes[:0], Planner: planner, level: level, chainLength: chainLength}
+	// With the revision 0, the size must precede the first encrypted value, so it is read first.
+	p.size = p.Ledger.NextSeq()
+	p.revision = p.Ledger.Erasure().Revision
+	p.access = p.Ledger.Access()
 	if p.revision > 0 {
+		// With any other revision, the size must include the statuses of that revision.
 		p.size = p.Ledger.NextSeq()
 	}
 	if level >= subject.LevelTenantOfKey {
@@ -69,20 +77,16 @@ func (p *Plan) Read(planner *Planner, level uint16, chainLength int) {
 // hasNoSubjects reports whether neither this node nor the ledger has a key store.
 func (p *Plan) hasNoSubjects() bool { return p.Keys == nil && p.revision == 0 }
 
-// CanAdd reports whether the plan can cover the next command of the chain. It cannot if the command's
-// subjects depend on the outcome of an earlier one.
-func (p *Plan) CanAdd(cmd *ledger.Command) bool {
-	return !p.hasEnded && (p.chosen == nil ||
-		!slices.ContainsFunc(cmd.Ops, func(op ledger.WriteOp) bool { return op.CanInherit() && p.chosen[string(op.Key)] }))
-}
-
-// ConfirmRejections returns ledger.ErrStaleLookups if the plan rejects a write and this member may lag. Otherwise
-// it gives precedence to a failed condition of such a write, as in creating a key that exists.
+// ConfirmRejections returns ledger.ErrStaleLookups if the plan rejects a write and this member may
+// lag. Otherwise it gives precedence to a failed condition of such a write, as in creating a key
+// that exists.
 func (p *Plan) ConfirmRejections(ctx context.Context, isCurrent bool) error {
 	for i, w := range p.Writes {
 		if !w.IsRejected() {
 			continue
-		} else if !isCurrent {
+		}
+		if !isCurrent {
+			// A rejected write never enters the log, so no guard would detect outdated facts.
 			return ledger.ErrStaleLookups
 		}
 		if _, err := p.Ledger.EvaluateWrite(ctx, w.Cmd); err != nil {

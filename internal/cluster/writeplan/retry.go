@@ -25,30 +25,45 @@ func (p *Planner) dependsOnSubjects(cmd *ledger.Command) bool {
 	return canInherit(cmd.Ops) || p.findGuestPuts(cmd) != nil
 }
 
-// IsLateRetry reports whether applying cmd has found its idempotency key in use, and r is not the last
-// word. The request hash does not cover plaintext, and the plan may have chosen other subjects than the
-// first attempt did.
+// IsLateRetry reports whether applying cmd has found its idempotency key in use, and CompareRetry
+// must confirm or correct the result r.
 func (p *Planner) IsLateRetry(cmd *ledger.Command, r *ledger.Result) bool {
-	return p.Keys != nil && cmd.IdempotencyKey != "" && ((r.Receipt.Replayed && (r.Receipt.Inherited || hasSubject(cmd.Ops))) ||
-		(errors.Is(r.Err, ledger.ErrIdempotencyMismatch) && p.dependsOnSubjects(cmd)))
+	if p.Keys == nil || cmd.IdempotencyKey == "" {
+		return false
+	}
+	if r.Receipt.Replayed {
+		// The request hash does not cover plaintext, so the values may differ despite the match.
+		return r.Receipt.Inherited || hasSubject(cmd.Ops)
+	}
+	// The same request has another hash if the plan chose other subjects than the first attempt did.
+	return errors.Is(r.Err, ledger.ErrIdempotencyMismatch) && p.dependsOnSubjects(cmd)
 }
 
 // CompareRetry returns the receipt of the first attempt with the idempotency key of cmd, or
-// ledger.ErrIdempotencyMismatch if that was another request. r is the result so far. This member must
-// have applied the first attempt.
+// ledger.ErrIdempotencyMismatch if that was another request. r is the result so far. This member
+// must have applied the first attempt.
 func (p *Planner) CompareRetry(ctx context.Context, cmd *ledger.Command, r ledger.Result) ledger.Result {
 	first, err := p.Ledger.FindOutcome(cmd.IdempotencyKey)
-	switch {
-	case err != nil:
-	case errors.Is(r.Err, ledger.ErrIdempotencyMismatch) && (first == nil || p.Ledger.Erasure().Revision == 0):
-		return r
-	case first == nil:
-		err = &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the idempotency key expired while its retry was compared"}
-	case hasSubject(cmd.Ops) || !bytes.HasPrefix(cmd.RequestHash[:], first.Request[:]):
-		err = p.compareEncrypted(ctx, cmd, first)
-	}
 	if err != nil {
 		return ledger.Result{Err: err}
+	}
+	hasExpired := first == nil
+	isMismatch := errors.Is(r.Err, ledger.ErrIdempotencyMismatch)
+	if isMismatch && (hasExpired || p.Ledger.Erasure().Revision == 0) {
+		// The mismatch stands: nothing is left to compare, or no subject can have caused it.
+		return r
+	}
+	if hasExpired {
+		// A write with this idempotency key was applied, and it may or may not have been this one.
+		return ledger.Result{Err: &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
+			Detail: "the idempotency key expired while its retry was compared"}}
+	}
+	hasSameHash := bytes.HasPrefix(cmd.RequestHash[:], first.Request[:])
+	if hasSubject(cmd.Ops) || !hasSameHash {
+		// The first attempt may have been encrypted, which replaces the hash of the request.
+		if err := p.compareEncrypted(ctx, cmd, first); err != nil {
+			return ledger.Result{Err: err}
+		}
 	}
 	first.Replayed = true
 	return ledger.Result{Receipt: first.Receipt}
@@ -92,7 +107,8 @@ func (p *Planner) compareEncrypted(ctx context.Context, cmd *ledger.Command, fir
 	for i, envelope := range stored {
 		if envelope.Key.Generation > 0 && cmd.Ops[i].Subject == "" {
 			envelope.ContentType = ops[i].ContentType
-			ops[i].ContentType, first.Inherited = envelope.Encode(), true
+			ops[i].ContentType = envelope.Encode()
+			first.Inherited = true
 		}
 	}
 	if hash := hashEncrypted(ops, cmd.Checks); !bytes.HasPrefix(hash[:], first.Request[:]) {
@@ -108,8 +124,10 @@ func (p *Planner) compareEncrypted(ctx context.Context, cmd *ledger.Command, fir
 		if err != nil {
 			return err
 		}
-		switch plain, err := reader.Decrypt(ctx, e.Key, &stored[i], e.Value); {
+		plain, err := reader.Decrypt(ctx, e.Key, &stored[i], e.Value)
+		switch {
 		case errors.Is(err, subject.ErrErased):
+			// Only the value's length remains, and the request hash has covered that.
 		case err != nil:
 			return err
 		case !bytes.Equal(plain.Value, cmd.Ops[i].Value):

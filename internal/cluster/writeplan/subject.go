@@ -1,0 +1,281 @@
+package writeplan
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
+)
+
+// This file decides whether a put is encrypted, and for which subject of which tenant. It does no
+// I/O. httpapi/subject_write.go shows how a request sets the fields that these rules read:
+// Op.Subject, Op.NoSubject, Command.Tenant, Command.CannotInherit and Command.UnlessErased.
+//
+// decideWrite first treats a command as a whole: a retry or a rejected command stores none of its
+// puts. In any other command, each put is one of four kinds:
+//
+//  1. It names a subject (Op.Subject). It is encrypted for that subject, whatever subject its key
+//     had. subjectTenants.tenantOf decides the tenant. If the subject is new or was erased,
+//     Plan.Encrypt creates an encryption key for it. A node without a key store fails the write.
+//  2. It opts out (Op.NoSubject). It is stored unencrypted, whatever subject its key had.
+//  3. It is already ciphertext, which only the reconciliation after a failover may send. It is
+//     stored as it is, and has the subject that its content type states.
+//  4. It is any other put, or an add (Op.CanInherit). findSources finds the previous put of its
+//     key. If there is none, or that put is unencrypted, this one is stored unencrypted too.
+//     Otherwise decideWrite rejects an add, and decideInheritance decides about a put.
+//
+// A key's subject is that of its newest put, so every put also decides what the next one inherits.
+// A delete is never encrypted and does not change the key's subject, and neither does an erasure.
+// "Previous" refers to the order of the log: if another write changes the key's subject first, the
+// command is stale and the node decides again. That holds from feature level command.LevelGuard.
+
+// Facts are what the ledger and the key store say about one write.
+type Facts struct {
+	// isKeyUsed indicates that an earlier write had the command's idempotency key, and isClaimUsed
+	// that one had the idempotency key of one of its ops. If the lookup skips or misses such a
+	// write, applying the command detects it, with the same effect.
+	isKeyUsed, isClaimUsed bool
+	// erased is a *ledger.SubjectError if the command has UnlessErased and a put names a subject
+	// that was ever erased. For a writer without a tenant, an erasure of the same name without a
+	// tenant also counts. erased is a *ledger.ErasedError if a condition refers to a value that was
+	// erased after the writer read it. UnlessErased has no effect on a put that inherits.
+	erased error
+	// sources has an element for each put that can inherit and whose previous put is encrypted.
+	sources []subjectSource
+}
+
+// A subjectSource is the subject of the put that precedes the put at index.
+type subjectSource struct {
+	index int
+	name  string        // set if the previous put is in the same command and names the subject
+	id    erasure.KeyID // otherwise, the encryption key of the previous put
+
+	// The lookup of id in the key store sets one of these fields, if the put needs that key.
+	key       *subject.Key
+	isErased  bool
+	isMissing bool
+}
+
+// findSources returns the subjects that the puts of one command can inherit, in order.
+//
+// A put's previous put is the last earlier put of its key in the same command, or else the newest
+// one in the ledger, even if the key was deleted since. stored describes the latter, with one
+// element for each op that can inherit. It is empty if the ledger has never had a subject.
+func findSources(ops []ledger.WriteOp, stored []ledger.KeySubject) (sources []subjectSource) {
+	// chosen has the subject of each key's last put of kinds 1 to 3. A put of kind 4 needs no
+	// element, because the next put of its key has the same source.
+	var chosen map[string]subjectSource
+	for i := range ops {
+		op := &ops[i]
+		if !op.IsPut() {
+			continue
+		}
+		if !op.CanInherit() {
+			if chosen == nil {
+				chosen = make(map[string]subjectSource)
+			}
+			// A put that opts out has no name and no envelope, and so hides the stored subject.
+			envelope, _ := erasure.ParseEnvelope(op.ContentType)
+			chosen[string(op.Key)] = subjectSource{name: op.Subject, id: envelope.Key}
+			continue
+		}
+
+		var source subjectSource
+		if len(stored) > 0 {
+			source.id = stored[0].Key
+			stored = stored[1:]
+		}
+		if earlier, isChosen := chosen[string(op.Key)]; isChosen {
+			source = earlier
+		}
+		isEncrypted := source.name != "" || source.id.Generation > 0
+		if isEncrypted {
+			source.index = i
+			sources = append(sources, source)
+		}
+	}
+	return sources
+}
+
+// decideWrite returns the decision about one command. A put of the returned command is encrypted
+// if it has a Subject.
+func (p *Plan) decideWrite(cmd *ledger.Command, f Facts) Write {
+	switch {
+	case f.isKeyUsed:
+		// The first attempt's subjects stand. Encrypting the retry could create a new key for a
+		// subject that was erased since, and put the erased value in the log again.
+		return Write{Cmd: cmd, Err: ErrRetry}
+	case f.isClaimUsed:
+		// Only some of the ops may be retries. The stream sends each op again by itself.
+		return Write{Cmd: cmd, Err: ledger.ErrIdempotencyMismatch}
+	case f.erased != nil:
+		// The write could bring back data that was erased.
+		return Write{Cmd: cmd, Err: f.erased}
+	case len(f.sources) == 0:
+		// No put has a subject to inherit, so exactly those that name one are encrypted.
+		return Write{Cmd: cmd}
+	}
+	if index, hasAdd := findAdd(cmd, f.sources); hasAdd {
+		// Members compute the sum when they apply the command, without encryption keys. An add
+		// cannot opt out, so this holds for every client, and after a delete or an erasure.
+		balance := command.Balance{Failure: command.HasSubject}
+		return Write{Cmd: cmd, Err: &ledger.AddError{OpIndex: index, Balance: balance}}
+	}
+	return p.applyInheritance(cmd, f.sources)
+}
+
+// findAdd returns the index of the first add whose key has a subject.
+func findAdd(cmd *ledger.Command, sources []subjectSource) (index int, found bool) {
+	for _, s := range sources {
+		if cmd.Ops[s.index].Add != nil {
+			return s.index, true
+		}
+	}
+	return 0, false
+}
+
+// inheritanceFacts describe a put that leaves its subject to its key, which has one.
+type inheritanceFacts struct {
+	isOldClient   bool // Command.CannotInherit: an idempotency key without the inheritance header
+	isUnderTenant bool // the put's key is under a tenant's prefix; set only for an old client
+	isStrict      bool // the setting erasure.strict_inheritance, which is off by default
+
+	hasKeyStore      bool // this node has one
+	contentTypeBytes int
+	// isErased indicates that the previous put's value was erased, even if other keys have been
+	// written for the subject since.
+	isErased  bool
+	isMissing bool // the key store lacks the previous put's encryption key, without an erasure
+}
+
+// An inheritance is what happens to a put whose key has a subject.
+type inheritance int
+
+const (
+	// rejectWrite fails the whole command with a *ledger.SubjectError.
+	rejectWrite inheritance = iota
+	// keepSubject encrypts the put for the previous put's subject, in that subject's tenant.
+	// Neither the writer's tenant nor the tenant of the key's prefix changes that.
+	keepSubject
+	// dropSubject stores the put unencrypted, as if it had opted out.
+	dropSubject
+)
+
+// decideInheritance returns what happens to a put, and the reason for a rejection.
+func decideInheritance(f inheritanceFacts) (_ inheritance, reason string) {
+	forbidsDropping := f.isUnderTenant || f.isStrict
+	switch {
+	case f.isOldClient && forbidsDropping:
+		// The client would take an encrypted entry for tampering, and plaintext would escape the
+		// erasure of the subject or of the tenant.
+		return rejectWrite, "this client cannot check the receipt of a write that inherits it " +
+			"(upgrade the client, or send X-Scribe-Inherit-Subject: 1)"
+	case f.isOldClient:
+		// The client gets the behavior that it was written for. That needs no encryption key, so
+		// it also applies after an erasure.
+		return dropSubject, ""
+	case !f.hasKeyStore:
+		// This member is configured differently from the one that encrypted the previous put.
+		return rejectWrite, "this node has no key store"
+	case f.contentTypeBytes > erasure.MaxContentTypeBytes:
+		// The stored content type must also hold the parameters of the encryption.
+		return rejectWrite, fmt.Sprintf(
+			"the content type of a value with a subject can have at most %d bytes",
+			erasure.MaxContentTypeBytes)
+	case f.isErased:
+		// The value may be a copy of the erased one. The writer must name a subject or opt out.
+		return rejectWrite, "that subject was erased"
+	case f.isMissing:
+		// The subject's name is stored only with its encryption key.
+		return rejectWrite, "the key store lacks that subject's key"
+	default:
+		return keepSubject, ""
+	}
+}
+
+// applyInheritance returns a write with a copy of cmd, in which each put of sources has inherited
+// or dropped its subject. It rejects the write at the first put that can do neither.
+func (p *Plan) applyInheritance(cmd *ledger.Command, sources []subjectSource) Write {
+	copied := *cmd
+	copied.Ops = slices.Clone(cmd.Ops)
+	w := Write{Cmd: &copied}
+	for _, source := range sources {
+		op := &copied.Ops[source.index]
+		facts := inheritanceFacts{
+			isOldClient:      cmd.CannotInherit,
+			isStrict:         p.IsStrict,
+			hasKeyStore:      p.Keys != nil,
+			contentTypeBytes: len(op.ContentType),
+			isErased:         source.isErased,
+			isMissing:        source.isMissing,
+		}
+		if facts.isOldClient && p.access.HasTenants() {
+			facts.isUnderTenant = p.access.TenantOf(op.Key) != ""
+		}
+		decision, reason := decideInheritance(facts)
+		switch decision {
+		case rejectWrite:
+			return Write{Cmd: cmd, Err: &ledger.SubjectError{OpIndex: source.index, Reason: reason}}
+		case dropSubject:
+			op.NoSubject = true
+		case keepSubject:
+			p.inherit(op, source)
+			w.Inherits = true
+		}
+	}
+	return w
+}
+
+// inherit gives op the subject of source.
+func (p *Plan) inherit(op *ledger.WriteOp, source subjectSource) {
+	if source.key == nil {
+		// An earlier put of the command has named the subject. Both puts have the same writer and
+		// key, so tenantOf gives them the same tenant.
+		op.Subject = source.name
+		return
+	}
+	// The put is encrypted with the previous put's encryption key, which belongs to one subject of
+	// one tenant. Choosing a key by name could create one for a subject that was just erased.
+	op.Subject = source.key.Name
+	if p.inherited == nil {
+		p.inherited = make(map[*ledger.WriteOp]*subject.Key)
+	}
+	p.inherited[op] = source.key
+}
+
+// subjectTenants has the facts that decide the tenant of a named subject. Subjects of the same name
+// in different tenants, or without a tenant, are unrelated.
+type subjectTenants struct {
+	// table has the tenants' prefixes. It is set from feature level subject.LevelTenantOfKey.
+	table *access.Table
+	// kept is set only below that level. It has the tenant of each put whose key is under that
+	// tenant's prefix, and whose previous put in the ledger has that tenant's subject of the same
+	// name, erased or not.
+	kept map[namedPut]string
+}
+
+type namedPut struct{ key, subject string }
+
+// tenantOf returns the tenant of the subject that op names, or "" if the subject has no tenant.
+func (t subjectTenants) tenantOf(cmd *ledger.Command, op *ledger.WriteOp) string {
+	switch {
+	case cmd.Tenant != "":
+		// A tenant's access key can name only the subjects of its own tenant.
+		return cmd.Tenant
+	case t.table.HasTenants():
+		// The writer, such as an admin, has no tenant. The subject belongs to the tenant whose
+		// prefix covers the key, if any, so that the tenant's erasure reaches the value.
+		return t.table.TenantOf(op.Key)
+	case t.kept != nil:
+		// The erasures and holds of an older member would miss such values. Until all members are
+		// upgraded, the writer reaches a tenant's subject only by updating one of its values.
+		return t.kept[namedPut{key: string(op.Key), subject: op.Subject}]
+	default:
+		// The ledger has no tenants, or no put updates a value of a tenant's subject.
+		return ""
+	}
+}
