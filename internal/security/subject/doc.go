@@ -6,6 +6,9 @@
 // master key protects. [Keys] joins a Store to a [Ledger]: it caches keys, chooses them for writes,
 // gives each request a [Reader], and carries out erasures.
 //
+// This package does not decide which values have a subject. Package writeplan does, in subject.go,
+// and passes the subjects' names to [Keys.ForWrite].
+//
 // An erasure has three steps. The ledger records the order, the keys are deleted from the store, and
 // the ledger records the completion. [Keys.Resume] repeats the last two after a crash or an outage of
 // the store, and once the store no longer keeps the keys for a former [Owner].

@@ -24,35 +24,60 @@ const (
 	maxChoices = 16
 )
 
-// ForWrite returns the key of each named subject, and creates those that do not exist. The names must
-// be valid. The write must be encrypted again if a key is erased after the returned revision.
+// ForWrite returns the key of each named subject, and creates those that do not exist or were
+// erased. The names must be valid. The write must be encrypted again if a key is erased after the
+// returned revision.
 func (k *Keys) ForWrite(ctx context.Context, names []string) (keys []*Key, revision uint64, err error) {
 	if err := k.adoptStore(ctx); err != nil {
 		return nil, 0, err
 	}
-	revision = k.ledger.Erasure().Revision // before the keyring and the statuses, which may then only be newer
+	// The revision is read before the keyring and the statuses, which may then only be newer.
+	revision = k.ledger.Erasure().Revision
 	r, err := k.keyring(ctx)
 	if err != nil {
 		return nil, 0, err
 	}
+	keys, missing, err := k.findCached(r, names)
+	if err != nil {
+		return nil, 0, err
+	}
+	hasAllKeys := len(missing) == 0
+	if err := k.checkStore(ctx); err != nil {
+		// An outage says nothing against the keys that the store already has.
+		canUseCache := hasAllKeys && isOutage(err)
+		if !canUseCache {
+			return nil, 0, k.store.wrapError(err)
+		}
+	}
+	if hasAllKeys {
+		return keys, revision, nil
+	}
+	return keys, revision, k.fetchMissing(ctx, r, names, missing, keys)
+}
+
+// findCached returns the cached key for each name, and the indexes of the names that have none.
+func (k *Keys) findCached(r *keyring, names []string) (keys []*Key, missing []int, err error) {
 	keys = make([]*Key, len(names))
-	var missing []int
 	for i, name := range names {
-		if i > 0 && name == names[i-1] && keys[i-1] != nil {
-			keys[i] = keys[i-1]
-		} else if keys[i], err = k.cachedForWrite(r, name); err != nil {
-			return nil, 0, err
-		} else if keys[i] == nil {
+		repeatsName := i > 0 && name == names[i-1]
+		if repeatsName && keys[i-1] != nil {
+			keys[i] = keys[i-1] // which saves computing the subject's ID again
+			continue
+		}
+		keys[i], err = k.cachedForWrite(r, name)
+		if err != nil {
+			return nil, nil, err
+		}
+		if keys[i] == nil {
 			missing = append(missing, i)
 		}
 	}
-	// An outage says nothing against the keys that the store already has.
-	if err := k.checkStore(ctx); err != nil && (missing != nil || !isOutage(err)) {
-		return nil, 0, k.store.wrapError(err)
-	}
-	if missing == nil {
-		return keys, revision, nil
-	}
+	return keys, missing, nil
+}
+
+// fetchMissing concurrently reads or creates keys[i] for each i in missing.
+func (k *Keys) fetchMissing(ctx context.Context, r *keyring, names []string, missing []int,
+	keys []*Key) error {
 	ctx, cancel := enforceDeadline(ctx)
 	defer cancel()
 	group, ctx := errgroup.WithContext(ctx)
@@ -63,7 +88,7 @@ func (k *Keys) ForWrite(ctx context.Context, names []string) (keys []*Key, revis
 			return err
 		})
 	}
-	return keys, revision, group.Wait()
+	return group.Wait()
 }
 
 // Placeholders returns a placeholder key for each named subject. A placeholder has only the
@@ -122,6 +147,7 @@ func (k *Keys) choose(ctx context.Context, name string) (*Key, error) {
 	state := k.ledger.Erasure()
 	key, err := k.readOrCreate(ctx, state, name)
 	if missing, ok := errors.AsType[*MissingKeyError](err); ok && missing.Corruption == nil {
+		// The key has disappeared since the store listed it, as in an erasure.
 		return nil, nil
 	}
 	if err != nil {
@@ -156,15 +182,16 @@ func (k *Keys) readOrCreate(ctx context.Context, state *erasure.State, name stri
 		return nil, err
 	}
 	v, err := k.store.inventory(ctx, id)
-	if err == nil {
-		err = k.applyOrders(ctx, v, status)
-	}
 	if err != nil {
+		return nil, err
+	}
+	if err := k.applyOrders(ctx, v, status); err != nil {
 		return nil, err
 	}
 	generation := v.liveGeneration(status, state)
 	i := slices.IndexFunc(v.keys, func(key erasure.KeyID) bool { return key.Generation == generation })
 	if i < 0 {
+		// The subject is new, or all of its keys are erased or lost.
 		return k.createKey(ctx, erasure.KeyID{Subject: id, Generation: generation}, name)
 	}
 	if err := k.checkAdoption(ctx, v.keys[i]); err != nil {
@@ -190,8 +217,12 @@ func (k *Keys) createKey(ctx context.Context, id erasure.KeyID, name string) (*K
 	}
 	key := &Key{ID: id, Name: plainName(name), secret: newSecret()}
 	rand.Read(key.ID.Random[:])
-	if err = k.store.put(ctx, keyObject(key.ID), r.wrapKey(key)); err == nil {
-		_, err = k.store.get(ctx, keyObject(key.ID)) // verifies the only copy, before a value depends on it
+	if err := k.store.put(ctx, keyObject(key.ID), r.wrapKey(key)); err != nil {
+		return nil, err
 	}
-	return key, err
+	// Reading the key back verifies its only copy, before a value depends on it.
+	if _, err := k.store.get(ctx, keyObject(key.ID)); err != nil {
+		return nil, err
+	}
+	return key, nil
 }
