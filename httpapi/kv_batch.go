@@ -80,7 +80,7 @@ func (ri *requestInfo) wantsCommitments() bool {
 // batchHeaders holds the headers that determine how the body of a batch becomes a command.
 type batchHeaders struct {
 	idempotencyKey, media string
-	subject               request.DefaultSubject
+	subject               defaultSubject
 }
 
 func parseBatchHeaders(header http.Header) (b batchHeaders, err error) {
@@ -108,7 +108,7 @@ func (h kvHandler) newBatchCommand(c *call, ri *requestInfo, headers batchHeader
 	cmd, limits := &ledger.Command{IdempotencyKey: headers.idempotencyKey, IsBatch: true}, h.opt.requestLimits()
 	ri.setRequestHash(cmd, nil, body)
 	batch, err := decodeBatch(&c.usage.expansion, headers.media, body, limits)
-	if err == nil && headers.subject != (request.DefaultSubject{}) {
+	if err == nil && headers.subject != (defaultSubject{}) {
 		err = setDefaultSubject(&batch, headers.subject, limits)
 	}
 	cmd.Ops, cmd.Checks = batch.Ops, batch.Checks

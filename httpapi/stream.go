@@ -45,7 +45,7 @@ type writeStream struct {
 	conn             *http.ResponseController
 	splitter         request.Splitter
 	stopOnError      bool
-	subject          request.DefaultSubject
+	subject          defaultSubject
 	retention        time.Duration // of the operations' idempotency keys
 	rejections       uint64        // of each idempotency key, if countsRejections is set
 	countsRejections bool

@@ -204,7 +204,7 @@ func (b *bodyBuffer) emitChunk(n, ops int) error {
 // admitOp gives op the stream's default subject and validates it. It returns an error for an op
 // that would otherwise fail the command that it shares with its neighbors.
 func (s *writeStream) admitOp(op *ledger.WriteOp, limits request.Limits) error {
-	s.subject.ApplyTo(op)
+	s.subject.applyTo(op)
 	err := cmp.Or(limits.Check(op), s.c.auth.checkWritable(op.Key), s.c.auth.checkOpen(op), s.c.auth.restrictOp(op, 0))
 	if _, isMember := s.h.backend.(capability.LedgerOwner); err == nil && op.Subject != "" && isMember {
 		_, err = subjectKeys(s.h.backend)

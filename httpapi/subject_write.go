@@ -1,18 +1,30 @@
 package httpapi
 
 import (
-	"context"
 	"net/http"
-	"slices"
-	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/position"
-	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
 )
+
+// This file turns a write request into the fields from which the node decides whether each put is
+// encrypted, and for whom. internal/cluster/writeplan/subject.go has that decision.
+//
+//	Op.Subject             the put's "subject" in a batch or stream, or else X-Scribe-Subject
+//	Op.NoSubject           the put's "no_subject", or else X-Scribe-No-Subject
+//	Command.Tenant         the tenant of the caller's access key, which no header can change
+//	Command.CannotInherit  an idempotency key without X-Scribe-Inherit-Subject
+//	Command.UnlessErased   X-Scribe-Unless-Erased
+//
+// A single put or a batch is one command. In a list of writes, each item is a command with its own
+// headers. In a stream, each operation behaves like a command of its own, with the stream's headers
+// and its own idempotency key, if it has one.
+//
+// A request is malformed if one op both names a subject and opts out, or if an add or a delete has
+// a subject of its own. An add cannot opt out, and the headers do not apply to it. Only a
+// reconciliation may send ciphertext.
 
 const (
 	subjectHeader      = "X-Scribe-Subject"
@@ -26,27 +38,50 @@ const (
 	erasablePrefix = "/v1/erasable/"
 )
 
-// parseSubjectHeaders returns the subject that a write names, or whether it opts out.
-func parseSubjectHeaders(h http.Header) (d request.DefaultSubject, err error) {
-	if d.NoSubject, err = parseFlagHeader(h, noSubjectHeader); err != nil {
-		return d, err
+// A defaultSubject is what the headers of a request say about the subject of its puts.
+type defaultSubject struct {
+	name    string
+	optsOut bool // excludes name
+}
+
+// applyTo gives op the default, if op is a put that leaves the choice to the request's headers.
+func (d defaultSubject) applyTo(op *ledger.WriteOp) {
+	canBeEncrypted := op.IsPut() && op.Add == nil
+	hasOwnChoice := op.Subject != "" || op.NoSubject
+	if canBeEncrypted && !hasOwnChoice {
+		op.Subject = d.name
+		op.NoSubject = d.optsOut
+	}
+}
+
+// parseSubjectHeaders returns the subject that a write names, or whether it opts out. It also
+// validates the headers that setSubjectRules reads.
+func parseSubjectHeaders(h http.Header) (defaultSubject, error) {
+	optsOut, err := parseFlagHeader(h, noSubjectHeader)
+	if err != nil {
+		return defaultSubject{}, err
 	}
 	for _, name := range [...]string{inheritHeader, unlessErasedHeader} {
 		if _, err := parseFlagHeader(h, name); err != nil {
-			return d, err
+			return defaultSubject{}, err
 		}
 	}
-	switch v := h[subjectHeader]; {
-	case len(v) > 0 && d.NoSubject:
-		return d, badRequest(subjectHeader + " and " + noSubjectHeader + " exclude each other")
-	case len(v) == 1:
-		return request.DefaultSubject{Name: v[0]}, request.CheckSubject(v[0])
-	case len(v) > 1:
-		return d, badRequest("the request has more than one " + subjectHeader + " header, but a value has only one subject")
+	switch names := h[subjectHeader]; {
+	case len(names) > 0 && optsOut:
+		return defaultSubject{}, badRequest(subjectHeader + " and " + noSubjectHeader +
+			" exclude each other")
+	case len(names) == 1:
+		return defaultSubject{name: names[0]}, request.CheckSubject(names[0])
+	case len(names) > 1:
+		return defaultSubject{}, badRequest("the request has more than one " + subjectHeader +
+			" header, but a value has only one subject")
 	case h[subjectIDHeader] != nil:
-		return d, badRequest("a write does not support " + subjectIDHeader + "; send the subject's name in " + subjectHeader)
+		// The caller expects encryption, so ignoring the header could store plaintext by mistake.
+		return defaultSubject{}, badRequest("a write does not support " + subjectIDHeader +
+			"; send the subject's name in " + subjectHeader)
+	default:
+		return defaultSubject{optsOut: optsOut}, nil
 	}
-	return d, nil
 }
 
 // parseFlagHeader reports whether a request has a header whose only valid value is 1.
@@ -61,14 +96,15 @@ func parseFlagHeader(h http.Header, name string) (bool, error) {
 // acceptsInheritance reports whether the client has declared that it can check an inherited subject.
 func (ri *requestInfo) acceptsInheritance() bool { return ri.Header[inheritHeader] != nil }
 
-// setSubjectRules tells the node what the sender of cmd has read and can check. The request's
-// position must have been validated.
-//
-// A client that predates inheritance takes an inherited subject for tampering. Every such client
-// sends idempotency keys, so a write that has one inherits only with the inheritHeader.
+// setSubjectRules tells the node what the sender of cmd has read and can check. tenant is that of
+// the sender's access key, or "". The request's position must have been validated.
 func (ri *requestInfo) setSubjectRules(cmd *ledger.Command, tenant string) {
 	cmd.Tenant = tenant
-	cmd.CannotInherit = (cmd.IdempotencyKey != "" || len(cmd.Claims) > 0) && !ri.acceptsInheritance()
+	// A client that predates inheritance takes an inherited subject for tampering. Every such client
+	// sends idempotency keys, so a write that has one inherits only with the inheritHeader. The
+	// current clients send that header. A write without an idempotency key does not need it.
+	hasIdempotencyKey := cmd.IdempotencyKey != "" || len(cmd.Claims) > 0
+	cmd.CannotInherit = hasIdempotencyKey && !ri.acceptsInheritance()
 	cmd.UnlessErased = ri.Header[unlessErasedHeader] != nil
 	if lines := ri.Header[ifPosition]; lines != nil {
 		at, _ := position.Parse(lines[0])
@@ -91,82 +127,20 @@ func (h kvHandler) setSubject(op *ledger.WriteOp, header http.Header) error {
 	if err != nil {
 		return err
 	}
-	subject.ApplyTo(op)
-	if subject.Name != "" && op.Op == tlog.OpDelete {
+	subject.applyTo(op)
+	if subject.name != "" && op.Op == tlog.OpDelete {
 		return badRequest("a delete must not have a subject, and erases nothing; use scribe erase")
 	}
 	return h.opt.requestLimits().Check(op)
 }
 
 // setDefaultSubject applies subject to each op of b.
-func setDefaultSubject(b *request.Batch, subject request.DefaultSubject, limits request.Limits) error {
+func setDefaultSubject(b *request.Batch, subject defaultSubject, limits request.Limits) error {
 	for i := range b.Ops {
-		subject.ApplyTo(&b.Ops[i])
+		subject.applyTo(&b.Ops[i])
 		if err := limits.Check(&b.Ops[i]); err != nil {
 			return classifyError(err, false).atOp(b.IndexOfOp(i))
 		}
 	}
 	return nil
-}
-
-// maxKeysPerTimeout is the number of subjects whose keys a write must be able to create within
-// Options.RequestTimeout.
-const maxKeysPerTimeout = 256
-
-// prepareKeys creates or reads the keys of a write with many subjects, and leaves them in the
-// cache. Each step has its own timeout, because a bulk load of new subjects would exceed the
-// write's timeout. If prepareKeys fails, nothing was written. The commands must have their subject
-// rules.
-func prepareKeys(ctx context.Context, backend StatusReporter, table *access.Table, timeout time.Duration, cmds ...*ledger.Command) error {
-	var names []string
-	for _, cmd := range cmds {
-		for i := range cmd.Ops {
-			op, tenant := &cmd.Ops[i], cmd.Tenant
-			if op.Subject == "" {
-				continue
-			}
-			if tenant == "" && table.HasTenants() {
-				if tenant = table.TenantOf(op.Key); tenant != "" && featureLevel(backend) < subject.LevelTenantOfKey {
-					continue // The subject depends on the key's previous value.
-				}
-			}
-			names = append(names, subject.Qualify(tenant, op.Subject))
-		}
-	}
-	if names = slices.Compact(names); len(names) <= maxKeysPerTimeout {
-		return nil
-	}
-	keys, err := subjectKeys(backend)
-	if err != nil {
-		return nil // the write reports why
-	}
-	for step := range slices.Chunk(names[maxKeysPerTimeout:], maxKeysPerTimeout) {
-		wait, cancel := context.WithTimeout(ctx, timeout)
-		err := prepareStep(wait, keys, step, cmds[0])
-		cancel()
-		if err != nil {
-			return classifyError(err, false)
-		}
-	}
-	return nil
-}
-
-// prepareStep is one step of prepareKeys. A key stores its subject's name, so an erased subject gets
-// none for a write that will be rejected.
-func prepareStep(ctx context.Context, keys *subject.Keys, names []string, cmd *ledger.Command) error {
-	if cmd.UnlessErased {
-		erased, err := keys.FindErased(ctx, names, cmd.Tenant == "")
-		if err != nil {
-			return err
-		}
-		var rest []string
-		for i, name := range names {
-			if !erased[i] {
-				rest = append(rest, name)
-			}
-		}
-		names = rest
-	}
-	_, _, err := keys.ForWrite(ctx, names)
-	return err
 }

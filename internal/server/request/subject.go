@@ -15,19 +15,6 @@ func CheckSubject(name string) error {
 	return nil
 }
 
-// A DefaultSubject applies to the puts of a request that neither name a subject nor opt out.
-type DefaultSubject struct {
-	Name      string
-	NoSubject bool // excludes Name
-}
-
-// ApplyTo gives op the default, if op is such a put.
-func (d DefaultSubject) ApplyTo(op *command.Op) {
-	if op.IsPut() && op.Add == nil && op.Subject == "" && !op.NoSubject {
-		op.Subject, op.NoSubject = d.Name, d.NoSubject
-	}
-}
-
 // checkEnvelope returns an error if op's content type imitates an envelope, or does not fit in the
 // envelope that its subject requires.
 func (l Limits) checkEnvelope(op *command.Op) error {
