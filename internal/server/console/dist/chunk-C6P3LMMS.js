@@ -1,1 +1,1 @@
-function r(e){return e.role==="reader"}function t(e,n){return e.liveness==="silent"?!1:e.liveness==="alive"||n.leader!==0&&e.healthy}export{r as a,t as b};
+function e(e){return"reader"===e.role}function n(e,n){return"silent"!==e.liveness&&("alive"===e.liveness||0!==n.leader&&e.healthy)}export{e as a,n as b};

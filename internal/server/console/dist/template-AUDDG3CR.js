@@ -1,1 +1,1 @@
-import{a}from"./chunk-3FWXOX74.js";export{a as PAGE_TEMPLATE};
+import{a as o}from"./chunk-3FWXOX74.js";export{o as PAGE_TEMPLATE};

@@ -4,6 +4,7 @@ import { basename, join } from "node:path";
 import { TextEncoder } from "node:util";
 import process from "node:process";
 import { build } from "esbuild";
+import { minify } from "terser";
 
 const ROOT = import.meta.dirname;
 const DIST = join(ROOT, "../dist");
@@ -35,11 +36,12 @@ const UNUSED_METHODS =
   "getStream #writeBatch #subjects";
 // The console never reaches these methods of the SDK's other classes.
 const UNUSED_HELPERS = {
-  reader: "getStream",
+  reader: "getStream openValue",
   "proven.reader": "getStream watch", // The console watches only with its plain client.
-  "proven.prover": "checkPrincipal",
-  "proven.trust": "acceptLoss",
-  "proven.ownwrites": "markUnsettled hasReceipt canClaim",
+  "proven.feed": "verifyEvent verifyErasure isProvable rewind",
+  "proven.trust": "acceptLoss replacePin awaitCosigned", // It has no witness policy.
+  "proven.storedtrust": "discardPin",
+  "proven.ownwrites": "begin markUnsettled hasReceipt canClaim record", // Its plain client writes.
   "proven.answers": "acceptAttached verifyDependents",
 };
 const UNUSED = [
@@ -54,7 +56,7 @@ const UNUSED = [
 
 /** Returns the source of a module without some methods, whose names are separated by spaces. */
 function readWithoutMethods(path, names) {
-  const start = `^  (async |get )?\\*?(${names.replaceAll(" ", "|")})[(<]`;
+  const start = `^  (private )?(async |get )?\\*?(${names.replaceAll(" ", "|")})[(<]`;
   // A signature in an interface has no body, so it must not match up to the end of a later method.
   const body = "((?!^})[^])*?^  }$";
   return readFileSync(path, "utf8").replace(new RegExp(start + body, "gm"), "");
@@ -83,6 +85,14 @@ const omitUnused = {
     onLoad({ filter: /typescript.src.options\.ts$/ }, ({ path }) => ({
       contents: readFileSync(path, "utf8").replace(/^export const KNOWN = [^]*?^}.*$/m, ""),
       loader: "ts",
+    }));
+    // The console has one endpoint, so there is no other to prefer if that hangs or is outdated.
+    onLoad({ filter: /typescript.src.http.watchdog\.ts$/ }, () => ({
+      contents: "export class Watchdog { monitor() { return () => {}; } }",
+    }));
+    onLoad({ filter: /typescript.src.http.generations\.ts$/ }, () => ({
+      contents: `export const OUTDATED = "";
+        export class Generations { isOutdated() { return false; } }`,
     }));
     // The console's lists need no cursors.
     onLoad({ filter: /typescript.src.cursor\.ts$/ }, () => ({
@@ -114,12 +124,22 @@ const { outputFiles } = await build({
   write: false,
 });
 
+// Terser's output compresses about 3% better than that of esbuild's minifier alone.
+async function shrink({ path, contents, text }) {
+  if (!path.endsWith(".js")) return contents;
+  const { code } = await minify(text, { module: true, ecma: 2020, format: { ascii_only: true } });
+  return new TextEncoder().encode(code + "\n");
+}
+
+const bundled = [];
+for (const file of outputFiles) bundled.push([basename(file.path), await shrink(file)]);
+
 const licenses = Object.keys(JSON.parse(read("package.json")).dependencies).map(
   (name) => `${name}\n\n${read("node_modules", name, "LICENSE")}`,
 );
 
 const files = new Map([
-  ...outputFiles.map(({ path, contents }) => [basename(path), contents]),
+  ...bundled,
   ...readdirSync(join(ROOT, "public")).map((name) => [name, read("public", name)]),
   ["licenses.txt", new TextEncoder().encode(licenses.join("\n\n"))],
 ]);
