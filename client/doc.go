@@ -197,7 +197,7 @@
 //
 // A file's prefix names its subsystem:
 //
-//	client       options and construction
+//	client       options and construction; provers.go connects the components that verify
 //	errors       server errors and verdicts
 //	credentials  the client's access key and certificates, and their renewal
 //	transport    sending, retrying and choosing an endpoint
@@ -212,10 +212,11 @@
 //	evidence     evidence files
 //	admin        operator calls
 //	trust        verifier keys, the pin, freshness, witnesses and the state file
-//	proof        fetching each kind of proof, and checking it against that trust
+//	proof        choosing a kind of proof, fetching it, and checking it against that trust
 //	read         verified reads, built from those proofs
 //	receipt      verified writes and rejections
 //	offline      checks that need no server
 //
-// Package internal/security/verify checks the proofs themselves.
+// Start with proof_choice.go, which decides the proof of every read, and trust_accept.go, which decides
+// the checkpoints to believe. Package internal/security/verify checks the proofs themselves.
 package client
