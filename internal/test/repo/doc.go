@@ -1,2 +1,3 @@
-// Package repo tests the repository as a whole: import rules, public types and portability.
+// Package repo tests the repository as a whole: import rules, public types, style and
+// portability.
 package repo
