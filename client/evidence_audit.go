@@ -82,18 +82,26 @@ func (c *Client) addConfirmation(ctx context.Context, f *EvidenceFile, auditorKe
 func (c *Client) compareWithRead(ctx context.Context, f *EvidenceFile) error {
 	via := c.direct()
 	return c.chooser.plan(via, readComparison, atNewest).run(ctx, func(choice proofChoice) error {
-		return c.answers.compareWithFile(ctx, via, choice, f)
+		return c.answers.reader(via, choice).compareWithFile(ctx, f)
 	})
 }
 
-func (ap *answerProver) compareWithFile(ctx context.Context, via sender, choice proofChoice, f *EvidenceFile) (err error) {
+func (ar answerReader) compareWithFile(ctx context.Context, f *EvidenceFile) (err error) {
 	x := f.extract
 	q := &stateproof.Question{Kind: stateproof.AskChanges, Span: x.Span, ByTime: true, Time: x.Until - 1}
 	switch {
 	case x.Kind == stateproof.ExtractQuery:
-		q = &stateproof.Question{Kind: stateproof.AskQuery, Index: x.Index, Eq: x.Eq, From: x.From, To: x.To, Superseded: x.History, AsOf: x.Size}
+		q = &stateproof.Question{
+			Kind:       stateproof.AskQuery,
+			Index:      x.Index,
+			Eq:         x.Eq,
+			From:       x.From,
+			To:         x.To,
+			Superseded: x.History,
+			AsOf:       x.Size,
+		}
 	case x.Since != evidence.Beginning:
-		if q.First, err = ap.sizeAt(ctx, via, choice, time.UnixMicro(x.Since-1), Consistency{}); err != nil {
+		if q.First, err = ar.sizeAt(ctx, time.UnixMicro(x.Since-1), Consistency{}); err != nil {
 			return err
 		}
 	case !x.History:
@@ -101,7 +109,7 @@ func (ap *answerProver) compareWithFile(ctx context.Context, via sender, choice 
 	}
 	q.Limit = stateproof.MaxLimit
 	read, newest := make(map[uint64]merkle.Hash), make(map[string]uint64)
-	if err := ap.pages(ctx, via, choice, q, Consistency{}, func(s *provenState, records []tlog.Record) (bool, error) {
+	if err := ar.pages(ctx, q, Consistency{}, func(s *provenState, records []tlog.Record) (bool, error) {
 		if a := s.answer; q.Kind == stateproof.AskQuery && (sha256.Sum256(a.Definition) != x.Definition || a.Supplement != x.Supplement) {
 			return false, redefinedError(x.Index)
 		} else if a.Exact && x.Exact && a.Uncovered != x.Uncovered {

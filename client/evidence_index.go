@@ -55,7 +55,18 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 	case q.AsOfSeq != nil && !o.AsOfTime.IsZero():
 		return nil, errors.New("client: AsOfSeq cannot be combined with AsOfTime")
 	}
-	p := queryProver{indexProver: &c.indexes, via: c.direct(), want: evidence.IndexClaim{Index: q.Index, Eq: q.Eq, From: q.From, To: q.To, History: o.History, Values: !o.NoValues}}
+	p := queryProver{
+		indexProver: &c.indexes,
+		via:         c.direct(),
+		want: evidence.IndexClaim{
+			Index:   q.Index,
+			Eq:      q.Eq,
+			From:    q.From,
+			To:      q.To,
+			History: o.History,
+			Values:  !o.NoValues,
+		},
+	}
 	now, err := c.coverOwnWrites(ctx)
 	if err != nil {
 		return nil, err
@@ -115,7 +126,9 @@ func wholeAnswer(s *verify.IndexStatement) (*attestation, error) {
 // fetchExtract returns a current answer to p.want for a file of version 2, and accepts its checkpoint. It
 // reports whether the server can make one. p.want.Size must be the size that o selects under a current
 // checkpoint.
-func (c *Client) fetchExtract(ctx context.Context, p queryProver, o *EvidenceOptions) (_ *verify.IndexStatement, isMade bool, _ error) {
+func (c *Client) fetchExtract(
+	ctx context.Context, p queryProver, o *EvidenceOptions,
+) (_ *verify.IndexStatement, isMade bool, _ error) {
 	p.want.IsExtract = true
 	if o.Query.AsOfSeq != nil {
 		p.want.Size = *o.Query.AsOfSeq + 1
@@ -144,7 +157,11 @@ func (c *Client) fetchExtract(ctx context.Context, p queryProver, o *EvidenceOpt
 		case c.opts.MaxAge <= 0 || c.age.isRecent(s.Extract.Until):
 			return s, true, nil
 		case attempt > 2: // On an idle ledger, the third extract has the time of the second one's record.
-			return nil, false, &StaleError{Checkpoint: s.Checkpoint, MaxAge: c.opts.MaxAge, Newest: time.UnixMicro(s.Extract.Until).UTC()}
+			return nil, false, &StaleError{
+				Checkpoint: s.Checkpoint,
+				MaxAge:     c.opts.MaxAge,
+				Newest:     time.UnixMicro(s.Extract.Until).UTC(),
+			}
 		}
 	}
 }

@@ -107,7 +107,9 @@ func (c *Client) pageRange(ctx context.Context, via sender, o RangeOptions, yiel
 	return nil
 }
 
-func (c *Client) pageHistory(ctx context.Context, via sender, key string, o HistoryOptions, yield func(*Entry) bool) error {
+func (c *Client) pageHistory(
+	ctx context.Context, via sender, key string, o HistoryOptions, yield func(*Entry) bool,
+) error {
 	p, err := o.Paging.begin("history", o.Reverse, []string{key}, new(*uint64), new(time.Time))
 	if err != nil || (o.After != "" && o.Before != nil && p.at.size > *o.Before) {
 		return ErrInvalidCursor

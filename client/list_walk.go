@@ -171,7 +171,9 @@ func (via sender) walkPages(ctx context.Context, limit, pageSize uint64, begin f
 
 // fetchPage reads one page. To guarantee progress, every page except the last must contain an
 // entry. The exception is a filtered page, which can be empty as long as its cursor advances.
-func (via sender) fetchPage(ctx context.Context, w walker, path, cursor string, limit uint64) (entries []*Entry, next string, err error) {
+func (via sender) fetchPage(
+	ctx context.Context, w walker, path, cursor string, limit uint64,
+) (entries []*Entry, next string, err error) {
 	r := &call{method: http.MethodGet, target: path, header: acceptList}
 	if records, ok := w.(*recordsWalk); ok {
 		r.method, r.header, r.body = http.MethodPost, jsonRequest, records.body

@@ -45,6 +45,7 @@ func (r *call) rejectStrayStatement(e *Error) error {
 	case isAboutBalance(e):
 		isStray = r.target != batchPath
 	case !strings.HasSuffix(string(e.Code), "_not_found") && e.Code != CodePreconditionFailed:
+		// Any request can fail in another way.
 	case isUnder("/v1/kv/"), isUnder("/verify/"):
 		isStray = !isAboutKey(e)
 	case isUnder("/v1/proof/index/"), r.isQuery:

@@ -100,7 +100,11 @@ func (ap *accessProver) fetchOwnKey(ctx context.Context, via sender) (*access.Ke
 	if len(via.d.sentSecrets()) == 0 && via.d.certificateName() == "" {
 		return nil, nil
 	}
-	a, err := via.do(ctx, &call{method: http.MethodGet, target: "/v1/proof/access?if_limited=1&consistency=stale", limit: 3 * maxProofBytes})
+	a, err := via.do(ctx, &call{
+		method: http.MethodGet,
+		target: "/v1/proof/access?if_limited=1&consistency=stale",
+		limit:  3 * maxProofBytes,
+	})
 	if IsCode(err, CodeNoRoute, CodeForbidden) || (err == nil && a.status == http.StatusNoContent) {
 		return nil, nil
 	}

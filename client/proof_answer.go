@@ -40,15 +40,26 @@ type scopeError struct{ error }
 
 func (e *scopeError) Unwrap() error { return e.error }
 
-// ask returns the current answer to q. choice must be that of a signed answer.
-func (ap *answerProver) ask(ctx context.Context, via sender, choice proofChoice, q stateproof.Question,
-	consistency Consistency) (*provenState, error) {
-	known := limitTo(ap.own.knownSize(), q.AsOf)
+// An answerReader asks the questions of one read.
+type answerReader struct {
+	*answerProver
+	via        sender
+	hasConsent bool // as proofChoice.isByConsent
+}
+
+// reader returns the answerReader of a read that has chosen a signed answer.
+func (ap *answerProver) reader(via sender, choice proofChoice) answerReader {
+	return answerReader{answerProver: ap, via: via, hasConsent: choice.isByConsent}
+}
+
+// ask returns the current answer to q.
+func (ar answerReader) ask(ctx context.Context, q stateproof.Question, consistency Consistency) (*provenState, error) {
+	known := limitTo(ar.own.knownSize(), q.AsOf)
 	rand.Read(q.Nonce[:]) // never fails
 	q.AtLeast = max(q.AtLeast, known)
-	q.Stale = consistency.Stale || via.local != nil
+	q.Stale = consistency.Stale || ar.via.local != nil
 	q.Limit = min(q.Limit, stateproof.MaxLimit)
-	s, err := ap.exchange(ctx, via, stateproof.AnswerRequest{Question: &q}, consistency, choice.isByConsent)
+	s, err := ar.exchange(ctx, stateproof.AnswerRequest{Question: &q}, consistency)
 	switch {
 	case IsCode(err, CodeCannotSign):
 		return nil, declined(fmt.Errorf("%w: %w", ErrUnprovable, err))
@@ -59,41 +70,53 @@ func (ap *answerProver) ask(ctx context.Context, via sender, choice proofChoice,
 	}
 
 	a := s.answer
-	known = min(known, ap.own.knownSize()) // A failover voids receipts.
+	known = min(known, ar.own.knownSize()) // A failover voids receipts.
 	if a.Checkpoint.Size < known {
-		return nil, &RollbackError{Pinned: tlog.Checkpoint{Origin: a.Checkpoint.Origin, Size: known}, Seen: a.Checkpoint,
-			Err: errors.New("the answer is older than a checkpoint or a receipt that this client has")}
+		return nil, &RollbackError{
+			Pinned: tlog.Checkpoint{Origin: a.Checkpoint.Origin, Size: known},
+			Seen:   a.Checkpoint,
+			Err:    errors.New("the answer is older than a checkpoint or a receipt that this client has"),
+		}
 	}
 	// Later entries cannot change an answer about the past, so it has no age.
 	isPast := (q.AsOf > 0 && a.Size == q.AsOf) || a.Size < a.Checkpoint.Size
-	if ap.age.maxAge <= 0 || isPast || ap.age.isRecent(a.Time) {
+	if ar.age.maxAge <= 0 || isPast || ar.age.isRecent(a.Time) {
 		return s, nil
 	}
 	if q.Stale { // Its time is that of its newest entry, so it is old on an idle ledger.
-		return ap.ask(ctx, via.throughLeader(), choice, q, Consistency{})
+		ar.via = ar.via.throughLeader()
+		return ar.ask(ctx, q, Consistency{})
 	}
-	return nil, &StaleError{Checkpoint: s.proven.Checkpoint, MaxAge: ap.age.maxAge, Newest: time.UnixMicro(a.Time).UTC()}
+	return nil, &StaleError{
+		Checkpoint: s.proven.Checkpoint,
+		MaxAge:     ar.age.maxAge,
+		Newest:     time.UnixMicro(a.Time).UTC(),
+	}
 }
 
 // proveEntries proves the entries that r lists. It asks no question, so it needs no member that can sign.
-func (ap *answerProver) proveEntries(ctx context.Context, via sender, r stateproof.AnswerRequest) (*provenState, error) {
-	return ap.exchange(ctx, via, r, Consistency{}, false)
+func (ap *answerProver) proveEntries(
+	ctx context.Context, via sender, r stateproof.AnswerRequest,
+) (*provenState, error) {
+	return answerReader{answerProver: ap, via: via}.exchange(ctx, r, Consistency{})
 }
 
 // maxAnswerAttempts limits how often a request is sent whose response is outdated on arrival.
 const maxAnswerAttempts = 3
 
 // exchange sends r and verifies the response. It asks again if the response was outdated on arrival.
-func (ap *answerProver) exchange(ctx context.Context, via sender, r stateproof.AnswerRequest, consistency Consistency,
-	hasConsent bool) (*provenState, error) {
+func (ar answerReader) exchange(
+	ctx context.Context, r stateproof.AnswerRequest, consistency Consistency,
+) (*provenState, error) {
 	for attempt := 1; ; attempt++ {
-		view := ap.views.current(ap.checkpoints.history)
+		view := ar.views.current(ar.checkpoints.history)
 		r.Held = view.Held(view.pin)
-		a, err := via.do(ctx, answerCall(&r, consistency))
+		a, err := ar.via.do(ctx, answerCall(&r, consistency))
 		if err != nil {
 			return nil, explainOlderNode(err)
 		}
-		s, err := ap.verify(ctx, via, a.body, expectedAnswer{view: view, question: r.Question, hasConsent: hasConsent})
+		want := expectedAnswer{view: view, question: r.Question, hasConsent: ar.hasConsent}
+		s, err := ar.verify(ctx, ar.via, a.body, want)
 		if !isOutdatedOnArrival(err) {
 			return s, err
 		}
@@ -129,7 +152,9 @@ type expectedAnswer struct {
 }
 
 // verify verifies a response, and accepts its checkpoint.
-func (ap *answerProver) verify(ctx context.Context, via sender, body []byte, want expectedAnswer) (*provenState, error) {
+func (ap *answerProver) verify(
+	ctx context.Context, via sender, body []byte, want expectedAnswer,
+) (*provenState, error) {
 	w, err := stateproof.DecodeAnswer(body)
 	if err != nil {
 		return nil, invalidProof("document", "%w", err)
@@ -148,7 +173,12 @@ func (ap *answerProver) verify(ctx context.Context, via sender, body []byte, wan
 	if err != nil {
 		return nil, invalidProof("segment", "%w", err)
 	}
-	s := &provenState{Proof: w.Proof, Contents: a.Contents, answer: a, proven: using(signedAnswer).proven(w.Size, cosigned)}
+	s := &provenState{
+		Proof:    w.Proof,
+		Contents: a.Contents,
+		answer:   a,
+		proven:   using(signedAnswer).proven(w.Size, cosigned),
+	}
 	if q == nil {
 		return s, nil
 	}
@@ -162,7 +192,9 @@ func (ap *answerProver) verify(ctx context.Context, via sender, body []byte, wan
 }
 
 // checkClaim verifies the signed part of a response, and sets the results of a.
-func (ap *answerProver) checkClaim(ctx context.Context, via sender, a *answer, w *stateproof.Answer, hasConsent bool) error {
+func (ap *answerProver) checkClaim(
+	ctx context.Context, via sender, a *answer, w *stateproof.Answer, hasConsent bool,
+) error {
 	results, span, err := verify.CheckAnswer(a.Entries, &a.Statement, w)
 	if err != nil {
 		return convertError(err)
@@ -185,7 +217,9 @@ func (ap *answerProver) checkClaim(ctx context.Context, via sender, a *answer, w
 }
 
 // checkSignature checks that a trusted key has signed a statement.
-func (ap *answerProver) checkSignature(ctx context.Context, via sender, s *stateproof.Statement, signatures string) error {
+func (ap *answerProver) checkSignature(
+	ctx context.Context, via sender, s *stateproof.Statement, signatures string,
+) error {
 	keys, statement, origin := ap.checkpoints.trustedKeys, s.Append(nil), s.Checkpoint.Origin
 	isSignedBy := func(verifiers []string) bool {
 		return sign.CheckAnswer(statement, signatures, origin, verifiers...) == nil

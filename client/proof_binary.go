@@ -23,17 +23,24 @@ type binaryProver struct {
 }
 
 // prove returns a state that satisfies r and is current. choice must be a signed answer or a state proof.
-func (bp *binaryProver) prove(ctx context.Context, via sender, choice proofChoice, r *stateproof.Request,
-	consistency Consistency) (*provenState, error) {
+func (bp *binaryProver) prove(
+	ctx context.Context, via sender, choice proofChoice, r *stateproof.Request, consistency Consistency,
+) (*provenState, error) {
 	if choice.proof == signedAnswer {
-		return bp.answers.ask(ctx, via, choice, questionOf(r), consistency)
+		return bp.answers.reader(via, choice).ask(ctx, questionOf(r), consistency)
 	}
 	return bp.states.prove(ctx, via, *r, consistency)
 }
 
 // questionOf returns the question for a request with only keys, one range or one history.
 func questionOf(r *stateproof.Request) stateproof.Question {
-	q := stateproof.Question{Kind: stateproof.AskKeys, Values: r.Values, Snapshot: r.WholeLedger, AtLeast: r.AtLeast, AsOf: r.AsOf}
+	q := stateproof.Question{
+		Kind:     stateproof.AskKeys,
+		Values:   r.Values,
+		Snapshot: r.WholeLedger,
+		AtLeast:  r.AtLeast,
+		AsOf:     r.AsOf,
+	}
 	for _, key := range r.Keys {
 		q.Keys = append(q.Keys, stateproof.KeyAt{Key: string(key)})
 	}
@@ -127,8 +134,9 @@ func (s *provenState) pageOf(r stateproof.Range) (live []tlog.Record, rest state
 
 // entriesOf yields the entries of records. It calls list for those that the proof does not complete: for
 // runs of them if canListRuns is set, and otherwise for each.
-func (s *provenState) entriesOf(records []tlog.Record, values, canListRuns bool,
-	list func([]tlog.Record) iter.Seq2[*Entry, error]) iter.Seq2[*Entry, error] {
+func (s *provenState) entriesOf(
+	records []tlog.Record, values, canListRuns bool, list func([]tlog.Record) iter.Seq2[*Entry, error],
+) iter.Seq2[*Entry, error] {
 	isComplete := func(r tlog.Record) bool {
 		return r.Op != tlog.OpPut || (values && s.ClaimedValue(r.Seq) != nil) || (!values && !verify.IsEncrypted(&r))
 	}

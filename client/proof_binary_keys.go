@@ -35,8 +35,10 @@ type keySelection struct {
 }
 
 // selectKeys proves the newest version of each key, in the one state that r selects.
-func (bp *binaryProver) selectKeys(ctx context.Context, via sender, choice proofChoice, keys []string,
-	r stateproof.Request, consistency Consistency) (keySelection, error) {
+func (bp *binaryProver) selectKeys(
+	ctx context.Context, via sender, choice proofChoice, keys []string, r stateproof.Request,
+	consistency Consistency,
+) (keySelection, error) {
 	own := make([]ownVersion, len(keys))
 	for i, key := range keys {
 		own[i] = bp.own.versionOf(key)
@@ -72,8 +74,10 @@ func (bp *binaryProver) selectKeys(ctx context.Context, via sender, choice proof
 }
 
 // proveKeys proves keys in one request, which concurrent reads of the newest state share.
-func (bp *binaryProver) proveKeys(ctx context.Context, via sender, choice proofChoice, keys []string,
-	r stateproof.Request, consistency Consistency) (*provenState, error) {
+func (bp *binaryProver) proveKeys(
+	ctx context.Context, via sender, choice proofChoice, keys []string, r stateproof.Request,
+	consistency Consistency,
+) (*provenState, error) {
 	prove := func(ctx context.Context, calls [][]string) (*provenState, error) {
 		r := r
 		for _, keys := range calls {

@@ -164,6 +164,7 @@ func (o proofOptions) acceptsAnswers(read readKind, scope accessScope) bool {
 // them. Every fallback gives a guarantee that is at least as strong.
 func chooseProof(r proofRequest, scope accessScope, o proofOptions, declined proofKind) proofChoice {
 	isKeyOrHistory := r.read == readKey || r.read == readHistory
+	// Segments are sorted by key, so they cannot show what lies between two seqs.
 	isInSeqOrder := r.read == readChanges || r.read == readRecords || r.read == readStoredEntries
 	needsBundles := isInSeqOrder || r.read == readSizeAtTime
 
@@ -182,37 +183,36 @@ func chooseProof(r proofRequest, scope accessScope, o proofOptions, declined pro
 		return choice
 	}
 
-	switch {
-	case r.read == readComparison:
-		// The other proofs would not be independent of the one that is being checked.
+	// A comparison exists to check a proof against a member's own read, and has no substitute.
+	if r.read == readComparison {
 		return using(noProof)
-	case declined.has(signedAnswer) && scope.hasPrefixes && (needsBundles || !scope.hasNeighborProofs):
-		// The remaining proofs show keys that this access key may not see.
+	}
+
+	// The remaining proofs show other keys. An access key with prefixes may fetch only the segment
+	// proofs among them, and only if it has neighbor proofs.
+	mayFetchOthers := !scope.hasPrefixes || (scope.hasNeighborProofs && !needsBundles)
+	if declined.has(signedAnswer) && !mayFetchOthers {
 		return using(noProof)
-	case needsBundles && declined.has(entryBundles):
-		return using(noProof)
-	case needsBundles:
-		// Segments are sorted by key, so only the bundles show that no seq was left out.
-		return using(entryBundles)
 	}
 
 	// A state proof shows other tenants' records, cannot select by time, and can need the leader to
 	// record a tree. A report describes segments, which a state proof omits once the client has them.
-	// The server declines if it cannot record a tree, as an archive reader never can.
+	// The server declines if it cannot cover the newest entries, as at the end of an archive.
 	canUseState := !scope.hasPrefixes && r.at != atTime && !r.hasSignedTime && r.read != readReport
-	if canUseState && !declined.has(stateProof) {
+	if !needsBundles && canUseState && !declined.has(stateProof) {
 		return using(stateProof)
 	}
 
 	// The server declines if the proof needs a segment that it cannot record or sign.
-	if !declined.has(segmentProof) {
+	if !needsBundles && !declined.has(segmentProof) {
 		return using(segmentProof)
 	}
 
 	// The versions of one key can still be found in the entries after the last segment. The segment
 	// proof of a newest version under a signed time has already searched those.
 	hasSearchedBundles := r.read == readKey && r.at == atNewest && r.hasSignedTime
-	if isKeyOrHistory && !hasSearchedBundles && !declined.has(entryBundles) {
+	canUseBundles := needsBundles || (isKeyOrHistory && !hasSearchedBundles)
+	if canUseBundles && !declined.has(entryBundles) {
 		return using(entryBundles)
 	}
 	return using(noProof)

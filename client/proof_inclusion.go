@@ -25,7 +25,11 @@ func (via sender) fetchProof(ctx context.Context, key string, seq *uint64, consi
 		q.addUint("seq", *seq)
 	}
 	consistency.addTo(&q)
-	a, err := via.do(ctx, &call{method: http.MethodGet, target: keyPath("/verify/", key) + q.String(), limit: maxProofBytes})
+	a, err := via.do(ctx, &call{
+		method: http.MethodGet,
+		target: keyPath("/verify/", key) + q.String(),
+		limit:  maxProofBytes,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +42,9 @@ func (via sender) fetchProof(ctx context.Context, key string, seq *uint64, consi
 
 // proveClaim fetches the proof of a claim and verifies everything except its age. On success the
 // entry is part of the pinned history, and signed if the client has verifier keys.
-func (ip *inclusionProver) proveClaim(ctx context.Context, via sender, claim Claim, consistency Consistency) (*Evidence, error) {
+func (ip *inclusionProver) proveClaim(
+	ctx context.Context, via sender, claim Claim, consistency Consistency,
+) (*Evidence, error) {
 	p, err := via.fetchProof(ctx, claim.Key, claim.Seq, consistency)
 	if err != nil {
 		return nil, err
@@ -134,7 +140,14 @@ func (ip *inclusionProver) proveAgain(ctx context.Context, via sender, e *Eviden
 	if err != nil {
 		return err
 	}
-	again, err := p.Check(Claim{Key: e.proof.Key, Seq: &seq, Value: e.Value, HasValue: e.ValueChecked, Subject: e.Subject, Salt: e.Salt})
+	again, err := p.Check(Claim{
+		Key:      e.proof.Key,
+		Seq:      &seq,
+		Value:    e.Value,
+		HasValue: e.ValueChecked,
+		Subject:  e.Subject,
+		Salt:     e.Salt,
+	})
 	if err != nil {
 		return err
 	}

@@ -69,7 +69,7 @@ func (c *Client) VerifyLatest(ctx context.Context, key string, o LatestOptions) 
 	var l *Latest
 	err = c.chooser.plan(via, readReport, atNewest).run(ctx, func(choice proofChoice) (err error) {
 		if choice.proof == signedAnswer {
-			l, err = c.answers.verifyLatest(ctx, via, choice, key, o)
+			l, err = c.answers.reader(via, choice).verifyLatest(ctx, key, o)
 		} else {
 			l, err = c.segments.proveLatest(ctx, via, key, o, false)
 		}
@@ -83,7 +83,9 @@ func (c *Client) VerifyLatest(ctx context.Context, key string, o LatestOptions) 
 
 // proveLatest implements VerifyLatest. If withValue is set, it also asks for the value, which the
 // server may omit.
-func (sp *segmentProver) proveLatest(ctx context.Context, via sender, key string, o LatestOptions, withValue bool) (l *Latest, err error) {
+func (sp *segmentProver) proveLatest(
+	ctx context.Context, via sender, key string, o LatestOptions, withValue bool,
+) (l *Latest, err error) {
 	if o.SealedOnly {
 		return sp.proveLatestAsOf(ctx, via, key, o, withValue)
 	}
@@ -101,7 +103,9 @@ func (sp *segmentProver) proveLatest(ctx context.Context, via sender, key string
 }
 
 // proveLatestAsOf is like proveLatest, but disregards the client's own writes.
-func (sp *segmentProver) proveLatestAsOf(ctx context.Context, via sender, key string, o LatestOptions, withValue bool) (l *Latest, err error) {
+func (sp *segmentProver) proveLatestAsOf(
+	ctx context.Context, via sender, key string, o LatestOptions, withValue bool,
+) (l *Latest, err error) {
 	x, err := sp.extendToPin(ctx, via, func(atLeast uint64) (string, uint64, error) {
 		if l, err = sp.fetchLatest(ctx, via, key, o, atLeast, withValue); err != nil {
 			return "", 0, err
@@ -120,7 +124,9 @@ func (sp *segmentProver) proveLatestAsOf(ctx context.Context, via sender, key st
 
 // fetchLatest fetches and verifies one proof that covers atLeast entries or more. It accepts the
 // proof's checkpoint, unless the checkpoint still lacks cosignatures.
-func (sp *segmentProver) fetchLatest(ctx context.Context, via sender, key string, o LatestOptions, atLeast uint64, withValue bool) (*Latest, error) {
+func (sp *segmentProver) fetchLatest(
+	ctx context.Context, via sender, key string, o LatestOptions, atLeast uint64, withValue bool,
+) (*Latest, error) {
 	var q query
 	o.addTo(&q)
 	q.addAsOf(via, atLeast)
@@ -134,7 +140,11 @@ func (sp *segmentProver) fetchLatest(ctx context.Context, via sender, key string
 	if withValue {
 		q.addUint("value", 1)
 	}
-	a, err := via.do(ctx, &call{method: http.MethodGet, target: keyPath("/v1/proof/latest/", key) + q.String(), limit: maxProofPageBytes})
+	a, err := via.do(ctx, &call{
+		method: http.MethodGet,
+		target: keyPath("/v1/proof/latest/", key) + q.String(),
+		limit:  maxProofPageBytes,
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -43,8 +43,10 @@ func (p *queryProver) fetchFirst(ctx context.Context, atLeast uint64) (s *verify
 		return s.Note, s.AsOf, nil
 	}
 	x, err = p.segments.extendToPin(ctx, p.via, fetch, span{}, atLeast, false)
-	if s != nil && IsCode(err, CodePeriodNotProvable) && !p.segments.hasTooManyUnsealed(s.AsOf, p.checkpoints.history.pinned().Size) {
-		x, err = p.readToPin(ctx, s)
+	if s != nil && IsCode(err, CodePeriodNotProvable) { // The server cannot extend the proof that it has sent.
+		if pin := p.checkpoints.history.pinned(); !p.segments.hasTooManyUnsealed(s.AsOf, pin.Size) {
+			x, err = p.readToPin(ctx, s)
+		}
 	}
 	if err != nil {
 		return nil, x, err
@@ -78,7 +80,9 @@ func (p *queryProver) readToPin(ctx context.Context, s *verify.IndexStatement) (
 
 // fetchAgain is like fetch, for a query that has already returned s. It also accepts the
 // checkpoint.
-func (p *queryProver) fetchAgain(ctx context.Context, s *verify.IndexStatement, atLeast uint64) (*verify.IndexStatement, error) {
+func (p *queryProver) fetchAgain(
+	ctx context.Context, s *verify.IndexStatement, atLeast uint64,
+) (*verify.IndexStatement, error) {
 	p.consistency = Consistency{}
 	next, err := p.fetch(ctx, atLeast)
 	if err != nil {
@@ -227,6 +231,7 @@ func (p *queryProver) turnPage(s *verify.IndexStatement) bool {
 
 // isSameQuery reports whether two claims are equal, except for their sizes and pages.
 func isSameQuery(a, b *evidence.IndexClaim) bool {
-	return a.Index == b.Index && slices.Equal(a.Eq, b.Eq) && a.From == b.From && a.To == b.To && a.History == b.History && a.Values == b.Values &&
-		a.IsExtract == b.IsExtract
+	hasSameTerms := a.Index == b.Index && slices.Equal(a.Eq, b.Eq) && a.From == b.From && a.To == b.To
+	hasSameForm := a.History == b.History && a.Values == b.Values && a.IsExtract == b.IsExtract
+	return hasSameTerms && hasSameForm
 }

@@ -61,7 +61,7 @@ func (rp *rangeProver) verify(ctx context.Context, via sender, o CompleteOptions
 	plan := rp.chooser.plan(via, readReport, pointOf(o.AsOfSeq, time.Time{}))
 	return plan.run(ctx, func(choice proofChoice) error {
 		if choice.proof == signedAnswer {
-			return rp.answers.verifyRange(ctx, via, choice, &o, claim, yield)
+			return rp.answers.reader(via, choice).verifyRange(ctx, &o, claim, yield)
 		}
 		return rp.segments.yieldParts(ctx, via, o, claim, yield)
 	})
@@ -81,7 +81,9 @@ func (sp *segmentProver) proveRange(ctx context.Context, via sender, o CompleteO
 }
 
 // yieldParts passes each part of a range to yield, until that returns false.
-func (sp *segmentProver) yieldParts(ctx context.Context, via sender, o CompleteOptions, claim CompleteClaim, yield func(*Complete) bool) (err error) {
+func (sp *segmentProver) yieldParts(
+	ctx context.Context, via sender, o CompleteOptions, claim CompleteClaim, yield func(*Complete) bool,
+) (err error) {
 	var p *Complete
 	fetch := func(atLeast uint64) (_ string, _ uint64, err error) {
 		if p, err = via.fetchCompletePart(ctx, &o, &claim, "", atLeast); err != nil {
@@ -121,7 +123,9 @@ func (sp *segmentProver) yieldParts(ctx context.Context, via sender, o CompleteO
 
 // fetchCompletePart fetches and verifies one part, which must cover at least asOf entries. The
 // caller must still accept its checkpoint.
-func (via sender) fetchCompletePart(ctx context.Context, o *CompleteOptions, claim *CompleteClaim, cursor string, asOf uint64) (*Complete, error) {
+func (via sender) fetchCompletePart(
+	ctx context.Context, o *CompleteOptions, claim *CompleteClaim, cursor string, asOf uint64,
+) (*Complete, error) {
 	var q query
 	q.addIfSet("prefix", o.Prefix, "start", o.Start, "end", o.End, "cursor", cursor)
 	q.addUint("limit", o.pageSize())
@@ -131,7 +135,11 @@ func (via sender) fetchCompletePart(ctx context.Context, o *CompleteOptions, cla
 	if o.AsOfSeq != nil {
 		q.addUint("as_of_seq", *o.AsOfSeq)
 	}
-	a, err := via.do(ctx, &call{method: http.MethodGet, target: "/v1/proof/range" + q.String(), limit: maxProofPageBytes})
+	a, err := via.do(ctx, &call{
+		method: http.MethodGet,
+		target: "/v1/proof/range" + q.String(),
+		limit:  maxProofPageBytes,
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -22,7 +22,9 @@ type stateProver struct {
 }
 
 // prove returns a state that satisfies r and is current.
-func (sp *stateProver) prove(ctx context.Context, via sender, r stateproof.Request, consistency Consistency) (s *provenState, err error) {
+func (sp *stateProver) prove(
+	ctx context.Context, via sender, r stateproof.Request, consistency Consistency,
+) (s *provenState, err error) {
 	err = sp.age.retryIfOutdated(func() (err error) {
 		s, err = sp.proveOnce(ctx, via, r, consistency)
 		return err
@@ -30,7 +32,9 @@ func (sp *stateProver) prove(ctx context.Context, via sender, r stateproof.Reque
 	return s, err
 }
 
-func (sp *stateProver) proveOnce(ctx context.Context, via sender, r stateproof.Request, consistency Consistency) (*provenState, error) {
+func (sp *stateProver) proveOnce(
+	ctx context.Context, via sender, r stateproof.Request, consistency Consistency,
+) (*provenState, error) {
 	var q query
 	consistency.addTo(&q)
 	r.AtLeast = limitTo(sp.own.knownSize(), r.AsOf)
@@ -65,7 +69,9 @@ func limitTo(size, limit uint64) uint64 { return min(size, cmp.Or(limit, size)) 
 
 // exchange sends the request that newCall makes for the client's view, and verifies the response. It also
 // returns the proof's own checkpoint.
-func (sp *stateProver) exchange(ctx context.Context, via sender, newCall func(stateproof.Held) *call) (*provenState, tlog.Checkpoint, error) {
+func (sp *stateProver) exchange(
+	ctx context.Context, via sender, newCall func(stateproof.Held) *call,
+) (*provenState, tlog.Checkpoint, error) {
 	view := sp.views.current(sp.checkpoints.history)
 	a, err := via.do(ctx, newCall(view.Held(view.pin)))
 	if err != nil {
@@ -103,7 +109,9 @@ func (sp *stateProver) classifyFailure(err error) error {
 }
 
 // verify verifies a state proof that was requested with view. It also returns the proof's own checkpoint.
-func (sp *stateProver) verify(ctx context.Context, via sender, body []byte, view heldView) (*provenState, tlog.Checkpoint, error) {
+func (sp *stateProver) verify(
+	ctx context.Context, via sender, body []byte, view heldView,
+) (*provenState, tlog.Checkpoint, error) {
 	p, err := stateproof.Decode(body)
 	if err != nil {
 		return nil, tlog.Checkpoint{}, invalidProof("document", "%w", err)

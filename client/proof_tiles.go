@@ -24,7 +24,9 @@ type recordReader struct {
 // provenRecords returns the records of the entries [from, to), at most maxRun, under an accepted
 // checkpoint. Bundles and tiles are not trusted: the records must hash to the checkpoint's root,
 // and the tiles only supply the sibling hashes.
-func (rr *recordReader) provenRecords(ctx context.Context, via sender, under tlog.Checkpoint, from, to uint64) ([]tlog.Record, error) {
+func (rr *recordReader) provenRecords(
+	ctx context.Context, via sender, under tlog.Checkpoint, from, to uint64,
+) ([]tlog.Record, error) {
 	if from >= to {
 		return nil, nil
 	}
@@ -103,7 +105,11 @@ func (c *Client) FetchBundle(ctx context.Context, index uint64, width int) ([]tl
 
 func (via sender) fetchBundle(ctx context.Context, index uint64, width int) ([]tlog.Record, error) {
 	target := "/" + merkle.Tile{Level: merkle.EntryBundle, Index: index, Width: width}.Path()
-	a, err := via.do(ctx, &call{method: http.MethodGet, target: target, limit: merkle.TileWidth * (2 + tlog.MaxRecordBytes)})
+	a, err := via.do(ctx, &call{
+		method: http.MethodGet,
+		target: target,
+		limit:  merkle.TileWidth * (2 + tlog.MaxRecordBytes),
+	})
 	if err != nil {
 		return nil, err
 	}

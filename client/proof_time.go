@@ -17,11 +17,13 @@ type timeProver struct {
 
 // askSize returns the number of entries whose time is at or before t, if a signed answer is the proof
 // to use for that. Otherwise the caller must use proveSize, once it has a checkpoint to search.
-func (tp *timeProver) askSize(ctx context.Context, via sender, t time.Time, consistency Consistency) (size uint64, isAnswered bool, err error) {
+func (tp *timeProver) askSize(
+	ctx context.Context, via sender, t time.Time, consistency Consistency,
+) (size uint64, isAnswered bool, err error) {
 	err = tp.chooser.plan(via, readSizeAtTime, atNewest).run(ctx, func(choice proofChoice) (err error) {
 		isAnswered = choice.proof == signedAnswer
 		if isAnswered {
-			size, err = tp.answers.sizeAt(ctx, via, choice, t, consistency)
+			size, err = tp.answers.reader(via, choice).sizeAt(ctx, t, consistency)
 		}
 		return err
 	})
@@ -41,7 +43,9 @@ func (tp *timeProver) proveSize(ctx context.Context, via sender, t time.Time, un
 }
 
 // searchBundles finds that number by a binary search over proven records, whose times never decrease.
-func (tp *timeProver) searchBundles(ctx context.Context, via sender, t time.Time, under tlog.Checkpoint) (uint64, error) {
+func (tp *timeProver) searchBundles(
+	ctx context.Context, via sender, t time.Time, under tlog.Checkpoint,
+) (uint64, error) {
 	low, high := uint64(0), under.Size
 	for low < high {
 		// Examine the bundle that holds the middle entry, which costs no more than one record.

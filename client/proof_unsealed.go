@@ -49,8 +49,9 @@ type sealedProof func(atLeast uint64) (note string, asOf uint64, err error)
 // extendToPin fetches a proof and accepts its checkpoint. Unless sealedOnly is set, it then extends
 // the proof to the pin, or to keys.before if that is less. It checks the result against
 // Options.MaxAge. If fetch is called more than once, the result corresponds to the last proof.
-func (sp *segmentProver) extendToPin(ctx context.Context, via sender, fetch sealedProof, keys span, atLeast uint64,
-	sealedOnly bool) (x extent, err error) {
+func (sp *segmentProver) extendToPin(
+	ctx context.Context, via sender, fetch sealedProof, keys span, atLeast uint64, sealedOnly bool,
+) (x extent, err error) {
 	known := sp.checkpoints.history.pinned().Size
 	var note string
 	if note, x.asOf, err = fetch(atLeast); err != nil {
@@ -103,7 +104,9 @@ func (sp *segmentProver) extendToPin(ctx context.Context, via sender, fetch seal
 
 // coveringOwnWrites calls prove with the number of entries that a proof must cover: asOf, or more
 // if the client has a receipt beyond its pin. prove must cover the pin in any case.
-func (sp *segmentProver) coveringOwnWrites(ctx context.Context, via sender, asOf uint64, prove func(atLeast uint64) error) error {
+func (sp *segmentProver) coveringOwnWrites(
+	ctx context.Context, via sender, asOf uint64, prove func(atLeast uint64) error,
+) error {
 	known := sp.own.knownSize()
 	if known <= max(asOf, sp.checkpoints.history.pinned().Size) {
 		return prove(asOf)

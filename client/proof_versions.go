@@ -36,7 +36,8 @@ type versionWalk struct {
 
 func (kp *keyProver) newVersionWalk(via sender, plan *proofPlan, key string, limit uint64) *versionWalk {
 	return &versionWalk{
-		checkpoints: kp.checkpoints, own: kp.own, age: kp.age, binary: kp.binary, segments: kp.segments, times: kp.times,
+		checkpoints: kp.checkpoints, own: kp.own, age: kp.age,
+		binary: kp.binary, segments: kp.segments, times: kp.times,
 		via: via, plan: plan, key: key, limit: limit,
 	}
 }
@@ -80,7 +81,9 @@ func (w *versionWalk) next(ctx context.Context) (records []tlog.Record, _ error)
 
 // fetchBinary returns the versions below the seq before, or the newest ones if that is 0, from a signed
 // answer or a state proof.
-func (w *versionWalk) fetchBinary(ctx context.Context, choice proofChoice, before uint64, consistency Consistency) ([]tlog.Record, error) {
+func (w *versionWalk) fetchBinary(
+	ctx context.Context, choice proofChoice, before uint64, consistency Consistency,
+) ([]tlog.Record, error) {
 	history := stateproof.History{Key: []byte(w.key), Limit: min(w.limit, stateproof.MaxLimit)}
 	r := &stateproof.Request{Values: w.values, AsOf: before, Histories: []stateproof.History{history}}
 	s, err := w.binary.prove(ctx, w.via, choice, r, consistency)
@@ -237,7 +240,9 @@ func (w *versionWalk) selectFrom(records []tlog.Record) (out []tlog.Record) {
 }
 
 // fetchAcceptedPage is like fetchPage, and also accepts the checkpoint.
-func (w *versionWalk) fetchAcceptedPage(ctx context.Context, sel Selector, consistency Consistency, atLeast uint64) (*verify.VersionPage, error) {
+func (w *versionWalk) fetchAcceptedPage(
+	ctx context.Context, sel Selector, consistency Consistency, atLeast uint64,
+) (*verify.VersionPage, error) {
 	page, err := w.fetchPage(ctx, sel, consistency, atLeast)
 	if err != nil {
 		return nil, err
@@ -247,13 +252,19 @@ func (w *versionWalk) fetchAcceptedPage(ctx context.Context, sel Selector, consi
 }
 
 // fetchPage fetches and verifies a proof that covers atLeast entries or more.
-func (w *versionWalk) fetchPage(ctx context.Context, sel Selector, consistency Consistency, atLeast uint64) (*verify.VersionPage, error) {
+func (w *versionWalk) fetchPage(
+	ctx context.Context, sel Selector, consistency Consistency, atLeast uint64,
+) (*verify.VersionPage, error) {
 	var q query
 	consistency.addTo(&q)
 	q.addAsOf(w.via, atLeast)
 	sel.addTo(&q)
 	q.addUint("limit", w.limit)
-	a, err := w.via.do(ctx, &call{method: http.MethodGet, target: keyPath("/v1/proof/history/", w.key) + q.String(), limit: maxProofPageBytes})
+	a, err := w.via.do(ctx, &call{
+		method: http.MethodGet,
+		target: keyPath("/v1/proof/history/", w.key) + q.String(),
+		limit:  maxProofPageBytes,
+	})
 	switch {
 	case IsCode(err, CodeBadRequest) && consistency.Stale && atLeast > 0: // The node lags.
 		return w.fetchPage(ctx, sel, Consistency{}, atLeast)

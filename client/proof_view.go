@@ -55,8 +55,9 @@ func (v *viewCache) keep(view heldView, under tlog.Checkpoint) {
 
 // acceptCheckpointOf accepts the checkpoint of a proof that was requested with the view. It returns that
 // checkpoint, and the cosigned one that covers it. The caller must still verify the proof.
-func (view heldView) acceptCheckpointOf(ctx context.Context, via sender, checkpoints *checkpointAcceptor,
-	p *stateproof.Proof) (seen, cosigned tlog.Checkpoint, err error) {
+func (view heldView) acceptCheckpointOf(
+	ctx context.Context, via sender, checkpoints *checkpointAcceptor, p *stateproof.Proof,
+) (seen, cosigned tlog.Checkpoint, err error) {
 	seen, _, err = tlog.ParseCheckpoint(p.Checkpoint)
 	if err != nil {
 		return seen, cosigned, invalidProof("checkpoint", "%w", err)

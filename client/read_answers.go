@@ -22,8 +22,9 @@ import (
 // first result. Keys, ranges and histories go through a binaryProver.
 
 // sizeAt returns the number of entries whose time is at or before t.
-func (ap *answerProver) sizeAt(ctx context.Context, via sender, choice proofChoice, t time.Time, consistency Consistency) (uint64, error) {
-	s, err := ap.ask(ctx, via, choice, stateproof.Question{Kind: stateproof.AskKeys, ByTime: true, Time: t.UnixMicro()}, consistency)
+func (ar answerReader) sizeAt(ctx context.Context, t time.Time, consistency Consistency) (uint64, error) {
+	q := stateproof.Question{Kind: stateproof.AskKeys, ByTime: true, Time: t.UnixMicro()}
+	s, err := ar.ask(ctx, q, consistency)
 	if err != nil {
 		return 0, err
 	}
@@ -32,9 +33,12 @@ func (ap *answerProver) sizeAt(ctx context.Context, via sender, choice proofChoi
 
 // pages passes each page of a range, a list of changes or a query to visit, until that returns false. visit
 // can change q.Limit.
-func (ap *answerProver) pages(ctx context.Context, via sender, choice proofChoice, q *stateproof.Question, consistency Consistency, visit func(*provenState, []tlog.Record) (bool, error)) error {
+func (ar answerReader) pages(
+	ctx context.Context, q *stateproof.Question, consistency Consistency,
+	visit func(*provenState, []tlog.Record) (bool, error),
+) error {
 	for isFirst := true; ; isFirst = false {
-		s, err := ap.ask(ctx, via, choice, *q, consistency)
+		s, err := ar.ask(ctx, *q, consistency)
 		if declined, ok := errors.AsType[*declinedError](err); ok && !isFirst {
 			// Another proof would repeat the results that the caller already has.
 			return fmt.Errorf("the server has stopped signing the pages; repeat the read: %w", declined.refusal)
@@ -70,18 +74,34 @@ func turnPage(q *stateproof.Question, s *provenState, records []tlog.Record) {
 }
 
 // verifyRange implements VerifyRange.
-func (ap *answerProver) verifyRange(ctx context.Context, via sender, choice proofChoice, o *CompleteOptions, claim CompleteClaim, yield func(*Complete) bool) error {
-	q := &stateproof.Question{Kind: stateproof.AskRange, Superseded: true, AsOf: claim.atMost, AtLeast: min(o.AsOf, cmp.Or(claim.atMost, o.AsOf)),
-		Span: stateproof.Span{Start: []byte(claim.Start), End: []byte(claim.End)}, Limit: o.pageSize()}
-	return ap.pages(ctx, via, choice, q, o.Consistency, func(s *provenState, records []tlog.Record) (bool, error) {
+func (ar answerReader) verifyRange(
+	ctx context.Context, o *CompleteOptions, claim CompleteClaim, yield func(*Complete) bool,
+) error {
+	q := &stateproof.Question{
+		Kind:       stateproof.AskRange,
+		Superseded: true,
+		AsOf:       claim.atMost,
+		AtLeast:    limitTo(o.AsOf, claim.atMost),
+		Span:       stateproof.Span{Start: []byte(claim.Start), End: []byte(claim.End)},
+		Limit:      o.pageSize(),
+	}
+	return ar.pages(ctx, q, o.Consistency, func(s *provenState, records []tlog.Record) (bool, error) {
 		span := s.answer.Question.Span
 		if !s.answer.Scope.Covers(span, nil) {
-			return false, &Error{Endpoint: via.d.describe(), Status: http.StatusForbidden, Code: CodeForbidden,
+			return false, &Error{Endpoint: ar.via.d.describe(), Status: http.StatusForbidden, Code: CodeForbidden,
 				Detail: "the range extends beyond the prefixes that your access key allows"}
-		} else if s.Size < q.AtLeast {
+		}
+		if s.Size < q.AtLeast {
 			return false, beyondEndError(q.AtLeast, s.Size)
 		}
-		p := &Complete{Start: string(span.Start), End: claim.End, AsOf: s.Size, Newest: records, Checkpoint: s.proven.Checkpoint, Signed: true}
+		p := &Complete{
+			Start:      string(span.Start),
+			End:        claim.End,
+			AsOf:       s.Size,
+			Newest:     records,
+			Checkpoint: s.proven.Checkpoint,
+			Signed:     true,
+		}
 		if s.answer.More {
 			p.End, p.Next = string(q.Start), base64.RawURLEncoding.EncodeToString(q.Start)
 		}
@@ -90,14 +110,17 @@ func (ap *answerProver) verifyRange(ctx context.Context, via sender, choice proo
 }
 
 // verifyLatest implements VerifyLatest.
-func (ap *answerProver) verifyLatest(ctx context.Context, via sender, choice proofChoice, key string, o LatestOptions) (*Latest, error) {
-	own := ap.own.versionOf(key)
-	s, err := ap.ask(ctx, via, choice, stateproof.Question{Kind: stateproof.AskKeys, Keys: []stateproof.KeyAt{{Key: key}}, AtLeast: o.AsOf}, o.Consistency)
+func (ar answerReader) verifyLatest(ctx context.Context, key string, o LatestOptions) (*Latest, error) {
+	own := ar.own.versionOf(key)
+	q := stateproof.Question{Kind: stateproof.AskKeys, Keys: []stateproof.KeyAt{{Key: key}}, AtLeast: o.AsOf}
+	s, err := ar.ask(ctx, q, o.Consistency)
 	if err != nil {
 		return nil, err
-	} else if s.Size < o.AsOf {
+	}
+	if s.Size < o.AsOf {
 		return nil, beyondEndError(o.AsOf, s.Size)
-	} else if err := own.checkNotLost(Selector{}, s.answer.results[0]); err != nil {
+	}
+	if err := own.checkNotLost(Selector{}, s.answer.results[0]); err != nil {
 		return nil, err
 	}
 	return &Latest{AsOf: s.Size, Newest: s.answer.results[0], Checkpoint: s.proven.Checkpoint, Signed: true}, nil
@@ -109,14 +132,19 @@ func beyondEndError(want, size uint64) error {
 
 // changesOf returns the question for the puts and deletes of a prefix, from a seq on.
 func changesOf(prefix string, from uint64) *stateproof.Question {
-	return &stateproof.Question{Kind: stateproof.AskChanges, Span: stateproof.PrefixSpan(prefix), First: from, Limit: maxRun}
+	return &stateproof.Question{
+		Kind:  stateproof.AskChanges,
+		Span:  stateproof.PrefixSpan(prefix),
+		First: from,
+		Limit: maxRun,
+	}
 }
 
 // runOf returns one page of the changes that q selects. The ledger must have size entries, more than q.First.
-func (ap *answerProver) runOf(ctx context.Context, via sender, choice proofChoice, q *stateproof.Question, size uint64) (run recordRun, err error) {
+func (ar answerReader) runOf(ctx context.Context, q *stateproof.Question, size uint64) (run recordRun, err error) {
 	q.AtLeast = size
-	err = ap.pages(ctx, via, choice, q, Consistency{}, func(s *provenState, records []tlog.Record) (bool, error) {
-		run = (recordRun{records, s.Size, s.proven})
+	err = ar.pages(ctx, q, Consistency{}, func(s *provenState, records []tlog.Record) (bool, error) {
+		run = recordRun{records: records, next: s.Size, proven: s.proven}
 		if s.answer.More {
 			run.next = q.First
 		} else if s.Size < size {
@@ -128,31 +156,45 @@ func (ap *answerProver) runOf(ctx context.Context, via sender, choice proofChoic
 }
 
 // listChanges implements Entries.
-func (ap *answerProver) listChanges(ctx context.Context, via sender, choice proofChoice, o EntriesOptions, yield func(*Entry) bool) error {
+func (ar answerReader) listChanges(ctx context.Context, o EntriesOptions, yield func(*Entry) bool) error {
+	ar.via = ar.via.requiring(o.After)
 	q := changesOf(o.Prefix, o.From)
 	left := cmp.Or(o.Limit, math.MaxUint64)
-	q.Values, q.AtLeast, q.Limit = !o.KeysOnly, o.From, min(cmp.Or(o.PageSize, defaultPageSize), left)
-	return ap.pages(ctx, via.requiring(o.After), choice, q, o.Consistency, func(s *provenState, records []tlog.Record) (bool, error) {
+	q.Values = !o.KeysOnly
+	q.AtLeast = o.From
+	q.Limit = min(cmp.Or(o.PageSize, defaultPageSize), left)
+	return ar.pages(ctx, q, o.Consistency, func(s *provenState, records []tlog.Record) (bool, error) {
 		if s.Size < o.From && o.BeyondEnd != nil {
 			o.BeyondEnd(s.Size)
 		}
-		return ap.yieldPage(ctx, via, s, records, &left, yield)
+		return ar.yieldPage(ctx, s, records, &left, yield)
 	})
 }
 
 // query implements Query, without its filters.
-func (ap *answerProver) query(ctx context.Context, via sender, choice proofChoice, name string, o *QueryOptions, yield func(*Entry) bool) error {
+func (ar answerReader) query(ctx context.Context, name string, o *QueryOptions, yield func(*Entry) bool) error {
 	left := cmp.Or(o.Limit, math.MaxUint64)
-	q := &stateproof.Question{Kind: stateproof.AskQuery, Index: name, Eq: o.Eq, From: o.From, To: o.To, Superseded: o.History, Reverse: o.Reverse,
-		Values: !o.KeysOnly, Limit: min(cmp.Or(o.PageSize, defaultPageSize), left), ByTime: !o.AsOfTime.IsZero(), Time: o.AsOfTime.UnixMicro()}
+	q := &stateproof.Question{
+		Kind:       stateproof.AskQuery,
+		Index:      name,
+		Eq:         o.Eq,
+		From:       o.From,
+		To:         o.To,
+		Superseded: o.History,
+		Reverse:    o.Reverse,
+		Values:     !o.KeysOnly,
+		Limit:      min(cmp.Or(o.PageSize, defaultPageSize), left),
+		ByTime:     !o.AsOfTime.IsZero(),
+		Time:       o.AsOfTime.UnixMicro(),
+	}
 	if o.AsOfSeq != nil {
 		q.AsOf = *o.AsOfSeq + 1
 	}
-	t := via.trail
+	t := ar.via.trail
 	q.Cursor = []byte(t.restart)
 	var first *answer
 	seen := make(map[uint64]bool) // a version with several rows can be on several pages
-	return ap.pages(ctx, via, choice, q, o.Consistency, func(s *provenState, records []tlog.Record) (bool, error) {
+	return ar.pages(ctx, q, o.Consistency, func(s *provenState, records []tlog.Record) (bool, error) {
 		if a := s.answer; first == nil {
 			first = a
 			o.OnCoverage(IndexCoverage{Uncovered: a.Uncovered, Exact: a.Exact})
@@ -160,21 +202,24 @@ func (ap *answerProver) query(ctx context.Context, via sender, choice proofChoic
 			return false, redefinedError(name)
 		}
 		t.beginPage(placeRow, string(s.answer.Question.Cursor), t.fact("distinct") == "")
-		records = slices.DeleteFunc(records, func(r tlog.Record) (isRepeated bool) {
-			isRepeated, seen[r.Seq] = seen[r.Seq], true
+		records = slices.DeleteFunc(records, func(r tlog.Record) bool {
+			isRepeated := seen[r.Seq]
+			seen[r.Seq] = true
 			return isRepeated
 		})
-		return ap.yieldPage(ctx, via, s, records, &left, yield)
+		return ar.yieldPage(ctx, s, records, &left, yield)
 	})
 }
 
 // yieldPage yields the entries of up to *left records of a query or a list of changes, and counts them
 // down. It reports whether more are wanted.
-func (ap *answerProver) yieldPage(ctx context.Context, via sender, s *provenState, records []tlog.Record, left *uint64, yield func(*Entry) bool) (bool, error) {
+func (ar answerReader) yieldPage(
+	ctx context.Context, s *provenState, records []tlog.Record, left *uint64, yield func(*Entry) bool,
+) (bool, error) {
 	q := s.answer.Question
 	listRun := func(run []tlog.Record) iter.Seq2[*Entry, error] {
 		o := EntriesOptions{From: run[0].Seq, Prefix: string(q.Start), Limit: uint64(len(run)), KeysOnly: !q.Values}
-		return ap.values.checkedList(ctx, via, run, q.Values, via.withMinEntries(s.Size).listEntries(ctx, o))
+		return ar.values.checkedList(ctx, ar.via, run, q.Values, ar.via.withMinEntries(s.Size).listEntries(ctx, o))
 	}
 	for e, err := range s.entriesOf(records, q.Values, q.Kind == stateproof.AskChanges, listRun) {
 		if err != nil {

@@ -28,7 +28,9 @@ type feedProver struct {
 }
 
 // provenRun returns the records of all entries from seq from on, but not beyond to, which under covers.
-func (fp *feedProver) provenRun(ctx context.Context, via sender, under tlog.Checkpoint, from, to uint64) (run recordRun, err error) {
+func (fp *feedProver) provenRun(
+	ctx context.Context, via sender, under tlog.Checkpoint, from, to uint64,
+) (run recordRun, err error) {
 	run = recordRun{next: min(to, from+maxRun), proven: using(entryBundles).proven(0, under)}
 	run.records, err = fp.records.provenRecords(ctx, via, under, from, run.next)
 	return run, err
@@ -144,7 +146,7 @@ func (f *feedChecker) load(ctx context.Context, size uint64) error {
 	return f.prover.chooser.plan(f.via, read, atNewest).run(ctx, func(choice proofChoice) (err error) {
 		var run recordRun
 		if choice.proof == signedAnswer {
-			run, err = f.prover.answers.runOf(ctx, f.via, choice, changesOf(string(f.prefix), f.next), size)
+			run, err = f.prover.answers.reader(f.via, choice).runOf(ctx, changesOf(string(f.prefix), f.next), size)
 		} else {
 			run, err = f.readBundles(ctx, size)
 		}
@@ -199,7 +201,7 @@ func (fp *feedProver) listEntries(ctx context.Context, via sender, o EntriesOpti
 	}
 	return fp.chooser.plan(via, o.readKind(), atNewest).run(ctx, func(choice proofChoice) error {
 		if choice.proof == signedAnswer {
-			return fp.answers.listChanges(ctx, via, choice, o, yield)
+			return fp.answers.reader(via, choice).listChanges(ctx, o, yield)
 		}
 		return fp.listAndCheck(ctx, via, o, yield)
 	})
@@ -231,8 +233,17 @@ func (fp *feedProver) listAndCheck(ctx context.Context, via sender, o EntriesOpt
 	if err := fp.age.checkAge(ctx, via, begun); err != nil {
 		return err
 	}
-	feed := feedChecker{prover: fp, via: via, prefix: []byte(o.Prefix), values: !o.KeysOnly, rows: o.IndexRows || o.Prefix == "",
-		stored: o.Stored, next: o.From, under: begun, readsAhead: o.ReadAhead}
+	feed := feedChecker{
+		prover:     fp,
+		via:        via,
+		prefix:     []byte(o.Prefix),
+		values:     !o.KeysOnly,
+		rows:       o.IndexRows || o.Prefix == "",
+		stored:     o.Stored,
+		next:       o.From,
+		under:      begun,
+		readsAhead: o.ReadAhead,
+	}
 	defer func() { feed.ahead.stop() }()
 	if o.Limit > 0 && o.Prefix == "" {
 		feed.end = o.From + o.Limit

@@ -85,8 +85,17 @@ func (kp *keyProver) getIncluded(ctx context.Context, via sender, choice proofCh
 
 // proveIncluded proves that read is in the ledger, and that it can be the result of r. own is the
 // client's last write of the key before the read.
-func (kp *keyProver) proveIncluded(ctx context.Context, via sender, r keyRead, read *Value, own ownVersion) (*Evidence, error) {
-	claim := Claim{Key: r.key, Seq: &read.Seq, Value: read.Data, HasValue: read.toContent().HasValue, Subject: read.Subject, Salt: read.Salt}
+func (kp *keyProver) proveIncluded(
+	ctx context.Context, via sender, r keyRead, read *Value, own ownVersion,
+) (*Evidence, error) {
+	claim := Claim{
+		Key:      r.key,
+		Seq:      &read.Seq,
+		Value:    read.Data,
+		HasValue: read.toContent().HasValue,
+		Subject:  read.Subject,
+		Salt:     read.Salt,
+	}
 	e, err := kp.inclusion.proveClaim(ctx, via, claim, r.Consistency)
 	if err != nil {
 		return nil, err
@@ -109,7 +118,9 @@ func (kp *keyProver) proveIncluded(ctx context.Context, via sender, r keyRead, r
 }
 
 // getCurrent proves which version r selects. The server supplies only its value.
-func (kp *keyProver) getCurrent(ctx context.Context, via sender, plan *proofPlan, choice proofChoice, r keyRead) (*Value, error) {
+func (kp *keyProver) getCurrent(
+	ctx context.Context, via sender, plan *proofPlan, choice proofChoice, r keyRead,
+) (*Value, error) {
 	s, err := kp.selectWith(ctx, via, plan, choice, r)
 	if err != nil {
 		return nil, err
@@ -136,7 +147,9 @@ type selection struct {
 
 // proveSelected proves which version of a key sel selects, or that there is none. It never settles for
 // inclusion, and asks for no value.
-func (kp *keyProver) proveSelected(ctx context.Context, via sender, key string, sel Selector, consistency Consistency) (s *selection, _ error) {
+func (kp *keyProver) proveSelected(
+	ctx context.Context, via sender, key string, sel Selector, consistency Consistency,
+) (s *selection, _ error) {
 	r := keyRead{key: key, version: sel, valueOptions: valueOptions{Consistency: consistency}}
 	at := sel.point()
 	if at == atVersion {
@@ -151,7 +164,9 @@ func (kp *keyProver) proveSelected(ctx context.Context, via sender, key string, 
 }
 
 // selectWith proves which version r selects, with any proof but that of inclusion.
-func (kp *keyProver) selectWith(ctx context.Context, via sender, plan *proofPlan, choice proofChoice, r keyRead) (*selection, error) {
+func (kp *keyProver) selectWith(
+	ctx context.Context, via sender, plan *proofPlan, choice proofChoice, r keyRead,
+) (*selection, error) {
 	own := kp.own.versionOf(r.key)
 	var s *selection
 	err := kp.age.retryIfOutdated(func() (err error) {
@@ -186,7 +201,7 @@ func (kp *keyProver) selectByTime(ctx context.Context, via sender, choice proofC
 		ByTime: true,
 		Time:   r.version.time.UnixMicro(),
 	}
-	s, err := kp.binary.answers.ask(ctx, via, choice, q, r.Consistency)
+	s, err := kp.binary.answers.reader(via, choice).ask(ctx, q, r.Consistency)
 	if err != nil {
 		return nil, err
 	}
@@ -196,7 +211,9 @@ func (kp *keyProver) selectByTime(ctx context.Context, via sender, choice proofC
 
 // selectFromBinary returns the newest version up to the seq that r names, if any, from a signed answer
 // or a state proof.
-func (kp *keyProver) selectFromBinary(ctx context.Context, via sender, choice proofChoice, r keyRead) (*selection, error) {
+func (kp *keyProver) selectFromBinary(
+	ctx context.Context, via sender, choice proofChoice, r keyRead,
+) (*selection, error) {
 	request := stateproof.Request{Values: r.wantsValue, AsOf: r.upTo().before()}
 	found, err := kp.binary.selectKeys(ctx, via, choice, []string{r.key}, request, r.Consistency)
 	if err != nil {
@@ -226,7 +243,9 @@ func (kp *keyProver) selectLatest(ctx context.Context, via sender, choice proofC
 }
 
 // selectFromHistory returns the first version of the key's history, up to the point that r names.
-func (kp *keyProver) selectFromHistory(ctx context.Context, via sender, plan *proofPlan, choice proofChoice, r keyRead) (*selection, error) {
+func (kp *keyProver) selectFromHistory(
+	ctx context.Context, via sender, plan *proofPlan, choice proofChoice, r keyRead,
+) (*selection, error) {
 	w := kp.newVersionWalk(via, plan, r.key, 1)
 	w.sel = r.upTo()
 	w.consistency = r.Consistency

@@ -12,7 +12,9 @@ import (
 
 // history implements History for a client with verifier keys. The versions come from proofs, and the
 // server's list supplies only their values.
-func (kp *keyProver) history(ctx context.Context, via sender, key string, o HistoryOptions, yield func(*Entry) bool) error {
+func (kp *keyProver) history(
+	ctx context.Context, via sender, key string, o HistoryOptions, yield func(*Entry) bool,
+) error {
 	via, err := kp.checkpoints.startBoundedRead(ctx, via, o.Consistency)
 	if err != nil {
 		return err
@@ -22,13 +24,17 @@ func (kp *keyProver) history(ctx context.Context, via sender, key string, o Hist
 }
 
 // completeHistory is like history for a linearizable read, but never settles for inclusion.
-func (kp *keyProver) completeHistory(ctx context.Context, via sender, key string, o HistoryOptions, yield func(*Entry) bool) error {
+func (kp *keyProver) completeHistory(
+	ctx context.Context, via sender, key string, o HistoryOptions, yield func(*Entry) bool,
+) error {
 	return kp.listVersions(ctx, via, kp.chooser.plan(via, readHistory, o.point()), key, o, yield)
 }
 
 func (o *HistoryOptions) point() readPoint { return pointOf(o.Before, time.Time{}) }
 
-func (kp *keyProver) listVersions(ctx context.Context, via sender, plan *proofPlan, key string, o HistoryOptions, yield func(*Entry) bool) error {
+func (kp *keyProver) listVersions(
+	ctx context.Context, via sender, plan *proofPlan, key string, o HistoryOptions, yield func(*Entry) bool,
+) error {
 	return plan.run(ctx, func(choice proofChoice) error {
 		if choice.proof == inclusionProof {
 			return kp.listIncludedVersions(ctx, via, choice, key, o, yield)
@@ -38,8 +44,10 @@ func (kp *keyProver) listVersions(ctx context.Context, via sender, plan *proofPl
 }
 
 // listAllVersions yields the versions, and proves that none is omitted.
-func (kp *keyProver) listAllVersions(ctx context.Context, via sender, plan *proofPlan, choice proofChoice, key string,
-	o HistoryOptions, yield func(*Entry) bool) error {
+func (kp *keyProver) listAllVersions(
+	ctx context.Context, via sender, plan *proofPlan, choice proofChoice, key string, o HistoryOptions,
+	yield func(*Entry) bool,
+) error {
 	w := kp.newVersionWalk(via, plan, key, cmp.Or(o.PageSize, defaultPageSize))
 	w.consistency = o.Consistency
 	w.values = o.Values
@@ -79,7 +87,10 @@ func (kp *keyProver) checkWritten(ctx context.Context, via sender, key string, c
 }
 
 // yieldVersions yields records, and then the remaining versions of the walk.
-func (kp *keyProver) yieldVersions(ctx context.Context, via sender, w *versionWalk, records []tlog.Record, o HistoryOptions, yield func(*Entry) bool) (err error) {
+func (kp *keyProver) yieldVersions(
+	ctx context.Context, via sender, w *versionWalk, records []tlog.Record, o HistoryOptions,
+	yield func(*Entry) bool,
+) (err error) {
 	list := func(records []tlog.Record) iter.Seq2[*Entry, error] {
 		return listOf(func(yield func(*Entry) bool) error { return kp.versionsOf(ctx, via, records, o, yield) })
 	}
@@ -109,12 +120,19 @@ func (kp *keyProver) yieldVersions(ctx context.Context, via sender, w *versionWa
 }
 
 // versionsOf yields the entries of records, which are consecutive versions of a key.
-func (kp *keyProver) versionsOf(ctx context.Context, via sender, records []tlog.Record, o HistoryOptions, yield func(*Entry) bool) error {
+func (kp *keyProver) versionsOf(
+	ctx context.Context, via sender, records []tlog.Record, o HistoryOptions, yield func(*Entry) bool,
+) error {
 	if !needsList(records, o.Values) {
 		yieldRecords(records, yield)
 		return nil
 	}
-	list := HistoryOptions{Before: new(records[0].Seq + 1), Limit: uint64(len(records)), PageSize: o.PageSize, Values: o.Values}
+	list := HistoryOptions{
+		Before:   new(records[0].Seq + 1),
+		Limit:    uint64(len(records)),
+		PageSize: o.PageSize,
+		Values:   o.Values,
+	}
 	if via.local == nil {
 		list.Consistency = o.Consistency
 	}
@@ -141,8 +159,9 @@ func (kp *keyProver) versionsOf(ctx context.Context, via sender, records []tlog.
 }
 
 // listIncludedVersions proves the inclusion of each version that the server lists, and yields it.
-func (kp *keyProver) listIncludedVersions(ctx context.Context, via sender, choice proofChoice, key string,
-	o HistoryOptions, yield func(*Entry) bool) error {
+func (kp *keyProver) listIncludedVersions(
+	ctx context.Context, via sender, choice proofChoice, key string, o HistoryOptions, yield func(*Entry) bool,
+) error {
 	hasListed := false
 	for e, err := range via.listHistory(ctx, key, o) {
 		if isNotFound(err) && !hasListed {
@@ -166,8 +185,9 @@ func (kp *keyProver) listIncludedVersions(ctx context.Context, via sender, choic
 }
 
 // proveListedVersion proves the inclusion of a listed version. Only the first one must be recent.
-func (kp *keyProver) proveListedVersion(ctx context.Context, via sender, choice proofChoice, key string, e *Entry,
-	o HistoryOptions, isFirst bool) error {
+func (kp *keyProver) proveListedVersion(
+	ctx context.Context, via sender, choice proofChoice, key string, e *Entry, o HistoryOptions, isFirst bool,
+) error {
 	var evidence *Evidence
 	err := kp.age.retryIfOutdated(func() (err error) {
 		evidence, err = kp.inclusion.proveClaim(ctx, via, Claim{Key: key, Seq: &e.Seq}, o.Consistency)

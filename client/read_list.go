@@ -26,8 +26,17 @@ func listOf(walk func(yield func(*Entry) bool) error) iter.Seq2[*Entry, error] {
 // entryOf converts a record to an Entry without its value.
 func entryOf(r *tlog.Record) *Entry {
 	contentType, subjectID := verify.DescribeValue(r)
-	return &Entry{Seq: r.Seq, Time: time.UnixMicro(r.Time).UTC(), Op: Op(r.Op.String()), Key: string(r.Key), Size: r.ValueSize,
-		ContentType: contentType, Principal: r.Principal, LeafHash: r.LeafHash(), SubjectID: subjectID}
+	return &Entry{
+		Seq:         r.Seq,
+		Time:        time.UnixMicro(r.Time).UTC(),
+		Op:          Op(r.Op.String()),
+		Key:         string(r.Key),
+		Size:        r.ValueSize,
+		ContentType: contentType,
+		Principal:   r.Principal,
+		LeafHash:    r.LeafHash(),
+		SubjectID:   subjectID,
+	}
 }
 
 // needsList reports whether the entries of records must be listed by the server. A record has no
@@ -47,7 +56,9 @@ func yieldRecords(records []tlog.Record, yield func(*Entry) bool) {
 
 // checkedList yields the entries of proven records. If the records do not suffice, it reads list, which
 // must be limited to that many entries.
-func (vc *valueChecker) checkedList(ctx context.Context, via sender, records []tlog.Record, values bool, list iter.Seq2[*Entry, error]) iter.Seq2[*Entry, error] {
+func (vc *valueChecker) checkedList(
+	ctx context.Context, via sender, records []tlog.Record, values bool, list iter.Seq2[*Entry, error],
+) iter.Seq2[*Entry, error] {
 	return listOf(func(yield func(*Entry) bool) error {
 		if !needsList(records, values) {
 			yieldRecords(records, yield)

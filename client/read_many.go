@@ -52,8 +52,10 @@ func (kp *keyProver) getMany(ctx context.Context, via sender, keys []string, o G
 
 // getTogether returns the live values of keys in the state that r selects, from one signed answer or state
 // proof. It reads the values that the proof omits.
-func (kp *keyProver) getTogether(ctx context.Context, via sender, choice proofChoice, keys []string,
-	r stateproof.Request, consistency Consistency) (*Values, error) {
+func (kp *keyProver) getTogether(
+	ctx context.Context, via sender, choice proofChoice, keys []string, r stateproof.Request,
+	consistency Consistency,
+) (*Values, error) {
 	r.Values = true
 	found, err := kp.binary.selectKeys(ctx, via, choice, keys, r, consistency)
 	if err != nil {
@@ -147,7 +149,9 @@ func (kp *keyProver) pinRecentState(ctx context.Context, via sender, consistency
 
 // getEach proves the live version of each key among the first size entries, which the pin must
 // cover. If a key has no live version, its element is nil. o.Version is ignored.
-func (kp *keyProver) getEach(ctx context.Context, via sender, keys []string, size uint64, o GetOptions) ([]*Value, error) {
+func (kp *keyProver) getEach(
+	ctx context.Context, via sender, keys []string, size uint64, o GetOptions,
+) ([]*Value, error) {
 	values := make([]*Value, len(keys))
 	if size == 0 {
 		return values, nil

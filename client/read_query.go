@@ -24,7 +24,9 @@ type indexProver struct {
 }
 
 // query implements Query, without its filters, for a client with verifier keys.
-func (ip *indexProver) query(ctx context.Context, via sender, name string, o QueryOptions, yield func(*Entry) bool) error {
+func (ip *indexProver) query(
+	ctx context.Context, via sender, name string, o QueryOptions, yield func(*Entry) bool,
+) error {
 	via, err := ip.checkpoints.startBoundedRead(ctx, via, o.Consistency)
 	if err != nil {
 		return err
@@ -36,7 +38,7 @@ func (ip *indexProver) query(ctx context.Context, via sender, name string, o Que
 	}
 	return ip.chooser.plan(via, readQuery, at).run(ctx, func(choice proofChoice) error {
 		if choice.proof == signedAnswer {
-			return ip.answers.query(ctx, via, choice, name, &o, yield)
+			return ip.answers.reader(via, choice).query(ctx, name, &o, yield)
 		}
 		p := &queryProver{indexProver: ip, via: via, plan: ip.chooser.plan(via, readQueryPage, at)}
 		return p.list(ctx, name, &o, yield)

@@ -38,7 +38,7 @@ func (rp *rangeProver) list(ctx context.Context, via sender, o RangeOptions, yie
 			return rp.listFromSegments(ctx, via, o, yield)
 		}
 		// A first answer turns the time into a seq, which all pages then share.
-		size, err := rp.answers.sizeAt(ctx, via, choice, o.AsOfTime, o.Consistency)
+		size, err := rp.answers.reader(via, choice).sizeAt(ctx, o.AsOfTime, o.Consistency)
 		if err != nil || size == 0 {
 			return err
 		}
@@ -54,8 +54,9 @@ type rangePage struct {
 }
 
 // provePage chooses the proof of a page, and fetches it unless it is a segment proof.
-func (rp *rangeProver) provePage(ctx context.Context, via sender, plan *proofPlan, r *stateproof.Request,
-	consistency Consistency) (page rangePage, err error) {
+func (rp *rangeProver) provePage(
+	ctx context.Context, via sender, plan *proofPlan, r *stateproof.Request, consistency Consistency,
+) (page rangePage, err error) {
 	err = plan.run(ctx, func(choice proofChoice) (err error) {
 		page.choice = choice
 		if choice.isBinary() {
@@ -136,8 +137,10 @@ func (o *RangeOptions) requestFor(page stateproof.Range) *stateproof.Request {
 }
 
 // yieldPage yields the entries of the live records that s proves. It reports whether the caller wants more.
-func (rp *rangeProver) yieldPage(ctx context.Context, via sender, s *provenState, live []tlog.Record, o *RangeOptions,
-	yield func(*Entry) bool) (wantsMore bool, _ error) {
+func (rp *rangeProver) yieldPage(
+	ctx context.Context, via sender, s *provenState, live []tlog.Record, o *RangeOptions,
+	yield func(*Entry) bool,
+) (wantsMore bool, _ error) {
 	listRun := func(run []tlog.Record) iter.Seq2[*Entry, error] {
 		return rp.entriesOf(ctx, via, run, s.Size, !o.KeysOnly)
 	}
@@ -155,7 +158,9 @@ func (rp *rangeProver) yieldPage(ctx context.Context, via sender, s *provenState
 
 // entriesOf lists the entries that correspond to live. live holds the proven live records of a
 // range, as of the first asOf entries.
-func (rp *rangeProver) entriesOf(ctx context.Context, via sender, live []tlog.Record, asOf uint64, values bool) iter.Seq2[*Entry, error] {
+func (rp *rangeProver) entriesOf(
+	ctx context.Context, via sender, live []tlog.Record, asOf uint64, values bool,
+) iter.Seq2[*Entry, error] {
 	list := RangeOptions{AsOfSeq: new(asOf - 1), Limit: uint64(len(live)), KeysOnly: !values}
 	if len(live) > 0 {
 		list.Start = string(live[0].Key)

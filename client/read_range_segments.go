@@ -9,7 +9,9 @@ import (
 )
 
 // listFromSegments yields the entries of a range, from segment proofs.
-func (rp *rangeProver) listFromSegments(ctx context.Context, via sender, o RangeOptions, yield func(*Entry) bool) error {
+func (rp *rangeProver) listFromSegments(
+	ctx context.Context, via sender, o RangeOptions, yield func(*Entry) bool,
+) error {
 	proof := CompleteOptions{Prefix: o.Prefix, Start: o.Start, End: o.End, PageSize: o.PageSize, AsOfSeq: o.AsOfSeq,
 		Consistency: o.Consistency}
 	if o.Reverse || !o.AsOfTime.IsZero() {
@@ -28,7 +30,9 @@ func (rp *rangeProver) listFromSegments(ctx context.Context, via sender, o Range
 
 // provenSize returns the ledger size as of which a range is proven. If the time asOf is not zero,
 // only entries at or before that time count. It returns 0 if the range cannot contain any key.
-func (rp *rangeProver) provenSize(ctx context.Context, via sender, proof CompleteOptions, asOf time.Time) (uint64, error) {
+func (rp *rangeProver) provenSize(
+	ctx context.Context, via sender, proof CompleteOptions, asOf time.Time,
+) (uint64, error) {
 	proof.PageSize = 1
 	for p, err := range rp.segments.proveRange(ctx, via, proof) {
 		switch {
@@ -45,7 +49,9 @@ func (rp *rangeProver) provenSize(ctx context.Context, via sender, proof Complet
 
 // provenForward reads the keys of a range from its proofs, and their values from a list as of the
 // same entries.
-func (rp *rangeProver) provenForward(ctx context.Context, via sender, o *RangeOptions, proof CompleteOptions, yield func(*Entry) bool) error {
+func (rp *rangeProver) provenForward(
+	ctx context.Context, via sender, o *RangeOptions, proof CompleteOptions, yield func(*Entry) bool,
+) error {
 	count := uint64(0)
 	for p, err := range rp.segments.proveRange(ctx, via, proof) {
 		if err != nil {
@@ -85,7 +91,9 @@ const maxBackwardBytes = 16 << 20
 // provenBackward lists a range as of proof.AsOfSeq in descending order. Range proofs only run
 // forward, so it reads a page of the unverified list, proves the keys that the page spans, and
 // compares the two.
-func (rp *rangeProver) provenBackward(ctx context.Context, via sender, o *RangeOptions, proof CompleteOptions, yield func(*Entry) bool) error {
+func (rp *rangeProver) provenBackward(
+	ctx context.Context, via sender, o *RangeOptions, proof CompleteOptions, yield func(*Entry) bool,
+) error {
 	list := RangeOptions{Prefix: o.Prefix, Start: o.Start, End: o.End, AsOfSeq: proof.AsOfSeq, Limit: o.Limit,
 		PageSize: o.PageSize, Reverse: true, KeysOnly: o.KeysOnly}
 	var page []*Entry
@@ -112,8 +120,10 @@ func (rp *rangeProver) provenBackward(ctx context.Context, via sender, o *RangeO
 
 // yieldBackward verifies that page holds exactly the live keys of a range, in descending order, and
 // then yields them. It reports whether the caller wants more.
-func (rp *rangeProver) yieldBackward(ctx context.Context, via sender, page []*Entry, proof CompleteOptions, values bool,
-	yield func(*Entry) bool) (more bool, _ error) {
+func (rp *rangeProver) yieldBackward(
+	ctx context.Context, via sender, page []*Entry, proof CompleteOptions, values bool,
+	yield func(*Entry) bool,
+) (more bool, _ error) {
 	left := page
 	for p, err := range rp.segments.proveRange(ctx, via, proof) {
 		if err != nil {

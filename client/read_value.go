@@ -98,8 +98,18 @@ func valueOf(r *tlog.Record, c content, proven Proven) *Value {
 		c.Value = []byte{}
 	}
 	contentType, subjectID := verify.DescribeValue(r)
-	return &Value{Data: c.Value, Seq: r.Seq, Time: time.UnixMicro(r.Time).UTC(), ContentType: cmp.Or(contentType, anyBytes),
-		Principal: r.Principal, Proven: proven, Subject: c.Subject, SubjectID: subjectID, Salt: c.Salt, Erased: c.Erased}
+	return &Value{
+		Data:        c.Value,
+		Seq:         r.Seq,
+		Time:        time.UnixMicro(r.Time).UTC(),
+		ContentType: cmp.Or(contentType, anyBytes),
+		Principal:   r.Principal,
+		Proven:      proven,
+		Subject:     c.Subject,
+		SubjectID:   subjectID,
+		Salt:        c.Salt,
+		Erased:      c.Erased,
+	}
 }
 
 // withKeyStateOf marks v as lacking its key, if read does.

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -65,7 +64,12 @@ func newRequestedOp(op *BatchOp) requestedOp {
 		r.Op, r.ContentType = tlog.OpPut, string([]rune(op.ContentType))
 		r.ValueSize, r.ValueHash = uint64(len(op.Value)), sha256.Sum256(op.Value)
 	}
-	return requestedOp{record: r, condition: op.If, subject: op.Subject, canInherit: op.Op == OpPut && op.Subject == "" && !op.NoSubject}
+	return requestedOp{
+		record:     r,
+		condition:  op.If,
+		subject:    op.Subject,
+		canInherit: op.Op == OpPut && op.Subject == "" && !op.NoSubject,
+	}
 }
 
 // appendRecord appends the record of this operation, written as entry seq, to dst.
@@ -106,7 +110,9 @@ func (wc *writeChecker) checkReceipt(ctx context.Context, w pendingWrite, op *re
 
 // checkNew checks that the entries of ops, starting at seq first, can be the result of w. It
 // reports whether they were known to exist before w was sent.
-func (wc *writeChecker) checkNew(ctx context.Context, w pendingWrite, ops []requestedOp, first uint64) (repeated bool, err error) {
+func (wc *writeChecker) checkNew(
+	ctx context.Context, w pendingWrite, ops []requestedOp, first uint64,
+) (repeated bool, err error) {
 	if first+uint64(len(ops)) < first {
 		return false, invalidProof("record", "invalid seq %d", first)
 	}
@@ -159,7 +165,9 @@ func (c *Client) writeOne(ctx context.Context, r *call, request BatchOp, callers
 
 // writeOne sends a put or delete. A client with verifier keys checks the receipt. If that fails, the
 // outcome is unknown, because only the server claims that the write was applied.
-func (wc *writeChecker) writeOne(ctx context.Context, attempts *writeCall, r *call, request BatchOp, prove bool) (out Receipt, err error) {
+func (wc *writeChecker) writeOne(
+	ctx context.Context, attempts *writeCall, r *call, request BatchOp, prove bool,
+) (out Receipt, err error) {
 	r.wantsPortable = prove
 	if !wc.checkpoints.verifiesReads() {
 		sent := attempts.send(ctx, *r, request.Key, !prove)
@@ -186,15 +194,7 @@ func (wc *writeChecker) writeOne(ctx context.Context, attempts *writeCall, r *ca
 		}
 	}
 	ops[0].isInherited = ops[0].canInherit && out.Encrypted
-	if _, err = wc.proveStored(ctx, proofs, appendedFrom(out.Seq, ops), false); err == nil {
-		err = wc.checkReceipt(ctx, w, &ops[0], &out)
-	}
-	if err == nil && out.Proof != "" {
-		if err = wc.proveReceipt(ctx, &ops[0], &out, proofs); err != nil {
-			wc.own.forgetReceipt(out.Seq, out.Repeated)
-		}
-	}
-	if err != nil {
+	if err := wc.checkWrite(ctx, w, ops, &out, proofs); err != nil {
 		return Receipt{}, wc.own.unknownOutcome(w, proofRequestError("proving the write", err))
 	}
 	if prove && out.Proof == "" && out.Unproven == "" {
@@ -202,6 +202,26 @@ func (wc *writeChecker) writeOne(ctx context.Context, attempts *writeCall, r *ca
 	}
 	wc.own.recordWrite(ops, out.Seq, out.Time)
 	return out, nil
+}
+
+// checkWrite checks the receipt of a put or delete, which is the only element of ops, and any proof in it.
+func (wc *writeChecker) checkWrite(
+	ctx context.Context, w pendingWrite, ops []requestedOp, out *Receipt, proofs *writeProofs,
+) error {
+	if _, err := wc.proveStored(ctx, proofs, appendedFrom(out.Seq, ops), false); err != nil {
+		return err
+	}
+	if err := wc.checkReceipt(ctx, w, &ops[0], out); err != nil {
+		return err
+	}
+	if out.Proof == "" {
+		return nil
+	}
+	if err := wc.proveReceipt(ctx, &ops[0], out, proofs); err != nil {
+		wc.own.forgetReceipt(out.Seq, out.Repeated)
+		return err
+	}
+	return nil
 }
 
 // proveReceipt verifies the proof in a receipt that matches op.
@@ -241,104 +261,34 @@ func (wc *writeChecker) proveReceipt(ctx context.Context, op *requestedOp, out *
 	return err
 }
 
-// proveConditions proves that the conditions of ops held when their entries were appended at seq
-// first. A record does not contain its condition, so a proxy could otherwise remove it unnoticed.
-// The same holds for the amount of an add. proofs must be verified.
-func (wc *writeChecker) proveConditions(ctx context.Context, ops []requestedOp, first uint64, under tlog.Checkpoint, proofs *writeProofs) (_ Proven, err error) {
-	proven := using(inclusionProof).proven(0, under)
-	if wc.planConditions().settlesForInclusion() {
-		return proven, nil
-	}
-	if proven.Signed, err = wc.proveRangeChecks(ctx, ops, first); err != nil {
-		return proven, err
-	}
-	before := proofs.selectBefore(dependentKeys(ops), first)
-	if before == nil {
-		if before, err = wc.proveDependentKeys(ctx, ops, first); err != nil {
-			return proven, err
-		}
-	}
-	for i := range ops {
-		op := &ops[i]
-		if op.condition == (Condition{}) && op.add == nil {
-			continue
-		}
-		if !op.dependsOnKey() {
-			proven.Guarantee, proven.AsOf = Current, first
-			continue
-		}
-		s := &selection{}
-		if len(before) > 0 {
-			s, before = &before[0], before[1:]
-		} else if first > 0 {
-			if s, err = wc.versions.proveSelected(ctx, wc.via, string(op.record.Key), AsOfSeq(first-1), Consistency{}); err != nil {
-				return using(inclusionProof).proven(0, under), err
-			}
-		}
-		if holds := op.condition.holds(s.record); !holds && op.isCheck {
-			return proven, invalidProof("record", "the batch was accepted although check %d did not hold", i)
-		} else if !holds {
-			return proven, invalidProof("record", "entry %d was appended although its condition did not hold", first+uint64(len(withoutChecks(ops[:i]))))
-		}
-		if op.add.readsLedger() {
-			if err := wc.proveSum(ctx, op.add, s.record); err != nil {
-				return proven, err
-			}
-		}
-		proven.Guarantee, proven.AsOf, proven.Signed = Current, first, proven.Signed || s.proven.Signed
-	}
-	return proven, nil
-}
-
-// dependsOnKey reports whether the outcome of op depends on its key's newest version before the batch.
-func (op *requestedOp) dependsOnKey() bool {
-	return (op.condition != (Condition{}) && !op.isRangeCheck()) || op.add.readsLedger()
-}
-
-// dependentKeys returns the key of each operation that depends on it.
-func dependentKeys(ops []requestedOp) (keys []string) {
-	for i := range ops {
-		if ops[i].dependsOnKey() {
-			keys = append(keys, string(ops[i].record.Key))
-		}
-	}
-	return keys
-}
-
-// proveDependentKeys proves the dependentKeys of ops among the first size entries, in one request.
-// It returns nothing if each key needs a proof of its own.
-func (wc *writeChecker) proveDependentKeys(ctx context.Context, ops []requestedOp, size uint64) ([]selection, error) {
-	keys := dependentKeys(ops)
-	if len(keys) < 2 || size == 0 {
-		return nil, nil
-	}
-	var found keySelection
-	err := wc.planConditions().run(ctx, func(choice proofChoice) (err error) {
-		if choice.isBinary() {
-			found, err = wc.binary.selectKeys(ctx, wc.via, choice, keys, stateproof.Request{AsOf: size}, Consistency{})
-		}
-		return err
-	})
-	return found.selections, err
-}
-
 // proveBatch proves that the entries from r.FirstSeq are those of the requested writes. Without all, it
 // proves only those with a subject.
-func (wc *writeChecker) proveBatch(ctx context.Context, w pendingWrite, requested []requestedOp, r *BatchReceipt, proofs batchProofs, all bool) error {
+func (wc *writeChecker) proveBatch(
+	ctx context.Context, w pendingWrite, requested []requestedOp, r *BatchReceipt, proofs batchProofs,
+	all bool,
+) error {
 	ops := appendedFrom(r.FirstSeq, requested)
 	under, err := wc.proveStored(ctx, proofs.writeProofs, ops, all)
-	isCommitted := false
-	if all && err == nil {
-		isCommitted, err = acceptCommitments(ops, inHeader(w.idempotencyKey))
+	if err != nil || !all {
+		return err
 	}
-	for i := 0; all && i < len(ops) && err == nil; i++ {
-		err = errors.Join(ops[i].checkStored(r.Time), wc.own.checkPrincipal(ops[i].stored.Principal, !r.Repeated))
+	isCommitted, err := acceptCommitments(ops, inHeader(w.idempotencyKey))
+	if err != nil {
+		return err
 	}
-	if all && err == nil {
-		hasAdds := r.Balances != ""
-		// A ledger that can commit has appended any other balance for an earlier request.
-		r.Committed, r.Repeated = hasAdds && isCommitted, r.Repeated || (!isCommitted && !proofs.cannotCommit)
-		r.Proven, err = wc.proveConditions(ctx, requested, r.FirstSeq, under, proofs.writeProofs)
+	for _, op := range ops {
+		recordErr := op.checkStored(r.Time)
+		principalErr := wc.own.checkPrincipal(op.stored.Principal, !r.Repeated)
+		if err := errors.Join(recordErr, principalErr); err != nil {
+			return err
+		}
 	}
+	hasAdds := r.Balances != ""
+	r.Committed = hasAdds && isCommitted
+	if !isCommitted && !proofs.cannotCommit {
+		// A ledger that can commit has appended such a balance for an earlier request.
+		r.Repeated = true
+	}
+	r.Proven, err = wc.proveConditions(ctx, requested, r.FirstSeq, under, proofs.writeProofs)
 	return err
 }

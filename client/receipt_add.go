@@ -146,7 +146,9 @@ func isAboutBalance(err error) bool {
 
 // justifyAddRejection reports whether the ledger rejects the add with the code of e if the key's
 // newest version before the batch is r. If so, it replaces the claims of e with the proven ones.
-func (wc *writeChecker) justifyAddRejection(ctx context.Context, e *Error, a *requestedAdd, r *tlog.Record) (bool, error) {
+func (wc *writeChecker) justifyAddRejection(
+	ctx context.Context, e *Error, a *requestedAdd, r *tlog.Record,
+) (bool, error) {
 	x, err := wc.proveOperand(ctx, r, e.Balance)
 	if err != nil {
 		return false, err

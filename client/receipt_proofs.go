@@ -159,7 +159,9 @@ const maxIncludedBytes = 4 << 20
 // proveStored sets the stored record of each put with a subject, or with all of each operation. It proves
 // that those puts were stored encrypted, with the requested value and subject. It returns a checkpoint
 // that covers the records, and modifies the slice.
-func (wc *writeChecker) proveStored(ctx context.Context, p *writeProofs, ops []appendedOp, all bool) (under tlog.Checkpoint, err error) {
+func (wc *writeChecker) proveStored(
+	ctx context.Context, p *writeProofs, ops []appendedOp, all bool,
+) (under tlog.Checkpoint, err error) {
 	if err := wc.verifyAttached(ctx, p); err != nil {
 		return under, err
 	}

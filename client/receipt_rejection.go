@@ -48,7 +48,9 @@ var errRejectionOutdated = errors.New("the server rejected the write, but the ke
 // justify the rejection and the write is repeatable, it sends the write once more. By then, the
 // first proof has given the client a recent checkpoint. A second rejection must be justified by a
 // state that the key has had since that checkpoint.
-func (wc *writeChecker) sendChecked(ctx context.Context, w pendingWrite, ops []requestedOp, repeatable bool, send func() error) error {
+func (wc *writeChecker) sendChecked(
+	ctx context.Context, w pendingWrite, ops []requestedOp, repeatable bool, send func() error,
+) error {
 	since := max(w.known, 1)
 	if repeatable {
 		since = 0

@@ -56,7 +56,9 @@ func (r writeResult) isRejection() bool {
 // shareWrite sends r, which is a batch or a write of key, together with others if it is eligible and small.
 func (c *Client) shareWrite(ctx context.Context, r *call, key string, isEligible bool) writeResult {
 	size := len(key) + len(r.body) + len(r.key) + len(r.header["Content-Type"])
-	if !isEligible || size > maxSharedValueBytes || !r.isListable() || !c.direct().requiring(r.position).canShare(ctx) || r.checkSendable(ctx) != nil {
+	fitsInList := isEligible && size <= maxSharedValueBytes && r.isListable()
+	// A call that cannot be sent must fail alone, with its own error.
+	if !fitsInList || !c.direct().requiring(r.position).canShare(ctx) || r.checkSendable(ctx) != nil {
 		return c.sendUnlisted(ctx, r)
 	}
 	s := &c.sharing.writes

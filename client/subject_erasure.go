@@ -155,12 +155,18 @@ func (c *Client) ErasureReceipt(ctx context.Context, subjectID string) (*Erasure
 	return r, err
 }
 
-func (vc *valueChecker) fetchErasureReceipt(ctx context.Context, via sender, subjectID string) (*ErasureReceipt, error) {
+func (vc *valueChecker) fetchErasureReceipt(
+	ctx context.Context, via sender, subjectID string,
+) (*ErasureReceipt, error) {
 	id, err := erasure.ParseSubjectID(subjectID)
 	if err != nil {
 		return nil, fmt.Errorf("client: %w", err)
 	}
-	a, err := via.do(ctx, &call{method: http.MethodGet, target: "/v1/proof/erasure/" + id.String(), limit: maxProofBytes})
+	a, err := via.do(ctx, &call{
+		method: http.MethodGet,
+		target: "/v1/proof/erasure/" + id.String(),
+		limit:  maxProofBytes,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -168,7 +174,9 @@ func (vc *valueChecker) fetchErasureReceipt(ctx context.Context, via sender, sub
 }
 
 // acceptErasureReceipt verifies the receipt for a subject, and accepts its checkpoint.
-func (vc *valueChecker) acceptErasureReceipt(ctx context.Context, via sender, data []byte, subjectID string) (*ErasureReceipt, error) {
+func (vc *valueChecker) acceptErasureReceipt(
+	ctx context.Context, via sender, data []byte, subjectID string,
+) (*ErasureReceipt, error) {
 	r, err := checkErasureReceipt(data)
 	if err != nil {
 		return nil, err

@@ -146,7 +146,8 @@ func (ac *ageChecker) proveLastTime(ctx context.Context, via sender, size uint64
 	}
 	for _, e := range slices.Backward(entries) {
 		if e.Op != OpSegment && e.Seq < size {
-			if _, err = ac.inclusion.proveClaim(ctx, via, Claim{Key: e.Key, Seq: &e.Seq}, Consistency{}); err != nil || ac.hasRecentEntry(size) {
+			_, err := ac.inclusion.proveClaim(ctx, via, Claim{Key: e.Key, Seq: &e.Seq}, Consistency{})
+			if err != nil || ac.hasRecentEntry(size) {
 				return err
 			}
 			break

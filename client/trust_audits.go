@@ -84,6 +84,11 @@ func (c *Client) PublishAudit(ctx context.Context, auditorKey, note string) erro
 
 func (c *Client) postAudit(ctx context.Context, path string, fields map[string]any) (*response, error) {
 	body, _ := json.Marshal(fields) // Strings and numbers always encode.
-	a, err := c.do(ctx, &call{method: http.MethodPost, target: path, body: body, header: map[string]string{"Content-Type": "application/json"}})
+	a, err := c.do(ctx, &call{
+		method: http.MethodPost,
+		target: path,
+		body:   body,
+		header: map[string]string{"Content-Type": "application/json"},
+	})
 	return a, explainOlderNode(err)
 }

@@ -73,7 +73,11 @@ func (ca *checkpointAcceptor) fetchCurrent(ctx context.Context, via sender) (tlo
 
 // fetchCurrentNote returns the note for fetchCurrent, without verifying it.
 func (via sender) fetchCurrentNote(ctx context.Context) (string, error) {
-	a, err := via.do(ctx, &call{method: http.MethodGet, target: "/checkpoint?current=1", limit: tlog.MaxCheckpointBytes})
+	a, err := via.do(ctx, &call{
+		method: http.MethodGet,
+		target: "/checkpoint?current=1",
+		limit:  tlog.MaxCheckpointBytes,
+	})
 	if err != nil {
 		return "", err
 	}

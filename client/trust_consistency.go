@@ -65,7 +65,11 @@ func (via sender) fetchConsistency(ctx context.Context, from, to uint64) ([]merk
 	var q query
 	q.addUint("from", from)
 	q.addUint("to", to)
-	a, err := via.do(ctx, &call{method: http.MethodGet, target: "/v1/proof/consistency" + q.String(), limit: maxProofBytes})
+	a, err := via.do(ctx, &call{
+		method: http.MethodGet,
+		target: "/v1/proof/consistency" + q.String(),
+		limit:  maxProofBytes,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +79,9 @@ func (via sender) fetchConsistency(ctx context.Context, from, to uint64) ([]merk
 // ConsistencyProof fetches the root of the ledger's first from entries, and a proof that those
 // entries are a prefix of the ledger at size to. It requires 0 < from <= to. It does not verify the
 // proof; pass it to merkle.VerifyConsistency with roots that you trust.
-func (c *Client) ConsistencyProof(ctx context.Context, from, to uint64) (root merkle.Hash, proof []merkle.Hash, err error) {
+func (c *Client) ConsistencyProof(
+	ctx context.Context, from, to uint64,
+) (root merkle.Hash, proof []merkle.Hash, err error) {
 	var q query
 	q.addUint("from", from)
 	q.addUint("to", to)

@@ -129,10 +129,13 @@ func (f *stateFile) replace(ctx context.Context, next trust.State) (trust.State,
 // mergePin checks that a stored checkpoint is consistent with the pin, and pins the newer of the
 // two. If the keys have changed, it discards a newer pin that no trusted key has signed. It returns
 // the era in which the pin covers stored.
-func (ca *checkpointAcceptor) mergePin(ctx context.Context, via sender, stored sign.Signed, rekeyed bool) (uint64, error) {
+func (ca *checkpointAcceptor) mergePin(
+	ctx context.Context, via sender, stored sign.Signed, rekeyed bool,
+) (uint64, error) {
 	for {
 		pin, era := ca.history.pinnedNote()
-		if rekeyed && pin.Size > stored.Size && ca.verifiesReads() && ca.checkTrustedSigner(pin.Note, pin.Checkpoint) != nil {
+		mayHaveRetiredSigner := rekeyed && pin.Size > stored.Size && ca.verifiesReads()
+		if mayHaveRetiredSigner && ca.checkTrustedSigner(pin.Note, pin.Checkpoint) != nil {
 			ca.history.reset(stored)
 			continue
 		}

@@ -27,8 +27,12 @@ func (c *Client) FetchKeyChanges(ctx context.Context) ([]string, error) {
 }
 
 func (via sender) fetchKeyChanges(ctx context.Context) ([]string, error) {
-	a, err := via.do(ctx, &call{method: http.MethodGet, target: "/checkpoint/key/changes", limit: maxChanges * 2 * sign.MaxChangeBytes,
-		lastsLong: CodeColdUnavailable})
+	a, err := via.do(ctx, &call{
+		method:    http.MethodGet,
+		target:    "/checkpoint/key/changes",
+		limit:     maxChanges * 2 * sign.MaxChangeBytes,
+		lastsLong: CodeColdUnavailable,
+	})
 	if err != nil {
 		return nil, fmt.Errorf("fetching signing key changes: %w", err)
 	}

@@ -14,7 +14,9 @@ import (
 
 // checkSignature checks that a trusted key has signed a checkpoint and that it meets the policy. If
 // the client has no verifier keys, it returns false and no error.
-func (ca *checkpointAcceptor) checkSignature(ctx context.Context, via sender, note string, seen tlog.Checkpoint) (isSigned bool, _ error) {
+func (ca *checkpointAcceptor) checkSignature(
+	ctx context.Context, via sender, note string, seen tlog.Checkpoint,
+) (isSigned bool, _ error) {
 	if !ca.verifiesReads() {
 		return false, nil
 	}
@@ -44,7 +46,9 @@ func (t *trustedKeys) checkTrustedSigner(note string, seen tlog.Checkpoint) erro
 
 // checkUnknownSigner follows the ledger's key changes, and checks a checkpoint again that only unknown
 // keys have signed. If it is still not trusted, the error says whether an honest ledger can explain that.
-func (ca *checkpointAcceptor) checkUnknownSigner(ctx context.Context, via sender, note string, unsigned *UnsignedError) error {
+func (ca *checkpointAcceptor) checkUnknownSigner(
+	ctx context.Context, via sender, note string, unsigned *UnsignedError,
+) error {
 	seen := unsigned.Checkpoint
 	changes, changesErr := via.fetchKeyChanges(ctx)
 	whyNoNewKey := changesErr
@@ -91,7 +95,9 @@ func (ca *checkpointAcceptor) checkUnknownSigner(ctx context.Context, via sender
 
 // archiveMayPredate reports whether the server presents an archive whose checkpoint may be from
 // before the trusted keys.
-func (ca *checkpointAcceptor) archiveMayPredate(ctx context.Context, via sender, note string, seen tlog.Checkpoint, changes []string) bool {
+func (ca *checkpointAcceptor) archiveMayPredate(
+	ctx context.Context, via sender, note string, seen tlog.Checkpoint, changes []string,
+) bool {
 	if !ca.isArchive {
 		return false
 	}
@@ -109,7 +115,9 @@ var errRetiredSigner = errors.New("the signing key of the response has since bee
 // response in flight. If a retired key has signed the checkpoint, and a larger trusted one extends it,
 // the result is therefore a *RollbackError, after which the read can be repeated. The result is nil if
 // nothing suggests a rotation.
-func (ca *checkpointAcceptor) checkNotOvertaken(ctx context.Context, via sender, note string, seen tlog.Checkpoint) error {
+func (ca *checkpointAcceptor) checkNotOvertaken(
+	ctx context.Context, via sender, note string, seen tlog.Checkpoint,
+) error {
 	isSignedByRetiredKey := openSigned(note, seen, ca.currentKeys().Known()) == nil
 	if !isSignedByRetiredKey {
 		return nil

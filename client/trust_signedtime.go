@@ -39,7 +39,11 @@ func (ca *checkpointAcceptor) startBoundedRead(ctx context.Context, via sender, 
 	want.addTo(&q)
 	began := ca.now()
 	required := ca.times.seen.Load()
-	a, err := via.do(ctx, &call{method: http.MethodGet, target: "/checkpoint" + q.String(), limit: tlog.MaxCheckpointBytes})
+	a, err := via.do(ctx, &call{
+		method: http.MethodGet,
+		target: "/checkpoint" + q.String(),
+		limit:  tlog.MaxCheckpointBytes,
+	})
 	if IsCode(err, CodeNoRoute) && !required {
 		return via, nil
 	}
@@ -83,7 +87,9 @@ const maxAhead = 5 * time.Second
 func (c *Client) RequireSignedTime() { c.checkpoints.times.seen.Store(true) }
 
 // checkTime checks that the ledger has signed a time, and that an accepted checkpoint covers it.
-func (ca *checkpointAcceptor) checkTime(ctx context.Context, via sender, header string, under tlog.Checkpoint) (sign.Time, error) {
+func (ca *checkpointAcceptor) checkTime(
+	ctx context.Context, via sender, header string, under tlog.Checkpoint,
+) (sign.Time, error) {
 	_, era := ca.history.currentPin()
 	if last := ca.times.last.Load(); last != nil && last.header == header && last.era == era && last.Checkpoint.Origin == under.Origin {
 		return last.Time, nil

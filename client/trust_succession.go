@@ -65,7 +65,9 @@ func (t *trustedKeys) checkAcrossOrigins(ctx context.Context, via sender, pin, s
 
 // checkAcrossFailover checks two checkpoints that a failover separates. older and newer are the same
 // two, in the order of their origins.
-func (t *trustedKeys) checkAcrossFailover(ctx context.Context, via sender, pin, seen, older, newer tlog.Checkpoint) error {
+func (t *trustedKeys) checkAcrossFailover(
+	ctx context.Context, via sender, pin, seen, older, newer tlog.Checkpoint,
+) error {
 	if err := t.checkEnd(seen); err != nil {
 		return err
 	}
@@ -91,7 +93,9 @@ func isOtherHistory(err error) bool {
 }
 
 // checkRestored checks that a ledger that continues under a new origin has every pinned entry.
-func (t *trustedKeys) checkRestored(ctx context.Context, via sender, pin, seen tlog.Checkpoint, changes []string) error {
+func (t *trustedKeys) checkRestored(
+	ctx context.Context, via sender, pin, seen tlog.Checkpoint, changes []string,
+) error {
 	var err error
 	if seen.Size >= pin.Size {
 		err = via.checkSameTree(ctx, pin, seen)

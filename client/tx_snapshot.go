@@ -130,6 +130,14 @@ func (s *txSnapshot) readRange(ctx context.Context, o TxRangeOptions, pageSize u
 	if s.state.AsOf == 0 {
 		return func(func(*Entry, error) bool) {}
 	}
-	return s.c.rangeVia(ctx, s.sender(), RangeOptions{Prefix: o.Prefix, Start: o.Start, End: o.End, AsOfSeq: new(s.state.AsOf - 1),
-		PageSize: pageSize, Reverse: o.Reverse, KeysOnly: o.KeysOnly, Consistency: Consistency{Stale: !s.c.verifiesReads()}})
+	return s.c.rangeVia(ctx, s.sender(), RangeOptions{
+		Prefix:      o.Prefix,
+		Start:       o.Start,
+		End:         o.End,
+		AsOfSeq:     new(s.state.AsOf - 1),
+		PageSize:    pageSize,
+		Reverse:     o.Reverse,
+		KeysOnly:    o.KeysOnly,
+		Consistency: Consistency{Stale: !s.c.verifiesReads()},
+	})
 }
