@@ -334,6 +334,32 @@ def test_gateway_needs_consent(node: Node, proxy: Proxy, own: str, secret: str |
             list(client.range(""))
 
 
+def test_history_that_continues_with_answers_is_signed(
+    node: Node, admin: Client, own: str, tmp_path: Path
+) -> None:
+    admin.put(own + "1", "second")
+    with httpx.Client(trust_env=False, auth=("admin", ADMIN), timeout=60) as http:
+        # A state proof has all versions in the tail, whatever the size of the page.
+        http.post(f"{node.url}/v1/admin/seal").raise_for_status()
+    secret = tmp_path / "secret"
+    secret.write_text(ADMIN)
+    with (
+        Proxy(node.url) as proxy,
+        Client(proxy.url, verify=node.verifier_key, access_key=secret) as client,
+    ):
+        proxy.has_state_proofs = True
+        versions = client.history(own + "1", page_size=1)
+        newest = next(versions)
+        assert newest.proven
+        assert not newest.proven.signed
+        secret.write_text(add_key(node, own))
+        while ANSWER not in take_routes(proxy):  # The client rereads the file after a while.
+            assert client.get(own + "2")
+        older = list(versions)
+        assert take_routes(proxy) == [ANSWER]
+        assert names(older) == "1"
+
+
 def test_old_stale_answer_is_repeated(tenant: Client, proxy: Proxy, own: str) -> None:
     with patch("scribe_ledger._answers.is_recent", side_effect=[False, True]):
         assert tenant.get(own + "1", stale=True)

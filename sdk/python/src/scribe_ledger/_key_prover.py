@@ -157,6 +157,10 @@ class KeyProver:
                 page, rest = await self._segments.prove_older(
                     SEGMENTS, question.history, rest, question.limit, consistency
                 )
+            if page.proven.signed:
+                # The access key can gain prefixes during a list. That no version is missing then
+                # rests on a signature, for this page and all later ones.
+                proven = replace(proven, signed=True)
 
     async def _attempt_older(
         self, question: Question, rest: int, consistency: Consistency, choice: Choice
