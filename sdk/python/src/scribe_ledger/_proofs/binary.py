@@ -149,6 +149,10 @@ class Reader:
         return self._data[start : self.offset]
 
     def take_uint(self) -> int:
+        offset = self.offset
+        if offset < len(self._data) and self._data[offset] < 0x80:  # Most numbers have one byte.
+            self.offset = offset + 1
+            return self._data[offset]
         number = 0
         for shift in range(0, 56, 7):
             byte = self.take(1)[0]
