@@ -57,7 +57,7 @@ func (ar answerReader) ask(ctx context.Context, q stateproof.Question, consisten
 	known := limitTo(ar.own.knownSize(), q.AsOf)
 	rand.Read(q.Nonce[:]) // never fails
 	q.AtLeast = max(q.AtLeast, known)
-	q.Stale = consistency.Stale || ar.via.local != nil
+	q.Stale = consistency.Stale || ar.via.isLocal()
 	q.Limit = min(q.Limit, stateproof.MaxLimit)
 	s, err := ar.exchange(ctx, stateproof.AnswerRequest{Question: &q}, consistency)
 	switch {

@@ -161,7 +161,11 @@ func (o proofOptions) acceptsAnswers(read readKind, scope accessScope) bool {
 //
 // A server can decline any proof, so declining must gain it nothing. The two weaker proofs
 // therefore come first, and only the request, the proven scope and the caller's options select
-// them. Every fallback gives a guarantee that is at least as strong.
+// them. For one scope, every fallback gives a guarantee that is at least as strong.
+//
+// A 403 does not change the scope, but makes the client prove it again. The read continues with a signed
+// answer only if the ledger then proves a definition of the client's own credential with prefixes. That
+// can be an earlier definition, so an access key whose rights are widened needs a new secret.
 func chooseProof(r proofRequest, scope accessScope, o proofOptions, declined proofKind) proofChoice {
 	isKeyOrHistory := r.read == readKey || r.read == readHistory
 	// Segments are sorted by key, so they cannot show what lies between two seqs.
@@ -169,7 +173,7 @@ func chooseProof(r proofRequest, scope accessScope, o proofOptions, declined pro
 	needsBundles := isInSeqOrder || r.read == readSizeAtTime
 
 	// An exact version never changes, so inclusion is all there is to prove. Otherwise the caller
-	// must opt in. A bound on staleness overrides that option, because inclusion has no age.
+	// must opt in. A signed time overrides that option, because inclusion cannot be tied to it.
 	// The server declines by reporting "not found", which inclusion cannot prove.
 	settlesForInclusion := r.at == atVersion || (o.inclusionOnly && !r.hasSignedTime)
 	if isKeyOrHistory && settlesForInclusion && !declined.has(inclusionProof) {
@@ -189,7 +193,7 @@ func chooseProof(r proofRequest, scope accessScope, o proofOptions, declined pro
 	}
 
 	// The remaining proofs show other keys. An access key with prefixes may fetch only the segment
-	// proofs among them, and only if it has neighbor proofs.
+	// proofs among them, and only if it has neighbor proofs. It may never fetch bundles.
 	mayFetchOthers := !scope.hasPrefixes || (scope.hasNeighborProofs && !needsBundles)
 	if declined.has(signedAnswer) && !mayFetchOthers {
 		return using(noProof)
@@ -208,8 +212,11 @@ func chooseProof(r proofRequest, scope accessScope, o proofOptions, declined pro
 		return using(segmentProof)
 	}
 
-	// The versions of one key can still be found in the entries after the last segment. The segment
-	// proof of a newest version under a signed time has already searched those.
+	// The versions of one key can still be found in the entries after the last segment, up to the last
+	// signed checkpoint. If the key has a newer version, the read fails with the previous refusal. An
+	// access key with neighbor proofs succeeds here only if the segments reach that checkpoint, so that
+	// no bundle is needed. The segment proof of a newest version under a signed time has already
+	// searched those entries.
 	hasSearchedBundles := r.read == readKey && r.at == atNewest && r.hasSignedTime
 	canUseBundles := needsBundles || (isKeyOrHistory && !hasSearchedBundles)
 	if canUseBundles && !declined.has(entryBundles) {

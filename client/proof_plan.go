@@ -37,7 +37,8 @@ func (pc *proofChooser) plan(via sender, read readKind, at readPoint) *proofPlan
 	return &proofPlan{
 		chooser: pc,
 		via:     via,
-		request: proofRequest{read: read, at: at, hasSignedTime: via.local != nil},
+		// A read becomes local when startBoundedRead has proven a signed time for it.
+		request: proofRequest{read: read, at: at, hasSignedTime: via.isLocal()},
 		// Without verifier keys, the client could not check the signature of an answer.
 		options: proofOptions{signedAnswers: pc.signedAnswers.Load() && pc.keys.verifiesReads()},
 	}
@@ -95,7 +96,21 @@ func (p *proofPlan) run(ctx context.Context, attempt func(proofChoice) error) er
 }
 
 // A declinedError is the failure to obtain one kind of proof, for a reason that need not affect the others.
-// It never leaves proofPlan.run. It does not unwrap, because its cause must not be mistaken for a result.
+// These failures count as declined:
+//
+//   - Inclusion: the server reports "not found".
+//   - A signed answer: no endpoint has the signing key (cannot_sign). A 403 ends the read instead.
+//   - A state proof: the server rejects the request with a status up to 415 other than 401, or responds in
+//     another form. A 403 also makes the client prove its scope again. The client itself discards a proof
+//     that a change of keys or history has overtaken, or that lacks many values of a query.
+//   - The segment proof of a key: the server cannot record or sign the segment that it needs, or its
+//     checkpoint has no signature at all.
+//
+// Any other failure ends the read, such as a proof or a signature that is invalid. Only a response that a
+// rotation or a concurrent call has made outdated is requested again, as the same kind of proof.
+//
+// A declinedError never leaves proofPlan.run. It does not unwrap, because its cause must not be mistaken
+// for a result.
 type declinedError struct {
 	refusal error // what the read returns if no other proof is left
 }

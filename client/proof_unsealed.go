@@ -68,7 +68,7 @@ func (sp *segmentProver) extendToPin(
 	switch {
 	case keys.isCoveredBy(x.asOf):
 		// The segments have every version that the read can select.
-	case via.local != nil:
+	case via.isLocal():
 		// Sealing needs the leader, so a local read prefers to read many entries.
 		if sp.hasTooManyUnsealed(x.asOf, pin.Size) {
 			return askToSeal()
@@ -147,7 +147,7 @@ func (x *extent) versionsIn(start, end string) (out []tlog.Record) {
 // addAsOf requests a proof that covers at least size entries. In a localRead, a size of 0 keeps the
 // server from contacting the leader.
 func (q *query) addAsOf(via sender, size uint64) {
-	if size > 0 || via.local != nil {
+	if size > 0 || via.isLocal() {
 		q.addUint("as_of", size)
 	}
 }

@@ -132,7 +132,7 @@ func (kp *keyProver) getCurrent(
 	if err != nil {
 		return nil, err
 	}
-	if via.local != nil && r.version == (Selector{}) {
+	if via.isLocal() && r.version == (Selector{}) {
 		v.NewestAt = via.local.signed.At
 	}
 	return v, nil

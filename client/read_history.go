@@ -133,7 +133,7 @@ func (kp *keyProver) versionsOf(
 		PageSize: o.PageSize,
 		Values:   o.Values,
 	}
-	if via.local == nil {
+	if !via.isLocal() {
 		list.Consistency = o.Consistency
 	}
 	for e, err := range via.withMinEntries(*list.Before).listHistory(ctx, string(records[0].Key), list) {

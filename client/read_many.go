@@ -125,7 +125,7 @@ func (kp *keyProver) proveStateSize(ctx context.Context, via sender, o GetOption
 // pinRecentState returns a pin that is as recent as consistency requires, and covers the client's own writes.
 func (kp *keyProver) pinRecentState(ctx context.Context, via sender, consistency Consistency) (tlog.Checkpoint, error) {
 	known := kp.own.knownSize()
-	mayLag := via.local != nil // The pin then covers a signed time.
+	mayLag := via.isLocal() // The pin then covers a signed time.
 	if consistency.Stale && consistency.MaxStaleness <= 0 {
 		if _, err := kp.checkpoints.fetchPublished(ctx, via.locally(localRead{want: consistency})); err != nil {
 			return tlog.Checkpoint{}, err

@@ -45,7 +45,7 @@ func (vc *valueChecker) readSelected(ctx context.Context, via sender, s *selecti
 
 // fetchValue reads the value of a proven put, and verifies it or its erasure.
 func (vc *valueChecker) fetchValue(ctx context.Context, via sender, r *tlog.Record, o valueOptions) (*Value, error) {
-	if via.local != nil {
+	if via.isLocal() {
 		o.Consistency = Consistency{} // The sender selects it.
 	}
 	v, err := via.readVersion(ctx, string(r.Key), AtSeq(r.Seq), o)

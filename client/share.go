@@ -43,7 +43,7 @@ type sharing struct {
 // canShare reports whether a call may use a request that has neither the rules of its sender nor the
 // values of ctx.
 func (via sender) canShare(ctx context.Context) bool {
-	hasRules := via.local != nil || via.position != ""
+	hasRules := via.isLocal() || via.position != ""
 	return !via.d.opts.NoSharing && !hasRules && httptrace.ContextClientTrace(ctx) == nil
 }
 

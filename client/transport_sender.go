@@ -34,6 +34,9 @@ type localRead struct {
 // direct returns the sender of a call without further rules.
 func (d *dispatcher) direct() sender { return sender{d: d} }
 
+// isLocal reports whether the sender's requests are part of a local read.
+func (via sender) isLocal() bool { return via.local != nil }
+
 // locally returns a sender whose requests are part of a local read.
 func (via sender) locally(read localRead) sender {
 	via.local = &read
@@ -49,7 +52,7 @@ func (via sender) throughLeader() sender {
 // withMinEntries returns a sender whose requests need a server that has applied that many entries.
 // Only a local read can reach a server that has not.
 func (via sender) withMinEntries(entries uint64) sender {
-	if via.local == nil {
+	if !via.isLocal() {
 		return via
 	}
 	read := *via.local
@@ -67,7 +70,7 @@ func (via sender) requiring(position string) sender {
 func (via sender) do(ctx context.Context, r *call) (*response, error) {
 	r.position = via.position
 	r.trail = via.trail
-	if via.local != nil {
+	if via.isLocal() {
 		return via.doLocally(ctx, r)
 	}
 	return via.d.do(ctx, r)

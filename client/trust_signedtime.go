@@ -31,7 +31,7 @@ type checkedTime struct {
 // for any other kind of read, or if the ledger has no signed times.
 func (ca *checkpointAcceptor) startBoundedRead(ctx context.Context, via sender, want Consistency) (sender, error) {
 	isBounded := want.Stale && want.MaxStaleness > 0
-	hasStarted := via.local != nil
+	hasStarted := via.isLocal()
 	if !isBounded || hasStarted || !ca.verifiesReads() {
 		return via, nil
 	}

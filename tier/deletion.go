@@ -13,8 +13,9 @@ import "time"
 //     `latest` names this cluster or none, this ledger contains the published entries, and nothing
 //     was published since this leader last looked. An unreachable store fails the check, so no page
 //     starts.
-//  3. The object is older than Options.DeleteAfter by the store's clock. If a compaction replaced
-//     it, so are the replacement and this leader's knowledge of it (objstore.Sweep).
+//  3. The object is older than Options.DeleteAfter (one hour by default) by the store's clock. If a
+//     compaction replaced it, the replacement must be that old too, and this leader must have known
+//     of it for that long, so a new leader waits again (objstore.Sweep).
 //  4. Neither the ledger nor the archive needs the object (isObjectNeeded).
 //  5. No member and no former owner may need it (isObjectHeld).
 //  6. The cluster still owns the store at the deletion itself. guardedStore asks
@@ -22,7 +23,7 @@ import "time"
 //
 // On conditions 1, 2 and 6, the sweep also deletes scratch objects, abandoned uploads and
 // superseded manifests with their partial tiles, after Options.DeleteAfter. It keeps a former
-// owner's manifests.
+// owner's manifests for ownership.FormerRetention.
 //
 // These are the only other deletions that a node makes in an archive:
 //
@@ -47,8 +48,8 @@ type sweeperFacts struct {
 	// isStoreUsable indicates that the store has passed the preflight and an ownership check, and
 	// that no later check has found another owner or history, or had to wait for a decision. It is
 	// never set for the two kinds of read-only store. One is a private store of a ledger with
-	// several members. The other is the store from which the ledger was restored, unless the
-	// operator has also configured that store as the tier (Options.Backup).
+	// several members. The other is a store from which the ledger was restored, and which the
+	// operator has not configured as the tier. Options.Backup marks such a store.
 	isStoreUsable bool
 	// isLeader indicates that the node leads, and has applied an entry of its own term.
 	isLeader bool

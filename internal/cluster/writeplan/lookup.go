@@ -21,12 +21,12 @@ func (p *Plan) LookUp(ctx context.Context, cmd *ledger.Command) (Facts, error) {
 		return Facts{}, nil
 	}
 	if p.mustDetectRetry(cmd) {
-		isKeyUsed := p.isUsed(cmd.IdempotencyKey)
+		isIdempotencyKeyUsed := p.isUsed(cmd.IdempotencyKey)
 		isClaimUsed := slices.ContainsFunc(cmd.Claims, func(c *command.Claim) bool {
 			return p.isUsed(c.Key)
 		})
-		if isKeyUsed || isClaimUsed {
-			return Facts{isKeyUsed: isKeyUsed, isClaimUsed: isClaimUsed}, nil
+		if isIdempotencyKeyUsed || isClaimUsed {
+			return Facts{isIdempotencyKeyUsed: isIdempotencyKeyUsed, isClaimUsed: isClaimUsed}, nil
 		}
 	}
 	if err := p.findTenants(ctx, cmd); err != nil {

@@ -35,10 +35,11 @@ import (
 
 // Facts are what the ledger and the key store say about one write.
 type Facts struct {
-	// isKeyUsed indicates that an earlier write had the command's idempotency key, and isClaimUsed
-	// that one had the idempotency key of one of its ops. If the lookup skips or misses such a
-	// write, applying the command detects it, with the same effect.
-	isKeyUsed, isClaimUsed bool
+	// isIdempotencyKeyUsed indicates that an earlier write had the command's idempotency key. In a
+	// write stream, each op has an idempotency key of its own, called a claim, and isClaimUsed
+	// indicates that an earlier write had one of those. If the lookup skips or misses such a write,
+	// applying the command detects it, with the same effect.
+	isIdempotencyKeyUsed, isClaimUsed bool
 	// erased is a *ledger.SubjectError if the command has UnlessErased and a put names a subject
 	// that was ever erased. For a writer without a tenant, an erasure of the same name without a
 	// tenant also counts. erased is a *ledger.ErasedError if a condition refers to a value that was
@@ -105,7 +106,7 @@ func findSources(ops []ledger.WriteOp, stored []ledger.KeySubject) (sources []su
 // if it has a Subject.
 func (p *Plan) decideWrite(cmd *ledger.Command, f Facts) Write {
 	switch {
-	case f.isKeyUsed:
+	case f.isIdempotencyKeyUsed:
 		// The first attempt's subjects stand. Encrypting the retry could create a new key for a
 		// subject that was erased since, and put the erased value in the log again.
 		return Write{Cmd: cmd, Err: ErrRetry}

@@ -256,9 +256,9 @@ func lookUpFacts(given string, cmd *ledger.Command) Facts {
 		stored = append(stored, found)
 	}
 	f := Facts{
-		isKeyUsed:   strings.Contains(given, "key-used"),
-		isClaimUsed: strings.Contains(given, "claim-used"),
-		sources:     findSources(cmd.Ops, stored),
+		isIdempotencyKeyUsed: strings.Contains(given, "key-used"),
+		isClaimUsed:          strings.Contains(given, "claim-used"),
+		sources:              findSources(cmd.Ops, stored),
 	}
 	if strings.Contains(given, "excludes-erasure") {
 		f.erased = &ledger.SubjectError{NamesErased: true}
