@@ -43,6 +43,11 @@ func (p *queryProver) fetchFirst(ctx context.Context, atLeast uint64) (s *verify
 		return s.Note, s.AsOf, nil
 	}
 	x, err = p.segments.extendToPin(ctx, p.via, fetch, span{}, atLeast, false)
+	if s == nil && p.via.isLocal() && IsCode(err, CodeNotReady) {
+		// The index may be newer than the last segment, and only the leader can have its definition sorted.
+		pin := p.checkpoints.history.pinned()
+		x, err = p.segments.extendToPin(ctx, p.via.throughLeader(), fetch, span{}, max(atLeast, pin.Size), true)
+	}
 	if s != nil && IsCode(err, CodePeriodNotProvable) { // The server cannot extend the proof that it has sent.
 		if pin := p.checkpoints.history.pinned(); !p.segments.hasTooManyUnsealed(s.AsOf, pin.Size) {
 			x, err = p.readToPin(ctx, s)

@@ -343,6 +343,22 @@ func TestBoundedReadOfManyUnsealedEntries(t *testing.T) {
 	}, inRegion)
 }
 
+func TestBoundedQueryOfAnIndexThatNoSegmentHas(t *testing.T) {
+	inRegion := func(w *world) { w.config.region = "eu" }
+	for _, hasSegment := range []bool{false, true} {
+		withThresholds(t, nil, func(w *world) {
+			keys := w.writeEach(3, func(i int) client.BatchOp { return putOf(i, `{"n":1}`) })
+			if hasSegment {
+				w.seal()
+			}
+			w.addNumberIndex("t/a")
+			time.Sleep(2 * time.Second) // of virtual time, in which the node signs a time
+			bounded := client.QueryOptions{Consistency: client.Consistency{Stale: true, MaxStaleness: 10 * time.Second}}
+			w.wantKeys("bounded query", w.collect(w.verifying.Query(w.ctx, "i", bounded)), keys)
+		}, inRegion)
+	}
+}
+
 func TestLedgerWithSignedTimesSealsEarly(t *testing.T) {
 	inRegion := func(w *world) { w.config.region = "eu" }
 	withThresholds(t, nil, func(w *world) {
