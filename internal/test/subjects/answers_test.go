@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"net/http"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -72,4 +73,29 @@ func TestRequestPastALimitNamesIt(t *testing.T) {
 	view := stateproof.Held{Runs: make([]stateproof.Run, 4097)}
 	n.as("root", "admin", "").as("app", "reader", `,"prefixes":["a"]`).
 		want(400, "GET /v1/proof/changes?view="+base64.RawURLEncoding.EncodeToString(view.Append(nil))).has("4097 runs, but the limit is 4096")
+}
+
+func TestHistoryThatContinuesWithAnswersIsSigned(t *testing.T) {
+	root := startNode(t).as("root", "admin", "")
+	tenant := root.as("app", "reader", `,"prefixes":["t/"]`)
+	writer := root.connect(client.Options{Key: root.secret}, nil)
+	for _, value := range []string{"first", "second"} {
+		_, err := writer.Put(t.Context(), "t/1", []byte(value), client.PutOptions{})
+		testkit.NoError(t, err)
+	}
+	root.want(200, "POST /v1/admin/seal") // A state proof has all versions in its tail, whatever the page size.
+
+	var secret atomic.Pointer[string]
+	secret.Store(&root.secret)
+	credentials := client.CredentialSource{Key: func(bool) string { return *secret.Load() }}
+	c := root.connect(client.Options{Credentials: credentials, Verifiers: root.verifiers()}, nil)
+	var isSigned []bool
+	for e, err := range c.History(t.Context(), "t/1", client.HistoryOptions{PageSize: 1}) {
+		testkit.NoError(t, err)
+		isSigned = append(isSigned, e.Proven.Signed)
+		secret.Store(&tenant.secret)
+	}
+	if want := []bool{false, true}; !slices.Equal(isSigned, want) {
+		t.Errorf("the versions are signed: %v, want %v", isSigned, want)
+	}
 }
