@@ -199,8 +199,10 @@ func chooseProof(r proofRequest, scope accessScope, o proofOptions, declined pro
 		return using(noProof)
 	}
 
-	// A state proof shows other tenants' records, cannot select by time, and can need the leader to
-	// record a tree. A report describes segments, which a state proof omits once the client has them.
+	// A state proof shows other tenants' records, and cannot select by time. A replica cannot record a
+	// tree, so under a signed time each state proof would repeat the unsorted entries, which this client
+	// caches as bundles instead. A report describes segments, which a state proof omits once the client
+	// has them.
 	// The server declines if it cannot cover the newest entries, as at the end of an archive.
 	canUseState := !scope.hasPrefixes && r.at != atTime && !r.hasSignedTime && r.read != readReport
 	if !needsBundles && canUseState && !declined.has(stateProof) {

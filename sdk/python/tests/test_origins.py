@@ -10,7 +10,7 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 import scribe_ledger as scribe
-from proxy import Call, Proxy, Reply, problem
+from proxy import Call, Proxy, Reply
 from scribe_ledger._proofs.merkle import leaf_hash, root_of
 
 
@@ -152,26 +152,3 @@ def test_signed_time(proxy: Proxy, lie: str, kind: type[Exception]) -> None:
         read("")
         with pytest.raises(kind):
             read(lie)
-
-
-@pytest.mark.parametrize(("signs_times", "route"), [(True, "latest/a"), (False, "state")])
-def test_signed_time_rules_out_a_state_proof(proxy: Proxy, signs_times: bool, route: str) -> None:
-    ledger = Ledger("test", "a")
-    root, micros = b64encode(ledger.leaves[0]).decode(), int(time.time() * 1e6)
-    body = f"scribe signed time v1\norigin test\nsize 1\nroot {root}\ntime {micros}\n"
-    note = b64encode(f"{body}\n{ledger.sign(body)}".encode()).decode()
-
-    def serve(call: Call) -> Reply:
-        if call.target.startswith("/v1/proof/"):
-            return problem(500, "internal")
-        return Reply(
-            200, ledger.serve(call).body, {"X-Scribe-Signed-Time": note} if signs_times else {}
-        )
-
-    proxy.has_state_proofs, proxy.handle = True, serve
-    with (
-        scribe.Client(proxy.url, verify=ledger.verifier) as client,
-        pytest.raises(scribe.ServerError),
-    ):
-        client.get("a", max_staleness=3600)
-    assert proxy.calls[-1].target.startswith(f"/v1/proof/{route}?")

@@ -32,6 +32,7 @@ ROWS = [
     row
     for row in TABLE
     if row["request"]["read"] not in OTHER_READS
+    and "has_signed_time" not in row["request"]
     and OTHER_OPTIONS.isdisjoint(row.get("options", ()))
 ]
 SCOPES = {

@@ -7,7 +7,7 @@ from base64 import b64encode
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from datetime import timedelta
+from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
@@ -358,6 +358,18 @@ def test_history_that_continues_with_answers_is_signed(
         older = list(versions)
         assert take_routes(proxy) == [ANSWER]
         assert names(older) == "1"
+
+
+def test_unlimited_range_as_of_a_time_uses_a_state_proof(
+    node: Node, proxy: Proxy, own: str
+) -> None:
+    proxy.has_state_proofs = True
+    later = datetime.now(timezone.utc) + timedelta(minutes=1)
+    with Client(proxy.url, verify=node.verifier_key, access_key=ADMIN) as client:
+        assert list(client.range(own, as_of=later)) == list(client.range(own))
+    routes = take_routes(proxy)
+    assert "/v1/proof/state" in routes
+    assert "/v1/proof/range" not in routes
 
 
 def test_old_stale_answer_is_repeated(tenant: Client, proxy: Proxy, own: str) -> None:

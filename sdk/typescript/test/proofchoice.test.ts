@@ -22,6 +22,7 @@ interface Row {
 const NOT_OFFERED = ["stored_entries", "report", "inclusion_only"];
 
 function isOffered({ request, options = [] }: Row): boolean {
+  if (request.has_signed_time) return false; // Only the choice in Go depends on that.
   return ![request.read, ...options].some((name) => NOT_OFFERED.includes(name));
 }
 
@@ -34,7 +35,6 @@ test.each(loadVectors<Row>("proof_choice").filter(isOffered))("$name", (row) => 
   const request = {
     read: row.request.read as ReadKind,
     at: row.request.at ?? "newest",
-    hasSignedTime: row.request.has_signed_time ?? false,
   };
   const scope = {
     hasPrefixes: row.access_key !== "unlimited",
@@ -93,7 +93,7 @@ describe("with a node", () => {
     expect(await collect(client.history("b", bound))).toHaveLength(1);
     for (const reverse of [false, true])
       expect(await collect(client.range({ ...bound, reverse }))).toHaveLength(KEYS.length);
-    expect(urls.join()).not.toContain(STATE);
+    expect(urls.join()).toContain(STATE);
     expect((await client.checkpoint()).size).toBe(size);
   });
 
@@ -116,6 +116,15 @@ describe("with a node", () => {
     } finally {
       await other.remove();
     }
+  });
+
+  test("many keys and a range as of a time take one state proof each", async () => {
+    const { client, urls } = connect({});
+    const asOfTime = new Date(Date.now() + 60_000);
+    expect(await client.getMany(KEYS, { asOfTime })).toHaveLength(KEYS.length);
+    expect(await collect(client.range({ asOfTime }))).toHaveLength(KEYS.length);
+    const proofs = urls.filter((url) => /\/v1\/proof\/(state|range|history)/.test(url));
+    expect(proofs).toEqual([ledger.url + STATE, ledger.url + STATE]);
   });
 
   test("full proofs replace the answers that no member signs", async () => {

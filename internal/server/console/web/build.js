@@ -86,13 +86,9 @@ const omitUnused = {
       contents: readFileSync(path, "utf8").replace(/^export const KNOWN = [^]*?^}.*$/m, ""),
       loader: "ts",
     }));
-    // The console has one endpoint, so there is no other to prefer if that hangs or is outdated.
+    // The console has one endpoint, so there is no other to prefer if that hangs.
     onLoad({ filter: /typescript.src.http.watchdog\.ts$/ }, () => ({
       contents: "export class Watchdog { monitor() { return () => {}; } }",
-    }));
-    onLoad({ filter: /typescript.src.http.generations\.ts$/ }, () => ({
-      contents: `export const OUTDATED = "";
-        export class Generations { isOutdated() { return false; } }`,
     }));
     // The console's lists need no cursors.
     onLoad({ filter: /typescript.src.cursor\.ts$/ }, () => ({

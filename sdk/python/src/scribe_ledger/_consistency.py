@@ -12,8 +12,6 @@ class Consistency(NamedTuple):
     max_staleness: float | None = None
     # For a verified stale read, returns the number of entries that the node must have.
     least_size: Callable[[], int] | None = None
-    # The ledger has signed a time within max_staleness, and the pin covers that time.
-    has_signed_time: bool = False
 
     def add_to(self, target: str) -> str:
         """Return the target of a stale request."""

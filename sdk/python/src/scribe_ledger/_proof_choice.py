@@ -48,9 +48,6 @@ class ProofRequest(NamedTuple):
 
     read: ReadKind
     at: ReadPoint = "newest"
-    # The read has max_staleness, and the ledger has signed a time within that bound. One replica
-    # must then serve the read without the leader.
-    has_signed_time: bool = False
 
 
 class AccessScope(NamedTuple):
@@ -101,7 +98,10 @@ def choose_proof(
 
     A server can decline any proof, so declining must gain it nothing. The two weaker proofs
     therefore come first, and only the request, the proven scope and the caller's options select
-    them. Every fallback gives a guarantee that is at least as strong.
+    them. For one scope, every fallback gives a guarantee that is at least as strong.
+
+    A 403 does not change the scope, but makes the client prove it again. The read continues with a
+    signed answer only if the ledger then proves that the client's own credential has prefixes.
     """
     read = request.read
     is_key_or_history = read in ("key", "history")
@@ -121,7 +121,7 @@ def choose_proof(
         return CONSENTED_ANSWER if has_consent else TENANT_ANSWER
 
     if read == "comparison":
-        # The other proofs would not be independent of the one that is being checked.
+        # It exists to check a proof against a member's own read, and has no substitute.
         return None
     shows_other_tenants = scope.has_prefixes and (needs_bundles or not scope.has_neighbor_proofs)
     if "answer" in declined and shows_other_tenants:
@@ -131,9 +131,9 @@ def choose_proof(
         # Segments are sorted by key, so only the bundles show that no seq was left out.
         return None if "bundles" in declined else BUNDLES
 
-    # A state proof shows other tenants' records, cannot select by time, and can need the leader to
-    # record a tree. The server declines if it cannot record a tree, as an archive reader never can.
-    can_use_state = not scope.has_prefixes and request.at != "time" and not request.has_signed_time
+    # A state proof shows other tenants' records, and cannot select by time.
+    # The server declines if it cannot cover the newest entries, as at the end of an archive.
+    can_use_state = not scope.has_prefixes and request.at != "time"
     if can_use_state and "state" not in declined:
         return STATE
 
@@ -141,11 +141,9 @@ def choose_proof(
     if "segments" not in declined:
         return SEGMENTS
 
-    # The versions of one key can still be found in the entries after the last segment. The segment
-    # proof of a newest version under a signed time has already searched those. This client has no
-    # such search, so its read ends with the error with which the server declined the segments.
-    has_searched_bundles = read == "key" and request.at == "newest" and request.has_signed_time
-    if is_key_or_history and not has_searched_bundles and "bundles" not in declined:
+    # The versions of one key could still be found in the entries after the last segment. This
+    # client has no such search, so its read ends with the error of the segment proof.
+    if is_key_or_history and "bundles" not in declined:
         return BUNDLES
     return None
 

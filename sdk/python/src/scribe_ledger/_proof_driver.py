@@ -53,7 +53,7 @@ class ProofDriver:
         attempt: Callable[[Choice], Awaitable[T | Declined]],
     ) -> T:
         """Call attempt with each chosen proof, until the server supplies one."""
-        request = ProofRequest(read, at, consistency.has_signed_time)
+        request = ProofRequest(read, at)
         declined: dict[ProofKind, ScribeError] = {}
         while True:
             # A denied proof makes `Access` prove the scope again, which can change the choice.
@@ -80,7 +80,7 @@ class ProofDriver:
 
     async def choose_first(self, read: ReadKind, at: ReadPoint, consistency: Consistency) -> Choice:
         """Return the proof that a read prefers, for a caller that does not request it itself."""
-        request = ProofRequest(read, at, consistency.has_signed_time)
+        request = ProofRequest(read, at)
         scope = await self._prove_scope(request, (), consistency)
         choice = choose_proof(request, scope, self._options, ())
         assert choice, "a read fails only after the server has declined a proof"

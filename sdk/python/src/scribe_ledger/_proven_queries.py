@@ -112,7 +112,6 @@ class ProvenQueries:
         """Answer a query from the proven rows of its index."""
         assert question.search
         as_of, limit, reverse = question.as_of, question.limit, question.reverse
-        at = point_of(as_of)
         is_empty = False
         if isinstance(as_of, datetime):
             size, _ = await self._sizes.prove_size(as_of, consistency)
@@ -122,7 +121,7 @@ class ProvenQueries:
         edge, trail = question.cursor, current_trail()
         paging: Params = {"limit": limit, "reverse": reverse, near: edge}
         request = QueryRequest(question.search, question.values, as_of, paging)
-        page, proven = await self._pages.prove_first(request, at, consistency)
+        page, proven = await self._pages.prove_first(request, consistency)
         first = proof = page.answer
         if on_coverage:
             on_coverage(IndexCoverage(0, True) if is_empty else first.coverage)
@@ -146,7 +145,7 @@ class ProvenQueries:
                 limit *= 2
             paging = request.paging | {"limit": limit, near: edge}
             rest = replace(request, as_of=first.size - 1, paging=paging)
-            page = await self._pages.fetch_page(rest, at, consistency, first.as_of)
+            page = await self._pages.fetch_page(rest, consistency, first.as_of)
             proof = page.answer
             require(proof.definition == first.definition, _REPLACED)
             if first.clear not in (None, proof.clear):

@@ -44,6 +44,12 @@ class ProvenRanges:
     ) -> Entries:
         if keys.is_empty:
             return
+        if isinstance(as_of, datetime) and await self._sizes.searches_for_times(consistency):
+            # A segment proof would need this search too, and a seq allows the smaller state proof.
+            size, _ = await self._sizes.prove_size(as_of, consistency)
+            if size == 0:
+                return
+            as_of = size - 1
         limit, values = listing.first_page_size, not listing.keys_only
 
         async def attempt(choice: Choice) -> Decided | Entries | Declined:

@@ -10,7 +10,7 @@ from ._coverage import Coverage, Covered
 from ._errors import UnprovableError, require
 from ._evidence import MAX_EVIDENCE_BYTES
 from ._indexes import search_params
-from ._proof_choice import SEGMENTS, Choice, ReadPoint
+from ._proof_choice import SEGMENTS, Choice, point_of
 from ._proof_driver import Declined, ProofDriver
 from ._proof_fetcher import ProofFetcher
 from ._proofs.binary import Search
@@ -112,10 +112,10 @@ class QueryPages:
         self._coverage = coverage
 
     async def prove_first(
-        self, request: QueryRequest, at: ReadPoint, consistency: Consistency
+        self, request: QueryRequest, consistency: Consistency
     ) -> tuple[QueryPage, Proven]:
         """Return the first page of a query, in a state that no known entry changes."""
-        fetch = partial(self.fetch_page, request, at, consistency)
+        fetch = partial(self.fetch_page, request, consistency)
         covered = await self._cover(request, fetch, consistency)
         return covered.page, covered.page.choice.to_proven(covered.checkpoint, covered.size)
 
@@ -130,14 +130,16 @@ class QueryPages:
         return (await self._cover(request, fetch, LINEARIZABLE)).page
 
     async def fetch_page(
-        self, request: QueryRequest, at: ReadPoint, consistency: Consistency, at_least: int
+        self, request: QueryRequest, consistency: Consistency, at_least: int
     ) -> QueryPage:
         async def attempt(choice: Choice) -> QueryPage | Declined:
             if choice.proof == "segments":
                 return await self._fetch_document(choice, request, at_least, consistency)
             return await self._fetch_state(choice, request, at_least, consistency)
 
-        return await self._driver.obtain("query_page", at, consistency, attempt)
+        return await self._driver.obtain(
+            "query_page", point_of(request.as_of), consistency, attempt
+        )
 
     async def _cover(
         self, request: QueryRequest, fetch: Callable[[int], Awaitable[P]], consistency: Consistency

@@ -48,6 +48,11 @@ class SizeProver:
         read: ReadKind = "size_at_time" if isinstance(as_of, datetime) else "key"
         return await self._driver.obtain(read, point_of(as_of), consistency, attempt)
 
+    async def searches_for_times(self, consistency: Consistency) -> bool:
+        """Report whether the size at a time comes from bundles, and not from a signed answer."""
+        choice = await self._driver.choose_first("size_at_time", "time", consistency)
+        return choice.proof == "bundles"
+
     async def prove_end(self, consistency: Consistency) -> Checkpoint:
         """Return a checkpoint of all committed entries, after which a watch can start."""
 

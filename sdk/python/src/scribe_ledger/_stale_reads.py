@@ -38,14 +38,13 @@ class SignedTimes:
     async def prepare(self, wanted: Consistency) -> Consistency:
         """Return the consistency of a stale read that must not go back behind what is known."""
         consistency = wanted._replace(least_size=lambda: self._own.known_size)
-        if not wanted.max_staleness:
-            return consistency
-        has_signed_time = await self._pin_signed_time(wanted.max_staleness, consistency)
-        return consistency._replace(has_signed_time=has_signed_time)
+        if wanted.max_staleness:
+            await self._pin_signed_time(wanted.max_staleness, consistency)
+        return consistency
 
     @repeat_if_retired
-    async def _pin_signed_time(self, bound: float, consistency: Consistency) -> bool:
-        """Pin a checkpoint with a time within the bound. Report whether the ledger signs times."""
+    async def _pin_signed_time(self, bound: float, consistency: Consistency) -> None:
+        """Pin a checkpoint with a time within the bound, if the ledger signs times."""
         began, is_required = time.time(), self._has_seen_time
         request = Request("GET", "/checkpoint", limit=MAX_NOTE_BYTES)
         # With least_size, the response could be a linearizable one, which has no time.
@@ -55,11 +54,11 @@ class SignedTimes:
         except ServerError as error:
             if error.code != "no_route" or is_required:
                 raise
-            return False
+            return
         if not (header := response.headers.get("X-Scribe-Signed-Time")):
             if is_required or "X-Scribe-Staleness" in response.headers:
                 raise InconclusiveError("the response has no signed time, so its age is not proven")
-            return False
+            return
         under = parse_checkpoint(response.body.decode(errors="surrogateescape"))
         await self._trust.accept(under, consistency)
         covered, signed_at = _parse_signed_time(header)
@@ -70,7 +69,6 @@ class SignedTimes:
                 f"the signed time is not within {bound:g} s of the local time; use another node, "
                 "check the clocks, or raise max_staleness"
             )
-        return True
 
 
 class StaleReads:

@@ -18,7 +18,7 @@ export async function compareWithRead(
   file: Statement,
   context: Context,
 ): Promise<void> {
-  await new ProofDriver(access, context).obtain(requestOf("comparison", {}, context), {
+  await new ProofDriver(access, context).obtain(requestOf("comparison", {}), {
     answer: () => compareWithAnswers(answers, file, context),
   });
 }

@@ -33,7 +33,7 @@ export function proveChanges(
   { read, prefix, from, to }: ChangesRequest,
   context: Context,
 ): Promise<Obtained<Changes>> {
-  return driver.obtain<Changes>(requestOf(read, {}, context), {
+  return driver.obtain<Changes>(requestOf(read, {}), {
     async answer() {
       const question = {
         kind: "changes",
@@ -69,11 +69,29 @@ export async function proveSize(
   if (seq !== undefined && seq < pin.size) return seq + 1n;
   let { size } = pin;
   if (time !== undefined) {
-    const counted = await driver.obtain(requestOf("size_at_time", { time }, context), {
+    const counted = await driver.obtain(requestOf("size_at_time", { time }), {
       bundles: () => prover.records.countUntil(time, pin, context),
     });
     size = counted.result;
   }
   if (size === pin.size) await prover.freshness.checkAge(size, context);
   return size;
+}
+
+/**
+ * Returns the number of entries up to a time, unless the client gets signed answers, which select
+ * by time themselves. A segment proof would need this search too, and a size allows the smaller
+ * state proof.
+ */
+export async function searchSizeAt(
+  prover: Using<"trust" | "known" | "records" | "freshness">,
+  driver: ProofDriver,
+  time: bigint,
+  context: Context,
+): Promise<bigint | undefined> {
+  const { result } = await driver.obtain<bigint | undefined>(requestOf("size_at_time", { time }), {
+    answer: () => Promise.resolve(undefined),
+    bundles: () => proveSize(prover, driver, { time }, context),
+  });
+  return result;
 }

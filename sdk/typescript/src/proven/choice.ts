@@ -63,11 +63,6 @@ export type ReadPoint =
 export interface ProofRequest {
   read: ReadKind;
   at: ReadPoint;
-  /**
-   * Indicates that the read has `maxStalenessMs`, and that the ledger has signed a time within that
-   * bound. One replica must then serve the read without the leader.
-   */
-  hasSignedTime: boolean;
 }
 
 /** What the ledger has proven about the client's access key. No response can merely claim it. */
@@ -88,7 +83,10 @@ export interface ProofOptions {
  *
  * A server can decline any proof, so declining must gain it nothing. The two weaker proofs
  * therefore come first, and only the request, the proven scope and the caller's options select
- * them. Every fallback gives a guarantee that is at least as strong.
+ * them. For one scope, every fallback gives a guarantee that is at least as strong.
+ *
+ * A 403 does not change the scope, but makes the client prove it again. The read continues with a
+ * signed answer only if the ledger then proves that the client's own credential has prefixes.
  */
 export function chooseProof(
   request: ProofRequest,
@@ -96,7 +94,7 @@ export function chooseProof(
   options: ProofOptions,
   declined: readonly ProofKind[],
 ): ProofChoice | undefined {
-  const { read, at, hasSignedTime } = request;
+  const { read, at } = request;
   const isKeyOrHistory = read === "key" || read === "history";
   const needsBundles = read === "changes" || read === "records" || read === "size_at_time";
 
@@ -110,7 +108,7 @@ export function chooseProof(
   const wantsAnswer = acceptsAnswer(read, scope, options) && canAnswer(read, scope);
   if (wantsAnswer && !declined.includes("answer")) return using("answer");
 
-  // The other proofs would not be independent of the one that is being checked.
+  // A comparison exists to check a proof against a member's own read, and has no substitute.
   if (read === "comparison") return undefined;
 
   // The remaining proofs show keys that this access key may not see.
@@ -120,21 +118,17 @@ export function chooseProof(
   // Segments are sorted by key, so only the bundles show that no seq was left out.
   if (needsBundles) return declined.includes("bundles") ? undefined : using("bundles");
 
-  // A state proof shows other tenants' records, cannot select by time, and can need the leader to
-  // record a tree. The server declines if it cannot record a tree, as an archive reader never can.
-  const canUseState = !scope.hasPrefixes && at !== "time" && !hasSignedTime;
+  // A state proof shows other tenants' records, and cannot select by time.
+  // The server declines if it cannot cover the newest entries, as at the end of an archive.
+  const canUseState = !scope.hasPrefixes && at !== "time";
   if (canUseState && !declined.includes("state")) return using("state");
 
   // The server declines if the proof needs a segment that it cannot record or sign.
   if (!declined.includes("segments")) return using("segments");
 
-  // The versions of one key can still be found in the entries after the last segment. The segment
-  // proof of a newest version under a signed time has already searched those. This client does not
-  // implement that search, so its read fails with the error of the segment proof.
-  const hasSearchedBundles = read === "key" && at === "newest" && hasSignedTime;
-  if (isKeyOrHistory && !hasSearchedBundles && !declined.includes("bundles")) {
-    return using("bundles");
-  }
+  // The versions of one key could still be found in the entries after the last segment. This client
+  // has no such search, so its read ends with the error of the segment proof.
+  if (isKeyOrHistory && !declined.includes("bundles")) return using("bundles");
   return undefined;
 }
 

@@ -33,8 +33,8 @@ export interface Obtained<T> extends ProofChoice {
 }
 
 /** Describes a read for `chooseProof`. */
-export function requestOf(read: ReadKind, target: Target, context: Context): ProofRequest {
-  return { read, at: pointOf(target), hasSignedTime: context.stale?.isProven === true };
+export function requestOf(read: ReadKind, target: Target): ProofRequest {
+  return { read, at: pointOf(target) };
 }
 
 function pointOf({ seq, time, isExact }: Target): ReadPoint {

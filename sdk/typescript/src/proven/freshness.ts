@@ -58,10 +58,6 @@ export class Freshness {
     if (min(known, reach) > this.trust.size) {
       // Only a receipt shows these entries, so the server may not have a checkpoint for them yet.
       atLeast = min(known, reach);
-    } else if (context.stale?.isProven && !changes) {
-      // Under a signed time, a size of 0 keeps a replica from asking the leader to record a tree.
-      // A query may need that tree, because it cannot apply later entries.
-      atLeast = 0n;
     }
     let proof: T;
     try {

@@ -7,7 +7,7 @@ import type { Feed, Listing } from "../reader.js";
 import { rangeOfPrefix } from "../verify/extract.js";
 import { type LedgerRecord, type Selector, isSystemRecord } from "../verify/record.js";
 import type { State } from "../verify/stateproof/state.js";
-import { proveChanges, proveSize } from "./changes.js";
+import { proveChanges, proveSize, searchSizeAt } from "./changes.js";
 import type { ReadKind } from "./choice.js";
 import { Declined, ProofDriver, type ProvenList, requestOf } from "./driver.js";
 import { FeedChecker, type FeedProver } from "./feed.js";
@@ -38,15 +38,19 @@ export function toPaging(selector: Selector, { pageSize, keysOnly }: Listing) {
 }
 
 /** Yields the versions of a key, or the live keys of a range. */
-export function proveList(
+export async function* proveList(
   prover: ListProver,
   question: KeysQuestion,
   context: Context,
 ): AsyncGenerator<Listed> {
   const driver = new ProofDriver(prover.access, context);
+  if (question.kind === "range" && question.time !== undefined && !isEmpty(question)) {
+    const asOf = await searchSizeAt(prover, driver, question.time, context);
+    if (asOf !== undefined) question = { ...question, asOf, time: undefined };
+  }
   // Segment proofs continue where the state proofs have stopped.
   const rest = { ...question };
-  return driver.obtainList(requestOf(question.kind, selectorOf(question), context), {
+  yield* driver.obtainList(requestOf(question.kind, selectorOf(question)), {
     answer: () => listAnswers(prover, question.kind, question, context),
     state() {
       const pages = followPages(prover, rest, () => proveStatePage(prover, rest, context));
@@ -72,7 +76,7 @@ export function proveEntries(
   const driver = new ProofDriver(prover.access, context);
   const { prefix } = feed;
   const read = feed.withSegments ? "records" : "changes";
-  return driver.obtainList(requestOf(read, {}, context), {
+  return driver.obtainList(requestOf(read, {}), {
     answer() {
       const keys = rangeOfPrefix(prefix);
       const q = { kind: "changes", from: feed.from, ...keys, ...toPaging({}, listing) } as const;

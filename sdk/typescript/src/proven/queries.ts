@@ -50,7 +50,7 @@ export function proveQuery(
   const selector = { seq: q.asOf === undefined ? undefined : q.asOf - 1n, time: q.time };
   // The two full proofs have the same cursors, so each page chooses between them again.
   const listProven = () => listProvenPages(prover, driver, q, context);
-  return driver.obtainList(requestOf("query", selector, context), {
+  return driver.obtainList(requestOf("query", selector), {
     answer: () => listAnswers(prover, q, context),
     state: listProven,
     segments: listProven,
@@ -170,7 +170,7 @@ async function provePage(
   // Whether a state proof suffices depends on the values of the page, so each has its own driver.
   const driver = new ProofDriver(prover.access, context);
   const selector = { seq: request.atMost && request.atMost - 1n };
-  const { result } = await driver.obtain<ProvenPage>(requestOf("query_page", selector, context), {
+  const { result } = await driver.obtain<ProvenPage>(requestOf("query_page", selector), {
     state: () => proveStatePage(prover, request, atLeast, context),
     segments: () => proveSegmentPage(prover, request, atLeast, context),
   });

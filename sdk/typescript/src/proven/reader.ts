@@ -196,7 +196,7 @@ export class ProvenReader implements Reader {
   ): Promise<Obtained<Fetched<R>>> {
     const { prover } = this;
     const driver = new ProofDriver(prover.access, context);
-    return driver.obtain<Fetched<R>>(requestOf("key", target, context), {
+    return driver.obtain<Fetched<R>>(requestOf("key", target), {
       async inclusion() {
         const response = await fetch(target).catch(returnIfErased);
         if (!response) return new Declined();

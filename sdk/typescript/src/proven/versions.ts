@@ -8,7 +8,7 @@ import type { SubjectClaim } from "../verify/envelope.js";
 import type { LedgerRecord, Selector } from "../verify/record.js";
 import type { StateRequest } from "../verify/stateproof/codec.js";
 import type { State } from "../verify/stateproof/state.js";
-import { proveSize } from "./changes.js";
+import { proveSize, searchSizeAt } from "./changes.js";
 import { type Attempts, Declined, type Obtained, ProofDriver, requestOf } from "./driver.js";
 import type { Using } from "./prover.js";
 import { atMostOf, proveLatest, proveSelected } from "./segmentkeys.js";
@@ -76,19 +76,24 @@ export async function selectRecord(
 ): Promise<LedgerRecord | undefined> {
   const attempts = keyAttempts(prover, key, { ...selector, values: false }, context);
   const driver = new ProofDriver(prover.access, context);
-  const { result } = await driver.obtain(requestOf("key", selector, context), attempts);
+  const { result } = await driver.obtain(requestOf("key", selector), attempts);
   return result.record;
 }
 
 /** Proves the newest version of each key in one state. */
-export function selectAll(
+export async function selectAll(
   prover: KeyProver,
   keys: ByteString[],
   wanted: Wanted,
   context: Context,
 ): Promise<Obtained<Selections>> {
   const driver = new ProofDriver(prover.access, context);
-  return driver.obtain<Selections>(requestOf("key", wanted, context), {
+  if (wanted.time !== undefined) {
+    const size = await searchSizeAt(prover, driver, wanted.time, context);
+    // No seq selects the state before the first entry, so that time stays a time.
+    if (size) wanted = { ...wanted, seq: size - 1n, time: undefined };
+  }
+  return driver.obtain<Selections>(requestOf("key", wanted), {
     answer: () => selectPages(prover, keys, wanted, fromAnswer(prover, context)),
     state: () => selectPages(prover, keys, wanted, fromState(prover, context)),
     async segments() {

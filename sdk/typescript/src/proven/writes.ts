@@ -169,7 +169,7 @@ export async function sendChecked(
 
 /** Returns the first choice for the state before a write, which its conditions are about. */
 function chooseForConditions({ scope, options }: Access): ProofChoice | undefined {
-  return chooseProof({ read: "key", at: "seq", hasSignedTime: false }, scope, options, []);
+  return chooseProof({ read: "key", at: "seq" }, scope, options, []);
 }
 
 /** Returns which proofs the receipt should have. `attached` is the proof of its conditions. */
