@@ -165,7 +165,8 @@ func (o proofOptions) acceptsAnswers(read readKind, scope accessScope) bool {
 //
 // A 403 does not change the scope, but makes the client prove it again. The read continues with a signed
 // answer only if the ledger then proves a definition of the client's own credential with prefixes. That
-// can be an earlier definition, so an access key whose rights are widened needs a new secret.
+// can be an earlier definition, so an access key whose rights are widened needs a new secret. If the server
+// denies the proof of the scope itself, the access key counts as unlimited.
 func chooseProof(r proofRequest, scope accessScope, o proofOptions, declined proofKind) proofChoice {
 	isKeyOrHistory := r.read == readKey || r.read == readHistory
 	// Segments are sorted by key, so they cannot show what lies between two seqs.

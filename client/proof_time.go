@@ -16,7 +16,7 @@ type timeProver struct {
 }
 
 // askSize returns the number of entries whose time is at or before t, if a signed answer is the proof
-// to use for that. Otherwise the caller must use proveSize, once it has a checkpoint to search.
+// to use for that. A result that depends on such a size is only signed, whatever proves its entries.
 func (tp *timeProver) askSize(
 	ctx context.Context, via sender, t time.Time, consistency Consistency,
 ) (size uint64, isAnswered bool, err error) {
@@ -30,7 +30,8 @@ func (tp *timeProver) askSize(
 	return size, isAnswered, err
 }
 
-// proveSize returns the number of entries of an accepted checkpoint whose time is at or before t.
+// proveSize returns the number of entries of an accepted checkpoint whose time is at or before t, with
+// whichever proof the client uses for that.
 func (tp *timeProver) proveSize(ctx context.Context, via sender, t time.Time, under tlog.Checkpoint) (uint64, error) {
 	size, isAnswered, err := tp.askSize(ctx, via, t, Consistency{})
 	if err != nil {
@@ -42,7 +43,8 @@ func (tp *timeProver) proveSize(ctx context.Context, via sender, t time.Time, un
 	return tp.searchBundles(ctx, via, t, under)
 }
 
-// searchBundles finds that number by a binary search over proven records, whose times never decrease.
+// searchBundles finds that number by a binary search over proven records, whose times never decrease. A
+// read that has chosen a full proof must use it, because a signed size would weaken its guarantee.
 func (tp *timeProver) searchBundles(
 	ctx context.Context, via sender, t time.Time, under tlog.Checkpoint,
 ) (uint64, error) {

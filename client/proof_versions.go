@@ -212,7 +212,7 @@ func (w *versionWalk) nextFromSegments(ctx context.Context) ([]tlog.Record, erro
 func (w *versionWalk) scanDownTo(ctx context.Context, floor uint64) (records []tlog.Record, err error) {
 	under := w.proven.Checkpoint
 	if w.sel.isByTime() && w.rest > floor+maxRun {
-		boundary, err := w.times.proveSize(ctx, w.via, w.sel.time, under)
+		boundary, err := w.times.searchBundles(ctx, w.via, w.sel.time, under)
 		if err != nil {
 			return nil, err
 		}

@@ -207,11 +207,14 @@ func (fp *feedProver) listEntries(ctx context.Context, via sender, o EntriesOpti
 	})
 }
 
+// includesRows reports whether the list has the entries that store indexes.
+func (o *EntriesOptions) includesRows() bool { return o.IndexRows || o.Prefix == "" }
+
 func (o *EntriesOptions) readKind() readKind {
 	switch {
 	case o.Stored:
 		return readStoredEntries
-	case o.IndexRows || o.Prefix == "":
+	case o.includesRows():
 		return readRecords
 	default:
 		return readChanges
@@ -238,7 +241,7 @@ func (fp *feedProver) listAndCheck(ctx context.Context, via sender, o EntriesOpt
 		via:        via,
 		prefix:     []byte(o.Prefix),
 		values:     !o.KeysOnly,
-		rows:       o.IndexRows || o.Prefix == "",
+		rows:       o.includesRows(),
 		stored:     o.Stored,
 		next:       o.From,
 		under:      begun,

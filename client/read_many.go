@@ -18,22 +18,37 @@ func (kp *keyProver) getMany(ctx context.Context, via sender, keys []string, o G
 	if err != nil {
 		return nil, err
 	}
-	if o.Version.isByTime() {
-		size, isAnswered, err := kp.times.askSize(ctx, via, o.Version.time, o.Consistency)
-		switch {
-		case err != nil:
-			return nil, err
-		case isAnswered && size == 0:
-			return &Values{Values: make([]*Value, len(keys))}, nil
-		case isAnswered:
-			o.Version = AsOfSeq(size - 1)
+	if !o.Version.isByTime() {
+		return kp.getSelected(ctx, via, keys, o)
+	}
+	size, isAnswered, err := kp.times.askSize(ctx, via, o.Version.time, o.Consistency)
+	switch {
+	case err != nil:
+		return nil, err
+	case !isAnswered:
+		return kp.getSeparately(ctx, via, keys, o)
+	case size == 0:
+		return &Values{Values: make([]*Value, len(keys))}, nil
+	}
+	o.Version = AsOfSeq(size - 1)
+	out, err := kp.getSelected(ctx, via, keys, o)
+	if err != nil {
+		return nil, err
+	}
+	for _, v := range out.Values {
+		if v != nil && v.Proven.Guarantee == Current {
+			v.Proven.Signed = true // even if the server has declined to sign the keys
 		}
 	}
+	return out, nil
+}
+
+// getSelected returns the live values of keys in the newest state, or as of a seq.
+func (kp *keyProver) getSelected(ctx context.Context, via sender, keys []string, o GetOptions) (*Values, error) {
 	var out *Values
 	plan := kp.chooser.plan(via, readKey, o.Version.point()).allowingInclusion(o.InclusionOnly)
-	err = plan.run(ctx, func(choice proofChoice) (err error) {
-		// A time that no answer has turned into a seq needs a search, which getSeparately makes.
-		if choice.isBinary() && !o.Version.isByTime() {
+	err := plan.run(ctx, func(choice proofChoice) (err error) {
+		if choice.isBinary() {
 			before := o.Version.before()
 			// A state beyond the pin must include all committed entries, and not only those of these keys.
 			needsWholeLedger := !o.Stale && (before == 0 || before > kp.checkpoints.history.pinned().Size)
@@ -109,7 +124,7 @@ func (kp *keyProver) proveStateSize(ctx context.Context, via sender, o GetOption
 		}
 		size = limitTo(pin.Size, before)
 		if o.Version.isByTime() {
-			size, err = kp.times.proveSize(ctx, via, o.Version.time, pin)
+			size, err = kp.times.searchBundles(ctx, via, o.Version.time, pin)
 			if err != nil {
 				return err
 			}

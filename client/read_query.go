@@ -128,7 +128,7 @@ func (p queryProver) sizeAt(ctx context.Context, o *QueryOptions) (uint64, error
 	if err != nil {
 		return 0, err
 	}
-	size, err := p.times.proveSize(ctx, p.via, o.AsOfTime, x.checkpoint)
+	size, err := p.times.searchBundles(ctx, p.via, o.AsOfTime, x.checkpoint)
 	return min(size, x.asOf), proofRequestError("proving the time", err)
 }
 

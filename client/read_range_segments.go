@@ -41,7 +41,7 @@ func (rp *rangeProver) provenSize(
 		case asOf.IsZero():
 			return p.AsOf, nil
 		}
-		size, err := rp.times.proveSize(ctx, via, asOf, p.Checkpoint)
+		size, err := rp.times.searchBundles(ctx, via, asOf, p.Checkpoint)
 		return min(size, p.AsOf), err
 	}
 	return 0, nil

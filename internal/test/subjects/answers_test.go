@@ -3,9 +3,12 @@ package subjects
 import (
 	"encoding/base64"
 	"net/http"
+	"net/http/httptest"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/httpapi"
@@ -97,5 +100,52 @@ func TestHistoryThatContinuesWithAnswersIsSigned(t *testing.T) {
 	}
 	if want := []bool{false, true}; !slices.Equal(isSigned, want) {
 		t.Errorf("the versions are signed: %v, want %v", isSigned, want)
+	}
+}
+
+// TestSignedSizeMakesAResultSigned lets a server sign only one answer of a read as of a time.
+func TestSignedSizeMakesAResultSigned(t *testing.T) {
+	n := startNode(t)
+	_, err := n.connect(client.Options{}, nil).Put(t.Context(), "k", []byte("v"), client.PutOptions{})
+	testkit.NoError(t, err)
+	later := time.Now().Add(time.Minute)
+	reads := map[string]func(*client.Client) client.Proven{
+		"Range": func(c *client.Client) (proven client.Proven) {
+			for e, err := range c.Range(t.Context(), client.RangeOptions{AsOfTime: later}) {
+				testkit.NoError(t, err)
+				proven = e.Proven
+			}
+			return proven
+		},
+		"GetMany": func(c *client.Client) client.Proven {
+			got, err := c.GetMany(t.Context(), []string{"k"}, client.GetOptions{Version: client.AsOfTime(later)})
+			testkit.NoError(t, err)
+			return got.Values[0].Proven
+		},
+	}
+	for name, read := range reads {
+		for _, signsFirst := range []bool{true, false} {
+			isFirst, hasSigned := true, false
+			c := n.connect(client.Options{Verifiers: n.verifiers(), SignedAnswers: true, NoSharing: true},
+				transportFunc(func(r *http.Request) (*http.Response, error) {
+					if r.URL.Path != "/v1/proof/answer" {
+						isFirst = isFirst && !strings.HasPrefix(r.URL.Path, "/v1/proof/") && r.URL.Path != "/checkpoint"
+						return n.http.Transport.RoundTrip(r)
+					}
+					// The server signs either the first answer, or one once the client has turned to other proofs.
+					if !hasSigned && isFirst == signsFirst {
+						hasSigned = true
+						return n.http.Transport.RoundTrip(r)
+					}
+					w := httptest.NewRecorder()
+					w.Header().Set("Content-Type", "application/problem+json")
+					w.WriteHeader(http.StatusConflict)
+					w.WriteString(`{"code":"cannot_sign"}`)
+					return w.Result(), nil
+				}))
+			if proven := read(c); proven.Guarantee != client.Current || proven.Signed != hasSigned {
+				t.Errorf("%s, signing first %t: got %+v, and an answer was signed: %t", name, signsFirst, proven, hasSigned)
+			}
+		}
 	}
 }

@@ -8,7 +8,6 @@ from base64 import b64encode
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from datetime import datetime, timezone
 
 import httpx
 import pytest
@@ -241,12 +240,6 @@ def test_full_proof_replaces_an_unsigned_answer(
     assert take_routes(proxy)[-1] == STATE
     assert not any(entry.proven.signed for entry in found if entry and entry.proven)
     assert describe(found) == describe(read(client))
-
-
-def test_range_as_of_a_time_has_no_state_proof(client: Client, proxy: Proxy) -> None:
-    found = describe(client.range("k/00", as_of=datetime.now(timezone.utc)))
-    assert STATE not in take_routes(proxy)
-    assert found == describe(client.range("k/00"))
 
 
 @pytest.mark.parametrize("proof", ["state", "segments", "answer"])

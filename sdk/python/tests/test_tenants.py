@@ -372,6 +372,33 @@ def test_unlimited_range_as_of_a_time_uses_a_state_proof(
     assert "/v1/proof/range" not in routes
 
 
+@pytest.mark.parametrize("signs_first", [True, False])
+def test_signed_size_makes_a_range_signed(
+    node: Node, proxy: Proxy, own: str, signs_first: bool
+) -> None:
+    """The server signs only the first answer, or only one after the client has turned away."""
+    signed: list[Call] = []
+
+    def sign_once(call: Call) -> Reply:
+        if call.target != ANSWER:
+            return call.forward()
+        is_first = len(proxy.calls) <= 2  # The proof of the access key precedes it.
+        is_after_first_search = sum(c.target == ANSWER for c in proxy.calls) > 33
+        if signed or not (is_first if signs_first else is_after_first_search):
+            return problem(409, "cannot_sign")
+        signed.append(call)
+        return call.forward()
+
+    proxy.handle, proxy.has_state_proofs = sign_once, True
+    later = datetime.now(timezone.utc) + timedelta(minutes=1)
+    options: dict[str, Any] = {"access_key": ADMIN, "signed_answers": True, "attempts": 1}
+    with Client(proxy.url, verify=node.verifier_key, **options) as client:
+        entries = list(client.range(own, as_of=later, page_size=1))
+    assert bool(signed) == signs_first
+    assert [e.proven and e.proven.signed for e in entries] == [signs_first] * 3
+    assert take_routes(proxy).count(ANSWER) == 33 + signs_first
+
+
 def test_old_stale_answer_is_repeated(tenant: Client, proxy: Proxy, own: str) -> None:
     with patch("scribe_ledger._answers.is_recent", side_effect=[False, True]):
         assert tenant.get(own + "1", stale=True)

@@ -13,7 +13,7 @@ from ._encoding import AsOf, size_at
 from ._errors import require
 from ._own_writes import OwnWrites
 from ._proof_choice import SEGMENTS, Choice, point_of
-from ._proof_driver import Declined, ProofDriver
+from ._proof_driver import Declined, ProofDriver, Refusals
 from ._proofs.binary import Question
 from ._proofs.record import Record
 from ._proofs.stateproof import ShownEntries
@@ -73,7 +73,8 @@ class KeyProver:
         # Only the segment proof of a history can select an earlier version.
         first = await self._segments.prove_history(choice, key, as_of, 1, consistency)
         question = Question(as_of, history=key, limit=1)
-        async with aclosing(self._follow_history(first, question, own_seq, consistency)) as pages:
+        pages = self._follow_history(first, question, own_seq, consistency, declined={})
+        async with aclosing(pages):
             page = await anext(pages)
         return Newest(next(iter(page.records), None), None, page.proven)
 
@@ -128,13 +129,22 @@ class KeyProver:
             return await self._decide_history(choice, question, consistency)
 
         own_seq = self._own.last_seq_of(key)
-        first = await self._driver.obtain("history", point_of(as_of), consistency, attempt)
-        async with aclosing(self._follow_history(first, question, own_seq, consistency)) as pages:
+        declined: Refusals = {}
+        first = await self._driver.obtain(
+            "history", point_of(as_of), consistency, attempt, declined
+        )
+        pages = self._follow_history(first, question, own_seq, consistency, declined)
+        async with aclosing(pages):
             async for page in pages:
                 yield page
 
     async def _follow_history(
-        self, first: Versions, question: Question, own_seq: int | None, consistency: Consistency
+        self,
+        first: Versions,
+        question: Question,
+        own_seq: int | None,
+        consistency: Consistency,
+        declined: Refusals,
     ) -> Pages:
         """Yield the selected versions of a first page, and those of all older pages."""
         (page, rest), is_first = first, True
@@ -148,12 +158,13 @@ class KeyProver:
                 yield Selected(records, proven, page.state)
             if rest == 0:
                 return
-            attempt = partial(self._attempt_older, question, rest, consistency)
             if page.state:
-                page, rest = await self._driver.obtain("history", "seq", consistency, attempt)
+                attempt = partial(self._attempt_older, question, rest, consistency)
+                page, rest = await self._driver.obtain(
+                    "history", "seq", consistency, attempt, declined
+                )
             else:
-                # The choice has ended at segment proofs. Asking again would repeat the declined
-                # requests for every page.
+                # The choice has ended at segment proofs, which can prove all older pages.
                 page, rest = await self._segments.prove_older(
                     SEGMENTS, question.history, rest, question.limit, consistency
                 )

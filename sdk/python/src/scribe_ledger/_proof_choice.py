@@ -142,7 +142,7 @@ def choose_proof(
         return SEGMENTS
 
     # The versions of one key could still be found in the entries after the last segment. This
-    # client has no such search, so its read ends with the error of the segment proof.
+    # client has no such search, so it never counts a segment proof as declined.
     if is_key_or_history and "bundles" not in declined:
         return BUNDLES
     return None

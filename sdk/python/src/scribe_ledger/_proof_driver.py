@@ -1,11 +1,19 @@
 """Obtains the proof that `choose_proof` selects, and asks again if the server declines it.
 
-Only the responses that `Answers` and `StateProver` turn into `Declined`, and "not found" for an
-exact version, lead to another proof. Any other error ends the read, and so does an invalid proof.
+These responses count as declined:
+
+- Inclusion: the server reports "not found".
+- A signed answer: no endpoint has the signing key.
+- A state proof: the server lacks the route, cannot make the proof, or responds with 403. A 403 also
+  makes the client prove its scope again.
+
+Any other error ends the read. That includes an invalid proof, and a 403 for any other proof or for
+the scope itself.
 """
 
 import time
-from collections.abc import Awaitable, Callable, Container
+from collections.abc import Awaitable, Callable, Container, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import TypeVar
 
@@ -36,6 +44,25 @@ class Declined:
     cause: ScribeError
 
 
+# Why the server has declined each proof of one read.
+Refusals = dict[ProofKind, ScribeError]
+
+
+@contextmanager
+def explaining_denials(declined: Refusals) -> Iterator[None]:
+    """Report a missing signer instead of the 403 for a full proof that was to replace an answer.
+
+    A gateway may add an access key with prefixes. The missing signer is then the reason for the
+    failure, and a watch waits for its return.
+    """
+    try:
+        yield
+    except ProofDeniedError:
+        if isinstance(cause := declined.get("answer"), CannotSignError):
+            raise cause from None
+        raise
+
+
 class ProofDriver:
     """Safe for concurrent use."""
 
@@ -51,10 +78,15 @@ class ProofDriver:
         at: ReadPoint,
         consistency: Consistency,
         attempt: Callable[[Choice], Awaitable[T | Declined]],
+        declined: Refusals | None = None,
     ) -> T:
-        """Call attempt with each chosen proof, until the server supplies one."""
+        """Call attempt with each chosen proof, until the server supplies one.
+
+        The pages of a list share `declined`, so that they do not ask for a proof again.
+        """
         request = ProofRequest(read, at)
-        declined: dict[ProofKind, ScribeError] = {}
+        if declined is None:
+            declined = {}
         while True:
             # A denied proof makes `Access` prove the scope again, which can change the choice.
             scope = await self._prove_scope(request, declined, consistency)
@@ -64,14 +96,8 @@ class ProofDriver:
             if choice is None:
                 raise list(declined.values())[-1]
             self._warn_if_log_is_unused(choice)
-            try:
+            with explaining_denials(declined):
                 result = await attempt(choice)
-            except ProofDeniedError:
-                if isinstance(cause := declined.get("answer"), CannotSignError):
-                    # A gateway may add an access key with prefixes. The missing signer is then the
-                    # reason for the failure, and a watch waits for its return.
-                    raise cause from None
-                raise
             if not isinstance(result, Declined):
                 return result
             declined[choice.proof] = result.cause

@@ -55,9 +55,10 @@ class ProvenChanges:
         listing: Listing,
         consistency: Consistency,
     ) -> Entries:
+        # The entries up to this time are skipped, until a page has passed them.
+        skipped_until = None
         if from_time and to_micros(from_time) > 0 and not after:
-            earlier, _ = await self._sizes.prove_size(from_time - datetime.resolution, consistency)
-            from_seq = max(from_seq, earlier)
+            skipped_until = from_time - datetime.resolution
         keys = KeyRange.of(prefix, "", "")
         limit, values = listing.first_page_size, not listing.keys_only
         as_of: int | None = None
@@ -67,9 +68,16 @@ class ProvenChanges:
 
         async def attempt(choice: Choice) -> _Page | Entries | Declined:
             """Return the next signed page, or with bundles all remaining entries."""
+            first = from_seq
+            if skipped_until:
+                # The proof of the page also proves where it starts, so both have one guarantee.
+                skipped = await self._sizes.attempt_size(choice, skipped_until, consistency)
+                if isinstance(skipped, Declined):
+                    return skipped
+                first = max(from_seq, skipped[0])
             if choice.proof == "bundles":
-                return self._list_checked(prefix, from_seq, after, listing, consistency)
-            question = Question(as_of, changes=(keys, from_seq), limit=limit, values=values)
+                return self._list_checked(prefix, first, after, listing, consistency)
+            question = Question(as_of, changes=(keys, first), limit=limit, values=values)
             answer = await self._answers.ask(choice, question, consistency, position=after)
             if isinstance(answer, Declined):
                 return answer
@@ -92,6 +100,7 @@ class ProvenChanges:
                 return
             from_seq = answer.results[-1].seq + 1
             after = None
+            skipped_until = None
             as_of = answer.shown.size - 1
 
     def open_feed(

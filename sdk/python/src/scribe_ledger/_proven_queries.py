@@ -9,7 +9,7 @@ from ._cursor import ROW, current_trail
 from ._errors import ScribeError, UnprovableError, require
 from ._indexes import OnCoverage
 from ._proof_choice import Choice, point_of
-from ._proof_driver import Declined, ProofDriver
+from ._proof_driver import Declined, ProofDriver, Refusals, explaining_denials
 from ._proofs.answer import SignedAnswer
 from ._proofs.binary import Question
 from ._proofs.envelope import SubjectClaim
@@ -60,11 +60,13 @@ class ProvenQueries:
                 return first
             return self._list_answers(choice, first, question, on_coverage, consistency)
 
+        declined: Refusals = {}
         entries: Entries = await self._driver.obtain(
-            "query", point_of(question.as_of), consistency, attempt
+            "query", point_of(question.as_of), consistency, attempt, declined
         )
-        async for entry in entries:
-            yield entry
+        with explaining_denials(declined):
+            async for entry in entries:
+                yield entry
 
     async def _list_answers(
         self,
@@ -114,7 +116,7 @@ class ProvenQueries:
         as_of, limit, reverse = question.as_of, question.limit, question.reverse
         is_empty = False
         if isinstance(as_of, datetime):
-            size, _ = await self._sizes.prove_size(as_of, consistency)
+            size, _ = await self._sizes.count(as_of, consistency)
             # Even a state without entries needs a proof, which shows that the index exists.
             as_of, is_empty = max(size - 1, 0), size == 0
         near, far = ("end", "start") if reverse else ("start", "end")

@@ -1,16 +1,18 @@
 """Verified lists of the live keys in a range."""
 
+from dataclasses import replace
 from datetime import datetime
 
 from ._consistency import Consistency
 from ._encoding import AsOf, KeyRange
 from ._errors import require
 from ._proof_choice import Choice, point_of
-from ._proof_driver import Declined, ProofDriver
+from ._proof_driver import Declined, ProofDriver, Refusals, explaining_denials
 from ._proofs.binary import Question
 from ._proofs.record import PUT, Record
 from ._questions import Decided, Questions
 from ._reads import Entries, Listing, Reads
+from ._results import Entry
 from ._segment_prover import SegmentProver
 from ._selected import Selected
 from ._size_prover import SizeProver
@@ -46,7 +48,7 @@ class ProvenRanges:
             return
         if isinstance(as_of, datetime) and await self._sizes.searches_for_times(consistency):
             # A segment proof would need this search too, and a seq allows the smaller state proof.
-            size, _ = await self._sizes.prove_size(as_of, consistency)
+            size, _ = await self._sizes.count(as_of, consistency)
             if size == 0:
                 return
             as_of = size - 1
@@ -59,21 +61,26 @@ class ProvenRanges:
             question = Question(as_of, range=keys, limit=limit, reverse=reverse, values=values)
             return await self._questions.decide(choice, question, consistency)
 
+        declined: Refusals = {}
         first_size = None
+        # If an answer has turned a time into the state, no later page has a stronger guarantee.
+        has_signed_size = False
         while True:
             found: Decided | Entries = await self._driver.obtain(
-                "range", point_of(as_of), consistency, attempt
+                "range", point_of(as_of), consistency, attempt, declined
             )
             if not isinstance(found, Decided):
-                async for entry in found:
-                    yield entry
+                with explaining_denials(declined):
+                    async for entry in found:
+                        yield _mark_signed(entry) if has_signed_size else entry
                 return
+            has_signed_size = has_signed_size or isinstance(as_of, datetime)
             span, records = found.results.find_range(keys, reverse)
             first_size = first_size or found.proven.as_of
             require(found.proven.as_of == first_size, "the proof covers too few entries")
             page = Selected(records, found.proven, found.shown)
             async for entry in self._list_live(page, span, listing, reverse, consistency):
-                yield entry
+                yield _mark_signed(entry) if has_signed_size else entry
             if span == keys or not first_size:
                 return
             keys = KeyRange(keys.start, span.start) if reverse else KeyRange(span.end, keys.end)
@@ -90,7 +97,7 @@ class ProvenRanges:
     ) -> Entries:
         # The proof of a range takes a seq, and the separate proofs of a reverse one must share it.
         if reverse or isinstance(as_of, datetime):
-            size, _ = await self._sizes.prove_size(as_of, consistency)
+            size, _ = await self._sizes.count(as_of, consistency)
             if size == 0:
                 return
             as_of = size - 1
@@ -160,3 +167,8 @@ class ProvenRanges:
             if start == keys.start:
                 return
             keys = KeyRange(keys.start, start)
+
+
+def _mark_signed(entry: Entry) -> Entry:
+    assert entry.proven
+    return replace(entry, proven=replace(entry.proven, signed=True))

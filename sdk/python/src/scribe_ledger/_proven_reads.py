@@ -216,7 +216,7 @@ class ProvenReads(Reads):
         if snapshot:
             size = snapshot.size
         else:
-            size, _ = await self._sizes.prove_size(as_of, consistency)
+            size, _ = await self._sizes.count(as_of, consistency)
         if isinstance(as_of, datetime):
             # Without the time, this is another read, for which one proof may cover all keys.
             return await self.get_many(keys, None, consistency, Snapshot(size))

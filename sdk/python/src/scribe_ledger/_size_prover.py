@@ -36,17 +36,22 @@ class SizeProver:
 
     async def prove_size(self, as_of: AsOf, consistency: Consistency) -> tuple[int, Checkpoint]:
         """Return the number of entries that as_of selects, and a checkpoint that covers them."""
-        end, pin = size_at(as_of), self._trust.pin
-        if end and pin and end <= pin.size:
-            return end, pin
+        if pinned := self._find_in_pin(as_of):
+            return pinned
 
         async def attempt(choice: Choice) -> tuple[int, Checkpoint] | Declined:
-            if choice.proof == "answer":
-                return await self._ask(choice, as_of, consistency)
-            return await self._count(as_of, consistency)
+            return await self.attempt_size(choice, as_of, consistency)
 
         read: ReadKind = "size_at_time" if isinstance(as_of, datetime) else "key"
         return await self._driver.obtain(read, point_of(as_of), consistency, attempt)
+
+    async def attempt_size(
+        self, choice: Choice, as_of: AsOf, consistency: Consistency
+    ) -> tuple[int, Checkpoint] | Declined:
+        """Like `prove_size`, as a step of a read that has made its choice."""
+        if choice.proof == "answer":
+            return await self._ask(choice, as_of, consistency)
+        return await self.count(as_of, consistency)
 
     async def searches_for_times(self, consistency: Consistency) -> bool:
         """Report whether the size at a time comes from bundles, and not from a signed answer."""
@@ -72,7 +77,15 @@ class SizeProver:
             return answer
         return answer.shown.size, answer.shown.checkpoint
 
-    async def _count(self, as_of: AsOf, consistency: Consistency) -> tuple[int, Checkpoint]:
+    def _find_in_pin(self, as_of: AsOf) -> tuple[int, Checkpoint] | None:
+        """Return the size and the pin if as_of is a seq that the pin covers."""
+        end, pin = size_at(as_of), self._trust.pin
+        return (end, pin) if end and pin and end <= pin.size else None
+
+    async def count(self, as_of: AsOf, consistency: Consistency) -> tuple[int, Checkpoint]:
+        """Like `prove_size`, for a read with a full proof, which a signed size would weaken."""
+        if pinned := self._find_in_pin(as_of):
+            return pinned
         pin = await self._own.fetch_current(consistency)
         if isinstance(as_of, datetime):
             size = await self._records.count_until(pin, as_of, consistency)

@@ -86,7 +86,8 @@ export interface ProofOptions {
  * them. For one scope, every fallback gives a guarantee that is at least as strong.
  *
  * A 403 does not change the scope, but makes the client prove it again. The read continues with a
- * signed answer only if the ledger then proves that the client's own credential has prefixes.
+ * signed answer only if the ledger then proves that the client's own credential has prefixes. If
+ * the server denies the proof of the scope itself, the access key counts as unlimited.
  */
 export function chooseProof(
   request: ProofRequest,
@@ -127,7 +128,7 @@ export function chooseProof(
   if (!declined.includes("segments")) return using("segments");
 
   // The versions of one key could still be found in the entries after the last segment. This client
-  // has no such search, so its read ends with the error of the segment proof.
+  // has no such search, so it never counts a segment proof as declined.
   if (isKeyOrHistory && !declined.includes("bundles")) return using("bundles");
   return undefined;
 }

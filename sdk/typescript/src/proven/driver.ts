@@ -57,6 +57,13 @@ export class ProofDriver {
     private readonly context: Context,
   ) {}
 
+  /** Returns the driver of a step that may ask again for the full proofs that others did not get. */
+  forStep(): ProofDriver {
+    const step = new ProofDriver(this.access, this.context);
+    step.answerError = this.answerError;
+    return step;
+  }
+
   /** Runs the attempt of the chosen proof, until one is not declined. */
   async obtain<T>(request: ProofRequest, attempts: Attempts<T>): Promise<Obtained<T>> {
     let hasFollowedScope = false;
@@ -72,8 +79,8 @@ export class ProofDriver {
       try {
         result = await attempt();
       } catch (error) {
-        // The attempts of inclusion and state proofs return `Declined`. Any error of segment proofs
-        // or bundles is final, because this client has no attempt that could follow them.
+        // The attempts of inclusion and state proofs return `Declined`. Segment proofs and bundles
+        // are never declined, because this client has no attempt that could follow them.
         if (choice.proof === "answer" && hasCode(error, "cannot_sign")) {
           await this.decline(choice, error);
           continue;

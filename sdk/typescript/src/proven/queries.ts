@@ -70,7 +70,8 @@ async function* listProvenPages(
   const paging = { limit, reverse, [near]: bound };
   // Even a state without entries needs a proof, which shows that the index exists.
   const request = { ...search, atMost: atMost === 0n ? 1n : atMost, paging };
-  const fetch = (atLeast?: bigint) => provePage(prover, request, atLeast, context);
+  const fetch = (atLeast?: bigint) =>
+    provePage(prover, driver.forStep(), request, atLeast, context);
   let { proof } = await prover.freshness.proveCurrent(
     fetch,
     request.atMost,
@@ -103,7 +104,7 @@ async function* listProvenPages(
     // The limit also counts documents that no longer match, and there may be many of those.
     if (proof.rows.length < paging.limit && paging.limit < USUAL_PAGE_SIZE) paging.limit *= 2;
     const next = { ...request, atMost: query.size, paging: { ...paging, [near]: bound } };
-    proof = await provePage(prover, next, proof.asOf, context);
+    proof = await provePage(prover, driver.forStep(), next, proof.asOf, context);
     check(proof.query.size === query.size, "a page covers fewer entries than the first");
     check(proof.definition.id === definition.id, "the index was replaced during the query");
     if (clear !== undefined && proof.clear !== clear) throw new ScribeError(REBUILT);
@@ -161,14 +162,14 @@ function changesOf({ index, atMost }: QueryRequest) {
       : record.key === definitionKey(index);
 }
 
+/** Whether a state proof suffices depends on the values of a page, so each needs its own driver. */
 async function provePage(
   prover: Using<"transport" | "trust" | "access" | "states">,
+  driver: ProofDriver,
   request: QueryRequest,
   atLeast: bigint | undefined,
   context: Context,
 ): Promise<ProvenPage> {
-  // Whether a state proof suffices depends on the values of the page, so each has its own driver.
-  const driver = new ProofDriver(prover.access, context);
   const selector = { seq: request.atMost && request.atMost - 1n };
   const { result } = await driver.obtain<ProvenPage>(requestOf("query_page", selector), {
     state: () => proveStatePage(prover, request, atLeast, context),

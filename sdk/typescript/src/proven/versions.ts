@@ -9,6 +9,7 @@ import type { LedgerRecord, Selector } from "../verify/record.js";
 import type { StateRequest } from "../verify/stateproof/codec.js";
 import type { State } from "../verify/stateproof/state.js";
 import { proveSize, searchSizeAt } from "./changes.js";
+import { GUARANTEES } from "./choice.js";
 import { type Attempts, Declined, type Obtained, ProofDriver, requestOf } from "./driver.js";
 import type { Using } from "./prover.js";
 import { atMostOf, proveLatest, proveSelected } from "./segmentkeys.js";
@@ -90,8 +91,11 @@ export async function selectAll(
   const driver = new ProofDriver(prover.access, context);
   if (wanted.time !== undefined) {
     const size = await searchSizeAt(prover, driver, wanted.time, context);
-    // No seq selects the state before the first entry, so that time stays a time.
-    if (size) wanted = { ...wanted, seq: size - 1n, time: undefined };
+    if (size === 0n) {
+      const result = { selections: keys.map(() => ({})), size };
+      return { proof: "bundles", guarantee: GUARANTEES.bundles, result };
+    }
+    if (size !== undefined) wanted = { ...wanted, seq: size - 1n, time: undefined };
   }
   return driver.obtain<Selections>(requestOf("key", wanted), {
     answer: () => selectPages(prover, keys, wanted, fromAnswer(prover, context)),
