@@ -127,6 +127,7 @@ type Options struct {
 	CommitAdds bool
 	// Archive declares that the server presents an archive or a backup, which may predate the
 	// verifier keys. A checkpoint that an earlier key may have signed then matches ErrInconclusive.
+	// An archive reader declares this itself.
 	Archive bool
 	// OnClose, if set, is called by [Client.Close] to release what HTTPClient depends on.
 	OnClose func() error

@@ -27,6 +27,17 @@ func (c *Client) FetchKeyChanges(ctx context.Context) ([]string, error) {
 }
 
 func (via sender) fetchKeyChanges(ctx context.Context) ([]string, error) {
+	list, err := via.fetchChangeList(ctx)
+	return list.Changes, err
+}
+
+// A changeList is the unverified response of /checkpoint/key/changes.
+type changeList struct {
+	Changes   []string `json:"changes"` // signed notes, oldest first
+	IsArchive bool     `json:"archive"` // the server may lack the latest changes
+}
+
+func (via sender) fetchChangeList(ctx context.Context) (changeList, error) {
 	a, err := via.do(ctx, &call{
 		method:    http.MethodGet,
 		target:    "/checkpoint/key/changes",
@@ -34,15 +45,13 @@ func (via sender) fetchKeyChanges(ctx context.Context) ([]string, error) {
 		lastsLong: CodeColdUnavailable,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("fetching signing key changes: %w", err)
+		return changeList{}, fmt.Errorf("fetching signing key changes: %w", err)
 	}
-	var w struct {
-		Changes []string `json:"changes"` // signed notes, oldest first
+	var list changeList
+	if err := json.Unmarshal(a.body, &list); err != nil || len(list.Changes) > maxChanges {
+		return changeList{}, &ProtocolError{Path: "/checkpoint/key/changes", Problem: "invalid list of signing key changes"}
 	}
-	if err := json.Unmarshal(a.body, &w); err != nil || len(w.Changes) > maxChanges {
-		return nil, &ProtocolError{Path: "/checkpoint/key/changes", Problem: "invalid list of signing key changes"}
-	}
-	return w.Changes, nil
+	return list, nil
 }
 
 // followKeys fetches the signing key changes and trusts each new key that an already trusted key

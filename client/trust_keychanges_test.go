@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"errors"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -124,5 +126,34 @@ func TestCheckpointRevealsThatItsSignerIsRetired(t *testing.T) {
 	}
 	if err := c.inclusion.acceptEvidence(t.Context(), c.direct(), e); err != nil || e.Checkpoint.Size != uint64(len(f.leaves)) {
 		t.Errorf("the entry was not proven again: %v", err)
+	}
+}
+
+type roundTripFunc func(*http.Request) (*http.Response, error)
+
+func (f roundTripFunc) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+
+func TestReplicaFromBeforeRotationIsBehind(t *testing.T) {
+	f, _, old := signedFake(t, Options{})
+	lagging, current := f.checkpoint(uint64(len(f.leaves))), ledgerKey(t, 7)
+	f.grow("rotation", 2)
+	f.signer.keys = []*sign.Key{current}
+	f.signer.changes = []string{
+		change(t, 0, []sign.Public{public(old, time.Time{})}, old),
+		change(t, 1, []sign.Public{public(current, time.Time{}), public(old, time.Unix(1, 0))}, old, current),
+	}
+	replica := roundTripFunc(func(r *http.Request) (*http.Response, error) {
+		if r.URL.Path != "/checkpoint/key/changes" || r.URL.Query().Get("consistency") != "stale" {
+			return http.DefaultTransport.RoundTrip(r)
+		}
+		w := httptest.NewRecorder()
+		w.WriteString(`{"changes":[]}`)
+		return w.Result(), nil
+	})
+	c := f.client(Options{Verifiers: []string{current.Verifier()}})
+	c.opts.HTTPClient = &http.Client{Transport: replica}
+	via := c.direct().locally(localRead{want: Consistency{Stale: true, MaxStaleness: time.Minute}})
+	if _, err := c.checkpoints.accept(t.Context(), via, lagging); !errors.Is(err, errRetiredSigner) {
+		t.Errorf("got %v, want a response that a rotation has overtaken", err)
 	}
 }

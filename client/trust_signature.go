@@ -50,7 +50,8 @@ func (ca *checkpointAcceptor) checkUnknownSigner(
 	ctx context.Context, via sender, note string, unsigned *UnsignedError,
 ) error {
 	seen := unsigned.Checkpoint
-	changes, changesErr := via.fetchKeyChanges(ctx)
+	list, changesErr := via.fetchChangeList(ctx)
+	changes := list.Changes
 	whyNoNewKey := changesErr
 	if changesErr == nil {
 		whyNoNewKey = ca.applyKeyChanges(changes)
@@ -59,6 +60,10 @@ func (ca *checkpointAcceptor) checkUnknownSigner(
 	err := ca.checkTrustedSigner(note, seen)
 	if err == nil {
 		return nil
+	}
+	if via.isLocal() && changesErr == nil {
+		// A replica may not know the rotation that has introduced the trusted key.
+		return ca.checkUnknownSigner(ctx, via.throughLeader(), note, unsigned)
 	}
 
 	switch {
@@ -82,7 +87,7 @@ func (ca *checkpointAcceptor) checkUnknownSigner(
 		unsigned.isInconclusive = true
 		return unsigned
 	}
-	if ca.archiveMayPredate(ctx, via, note, seen, changes) {
+	if ca.archiveMayPredate(ctx, via, note, seen, list) {
 		unsigned.Err = errOtherKey
 		unsigned.isInconclusive = true
 		return unsigned
@@ -96,16 +101,16 @@ func (ca *checkpointAcceptor) checkUnknownSigner(
 // archiveMayPredate reports whether the server presents an archive whose checkpoint may be from
 // before the trusted keys.
 func (ca *checkpointAcceptor) archiveMayPredate(
-	ctx context.Context, via sender, note string, seen tlog.Checkpoint, changes []string,
+	ctx context.Context, via sender, note string, seen tlog.Checkpoint, list changeList,
 ) bool {
-	if !ca.isArchive {
+	if !ca.isArchive && !list.IsArchive {
 		return false
 	}
 	archiveKeys, err := via.fetchVerifiers(ctx)
 	if err != nil {
 		return true // Without its keys, nothing rules that out.
 	}
-	return trust.CopyMayPredate(note, ca.verifiersOf(seen.Origin), archiveKeys, changes, ca.history.pinNote())
+	return trust.CopyMayPredate(note, ca.verifiersOf(seen.Origin), archiveKeys, list.Changes, ca.history.pinNote())
 }
 
 // errRetiredSigner is the cause of a *RollbackError for a response that a rotation has overtaken.

@@ -29,7 +29,9 @@ func (h proofHandler) getKeyChanges(c *call) error {
 	c.resp.w.Header()["Cache-Control"] = c.resp.fixed.noCache
 	return c.resp.encodeJSON(http.StatusOK, struct {
 		Changes []string `json:"changes"`
-	}{emptyIfNil(changes)})
+		// Archive tells a client that its key may be newer than anything that this server knows.
+		Archive bool `json:"archive,omitempty"`
+	}{emptyIfNil(changes), isArchive(h.backend)})
 }
 
 // rotateSigningKey serves POST /v1/admin/signing/rotate.

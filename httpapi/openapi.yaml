@@ -2813,6 +2813,7 @@ components:
       required: [changes]
       properties:
         changes: {type: array, items: {type: string}}
+        archive: {type: boolean, description: 'The server is an archive reader, so it may lack the latest changes.'}
     Segment:
       type: object
       required: [id, first_seq, last_seq, entries, bytes, merkle_root, tier, object]

@@ -117,6 +117,19 @@ def test_loss_of_a_restore_is_named_and_accepted(
     assert visit(proxy, restored, restored.verifier, tmp_path) == "test/1"
 
 
+@pytest.mark.parametrize(
+    ("is_archive", "kind"), [(True, scribe.InconclusiveError), (False, scribe.VerificationError)]
+)
+def test_only_an_archive_may_predate_the_key(
+    proxy: Proxy, is_archive: bool, kind: type[Exception]
+) -> None:
+    earlier, later = Ledger("test", "ab"), Ledger("test", "ab")
+    changes = Reply(body=json.dumps({"changes": [], "archive": is_archive}).encode())
+    proxy.handle = lambda c: changes if "/key/changes" in c.target else earlier.serve(c)
+    with scribe.Client(proxy.url, verify=later.verifier) as client, pytest.raises(kind):
+        list(client.entries(from_seq=2))
+
+
 @pytest.mark.parametrize("pinned", ["test", "test/0000000c"])
 def test_loss_of_an_unlisted_restore_is_no_fork(proxy: Proxy, tmp_path: Path, pinned: str) -> None:
     old, latest = Ledger(pinned, "ab"), Ledger("test/0000000a/0000000b", "ax")

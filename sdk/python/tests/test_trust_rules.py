@@ -62,6 +62,10 @@ SIGNERS = {
         "names_valid_key reports_new_key",
         "verify",
     ),
+    "an archive may precede a rotation": ("is_archive trusts_origin", "archive_may_predate"),
+    "a member has every rotation": ("trusts_origin", "verify"),
+    "another ledger's archive has no excuse": ("is_archive", "verify"),
+    "a retired key has its own rules": ("is_archive trusts_origin is_signer_known", "verify"),
     "nothing excuses entries after a failover": ("exceeds_failover trusts_later_origin", "verify"),
 }
 

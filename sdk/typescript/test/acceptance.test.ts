@@ -58,10 +58,20 @@ test.each([
 ])("an untrusted checkpoint of $origin under a key of $key is $want", (row) => {
   const facts = {
     ...row,
+    isArchiveOfUnknownKey: false,
     origin: ORIGINS[row.origin],
     validKeys: [`${ORIGINS[row.key]}+hash+key`],
   };
   expect(explainUntrusted(facts)).toBe(row.want);
+});
+
+test.each([
+  ["first", "archiveMayPredate"],
+  ["second", "unexplained"],
+])("an archive of %s whose signer is unknown, under a key of first, is %s", (origin, want) => {
+  const validKeys = [`${ORIGINS.first}+hash+key`];
+  const facts = { validKeys, isReportedReplaced: false, isArchiveOfUnknownKey: true };
+  expect(explainUntrusted({ ...facts, origin: ORIGINS[origin] })).toBe(want);
 });
 
 test.each([

@@ -95,6 +95,25 @@ func TestSigningKeyRotation(t *testing.T) {
 	}
 }
 
+func TestArchiveReaderFromBeforeARotationIsNotAccused(t *testing.T) {
+	s := e2e.Start(t, e2e.Options{Env: []string{"SCRIBE_TIER_POLICY_MIN_AGE=1h"}})
+	s.Put("a", "one")
+	s.Seal()
+	s.Publish()
+	archive := filepath.Join(t.TempDir(), "archive")
+	if err := os.CopyFS(archive, os.DirFS(filepath.Join(s.Dir, "cold"))); err != nil {
+		t.Fatal(err)
+	}
+	reader := e2e.Start(t, e2e.Options{Args: []string{"--read-only", "--bucket", archive}})
+	reader.AwaitStatus("", 200)
+	reader.CLI(0, "verify", "a", "--key", s.VerifierKeys()[0])
+
+	rotated := s.CLI(0, "signing", "rotate", "--overlap", "0s")
+	if printed := reader.CLI(1, "verify", "a", "--key", rotated); !strings.Contains(printed, "NOT verified") {
+		t.Errorf("with only the new key: %s", printed)
+	}
+}
+
 // TestLostSigningKey runs without TLS, so only one member holds the supplied key and signs for any
 // leader. Without that member the others keep serving, and the operator can start a new key, which
 // clients do not follow automatically.

@@ -1,6 +1,7 @@
 """Requests proofs, checkpoints and key changes. The caller must verify them."""
 
 import json
+from typing import NamedTuple
 
 from ._consistency import Consistency
 from ._errors import ForbiddenError, ProofDeniedError, ServerError, too_old
@@ -11,6 +12,11 @@ from ._transport import Transport
 from ._wire import Params, Request, Response, build_target, parsing
 
 MAX_PROOF_BYTES = 64 << 20
+
+
+class ChangeList(NamedTuple):
+    changes: list[Change]
+    is_archive: bool  # The server is an archive reader, so it may lack the latest changes.
 
 
 class ProofFetcher:
@@ -52,8 +58,10 @@ class ProofFetcher:
         note = await self.fetch("/checkpoint", consistency, params={"current": current})
         return parse_checkpoint(note.decode(errors="surrogateescape"))
 
-    async def fetch_key_changes(self, consistency: Consistency) -> list[Change]:
+    async def fetch_key_changes(self, consistency: Consistency) -> ChangeList:
         """Return the well-formed changes that the ledger lists, whoever has signed them."""
         body = await self.fetch("/checkpoint/key/changes", consistency)
         with parsing("list of key changes"):
-            return list(parse_valid_changes(json.loads(body)["changes"][:MAX_CHANGES]))
+            fields = json.loads(body)
+            changes = list(parse_valid_changes(fields["changes"][:MAX_CHANGES]))
+            return ChangeList(changes, is_archive=fields.get("archive") is True)

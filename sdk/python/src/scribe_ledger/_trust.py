@@ -208,7 +208,7 @@ class Trust:
     ) -> None:
         keys, one, other = self.keys, pin.origin, seen.origin
         knows_failover = keys.leads_to(one, other) or keys.leads_to(other, one)
-        listed = [] if knows_failover else await self._trusted.follow_changes(consistency)
+        listed = [] if knows_failover else (await self._trusted.follow_changes(consistency)).changes
         await check_across_origins(self._fetcher, self.keys, listed, pin, seen, consistency)
 
     async def _save(self, consistency: Consistency) -> None:

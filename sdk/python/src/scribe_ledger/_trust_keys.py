@@ -13,8 +13,8 @@ from ._errors import (
     UnavailableError,
     VerificationError,
 )
-from ._proof_fetcher import ProofFetcher
-from ._proofs.keys import Change, Keys
+from ._proof_fetcher import ChangeList, ProofFetcher
+from ._proofs.keys import Keys
 from ._proofs.note import Signer, Verifier, signers_of
 from ._results import Checkpoint
 from ._retired import ROTATION_ATTEMPTS, RetiredSignerError
@@ -91,12 +91,12 @@ class TrustedKeys:
                 raise
             raise RetiredSignerError("the response's signer has been retired; try again") from error
 
-    async def follow_changes(self, consistency: Consistency) -> list[Change]:
+    async def follow_changes(self, consistency: Consistency) -> ChangeList:
         """Apply the changes that a trusted key has signed. Return all that the ledger lists."""
-        changes = await self._fetcher.fetch_key_changes(consistency)
+        listed = await self._fetcher.fetch_key_changes(consistency)
         with self._lock:
-            self.keys = self.keys.follow(changes)
-        return changes
+            self.keys = self.keys.follow(listed.changes)
+        return listed
 
     def merge(self, stored: Keys) -> bool:
         """Add what another process has stored, and report whether that has changed the keys.
@@ -111,17 +111,20 @@ class TrustedKeys:
 
     async def _find_signer(self, note: Checkpoint, consistency: Consistency) -> None:
         """Follow the key changes up to a note's signer. Raise an error if the user must act."""
-        changes = await self.follow_changes(consistency)
+        listed = await self.follow_changes(consistency)
         if consistency.is_stale and not self.keys.has_signed(note):
             # A lagging member may not know the change yet.
-            changes = await self.follow_changes(LINEARIZABLE)
+            listed = await self.follow_changes(LINEARIZABLE)
         keys = self.keys
         valid = keys.valid_at(datetime.now(timezone.utc))
         facts = SignerFacts(
             names_valid_key=any(key.signer in signers_of(note.note) for key in valid),
             exceeds_failover=keys.find_exceeded_end(note) is not None,
             trusts_later_origin=any(key.origin.startswith(note.origin + "/") for key in valid),
-            reports_new_key=keys.is_replaced_in(changes, note.origin),
+            reports_new_key=keys.is_replaced_in(listed.changes, note.origin),
+            is_archive=listed.is_archive,
+            is_signer_known=keys.has_signed(note),
+            trusts_origin=any(key.origin == note.origin for key in valid),
         )
         verdict = judge_signer(facts)
         if verdict == "former_origin":
@@ -131,6 +134,12 @@ class TrustedKeys:
                 f"the checkpoint of {note.size} entries of {note.origin} is not signed by a "
                 "trusted key; the ledger reports that it was restored or has lost its signing "
                 "key, so ask its operator for the current verifier key"
+            )
+        if verdict == "archive_may_predate":
+            raise InconclusiveError(
+                f"the archive's checkpoint of {note.size} entries is NOT verified: its signer may "
+                "be an earlier key of the ledger, or a forger's; retry once the archive is "
+                "published again, or ask the ledger's operator for that key"
             )
 
     async def _check_not_overtaken(self, seen: Checkpoint, consistency: Consistency) -> None:

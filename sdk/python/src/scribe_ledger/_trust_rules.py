@@ -41,9 +41,14 @@ class SignerFacts(NamedTuple):
     exceeds_failover: bool = False  # A failover ended the note's origin at a smaller size.
     trusts_later_origin: bool = False  # A valid key is for a successor of the note's origin.
     reports_new_key: bool = False  # The ledger lists a restore or a lost key, without endorsement.
+    is_archive: bool = False  # The server states that it is an archive reader.
+    is_signer_known: bool = False  # A key that is or was trusted has signed the note.
+    trusts_origin: bool = False  # A valid key is for the note's origin.
 
 
-def judge_signer(facts: SignerFacts) -> Literal["verify", "former_origin", "needs_new_key"]:
+def judge_signer(
+    facts: SignerFacts,
+) -> Literal["verify", "former_origin", "needs_new_key", "archive_may_predate"]:
     """Distinguish a key that an honest ledger can have from one that is simply not trusted.
 
     "verify" leaves the verdict to the signature. The other results reject the note as inconclusive.
@@ -57,6 +62,9 @@ def judge_signer(facts: SignerFacts) -> Literal["verify", "former_origin", "need
     if facts.reports_new_key:
         # Anyone can claim a restore or a lost key, so only the user can supply the new key.
         return "needs_new_key"
+    if facts.is_archive and facts.trusts_origin and not facts.is_signer_known:
+        # The rotation that has introduced the trusted key may not be published yet.
+        return "archive_may_predate"
     return "verify"
 
 

@@ -37,17 +37,22 @@ export interface UntrustedFacts {
   validKeys: readonly string[];
   /** A change that no trusted key has signed claims a restore, or the loss of the signing key. */
   isReportedReplaced: boolean;
+  /** The server states that it is an archive reader, and no key that was ever trusted has signed. */
+  isArchiveOfUnknownKey: boolean;
 }
 
 /** Returns why an honest ledger could have sent such a checkpoint. It is rejected in any case. */
 export function explainUntrusted(
   facts: UntrustedFacts,
-): "formerOrigin" | "replaced" | "unexplained" {
+): "formerOrigin" | "replaced" | "archiveMayPredate" | "unexplained" {
   // The trusted keys belong to a later origin, so the node has missed a restore or a failover.
   const trustsLaterOrigin = facts.validKeys.some((key) => key.startsWith(facts.origin + "/"));
   if (trustsLaterOrigin) return "formerOrigin";
   // Anyone can make that claim, so only the operator can supply the new key.
   if (facts.isReportedReplaced) return "replaced";
+  // The rotation that has introduced the trusted key may not be published yet.
+  const trustsOrigin = facts.validKeys.some((key) => key.startsWith(facts.origin + "+"));
+  if (facts.isArchiveOfUnknownKey && trustsOrigin) return "archiveMayPredate";
   return "unexplained";
 }
 

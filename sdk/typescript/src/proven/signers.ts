@@ -30,6 +30,13 @@ import { CURRENT, fetchCheckpoint } from "./checkpoints.js";
 import { formerOrigin, verifySameTree } from "./lineage.js";
 import { ROTATION_ATTEMPTS, RetiredSignerError } from "./retired.js";
 
+/** The unverified key changes that a server lists. */
+export interface ChangeList {
+  notes: string[];
+  /** Indicates that the server is an archive reader, so it may lack the latest changes. */
+  isArchive?: boolean;
+}
+
 /** The trusted keys. The caller must not run two methods concurrently that can change them. */
 export class Signers {
   keys: Keyring;
@@ -76,7 +83,7 @@ export class Signers {
       suggestsRotation: mayBeOutdated(this.keys, seen),
       hasAskedAboutSigners: signers === this.askedFor,
     });
-    let changes: string[] = [];
+    let changes: ChangeList = { notes: [] };
     if (need !== "none") {
       try {
         changes = await this.findSigner(seen, context);
@@ -96,24 +103,27 @@ export class Signers {
   }
 
   /** Follows the key changes up to a note's signer, which a member that lags may not know yet. */
-  async findSigner(signed: Checkpoint, context: Context): Promise<string[]> {
+  async findSigner(signed: Checkpoint, context: Context): Promise<ChangeList> {
     const changes = await this.followChanges(context);
     const mayLag = context.stale && !(await this.isKnown(signed));
     return mayLag ? this.followChanges(linearizable(context)) : changes;
   }
 
   /** Applies the ledger's valid key changes, and returns all that it lists. */
-  async followChanges(context: Context): Promise<string[]> {
+  async followChanges(context: Context): Promise<ChangeList> {
     let notes: string[] = [];
+    let isArchive = false;
     try {
       const body = await this.transport.get("/checkpoint/key/changes", context, MAX_STATE_BYTES);
-      notes = Fields.parse(body).strings("changes");
+      const fields = Fields.parse(body);
+      notes = fields.strings("changes");
+      isArchive = fields.has("archive") && fields.boolean("archive");
     } catch (error) {
       if (!hasCode(error, "no_route")) throw error;
     }
     if (notes.length > MAX_CHANGES) throw new ProtocolError("the server sent too many key changes");
     this.setKeys(await follow(this.keys, notes));
-    return notes;
+    return { notes, isArchive };
   }
 
   /** Continues from the keys of a trust store, with the changes that this client has seen. */
@@ -131,18 +141,24 @@ export class Signers {
   private async throwIfExcusable(
     seen: Checkpoint,
     pin: Checkpoint | undefined,
-    changes: readonly string[],
+    changes: ChangeList,
     context: Context,
   ): Promise<void> {
     const reason = explainUntrusted({
       origin: seen.origin,
       validKeys: this.keysFor(seen),
-      isReportedReplaced: await isReplacedIn(this.keys, changes, seen.origin),
+      isReportedReplaced: await isReplacedIn(this.keys, changes.notes, seen.origin),
+      isArchiveOfUnknownKey: !!changes.isArchive && !(await this.isKnown(seen)),
     });
     if (reason === "formerOrigin") throw formerOrigin(seen);
     if (reason === "replaced") {
       throw new InconclusiveError(
         "no trusted key signed the checkpoint; the ledger reports that it was restored or has lost its signing key, so ask its operator for the current verifier key",
+      );
+    }
+    if (reason === "archiveMayPredate") {
+      throw new InconclusiveError(
+        "the archive's checkpoint is NOT verified: its signer may be an earlier key of the ledger, or a forger's; retry once the archive is published again, or ask the ledger's operator for that key",
       );
     }
     // The client may have just learned that the signer is retired. The pin moves only after the

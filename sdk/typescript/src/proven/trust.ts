@@ -223,7 +223,7 @@ export class Trust {
     const { keys } = signers;
     const isLinked =
       leadsTo(keys, pin.origin, seen.origin) || leadsTo(keys, seen.origin, pin.origin);
-    const changes = isLinked ? [] : await signers.followChanges(context);
+    const changes = isLinked ? [] : (await signers.followChanges(context)).notes;
     await verifyAcrossOrigins(transport, signers.keys, changes, pin, seen, context);
   }
 
