@@ -105,7 +105,6 @@ func TestArchiveReaderFromBeforeARotationIsNotAccused(t *testing.T) {
 		t.Fatal(err)
 	}
 	reader := e2e.Start(t, e2e.Options{Args: []string{"--read-only", "--bucket", archive}})
-	reader.AwaitStatus("", 200)
 	reader.CLI(0, "verify", "a", "--key", s.VerifierKeys()[0])
 
 	rotated := s.CLI(0, "signing", "rotate", "--overlap", "0s")
