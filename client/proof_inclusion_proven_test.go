@@ -218,6 +218,10 @@ func TestReadsWithoutSigner(t *testing.T) {
 	if _, err := d.Get(ctx, "k1", GetOptions{}); !errors.As(err, &unsigned) {
 		t.Error(err)
 	}
+	// A proof of inclusion has its own search for a signed checkpoint.
+	if _, err := d.Get(ctx, "k1", GetOptions{InclusionOnly: true}); !errors.As(err, &unsigned) {
+		t.Error(err)
+	}
 	f.signer.shown = shown
 	// The origin of an unsigned checkpoint is ignored, because a restored ledger signs under
 	// another.
