@@ -44,8 +44,9 @@ func (t *trustedKeys) checkTrustedSigner(note string, seen tlog.Checkpoint) erro
 	return openSigned(note, seen, t.verifiersOf(seen.Origin))
 }
 
-// checkUnknownSigner follows the ledger's key changes, and checks a checkpoint again that only unknown
-// keys have signed. If it is still not trusted, the error says whether an honest ledger can explain that.
+// checkUnknownSigner follows the ledger's key changes, and checks a checkpoint again that only
+// unknown keys have signed. A checkpoint that is still not trusted is rejected. The error matches
+// ErrInconclusive if an honest ledger can have sent that checkpoint.
 func (ca *checkpointAcceptor) checkUnknownSigner(
 	ctx context.Context, via sender, note string, unsigned *UnsignedError,
 ) error {
