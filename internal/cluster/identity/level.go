@@ -12,7 +12,12 @@ package identity
 //	5  signing keys on every voter, and additions to proofs
 //	6  the sessions that own stores, whole backups, and lost subject keys
 //	7  auditors' confirmations, recoveries that endorse their new origin, and the time of the last backup
-const Level = 7
+//	8  recoveries that fence, the steps after a restore, roles for jobs, and wrapped signing keys
+const Level = 8
+
+// LevelDisasters is the feature level that adds recoveries that fence the former members, and the
+// record of the steps that remain after a restore or a recovery.
+const LevelDisasters = 8
 
 // LevelAudits is the feature level that adds auditors' confirmations.
 const LevelAudits = 7
