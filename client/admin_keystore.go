@@ -13,6 +13,7 @@ import (
 )
 
 // The methods in this file manage the store of the subjects' keys, and require the admin role.
+// BackUpKeyStore also accepts the backup role.
 
 const (
 	keyStorePath     = "/v1/admin/keystore/"

@@ -199,8 +199,8 @@ func (c *Client) callSubject(ctx context.Context, action string, s Subject, chan
 }
 
 // Subjects iterates over the subjects that were ever erased or held, in the order of their ids. Keep
-// the list for [Client.ReplaySubject]. It requires the admin role or [AccessKey.ManageSubjects]. A
-// tenant gets the subjects with a value under its prefixes.
+// the list for [Client.ReplaySubject]. It requires the admin or backup role, or
+// [AccessKey.ManageSubjects]. A tenant gets the subjects with a value under its prefixes.
 func (c *Client) Subjects(ctx context.Context) iter.Seq2[SubjectStatus, error] {
 	return func(yield func(SubjectStatus, error) bool) {
 		for cursor := ""; ; {

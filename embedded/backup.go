@@ -40,7 +40,8 @@ type BackupInfo struct {
 // Backup updates the backup in the directory dest, so that it has every write that c's ledger had
 // acknowledged before the call. The ledger keeps accepting writes. The backup is the one that scribe
 // backup takes: incremental, verified, and with the subject keys, which need the master key file. Each
-// call removes the keys that were erased since the last one. A protected ledger requires the admin role.
+// call removes the keys that were erased since the last one. A protected ledger requires the
+// backup or admin role.
 // If keys cannot be copied, Backup still stores the entries, and returns their number with the error.
 func Backup(ctx context.Context, c *client.Client, dest string, opts BackupOptions) (info BackupInfo, err error) {
 	defer wrapError(&err, "back up")

@@ -296,8 +296,13 @@ func (az *authorization) visibleSpans(start, end []byte) []access.Span {
 	return []access.Span{{Start: start, End: end}}
 }
 
-// canReadValues reports whether the caller is allowed to see values in lists.
+// canReadValues reports whether the caller is allowed to see values, at least as they are stored.
 func (az *authorization) canReadValues() bool {
+	return az.principal == nil || az.principal.May(access.ReadStored)
+}
+
+// canDecrypt reports whether the caller is allowed to see the plaintext of encrypted values.
+func (az *authorization) canDecrypt() bool {
 	return az.principal == nil || az.principal.May(access.Read)
 }
 

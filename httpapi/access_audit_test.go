@@ -13,7 +13,8 @@ import (
 func TestAuditEventNames(t *testing.T) {
 	members := []string{"join", "leave", "promote", "demote", "transfer", "failover", "failback"}
 	for pattern, needs := range routePermissions() {
-		if _, listed := routeAuditEvents()[pattern]; !listed && !slices.Contains(needs, access.Administer) {
+		isPrivileged := slices.Contains(needs, access.Administer) || slices.Contains(needs, access.BackUp)
+		if _, listed := routeAuditEvents()[pattern]; !listed && !isPrivileged {
 			continue
 		}
 		method, path, _ := strings.Cut(pattern, " ")
@@ -23,8 +24,8 @@ func TestAuditEventNames(t *testing.T) {
 			want = []string{AuditKey}
 		case method == "POST" && slices.Contains(members, path[strings.LastIndex(path, "/")+1:]):
 			want = []string{AuditMember}
-		case slices.Contains(needs, access.Write), slices.Contains(needs, access.Read), strings.HasPrefix(path, "/v1/proof/"), path == "/v1/audits",
-			path == "/v1/subjects/records", method == "GET" && !slices.Contains(needs, access.Administer):
+		case slices.Contains(needs, access.Write), slices.Contains(needs, access.ReadStored), strings.HasPrefix(path, "/v1/proof/"), path == "/v1/audits",
+			path == "/v1/subjects/records", method == "GET" && !isPrivileged:
 			want = nil
 		}
 		m := newModel()

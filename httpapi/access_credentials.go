@@ -99,10 +99,12 @@ var permissionNames = []struct {
 	{access.Inspect, "inspect"},
 	{access.InspectNeighbors, "inspect_neighbors"},
 	{access.InspectAll, "inspect_all"},
+	{access.ReadStored, "read_stored"},
 	{access.Read, "read"},
 	{access.Write, "write"},
 	{access.Operate, "operate"},
 	{access.AddMembers, "add_members"},
+	{access.BackUp, "back_up"},
 	{access.Administer, "administer"},
 	{access.Provision, "provision"},
 }

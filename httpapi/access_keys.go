@@ -92,19 +92,12 @@ func (h keysHandler) addKey(c *call) error {
 		}
 	}
 	// An older member would reject the access key, and omit it from its list.
-	if k.Role == access.Maintainer {
-		if err := c.requireLevel(h.backend, access.LevelMaintainer, "the role maintainer"); err != nil {
-			return err
-		}
+	if err := c.requireLevel(h.backend, k.Role.Level(), "the role "+string(k.Role)); err != nil {
+		return err
 	}
 	// An older member would reject the access key, and could confuse inherited subjects of one name.
 	if k.NeedsTenantSupport() {
 		if err := c.requireLevel(h.backend, access.LevelTenants, "tenant or append_only"); err != nil {
-			return err
-		}
-	}
-	if k.Role == access.Provisioner {
-		if err := c.requireLevel(h.backend, access.LevelTenantRecords, "the role provisioner"); err != nil {
 			return err
 		}
 	}

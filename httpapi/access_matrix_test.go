@@ -14,21 +14,21 @@ import (
 const everybody = "everybody"
 
 // anyKey lists all access keys in a keyring.
-const anyKey = anyKeyButProvisioner + " provisioner"
+const anyKey = inspectorsAndOperators + " backup provisioner"
 
-const anyKeyButProvisioner = "reader reader-own writer writer-own auditor auditor-own maintainer operator admin"
+const inspectorsAndOperators = "reader reader-own writer writer-own auditor auditor-own confirmer maintainer operator admin"
 
 // accessMatrix specifies the externally visible access rules of a protected ledger: each request
 // with the access keys that are allowed. Other keys get 403, and a missing or invalid key gets 401.
 // Every GET is also tested as HEAD.
 var accessMatrix = []struct{ request, body, in string }{
-	{"GET /v1/kv/own/1", "", "reader reader-own writer writer-own admin"},
-	{"GET /own%2F1", "", "reader reader-own writer writer-own admin"},
-	{"GET /v1/kv/foreign/1", "", "reader writer admin"},
-	{"GET /v1/kv/foreign/none", "", "reader writer admin"},
-	{"GET /v1/kv/foreign/1?seq=999", "", "reader writer admin"},
-	{"GET /foreign%2F1", "", "reader writer admin"},
-	{"GET /v1/kv/own", "", "reader writer admin"},
+	{"GET /v1/kv/own/1", "", "reader reader-own writer writer-own confirmer admin"},
+	{"GET /own%2F1", "", "reader reader-own writer writer-own confirmer admin"},
+	{"GET /v1/kv/foreign/1", "", "reader writer confirmer admin"},
+	{"GET /v1/kv/foreign/none", "", "reader writer confirmer admin"},
+	{"GET /v1/kv/foreign/1?seq=999", "", "reader writer confirmer admin"},
+	{"GET /foreign%2F1", "", "reader writer confirmer admin"},
+	{"GET /v1/kv/own", "", "reader writer confirmer admin"},
 	{"PUT /v1/kv/own/2", "v", "writer writer-own admin"},
 	{"PUT /own%2F2", "v", "writer writer-own admin"},
 	{"PUT /v1/kv/foreign/2", "v", "writer admin"},
@@ -43,67 +43,67 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"POST /v1/batch", `{"ops":[{"op":"put","key":"own/3","value":"v"},{"op":"delete","key":"foreign/none"}]}`, "writer admin"},
 	{"POST /v1/batch", `{"ops":[{"op":"put","key":"own/3","value":"v"},{"op":"put","key":"scribe/audit/x","value":"v"}]}`, ""},
 
-	{"GET /v1/history/own/1?values=1", "", "reader reader-own writer writer-own auditor auditor-own admin"},
-	{"GET /v1/history/foreign/1?values=1", "", "reader writer auditor admin"},
-	{"GET /v1/history/foreign/none", "", "reader writer auditor admin"},
-	{"POST /v1/get", `{"keys":["own/1"]}`, "reader reader-own writer writer-own admin"},
-	{"POST /v1/get", `{"keys":["own/1","foreign/none"]}`, "reader writer admin"},
-	{"GET /v1/range", "", "reader reader-own writer writer-own auditor auditor-own admin"},
-	{"GET /v1/range?reverse=1&prefix=o", "", "reader reader-own writer writer-own auditor auditor-own admin"},
-	{"GET /v1/entries", "", "reader reader-own writer writer-own auditor auditor-own admin"},
-	{"GET /v1/entries?where=a:1", "", "reader reader-own writer writer-own admin"},
-	{"GET /v1/range?where=a:1", "", "reader reader-own writer writer-own admin"},
-	{"GET /v1/index", "", anyKeyButProvisioner},
-	{"GET /v1/index/none", "", "reader reader-own writer writer-own admin"},
-	{"HEAD /v1/watch", "", "reader reader-own writer writer-own auditor auditor-own admin"},
+	{"GET /v1/history/own/1?values=1", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
+	{"GET /v1/history/foreign/1?values=1", "", "reader writer auditor confirmer admin"},
+	{"GET /v1/history/foreign/none", "", "reader writer auditor confirmer admin"},
+	{"POST /v1/get", `{"keys":["own/1"]}`, "reader reader-own writer writer-own confirmer admin"},
+	{"POST /v1/get", `{"keys":["own/1","foreign/none"]}`, "reader writer confirmer admin"},
+	{"GET /v1/range", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
+	{"GET /v1/range?reverse=1&prefix=o", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
+	{"GET /v1/entries", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
+	{"GET /v1/entries?where=a:1", "", "reader reader-own writer writer-own confirmer admin"},
+	{"GET /v1/range?where=a:1", "", "reader reader-own writer writer-own confirmer admin"},
+	{"GET /v1/index", "", inspectorsAndOperators},
+	{"GET /v1/index/none", "", "reader reader-own writer writer-own confirmer admin"},
+	{"HEAD /v1/watch", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
 	{"POST /v1/subjects/erased", `{"subjects":["ann"]}`, "writer writer-own admin"},
-	{"POST /v1/subjects/records", `{"subject_id":"00112233445566778899aabbccddeeff"}`, "reader reader-own writer writer-own auditor auditor-own admin"},
+	{"POST /v1/subjects/records", `{"subject_id":"00112233445566778899aabbccddeeff"}`, "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
 	{"POST /v1/stream", "", "writer writer-own admin"},
 	{"GET /v1/idempotency/none", "", "writer writer-own admin"},
-	{"GET /verify/own/1", "", "reader reader-own writer writer-own auditor auditor-own admin"},
-	{"GET /verify/foreign/1", "", "reader writer auditor admin"},
-	{"GET /verify/foreign/none", "", "reader writer auditor admin"},
-	{"GET /v1/proof/consistency?from=1", "", "reader reader-own writer writer-own auditor auditor-own admin"},
-	{"GET /v1/proof/latest/own/1", "", "reader writer auditor admin"},
-	{"GET /v1/proof/latest/foreign/none", "", "reader writer auditor admin"},
-	{"GET /v1/proof/history/own/1", "", "reader writer auditor admin"},
-	{"GET /v1/proof/access", "", "reader reader-own writer writer-own auditor auditor-own admin"},
-	{"GET /v1/proof/range?prefix=own/", "", "reader writer auditor admin"},
-	{"GET /v1/proof/evidence?prefix=own/", "", "reader writer auditor admin"},
-	{"GET /v1/proof/evidence?prefix=own/&values=1", "", "reader writer admin"},
-	{"GET /v1/proof/evidence?prefix=own/&extract=1", "", "reader reader-own writer writer-own auditor auditor-own admin"},
-	{"GET /v1/proof/index/none", "", "reader writer admin"},
-	{"POST /v1/proof/state", "x", "reader writer auditor admin"},
-	{"POST /v1/proof/answer", "x", "reader writer auditor admin reader-own writer-own auditor-own"},
-	{"POST /v1/proof/audit", "x", "reader writer auditor admin reader-own writer-own auditor-own"},
-	{"POST /v1/audits", "x", "reader writer admin"},
-	{"GET /v1/audits", "", anyKeyButProvisioner},
+	{"GET /verify/own/1", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
+	{"GET /verify/foreign/1", "", "reader writer auditor confirmer admin"},
+	{"GET /verify/foreign/none", "", "reader writer auditor confirmer admin"},
+	{"GET /v1/proof/consistency?from=1", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
+	{"GET /v1/proof/latest/own/1", "", "reader writer auditor confirmer admin"},
+	{"GET /v1/proof/latest/foreign/none", "", "reader writer auditor confirmer admin"},
+	{"GET /v1/proof/history/own/1", "", "reader writer auditor confirmer admin"},
+	{"GET /v1/proof/access", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
+	{"GET /v1/proof/range?prefix=own/", "", "reader writer auditor confirmer admin"},
+	{"GET /v1/proof/evidence?prefix=own/", "", "reader writer auditor confirmer admin"},
+	{"GET /v1/proof/evidence?prefix=own/&values=1", "", "reader writer confirmer admin"},
+	{"GET /v1/proof/evidence?prefix=own/&extract=1", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
+	{"GET /v1/proof/index/none", "", "reader writer confirmer admin"},
+	{"POST /v1/proof/state", "x", "reader writer auditor confirmer admin"},
+	{"POST /v1/proof/answer", "x", "reader writer auditor confirmer admin reader-own writer-own auditor-own"},
+	{"POST /v1/proof/audit", "x", "reader writer auditor confirmer admin reader-own writer-own auditor-own"},
+	{"POST /v1/audits", "x", "reader writer confirmer admin"},
+	{"GET /v1/audits", "", inspectorsAndOperators},
 	{"POST /v1/proof/extract", "x", "reader-own writer-own auditor-own"},
-	{"GET /v1/proof/changes?prefix=own/&at_least=1", "", "reader reader-own writer writer-own auditor auditor-own admin"},
-	{"GET /v1/proof/changes?prefix=foreign/&at_least=1", "", "reader writer auditor admin"},
-	{"GET /v1/proof/erasure/none", "", "reader reader-own writer writer-own auditor auditor-own admin"},
-	{"GET /checkpoint", "", "reader reader-own writer writer-own auditor auditor-own admin"},
+	{"GET /v1/proof/changes?prefix=own/&at_least=1", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
+	{"GET /v1/proof/changes?prefix=foreign/&at_least=1", "", "reader writer auditor confirmer admin"},
+	{"GET /v1/proof/erasure/none", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
+	{"GET /checkpoint", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
 	{"GET /checkpoint/key", "", everybody},
-	{"GET /checkpoint/key/changes", "", "reader reader-own writer writer-own auditor auditor-own admin"},
+	{"GET /checkpoint/key/changes", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
 	{"POST /v1/admin/signing/rotate", "", "admin"},
-	{"GET /tile/0/000.p/1", "", "reader reader-own writer writer-own auditor auditor-own admin"},
-	{"GET /tile/9/000", "", "reader reader-own writer writer-own auditor auditor-own admin"},
-	{"GET /tile/entries/000.p/1", "", "reader writer auditor admin"},
-	{"GET /tile/entries/x009/000", "", "reader writer auditor admin"},
-	{"GET /v1/manifest", "", "reader writer auditor maintainer operator admin"},
-	{"GET /v1/segments", "", "reader writer auditor maintainer operator admin"},
+	{"GET /tile/0/000.p/1", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
+	{"GET /tile/9/000", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
+	{"GET /tile/entries/000.p/1", "", "reader writer auditor confirmer admin"},
+	{"GET /tile/entries/x009/000", "", "reader writer auditor confirmer admin"},
+	{"GET /v1/manifest", "", "reader writer auditor maintainer operator confirmer admin"},
+	{"GET /v1/segments", "", "reader writer auditor maintainer operator confirmer admin"},
 
 	{"POST /v1/admin/seal", "", "maintainer operator admin"},
 	{"POST /v1/admin/compact", "", "maintainer operator admin"},
 	{"POST /v1/admin/tier", "", "maintainer operator admin"},
 	{"GET /v1/admin/tier", "", "maintainer operator admin"},
 	{"POST /v1/admin/scrub", "", "maintainer operator admin"},
-	{"POST /v1/admin/backup", "", "admin"},
-	{"POST /v1/admin/backup/complete", "", "admin"},
+	{"POST /v1/admin/backup", "", "backup admin"},
+	{"POST /v1/admin/backup/complete", "", "backup admin"},
 	{"POST /v1/admin/indexes", "{}", "admin"},
 	{"DELETE /v1/admin/indexes/none", "", "admin"},
-	{"GET /v1/admin/subjects", "", "admin"},
-	{"GET /v1/admin/keystore/backup", "", "admin"},
+	{"GET /v1/admin/subjects", "", "backup admin"},
+	{"GET /v1/admin/keystore/backup", "", "backup admin"},
 	{"POST /v1/admin/subjects/describe", "{}", "admin"},
 	{"POST /v1/admin/subjects/erase", "{}", "admin"},
 	{"POST /v1/admin/subjects/hold", "{}", "admin"},
@@ -232,7 +232,7 @@ func findLeak(name string, ring keyring, p reply) string {
 	// the document names every field and is the same for all ledgers
 	text := fmt.Sprint(p.header) + strings.TrimPrefix(p.body, openAPIText)
 	secret := func(s string) bool { return strings.Contains(text, s) }
-	seesKeys := role == "reader" || role == "writer" || role == "auditor" || role == "admin"
+	seesKeys := role == "reader" || role == "writer" || role == "auditor" || role == "confirmer" || role == "admin"
 	for _, s := range ring {
 		if secret(s) {
 			return "a secret"
@@ -243,7 +243,7 @@ func findLeak(name string, ring keyring, p reply) string {
 		return "keys of others"
 	case !seesKeys && secret("own/"):
 		return "keys"
-	case role != "reader" && role != "writer" && role != "admin" && secret("value of"):
+	case role != "reader" && role != "writer" && role != "confirmer" && role != "admin" && secret("value of"):
 		return "values"
 	}
 	return ""

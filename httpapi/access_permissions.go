@@ -13,18 +13,19 @@ const unroutedPattern = "*"
 // pattern. Any one of the listed permissions is sufficient, and HEAD requires the same as GET. A
 // route that is not listed is denied to everyone, even if the ledger is unprotected.
 //
-// Access to individual keys is checked by the handlers.
+// Access to individual keys is checked by the handlers. No route requires access.Read: the
+// decrypter checks that permission when a request needs the plaintext of an encrypted value.
 func routePermissions() map[string][]access.Permission {
 	return map[string][]access.Permission{
-		"GET /v1/kv/*key":    {access.Read},
-		"POST /v1/get":       {access.Read},
+		"GET /v1/kv/*key":    {access.ReadStored},
+		"POST /v1/get":       {access.ReadStored},
 		"PUT /v1/kv/*key":    {access.Write},
 		"DELETE /v1/kv/*key": {access.Write},
 		"POST /v1/batch":     {access.Write},
 		"POST /v1/stream":    {access.Write},
 
 		"GET /v1/index":                  {access.Inspect, access.Operate},
-		"GET /v1/index/:name":            {access.Read}, // a result reveals the values of fields
+		"GET /v1/index/:name":            {access.ReadStored}, // a result reveals the values of fields
 		"POST /v1/admin/indexes":         {access.Administer},
 		"DELETE /v1/admin/indexes/:name": {access.Administer},
 
@@ -32,13 +33,13 @@ func routePermissions() map[string][]access.Permission {
 		"POST /v1/subjects/erased":         {access.Write},
 		"POST /v1/subjects/records":        {access.Inspect}, // omits values unless the role can read them
 		"GET /v1/proof/erasure/:id":        {access.Inspect},
-		"GET /v1/admin/subjects":           {access.Administer, access.ManageSubjects},
+		"GET /v1/admin/subjects":           {access.BackUp, access.ManageSubjects},
 		"POST /v1/admin/subjects/describe": {access.Administer, access.ManageSubjects},
 		"POST /v1/admin/subjects/erase":    {access.Administer, access.ManageSubjects},
 		"POST /v1/admin/subjects/hold":     {access.Administer, access.ManageSubjects},
 		"POST /v1/admin/subjects/release":  {access.Administer, access.ManageSubjects},
 		"POST /v1/admin/subjects/replay":   {access.Administer},
-		"GET /v1/admin/keystore/backup":    {access.Administer},
+		"GET /v1/admin/keystore/backup":    {access.BackUp}, // the keys are wrapped, as in a backup
 		"POST /v1/admin/keystore/restore":  {access.Administer},
 		"POST /v1/admin/keystore/rotate":   {access.Administer},
 		"GET /v1/admin/stores":             {access.Administer},
@@ -58,15 +59,15 @@ func routePermissions() map[string][]access.Permission {
 		"GET /v1/proof/latest/*key":  {access.InspectNeighbors},
 		"GET /v1/proof/history/*key": {access.InspectNeighbors},
 		"GET /v1/proof/range":        {access.InspectNeighbors},
-		"GET /v1/proof/evidence":     {access.Inspect},    // values require Read; without extract, InspectNeighbors
-		"GET /v1/proof/index/:name":  {access.Read},       // rows reveal values
-		"POST /v1/proof/state":       {access.InspectAll}, // the tail has any keys; values require Read
-		"POST /v1/proof/answer":      {access.Inspect},    // values and queries require Read
+		"GET /v1/proof/evidence":     {access.Inspect},    // values require ReadStored; without extract, InspectNeighbors
+		"GET /v1/proof/index/:name":  {access.ReadStored}, // rows reveal values
+		"POST /v1/proof/state":       {access.InspectAll}, // the tail has any keys; values require ReadStored
+		"POST /v1/proof/answer":      {access.Inspect},    // values and queries require ReadStored
 		"POST /v1/proof/extract":     {access.Inspect},
 		"GET /v1/proof/changes":      {access.Inspect},
 		"POST /v1/proof/audit":       {access.Inspect},
 		"GET /v1/audits":             {access.Inspect, access.Operate},
-		"POST /v1/audits":            {access.InspectAll}, // also requires Read
+		"POST /v1/audits":            {access.InspectAll}, // also requires ReadStored
 		"GET /checkpoint":            {access.Inspect},
 		"GET /tile/*tile":            {access.Inspect}, // entry bundles contain keys and require InspectAll
 		"GET /v1/manifest":           {access.InspectAll, access.Operate},
@@ -102,8 +103,8 @@ func routePermissions() map[string][]access.Permission {
 		"POST /v1/admin/tenants":             {access.Provision},
 		"GET /v1/admin/tenants/:name":        {access.Provision},
 		"POST /v1/admin/tenants/:name/close": {access.Provision},
-		"POST /v1/admin/backup":              {access.Administer}, // contains all values and the hashes of all secrets
-		"POST /v1/admin/backup/complete":     {access.Administer},
+		"POST /v1/admin/backup":              {access.BackUp}, // contains all stored values and the hashes of all secrets
+		"POST /v1/admin/backup/complete":     {access.BackUp},
 		"POST /cluster/failover":             {access.Administer},
 		"GET /v1/admin/tail/:cluster":        {access.Administer},
 		"GET /v1/admin/failback":             {access.Administer},

@@ -289,8 +289,16 @@ func (a *API) prepareRoute(rt *route, needs []access.Permission) {
 	rt.needs = needs
 	rt.public = slices.Contains(needs, access.Nothing)
 	rt.administrative = rt.method != http.MethodGet && rt.method != http.MethodHead &&
-		(slices.Contains(needs, access.Operate) || slices.Contains(needs, access.AddMembers) ||
-			slices.Contains(needs, access.Administer) || slices.Contains(needs, access.Provision))
+		slices.ContainsFunc(needs, isAdministrative)
+}
+
+// isAdministrative reports whether a permission concerns the ledger's operation, and not its data.
+func isAdministrative(need access.Permission) bool {
+	switch need {
+	case access.Operate, access.AddMembers, access.BackUp, access.Administer, access.Provision:
+		return true
+	}
+	return false
 }
 
 func (a *API) addRoute(path string, rt *route) {

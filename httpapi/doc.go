@@ -41,7 +41,8 @@
 //   - Data that fails a checksum or hash check results in 500 corrupt, never 404. A proof that is
 //     returned with "verified":true has been checked here with package merkle.
 //   - A value that has a subject is sent as plaintext or not at all, unless the request has stored=1.
-//     Only the call's decrypter decrypts, and a plaintext is never shared or cached.
+//     Only the call's decrypter decrypts, and only for a caller with the permission access.Read.
+//     A plaintext is never shared or cached.
 //     No URL, log line or problem contains a subject's name.
 //   - Memory in flight is bounded. Request bodies, pages and large values reserve space in one
 //     budget (package quota) before they are loaded. A request waits at most Options.BudgetWait for

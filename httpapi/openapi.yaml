@@ -2163,7 +2163,7 @@ components:
     Subject: {type: string, minLength: 1, maxLength: 255}
     Tenant: {type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$'}
     SubjectID: {type: string, pattern: '^[0-9a-f]{32}$'}
-    Role: {type: string, enum: [reader, writer, auditor, maintainer, operator, provisioner, admin]}
+    Role: {type: string, enum: [reader, writer, auditor, confirmer, backup, maintainer, operator, provisioner, admin]}
     Code:
       type: string
       enum: [bad_request, key_empty, key_too_long, unauthenticated, forbidden, key_not_found, version_not_found, no_route,
@@ -3040,7 +3040,7 @@ components:
         expires: {type: string, format: date-time}
         permissions:
           type: array
-          description: Any of inspect, inspect_neighbors, inspect_all, read, write, operate, add_members, administer and provision.
+          description: Any of inspect, inspect_neighbors, inspect_all, read_stored, read, write, operate, add_members, back_up, administer and provision. With read_stored but not read, the caller cannot decrypt values that have a subject.
           items: {type: string}
     AccessKeys:
       type: object

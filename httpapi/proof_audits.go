@@ -47,7 +47,7 @@ func (h proofHandler) signingState() *sign.State { return cmp.Or(h.backend.Signi
 func (h proofHandler) recordAudit(c *call) error {
 	c.body.unread = true
 	if !c.auth.canReadValues() {
-		return forbidden("only an access key that can read all values can confirm a checkpoint")
+		return forbidden("only an access key that can read all stored values can confirm a checkpoint; use the role confirmer")
 	}
 	c.body.unread = false
 	r, key, err := readAuditRequest(c)

@@ -306,6 +306,11 @@ func appendProvenValue(dst []byte, c *call, e *ledger.Entry) ([]byte, error) {
 			read = c.subjects.decrypt
 		}
 		v, err := read(e)
+		if errors.Is(err, errMayNotDecrypt) {
+			// The proof is valid without the value, and a read of the value reports the rejection.
+			withValue = false
+			v, err = c.subjects.describe(e)
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -213,7 +213,8 @@ func (c *call) sendProof(mediaType string, appendTo func([]byte) []byte) error {
 	return nil
 }
 
-// provenValues returns the values of puts, except those that are erased or whose key is missing.
+// provenValues returns the values of puts, except those that are erased, whose key is missing, or
+// that the caller may not decrypt.
 func (d *decrypter) provenValues(puts []ledger.Entry) ([]stateproof.Value, error) {
 	values := make([]stateproof.Value, 0, len(puts))
 	for i := range puts {
@@ -226,6 +227,11 @@ func (d *decrypter) provenValues(puts []ledger.Entry) ([]stateproof.Value, error
 			d.readAheadOf(puts[i:])
 		}
 		v, err := d.decrypt(e)
+		if errors.Is(err, errMayNotDecrypt) {
+			// Several reads can share this proof. Only the one that needs the value must fail, and
+			// it does when it requests the value.
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -62,7 +62,7 @@ func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.R
 		expansion: expansion{ctx: r.Context(), claim: a.budget.Expansion(a.opt.RequestTimeout), maxMemory: a.opt.MaxRequestMemory}}
 	c.body = bodyReader{req: &c.req, auth: &c.auth, usage: &c.usage, chunkPool: &a.chunkPool}
 	c.read = readState{req: &c.req, auth: &c.auth, head: &c.resp.head, backend: c.backend}
-	c.subjects = decrypter{req: &c.req, read: &c.read, backend: c.backend}
+	c.subjects = decrypter{req: &c.req, auth: &c.auth, read: &c.read, backend: c.backend}
 	c.turn = scanTurn{queue: a.scans, req: &c.req}
 	c.resp = responseWriter{w: w, req: &c.req, usage: &c.usage, guard: c, fixed: &a.fixed,
 		closing: a.closing, unsent: a.budget.Unread(), head: c.resp.head, out: c.resp.out}

@@ -60,9 +60,14 @@ func (v *protectedValue) appendFields(dst []byte, withValue bool) []byte {
 	return dst
 }
 
+// errMayNotDecrypt rejects a request that needs a plaintext, if the caller may read only stored bytes.
+var errMayNotDecrypt error = forbidden("the request needs the plaintext of a value that has a subject, which your role " +
+	"is not allowed to decrypt; omit the values, request the stored bytes (stored=1), or use an access key with the role reader")
+
 // A decrypter decrypts the values of one request. No other code in the package does.
 type decrypter struct {
 	req      *requestInfo
+	auth     *authorization
 	read     *readState
 	backend  EntryReader
 	asStored bool // the request has stored=1
@@ -83,7 +88,13 @@ func (d *decrypter) applies(e *ledger.Entry) bool {
 // so that a partitioned member stops decrypting with a key that the other members have destroyed.
 func (d *decrypter) expire() { d.reader, d.hasReader, d.isLate = subject.Reader{}, false, true }
 
+// openReader gives d access to the subject keys, or returns errMayNotDecrypt. Every decryption and
+// every prefetch of a key starts here, so no route needs a check of its own. The rejection precedes
+// any use of the plaintext, and therefore reveals nothing about it.
 func (d *decrypter) openReader() error {
+	if !d.auth.canDecrypt() {
+		return errMayNotDecrypt
+	}
 	if d.hasReader {
 		return nil
 	}
@@ -115,7 +126,8 @@ func (d *decrypter) describe(e *ledger.Entry) (*protectedValue, error) {
 
 // decrypt is like describe, but includes the plaintext unless the value is erased or its key is
 // missing. Neither is an error, so that a list can continue. It reads the ciphertext if e omits it.
-// The caller must have reserved memory for both the ciphertext and the plaintext.
+// The caller must have reserved memory for both the ciphertext and the plaintext. decrypt returns
+// errMayNotDecrypt if the access key lacks the permission, unless the value is erased.
 func (d *decrypter) decrypt(e *ledger.Entry) (*protectedValue, error) {
 	if err := d.openReader(); err != nil || uint64(len(e.Value)) != e.ValueSize {
 		if v, err := d.describe(e); err != nil || v.isErased {

@@ -78,6 +78,8 @@ is damaged, the audit checks and confirms everything else, and then exits with 1
 --cosign confirms each checkpoint that passes every check, with a key from
 scribe audit keygen, and publishes the confirmation at --endpoint.
 
+A protected ledger requires an access key with the confirmer role, which cannot
+decrypt subjects' values, or with the reader role and no prefixes.
 --no-values is for access keys with the auditor role, which cannot read values.
 It skips values, indexes, subjects' statuses and queries.
 

@@ -127,7 +127,7 @@ func (s *serverSource) auditStep(ctx context.Context, a *audit.Auditor) (*audit.
 	r, err := a.Feed(ctx, s)
 	switch {
 	case errors.Is(err, auditfeed.ErrNoValues):
-		err = fmt.Errorf("%w: use an access key with the reader role, or skip the values with --no-values", err)
+		err = fmt.Errorf("%w: use an access key with the confirmer or reader role, or skip the values with --no-values", err)
 	case err != nil && r.Checkpoint.Size > 0 && !s.NoValues && s.isPrefixRestricted(ctx):
 		err = fmt.Errorf("an audit requires an access key that covers the whole ledger: %w", err)
 	case err == nil && r.Clean() && !s.IsCurrent():

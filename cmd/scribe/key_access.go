@@ -27,12 +27,15 @@ on, every request to any node requires an access key, permanently. Keep two
 admin keys in separate places: without one, only scribe key recover creates keys.
 
 Roles:
-  reader    reads
-  writer    reads and writes
-  auditor   reads proofs and entries, but not values
-  operator  reads metrics and changes the membership, but cannot read data
-  admin     does all of the above, and manages access keys
-A provisioner only creates tenants, and manages those and their access keys.
+  reader       reads
+  writer       reads and writes
+  auditor      reads proofs and entries, but not values
+  confirmer    runs and confirms audits, but cannot decrypt subjects' values
+  backup       takes backups, and lists the erased and held subjects
+  maintainer   reads metrics and manages the members, but cannot read data
+  operator     does the same, and adds members
+  provisioner  creates tenants, and manages those and their access keys
+  admin        does all of the above, and manages all access keys
 The first three roles can be restricted to key prefixes.
 
 Commands get their access key from --access-key-file FILE, $` + keyFromEnv + `, $` + keyEnv + `
@@ -123,7 +126,7 @@ create, or else to TENANT/.`,
   scribe key add reports --role reader --certificate`,
 		Args: cobra.ExactArgs(1),
 	}
-	cmd.Flags().StringVar(&kc.key.Role, "role", "", "role of the key: reader, writer, auditor, maintainer, operator, provisioner or admin")
+	cmd.Flags().StringVar(&kc.key.Role, "role", "", "role of the key: "+access.RoleNames)
 	cmd.Flags().StringArrayVar(&kc.key.Prefixes, "prefix", nil,
 		"restrict access to keys with this `PREFIX` (repeatable; default the whole ledger)")
 	addTenantFlag(cmd, &kc.key.Tenant, "the `TENANT` that owns the subjects which the access key names")
@@ -145,7 +148,7 @@ create, or else to TENANT/.`,
 func (kc *keyAddCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
 	kc.key.Name = args[0]
 	if kc.key.Role == "" && kc.key.Tenant == "" {
-		return &usageError{"add requires --role: reader, writer, auditor, maintainer, operator, provisioner or admin"}
+		return &usageError{"add requires --role: " + access.RoleNames}
 	}
 	if kc.key.Expires, err = parseExpiry(kc.expires, time.Now()); err != nil {
 		return err

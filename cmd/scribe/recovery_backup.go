@@ -57,7 +57,7 @@ func newBackupCommand(run *runner, env *environment, out *printer) *cobra.Comman
 acknowledged before the command started. It never contains the private signing
 key. Only segments that are missing from DEST are copied. Each one is verified
 in $TMPDIR and read back from DEST. A protected ledger requires an access key
-with the admin role.
+with the backup or admin role.
 
 The backup includes the keys of subjects, wrapped by the master key, and each run
 removes those that were erased. If DEST cannot delete objects, give the keys

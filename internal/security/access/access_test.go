@@ -283,5 +283,8 @@ func TestRolePermissions(t *testing.T) {
 		if sees := p.May(Read); sees != slices.Contains([]Role{Reader, Writer, Admin}, r) {
 			t.Errorf("%s reads values: %v", r, sees)
 		}
+		if sees := p.May(ReadStored); sees != (p.May(Read) || r == Confirmer) {
+			t.Errorf("%s reads stored values: %v", r, sees)
+		}
 	}
 }

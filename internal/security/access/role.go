@@ -12,20 +12,45 @@ const (
 	Reader      Role = "reader"      // reads entries and proofs under its prefixes
 	Writer      Role = "writer"      // reads and writes under its prefixes
 	Auditor     Role = "auditor"     // reads proofs, checkpoints, and entries without their values
+	Confirmer   Role = "confirmer"   // reads the whole ledger as it is stored, and confirms audits
+	Backup      Role = "backup"      // takes backups, and lists the erased and held subjects
 	Maintainer  Role = "maintainer"  // reads metrics and health, runs admin tasks, manages existing members
 	Operator    Role = "operator"    // a maintainer that also adds members, each of which receives all data
 	Admin       Role = "admin"       // manages access keys, and therefore has every permission
 	Provisioner Role = "provisioner" // creates tenants on new prefixes, and manages those tenants
 )
 
-// LevelMaintainer is the feature level that introduces Maintainer. To an older binary, an access
-// key with that role grants nothing.
-const LevelMaintainer = 5
+const (
+	// LevelMaintainer is the feature level that introduces Maintainer.
+	LevelMaintainer = 5
+	// LevelJobRoles is the feature level that introduces Confirmer and Backup.
+	LevelJobRoles = 8
+)
+
+// RoleNames lists all roles, for help texts and errors.
+const RoleNames = "reader, writer, auditor, confirmer, backup, maintainer, operator, provisioner or admin"
 
 // Roles returns all roles.
-func Roles() []Role { return []Role{Reader, Writer, Auditor, Maintainer, Operator, Provisioner, Admin} }
+func Roles() []Role {
+	return []Role{Reader, Writer, Auditor, Confirmer, Backup, Maintainer, Operator, Provisioner, Admin}
+}
 
-// CanHavePrefixes reports whether an access key with this role can be restricted to prefixes.
+// Level returns the feature level that introduces the role, or 0 if the role is as old as access
+// keys. To an older binary, an access key with the role grants nothing.
+func (r Role) Level() uint16 {
+	switch r {
+	case Maintainer:
+		return LevelMaintainer
+	case Provisioner:
+		return LevelTenantRecords
+	case Confirmer, Backup:
+		return LevelJobRoles
+	}
+	return 0
+}
+
+// CanHavePrefixes reports whether an access key with this role can be restricted to prefixes. A
+// confirmer and a backup cannot, because an audit and a backup cover the whole ledger.
 func (r Role) CanHavePrefixes() bool { return r == Reader || r == Writer || r == Auditor }
 
 // ParseRole parses a role name, ignoring case.
@@ -35,7 +60,7 @@ func ParseRole(s string) (Role, error) {
 			return r, nil
 		}
 	}
-	return "", fmt.Errorf("invalid role %.40q: expected reader, writer, auditor, maintainer, operator, provisioner or admin", s)
+	return "", fmt.Errorf("invalid role %.40q: expected %s", s, RoleNames)
 }
 
 // Permission is the privilege that a request requires. No role grants the zero value, so a route
@@ -46,12 +71,14 @@ const (
 	Nothing          Permission = iota + 1 // no access key required
 	AnyKey                                 // any valid access key
 	Inspect                                // proofs of keys, and entries without their values
-	Read                                   // values
+	ReadStored                             // values as they are stored, which is encrypted if they have a subject
+	Read                                   // ReadStored, and the plaintext of values that have a subject
 	Write                                  // puts and deletes
 	InspectNeighbors                       // Inspect, for proofs that reveal the keys next to the requested ones
 	InspectAll                             // Inspect, for data that reveals keys anywhere in the ledger
 	Operate                                // existing members, metrics, admin tasks
 	AddMembers                             // joins and member addresses; a member receives all data
+	BackUp                                 // snapshots, the wrapped subject keys, and the list of erased and held subjects
 	Administer                             // access key management
 	ManageSubjects                         // list, hold and erase the subjects of one's tenant; no role grants it
 	Provision                              // create tenants, manage their access keys, close them
@@ -59,11 +86,13 @@ const (
 
 // grants lists the permissions of each role.
 var grants = map[Role][]Permission{
-	Reader:      {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll, Read},
-	Writer:      {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll, Read, Write},
+	Reader:      {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll, ReadStored, Read},
+	Writer:      {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll, ReadStored, Read, Write},
 	Auditor:     {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll},
+	Confirmer:   {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll, ReadStored},
+	Backup:      {Nothing, AnyKey, BackUp},
 	Maintainer:  {Nothing, AnyKey, Operate},
 	Operator:    {Nothing, AnyKey, Operate, AddMembers},
-	Admin:       {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll, Read, Write, Operate, AddMembers, Administer, Provision},
+	Admin:       {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll, ReadStored, Read, Write, Operate, AddMembers, BackUp, Administer, Provision},
 	Provisioner: {Nothing, AnyKey, Provision},
 }
