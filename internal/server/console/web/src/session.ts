@@ -7,10 +7,12 @@ export type Permission =
   | "inspect" // entries without their values, and proofs of single entries
   | "inspect_neighbors" // proofs of the newest version, of histories and of ranges
   | "inspect_all" // data that reveals keys anywhere in the ledger
+  | "read_stored" // values without decryption, which the console does not show
   | "read"
   | "write"
   | "operate"
   | "add_members"
+  | "back_up"
   | "provision" // tenants and their access keys
   | "administer";
 

@@ -40,7 +40,8 @@ export function Frame() {
         <Account />
       </header>
       <main ref={main} tabIndex={-1} class="stack">
-        {page ? <Guarded key={page.name} page={page} /> : <Missing name={route.page} />}
+        {page && <Guarded key={page.name} page={page} />}
+        {!page && (allowed.length > 0 ? <Missing name={route.page} /> : <NoPages />)}
       </main>
     </div>
   );
@@ -72,6 +73,18 @@ function Guarded({ page }: { page: Page }) {
     <>
       <PageHeader title={page.title} />
       <ErrorState title="This page has failed" error={error} retry={reset} />
+    </>
+  );
+}
+
+function NoPages() {
+  const { role } = useSession().identity;
+  return (
+    <>
+      <PageHeader title="No pages" />
+      <EmptyState icon="lock" title={`The role ${role} cannot use the console`}>
+        Sign in with an access key that has another role.
+      </EmptyState>
     </>
   );
 }
