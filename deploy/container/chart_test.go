@@ -32,6 +32,7 @@ func TestChartRejectsInvalidValues(t *testing.T) {
 		"backup.destination=/backup":                           "destination",
 		"backup.destination=s3://a,backup.pruneAfter=7d":       "pruneAfter",
 		"backup.secrets.accessKey=a":                           "set backup.destination",
+		"backup.secrets.replayKey=a":                           "set backup.destination",
 		"backup.destination=s3://a,secrets.adminKey=a":         "set backup.secrets.accessKey",
 		"backup.destination=s3://a,backup.secrets.accessKey=a": "requires secrets.tls",
 		"backup.destination=s3://a,secrets.s3=a":               "set backup.secrets.s3",

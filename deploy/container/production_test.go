@@ -32,7 +32,7 @@ func testProduction(t *testing.T) {
 	p.run(`mkdir backup-s3; printf scribe >access_key_id; printf %s "$1" >secret_access_key; cp *access_key* backup-s3
 		kubectl delete secret s3`, string(p.secret("s3")["secret_access_key"]))
 	p.run(keys + secrets)
-	t.Cleanup(func() { sh(t, "helm uninstall scribe; kubectl delete secret tls keys backup audit") })
+	t.Cleanup(func() { sh(t, "helm uninstall scribe; kubectl delete secret tls keys backup replay audit") })
 	p.values = strings.NewReplacer("region: eu-central-1", `endpoint: "http://s3:7070", path_style: true`,
 		"auditor:\n", fmt.Sprintf("auditor:\n  verifierKey: %q\n  interval: 1s\n  answersClaim: answers\n", read(t, p.dir+"/ledger.key"))).Replace(values)
 	p.start(p.values)

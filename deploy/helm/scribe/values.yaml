@@ -72,15 +72,19 @@ backup:
   # default to those in settings.tier.s3. Setting sse also drops the inherited key id.
   s3: {}
   secrets:
-    # Has backup.key, an access key with the admin role. Required with secrets.adminKey.
+    # Has backup.key, an access key with the backup role, or with the admin role below feature
+    # level 8. Required with secrets.adminKey.
     accessKey: ""
+    # Has admin.key, for the job that replays erasures after a restore, which the backup role cannot
+    # do. The nightly job does not mount it. If empty, the replay uses backup.key.
+    replayKey: ""
     # Like secrets.s3, but for the destination.
     s3: ""
   # The volume for the list of erasures. existingClaim names a claim to use instead of a new one.
   storage: {size: 1Gi, className: "", existingClaim: ""}
   # The job and the auditor share the nodes' image, podLabels, podSecurityContext, nodeSelector and
   # tolerations. The following values are their own. If the nodes require client certificates,
-  # add one to the accessKey Secret, which is mounted at /etc/scribe/access, and set
+  # add one to the accessKey and replayKey Secrets, which are mounted at /etc/scribe/access, and set
   # SCRIBE_CERT_FILE and SCRIBE_KEY_FILE in extraEnv.
   resources: {}
   serviceAccountName: ""
@@ -97,7 +101,8 @@ auditor:
   # An existing claim whose directory "logs" has the clients' answer logs, readable by the pod's user.
   answersClaim: ""
   secrets:
-    # Has audit.key, an access key with the reader role. Required with secrets.adminKey.
+    # Has audit.key, an access key with the confirmer role, or with the reader role below feature
+    # level 8. Required with secrets.adminKey.
     accessKey: ""
     # Has auditor.private, from `scribe audit keygen`. If empty, the auditor confirms nothing.
     cosignKey: ""

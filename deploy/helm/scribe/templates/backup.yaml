@@ -17,6 +17,12 @@
 {{- end }}
 {{- $env := include "scribe.settings" (dict "prefix" "SCRIBE_TIER_S3" "table" $s3) | fromYaml }}
 {{- $client := dict "root" . "role" "backup" "values" $backup "keyFile" "backup.key" "secrets" (dict "s3" $secrets.s3) "claims" dict "env" $env "size" "1Gi" }}
+{{- $replay := $client }}
+{{- if $secrets.replayKey }}
+  {{- /* The backup role cannot erase, so the replay has an access key of its own. */}}
+  {{- $values := set (deepCopy $backup) "secrets" (dict "accessKey" $secrets.replayKey) }}
+  {{- $replay = dict "root" . "role" "backup" "values" $values "keyFile" "admin.key" "secrets" dict "claims" dict }}
+{{- end }}
 {{- $schedule := default "0 2 * * *" $backup.schedule }}
 {{- $list := "/var/lib/scribe/erasures.ndjson" -}}
 apiVersion: batch/v1
@@ -71,14 +77,14 @@ spec:
     spec:
       backoffLimit: 0
       template:
-        {{- include "scribe.client.pod" $client | nindent 8 }}
+        {{- include "scribe.client.pod" $replay | nindent 8 }}
           restartPolicy: Never
           containers:
             - name: replay
               command: [scribe, erase, --replay, {{ $list }}, --yes]
-              {{- include "scribe.client.container" $client | nindent 14 }}
+              {{- include "scribe.client.container" $replay | nindent 14 }}
 ---
 {{ include "scribe.client.claim" $client }}
-{{- else if or $secrets.accessKey $secrets.s3 $backup.subjectKeysTo $backup.s3 $backup.serviceAccountName }}
+{{- else if or $secrets.accessKey $secrets.replayKey $secrets.s3 $backup.subjectKeysTo $backup.s3 $backup.serviceAccountName }}
   {{- fail "the backup job has no destination; set backup.destination to s3://bucket/prefix" }}
 {{- end }}
