@@ -38,10 +38,12 @@ type Status struct {
 	Regions                                 *Regions // nil if no member has a region
 	Damaged                                 []Damage
 	Failover                                *Failover // the failover that created this cluster, or nil
-	// the failover that excluded this member, whose ledger is now read-only, or nil
+	// the failover or the recovery that excluded this member, whose ledger is now read-only, or nil
 	Fenced *Failover
 	// the failovers before Failover, newest first
 	EarlierFailovers []*Failover
+	// the recoveries that have led to this cluster and fence their former members, newest first
+	Recoveries []*Failover
 	// the new HTTP addresses that fenced members have announced, by node ID
 	Moved map[uint64]string
 	// the members that have returned after every failover that listed them as lost, including

@@ -239,9 +239,10 @@ func (c *copier) publishPointers(ctx context.Context, latest, now Latest, etag s
 	return w.updateCheckpoint(ctx)
 }
 
+// isPointer reports whether name is a mutable archive object.
 func isPointer(name string) bool {
 	return name == objstore.LedgerName || name == objstore.LatestName || name == objstore.CheckpointName || name == objstore.TimeName ||
-		name == objstore.OwnerName
+		name == objstore.OwnerName || strings.HasPrefix(name, objstore.RecoveryPrefix)
 }
 
 // isImmutable reports whether name is an immutable archive object.

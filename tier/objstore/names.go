@@ -23,6 +23,7 @@ import (
 //	latest                                  name of the newest manifest; mutable
 //	time                                    signed time, if the ledger has regions; mutable
 //	owner                                   the cluster that may change the store; mutable
+//	recoveries/<cluster>-<node>             the recovery of a former cluster's member; mutable
 //	scratch/…                               preflight test objects; removed by Sweep
 const (
 	LedgerName     = "ledger.json"
@@ -35,6 +36,7 @@ const (
 	TilePrefix       = "tiles/"
 	ManifestPrefix   = "manifests/"
 	CheckpointPrefix = "checkpoints/"
+	RecoveryPrefix   = "recoveries/"
 	ScratchPrefix    = "scratch/"
 
 	segmentSuffix  = ".seg"
@@ -102,6 +104,12 @@ func ParseSegmentName(name string) (p ParsedSegment, err error) {
 		return ParsedSegment{}, invalidNameError("segment", name)
 	}
 	return p, nil
+}
+
+// RecoveryName returns the name of the object that tells the members of a cluster that one of them
+// has been recovered without them.
+func RecoveryName(cluster string, nodeID uint64) string {
+	return fmt.Sprintf("%s%s-%d", RecoveryPrefix, cluster, nodeID)
 }
 
 // TileName returns the object name of a ledger tree tile.

@@ -175,7 +175,7 @@ func (b *bucketChecker) classifyObject(o *objstore.Object) {
 	case o.Key == keybackup.RecordName:
 		s.names[o.Key] = o.Size
 	case archive.IsWindowName(o.Key), strings.HasPrefix(o.Key, keybackup.Prefix):
-	case strings.HasPrefix(o.Key, objstore.ScratchPrefix):
+	case strings.HasPrefix(o.Key, objstore.ScratchPrefix), strings.HasPrefix(o.Key, objstore.RecoveryPrefix):
 	default:
 		b.addNotice(KindForeign, o.Key, "move it elsewhere unless you put it here on purpose", "it is not part of the archive")
 	}

@@ -34,7 +34,7 @@ func (c *checker) checkDirectory() error {
 		switch name {
 		case manifestName, identityName, lockName, installName, rebuildName, keysName, committedName, storeName, logDir, segmentDir,
 			incomingDir, filterDir, extractDir, coldDir, cacheDir, keyStoreDir, discovery.StateName, signer.KeyFileName, signer.SourcesFileName:
-		case identity.TailDir, identity.FormerDir, identity.AdminKeyName, identity.LocationName, identity.BackupTimeName:
+		case identity.TailDir, identity.FormerDir, identity.AdminKeyName, identity.LocationName, identity.BackupTimeName, identity.PulseName:
 		case ownership.MarkPrefix + string(ownership.Archive), ownership.MarkPrefix + string(ownership.Keys):
 		case keybackup.StagedName:
 			c.addNotice(KindNote, c.path(name), "start the node with its master key", "the subject keys of the backup are not in the key store yet")

@@ -40,6 +40,12 @@ const (
 	LeaseExpired    Code = "lease_expired"    // see regions.fence_after
 )
 
+// Conditions of a recovery.
+const (
+	FencedByRecovery Code = "fenced_by_recovery" // another member was recovered without this node
+	RecoveryVoid     Code = "recovery_void"      // recovered, but the former cluster keeps serving
+)
+
 // Conditions of the object store.
 const (
 	StoreUnavailable Code = "store_unavailable"
@@ -79,6 +85,7 @@ var All = []Code{
 	Starting, CatchingUp, NoLeader, Rejected, RestoreNeeded, Outdated, OtherLedger, NameConflict,
 	DiskFull, DiskError, Corrupt, TooManyOpenFiles, ClockSkew,
 	Fenced, FailoverPending, FailoverSwitch, FailoverVoid, LeaseExpired,
+	FencedByRecovery, RecoveryVoid,
 	StoreUnavailable, StoreIsBackup, StoreIsPrivate, SweepHeld, ArchiveOverdue,
 	ErasurePending, KeyStoreUnavailable, KeyStoreNotShared, KeyStoreAtRisk, SubjectKeysMissing,
 	NotSigned, FewKeyHolders, CertificateExpiring, CertificateExpired, AuditGap,

@@ -35,6 +35,7 @@ const (
 	RegionBehind     Heading = "A region is behind"
 	RegionLayout     Heading = "Votes and regions"
 	Failover         Heading = "A fail-over"
+	Recovered        Heading = "A node is fenced by a recovery"
 	IndexStalled     Heading = "An index is not built"
 	OpenFiles        Heading = "Too many open files"
 	NotSigned        Heading = "Checkpoints are not signed"
@@ -72,7 +73,7 @@ func For(code condition.Code) Heading {
 		return DisksEmpty
 	case condition.Outdated:
 		return Upgrade
-	case condition.NameConflict, condition.OtherLedger:
+	case condition.NameConflict, condition.OtherLedger, condition.RecoveryVoid:
 		return TwoClusters
 	case condition.DiskFull:
 		return FullDisk
@@ -84,6 +85,8 @@ func For(code condition.Code) Heading {
 		return WrongClock
 	case condition.Fenced, condition.FailoverPending, condition.FailoverSwitch, condition.FailoverVoid, condition.LeaseExpired:
 		return Failover
+	case condition.FencedByRecovery:
+		return Recovered
 	case condition.StoreUnavailable, condition.StoreIsPrivate, condition.ArchiveOverdue:
 		return StoreAway
 	case condition.SweepHeld:

@@ -22,12 +22,18 @@ func (a *Agent) Serve(payload []byte) []byte {
 		return nil
 	}
 	a.handleFailover(m.Failover, m.Cluster)
+	a.handleRecoveryNews(m)
 	if a.leaving {
 		return nil
 	}
 	id := a.id.Load()
-	reply := message{Ledger: m.Ledger, Cluster: id.ClusterID, Failover: failoverFor(id, m.Cluster), Fenced: id.Fenced != nil && !a.unsaved}
+	reply := message{Ledger: m.Ledger, Cluster: id.ClusterID, Failover: failoverFor(id, m.Cluster), Fenced: id.Fenced != nil && !a.unsaved,
+		Recovery: recoveryFor(id, m.Cluster), VoidRecoveries: id.VoidRecoveries}
 	switch {
+	case m.Step == stepRecovery:
+		if m.Cluster == id.ClusterID {
+			reply.Recoveries = id.Recoveries
+		}
 	case m.Step == stepAddress:
 		a.noteAddress(m.From)
 	case m.Step == stepAdmins:
@@ -155,7 +161,7 @@ func (a *Agent) switchCluster(f *identity.Failover, due *identity.MembersEntry) 
 func (a *Agent) handleFailover(f *identity.Failover, sender string) {
 	id := a.id.Load()
 	switch {
-	case f == nil || a.leaving || id.Fenced != nil:
+	case f == nil || a.leaving || fencingFailover(id) != nil:
 	case f.IsReversal() && f.Former == id.ClusterID:
 		a.fence(f)
 	case f.IsReversal():
@@ -182,7 +188,7 @@ func (a *Agent) handleFailover(f *identity.Failover, sender string) {
 	}
 }
 
-// fence stops this member permanently, unless f is nil.
+// fence stops this member, unless f is nil. Only the fence of a recovery can be lifted.
 func (a *Agent) fence(f *identity.Failover) {
 	fenced := *a.id.Load()
 	fenced.Fenced = f
@@ -195,12 +201,17 @@ func (a *Agent) fence(f *identity.Failover) {
 	}
 }
 
-// saveFence persists the fence. If the disk is full, the fence holds in memory and each tick
-// retries.
+// saveFence persists the fence and the void recoveries. If the disk is full, they hold in memory and
+// each tick retries.
 func (a *Agent) saveFence() {
-	if f := a.Fenced(); a.unsaved {
-		a.unsaved = a.amendIdentity(func(id *identity.Record) { id.Fenced = f }) != nil
+	if !a.unsaved {
+		return
 	}
+	current := a.id.Load()
+	err := a.amendIdentity(func(id *identity.Record) {
+		id.Fenced, id.VoidRecoveries = current.Fenced, current.VoidRecoveries
+	})
+	a.unsaved = err != nil
 }
 
 // clearInterim records that the head is a learner again, after which an operator may promote it.

@@ -47,6 +47,10 @@ type Host struct {
 	// LogTerm returns the term of an entry, or an error if the entry is not on disk yet. Only Tick
 	// calls it.
 	LogTerm func(index uint64) (uint64, error)
+	Pulses  *PulseTracker
+	// HasReadNotices reports whether this process has looked for recoveries in the archive, or
+	// cannot do so.
+	HasReadNotices func() bool
 	// Amend durably modifies IDENTITY.
 	Amend func(edit func(*identity.Record)) error
 	// Fail stops the node.
@@ -79,6 +83,10 @@ type Agent struct {
 	other      atomic.Pointer[otherLedger] // replaced under mu
 	fencedKeys atomic.Pointer[fencedKeys]  // replaced under mu
 
+	// Both are written under mu, and delay writes.
+	mayBeRecovered atomic.Bool // heardRecoveries is not empty
+	isStarting     atomic.Bool // startCheck has not ended
+
 	// Owned by the raft loop.
 	heardCommit uint64
 	heard       bool // a leader's message arrived since the last tick
@@ -88,7 +96,7 @@ type Agent struct {
 	members  memberList
 	own      report             // as of the last tick
 	eligible bool               // the member has state and is in its log's membership
-	unsaved  bool               // the fence is not yet persisted
+	unsaved  bool               // the fence or a void recovery is not yet persisted
 	granted  time.Time          // expiry of the last lease that this member granted
 	leading  *identity.Decision // the decision that this member is executing as head
 	leaving  bool               // IDENTITY names the new cluster
@@ -97,6 +105,9 @@ type Agent struct {
 	round    uint64 // round of the last ballot proposed here
 	declared declaration
 	void     []string // clusters that descend from a void failover
+
+	heardRecoveries []*heardRecovery // includes the one that has fenced this member
+	startCheck      startCheck
 }
 
 // New returns the agent for a node that is being opened.
@@ -106,6 +117,10 @@ func New(host Host, opts Options) *Agent {
 	a.gate.opened = host.Now()
 	a.granted = a.gate.opened.Add(opts.FenceAfter) // the previous incarnation may have granted a lease
 	a.gate.leased.Store(-1)                        // there is no lease before the first tick
+	a.isStarting.Store(host.Identity.Level() >= identity.LevelDisasters)
+	if f := host.Identity.Fenced; f != nil && f.IsRecovery {
+		a.heardRecoveries = []*heardRecovery{{Failover: f}}
+	}
 	a.metrics = newMetrics(a)
 	if fault := a.Fault().Message; fault != "" {
 		host.Logger.Error(fault)
@@ -146,7 +161,7 @@ func (a *Agent) Failover() *identity.Failover { return a.id.Load().Failover }
 // EarlierFailovers returns the failovers before Failover, newest first.
 func (a *Agent) EarlierFailovers() []*identity.Failover { return a.id.Load().EarlierFailovers }
 
-// Fenced returns the failover that excluded this member, or nil.
+// Fenced returns the failover or the recovery that excluded this member, or nil.
 func (a *Agent) Fenced() *identity.Failover { return a.id.Load().Fenced }
 
 // AwaitedMembers returns the members that a failover left behind and that have not returned. The
@@ -159,6 +174,9 @@ func (a *Agent) AwaitedMembers() []uint64 {
 func (a *Agent) Fault() condition.Report {
 	id := a.id.Load()
 	if f := id.Fenced; f != nil {
+		if f.IsRecovery {
+			return recoveryFault(f)
+		}
 		at := ""
 		if voters := memberList(f.Members).voters(); len(voters) > 0 {
 			at = " at " + voters[0].HTTPAddr
@@ -205,21 +223,26 @@ func (a *Agent) NextMembers(st *raft.Status) raft.Membership {
 func (a *Agent) Tick(withdrawn bool) (commitAll bool) {
 	st := a.host.Status()
 	a.regional.Store(spansRegions(st.Members))
-	if !a.regional.Load() && !a.Halted() && len(knownFailovers(a.id.Load())) == 0 {
-		return false
-	}
 	a.mu.Lock()
 	defer a.unlock()
 	if a.leaving {
 		return false
 	}
-	a.updateOwnReport(st, withdrawn)
 	a.saveFence()
+	a.forgetIdleContacts()
+	a.checkAtStart(st)
+	a.settleRecoveries()
+	a.announceRecoveries(st)
+	if !a.regional.Load() && !a.Halted() && len(knownFailovers(a.id.Load())) == 0 {
+		return false
+	}
+	a.updateOwnReport(st, withdrawn)
 	a.maybeStartCluster(st)
 	a.clearInterim(st)
 	a.gossipFailovers(st)
 	a.advanceAttempts()
-	return withdrawn && (a.leading != nil || (a.Fenced() != nil && !a.unsaved))
+	isDurablyFenced := fencingFailover(a.id.Load()) != nil && !a.unsaved
+	return withdrawn && (a.leading != nil || isDurablyFenced)
 }
 
 func spansRegions(m raft.Membership) bool {
@@ -256,6 +279,9 @@ func (a *Agent) amendIdentity(edit func(*identity.Record)) error {
 		if id.Electorates != nil || id.Returned != nil || id.VoidClusters != nil ||
 			slices.ContainsFunc(knownFailovers(id), func(f *identity.Failover) bool { return f.Instances != nil }) {
 			id.Format = max(id.Format, identity.FormatOf(identity.LevelElectorates))
+		}
+		if id.Recoveries != nil || id.VoidRecoveries != nil || (id.Fenced != nil && id.Fenced.IsRecovery) {
+			id.Format = max(id.Format, identity.FormatOf(identity.LevelDisasters))
 		}
 	})
 	if err == nil {

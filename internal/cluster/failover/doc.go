@@ -1,5 +1,5 @@
 // Package failover moves a ledger to its surviving members when the voters' region is lost, and
-// fences the members that were left behind.
+// fences the members that a failover or a recovery has left behind.
 //
 // The survivors have no leader, so they agree using single-decree Paxos. Any of them can run an
 // attempt, which has four steps:
@@ -14,6 +14,13 @@
 // the former cluster that is listed in it switches to the new cluster with its existing data. Any
 // other member is fenced.
 //
+// # Recoveries
+//
+// A recovery (package recovery) is decided offline, by an operator, and fences the other members in
+// the same way. Its survivor announces it to them (recovery_announce.go) and posts it in the archive
+// (recovery_notice.go). A rehearsal on a copy does the same if the operator does not declare the
+// copy, so the members first look for evidence of the original (recovery_fence.go, pulse.go).
+//
 // # Invariants
 //
 //   - Unless forced, a decision needs a majority of the electorate: the members outside the voters'
@@ -26,6 +33,8 @@
 //     electorate (electorate.go), so a lease also blocks members whose membership is out of date.
 //   - If every member that took part in a failover has been removed, the failover is void. The
 //     cluster that it created is fenced, and no other cluster is (removed.go).
+//   - A member acknowledges no write from when it hears of a recovery until it knows that the
+//     recovery is void. The fence of a recovery changes nothing but IDENTITY, so it can be lifted.
 //   - A fenced member accepts only admin access keys that a survivor has recently confirmed
 //     (admins.go).
 //   - A node that a longer ledger lists as a member stops serving (otherledger.go).

@@ -90,7 +90,14 @@ func (a *Agent) updateGate() {
 // Admit reports whether writes on a leader must wait. It returns the reason if they must be
 // rejected instead. It takes no lock.
 func (a *Agent) Admit() (wait bool, refusal *nodeapi.Unavailable) {
-	if st := a.host.Status(); st.Role != raft.Leader || !spansRegions(st.Members) {
+	st := a.host.Status()
+	if st.Role != raft.Leader {
+		return false, nil
+	}
+	if a.mayBeRecovered.Load() || (a.isStarting.Load() && canBeFenced(st.Members)) {
+		return true, nil
+	}
+	if !spansRegions(st.Members) {
 		return false, nil
 	}
 	g, now := &a.gate, a.host.Now()
@@ -107,9 +114,13 @@ func (a *Agent) Admit() (wait bool, refusal *nodeapi.Unavailable) {
 			"leader within %s (regions.fence_after), so the ledger may have failed over", a.opts.FenceAfter)}
 }
 
-// Unleased reports whether this node leads without a required lease. It must then confirm no reads
-// or signed timestamps, because another cluster may have newer data.
+// Unleased reports whether this node leads without a required lease, or has heard of a recovery
+// that may have ended its cluster. It must then confirm no reads or signed timestamps, because
+// another cluster may have newer data.
 func (a *Agent) Unleased() bool {
+	if a.mayBeRecovered.Load() {
+		return true
+	}
 	if !a.isLeaseExpired() {
 		return false
 	}
@@ -124,6 +135,10 @@ func (a *Agent) isLeaseExpired() bool {
 // Withheld returns the error to report instead of a committed write's receipt, or nil if the write
 // may be acknowledged. A write that was admitted before a pause may commit after a failover.
 func (a *Agent) Withheld() error {
+	if a.mayBeRecovered.Load() {
+		return &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
+			Detail: "the ledger may have been recovered without this node before the write was confirmed"}
+	}
 	if a.Halted() || (a.regional.Load() && (a.isLeaseExpired() || a.gate.isResuming(a.host.Now()))) {
 		return &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the ledger may have failed over before the write was confirmed"}
 	}

@@ -30,7 +30,8 @@ type contactKey struct {
 // contact records the results of calls to a node. Times are call start times.
 type contact struct {
 	called, ended, granted time.Time
-	knows                  bool // the node is fenced or has left the former cluster
+	knows                  bool     // the node is fenced or has left the former cluster
+	standing               standing // only for the announcement of a recovery
 }
 
 // queueCall queues a message. done runs under the lock, with nil if there was no reply.
@@ -38,6 +39,7 @@ func (a *Agent) queueCall(to identity.Member, m message, done func(*message)) {
 	id := &a.host.Identity
 	m.Ledger, m.Cluster = id.LedgerID(), id.ClusterID
 	m.From, m.Entries = &identity.Member{NodeID: id.NodeID, HTTPAddr: a.host.HTTPAddr}, a.host.Ledger.NextSeq()
+	m.VoidRecoveries = a.id.Load().VoidRecoveries
 	payload := m.encode()
 	take := func(b []byte) {
 		reply, err := parseMessage(b)
@@ -50,6 +52,7 @@ func (a *Agent) queueCall(to identity.Member, m message, done func(*message)) {
 		}
 		a.metrics.calls.WithLabelValues("answered").Inc()
 		a.handleFailover(reply.Failover, reply.Cluster)
+		a.handleRecoveryNews(reply)
 		done(reply)
 	}
 	a.outbox = append(a.outbox, func() {
@@ -61,22 +64,21 @@ func (a *Agent) queueCall(to identity.Member, m message, done func(*message)) {
 	})
 }
 
-// gossipFailovers makes the periodic calls that spread knowledge of failovers.
-func (a *Agent) gossipFailovers(st *raft.Status) {
-	id, now := a.id.Load(), a.host.Now()
+// forgetIdleContacts drops the records of nodes that are no longer called.
+func (a *Agent) forgetIdleContacts() {
+	now := a.host.Now()
 	for key, c := range a.contacts {
 		if now.Sub(c.called) > 2*idlePause {
 			delete(a.contacts, key)
 		}
 	}
+}
+
+// gossipFailovers makes the periodic calls that spread knowledge of failovers.
+func (a *Agent) gossipFailovers(st *raft.Status) {
+	id := a.id.Load()
 	if f := id.Fenced; f != nil {
-		to := a.members.without(f.Members)
-		if f.IsReversal() { // the real cluster must know that it can take the archive back
-			to = slices.Concat(a.members, memberList(f.Members))
-		}
-		for _, m := range to {
-			a.announceFailover(m.Member, f, paceIf(false))
-		}
+		a.spreadFence(f, st)
 		a.announceAddress(f)
 		a.pollAdmins(f)
 		return
@@ -108,6 +110,21 @@ func (a *Agent) gossipFailovers(st *raft.Status) {
 	}
 	a.confirmReturns(st)
 	a.pollMembers(st)
+}
+
+// spreadFence tells the other members of the former cluster what has fenced this one.
+func (a *Agent) spreadFence(f *identity.Failover, st *raft.Status) {
+	if f.IsRecovery {
+		a.spreadRecovery(f, st)
+		return
+	}
+	to := a.members.without(f.Members)
+	if f.IsReversal() { // the real cluster must know that it can take the archive back
+		to = slices.Concat(a.members, memberList(f.Members))
+	}
+	for _, m := range to {
+		a.announceFailover(m.Member, f, paceIf(false))
+	}
 }
 
 // A pace is the interval between announcements of a failover to a node, before and after the node

@@ -21,6 +21,9 @@ const (
 	stepLead    step = "lead"
 	stepAddress step = "address" // a fenced member announces its new address
 	stepAdmins  step = "admins"  // a fenced member asks for the admin access keys
+	// stepRecovery only exchanges what the two sides know of recoveries. Unlike stepNews, it has no
+	// effect on a node of another ledger, which may have been given the address of a lost member.
+	stepRecovery step = "recovery"
 )
 
 // message is a call or a reply.
@@ -32,6 +35,13 @@ type message struct {
 	Earlier []*identity.Failover `json:"earlier_failovers,omitempty"`
 	// Returned accompanies Earlier.
 	Returned []identity.Return `json:"returned,omitempty"`
+	// Recovery is a recovery that may have ended the receiver's cluster. It has a field of its own,
+	// so that an older binary does not take it for a failover.
+	Recovery *identity.Failover `json:"recovery,omitempty"`
+	// VoidRecoveries is the list in the sender's IDENTITY. So is Recoveries, which only accompanies
+	// the reply to a stepRecovery from the same cluster.
+	VoidRecoveries []string             `json:"void_recoveries,omitempty"`
+	Recoveries     []*identity.Failover `json:"recoveries,omitempty"`
 
 	// Set in calls.
 	Step     step               `json:"step,omitempty"`
@@ -95,14 +105,44 @@ func parseMessage(b []byte) (*message, error) {
 		return nil, errors.Join(errMessage, err)
 	}
 	r := m.Report
-	isMalformed := func(f *identity.Failover) bool {
-		return f == nil || len(f.Members)+len(f.Lost) > raft.MaxMembers || len(f.Instances) > raft.MaxMembers
+	if !m.hasWellFormedRecoveries() {
+		return nil, errMessage
 	}
 	if m.Lease < 0 || m.Lease > MaxLease || !m.Decision.WellFormed() || (m.Step == stepLead && m.Decision == nil) ||
-		(m.Failover != nil && isMalformed(m.Failover)) || !m.Electorates.WellFormed() || len(m.Returned) > identity.MaxReturns ||
-		len(m.Earlier) > identity.MaxEarlierFailovers || slices.ContainsFunc(m.Earlier, isMalformed) ||
+		(m.Failover != nil && isMalformedFailover(m.Failover)) || !m.Electorates.WellFormed() || len(m.Returned) > identity.MaxReturns ||
+		len(m.Earlier) > identity.MaxEarlierFailovers || slices.ContainsFunc(m.Earlier, isMalformedFailover) ||
 		(r != nil && (len(r.Members) > raft.MaxMembers || !r.Promise.Decision.WellFormed() || !r.Electorates.WellFormed())) {
 		return nil, errMessage
 	}
 	return m, nil
+}
+
+func (m *message) hasWellFormedRecoveries() bool {
+	isInvalidCluster := func(id string) bool {
+		_, err := raft.ParseClusterID(id)
+		return err != nil
+	}
+	switch {
+	case m.Recovery != nil && isMalformedRecovery(m.Recovery):
+		return false
+	case len(m.Recoveries) > identity.MaxRecoveries || slices.ContainsFunc(m.Recoveries, isMalformedRecovery):
+		return false
+	}
+	return len(m.VoidRecoveries) <= identity.MaxRecoveries && !slices.ContainsFunc(m.VoidRecoveries, isInvalidCluster)
+}
+
+func isMalformedFailover(f *identity.Failover) bool {
+	return f == nil || f.IsRecovery || hasTooManyMembers(f)
+}
+
+func isMalformedRecovery(r *identity.Failover) bool {
+	if r == nil || !r.IsRecovery || hasTooManyMembers(r) {
+		return true
+	}
+	hasOneSurvivor := r.Head != 0 && len(r.Members) == 1 && r.Members[0].NodeID == r.Head
+	return !hasOneSurvivor
+}
+
+func hasTooManyMembers(f *identity.Failover) bool {
+	return len(f.Members)+len(f.Lost) > raft.MaxMembers || len(f.Instances) > raft.MaxMembers
 }

@@ -27,7 +27,7 @@ func newMetrics(a *Agent) *metrics {
 			return 0
 		})
 	}
-	flag("scribe_failover_fenced", "1 when the ledger has failed over without this node.", func() bool { return a.Fenced() != nil })
+	flag("scribe_failover_fenced", "1 when the ledger has failed over or been recovered without this node.", func() bool { return a.Fenced() != nil })
 	flag("scribe_failover_promised", "1 while this node is waiting for a failover to finish.", func() bool { return a.Halted() && a.Fenced() == nil })
 	m.set.MustRegister(a.host.Registerer)
 	return m

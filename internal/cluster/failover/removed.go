@@ -61,7 +61,7 @@ func wasReused(members raft.Membership, id uint64) bool {
 // members.
 func reversalFor(id *identity.Record, st *raft.Status, f *identity.Failover, cluster string) *identity.Failover {
 	members, isCommitted := memberListOf(st.Members), !st.MembersPending
-	if fence := id.Fenced; fence != nil {
+	if fence := fencingFailover(id); fence != nil {
 		if f != nil && f.Former == fence.Cluster {
 			return nil // st does not show which members the fencing cluster has removed
 		}

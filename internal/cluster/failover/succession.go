@@ -81,9 +81,18 @@ func fenceBy(id *identity.Record, f *identity.Failover) *identity.Failover {
 	return &fence
 }
 
+// fencingFailover returns the failover that has fenced a directory. It returns nil if the directory
+// is not fenced, or is fenced by a recovery.
+func fencingFailover(id *identity.Record) *identity.Failover {
+	if id.Fenced == nil || id.Fenced.IsRecovery {
+		return nil
+	}
+	return id.Fenced
+}
+
 // knownFailovers returns the failovers that a directory has recorded, newest first.
 func knownFailovers(id *identity.Record) []*identity.Failover {
-	return slices.DeleteFunc(append([]*identity.Failover{id.Fenced, id.Failover}, id.EarlierFailovers...),
+	return slices.DeleteFunc(append([]*identity.Failover{fencingFailover(id), id.Failover}, id.EarlierFailovers...),
 		func(f *identity.Failover) bool { return f == nil })
 }
 

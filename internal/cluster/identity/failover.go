@@ -12,6 +12,9 @@ import (
 // Failover describes how a ledger moved to a new cluster after the loss of a region (package
 // failover). The survivors store it in Record.Failover. The other members store the same value in
 // Record.Fenced once they learn of it. It is immutable.
+//
+// A recovery that fences the other members (package recovery) is described in the same way, with
+// IsRecovery set. Its survivor is the head and the only member, and stores it in Record.Recoveries.
 type Failover struct {
 	Former  string    `json:"former_cluster"`
 	Cluster string    `json:"cluster"` // the new cluster
@@ -31,6 +34,11 @@ type Failover struct {
 	Lost    []RegionMember `json:"lost"`    // the former cluster's other members, with their old roles
 	// Instances holds the instances of Members and Lost by node ID, from LevelElectorates.
 	Instances map[uint64]uint64 `json:"instances,omitempty"`
+
+	// IsRecovery indicates that scribe recover made the new cluster. From LevelDisasters.
+	IsRecovery bool `json:"recovery,omitempty"`
+	// Pulse is the count of the survivor's Pulse at the recovery, or 0 if that is unknown.
+	Pulse uint64 `json:"pulse,omitempty"`
 }
 
 // IsReversal reports whether f fences a cluster that was created by a void failover, which is a

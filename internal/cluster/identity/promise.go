@@ -69,5 +69,5 @@ func (r *Record) resetFailoverState() {
 		r.EarlierFailovers = append([]*Failover{r.Failover}, r.EarlierFailovers[:min(len(r.EarlierFailovers), MaxEarlierFailovers-1)]...)
 	}
 	r.Failover, r.Fenced, r.Promise, r.Interim = nil, nil, Promise{}, 0
-	r.Electorates = nil
+	r.Electorates, r.VoidRecoveries = nil, nil
 }

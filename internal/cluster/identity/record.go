@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -49,7 +50,7 @@ type Record struct {
 	Recovered *Recovered `json:"recovered,omitempty"`
 	// Failover is the failover that created this cluster, or nil.
 	Failover *Failover `json:"failover,omitempty"`
-	// Fenced is the failover that excluded this member, or nil if it knows of none.
+	// Fenced is the failover or the recovery that excluded this member, or nil if it knows of none.
 	Fenced *Failover `json:"fenced,omitempty"`
 	// EarlierFailovers are the most recent failovers before Failover, newest first. Their lost
 	// members may still return.
@@ -60,6 +61,12 @@ type Record struct {
 	// VoidClusters lists the newest clusters that were created by members that this cluster had
 	// removed. It is written from LevelElectorates on.
 	VoidClusters []string `json:"void_clusters,omitempty"`
+	// Recoveries are the most recent recoveries that have led to this cluster and that fence their
+	// former members, newest first. It is written from LevelDisasters on.
+	Recoveries []*Failover `json:"recoveries,omitempty"`
+	// VoidRecoveries lists the newest clusters that void recoveries of this cluster have created. It
+	// is written from LevelDisasters on.
+	VoidRecoveries []string `json:"void_recoveries,omitempty"`
 	// Promise is this member's acceptor state for a failover from its current cluster.
 	Promise Promise `json:"promise,omitzero"`
 	// Electorates is the newest declaration by a leader of this cluster, or nil.
@@ -129,7 +136,7 @@ func Read(fsys vfs.FS, dir string) (*Record, error) {
 		return nil, &vfs.CorruptError{File: name, Offset: d.InputOffset(), Reason: "invalid identity: " + err.Error()}
 	}
 	if _, err := raft.ParseClusterID(r.ClusterID); err != nil || r.NodeID == 0 || len(r.FirstCluster) > MaxLedgerIDBytes ||
-		!r.Recovered.isWellFormed() || !r.Promise.Decision.WellFormed() {
+		slices.Contains(r.Recoveries, nil) || !r.Recovered.isWellFormed() || !r.Promise.Decision.WellFormed() {
 		return nil, &vfs.CorruptError{File: name, Reason: "node id or cluster id is not valid"}
 	}
 	return &r, nil

@@ -124,6 +124,25 @@ func (r *Record) Recover(cluster string, members []MovedMember, due *MembersEntr
 	return &next
 }
 
+// MaxRecoveries limits Record.Recoveries and Record.VoidRecoveries.
+const MaxRecoveries = 16
+
+// AddRecovery records the recovery that has created r's cluster. Like AddVoidRecovery, it does not
+// modify the list that copies of r share.
+func (r *Record) AddRecovery(recovery *Failover) {
+	r.Recoveries = prependBounded(r.Recoveries, recovery)
+}
+
+// AddVoidRecovery records that the recovery of r's cluster that has created another one is void.
+func (r *Record) AddVoidRecovery(cluster string) {
+	r.VoidRecoveries = prependBounded(r.VoidRecoveries, cluster)
+}
+
+func prependBounded[T any](list []T, newest T) []T {
+	kept := list[:min(len(list), MaxRecoveries-1)]
+	return slices.Concat([]T{newest}, kept)
+}
+
 // Former returns the clusters that the directory belonged to before any recovery, oldest first.
 func (r *Record) Former() []string {
 	if r.Recovered == nil && r.Failover != nil { // after a failback

@@ -56,7 +56,7 @@ type Stop struct {
 // has begun, the node must be closed with ErrFailback.
 func NewRejoinService(n *node.Node, o node.Options) *recovery.RejoinService {
 	return recovery.NewRejoinService(recovery.RejoinOptions{FS: o.FS, Dir: o.Dir, Private: hasPrivateStore(&o), Ledger: n.Ledger(),
-		Status: n.Status, LogEnd: n.LogEnd, RaftAddr: o.RaftAddr, HTTPAddr: o.HTTPAddr, Region: o.Region})
+		Cold: n.Cold(), Status: n.Status, LogEnd: n.LogEnd, RaftAddr: o.RaftAddr, HTTPAddr: o.HTTPAddr, Region: o.Region})
 }
 
 func hasPrivateStore(o *node.Options) bool { return o.Tier != nil && o.Tier.Private }

@@ -71,6 +71,8 @@ type Node struct {
 	keyStore *keystore.Maintainer
 	signer   *signer.Daemon
 	failover *failover.Agent
+	pulses   *failover.PulseTracker
+	notices  *failover.NoticeBoard // nil without a shared archive
 	regions  *regions.Monitor
 
 	// Components that are created once the ledger is open. Those that only the raft loop uses are

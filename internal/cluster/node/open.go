@@ -239,6 +239,7 @@ func (n *Node) startLoops() {
 	l.goroutines.Go(func() { l.runSteps(n.Driver().ScrubStep, n.scrubber.Woken(), n.scrubber.Wait) })
 	l.goroutines.Go(func() { l.runSteps(n.Driver().BackfillStep, n.backfiller.wakeup, n.backfiller.pause) })
 	n.startKeepers()
+	n.startRecoveryFence()
 	n.keyStore.Start()
 	n.loadBackupTime()
 	l.startAfter(l.ready, n.shareBackupTime)

@@ -36,6 +36,7 @@ const (
 	requestQuery            requestKind = 32 // see queryExchange
 	requestQueryResult      requestKind = 33
 	requestSessions         requestKind = 40 // see sessionExchange
+	requestPulse            requestKind = 41 // see failover.PulseTracker
 )
 
 var errMalformedRequest = errors.New("node: malformed request")

@@ -37,6 +37,7 @@ type frameRouter struct {
 	leaderStatus    *leaderStatusExchange
 	tierMessenger   *tierMessenger
 	sessions        *sessionExchange
+	pulses          *failover.PulseTracker
 }
 
 // handleFrames processes the messages and requests from peers.
@@ -98,6 +99,8 @@ func (r *frameRouter) handleRequest(from uint64, payload []byte) error {
 		return r.tierMessenger.handlePublished(from, payload)
 	case requestSessions:
 		return r.sessions.handleRequest(from, payload)
+	case requestPulse:
+		return handlePulse(r.pulses, from, payload)
 	case requestClock:
 		return r.clockSurveyor.handleMessage(from, payload)
 	case requestReport:

@@ -83,9 +83,10 @@ func (r *statusReporter) nodeStatus() nodeapi.Status {
 	}
 	out.Failover, out.Fenced = r.failover.Failover(), r.fencingFailover(st)
 	out.EarlierFailovers, out.Moved, out.Returned = r.failover.EarlierFailovers(), r.failover.Moved(), r.failover.Returned()
+	out.Recoveries = r.failover.Recoveries()
 	fault, writesFault := r.health.fault(), r.admission.writesFault()
 	otherLedger, _ := r.failover.OtherLedger()
-	warnings := slices.Concat([]condition.Report{otherLedger}, r.admission.warnings(),
+	warnings := slices.Concat([]condition.Report{otherLedger, r.failover.VoidRecovery()}, r.admission.warnings(),
 		r.keyStore.Warnings(out.Ready), []condition.Report{r.backfiller.warning()})
 	warning := cmp.Or(warnings...)
 	out.Problems = condition.Present(slices.Concat(warnings, r.tier.Problems(), r.owners.failures())...)
@@ -156,13 +157,17 @@ func (r *statusReporter) regionView() *nodeapi.Regions {
 	return r.regions.View(r.status.Load(), r.detector, measured)
 }
 
-// fencingFailover returns the failover that fenced this member, once the member has applied its
-// whole log. Otherwise it returns nil.
+// fencingFailover returns the failover or the recovery that fenced this member, once the member has
+// applied all that it will. Otherwise it returns nil. After a failover, that is the whole log.
 func (r *statusReporter) fencingFailover(st *raft.Status) *nodeapi.Failover {
-	if st.Leader != 0 || r.applied.index.Load() < st.Last {
+	fence, last := r.failover.Fenced(), st.Last
+	if fence != nil && fence.IsRecovery {
+		last = st.Commit
+	}
+	if st.Leader != 0 || r.applied.index.Load() < last {
 		return nil
 	}
-	return r.failover.Fenced()
+	return fence
 }
 
 // listCorruptions returns the corrupt copies of segments, sorted by segment.

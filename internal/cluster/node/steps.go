@@ -33,6 +33,8 @@ func AllSteps() StepList {
 		{"fetch", Driver.FetchStep},
 		{"serve", Driver.ServeStep},
 		{"own", Driver.OwnStep},
+		{"pulse", Driver.PulseStep},
+		{"notice", Driver.NoticeStep},
 		{"tier", Driver.TierStep},
 		{"sign", Driver.SignStep},
 		{"backfill", Driver.BackfillStep},

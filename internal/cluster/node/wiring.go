@@ -231,7 +231,7 @@ func (n *Node) newRaftLoop() *raftLoop {
 		clockSurveyor: l.clockSurveyor, memberDisks: n.memberDisks, forwarder: l.forwarder,
 		forwardReceiver: forwardReceiver, roots: roots, confChanger: l.confChanger, peers: n.peers,
 		introducer: l.introducer, leaderStatus: n.leaderStatus, tierMessenger: l.tierMessenger,
-		sessions: l.sessions,
+		sessions: l.sessions, pulses: n.pulses,
 	}
 	l.dispatcher = &readyDispatcher{
 		opts: &n.opts, status: &n.status, applyQueue: &n.applyQueue, copier: n.copier,
@@ -303,16 +303,19 @@ func (n *Node) openFailover() {
 	if n.identity.Record.Failover != nil {
 		o.Signing.LastCheckpoint = "" // the former cluster may still sign under its origin
 	}
+	n.pulses = n.newPulseTracker()
 	n.failover = failover.New(failover.Host{
 		Identity: *n.identity.Record, HTTPAddr: o.HTTPAddr, Now: o.Now, TimeOfDay: n.clock.timeOfDay, Logger: o.Logger, Registerer: o.Registerer,
 		NewCluster: func() raft.ClusterID { return identity.NewClusterID(rng) },
 		Ledger:     n.ledger, Status: n.status.Load, Signing: n.SigningStatus, AppliedTerm: n.applied.term.Load,
 		Ready: func() bool { return n.health.isReady() }, Access: n.Access,
 		LogTerm: n.raft.durableTerm, Amend: n.identity.Update, Fail: n.fail,
+		Pulses: n.pulses, HasReadNotices: func() bool { return n.notices.HasRead() },
 		Call: func(to uint64, addr string, payload []byte, done func([]byte)) {
 			n.net.call(to, addr, payload, done, n.inbox.wake)
 		},
 	}, o.Failover)
+	n.notices = n.newNoticeBoard()
 }
 
 // openCopier creates the daemon that copies state and segments between members. The ledger must be

@@ -8,7 +8,9 @@
 // permanently lost, the survivor becomes a single-node cluster: a new configuration is appended to
 // its log in a new term. If all addresses have changed, each member is given the new list and the
 // log is unchanged. Either way the ledger keeps its entries, root and archive, but gets a new
-// cluster ID, which locks out members that were left behind.
+// cluster ID, which locks out members that were left behind. Unless the directory is a copy, the
+// recovery is also recorded for package failover, which fences those members. Unfence lifts such a
+// fence.
 //
 // Prepare locks the directory and returns a Plan. After an operator approves it, Recovery.Do writes
 // the new cluster and the pending entry to IDENTITY, appends the entry, and clears it from

@@ -28,7 +28,11 @@ type Plan struct {
 	entry       *identity.MembersEntry
 	moved       []identity.MovedMember
 	endorsement *identity.Endorsement
+	fence       *identity.Failover // nil unless the recovery fences Lost; Do sets its time
 }
+
+// Fences reports whether the members in Lost stop serving once they learn of the recovery.
+func (p *Plan) Fences() bool { return p.fence != nil }
 
 // makePlan plans a survivor's recovery without I/O. members must be sorted. If members includes
 // other nodes, the plan changes their addresses. Otherwise the plan makes this node a single-node
@@ -63,11 +67,11 @@ const originNote = "checkpoints get a new origin and signing key, unless a node 
 func (p *Plan) planOrigin(s *Survivor) {
 	var obstacle string
 	switch {
-	case s.fromCopy || s.isKnownCopy:
+	case s.isCopy():
 		obstacle = "the directory is a copy"
 		p.Notes = append(p.Notes, "the entries written since the copy was made are missing; this directory cannot tell how many")
 	case s.Identity.Fenced != nil:
-		obstacle = "a failover has already replaced this cluster"
+		obstacle = "a failover or a recovery has already replaced this cluster"
 	case s.Identity.Level() < identity.LevelEndorsement:
 		obstacle = fmt.Sprintf("the cluster is below feature level %d", identity.LevelEndorsement)
 	}
@@ -83,7 +87,58 @@ func (p *Plan) planOrigin(s *Survivor) {
 		p.endorsement.Index = p.entry.Index
 	}
 	p.Notes = append(p.Notes, originNote, "verifying clients follow the new origin if a node has the ledger's key at its first start; "+
-		"if this is a rehearsal, or the former cluster may run again, add --from-copy")
+		"if this directory is a copy, as in a rehearsal, add --from-copy")
+}
+
+// planFence decides whether the recovery fences the members that it leaves out. Like an
+// endorsement, a fence declares that this directory is the only continuation of its cluster.
+func (p *Plan) planFence(s *Survivor) {
+	if len(p.Lost) == 0 {
+		return
+	}
+	var obstacle string
+	switch {
+	case p.endorsement == nil:
+		obstacle = "the ledger's key does not endorse the recovery"
+	case s.Identity.Level() < identity.LevelDisasters:
+		obstacle = fmt.Sprintf("the cluster is below feature level %d", identity.LevelDisasters)
+	case !s.isMember():
+		obstacle = "this directory is not one of their members"
+	}
+	if obstacle != "" {
+		p.Notes = append(p.Notes, "the other members are not fenced, because "+obstacle+
+			"; unless this is a rehearsal, keep them from running again")
+		return
+	}
+	p.fence = describeRecovery(s, p)
+	p.Notes = append(p.Notes, "the other members stop serving once they reach the new cluster or the archive; "+
+		"if they return, keep their directories and run scribe reconcile")
+}
+
+// describeRecovery returns the record that tells the other members of the recovery.
+func describeRecovery(s *Survivor, p *Plan) *identity.Failover {
+	id := &s.Identity
+	f := &identity.Failover{IsRecovery: true, Former: id.ClusterID, Cluster: p.ClusterID, Size: s.Entries, Root: s.Root,
+		Index: s.Last, Term: p.entry.Term, Head: id.NodeID, Pulse: s.pulse, Instances: map[uint64]uint64{}}
+	for _, m := range s.dialled {
+		listed := identity.RegionMember{Region: m.Region, Voter: !m.Role.IsNonVoting(),
+			Member: identity.Member{NodeID: m.ID, RaftAddr: m.RaftAddr, HTTPAddr: m.HTTPAddr}}
+		if m.ID != id.NodeID {
+			f.Lost = append(f.Lost, listed)
+			f.Instances[m.ID] = m.Instance
+			continue
+		}
+		listed.RaftAddr, listed.Voter = p.Members[0].RaftAddr, true
+		f.Members, f.Region = []identity.RegionMember{listed}, m.Region
+		f.Instances[m.ID] = uint64(id.Instance)
+	}
+	return f
+}
+
+// isMember reports whether the directory's own last configuration lists the directory.
+func (s *Survivor) isMember() bool {
+	self, isListed := s.Members.Get(s.Identity.NodeID)
+	return isListed && (self.Instance == 0 || self.Instance == uint64(s.Identity.Instance))
 }
 
 func refusedError(format string, args ...any) error {
@@ -133,6 +188,7 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 			"or at the higher index in the same term", s.Last, s.LastTerm))
 	}
 	p.planOrigin(s)
+	p.planFence(s)
 	return p, nil
 }
 

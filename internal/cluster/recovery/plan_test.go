@@ -119,3 +119,34 @@ func TestEndorsement(t *testing.T) {
 		}
 	}
 }
+
+// A recovery fences the other members only if it is the endorsed continuation of their cluster.
+func TestFence(t *testing.T) {
+	for name, tc := range map[string]struct {
+		change func(*Survivor)
+		fences bool
+	}{
+		"a member":             {func(*Survivor) {}, true},
+		"with --from-copy":     {func(s *Survivor) { s.fromCopy = true }, false},
+		"a known copy":         {func(s *Survivor) { s.isKnownCopy = true }, false},
+		"a fenced member":      {func(s *Survivor) { s.Identity.Fenced = new(identity.Failover) }, false},
+		"a replaced disk":      {func(s *Survivor) { s.Identity.Instance = 8 }, false},
+		"a removed member":     {func(s *Survivor) { s.Identity.NodeID = 4 }, false},
+		"an unconfirmed level": {func(s *Survivor) { s.Identity.Format = identity.FormatOf(identity.LevelDisasters - 1) }, false},
+	} {
+		s := survivor(t)
+		s.Identity.Format, s.pulse = identity.FormatOf(identity.LevelDisasters), 41
+		tc.change(s)
+		p, err := makePlan(s, nil, fresh)
+		if err != nil {
+			t.Fatal(err)
+		}
+		isWarned := slices.ContainsFunc(p.Notes, func(note string) bool { return strings.Contains(note, "are not fenced") })
+		if p.Fences() != tc.fences || isWarned == tc.fences {
+			t.Errorf("%s: fences %t, with the notes %q", name, p.Fences(), p.Notes)
+		}
+		if f := p.fence; f != nil && (f.Head != 1 || f.Instances[1] != 7 || f.Pulse != 41 || f.Index != 9 || len(f.Lost) != 2) {
+			t.Errorf("%s: %+v", name, f)
+		}
+	}
+}

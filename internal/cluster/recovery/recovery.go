@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
@@ -23,8 +24,10 @@ type Options struct {
 	Members []bootstrap.InitialMember
 	// FromCopy indicates that the directory was restored from an old copy. Then even a cluster's
 	// only member is recovered, because it may have signed entries that the copy lacks. The former
-	// signing key never endorses the new origin of a copy.
+	// signing key never endorses the new origin of a copy, and a copy fences no member.
 	FromCopy bool
+	// Now returns the time of day. The default is time.Now.
+	Now func() time.Time
 }
 
 // A Recovery is a locked directory with a recovery plan.
@@ -41,11 +44,12 @@ type Recovery struct {
 // caller must close the result. It returns *identity.RefusedError, *vfs.CorruptError, vfs.ErrLocked
 // or a file system error.
 func Prepare(opts Options) (_ *Recovery, err error) {
+	if opts.Now == nil {
+		opts.Now = time.Now
+	}
 	r := &Recovery{opts: opts}
 	defer func() {
-		if refusal, ok := errors.AsType[*identity.RefusedError](err); ok && refusal.Dir == "" {
-			refusal.Dir = opts.Dir
-		}
+		nameDirectory(err, opts.Dir)
 		if err != nil {
 			err = errors.Join(err, r.Close())
 		}
@@ -64,12 +68,31 @@ func Prepare(opts Options) (_ *Recovery, err error) {
 	r.id = &id
 	at, _ := identity.ReadLocation(opts.FS, opts.Dir) // the node reports an invalid file when it starts
 	r.Survivor.fromCopy, r.Survivor.isKnownCopy = opts.FromCopy, at != nil && at.IsCopyIn(id.ClusterID)
+	pulses, _ := identity.ReadPulses(opts.FS, opts.Dir) // without its pulse, fewer members can object to a copy
+	r.Survivor.pulse = pulses.CountOf(id.NodeID, id.Instance)
 	r.Plan, err = makePlan(r.Survivor, bootstrap.NewPlan(opts.Members, merkle.Hash{}).Members, identity.NewClusterID(identity.SystemRand()))
-	if f := id.Fenced; f != nil && err == nil {
-		r.Plan.Notes = append(r.Plan.Notes, fmt.Sprintf("this node is fenced, and a recovery lifts the fence: the ledger continued as cluster "+
-			"%s; use scribe region failback, unless that cluster is lost too", f.Cluster))
+	if err != nil {
+		return r, err
 	}
-	return r, err
+	if f := id.Fenced; f != nil {
+		r.Plan.Notes = append(r.Plan.Notes, fencedNote(f))
+	}
+	return r, nil
+}
+
+// nameDirectory completes an *identity.RefusedError that names no directory.
+func nameDirectory(err error, dir string) {
+	if refusal, ok := errors.AsType[*identity.RefusedError](err); ok && refusal.Dir == "" {
+		refusal.Dir = dir
+	}
+}
+
+func fencedNote(f *identity.Failover) string {
+	advice := "use scribe region failback, unless that cluster is lost too"
+	if f.IsRecovery {
+		advice = "if that cluster is a rehearsal, use scribe recover --unfence instead"
+	}
+	return fmt.Sprintf("this node is fenced, and a recovery lifts the fence: the ledger continued as cluster %s; %s", f.Cluster, advice)
 }
 
 // Do executes the plan. After an error, either the directory is unchanged or the recovery is
@@ -99,6 +122,14 @@ func (r *Recovery) Do() error {
 func (r *Recovery) commitIdentity() error {
 	next := r.id.Recover(r.Plan.ClusterID, r.Plan.moved, r.Plan.entry)
 	next.Recovered.Endorsement = r.Plan.endorsement
+	if r.Survivor.isCopy() {
+		// This also withdraws an earlier recovery of the copy that lacked Options.FromCopy.
+		next.Recoveries = nil
+	}
+	if fence := r.Plan.fence; fence != nil {
+		fence.Time = r.opts.Now().UTC()
+		next.AddRecovery(fence)
+	}
 	if err := next.Write(r.opts.FS, r.opts.Dir); err != nil {
 		return fmt.Errorf("write identity: %w", err)
 	}

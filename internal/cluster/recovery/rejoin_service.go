@@ -30,6 +30,8 @@ type RejoinState struct {
 	Fenced    *identity.Failover `json:"fenced,omitempty"`
 	// the failovers before Failover that the member knows of, newest first
 	Earlier []*identity.Failover `json:"earlier_failovers,omitempty"`
+	// the recoveries that have led to the cluster and fence their former members, newest first
+	Recoveries []*identity.Failover `json:"recoveries,omitempty"`
 	// the new HTTP addresses that fenced members have announced to this one, by node ID
 	Moved map[uint64]string `json:"moved,omitempty"`
 	// the members that have returned from every failover that lost them, even if removed since
@@ -71,7 +73,8 @@ type RejoinOptions struct {
 	FS      vfs.FS
 	Dir     string
 	Private bool           // the object store is inside Dir and is moved aside with the state
-	Ledger  *ledger.Ledger // has the whole log applied once Status reports the member as fenced
+	Ledger  *ledger.Ledger // has the whole log applied once Status reports that a failover has fenced it
+	Cold    ledger.Cold    // the source of Ledger's evicted segments, or nil
 	Status  func() nodeapi.Status
 	// The node's configured addresses and region.
 	RaftAddr, HTTPAddr, Region string
@@ -114,7 +117,8 @@ func (s *RejoinService) State() ([]byte, error) {
 	st := s.opts.Status()
 	out := RejoinState{NodeID: st.NodeID, ClusterID: st.ClusterID, LedgerID: st.LedgerID, Reserved: s.opts.Ledger.Access().Prefix(),
 		Failover: st.Failover, Fenced: st.Fenced, Earlier: st.EarlierFailovers, Moved: st.Moved, Returned: st.Returned,
-		RaftAddr: s.opts.RaftAddr, HTTPAddr: s.opts.HTTPAddr, Region: s.opts.Region}
+		Recoveries: st.Recoveries,
+		RaftAddr:   s.opts.RaftAddr, HTTPAddr: s.opts.HTTPAddr, Region: s.opts.Region}
 	if st.Fenced != nil {
 		out.Instance = s.instance
 	}
@@ -146,11 +150,29 @@ func (s *RejoinService) Tail(ctx context.Context, cluster string, from uint64) (
 		}
 		return r, err
 	}
+	if st.AppliedIndex < st.LastIndex {
+		return s.openReplayedTail(ctx, from)
+	}
 	h, err := s.loadHistory()
 	if err != nil {
 		return nil, err
 	}
 	return h.openTail(ctx, from)
+}
+
+// openReplayedTail returns the tail of a member that a recovery has fenced, and whose log ends in
+// entries that it does not know to be committed. Those may have been acknowledged, so the tail needs
+// them. They are applied to a ledger in memory, because the fence may still be lifted.
+func (s *RejoinService) openReplayedTail(ctx context.Context, from uint64) (io.ReadCloser, error) {
+	survivor, replayed, err := replayWith(s.opts.FS, s.opts.Dir, s.opts.Cold)
+	if err != nil {
+		return nil, err
+	}
+	tail, err := history{survivor, replayed, s.opts.FS, s.opts.Dir}.openTail(ctx, from)
+	if err != nil {
+		return nil, errors.Join(err, replayed.Close())
+	}
+	return readCloser{tail, func() error { return errors.Join(tail.Close(), replayed.Close()) }}, nil
 }
 
 func (s *RejoinService) loadHistory() (history, error) {
@@ -179,6 +201,8 @@ func (s *RejoinService) Begin(ctx context.Context, body []byte) error {
 		return nil
 	case st.Fenced == nil:
 		return conflictError("node %d is not fenced, and keeps its state", st.NodeID)
+	case st.Fenced.IsRecovery:
+		return conflictError("a recovery has fenced node %d; run scribe reconcile, and then join it with an empty directory", st.NodeID)
 	case !order.continues(st.Fenced):
 		return conflictError("node %d was fenced by cluster %s and can rejoin only that cluster or its successor", st.NodeID, st.Fenced.Cluster)
 	case order.Instance != s.instance:

@@ -6,7 +6,6 @@ import (
 	"io"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
@@ -22,14 +21,17 @@ const replayBatch = 512
 // Replay returns a member's ledger with its whole log applied, committed or not, without changing
 // the directory. The caller must hold the directory's lock and close the ledger.
 func Replay(fsys vfs.FS, dir string) (*Survivor, *ledger.Ledger, error) {
+	return replayWith(fsys, dir, offlineStore{})
+}
+
+// replayWith is Replay with a source of evicted segments.
+func replayWith(fsys vfs.FS, dir string, cold ledger.Cold) (*Survivor, *ledger.Ledger, error) {
 	s, err := readMetadata(fsys, dir)
-	if refusal, ok := errors.AsType[*identity.RefusedError](err); ok {
-		refusal.Dir = dir
-	}
 	if err != nil {
+		nameDirectory(err, dir)
 		return nil, nil, err
 	}
-	l, err := s.replayLog(fsys, dir)
+	l, err := s.replayLog(fsys, dir, cold)
 	if err == nil && s.Unread != "" {
 		err = errors.New("the log cannot be applied: " + s.Unread + "; query the running node while it can reach the store")
 	}
@@ -42,8 +44,8 @@ func Replay(fsys vfs.FS, dir string) (*Survivor, *ledger.Ledger, error) {
 // replayLog applies the whole log in memory, as the node would after a recovery, to prove that the
 // log can be applied before anything is changed. The caller must close a non-nil ledger, even after
 // an error.
-func (s *Survivor) replayLog(fsys vfs.FS, dir string) (*ledger.Ledger, error) {
-	l, err := ledger.Open(ledger.Options{FS: readOnlyFS{fsys}, Dir: dir, ClusterID: s.Identity.LedgerID(), Origin: s.Identity.Origin, Cold: offlineStore{}, Manual: true})
+func (s *Survivor) replayLog(fsys vfs.FS, dir string, cold ledger.Cold) (*ledger.Ledger, error) {
+	l, err := ledger.Open(ledger.Options{FS: readOnlyFS{fsys}, Dir: dir, ClusterID: s.Identity.LedgerID(), Origin: s.Identity.Origin, Cold: cold, Manual: true})
 	if isCold(err) || errors.Is(err, errReadOnly) || errors.Is(err, errStoreOffline) {
 		s.Unread = "a segment's meta tail is only in the object store"
 		return nil, nil

@@ -41,7 +41,10 @@ type Survivor struct {
 	fromCopy  bool          // see Options.FromCopy
 	// isKnownCopy indicates that the node has found its original running.
 	isKnownCopy bool
+	pulse       uint64 // the count of the directory's identity.Pulse, or 0 if that is unknown
 }
+
+func (s *Survivor) isCopy() bool { return s.fromCopy || s.isKnownCopy }
 
 // loadSurvivor reads a directory without changing it. If it cannot be recovered, the error is
 // *identity.RefusedError, *vfs.CorruptError or a file system error.
@@ -50,7 +53,7 @@ func loadSurvivor(fsys vfs.FS, dir string) (*Survivor, error) {
 	if err != nil {
 		return nil, err
 	}
-	l, err := s.replayLog(fsys, dir)
+	l, err := s.replayLog(fsys, dir, offlineStore{})
 	if l != nil {
 		_ = l.Close() // nothing was written
 	}

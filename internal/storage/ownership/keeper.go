@@ -74,6 +74,9 @@ func NewKeeper(host *Host, opts Options) *Keeper {
 // Kind returns the use of the store.
 func (k *Keeper) Kind() Kind { return k.opts.Kind }
 
+// Period returns the time between renewals.
+func (k *Keeper) Period() time.Duration { return k.opts.Period }
+
 // StoreName returns the name of the store.
 func (k *Keeper) StoreName() string { return k.opts.Store.Name() }
 

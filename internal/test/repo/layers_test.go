@@ -113,7 +113,7 @@ var layers = []map[string]string{
 			wire`,
 		"internal/cluster/datadir":    "archive bootstrap command identity index ledger merkle nodeapi raft sign vfs wal",
 		"internal/cluster/discovery":  "bootstrap config metricset nodeapi raft transport vfs wire",
-		"internal/cluster/failover":   "access condition humanize identity ledger merkle metricset nodeapi raft",
+		"internal/cluster/failover":   "access condition humanize identity ledger merkle metricset nodeapi objstore raft vfs",
 		"internal/cluster/membership": "humanize identity nodeapi raft wire",
 		"internal/cluster/writeplan":  "access command erasure index ledger merkle nodeapi subject tlog wire",
 		"internal/security/signer": `clock command cosig identity ledger merkle metricset nodeapi

@@ -48,7 +48,7 @@ func (s *signatures) checkRecovery() {
 		return
 	}
 	s.copied.SetLimit(0) // the disk may have been full
-	r, err := recovery.Prepare(recovery.Options{FS: s.copied, Dir: dataDir})
+	r, err := recovery.Prepare(recovery.Options{FS: s.copied, Dir: dataDir, Now: func() time.Time { return time.Unix(0, int64(epoch+w.now)) }})
 	if err == nil {
 		err = r.Do()
 		if closed := r.Close(); err == nil {

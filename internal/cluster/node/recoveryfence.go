@@ -1,0 +1,91 @@
+package node
+
+import (
+	"encoding/binary"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/failover"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+// This file connects the two parts of package failover that need the disk or the archive, and that
+// therefore do not run on the raft loop: the members' pulses, and the notices of recoveries.
+
+// noticePause is the time between two runs of NoticeStep. Most of them make no request.
+const noticePause = 250 * time.Millisecond
+
+func (n *Node) newPulseTracker() *failover.PulseTracker {
+	o := &n.opts
+	return failover.NewPulseTracker(failover.PulseHost{
+		NodeID: o.NodeID, Instance: identity.Instance(n.Instance()), FS: o.FS, Dir: o.Dir, Now: o.Now, Logger: o.Logger,
+		Status: n.status.Load,
+		Send:   func(to uint64, own identity.Pulse) { n.net.SendRequest(to, encodePulse(own)) },
+	})
+}
+
+// newNoticeBoard returns nil if no other cluster can reach the archive.
+func (n *Node) newNoticeBoard() *failover.NoticeBoard {
+	keeper := n.owners.archive
+	if keeper == nil {
+		return nil
+	}
+	return failover.NewNoticeBoard(n.failover, failover.NoticeOptions{
+		Archive: n.opts.Tier.Store, Period: keeper.Period(), IsManual: n.opts.Manual,
+		IsLedgersArchive: func() bool {
+			owner := keeper.State().Record
+			return owner.Kind == ownership.Archive && owner.Ledger == n.LedgerID()
+		},
+	})
+}
+
+func encodePulse(p identity.Pulse) []byte {
+	b := binary.BigEndian.AppendUint64([]byte{byte(requestPulse)}, uint64(p.Instance))
+	return binary.BigEndian.AppendUint64(b, p.Count)
+}
+
+func handlePulse(pulses *failover.PulseTracker, from uint64, payload []byte) error {
+	r := newRequestReader(payload[1:])
+	instance := identity.Instance(r.BE64())
+	count := r.BE64()
+	if err := r.end(requestPulse); err != nil {
+		return err
+	}
+	if instance == 0 {
+		return errMalformedRequest
+	}
+	pulses.Receive(identity.Pulse{NodeID: from, Instance: instance, Count: count})
+	return nil
+}
+
+// PulseStep increments this member's pulse and sends it to the other members, if that is due.
+func (d Driver) PulseStep() (worked bool, err error) { return d.runDaemonStep(d.n.pulses.Step) }
+
+// NoticeStep posts this member's recovery in the archive, or looks there for the recovery of a
+// silent member, if either is due.
+func (d Driver) NoticeStep() (worked bool, err error) {
+	n := d.n
+	return d.runDaemonStep(func() bool { return n.notices != nil && n.notices.Step(n.owners.ctx) })
+}
+
+// startRecoveryFence starts a goroutine for each step, so that an archive that hangs delays no pulse.
+func (n *Node) startRecoveryFence() {
+	l := n.lifecycle
+	l.goroutines.Go(func() {
+		l.runSteps(n.Driver().PulseStep, nil, func() time.Duration { return failover.PulsePause })
+	})
+	if n.notices != nil {
+		l.goroutines.Go(func() {
+			l.runSteps(n.Driver().NoticeStep, nil, func() time.Duration { return noticePause })
+		})
+	}
+}
+
+// Cold returns the source of evicted segments, or nil without an archive.
+func (n *Node) Cold() ledger.Cold {
+	if n.tier == nil {
+		return nil
+	}
+	return n.tier.Cold()
+}
