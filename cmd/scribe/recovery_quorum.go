@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -25,6 +27,7 @@ type recoverCmd struct {
 
 	members  string
 	fromCopy bool
+	unfence  bool
 	yes      bool
 }
 
@@ -34,31 +37,35 @@ func newRecoverCommand(env *environment, prompt *prompter, out *printer, exit *e
 		Use:   "recover DATA_DIR",
 		Short: "Rebuild a cluster from a surviving data directory, offline",
 		Long: `Recover restores a ledger whose members can never elect a leader again. It works
-on the data directory of a stopped member, in one of three modes.
+on the data directory of a stopped member.
 
-Without --members, it recovers from the permanent loss of a majority. The node
-becomes the only member and keeps everything in its log. Run it on one directory
-only: that of the member with the highest last term and, among those, the
-highest last index. The other nodes then join the new cluster with empty
-directories.
+Without options, it recovers from the loss of a majority. The node becomes the
+only member and keeps everything in its log. Run it on one directory only: that
+of the member with the highest last term and, among those, the highest last
+index. The other nodes then join the new cluster with empty directories. Old
+members that come back are fenced once they reach the new cluster or the
+archive, and scribe reconcile shows the writes that only they have.
 
 With --members, it recovers from all addresses changing at the same time. The
 members stay the same, at the listed addresses, and elect a leader as usual. Run
 it on every member's directory with the same list.
 
-With --from-copy, it recovers a single-node ledger whose directory was restored
-from a copy. The node cannot detect this itself, and would sign checkpoints that
-contradict those it signed after the copy was made. Also add it to any rehearsal
-on a copy.
-
 Checkpoints get a new origin and signing key. The former key endorses them, so
 verifying clients continue, or report the entries that they saw and that are
-lost. With --from-copy there is no endorsement, and clients need the new key.
+lost.
 
-The ledger keeps its entries, root and archive. The cluster gets a new ID, so
-members that were left behind are rejected and can no longer publish. Recover
-shows its plan and what may be missing, and asks for confirmation. If it is
-interrupted, run it again or start the node. Run it as the node's user or as
+Add --from-copy if the directory is a copy: in a rehearsal, or for a single node
+whose directory was restored from a copy, which would otherwise sign checkpoints
+that contradict those it signed after the copy was made. Nothing is endorsed or
+fenced then, and clients need the new key. Do not add it to a real recovery
+merely because the old members may come back.
+
+With --unfence, it lifts the fence of a recovery that was a mistake, such as a
+rehearsal without --from-copy. Run it on one fenced member; the others follow.
+
+The ledger keeps its entries, root and archive, and the cluster gets a new ID.
+Recover shows its plan and what may be missing, and asks for confirmation. If it
+is interrupted, run it again or start the node. Run it as the node's user or as
 root.`,
 		Example: `  scribe recover /var/lib/scribe
   scribe recover /var/lib/scribe --yes
@@ -69,7 +76,8 @@ root.`,
 		},
 	}
 	cmd.Flags().StringVar(&rc.members, "members", "", "keep the members, at these Raft addresses: `ID=HOST:PORT,...`")
-	cmd.Flags().BoolVar(&rc.fromCopy, "from-copy", false, "the directory is a copy; do not endorse the new origin")
+	cmd.Flags().BoolVar(&rc.fromCopy, "from-copy", false, "the directory is a copy; do not endorse the new origin, and fence no member")
+	cmd.Flags().BoolVar(&rc.unfence, "unfence", false, "let a member continue in its cluster after a mistaken recovery has fenced it")
 	cmd.Flags().BoolVar(&rc.yes, "yes", false, "do not ask for confirmation")
 	cmd.RunE = rc.run
 	return cmd
@@ -77,6 +85,9 @@ root.`,
 
 func (rc *recoverCmd) run(cmd *cobra.Command, args []string) error {
 	opts := recovery.Options{FS: rc.env.fs, Dir: filepath.ToSlash(filepath.Clean(args[0])), FromCopy: rc.fromCopy}
+	if rc.unfence && (rc.fromCopy || cmd.Flags().Changed("members")) {
+		return &usageError{"--unfence cannot be combined with --members or --from-copy"}
+	}
 	if cmd.Flags().Changed("members") {
 		peers, err := config.ParsePeers(rc.members)
 		if err != nil {
@@ -87,14 +98,44 @@ func (rc *recoverCmd) run(cmd *cobra.Command, args []string) error {
 		}
 	}
 	rc.exit.started = true
-	return cmp.Or(rc.recoverDirectory(opts, rc.yes), vfs.KeepOwner(opts.Dir))
+	var err error
+	if rc.unfence {
+		err = rc.unfenceDirectory(opts.Dir)
+	} else {
+		err = rc.recoverDirectory(opts, rc.yes)
+	}
+	if errors.Is(err, vfs.ErrLocked) {
+		err = fmt.Errorf("%w: a node is using this directory; stop it first", err)
+	}
+	return cmp.Or(err, vfs.KeepOwner(opts.Dir))
+}
+
+func (rc *recoverCmd) unfenceDirectory(dir string) error {
+	fence, err := recovery.Unfence(rc.env.fs, dir, func(f *identity.Failover) error {
+		if rc.yes {
+			return nil
+		}
+		return rc.prompt.askConfirmation(fmt.Sprintf("Node %d was recovered as cluster %s at %s. If clients use that cluster, "+
+			"lifting the fence splits the ledger in two. Lift it?", f.Head, f.Cluster, f.Time.Format(time.RFC3339)))
+	})
+	if err != nil {
+		return err
+	}
+	result := struct {
+		Kind        string `json:"kind"`
+		Dir         string `json:"dir"`
+		VoidCluster string `json:"void_cluster_id,omitempty"`
+		Nothing     bool   `json:"nothing_to_do"`
+	}{Kind: "unfenced", Dir: dir, Nothing: fence == nil}
+	if fence == nil {
+		return rc.out.printResult(result, "Nothing to do: the node is not fenced.")
+	}
+	result.VoidCluster = fence.Cluster
+	return rc.out.printResult(result, "unfenced: start the node; the other members continue once they reach it")
 }
 
 func (rc *recoverCmd) recoverDirectory(opts recovery.Options, yes bool) (err error) {
 	r, err := recovery.Prepare(opts)
-	if errors.Is(err, vfs.ErrLocked) {
-		return fmt.Errorf("%w: a node is using this directory; stop it first", err)
-	}
 	if err != nil {
 		return err
 	}
@@ -130,6 +171,7 @@ type recoveryJSON struct {
 	LastTerm  uint64         `json:"last_term"`
 	Members   []recoveryNode `json:"members"` // members of the new cluster
 	Lost      []recoveryNode `json:"lost"`    // members that are not in the new cluster
+	Fences    bool           `json:"fences"`  // Lost stop serving once they learn of the recovery
 	Notes     []string       `json:"notes"`
 }
 
@@ -150,7 +192,7 @@ func (o *recoveryOutput) printPlan(s *recovery.Survivor, p *recovery.Plan) error
 	o.doc = recoveryJSON{Kind: "plan", Dir: o.dir, NodeID: s.Identity.NodeID, LedgerID: s.Identity.LedgerID(),
 		ClusterID: s.Identity.ClusterID, Becomes: p.ClusterID, Nothing: p.Nothing && !s.Identity.Unfinished(), Entries: s.Entries,
 		Root: s.Root.String(), LastIndex: s.Last, LastTerm: s.LastTerm, Members: []recoveryNode{}, Lost: []recoveryNode{},
-		Notes: append([]string{}, p.Notes...)}
+		Fences: p.Fences(), Notes: append([]string{}, p.Notes...)}
 	if !s.Newest.IsZero() {
 		o.doc.Newest = s.Newest.Format(humanize.TimeLayout)
 	}

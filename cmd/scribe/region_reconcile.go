@@ -39,10 +39,10 @@ func newReconcileCommand(run *runner, env *environment, conn *connector, prompt 
 	r := &reconcileCmd{prompt: prompt, out: out, fencedDialer: fencedDialer{env: env, conn: conn}}
 	cmd := &cobra.Command{
 		Use:   "reconcile",
-		Short: "Show and optionally append the writes that only a lost region had",
+		Short: "Show and optionally append the writes that only lost members had",
 		Long: `Reconcile fetches the unreplicated writes (the tail) from the members that a
-failover left behind, and shows the most recent tail next to what has been
-written since. It changes nothing unless --append is given:
+failover or a recovery left behind, and shows the most recent tail next to what
+has been written since. It changes nothing unless --append is given:
   all        append every write, even over newer versions, which stay in history,
              but never over a changed balance
   unchanged  append only the writes whose key has no newer version, and a
@@ -83,12 +83,9 @@ func (r *reconcileCmd) run(ctx context.Context, c *client.Client, _ []string) er
 	if err != nil {
 		return err
 	}
+	survey.IncludeRecoveries()
 	if survey.Failover == nil && len(r.from) == 0 {
-		const text = "no responding member knows of a failover; after scribe recover, specify the other members' directories with --from"
-		if r.choice != "" {
-			return errors.New(text)
-		}
-		return r.out.printResult(struct{}{}, "There is no tail: %s.", text)
+		return r.reportNoTail("no responding member knows of a failover; after scribe recover, specify the other members' directories with --from")
 	}
 	var tails []recovery.FoundTail
 	for _, name := range r.from {
@@ -110,22 +107,36 @@ func (r *reconcileCmd) run(ctx context.Context, c *client.Client, _ []string) er
 	if err := r.reportUnread(ctx, survey.Client(), clusters); err != nil {
 		return err
 	}
+	if len(failback.NewestTails(clusters)) == 0 {
+		const text = "no lost member returned its tail; start them, name their new addresses with --at, or specify their data directories with --from"
+		if slices.ContainsFunc(clusters, func(c *failback.FormerCluster) bool { return !c.IsRecovered() }) {
+			return errors.New(text)
+		}
+		return r.reportNoTail(text)
+	}
 	return reconcile.ForEach(ctx, survey.Client(), failback.NewestTails(clusters), survey.Reserved, func(t *reconcile.Tail) error {
 		t.IgnoresUnknownReads = r.ignoresUnknownReads
 		return r.reconcileTail(ctx, survey, t)
 	})
 }
 
+// reportNoTail explains why there is nothing to show. That is an error only if writes were to be
+// appended.
+func (r *reconcileCmd) reportNoTail(reason string) error {
+	if r.choice != "" {
+		return errors.New(reason)
+	}
+	return r.out.printResult(struct{}{}, "There is no tail: %s.", reason)
+}
+
 // reportUnread warns of every member and failover that was not read. It returns an error if the
-// operator must accept those omissions with --incomplete, or if there is no tail at all.
+// operator must accept those omissions with --incomplete.
 func (r *reconcileCmd) reportUnread(ctx context.Context, c *client.Client, clusters []*failback.FormerCluster) error {
 	var gaps []string
-	hasTail := false
 	for _, former := range clusters {
 		for _, err := range former.Errors {
 			r.printWarning("%v", err)
 		}
-		hasTail = hasTail || len(former.Tails) > 0
 		unread := former.Unread()
 		if unread == nil {
 			continue
@@ -137,20 +148,22 @@ func (r *reconcileCmd) reportUnread(ctx context.Context, c *client.Client, clust
 			} else if d != nil && d.Done {
 				continue
 			}
-			text = fmt.Sprintf("the failover of %s is not reconciled, and acknowledged writes may be missing, because none of its lost voters was read: %s",
-				former.Failover.Time.Format(time.RFC3339), humanize.Nodes(unread))
+			event := "failover"
+			if former.IsRecovered() {
+				event = "recovery"
+			}
+			text = fmt.Sprintf("the %s of %s is not reconciled, and acknowledged writes may be missing, because none of its lost voters was read: %s",
+				event, former.Failover.Time.Format(time.RFC3339), humanize.Nodes(unread))
 		}
 		// With --from, the operator has chosen which failovers to reconcile.
-		if r.choice != "" && !r.incomplete && (len(former.Tails) > 0 || len(r.from) == 0) {
+		isExpected := len(r.from) == 0 && !former.IsRecovered()
+		if r.choice != "" && !r.incomplete && (len(former.Tails) > 0 || isExpected) {
 			gaps = append(gaps, text)
 		} else {
 			r.printWarning("%s", text)
 		}
 	}
-	switch {
-	case !hasTail:
-		return errors.New("no lost member returned its tail; start them, name their new addresses with --at, or specify their data directories with --from")
-	case len(gaps) > 0:
+	if len(gaps) > 0 && len(failback.NewestTails(clusters)) > 0 {
 		return fmt.Errorf("%s; start them, specify them with --at or --from, or continue with --incomplete", strings.Join(gaps, "; "))
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
 )
@@ -39,6 +40,9 @@ func (d *diagnosis) checkMajority() {
 		slices.ContainsFunc(d.foreign, d.isSuccessor):
 		// A recovery or another failover would fork the ledger.
 		problem = "there is no leader, because the ledger has failed over to another cluster"
+		if slices.ContainsFunc(d.nodes, func(n *Node) bool { return n.Health.condition() == condition.FencedByRecovery }) {
+			problem = "there is no leader, because the ledger was recovered as another cluster"
+		}
 		steps = []Step{{"Keep the data of these nodes, and check the cluster that has taken over", "scribe doctor --endpoint SURVIVOR"}}
 	case problem == "" && d.hasFinding(Critical, runbook.Certificate):
 		return
@@ -69,8 +73,8 @@ func (d *diagnosis) checkMajority() {
 
 // failoverEndpoint returns the --endpoint argument for a failover to a replica, or "" if every
 // replica is in a region with missing voters, or there are no replicas. While a replica exists,
-// even one that does not respond, a failover is safer than a recovery, which could lose entries and
-// would fence no member.
+// even one that does not respond, a failover is safer than a recovery, which could lose entries that
+// the replica has.
 func (d *diagnosis) failoverEndpoint(missing map[uint64]bool) (endpoint string) {
 	for _, m := range d.members {
 		isMissingThere := func(v client.Member) bool { return missing[v.NodeID] && v.Region == m.Region }

@@ -98,7 +98,7 @@ func (d *diagnosis) lostRegion() string {
 	return ""
 }
 
-// reportFailover adds a finding if a failover keeps n from serving, and reports whether it added
+// reportFailover adds a finding if a failover or a recovery keeps n from serving, and reports whether it added
 // one.
 func (d *diagnosis) reportFailover(n *Node) bool {
 	detail, at := n.Health.Detail, " --endpoint "+shellQuote(n.URL)
@@ -107,12 +107,14 @@ func (d *diagnosis) reportFailover(n *Node) bool {
 	}
 	switch n.Health.condition() {
 	case condition.Fenced:
-		at = " --endpoint SURVIVOR"
-		if d.leader != 0 && d.best != nil && d.best.cluster() != n.cluster() {
-			at = " --endpoint " + shellQuote(d.best.URL)
-		}
+		at = d.survivorFlag(n)
 		add(Warning, "the ledger has failed over without a node", Step{"Keep the node's data, and list the writes that exist only there", "scribe reconcile" + at},
 			Step{"Once the link is stable, bring its region back", "scribe region failback" + at})
+	case condition.FencedByRecovery:
+		d.addFinding(Warning, runbook.Recovered, "the ledger was recovered without a node", n.name()+": "+detail,
+			Step{"Keep the node's data, and list the writes that exist only there", "scribe reconcile" + d.survivorFlag(n)},
+			Step{"Only if the recovery was a rehearsal, and the member that was copied cannot be started: stop one fenced " +
+				"node, run this on its machine, and start it", "scribe recover --unfence " + d.dirArg(n.Health.NodeID)})
 	case condition.FailoverVoid:
 		add(Warning, "a node failed over after it was removed from the cluster",
 			Step{"Keep the node's data, and save the writes that exist only there", "scribe region tail " + shellQuote(n.URL) + " FILE"},
@@ -129,6 +131,14 @@ func (d *diagnosis) reportFailover(n *Node) bool {
 		return false
 	}
 	return true
+}
+
+// survivorFlag returns the flag that names a member of the cluster that continues without n.
+func (d *diagnosis) survivorFlag(n *Node) string {
+	if d.leader != 0 && d.best != nil && d.best.cluster() != n.cluster() {
+		return " --endpoint " + shellQuote(d.best.URL)
+	}
+	return " --endpoint SURVIVOR"
 }
 
 // checkAbsent reports the members that any failover left behind and that have not returned, unless
@@ -153,5 +163,6 @@ func (d *diagnosis) checkAbsent() {
 }
 
 func isFenced(n *Node) bool {
-	return n.Health.condition() == condition.Fenced || n.Health.condition() == condition.FailoverVoid
+	code := n.Health.condition()
+	return code == condition.Fenced || code == condition.FailoverVoid || code == condition.FencedByRecovery
 }

@@ -34,13 +34,17 @@ type Survey struct {
 	Earlier  []*identity.Failover // the failovers before Failover, newest first
 	Skipped  []error              // an ErrKeyWithheld for each member that was not asked for the failover
 
-	client   *client.Client
-	dial     Dial
-	members  []client.Member
-	known    []*identity.Failover // every failover that a node has reported
-	located  []*Contact           // the nodes passed to Locate
-	moved    []map[uint64]string  // the addresses that each queried node has reported
-	returned []uint64             // the lost members that have returned, even if removed since
+	client  *client.Client
+	dial    Dial
+	members []client.Member
+	known   []*identity.Failover // every failover that a node has reported
+	// recoveries holds every recovery that a node has reported. They are part of the chain of
+	// failovers only after IncludeRecoveries.
+	recoveries           []*identity.Failover
+	hasRecoveriesInChain bool
+	located              []*Contact          // the nodes passed to Locate
+	moved                []map[uint64]string // the addresses that each queried node has reported
+	returned             []uint64            // the lost members that have returned, even if removed since
 }
 
 // Contact is a node that has reported its rejoin state.
@@ -169,8 +173,14 @@ func (s *Survey) addFailovers(c *Contact) {
 	if c.LedgerID != s.Ledger.ID {
 		return
 	}
-	for _, f := range append([]*identity.Failover{c.Failover, c.Fenced}, c.Earlier...) {
-		if f != nil && !f.IsReversal() { // a void failover has changed no role
+	for _, f := range slices.Concat([]*identity.Failover{c.Failover, c.Fenced}, c.Earlier, c.Recoveries) {
+		switch {
+		case f == nil:
+		case f.IsReversal():
+			// A void failover has changed no role.
+		case f.IsRecovery:
+			s.recoveries = append(s.recoveries, f)
+		default:
 			s.known = append(s.known, f)
 		}
 	}
@@ -178,17 +188,33 @@ func (s *Survey) addFailovers(c *Contact) {
 	if c.ClusterID == s.Ledger.ClusterID {
 		s.returned = append(s.returned, c.Returned...)
 	}
+	s.buildChain()
+}
+
+// IncludeRecoveries makes the survey treat recoveries like failovers. That suits a search for tails,
+// but not a failback: the members that a recovery has fenced join again with empty directories.
+func (s *Survey) IncludeRecoveries() {
+	s.hasRecoveriesInChain = true
+	s.buildChain()
+}
+
+// buildChain sets Failover and Earlier to the known steps that lead to the surviving cluster.
+func (s *Survey) buildChain() {
+	known := s.known
+	if s.hasRecoveriesInChain {
+		known = slices.Concat(known, s.recoveries)
+	}
 	s.Failover, s.Earlier = nil, nil
-	for cluster := s.Ledger.ClusterID; len(s.Earlier) < len(s.known); {
-		at := slices.IndexFunc(s.known, func(f *identity.Failover) bool { return f.Cluster == cluster })
+	for cluster := s.Ledger.ClusterID; len(s.Earlier) < len(known); {
+		at := slices.IndexFunc(known, func(f *identity.Failover) bool { return f.Cluster == cluster })
 		if at < 0 {
 			break
 		}
-		cluster = s.known[at].Former
+		cluster = known[at].Former
 		if s.Failover == nil {
-			s.Failover = s.known[at]
+			s.Failover = known[at]
 		} else {
-			s.Earlier = append(s.Earlier, s.known[at])
+			s.Earlier = append(s.Earlier, known[at])
 		}
 	}
 }
@@ -222,13 +248,16 @@ func findSurvivor(ctx context.Context, dial Dial, fenced *Contact) (*Contact, er
 		}
 		f = next
 	}
-	return nil, fmt.Errorf("node %d is fenced; use --endpoint to name a member of the surviving cluster in region %s", fenced.NodeID,
-		fenced.Fenced.Region)
+	where := ""
+	if region := fenced.Fenced.Region; region != "" {
+		where = " in region " + region
+	}
+	return nil, fmt.Errorf("node %d is fenced; use --endpoint to name a member of the surviving cluster%s", fenced.NodeID, where)
 }
 
-// hasSeen reports whether the node belongs to cluster, or to a cluster that failed over from it.
+// hasSeen reports whether the node belongs to cluster, or to a successor of it.
 func (c *Contact) hasSeen(cluster string) bool {
-	return c.ClusterID == cluster || slices.ContainsFunc(append([]*identity.Failover{c.Failover}, c.Earlier...),
+	return c.ClusterID == cluster || slices.ContainsFunc(slices.Concat([]*identity.Failover{c.Failover}, c.Earlier, c.Recoveries),
 		func(f *identity.Failover) bool { return f != nil && f.Former == cluster })
 }
 

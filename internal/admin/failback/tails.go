@@ -40,6 +40,10 @@ func (c *FormerCluster) Unread() (voters []uint64) {
 	return voters
 }
 
+// IsRecovered reports whether a recovery has ended the cluster. Its other members are then presumed
+// lost, whereas those of a failover are expected to return.
+func (c *FormerCluster) IsRecovered() bool { return c.Failover != nil && c.Failover.IsRecovery }
+
 // NewestTails returns the newest tail of each cluster that has one.
 func NewestTails(clusters []*FormerCluster) (tails []recovery.FoundTail) {
 	for _, c := range clusters {
@@ -104,7 +108,7 @@ func (s *Survey) GroupTails(tails []recovery.FoundTail) (clusters []*FormerClust
 		}
 		clusters[at].Tails = append(clusters[at].Tails, t)
 	}
-	if len(s.Failovers()) == 0 { // after recoveries, which leave no record of their order
+	if len(s.Failovers()) == 0 { // after recoveries that fence nobody, which leave no record of their order
 		slices.SortStableFunc(clusters, func(a, b *FormerCluster) int {
 			return cmp.Compare(recovery.NewestTail(a.Tails).LastTerm, recovery.NewestTail(b.Tails).LastTerm)
 		})
