@@ -2,9 +2,7 @@ package cluster
 
 import (
 	"bufio"
-	"encoding/json"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -41,7 +39,7 @@ func wantEntriesPrefix(t testing.TB, was, is []e2e.Entry) {
 }
 
 // TestRecoverAlone loses two of three members and recovers the ledger and its archive by the
-// runbook. When the lost members return, they must be rejected and must not modify the archive.
+// runbook. When the lost members return, they must be fenced.
 func TestRecoverAlone(t *testing.T) {
 	t.Parallel()
 	c := e2e.FormCluster(t, e2e.ClusterOptions{Env: e2e.SharedDirStore(t)})
@@ -93,36 +91,10 @@ func TestRecoverAlone(t *testing.T) {
 		p.Stop()
 		p.Dir, p.Args = dirs[i], olds[i]
 	}
-	lost[0].Start()
-	e2e.Eventually(t, func() string {
-		var health struct{ Detail string }
-		resp, err := e2e.QuickClient.Get("http://" + lost[0].Addr + "/health")
-		if err != nil {
-			return err.Error()
-		}
-		defer resp.Body.Close()
-		b, err := io.ReadAll(resp.Body)
-		if err != nil || json.Unmarshal(b, &health) != nil || resp.StatusCode != 503 ||
-			!strings.Contains(health.Detail, "the cluster refuses this node: node 1 belongs to cluster "+c.Nodes[0].ClusterID()) {
-			return fmt.Sprintf("status %d, %v: %s", resp.StatusCode, err, b)
-		}
-		return ""
-	})
-	lost[1].Start()
-	e2e.Eventually(t, func() string { // the two form a majority of the old cluster
-		var st e2e.ClusterStatus
-		if err := lost[1].GetJSON("/cluster/status", &st); err != nil || st.Leader == 0 {
-			return fmt.Sprintf("leader %d, %v", st.Leader, err)
-		}
-		return ""
-	})
-	c.AwaitReady(lost[1])
-	e2e.Eventually(t, func() string {
-		if _, h := lost[1].TierHealth(); !strings.Contains(h.Problem, "belongs to cluster "+c.Nodes[0].ClusterID()) {
-			return "the old cluster's archive: " + h.Problem
-		}
-		return ""
-	})
+	for _, p := range lost {
+		p.Start()
+	}
+	awaitCondition(t, "fenced_by_recovery", lost...)
 }
 
 // TestRecoverMoved follows "docs/runbook.md" to give all three members new addresses without losing

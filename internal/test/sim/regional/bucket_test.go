@@ -184,8 +184,12 @@ func isScratch(key string) bool {
 	return strings.HasPrefix(key, objstore.ScratchPrefix) || strings.HasPrefix(key, "probes/")
 }
 
-// checkWriter checks that only production changes its stores, unless it has been absent.
+// checkWriter checks that only production changes its stores, unless it has been absent. A
+// rehearsal without --from-copy also posts the notice of its recovery.
 func (u *uplink) checkWriter(key string) {
+	if u.p.origin == stagedWithoutFlag && strings.HasPrefix(key, objstore.RecoveryPrefix) {
+		return
+	}
 	if !isScratch(key) && (u.b.readOnly || u.p.isCopy || u.p.isStaging && !u.b.w.staging.wasAbsent.Load()) {
 		u.b.w.failf("%v changes %s in %s, which is not its own to change", u.p, key, u.b.name)
 	}

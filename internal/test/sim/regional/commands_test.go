@@ -154,6 +154,7 @@ func (o *operator) reconcile() {
 			}
 			tails = append(tails, tail)
 		}
+		s.IncludeRecoveries()
 		clusters := s.FindTails(ctx)
 		for _, former := range clusters {
 			// The members lost in earlier incidents have been reconciled, and may be gone.
@@ -173,8 +174,12 @@ func (p *process) servesCommands() bool {
 	return err == nil && p.Driver().Probe().Last > 0
 }
 
-// isAncestor reports whether the surviving cluster descends from another by this incident's failovers.
+// isAncestor reports whether the surviving cluster descends from another by this incident's failovers or
+// recovery.
 func (o *operator) isAncestor(former string) bool {
+	if former == o.recoveredFrom {
+		return true
+	}
 	cluster := o.cluster
 	for _, f := range slices.Backward(o.failovers) {
 		if f.NewCluster == cluster {

@@ -24,14 +24,17 @@
 //
 // In TestOperator, the seed selects the members, whether there is a lease (regions.fence_after), and
 // one or two incidents (incidents_test.go). The operator clones and wipes disks, reuses node IDs,
-// changes the members on both sides of a partition, fails over once or twice, and restores. After
-// each incident it reconciles, fails back and replaces members (settle_test.go), and follows scribe
+// changes the members on both sides of a partition, fails over once or twice, and restores. It
+// recovers one voter and brings the old members back, and rehearses recoveries without --from-copy
+// (recovery_test.go). After each incident it reconciles, fails back and replaces members (settle_test.go), and follows scribe
 // doctor blindly until the cluster owns its stores (doctor_test.go). Meanwhile clients
 // write and retry through every machine, a watcher follows the ledger, and segments are uploaded,
 // evicted, compacted and swept. Nodes start and reopen through package lifecycle. The invariants are:
 //
 //   - One history is writable, except after a failover without a lease, until the old cluster is
 //     fenced. No copy and no second ledger acknowledges a write (writes_test.go).
+//   - An old member acknowledges no write once it could know of a recovery. A rehearsal fences no
+//     member that has seen the original of its copy run since, and any other fence of it can be lifted.
 //   - An acknowledged write is readable once and whole, or was reported by scribe reconcile, or is
 //     newer than the source of a restore (writes_test.go).
 //   - Only members change the store, and they never delete an object that the archive references or

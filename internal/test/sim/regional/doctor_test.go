@@ -21,17 +21,19 @@ import (
 func (o *operator) resumeOwnership() {
 	was := o.bucket.latest()
 	root, err := o.awaitLeader().Ledger().RootAt(was.TreeSize)
-	hasDiverged := len(o.failovers) > 0 && was.TreeSize > 0 && (err != nil || root != was.Root)
+	hasFormer := len(o.failovers) > 0 || o.recoveredFrom != ""
+	hasDiverged := hasFormer && was.TreeSize > 0 && (err != nil || root != was.Root)
 	hasStaging := len(o.staging.machines) > 0
-	mayAdvise := hasDiverged || hasStaging && o.staging.wasAbsent.Load()
+	// A recovered cluster only reads the stores if it has seen the old members renew their lease.
+	mayAdvise := hasDiverged || o.recoveredFrom != "" || hasStaging && o.staging.wasAbsent.Load()
 	if hasStaging && !mayAdvise {
 		o.count(keptStores)
 	}
-	if mayAdvise && len(o.failovers) == 0 && o.rand.IntN(4) == 0 {
+	if mayAdvise && !hasFormer && o.rand.IntN(4) == 0 {
 		o.discardRehearsal()
 		was = o.bucket.latest()
 	}
-	o.failovers = nil
+	o.failovers, o.recoveredFrom = nil, ""
 	isResumed := func() bool {
 		if o.now%o.heartbeat != 0 || o.leader() == nil {
 			return false

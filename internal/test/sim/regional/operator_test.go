@@ -55,6 +55,13 @@ const (
 	failedOverTwice     event = "second failover"
 	failedOverRemoved   event = "failover by removed members"
 	failedBack          event = "failback"
+	recovered           event = "one voter recovered"
+	fencedWhileRunning  event = "running old members fenced through the archive"
+	fencedByArchive     event = "returning old members fenced through the archive"
+	fencedBySurvivor    event = "returning old members fenced by the survivor"
+	rehearsalRejected   event = "rehearsal on a fresh copy exposed by the original"
+	unfencedByOriginal  event = "mistaken fence lifted by the original"
+	unfencedByOperator  event = "mistaken fence lifted by the operator"
 	reconciled          event = "unreplicated write appended"
 	reported            event = "unreplicated write reported but not appended"
 	retried             event = "unreplicated write that its client had repeated"
@@ -67,6 +74,7 @@ const (
 	stagedBackup        event = "second environment from a backup"
 	stagedDisks         event = "second environment from the disks"
 	stagedRecovery      event = "second environment from a recovered disk"
+	stagedWithoutFlag   event = "second environment recovered without --from-copy"
 	stagingUploaded     event = "segment uploaded by the second environment"
 	stagingSwept        event = "object swept by the second environment"
 	stagingErasure      event = "erasure by the second environment rejected"
@@ -82,7 +90,9 @@ func allEvents() []event {
 		restoredBackup, restoredReadOnly, restoredNewer, leftArchive, moved, interrupted, joinedInPartition,
 		removedInPartition, keptQuorum, failedOver, failedOverTwice, failedOverRemoved, failedBack, reconciled, reported, retried, watchEnded,
 		stoppedAll, crashedAll, cutFromStores, stagedSettings, stagedRestore, stagedBackup, stagedDisks, stagedRecovery, stagingUploaded,
-		stagingSwept, stagingErasure, keptStores, handedOver, discardedFormer, erased, decrypted}
+		stagingSwept, stagingErasure, keptStores, handedOver, discardedFormer, erased, decrypted,
+		recovered, fencedWhileRunning, fencedByArchive, fencedBySurvivor, stagedWithoutFlag, rehearsalRejected, unfencedByOriginal,
+		unfencedByOperator}
 }
 
 type counts map[event]int
@@ -144,10 +154,12 @@ func runOperator(t *testing.T, seed int) (out outcome) {
 		o := newOperator(t, seed, seed%3 == 0)
 		for left := 1 + seed%2; left > 0; left-- {
 			o.isLastIncident = left == 1
-			incidents := []func(){o.makeMistakes, o.loseRegion, o.loseRegion, o.loseAllDisks}
+			incidents := []func(){o.makeMistakes, o.loseRegion, o.loseRegion, o.loseAllDisks, o.loseZone, o.loseZone}
 			if o.subjects != nil || o.rand.IntN(2) == 0 {
 				o.planStaging()
 				incidents = append(incidents, o.loseProduction, o.loseProduction, o.loseProduction)
+			} else {
+				incidents = append(incidents, o.rehearseOnFreshCopy, o.rehearseOnFreshCopy, o.rehearseOnFreshCopy)
 			}
 			pick(o.rand, incidents)()
 			o.settle()
@@ -177,6 +189,7 @@ type operator struct {
 	located        []string         // the argument of --at
 	voters         []*process       // the voters before the current incident
 	failovers      []*failover.Plan // those of the current incident
+	recoveredFrom  string           // the cluster that a recovery has ended in the current incident
 
 	ctx     context.Context // ends with the run
 	clients sync.WaitGroup

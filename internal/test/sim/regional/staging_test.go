@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -35,6 +34,10 @@ type staging struct {
 	// production itself in its absence, so they run only beside it.
 	isExact      bool
 	isDiscarding bool // the operator is dropping its publications
+
+	snapshot  *snapshot  // if set, the environment is a rehearsal on this copy
+	rehearsal string     // the cluster that a recovery without --from-copy has created
+	immune    []*process // the machines that it must never fence
 
 	// wasAbsent indicates that production has not been alive with access to its stores throughout the
 	// incident. Only then may staging change them.
@@ -84,9 +87,14 @@ func (w *world) observeStop(p *process) {
 func (o *operator) planStaging() {
 	s := &o.staging
 	s.isPlanned = true
+	ways := []func(int){o.stageSettings, o.stageRestore, o.stageRestore, o.stageDisks, o.stageDisks, o.stageRecovery, o.stageBackup}
+	if o.rand.IntN(3) == 0 {
+		o.takeSnapshot()
+		ways = []func(int){o.stageSnapshot}
+	}
 	o.runAfter(o.upTo(6*time.Second), func() {
 		side := pick(o.rand, []int{0, noRoute, noRoute})
-		pick(o.rand, []func(int){o.stageSettings, o.stageRestore, o.stageRestore, o.stageDisks, o.stageDisks, o.stageRecovery, o.stageBackup})(side)
+		pick(o.rand, ways)(side)
 		s.createdAt = o.now
 		for _, p := range s.machines {
 			o.useStaging(p)
@@ -150,14 +158,10 @@ func (o *operator) stageRecovery(side int) {
 	}
 	p := o.copyToStaging(from, side)
 	p.origin = stagedRecovery
-	r, err := recovery.Prepare(recovery.Options{FS: p.disk, Dir: dataDir, FromCopy: true})
-	if err != nil { // the disk is fenced, or has no state yet
+	if _, err := o.recoverDisk(p, true); err != nil { // the disk is fenced, or has no state yet
 		o.logf("the copy of %v cannot be recovered: %v", from, err)
 		p.retired = true
-		return
 	}
-	o.must(r.Do())
-	o.must(r.Close())
 }
 
 func (o *operator) copyToStaging(p *process, side int) *process {
@@ -228,5 +232,6 @@ func (o *operator) removeStaging() {
 	s := &o.staging
 	s.switchOff()
 	s.machines, s.isPlanned, s.isExact, s.createdAt = nil, false, false, 0
+	s.snapshot, s.rehearsal, s.immune = nil, "", nil
 	s.wasAbsent.Store(false)
 }

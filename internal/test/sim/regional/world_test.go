@@ -155,6 +155,7 @@ func (w *world) runFor(d time.Duration) {
 			w.supervisor.runClients()
 			w.queries.flush()
 			w.observeProduction()
+			w.checkRehearsal()
 		}
 		w.now += w.step
 		w.published.Store(int64(w.now))

@@ -38,6 +38,8 @@ type workload struct {
 	clusters []string                 // in the order of their first acknowledgement
 	firstAck map[string]time.Duration // by cluster
 	lastAck  map[string]time.Duration // by cluster, the start of its last acknowledged write
+	// fencedAt holds, for each cluster that a recovery has ended, when its members must know of that.
+	fencedAt map[string]time.Duration
 	leaves   map[entryID]merkle.Hash
 }
 
@@ -52,7 +54,8 @@ const (
 )
 
 func startWorkload(w *world, ledgerID string) *workload {
-	l := &workload{w: w, ledgerID: ledgerID, firstAck: map[string]time.Duration{}, lastAck: map[string]time.Duration{}, leaves: map[entryID]merkle.Hash{}}
+	l := &workload{w: w, ledgerID: ledgerID, firstAck: map[string]time.Duration{}, lastAck: map[string]time.Duration{},
+		fencedAt: map[string]time.Duration{}, leaves: map[entryID]merkle.Hash{}}
 	var next func()
 	next = func() {
 		if p := pick(w.rand, w.running(nil)); p != nil && !l.stopped {
@@ -119,8 +122,8 @@ func (l *workload) send(p *process, x *write) {
 	poll()
 }
 
-// checkReceipt checks that there is one writable history. Only a failover without a lease lets a
-// former cluster acknowledge a write that started after its successor's first acknowledgement.
+// checkReceipt checks that there is one writable history. Only a recovery, or a failover without a lease,
+// lets a former cluster acknowledge a write that started after its successor's first acknowledgement.
 func (l *workload) checkReceipt(p *process, n *node.Node, r ledger.Receipt, began time.Duration) {
 	w, cluster := l.w, n.ClusterID()
 	if _, known := l.firstAck[cluster]; !known {
@@ -137,6 +140,12 @@ func (l *workload) checkReceipt(p *process, n *node.Node, r ledger.Receipt, bega
 		w.failf("cluster %.8s has acknowledged two different entries with seq %d", cluster, r.FirstSeq)
 	}
 	l.leaves[id], l.lastAck[cluster] = r.LeafHash, max(l.lastAck[cluster], began)
+	if fencedAt, isRecovered := l.fencedAt[cluster]; isRecovered {
+		if began > fencedAt {
+			w.failf("%v acknowledges a write in cluster %.8s, although it could know of the recovery since %v", p, cluster, fencedAt)
+		}
+		return
+	}
 	if newest := l.clusters[len(l.clusters)-1]; w.lease > 0 && newest != cluster && began > l.firstAck[newest] {
 		w.failf("%v acknowledges a write in cluster %.8s, although cluster %.8s has accepted writes since %v", p, cluster, newest, l.firstAck[newest])
 	}
