@@ -171,7 +171,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is fenced: the ledger has failed over without it."
+          summary: "{{ $labels.instance }} is fenced: the ledger has continued without it."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribememberfenced
 
   - name: scribe-storage
