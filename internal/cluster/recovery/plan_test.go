@@ -110,8 +110,14 @@ func TestEndorsement(t *testing.T) {
 			s.Identity.Format = identity.FormatOf(identity.LevelEndorsement)
 			change(s)
 			p, err := makePlan(s, members, fresh)
-			if err != nil || (p.endorsement == nil) != (obstacle != "") || !strings.Contains(p.Notes[len(p.Notes)-1], obstacle) {
-				t.Fatalf("%q: %+v, %v", obstacle, p, err)
+			if err != nil {
+				t.Fatal(err)
+			}
+			isExplained := slices.ContainsFunc(p.Notes, func(note string) bool {
+				return strings.HasPrefix(note, "verifying clients") && strings.Contains(note, obstacle)
+			})
+			if (p.endorsement == nil) != (obstacle != "") || !isExplained {
+				t.Fatalf("%q: %+v", obstacle, p)
 			}
 			if e := p.endorsement; e != nil && (e.Index != index || !slices.Equal(e.Clusters, []string{before})) {
 				t.Errorf("got %+v, want index %d", e, index)
