@@ -35,6 +35,8 @@ type Status struct {
 	Absent []AbsentMember `json:"absent,omitempty"`
 	// the node's archive and key store, if other clusters can reach them
 	Stores []StoreOwner `json:"stores,omitempty"`
+	// the steps after the latest restore or recovery; nil if the node knows of none
+	Checklist *Checklist `json:"checklist,omitempty"`
 }
 
 // An AbsentMember was excluded by a failover. It may hold writes that the cluster lacks.

@@ -66,6 +66,7 @@ var responseForms = []struct {
 	{"/v1/admin/scrub", hasField("segments")},
 	{"/v1/admin/tier", hasField("published")},
 	{"/v1/admin/stores", hasField("stores")},
+	{"/v1/admin/checklist", hasField("remaining")},
 	{"/v1/admin/failback", hasField("cluster_id")},
 	{"/v1/admin/reconcile", hasField("claims", "first_seq")},
 	{"/cluster/relay/", isNotHTML},

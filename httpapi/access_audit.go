@@ -63,6 +63,7 @@ func routeAuditEvents() map[string]string {
 		"POST /v1/admin/compact":         AuditAdmin,
 		"POST /v1/admin/tier":            AuditAdmin,
 		"POST /v1/admin/stores/take":     AuditAdmin,
+		"POST /v1/admin/checklist":       AuditAdmin,
 		"POST /v1/admin/scrub":           AuditAdmin,
 		"POST /v1/admin/backup/complete": AuditAdmin,
 		"POST /v1/admin/backup":          AuditAdmin,

@@ -114,6 +114,7 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"POST /v1/admin/keystore/sweep", "{}", "admin"},
 	{"GET /v1/admin/stores", "", "admin"},
 	{"POST /v1/admin/stores/take", "", "admin"},
+	{"POST /v1/admin/checklist", "", "admin"},
 	{"POST /v1/admin/keystore/loss", "{}", "admin"},
 	{"GET /v1/openapi.yaml", "", anyKey},
 	{"GET /v1/admin/keys", "", "provisioner admin"},

@@ -44,6 +44,7 @@ func routePermissions() map[string][]access.Permission {
 		"POST /v1/admin/keystore/rotate":   {access.Administer},
 		"GET /v1/admin/stores":             {access.Administer},
 		"POST /v1/admin/stores/take":       {access.Administer},
+		"POST /v1/admin/checklist":         {access.Administer},
 		"POST /v1/admin/keystore/sweep":    {access.Administer},
 		"POST /v1/admin/keystore/loss":     {access.Administer},
 

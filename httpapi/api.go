@@ -215,6 +215,7 @@ func (a *API) registerRoutes() {
 	monitor("/v1/admin/tier", classAdmin, admin(adminHandler.getTierStatus))
 	get("/v1/admin/stores", classAdmin, admin(adminHandler.inspectStores))
 	a.addRoute("/v1/admin/stores/take", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.takeStores)})
+	a.addRoute("/v1/admin/checklist", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.markChecklist)})
 	a.addRoute("/v1/admin/scrub",
 		&route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runScrub), repairs: true})
 	a.addRoute("/v1/admin/backup", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.sendBackup)})

@@ -107,6 +107,13 @@ type StoreTaker interface {
 	TakeStores(ctx context.Context, discardFormer bool) ([]nodeapi.StoreOwner, error)
 }
 
+// ChecklistMarker is implemented by a Backend that records the steps after a restore or a recovery.
+type ChecklistMarker interface {
+	// MarkChecklist stores an operator's mark on a quorum. It can return *nodeapi.ChangeError or
+	// *nodeapi.Unavailable.
+	MarkChecklist(ctx context.Context, mark string) error
+}
+
 // MemberQuerier is implemented by a Backend that can reach the other members.
 type MemberQuerier interface {
 	// QueryMember returns the result of [API.ServeRelayed] on another member. It can return

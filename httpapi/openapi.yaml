@@ -1040,6 +1040,19 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/StoreOwners'}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/checklist:
+    post:
+      operationId: markChecklist
+      summary: Declare the original cluster lost, or acknowledge a step after a restore or a recovery
+      parameters:
+        - {name: mark, in: query, required: true, schema: {type: string},
+           description: 'original-lost, or the mark of a step: erasures, verifier-key or no-backup.'}
+      responses:
+        '200':
+          description: A quorum has stored the mark.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Checklist'}}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/admin/scrub:
     post:
       operationId: scrub
@@ -2865,6 +2878,16 @@ components:
         stores: {type: array, items: {$ref: '#/components/schemas/StoreOwner'}}
         foreign_erasures: {type: array, items: {type: string}, maxItems: 10000,
                            description: Ids of the subjects whose pending erasure by another owner this ledger lacks. Taking the key store withdraws them.}
+    Checklist:
+      type: object
+      description: The latest restore or recovery, and the steps that remain.
+      required: [cause, time, original_lost, remaining]
+      properties:
+        cause: {type: string, enum: [restore, recovery]}
+        time: {type: string, format: date-time, description: The first start afterwards.}
+        backup: {type: string, description: The backup that was restored.}
+        original_lost: {type: boolean, description: An operator has declared that the original cluster will never run again.}
+        remaining: {type: array, items: {type: string}, description: 'The steps that are not done, in order: archive, key-store, erasures, backup, verifier-key.'}
     StoreOwner:
       type: object
       required: [kind, store, owned]
@@ -3140,6 +3163,7 @@ components:
         upgrade: {$ref: '#/components/schemas/Upgrade'}
         regions: {$ref: '#/components/schemas/Regions'}
         stores: {type: array, items: {$ref: '#/components/schemas/StoreOwner'}}
+        checklist: {$ref: '#/components/schemas/Checklist'}
         absent:
           type: array
           description: The members that recent failovers excluded and that have not returned.

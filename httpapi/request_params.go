@@ -78,6 +78,7 @@ func paramsOf(method, path string) []string {
 		"GET /v1/admin/keys":                 fresh,
 		"POST /v1/admin/compact":             "full",
 		"POST /v1/admin/stores/take":         "discard_former",
+		"POST /v1/admin/checklist":           "mark",
 		"POST /v1/admin/tier":                "evict",
 	}[method+" "+path])
 }

@@ -81,10 +81,11 @@ func (h clusterHandler) getStatus(c *call) error {
 		Members      []memberJSON         `json:"members"`
 		Absent       []absentJSON         `json:"absent,omitempty"`
 		Stores       []nodeapi.StoreOwner `json:"stores,omitempty"`
+		Checklist    *nodeapi.Checklist   `json:"checklist,omitempty"`
 	}{s.NodeID, s.ClusterID, health.Status, health.Detail, health.Code, s.Role, s.Leader, s.Term, s.CommitIndex,
 		s.AppliedIndex, s.FirstIndex, s.LastIndex,
 		s.TreeSize, s.Root.String(), s.Level, upgradeOf(s.Upgrade), s.Regions, membersJSON(s.Members), absentMembers(&s, time.Now()),
-		s.Stores})
+		s.Stores, s.Checklist})
 }
 
 // getMembers serves /cluster/members.

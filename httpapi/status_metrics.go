@@ -1,13 +1,16 @@
 package httpapi
 
 import (
+	"math"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/scribe-ledger/scribe/internal/base/checklist"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/metricset"
 )
@@ -202,7 +205,7 @@ func newHealthMetrics(a *API) *healthMetrics {
 		leading:   desc("scribe_health_leading", "1 while this node is the leader."),
 		member: desc("scribe_health_member_healthy",
 			"1 if the member is healthy, as in /cluster/members. Exported only by the leader.", "member"),
-		backupAge: desc("scribe_backup_age_seconds", "Time since the last backup was completed. Not exported before the first one."),
+		backupAge: desc("scribe_backup_age_seconds", "Time since the last backup was completed. Before the first one, it is +Inf after a restore or a recovery, and otherwise not exported."),
 	}
 }
 
@@ -246,8 +249,12 @@ func (m *healthMetrics) Collect(ch chan<- prometheus.Metric) {
 		}
 	}
 	ch <- prometheus.MustNewConstMetric(m.damaged, prometheus.GaugeValue, damaged)
-	if !s.LastBackup.IsZero() {
+	switch {
+	case !s.LastBackup.IsZero():
 		ch <- prometheus.MustNewConstMetric(m.backupAge, prometheus.GaugeValue, s.BackupAge.Seconds())
+	case s.Checklist != nil && slices.Contains(s.Checklist.Remaining, checklist.BackupStep):
+		// An infinite age exceeds the threshold of every alert rule that is already installed.
+		ch <- prometheus.MustNewConstMetric(m.backupAge, prometheus.GaugeValue, math.Inf(1))
 	}
 	if s.NodeID == 0 {
 		return // an archive reader is not a member

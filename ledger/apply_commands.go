@@ -52,6 +52,8 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 		return a.applySigned(&c.Signed, res)
 	case command.KindAudit:
 		a.l.signing.Store(a.l.signing.Load().WithAudit(*c.Audit))
+	case command.KindChecklist:
+		a.l.checklist.Store(a.l.checklist.Load().With(*c.Checklist))
 	case command.KindSigners:
 		a.applySigners(&c.Signers, now, res)
 		return a.publish()
@@ -202,6 +204,7 @@ func (a *applier) sealPoint(index, term uint64) *sealed {
 		signing:   a.l.signing.Load(),
 		indexes:   a.indexes.table,
 		erasure:   a.l.Erasure(),
+		checklist: a.l.checklist.Load(),
 	}
 }
 

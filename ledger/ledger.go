@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/internal/base/checklist"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -22,18 +23,19 @@ type Ledger struct {
 	metrics *metrics
 	cache   *sstable.BlockCache
 
-	views                                   // the state visible to readers
-	tree      atomic.Pointer[tlog.Tree]     // replaced only by Install
-	partition atomic.Pointer[partition]     // segment layout according to the log; set by the applier
-	access    atomic.Pointer[access.Table]  // access key table; set by the applier
-	signing   atomic.Pointer[sign.State]    // signing state; set by the applier
-	indexes   atomic.Pointer[index.Table]   // index table; set by the applier
-	erasure   atomic.Pointer[erasure.State] // erasure state; set by the applier
-	erasing   atomic.Pointer[chan struct{}] // set while an erasure change is published, and then closed
-	applied   atomic.Uint64                 // Raft index of the last applied command
-	published atomic.Uint64                 // number of entries visible to readers
-	resized   atomic.Pointer[chan struct{}] // closed when published changes; nil if unobserved
-	lastTime  atomic.Int64                  // newest entry's timestamp, in microseconds
+	views                                    // the state visible to readers
+	tree      atomic.Pointer[tlog.Tree]      // replaced only by Install
+	partition atomic.Pointer[partition]      // segment layout according to the log; set by the applier
+	access    atomic.Pointer[access.Table]   // access key table; set by the applier
+	signing   atomic.Pointer[sign.State]     // signing state; set by the applier
+	checklist atomic.Pointer[checklist.List] // steps after a restore or a recovery; set by the applier
+	indexes   atomic.Pointer[index.Table]    // index table; set by the applier
+	erasure   atomic.Pointer[erasure.State]  // erasure state; set by the applier
+	erasing   atomic.Pointer[chan struct{}]  // set while an erasure change is published, and then closed
+	applied   atomic.Uint64                  // Raft index of the last applied command
+	published atomic.Uint64                  // number of entries visible to readers
+	resized   atomic.Pointer[chan struct{}]  // closed when published changes; nil if unobserved
+	lastTime  atomic.Int64                   // newest entry's timestamp, in microseconds
 	stuck     atomic.Pointer[stuckApply]
 	mayWait   atomic.Bool // see ApplyMayWait
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path"
 
+	"github.com/scribe-ledger/scribe/internal/base/checklist"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -72,9 +73,10 @@ type derivedState struct {
 	window *manifest.IdempotencyWindow
 	access *access.Table
 
-	signing *sign.State
-	indexes *index.Table
-	erasure *erasure.State
+	signing   *sign.State
+	indexes   *index.Table
+	erasure   *erasure.State
+	checklist *checklist.List
 }
 
 // deriveState builds the in-memory state for a manifest. It takes ownership of one reference to
@@ -148,8 +150,16 @@ func (l *Ledger) deriveState(state *manifest.State, tables []*table) (*derivedSt
 	if err != nil {
 		return fail(&vfs.CorruptError{File: path.Join(l.dir.path, manifestName), Reason: err.Error()})
 	}
-	return &derivedState{view: v, tree: tree, window: m, access: keys, signing: signing, indexes: indexes, erasure: subjects}, nil
+	steps, err := checklist.Decode(state.Setting(checklist.Setting))
+	if err != nil {
+		return fail(&vfs.CorruptError{File: path.Join(l.dir.path, manifestName), Reason: err.Error()})
+	}
+	return &derivedState{view: v, tree: tree, window: m, access: keys, signing: signing, indexes: indexes, erasure: subjects,
+		checklist: steps}, nil
 }
+
+// Checklist returns the steps after a restore or a recovery as of the last applied command, or nil.
+func (l *Ledger) Checklist() *checklist.List { return l.checklist.Load() }
 
 // replaceState makes a derived state current. Readers that hold an older view continue to use it.
 // It returns ErrClosed if the ledger has been closed.
@@ -166,6 +176,7 @@ func (l *Ledger) replaceState(a *derivedState) error {
 	// it, and a reader that finds an entry must see the access keys that protect it.
 	l.access.Store(a.access)
 	l.signing.Store(a.signing)
+	l.checklist.Store(a.checklist)
 	l.indexes.Store(a.indexes)
 	l.tree.Store(a.tree)
 	l.makeCurrent(a.view)

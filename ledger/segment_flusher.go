@@ -7,6 +7,7 @@ import (
 	"path"
 	"runtime"
 
+	"github.com/scribe-ledger/scribe/internal/base/checklist"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
@@ -213,6 +214,9 @@ func (s *sealed) stateAfter(before *manifest.State, g manifest.Segment) (*manife
 	}
 	if encoded := s.erasure.Encode(); err == nil && encoded != state.Setting(erasure.Setting) {
 		state, err = state.WithSetting(erasure.Setting, encoded)
+	}
+	if encoded := s.checklist.Encode(); err == nil && encoded != state.Setting(checklist.Setting) {
+		state, err = state.WithSetting(checklist.Setting, encoded)
 	}
 	return state, err
 }

@@ -1,8 +1,10 @@
 package ledger
 
 import (
+	"slices"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/base/checklist"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
@@ -35,8 +37,9 @@ func (l *Ledger) Manifest() ManifestInfo {
 	v := l.peekView()
 	out := ManifestInfo{Version: v.state.Version, AppliedIndex: v.state.AppliedIndex, TreeSize: v.state.TreeSize,
 		Settings: make(map[string]string, len(v.state.Settings))}
+	hidden := []string{signingSetting, index.Setting, index.SupplementSetting, erasure.Setting, checklist.Setting}
 	for _, s := range v.state.Settings {
-		if s.Name != signingSetting && s.Name != index.Setting && s.Name != index.SupplementSetting && s.Name != erasure.Setting {
+		if !slices.Contains(hidden, s.Name) {
 			out.Settings[s.Name] = s.Value
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/scribe-ledger/scribe/internal/base/checklist"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -85,6 +86,7 @@ type sealed struct {
 	members     []byte
 	access      *access.Table
 	signing     *sign.State
+	checklist   *checklist.List
 	indexes     *index.Table
 	erasure     *erasure.State
 

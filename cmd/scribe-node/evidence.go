@@ -38,9 +38,10 @@ type storeWatch struct {
 	publications []*archive.Published // oldest first
 }
 
-// watchStore starts to inspect the store of opts. If restores is set, it also reads the newest
+// watchStore starts to inspect opts.SourceTier. If restores is set, it also reads the newest
 // publication.
 func watchStore(opts node.Options, restores bool) *storeWatch {
+	opts.Tier = opts.SourceTier()
 	w := &storeWatch{opts: opts, restores: restores, changed: make(chan struct{}, 1), stop: func() {}, inspected: opts.Tier == nil}
 	if opts.Tier == nil {
 		return w

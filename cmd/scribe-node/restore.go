@@ -1,14 +1,18 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -18,9 +22,26 @@ import (
 // restoreRetry is the time between attempts to read from an unavailable store.
 const restoreRetry = time.Second
 
+// openRestoreSource opens the store of archive.restore_from without contacting it. It returns nil if
+// that store is the cold tier.
+func openRestoreSource(c config.Config) (objstore.Store, error) {
+	if !c.Archive.RestoreCopies {
+		return nil, nil
+	}
+	place, err := c.Tier.At(c.Archive.RestoreFrom)
+	if err != nil {
+		return nil, err
+	}
+	store, err := objopen.Store(place, objopen.Options{AwaitDir: true})
+	if err != nil {
+		return nil, &config.Error{Source: "configuration", Key: "archive.restore_from", Problem: err.Error()}
+	}
+	return store, nil
+}
+
 // AccessArchive implements lifecycle.Host.
 func (p *process) AccessArchive(step func(context.Context) error) error {
-	from := p.tier.store.Name()
+	from := cmp.Or(p.restoreSource, p.tier.store).Name()
 	p.slot.setPlaceholder(startingPlaceholder("this node is starting: reading the archive in " + from))
 	err := p.runInterruptible(func(ctx context.Context) error {
 		return retryTemporary(ctx, step, func(err error) {
@@ -32,7 +53,7 @@ func (p *process) AccessArchive(step func(context.Context) error) error {
 		return err
 	case errors.Is(err, archive.ErrNothingPublished):
 		return fmt.Errorf("cannot restore from %s: nothing is published there; specify the bucket and prefix of a ledger", from)
-	case errors.Is(err, objstore.ErrNoBucket) && p.config.Tier.Backend == "dir":
+	case errors.Is(err, objstore.ErrNoBucket) && strings.HasPrefix(from, "dir:"):
 		return fmt.Errorf("cannot restore from %s: the folder does not exist; mount it, or correct its path in --restore-from or tier.dir", from)
 	}
 	return fmt.Errorf("cannot restore from %s: %s", from, objstore.Describe(err))

@@ -23,7 +23,9 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/lifecycle"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
+	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 	"github.com/scribe-ledger/scribe/witness"
 )
@@ -46,7 +48,9 @@ type process struct {
 	joiner   *joiner           // nil unless a new directory joins through cluster.join
 	finder   *discovery.Finder // nil without discovery
 	tier     *coldTier         // nil without a cold tier
-	keyStore *wiring.KeyStore  // nil without erasure.master_key_file
+	// restoreSource is the store of archive.restore_from, or nil if that is the cold tier.
+	restoreSource objstore.Store
+	keyStore      *wiring.KeyStore // nil without erasure.master_key_file
 
 	required  *keyRequirement // nil without access.admin_key_file
 	keysAdded bool            // addConfiguredKeys has been called
@@ -118,6 +122,10 @@ func serveNode(c config.Config, stderr *logflow.Queue) error {
 		return err
 	}
 	p.followStoreCredentials(p.config.Tier)
+	if p.restoreSource, err = openRestoreSource(p.config); err != nil {
+		return err
+	}
+	defer objopen.Close(p.restoreSource) // it was only read
 	p.serveHTTP(p.addrs.http)
 	if err = p.run(life); errors.Is(err, errStop) {
 		err = nil
@@ -161,6 +169,7 @@ func (p *process) run(life *lifecycle.Process) error {
 			"used", config.FormatSize(used))
 	}
 	opts.Tier, opts.KeyStore = p.tier.options(p.config), p.keyStore.Options()
+	opts.RestoreSource = p.restoreSource
 	if err := p.prepareSigning(&opts); err != nil {
 		return err
 	}

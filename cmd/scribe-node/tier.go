@@ -35,7 +35,7 @@ func openTier(c config.Config, logger *slog.Logger, registry prometheus.Register
 	}
 	store, err := objopen.Store(c.Tier, objopen.Options{DataDir: c.Node.DataDir,
 		// an archive's directory must already exist
-		AwaitDir: c.Archive.ReadOnly || c.Archive.RestoreFrom != ""})
+		AwaitDir: c.Archive.ReadOnly || (c.Archive.RestoreFrom != "" && !c.Archive.RestoreCopies)})
 	if err != nil {
 		return nil, &config.Error{Source: "configuration", Key: "tier." + c.Tier.Backend, Problem: err.Error()}
 	}

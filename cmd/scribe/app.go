@@ -180,6 +180,7 @@ func (a *app) addCommands(root *cobra.Command) {
 		newBackupCommand(run, env, out),
 		newRestoreCommand(env, out, exit),
 		newRecoverCommand(env, prompt, out, exit),
+		newDisasterCommand(run, prompt, out),
 		newReconcileCommand(run, env, conn, prompt, out))
 	addGroup("Diagnostic",
 		newDoctorCommand(run, env, conn, out, exit),

@@ -246,13 +246,13 @@ groups:
           summary: "The archive of {{ or $labels.cluster $labels.job }} lags by more than tier.policy.min_age."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribearchiveoverdue
 
-      # The threshold suits a daily backup.
+      # The threshold suits a daily backup. A restored or recovered ledger without a backup reports +Inf.
       - alert: ScribeBackupOverdue
         expr: min by (job, namespace, cluster) (scribe_backup_age_seconds) > 26 * 3600
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The last backup of {{ or $labels.cluster $labels.job }} was completed {{ $value | humanizeDuration }} ago."
+          summary: "The last backup of {{ or $labels.cluster $labels.job }} {{ if gt $value 1e18 }}precedes its restore or recovery{{ else }}was completed {{ $value | humanizeDuration }} ago{{ end }}."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribebackupoverdue
 
   - name: scribe-trust

@@ -66,6 +66,8 @@ func NeedsLevel(data []byte) uint16 {
 		return 5
 	case KindAudit:
 		return LevelAudits
+	case KindChecklist:
+		return LevelChecklist
 	case KindLoss:
 		return LevelLoss
 	case KindGuarded:

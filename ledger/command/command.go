@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
+	"github.com/scribe-ledger/scribe/internal/base/checklist"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -58,6 +59,9 @@ const (
 	KindRebuild Kind = 25
 	// KindAudit is an auditor's confirmation. It requires feature level 7.
 	KindAudit Kind = 26
+	// KindChecklist changes the steps that remain after a restore or a recovery. It requires feature
+	// level 8.
+	KindChecklist Kind = 27
 )
 
 // A Command is a decoded command. Kind determines which fields other than Time are set. Slices
@@ -77,6 +81,8 @@ type Command struct {
 	Audit    *sign.Audit     // KindAudit
 	Signers  Signers         // KindSigners
 	Size     uint64          // KindTree: the number of entries that proofs should cover
+
+	Checklist *checklist.Change // KindChecklist
 
 	// IndexRevision is the revision of the index table from which the Rows of a write were derived.
 	IndexRevision uint64

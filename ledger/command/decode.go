@@ -71,6 +71,8 @@ func (c *Command) Decode(data []byte) error {
 		c.Signed = decodeSigned(&d)
 	case KindAudit:
 		c.Audit = decodeAudit(&d)
+	case KindChecklist:
+		c.Checklist = decodeChecklist(&d)
 	case KindSigners:
 		c.Signers = decodeSigners(&d)
 	case KindTree:

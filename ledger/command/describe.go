@@ -61,6 +61,9 @@ func Describe(data []byte) (Info, error) {
 		}
 	case KindAudit:
 		out.Kind, out.Summary = "audit", fmt.Sprintf("%q has confirmed %d entries", c.Audit.Auditor, c.Audit.Checkpoint().Size)
+	case KindChecklist:
+		list := c.Checklist.List
+		out.Kind, out.Summary = "checklist", fmt.Sprintf("cluster %.64q has the steps %q and the marks %q", list.Cluster, list.Steps, list.Marks)
 	case KindSigners:
 		out.Kind, out.Summary = "signers", "a change of the ledger's keys that does not parse"
 		if change, _, err := sign.ParseChange(c.Signers.Note); err == nil {

@@ -60,7 +60,12 @@ type Status struct {
 	// when the last backup was completed, and how long ago; zero if none is known
 	LastBackup time.Time
 	BackupAge  time.Duration
+	// the steps after the latest restore or recovery, or nil
+	Checklist *Checklist
 }
+
+// A Checklist describes the latest restore or recovery, and the steps that remain.
+type Checklist = client.Checklist
 
 // StoreInspection describes what a node's stores have that its ledger lacks.
 type StoreInspection = client.StoreInspection

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"path"
 
+	"github.com/scribe-ledger/scribe/internal/base/checklist"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
@@ -35,6 +36,8 @@ type RestoreOptions struct {
 	// Archive and KeyStore, if set, are the ledger's own stores, which may have survived. Restore only
 	// reads them. It stages their erasures in place of the keys that those cover.
 	Archive, KeyStore objstore.Store
+	// LeavesSegments makes Stage download no segment, for a node that reads them from the source.
+	LeavesSegments bool
 	// OnStaged, if set, is called before the segments are downloaded.
 	OnStaged func(*Restored)
 	// Progress, if set, receives the number of bytes restored.
@@ -44,7 +47,9 @@ type RestoreOptions struct {
 // Restored describes a completed restore.
 type Restored struct {
 	*archive.Published
-	Keys keybackup.Staged
+	// Backup is the URL of the source if that is a backup, and empty for an archive.
+	Backup string
+	Keys   keybackup.Staged
 	Survivors
 }
 
@@ -57,14 +62,13 @@ func Restore(ctx context.Context, store objstore.Store, opts RestoreOptions) (*R
 		p, err = archive.Read(ctx, store)
 		return err
 	})
-	r := &Restored{Published: p}
-	if err == nil {
-		err = opts.stageFiles(ctx, store, r)
-	}
 	if err != nil {
 		return nil, err
 	}
-	assignObjects(p.State, nil)
+	r, err := Stage(ctx, store, p, opts)
+	if err != nil {
+		return nil, err
+	}
 	// The node is never stepped, so it signs nothing. Its first real start determines the ledger's
 	// signing key.
 	o := node.Options{FS: opts.FS, Dir: opts.Dir, NodeID: opts.NodeID, RaftAddr: opts.RaftAddr, HTTPAddr: opts.HTTPAddr,
@@ -75,7 +79,25 @@ func Restore(ctx context.Context, store objstore.Store, opts RestoreOptions) (*R
 		return nil, err
 	}
 	// A location without an address makes the first start look for members of an existing cluster.
-	return r, errors.Join(identity.Location{ClusterID: n.ClusterID()}.Write(opts.FS, opts.Dir), n.Close())
+	unstarted := identity.Location{ClusterID: n.ClusterID(), Disaster: checklist.Event{Backup: r.Backup}}
+	return r, errors.Join(unstarted.Write(opts.FS, opts.Dir), n.Close())
+}
+
+// Stage prepares a new directory for a node that is opened with p, which store has published. It is
+// the part that scribe restore and scribe-node --restore-from share, so that both keep the same keys
+// and erasures. If it downloads the segments, it makes p describe them as local.
+func Stage(ctx context.Context, store objstore.Store, p *archive.Published, opts RestoreOptions) (*Restored, error) {
+	r := &Restored{Published: p}
+	if p.Owner.Cluster == "" { // only an archive names its publisher
+		r.Backup = absoluteName(store.Name())
+	}
+	if err := opts.stageFiles(ctx, store, r); err != nil {
+		return nil, err
+	}
+	if !opts.LeavesSegments {
+		assignObjects(p.State, nil)
+	}
+	return r, nil
 }
 
 // stageFiles downloads the subject keys and the segments to the locations from which the node installs
@@ -102,6 +124,9 @@ func (o *RestoreOptions) stageFiles(ctx context.Context, store objstore.Store, r
 	}
 	if o.OnStaged != nil {
 		o.OnStaged(r)
+	}
+	if o.LeavesSegments {
+		return nil
 	}
 	err = eachSegment(r.State.Segments, o.Progress, func(g *manifest.Segment) error {
 		return new(objstore.Retry).Do(ctx, func(ctx context.Context) error { return o.stageSegment(ctx, store, g) })

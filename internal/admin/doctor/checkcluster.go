@@ -177,7 +177,8 @@ func (d *diagnosis) checkNoResponse() {
 		case d.local.Empty && d.local.Stopped:
 			d.addFinding(Critical, runbook.Restore, "no node responds, and "+d.local.Dir+" holds no ledger", evidence, others,
 				Step{"If the ledger should be here, check that its disk is mounted", "df -h " + shellQuote(d.local.Dir)},
-				Step{"Only if all members have lost their data, restore a backup", "scribe restore BACKUP " + shellQuote(d.local.Dir)},
+				Step{"Only if all members have lost their data, restore the archive or a backup, by adding this flag to the settings of " +
+					"every node (" + totalLossPage + ")", "scribe-node --restore-from STORE"},
 				Step{"If this node is new, start it", startCommand})
 		case d.local.Stopped:
 			d.addFinding(Critical, runbook.MemberDown, fmt.Sprintf("node %d on this machine is not running, and no other node responds", d.local.NodeID), evidence,

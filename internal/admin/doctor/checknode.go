@@ -162,9 +162,8 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 		return "the data directories are empty, but the object store holds a ledger", []Step{
 			{"If a member may still have its data, check that its disk is mounted, and start it", "df -h " + d.dirArg(id)},
 			{"Only if all members have lost their data: check what the store or a backup has, because later writes are lost", "scribe fsck --bucket STORE"},
-			{"Then restore it, by adding this flag to the settings of every node", "scribe-node --restore-from STORE"},
-			{"Only if nothing is published there, or a backup is newer: restore the backup on one node instead, and let the others join",
-				"scribe restore BACKUP " + d.dirArg(id)}}
+			{"Then restore the one with more entries, by adding this flag to the settings of every node (" + totalLossPage + ")",
+				"scribe-node --restore-from STORE"}}
 	case runbook.NotReady:
 		return "a node is not serving yet", []Step{{"Start any nodes that it is waiting for, and watch it", "scribe status" + at}}
 	case runbook.Refused:

@@ -25,10 +25,15 @@ func (d *diagnosis) reportOwner(u Urgency, h runbook.Heading, n *Node, message s
 		d.addFinding(u, runbook.OtherOwner, "the archive has entries that this ledger lacks", evidence, keepSurplus(stores[at])...)
 		return true
 	}
-	d.addFinding(u, runbook.OtherOwner, "another cluster owns a store, so this one only reads it", evidence,
+	const problem = "another cluster owns a store, so this one only reads it"
+	if !d.mayOfferTakeover() {
+		d.addFinding(u, runbook.OtherOwner, problem, evidence, d.declareLostSteps()...)
+		return true
+	}
+	d.addFinding(u, runbook.OtherOwner, problem, evidence,
 		Step{"Only if this cluster should be the owner, and is no rehearsal: take the stores. That drops no entry, " +
 			"but withdraws the other cluster's pending erasures; the command lists them, and you must repeat the real ones",
-			"scribe store take --endpoint " + shellQuote(d.best.URL)})
+			"scribe store take" + d.bestEndpoint()})
 	return true
 }
 

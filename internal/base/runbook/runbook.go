@@ -25,6 +25,7 @@ const (
 	KeysMissing      Heading = "Subject keys are missing"
 	DisksEmpty       Heading = "The disks are empty"
 	Restore          Heading = "A restore elsewhere"
+	StepsRemain      Heading = "Steps remain after a disaster"
 	MemberDown       Heading = "A member is down"
 	DoesNotStart     Heading = "A node does not start"
 	NotReady         Heading = "A node is not ready"

@@ -87,7 +87,7 @@ func Evaluate(e Evidence) Verdict {
 
 // describeLedger lists the remedies for a store that holds a ledger, the lossless one first.
 func (s Store) describeLedger() string {
-	ledger, restore := "a ledger", "restore a backup with scribe restore, because nothing is published in the store"
+	ledger, restore := "a ledger", "start the nodes with --restore-from and a backup, because nothing is published in the store"
 	if s.Ledger != "" {
 		ledger = "ledger " + s.Ledger
 	}

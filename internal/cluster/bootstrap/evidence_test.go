@@ -19,7 +19,7 @@ func TestEvaluate(t *testing.T) {
 		{Evidence{Store: empty}, Proceed, ""},
 		{Evidence{Store: away}, WaitForStore, "timeout"},
 		{Evidence{Store: Store{Name: "dir:/s", WasInUse: true}}, WaitForStore, "now empty"},
-		{Evidence{Store: claimed}, WaitForRestore, "scribe restore"},
+		{Evidence{Store: claimed}, WaitForRestore, "--restore-from and a backup"},
 		{Evidence{Store: published}, WaitForRestore, "--restore-from dir:/s"},
 		{Evidence{Store: published, Restores: true}, Proceed, ""},
 		{Evidence{Store: claimed, Restores: true}, WaitForStore, "nothing is published"},

@@ -102,12 +102,13 @@ func (k *locationKeeper) begin(id *identity.Record, isNew bool) {
 		return
 	}
 	k.current = locationOf(k.opts, id)
+	k.current.Disaster = k.findDisaster(id, isNew)
 	if isNew || k.recorded.IsUnstartedIn(id.ClusterID) || k.recorded.RaftAddr == k.current.RaftAddr {
 		k.record(k.current)
 		return
 	}
 	moving := k.recorded
-	moving.MovingTo = k.current.RaftAddr
+	moving.MovingTo, moving.Disaster = k.current.RaftAddr, k.current.Disaster
 	k.record(moving)
 }
 

@@ -61,10 +61,7 @@ func (d *dirOpener) open() (*identity.Record, error) {
 		return nil, err
 	}
 	if id == nil {
-		if id, err = d.initDirectory(); err == nil {
-			d.identity.location.begin(id, true)
-		}
-		return id, err
+		return d.initDirectory()
 	}
 	if err := d.identity.location.check(id); err != nil {
 		return nil, err
@@ -132,6 +129,7 @@ func (d *dirOpener) initDirectory() (*identity.Record, error) {
 	if err := d.checkFirstLogFile(); err != nil {
 		return nil, err
 	}
+	d.identity.location.begin(id, true) // before IDENTITY, because a later start cannot recognize a restore
 	if err := id.Write(d.opts.FS, d.opts.Dir); err != nil {
 		return nil, fmt.Errorf("write identity: %w", err)
 	}

@@ -2,6 +2,7 @@ package datadir
 
 import (
 	"log/slog"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -22,13 +23,14 @@ type Options struct {
 	Initial            []bootstrap.InitialMember
 	Join               *JoinInfo
 	Restore            *archive.Published
+	RestoredBackup     string
 	Location           LocationOptions
 	WAL                wal.Options
 	Logger             *slog.Logger
 	Registerer         prometheus.Registerer
+	Wall               func() time.Time
 
 	Origin   string // of the ledger's checkpoints; empty for the default
-	HasTier  bool   // the node uploads segments
 	HasStore bool   // the node can read segments from an object store
 }
 

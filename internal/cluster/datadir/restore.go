@@ -40,9 +40,8 @@ func (d *dirOpener) writeRestoredState(id *identity.Record) error {
 		return err
 	}
 	setOrigin(id, p.Identity.Origin)
-	if d.opts.HasTier {
-		id.Restored = &identity.Publication{Version: p.Version, Manifest: p.SHA256}
-	}
+	// Also without a tier, because a directory from scribe restore gets its settings only at its first start.
+	id.Restored = &identity.Publication{Version: p.Version, Manifest: p.SHA256}
 	members, err := id.Membership()
 	if err != nil {
 		return err

@@ -34,8 +34,8 @@ type Record struct {
 	// Origin is the checkpoint origin, if one was chosen at bootstrap. It applies until the ledger
 	// has a signing key, which then defines the origin for all members.
 	Origin string `json:"origin,omitempty"`
-	// Restored is the publication that the ledger was restored from, if that archive is also its
-	// cold tier.
+	// Restored is the publication that the ledger was restored from. While it is the newest one in
+	// the cold tier, the cluster may take that archive over.
 	Restored *Publication `json:"restored,omitempty"`
 	Instance Instance     `json:"instance"`         // 0 if written by a version without instance IDs
 	Founding []Member     `json:"founding_members"` // the initial members; empty for a node that joined

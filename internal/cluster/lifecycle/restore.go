@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/admin/backup"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
@@ -28,7 +29,7 @@ func (p *Process) prepareRestore(opts *node.Options) error {
 	if err != nil {
 		return err
 	}
-	if cluster != "" && opts.Tier == nil {
+	if cluster != "" && (opts.Tier == nil || opts.RestoreSource != nil) { // the node no longer reads the source
 		return nil
 	}
 	if cluster != "" { // the archive is still the cold tier
@@ -58,26 +59,50 @@ func (p *Process) commitRestore(opts *node.Options) error {
 			return err
 		}
 	}
-	if err := p.stageKeys(opts); err != nil {
+	if err := p.stageRestore(opts); err != nil {
 		return err
 	}
 	return p.store.remember() // a restart must not mistake the backup for its own store
 }
 
-// stageKeys copies the subject keys of the backup into the data directory, from which the node adds them
-// to its key store.
-func (p *Process) stageKeys(opts *node.Options) error {
-	from := keybackup.Source{Place: p.opts.Config.Archive.RestoreKeysFrom, Open: p.opts.OpenKeys}
+// stageRestore prepares the data directory as scribe restore does. The segments stay in the source if
+// that is the node's cold tier.
+func (p *Process) stageRestore(opts *node.Options) error {
+	staging := backup.RestoreOptions{FS: opts.FS, Dir: opts.Dir, Archive: opts.Tier.Store, LeavesSegments: opts.RestoreSource == nil,
+		Keys:     keybackup.Source{Place: p.opts.Config.Archive.RestoreKeysFrom, Open: p.opts.OpenKeys, UsesSurvivor: true},
+		OnStaged: func(r *backup.Restored) { p.logStaged(r, opts.Tier.Store) }}
+	if k := opts.KeyStore; k != nil && !k.IsPrivate {
+		staging.KeyStore = k.Objects
+	}
 	return p.opts.Host.AccessArchive(func(ctx context.Context) error {
-		staged, err := keybackup.Stage(ctx, opts.Tier.Store, opts.Restore, from, opts.FS, opts.Dir)
+		restored, err := backup.Stage(ctx, opts.SourceTier().Store, opts.Restore, staging)
 		if errors.Is(err, keybackup.ErrUnavailable) {
 			return fmt.Errorf("%w; set archive.restore_keys_from to their location, or to %s", err, keybackup.None)
 		}
-		if problem := staged.Problem(); problem != "" {
-			p.opts.Logger.Warn(problem)
+		if err != nil {
+			return err
 		}
-		return err
+		opts.RestoredBackup = restored.Backup
+		return nil
 	})
+}
+
+// logStaged reports what the restore lacks, and what the ledger's own stores know beyond its source.
+func (p *Process) logStaged(r *backup.Restored, ownArchive objstore.Store) {
+	log := p.opts.Logger
+	for _, problem := range r.Problems {
+		log.Warn("cannot examine a store for the restore", "problem", problem)
+	}
+	if r.NewerEntries > 0 {
+		log.Warn("the archive has entries that the restore lacks; to keep them, empty the data directories and restore the archive instead",
+			"archive", ownArchive.Name(), "newer_entries", r.NewerEntries)
+	}
+	if r.Keys.Erased > 0 {
+		log.Info("leaving out subject keys that were erased since the backup", "erased_keys", r.Keys.Erased)
+	}
+	if problem := r.Keys.Problem(); problem != "" {
+		log.Warn(problem)
+	}
 }
 
 // checkRestored rejects a data directory whose ledger differs from that of the archive to restore.

@@ -35,9 +35,10 @@ type backupTime struct {
 // RecordBackup notes that a backup was completed just now.
 func (n *Node) RecordBackup() { n.advanceBackupTime(n.clock.timeOfDay()) }
 
-// lastBackup returns the time and the age of the last backup, or zero values if none is known.
+// lastBackup returns the time and the age of the last backup, or zero values if none is known. A
+// backup from before a recovery does not count, because its location rejects this cluster.
 func (n *Node) lastBackup() (at time.Time, age time.Duration) {
-	if micros := n.backupTime.micros.Load(); micros != 0 {
+	if micros := n.backupTime.micros.Load(); micros != 0 && !n.predatesDisaster(micros) {
 		at = time.UnixMicro(micros).UTC()
 		age = max(n.clock.timeOfDay().Sub(at), 0)
 	}

@@ -243,6 +243,7 @@ func (n *Node) startLoops() {
 	n.keyStore.Start()
 	n.loadBackupTime()
 	l.startAfter(l.ready, n.shareBackupTime)
+	l.startAfter(l.ready, n.recordChecklist)
 	l.goroutines.Go(n.loop.run)
 	l.goroutines.Go(n.writer.run)
 	l.goroutines.Go(n.applier.run)

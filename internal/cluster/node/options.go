@@ -19,6 +19,7 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/archive"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 	"github.com/scribe-ledger/scribe/wal"
 )
@@ -49,6 +50,11 @@ type Options struct {
 	// archive. With Tier, the new cluster takes over the archive once it has a leader and the
 	// archive's owner has stopped. A directory that already has an identity ignores Restore.
 	Restore *archive.Published
+	// RestoreSource is the store that has published Restore, if it is not that of Tier. The segments
+	// must then be staged in the directory before Open.
+	RestoreSource objstore.Store
+	// RestoredBackup is the URL of the store that has published Restore, if that store is a backup.
+	RestoredBackup string
 	// Eager makes this initial member campaign immediately in the first election. Set it on one of
 	// several members that start at the same time.
 	Eager bool

@@ -76,7 +76,7 @@ func (l *loader) checkBucket() error {
 		return nil
 	case l.c.Archive.Bucket != "":
 		key = "archive.bucket"
-	case l.c.Archive.RestoreFrom != "":
+	case l.c.Archive.RestoreFrom != "" && !l.c.Archive.RestoreCopies:
 		key = "archive.restore_from"
 	}
 	return l.conflictError(err.Error(), key)

@@ -297,7 +297,8 @@ type Policy struct {
 // read-only.
 type Archive struct {
 	RestoreFrom       string // URL; see Tier.At
-	ContinueInArchive bool   // the tier is also RestoreFrom, so the ledger continues writing to that archive
+	ContinueInArchive bool   // a tier is configured, so the ledger writes to that archive
+	RestoreCopies     bool   // the tier is not RestoreFrom, so the restore downloads every segment
 	RestoreKeysFrom   string // URL of the subject keys, or "none"; empty for the place that the backup records
 	RestoreFetch      bool   // fetch every segment before serving
 	ReadOnly          bool   // serve Bucket and reject writes

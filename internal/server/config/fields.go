@@ -344,7 +344,7 @@ func archiveFields(c *Archive) []field {
 	return []field{
 		{key: "archive.restore_from", flag: "restore-from", to: bucketValue{&c.RestoreFrom},
 			help: "bucket from which to restore an empty data directory; never written to unless it is " +
-				"also configured as the tier"},
+				"also configured as the tier. With another tier, every segment is downloaded first"},
 		{key: "archive.restore_keys_from", to: bucketValue{&c.RestoreKeysFrom},
 			help: "bucket with the subject keys of archive.restore_from, if they have moved since the backup; " +
 				"none restores without them"},

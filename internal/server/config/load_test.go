@@ -182,9 +182,9 @@ func TestEveryFieldIsInTheTable(t *testing.T) {
 			t.Errorf("%s has no help", f.key)
 		}
 	}
-	// except Mode, File, Settings, Invalid, ContinueInArchive, AnyID and Memory's two fields, and the five
-	// fields of Erasure.S3 that only the tier has
-	if leaves := countLeaves(reflect.TypeOf(c)) - 8 - 5; leaves != count {
+	// except Mode, File, Settings, Invalid, ContinueInArchive, RestoreCopies, AnyID and Memory's two fields,
+	// and the five fields of Erasure.S3 that only the tier has
+	if leaves := countLeaves(reflect.TypeOf(c)) - 9 - 5; leaves != count {
 		t.Fatalf("Config has %d settings, the table %d", leaves, count)
 	}
 }
@@ -248,10 +248,7 @@ func TestInvalidConfigIsRejected(t *testing.T) {
 		{args: "--restore-from s3://key:hunter2@b/c", want: "--restore-from"},
 		{args: "--restore-from s3://b/p", environ: "SCRIBE_TIER_S3_PREFIX=q", want: "SCRIBE_TIER_S3_PREFIX: refers to a different store"},
 		{args: "--restore-from s3://b/p", environ: "SCRIBE_TIER_S3_BUCKET=b", want: "SCRIBE_TIER_S3_BUCKET: refers to a different store"},
-		{args: "--restore-from s3://b/p", environ: "SCRIBE_TIER_BACKEND=s3 SCRIBE_TIER_S3_BUCKET=other",
-			want: "SCRIBE_TIER_S3_BUCKET: refers to a different store than archive.restore_from, s3://b/p"},
 		{args: "--restore-from s3://b/p", environ: "SCRIBE_TIER_BACKEND=none", want: "SCRIBE_TIER_BACKEND: refers to a different store"},
-		{args: "--restore-from /x", environ: "SCRIBE_TIER_DIR=/y", want: "SCRIBE_TIER_DIR: refers to a different store"},
 		{file: "[access]\ntrusted_proxies = \"10.0.0.0/33\"", want: "s.toml:2: access.trusted_proxies: invalid value \"10.0.0.0/33\""},
 		{file: "[access]\ntrusted_proxies = [\"proxy.example.com\"]", want: "it must be a list of addresses and networks"},
 		{file: "[access]\ntrusted_proxies = [10]", want: "it must be a list of addresses and networks"},

@@ -109,3 +109,15 @@ func TestCredentialsFromFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoreKeepsAnotherTier(t *testing.T) {
+	for place, environ := range map[string]string{
+		"s3://other": "SCRIBE_TIER_BACKEND=s3 SCRIBE_TIER_S3_BUCKET=other",
+		"dir:/y":     "SCRIBE_TIER_DIR=/y",
+	} {
+		c := mustLoad(t, []string{"--restore-from", "/x"}, strings.Fields(environ), "")
+		if c.Tier.Place() != place || !c.Archive.RestoreCopies {
+			t.Errorf("%s: the tier is %s, and the archive settings are %+v", environ, c.Tier.Place(), c.Archive)
+		}
+	}
+}

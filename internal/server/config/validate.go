@@ -218,8 +218,9 @@ func (l *loader) useBucketAsTier(url, key string) error {
 }
 
 // useRestoreBucket sets the cold tier to the bucket that the node restores from, because the
-// ledger's segments are stored there. Explicit tier settings must not point elsewhere, or a restart
-// without archive.restore_from would switch stores.
+// ledger's segments are stored there. If the settings name another store, that store stays the cold
+// tier, and the restore downloads the segments. Any other explicit tier setting must agree with the
+// bucket, or a restart without archive.restore_from would switch stores.
 func (l *loader) useRestoreBucket(url string) error {
 	was := l.c.Tier
 	if err := l.useBucketAsTier(url, "archive.restore_from"); err != nil {
@@ -237,10 +238,15 @@ func (l *loader) useRestoreBucket(url string) error {
 		{"tier.s3.prefix", now.Backend == "s3" && was.S3.Prefix != now.S3.Prefix},
 		{"tier.dir", now.Backend == "dir" && elsewhere},
 	} {
-		if _, set := l.source[c.key]; set && c.differs {
-			return l.conflictError("refers to a different store than archive.restore_from, "+now.Place()+
-				"; a restored ledger must keep using the store that holds its segments, so remove one of the two settings", c.key)
+		if _, set := l.source[c.key]; !set || !c.differs {
+			continue
 		}
+		if was.Named() && was.Backend != "none" {
+			l.c.Tier, l.c.Archive.RestoreCopies = was, true
+			return nil
+		}
+		return l.conflictError("refers to a different store than archive.restore_from, "+now.Place()+
+			", but does not configure a cold tier; remove the setting, or set tier.backend and the store's whole location", c.key)
 	}
 	return nil
 }

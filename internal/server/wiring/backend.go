@@ -33,6 +33,7 @@ var (
 		httpapi.Replica
 		httpapi.Snapshots
 		httpapi.BackupRecorder
+		httpapi.ChecklistMarker
 		httpapi.StateProver
 		httpapi.StoreInspector
 		httpapi.StoreTaker

@@ -36,6 +36,8 @@ type Source struct {
 	Erased map[erasure.SubjectID]uint32
 	// Survivor, if set, is the ledger's own key store. It replaces a backup or an archive without keys.
 	Survivor *subject.Copy
+	// UsesSurvivor indicates that the restored node uses that store, so its keys need no copy.
+	UsesSurvivor bool
 }
 
 // Staged is the result of Stage.
@@ -89,6 +91,9 @@ func Stage(ctx context.Context, backup objstore.Store, p *archive.Published, fro
 		keys, err = subject.OpenCopy(ctx, store)
 	}
 	if from.Survivor != nil && from.Place == "" && (err != nil || !keys.HasKeyring() || record.Declined) {
+		if from.UsesSurvivor {
+			return Staged{}, nil
+		}
 		keys, store, err = from.Survivor, from.Survivor.Store(), nil
 		record.Declined, isArchive, mayLack = false, false, false
 	}

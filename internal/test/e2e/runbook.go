@@ -18,7 +18,6 @@ type runbook struct {
 	on    []*Peer
 
 	state    string // heading that the next scribe doctor must report first; empty if healthy
-	Backup   string // replaces /mnt/backup
 	SetClock func() // replaces timedatectl
 }
 
@@ -42,7 +41,7 @@ func (r *runbook) Run() {
 			on = r.on
 		}
 		for _, p := range on {
-			pairs := []string{"/var/lib/scribe", p.Dir, "/mnt/backup", r.Backup}
+			pairs := []string{"/var/lib/scribe", p.Dir}
 			for _, p := range r.c.Nodes {
 				pairs = append(pairs, fmt.Sprintf("10.%d.0.%d:8001", r.net, p.ID), p.Addr, fmt.Sprintf("10.%d.0.%d:9001", r.net, p.ID), p.Raft)
 			}

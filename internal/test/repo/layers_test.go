@@ -25,6 +25,7 @@ var layers = []map[string]string{
 	{
 		"internal/admin/bulk/spool": "",
 		"internal/base/backoff":     "",
+		"internal/base/checklist":   "",
 		"internal/base/integer":     "",
 		"internal/base/hashindex":   "",
 		"internal/base/humanize":    "",
@@ -67,7 +68,7 @@ var layers = []map[string]string{
 		"internal/base/diag":        "access vfs",
 		"internal/base/runbook":     "condition",
 		"internal/base/evidence":    "merkle tlog",
-		"internal/cluster/identity": "bootstrap merkle raft vfs wal",
+		"internal/cluster/identity": "bootstrap checklist merkle raft vfs wal",
 		"internal/storage/system":   "tlog",
 		"internal/storage/memtable": "merkle tlog",
 		"sign":                      "merkle tlog",
@@ -94,7 +95,7 @@ var layers = []map[string]string{
 		"internal/cluster/clock":       "merkle sign wire",
 		"internal/security/subject":    "erasure merkle objstore plaintext vfs watchdog wire",
 		"internal/server/config":       "bootstrap objstore plaintext sign",
-		"ledger/command":               "access erasure index integer manifest merkle sign tlog wire",
+		"ledger/command":               "access checklist erasure index integer manifest merkle sign tlog wire",
 		"tier/archive":                 "manifest merkle objstore sign tlog vfs wire",
 		"tier/objstore/s3store":        "objstore",
 		"witness":                      "cosig merkle metricset sign",
@@ -104,14 +105,14 @@ var layers = []map[string]string{
 		"internal/server/request":      "access command erasure integer jsonfilter listwire tlog",
 		"internal/storage/keybackup":   "archive erasure manifest objstore subject vfs",
 		"internal/storage/objopen":     "config folder objstore reload s3store vfs",
-		"ledger": `access command condition erasure extractfile hashindex index integer keyfilter manifest memtable merkle
+		"ledger": `access checklist command condition erasure extractfile hashindex index integer keyfilter manifest memtable merkle
 			metricset quota segfile sign sstable stateproof system threshold tlog vfs`,
 		"ledger/nodeapi": "client condition identity merkle objstore",
 	},
 	{
 		"internal/cluster/catchup": `ledger manifest merkle metricset nodeapi quota raft vfs
 			wire`,
-		"internal/cluster/datadir":    "archive bootstrap command identity index ledger merkle nodeapi raft sign vfs wal",
+		"internal/cluster/datadir":    "archive bootstrap checklist command identity index ledger merkle nodeapi raft sign vfs wal",
 		"internal/cluster/discovery":  "bootstrap config metricset nodeapi raft transport vfs wire",
 		"internal/cluster/failover":   "access condition humanize identity ledger merkle metricset nodeapi objstore raft vfs",
 		"internal/cluster/membership": "humanize identity nodeapi raft wire",
@@ -129,17 +130,15 @@ var layers = []map[string]string{
 		"internal/cluster/regions":  "humanize membership nodeapi raft transport wire",
 	},
 	{
-		"internal/cluster/node": `access archive bootstrap catchup clock command condition datadir
+		"internal/cluster/node": `access archive bootstrap catchup checklist clock command condition datadir
 			erasure failover identity index keystore ledger membership merkle metricset nodeapi objstore ownership raft regions sign
 			signer stateproof subject tier tlog vfs wal wire writeplan`,
 		"internal/cluster/recovery": `bootstrap command humanize identity ledger manifest merkle nodeapi
 			ownership raft segfile tlog vfs wal`,
 	},
 	{
-		"httpapi": `access admission capability clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter listwire logflow
+		"httpapi": `access admission capability checklist clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter listwire logflow
 			index integer ledger manifest merkle metricset nodeapi objstore percent position quota request runbook sign stateproof subject system threshold tlog trust vfs`,
-		"internal/cluster/lifecycle": `archive config datadir discovery failover identity keybackup node objstore ownership recovery
-			tier vfs wal`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
 			segfile sign sstable stateproof system tlog trust vfs`,
 		"internal/admin/auditfeed": "client merkle sstable tlog",
@@ -156,12 +155,14 @@ var layers = []map[string]string{
 			nodeapi objstore raft sign stateproof subject tier tlog vfs`,
 	},
 	{
-		"internal/admin/backup": `archive client erasure humanize identity keybackup ledger manifest merkle node objstore
+		"internal/admin/backup": `archive checklist client erasure humanize identity keybackup ledger manifest merkle node objstore
 			ownership readonly segfile sign subject system tier tlog vfs`,
 	},
 	{
-		"internal/admin/doctor": `bootstrap certs client condition config diag fsck humanize
+		"internal/admin/doctor": `bootstrap certs checklist client condition config diag fsck humanize
 			identity manifest raft runbook vfs`,
+		"internal/cluster/lifecycle": `archive backup config datadir discovery failover identity keybackup node objstore ownership recovery
+			tier vfs wal`,
 		"internal/server/wiring": `backup capability config datadir diag failover feed httpapi identity ledger membership node
 			objstore regions segfile sign signer stateproof subject tier tlog trust vfs wal`,
 	},
@@ -171,7 +172,7 @@ var layers = []map[string]string{
 	},
 	{
 		"embedded/embeddedtest": "client embedded",
-		"cmd/scribe": `access archive audit auditfeed backoff backup bootstrap bulk certs client
+		"cmd/scribe": `access archive audit auditfeed backoff backup bootstrap bulk certs checklist client
 			config cosig datafile diag doctor erasure evidence failback fsck history httpapi httpserver humanize identity index inspect integer keybackup lake migrate objopen
 			objstore plaintext position readonly reconcile recovery reload segfile sign sstable subject system tlog trust vfs
 			wiring witness xlsx`,

@@ -38,8 +38,8 @@ func wantEntriesPrefix(t testing.TB, was, is []e2e.Entry) {
 	}
 }
 
-// TestRecoverAlone loses two of three members and recovers the ledger and its archive by the
-// runbook. When the lost members return, they must be fenced.
+// TestRecoverAlone loses two of three members and recovers the ledger and its archive. When the
+// lost members return, they must be fenced.
 func TestRecoverAlone(t *testing.T) {
 	t.Parallel()
 	c := e2e.FormCluster(t, e2e.ClusterOptions{Env: e2e.SharedDirStore(t)})
@@ -67,7 +67,17 @@ func TestRecoverAlone(t *testing.T) {
 		p.Dir += "-new"
 	}
 	c.Nodes[0].Start()
-	c.Runbook("recover-alone", "A majority is lost", 0, c.Nodes[0]).Run()
+	e2e.AwaitDiagnosis(t, "A majority is lost", "--endpoint", c.Nodes[0].Addr)
+	c.Nodes[0].Kill()
+	c.Recover(c.Nodes[0], "--yes")
+	c.Nodes[0].Start()
+	for _, p := range lost {
+		c.AwaitReady(c.RunningNodes()...)
+		p.Args = []string{"--node-id", fmt.Sprint(p.ID), "--listen", p.Addr, "--raft-listen", p.Raft, "--join", c.Nodes[0].Addr}
+		p.Start()
+	}
+	c.AwaitReady(c.Nodes...)
+	c.AwaitAgreement(c.Nodes...)
 
 	if now := c.Nodes[0].ClusterID(); now == was {
 		t.Error("the cluster has its old id")

@@ -91,17 +91,16 @@ func (d *backupDrill) awaitReady(addrs ...string) {
 	}
 }
 
-// TestBackupPage backs up three nodes with TLS, subjects, an index and evicted segments, rehearses a
-// restore beside them, and recovers from the loss of all disks.
+// TestBackupPage backs up three nodes with TLS, subjects, an index and evicted segments, and rehearses
+// a restore beside them.
 func TestBackupPage(t *testing.T) {
 	t.Parallel()
 	d, members := newBackupDrill(t), []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}
 	d.shell("", "scribe certs ca; cp certs/ca.pem .; scribe key new admin.key; umask 077; head -c 32 /dev/urandom | base64 > master.key")
-	var production []*e2e.Process
 	for i, addr := range members {
 		d.prepare(fmt.Sprint("old", i+1), addr, "payments", "payments", i+1)
-		production = append(production, d.launch(fmt.Sprint("old", i+1),
-			"scribe-node --config scribe.toml --node-id $n --listen 10.0.0.$n:8001 --raft-listen 10.0.0.$n:9001 --admin-key-file admin.key", i+1))
+		d.launch(fmt.Sprint("old", i+1),
+			"scribe-node --config scribe.toml --node-id $n --listen 10.0.0.$n:8001 --raft-listen 10.0.0.$n:9001 --admin-key-file admin.key", i+1)
 	}
 	d.awaitReady(members...)
 	d.shell("", e2e.Commands(t, backupPage, "backup-setup")...)
@@ -116,36 +115,11 @@ func TestBackupPage(t *testing.T) {
 	d.shell("rehearsal", lines[:2]...)
 	rehearsal := d.launch("rehearsal", lines[2], 1)
 	d.awaitReady("10.1.0.1")
-	d.shell("rehearsal", append(lines[3:], "scribe get people/1", "scribe erase person-1 --yes")...)
+	d.shell("rehearsal", append(lines[3:], "scribe get people/1", "test $(scribe index query city --eq Oslo --key restored.key | grep -c orders/) = 20",
+		"scribe erase person-1 --yes")...)
 	if out, err := d.command("rehearsal", nightly...).CombinedOutput(); err == nil || !strings.Contains(string(out), "--take-over") {
 		t.Fatalf("production's job against the rehearsal: %v\n%s", err, out)
 	}
 	rehearsal.Kill()
-
-	d.shell("", "scribe erase person-2 --yes", strings.TrimSuffix(nightly[1], "&&"))
-	lines = e2e.Commands(t, backupPage, "backup-recover")
-	for i, addr := range members {
-		production[i].Kill()
-		d.prepare(fmt.Sprint("new", i+1), addr, "payments", "payments-2", i+1)
-	}
-	if out := d.shell("new1", "sed s/payments-2/payments/ scribe.toml > lost.toml", lines[0]); !strings.Contains(out, "leaving out 1 subject key") {
-		t.Errorf("the restore missed the erasure in the surviving key store:\n%s", out)
-	}
-	for i, addr := range members {
-		d.launch(fmt.Sprint("new", i+1), lines[min(i+1, 2)], i+1)
-		d.awaitReady(addr)
-	}
-	// A job that runs before the replay must not replace the list of erasures. Cron does not set -e.
-	if out, err := d.command("", append([]string{"set +e"}, nightly...)...).CombinedOutput(); err == nil {
-		t.Errorf("the job succeeded before the takeover:\n%s", out)
-	}
-	if out := d.shell("", e2e.Commands(t, backupPage, "backup-resume")...); !strings.Contains(out, "1 removed as erased") || strings.Contains(out, "upgrade") {
-		t.Errorf("%s", out)
-	}
-	people := d.shell("", "scribe range people/ --key verifier.key --json")
-	orders := d.shell("", "scribe index query city --eq Oslo --key verifier.key")
-	if strings.Count(people, `"erased":true`) != 1 || strings.Count(people, "Oslo") != 19 || strings.Count(orders, "orders/") != 20 {
-		t.Errorf("the restored ledger has:\n%s%s", people, orders)
-	}
 	d.shell("", nightly...)
 }

@@ -53,17 +53,3 @@ func TestRunbookStoreUnavailable(t *testing.T) {
 		t.Errorf("exit %d, %s%s", code, out, stderr)
 	}
 }
-
-func TestRunbookRestoreElsewhere(t *testing.T) {
-	old, c := e2e.Start(t, e2e.Options{Env: e2e.SmallFiles()}), e2e.NewCluster(t, e2e.ClusterOptions{Env: e2e.SmallFiles()})
-	old.Put("k", "v")
-	r := c.Runbook("restore-elsewhere", "A restore elsewhere", 1, c.Nodes[0])
-	r.Backup = filepath.Join(t.TempDir(), "backup")
-	if out, err := old.Shell(".bin/scribe backup " + r.Backup); err != nil {
-		t.Fatal(err, out)
-	}
-	old.Kill()
-	r.Run()
-	c.Nodes[2].Get("/v1/kv/k").WantStatus(200).WantBody("v")
-	c.Nodes[2].Put("after", "x")
-}

@@ -54,7 +54,7 @@ var stateRoutes = []struct {
 		POST /v1/admin/subjects/describe, POST /v1/admin/subjects/erase, POST /v1/admin/subjects/hold,
 		POST /v1/admin/subjects/release, POST /v1/admin/subjects/replay, POST /v1/admin/keystore/restore,
 		POST /v1/admin/keystore/rotate, POST /v1/admin/keystore/sweep, POST /v1/admin/keystore/loss, POST /v1/admin/stores/take,
-		GET /v1/admin/stores`},
+		GET /v1/admin/stores, POST /v1/admin/checklist`},
 	{monitoring, "maintainer operator admin", `GET /metrics, GET /metrics/prometheus, GET /cluster/status, GET /cluster/members,
 		GET /cluster/leader, GET /cluster/diagnosis, GET /cluster/relay/{target}, GET /v1/admin/tier, GET /v1/admin/debug/{part}`},
 	{regionRecovery, "admin", "POST /cluster/failover, GET /v1/admin/failback, POST /v1/admin/failback"},

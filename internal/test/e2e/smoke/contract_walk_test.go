@@ -58,6 +58,7 @@ func TestContract(t *testing.T) {
 			c.walkKeyStore(erasedID)
 			c.walkPendingErasure(keyStore)
 			c.walkOperations(at.ID)
+			c.walkChecklist(t, at.Process)
 			c.walkRotation(members.Nodes)
 			c.walkFailback()
 			c.walkAccess()
@@ -287,6 +288,18 @@ func (c *contract) walkPendingErasure(keyStore string) {
 	})
 	c.send(202, `POST /v1/admin/subjects/erase {"subject":"cyd"}`)
 	c.send(202, `POST /v1/admin/subjects/replay {"subject_id":"`+id+`","erased_through":1,"hold":false}`)
+}
+
+// walkChecklist restores a backup of s, because only a restored ledger has a checklist.
+func (c *contract) walkChecklist(t *testing.T, s *e2e.Process) {
+	c.send(409, "POST /v1/admin/checklist?mark=original-lost")
+	backup := t.TempDir()
+	s.CLI(0, "backup", backup, "--no-subject-keys")
+	restored := newContract(t, e2e.Start(t, e2e.Options{Args: []string{"--restore-from", backup}}))
+	restored.seen = c.seen
+	restored.send(400, "POST /v1/admin/checklist?mark=archive")
+	restored.send(200, "POST /v1/admin/checklist?mark=original-lost")
+	restored.send(200, "GET /cluster/status")
 }
 
 func (c *contract) walkOperations(self uint64) {

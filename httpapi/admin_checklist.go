@@ -1,0 +1,42 @@
+package httpapi
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/base/checklist"
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+)
+
+// markChecklist serves POST /v1/admin/checklist.
+func (h adminHandler) markChecklist(c *call) error {
+	q, err := c.req.parseQuery()
+	if err != nil {
+		return err
+	}
+	mark, _, err := q.get("mark")
+	if err != nil {
+		return err
+	}
+	marks := append(checklist.StepMarks(), checklist.OriginalLost)
+	if !slices.Contains(marks, mark) {
+		return badRequest("mark must be one of " + strings.Join(marks, ", "))
+	}
+	if err := c.read.awaitConsistency(&query{}); err != nil {
+		return err
+	}
+	node, ok := h.backend.(ChecklistMarker)
+	if !ok {
+		return &nodeapi.Unavailable{Reason: nodeapi.ReadOnly,
+			Detail: "this server reads from an archive and keeps no steps; ask a member of the cluster"}
+	}
+	if err := c.requireLevel(h.backend, command.LevelChecklist, "recording the steps after a restore or a recovery"); err != nil {
+		return err
+	}
+	if err := node.MarkChecklist(c.req.deadlineContext(), mark); err != nil {
+		return err
+	}
+	return c.resp.encodeJSON(http.StatusOK, c.backend.Status().Checklist)
+}

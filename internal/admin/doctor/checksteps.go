@@ -1,0 +1,100 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/checklist"
+	"github.com/scribe-ledger/scribe/internal/base/runbook"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+)
+
+// totalLossPage has the procedure for the loss of all disks.
+const totalLossPage = "docs/operations/disaster.md#all-disks-are-lost"
+
+// checkSteps reports the steps that remain after a restore or a recovery. They are notices until the
+// operator has declared the original lost: a rehearsal never finishes them, and scripts that rehearse
+// or restore rely on the exit status 0.
+func (d *diagnosis) checkSteps() {
+	n := d.checklistNode()
+	if n == nil || d.leader == 0 {
+		return // no step can be taken without a leader
+	}
+	list := n.Status.Checklist
+	urgency := Notice
+	if list.OriginalLost {
+		urgency = Warning
+	}
+	evidence := fmt.Sprintf("%s: the cluster was started after a %s at %s", n.name(), list.Cause, list.Time.Format(time.RFC3339))
+	hasOwnerFinding := d.hasFinding(Notice, runbook.OtherOwner)
+	steps := checklist.Steps()
+	for _, name := range list.Remaining {
+		at := slices.IndexFunc(steps, func(s checklist.Step) bool { return s.Name == name })
+		switch {
+		case at < 0:
+			d.addFinding(urgency, runbook.StepsRemain, fmt.Sprintf("the step %.40q remains, which this version of scribe does not know", name),
+				evidence, Step{"Run again with the nodes' version of scribe", "scribe doctor" + d.bestEndpoint()})
+		case steps[at].IsStore && hasOwnerFinding:
+			// That finding also knows whether a takeover would lose entries.
+		default:
+			d.addFinding(urgency, runbook.StepsRemain, steps[at].Problem, evidence, d.adviceForStep(steps[at], list)...)
+		}
+	}
+}
+
+// checklistNode returns the node whose checklist counts, or nil if none has one. Below feature level
+// 8, only the nodes that were restored or recovered have it.
+func (d *diagnosis) checklistNode() *Node {
+	for _, n := range slices.Concat([]*Node{d.best}, d.nodes) {
+		if n != nil && n.cluster() != "" && n.Status.Checklist != nil {
+			return n
+		}
+	}
+	return nil
+}
+
+// mayOfferTakeover reports whether the cluster is known not to be a rehearsal of a restore or a recovery.
+func (d *diagnosis) mayOfferTakeover() bool {
+	n := d.checklistNode()
+	return n == nil || n.Status.Checklist.OriginalLost
+}
+
+func (d *diagnosis) adviceForStep(step checklist.Step, list *client.Checklist) []Step {
+	if step.TakesOver && !list.OriginalLost {
+		return slices.Concat(d.declareLostSteps(), d.acknowledgeSteps(step))
+	}
+	command := step.Command
+	isOwnStore := slices.ContainsFunc(d.best.Status.Stores, func(s client.StoreOwner) bool { return s.Store == list.Backup })
+	if list.Backup != "" && !isOwnStore {
+		command = strings.ReplaceAll(command, checklist.BackupPlaceholder, shellQuote(list.Backup))
+	}
+	return slices.Concat([]Step{{step.Do, command + d.bestEndpoint()}}, d.acknowledgeSteps(step))
+}
+
+// declareLostSteps returns the steps that must precede the offer of a takeover.
+func (d *diagnosis) declareLostSteps() []Step {
+	return d.markSteps("Only if the original cluster will never run again, declare it lost, and run scribe doctor again. "+
+		"A rehearsal must not do this, because the next steps would damage production", "scribe disaster declare-lost")
+}
+
+func (d *diagnosis) acknowledgeSteps(step checklist.Step) []Step {
+	if step.Mark == "" {
+		return nil
+	}
+	return d.markSteps(step.MarkWhen, "scribe disaster done "+step.Mark)
+}
+
+// markSteps returns a command that makes a mark, after the upgrade that the mark needs.
+func (d *diagnosis) markSteps(do, command string) (steps []Step) {
+	if d.best.Status.Level < identity.LevelDisasters {
+		steps = append(steps, Step{"The ledger can record the next step only once its upgrade is confirmed, which prevents a downgrade",
+			"scribe upgrade confirm" + d.bestEndpoint()})
+	}
+	return append(steps, Step{do, command + d.bestEndpoint()})
+}
+
+// bestEndpoint returns the flag that directs a command to the node with the authoritative view.
+func (d *diagnosis) bestEndpoint() string { return " --endpoint " + shellQuote(d.best.URL) }

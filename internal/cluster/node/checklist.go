@@ -1,0 +1,141 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/base/checklist"
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/sign"
+)
+
+// checklistTicks is the number of heartbeats between two attempts to put a new checklist into the log.
+const checklistTicks = 5
+
+// MarkChecklist stores an operator's mark on a quorum. The cluster must be at feature level 8. It
+// returns a *nodeapi.ChangeError if the ledger has no checklist, and otherwise the errors of a write.
+func (n *Node) MarkChecklist(ctx context.Context, mark string) error {
+	list, isRecorded := n.currentChecklist()
+	if list == nil {
+		return &nodeapi.ChangeError{Problem: nodeapi.Conflict,
+			Reason: "this cluster does not come from a restore or a recovery, so it has no steps to finish; check the endpoint"}
+	}
+	change := checklist.Change{List: *list, Begins: !isRecorded}
+	change.List.Marks = []string{mark}
+	if err := n.submitChecklist(ctx, change); err != nil {
+		return err
+	}
+	// A follower learns the outcome from the leader, possibly before it has applied the command.
+	if err := n.Barrier(ctx); err != nil {
+		return err
+	}
+	if !n.ledger.Checklist().HasMark(mark) {
+		return &nodeapi.ChangeError{Problem: nodeapi.Conflict,
+			Reason: "the steps of a later restore or recovery have replaced the list; run scribe doctor again"}
+	}
+	return nil
+}
+
+func (n *Node) submitChecklist(ctx context.Context, change checklist.Change) error {
+	data, err := command.EncodeChecklist(change)
+	if err != nil {
+		return err
+	}
+	_, err = n.submitter.submit(ctx, newProposal(data))
+	return err
+}
+
+// recordChecklist puts the checklist of this node's restore or recovery into the log, so that the
+// list no longer depends on this node. It returns when the log has the list, or the node ends.
+func (n *Node) recordChecklist(ctx context.Context) {
+	for running := true; running; running = n.lifecycle.sleep(checklistTicks * n.opts.Heartbeat) {
+		if n.pendingDisaster().Cluster == "" {
+			return
+		}
+		// The cluster's first signing key decides whether clients need a new verifier key.
+		signing := n.ledger.Signing()
+		hasOwnKey := signing != nil && !signing.Inherited(n.ClusterID())
+		if !hasOwnKey || n.FeatureLevel() < command.LevelChecklist {
+			continue
+		}
+		list, isRecorded := n.currentChecklist()
+		if err := n.submitChecklist(ctx, checklist.Change{List: *list, Begins: !isRecorded}); err != nil {
+			n.opts.Logger.Debug("cannot record the steps after the restore or recovery; will retry", "error", err)
+		}
+	}
+}
+
+// pendingDisaster returns the event that this node has noted and the log lacks, or the zero Event.
+func (n *Node) pendingDisaster() checklist.Event {
+	event := n.identity.Disaster()
+	if list := n.ledger.Checklist(); list != nil && list.Cluster == event.Cluster {
+		return checklist.Event{}
+	}
+	return event
+}
+
+// currentChecklist returns the checklist of the latest restore or recovery, or nil. Until the log has
+// that list, the ledger may still hold the list of an earlier event, which no longer counts.
+func (n *Node) currentChecklist() (list *checklist.List, isRecorded bool) {
+	if event := n.pendingDisaster(); event.Cluster != "" {
+		return checklist.Begin(event, n.checklistFacts(event)), false
+	}
+	return n.ledger.Checklist(), true
+}
+
+// predatesDisaster reports whether a time precedes the latest restore or recovery.
+func (n *Node) predatesDisaster(micros int64) bool {
+	if event := n.pendingDisaster(); event.Cluster != "" {
+		return micros < event.Micros
+	}
+	list := n.ledger.Checklist()
+	return list != nil && micros < list.Micros
+}
+
+// checklistStatus returns the steps that remain, or nil without a checklist.
+func (n *Node) checklistStatus() *nodeapi.Checklist {
+	list, _ := n.currentChecklist()
+	if list == nil {
+		return nil
+	}
+	return &nodeapi.Checklist{Cause: list.Cause, Time: list.Time(), Backup: list.Backup,
+		OriginalLost: list.HasMark(checklist.OriginalLost), Remaining: list.Remaining(n.checklistFacts(list.Event))}
+}
+
+func (n *Node) checklistFacts(event checklist.Event) checklist.Facts {
+	stores := n.owners.status()
+	lacks := func(kind ownership.Kind) bool {
+		return slices.ContainsFunc(stores, func(s nodeapi.StoreOwner) bool {
+			// A store that this cluster owns and cannot reach is an outage, and no step.
+			hasOtherOwner := !s.Owned && s.Cluster != "" && s.Cluster != n.ClusterID()
+			return s.Kind == string(kind) && (s.IsReader || hasOtherOwner)
+		})
+	}
+	lastBackup, _ := n.lastBackup()
+	return checklist.Facts{
+		LacksArchive:  lacks(ownership.Archive),
+		LacksKeyStore: lacks(ownership.Keys),
+		HasSubjects:   n.ledger.Erasure().Revision > 0,
+		HasBackup:     !lastBackup.IsZero(),
+		HasTrustedKey: hasTrustedKey(n.ledger.Signing(), event.Cluster),
+	}
+}
+
+// hasTrustedKey reports whether clients accept the first signing key of cluster without an operator.
+func hasTrustedKey(signing *sign.State, cluster string) bool {
+	if signing == nil {
+		return false
+	}
+	change, _, err := sign.ParseChange(signing.Restored)
+	if err != nil || change.Cluster != cluster {
+		return false
+	}
+	hasKeptOrigin := change.Former.Origin == ""
+	// The state no longer has the former keys, but a member of this cluster wrote the note, so the
+	// name in a signature line suffices.
+	isEndorsed := strings.Contains(signing.Restored, "\n— "+change.Former.Origin+" ")
+	return hasKeptOrigin || isEndorsed
+}
