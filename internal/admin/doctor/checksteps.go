@@ -34,6 +34,8 @@ func (d *diagnosis) checkSteps() {
 	for _, name := range list.Remaining {
 		at := slices.IndexFunc(steps, func(s checklist.Step) bool { return s.Name == name })
 		switch {
+		case d.isSeenDone(list, name):
+			// The other members learn of a backup or a takeover only after some seconds.
 		case at < 0:
 			d.addFinding(urgency, runbook.StepsRemain, fmt.Sprintf("the step %.40q remains, which this version of scribe does not know", name),
 				evidence, Step{"Run again with the nodes' version of scribe", "scribe doctor" + d.bestEndpoint()})
@@ -43,6 +45,14 @@ func (d *diagnosis) checkSteps() {
 			d.addFinding(urgency, runbook.StepsRemain, steps[at].Problem, evidence, d.adviceForStep(steps[at], list)...)
 		}
 	}
+}
+
+// isSeenDone reports whether any node knows that a step of list is done.
+func (d *diagnosis) isSeenDone(list *client.Checklist, step string) bool {
+	return slices.ContainsFunc(d.nodes, func(n *Node) bool {
+		hasSameList := n.Status != nil && n.Status.Checklist != nil && n.Status.Checklist.Time.Equal(list.Time)
+		return hasSameList && !slices.Contains(n.Status.Checklist.Remaining, step)
+	})
 }
 
 // checklistNode returns the node whose checklist counts, or nil if none has one. Below feature level

@@ -51,3 +51,16 @@ func TestAdviceAfterRestore(t *testing.T) {
 		}
 	}
 }
+
+func TestBackupThroughFollowerEndsTheStep(t *testing.T) {
+	var facts Facts
+	for i, remaining := range [][]string{{"backup"}, {}} {
+		id := uint64(i + 1)
+		list := &client.Checklist{OriginalLost: true, Remaining: remaining}
+		facts.Nodes = append(facts.Nodes, Node{Health: &Health{Health: client.Health{Status: "ok", NodeID: id, Leader: 1}},
+			Status: &client.Status{NodeID: id, ClusterID: "c", Leader: 1, Checklist: list}})
+	}
+	if report := Diagnose(facts); report.Status != OK {
+		t.Error(report)
+	}
+}

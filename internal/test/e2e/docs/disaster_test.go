@@ -53,7 +53,7 @@ func (d *disasterDrill) finish(steps string) {
 	for _, name := range []string{"disaster-erasures", "disaster-backup", "disaster-key"} {
 		d.add(d.block(name)...)
 	}
-	d.add("await "+d.block("disaster-check")[0], "has_steps none", d.nightlyJob())
+	d.add("await "+d.block("disaster-check")[0], "await has_steps none", d.nightlyJob())
 }
 
 // nightlyJob returns the backup page's job, which must end the script if it fails.

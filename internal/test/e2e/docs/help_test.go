@@ -99,6 +99,10 @@ func prepare(s *e2e.Sample, command string) {
 	case "recover":
 		s.Stop()
 		s.MustRun("mkdir -p /var/lib; mv scribe-data /var/lib/scribe")
+	case "disaster declare-lost", "disaster done":
+		s.MustRun("scribe backup backup")
+		s.Process = e2e.Start(s.T, e2e.Options{Args: []string{"--restore-from", s.Work + "/backup"}})
+		s.Env = append(s.Env, "SCRIBE_ENDPOINT="+s.URL(""))
 	case "tier copy":
 		s.MustRun("scribe seal; scribe tier; mkdir -p /mnt/archive")
 	case "region failover":
