@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"github.com/scribe-ledger/scribe/internal/base/checklist"
 	"github.com/scribe-ledger/scribe/internal/base/diag"
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
@@ -23,6 +24,10 @@ type (
 	AccessSpan       = access.Span
 	AccessTable      = access.Table
 	AccessTenant     = access.Tenant
+	ChecklistChange  = checklist.Change
+	ChecklistEvent   = checklist.Event
+	ChecklistFacts   = checklist.Facts
+	ChecklistState   = checklist.List
 	ClockReport      = clock.Report
 	ClockTrouble     = clock.Fault
 	DebugRecorder    = diag.Recorder
