@@ -10,6 +10,8 @@
 //   - A file is replaced atomically. A writer must hold its lock, and must have checked that the
 //     new checkpoint extends the stored one. That check needs a proof from the ledger, so it is the
 //     caller's job.
+//   - A running verifier gives up its pin for an earlier one only if the file records that the user
+//     has accepted the loss; see JudgeStoredPin.
 //
 // Keys and State are immutable values. The package starts no goroutines.
 package trust

@@ -142,6 +142,11 @@ func (k Keys) ValidFor(origin string, now time.Time) []string {
 	return k.Valid(now)
 }
 
+// Covers reports whether a key is for origin, or for one that continues it.
+func (k Keys) Covers(origin string) bool {
+	return slices.ContainsFunc(k.Current, func(key sign.Public) bool { return sign.Descends(origin, key.Origin()) })
+}
+
 // Permanent returns the keys that have no expiry.
 func (k Keys) Permanent() []string {
 	return sign.VerifiersOf(slices.DeleteFunc(slices.Clone(k.Current), func(p sign.Public) bool { return p.Until != 0 }))

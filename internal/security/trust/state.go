@@ -22,6 +22,9 @@ type State struct {
 	// Audit is the auditor's progress, which other writers preserve. It is nil before the first
 	// audit.
 	Audit json.RawMessage
+	// Accepted has the origins up to which the user has accepted the loss of entries, sorted. Only an
+	// origin with a change in Keys is stored.
+	Accepted []string
 }
 
 const (
@@ -52,7 +55,8 @@ type keyText struct {
 
 // Encode returns the state in the current format. The state must have a pin.
 func (s State) Encode() []byte {
-	t := stateText{Format: format, Checkpoint: s.Pin.Note, Given: s.Keys.Given, Changes: s.Keys.Changes, Audit: s.Audit}
+	t := stateText{Format: format, Checkpoint: s.Pin.Note, Given: s.Keys.Given, Audit: s.Audit}
+	t.Changes = markAccepted(s.Keys.Changes, s.Accepted)
 	for _, k := range s.Keys.Current {
 		key := keyText{Key: k.Verifier}
 		if k.Until != 0 {
@@ -155,7 +159,7 @@ func (t *stateText) toState() (State, error) {
 	if err != nil {
 		return State{}, err
 	}
-	s := State{Keys: Keys{Given: t.Given, Changes: t.Changes}, Pin: sign.Signed{Checkpoint: c, Note: t.Checkpoint}, Audit: t.Audit}
+	s := State{Keys: Keys{Given: t.Given}, Pin: sign.Signed{Checkpoint: c, Note: t.Checkpoint}, Audit: t.Audit}
 	for _, k := range t.Keys {
 		key := sign.Public{Verifier: k.Key}
 		if k.Until != "" {
@@ -175,10 +179,15 @@ func (t *stateText) toState() (State, error) {
 	case len(t.Changes) > MaxChanges:
 		return State{}, fmt.Errorf("%d key changes, want at most %d", len(t.Changes), MaxChanges)
 	}
-	for _, text := range t.Changes {
+	for _, stored := range t.Changes {
+		text := unmark(stored)
 		change, _, err := sign.ParseChange(text)
 		if err != nil {
 			return State{}, err
+		}
+		s.Keys.Changes = append(s.Keys.Changes, text)
+		if text != stored {
+			s.Accepted = JoinOrigins(s.Accepted, []string{change.Origin})
 		}
 		if at, ok := change.End(); ok {
 			s.Keys.setEnd(End{Checkpoint: at, Next: change.Origin, Statement: text})
