@@ -92,6 +92,10 @@ type Options struct {
 	// operator. If set, every read fetches a proof, and fails unless the proof is valid and one of
 	// these keys signed its checkpoint. By default, reads are not verified.
 	Verifiers []string
+	// VerifierFiles names files with further Verifiers, as printed by scribe checkpoint
+	// --verifier-key. The client rereads them, and StateFile, when it meets an untrusted checkpoint.
+	// It keeps the previous keys while a file is missing or invalid, and never returns to a retired key.
+	VerifierFiles []string
 	// StateFile names a file that keeps the pin, the verifier keys and their expiry between runs.
 	// It is created if needed, and updated durably before a call returns a result under a new
 	// checkpoint. Processes can share it, also with scribe's --state. If Verifiers is empty, the
@@ -184,7 +188,7 @@ func New(endpoints []string, opts Options) (*Client, error) {
 		s.isTentative, s.gathers, s.isSerial = writeResult.isRejection, s != &c.sharing.writes, s == &c.sharing.proven
 	}
 	c.opts.NoSharing = opts.NoSharing || hasCallHeader(opts.Header)
-	c.needsSignature = c.verifiesReads
+	c.needsSignature, c.guard = c.verifiesReads, &c.checkpoints
 	for _, e := range endpoints {
 		base, err := parseEndpoint(e)
 		if err != nil {
@@ -203,10 +207,13 @@ func New(endpoints []string, opts Options) (*Client, error) {
 	return c, nil
 }
 
-// initTrust applies Options.Verifiers and Options.StateFile.
+// initTrust applies Options.Verifiers, Options.VerifierFiles and Options.StateFile.
 func (c *Client) initTrust() (err error) {
 	if len(c.opts.Verifiers) > 0 {
 		err = c.SetVerifiers(c.opts.Verifiers...)
+	}
+	if err == nil && len(c.opts.VerifierFiles) > 0 {
+		err = c.AddVerifierFiles(c.opts.VerifierFiles...)
 	}
 	if err == nil && c.opts.StateFile != "" {
 		err = c.SetStateFile(c.opts.StateFile)

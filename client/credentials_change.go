@@ -31,10 +31,10 @@ func (d *dispatcher) excuseIfReplaced(began credential, err error) error {
 }
 
 // provenList is like listOf for a verified list.
-func (d *dispatcher) provenList(walk func(yield func(*Entry) bool) error) iter.Seq2[*Entry, error] {
+func (c *Client) provenList(walk func(yield func(*Entry) bool) error) iter.Seq2[*Entry, error] {
 	return listOf(func(yield func(*Entry) bool) error {
-		began := d.currentCredential()
-		err := walk(yield)
-		return d.excuseIfReplaced(began, err)
+		began := c.currentCredential()
+		err := c.history.walkOneHistory(walk, yield)
+		return c.excuseIfReplaced(began, err)
 	})
 }

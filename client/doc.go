@@ -187,6 +187,10 @@
 // that size, the client returns a [LostTailError]. It does the same after a restore that lacks pinned
 // entries. [Client.AcceptLoss] continues without them.
 //
+// A client that rejects a checkpoint rereads Options.VerifierFiles and Options.StateFile, and so
+// continues once the operator has replaced the key and accepted the loss there. Until an endpoint
+// presents a trusted checkpoint, proven writes fail with [ErrNoTrustedEndpoint].
+//
 // # Concurrency
 //
 // A Client is safe for concurrent use. It starts no goroutine that outlives a call, apart from

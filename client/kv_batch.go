@@ -230,6 +230,7 @@ func (w *writeCall) sendBatch(ctx context.Context, ops []BatchOp, mode proofMode
 	r := call{method: http.MethodPost, target: batchPath, body: body, limit: maxProofPageBytes, key: w.key, hasGeneratedKeys: w.isGenerated,
 		proofs: mode, header: w.c.addCommitHeader(map[string]string{"Content-Type": "application/json", inheritHeader: "1"})}
 	r.position = w.position
+	r.isProven = mode > proveEncrypted || slices.ContainsFunc(ops, func(op BatchOp) bool { return op.Subject != "" })
 	if w.isTransaction {
 		r.header["X-Scribe-Rerun"] = "1" // A list drops it, but a transaction that has read is not listed.
 	}

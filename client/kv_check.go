@@ -100,7 +100,11 @@ func (wc *writeChecker) proveRangeChecks(ctx context.Context, ops []requestedOp,
 
 // confirmChecks verifies the response to a batch that has only checks.
 func (wc *writeChecker) confirmChecks(ctx context.Context, w pendingWrite, ops []requestedOp, out *BatchReceipt, prove bool) error {
-	if out.FirstSeq < w.known {
+	if out.FirstSeq < wc.own.sizeBefore(w) {
+		// The checkpoint may lead to an accepted loss. Otherwise the response is rejected anyway.
+		_, _ = wc.checkpoints.fetchPublished(ctx, wc.via)
+	}
+	if out.FirstSeq < wc.own.sizeBefore(w) {
 		return invalidProof("record", "the checks were evaluated at %d entries, but the ledger had %d", out.FirstSeq, w.known)
 	}
 	if !prove {

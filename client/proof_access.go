@@ -23,6 +23,7 @@ import (
 // A provenAccess is what the ledger has proven about the access key of one credential.
 type provenAccess struct {
 	credential        credential
+	resets            uint64           // of the history; a loss can include the entry that defines the access key
 	prefixes          stateproof.Scope // in any order; nil for all keys
 	hasNeighborProofs bool
 }
@@ -44,7 +45,8 @@ type accessProver struct {
 func (ap *accessProver) prove(ctx context.Context, via sender) (*provenAccess, error) {
 	for ap.checkpoints.verifiesReads() {
 		current := via.d.currentCredential()
-		if known := ap.known.Load(); known != nil && known.credential == current {
+		known := ap.known.Load()
+		if known != nil && known.credential == current && known.resets == ap.checkpoints.history.resets.Load() {
 			return known, nil
 		}
 		// A concurrent call may be proving another credential, so the loop checks the result.
@@ -64,7 +66,7 @@ func (ap *accessProver) learn(ctx context.Context, via sender, current credentia
 	if err != nil {
 		return proofRequestError("proving the access key", err)
 	}
-	proven := &provenAccess{credential: current}
+	proven := &provenAccess{credential: current, resets: ap.checkpoints.history.resets.Load()}
 	if key != nil && len(key.Prefixes) > 0 {
 		proven.prefixes = key.Prefixes
 		proven.hasNeighborProofs = key.NeighborProofs

@@ -85,7 +85,12 @@ func (p *proofPlan) run(ctx context.Context, attempt func(proofChoice) error) er
 		if err != nil {
 			return err
 		}
+		resets := p.chooser.keys.history.resets.Load()
 		err = attempt(choice)
+		hasAcceptedLoss := resets != p.chooser.keys.history.resets.Load()
+		if err != nil && hasAcceptedLoss && p.request.read == readKey {
+			continue // The attempt was held to the lost history. For lists, see walkOneHistory.
+		}
 		declined, isDeclined := errors.AsType[*declinedError](err)
 		if !isDeclined {
 			return err

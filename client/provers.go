@@ -34,7 +34,9 @@ type provers struct {
 func (c *Client) connectProvers() {
 	limit := ageLimit{maxAge: c.opts.MaxAge, now: c.opts.Now}
 
-	c.checkpoints = checkpointAcceptor{trustedKeys: &c.trustedKeys, shared: &c.shared, isArchive: c.opts.Archive}
+	c.checkpoints = checkpointAcceptor{
+		trustedKeys: &c.trustedKeys, endpoints: &c.dispatcher, shared: &c.shared, isArchive: c.opts.Archive,
+	}
 	c.checkpoints.times.seen.Store(c.opts.RequireSignedTime)
 	c.own = ownWrites{history: &c.history, verifiers: c.validVerifiers, hasKey: c.opts.Key != ""}
 	c.records = recordReader{history: &c.history, shared: &c.shared, age: limit}

@@ -126,6 +126,14 @@ func (f *feedChecker) rewind(seq uint64) {
 	}
 }
 
+// forget drops what is proven about the entries ahead, which another cluster may have lost. f may be nil.
+func (f *feedChecker) forget() {
+	if f != nil {
+		f.under = tlog.Checkpoint{}
+		f.rewind(f.next)
+	}
+}
+
 func (f *feedChecker) selects(r *tlog.Record) bool {
 	if system.IsRecord(r) && !f.rows {
 		return false

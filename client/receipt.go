@@ -121,7 +121,7 @@ func (wc *writeChecker) checkNew(
 			return false, invalidProof("record", "entry %d cannot succeed version %d", first, condition.seq)
 		}
 	}
-	if first < w.known && w.mayRepeat && !wc.own.hasReceipt(first) {
+	if first < wc.own.sizeBefore(w) && w.mayRepeat && !wc.own.hasReceipt(first) {
 		if err := wc.proveRepeated(ctx, &withoutChecks(ops)[0].record, first); err != nil {
 			return false, err
 		}
@@ -134,6 +134,9 @@ func (wc *writeChecker) checkNew(
 	pinned := wc.checkpoints.history.pinned().Size
 	if _, fetchErr := wc.checkpoints.fetchPublished(ctx, wc.via); fetchErr != nil && !IsCode(fetchErr, CodeNoRoute) {
 		return false, fmt.Errorf("checking the receipt of entry %d: %w", first, fetchErr)
+	}
+	if wc.own.hasLostHistoryOf(w) {
+		return wc.own.claimSeq(w, first)
 	}
 	if first < pinned || wc.own.receiptSize() > 0 {
 		return repeated, err
@@ -179,6 +182,7 @@ func (wc *writeChecker) writeOne(
 		r.upload.hashes = true
 	}
 	r.proofs = wc.modeFor(ctx, ops, prove && ops[0].dependsOnKey()) // The portable proof shows the entry.
+	r.isProven = prove || request.Subject != ""
 	var proofs *writeProofs
 	if err := wc.sendChecked(ctx, w, ops, r.upload == nil || r.upload.section != nil, func() error {
 		sent := attempts.send(ctx, *r, request.Key, true)

@@ -198,6 +198,7 @@ func (d *dispatcher) appendWrite(list *call, w *sharedWrite) bool {
 		}
 	}
 	list.body, list.proofs = listwire.AppendWrite(list.body, &item), max(list.proofs, r.proofs)
+	list.isProven = list.isProven || r.isProven
 	if r.wantsPortable {
 		list.wantsPortable, list.proofs = true, max(list.proofs, proveEntries) // The answer has the consistency proof.
 	}

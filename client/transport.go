@@ -29,6 +29,10 @@ type dispatcher struct {
 	// needsSignature, if set, reports whether a proof with an unsigned checkpoint would be
 	// rejected.
 	needsSignature func() bool
+
+	guard guard
+	// isCleared has an element for each endpoint. It is nil until the endpoints become suspects.
+	isCleared atomic.Pointer[[]atomic.Bool]
 }
 
 // A call is one API request, independent of the endpoint that it is sent to.
@@ -44,6 +48,8 @@ type call struct {
 	unread bool   // the caller reads the body of a 2xx response
 	probe  bool   // sent without the access key; any cluster may respond
 	once   bool   // only one attempt is made
+	// isProven indicates a write that fails unless the client accepts the ledger's checkpoint.
+	isProven bool
 	// readsValue indicates that the response can be "erased".
 	readsValue bool
 	isQuery    bool // the response can be "index not found", whatever the target
@@ -100,11 +106,12 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 	var limited time.Duration       // total wait imposed by rate limits
 	var hanging []string            // endpoints that this call has abandoned; never all of them
 	isDeclined, repeats := false, 0 // a node could not sign in this round; the rounds repeated for that
+	var untrusted map[uint32]error  // the endpoints whose checkpoints were rejected
 	var err, serverErr error
 	for attempt := uint32(0); attempt < rounds*n || (isDeclined && repeats < maxDeclinedRounds); attempt++ {
 		if attempt > 0 && attempt%n == 0 {
-			if failedHandshakes == n {
-				break // Waiting does not fix a certificate.
+			if failedHandshakes == n || len(untrusted) == int(n) {
+				break // Waiting does not fix a certificate, or an untrusted checkpoint.
 			}
 			if r.lastsLong != "" && IsCode(err, r.lastsLong) {
 				break
@@ -136,6 +143,19 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 			err = cmp.Or(err, outdated)
 			continue
 		}
+		checkErr := d.clearSuspect(ctx, at, r)
+		if isDistrust(checkErr) {
+			if untrusted == nil {
+				untrusted = make(map[uint32]error)
+			}
+			untrusted[at] = checkErr
+		}
+		if checkErr != nil {
+			// The cause is not wrapped, because it is not the response to the write.
+			err = fmt.Errorf("client: the write was not sent to %s: checking its checkpoint: %s", d.endpoints[at], checkErr.Error())
+			continue
+		}
+		delete(untrusted, at)
 		endpoint := d.endpoints[at]
 		spare := d.spareEndpoints(endpoint, hanging)
 		if slices.Contains(hanging, endpoint) {
@@ -166,10 +186,12 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 		maybeApplied = maybeApplied || applied
 		if (again && (!repeatable || r.once)) || ctx.Err() == context.DeadlineExceeded || isSilent {
 			d.preferred.Store((at + 1) % n) // The caller's own retry starts elsewhere.
+			untrusted = nil
 			break
 		}
 		if !again {
 			d.preferred.Store(at) // The endpoint responded, or the caller cancelled.
+			untrusted = nil
 			break
 		}
 		switch {
@@ -186,6 +208,9 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 		case isDial(err) && serverErr != nil:
 			err = serverErr // A node's response is more informative than a dial error.
 		}
+	}
+	if len(untrusted) > 0 {
+		err = d.noTrustedEndpoint(untrusted)
 	}
 	if maybeApplied {
 		err = r.outcomeUnknown(err)

@@ -25,6 +25,8 @@ type routing struct {
 	on    atomic.Bool // a response has shown that the ledger has regions
 	ahead atomic.Bool // the next call surveys the endpoints even if on is false
 
+	restores atomic.Uint64 // counts the calls of forgetGenerations
+
 	mu    sync.Mutex
 	table *route.Table
 }
@@ -100,15 +102,37 @@ func (d *dispatcher) nextRound(ctx context.Context, r *call, was round) round {
 }
 
 // checkGeneration rejects an endpoint that may belong to a cluster replaced by a failover.
-func (d *dispatcher) checkGeneration(at uint32) (err error) {
-	if d.routing.on.Load() {
-		d.routing.withTable(func(t *route.Table, _ time.Time) {
-			if t.IsOutdated(int(at)) {
-				err = fmt.Errorf("client: %s: %w", d.endpoints[at], ErrOutdated)
-			}
-		})
+func (d *dispatcher) checkGeneration(at uint32) error {
+	if !d.isOutdated(at) {
+		return nil
 	}
-	return err
+	// Such an endpoint gets no request for a checkpoint, which would cause this otherwise.
+	d.guard.reread()
+	if !d.isOutdated(at) {
+		return nil
+	}
+	return fmt.Errorf("client: %s: %w", d.endpoints[at], ErrOutdated)
+}
+
+func (d *dispatcher) isOutdated(at uint32) (isOutdated bool) {
+	if d.routing.on.Load() {
+		d.routing.withTable(func(t *route.Table, _ time.Time) { isOutdated = t.IsOutdated(int(at)) })
+	}
+	return isOutdated
+}
+
+// forgetGenerations starts again after a restore, which may have returned to an earlier generation.
+func (d *dispatcher) forgetGenerations() {
+	d.routing.withTable(func(t *route.Table, _ time.Time) { t.ForgetGenerations() })
+	d.routing.restores.Add(1)
+}
+
+// leave starts later calls at another endpoint, unless they have moved already.
+func (d *dispatcher) leave(at uint32) {
+	d.preferred.CompareAndSwap(at, (at+1)%uint32(len(d.endpoints)))
+	if d.routing.on.Load() {
+		d.routing.withTable(func(t *route.Table, _ time.Time) { t.RecordFailure(int(at)) })
+	}
 }
 
 // observeResponse updates the table from response headers, and rejects a response from a cluster

@@ -22,6 +22,8 @@ type sender struct {
 	trail *trail
 	// attached, if set, replaces the request for one consistency proof.
 	attached *attachedConsistency
+	// only, if set, is the index of the only endpoint to ask. It gets one attempt.
+	only *uint32
 }
 
 // A localRead is a read that one replica serves without the leader.
@@ -66,10 +68,21 @@ func (via sender) requiring(position string) sender {
 	return via
 }
 
+// confinedTo returns a sender whose requests go to one endpoint.
+func (via sender) confinedTo(at uint32) sender {
+	via.only = &at
+	return via
+}
+
+func (via sender) isConfined() bool { return via.only != nil }
+
 // do sends a call like dispatcher.do, under the sender's rules.
 func (via sender) do(ctx context.Context, r *call) (*response, error) {
 	r.position = via.position
 	r.trail = via.trail
+	if via.isConfined() {
+		return via.d.doAt(ctx, *via.only, r)
+	}
 	if via.isLocal() {
 		return via.doLocally(ctx, r)
 	}

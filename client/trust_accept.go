@@ -3,8 +3,11 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
+	"slices"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -19,17 +22,19 @@ import (
 //     relateOrigins decides what that requires.
 //
 // Without verifier keys, only the last two apply. Nothing that a server sends moves the pin back. After
-// a loss, only the caller can, with [Client.AcceptLoss].
+// a loss, only the user can, with [Client.AcceptLoss] or by accepting the loss in the state file.
 //
 // The methods fetch and verify the evidence. trust_decisions.go has the decisions that need no I/O.
 type checkpointAcceptor struct {
 	*trustedKeys
 
+	endpoints *dispatcher
 	shared    *flightGroup
 	isArchive bool // Options.Archive
 
-	state atomic.Pointer[stateFile] // nil without Options.StateFile
-	times signedTimes
+	state     atomic.Pointer[stateFile] // nil without Options.StateFile
+	times     signedTimes
+	rereading rereading
 }
 
 // Accept verifies a checkpoint from any source. If the client has verifier keys, Accept checks the
@@ -43,6 +48,50 @@ func (c *Client) Accept(ctx context.Context, note string) (tlog.Checkpoint, erro
 
 // accept implements Client.Accept.
 func (ca *checkpointAcceptor) accept(ctx context.Context, via sender, note string) (tlog.Checkpoint, error) {
+	from := ca.endpoints.preferred.Load()
+	seen, err := ca.acceptRereading(ctx, via, note)
+	if !errors.As(err, new(*UnwitnessedError)) { // acceptCosigned waits for the witnesses first.
+		ca.noteDistrust(via, from, seen, err)
+	}
+	return seen, err
+}
+
+// noteDistrust steers later calls if err rejects the checkpoint seen, which came from an endpoint.
+func (ca *checkpointAcceptor) noteDistrust(via sender, from uint32, seen tlog.Checkpoint, err error) {
+	if !isDistrust(err) || !ca.verifiesReads() || via.isConfined() {
+		return
+	}
+	ca.endpoints.suspectEndpoints()
+	pin := ca.history.pinned()
+	mayBeSuccessor := pin.Origin == "" || (pin.Origin != seen.Origin && sign.Descends(pin.Origin, seen.Origin))
+	if !mayBeSuccessor && !errors.As(err, new(*LostTailError)) {
+		// The member may be a stale one. A new cluster is where a loss must be accepted.
+		ca.endpoints.leave(from)
+	}
+}
+
+// checkEndpoint implements guard.
+func (ca *checkpointAcceptor) checkEndpoint(ctx context.Context, via sender) error {
+	_, err := ca.fetchCurrent(ctx, via)
+	return err
+}
+
+// acceptRereading gives a rejected checkpoint a second chance if the operator has changed the files.
+func (ca *checkpointAcceptor) acceptRereading(ctx context.Context, via sender, note string) (tlog.Checkpoint, error) {
+	given, resets := ca.currentKeys().Given, ca.history.resets.Load()
+	seen, err := ca.acceptAndSave(ctx, via, note)
+	if err == nil || errors.As(err, new(*UnwitnessedError)) {
+		return seen, err
+	}
+	ca.reread()
+	if slices.Equal(given, ca.currentKeys().Given) && resets == ca.history.resets.Load() {
+		return seen, err
+	}
+	return ca.acceptAndSave(ctx, via, note)
+}
+
+// acceptAndSave accepts a checkpoint, and brings the state file up to date.
+func (ca *checkpointAcceptor) acceptAndSave(ctx context.Context, via sender, note string) (tlog.Checkpoint, error) {
 	for {
 		seen, err := ca.acceptInMemory(ctx, via, note)
 		if err != nil {
@@ -52,15 +101,16 @@ func (ca *checkpointAcceptor) accept(ctx context.Context, via sender, note strin
 		if file == nil {
 			return seen, nil
 		}
-		isRekeyed, err := ca.saveState(ctx, via, file)
-		if err != nil || !isRekeyed {
+		_, before := ca.history.currentPin()
+		err = ca.saveState(ctx, via, file)
+		if _, era := ca.history.currentPin(); err != nil || era == before {
 			return seen, err
 		}
-		// Another process has stored a key change, which may have retired the checkpoint's signer.
+		// Another process has stored a key change or an accepted loss, which may rule out the checkpoint.
 	}
 }
 
-// acceptInMemory is like accept, but disregards the state file.
+// acceptInMemory is like acceptAndSave, but disregards the state file.
 func (ca *checkpointAcceptor) acceptInMemory(ctx context.Context, via sender, note string) (tlog.Checkpoint, error) {
 	seen, _, err := tlog.ParseCheckpoint(note)
 	if err != nil {

@@ -150,6 +150,12 @@ func findAcceptableLoss(seen tlog.Checkpoint, err error) *LostTailError {
 	return lost
 }
 
+// isDistrust reports whether the error of accepting a checkpoint is likely to recur with the next one.
+func isDistrust(err error) bool {
+	hasUnusableState := errors.Is(err, ErrStateNotSaved) || errors.Is(err, trust.ErrInvalid)
+	return hasUnusableState || (isVerdict(err) && !errors.Is(err, errRetiredSigner))
+}
+
 // An unknownSigner is what a client knows about a checkpoint that no trusted key has signed, after it
 // has tried to follow the ledger's key changes. The checkpoint is rejected in any case.
 type unknownSigner struct {

@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // ErrStateNotSaved indicates that a state file could not be locked or written. It does not indicate
@@ -16,6 +19,9 @@ var ErrStateNotSaved = errors.New("cannot save the trust state")
 // A stateFile tracks a file that holds the client's keys and pin.
 type stateFile struct {
 	name string
+	// savedPin is the newest pin that the file is known to have had. It is nil at first.
+	savedPin atomic.Pointer[tlog.Checkpoint]
+
 	turn chan struct{} // held while saving; guards the fields below
 
 	// known is the file's content when it was last read or written. As long as the history is in
@@ -47,8 +53,7 @@ func (c *Client) LoadState(name string) error { return c.checkpoints.loadState(n
 // file's checkpoint, and the file keeps the newer of the two. [Refused] reports true if they
 // contradict each other. An error from writing the file wraps ErrStateNotSaved.
 func (c *Client) SaveState(ctx context.Context, name string) error {
-	_, err := c.checkpoints.saveState(ctx, c.direct(), newStateFile(name))
-	return err
+	return c.checkpoints.saveState(ctx, c.direct(), newStateFile(name))
 }
 
 func (ca *checkpointAcceptor) loadState(f *stateFile) error {
@@ -62,49 +67,57 @@ func (ca *checkpointAcceptor) loadState(f *stateFile) error {
 	defer h.mu.Unlock()
 	if h.pin.Origin == "" { // Otherwise the first save checks the two pins against each other.
 		h.pin, h.note = stored.Pin.Checkpoint, stored.Pin.Note
+		h.losses = stored.Accepted
 		h.startEra()
-		f.known, f.era = stored, h.era
+		f.remember(stored, h.era)
 	}
 	return nil
 }
 
 // saveState writes the client's state to f unless f already has it. If another process has changed
-// the file, it merges that state first. rekeyed reports whether that changed the trusted keys.
-func (ca *checkpointAcceptor) saveState(ctx context.Context, via sender, f *stateFile) (rekeyed bool, err error) {
+// the file, it merges that state first.
+func (ca *checkpointAcceptor) saveState(ctx context.Context, via sender, f *stateFile) error {
 	select {
 	case f.turn <- struct{}{}:
 		defer func() { <-f.turn }()
 	case <-ctx.Done():
-		return false, context.Cause(ctx)
+		return context.Cause(ctx)
 	}
 	for {
+		// The losses are read first, so that they are never saved with a pin that precedes them.
+		losses := ca.history.lineage().Accepted
 		pin, era := ca.history.pinnedNote()
-		mine := trust.State{Keys: ca.currentKeys(), Pin: pin}
+		mine := trust.State{Keys: ca.currentKeys(), Pin: pin, Accepted: losses}
 		if pin.Origin == "" || isSameState(mine, f.known) {
-			return rekeyed, nil
+			return nil
 		}
 		if f.era != era {
 			f.known = trust.State{} // The caller may have set another pin.
 		}
 		found, err := f.replace(ctx, mine)
 		if err != nil {
-			return rekeyed, err
+			return err
 		}
 		if isSameState(found, mine) {
-			f.known, f.era = mine, era
-			return rekeyed, nil
+			f.remember(mine, era)
+			return nil
 		}
-		changed := ca.mergeKeys(found.Keys)
-		rekeyed = rekeyed || changed
-		if era, err = ca.mergePin(ctx, via, found.Pin, changed); err != nil {
-			return rekeyed, fmt.Errorf("the checkpoint in %s: %w", f.name, err)
+		if era, err = ca.merge(ctx, via, f, found); err != nil {
+			return fmt.Errorf("the checkpoint in %s: %w", f.name, err)
 		}
-		f.known, f.era = found, era
+		ca.history.addLosses(found.Accepted...)
+		f.remember(found, era)
 	}
 }
 
+// remember records the file's content, which the client's state includes during an era.
+func (f *stateFile) remember(content trust.State, era uint64) {
+	f.known, f.era = content, era
+	f.savedPin.Store(&content.Pin.Checkpoint)
+}
+
 func isSameState(a, b trust.State) bool {
-	return a.Pin.Checkpoint == b.Pin.Checkpoint && a.Keys.Equal(b.Keys)
+	return a.Pin.Checkpoint == b.Pin.Checkpoint && a.Keys.Equal(b.Keys) && slices.Equal(a.Accepted, b.Accepted)
 }
 
 // replace writes next to the file if the file still holds f.known or does not exist. It returns the
@@ -119,26 +132,32 @@ func (f *stateFile) replace(ctx context.Context, next trust.State) (trust.State,
 	if err != nil || (found.Pin.Origin != "" && !isSameState(found, f.known)) {
 		return found, err
 	}
-	next.Audit = found.Audit
+	hasLostPin := trust.JudgeStoredPin(next.Lineage(), found.Lineage()) == trust.ReplaceStoredPin
+	if !hasLostPin { // Otherwise the audit covers lost entries.
+		next.Audit = found.Audit
+	}
 	if err := trust.Store(f.name, next.Encode()); err != nil {
 		return found, fmt.Errorf("%w: %w", ErrStateNotSaved, err)
 	}
 	return next, nil
 }
 
+// merge takes over the keys and the pin that another process has stored. It returns the era in which
+// the client's state includes them.
+func (ca *checkpointAcceptor) merge(ctx context.Context, via sender, f *stateFile, found trust.State) (uint64, error) {
+	isSettled, err := ca.mergeOffline(f, found)
+	if err != nil || isSettled {
+		_, era := ca.history.currentPin()
+		return era, err
+	}
+	return ca.mergePin(ctx, via, found.Pin)
+}
+
 // mergePin checks that a stored checkpoint is consistent with the pin, and pins the newer of the
-// two. If the keys have changed, it discards a newer pin that no trusted key has signed. It returns
-// the era in which the pin covers stored.
-func (ca *checkpointAcceptor) mergePin(
-	ctx context.Context, via sender, stored sign.Signed, rekeyed bool,
-) (uint64, error) {
+// two. It returns the era in which the pin covers stored.
+func (ca *checkpointAcceptor) mergePin(ctx context.Context, via sender, stored sign.Signed) (uint64, error) {
 	for {
 		pin, era := ca.history.pinnedNote()
-		mayHaveRetiredSigner := rekeyed && pin.Size > stored.Size && ca.verifiesReads()
-		if mayHaveRetiredSigner && ca.checkTrustedSigner(pin.Note, pin.Checkpoint) != nil {
-			ca.history.reset(stored)
-			continue
-		}
 		older, newer := stored, pin
 		if hasLaterOrigin(stored.Checkpoint, pin.Checkpoint) {
 			older, newer = pin, stored // The origins must be compared in the order of succession.

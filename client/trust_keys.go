@@ -14,8 +14,9 @@ type trustedKeys struct {
 	history *history // its accepted checkpoints are discarded when the keys change
 	now     func() time.Time
 
-	signersMu sync.Mutex // guards the fields below; acquired before history.mu
-	given     []string   // the keys that the caller supplied
+	signersMu sync.Mutex    // guards the fields below; acquired before history.mu
+	sources   trust.Sources // where the caller has supplied keys
+	given     trust.Given   // the keys in use from there
 	keys      trust.Keys
 	policy    Policy
 	refreshed string // the signers of the checkpoint for which key changes were last fetched
@@ -41,7 +42,8 @@ func (c *Client) SetVerifiers(verifiers ...string) error {
 	if len(signers) == 0 {
 		c.keys = trust.Keys{}
 	}
-	c.given, c.keys, c.refreshed = signers, c.keys.WithGiven(signers), ""
+	c.sources, c.given = trust.Sources{Fixed: signers}, trust.Given{Keys: signers}
+	c.keys, c.refreshed = c.keys.WithGiven(signers), ""
 	c.signersMu.Unlock()
 	c.history.mu.Lock()
 	defer c.history.mu.Unlock()
@@ -85,7 +87,7 @@ func (t *trustedKeys) setKeys(next trust.Keys) bool {
 func (t *trustedKeys) mergeKeys(stored trust.Keys) bool {
 	t.signersMu.Lock()
 	defer t.signersMu.Unlock()
-	return len(stored.Current) > 0 && t.setKeys(stored.WithGiven(t.given).Follow(t.keys.Changes...))
+	return len(stored.Current) > 0 && t.setKeys(stored.WithGiven(t.given.Keys).Follow(t.keys.Changes...))
 }
 
 // verifiesReads reports whether the client has verifier keys.

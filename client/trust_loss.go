@@ -44,6 +44,7 @@ const maxLossAttempts = 4
 // the state file, and returns the lost entries. It returns nil if nothing was lost. It keeps the
 // keys, and never accepts a fork or a key that is not trusted, so after a restore the client needs
 // the ledger's new verifier key. To keep evidence of the lost entries, save PinNote first.
+// Running clients that share the state file continue too.
 func (c *Client) AcceptLoss(ctx context.Context) (loss *Loss, _ error) {
 	if !c.verifiesReads() {
 		return nil, errors.New("client: AcceptLoss requires Options.Verifiers")
@@ -51,6 +52,9 @@ func (c *Client) AcceptLoss(ctx context.Context) (loss *Loss, _ error) {
 	for attempt := 1; ; attempt++ {
 		seen, err := c.Checkpoint(ctx)
 		lost := findAcceptableLoss(seen.Checkpoint, err)
+		if err == nil {
+			return loss, c.checkpoints.recordLoss(ctx, c.direct(), seen.Origin)
+		}
 		if lost == nil || attempt == maxLossAttempts {
 			return loss, err
 		}
@@ -62,6 +66,22 @@ func (c *Client) AcceptLoss(ctx context.Context) (loss *Loss, _ error) {
 		}
 		loss.LastSeq = max(loss.LastSeq, lost.Pinned.Size-1)
 	}
+}
+
+// recordLoss states in the state file that any loss before origin is accepted. Even if this client's
+// pin has lost nothing, that of another client which shares the file may have.
+func (ca *checkpointAcceptor) recordLoss(ctx context.Context, via sender, origin string) error {
+	f := ca.state.Load()
+	if f == nil {
+		return nil
+	}
+	changes, err := via.fetchKeyChanges(ctx) // They carry the record.
+	if err != nil && !IsCode(err, CodeNoRoute) {
+		return err
+	}
+	_ = ca.applyKeyChanges(changes) // It fails if there is no new key.
+	ca.history.addLosses(origin)
+	return ca.saveState(ctx, via, f)
 }
 
 // replaceLostPin replaces lost with seen wherever it is the pin. It discards the progress of an
@@ -78,11 +98,15 @@ func (ca *checkpointAcceptor) replaceLostPin(ctx context.Context, lost tlog.Chec
 		if err != nil {
 			return err
 		}
-		if isRekeyed := ca.mergeKeys(found.Keys); isRekeyed {
+		before := ca.currentKeys()
+		ca.mergeStoredKeys(f, found)
+		keys := ca.currentKeys()
+		if !keys.Equal(before) {
 			return nil
 		}
 		if found.Pin.Checkpoint == lost {
-			if err := trust.Store(f.name, trust.State{Keys: ca.currentKeys(), Pin: seen}.Encode()); err != nil {
+			next := trust.State{Keys: keys, Pin: seen, Accepted: trust.JoinOrigins(found.Accepted, []string{seen.Origin})}
+			if err := trust.Store(f.name, next.Encode()); err != nil {
 				return fmt.Errorf("%w: %w", ErrStateNotSaved, err)
 			}
 		}

@@ -125,12 +125,27 @@ type pendingWrite struct {
 	// mayRepeat indicates that the caller chose the idempotency key. Another client may then have
 	// sent the write before, in which case the ledger returns that old receipt.
 	mayRepeat bool
+	resets    uint64 // of the history in which known holds
+}
+
+// sizeBefore returns how many entries are known to precede a write. An accepted loss voids that.
+func (own *ownWrites) sizeBefore(w pendingWrite) uint64 {
+	if own.hasLostHistoryOf(w) {
+		return 0
+	}
+	return w.known
+}
+
+// hasLostHistoryOf reports whether the pin was replaced after a write began.
+func (own *ownWrites) hasLostHistoryOf(w pendingWrite) bool {
+	return w.resets != own.history.resets.Load()
 }
 
 // beginWrite must be called before a write is sent. callersKey indicates that the caller supplied
 // the idempotency key.
 func (own *ownWrites) beginWrite(idempotencyKey string, callersKey bool) pendingWrite {
-	w := pendingWrite{idempotencyKey, own.knownSize(), callersKey}
+	w := pendingWrite{idempotencyKey: idempotencyKey, mayRepeat: callersKey, resets: own.history.resets.Load()}
+	w.known = own.knownSize()
 	own.locked(func() {
 		if known, ok := own.unsettled.get(idempotencyKey); ok { // from an OutcomeUnknownError
 			w.known, w.mayRepeat = known, false
@@ -142,7 +157,7 @@ func (own *ownWrites) beginWrite(idempotencyKey string, callersKey bool) pending
 // claimSeq records that the receipt of w names the seq first, unless that contradicts what the
 // client knows. It reports whether the entry was known to exist before w was sent.
 func (own *ownWrites) claimSeq(w pendingWrite, first uint64) (repeated bool, err error) {
-	repeated = first < w.known
+	repeated = first < own.sizeBefore(w)
 	own.locked(func() {
 		switch other, seen := own.bySeq.get(first); {
 		case seen && other != w.idempotencyKey:
@@ -190,7 +205,7 @@ func (own *ownWrites) recordWrite(ops []requestedOp, first uint64, at time.Time)
 // client knew, so that a retry with the same idempotency key is held to the same standard.
 func (own *ownWrites) unknownOutcome(w pendingWrite, err error) error {
 	if !w.mayRepeat {
-		own.locked(func() { own.unsettled.set(w.idempotencyKey, w.known) })
+		own.locked(func() { own.unsettled.set(w.idempotencyKey, own.sizeBefore(w)) })
 	}
 	if errors.As(err, new(*OutcomeUnknownError)) {
 		return err

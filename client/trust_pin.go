@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -22,6 +23,7 @@ type history struct {
 	era      uint64                     // incremented when the pin is replaced or the trusted keys change
 	times    []provenTime
 	resets   atomic.Uint64 // incremented when the pin is replaced
+	losses   []string      // see trust.State.Accepted
 }
 
 // Pin returns the newest checkpoint accepted so far, or the zero value. Passing it to a later
@@ -65,9 +67,40 @@ func (c *Client) SetPin(pin tlog.Checkpoint) { c.history.reset(sign.Signed{Check
 func (h *history) reset(pin sign.Signed) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.resetLocked(pin)
+}
+
+func (h *history) resetLocked(pin sign.Signed) {
 	h.pin, h.note, h.times = pin.Checkpoint, pin.Note, nil
 	h.resets.Add(1)
 	h.startEra()
+}
+
+func (h *history) lineage() trust.Lineage {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return trust.Lineage{Origin: h.pin.Origin, Accepted: h.losses}
+}
+
+// addLosses records origins up to which a loss is accepted. The pin must have moved past those losses.
+func (h *history) addLosses(origins ...string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.losses = trust.JoinOrigins(h.losses, origins)
+}
+
+// adopt replaces the pin with that of a state file, if the file has accepted the pin's loss. It
+// reports whether it did.
+func (h *history) adopt(stored trust.State) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	own := trust.Lineage{Origin: h.pin.Origin, Accepted: h.losses}
+	if trust.JudgeStoredPin(own, stored.Lineage()) != trust.AdoptStoredPin {
+		return false
+	}
+	h.resetLocked(stored.Pin)
+	h.losses = trust.JoinOrigins(h.losses, stored.Accepted)
+	return true
 }
 
 // startEra discards all accepted checkpoints except the pin. An era lasts until the pin is reset,

@@ -185,9 +185,11 @@ func TestAcceptLossAfterRestore(t *testing.T) {
 			if lost, ok := errors.AsType[*LostTailError](verifyK1(t, c)); !ok || !isInconclusive(lost) || lost.End.Size != kept {
 				t.Fatalf("before accepting: %v", verifyK1(t, c))
 			}
-			if loss, err := c.AcceptLoss(t.Context()); err != nil || *loss != (Loss{kept, kept + 2}) {
-				t.Fatalf("accepted %v, %v", loss, err)
-			}
+		}
+		if loss, err := first.AcceptLoss(t.Context()); err != nil || *loss != (Loss{kept, kept + 2}) {
+			t.Fatalf("accepted %v, %v", loss, err)
+		}
+		for _, c := range []*Client{first, second} { // The second one finds the accepted loss in the file.
 			if s, err := trust.Load(file); err != nil || s.Pin.Origin != key.Origin() || verifyK1(t, c) != nil {
 				t.Errorf("after accepting: %v, %v, %v", s.Pin, err, verifyK1(t, c))
 			}

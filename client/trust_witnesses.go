@@ -91,12 +91,14 @@ const (
 // checkpoint does not meet the policy, it must be a prefix of a published checkpoint that meets the
 // policy. In that case acceptCosigned returns the published checkpoint.
 func (ca *checkpointAcceptor) acceptCosigned(ctx context.Context, via sender, note string) (tlog.Checkpoint, error) {
+	from := ca.endpoints.preferred.Load()
 	seen, err := ca.accept(ctx, via, note)
 	if !errors.As(err, new(*UnwitnessedError)) {
 		return seen, err
 	}
 	unmet := err
 	if err := ca.awaitPublished(ctx, via, seen.Size, unmet); err != nil {
+		ca.noteDistrust(via, from, seen, err)
 		return seen, err
 	}
 	cosigned := ca.history.newestSigned()

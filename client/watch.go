@@ -78,6 +78,7 @@ type watch struct {
 	begun       bool                // a node has accepted the watch
 	failures    int                 // attempts since the last entry or heartbeat
 	generation  uint64              // of the cluster that was watched last
+	restores    uint64              // routing.restores when generation was set
 	cluster     string
 	callbackErr error // of o.Erased
 
@@ -119,6 +120,7 @@ func (w *watch) adoptCredential() bool {
 
 // start validates the options and runs the watch.
 func (w *watch) start(ctx context.Context) (err error) {
+	w.restores = w.c.routing.restores.Load()
 	if w.o.After != "" {
 		from, err := seqAfter(w.o.After)
 		if err != nil {
@@ -238,6 +240,9 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 		return &ProtocolError{Path: watchPath, Problem: err.Error()}
 	}
 	cluster := resp.Header.Get("X-Scribe-Cluster")
+	if w.begun && cluster != w.cluster {
+		w.leaveCluster(generationOf(resp.Header), cluster)
+	}
 	if err := w.enterCluster(ctx, generationOf(resp.Header), cluster); err != nil {
 		return err
 	}
@@ -304,6 +309,16 @@ func (w *watch) explainRejection(ctx context.Context, h http.Header, err error) 
 func (w *watch) adoptPosition(text string) {
 	if next, err := seqAfter(text); err == nil && next == *w.o.From {
 		w.o.After = text
+	}
+}
+
+// leaveCluster forgets what may not hold in another cluster, which has the given generation.
+func (w *watch) leaveCluster(generation uint64, cluster string) {
+	w.feed.forget()
+	w.c.guard.reread()
+	if restores := w.c.routing.restores.Load(); restores != w.restores {
+		// Generations do not order the clusters across a restore. The node checks the watch's position.
+		w.restores, w.generation, w.cluster = restores, generation, cluster
 	}
 }
 

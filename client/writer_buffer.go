@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"math"
 	"net/http"
+	"slices"
 	"strconv"
 )
 
@@ -37,7 +38,7 @@ type writeBuffer struct {
 	// With verifier keys: the pending operations, and the ledger size that the client knew before
 	// it first sent each.
 	requested []requestedOp
-	known     []uint64
+	known     []pendingWrite
 	unknown   int // number of leading operations that a failed request may have applied
 }
 
@@ -75,7 +76,7 @@ func (b *writeBuffer) idempotencyKey(i int) string {
 // sendAll sends the operations in order, and returns the outcomes of those that it has removed.
 // After an error, the others remain pending.
 func (b *writeBuffer) sendAll(ctx context.Context, unlessErased bool) (all []Written, _ error) {
-	for known := b.c.own.knownSize(); len(b.known) < len(b.requested); {
+	for known := b.c.own.beginWrite("", false); len(b.known) < len(b.requested); {
 		b.known = append(b.known, known)
 	}
 	for len(b.keys) > 0 {
@@ -128,8 +129,9 @@ func (b *writeBuffer) send(ctx context.Context, n, size int, unlessErased bool) 
 		header["X-Scribe-Unless-Erased"] = "1"
 	}
 	maybeApplied := false
+	hasSubject := slices.ContainsFunc(b.requested, func(op requestedOp) bool { return op.subject != "" })
 	a, err := b.c.do(ctx, &call{method: http.MethodPost, target: streamPath, body: b.body.Bytes()[:size], change: true,
-		header: header, hasGeneratedKeys: true, countsRejections: true,
+		header: header, hasGeneratedKeys: true, countsRejections: true, isProven: hasSubject,
 		check: func(a *response) (err error) {
 			maybeApplied = true
 			outcomes, err = parseOutcomes(a, b.keys[:n])
@@ -178,13 +180,14 @@ func (b *writeBuffer) checkOutcomes(ctx context.Context, outcomes []Written) err
 	for i := range outcomes {
 		o, ops := &outcomes[i], b.requested[i:i+1]
 		if rejection := o.Err; rejection != nil {
-			o.Err = b.c.writes.checkRejection(ctx, rejection, ops, b.known[i])
+			o.Err = b.c.writes.checkRejection(ctx, rejection, ops, b.c.own.sizeBefore(b.known[i]))
 			if o.Err != rejection {
 				return o.Err
 			}
 			continue
 		}
-		pending := pendingWrite{idempotencyKey: b.idempotencyKey(i), known: b.known[i]}
+		pending := b.known[i]
+		pending.idempotencyKey = b.idempotencyKey(i)
 		if err := b.c.writes.checkReceipt(ctx, pending, &ops[0], &o.Receipt); err != nil {
 			return err
 		}

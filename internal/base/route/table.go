@@ -42,8 +42,8 @@ func (e *endpoint) slowThreshold() time.Duration {
 //
 // Endpoints are identified by their index in the configured list. Responses never add endpoints.
 // Every ordering includes all endpoints, so one that seems down is tried last but is still tried.
-// The generation only increases, and an endpoint that has not reported the newest generation must
-// receive only probes.
+// The generation only increases until ForgetGenerations, and an endpoint that has not reported the
+// newest generation must receive only probes.
 type Table struct {
 	endpoints    []endpoint
 	preferred    []string // regions to read from, in order of preference
@@ -71,6 +71,14 @@ func (t *Table) RecordHeaders(at int, region string, generation uint64) {
 	t.endpoints[at].generation = generation
 	if generation > t.generation {
 		t.generation, t.leaderRegion = generation, ""
+	}
+}
+
+// ForgetGenerations starts again after a restore, which may have returned to an earlier generation.
+func (t *Table) ForgetGenerations() {
+	t.generation, t.leaderRegion = 0, ""
+	for at := range t.endpoints {
+		t.endpoints[at].generation = 0
 	}
 }
 
