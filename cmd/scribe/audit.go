@@ -16,7 +16,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/admin/audit"
 	"github.com/scribe-ledger/scribe/internal/admin/backup"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/witness"
 )
 
 // auditFlags holds the flags of scribe audit.
@@ -85,7 +84,8 @@ It skips values, indexes, subjects' statuses and queries.
 
 --follow INTERVAL repeats the audit until it is stopped. With --metrics ADDRESS
 it serves Prometheus metrics on this machine; scribe_audit_findings is nonzero
-if there is a violation.
+if there is a violation. After a restore it continues without a restart, once
+you have replaced the file of --verifier-key and accepted any loss in --state.
 
 The ledger is read from --endpoint, from its archive with --bucket URL, or with
 --data-dir DIR from the data directory of a stopped node or a copy of one.
@@ -152,10 +152,11 @@ func (ac *auditCmd) runAudit(ctx context.Context) error {
 		return err
 	}
 	opts := audit.Options{Scratch: auditScratch, All: ac.flags.all, NoValues: ac.flags.noValues, Answers: ac.flags.answers}
-	var policy *witness.Policy
-	if opts.Keys, policy, err = loadTrust(ac.env, ac.exit, ac.flags.keys, ac.flags.policy); err != nil {
+	sources, policy, err := loadTrust(ac.env, ac.exit, ac.flags.keys, ac.flags.policy)
+	if err != nil {
 		return err
 	}
+	opts.Keys = sources.Keys()
 	opts.Confirm = ac.flags.cosign != ""
 	if opts.Confirm {
 		if ac.cosigner, err = ac.openCosigner(policy); err != nil {
@@ -187,7 +188,7 @@ func (ac *auditCmd) runAudit(ctx context.Context) error {
 			opts.Progress = func(done, total uint64) { move(int64(done), int64(total)) }
 		}
 	}
-	auditor := ac.newPersistentAuditor(state, opts)
+	auditor := ac.newPersistentAuditor(state, sources, opts)
 	if ac.flags.follow > 0 {
 		err := ac.followLedger(ctx, from, auditor)
 		return errors.Join(err, auditor.Close())

@@ -3,9 +3,13 @@ package main
 import (
 	"bytes"
 	"context"
+	"fmt"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/admin/audit"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
+	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // persistentAuditor is an auditor that can keep its state in a file. Audits that share a file take
@@ -16,23 +20,53 @@ type persistentAuditor struct {
 	flags    *auditFlags
 	cosigner cosigner
 	opts     audit.Options
-	saved    []byte // the state that this audit last read or wrote
+	saved    []byte          // the state that this audit last read or wrote
+	savedPin tlog.Checkpoint // the newest pin that the file is known to have had
+
+	sources trust.Sources
+	given   trust.Given // the keys of sources that are in use
+	reread  trust.Given // the result of the last rereadKeys, which may not be in use
 }
 
-func (ac *auditCmd) newPersistentAuditor(state *audit.State, opts audit.Options) *persistentAuditor {
-	k := &persistentAuditor{flags: &ac.flags, cosigner: ac.cosigner, opts: opts}
+func (ac *auditCmd) newPersistentAuditor(state *audit.State, sources trust.Sources, opts audit.Options) *persistentAuditor {
+	k := &persistentAuditor{flags: &ac.flags, cosigner: ac.cosigner, opts: opts, sources: sources}
+	k.given.Keys = sources.Keys()
+	k.opts.Reread = k.rereadKeys
 	if ac.flags.state != "" {
 		k.opts.Catalog, k.opts.Lies = ac.flags.state+".catalog", ac.flags.state+".lies"
-		k.opts.Save = func(s *audit.State) error {
-			k.saved = s.Encode()
-			return trust.Store(ac.flags.state, k.saved)
-		}
+		k.opts.Save = k.saveState
 	}
 	if state != nil {
-		k.saved = state.Encode()
+		k.saved, k.savedPin = state.Encode(), state.Pin.Checkpoint
 	}
 	k.Auditor = audit.New(state, k.opts)
 	return k
+}
+
+func (k *persistentAuditor) saveState(s *audit.State) error {
+	k.saved = s.Encode()
+	if err := trust.Store(k.flags.state, k.saved); err != nil {
+		return err
+	}
+	k.savedPin = s.Pin.Checkpoint
+	return nil
+}
+
+// rereadKeys implements audit.Options.Reread.
+func (k *persistentAuditor) rereadKeys(trusted trust.Keys, pin sign.Signed) trust.Keys {
+	if len(k.sources.Files) == 0 {
+		return trusted
+	}
+	k.sources = k.sources.Reread()
+	k.reread = k.given.Replace(k.sources.Keys(), trusted, pin)
+	return trusted.WithGiven(k.reread.Keys)
+}
+
+// keepRereadKeys makes the result of rereadKeys the given keys, if trusted follows from it.
+func (k *persistentAuditor) keepRereadKeys(trusted trust.Keys) {
+	if len(k.reread.Keys) > 0 && slices.Equal(k.reread.Keys, trusted.Given) {
+		k.given, k.opts.Keys = k.reread, k.reread.Keys
+	}
 }
 
 // auditStep runs one audit. known is the previously accepted checkpoint.
@@ -49,6 +83,7 @@ func (k *persistentAuditor) auditStep(ctx context.Context, from auditSource) (kn
 	}
 	known = k.State().Pin.Note
 	r, err = auditOnce(ctx, from, k.Auditor)
+	k.keepRereadKeys(k.State().Keys)
 	if err != nil {
 		return known, r, err
 	}
@@ -64,13 +99,60 @@ func (k *persistentAuditor) reloadState() error {
 	if err != nil || state == nil || bytes.Equal(state.Encode(), k.saved) {
 		return err
 	}
+	isAdopted, err := k.judgeStored(state)
+	if !isAdopted {
+		return err
+	}
 	// saved keys take precedence over keys from the source
 	if k.flags.sourceKeys != "" && len(state.Keys.Current) > 0 {
 		k.opts.Keys = nil
 	}
-	k.saved, err = state.Encode(), k.Close()
+	k.saved, k.savedPin = state.Encode(), state.Pin.Checkpoint
+	err = k.Close()
 	k.Auditor = audit.New(state, k.opts)
 	return err
+}
+
+// judgeStored reports whether the audit continues from a state that another process has saved. If it
+// does not and there is no error, the state is outdated, and the audit overwrites it.
+func (k *persistentAuditor) judgeStored(stored *audit.State) (isAdopted bool, _ error) {
+	own := k.State()
+	verdict := trust.JudgeStoredPin(
+		trust.Lineage{Origin: own.Pin.Origin, Accepted: own.Accepted},
+		trust.Lineage{Origin: stored.Pin.Origin, Accepted: stored.Accepted},
+	)
+	isPutBack := trust.IsPutBack(stored.Pin.Checkpoint, k.savedPin) && stored.Pin.Size <= k.savedPin.Size
+	// Other users of the file keep the audit's progress, also when they follow the ledger to a new origin.
+	hasDroppedHistory := own.Checkpoint.Origin != "" && stored.Checkpoint.Origin == "" && stored.Pin.Origin != own.Pin.Origin
+	switch {
+	case verdict == trust.AdoptStoredPin:
+		err := k.findKeyAfterLoss(stored)
+		return err == nil, err
+	case verdict == trust.ReplaceStoredPin, isPutBack:
+		// An older file would move the pin back, and could lack findings.
+		return false, nil
+	case hasDroppedHistory:
+		return false, fmt.Errorf("%w, possibly: %s was replaced by a state of %s that records no accepted loss: put the "+
+			"file back, or run scribe trust accept-loss", audit.ErrEntriesLost, k.flags.state, stored.Pin.Origin)
+	}
+	return true, nil
+}
+
+// findKeyAfterLoss rereads the key files, and returns an error unless a key is for the origin with
+// which an accepted loss continues. With only the former key, a member of the former cluster would
+// seem to have forked.
+func (k *persistentAuditor) findKeyAfterLoss(stored *audit.State) error {
+	if len(k.given.Keys) == 0 {
+		return nil // The state supplies the keys.
+	}
+	own := k.State()
+	trusted := k.rereadKeys(own.Keys, own.Pin)
+	if !stored.Keys.WithGiven(trusted.Given).Covers(stored.Pin.Origin) {
+		return fmt.Errorf("%w: %s has accepted a loss and continues with %s: put the ledger's new key in the file of "+
+			"--verifier-key", audit.ErrOtherKey, k.flags.state, stored.Pin.Origin)
+	}
+	k.keepRereadKeys(trusted)
+	return nil
 }
 
 // readAuditState reads a state file. It returns nil if the file does not exist yet.

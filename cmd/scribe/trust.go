@@ -206,8 +206,9 @@ It prints their seqs. It keeps the keys, and accepts no fork. After a restore,
 pass the ledger's new key with --verifier-key.
 
 With --state, it updates FILE, which can belong to any client or to an audit. The
-next audit then starts at the first entry. --json also prints the former
-checkpoint, which is the evidence of the loss.`,
+next audit then starts at the first entry. Running clients and audits that use
+FILE continue without a restart, once their key file has the new key. --json also
+prints the former checkpoint, which is the evidence of the loss.`,
 		Example: "  scribe checkpoint --verifier-key > new.key\n  scribe trust accept-loss --verifier-key new.key --state ledger.trust",
 		Args:    cobra.NoArgs,
 	}

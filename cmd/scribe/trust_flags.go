@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/security/cosig"
+	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/witness"
 )
@@ -88,12 +88,17 @@ func loadRemembered(known knownLedgers, exit *exitPolicy, c *client.Client) erro
 
 // configure is like apply, but accepts a state file without keys.
 func (t *trustFlags) configure(env *environment, exit *exitPolicy, c *client.Client) error {
-	keys, policy, err := loadTrust(env, exit, t.keys, t.policy)
+	sources, policy, err := loadTrust(env, exit, t.keys, t.policy)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(c.SetVerifiers(keys...), c.KeepAnswers(t.answerLog)); err != nil {
+	if err := errors.Join(c.SetVerifiers(sources.Fixed...), c.KeepAnswers(t.answerLog)); err != nil {
 		return err
+	}
+	for _, file := range sources.Files {
+		if err := c.AddVerifierFiles(file.Name); err != nil {
+			return err
+		}
 	}
 	env.answerKeeper = c
 	if t.acceptsSigned {
@@ -108,40 +113,49 @@ func (t *trustFlags) configure(env *environment, exit *exitPolicy, c *client.Cli
 	return c.SetStateFile(t.state)
 }
 
-// maxKeyFileBytes is the maximum size of a file of verifier keys.
-const maxKeyFileBytes = 64 << 10
-
 // loadTrust returns the verifier keys and the witness policy, if any. Each --verifier-key is a verifier key
 // or a file of them. The policy's logs supply the keys only without --verifier-key; otherwise they are an
 // additional requirement. If there are keys, verification failures get their own exit status.
-func loadTrust(env *environment, exit *exitPolicy, given []string, policyFile string) (keys []string,
+func loadTrust(env *environment, exit *exitPolicy, given []string, policyFile string) (sources trust.Sources,
 	policy *witness.Policy, err error) {
 	for _, text := range given {
-		some, err := env.loadVerifiers("--verifier-key", text)
+		keys, err := env.loadVerifiers("--verifier-key", text)
 		if err != nil {
-			return nil, nil, err
+			return sources, nil, err
 		}
-		keys = append(keys, some...)
+		if canReread(text) {
+			sources.Files = append(sources.Files, trust.KeyFile{Name: text, Keys: keys})
+		} else {
+			sources.Fixed = append(sources.Fixed, keys...)
+		}
 	}
 	if policyFile != "" {
 		text, err := env.awaitText(policyFile, witness.MaxPolicyBytes)
 		if err != nil {
-			return nil, nil, err
+			return sources, nil, err
 		}
 		if policy, err = witness.ParsePolicy([]byte(text)); err != nil {
-			return nil, nil, fmt.Errorf("%s: %w", policyFile, err)
+			return sources, nil, fmt.Errorf("%s: %w", policyFile, err)
 		}
 		for i := 0; len(given) == 0 && i < len(policy.Logs); i++ {
-			keys = append(keys, policy.Logs[i].Verifier)
+			sources.Fixed = append(sources.Fixed, policy.Logs[i].Verifier)
 		}
-		if len(keys) == 0 {
-			return nil, nil, &usageError{"--policy requires --verifier-key if the file has no log line, because witnesses cosign for many ledgers"}
+		if len(sources.Keys()) == 0 {
+			return sources, nil, &usageError{"--policy requires --verifier-key if the file has no log line, because witnesses cosign for many ledgers"}
 		}
 	}
-	slices.Sort(keys)
-	keys = slices.Compact(keys)
-	exit.hasTrustedKey = len(keys) > 0
-	return keys, policy, nil
+	exit.hasTrustedKey = len(sources.Keys()) > 0
+	return sources, policy, nil
+}
+
+// canReread reports whether a value of --verifier-key names a file that can be read again, unlike a
+// key or a pipe.
+func canReread(value string) bool {
+	if _, err := client.ParseVerifiers(value); err == nil {
+		return false
+	}
+	_, ok := trust.RereadKeyFile(value)
+	return ok
 }
 
 // loadAuditorKey returns the auditor key in the value of --auditor, or in the file that it names. It returns
@@ -171,7 +185,7 @@ func (env *environment) loadVerifiers(flag, name string) ([]string, error) {
 	if strings.Contains(name, privateKeyMark) { // do not echo it in an error
 		return nil, &usageError{flag + " requires the ledger's public key, but got a private key"}
 	}
-	text, err := env.awaitText(name, maxKeyFileBytes)
+	text, err := env.awaitText(name, trust.MaxKeyFileBytes)
 	if errors.Is(err, os.ErrNotExist) {
 		if hasAccessKey(name) {
 			return nil, &usageError{flag + " requires a verifier key, but got an access key" + accessKeyHint}

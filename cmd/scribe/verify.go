@@ -251,10 +251,11 @@ var errAuditorNeedsEvidence = &usageError{"--auditor applies only to --proof wit
 
 // verifyFile verifies a portable proof, an evidence file or a receipt without a server.
 func (vc *verifyCmd) verifyFile(args []string) error {
-	keys, policy, err := loadTrust(vc.env, vc.exit, vc.trust.flags.keys, vc.trust.flags.policy)
+	sources, policy, err := loadTrust(vc.env, vc.exit, vc.trust.flags.keys, vc.trust.flags.policy)
 	if err != nil {
 		return err
 	}
+	keys := sources.Keys()
 	data, err := readInterruptibly(vc.env.interrupted, func() ([]byte, error) { return readLimited(vc.flags.file, maxProofFileBytes) })
 	switch {
 	case err != nil:

@@ -3,6 +3,7 @@ package audit
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -50,7 +51,7 @@ func (a *Auditor) acceptCheckpoint(ctx context.Context, s Source, mayLag bool, r
 		r.Checkpoint, r.Behind = c, true
 		return nil, nil
 	}
-	keys, problem, err := signersOf(ctx, s, note, a.state.Keys, a.state.Pin)
+	keys, problem, err := a.findSigners(ctx, s, note)
 	if err != nil {
 		return nil, err
 	}
@@ -106,10 +107,32 @@ func (a *Auditor) acceptCheckpoint(ctx context.Context, s Source, mayLag bool, r
 	if !slices.Equal(keys.Permanent(), a.state.Keys.Permanent()) {
 		r.NewKeys = keys.Permanent()
 	}
+	if !slices.Equal(keys.Given, a.state.Keys.Given) {
+		a.state.answers = nil // A new key may have signed skipped answers.
+	}
 	a.state.Keys, a.state.Pin = keys, pin
 	a.state.Checkpoint, a.state.Source = sign.Signed{Checkpoint: c, Note: note}, s.Name()
 	r.isAccepted = true
 	return p, cmp.Or(a.saveState(), a.catalog.openFor(ctx, p, a.opts.All))
+}
+
+// findSigners is signersOf for the trusted keys, or else for those that the user gives now.
+func (a *Auditor) findSigners(ctx context.Context, s Source, note string) (keys trust.Keys, problem string, err error) {
+	keys, problem, err = signersOf(ctx, s, note, a.state.Keys, a.state.Pin)
+	isUntrusted := problem != "" || errors.Is(err, ErrOtherKey)
+	if !isUntrusted || a.opts.Reread == nil {
+		return keys, problem, err
+	}
+	reread := a.opts.Reread(a.state.Keys, a.state.Pin)
+	if reread.Equal(a.state.Keys) {
+		return keys, problem, err
+	}
+	newKeys, newProblem, newErr := signersOf(ctx, s, note, reread, a.state.Pin)
+	if newProblem != "" || newErr != nil {
+		// A mistaken key file must not accuse the ledger.
+		return keys, problem, err
+	}
+	return newKeys, "", nil
 }
 
 // isFeed reports whether s is a server, which can prove sizes beyond its checkpoint.

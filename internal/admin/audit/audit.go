@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/scribe-ledger/scribe/internal/security/trust"
+	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -14,6 +16,10 @@ type Options struct {
 	// Keys are the log's trusted public keys. They replace the keys in the state, but if the state
 	// records one of them as retired, its successor is used instead.
 	Keys []string
+	// Reread, if set, is called when none of the trusted keys has signed a checkpoint. It returns the
+	// keys that follow from what the user gives now. They replace the trusted ones only if they make
+	// the checkpoint acceptable.
+	Reread func(trusted trust.Keys, pin sign.Signed) trust.Keys
 	// All re-reads the entries that the state marks as audited. The ledger must still be consistent
 	// with the state's checkpoint. It clears the findings about corruption that is repaired, and those
 	// whose statements it proves true.

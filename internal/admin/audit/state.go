@@ -19,6 +19,7 @@ import (
 type State struct {
 	Keys       trust.Keys     // the audit accepts only keys without an expiry, so it needs no clock
 	Pin        sign.Signed    // the newest checkpoint that any user of the state has accepted
+	Accepted   []string       // see trust.State; the audit only preserves it
 	Checkpoint sign.Signed    // the newest checkpoint that an audit has accepted; a prefix of Pin
 	LastTime   *int64         // time of the last audited entry; nil if it is unknown
 	Source     string         // name of the source of Checkpoint
@@ -107,7 +108,7 @@ func (s *State) Encode() []byte {
 	if s.Checkpoint.Note == "" {
 		progress = nil
 	}
-	return trust.State{Keys: s.Keys, Pin: s.Pin, Audit: progress}.Encode()
+	return trust.State{Keys: s.Keys, Pin: s.Pin, Audit: progress, Accepted: s.Accepted}.Encode()
 }
 
 // DecodeState parses a trust state file and checks the consistency of the audit's progress. Every
@@ -125,7 +126,7 @@ func StateOf(shared trust.State) (*State, error) {
 	wrong := func(what string, err error) (*State, error) {
 		return nil, fmt.Errorf("%w: %s: %w", ErrState, what, err)
 	}
-	s := &State{Keys: shared.Keys, Pin: shared.Pin}
+	s := &State{Keys: shared.Keys, Pin: shared.Pin, Accepted: shared.Accepted}
 	if shared.Audit == nil {
 		return s, nil
 	}
