@@ -59,6 +59,8 @@ def to_arguments(fields: Fields) -> Fields:
             name, value = name.removesuffix("_ms"), value / 1000
         elif name == "access_key_file":
             name, value = "access_key", Path(value)
+        elif name == "verify_file":
+            name, value = "verify", Path(value)
         elif name == "filter":
             value = " and ".join(f"({text})" for text in value)
         arguments[RENAMED.get(name, name)] = value
@@ -108,6 +110,10 @@ class Driver:
     async def close(self, _: Fields) -> Fields:
         if self.client:
             await result_of(self.client.aclose() if IS_ASYNC else self.client.close())
+        return {}
+
+    async def accept_loss(self, _: Fields) -> Fields:
+        await result_of(self.client.accept_loss())
         return {}
 
     async def get(self, fields: Fields) -> Fields | None:

@@ -111,8 +111,9 @@ def test_loss_of_a_restore_is_named_and_accepted(
                 scribe.LostTailError, match=r"restored.*entries 1 to 1.*accept_loss"
             ):
                 list(client.entries(from_seq=2))
-            assert client.accept_loss() == range(1, 2)
-            assert not client.accept_loss()
+        assert first.accept_loss() == range(1, 2)
+        assert not first.accept_loss()
+        assert not list(second.entries(from_seq=2))
     assert "audit" not in json.loads(file.read_bytes())
     assert visit(proxy, restored, restored.verifier, tmp_path) == "test/1"
 
@@ -165,3 +166,11 @@ def test_signed_time(proxy: Proxy, lie: str, kind: type[Exception]) -> None:
         read("")
         with pytest.raises(kind):
             read(lie)
+
+
+def test_server_cannot_record_an_accepted_loss(proxy: Proxy, tmp_path: Path) -> None:
+    old, new = Ledger("test", "a"), Ledger("test/1", "ab")
+    new.succeed(old)
+    new.changes[0] += "— accepted-loss YWNjZXB0ZWQ=\n"
+    assert visit(proxy, new, old.verifier, tmp_path) == "test/1"
+    assert b"accepted-loss" not in (tmp_path / "trust").read_bytes()

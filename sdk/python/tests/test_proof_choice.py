@@ -85,7 +85,7 @@ class Server:
         self.access = Mock(Access, prove=AsyncMock(return_value=limit))
         self.responses: dict[ProofKind, Declined | ScribeError] = {}
         self.asked: list[ProofKind] = []
-        self._driver = ProofDriver(self.access, ProofOptions(signed_answers), None)
+        self._driver = ProofDriver(Mock(era=0), self.access, ProofOptions(signed_answers), None)
 
     def read(self, read: ReadKind, at: ReadPoint = "newest") -> list[ProofKind]:
         """Return the proofs that a read has requested."""

@@ -1,18 +1,28 @@
 """When a client accepts a new key, a checkpoint or a loss. trust.json covers the key changes."""
 
+import json
+from pathlib import Path
+from typing import Any
+
 import pytest
+from test_origins import Ledger
 
 from scribe_ledger import Checkpoint
 from scribe_ledger._proofs.keys import Change, Keys
+from scribe_ledger._proofs.note import parse_verifier
 from scribe_ledger._trust_rules import (
     Failover,
+    Lineage,
     SignatureFacts,
     SignerFacts,
     covers,
     decide_key_refresh,
     find_lost_seqs,
     is_newer,
+    is_put_back,
+    is_retired,
     judge_signer,
+    judge_stored_pin,
     relate_origins,
 )
 
@@ -172,3 +182,29 @@ def test_order_of_checkpoints(
 ) -> None:
     other, pin = at(origin, size), at(A, 5)
     assert (is_newer(other, pin), covers(other, pin)) == (replaces_pin, vouches_for_pin)
+
+
+# All clients share these tables.
+REREAD = json.loads((Path(__file__).parents[2] / "testdata/reread.json").read_bytes())
+
+
+@pytest.mark.parametrize("case", REREAD["stored_pin"], ids=lambda case: case["name"])
+def test_stored_pin(case: dict[str, Any]) -> None:
+    own = Lineage(case["own"], frozenset(case["own_accepted"]))
+    stored = Lineage(case["stored"], frozenset(case["stored_accepted"]))
+    assert judge_stored_pin(own, stored) == case["want"]
+
+
+@pytest.mark.parametrize("case", REREAD["put_back"], ids=lambda case: case["name"])
+def test_put_back(case: dict[str, Any]) -> None:
+    found, saved = at(case["found"], case["found_size"]), at(case["saved"], case["saved_size"])
+    assert is_put_back(found, saved) == case["want"]
+
+
+@pytest.mark.parametrize("case", REREAD["retired_key"], ids=lambda case: case["name"])
+def test_retired_key(case: dict[str, Any]) -> None:
+    owner = Ledger(case["key"], "")
+    signer = owner if case["signed_pin"] else Ledger(case["pin"], "")
+    pin = Checkpoint(case["pin"], 1, b"", "body\n\n" + signer.sign("body\n"))
+    key = parse_verifier(owner.verifier)
+    assert is_retired(key, pin, [key] if case["replaced"] else []) == case["want"]

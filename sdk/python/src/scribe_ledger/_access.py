@@ -48,7 +48,8 @@ class Access:
         self._fetcher = fetcher
         self._trust = trust
         self._credentials = credentials
-        self._proven = -1, 0, Limit()  # after the revision of the credentials and the denials
+        # After the revision of the credentials with the pin's era, and the denials.
+        self._proven = (-1, 0), 0, Limit()
         self.least_seq = 0  # Earlier definitions of the access key are known to be replaced.
 
     @property
@@ -58,7 +59,9 @@ class Access:
 
     async def prove(self, consistency: Consistency, claimed: Prefixes | None = None) -> Limit:
         """Return the limit. New credentials, a 403 or other claimed prefixes cause a request."""
-        now, proven = (self._credentials.refresh(), self._fetcher.denials), self._proven
+        # A loss can include the entry that has defined the access key.
+        revision = self._credentials.refresh(), self._trust.era
+        now, proven = (revision, self._fetcher.denials), self._proven
         if now[0] != proven[0]:
             self.least_seq = 0
         if now != proven[:2] or claimed not in (None, proven[2].prefixes):

@@ -10,7 +10,7 @@ from ._access import excusing_replacement
 from ._answer_log import AnswerLog
 from ._audits import add_confirmation, check_audited
 from ._consistency import LINEARIZABLE
-from ._credentials import DEFAULT_ENDPOINT, Credentials, Verify, load_verifiers, parse_endpoints
+from ._credentials import DEFAULT_ENDPOINT, Credentials, parse_endpoints
 from ._encoding import (
     AsOf,
     FileName,
@@ -27,6 +27,7 @@ from ._encoding import (
     to_seconds,
 )
 from ._evidence_request import Form, request_evidence, request_index_evidence
+from ._given_keys import GivenKeys, Verify
 from ._indexes import (
     Equal,
     IndexValue,
@@ -107,6 +108,7 @@ class AsyncClient:
         commit_adds: Makes the record of each add commit to its request, as `verify` always does.
 
     The files of `access_key`, `ca_file`, `cert_file` and `key_file` are reread when they change.
+    Those of `verify` and `state_file` are reread when the client meets an untrusted checkpoint.
     """
 
     _io_layer: type[IO] = AsyncIO
@@ -141,10 +143,11 @@ class AsyncClient:
         self._fetcher = fetcher = ProofFetcher(transport)
         self._trust: Trust | None = None
         if verify is not None or state_file is not None:
-            given = [] if verify is None else load_verifiers(verify)
+            given = None if verify is None else GivenKeys(verify)
             file = None if state_file is None else StateFile(state_file)
             witnesses = None if policy is None else Policy(policy)
-            self._trust = Trust(fetcher, layer, given, file, witnesses)
+            self._trust = Trust(transport, fetcher, given, file, witnesses)
+            transport.guard = self._trust
         elif max_age is not None:
             raise ValueError("max_age requires verify")
         elif policy is not None:
@@ -192,7 +195,8 @@ class AsyncClient:
         """Continue after a `LostTailError`, and return the seqs that were lost, if any.
 
         It replaces the pin, also in the state file, and keeps the keys. It accepts no fork. After a
-        restore, the client needs the ledger's new key.
+        restore, the client needs the ledger's new key. Running clients that share the state file
+        continue too.
         """
         if not self._trust:
             raise ValueError("accept_loss requires verify")

@@ -9,8 +9,9 @@ from types import GenericAlias, TracebackType
 from typing import Any, Concatenate, ParamSpec, TypeVar, get_args
 
 from ._async_client import AsyncClient
-from ._credentials import DEFAULT_ENDPOINT, Verify
+from ._credentials import DEFAULT_ENDPOINT
 from ._encoding import FileName
+from ._given_keys import Verify
 from ._io import BlockingIO, run
 from ._results import Checkpoint, TransactionResult
 from ._transaction import AsyncTransaction

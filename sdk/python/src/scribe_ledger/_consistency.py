@@ -12,6 +12,8 @@ class Consistency(NamedTuple):
     max_staleness: float | None = None
     # For a verified stale read, returns the number of entries that the node must have.
     least_size: Callable[[], int] | None = None
+    # The index of the only endpoint to ask. It gets one attempt.
+    endpoint: int | None = None
 
     def add_to(self, target: str) -> str:
         """Return the target of a stale request."""

@@ -1,4 +1,4 @@
-"""Endpoints, verifier keys, access keys and TLS settings."""
+"""Endpoints, access keys and TLS settings."""
 
 import codecs
 import ipaddress
@@ -16,9 +16,6 @@ from tempfile import TemporaryDirectory
 import httpx
 
 from ._encoding import FileName, decode_text, read_text
-from ._proofs.note import Verifier, parse_verifier
-
-Verify = str | os.PathLike[str] | Iterable[str | os.PathLike[str]]
 
 DEFAULT_ENDPOINT = "http://127.0.0.1:8001"
 
@@ -33,26 +30,6 @@ def parse_endpoints(endpoints: str | Iterable[str]) -> list[httpx.URL]:
     if not (urls := [_parse_endpoint(text) for text in texts]):
         raise ValueError(f"endpoints is empty; pass a URL such as {DEFAULT_ENDPOINT}")
     return urls
-
-
-def load_verifiers(verify: Verify) -> list[Verifier]:
-    """Parse verifier keys from text and from files. Finding none is an error."""
-    sources = [verify] if isinstance(verify, str | os.PathLike) else verify
-    if isinstance(sources, bytes) or not isinstance(sources, Iterable):
-        raise TypeError("verify must be a verifier key, a pathlib.Path or a list of them")
-    texts = (
-        decode_text(source) if isinstance(source, str) else read_text(source, _MAX_FILE_BYTES)
-        for source in sources
-    )
-    try:
-        verifiers = [parse_verifier(word) for text in texts for word in text.split()]
-    except ValueError as error:
-        raise ValueError(f"verify: {error}; pass a file as a pathlib.Path") from None
-    if not verifiers:
-        raise ValueError(
-            "verify has no key; get the ledger's key with scribe checkpoint --verifier-key"
-        )
-    return verifiers
 
 
 class Credentials:

@@ -171,6 +171,20 @@ def too_old_for(subject: str) -> ClientTooOldError:
     return ClientTooOldError(f"this version is too old for {subject}; upgrade to check this")
 
 
+def no_trusted_endpoint(causes: str) -> UnavailableError:
+    return UnavailableError(
+        f"this attempt was not applied, because no endpoint presents a trusted checkpoint: {causes}"
+        "; after a restore, give the client the new verifier key, and accept any loss with "
+        "scribe trust accept-loss"
+    )
+
+
+def is_distrust(error: Exception) -> bool:
+    """Report whether the error of accepting a checkpoint is likely to recur with the next one."""
+    is_rejection = isinstance(error, VerificationError | InconclusiveError | StateFileError)
+    return is_rejection and not isinstance(error, StaleError)
+
+
 def require(condition: object, problem: str) -> None:
     """Raise VerificationError unless a rule of verification holds."""
     if not condition:

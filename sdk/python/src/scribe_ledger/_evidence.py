@@ -8,9 +8,9 @@ from hashlib import sha256
 from importlib import resources
 from pathlib import Path
 
-from ._credentials import Verify, load_verifiers
 from ._encoding import FileName, KeyRange, decode_key, from_micros
 from ._errors import VerificationError, require, too_old_for
+from ._given_keys import Verify, load_verifiers
 from ._offline import Saved
 from ._proofs.audit import find_confirmation, load_auditor
 from ._proofs.document import parse_document

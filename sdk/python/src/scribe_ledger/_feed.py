@@ -2,6 +2,7 @@
 
 from collections import deque
 from collections.abc import Awaitable, Callable
+from dataclasses import replace
 from typing import NamedTuple
 
 from ._consistency import Consistency
@@ -74,6 +75,11 @@ class Feed:
     def rewind(self, seq: int) -> None:
         """Continue at an entry, and load the records again."""
         self._next, self._covered, self._records = seq, seq, deque()
+
+    def forget(self) -> None:
+        """Drop what is proven about the entries ahead, which another cluster may have lost."""
+        self._under = replace(self._under, size=0)
+        self.rewind(self._next)
 
     async def check_batch(self, entries: list[Entry], end: int) -> list[Entry]:
         """Check that entries are all the selected ones before end."""

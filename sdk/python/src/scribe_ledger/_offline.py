@@ -7,7 +7,6 @@ VerificationError if the proof is invalid or proves something else.
 
 import os
 
-from ._credentials import Verify, load_verifiers
 from ._encoding import (
     AsOf,
     FileName,
@@ -22,6 +21,7 @@ from ._encoding import (
     to_bytes,
 )
 from ._errors import UnprovableError, VerificationError, require
+from ._given_keys import Verify, load_verifiers
 from ._proofs import erasure, inclusion, merkle, ranges, versions
 from ._proofs.chain import Page
 from ._proofs.envelope import NO_SUBJECT, SubjectClaim

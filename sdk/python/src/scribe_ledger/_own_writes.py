@@ -21,6 +21,7 @@ class Pending(NamedTuple):
     known_size: int
     # The caller chose the idempotency key, so the receipt may be that of an earlier request.
     may_repeat: bool
+    era: int = 0  # of the pin, in which known_size holds
 
 
 class OwnWrites:
@@ -76,11 +77,15 @@ class OwnWrites:
             return self._seqs.get(key)
 
     def begin(self, idempotency_key: str, *, may_repeat: bool) -> Pending:
-        known_size = self.known_size
+        era, known_size = self._trust.era, self.known_size
         with self._lock:
             return self._unsettled.get(idempotency_key) or Pending(
-                idempotency_key, known_size, may_repeat
+                idempotency_key, known_size, may_repeat, era
             )
+
+    def size_before(self, write: Pending) -> int:
+        """Return how many entries precede a write. An accepted loss voids that knowledge."""
+        return write.known_size if write.era == self._trust.era else 0
 
     def keep_unsettled(self, write: Pending) -> None:
         """Hold a retry of a write with an unknown outcome to the same standard as the write."""
@@ -94,7 +99,10 @@ class OwnWrites:
 
     def check_new(self, write: Pending, seq: int) -> bool:
         """Check that entry seq can be the result of a write. Report whether it was known before."""
-        owner, is_known = self._owners.get(seq), seq < write.known_size
+        with self._lock:
+            self._forget_former_ledger()
+            owner = self._owners.get(seq)
+        is_known = seq < self.size_before(write)
         require(owner in (None, write.idempotency_key), "the receipt is that of another write")
         require(not is_known or write.may_repeat or owner, "the receipt names an earlier entry")
         return is_known

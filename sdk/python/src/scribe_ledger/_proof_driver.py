@@ -8,7 +8,8 @@ These responses count as declined:
   makes the client prove its scope again.
 
 Any other error ends the read. That includes an invalid proof, and a 403 for any other proof or for
-the scope itself.
+the scope itself. The exception is an attempt during which the client has taken over an accepted
+loss. It was held to the lost history, so it is repeated.
 """
 
 import time
@@ -31,6 +32,7 @@ from ._proof_choice import (
     ReadPoint,
     choose_proof,
 )
+from ._trust import Trust
 
 T = TypeVar("T")
 
@@ -66,11 +68,19 @@ def explaining_denials(declined: Refusals) -> Iterator[None]:
 class ProofDriver:
     """Safe for concurrent use."""
 
-    def __init__(self, access: Access, options: ProofOptions, log: AnswerLog | None) -> None:
+    def __init__(
+        self, trust: Trust, access: Access, options: ProofOptions, log: AnswerLog | None
+    ) -> None:
+        self._trust = trust
         self._access = access
         self._options = options
         self._log = log
         self._paused_until = 0.0
+
+    @property
+    def era(self) -> int:
+        """The era of the pin, on which every proof depends."""
+        return self._trust.era
 
     async def obtain(
         self,
@@ -96,8 +106,15 @@ class ProofDriver:
             if choice is None:
                 raise list(declined.values())[-1]
             self._warn_if_log_is_unused(choice)
-            with explaining_denials(declined):
-                result = await attempt(choice)
+            era = self.era
+            try:
+                with explaining_denials(declined):
+                    result = await attempt(choice)
+            except ScribeError:
+                if era == self.era:
+                    raise
+                declined.clear()
+                continue
             if not isinstance(result, Declined):
                 return result
             declined[choice.proof] = result.cause

@@ -13,7 +13,7 @@ from datetime import datetime
 from ._access import excusing_replacement
 from ._consistency import LINEARIZABLE, Consistency
 from ._encoding import AsOf, KeyRange, seq_after
-from ._errors import ServerError, UnprovableError, require
+from ._errors import InconclusiveError, ScribeError, ServerError, UnprovableError, require
 from ._filter import apply_filter, compile_selector, without_filter
 from ._inclusion_prover import InclusionProver
 from ._indexes import OnCoverage
@@ -190,11 +190,21 @@ class ProvenReads(Reads):
                     yield selected
 
     async def _excuse(self, entries: Entries) -> Entries:
-        """Pass on a list that can outlast the client's access key."""
+        """Pass on a list that can outlast the client's access key, but not its history."""
+        era = None  # of the entries so far
         with excusing_replacement(self._transport.credentials):
             async with aclosing(entries):
-                async for entry in entries:
-                    yield entry
+                try:
+                    async for entry in entries:
+                        if era not in (None, self._driver.era):
+                            break
+                        era = self._driver.era
+                        yield entry
+                except ScribeError:
+                    if era in (None, self._driver.era):
+                        raise
+        if era not in (None, self._driver.era):
+            raise InconclusiveError("the list may have entries that were lost since; repeat it")
 
     def _check_digest(self, header: str, body: bytes, sink: Spool | None) -> None:
         """Values are checked against their records instead."""

@@ -9,6 +9,7 @@ from bisect import bisect_left
 from collections.abc import Awaitable, Iterator
 from contextlib import suppress
 from dataclasses import replace
+from typing import Protocol
 
 import httpx
 
@@ -17,8 +18,11 @@ from ._cursor import current_trail
 from ._errors import (
     CannotSignError,
     ProtocolError,
+    ScribeError,
     ServerError,
     UnavailableError,
+    is_distrust,
+    no_trusted_endpoint,
     outcome_unknown,
     reject_stray_statement,
     too_old,
@@ -58,6 +62,17 @@ class LinkError(Exception):
         self.was_sent = was_sent
 
 
+class UntrustedEndpointError(LinkError):
+    """A proven write was not sent to an endpoint, because its checkpoint is not trusted."""
+
+
+class Guard(Protocol):
+    """The trust of a verifying client, as far as it decides where a request may go."""
+
+    async def check_endpoint(self, endpoint: int) -> None: ...
+    def reread(self) -> None: ...
+
+
 def backoff(attempt: int, least: float = _MIN_BACKOFF, most: float = _MAX_BACKOFF) -> float:
     """Return the wait after a failed attempt, counting from 0."""
     return min(most, least * (1 << min(attempt, 30))) * random.uniform(0.5, 1)
@@ -86,6 +101,9 @@ class Transport:
         self._preferred = 0  # the endpoint that the next call tries first
         self._generations = [0] * len(endpoints)  # Each failover increases that of the ledger.
         self._generation = 0
+        self.guard: Guard | None = None
+        # Each call of `suspect_endpoints` starts a new set, which voids the checks in flight.
+        self._suspects: set[int] = set()
         self._is_closed = False
         self._last_hint = ""  # every page of a list repeats its hint
 
@@ -112,10 +130,32 @@ class Transport:
         if self._preferred == endpoint:
             self._preferred = (endpoint + 1) % len(self.endpoints) if spare is None else spare
 
+    @property
+    def preferred(self) -> int:
+        """The endpoint that has given the last response, unless calls have left it since."""
+        return self._preferred
+
+    def suspect_endpoints(self) -> None:
+        """Make each endpoint present a trusted checkpoint before it gets its next proven write."""
+        self._suspects = set(range(len(self.endpoints)))
+
+    def forget_generations(self) -> None:
+        """Start again after a restore, which may have returned to an earlier generation."""
+        self._generations = [0] * len(self.endpoints)
+        self._generation = 0
+
     async def send(self, request: Request, consistency: Consistency = LINEARIZABLE) -> Response:
+        if consistency.endpoint is not None:
+            return await self._send_once(consistency.endpoint, request)
         if consistency.is_stale and (response := await self._send_stale(request, consistency)):
             return response
         return await self._send(request)
+
+    async def _send_once(self, endpoint: int, request: Request) -> Response:
+        try:
+            return await self._attempt_with_renewal(endpoint, request)
+        except LinkError as error:
+            raise UnavailableError(str(error)) from error
 
     async def _send_stale(self, request: Request, consistency: Consistency) -> Response | None:
         """Return None if the node may lack entries that a verified read needs."""
@@ -143,6 +183,8 @@ class Transport:
             for index in self._iterate_round(keyless if declined <= _SIGNER_ROUNDS else []):
                 url = self.endpoints[index]
                 try:
+                    if request.is_proven:
+                        await self._clear_suspect(index)
                     response = await self._attempt_with_renewal(index, request)
                 except (LinkError, ServerError, ProtocolError) as error:
                     failures[url] = failure = error
@@ -160,6 +202,8 @@ class Transport:
                     self._preferred = index
                     raise failure
                 self.leave(index)
+            if all(isinstance(cause, UntrustedEndpointError) for cause in failures.values()):
+                break  # Only the operator can help, so another round would be in vain.
             keyless = [i for i, url in enumerate(self.endpoints) if _cannot_sign(failures[url])]
             if keyless and (declined := declined + 1) <= _SIGNER_ROUNDS:
                 continue
@@ -178,7 +222,22 @@ class Transport:
         unavailable = UnavailableError(f"no endpoint served the request: {causes}")
         if request.may_be_applied:
             raise outcome_unknown(unavailable, request.headers.get("Idempotency-Key")) from failure
+        for cause in failures.values():
+            if isinstance(cause, UntrustedEndpointError):
+                raise no_trusted_endpoint(causes) from cause.__cause__
         raise unavailable from failure
+
+    async def _clear_suspect(self, endpoint: int) -> None:
+        """Check a suspect endpoint. It would apply a write that the client then cannot prove."""
+        suspects = self._suspects
+        if not self.guard or endpoint not in suspects:
+            return
+        try:
+            await self.guard.check_endpoint(endpoint)
+        except ScribeError as error:
+            kind = UntrustedEndpointError if is_distrust(error) else LinkError
+            raise kind(str(error), was_sent=False) from error
+        suspects.discard(endpoint)
 
     def _iterate_round(self, only: list[int]) -> Iterator[int]:
         """Yield each endpoint once. The watchdog may change the preferred one meanwhile."""
@@ -225,6 +284,9 @@ class Transport:
     async def _attempt(self, endpoint: int, request: Request) -> Response:
         self.check_open()
         timeouts = dict.fromkeys(("connect", "read", "write", "pool"), self._timeout)
+        if self.guard and self._generations[endpoint] < self._generation:
+            # Such an endpoint gets no request for a checkpoint, which would cause this otherwise.
+            self.guard.reread()
         if self._generations[endpoint] < self._generation:
             await self._confirm_generation(endpoint, timeouts)
         if (trail := current_trail()).required:

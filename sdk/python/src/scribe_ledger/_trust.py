@@ -1,22 +1,31 @@
 """The pin: the newest checkpoint that the client has accepted. `_trust_rules.py` has the rules."""
 
 import threading
+from contextlib import suppress
 
 from ._consistency import LINEARIZABLE, Consistency
-from ._errors import LostTailError, ServerError, UnprovableError, require
-from ._io import IO
+from ._errors import (
+    InconclusiveError,
+    LostTailError,
+    ScribeError,
+    ServerError,
+    UnprovableError,
+    is_distrust,
+    require,
+)
+from ._given_keys import GivenKeys
 from ._proof_fetcher import ProofFetcher
 from ._proofs.keys import Keys
-from ._proofs.note import Verifier, parse_checkpoint
-from ._proofs.origin import descends
+from ._proofs.note import parse_checkpoint
+from ._proofs.origin import descends, leads
 from ._proofs.policy import Policy
 from ._proofs.state import State
 from ._results import Checkpoint
 from ._retired import repeat_if_retired
 from ._statefile import StateFile
-from ._transport import backoff
+from ._transport import LOG, Transport, backoff
 from ._trust_keys import TrustedKeys
-from ._trust_rules import covers, is_newer
+from ._trust_rules import Lineage, covers, is_newer, is_put_back, judge_stored_pin
 from ._trust_trees import Paths, check_across_origins, check_same_tree
 
 _MAX_PREFIXES = 64
@@ -27,18 +36,20 @@ _MAX_LOST_PINS = 3  # The client and its state file can each have one.
 
 
 class Trust:
-    """Safe for concurrent use. The lock is never held during I/O."""
+    """Safe for concurrent use. `_lock` is never held during I/O."""
 
     def __init__(
         self,
+        transport: Transport,
         fetcher: ProofFetcher,
-        layer: IO,
-        given: list[Verifier],
+        given: GivenKeys | None,
         file: StateFile | None,
         policy: Policy | None,
     ) -> None:
+        self._transport = transport
         self._fetcher = fetcher
-        self._io = layer
+        self._io = transport.io
+        self._given = given
         self._file = file
         self._policy = policy
         self._witnessed: Checkpoint | None = None  # meets the policy, and is a prefix of the pin
@@ -46,7 +57,11 @@ class Trust:
         self._saved = file.load() if file else None  # always covered by the keys and the pin
         self.pin = self._saved.pin if self._saved else None
         stored = self._saved.keys if self._saved else Keys()
-        self._trusted = TrustedKeys(fetcher, given, stored, self._lock, lambda: self.pin)
+        verifiers = given.verifiers if given else []
+        self._trusted = TrustedKeys(fetcher, verifiers, stored, self._lock, lambda: self.pin)
+        self._accepted = self._saved.accepted if self._saved else frozenset()  # see State
+        self._reread_lock = threading.Lock()  # acquired before the other lock
+        self._rereads = 0  # how many have begun
         self._prefixes: set[Checkpoint] = set()  # known to be consistent with the pin
         self._era = 0
         if not self.keys.current:
@@ -73,16 +88,75 @@ class Trust:
 
         A trusted key must have signed it, the policy's witnesses must have cosigned it or a later
         one, and it must be consistent with the pin and with the state file.
+
+        After an untrusted checkpoint, each endpoint must pass `check_endpoint` before it gets a
+        proven write.
         """
+        endpoint = self._transport.preferred
+        try:
+            return await self._accept_rereading(seen, consistency, paths)
+        except ScribeError as error:
+            if not is_distrust(error):
+                raise
+            self._transport.suspect_endpoints()
+            pin = self.pin
+            may_be_successor = not pin or descends(pin.origin, seen.origin)
+            if not may_be_successor and not isinstance(error, LostTailError):
+                # The member may be a stale one. A new cluster is where a loss must be accepted.
+                self._transport.leave(endpoint)
+            raise
+
+    async def check_endpoint(self, endpoint: int) -> None:
+        """Accept the current checkpoint of one endpoint."""
+        there = Consistency(endpoint=endpoint)
+        seen = await self._fetcher.fetch_checkpoint(there, current=True)
+        await self._accept_rereading(seen, there)
+
+    async def _accept_rereading(
+        self, seen: Checkpoint, consistency: Consistency, paths: Paths | None = None
+    ) -> Checkpoint:
+        """Give a rejected checkpoint a second chance if the operator has changed the files."""
+        before = self.keys.given, self.era
+        try:
+            return await self._verify_and_pin(seen, consistency, paths)
+        except ScribeError:
+            self.reread()
+            if (self.keys.given, self.era) == before:
+                raise
+        return await self._verify_and_pin(seen, consistency, paths)
+
+    async def _verify_and_pin(
+        self, seen: Checkpoint, consistency: Consistency, paths: Paths | None
+    ) -> Checkpoint:
         while True:
+            era = self.era
             keys = await self._trusted.check_checkpoint(seen, consistency)
             await self._await_witnesses(seen, consistency)
             pin = await self._advance(seen, consistency, paths)
             await self._save(consistency)
             # The pin may now be from the state file.
             await self._await_witnesses(self.pin or pin, consistency)
-            if self.keys == keys:  # Otherwise the signer may have been retired.
+            # Otherwise the signer may have been retired, or the origin abandoned.
+            if (self.keys, self.era) == (keys, era):
                 return pin
+
+    def reread(self) -> None:
+        """Take over a replaced key file and an accepted loss. Unusable files change nothing."""
+        begun = self._rereads
+        with self._reread_lock:
+            if self._rereads != begun:
+                return  # Another thread has read the files while this one waited.
+            self._rereads += 1
+            origins = _origins_given(self.keys)
+            if self._given:
+                verifiers = self._given.reread()
+                with self._lock:
+                    self._trusted.replace_given(verifiers)
+            with suppress(ScribeError):
+                if self._file and (found := self._file.load()):
+                    self._merge_offline(found)
+            if _origins_given(self.keys) != origins:
+                self._transport.forget_generations()
 
     @repeat_if_retired
     async def fetch_current(self, consistency: Consistency, at_least: int = 0) -> Checkpoint:
@@ -124,23 +198,32 @@ class Trust:
         lost = range(0)
         for _ in range(_MAX_LOST_PINS):
             try:
-                await self.fetch_current(LINEARIZABLE)
-                return lost
+                pin = await self.fetch_current(LINEARIZABLE)
+                break
             except LostTailError as error:
                 lost = max(lost, error.seqs, key=len)
                 await self._replace_pin(
                     parse_checkpoint(error.pinned), parse_checkpoint(error.seen)
                 )
-        await self.fetch_current(LINEARIZABLE)
+        else:
+            pin = await self.fetch_current(LINEARIZABLE)
+        if self._file:
+            # Even if this pin has lost nothing, that of a client that shares the file may have.
+            await self._trusted.follow_changes(LINEARIZABLE)  # They carry the record.
+            with self._lock:
+                self._accepted |= {pin.origin}
+            await self._save(LINEARIZABLE)
         return lost
 
     async def _replace_pin(self, lost: Checkpoint, seen: Checkpoint) -> None:
         """Replace a pin wherever it still is. Another caller may have replaced it already."""
         found = self._file.load() if self._file else None
         if self._file and found and found.pin == lost:
-            self._merge_keys(found)
+            with self._lock:
+                self._merge_keys(found)
             self._trusted.check(seen)  # The file's key changes may have retired its signer.
-            await self._file.swap(found, State(self.keys, seen), self._io, keeps_audit=False)
+            state = State(self.keys, seen, accepted=found.accepted | {seen.origin})
+            await self._file.swap(found, state, self._io, keeps_audit=False)
         with self._lock:
             if self.pin == lost:
                 self._start_era(seen)
@@ -215,20 +298,22 @@ class Trust:
         """Bring the state file up to date, after merging what other processes have stored."""
         while self._file:
             with self._lock:
-                state = State(self.keys, self.pin) if self.pin else None
+                state = State(self.keys, self.pin, accepted=self._accepted) if self.pin else None
                 expected = self._saved
+                has_lost_pin = expected is not None and self._judge(expected) == "replace"
             if state is None or state == expected:
                 return
-            found = await self._file.swap(expected, state, self._io)
-            if found == state:
+            found = await self._file.swap(expected, state, self._io, keeps_audit=not has_lost_pin)
+            if found != state:
+                await self._merge(found, consistency)
+            with self._lock:
+                self._accepted |= found.accepted
                 self._saved = found
-                return
-            await self._merge(found, consistency)
-            self._saved = found
 
     async def _merge(self, found: State, consistency: Consistency) -> None:
         """Take over the keys and the pin that another process has stored."""
-        self._merge_keys(found)
+        if self._merge_offline(found):
+            return
         pin = self.pin
         if pin and descends(found.pin.origin, pin.origin):
             # The file predates a failover or a restore that this client has followed. Its pin is
@@ -237,12 +322,48 @@ class Trust:
         else:
             await self._advance(found.pin, consistency)
 
-    def _merge_keys(self, found: State) -> None:
+    def _merge_offline(self, found: State) -> bool:
+        """Take over stored keys and an accepted loss. Report whether that has settled the pin."""
         with self._lock:
-            has_new_keys = self._trusted.merge(found.keys)
-            if not has_new_keys or not self.pin:
-                return
-            is_ahead_of_file = self.pin.size > found.pin.size
-            if is_ahead_of_file and not self._trusted.is_trusted(self.pin):
-                # Only a retired key, which may have leaked, vouches for the further entries.
-                self._start_era(found.pin)
+            verdict = self._judge(found)
+            if verdict == "replace":
+                return True
+            self._merge_keys(found)
+            if verdict == "compare":
+                return False
+            origin = found.pin.origin
+            if not any(leads(origin, key.origin) for key, _ in self.keys.current):
+                raise InconclusiveError(
+                    f"the state file has accepted a loss and continues with {origin}, for which "
+                    "the client has no key; give it the ledger's new verifier key"
+                )
+            self._start_era(found.pin)
+            self._accepted |= found.accepted
+            self._saved = found
+        LOG.warning("the state file records an accepted loss; continuing with %s", origin)
+        return True
+
+    def _judge(self, stored: State) -> str:
+        """Return the verdict of `judge_stored_pin`. The caller holds the lock."""
+        if not self.pin:
+            return "compare"
+        own = Lineage(self.pin.origin, self._accepted)
+        return judge_stored_pin(own, Lineage(stored.pin.origin, stored.accepted))
+
+    def _merge_keys(self, found: State) -> None:
+        """The caller holds the lock."""
+        if self._saved and is_put_back(found.pin, self._saved.pin):
+            return
+        pin = self.pin
+        was_trusted = pin is not None and self._trusted.is_trusted(pin)
+        if not self._trusted.merge(found.keys) or not pin:
+            return
+        is_ahead_of_file = pin.origin == found.pin.origin and pin.size > found.pin.size
+        if is_ahead_of_file and was_trusted and not self._trusted.is_trusted(pin):
+            # Only a retired key, which may have leaked, vouches for the further entries.
+            self._start_era(found.pin)
+
+
+def _origins_given(keys: Keys) -> set[str]:
+    """Return the origins that the user has given keys for. Only a restore requires another."""
+    return {text.partition("+")[0] for text in keys.given}

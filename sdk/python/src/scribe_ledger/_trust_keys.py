@@ -15,10 +15,10 @@ from ._errors import (
 )
 from ._proof_fetcher import ChangeList, ProofFetcher
 from ._proofs.keys import Keys
-from ._proofs.note import Signer, Verifier, signers_of
+from ._proofs.note import Signer, Verifier, is_signed_by, signers_of
 from ._results import Checkpoint
 from ._retired import ROTATION_ATTEMPTS, RetiredSignerError
-from ._trust_rules import SignatureFacts, SignerFacts, decide_key_refresh, judge_signer
+from ._trust_rules import SignatureFacts, SignerFacts, decide_key_refresh, is_retired, judge_signer
 from ._trust_trees import check_same_tree, former_origin
 
 
@@ -37,6 +37,7 @@ class TrustedKeys:
         self._given = given
         self._lock = lock
         self._get_pin = get_pin
+        self._replaced: set[Verifier] = set()  # see is_retired
         self._refreshed_for: set[Signer] | None = None
         self.keys = stored.with_given(given)
 
@@ -108,6 +109,26 @@ class TrustedKeys:
             return False
         self.keys = keys
         return True
+
+    def replace_given(self, verifiers: list[Verifier]) -> None:
+        """Continue from the keys that the user gives now, except for the retired ones.
+
+        The caller holds the lock.
+        """
+        given = [key for key in verifiers if not self._revives(key)]
+        if not given or given == self._given:
+            return
+        pin, keys = self._get_pin(), self.keys.with_given(given)
+        dropped = dict(self.keys.current).keys() - dict(keys.current).keys()
+        self._replaced |= {key for key in dropped if pin and is_signed_by(pin.note, key)}
+        self._given, self.keys = given, keys
+
+    def _revives(self, given: Verifier) -> bool:
+        """Report whether a given key is retired, or the known changes lead to a retired one."""
+        if given in self._given:
+            return False
+        successors = Keys(changes=self.keys.changes).with_given([given]).current
+        return any(is_retired(key, self._get_pin(), self._replaced) for key, _ in successors)
 
     async def _find_signer(self, note: Checkpoint, consistency: Consistency) -> None:
         """Follow the key changes up to a note's signer. Raise an error if the user must act."""

@@ -4,11 +4,12 @@ Which key changes are valid is in `_proofs/keys.py`. `TrustedKeys`, `Trust` and 
 gather the facts for these functions, and act on their results.
 """
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import Literal, NamedTuple
 
 from ._proofs.keys import Change, Keys
-from ._proofs.origin import descends, is_across_restore
+from ._proofs.note import Verifier, is_signed_by
+from ._proofs.origin import descends, is_across_restore, leads
 from ._results import Checkpoint
 
 
@@ -103,10 +104,6 @@ def find_lost_seqs(changes: Sequence[Change], pin: Checkpoint, origin: str) -> r
     A restored ledger that contradicts the pin is a fork if there are none. Otherwise the user can
     accept the loss.
     """
-
-    def leads(ancestor: str, later: str) -> bool:
-        return ancestor == later or descends(ancestor, later)
-
     # Restores that precede both origins have lost nothing that the pin covers.
     restores = [
         (change.origin, *change.former)
@@ -134,3 +131,52 @@ def covers(witnessed: Checkpoint, seen: Checkpoint) -> bool:
     """Report whether the cosignatures of a checkpoint also vouch for one consistent with it."""
     is_same_or_later = witnessed.origin == seen.origin or descends(seen.origin, witnessed.origin)
     return is_same_or_later and witnessed.size >= seen.size
+
+
+class Lineage(NamedTuple):
+    """The origin of a pin, and the origins up to which the user has accepted a loss."""
+
+    origin: str
+    accepted: frozenset[str] = frozenset()
+
+
+def judge_stored_pin(own: Lineage, stored: Lineage) -> Literal["adopt", "replace", "compare"]:
+    """Decide whether an accepted loss separates the client's pin from that of its state file.
+
+    With "compare" there is none, so the two pins must be consistent.
+    """
+    if _has_accepted_more(stored, own):
+        return "adopt"
+    was_left = descends(stored.origin, own.origin) or stored.origin in own.accepted
+    if was_left and _has_accepted_more(own, stored):
+        # Someone has put back a file from before a loss that the client knows to be accepted.
+        return "replace"
+    return "compare"
+
+
+def _has_accepted_more(later: Lineage, earlier: Lineage) -> bool:
+    """Report whether only later has accepted a loss that lies between the two origins."""
+    return any(
+        leads(origin, later.origin)
+        and not leads(origin, earlier.origin)
+        and is_across_restore(origin, [earlier.origin])
+        for origin in later.accepted - earlier.accepted
+    )
+
+
+def is_put_back(found: Checkpoint, saved: Checkpoint) -> bool:
+    """Report whether a state file has an earlier pin than it had, so that its keys are outdated."""
+    if found.origin == saved.origin:
+        return found.size < saved.size
+    return descends(found.origin, saved.origin)
+
+
+def is_retired(key: Verifier, pin: Checkpoint | None, replaced: Collection[Verifier]) -> bool:
+    """Report whether a key in a file that was reread is one that the ledger has left behind.
+
+    `replaced` has the keys that had signed the pin when an earlier version of the file lost them.
+    """
+    if not pin or is_signed_by(pin.note, key):
+        # The operator can undo a mistaken replacement, until the pin has moved on.
+        return False
+    return key in replaced or descends(key.origin, pin.origin)

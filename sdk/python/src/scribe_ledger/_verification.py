@@ -52,7 +52,7 @@ class Verification:
         # What the client knows, and the choice of a proof.
         own = OwnWrites(trust)
         access = Access(fetcher, trust, transport.credentials)
-        driver = ProofDriver(access, options, log)
+        driver = ProofDriver(trust, access, options, log)
         plain = Reads(transport)
 
         # One component for each kind of proof, and the checks that make a proof current.

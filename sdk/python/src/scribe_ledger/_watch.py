@@ -39,6 +39,7 @@ class Checker(Protocol):
     """Proves the events of a watch."""
 
     def rewind(self, seq: int) -> None: ...
+    def forget(self) -> None: ...
     async def check_batch(self, entries: list[Entry], end: int) -> list[Entry]: ...
     async def check(self, entry: Entry) -> Entry: ...
     async def check_erasure(self, claimed: Erasure, status: str) -> Erasure: ...
@@ -62,6 +63,7 @@ async def watch(
     params = params | {"erasures": on_erasure is not None}
     credentials = transport.credentials
     revision = credentials.refresh()  # with which the stream was opened
+    cluster = None  # that has served the last stream
     while True:
         if credentials.refresh() != revision:
             revision = credentials.refresh()
@@ -80,6 +82,9 @@ async def watch(
                 first = cursor.start(exchange, may_rewind=may_rewind)
                 if checker and may_rewind:
                     checker.rewind(first)
+                former, cluster = cluster, exchange.headers.get("X-Scribe-Cluster")
+                if checker and has_begun and cluster != former:
+                    checker.forget()
                 has_begun = True
                 async with aclosing(_read_lines(transport, exchange)) as lines:
                     async for line in lines:

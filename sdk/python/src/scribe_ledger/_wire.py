@@ -45,6 +45,7 @@ class Request:
     limit: int = MAX_RESPONSE_BYTES
     sink: Spool | None = None  # receives the body of the response
     is_write: bool = False
+    is_proven: bool = False  # The write fails unless the client accepts the ledger's checkpoint.
     may_be_applied: bool = False  # set by the transport once an attempt has an unknown outcome
     is_stream: bool = False
     is_watch: bool = False

@@ -77,7 +77,7 @@ class WriteBuffer:
             if isinstance(outcome, ServerError) and not outcome.final:
                 results[i] = outcome_unknown(outcome, self._items[i][1])
         self._unknown -= len(ops)
-        del self._items[: len(ops)], self._known_sizes[: len(ops)]
+        del self._items[: len(ops)], self._known[: len(ops)]
         if not self._items:
             self._clear()
         return list(zip(ops, results, strict=True))
@@ -102,8 +102,8 @@ class WriteBuffer:
 
     async def _send(self, lines: list[bytes]) -> list[Outcome]:
         transport, checks = self._writes.transport, self._writes.checks
-        known_size = checks.own.known_size if checks else 0
-        self._known_sizes += [known_size] * (len(lines) - len(self._known_sizes))
+        known = checks.own.begin("", may_repeat=False) if checks else Pending("", 0, False)
+        self._known += [known] * (len(lines) - len(self._known))
         outcomes: list[Outcome] = []
 
         def parse(response: Response) -> None:
@@ -116,6 +116,7 @@ class WriteBuffer:
         request = Request(
             "POST", "/v1/stream", headers, body, is_write=True, is_stream=True, check=parse
         )
+        request.is_proven = any(op.subject for op, _, _ in self._items[: len(lines)])
         try:
             await transport.send(request)
         except (AddRejectedError, ConditionFailedError, NotFoundError) as rejection:
@@ -143,19 +144,19 @@ class WriteBuffer:
         await checks.prove_encrypted(encrypted, None)
         claims = [outcome for outcome in outcomes if isinstance(outcome, Claim)]
         is_plain = len(claims) == len(outcomes) and not self._guarded
-        keys, sizes = [key for _, key, _ in self._items[: len(ops)]], self._known_sizes[: len(ops)]
-        if is_plain and checks.accept_in_bulk(ops, keys, claims, sizes[-1]):
+        keys, known = [key for _, key, _ in self._items[: len(ops)]], self._known[: len(ops)]
+        if is_plain and checks.accept_in_bulk(ops, keys, claims, checks.own.size_before(known[-1])):
             return
-        for op, key, known_size, outcome in zip(ops, keys, sizes, outcomes, strict=True):
+        for op, key, before, outcome in zip(ops, keys, known, outcomes, strict=True):
             if isinstance(outcome, Claim):
-                await checks.check_receipt(Pending(key, known_size, may_repeat=False), op, outcome)
-            elif not await checks.is_justified(outcome, [op], known_size):
+                await checks.check_receipt(before._replace(idempotency_key=key), op, outcome)
+            elif not await checks.is_justified(outcome, [op], checks.own.size_before(before)):
                 raise unjustified(outcome)
 
     def _clear(self) -> None:
         self._items: list[tuple[Operation, str, bytes]] = []  # with the idempotency key and line
         self._size = 0
-        self._known_sizes: list[int] = []  # of the ledger, before each operation was first sent
+        self._known: list[Pending] = []  # about the ledger, before each operation was first sent
         # The keys of operations that may be rejected. Below level 7, rejections are not final,
         # so a repeated operation must not see a later operation on its key.
         self._guarded: set[bytes] = set()

@@ -164,7 +164,9 @@ class WriteChecks:
         if writes:
             receipt = replace(receipt, repeated=await self._check_new(write, ops, receipt.seq))
         else:
-            require(receipt.seq >= write.known_size, "the checks saw an earlier state")
+            if receipt.seq < self.own.size_before(write):
+                await self._trust.fetch_current(LINEARIZABLE)  # It may show an accepted loss.
+            require(receipt.seq >= self.own.size_before(write), "the checks saw an earlier state")
         seqs = enumerate(writes, receipt.seq)
         appended = (Appended(op, seq, receipt.time) for seq, op in seqs if receipt.time)
         if prove:
@@ -241,7 +243,8 @@ class WriteChecks:
     ) -> bool:
         for op in ops:
             require(op.if_seq is None or op.if_seq < first, "the receipt precedes its condition")
-        if first < write.known_size and write.may_repeat and not self.own.has_receipt(first):
+        is_known = first < self.own.size_before(write)
+        if is_known and write.may_repeat and not self.own.has_receipt(first):
             await self._prove_repeated(next(op for op in ops if op.kind != "check"), first, spool)
             # A failover voids receipts.
             write = write._replace(known_size=min(write.known_size, self.own.known_size))
@@ -251,6 +254,9 @@ class WriteChecks:
             # A failover or a restore may have reassigned the seq, which the checkpoint then shows.
             origins, pinned = self.own.origins, self._trust.size
             pin = await self._trust.fetch_current(LINEARIZABLE)
+            has_accepted_loss = write.era != self._trust.era
+            if has_accepted_loss:
+                return self.own.check_new(write, first)
             if first < pinned or pin.origin in origins:
                 raise
         return False

@@ -91,6 +91,7 @@ class Writes:
         if op.if_absent:
             request.headers["If-None-Match"] = "*"
         write = self._begin(request, call)
+        request.is_proven = prove or bool(op.subject)
         response = await self._send(request, call, write, [op])
         try:
             with parsing("receipt"):
@@ -121,6 +122,7 @@ class Writes:
         write = self._begin(request, call)
         count = sum(op.kind != "check" for op in ops)
         request.is_write = count > 0
+        request.is_proven = prove or any(op.subject for op in ops)
         response = await self._send(request, call, write, ops)
         try:
             with parsing("receipt"):

@@ -12,6 +12,11 @@ def descends(ancestor: str, origin: str) -> bool:
     return origin.startswith(stem + "/")
 
 
+def leads(ancestor: str, origin: str) -> bool:
+    """Report whether origin is ancestor, or descends from it."""
+    return ancestor == origin or descends(ancestor, origin)
+
+
 def is_across_restore(origin: str, trusted: Collection[str]) -> bool:
     """Report whether origin is not among the trusted ones, but belongs to the ledger of one."""
     return origin not in trusted and any(

@@ -1,6 +1,7 @@
 """The content of a trust state file: see docs/reference/format/trust.md."""
 
 import json
+import re
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -11,6 +12,8 @@ from .keys import MAX_CHANGES, Keys, TrustedKey, parse_change
 from .note import check_signature, parse_checkpoint, parse_verifier
 
 _FIELDS = {"format", "checkpoint", "keys", "given_keys", "key_changes", "audit"}
+# A signature line on a key change. Earlier versions reject a new field, but preserve such a line.
+_ACCEPTED_LINE = "— accepted-loss YWNjZXB0ZWQ=\n"
 
 
 @dataclass(frozen=True, slots=True)
@@ -18,6 +21,8 @@ class State:
     keys: Keys
     pin: Checkpoint
     audit: Any = field(default=None, compare=False)  # the progress of scribe audit
+    # The user has accepted the loss of any entries that precede these origins.
+    accepted: frozenset[str] = frozenset()
 
 
 def parse_state(text: str) -> State:
@@ -39,7 +44,10 @@ def encode_state(state: State) -> bytes:
             for verifier, until in state.keys.current
         ],
         "given_keys": state.keys.given,
-        "key_changes": [change.note for change in state.keys.changes],
+        "key_changes": [
+            _unmark(change.note) + (_ACCEPTED_LINE if change.origin in state.accepted else "")
+            for change in state.keys.changes
+        ],
         "audit": state.audit,
     }
     present = {name: value for name, value in fields.items() if value not in (None, (), [])}
@@ -70,7 +78,15 @@ def _parse_fields(fields: dict[str, Any]) -> State:
         TrustedKey(parse_verifier(key["key"]), parse_time(key["until"]) if "until" in key else None)
         for key in keys
     )
-    return State(Keys(given, current, tuple(map(parse_change, notes))), pin, fields.get("audit"))
+    changes = tuple(parse_change(_unmark(note)) for note in notes)
+    marked = (change for change, note in zip(changes, notes, strict=True) if change.note != note)
+    accepted = frozenset(change.origin for change in marked)
+    return State(Keys(given, current, changes), pin, fields.get("audit"), accepted)
+
+
+def _unmark(note: str) -> str:
+    """Remove the record of an accepted loss, which a server could also add to a key change."""
+    return "".join(line for line in re.split(r"(?<=\n)", note) if line != _ACCEPTED_LINE)
 
 
 def _get_list(fields: dict[str, Any], name: str) -> list[Any]:
