@@ -109,10 +109,11 @@ func (r *reconcileCmd) run(ctx context.Context, c *client.Client, _ []string) er
 	}
 	if len(failback.NewestTails(clusters)) == 0 {
 		const text = "no lost member returned its tail; start them, name their new addresses with --at, or specify their data directories with --from"
-		if slices.ContainsFunc(clusters, func(c *failback.FormerCluster) bool { return !c.IsRecovered() }) {
-			return errors.New(text)
+		if survey.Failover.IsRecovery {
+			// Unlike a lost region, the members that a recovery replaces are not expected to return.
+			return r.reportNoTail(text)
 		}
-		return r.reportNoTail(text)
+		return errors.New(text)
 	}
 	return reconcile.ForEach(ctx, survey.Client(), failback.NewestTails(clusters), survey.Reserved, func(t *reconcile.Tail) error {
 		t.IgnoresUnknownReads = r.ignoresUnknownReads

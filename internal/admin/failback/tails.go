@@ -44,6 +44,15 @@ func (c *FormerCluster) Unread() (voters []uint64) {
 // lost, whereas those of a failover are expected to return.
 func (c *FormerCluster) IsRecovered() bool { return c.Failover != nil && c.Failover.IsRecovery }
 
+// lastTerm returns the last term of the cluster that is known.
+func (c *FormerCluster) lastTerm() uint64 {
+	if c.Failover != nil {
+		// The old members may have held more elections than their successors have.
+		return c.Failover.Term - 1
+	}
+	return recovery.NewestTail(c.Tails).LastTerm
+}
+
 // NewestTails returns the newest tail of each cluster that has one.
 func NewestTails(clusters []*FormerCluster) (tails []recovery.FoundTail) {
 	for _, c := range clusters {
@@ -108,10 +117,10 @@ func (s *Survey) GroupTails(tails []recovery.FoundTail) (clusters []*FormerClust
 		}
 		clusters[at].Tails = append(clusters[at].Tails, t)
 	}
-	if len(s.Failovers()) == 0 { // after recoveries that fence nobody, which leave no record of their order
-		slices.SortStableFunc(clusters, func(a, b *FormerCluster) int {
-			return cmp.Compare(recovery.NewestTail(a.Tails).LastTerm, recovery.NewestTail(b.Tails).LastTerm)
-		})
+	hasFailover := slices.ContainsFunc(s.Failovers(), func(f *identity.Failover) bool { return !f.IsRecovery })
+	if !hasFailover {
+		// A recovery that fences no member leaves no record, but each one starts a higher term.
+		slices.SortStableFunc(clusters, func(a, b *FormerCluster) int { return cmp.Compare(a.lastTerm(), b.lastTerm()) })
 	}
 	return clusters
 }

@@ -193,6 +193,7 @@ func (a *Agent) fence(f *identity.Failover) {
 	fenced := *a.id.Load()
 	fenced.Fenced = f
 	if f != nil {
+		a.fencedKeys.Store(nil) // they may be those of a recovery that has turned out to be void
 		a.id.Store(&fenced)
 		a.host.Logger.Error(a.Fault().Message)
 		a.unsaved = true

@@ -69,6 +69,10 @@ func (a *Agent) pollAdmins(f *identity.Failover) {
 
 // recordAdmins adopts a survivor's admin access keys, unless newer ones are known.
 func (a *Agent) recordAdmins(from *adminKeys, f *identity.Failover, asked time.Time) {
+	if a.Fenced() != f {
+		// The fence was lifted during the call. The member's own access keys apply again.
+		return
+	}
 	own := a.host.Ledger.Access()
 	next := &fencedKeys{table: own, from: *from, own: own, confirmedAt: asked}
 	was := a.fencedKeys.Load()

@@ -135,12 +135,21 @@ func (a *Agent) isLeaseExpired() bool {
 // Withheld returns the error to report instead of a committed write's receipt, or nil if the write
 // may be acknowledged. A write that was admitted before a pause may commit after a failover.
 func (a *Agent) Withheld() error {
-	if a.mayBeRecovered.Load() {
-		return &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
-			Detail: "the ledger may have been recovered without this node before the write was confirmed"}
+	if err := a.WithheldByRecovery(); err != nil {
+		return err
 	}
 	if a.Halted() || (a.regional.Load() && (a.isLeaseExpired() || a.gate.isResuming(a.host.Now()))) {
 		return &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the ledger may have failed over before the write was confirmed"}
 	}
 	return nil
+}
+
+// WithheldByRecovery is the part of Withheld that also applies to a write that a follower has
+// forwarded, because its leader may not have heard of the recovery yet.
+func (a *Agent) WithheldByRecovery() error {
+	if !a.mayBeRecovered.Load() {
+		return nil
+	}
+	return &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
+		Detail: "the ledger may have been recovered without this node before the write was confirmed"}
 }

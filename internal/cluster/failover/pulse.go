@@ -31,13 +31,15 @@ const (
 type PulseHost struct {
 	NodeID   uint64
 	Instance identity.Instance
-	FS       vfs.FS
-	Dir      string
-	Now      func() time.Time
-	Logger   *slog.Logger
-	Status   func() *raft.Status
+	// NewSeries is a random number other than 0, for a directory that has no pulse yet.
+	NewSeries uint32
+	FS        vfs.FS
+	Dir       string
+	Now       func() time.Time
+	Logger    *slog.Logger
+	Status    func() *raft.Status
 	// Send sends this member's pulse to another member without blocking.
-	Send func(to uint64, own identity.Pulse)
+	Send func(to uint64, own identity.MemberPulse)
 }
 
 // A PulseTracker increments and sends this member's pulse, and remembers those of the other
@@ -53,12 +55,12 @@ type PulseTracker struct {
 }
 
 type receivedPulse struct {
-	identity.Pulse
+	identity.MemberPulse
 	at time.Time // zero if it was loaded from the file
 }
 
-// NewPulseTracker loads the pulses of a data directory. Without a usable file it starts from
-// nothing, which can only make a recovery fence this member.
+// NewPulseTracker loads the pulses of a data directory. Without a usable file it starts a new series,
+// and has seen no other member.
 func NewPulseTracker(host PulseHost) *PulseTracker {
 	t := &PulseTracker{host: host, pulses: map[uint64]receivedPulse{}}
 	stored, err := identity.ReadPulses(host.FS, host.Dir)
@@ -66,7 +68,11 @@ func NewPulseTracker(host PulseHost) *PulseTracker {
 		host.Logger.Warn("cannot read the members' pulses; starting a new file", "error", err)
 	}
 	for _, p := range stored {
-		t.pulses[p.NodeID] = receivedPulse{Pulse: p}
+		t.pulses[p.NodeID] = receivedPulse{MemberPulse: p}
+	}
+	if stored.Of(host.NodeID, host.Instance).Series == 0 {
+		first := identity.MemberPulse{NodeID: host.NodeID, Instance: host.Instance, Pulse: identity.Pulse{Series: host.NewSeries}}
+		t.pulses[host.NodeID] = receivedPulse{MemberPulse: first}
 	}
 	return t
 }
@@ -97,9 +103,12 @@ func canBeFenced(members raft.Membership) bool {
 	return members.Level >= identity.LevelDisasters && len(members.Members) > 1
 }
 
-func (t *PulseTracker) ownPulse() identity.Pulse {
-	id, instance := t.host.NodeID, t.host.Instance
-	return identity.Pulse{NodeID: id, Instance: instance, Count: t.countOf(id, instance)}
+func (t *PulseTracker) ownPulse() identity.MemberPulse { return t.lastOf(t.host.NodeID).MemberPulse }
+
+func (t *PulseTracker) lastOf(nodeID uint64) receivedPulse {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.pulses[nodeID]
 }
 
 // increment stores the next count, together with the pulses of the other members.
@@ -114,7 +123,7 @@ func (t *PulseTracker) increment(members raft.Membership) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.pulses[next.NodeID] = receivedPulse{Pulse: next}
+	t.pulses[next.NodeID] = receivedPulse{MemberPulse: next}
 }
 
 // retainOthers forgets the pulses of former members, and returns those of the other members.
@@ -126,7 +135,7 @@ func (t *PulseTracker) retainOthers(members raft.Membership) (others identity.Pu
 		switch {
 		case id == t.host.NodeID:
 		case isMember:
-			others = append(others, t.pulses[id].Pulse)
+			others = append(others, t.pulses[id].MemberPulse)
 		default:
 			delete(t.pulses, id)
 		}
@@ -134,44 +143,33 @@ func (t *PulseTracker) retainOthers(members raft.Membership) (others identity.Pu
 	return others
 }
 
-// Receive records the pulse that another member has sent. It replaces a higher one too, because a
-// member that has lost its file counts from the beginning.
-func (t *PulseTracker) Receive(p identity.Pulse) {
-	if _, isMember := t.host.Status().Members.Get(p.NodeID); !isMember {
+// Receive records the pulse that another member has sent.
+func (t *PulseTracker) Receive(p identity.MemberPulse) {
+	_, isMember := t.host.Status().Members.Get(p.NodeID)
+	if !isMember || p.NodeID == t.host.NodeID {
 		return
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.pulses[p.NodeID] = receivedPulse{Pulse: p, at: t.host.Now()}
-}
-
-// countOf returns the last known count of a data directory, or 0.
-func (t *PulseTracker) countOf(nodeID uint64, instance identity.Instance) uint64 {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if p := t.pulses[nodeID]; p.Instance == instance {
-		return p.Count
-	}
-	return 0
+	t.pulses[p.NodeID] = receivedPulse{MemberPulse: p, at: t.host.Now()}
 }
 
 // isSilent reports whether this process has had no recent pulse from another member.
 func (t *PulseTracker) isSilent(nodeID uint64) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.host.Now().Sub(t.pulses[nodeID].at) > pulseTimeout
+	return t.host.Now().Sub(t.lastOf(nodeID).at) > pulseTimeout
 }
 
 // hasSurvivorRunSince reports whether the survivor of recovery r has run in this cluster after the
 // state that r continues. The recovered directory is then a copy.
 func (t *PulseTracker) hasSurvivorRunSince(r *identity.Failover) bool {
-	instance := identity.Instance(r.Instances[r.Head])
-	count := t.countOf(r.Head, instance)
-	if r.Head == t.host.NodeID && instance == t.host.Instance {
+	last := t.lastOf(r.Head)
+	switch {
+	case uint64(last.Instance) != r.Instances[r.Head]:
+		return false
+	case r.Head == t.host.NodeID:
 		// This directory was not recovered, so there are two. It is the original unless it is the
 		// older one, such as an image of the survivor's machine that someone has started.
-		return count >= r.Pulse
+		return !r.Pulse.IsAfter(last.Pulse)
 	}
-	isPulseKnown := r.Pulse != 0
-	return isPulseKnown && count > r.Pulse
+	return last.IsAfter(r.Pulse)
 }

@@ -45,7 +45,7 @@ func recoveryFor(id *identity.Record, cluster string) *identity.Failover {
 // adoptRecoveries stores another member's list of recoveries, if this member has joined after them.
 func (a *Agent) adoptRecoveries(recoveries []*identity.Failover) {
 	if len(recoveries) > len(a.Recoveries()) {
-		_ = a.amendIdentity(func(id *identity.Record) { id.Recoveries = recoveries }) // retried on the next call
+		_ = a.amendIdentity(func(id *identity.Record) { id.Recoveries = recoveries }) // retried at the next start
 	}
 }
 
@@ -138,8 +138,11 @@ func (a *Agent) recoveryToPost() *identity.Failover {
 	r := recoveries[0]
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	// A member that responds but never decides, as on a full disk, must not keep the news from others.
+	hasWaited := a.host.Now().Sub(a.gate.opened) > 2*CallTimeout
 	for _, m := range formerMembers(r, a.host.Status()) {
-		if s := a.standingOf(m.Member, r); s == standingUnknown || s == standingContinue {
+		s := a.standingOf(m.Member, r)
+		if s == standingContinue || (s == standingUnknown && !hasWaited) {
 			return nil
 		}
 	}

@@ -74,7 +74,7 @@ func (a *Agent) handleRecovery(r *identity.Failover) {
 		"survivor", r.Head, "their_cluster", r.Cluster)
 	heard := &heardRecovery{Failover: r}
 	a.heardRecoveries = append(a.heardRecoveries, heard)
-	for _, m := range a.otherMembers(st) {
+	for _, m := range a.membersToAsk(r, st) {
 		heard.openCalls++
 		a.queueCall(m, message{Step: stepRecovery, Recovery: r}, func(*message) {
 			heard.openCalls--
@@ -84,9 +84,22 @@ func (a *Agent) handleRecovery(r *identity.Failover) {
 	a.settleRecoveries()
 }
 
+// membersToAsk returns the nodes that may know that recovery r is void.
+func (a *Agent) membersToAsk(r *identity.Failover, st *raft.Status) []identity.Member {
+	if len(st.Members.Members) == 0 {
+		// This node is still fetching its first snapshot.
+		return a.withoutSelf(slices.Concat(r.Members, r.Lost))
+	}
+	return a.otherMembers(st)
+}
+
 // otherMembers returns the members of this cluster except this node.
-func (a *Agent) otherMembers(st *raft.Status) (others []identity.Member) {
-	for _, m := range memberListOf(st.Members) {
+func (a *Agent) otherMembers(st *raft.Status) []identity.Member {
+	return a.withoutSelf(memberListOf(st.Members))
+}
+
+func (a *Agent) withoutSelf(members memberList) (others []identity.Member) {
+	for _, m := range members {
 		if m.NodeID != a.host.Identity.NodeID {
 			others = append(others, m.Member)
 		}
@@ -173,7 +186,7 @@ func (a *Agent) liftFence() {
 // spreadRecovery sends the recovery that has fenced this member to the other members, whose replies
 // show whether it has become void.
 func (a *Agent) spreadRecovery(r *identity.Failover, st *raft.Status) {
-	for _, m := range a.otherMembers(st) {
+	for _, m := range a.membersToAsk(r, st) {
 		if a.contactIfDue(contactKey{m, r.Cluster}, usualPause) != nil {
 			a.queueCall(m, message{Step: stepRecovery, Recovery: r}, func(*message) {})
 		}

@@ -110,9 +110,8 @@ func (b *NoticeBoard) post(ctx context.Context, r *identity.Failover) error {
 
 // isLaterState reports whether recovery a continues a later state of a node than recovery b.
 func isLaterState(a, b *identity.Failover) bool {
-	isSameDirectory := a.Instances[a.Head] == b.Instances[b.Head]
-	if isSameDirectory && a.Pulse != 0 && b.Pulse != 0 {
-		return a.Pulse > b.Pulse
+	if a.Pulse.Series != 0 && a.Pulse.Series == b.Pulse.Series {
+		return a.Pulse.IsAfter(b.Pulse)
 	}
 	return a.Index > b.Index
 }

@@ -37,8 +37,8 @@ type Failover struct {
 
 	// IsRecovery indicates that scribe recover made the new cluster. From LevelDisasters.
 	IsRecovery bool `json:"recovery,omitempty"`
-	// Pulse is the count of the survivor's Pulse at the recovery, or 0 if that is unknown.
-	Pulse uint64 `json:"pulse,omitempty"`
+	// Pulse is the survivor's at the recovery, or zero if that is unknown.
+	Pulse Pulse `json:"pulse,omitzero"`
 }
 
 // IsReversal reports whether f fences a cluster that was created by a void failover, which is a

@@ -13,24 +13,35 @@ import (
 const PulseName = "PULSE"
 
 // A Pulse is a counter that a running member increments in its data directory, and then sends to
-// the other members. A directory whose pulse is lower than one that they have received is a copy.
+// the other members. A directory whose count is lower than one that they have received is a copy.
 type Pulse struct {
+	// Series is chosen at random whenever a directory starts counting from the beginning, and is
+	// never 0. Counts of different series cannot be compared.
+	Series uint32 `json:"series"`
+	Count  uint64 `json:"count"`
+}
+
+// IsAfter reports whether p is a later pulse of the same series as other.
+func (p Pulse) IsAfter(other Pulse) bool { return p.Series == other.Series && p.Count > other.Count }
+
+// A MemberPulse is the pulse of one member's data directory.
+type MemberPulse struct {
 	NodeID   uint64   `json:"node_id"`
 	Instance Instance `json:"instance"`
-	Count    uint64   `json:"count"`
+	Pulse
 }
 
 // Pulses holds a member's own pulse, and the last one that it has received from each other member.
-type Pulses []Pulse
+type Pulses []MemberPulse
 
-// CountOf returns the count of a data directory, or 0 if it is unknown.
-func (p Pulses) CountOf(nodeID uint64, instance Instance) uint64 {
-	for _, pulse := range p {
-		if pulse.NodeID == nodeID && pulse.Instance == instance {
-			return pulse.Count
+// Of returns the pulse of a data directory, or the zero Pulse if it is unknown.
+func (p Pulses) Of(nodeID uint64, instance Instance) Pulse {
+	for _, m := range p {
+		if m.NodeID == nodeID && m.Instance == instance {
+			return m.Pulse
 		}
 	}
-	return 0
+	return Pulse{}
 }
 
 // ReadPulses returns the pulses in dir, or none if the file does not exist. It returns a

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
@@ -37,14 +38,15 @@ const (
 // can therefore read its own writes on the same node, even if that node loses contact with all
 // other members at that moment.
 type forwarder struct {
-	opts    *Options
-	ledger  *ledger.Ledger
-	metrics *metrics
-	net     *peerNetwork
-	raft    *raftState
-	clock   *clusterClock
-	health  *health
-	queue   *proposalQueue
+	opts     *Options
+	ledger   *ledger.Ledger
+	metrics  *metrics
+	net      *peerNetwork
+	raft     *raftState
+	clock    *clusterClock
+	failover *failover.Agent
+	health   *health
+	queue    *proposalQueue
 
 	// The remaining fields are owned by the raft loop.
 	lastID        uint64       // the ID of the last batch sent
@@ -238,11 +240,19 @@ func (fw *forwarder) isAppliedLocally(o outcome) bool {
 // completion is delayed until it has.
 func (fw *forwarder) confirmWrite(p *proposal, o outcome) {
 	if fw.isAppliedLocally(o) {
-		fw.queue.release(p)
-		p.resolve(o)
+		fw.completeWrite(p, o)
 		return
 	}
 	fw.awaitingApply = append(fw.awaitingApply, confirmedWrite{p: p, outcome: o, since: fw.raft.ticks})
+}
+
+// completeWrite gives the client of p the leader's outcome, unless this node has heard of a recovery.
+func (fw *forwarder) completeWrite(p *proposal, o outcome) {
+	if o.err == nil {
+		o.err = fw.failover.WithheldByRecovery()
+	}
+	fw.queue.release(p)
+	p.resolve(o)
 }
 
 // resolveApplied resolves the confirmed writes that have been applied locally or have expired.
@@ -251,8 +261,7 @@ func (fw *forwarder) resolveApplied() {
 	kept := all[:0]
 	for _, w := range all {
 		if w.expired || fw.isAppliedLocally(w.outcome) {
-			fw.queue.release(w.p)
-			w.p.resolve(w.outcome)
+			fw.completeWrite(w.p, w.outcome)
 		} else {
 			kept = append(kept, w)
 		}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"encoding/binary"
+	"math/rand/v2"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
@@ -16,12 +17,12 @@ import (
 // noticePause is the time between two runs of NoticeStep. Most of them make no request.
 const noticePause = 250 * time.Millisecond
 
-func (n *Node) newPulseTracker() *failover.PulseTracker {
+func (n *Node) newPulseTracker(rng *rand.Rand) *failover.PulseTracker {
 	o := &n.opts
 	return failover.NewPulseTracker(failover.PulseHost{
 		NodeID: o.NodeID, Instance: identity.Instance(n.Instance()), FS: o.FS, Dir: o.Dir, Now: o.Now, Logger: o.Logger,
-		Status: n.status.Load,
-		Send:   func(to uint64, own identity.Pulse) { n.net.SendRequest(to, encodePulse(own)) },
+		NewSeries: rng.Uint32() | 1, Status: n.status.Load,
+		Send: func(to uint64, own identity.MemberPulse) { n.net.SendRequest(to, encodePulse(own)) },
 	})
 }
 
@@ -40,22 +41,28 @@ func (n *Node) newNoticeBoard() *failover.NoticeBoard {
 	})
 }
 
-func encodePulse(p identity.Pulse) []byte {
+func encodePulse(p identity.MemberPulse) []byte {
 	b := binary.BigEndian.AppendUint64([]byte{byte(requestPulse)}, uint64(p.Instance))
+	b = binary.BigEndian.AppendUint32(b, p.Series)
 	return binary.BigEndian.AppendUint64(b, p.Count)
 }
 
-func handlePulse(pulses *failover.PulseTracker, from uint64, payload []byte) error {
+func parsePulse(from uint64, payload []byte) (identity.MemberPulse, error) {
 	r := newRequestReader(payload[1:])
-	instance := identity.Instance(r.BE64())
-	count := r.BE64()
-	if err := r.end(requestPulse); err != nil {
+	p := identity.MemberPulse{NodeID: from}
+	p.Instance = identity.Instance(r.BE64())
+	p.Series = r.BE32()
+	p.Count = r.BE64()
+	r.FailIf(p.Instance == 0 || p.Series == 0)
+	return p, r.end(requestPulse)
+}
+
+func handlePulse(pulses *failover.PulseTracker, from uint64, payload []byte) error {
+	p, err := parsePulse(from, payload)
+	if err != nil {
 		return err
 	}
-	if instance == 0 {
-		return errMalformedRequest
-	}
-	pulses.Receive(identity.Pulse{NodeID: from, Instance: instance, Count: count})
+	pulses.Receive(p)
 	return nil
 }
 

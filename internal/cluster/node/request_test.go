@@ -29,7 +29,8 @@ func exampleRequests() [][]byte {
 		memberDiskLow: []bool{false, true}, keyRevision: 7}
 	disk := diskReport{term: 3, low: true, free: 1 << 40, reserve: 5}
 	all := [][]byte{view.encode(identity.LevelKeys), disk.encode(), f.append(nil), encodeForwardResponses(5, exampleResponses()), intro.encode(), join.Encode(identity.LevelKeys), transfer.Encode(identity.LevelKeys),
-		report.encode(), (&rootReport{}).encode()}
+		report.encode(), (&rootReport{}).encode(),
+		encodePulse(identity.MemberPulse{Instance: 9, Pulse: identity.Pulse{Series: 3, Count: 41}})}
 	for _, err := range []error{nil, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "no"}, &nodeapi.Unavailable{Reason: nodeapi.DiskFull, Detail: "full"}, errNotLeader} {
 		c := changeResponse{incarnation: 1, number: 2, err: err}
 		if err == nil {
@@ -69,6 +70,10 @@ func reencode(b []byte) []byte {
 	case requestForwardResponses:
 		if incarnation, responses, err := parseForwardResponses(b); err == nil {
 			return encodeForwardResponses(incarnation, responses)
+		}
+	case requestPulse:
+		if p, err := parsePulse(1, b); err == nil {
+			return encodePulse(p)
 		}
 	case requestDiskReport:
 		if r, err := parseDiskReport(b); err == nil {

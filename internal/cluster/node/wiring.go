@@ -184,7 +184,7 @@ func (n *Node) newRaftLoop() *raftLoop {
 	}
 	l.forwarder = &forwarder{
 		opts: &n.opts, ledger: n.ledger, metrics: n.metrics, net: n.net, raft: n.raft,
-		clock: n.clock, health: n.health, queue: n.queue,
+		clock: n.clock, health: n.health, queue: n.queue, failover: n.failover,
 	}
 	forwardReceiver := &forwardReceiver{
 		metrics: n.metrics, responses: n.responses, raft: n.raft, clock: n.clock, queue: n.queue,
@@ -303,7 +303,7 @@ func (n *Node) openFailover() {
 	if n.identity.Record.Failover != nil {
 		o.Signing.LastCheckpoint = "" // the former cluster may still sign under its origin
 	}
-	n.pulses = n.newPulseTracker()
+	n.pulses = n.newPulseTracker(rng)
 	n.failover = failover.New(failover.Host{
 		Identity: *n.identity.Record, HTTPAddr: o.HTTPAddr, Now: o.Now, TimeOfDay: n.clock.timeOfDay, Logger: o.Logger, Registerer: o.Registerer,
 		NewCluster: func() raft.ClusterID { return identity.NewClusterID(rng) },

@@ -141,7 +141,7 @@ func TestFence(t *testing.T) {
 		"an unconfirmed level": {func(s *Survivor) { s.Identity.Format = identity.FormatOf(identity.LevelDisasters - 1) }, false},
 	} {
 		s := survivor(t)
-		s.Identity.Format, s.pulse = identity.FormatOf(identity.LevelDisasters), 41
+		s.Identity.Format, s.pulse = identity.FormatOf(identity.LevelDisasters), identity.Pulse{Series: 5, Count: 41}
 		tc.change(s)
 		p, err := makePlan(s, nil, fresh)
 		if err != nil {
@@ -151,7 +151,7 @@ func TestFence(t *testing.T) {
 		if p.Fences() != tc.fences || isWarned == tc.fences {
 			t.Errorf("%s: fences %t, with the notes %q", name, p.Fences(), p.Notes)
 		}
-		if f := p.fence; f != nil && (f.Head != 1 || f.Instances[1] != 7 || f.Pulse != 41 || f.Index != 9 || len(f.Lost) != 2) {
+		if f := p.fence; f != nil && (f.Head != 1 || f.Instances[1] != 7 || f.Pulse != s.pulse || f.Index != 9 || len(f.Lost) != 2) {
 			t.Errorf("%s: %+v", name, f)
 		}
 	}

@@ -69,7 +69,7 @@ func Prepare(opts Options) (_ *Recovery, err error) {
 	at, _ := identity.ReadLocation(opts.FS, opts.Dir) // the node reports an invalid file when it starts
 	r.Survivor.fromCopy, r.Survivor.isKnownCopy = opts.FromCopy, at != nil && at.IsCopyIn(id.ClusterID)
 	pulses, _ := identity.ReadPulses(opts.FS, opts.Dir) // without its pulse, fewer members can object to a copy
-	r.Survivor.pulse = pulses.CountOf(id.NodeID, id.Instance)
+	r.Survivor.pulse = pulses.Of(id.NodeID, id.Instance)
 	r.Plan, err = makePlan(r.Survivor, bootstrap.NewPlan(opts.Members, merkle.Hash{}).Members, identity.NewClusterID(identity.SystemRand()))
 	if err != nil {
 		return r, err

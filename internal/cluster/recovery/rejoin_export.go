@@ -39,7 +39,7 @@ func (h history) buildHeader(from uint64) (*TailHeader, error) {
 	out := &TailHeader{LedgerID: id.LedgerID(), ClusterID: id.ClusterID, NodeID: id.NodeID, Origin: l.Origin(), Reserved: l.Access().Prefix(),
 		LastTerm: h.LastTerm, LastIndex: h.Last, Members: raft.AppendMembership(nil, h.Members),
 		From: from, FromRoot: root.String(), Size: h.Entries, Root: h.Root.String(), Committed: h.Committed}
-	if id.Fenced != nil { // fencing marked the whole log committed, so rely on the signed checkpoint
+	if id.Fenced != nil && !id.Fenced.IsRecovery { // fencing marked the whole log committed, so rely on the signed checkpoint
 		out.Committed = 0
 	}
 	if s := l.Signing(); s != nil {

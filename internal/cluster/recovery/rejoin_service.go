@@ -182,6 +182,7 @@ func (s *RejoinService) loadHistory() (history, error) {
 	}
 	h := history{&Survivor{Identity: *id}, s.opts.Ledger, s.opts.FS, s.opts.Dir}
 	h.Entries, h.Root = h.ledger.Root()
+	h.Committed = h.Entries
 	h.Last, h.LastTerm, h.Members, err = s.opts.LogEnd()
 	return h, err
 }

@@ -41,7 +41,7 @@ type Survivor struct {
 	fromCopy  bool          // see Options.FromCopy
 	// isKnownCopy indicates that the node has found its original running.
 	isKnownCopy bool
-	pulse       uint64 // the count of the directory's identity.Pulse, or 0 if that is unknown
+	pulse       identity.Pulse // zero if it is unknown
 }
 
 func (s *Survivor) isCopy() bool { return s.fromCopy || s.isKnownCopy }

@@ -184,7 +184,7 @@ func rehearse(c *e2e.Cluster, original *e2e.Peer, copied string) *e2e.Peer {
 	rehearsal := &e2e.Peer{C: c, ID: original.ID, Raft: ports[1],
 		Process: &e2e.Process{T: c.T, Dir: copied, Addr: ports[0], Log: &e2e.Output{}, Member: true},
 		Args:    []string{"--node-id", fmt.Sprint(original.ID), "--listen", ports[0], "--raft-listen", ports[1]}}
-	c.Recover(rehearsal, "--yes")
+	c.Recover(rehearsal, "--yes", "--members", fmt.Sprintf("%d=%s", original.ID, rehearsal.Raft))
 	rehearsal.Start()
 	c.AwaitReady(rehearsal)
 	return rehearsal
@@ -245,6 +245,8 @@ func TestMistakenFenceIsLifted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c, original, others := formLinkedCluster(t)
+			keys := e2e.Protect(t, e2e.ProcessesOf(slices.Concat(others, c.Nodes[:1]))...)
+			c.AwaitAgreement(c.Nodes...)
 			original.Stop()
 			c.Leader(others...).Put("before", "kept")
 			rehearse(c, original, e2e.CopyDir(t, original.Dir))
@@ -254,6 +256,11 @@ func TestMistakenFenceIsLifted(t *testing.T) {
 			c.AwaitReady(others...)
 			others[1].Put("after", "x")
 			others[1].Get("/v1/kv/before").WantStatus(200).WantBody("kept")
+			// The members no longer use the access keys that the rehearsal has reported to them.
+			added := keys.Add("added-later", "--role", "reader")
+			for _, p := range others {
+				p.AwaitStatus(added, http.StatusNotFound)
+			}
 			c.AwaitAgreement(c.RunningNodes()...)
 		})
 	}

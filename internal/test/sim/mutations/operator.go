@@ -27,7 +27,7 @@ func operatorMutations() []Mutation {
 				Old: "return len(f.Members) > 0 &&", New: "return len(f.Members) == 0 &&"}),
 		mutation(115, "rehearsal-fences", "a recovered copy fences members that have seen the original since",
 			Edit{File: "internal/cluster/failover/pulse.go", In: "func (t *PulseTracker) hasSurvivorRunSince(",
-				Old: "isPulseKnown && count > r.Pulse", New: "isPulseKnown && count < r.Pulse"}),
+				Old: "return last.IsAfter(r.Pulse)", New: "return false"}),
 		mutation(115, "recovery-unheard", "old members that reach only the archive keep accepting writes",
 			Edit{File: "internal/cluster/failover/recovery_notice.go", In: "func (b *NoticeBoard) readIfDue(",
 				Old: "!host.Pulses.isSilent(m.NodeID)", New: "m.NodeID != 0"}),
