@@ -161,7 +161,7 @@ func (a *authState) checkFresh(keys *access.Table) error {
 	switch {
 	case a.failover.Fenced() != nil:
 		return reject(nodeapi.NotReady,
-			"this node is fenced: the ledger failed over to other members; see /health for their addresses")
+			"this node is fenced: the ledger has continued on other members; see /health")
 	case a.health.removed.Load(), a.health.rejection.Load() != nil:
 		return reject(nodeapi.NotReady, "this node is no longer a member of the cluster, so its access keys may be outdated")
 	case leaderSeen == 0:

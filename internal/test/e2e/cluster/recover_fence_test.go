@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
@@ -21,16 +20,12 @@ func awaitCondition(t *testing.T, code string, nodes ...*e2e.Peer) {
 	t.Helper()
 	for _, p := range nodes {
 		e2e.Eventually(t, func() string {
-			resp, err := e2e.QuickClient.Get(p.URL("/health"))
-			if err != nil {
-				return err.Error()
+			var secret string
+			if key := p.Key.Load(); key != nil {
+				secret = *key
 			}
-			defer resp.Body.Close()
-			var health json.RawMessage
-			if err := json.NewDecoder(resp.Body).Decode(&health); err != nil {
-				return err.Error()
-			}
-			if !strings.Contains(string(health), `"`+code+`"`) {
+			_, health := p.AskWithKey(secret, http.MethodGet, "/health")
+			if !strings.Contains(health, `"`+code+`"`) {
 				return fmt.Sprintf("node %d: %s", p.ID, health)
 			}
 			return ""
