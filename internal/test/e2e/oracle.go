@@ -216,6 +216,7 @@ type ClusterStatus struct {
 	Members      []Member `json:"members"`
 	Upgrade      any      `json:"upgrade"`
 	Regions      any      `json:"regions"`
+	Checklist    any      `json:"checklist"`
 	Stores       []any    `json:"stores"`
 }
 
