@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/sign"
@@ -26,7 +27,7 @@ func awaitCheckpoint(n *node.Node) (sign.Signed, error) {
 	defer poll.Stop()
 	for {
 		signed, err := requestCheckpoint(n)
-		if err == nil || errors.Is(err, errNoSigningKey) {
+		if err == nil || errors.Is(err, errNoSigningKey) || errors.Is(err, errKeyLocked) {
 			return signed, err
 		}
 		if now := n.Ledger().AppliedIndex(); now != applied {
@@ -42,12 +43,17 @@ func awaitCheckpoint(n *node.Node) (sign.Signed, error) {
 	}
 }
 
+var errKeyLocked = errors.New("the master key does not open the ledger's wrapped signing key; pass the master key that wrapped it")
+
 // requestCheckpoint makes one attempt for awaitCheckpoint.
 func requestCheckpoint(n *node.Node) (none sign.Signed, _ error) {
 	select {
 	case <-n.Ready():
 	default:
 		return none, fmt.Errorf("the node is not ready: %s", n.Status().Warning)
+	}
+	if n.Status().WarningCode == condition.SigningKeyLocked {
+		return none, errKeyLocked
 	}
 	switch signing := n.SigningStatus(); {
 	case len(signing.Keys) == 0:

@@ -156,7 +156,7 @@ func (d directory) isMissing(name string) bool {
 // files do not settle the question, a missing key is detected once the node is open.
 func (d directory) checkSigningKey(id *identity.Record, sealed *manifest.State) error {
 	if d.has(signer.KeyFileName) {
-		_, err := signer.ReadOwnKeyFile(d.fs, d.path)
+		_, err := signer.NewKeyFiles(signer.KeyFileOptions{FS: d.fs, Dir: d.path}).Load()
 		return err
 	}
 	var signing *sign.State

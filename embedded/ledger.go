@@ -44,7 +44,7 @@ func startLedger(fsys vfs.FS, c config.Config, self raft.Member, keys *wiring.Ke
 	opts.NodeID, opts.RaftAddr, opts.HTTPAddr, opts.Logger = self.ID, self.RaftAddr, self.HTTPAddr, logger
 	opts.KeyStore = keys.Options()
 	opts.Location = wiring.Locate(opts.Dir)
-	if opts.Signing, err = wiring.PrepareSigning(fsys, c, logger); err != nil {
+	if opts.Signing, err = wiring.PrepareSigning(fsys, c, keys, logger); err != nil {
 		return nil, err
 	}
 	opts.Signing.Unpaced = true // a round needs no network, and a read after a write should not sleep

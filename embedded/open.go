@@ -11,6 +11,8 @@ import (
 	"sync"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/masterkey"
+	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -82,7 +84,8 @@ func open(fsys vfs.FS, dir string, opts []Option, adjust func(*config.Config)) (
 	if err != nil {
 		return nil, err
 	}
-	c.Erasure.MasterKeyFile = s.masterKeyFile
+	c.Erasure.MasterKeyFile, c.Erasure.MasterKeyCommand = s.masterKeyFile, s.masterKeyCommand
+	c.Signing.WrapKey = s.wrapsKey || signer.HasWrappedKeys(fsys, dir)
 	keys, err := openKeyStore(fsys, c)
 	if err != nil {
 		return nil, err
@@ -98,15 +101,27 @@ func open(fsys vfs.FS, dir string, opts []Option, adjust func(*config.Config)) (
 	return connected, nil
 }
 
-// openKeyStore returns the key store in the data directory, or nil without a master key file.
+// openKeyStore returns the key store in the data directory, or nil without a master key. It waits for
+// the key service, because an embedded ledger has no health report through which it could explain a
+// delay.
 func openKeyStore(fsys vfs.FS, c config.Config) (*wiring.KeyStore, error) {
-	if c.Erasure.MasterKeyFile == "" {
+	if !c.Erasure.HasMasterKey() && c.Signing.WrapKey {
+		return nil, errors.New("a wrapped signing key needs the master key; use WithMasterKeyFile or WithMasterKeyCommand")
+	}
+	if !c.Erasure.HasMasterKey() {
 		return nil, nil
 	}
-	keys, err := wiring.NewKeyStore(c.Erasure, nil) // an invalid file must leave the directory unchanged
-	if err == nil {
-		keys.Objects, err = objstore.NewDir(fsys, c.KeyStore().Dir, objstore.DirOptions{})
+	// The folder comes last, because an invalid key must leave the directory unchanged.
+	keys, err := wiring.NewKeyStore(c.Erasure, nil, masterkey.Options{Wait: masterkey.Timeout})
+	if err != nil {
+		return nil, err
 	}
+	defer keys.Close()
+	keys.Source.Await(context.Background())
+	if keys.Master() == nil {
+		return nil, keys.Source.Problem()
+	}
+	keys.Objects, err = objstore.NewDir(fsys, c.KeyStore().Dir, objstore.DirOptions{})
 	return keys, err
 }
 

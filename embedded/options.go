@@ -15,13 +15,15 @@ type Option func(*settings) error
 
 // settings is the result of the options.
 type settings struct {
-	logger        *slog.Logger
-	accessKey     string
-	stateFile     string
-	masterKeyFile string
-	verifiers     []string
-	acceptsLoss   bool
-	isPinned      bool // verifiers or stateFile identify an existing ledger
+	logger           *slog.Logger
+	accessKey        string
+	stateFile        string
+	masterKeyFile    string
+	masterKeyCommand []string
+	wrapsKey         bool
+	verifiers        []string
+	acceptsLoss      bool
+	isPinned         bool // verifiers or stateFile identify an existing ledger
 }
 
 func newSettings(opts []Option) (settings, error) {
@@ -106,7 +108,30 @@ func WithMasterKeyFile(name string) Option {
 		if name == "" {
 			return errors.New("WithMasterKeyFile needs a file name")
 		}
-		s.masterKeyFile = name
+		s.masterKeyFile, s.masterKeyCommand = name, nil
+		return nil
+	}
+}
+
+// WithMasterKeyCommand is like [WithMasterKeyFile], but runs a program that prints what the file would
+// hold, such as the client of a key service. The program runs once, without a shell. Open fails if
+// the program fails, or takes longer than 20 seconds.
+func WithMasterKeyCommand(program string, args ...string) Option {
+	return func(s *settings) error {
+		if program == "" {
+			return errors.New("WithMasterKeyCommand needs a program")
+		}
+		s.masterKeyFile, s.masterKeyCommand = "", append([]string{program}, args...)
+		return nil
+	}
+}
+
+// WithWrappedSigningKey stores the ledger's signing keys wrapped with the master key, like the setting
+// signing.wrap_key of a node. It requires [WithMasterKeyFile] or [WithMasterKeyCommand]. Keys that are
+// wrapped stay wrapped if a later Open omits this option.
+func WithWrappedSigningKey() Option {
+	return func(s *settings) error {
+		s.wrapsKey = true
 		return nil
 	}
 }

@@ -1,10 +1,13 @@
 package main
 
 import (
+	"log/slog"
 	"os"
 
 	"github.com/scribe-ledger/scribe/internal/base/diag"
 	"github.com/scribe-ledger/scribe/internal/base/reload"
+	"github.com/scribe-ledger/scribe/internal/security/awskms"
+	"github.com/scribe-ledger/scribe/internal/security/masterkey"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/storage/objopen"
@@ -12,39 +15,52 @@ import (
 )
 
 // openKeyStore opens the configured key store without contacting it, or returns nil if there is none.
-func openKeyStore(c config.Config) (*wiring.KeyStore, error) {
-	if c.Erasure.MasterKeyFile == "" {
+// logger may be nil.
+func openKeyStore(c config.Config, logger *slog.Logger) (*wiring.KeyStore, error) {
+	if !c.Erasure.HasMasterKey() {
 		return nil, nil
 	}
 	objects, err := objopen.Store(c.KeyStore(), objopen.Options{AwaitDir: c.Archive.ReadOnly})
 	if err != nil {
 		return nil, &config.Error{Source: "configuration", Key: "erasure." + c.Erasure.Backend, Problem: err.Error()}
 	}
-	return wiring.NewKeyStore(c.Erasure, objects)
+	return wiring.NewKeyStore(c.Erasure, objects, masterkey.Options{DecryptKMS: awskms.Decrypt, Logger: logger})
 }
 
-// checkKeyStore validates the erasure settings. It does not consume a master key from a pipe.
+// checkKeyStore validates the erasure settings. It does not consume a master key from a pipe, and does
+// not call the key service.
 func checkKeyStore(c config.Config) error {
 	if reload.IsStream(c.Erasure.MasterKeyFile) {
 		return nil
 	}
-	_, err := openKeyStore(c)
+	_, err := openKeyStore(c, nil)
 	return err
 }
 
-// openKeyStore opens the process's key store, and warns if other users can read the master key.
+// openKeyStore opens the process's key store, and starts to call the key service if there is one. It
+// warns if other users can read the master key.
 func (p *process) openKeyStore() (err error) {
-	if p.keyStore, err = openKeyStore(p.config); err != nil || p.keyStore == nil {
+	if p.keyStore, err = openKeyStore(p.config, p.logs.Logger); err != nil || p.keyStore == nil {
 		return err
 	}
 	file := p.config.Erasure.MasterKeyFile
-	if info, err := os.Stat(file); err == nil && info.Mode().Perm()&0o004 != 0 {
+	hasPlainKeys := p.keyStore.Master() != nil
+	if info, err := os.Stat(file); hasPlainKeys && err == nil && info.Mode().Perm()&0o004 != 0 {
 		p.logs.Warn("other users can read erasure.master_key_file; restrict it with chmod 600", "file", file)
 	}
+	p.keyStore.Source.Start()
 	return nil
 }
 
-// reloadKeyStore reads the master key file again, and gives the key store the credentials in c.
+// masterKeysLoaded returns a channel that receives a value after each load of the master keys.
+func (p *process) masterKeysLoaded() <-chan struct{} {
+	if p.keyStore == nil {
+		return nil
+	}
+	return p.keyStore.Source.Loaded()
+}
+
+// reloadKeyStore loads the master keys again, and gives the key store the credentials in c.
 func (p *process) reloadKeyStore(c config.Config) {
 	if p.keyStore == nil {
 		return
@@ -53,12 +69,11 @@ func (p *process) reloadKeyStore(c config.Config) {
 	if reload.IsStream(p.config.Erasure.MasterKeyFile) {
 		return
 	}
-	if err := p.keyStore.Reload(); err != nil {
+	if err := p.keyStore.Source.Reload(); err != nil {
 		p.logs.Error("cannot reload the master keys; keeping the current ones", "error", err)
 		return
 	}
 	p.logs.recent.AddSecrets(p.config.Secrets(os.Environ(), diag.ReadSecrets))
-	p.logs.Info("loaded the master keys", "file", p.config.Erasure.MasterKeyFile)
 }
 
 // openBackupKeys opens the place of a backup's subject keys, with the endpoint and credentials of the

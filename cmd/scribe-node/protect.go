@@ -69,7 +69,7 @@ func checkFiles(c config.Config) error {
 	if err != nil {
 		return err
 	}
-	signing, err := wiring.SigningOptions(vfs.NewOS(), c)
+	signing, err := wiring.SigningOptions(vfs.NewOS(), c, nil, nil)
 	if err != nil {
 		return err
 	}

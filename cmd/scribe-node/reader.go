@@ -30,6 +30,7 @@ func serveArchive(c config.Config, stderr *logflow.Queue) error {
 	if err = p.openKeyStore(); err != nil {
 		return err
 	}
+	defer p.keyStore.Close()
 	listener, err := net.Listen("tcp", c.Network.ListenAddr)
 	if err != nil {
 		return fmt.Errorf("cannot listen on %s (network.listen_addr): %w", c.Network.ListenAddr, err)

@@ -21,6 +21,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/lifecycle"
+	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/storage/objopen"
@@ -50,7 +51,8 @@ type process struct {
 	tier     *coldTier         // nil without a cold tier
 	// restoreSource is the store of archive.restore_from, or nil if that is the cold tier.
 	restoreSource objstore.Store
-	keyStore      *wiring.KeyStore // nil without erasure.master_key_file
+	keyStore      *wiring.KeyStore // nil without a master key
+	keyFiles      *signer.KeyFiles // nil when serving an archive
 
 	required  *keyRequirement // nil without access.admin_key_file
 	keysAdded bool            // addConfiguredKeys has been called
@@ -92,6 +94,7 @@ func serveNode(c config.Config, stderr *logflow.Queue) error {
 	if err = p.openKeyStore(); err != nil {
 		return err
 	}
+	defer p.keyStore.Close()
 	if p.addrs, err = listenAll(c); err != nil {
 		return err
 	}
@@ -255,6 +258,8 @@ func (p *process) superviseNode(first, failedOver bool) error {
 			if err := p.handleSignal(s); err != nil {
 				return err
 			}
+		case <-p.masterKeysLoaded():
+			p.node.UseKeys(p.rereadKeys)
 		case <-p.node.rejoin.Begun():
 			return lifecycle.ErrFailback
 		case addr := <-p.node.duplicate:

@@ -7,28 +7,24 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
-	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// readSigning loads this node's signing keys.
-func (p *process) readSigning() (signer.Options, error) {
-	return wiring.PrepareSigning(vfs.NewOS(), p.config, p.logs.Logger)
-}
-
 // prepareSigning sets the signing options and the origin of a new ledger. The origin is
 // signing.origin if that is set, and otherwise the origin of the configured key.
 func (p *process) prepareSigning(opts *node.Options) (err error) {
-	if opts.Signing, err = p.readSigning(); err != nil {
+	opts.Signing, err = wiring.PrepareSigning(vfs.NewOS(), p.config, p.keyStore, p.logs.Logger)
+	if err != nil {
 		return err
 	}
+	p.keyFiles = opts.Signing.Files
 	opts.Ledger.Origin = p.config.Signing.Origin
 	cluster, err := identity.ClusterOf(opts.FS, opts.Dir)
 	bootstraps := cluster == "" && err == nil && (p.config.Cluster.Join == "" || p.config.Seeks()) && p.config.Archive.RestoreFrom == ""
 	if bootstraps && p.config.Signing.KeyFile != "" {
-		opts.Ledger.Origin = cmp.Or(opts.Ledger.Origin, opts.Signing.Keys[0].Origin())
+		opts.Ledger.Origin = cmp.Or(opts.Ledger.Origin, p.keyFiles.SuppliedOrigins()[0])
 	}
 	return nil // directory errors surface when the node is opened
 }
@@ -36,12 +32,12 @@ func (p *process) prepareSigning(opts *node.Options) (err error) {
 // rereadKeys reloads this node's private keys. If the files are now invalid, it returns the
 // previous keys.
 func (p *process) rereadKeys(before []*sign.Key) []*sign.Key {
-	now, err := p.readSigning()
+	keys, err := wiring.ReloadSigningKeys(vfs.NewOS(), p.config, p.keyFiles, p.logs.Logger)
 	if err != nil {
 		p.logs.Error("cannot reload signing keys; keeping the current ones", "error", err)
 		return before
 	}
-	return now.Keys
+	return keys
 }
 
 const (

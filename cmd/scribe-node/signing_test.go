@@ -69,7 +69,7 @@ func TestConfiguredAndOwnKeys(t *testing.T) {
 	c := config.Default()
 	c.Node.DataDir, c.Signing.KeyFile = filepath.Join(dir, "data"), filepath.Join(dir, "given")
 	given, own := ledgerKey(t, "example.com/ledger", 1), ledgerKey(t, "example.com/ledger", 2)
-	if err := signer.WriteKeyFile(fsys, dir, "given", given); err != nil {
+	if err := os.WriteFile(c.Signing.KeyFile, []byte(given.Secret()), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	p, opts := &process{config: c, logs: &logging{Logger: slog.New(slog.DiscardHandler)}}, node.Options{FS: fsys, Dir: c.Node.DataDir}
@@ -86,8 +86,8 @@ func TestConfiguredAndOwnKeys(t *testing.T) {
 	if len(keys) != 2 || keys[0].Verifier() != given.Verifier() || keys[1].Verifier() != own.Verifier() {
 		t.Errorf("%v", keys)
 	}
-	if keys, err := signer.ReadKeyFile(fsys, c.Signing.KeyFile); err != nil || len(keys) != 1 {
-		t.Errorf("the given file has %v, %v", keys, err)
+	if text, err := os.ReadFile(c.Signing.KeyFile); err != nil || string(text) != given.Secret() {
+		t.Errorf("the given file has changed: %v", err)
 	}
 }
 
@@ -102,10 +102,10 @@ func TestOwnKeyFileModeIsRestricted(t *testing.T) {
 		t.Fatal(err)
 	}
 	for mode, want := range map[os.FileMode]os.FileMode{0o660: 0o600, 0o640: 0o640, 0o664: 0o664} {
-		if err := errors.Join(signer.WriteKeyFile(vfs.NewOS(), p.config.Node.DataDir, signer.KeyFileName, key), os.Chmod(name, mode)); err != nil {
+		if err := errors.Join(os.WriteFile(name, []byte(key.Secret()), 0o600), os.Chmod(name, mode)); err != nil {
 			t.Fatal(err)
 		}
-		_, err := wiring.SigningOptions(vfs.NewOS(), p.config)
+		_, err := wiring.SigningOptions(vfs.NewOS(), p.config, nil, nil)
 		if info, _ := vfs.NewOS().Stat(name); (err != nil) != (mode == 0o664) || info.Perm != mode {
 			t.Errorf("a check of mode %o: %o, %v", mode, info.Perm, err)
 		}

@@ -11,6 +11,8 @@ import (
 	"golang.org/x/term"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/awskms"
+	"github.com/scribe-ledger/scribe/internal/security/masterkey"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
@@ -104,7 +106,7 @@ func (env *environment) openBucket(url string) (objstore.Store, error) {
 // with subject keys, it uses those.
 func (env *environment) openKeyStore(ctx context.Context, url string, archive objstore.Store) (*wiring.KeyStore, error) {
 	c, err := config.LoadStore(url, env.environ, os.ReadFile)
-	if err != nil || c.Erasure.MasterKeyFile == "" {
+	if err != nil || !c.Erasure.HasMasterKey() {
 		return nil, err
 	}
 	var record keybackup.Record
@@ -122,7 +124,8 @@ func (env *environment) openKeyStore(ctx context.Context, url string, archive ob
 	if err != nil {
 		return nil, err
 	}
-	return wiring.NewKeyStore(c.Erasure, objects)
+	// The key service is called only if the command reads a value that has a subject.
+	return wiring.NewKeyStore(c.Erasure, objects, masterkey.Options{DecryptKMS: awskms.Decrypt, Wait: masterkey.Timeout})
 }
 
 // loadOwnStores loads the settings of a node's archive and key store.

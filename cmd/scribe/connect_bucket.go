@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"net/http"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -29,6 +30,7 @@ and SCRIBE_ERASURE_DIR. For a backup, the master key is enough.`
 // in-memory pipe, so the responses and the client's checks are the same as with a server.
 func (env *environment) withArchive(ctx context.Context, store objstore.Store, keys *wiring.KeyStore,
 	do func(*client.Client) error) error {
+	defer keys.Close()
 	a, err := readonly.Open(ctx, store, readonly.Options{Interval: -1, Open: true, KeyStore: keys.Options()})
 	if err != nil {
 		return err
@@ -41,5 +43,10 @@ func (env *environment) withArchive(ctx context.Context, store objstore.Store, k
 	if err != nil {
 		return err
 	}
-	return do(c)
+	err = do(c)
+	if err != nil && keys != nil {
+		// The response names no cause, and there is no node whose health would.
+		return errors.Join(err, keys.Source.Problem())
+	}
+	return err
 }

@@ -93,7 +93,7 @@ func (rc *restoreCmd) openOwnStores() {
 	if c.Tier.Named() {
 		rc.opts.Archive = open(c.Tier)
 	}
-	if c.Erasure.MasterKeyFile != "" && !c.Erasure.IsPrivate() {
+	if c.Erasure.HasMasterKey() && !c.Erasure.IsPrivate() {
 		rc.opts.KeyStore = open(c.KeyStore())
 	}
 	if err != nil {

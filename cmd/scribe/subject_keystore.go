@@ -123,11 +123,15 @@ func newRotateMasterCommand(run *runner, out *printer) *cobra.Command {
 	return run.withClient(&cobra.Command{
 		Use:   "rotate-master",
 		Short: "Wrap the key store with a new master key",
-		Long: `Rotate-master wraps the key store with the first key in the nodes' master key file.
+		Long: `Rotate-master wraps the key store with the nodes' first master key.
 
-Before you run it, put the new key on the first line of that file on every node,
-keep the old key on the second, and send each node SIGHUP. Afterwards, back up the
-key store and remove the old key. Earlier backups of the key store still need it.`,
+Before you run it, put the new key on the first line of the master key file, or of
+the master key command's output, on every node. Keep the old key on the second
+line, and send each node SIGHUP. A node with signing.wrap_key then wraps its
+signing keys again by itself.
+
+Afterwards, back up the key store. Remove the old key once every member has run
+with both keys. Earlier backups of the key store still need it.`,
 		Example: subjectExample + "  scribe subject rotate-master",
 		Args:    cobra.NoArgs,
 	}, func(ctx context.Context, c *client.Client, _ []string) error {

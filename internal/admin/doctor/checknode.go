@@ -70,11 +70,16 @@ func (d *diagnosis) checkSections() {
 		}
 		for _, c := range h.Conditions { // the key store has no section, and another condition may hide it
 			heading := runbook.For(c.Code)
-			if h.Status == "degraded" && slices.Contains([]runbook.Heading{runbook.KeyStore, runbook.KeysMissing, runbook.KeyStoreSettings}, heading) {
+			switch {
+			case c.Code == condition.SigningKeyNotWrapped:
+				tell(Notice, heading, "", c.Problem)
+			case h.Status == "degraded" && slices.Contains(keyHeadings, heading):
 				tell(Warning, heading, "", c.Problem)
 			}
 		}
-		if h.condition() != condition.FewKeyHolders { // another condition hides it
+		// A member that lacks its master key may be unable to sign, and a new signing key would not help.
+		awaitsMasterKey := h.hasCondition(condition.MasterKeyUnavailable) || h.hasCondition(condition.SigningKeyLocked)
+		if h.condition() != condition.FewKeyHolders && !awaitsMasterKey { // another condition hides it
 			tell(Warning, runbook.FewKeyHolders, "", h.Signing.Holders.Problem)
 		}
 		if writable && (h.Status == "ok" || h.repeatsSection() || h.condition() == condition.FewKeyHolders) {
@@ -92,6 +97,21 @@ func (d *diagnosis) checkSections() {
 		}
 		tell(Notice, runbook.OpenPort, "", h.Open)
 	}
+}
+
+// keyHeadings are the headings of the conditions that concern the key store and the keys at rest.
+var keyHeadings = []runbook.Heading{
+	runbook.KeyStore, runbook.KeysMissing, runbook.KeyStoreSettings, runbook.KeyService, runbook.KeyWrapping,
+}
+
+// hasCondition reports whether code is among the node's conditions.
+func (h *Health) hasCondition(code condition.Code) bool {
+	for _, c := range h.Conditions {
+		if c.Code == code {
+			return true
+		}
+	}
+	return false
 }
 
 // repeatsSection reports whether the node is degraded by the problem of one of its sections, which
@@ -197,6 +217,15 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 	case runbook.KeyStore: // a restart would drop the keys that the node still has
 		return "values with a subject may be unavailable, and erasures may be incomplete",
 			[]Step{{"Restore access to the key store. If you changed the master key file, have the node reload it", "systemctl kill -s HUP scribe"}}
+	case runbook.KeyService: // a restart would drop the keys that the node still has
+		return "the key service has not delivered the master key",
+			[]Step{{"Restore access to the key service, and restart no member meanwhile. The node retries by itself; check", "scribe doctor" + at}}
+	case runbook.KeyWrapping:
+		if n := d.nodeByID(id); n != nil && !n.Health.hasCondition(condition.SigningKeyLocked) {
+			return "a signing key is still stored in plaintext", []Step{{"Once every member is upgraded, confirm the upgrade", "scribe upgrade confirm" + at}}
+		}
+		return "a node cannot unwrap its signing key", []Step{{"Give the node the master key that wrapped it, and have the node reload it; " +
+			"if that key is lost, follow the runbook", "systemctl kill -s HUP scribe"}}
 	case runbook.KeyStoreSettings:
 		return "the key store of subjects is not shared by all members, or would be lost with a disk",
 			[]Step{{"Save the keys, if there are any", "scribe subject backup keys.ndjson" + at},

@@ -64,6 +64,13 @@ const (
 	SubjectKeysMissing  Code = "subject_keys_missing" // values need keys that the store lacks
 )
 
+// Conditions of the keys at rest.
+const (
+	MasterKeyUnavailable Code = "master_key_unavailable"  // the key service has not delivered it
+	SigningKeyLocked     Code = "signing_key_locked"      // a signing key is needed, but cannot be unwrapped
+	SigningKeyNotWrapped Code = "signing_key_not_wrapped" // signing.wrap_key waits for feature level 8
+)
+
 // Conditions of signing, TLS and auditing.
 const (
 	NotSigned           Code = "not_signed"
@@ -88,6 +95,7 @@ var All = []Code{
 	FencedByRecovery, RecoveryVoid,
 	StoreUnavailable, StoreIsBackup, StoreIsPrivate, SweepHeld, ArchiveOverdue,
 	ErasurePending, KeyStoreUnavailable, KeyStoreNotShared, KeyStoreAtRisk, SubjectKeysMissing,
+	MasterKeyUnavailable, SigningKeyLocked, SigningKeyNotWrapped,
 	NotSigned, FewKeyHolders, CertificateExpiring, CertificateExpired, AuditGap,
 	IndexStalled, Other,
 }
@@ -98,7 +106,7 @@ func (c Code) IsInformational() bool {
 	switch c {
 	case StoreIsPrivate, StoreIsBackup: // no store is configured for the node to write to
 		return true
-	case SweepHeld, CertificateExpiring:
+	case SweepHeld, CertificateExpiring, SigningKeyNotWrapped:
 		return true
 	}
 	return false

@@ -23,6 +23,8 @@ const (
 	KeyStore         Heading = "The key store cannot be used"
 	KeyStoreSettings Heading = "The key store is in the wrong place"
 	KeysMissing      Heading = "Subject keys are missing"
+	KeyService       Heading = "The key service is unavailable"
+	KeyWrapping      Heading = "A signing key is locked or not wrapped"
 	DisksEmpty       Heading = "The disks are empty"
 	Restore          Heading = "A restore elsewhere"
 	StepsRemain      Heading = "Steps remain after a disaster"
@@ -98,6 +100,10 @@ func For(code condition.Code) Heading {
 		return KeyStoreSettings
 	case condition.SubjectKeysMissing:
 		return KeysMissing
+	case condition.MasterKeyUnavailable:
+		return KeyService
+	case condition.SigningKeyLocked, condition.SigningKeyNotWrapped:
+		return KeyWrapping
 	case condition.StoreIsBackup:
 		return Restore
 	case condition.IndexStalled:

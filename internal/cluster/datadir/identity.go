@@ -60,7 +60,12 @@ func (s *Dir) pruneMovedAddresses(st *raft.Status) {
 	if next == was {
 		return
 	}
-	if err := s.Update(func(id *identity.Record) { id.Recovered = next }); err != nil {
+	err := s.Update(func(id *identity.Record) {
+		settled := *next
+		settled.Endorsement = id.Endorsement() // it may have gained its end since the directory was opened
+		id.Recovered = &settled
+	})
+	if err != nil {
 		s.opts.Logger.Warn("failed to record the new addresses of members; will retry", "error", err)
 		return
 	}

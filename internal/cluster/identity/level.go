@@ -19,6 +19,9 @@ const Level = 8
 // record of the steps that remain after a restore or a recovery.
 const LevelDisasters = 8
 
+// LevelWrappedKeys is the feature level that adds wrapped signing keys, and Endorsement.End.
+const LevelWrappedKeys = 8
+
 // LevelAudits is the feature level that adds auditors' confirmations.
 const LevelAudits = 7
 

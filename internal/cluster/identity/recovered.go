@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
 	"github.com/scribe-ledger/scribe/wal"
@@ -34,6 +35,14 @@ type Endorsement struct {
 	// Index is that of the MembersEntry, which follows the former cluster's last entry. It is 0 if the
 	// members only changed their addresses, which loses no committed entry.
 	Index uint64 `json:"index,omitempty"`
+	// End is the ledger at Index. A node records it when it applies that entry, from LevelWrappedKeys.
+	End *TreeHead `json:"end,omitempty"`
+}
+
+// A TreeHead is the size and the root of a ledger.
+type TreeHead struct {
+	Size uint64      `json:"size"`
+	Root merkle.Hash `json:"root"`
 }
 
 // Endorsement returns the endorsement of the recovery that created this cluster, or nil.

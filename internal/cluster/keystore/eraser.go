@@ -73,8 +73,9 @@ func (e *eraser) repeat(ctx context.Context, task func(context.Context) error, n
 	}
 	for pause := time.Duration(0); e.sleep(pause, interval); {
 		err := task(ctx)
-		// Other conditions already report that the cluster is unavailable.
-		if err == nil || ctx.Err() != nil || errors.As(err, new(*nodeapi.Unavailable)) {
+		// Other conditions already report that the cluster or the key service is unavailable.
+		isReported := errors.As(err, new(*nodeapi.Unavailable)) || errors.Is(err, subject.ErrNoMaster)
+		if err == nil || ctx.Err() != nil || isReported {
 			pause = interval
 			failure.Store(nil)
 			continue

@@ -300,6 +300,8 @@ func (h *keyStoreHolders) warning() condition.Report {
 	case h.keys != nil && h.host.KeyStore.IsPrivate && len(members) > 1:
 		return condition.Report{Code: condition.KeyStoreNotShared,
 			Message: "writes with a subject are rejected because of the key store: " + errPrivateKeyStore.Error()}
+	case strings.HasSuffix(own.problem, subject.ErrNoMaster.Error()):
+		return condition.Report{} // see KeyServiceWarning
 	case own.problem != "":
 		return condition.Report{Code: condition.KeyStoreUnavailable, Message: "this node cannot read values that have a subject: " + own.problem}
 	case unusable != nil:

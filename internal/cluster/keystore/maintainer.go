@@ -90,6 +90,14 @@ func (m *Maintainer) Restoring() <-chan struct{} {
 	return m.restorer.settled
 }
 
+// KeyServiceWarning reports that the key service has not delivered the master keys, or is zero.
+func (m *Maintainer) KeyServiceWarning() condition.Report {
+	if err := m.Keys.KeyServiceProblem(); err != nil {
+		return condition.Report{Code: condition.MasterKeyUnavailable, Message: err.Error()}
+	}
+	return condition.Report{}
+}
+
 // Warnings returns the reasons why values with a subject cannot be read, written or erased. Some may be zero.
 func (m *Maintainer) Warnings(isReady bool) []condition.Report {
 	return append([]condition.Report{m.host.ownerWarning(), m.restorer.warning()}, m.eraser.warnings(isReady)...)

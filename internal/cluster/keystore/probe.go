@@ -151,7 +151,7 @@ func (c *keyStoreChecker) askMember(ctx context.Context, p *subject.Probe, m raf
 	case string(result[:1]) != probeRead || master < 0:
 		r.problem = fmt.Sprintf("%.300s", result[1:])
 	case master > 0 && needsFirstMaster:
-		r.problem = "it lacks the new master key; add that to its erasure.master_key_file, and send it SIGHUP"
+		r.problem = "it lacks the new master key; add that to its erasure.master_key_file or its command's output, and send it SIGHUP"
 	}
 	return r
 }

@@ -233,7 +233,10 @@ func (a *applier) applyRuns(entries []raft.Entry) (left []raft.Entry, maintenanc
 		run := entries
 		if i := slices.IndexFunc(entries, isMembersEntry); i == 0 {
 			a.ledger.SetMembers(entries[0].Data)
-			a.recovered.observeMembers(entries[0].Index)
+			if err := a.recovered.observeMembers(entries[0].Index); err != nil {
+				// The end is in memory, and is lost only if the node restarts before it has a new key.
+				a.opts.Logger.Warn("cannot record where the recovery has ended the former origin", "error", err)
+			}
 			run = entries[:1]
 		} else if i > 0 {
 			run = entries[:i]

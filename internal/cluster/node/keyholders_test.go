@@ -23,7 +23,13 @@ func (c *cluster) restartSharing(id uint64, edit func(*signer.Options), supplied
 	c.kill(id)
 	m := c.member(id)
 	o := &m.opts.Signing
-	sources, err := signer.OpenSources(m.fsys, m.opts.Dir, supplied, o.Keys)
+	var own []string
+	for _, k := range o.Keys {
+		if !slices.Contains(supplied, k) {
+			own = append(own, k.Verifier())
+		}
+	}
+	sources, err := signer.OpenSources(m.fsys, m.opts.Dir, own)
 	if err != nil {
 		c.t.Fatal(err)
 	}

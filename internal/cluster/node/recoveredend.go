@@ -4,10 +4,10 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
-	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // recoveredEnd finds the point at which a recovery has ended the former cluster's history. The
@@ -16,20 +16,41 @@ import (
 type recoveredEnd struct {
 	endorsement *identity.Endorsement // nil unless a recovery that endorses has created this cluster
 	ledger      func() *ledger.Ledger
+	dir         *datadir.Dir
 
-	end atomic.Pointer[tlog.Checkpoint] // without an origin
+	end atomic.Pointer[identity.TreeHead]
 }
 
-// observeMembers is called when the membership entry at index is applied.
-func (r *recoveredEnd) observeMembers(index uint64) {
-	if r.endorsement != nil && r.endorsement.Index == index {
-		size, root := r.ledger().Root()
-		r.end.Store(&tlog.Checkpoint{Size: size, Root: root})
+func newRecoveredEnd(dir *datadir.Dir, ledger func() *ledger.Ledger) *recoveredEnd {
+	r := &recoveredEnd{endorsement: dir.Record.Endorsement(), ledger: ledger, dir: dir}
+	if r.endorsement != nil {
+		r.end.Store(r.endorsement.End)
 	}
+	return r
+}
+
+// observeMembers is called when the membership entry at index is applied. It records the end durably,
+// because the node may seal that entry and restart while it waits for the key service.
+func (r *recoveredEnd) observeMembers(index uint64) error {
+	if r.endorsement == nil || r.endorsement.Index != index || r.end.Load() != nil {
+		return nil
+	}
+	end := new(identity.TreeHead)
+	end.Size, end.Root = r.ledger().Root()
+	r.end.Store(end)
+	if r.dir.Level() < identity.LevelWrappedKeys {
+		return nil
+	}
+	return r.dir.Update(func(id *identity.Record) {
+		// Other copies of the record share these two.
+		recovered, endorsement := *id.Recovered, *r.endorsement
+		endorsement.End, recovered.Endorsement = end, &endorsement
+		id.Recovered = &recovered
+	})
 }
 
 // find implements signer.Host.RecoveredEnd. The node must have applied an entry of the current term.
-// The end is unknown if the node has sealed the recovery's entry and restarted without a new key.
+// Below level 8, the end is unknown if the node has sealed the recovery's entry and restarted.
 func (r *recoveredEnd) find(former string) (size uint64, root merkle.Hash, ok bool) {
 	if r.endorsement == nil || !slices.Contains(r.endorsement.Clusters, former) {
 		return size, root, false

@@ -14,6 +14,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/keystore"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/regions"
+	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
@@ -44,6 +45,7 @@ type statusReporter struct {
 	ledger       *ledger.Ledger
 	status       *atomic.Pointer[raft.Status]
 	applied      *appliedPosition
+	signer       *signer.Daemon
 	detector     *membership.Detector
 	copier       *catchup.Copier
 	tier         *tier.Daemon
@@ -87,10 +89,16 @@ func (r *statusReporter) nodeStatus() nodeapi.Status {
 	out.Recoveries = r.failover.Recoveries()
 	fault, writesFault := r.health.fault(), r.admission.writesFault()
 	otherLedger, _ := r.failover.OtherLedger()
+	keyWarnings := []condition.Report{r.keyStore.KeyServiceWarning(), r.signer.WrappingWarning()}
+	lesser := []condition.Report{r.signer.PlaintextNotice()}
+	if !out.Ready {
+		// A node is ready without its keys, so they must not be taken for the reason why it is not.
+		keyWarnings, lesser = nil, append(keyWarnings, lesser...)
+	}
 	warnings := slices.Concat([]condition.Report{otherLedger, r.failover.VoidRecovery()}, r.admission.warnings(),
-		r.keyStore.Warnings(out.Ready), []condition.Report{r.backfiller.warning()})
+		keyWarnings, r.keyStore.Warnings(out.Ready), []condition.Report{r.backfiller.warning()})
 	warning := cmp.Or(warnings...)
-	out.Problems = condition.Present(slices.Concat(warnings, r.tier.Problems(), r.owners.failures())...)
+	out.Problems = condition.Present(slices.Concat(warnings, r.tier.Problems(), r.owners.failures(), lesser)...)
 	out.FaultCode, out.Fault = fault.Code, fault.Message
 	out.WritesFaultCode, out.WritesFault = writesFault.Code, writesFault.Message
 	out.WarningCode, out.Warning = warning.Code, warning.Message

@@ -128,7 +128,7 @@ func (n *Node) createComponents() {
 		detector: &n.detector, copier: n.copier, tier: n.tier, failover: n.failover,
 		regions: n.regions, net: n.net, clock: n.clock, identity: n.identity, health: n.health,
 		admission: n.admission, peers: n.peers, leaderStatus: n.leaderStatus, keyStore: n.keyStore, owners: n.owners,
-		backfiller: n.backfiller,
+		backfiller: n.backfiller, signer: n.signer,
 	}
 
 	// The goroutines.
@@ -158,7 +158,7 @@ func (n *Node) createComponents() {
 		failover: n.failover, lifecycle: n.lifecycle, clock: n.clock, health: n.health,
 		queue: n.queue, submitter: n.submitter, reads: n.reads, writer: n.writer,
 		installer: n.installer, backfiller: n.backfiller, subjects: n.subjects, inbox: n.inbox, fail: n.fail,
-		recovered: &recoveredEnd{endorsement: n.identity.Record.Endorsement(), ledger: n.Ledger},
+		recovered: newRecoveredEnd(n.identity, n.Ledger),
 		wakeup:    make(chan struct{}, 1),
 	}
 	n.loop = n.newRaftLoop()
@@ -359,6 +359,7 @@ func (n *Node) openSigner() {
 		Random:      signingKeyRandom(o),
 		Ledger:      n.Ledger,
 		Status:      n.status.Load,
+		IsReady:     func() bool { return n.health.isReady() },
 		AppliedTerm: n.applied.term.Load,
 		Published: func(ctx context.Context) (tlog.Checkpoint, error) {
 			return readPublishedCheckpoint(ctx, o, n.LedgerID())

@@ -30,6 +30,8 @@ type Daemon struct {
 	lastHolder atomic.Pointer[keyHolder]
 	// fault is the reason that signing is stalled, or nil.
 	fault atomic.Pointer[fault]
+	// rewriteFailure is the reason that the key file is not in its configured form, or nil.
+	rewriteFailure atomic.Pointer[error]
 	// applied is the signing state that Applied last saw. wakeOnApply makes Applied wake the daemon
 	// even if that state is unchanged.
 	applied     atomic.Pointer[sign.State]
@@ -49,6 +51,7 @@ type Daemon struct {
 	members     peerState
 	initialKey  initialKeyState
 	fetching    fetchState
+	wrapping    wrappingState
 	cosigning   cosignState
 	progress    progress
 	pause       time.Duration
@@ -142,6 +145,7 @@ func (d *Daemon) Step() (worked bool) {
 	if unsigned && d.pause == 0 {
 		d.pause = d.opts.Interval
 	}
+	d.maintainKeyFile(st, now)
 	worked = d.requestKeys(state, st, now) || worked
 	if SignsTimes(st.Members) {
 		d.stepTimes(st, now)

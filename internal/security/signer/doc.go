@@ -19,9 +19,10 @@
 // initialkey.go creates the first key of a new, restored or recovered ledger. replace.go rotates
 // keys. fetch.go brings each key to the other members.
 //
-// A key file holds one private key per line, in the format of package sign. A node writes its own
-// key file in the data directory (KeyFileName), and may be configured with a second one that it
-// only reads.
+// A key file holds one private key per line, in the format of package sign or wrapped with the master
+// key (keyfile.go). A node writes its own key file in the data directory (KeyFileName), and may be
+// configured with a second one that it only reads (keyfiles.go). wrapping.go describes what the daemon
+// does while it cannot unwrap a key.
 //
 // # Goroutines
 //
@@ -44,6 +45,8 @@
 //     only through Host.SendSecret or, if a member generated it, sealed to the receiver.
 //   - Correctness never depends on a response. Lost requests are retried.
 //   - Error messages never include the contents of a key file.
-//   - A key survives power loss once AddToKeyFile returns nil. If it fails, the existing keys
+//   - A key survives power loss once KeyFiles.Add returns nil. If it fails, the existing keys
 //     survive.
+//   - A wrapped key that the master keys do not open is never overwritten. The ledger does not move to
+//     an origin that this key could have endorsed, while the member that has it is running.
 package signer

@@ -57,6 +57,7 @@ func (d *Daemon) requestKeys(state *sign.State, st *raft.Status, now time.Time) 
 	if !now.Before(f.next) {
 		f.interval = min(max(2*f.interval, d.host.Heartbeat/2), maxRequestInterval)
 		f.next = now.Add(f.interval)
+		missing = slices.DeleteFunc(missing, func(v string) bool { return !d.canStore(v) })
 		asked = d.sendKeyRequests(missing, st)
 	}
 	if wait := f.next.Sub(now); d.pause == 0 || wait < d.pause {

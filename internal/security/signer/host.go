@@ -37,6 +37,8 @@ type Host struct {
 
 	Ledger func() *ledger.Ledger // must return non-nil from the first step on
 	Status func() *raft.Status
+	// IsReady reports whether the node has caught up with its leader.
+	IsReady func() bool
 	// AppliedTerm returns the term of the last applied entry.
 	AppliedTerm func() uint64
 	// Published returns the size and root of the archive, or the zero checkpoint if there is none.

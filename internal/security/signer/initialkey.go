@@ -41,6 +41,11 @@ func (d *Daemon) establishKey(state *sign.State, st *raft.Status, now time.Time)
 	if st.Leader == 0 || d.host.AppliedTerm() != st.Term {
 		return false // a committed key may not be applied yet
 	}
+	if d.needsLockedKey(state) {
+		d.announceLockedKey(st, now)
+		d.recordFault(reasonNoKey, d.lockedInitialKeyReason(), now)
+		return false
+	}
 	c, key, err := d.initialKeyChange(state)
 	if err != nil {
 		d.recordFault(reasonNoKey, "cannot check the configured last checkpoint: "+err.Error(), now)
@@ -62,6 +67,11 @@ func (d *Daemon) establishKey(state *sign.State, st *raft.Status, now time.Time)
 	}
 	if b.term != st.Term {
 		b.term, b.since, b.asked = st.Term, now, time.Time{}
+	}
+	if d.awaitsLockedPeer(state, now) {
+		d.recordFault(reasonNoKey, d.whyNotGenerate(state, now), now)
+		// After a failover, a follower generates its key only in response to a poll.
+		return d.pollForKeys(st, now)
 	}
 	silent, other := false, false
 	for _, m := range st.Members.Members {
@@ -122,6 +132,13 @@ func (d *Daemon) pollForKeys(st *raft.Status, now time.Time) (asked bool) {
 func (d *Daemon) makeKey(state *sign.State, now time.Time) bool {
 	if d.opts.Store == nil {
 		d.recordFault(reasonNoKey, "no member has a signing key for the ledger", now)
+		return false
+	}
+	if reason := d.whyNotGenerate(state, now); reason != "" {
+		d.recordFault(reasonNoKey, reason, now)
+		if len(d.formerKeys(state)) > 0 { // this node will endorse the new key once it can store it
+			d.announceLockedKey(d.host.Status(), now)
+		}
 		return false
 	}
 	if len(d.opts.Keys) > 0 && state == nil && d.host.ClusterID == d.host.LedgerID {

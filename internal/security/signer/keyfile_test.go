@@ -55,7 +55,7 @@ func TestReadKeyFile(t *testing.T) {
 		"UTF-16":                   {"\xfe\xff\x00" + strings.Join(strings.Split(a.Secret()+"\r\n", ""), "\x00"), 0o600, []string{a.Verifier()}},
 		"two keys, group-readable": {a.Secret() + "\n\n" + b.Secret() + "\n", 0o440, []string{a.Verifier(), b.Verifier()}},
 	} {
-		if keys, err := signer.ReadKeyFile(vfs.NewOS(), write(c.text, c.mode)); err != nil || !slices.Equal(verifiers(keys), c.want) {
+		if keys, err := readKeyFile(vfs.NewOS(), write(c.text, c.mode)); err != nil || !slices.Equal(verifiers(keys), c.want) {
 			t.Errorf("%s: %v, %v", name, keys, err)
 		}
 	}
@@ -68,27 +68,39 @@ func TestReadKeyFile(t *testing.T) {
 		"holds a public key":                    {a.Verifier(), 0o600},
 		"scribe signing keygen":                 {"", 0o600},
 		"is empty":                              {" \n", 0o600},
-		"is too large":                          {strings.Repeat(a.Secret()+"\n", 1000), 0o600},
+		"is too large":                          {strings.Repeat(a.Secret()+"\n", 10000), 0o600},
 		"holds more than 64 keys":               {strings.Repeat(a.Secret()+"\n", 65), 0o600},
 		"must hold a private signing key":       {a.Secret() + secret, 0o600},
 		"and nothing else":                      {"key: " + a.Secret(), 0o600},
 	} {
 		file := write(c.text, c.mode)
-		_, err := signer.ReadKeyFile(vfs.NewOS(), file)
+		_, err := readKeyFile(vfs.NewOS(), file)
 		if err == nil || !strings.HasPrefix(err.Error(), file+" ") || !strings.Contains(err.Error(), wantErr) ||
 			strings.Contains(err.Error(), "\n") || strings.Contains(err.Error(), secret[:8]) {
 			t.Errorf("got %v, want error containing %q", err, wantErr)
 		}
 	}
-	if _, err := signer.ReadKeyFile(vfs.NewOS(), a.Secret()); err == nil || strings.Contains(err.Error(), secret[:8]) {
+	if _, err := readKeyFile(vfs.NewOS(), a.Secret()); err == nil || strings.Contains(err.Error(), secret[:8]) {
 		t.Errorf("key passed as file name: %v", err)
 	}
 	for wantErr, file := range map[string]string{"is a directory": dir, "does not exist": filepath.Join(dir, "none"),
 		"cannot be read": filepath.Join(write("", 0o600), "below")} {
-		if _, err := signer.ReadKeyFile(vfs.NewOS(), file); err == nil || err.Error()[:len(file)] != file || !strings.Contains(err.Error(), wantErr) {
+		if _, err := readKeyFile(vfs.NewOS(), file); err == nil || err.Error()[:len(file)] != file || !strings.Contains(err.Error(), wantErr) {
 			t.Errorf("got %v, want error containing %q", err, wantErr)
 		}
 	}
+}
+
+func readKeyFile(fsys vfs.FS, name string) ([]*sign.Key, error) {
+	return signer.NewKeyFiles(signer.KeyFileOptions{FS: fsys, Dir: "absent", Supplied: name}).Load()
+}
+
+func readOwnKeys(fsys vfs.FS, dir string) ([]*sign.Key, error) {
+	return signer.NewKeyFiles(signer.KeyFileOptions{FS: fsys, Dir: dir}).Load()
+}
+
+func addKey(fsys vfs.FS, dir string, key *sign.Key) error {
+	return signer.NewKeyFiles(signer.KeyFileOptions{FS: fsys, Dir: dir}).Add(key)
 }
 
 // TestAddToKeyFile checks that added keys survive power loss at every step of a later addition.
@@ -97,7 +109,7 @@ func TestAddToKeyFile(t *testing.T) {
 	if err := mem.MkdirAll("d"); err != nil {
 		t.Fatal(err)
 	}
-	if keys, err := signer.ReadOwnKeyFile(mem, "d"); keys != nil || err != nil {
+	if keys, err := readOwnKeys(mem, "d"); keys != nil || err != nil {
 		t.Fatal(keys, err)
 	}
 	rnd := rand.New(rand.NewPCG(1, 2))
@@ -105,7 +117,7 @@ func TestAddToKeyFile(t *testing.T) {
 	for i := range byte(66) {
 		if i > 3 && i < 62 { // inject crashes only for the first keys and around the limit
 			k := newKey(t, i)
-			if err := signer.AddToKeyFile(mem, "d", k); err != nil {
+			if err := addKey(mem, "d", k); err != nil {
 				t.Fatal(err)
 			}
 			all = append(all, k.Verifier())
@@ -117,18 +129,18 @@ func TestAddToKeyFile(t *testing.T) {
 			disks = append(disks, mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepRandom, Rand: rnd}))
 		}))
 		k := newKey(t, i)
-		if err := errors.Join(signer.AddToKeyFile(watched, "d", k), signer.AddToKeyFile(watched, "d", k)); err != nil {
+		if err := errors.Join(addKey(watched, "d", k), addKey(watched, "d", k)); err != nil {
 			t.Fatal(err)
 		}
 		all = append(all, k.Verifier())
 		all = all[max(0, len(all)-64):]
 		for _, disk := range disks {
-			if keys, err := signer.ReadOwnKeyFile(disk, "d"); err != nil || !slices.Equal(verifiers(keys), before) && !slices.Equal(verifiers(keys), all) {
+			if keys, err := readOwnKeys(disk, "d"); err != nil || !slices.Equal(verifiers(keys), before) && !slices.Equal(verifiers(keys), all) {
 				t.Fatalf("key %d, after crash: %v, %v", i, keys, err)
 			}
 		}
 		after := mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})
-		if keys, err := signer.ReadOwnKeyFile(after, "d"); err != nil || !slices.Equal(verifiers(keys), all) {
+		if keys, err := readOwnKeys(after, "d"); err != nil || !slices.Equal(verifiers(keys), all) {
 			t.Fatalf("key %d: %v, %v", i, keys, err)
 		}
 	}
@@ -142,14 +154,16 @@ func FuzzRead(f *testing.F) {
 		if err := errors.Join(mem.MkdirAll("d"), vfs.WriteFileAtomic(mem, "d", "k", []byte(text))); err != nil {
 			t.Fatal(err)
 		}
-		keys, err := signer.ReadKeyFile(mem, "d/k")
+		keys, err := readKeyFile(mem, "d/k")
 		if err != nil {
 			return
 		}
-		if err := signer.WriteKeyFile(mem, "d", "k", keys...); err != nil {
-			t.Fatal(err)
+		for _, k := range keys {
+			if err := addKey(mem, "d", k); err != nil {
+				t.Fatal(err)
+			}
 		}
-		if again, err := signer.ReadKeyFile(mem, "d/k"); err != nil || !slices.Equal(verifiers(again), verifiers(keys)) {
+		if again, err := readOwnKeys(mem, "d"); err != nil || !slices.Equal(verifiers(again), verifiers(keys)) {
 			t.Errorf("%v is read back as %v, %v", keys, again, err)
 		}
 	})

@@ -43,13 +43,15 @@ func (d *Daemon) privateKey(verifier string) *sign.Key {
 	return nil
 }
 
-// ReloadKeys replaces the node's private keys with those that read returns. Options.Store is not
-// called while read runs. It is safe for concurrent use.
+// ReloadKeys replaces the node's private keys with those that read returns, and wraps the stored keys
+// again if the master key has changed. Options.Store is not called while read runs. It is safe for
+// concurrent use.
 func (d *Daemon) ReloadKeys(read func(had []*sign.Key) []*sign.Key) {
 	d.keysMu.Lock()
 	defer d.keysMu.Unlock()
 	keys := read(slices.Clone(*d.keys.Load()))
 	d.keys.Store(&keys)
+	d.rewriteKeyFile()
 	d.Wake()
 }
 
@@ -61,8 +63,10 @@ func (d *Daemon) addKey(k *sign.Key, from source) error {
 	if d.privateKey(k.Verifier()) != nil {
 		return nil
 	}
-	if err := d.opts.Sources.record(k.Verifier(), from); err != nil {
-		return err
+	if !d.isLocked(k.Verifier()) { // a locked key keeps the source from which it first came
+		if err := d.opts.Sources.record(k.Verifier(), from); err != nil {
+			return err
+		}
 	}
 	if err := d.opts.Store(k); err != nil {
 		return err
@@ -100,6 +104,9 @@ func (d *Daemon) handleKey(from uint64, k *sign.Key, via source) {
 	}
 	if state := d.host.Ledger().Signing(); !slices.Contains(d.activeVerifiers(state), k.Verifier()) {
 		return // it may be resent after this node applies the key change
+	}
+	if !d.canStore(k.Verifier()) {
+		return // this node requests it when it can
 	}
 	if err := d.addKey(k, via); err != nil {
 		d.host.Logger.Warn("cannot store signing key received from peer; continuing without it",

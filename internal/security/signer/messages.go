@@ -45,7 +45,8 @@ const (
 	hasAllKeys    flags = 1 << iota // all active keys
 	hasKey                          // at least one active key
 	hasInitialKey                   // an initial key, which the member is about to propose
-	allFlags      = hasAllKeys | hasKey | hasInitialKey
+	hasLockedKey                    // a wrapped key on which the initial key depends; from level 8
+	allFlags      = hasAllKeys | hasKey | hasInitialKey | hasLockedKey
 )
 
 func (m *message) encode() []byte {

@@ -16,6 +16,9 @@ type Options struct {
 	// Store durably adds a private key to the existing ones. It is called before the key is used or
 	// proposed. If Store is nil, the node neither generates keys nor accepts them from peers.
 	Store func(*sign.Key) error
+	// Files are the files from which Keys were read, and to which Store adds. The daemon keeps them in
+	// their configured form. If Files is nil, no key is wrapped.
+	Files *KeyFiles
 	// Sources records where the stored keys came from. If it is nil, the node requests no keys and
 	// sends none without TLS.
 	Sources *Sources

@@ -23,6 +23,9 @@ type keyReport struct {
 
 // handleRoot handles a member's response to a root request.
 func (d *Daemon) handleRoot(m *envelope, now time.Time) {
+	if m.flags&hasLockedKey != 0 {
+		d.wrapping.lockedPeer = keyHolder{m.from, now}
+	}
 	st := d.host.Status()
 	if !d.isReadyLeader(st) || m.term != st.Term {
 		return

@@ -34,6 +34,11 @@ func (d *Daemon) Replace(ctx context.Context, r nodeapi.KeyReplacement, key *sig
 		if !has {
 			holder = d.findKeyHolder(ctx)
 		}
+		// While the key service is down, a locked key is certainly not lost.
+		if holder == 0 && d.isLocked(newest) && (!r.Lost || d.opts.Files.awaitsMaster()) {
+			return nil, nil, "", &nodeapi.Unavailable{Reason: nodeapi.NotReady,
+				Detail: "signing key not replaced: the current key is wrapped, and " + d.explainLock()}
+		}
 		if !r.Lost || holder != 0 {
 			return nil, nil, "", &nodeapi.KeyElsewhereError{NodeID: holder, HTTPAddr: d.addressOf(holder), Lost: r.Lost}
 		}
@@ -150,7 +155,7 @@ func (d *Daemon) findKeyHolder(ctx context.Context) uint64 {
 	}
 }
 
-// keyHolder records that a member produced a signature with the newest key.
+// keyHolder records when a member showed that it has a key.
 type keyHolder struct {
 	by uint64
 	at time.Time

@@ -36,6 +36,9 @@ func (d *Daemon) replyWithRoot(now time.Time) bool {
 // localKeyFlags reports which signing keys this node holds.
 func (d *Daemon) localKeyFlags(state *sign.State, now time.Time) (f flags, err error) {
 	if state == nil || state.Inherited(d.host.ClusterID) {
+		if d.needsLockedKey(state) {
+			return d.lockedKeyFlag(), nil
+		}
 		c, _, err := d.initialKeyChange(state)
 		if c != nil || (err == nil && d.makeSuccessor(state, now)) {
 			f = hasInitialKey

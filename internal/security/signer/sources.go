@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -19,7 +18,7 @@ import (
 const SourcesFileName = "signing-key-sources"
 
 // maxSourcesBytes limits the size of that file. A verifier key is shorter than its private key.
-const maxSourcesBytes = 2 * maxFileBytes
+const maxSourcesBytes = 64 << 10
 
 // A source describes how a node got a private key.
 type source string
@@ -45,21 +44,16 @@ type Sources struct {
 	lines []string // the lines of the file, oldest first
 }
 
-// OpenSources reads the sources of the keys in dir. supplied holds the keys that the operator has
-// configured, and own the keys from ReadOwnKeyFile. Errors are of type *KeyFileError.
-func OpenSources(fsys vfs.FS, dir string, supplied, own []*sign.Key) (*Sources, error) {
+// OpenSources reads the sources of the keys in dir. own is the result of KeyFiles.OwnVerifiers. Errors
+// are of type *KeyFileError.
+func OpenSources(fsys vfs.FS, dir string, own []string) (*Sources, error) {
 	name := path.Join(dir, SourcesFileName)
 	b, err := vfs.ReadFile(fsys, name, maxSourcesBytes)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, &KeyFileError{name, fmt.Sprintf("cannot be read: %v", keyFileReason(err))}
+		return nil, &KeyFileError{File: name, Problem: fmt.Sprintf("cannot be read: %v", keyFileReason(err))}
 	}
-	s := &Sources{fsys: fsys, dir: dir, lines: strings.FieldsFunc(string(b), func(r rune) bool { return r == '\n' })}
-	for _, k := range own {
-		if !slices.ContainsFunc(supplied, func(other *sign.Key) bool { return other.Verifier() == k.Verifier() }) {
-			s.unrecorded = append(s.unrecorded, k.Verifier())
-		}
-	}
-	return s, nil
+	lines := strings.FieldsFunc(string(b), func(r rune) bool { return r == '\n' })
+	return &Sources{fsys: fsys, dir: dir, unrecorded: own, lines: lines}, nil
 }
 
 // of returns the source of the private key for a verifier key.
@@ -88,7 +82,7 @@ func (s *Sources) record(verifier string, from source) error {
 	lines := append(slices.DeleteFunc(slices.Clone(s.lines), isSourceOf(verifier)), string(from)+" "+verifier)
 	lines = lines[max(0, len(lines)-maxKeys):]
 	if err := vfs.WriteFileAtomic(s.fsys, s.dir, SourcesFileName, []byte(strings.Join(lines, "\n")+"\n")); err != nil {
-		return &KeyFileError{path.Join(s.dir, SourcesFileName), fmt.Sprintf("cannot be written: %v", keyFileReason(err))}
+		return &KeyFileError{File: path.Join(s.dir, SourcesFileName), Problem: fmt.Sprintf("cannot be written: %v", keyFileReason(err))}
 	}
 	s.lines = lines
 	return nil

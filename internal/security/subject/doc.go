@@ -26,6 +26,8 @@
 //     values, even on a member that is cut off. This guarantee does not depend on a clock.
 //   - Only a Status in the ledger makes a value erased. A key that is merely absent is an error.
 //     [Keys.FindMissing] searches for such keys, and [Keys.RecordLoss] gives them up.
+//   - A node whose master key has not arrived returns [ErrNoMaster] wherever it needs the keyring. It
+//     concludes nothing about the store.
 //   - Every request to the store has a deadline.
 //   - No error contains a subject's name, a value or a key.
 //

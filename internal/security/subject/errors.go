@@ -19,7 +19,7 @@ var (
 	ErrHold = errors.New("the subject is under a legal hold; release it with scribe subject release")
 	// ErrSameMaster indicates that a rotation has no new master key to switch to.
 	ErrSameMaster = errors.New("the key store is already wrapped by the first master key that this node has loaded; " +
-		"put a new key on the first line of erasure.master_key_file on every member, and send SIGHUP")
+		"put a new key on the first line of erasure.master_key_file, or of the command's output, on every member, and send SIGHUP")
 )
 
 // A StoreError indicates that the key store cannot be used: it is unreachable, is not the ledger's,

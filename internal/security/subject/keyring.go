@@ -57,7 +57,8 @@ func (r *keyring) wrap(m *MasterKeys) []byte {
 	return m.keys[0].wrapper().Seal([]byte{objectVersion}, nil, b, []byte(r.object()))
 }
 
-var errWrongMaster = errors.New("no key in erasure.master_key_file opens its keyring; add the current master key to that file; " + lossRemedy)
+var errWrongMaster = errors.New("no key in erasure.master_key_file opens its keyring; add the current master key to that file, " +
+	"or to the output of erasure.master_key_command; " + lossRemedy)
 
 func unwrapKeyring(m *MasterKeys, object string, content []byte) (*keyring, error) {
 	if len(content) == 0 || content[0] != objectVersion {

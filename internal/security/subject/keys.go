@@ -33,8 +33,10 @@ type Ledger interface {
 // A Store is a key store and the means to open it.
 type Store struct {
 	Objects objstore.Store
-	// Master returns the current content of the master key file.
+	// Master returns the current master keys. It returns nil until KeyService has delivered some.
 	Master func() *MasterKeys
+	// KeyService may be nil if Master always has keys.
+	KeyService KeyService
 	// IsPrivate indicates that Objects is in a node's data directory, where no other member finds it.
 	IsPrivate bool
 }
@@ -75,6 +77,7 @@ type Keys struct {
 	store     store
 	owner     Owner
 	master    func() *MasterKeys
+	service   KeyService // may be nil
 	isArchive bool
 
 	checkStore, checkRotation func(context.Context) error
@@ -117,7 +120,7 @@ func New(o Options) *Keys {
 	if o.CheckLoss == nil {
 		o.CheckLoss = func(context.Context, bool) error { return nil }
 	}
-	k := &Keys{ledger: o.Ledger, owner: o.Owner, master: o.Master, isArchive: o.IsArchive, cache: newCache(),
+	k := &Keys{ledger: o.Ledger, owner: o.Owner, master: o.Master, service: o.KeyService, isArchive: o.IsArchive, cache: newCache(),
 		store:      store{objects: o.Objects, retry: o.Retry, breaker: objstore.NewBreaker(), checkWrite: o.CheckWrite, checkDestroy: o.CheckDestroy},
 		checkStore: o.CheckStore, checkRotation: o.CheckRotation, checkLoss: o.CheckLoss, hasTenants: o.HasTenants,
 		loading: make(semaphore, 1), index: keyIndex{o.Index, make(semaphore, 1)}}
@@ -160,6 +163,10 @@ func (k *Keys) keyring(ctx context.Context) (*keyring, error) {
 
 // reloadKeyring replaces old with the store's newest keyring, unless another call already has.
 func (k *Keys) reloadKeyring(ctx context.Context, old *loadedKeyring) (*keyring, error) {
+	master, err := k.awaitMaster(ctx)
+	if err != nil {
+		return nil, err
+	}
 	if err := k.loading.acquire(ctx); err != nil {
 		return nil, k.store.wrapError(err)
 	}
@@ -167,7 +174,6 @@ func (k *Keys) reloadKeyring(ctx context.Context, old *loadedKeyring) (*keyring,
 	if current := k.ring.Load(); current != old && current.store == k.ledger.Erasure().Store {
 		return current.keyring, nil
 	}
-	master := k.master()
 	r, err := k.readKeyring(ctx)
 	if err != nil {
 		if isKeyringLost(err) || errors.Is(err, objstore.ErrNoBucket) {
@@ -186,13 +192,18 @@ func (k *Keys) reloadKeyring(ctx context.Context, old *loadedKeyring) (*keyring,
 	return r, nil
 }
 
-// readKeyring returns the newest keyring in the store.
+// readKeyring returns the newest keyring in the store. Without a master key it does not read the
+// store, so that no caller takes the store for empty or lost, and starts a new keyring.
 func (k *Keys) readKeyring(ctx context.Context) (*keyring, error) {
+	master, err := k.awaitMaster(ctx)
+	if err != nil {
+		return nil, err
+	}
 	object, content, err := k.store.newestKeyring(ctx)
 	if err != nil {
 		return nil, err
 	}
-	r, err := unwrapKeyring(k.master(), object, content)
+	r, err := unwrapKeyring(master, object, content)
 	return r, k.store.wrapError(err)
 }
 

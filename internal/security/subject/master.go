@@ -1,6 +1,10 @@
 package subject
 
 import (
+	"context"
+	"crypto/cipher"
+	"crypto/hkdf"
+	"crypto/sha256"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -35,10 +39,65 @@ func ParseMasterKeys(file []byte) (*MasterKeys, error) {
 		m.keys = append(m.keys, secret(key))
 	}
 	if len(m.keys) == 0 {
-		return nil, errors.New("the file has no key; " + remedy)
+		return nil, errors.New("it has no key; " + remedy)
 	}
 	return m, nil
 }
 
 // String keeps the keys out of logs.
 func (m *MasterKeys) String() string { return fmt.Sprintf("%d master keys", len(m.keys)) }
+
+// Wrap encrypts a secret that is kept outside the key store, with a key that is derived from the
+// first master key for purpose. The result unwraps only with the same purpose and label.
+func (m *MasterKeys) Wrap(purpose, label string, plain []byte) []byte {
+	return m.keys[0].wrapperFor(purpose).Seal(nil, nil, plain, []byte(label))
+}
+
+// Unwrap reverses Wrap with whichever master key fits, and reports whether that is the first one. It
+// returns nil if none fits.
+func (m *MasterKeys) Unwrap(purpose, label string, wrapped []byte) (plain []byte, isFirst bool) {
+	for i, master := range m.keys {
+		if plain, err := master.wrapperFor(purpose).Open(nil, nil, wrapped, []byte(label)); err == nil {
+			return plain, i == 0
+		}
+	}
+	return nil, false
+}
+
+func (s *secret) wrapperFor(purpose string) cipher.AEAD {
+	derived := secret(must(hkdf.Key(sha256.New, s[:], nil, purpose, len(s))))
+	return derived.wrapper()
+}
+
+// A KeyService delivers master keys in the background.
+type KeyService interface {
+	// Await waits briefly if the keys are about to be delivered.
+	Await(ctx context.Context)
+	// Problem returns the reason why they were not delivered, or nil.
+	Problem() error
+}
+
+// ErrNoMaster is the cause of a *StoreError while the key service has not delivered a master key. It
+// omits the reason, which is not for every client.
+var ErrNoMaster = errors.New("the master key has not arrived from the key service yet")
+
+// awaitMaster returns the current master keys, or a *StoreError. Once it has succeeded, k.master
+// never returns nil.
+func (k *Keys) awaitMaster(ctx context.Context) (*MasterKeys, error) {
+	if k.service != nil {
+		k.service.Await(ctx)
+	}
+	master := k.master()
+	if master == nil {
+		return nil, k.store.wrapError(ErrNoMaster)
+	}
+	return master, nil
+}
+
+// KeyServiceProblem returns the reason why the master keys were not delivered, or nil. k may be nil.
+func (k *Keys) KeyServiceProblem() error {
+	if k == nil || k.service == nil {
+		return nil
+	}
+	return k.service.Problem()
+}

@@ -34,6 +34,10 @@ func (k *Keys) WithProbe(ctx context.Context, use func(*Probe) error) (err error
 			err = failure.Err
 		}
 	}()
+	masters, err := k.awaitMaster(ctx)
+	if err != nil {
+		return err
+	}
 	if locking, ok := k.store.objects.(objstore.Locking); ok {
 		// Querying the object lock needs its own permission, so an error is ignored. In that case,
 		// a default retention still makes the deletion of the probe fail.
@@ -47,7 +51,7 @@ func (k *Keys) WithProbe(ctx context.Context, use func(*Probe) error) (err error
 	p := &Probe{Name: rand.Text()}
 	object := probesPrefix + p.Name
 	var content []byte
-	for _, master := range k.master().keys {
+	for _, master := range masters.keys {
 		s := newSecret()
 		p.secrets, content = append(p.secrets, s), master.wrapper().Seal(content, nil, s[:], []byte(object))
 	}
@@ -88,6 +92,10 @@ func (s *store) checkUnversioned(ctx context.Context, object string) error {
 // ReadProbe reads another member's probe, and returns the first of its secrets that a local master
 // key can decrypt.
 func (k *Keys) ReadProbe(ctx context.Context, name string) ([]byte, error) {
+	masters, err := k.awaitMaster(ctx)
+	if err != nil {
+		return nil, err
+	}
 	object := probesPrefix + name
 	content, err := k.store.get(ctx, object)
 	if errors.Is(err, objstore.ErrNotFound) {
@@ -96,7 +104,7 @@ func (k *Keys) ReadProbe(ctx context.Context, name string) ([]byte, error) {
 		return nil, err
 	}
 	for wrapped := range slices.Chunk(content, probeBytes) {
-		for _, master := range k.master().keys {
+		for _, master := range masters.keys {
 			if s, err := master.wrapper().Open(nil, nil, wrapped, []byte(object)); err == nil {
 				return s, nil
 			}

@@ -21,7 +21,10 @@ func (k *Keys) RotateMaster(ctx context.Context) (version int, err error) {
 	if err := d.permit(); err != nil {
 		return 0, err
 	}
-	master := k.master()
+	master, err := k.awaitMaster(ctx)
+	if err != nil {
+		return 0, err
+	}
 	object, content, err := k.store.newestKeyring(ctx)
 	if err != nil {
 		return 0, err

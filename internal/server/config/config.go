@@ -149,6 +149,7 @@ type Signing struct {
 	Origin         string
 	LastCheckpoint string   // file with the newest checkpoint of a restored or recovered ledger; empty for none
 	Holders        []uint64 // the members that may generate or receive signing keys; empty for no restriction
+	WrapKey        bool     // store signing keys wrapped with the master key
 }
 
 // Log configures logging.

@@ -11,16 +11,22 @@ import (
 
 // Erasure configures the key store, which holds the keys of subjects.
 type Erasure struct {
-	MasterKeyFile string // empty if the node has no key store
-	Backend       string // "dir" or "s3"
-	Dir           string // for backend "dir"; empty means KeyStoreName in the data directory
-	S3            S3     // without Object Lock, a storage class or a part size
+	// At most one of these two is set. Without either, the node has no key store.
+	MasterKeyFile    string
+	MasterKeyCommand []string // the program and its arguments
+
+	Backend string // "dir" or "s3"
+	Dir     string // for backend "dir"; empty means KeyStoreName in the data directory
+	S3      S3     // without Object Lock, a storage class or a part size
 
 	StrictInheritance bool
 }
 
 // KeyStoreName is the folder in a data directory that is the default key store.
 const KeyStoreName = "subject-keys"
+
+// HasMasterKey reports whether a source of master keys is configured.
+func (e Erasure) HasMasterKey() bool { return e.MasterKeyFile != "" || len(e.MasterKeyCommand) > 0 }
 
 // IsPrivate reports whether the key store is the default folder, which other nodes cannot access.
 func (e Erasure) IsPrivate() bool { return e.Backend == "dir" && e.Dir == "" }
@@ -34,8 +40,11 @@ func (c Config) KeyStore() Tier {
 func erasureFields(c *Erasure) []field {
 	fields := []field{
 		{key: "erasure.master_key_file", flag: "master-key-file", to: pathValue(&c.MasterKeyFile, "a file"),
-			help: "file with the master key of the key store, 32 random bytes in base64; setting it allows writes with a " +
-				"subject; must be the same on every member"},
+			help: "file with the master key of the key store, 32 random bytes in base64, or aws-kms: and their " +
+				"ciphertext; setting it allows writes with a subject; must be the same on every member"},
+		{key: "erasure.master_key_command", flag: "master-key-command", to: commandValue{&c.MasterKeyCommand}, private: true,
+			help: "command that prints what master_key_file would hold, and replaces that setting; runs without a " +
+				"shell, at startup and on SIGHUP"},
 		{key: "erasure.backend", to: choiceValue{&c.Backend, []string{"dir", "s3"}}, help: "storage backend of the key store"},
 		{key: "erasure.dir", to: pathValue(&c.Dir, "a directory"),
 			help: "directory for the dir backend, shared by all members; a single node defaults to the " +
@@ -57,13 +66,17 @@ func erasureFields(c *Erasure) []field {
 	return fields
 }
 
+const needsMasterKey = "requires erasure.master_key_file or erasure.master_key_command"
+
 func (l *loader) checkErasure() error {
 	e := &l.c.Erasure
 	switch {
-	case e.MasterKeyFile == "" && e.IsPrivate() && e.S3.Bucket == "":
+	case e.MasterKeyFile != "" && len(e.MasterKeyCommand) > 0:
+		return l.conflictError("cannot be combined with erasure.master_key_file; remove one of them", "erasure.master_key_command")
+	case !e.HasMasterKey() && e.IsPrivate() && e.S3.Bucket == "":
 		return nil
-	case e.MasterKeyFile == "":
-		return l.conflictError("requires erasure.master_key_file", "erasure.dir", "erasure.s3.bucket", "erasure.backend")
+	case !e.HasMasterKey():
+		return l.conflictError(needsMasterKey, "erasure.dir", "erasure.s3.bucket", "erasure.backend")
 	case e.Backend == "dir" && e.S3.Bucket != "":
 		return l.conflictError(`requires erasure.backend = "s3"`, "erasure.s3.bucket")
 	case e.Backend == "s3":
@@ -83,7 +96,8 @@ func (l *loader) checkErasure() error {
 	}
 	if overlaps(l.c.KeyStore(), cold) {
 		return l.conflictError("the key store overlaps the cold tier, "+cold.Place()+", whose copies would keep erased keys; "+
-			"give the key store a folder or a bucket of its own", "erasure.dir", "erasure.s3.prefix", "erasure.s3.bucket", "erasure.master_key_file")
+			"give the key store a folder or a bucket of its own", "erasure.dir", "erasure.s3.prefix", "erasure.s3.bucket",
+			"erasure.master_key_file", "erasure.master_key_command")
 	}
 	return nil
 }

@@ -208,6 +208,8 @@ func flagPlaceholder(f *field) string {
 		return " LIST"
 	case bucketValue:
 		return " URL"
+	case commandValue:
+		return " COMMAND"
 	case choiceValue:
 		return " LEVEL"
 	}

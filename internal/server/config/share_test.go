@@ -13,6 +13,9 @@ func TestSecretsAreMarked(t *testing.T) {
 	c := Default()
 	named := regexp.MustCompile(`(secrets?|password|passphrase|token|credentials?|key|key_id)$`)
 	for _, f := range schemaFields(&c) {
+		if _, isSwitch := f.to.(boolValue); isSwitch {
+			continue
+		}
 		if _, marked := f.to.(secretValue); !marked && (!named.MatchString(f.key) || strings.Contains(f.key, "kms_key")) {
 			continue
 		}

@@ -130,7 +130,9 @@ func (l *loader) checkAccess() error {
 		return l.conflictError("a read-only node cannot protect a ledger; remove this setting", "access.admin_key_file")
 	case !reflect.ValueOf(l.c.Signing).IsZero() && l.c.Archive.ReadOnly:
 		return l.conflictError("a read-only node does not sign checkpoints; remove this setting",
-			"signing.key_file", "signing.origin", "signing.last_checkpoint", "signing.holders")
+			"signing.key_file", "signing.origin", "signing.last_checkpoint", "signing.holders", "signing.wrap_key")
+	case l.c.Signing.WrapKey && !l.c.Erasure.HasMasterKey():
+		return l.conflictError(needsMasterKey, "signing.wrap_key")
 	}
 	return nil
 }

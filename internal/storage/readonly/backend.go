@@ -243,6 +243,9 @@ func (a *Archive) Status() nodeapi.Status {
 	e := a.current.Load()
 	s := nodeapi.Status{ClusterID: e.State.ClusterID, Role: Role, TreeSize: e.Checkpoint.Size, Root: e.Checkpoint.Root,
 		CommitIndex: e.State.AppliedIndex, AppliedIndex: e.State.AppliedIndex, Ready: true}
+	if err := a.subjects.KeyServiceProblem(); err != nil {
+		s.Problems = []condition.Report{{Code: condition.MasterKeyUnavailable, Message: err.Error()}}
+	}
 	if t := a.failure.Load(); t != nil {
 		s.WarningCode = condition.StoreUnavailable
 		s.Warning = fmt.Sprintf("newer publications cannot be served, since %s: %v",

@@ -40,6 +40,7 @@ var layers = []map[string]string{
 		"internal/base/socket":      "",
 		"internal/base/threshold":   "",
 		"internal/base/watchdog":    "",
+		"internal/security/awskms":  "",
 		"internal/base/wire":        "",
 		"internal/server/admission": "",
 		"internal/server/console":   "",
@@ -102,6 +103,7 @@ var layers = []map[string]string{
 	},
 	{
 		"internal/admin/bulk/datafile": "client erasure humanize spool system xlsx",
+		"internal/security/masterkey":  "backoff plaintext subject",
 		"internal/server/request":      "access command erasure integer jsonfilter listwire tlog",
 		"internal/storage/keybackup":   "archive erasure manifest objstore subject vfs",
 		"internal/storage/objopen":     "config folder objstore reload s3store vfs",
@@ -117,8 +119,8 @@ var layers = []map[string]string{
 		"internal/cluster/failover":   "access condition humanize identity ledger merkle metricset nodeapi objstore raft vfs",
 		"internal/cluster/membership": "humanize identity nodeapi raft wire",
 		"internal/cluster/writeplan":  "access command erasure index ledger merkle nodeapi subject tlog wire",
-		"internal/security/signer": `clock command cosig identity ledger merkle metricset nodeapi
-			plaintext raft sign tlog vfs wire`,
+		"internal/security/signer": `clock command condition cosig identity ledger merkle metricset nodeapi
+			plaintext raft sign subject tlog vfs wire`,
 		"internal/server/capability": "access ledger sign subject",
 		"internal/server/feed":       "access index ledger",
 		"tier": `archive condition humanize ledger manifest merkle metricset nodeapi
@@ -163,24 +165,24 @@ var layers = []map[string]string{
 			identity manifest raft runbook vfs`,
 		"internal/cluster/lifecycle": `archive backup config datadir discovery failover identity keybackup node objstore ownership recovery
 			tier vfs wal`,
-		"internal/server/wiring": `backup capability config datadir diag failover feed httpapi identity ledger membership node
+		"internal/server/wiring": `backup capability config datadir diag failover feed httpapi identity ledger masterkey membership node
 			objstore regions segfile sign signer stateproof subject tier tlog trust vfs wal`,
 	},
 	{
-		"embedded": `backup client config folder httpapi httpserver identity keybackup manifest node nodeapi objstore raft recovery
+		"embedded": `backup client condition config folder httpapi httpserver identity keybackup manifest masterkey node nodeapi objstore raft recovery
 			sign signer tlog trust vfs wiring`,
 	},
 	{
 		"embedded/embeddedtest": "client embedded",
-		"cmd/scribe": `access archive audit auditfeed backoff backup bootstrap bulk certs checklist client
-			config cosig datafile diag doctor erasure evidence failback fsck history httpapi httpserver humanize identity index inspect integer keybackup lake migrate objopen
+		"cmd/scribe": `access archive audit auditfeed awskms backoff backup bootstrap bulk certs checklist client
+			config cosig datafile diag doctor erasure evidence failback fsck history httpapi httpserver humanize identity index inspect integer keybackup lake masterkey migrate objopen
 			objstore plaintext position readonly reconcile recovery reload segfile sign sstable subject system tlog trust vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config signer",
 		"cmd/scribe-demo":    "client",
-		"cmd/scribe-node": `access archive backoff bootstrap capability certs client clock
+		"cmd/scribe-node": `access archive awskms backoff bootstrap capability certs client clock
 			condition config console datadir diag discovery doctor erasure failover feed httpapi httpserver humanize identity index ledger
-			lifecycle logflow merkle node nodeapi objopen objstore quota raft readonly recovery
+			lifecycle logflow masterkey merkle node nodeapi objopen objstore quota raft readonly recovery
 			plaintext reload sign signer socket subject tier transport vfs wiring witness`,
 	},
 }
@@ -266,10 +268,10 @@ func TestFileAccessGoesThroughVFS(t *testing.T) {
 		"cmd", "client", "httpapi", "internal/admin", "internal/security/certs",
 		"internal/base/reload", "internal/storage/objopen", "internal/storage/readonly",
 		"internal/cluster/discovery/finder_udp.go", "internal/cluster/discovery/sockopt_unix.go",
-		"embedded/open.go",                   // reads the memory limit
-		"internal/server/wiring/signing.go",  // corrects the mode of the key file
-		"internal/server/wiring/keystore.go", // reads the master key file, which may be a pipe
-		"internal/server/admission/idle.go",  // a pipe that only wakes the network poller
+		"embedded/open.go",                  // reads the memory limit
+		"internal/server/wiring/signing.go", // corrects the mode of the key file
+		"internal/security/masterkey",       // reads a file, which may be a pipe, or runs a command
+		"internal/server/admission/idle.go", // a pipe that only wakes the network poller
 		// These identify the machine and the data directory's inode.
 		"internal/server/wiring/location.go", "internal/server/wiring/fileid_unix.go",
 	}
@@ -280,13 +282,14 @@ func TestFileAccessGoesThroughVFS(t *testing.T) {
 	}
 }
 
-// TestOnlyS3StoreImportsAWSSDK checks that no other package depends on the SDK or pays for
+// TestOnlyAdaptersImportAWSSDK checks that no other package depends on the SDK or pays for
 // compiling it.
-func TestOnlyS3StoreImportsAWSSDK(t *testing.T) {
+func TestOnlyAdaptersImportAWSSDK(t *testing.T) {
+	adapters := []string{"tier/objstore/s3store", "internal/security/awskms"}
 	for _, f := range sourceFiles(t) {
 		for _, imp := range f.imports {
-			if strings.HasPrefix(imp, "github.com/aws/") && f.pkg != "tier/objstore/s3store" {
-				t.Errorf("%s imports %s, which only tier/objstore/s3store may import", f.name, imp)
+			if strings.HasPrefix(imp, "github.com/aws/") && !slices.Contains(adapters, f.pkg) {
+				t.Errorf("%s imports %s, which only %v may import", f.name, imp, adapters)
 			}
 		}
 	}

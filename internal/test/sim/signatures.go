@@ -202,6 +202,7 @@ func (s *signatures) allSigned() bool {
 
 // signerOptions returns signer options that load signing keys from disk and store new ones there.
 func signerOptions(disk vfs.FS) signer.Options {
-	keys, _ := signer.ReadOwnKeyFile(disk, dataDir) // a node that cannot read its keys starts without them
-	return signer.Options{Keys: keys, Store: func(key *sign.Key) error { return signer.AddToKeyFile(disk, dataDir, key) }}
+	files := signer.NewKeyFiles(signer.KeyFileOptions{FS: disk, Dir: dataDir})
+	keys, _ := files.Load() // a node that cannot read its keys starts without them
+	return signer.Options{Keys: keys, Store: files.Add}
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/wal"
 )
 
@@ -102,13 +101,14 @@ func (p *process) Enter(how lifecycle.Entry, o *node.Options) error {
 
 // OpenNode implements lifecycle.Host.
 func (p *process) OpenNode(o *node.Options, first bool) (*node.Node, error) {
-	keys, err := signer.ReadOwnKeyFile(p.disk, dataDir)
+	keyFiles := signer.NewKeyFiles(signer.KeyFileOptions{FS: p.disk, Dir: dataDir})
+	keys, err := keyFiles.Load()
 	p.w.must(err)
 	p.port = newPort(p)
 	if o.Network = p.port; !first {
 		o.Seed = p.w.rand.Uint64() | 1
 	}
-	o.Signing = signer.Options{Keys: keys, Store: func(key *sign.Key) error { return signer.AddToKeyFile(p.disk, dataDir, key) }}
+	o.Signing = signer.Options{Keys: keys, Store: keyFiles.Add}
 	if p.Node, err = node.Open(*o); err != nil {
 		return nil, err
 	}

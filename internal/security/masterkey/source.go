@@ -1,0 +1,272 @@
+package masterkey
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
+)
+
+const (
+	// Timeout limits one attempt to get the keys from the key service.
+	Timeout = 20 * time.Second
+	// defaultWait is the default of Options.Wait.
+	defaultWait = 2 * time.Second
+	// The pause between attempts doubles from minPause to maxPause.
+	minPause = 250 * time.Millisecond
+	maxPause = 10 * time.Second
+
+	// maxTextBytes limits the file and the command's output. It fits over a thousand plain keys.
+	maxTextBytes = 64 << 10
+)
+
+// Options configures a Source. Exactly one of File and Command must be set.
+type Options struct {
+	File    string   // may be a pipe
+	Command []string // the program and its arguments
+	// DecryptKMS decrypts a ciphertext of AWS KMS. If it is nil, such lines are rejected.
+	DecryptKMS func(ctx context.Context, ciphertext []byte) ([]byte, error)
+	// Wait is how long the key service may take before it counts as unavailable. Until then, Await
+	// waits for it and Problem reports nothing. Default 2 s.
+	Wait   time.Duration
+	Logger *slog.Logger // nil discards the log
+}
+
+// A Source holds the current master keys.
+type Source struct {
+	opts   Options
+	keys   atomic.Pointer[subject.MasterKeys]
+	loaded chan struct{} // capacity 1
+
+	mu      sync.Mutex           // serializes Start, Reload and Close
+	text    string               // the content of Options.File; guarded by mu
+	pending atomic.Pointer[load] // the newest load; nil if the keys need no service, or before Start
+}
+
+// A load is a series of attempts to get the keys from the key service.
+type load struct {
+	cancel  context.CancelFunc
+	ended   chan struct{}         // closed when the goroutine returns
+	settled chan struct{}         // closed when the first attempt ends, or after Options.Wait
+	failure atomic.Pointer[error] // of the last attempt; nil once the keys are loaded
+}
+
+var errNoResponse = errors.New("the key service has not responded yet")
+
+// Open validates the file, or finds the command's program. It does not call the key service, so the
+// Source has keys only if the file has no wrapped ones. The caller must close the Source.
+func Open(o Options) (*Source, error) {
+	if o.Wait == 0 {
+		o.Wait = defaultWait
+	}
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	s := &Source{opts: o, loaded: make(chan struct{}, 1)}
+	text, keys, err := s.readLocally()
+	if err != nil {
+		return nil, err
+	}
+	s.text = text
+	if keys != nil {
+		s.publish(keys)
+	}
+	return s, nil
+}
+
+// readLocally does the part of a load that needs no key service. It returns the content of the file,
+// if there is one, and the keys if they are all in that file.
+func (s *Source) readLocally() (text string, _ *subject.MasterKeys, err error) {
+	if s.opts.File == "" {
+		return "", nil, findProgram(s.opts.Command[0])
+	}
+	text, err = readFile(s.opts.File)
+	if err != nil {
+		return "", nil, fmt.Errorf("cannot be read: %w", err)
+	}
+	keys, err := parsePlainKeys(text, s.opts.DecryptKMS != nil)
+	if err != nil {
+		return "", nil, fmt.Errorf("%s: %w", s.opts.File, err)
+	}
+	return text, keys, nil
+}
+
+// readFile reads a file or a pipe.
+func readFile(name string) (string, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	content, err := io.ReadAll(io.LimitReader(f, maxTextBytes+1))
+	if len(content) > maxTextBytes {
+		return "", fmt.Errorf("%s has more than %d bytes", name, maxTextBytes)
+	}
+	return string(content), err
+}
+
+// Keys returns the current keys, or nil if the key service has not delivered any yet.
+func (s *Source) Keys() *subject.MasterKeys { return s.keys.Load() }
+
+// Loaded returns a channel that receives a value after the keys were loaded, also by Open.
+func (s *Source) Loaded() <-chan struct{} { return s.loaded }
+
+func (s *Source) publish(keys *subject.MasterKeys) {
+	s.keys.Store(keys)
+	select {
+	case s.loaded <- struct{}{}:
+	default:
+	}
+}
+
+// Start begins to call the key service, unless it has begun already or the Source has keys.
+func (s *Source) Start() {
+	if s.Keys() != nil {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.pending.Load() == nil && s.Keys() == nil {
+		s.startLoad()
+	}
+}
+
+// Reload reads the file again, and calls the key service again in the background if the keys need
+// it. It returns the errors of Open, and then changes nothing.
+func (s *Source) Reload() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	text, keys, err := s.readLocally()
+	if err != nil {
+		return err
+	}
+	s.stopLoad() // or it could replace the new keys with older ones
+	s.text = text
+	if keys == nil {
+		s.startLoad()
+		return nil
+	}
+	s.publish(keys)
+	s.pending.Store(nil)
+	s.logLoaded()
+	return nil
+}
+
+// Close stops calling the key service, and ends a running command. The keys stay usable.
+func (s *Source) Close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.stopLoad()
+}
+
+func (s *Source) stopLoad() {
+	if l := s.pending.Load(); l != nil {
+		l.cancel()
+		<-l.ended
+	}
+}
+
+func (s *Source) startLoad() {
+	ctx, cancel := context.WithCancel(context.Background())
+	l := &load{cancel: cancel, ended: make(chan struct{}), settled: make(chan struct{})}
+	l.failure.Store(&errNoResponse)
+	s.pending.Store(l)
+	go s.retryUntilLoaded(ctx, l, s.text)
+}
+
+func (s *Source) retryUntilLoaded(ctx context.Context, l *load, text string) {
+	defer close(l.ended)
+	settle := sync.OnceFunc(func() { close(l.settled) })
+	defer settle()
+	slow := time.AfterFunc(s.opts.Wait, settle)
+	defer slow.Stop()
+	for failures := 1; ; failures++ {
+		keys, err := s.fetch(ctx, text)
+		if ctx.Err() != nil {
+			return
+		}
+		if err == nil {
+			s.publish(keys)
+			l.failure.Store(nil)
+			s.logLoaded()
+			return
+		}
+		l.failure.Store(&err)
+		settle()
+		pause := backoff.Delay(minPause, maxPause, failures, rand.Float64())
+		s.opts.Logger.Warn("cannot get the master keys from the key service; retrying",
+			"error", err, "keeps_previous_keys", s.Keys() != nil, "retry_in", pause.Round(time.Millisecond))
+		if backoff.Sleep(ctx, pause) != nil {
+			return
+		}
+	}
+}
+
+// fetch makes one attempt to get the keys. text is the content of the file, if there is one.
+func (s *Source) fetch(ctx context.Context, text string) (*subject.MasterKeys, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, Timeout, fmt.Errorf("no response within %v", Timeout))
+	defer cancel()
+	origin := s.opts.File
+	if origin == "" {
+		output, err := runCommand(ctx, s.opts.Command)
+		if err != nil {
+			return nil, err
+		}
+		text, origin = output, "the output of "+s.opts.Command[0]
+	}
+	keys, err := parseKeys(ctx, text, s.opts.DecryptKMS)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", origin, err)
+	}
+	return keys, nil
+}
+
+func (s *Source) logLoaded() {
+	if s.opts.File == "" {
+		s.opts.Logger.Info("loaded the master keys", "program", s.opts.Command[0])
+		return
+	}
+	s.opts.Logger.Info("loaded the master keys", "file", s.opts.File)
+}
+
+// Await calls Start, and waits for a load that has only just begun. A request that closely follows
+// the start or a reload therefore gets the new keys, but no request waits during an outage.
+func (s *Source) Await(ctx context.Context) {
+	s.Start()
+	if l := s.pending.Load(); l != nil {
+		select {
+		case <-l.settled:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// Problem returns the reason why the key service has not delivered the keys, or nil.
+func (s *Source) Problem() error {
+	l := s.pending.Load()
+	if l == nil {
+		return nil
+	}
+	select {
+	case <-l.settled:
+	default:
+		return nil
+	}
+	cause := l.failure.Load()
+	switch {
+	case cause == nil:
+		return nil
+	case s.Keys() != nil:
+		return fmt.Errorf("cannot reload the master keys, so the previous ones stay in use: %w", *cause)
+	}
+	return fmt.Errorf("cannot get the master key: %w", *cause)
+}

@@ -1,0 +1,40 @@
+package config
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestCommandValue(t *testing.T) {
+	for text, want := range map[string][]string{
+		"":                          nil,
+		" vault\tkv  get a,b=*\n":   {"vault", "kv", "get", "a,b=*"},
+		`sh -c 'a | b "$C"' ""`:     {"sh", "-c", `a | b "$C"`, ""},
+		`"C:\my keys\get" a"'"b`:    {`C:\my keys\get`, "a'b"},
+		`get "it's"' "quoted"' end`: {"get", `it's "quoted"`, "end"},
+	} {
+		var got []string
+		v := commandValue{&got}
+		if !v.setText(text) || !slices.Equal(got, want) || !v.setText(v.formatText()) || !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", text, got, want)
+		}
+	}
+	for _, text := range []string{" ", "''", "a 'b", "a | b", "a $B", "a > b", "a; b", "a \x00"} {
+		if (commandValue{new([]string)}).setText(text) {
+			t.Errorf("%q is accepted", text)
+		}
+	}
+}
+
+func TestMasterKeyConflicts(t *testing.T) {
+	for want, environ := range map[string][]string{
+		"cannot be combined":                    {"SCRIBE_ERASURE_MASTER_KEY_FILE=f", "SCRIBE_ERASURE_MASTER_KEY_COMMAND=c"},
+		"requires erasure.master_key_file or e": {"SCRIBE_SIGNING_WRAP_KEY=true"},
+	} {
+		if _, err := Load(nil, environ, os.ReadFile); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v", environ, err)
+		}
+	}
+}
