@@ -39,6 +39,7 @@ secrets:
   # example from a service account role.
   s3: ""
   # Has master.key, and allows writes with a subject. settings.erasure names the key store.
+  # AWS KMS may have wrapped the key; see docs/operations/keys-at-rest.md.
   masterKey: ""
   # Like s3, but for the key store, which inherits nothing from the cold tier. Both can name one Secret.
   keyStore: ""

@@ -42,7 +42,7 @@ SCRIBE_SIGNING_KEY_FILE: /etc/scribe/signing-key/signing.key
 {{- $erasure := dig "erasure" dict (default dict .Values.settings) }}
 {{- $isS3 := eq (dig "backend" "" $erasure) "s3" }}
 {{- $bucket := dig "s3" "bucket" "" $erasure }}
-{{- if and $secrets.keyStore (not (or $secrets.masterKey $erasure.master_key_file)) }}
+{{- if and $secrets.keyStore (not (or $secrets.masterKey $erasure.master_key_file $erasure.master_key_command)) }}
   {{- fail "secrets.keyStore requires secrets.masterKey" }}
 {{- else if and (or $secrets.keyStore (and $secrets.masterKey (or $isS3 $bucket))) (not (and $isS3 $bucket)) }}
   {{- fail "the key store is incomplete; set settings.erasure.backend to s3, and name settings.erasure.s3.bucket" }}
