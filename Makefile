@@ -12,7 +12,7 @@ QUIET ?= 1h
 # Extra flags for `make bench-peers` and `make load`.
 PEERS ?=
 # Build tags of the tests that need root, other programs or a long time.
-TAGS := alerts,containers,etcd,large,netns,proxies,regions,runbook,sdk,sql,upgrade
+TAGS := alerts,containers,etcd,keyservices,large,netns,proxies,regions,runbook,sdk,sql,upgrade
 # With -trimpath, all checkouts and the test of `go install` share one build cache.
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 # By default, a program built with -race waits a second before it exits, and the tests run thousands.
@@ -86,7 +86,7 @@ E2E := ./internal/test/e2e
 SIM := ./internal/test/sim
 UNIT = $(shell $(GO) list ./... | grep -vE '/internal/test/(e2e/.*|sim)$$')
 # The end-to-end suites other than smoke, sdk and sql, slowest first.
-SUITES ?= cluster security storage regions docs api cli alerts
+SUITES ?= cluster security storage regions keys docs api cli alerts
 
 # Many tests mostly wait, so at least four packages run at a time, and the simulation runs beside the
 # end-to-end tests.
@@ -96,6 +96,7 @@ test: $(BIN)/versitygw ## run the quick tests (needs only Go; under 5 minutes)
 	  $(GO) test -p $$((cores > 4 ? cores : 4)) $(UNIT) || status=1; \
 	  $(GO) test -short $(SIM) & sim=$$!; \
 	  $(GO) test -parallel 4 $(E2E)/smoke || status=1; \
+	  $(GO) test -parallel 4 -short $(E2E)/keys || status=1; \
 	  wait $$sim || status=1; \
 	  exit $$status
 
@@ -298,6 +299,20 @@ test-stores: $(BIN)/versitygw ## run the production page's life cycle on each S3
 	done; \
 	$(GO) test $(E2E)/docs -run '^TestStores$$' -count 1 -v -timeout 30m -stores '$(STORES)'
 
+KEY_TOOLS := $(abspath $(BIN))/key-services
+
+$(KEY_TOOLS)/python/stamp: $(E2E)/keys/requirements.txt
+	python3 -m venv $(@D)
+	$(@D)/bin/pip install --quiet --disable-pip-version-check --no-compile -r $<
+	touch $@
+
+# If vault is not on PATH, it is installed from conda-forge.
+.PHONY: test-key-services
+test-key-services: $(KEY_TOOLS)/python/stamp ## run the page on keys at rest against moto's KMS server and Vault (needs Python and micromamba)
+	@set -e; PATH="$(KEY_TOOLS)/python/bin:$$PATH:$(KEY_TOOLS)/vault/bin"; \
+	command -v vault || micromamba create -y -q -p $(KEY_TOOLS)/vault --override-channels -c conda-forge vault=2.0.1; \
+	$(GO) test $(E2E)/keys -tags keyservices -run '^Test(AWSKMS|Vault)' -count 1 -v
+
 .PHONY: e2e
 e2e: ## run the end-to-end tests at full size: 30 leaders killed, 100,000 operations under faults, 1 GiB to catch up
 	@mkdir -p $(BIN)
@@ -350,6 +365,7 @@ OLDER ?= 835182a
 upgrade: $(BIN)/older/$(OLDER)/scribe-node $(BIN)/older/$(RELEASE)/scribe-node ## upgrade RELEASE node by node under load, and OLDER also back; UPGRADE=-quiet also checks pauses
 	$(GO) test $(E2E)/cluster -tags upgrade -run '^TestRollingUpgrade$$' -count 1 -v -older $(abspath $(BIN))/older/$(RELEASE)
 	$(GO) test $(E2E)/cluster -tags upgrade -run '^TestUpgradeAndBack$$' -count 1 -v -older $(abspath $(<D)) $(UPGRADE)
+	$(GO) test $(E2E)/keys -tags upgrade -run '^TestWrappingWaitsForUpgrade$$' -count 1 -v -older $(abspath $(<D))
 
 TEST_CONTAINERS = PATH="$$PATH:/usr/sbin:$(abspath $(BIN))" $(GO) test ./deploy/container -tags containers -count 1 -timeout 30m -v \
   -older $(abspath $|)/deploy/helm/scribe
