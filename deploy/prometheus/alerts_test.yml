@@ -333,7 +333,7 @@ tests:
     input_series:
       - {series: 'scribe_backup_age_seconds{job="scribe", cluster="bad", instance="bad-1"}', values: 90400+60x60}
       - {series: 'scribe_backup_age_seconds{job="scribe", cluster="daily", instance="daily-1"}', values: 83000+60x60}
-      - {series: 'scribe_backup_age_seconds{job="scribe", cluster="restored", instance="restored-1"}', values: Infx60}
+      - {series: 'scribe_backup_age_seconds{job="scribe", cluster="restored", instance="restored-1"}', values: '_x50 +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf'}
       - {series: 'scribe_backup_age_seconds{job="scribe", cluster="one-uninformed", instance="one-uninformed-1"}', values: 200000+60x60}
       - {series: 'scribe_backup_age_seconds{job="scribe", cluster="one-uninformed", instance="one-uninformed-2"}', values: 0+60x60}
     promql_expr_test:
