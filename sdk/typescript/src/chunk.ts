@@ -41,6 +41,8 @@ export class Chunk {
   readonly items: Item[] = [];
   /** The ledger's size before the chunk was first sent. From then on, the chunk is closed. */
   known?: bigint;
+  /** The era of the pin in which `known` holds. */
+  era?: number;
   /** The prefix of the idempotency keys of the operations. */
   private readonly name = randomKey();
   /**
@@ -81,6 +83,7 @@ export class ChunkSender {
     const { prover, transport } = this;
     await prover?.trust.load(context);
     chunk.known ??= prover?.known.size ?? 0n;
+    chunk.era ??= prover?.trust.era;
     let length = 0;
     const items = chunk.items.filter(
       ({ line }, i) => (length += line.length) <= this.maxLength || i === 0,
@@ -98,6 +101,7 @@ export class ChunkSender {
       },
       body: toBytes(body),
       write: { isBrief: true, onUncertain: () => wasUnknown.fill(true) },
+      isProven: items.some(({ op }) => op.subject),
     };
     try {
       const outcomes = await transport.send(request, context, (exchange) => {
@@ -163,7 +167,7 @@ async function verifyOutcomes(
         throw unjustified();
       continue;
     }
-    const pending = { idempotencyKey, known, mayRepeat: false };
+    const pending = { idempotencyKey, known, era: chunk.era ?? 0, mayRepeat: false };
     if (!prover.known.own.canClaim(pending, outcome.seq)) {
       await forgiveFailover(prover, pending, context);
       chunk.known = known = pending.known;

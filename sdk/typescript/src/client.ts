@@ -158,7 +158,8 @@ export class Client extends Closable {
         (fetch?.accessKey && parseAccessKey(fetch.accessKey)),
       certificateName: fetch?.certificateName,
     });
-    const verifiers = verify === undefined ? [] : parseVerifiers(verify);
+    const given = typeof verify === "function" ? verify() : verify;
+    const verifiers = verify === undefined ? [] : parseVerifiers(given ?? []);
     this.#prover = newProver(this.#transport, verifiers, identity, options);
     this.#reader = new ProvenReader(this.#prover);
   }

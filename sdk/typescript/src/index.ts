@@ -94,7 +94,7 @@ export type { Transaction } from "./transaction.js";
 export type { Confirmation } from "./verify/audit.js";
 export type { IndexCoverage, IndexField } from "./verify/definition.js";
 export type { PathStep } from "./verify/merkle.js";
-export type { Checkpoint, VerifierKeys } from "./verify/note.js";
+export type { Checkpoint, VerifierKeySource, VerifierKeys } from "./verify/note.js";
 export type { Op } from "./verify/record.js";
 export type { Writer, WriterOptions, WriterResult } from "./writer.js";
 export type { AddReceipt, BatchReceipt, Receipt } from "./writes.js";

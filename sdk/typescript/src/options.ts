@@ -8,15 +8,18 @@ import { checkArgument } from "./errors.js";
 import type { TransportOptions } from "./http/transport.js";
 import type { TrustStore } from "./proven/store.js";
 import type { IndexCoverage, IndexField } from "./verify/definition.js";
-import type { VerifierKeys } from "./verify/note.js";
+import type { VerifierKeySource, VerifierKeys } from "./verify/note.js";
 import type { Op, Selector } from "./verify/record.js";
 
 /** A seq. Results are always a bigint, and a number is accepted if it is exact. */
 export type Seq = bigint | number;
 
 export interface ClientOptions extends TransportOptions {
-  /** The ledger's verifier key. With it, the client returns only what it has verified. */
-  verify?: VerifierKeys;
+  /**
+   * The ledger's verifier key, or a source such as `verifierKeyFile(path)`. With it, the client
+   * returns only what it has verified.
+   */
+  verify?: VerifierKeys | VerifierKeySource;
   /** Keeps the newest checkpoint and the key changes for later clients. Once it has keys, `verify` is optional. */
   trust?: TrustStore;
   /** Rejects a state whose newest entry is older than this. It requires `verify`. */

@@ -45,6 +45,7 @@ export async function* watch(
   let opened = credentials.current();
   // The point after the last event. A node moves `from` further, past entries that `opened` cannot see.
   let delivered: { from: bigint; after?: string } | undefined;
+  let cluster: string | null = null; // The one that has served the last stream.
   for (let failures = 0, eventEnd = 0n, hasBegun = false, isInCallback = false; ;) {
     if (credentials.isReplaced(opened)) {
       opened = credentials.current();
@@ -77,6 +78,9 @@ export async function* watch(
         checker?.rewind(start);
       }
       adopt(received.get("x-scribe-position"));
+      const serving = received.get("x-scribe-cluster");
+      if (delivered && serving !== cluster) checker?.enterCluster(delivered.from);
+      cluster = serving;
       hasBegun = true;
       delivered ??= { from, after };
 

@@ -190,6 +190,7 @@ export function prepareOne(
     body: isPut && !upload ? toBytes(op.value) : undefined,
     upload,
     write,
+    isProven: !!op.subject,
   };
   return prepare(transport, request, context, (fields) => {
     const claim = parseReceipt(fields);
@@ -217,6 +218,7 @@ export function prepareBatch(
     },
     body: toBytes(`{"ops":[${ops.map((op) => encodeOperation(op)).join()}]}`),
     write: count > 0n ? write : undefined,
+    isProven: ops.some((op) => op.subject),
   };
   return prepare(transport, request, context, (fields) => {
     if (fields.uint("count") !== count)
@@ -240,7 +242,9 @@ function prepare(
   return (proofs = {}, tracking) => {
     const path = withQuery(request.path, proofs);
     const write = request.write && { ...request.write, ...tracking };
-    return transport.send({ ...request, path, write }, context, async (exchange) => {
+    const wantsProof = proofs.prove !== undefined && proofs.prove !== "encrypted";
+    const isProven = wantsProof || request.isProven;
+    return transport.send({ ...request, path, write, isProven }, context, async (exchange) => {
       const fields = Fields.parse(await exchange.bytes(MAX_RECEIPT_BYTES));
       const [answer, state] = ["answer", "state"].map((name) =>
         fields.has(name) ? fromByteString(fields.base64(name)) : undefined,

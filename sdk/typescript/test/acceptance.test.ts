@@ -1,5 +1,6 @@
 // When a client accepts a checkpoint, a new key or a loss. trust.json specifies the key changes.
 
+import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import {
   type SignerFacts,
@@ -10,6 +11,7 @@ import {
   needForKeyChanges,
 } from "../dist/proven/acceptance.js";
 import { countKept, relateOrigins } from "../dist/proven/origins.js";
+import { isPutBack, isRetired, judgeStoredPin } from "../dist/proven/reread.js";
 import { type End, newKeyring } from "../dist/verify/keyring.js";
 import type { Checkpoint } from "../dist/verify/note.js";
 
@@ -150,4 +152,42 @@ test.each<[string, string, string, string[], bigint | "fork"]>([
     return { origin: ORIGINS[name], former: at(former) };
   });
   expect(countKept(changes, at(pin), at(seen)) ?? "fork").toBe(want);
+});
+
+/** The tables that all clients share. */
+interface RereadTables {
+  stored_pin: (Record<"name" | "own" | "stored" | "want", string> &
+    Record<"own_accepted" | "stored_accepted", string[]>)[];
+  put_back: (Record<"name" | "found" | "saved", string> &
+    Record<"found_size" | "saved_size", number> & { want: boolean })[];
+  retired_key: (Record<"name" | "key" | "pin", string> &
+    Record<"signed_pin" | "replaced" | "want", boolean>)[];
+}
+
+describe("files that were reread", () => {
+  const file = new URL("../../testdata/reread.json", import.meta.url);
+  const tables = JSON.parse(readFileSync(file, "utf8")) as RereadTables;
+
+  test.each(tables.stored_pin)("stored pin: $name", (row) => {
+    const own = { origin: row.own, accepted: row.own_accepted };
+    const stored = { origin: row.stored, accepted: row.stored_accepted };
+    expect(judgeStoredPin(own, stored)).toBe(row.want);
+  });
+
+  test.each(tables.put_back)("put back: $name", (row) => {
+    const pin = (origin: string, size: number) => ({
+      origin,
+      size: BigInt(size),
+      root: "",
+      note: "",
+    });
+    expect(isPutBack(pin(row.found, row.found_size), pin(row.saved, row.saved_size))).toBe(
+      row.want,
+    );
+  });
+
+  test.each(tables.retired_key)("retired key: $name", (row) => {
+    const key = { origin: row.key, hasSignedPin: row.signed_pin, wasReplaced: row.replaced };
+    expect(isRetired(key, row.pin)).toBe(row.want);
+  });
 });

@@ -4,7 +4,7 @@ import { createWriteStream, openAsBlob, readFileSync, writeFileSync } from "node
 import { createInterface } from "node:readline";
 import { pipeline } from "node:stream/promises";
 import * as scribe from "scribe-ledger";
-import { accessKeyFile, tlsFetch, trustFile } from "scribe-ledger/node";
+import { accessKeyFile, tlsFetch, trustFile, verifierKeyFile } from "scribe-ledger/node";
 
 const KINDS = [
   [scribe.AddRejectedError, "add_rejected"],
@@ -68,6 +68,7 @@ const operations = {
   async open(r) {
     client = new scribe.Client(r.endpoints ?? [], {
       ...(r.verify && { verify: r.verify }),
+      ...(r.verify_file && { verify: verifierKeyFile(r.verify_file) }),
       ...(r.policy && { policy: r.policy }),
       trust: r.state_file && trustFile(r.state_file),
       accessKey: r.access_key_file ? accessKeyFile(r.access_key_file) : r.access_key,
@@ -79,6 +80,7 @@ const operations = {
     });
     return {};
   },
+  accept_loss: () => client.acceptLoss().then(() => ({})),
   put: (r) =>
     client
       .put(decode(r.key), decode(r.value), {

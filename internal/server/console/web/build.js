@@ -38,8 +38,10 @@ const UNUSED_METHODS =
 const UNUSED_HELPERS = {
   reader: "getStream openValue",
   "proven.reader": "getStream watch", // The console watches only with its plain client.
-  "proven.feed": "verifyEvent verifyErasure isProvable rewind",
-  "proven.trust": "acceptLoss replacePin awaitCosigned", // It has no witness policy.
+  "proven.feed": "verifyEvent verifyErasure isProvable rewind enterCluster",
+  "proven.trust": "acceptLoss recordLoss replacePin awaitCosigned", // It has no witness policy.
+  "proven.signers": "replaceGiven revives", // Its key is not in a file.
+  "http.transport": "clearSuspect",
   "proven.storedtrust": "discardPin",
   "proven.ownwrites": "begin markUnsettled hasReceipt canClaim record", // Its plain client writes.
   "proven.answers": "acceptAttached verifyDependents",

@@ -50,10 +50,19 @@ export function backoff(n: number, minMs: number, maxMs: number): number {
 /** Runs tasks one at a time, in order. */
 export class Mutex {
   private last: Promise<unknown> = Promise.resolve();
+  private tasks = 0;
+
+  /** Whether a task is running or waiting. */
+  get isHeld(): boolean {
+    return this.tasks > 0;
+  }
 
   async run<T>(task: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     const previous = this.last;
-    const result = abortable(previous, signal).then(task);
+    this.tasks++;
+    const result = abortable(previous, signal)
+      .then(task)
+      .finally(() => this.tasks--);
     this.last = Promise.allSettled([previous, result]).then(() => undefined);
     return result;
   }

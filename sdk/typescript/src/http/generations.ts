@@ -17,6 +17,12 @@ export class Generations {
     if (generation > this.newest) this.newest = generation;
   }
 
+  /** Starts again after a restore, which may have returned to an earlier generation. */
+  forget(): void {
+    this.reported.clear();
+    this.newest = 0n;
+  }
+
   isOutdated(endpoint: string): boolean {
     return (this.reported.get(endpoint) ?? 0n) < this.newest;
   }

@@ -25,6 +25,7 @@ import {
   rejectStrayStatement,
 } from "./problem.js";
 import { type Staleness, sendStale } from "./stale.js";
+import { type Guard, isUntrusted, noTrustedEndpoint, unsent } from "./suspects.js";
 import { isPlain, parseEndpoint, toHeaderValue } from "./url.js";
 import { Watchdog } from "./watchdog.js";
 
@@ -62,6 +63,8 @@ export interface Context extends CallOptions {
   position?: string;
   trail?: ListObserver;
   stale?: Staleness;
+  /** The index of the only endpoint to ask. It gets one attempt. */
+  endpoint?: number;
 }
 
 /** A request body that is produced for each attempt. */
@@ -91,6 +94,8 @@ export interface Request {
   upload?: Upload;
   /** Set if the request changes the ledger. The lines of a stream have their own keys. */
   write?: { idempotencyKey?: ByteString; isBrief: boolean } & Tracking;
+  /** Set for a write that fails unless the client accepts the ledger's checkpoint. */
+  isProven?: boolean;
   /** Set if the caller takes over the exchange of a successful response, and closes it. */
   staysOpen?: boolean;
   /** A status of an error that is passed to `read` like a success. */
@@ -120,9 +125,12 @@ export class Transport {
     path: string,
     init: RequestInit,
   ) => Promise<Response>;
-  private readonly generations = new Generations();
+  readonly generations = new Generations();
   readonly onHint?: (text: string) => void;
+  guard?: Guard;
   private preferred = 0;
+  /** Each call of `suspectEndpoints` starts a new set, which voids the checks in flight. */
+  private suspects = new Set<number>();
 
   constructor(
     endpoints: readonly (string | URL)[],
@@ -180,10 +188,13 @@ export class Transport {
     try {
       for (let attempt = 0, unsigned = 0, first = this.preferred; ; attempt++) {
         signal?.throwIfAborted();
-        const at = again.shift() ?? (first + attempt) % length;
+        const at = context.endpoint ?? again.shift() ?? (first + attempt) % length;
+        const isSuspect = request.isProven && this.suspects.has(at);
+        const obstacle = isSuspect ? await this.clearSuspect(at, context) : undefined;
         const presented = this.credentials.current();
         const exchange = new Exchange(this.endpoints[at], this.timeoutMs, signal);
         try {
+          if (obstacle) throw obstacle;
           const result = await this.attempt(exchange, presented, request, context, read);
           if (!request.staysOpen) exchange.close();
           this.credentials.markAccepted(presented);
@@ -208,7 +219,8 @@ export class Transport {
           this.avoid(exchange.endpoint);
           signal?.throwIfAborted();
           failures.set(exchange.endpoint, error);
-          if (upload && !upload.canRepeat()) throw unavailable(failures);
+          const isLast = context.endpoint !== undefined || (upload && !upload.canRepeat());
+          if (isLast) throw unavailable(failures);
           if ((attempt + 1) % length > 0) continue;
           const isDeclined = (url: string) => hasCode(failures.get(url), "cannot_sign");
           const keyless = this.endpoints.filter(isDeclined);
@@ -225,7 +237,8 @@ export class Transport {
           if (isLimited && rounds > 1)
             rounds = (limitedMs += askedMs) > this.timeoutMs ? 0 : rounds + 1;
           const round = (attempt + 1) / length;
-          const isHopeless = [...failures.values()].every(isHandshakeFailure);
+          const errors = [...failures.values()];
+          const isHopeless = errors.every(isHandshakeFailure) || errors.every(isUntrusted);
           if (round >= rounds || isHopeless)
             throw keyless.length > 0 ? failures.get(keyless[0]) : unavailable(failures);
           const waitMs = isLimited ? askedMs : Math.min(askedMs, MAX_BACKOFF_MS);
@@ -236,6 +249,29 @@ export class Transport {
       if (!write || !isUncertain || (error instanceof ServerError && error.final)) throw error;
       throw new OutcomeUnknownError(write.idempotencyKey && toText(write.idempotencyKey), error);
     }
+  }
+
+  /** The endpoint that has given the last response, unless calls have left it since. */
+  get current(): string {
+    return this.endpoints[this.preferred];
+  }
+
+  /** Makes each endpoint present a trusted checkpoint before it gets its next proven write. */
+  suspectEndpoints(): void {
+    this.suspects = new Set(this.endpoints.keys());
+  }
+
+  /** Checks a suspect endpoint, and returns why it must not get a proven write. */
+  private async clearSuspect(endpoint: number, { signal }: Context) {
+    const { suspects } = this;
+    try {
+      await this.guard?.refresh({ signal, endpoint });
+    } catch (error) {
+      signal?.throwIfAborted();
+      return unsent(error);
+    }
+    suspects.delete(endpoint);
+    return undefined;
   }
 
   /** Makes the next call start at another endpoint. */
@@ -252,6 +288,8 @@ export class Transport {
     read: (exchange: Exchange) => T | Promise<T>,
   ): Promise<T> {
     const isOutdated = () => this.generations.isOutdated(exchange.endpoint);
+    // Such an endpoint gets no request for a checkpoint, which would cause this otherwise.
+    if (isOutdated()) await this.guard?.rereadIfIdle();
     if (isOutdated()) await abortable(this.watchdog.probe(exchange.endpoint), exchange.signal);
     if (isOutdated()) throw new ServerError(OUTDATED, { status: 503, code: "outdated" });
     const { method, path, write, upload } = request;
@@ -312,6 +350,8 @@ function unavailable(failures: Map<string, unknown>): UnavailableError {
     ([endpoint, error]) => `${endpoint}: ${describeFailure(error)}`,
   );
   const errors = [...failures.values()];
+  const untrusted = errors.find(isUntrusted);
+  if (untrusted) return noTrustedEndpoint(reasons.join("; "), untrusted);
   const cause = errors.findLast((error) => error instanceof ServerError) ?? errors.at(-1);
   const hint = mayBeBlocked(cause)
     ? "; if the node is running, check that access.cors_origins lists this page's origin"

@@ -1,4 +1,4 @@
 export { answerFile } from "./answerfile.js";
-export { accessKeyFile } from "./reload.js";
+export { accessKeyFile, verifierKeyFile } from "./reload.js";
 export { type TlsOptions, tlsFetch } from "./tls.js";
 export { trustFile } from "./trustfile.js";

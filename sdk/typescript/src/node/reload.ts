@@ -1,6 +1,7 @@
-import { readFileSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 import { InvalidArgumentError, checkArgument, messageOf } from "../errors.js";
 import { type AccessKeySource, parseAccessKey } from "../http/credentials.js";
+import { type VerifierKeySource, parseVerifiers } from "../verify/note.js";
 
 const RELOAD_MS = 1000;
 
@@ -13,6 +14,21 @@ export function accessKeyFile(path: string | URL): AccessKeySource {
   return reloading(`cannot use the access key in ${path}`, () =>
     parseAccessKey(readFileSync(path)),
   );
+}
+
+/**
+ * Returns a value for the option `verify` with the keys in one or more files. The client rereads
+ * them when it meets an untrusted checkpoint. A missing, empty or invalid file keeps its last keys.
+ */
+export function verifierKeyFile(...paths: (string | URL)[]): VerifierKeySource {
+  const files = paths.map((path) =>
+    reloading<string[]>(`cannot use the verifier keys in ${path}`, (previous) => {
+      // A pipe can be read only once.
+      if (previous && !statSync(path).isFile()) return previous;
+      return parseVerifiers(readFileSync(path));
+    }),
+  );
+  return () => files.flatMap((read) => read(true));
 }
 
 /**

@@ -35,6 +35,8 @@ export class Access {
   private grant?: Grant;
   /** The credential for which `grant` was fetched. */
   #credential?: string;
+  /** The era in which `grant` was fetched. A loss can include the entry that defines the key. */
+  private grantEra = 0;
   /** A size at which a state proof was served. Earlier definitions of the key are outdated. */
   private unlimitedAt = 0n;
   private readonly mutex = new Mutex();
@@ -51,6 +53,11 @@ export class Access {
   get scope(): AccessScope {
     const { grant } = this;
     return { hasPrefixes: !!grant, hasNeighborProofs: grant?.hasNeighborProofs ?? false };
+  }
+
+  /** The era of the pin, on which every proof depends. */
+  get era(): number {
+    return this.trust.era;
   }
 
   /** Whether reads may rest on signed answers, as of the last `load`. */
@@ -72,14 +79,16 @@ export class Access {
   async load(context: Context, mayBeOutdated = false): Promise<Grant | undefined> {
     const { accessKey, certificateName } = this.identity();
     const credential = accessKey ?? certificateName;
+    const isUnknown = () => credential !== this.#credential || this.grantEra !== this.era;
     const fetch = async () => {
-      if (credential !== this.#credential) this.unlimitedAt = 0n;
+      const { era } = this;
+      if (isUnknown()) this.unlimitedAt = 0n;
       else if (!mayBeOutdated) return;
       this.grant = credential ? await repeatIfRetired(() => this.proveGrant(context)) : undefined;
       this.#credential = credential;
+      this.grantEra = era;
     };
-    if (mayBeOutdated || credential !== this.#credential)
-      await this.mutex.run(fetch, context.signal);
+    if (mayBeOutdated || isUnknown()) await this.mutex.run(fetch, context.signal);
     return this.grant;
   }
 

@@ -1,7 +1,7 @@
 // Obtains the proof that `chooseProof` selects, and asks it again when the server declines.
 
 import type { Listed } from "../entry.js";
-import { ForbiddenError, UnprovableError, hasCode } from "../errors.js";
+import { ForbiddenError, InconclusiveError, UnprovableError, hasCode } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import type { Target } from "../reader.js";
 import type { Access } from "./access.js";
@@ -53,7 +53,7 @@ export class ProofDriver {
   private answerError?: unknown;
 
   constructor(
-    private readonly access: Pick<Access, "scope" | "options" | "load" | "warnIfUnlimited">,
+    private readonly access: Pick<Access, "scope" | "era" | "options" | "load" | "warnIfUnlimited">,
     private readonly context: Context,
   ) {}
 
@@ -75,10 +75,13 @@ export class ProofDriver {
       if (!attempt) throw this.answerError ?? new UnprovableError(SCOPE_CHANGED);
       if (isFull(choice)) this.access.warnIfUnlimited();
 
+      const { era } = this.access;
       let result: T | Declined;
       try {
         result = await attempt();
       } catch (error) {
+        // The client has taken over an accepted loss, but the attempt was held to the lost history.
+        if (era !== this.access.era) continue;
         // The attempts of inclusion and state proofs return `Declined`. Segment proofs and bundles
         // are never declined, because this client has no attempt that could follow them.
         if (choice.proof === "answer" && hasCode(error, "cannot_sign")) {
@@ -113,17 +116,25 @@ export class ProofDriver {
     for (const [proof, open] of Object.entries(lists)) {
       attempts[proof as ProofKind] = () => startList(open());
     }
+    let era: number | undefined; // That of the entries so far.
+    const checkEra = () => {
+      if (era !== undefined && era !== this.access.era) throw new InconclusiveError(LISTED_LOST);
+    };
     for (;;) {
       const choice = await this.obtain(request, attempts);
       let step = choice.result.first;
       try {
         while (!step.done) {
+          checkEra();
+          era = this.access.era;
           yield { ...choice.guarantee, ...step.value };
           step = await choice.result.rest.next();
         }
       } catch (error) {
+        checkEra();
         throw this.explain(choice, error);
       }
+      checkEra();
       if (!step.value) return;
       // If the access key has gained prefixes, signed answers would continue with fewer keys.
       this.declined.push("answer");
@@ -158,6 +169,7 @@ export class ProofDriver {
   }
 }
 
+const LISTED_LOST = "the list may have entries that were lost since; repeat it";
 const SCOPE_CHANGED = "the access key's prefixes have changed during the read; repeat it";
 
 /** Reports whether a proof shows by itself that a result is complete and current. */

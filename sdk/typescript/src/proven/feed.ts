@@ -21,6 +21,7 @@ export class FeedChecker {
   private guarantee?: ProofGuarantee;
   private readonly prefix: ByteString;
   private end: bigint;
+  private mayPinLostEntries = false;
 
   /** `provePage` returns the next page of a ledger that has at least `to` entries. */
   constructor(
@@ -64,6 +65,12 @@ export class FeedChecker {
     [this.ahead, this.end] = [[], seq];
   }
 
+  /** Continues at a seq in another cluster, which may have lost the entries that are proven. */
+  enterCluster(seq: bigint): void {
+    this.mayPinLostEntries = true;
+    this.rewind(seq);
+  }
+
   /** Returns the erasure that an entry proves with this status. */
   async verifyErasure(claimed: Erasure, status: string): Promise<Erasure> {
     const { seq } = claimed;
@@ -89,6 +96,8 @@ export class FeedChecker {
       for (let r; (r = this.ahead.at(-1)) && r.seq < seq; this.ahead.pop())
         check(isSystemRecord(r) || !this.isSelected(r), "the list omits an entry");
       if (this.end >= reach) return;
+      if (this.mayPinLostEntries) await this.prover.trust.refresh(this.context);
+      this.mayPinLostEntries = false;
       const { result, guarantee } = await this.provePage(this.end, reach);
       this.ahead = result.records.reverse();
       this.end = result.end;

@@ -10,6 +10,8 @@ export interface PendingWrite {
   idempotencyKey: string;
   /** The ledger had at least this many entries. */
   known: bigint;
+  /** The era of the pin in which `known` holds. */
+  era: number;
   /** The caller chose the key, so the ledger may honestly return an old receipt. */
   mayRepeat: boolean;
 }
@@ -39,11 +41,12 @@ export class OwnWrites {
     return true;
   }
 
-  begin(idempotencyKey: string, known: bigint, mayRepeat: boolean): PendingWrite {
+  begin(idempotencyKey: string, known: bigint, era: number, mayRepeat: boolean): PendingWrite {
     const earlier = this.unsettled.get(idempotencyKey);
     return {
       idempotencyKey,
       known: earlier ?? known,
+      era,
       mayRepeat: mayRepeat && earlier === undefined,
     };
   }

@@ -41,7 +41,9 @@ export function newProver(
   options: ClientOptions,
 ): Prover {
   const policy = options.policy === undefined ? undefined : parsePolicy(options.policy);
-  const trust = new Trust(transport, verifiers, options.trust, policy);
+  const source = typeof options.verify === "function" ? options.verify : undefined;
+  const trust = new Trust(transport, verifiers, options.trust, policy, source);
+  transport.guard = trust;
   const known = new KnownEntries(trust, verifiers.map(originOf));
   const records = new RecordReader(transport);
   const log = new AnswerLog(options);

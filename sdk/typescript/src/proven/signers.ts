@@ -23,11 +23,12 @@ import {
   verifyNotEnded,
   withGiven,
 } from "../verify/keyring.js";
-import { type Checkpoint, isSigned, signersOf, verifySigned } from "../verify/note.js";
+import { type Checkpoint, isSigned, originOf, signersOf, verifySigned } from "../verify/note.js";
 import { MAX_STATE_BYTES } from "../verify/state.js";
 import { explainUntrusted, findOvertaking, needForKeyChanges } from "./acceptance.js";
 import { CURRENT, fetchCheckpoint } from "./checkpoints.js";
 import { formerOrigin, verifySameTree } from "./lineage.js";
+import { isRetired } from "./reread.js";
 import { ROTATION_ATTEMPTS, RetiredSignerError } from "./retired.js";
 
 /** The unverified key changes that a server lists. */
@@ -44,10 +45,12 @@ export class Signers {
   private ahead?: Checkpoint;
   /** The signers of the checkpoint for which the key changes were last fetched. */
   private askedFor?: string;
+  /** The keys that had signed the pin when the user stopped giving them. */
+  private readonly replaced = new Set<string>();
 
   constructor(
     private readonly transport: Transport,
-    private readonly given: readonly string[],
+    private given: readonly string[],
     private readonly onChange: () => void,
   ) {
     this.keys = newKeyring(given);
@@ -132,8 +135,39 @@ export class Signers {
     this.setKeys(await follow(await withGiven(stored, this.given), own));
   }
 
+  /** Continues from the keys that the user gives now, except for the retired ones. */
+  async replaceGiven(reread: readonly string[], pin: Checkpoint | undefined): Promise<void> {
+    const given: string[] = [];
+    for (const key of reread) {
+      if (!pin || !(await this.revives(key, pin))) given.push(key);
+    }
+    if (given.length === 0) return;
+    const keys = await withGiven(this.keys, given);
+    for (const { key } of this.keys.current) {
+      const isDropped = !keys.current.some((kept) => kept.key === key);
+      if (isDropped && pin && (await isSigned(pin, [key]))) this.replaced.add(key);
+    }
+    this.given = given;
+    this.setKeys(keys);
+  }
+
+  /** Reports whether a given key is retired, or the known changes lead to a retired one. */
+  private async revives(given: string, pin: Checkpoint): Promise<boolean> {
+    if (this.given.includes(given)) return false;
+    const successors = await withGiven({ ...this.keys, given: [] }, [given]);
+    for (const { key } of successors.current) {
+      const hasSignedPin = await isSigned(pin, [key]);
+      const facts = { origin: originOf(key), hasSignedPin, wasReplaced: this.replaced.has(key) };
+      if (isRetired(facts, pin.origin)) return true;
+    }
+    return false;
+  }
+
   private setKeys(keys: Keyring): void {
     if (keys !== this.keys) this.onChange();
+    // Only a restore requires the user to give a key of another origin.
+    const originsOf = ({ given }: Keyring) => [...new Set(given.map(originOf))].join();
+    if (originsOf(keys) !== originsOf(this.keys)) this.transport.generations.forget();
     this.keys = keys;
   }
 

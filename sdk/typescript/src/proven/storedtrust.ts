@@ -3,21 +3,22 @@
 import { type Data, decodeFile } from "../base/bytes.js";
 import type { Json } from "../base/json.js";
 import { ClientTooOldError, TrustStoreError, messageOf } from "../errors.js";
-import type { Keyring } from "../verify/keyring.js";
 import type { Checkpoint } from "../verify/note.js";
-import { formatState, parseState } from "../verify/state.js";
+import { type TrustState, formatState, parseState } from "../verify/state.js";
 import type { TrustStore } from "./store.js";
 
 /** The content of a store. Both fields are undefined if it is empty. */
 export interface StoreContent {
   text?: string;
-  state?: Awaited<ReturnType<typeof parseState>>;
+  state?: TrustState;
 }
 
 /** Tracks which content of a store the client has merged, and overwrites no other. */
 export class StoredTrust {
   /** Undefined before the store is first merged. */
   private merged?: { text?: string; audit?: Json };
+  /** The newest pin that the store is known to have had. */
+  savedPin?: Checkpoint;
 
   constructor(private readonly store: TrustStore) {}
 
@@ -45,8 +46,10 @@ export class StoredTrust {
     }
   }
 
-  markMerged({ text, state }: StoreContent): void {
-    this.merged = { text, audit: state?.audit };
+  /** Lets the next `save` overwrite the content. The audit progress of a lost pin is dropped. */
+  markMerged({ text, state }: StoreContent, hasLostPin = false): void {
+    this.merged = { text, audit: hasLostPin ? undefined : state?.audit };
+    this.savedPin = state?.pin ?? this.savedPin;
   }
 
   /** If the store has a lost pin, lets the next `save` overwrite it and its audit progress. */
@@ -56,10 +59,10 @@ export class StoredTrust {
   }
 
   /** Writes the state to the store. It reports false if another client has written first. */
-  async save(pin: Checkpoint, keys: Keyring, signal?: AbortSignal): Promise<boolean> {
+  async save(state: Omit<TrustState, "audit">, signal?: AbortSignal): Promise<boolean> {
     const { merged } = this;
     if (!merged) return true;
-    const text = formatState({ pin, keys, audit: merged.audit });
+    const text = formatState({ ...state, audit: merged.audit });
     if (text === merged.text) return true;
     const outcome = { isSaved: false };
     try {
@@ -73,8 +76,10 @@ export class StoredTrust {
         cause,
       });
     }
-    if (outcome.isSaved) merged.text = text;
-    return outcome.isSaved;
+    if (!outcome.isSaved) return false;
+    merged.text = text;
+    this.savedPin = state.pin;
+    return true;
   }
 }
 

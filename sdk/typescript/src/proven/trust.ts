@@ -5,12 +5,14 @@
 //  3. It has the cosignatures that the policy requires.
 //  4. It is consistent with the pin, also across a restore or a failover (lineage.ts).
 //
-// Only `acceptLoss`, which the caller must invoke, continues after pinned entries are lost.
+// If a step rejects it, the client rereads its key file and tries once more. Only the user can let
+// it continue after pinned entries are lost: with `acceptLoss`, or by accepting the loss in the store.
 
 import { Mutex, sleep } from "../base/async.js";
 import { RecentMap } from "../base/recent.js";
 import type { Hash } from "../base/sha256.js";
 import {
+  InconclusiveError,
   type Loss,
   LostTailError,
   TrustStoreError,
@@ -19,17 +21,27 @@ import {
   hasCode,
 } from "../errors.js";
 import { linearizable } from "../http/stale.js";
+import { isDistrust } from "../http/suspects.js";
 import type { Context, Transport } from "../http/transport.js";
 import { leadsTo } from "../verify/keyring.js";
-import { type Checkpoint, parseCheckpoint } from "../verify/note.js";
+import {
+  type Checkpoint,
+  type VerifierKeySource,
+  originOf,
+  parseCheckpoint,
+  parseVerifiers,
+} from "../verify/note.js";
+import { descends } from "../verify/origin.js";
 import { type Policy, findShortfall } from "../verify/policy.js";
+import type { TrustState } from "../verify/state.js";
 import { inOrder, isNewer } from "./acceptance.js";
 import { CURRENT, PUBLISHED, fetchCheckpoint } from "./checkpoints.js";
 import { type Hint, verifyAcrossOrigins, verifySameTree } from "./lineage.js";
+import { isPutBack, judgeStoredPin } from "./reread.js";
 import { RetiredSignerError, repeatIfRetired } from "./retired.js";
 import { Signers } from "./signers.js";
 import type { TrustStore } from "./store.js";
-import { StoredTrust } from "./storedtrust.js";
+import { type StoreContent, StoredTrust } from "./storedtrust.js";
 
 /** The client and its store can each have a lost pin. */
 const MAX_LOST_PINS = 3;
@@ -44,7 +56,11 @@ const COSIGN_INTERVAL_MS = 250;
 export class Trust {
   pin?: Checkpoint;
   /** Increases whenever the pin is replaced by one that is not proven to be consistent with it. */
-  private era = 0;
+  era = 0;
+  /** The user has accepted the loss of any entries that precede these origins. */
+  private losses: readonly string[] = [];
+  /** How often `reread` has begun. */
+  private rereads = 0;
   /** The notes of recent checkpoints that have passed all steps under the current keys. */
   private readonly accepted = new RecentMap<string, true>(32);
   /** Held while the keys or the pin change. */
@@ -57,6 +73,7 @@ export class Trust {
     given: readonly string[],
     store?: TrustStore,
     private readonly policy?: Policy,
+    private readonly source?: VerifierKeySource,
   ) {
     this.signers = new Signers(transport, given, () => this.accepted.clear());
     this.stored = store && new StoredTrust(store);
@@ -85,10 +102,63 @@ export class Trust {
     await this.mutex.run(() => this.merge(context), context.signal);
   }
 
-  /** Verifies that a checkpoint is signed and consistent with the pin, and pins the newer one. */
+  /**
+   * Verifies that a checkpoint is signed and consistent with the pin, and pins the newer one. After
+   * an untrusted checkpoint, each endpoint must present a trusted one before its next proven write.
+   */
   async accept(seen: Checkpoint, context: Context, hint?: Hint): Promise<void> {
-    const shortfall = await this.verifyAndPin(seen, context, hint);
-    if (shortfall) await this.awaitCosigned(seen, shortfall, context);
+    const { transport } = this;
+    const endpoint = transport.current;
+    try {
+      const shortfall = await this.verifyRereading(seen, context, hint);
+      if (shortfall) await this.awaitCosigned(seen, shortfall, context);
+    } catch (error) {
+      if (!isDistrust(error) || context.endpoint !== undefined) throw error;
+      transport.suspectEndpoints();
+      const { pin } = this;
+      const mayBeSuccessor =
+        !pin || (pin.origin !== seen.origin && descends(pin.origin, seen.origin));
+      // The member may be a stale one. A new cluster is where a loss must be accepted.
+      if (!mayBeSuccessor && !(error instanceof LostTailError)) transport.avoid(endpoint);
+      throw error;
+    }
+  }
+
+  /** Gives a rejected checkpoint a second chance if the operator has changed the files. */
+  private async verifyRereading(seen: Checkpoint, context: Context, hint?: Hint) {
+    const revision = () => `${this.era} ${this.signers.keys.given.join()}`;
+    const before = revision();
+    try {
+      return await this.verifyAndPin(seen, context, hint);
+    } catch (error) {
+      await this.reread(context);
+      if (revision() === before) throw error;
+    }
+    return this.verifyAndPin(seen, context, hint);
+  }
+
+  /** The holder of the mutex may be the caller itself, which has sent a request. */
+  async rereadIfIdle(): Promise<void> {
+    if (!this.mutex.isHeld) await this.reread({});
+  }
+
+  /** Takes over a replaced key file and an accepted loss. Unusable files change nothing. */
+  private async reread({ signal }: Context): Promise<void> {
+    const { rereads, source, stored } = this;
+    const rereadKeys = async () => {
+      if (source) await this.signers.replaceGiven(parseVerifiers(source()), this.pin);
+    };
+    const rereadStore = async () => {
+      const content = await stored?.readChanged();
+      if (content) await this.mergeOffline(content);
+    };
+    const ignore = () => undefined; // The caller reports the error of its own checkpoint.
+    await this.mutex.run(async () => {
+      if (this.rereads !== rereads) return; // Another call has read them while this one waited.
+      this.rereads++;
+      await rereadKeys().catch(ignore);
+      await rereadStore().catch(ignore);
+    }, signal);
   }
 
   /** Returns a proof whose checkpoint has been accepted. After a rotation, it fetches another. */
@@ -118,8 +188,8 @@ export class Trust {
         if (this.pin) await this.verifyConsistent(this.pin, seen, context, hint);
         if (!this.pin || isNewer(seen, this.pin)) this.pin = seen;
         // If another client has saved first, its keys and pin must accept the checkpoint too.
-        const { stored, signers } = this;
-        const isSaved = !stored || (await stored.save(this.pin, signers.keys, context.signal));
+        const state = { pin: this.pin, keys: this.signers.keys, accepted: this.losses };
+        const isSaved = !this.stored || (await this.stored.save(state, context.signal));
         if (isSaved) this.accepted.set(seen.note, true);
       }
       return undefined;
@@ -171,7 +241,7 @@ export class Trust {
     for (let replaced = 0; ; replaced++) {
       try {
         await this.load(context);
-        await this.refresh(context);
+        await this.recordLoss(await this.refresh(context), context);
         return loss;
       } catch (error) {
         // A fork or a rollback that no restore or failover explains is never accepted.
@@ -180,6 +250,30 @@ export class Trust {
         await this.mutex.run(() => this.replacePin(error), context.signal);
       }
     }
+  }
+
+  /**
+   * States in the store that any loss before the pin's origin is accepted. Even if this client's pin
+   * has lost nothing, that of another client which shares the store may have.
+   */
+  private async recordLoss({ origin }: Checkpoint, context: Context): Promise<void> {
+    if (!this.stored) return;
+    await this.mutex.run(async () => {
+      await this.signers.followChanges(context); // They carry the record.
+      this.addLosses([origin]);
+      this.accepted.clear(); // The next checkpoint is then saved.
+    }, context.signal);
+    await this.refresh(context);
+  }
+
+  private addLosses(origins: readonly string[] = []): void {
+    this.losses = [...new Set([...this.losses, ...origins])];
+  }
+
+  private startEra(pin: Checkpoint): void {
+    this.pin = pin;
+    this.era++;
+    this.accepted.clear();
   }
 
   /** The next accepted checkpoint overwrites a lost one in the store, with its audit progress. */
@@ -230,31 +324,61 @@ export class Trust {
   /** Adopts what other clients have written to the store. */
   private async merge(context: Context): Promise<void> {
     const { stored, signers } = this;
-    if (!stored) return;
-    const content = await stored.readChanged();
-    if (!content) return;
-    const { state } = content;
-    if (state?.keys.current.length) await signers.adopt(state.keys);
+    const content = await stored?.readChanged();
+    if (!stored || !content || (await this.mergeOffline(content))) return;
     if (signers.keys.current.length === 0) {
       throw new TrustStoreError(
         `the trust state ${stored.name} has no keys yet; set the option verify`,
       );
     }
+    const { state } = content;
     if (state) await this.mergePin(state.pin, context);
+    this.addLosses(state?.accepted);
     stored.markMerged(content);
+  }
+
+  /** Takes over stored keys and an accepted loss, and reports whether that has settled the pin. */
+  private async mergeOffline(content: StoreContent): Promise<boolean> {
+    const { state } = content;
+    if (!state) return false;
+    const { origin } = state.pin;
+    const own = this.pin && { origin: this.pin.origin, accepted: this.losses };
+    const verdict = own
+      ? judgeStoredPin(own, { origin, accepted: state.accepted ?? [] })
+      : "compare";
+    if (verdict !== "replace") await this.mergeKeys(state);
+    if (verdict === "compare") return false;
+    if (verdict === "adopt") {
+      const hasKey = this.signers.keys.current.some(({ key }) => descends(origin, originOf(key)));
+      if (!hasKey) {
+        throw new InconclusiveError(
+          `the trust state has accepted a loss and continues with ${origin}, for which the client has no key; give it the ledger's new verifier key`,
+        );
+      }
+      this.startEra(state.pin);
+      const warn = this.transport.onHint ?? console.warn;
+      warn(`the trust state records an accepted loss; continuing with ${origin}`);
+    }
+    this.addLosses(state.accepted);
+    this.stored?.markMerged(content, verdict === "replace");
+    return true;
+  }
+
+  private async mergeKeys({ keys, pin: storedPin }: TrustState): Promise<void> {
+    const { pin, signers } = this;
+    const saved = this.stored?.savedPin;
+    if (keys.current.length === 0 || (saved && isPutBack(storedPin, saved))) return;
+    const isAheadOfStore = pin?.origin === storedPin.origin && pin.size > storedPin.size;
+    const wasTrusted = isAheadOfStore && (await signers.isTrusted(pin));
+    await signers.adopt(keys);
+    // The stored keys may have retired the pin's signer. Its entries after the stored pin then
+    // prove nothing, because a thief of that key could have signed them.
+    if (wasTrusted && !(await signers.isTrusted(pin))) this.startEra(storedPin);
   }
 
   private async mergePin(stored: Checkpoint, context: Context): Promise<void> {
     const { pin } = this;
     if (!pin) {
-      this.pin = stored;
-      return;
-    }
-    // The stored keys may have retired the pin's signer. Its entries after the stored pin then
-    // prove nothing, because a thief of that key could have signed them.
-    const isVoid = pin.size > stored.size && !(await this.signers.isTrusted(pin));
-    if (isVoid) {
-      this.era++;
       this.pin = stored;
       return;
     }

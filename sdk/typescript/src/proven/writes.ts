@@ -73,8 +73,14 @@ export async function sendChecked(
     since: prover.trust.size,
     view: offer && offer.parameter.length <= MAX_VIEW_LENGTH && offer.parameter,
   };
-  const pending = prover.known.own.begin(key.idempotencyKey, prover.known.size, !key.isGenerated);
+  const pending = prover.known.own.begin(
+    key.idempotencyKey,
+    prover.known.size,
+    prover.trust.era,
+    !key.isGenerated,
+  );
   const unknown = (cause: unknown) => {
+    forgetLostEntries(prover, pending);
     prover.known.own.markUnsettled(pending);
     if (cause instanceof OutcomeUnknownError) return cause;
     return writes.length > 0
@@ -114,9 +120,11 @@ export async function sendChecked(
       check(upload.sent, "the receipt arrived before the whole value was sent");
       digests[0] = { size: upload.sent.size, hash: upload.sent.digest() };
     }
-    if (writes.length === 0)
+    forgetLostEntries(prover, pending);
+    if (writes.length === 0) {
+      if (claim.seq < pending.known) await forgiveFailover(prover, pending, context);
       check(claim.seq >= pending.known, "the checks were evaluated on an old state");
-    else if (!prover.known.own.canClaim(pending, claim.seq))
+    } else if (!prover.known.own.canClaim(pending, claim.seq))
       await forgiveFailover(prover, pending, context);
     else if (claim.seq < pending.known && !prover.known.own.hasReceipt(claim.seq))
       await proveRepeated(
@@ -224,6 +232,12 @@ export async function forgiveFailover(
   const pinned = trust.size;
   await trust.refresh(context);
   if (known.own !== own) pending.known = min(pending.known, pinned);
+  forgetLostEntries({ trust }, pending);
+}
+
+/** Forgets what a write knew, if the client has taken over an accepted loss since. */
+function forgetLostEntries({ trust }: Using<"trust">, pending: PendingWrite): void {
+  if (pending.era !== trust.era) pending.known = 0n;
 }
 
 export function unjustified(): VerificationError {

@@ -46,6 +46,9 @@ export function isVerifier(text: string): boolean {
   return publicKeyOf(text) !== undefined;
 }
 
+/** Returns the verifier keys as they are now. `verifierKeyFile` makes one. */
+export type VerifierKeySource = () => VerifierKeys;
+
 /** Parses verifier keys. Its errors never quote the input, which could be a private key. */
 export function parseVerifiers(keys: VerifierKeys): string[] {
   const files = (Array.isArray(keys) ? keys : [keys]) as Data[];

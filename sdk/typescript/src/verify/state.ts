@@ -10,12 +10,16 @@ import { type End, type Keyring, MAX_CHANGES, newKeyring } from "./keyring.js";
 import { type Checkpoint, isVerifier, parseCheckpoint, verifySigned } from "./note.js";
 
 export const MAX_STATE_BYTES = 8 << 20;
+/** A signature line on a key change. Earlier versions reject a new field, but preserve the line. */
+const ACCEPTED_LINE = "— accepted-loss YWNjZXB0ZWQ=\n";
 
 export interface TrustState {
   pin: Checkpoint;
   keys: Keyring;
   /** The progress of `scribe audit`, which other writers preserve. */
   audit?: Json;
+  /** The user has accepted the loss of any entries that precede these origins. */
+  accepted?: readonly string[];
 }
 
 /** Parses a state of format 2 or 1, or a bare checkpoint. */
@@ -44,10 +48,13 @@ export async function parseState(file: Data): Promise<TrustState> {
   }
   checkState([...given, ...current.map(({ key }) => key)].every(isVerifier), "a key is invalid");
   checkState(current.length > 0 || given.length === 0, "it has given_keys without keys");
-  return { pin, keys: { given, current, ...(await parseChanges(strings("key_changes"))) }, audit };
+  const notes = strings("key_changes");
+  const { changes, ends } = await parseChanges(notes.map(unmark));
+  const accepted = changes.filter(({ note }, i) => note !== notes[i]).map(({ origin }) => origin);
+  return { pin, keys: { given, current, changes, ends }, audit, accepted };
 }
 
-export function formatState({ pin, keys, audit }: TrustState): string {
+export function formatState({ pin, keys, audit, accepted }: TrustState): string {
   const formatKey = ({ key, until }: TrustedKey): Json => {
     const fields = new Map([["key", key]]);
     return until ? fields.set("until", formatNanos(until)) : fields;
@@ -61,10 +68,20 @@ export function formatState({ pin, keys, audit }: TrustState): string {
   if (keys.changes.length > 0)
     state.set(
       "key_changes",
-      keys.changes.map(({ note }) => note),
+      keys.changes.map(
+        ({ note, origin }) => unmark(note) + (accepted?.includes(origin) ? ACCEPTED_LINE : ""),
+      ),
     );
   if (audit !== undefined) state.set("audit", audit);
   return formatJson(state) + "\n";
+}
+
+/** Removes the record of an accepted loss, which a server could also add to a key change. */
+function unmark(note: string): string {
+  return note
+    .split("\n")
+    .filter((line) => line + "\n" !== ACCEPTED_LINE)
+    .join("\n");
 }
 
 function parseKey(fields: Fields): TrustedKey {
