@@ -20,8 +20,9 @@ import (
 //	op        fields                                                    result
 //	open      endpoints, verify, state_file, access_key, ca_file,       {}
 //	          max_age_ms, attempts, timeout_ms, access_key_file,
-//	          cert_file, key_file, policy, proxy
+//	          cert_file, key_file, policy, proxy, verify_file
 //	close                                                               {}; closes only the client
+//	accept_loss                                                         {}
 //	put       key, value, content_type, if_seq, if_absent,              {"seq"}
 //	          idempotency_key, prove, cancel_ms
 //	delete    key, if_seq, idempotency_key                              {"seq"}
@@ -74,6 +75,7 @@ func TestSDK(t *testing.T) {
 		"add": sdkAdd, "hung-member": sdkHungMember, "writer": sdkWriter, "renewal": sdkRenewal, "witness": sdkWitness,
 		"failover": sdkFailover, "restore": sdkRestore, "conventions": sdkConventions, "nginx": sdkNginx, "answers": sdkAnswers,
 		"gateway-pages": sdkGatewayPages, "gateway-key": sdkGatewayKey, "replaced-key": sdkReplacedKey,
+		"resume":        sdkResume,
 		"forged":        func(t *testing.T) { sdkForged(t, false) },
 		"forged-json":   func(t *testing.T) { sdkForged(t, true) },
 		"tampered":      func(t *testing.T) { sdkTampered(t, false) },

@@ -148,6 +148,9 @@ func (g *goDriver) dispatch(ctx context.Context, r sdkRequest) (any, error) {
 		return struct{}{}, g.writer.Flush(ctx)
 	case "close":
 		return struct{}{}, g.c.Close()
+	case "accept_loss":
+		_, err := g.c.AcceptLoss(ctx)
+		return struct{}{}, err
 	case "json":
 		return g.serializeResults(ctx, key, fieldOf[[]byte](r, "value"))
 	case "get_integer":
@@ -184,6 +187,9 @@ func (g *goDriver) open(r sdkRequest) (err error) {
 	o := client.Options{Verifiers: fieldOf[[]string](r, "verify"), StateFile: fieldOf[string](r, "state_file"),
 		Key: fieldOf[string](r, "access_key"), Rounds: fieldOf[int](r, "attempts"),
 		MaxAge: r.duration("max_age_ms"), AttemptTimeout: r.duration("timeout_ms")}
+	if name := fieldOf[string](r, "verify_file"); name != "" {
+		o.VerifierFiles = []string{name}
+	}
 	files := client.CredentialFiles{AccessKey: fieldOf[string](r, "access_key_file"), CA: fieldOf[string](r, "ca_file"),
 		Cert: fieldOf[string](r, "cert_file"), CertKey: fieldOf[string](r, "key_file")}
 	if o.Credentials, err = files.Open(); err != nil {
