@@ -154,8 +154,8 @@ func canReread(value string) bool {
 	if _, err := client.ParseVerifiers(value); err == nil {
 		return false
 	}
-	_, ok := trust.RereadKeyFile(value)
-	return ok
+	_, err := trust.ReadKeyFile(value)
+	return err == nil
 }
 
 // loadAuditorKey returns the auditor key in the value of --auditor, or in the file that it names. It returns

@@ -36,6 +36,10 @@ func load(files vfs.FS, name string) (State, error) {
 	return s, nil
 }
 
+func readKeyFile(name string) ([]byte, error) {
+	return vfs.ReadFile(vfs.NewOS(), name, MaxKeyFileBytes)
+}
+
 // ErrLaterVersion indicates a state that only a later version can read.
 var ErrLaterVersion = errors.New("upgrade to check this")
 

@@ -18,3 +18,5 @@ func Store(string, []byte) error { return errors.ErrUnsupported }
 
 // Lock returns errors.ErrUnsupported.
 func Lock(context.Context, string) (io.Closer, error) { return nil, errors.ErrUnsupported }
+
+func readKeyFile(string) ([]byte, error) { return nil, errors.ErrUnsupported }

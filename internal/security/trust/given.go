@@ -2,12 +2,11 @@ package trust
 
 import (
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
+	"github.com/scribe-ledger/scribe/internal/base/reload"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
@@ -23,32 +22,20 @@ type KeyFile struct {
 // ReadKeyFile reads a file of verifier keys. Its errors never quote the content, which could be a
 // private key.
 func ReadKeyFile(name string) (KeyFile, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return KeyFile{}, err
+	if reload.IsStream(name) {
+		return KeyFile{}, fmt.Errorf("%s is not a regular file, so it cannot be reread: pass its keys as text", name)
 	}
-	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, MaxKeyFileBytes+1))
+	b, err := readKeyFile(name)
 	if err != nil {
 		return KeyFile{}, err
 	}
 	keys := strings.Fields(plaintext.Decode(b))
 	hasOtherText := slices.ContainsFunc(keys, func(key string) bool { return !sign.IsVerifier(key) })
-	if len(b) > MaxKeyFileBytes || len(keys) == 0 || len(keys) > sign.MaxKeys || hasOtherText {
+	if len(keys) == 0 || len(keys) > sign.MaxKeys || hasOtherText {
 		return KeyFile{}, fmt.Errorf("%s must contain 1 to %d verifier keys: save the output of scribe checkpoint "+
 			"--verifier-key in it", name, sign.MaxKeys)
 	}
 	return KeyFile{Name: name, Keys: keys}, nil
-}
-
-// RereadKeyFile is like ReadKeyFile for a file that has been read before. It reports whether the file
-// is usable.
-func RereadKeyFile(name string) (KeyFile, bool) {
-	if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() {
-		return KeyFile{}, false // A pipe can be read only once.
-	}
-	file, err := ReadKeyFile(name)
-	return file, err == nil
 }
 
 // Sources is where the user has given the verifier keys.
@@ -71,7 +58,7 @@ func (s Sources) Keys() []string {
 func (s Sources) Reread() Sources {
 	s.Files = slices.Clone(s.Files)
 	for i, file := range s.Files {
-		if now, ok := RereadKeyFile(file.Name); ok {
+		if now, err := ReadKeyFile(file.Name); err == nil {
 			s.Files[i] = now
 		}
 	}
