@@ -8,4 +8,5 @@ import (
 type (
 	FailoverMember       = identity.Member
 	FailoverRegionMember = identity.RegionMember
+	FailoverPulse        = identity.Pulse
 )
