@@ -11,6 +11,8 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/doctor"
+	"github.com/scribe-ledger/scribe/internal/base/checklist"
+	"github.com/scribe-ledger/scribe/internal/base/runbook"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tier/archive"
 )
@@ -84,7 +86,9 @@ func (o *operator) followDoctor(isFormerLost bool) bool {
 			var from uint64
 			_, saving, _ := strings.Cut(step.Do, "scribe entries --from ")
 			switch _, err := fmt.Sscanf(saving, "%d", &from); {
-			case strings.HasPrefix(step.Command, "scribe store take"):
+			case strings.HasPrefix(step.Command, "scribe disaster declare-lost") && finding.Heading == runbook.OtherOwner:
+				o.declareOriginalLost()
+			case strings.HasPrefix(step.Command, "scribe store take") && finding.Heading == runbook.OtherOwner:
 				o.takeStores(false)
 			case strings.HasPrefix(step.Command, "scribe-node --restore-from") && err == nil && isFormerLost:
 				o.restoreNewerArchive(from)
@@ -98,6 +102,20 @@ func (o *operator) followDoctor(isFormerLost bool) bool {
 		}
 	}
 	return false
+}
+
+// declareOriginalLost runs scribe disaster declare-lost. After a failure, the doctor asks for it again.
+func (o *operator) declareOriginalLost() {
+	endpoints, done := []string{"http://" + o.awaitLeader().httpAddr}, make(chan struct{})
+	c, err := client.New(endpoints, client.Options{HTTPClient: &http.Client{Transport: o.shell}})
+	o.must(err)
+	o.clients.Go(func() {
+		defer close(done)
+		defer c.Close()
+		_, err = c.MarkChecklist(o.ctx, checklist.OriginalLost)
+	})
+	o.runUntil("scribe disaster declare-lost", func() bool { return isClosed(done) })
+	o.logf("the original is declared lost: %v", err)
 }
 
 // takeStores runs scribe store take. It adds --discard-former if the command says that this drops no entry.
