@@ -36,6 +36,9 @@ type RestoreOptions struct {
 	// Archive and KeyStore, if set, are the ledger's own stores, which may have survived. Restore only
 	// reads them. It stages their erasures in place of the keys that those cover.
 	Archive, KeyStore objstore.Store
+	// NeedsSurvivors makes Stage fail while Archive or KeyStore has an outage, instead of listing that
+	// in Survivors.Problems. It is for a node, which would serve before an operator reads a warning.
+	NeedsSurvivors bool
 	// LeavesSegments makes Stage download no segment, for a node that reads them from the source.
 	LeavesSegments bool
 	// OnStaged, if set, is called before the segments are downloaded.
@@ -118,6 +121,9 @@ func (o *RestoreOptions) stageFiles(ctx context.Context, store objstore.Store, r
 	}
 	defer lock.Close()
 	r.Survivors = o.findSurvivors(ctx, store, r.Published)
+	if err := r.outage(); err != nil && o.NeedsSurvivors {
+		return err
+	}
 	o.Keys.Erased, o.Keys.Survivor = r.erased, r.keyStore
 	if r.Keys, err = keybackup.Stage(ctx, store, r.Published, o.Keys, o.FS, o.Dir); err != nil {
 		return err

@@ -45,6 +45,16 @@ func (o *RestoreOptions) findSurvivors(ctx context.Context, backup objstore.Stor
 	return s
 }
 
+// outage returns the first problem that may end by itself, or nil.
+func (s *Survivors) outage() error {
+	for _, problem := range s.Problems {
+		if _, isTemporary := objstore.Temporary(problem); isTemporary {
+			return problem
+		}
+	}
+	return nil
+}
+
 func (s *Survivors) examineArchive(ctx context.Context, store, backup objstore.Store, p *archive.Published) error {
 	limited, cancel := context.WithTimeout(ctx, survivorTimeout)
 	defer cancel()

@@ -3,6 +3,7 @@ package doctor
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
@@ -19,6 +20,10 @@ func (d *diagnosis) reportOwner(u Urgency, h runbook.Heading, n *Node, message s
 	stores := d.best.Status.Stores // the other members may not have seen the leader's takeover yet
 	if !slices.ContainsFunc(stores, func(s client.StoreOwner) bool { return s.Kind == kind && s.IsReader }) {
 		return false
+	}
+	if !d.mayOfferTakeover() {
+		// The node's own remedy ends in a takeover.
+		message, _, _ = strings.Cut(message, "; give this cluster a store of its own")
 	}
 	evidence := n.name() + ": " + message
 	if at := slices.IndexFunc(stores, func(s client.StoreOwner) bool { return s.SurplusEntries > 0 }); at >= 0 {

@@ -2,10 +2,12 @@ package doctor
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 )
 
 func TestAdviceForStores(t *testing.T) {
@@ -28,6 +30,24 @@ func TestAdviceForStores(t *testing.T) {
 		report := Diagnose(Facts{Nodes: []Node{n}}).String()
 		if !strings.Contains(report, c.want) || strings.Contains(report, c.wantNot) || strings.Count(report, "about the") != 2 {
 			t.Errorf("%s:\n%s", name, report)
+		}
+	}
+}
+
+// In a rehearsal, not even the evidence that doctor quotes may suggest a takeover.
+func TestNoTakeoverBeforeDeclaration(t *testing.T) {
+	const problem = "the archive belongs to another cluster; " + ownership.TakeAdvice
+	health := fmt.Sprintf(`{"status":"degraded","node_id":1,"role":"leader","leader":1,"code":"store_unavailable","detail":%q,
+		"conditions":[{"code":"store_unavailable","problem":%[1]q}]}`, problem)
+	for _, isDeclared := range []bool{false, true} {
+		n := Node{URL: "http://a:1", Status: &client.Status{ClusterID: "c", Stores: []client.StoreOwner{{Kind: "archive", IsReader: true}},
+			Checklist: &client.Checklist{Cause: "restore", OriginalLost: isDeclared, Remaining: []string{"archive", "backup"}}}}
+		if err := json.Unmarshal([]byte(health), &n.Health); err != nil {
+			t.Fatal(err)
+		}
+		report := strings.Join(strings.Fields(Diagnose(Facts{Nodes: []Node{n}}).String()), " ")
+		if strings.Contains(report, "store take") != isDeclared || strings.Contains(report, "--take-over") != isDeclared {
+			t.Errorf("declared %t:\n%s", isDeclared, report)
 		}
 	}
 }

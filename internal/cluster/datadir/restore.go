@@ -52,9 +52,11 @@ func (d *dirOpener) writeRestoredState(id *identity.Record) error {
 			return err
 		}
 	}
-	if p.State.Setting(index.Setting) != "" { // indexes or subjects: no write could be encoded at a lower level
+	published, _ := raft.ParseMembership(p.State.Members)
+	// With indexes or subjects, no write could be encoded at a lower level. From LevelDisasters, a
+	// lower level would also make the members store a new signing key in plaintext.
+	if p.State.Setting(index.Setting) != "" || published.Level >= identity.LevelDisasters {
 		// No leader raises such a level by itself, so the ledger keeps the one that it had.
-		published, _ := raft.ParseMembership(p.State.Members)
 		members.Level = min(max(published.Level, command.LevelIndexes), identity.Level)
 		id.Format = max(id.Format, identity.FormatOf(members.Level))
 	}

@@ -71,6 +71,9 @@ func (p *Process) stageRestore(opts *node.Options) error {
 	staging := backup.RestoreOptions{FS: opts.FS, Dir: opts.Dir, Archive: opts.Tier.Store, LeavesSegments: opts.RestoreSource == nil,
 		Keys:     keybackup.Source{Place: p.opts.Config.Archive.RestoreKeysFrom, Open: p.opts.OpenKeys, UsesSurvivor: true},
 		OnStaged: func(r *backup.Restored) { p.logStaged(r, opts.Tier.Store) }}
+	// A node that restores its own archive starts without the key store, which keeps its erasures. One
+	// that copies a backup could otherwise revive the values that its archive has since erased.
+	staging.NeedsSurvivors = opts.RestoreSource != nil
 	if k := opts.KeyStore; k != nil && !k.IsPrivate {
 		staging.KeyStore = k.Objects
 	}

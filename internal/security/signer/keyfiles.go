@@ -182,6 +182,14 @@ func (f *KeyFiles) hasPlaintext() bool {
 	return slices.ContainsFunc(*f.own.Load(), func(line keyLine) bool { return !line.isWrapped })
 }
 
+// hasOutdatedSupplied reports whether the operator's file, which is never written, has a key that only
+// a master key other than the first one opens. f may be nil.
+func (f *KeyFiles) hasOutdatedSupplied() bool {
+	return f != nil && slices.ContainsFunc(*f.supplied.Load(), func(line keyLine) bool {
+		return line.isWrapped && !line.isLocked() && !line.isCurrent
+	})
+}
+
 // Add durably adds a key to the node's own file. If keys must be wrapped and the master key has not
 // arrived, it fails unless the file has that key already. Errors are of type *KeyFileError.
 func (f *KeyFiles) Add(key *sign.Key) error { return f.rewrite(key) }

@@ -162,12 +162,17 @@ func (d *Daemon) lockedInitialKeyReason() string {
 	return "the new origin waits for a wrapped signing key, so that clients can follow it: " + d.explainLock()
 }
 
-// WrappingWarning reports a locked key that this node needs, or a key file that cannot be rewritten. It
-// is safe for concurrent use.
+// WrappingWarning reports a key that this node needs and that is locked or about to be, or a key file that
+// cannot be rewritten. It is safe for concurrent use.
 func (d *Daemon) WrappingWarning() condition.Report {
 	if failure := d.rewriteFailure.Load(); failure != nil {
 		return condition.Report{Code: condition.Of(*failure, condition.DiskError),
 			Message: fmt.Sprintf("the signing keys are not stored in the configured form: %v", *failure)}
+	}
+	if d.opts.Files.hasOutdatedSupplied() {
+		// An operator drops the former master key once every member is healthy.
+		return condition.Report{Code: condition.SigningKeyLocked, Message: "signing.key_file is wrapped with a former master key; " +
+			"replace it with another member's signing-key, or remove the setting, before you drop that master key"}
 	}
 	state := d.host.Ledger().Signing()
 	switch {

@@ -3,9 +3,14 @@ package storage
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -107,6 +112,41 @@ func TestBothRestoresEndTheSame(t *testing.T) {
 			}
 		}
 	}
+}
+
+// TestRestoreWaitsForSurvivingArchive restores a backup while the archive, which alone knows of an
+// erasure, does not respond. The node must not serve the erased value meanwhile.
+func TestRestoreWaitsForSurvivingArchive(t *testing.T) {
+	t.Parallel()
+	s3 := s3test.Start(t)
+	site := storeSite{s3, "site"}
+	common := []string{e2e.NewMasterKeyFile(t).Env(), "SCRIBE_TIER_POLICY_INTERVAL=200ms"}
+	runUntilLoss(t, site, slices.Concat(common, site.settings("archive", "keys")))
+
+	target, err := url.Parse(s3.Endpoint)
+	testkit.NoError(t, err)
+	var isDown atomic.Bool
+	isDown.Store(true)
+	forward := httputil.NewSingleHostReverseProxy(target)
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if isDown.Load() && strings.Contains(r.URL.String(), "archive") {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		forward.ServeHTTP(w, r)
+	}))
+	t.Cleanup(proxy.Close)
+	env := slices.Concat(common, site.settings("archive", "new-keys"), []string{"SCRIBE_TIER_S3_ENDPOINT=" + proxy.URL})
+	restored := e2e.Launch(t, e2e.Options{Env: env, Args: []string{"--restore-from", site.url("backup")}})
+	restored.AwaitLine("503")
+	isDown.Store(false)
+	restored.AwaitReady()
+	e2e.Eventually(t, func() string {
+		if end := describeEnd(t, restored); !strings.Contains(end, "ada 410, bob 200") {
+			return end
+		}
+		return ""
+	})
 }
 
 // runUntilLoss runs the original node. Its clean stop spares the restore the wait for the stores' lease.
