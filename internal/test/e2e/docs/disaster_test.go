@@ -10,13 +10,20 @@ import (
 
 const disasterPage = "docs/operations/disaster.md"
 
-// disasterTools are the shell functions with which the drill plays the machines and the waiting operator.
+const loseDisks = "crash 1 2 3; rm -r node?/scribe-data"
+
+// disasterTools are the shell functions with which the drill plays the machines and the waiting
+// operator. The production page has started the nodes 1 to 3, and then the auditor.
 const disasterTools = `
-crash() { kill -9 $(jobs -p); wait || true; }
+PID=(none $(jobs -p))
+AUDITOR=${PID[4]}
+crash() { for n; do kill -9 ${PID[n]}; done; for n; do wait ${PID[n]} || true; done; }
+boot() { for n; do start node$n; PID[n]=$!; done; }
 await() { for try in $(seq 240); do "$@" > await.out 2>&1 && return; sleep 0.5; done; cat await.out; return 1; }
 owns_stores() { test "$(scribe store | grep -c 'owner   this cluster')" = 2; }
 has_steps() { scribe disaster | grep -x "remaining $1"; }
 is_erased() { (scribe get $1 2>&1 || true) | grep erased; }
+is_fenced() { curl -sS --cacert certs/ca.pem -H "Authorization: Bearer $(cat admin.key)" https://${HOST[$1]}:8001/health | grep fenced_by_recovery; }
 `
 
 // A disasterDrill builds a script that continues the production page with the disaster page's commands.
@@ -36,11 +43,37 @@ func (d *disasterDrill) serve(name string, nodes ...string) {
 	for _, n := range nodes {
 		d.add("(cd node" + n)
 		d.add(lines[:last]...)
-		d.add("exec "+lines[last], ") > node"+n+".log 2>&1 &")
+		d.add("exec "+lines[last], ") > node"+n+".log 2>&1 &", "PID["+n+"]=$!")
 	}
 	for _, n := range nodes {
 		d.add("await ready ${HOST[" + n + "]}")
 	}
+}
+
+// runOn runs a block on the machine of a node.
+func (d *disasterDrill) runOn(name, node string) {
+	d.add("(cd node" + node)
+	d.add(d.block(name)...)
+	d.add(")")
+}
+
+// recoverSurvivor makes the stopped node 1 the only member of a new cluster.
+func (d *disasterDrill) recoverSurvivor() {
+	d.runOn("disaster-recover", "1")
+	d.serve("disaster-survivor", "1")
+}
+
+// joinOthers gives the stopped nodes 2 and 3 empty directories, and joins them to the survivor.
+func (d *disasterDrill) joinOthers() {
+	d.add("rm -r node[23]/scribe-data")
+	d.serve("disaster-join", "2")
+	d.serve("disaster-join", "3")
+}
+
+// run runs the production page and then the script, and returns the output.
+func (d *disasterDrill) run() string {
+	script := disasterTools + strings.Join(d.script, "\n")
+	return runProduction(d.t, s3test.Start(d.t), script, "10.0.0.", "127.0.0.", "/var/lib/scribe", "scribe-data")
 }
 
 // finish takes the closing steps, of which doctor must list the given ones.
@@ -66,19 +99,13 @@ func (d *disasterDrill) nightlyJob() string {
 // all disks with the key store, and of everything but the backup.
 func TestDisasterPage(t *testing.T) {
 	t.Parallel()
-	const (
-		loseDisks     = "crash; rm -r node?/scribe-data"
-		stepsAfterAll = "erasures, backup, verifier-key"
-	)
+	const stepsAfterAll = "erasures, backup, verifier-key"
 	d := &disasterDrill{t: t}
-	d.add(disasterTools, "scribe put shop/customers/bob 'Bob Ray' --subject customer-2 --access-key-file shop.key", d.nightlyJob())
+	d.add("kill $AUDITOR", "scribe put shop/customers/bob 'Bob Ray' --subject customer-2 --access-key-file shop.key", d.nightlyJob())
 
-	d.add("await scribe doctor", "crash; rm -r node[23]/scribe-data", "(cd node1")
-	d.add(d.block("disaster-recover")...)
-	d.add(")")
-	d.serve("disaster-survivor", "1")
-	d.serve("disaster-join", "2")
-	d.serve("disaster-join", "3")
+	d.add("await scribe doctor", "crash 1 2 3")
+	d.recoverSurvivor()
+	d.joinOthers()
 	d.add("scribe get shop/balances/ann --verifier-key ledger.key") // the old key has endorsed the new one
 	d.finish("erasures, backup")
 
@@ -101,6 +128,31 @@ func TestDisasterPage(t *testing.T) {
 	d.finish(stepsAfterAll)
 	d.add("is_erased shop/customers/bob", "scribe get shop/after-backup --verifier-key ledger.key",
 		`test "$(scribe get shop/customers/ann --access-key-file shop.key --verifier-key ledger.key)" = 'Ann Lee'`)
+	d.run()
+}
 
-	runProduction(t, s3test.Start(t), strings.Join(d.script, "\n"), "10.0.0.", "127.0.0.", "/var/lib/scribe", "scribe-data")
+// TestDisasterPageFences lifts the fence of a careless rehearsal. It then recovers a survivor that
+// lags, and brings the old members back.
+func TestDisasterPageFences(t *testing.T) {
+	t.Parallel()
+	d := &disasterDrill{t: t}
+
+	// The rehearsal has a copy of node 1, which stays down, so production cannot tell it from a disaster.
+	d.add("crash 1", "await scribe put shop/before-rehearsal kept",
+		"configure node4 ${HOST[4]} payments 1", "cp -a node1/scribe-data node4",
+		"scribe recover node4/scribe-data --yes --members 1=${HOST[4]}:9001",
+		"boot 4", "await is_fenced 2", "await is_fenced 3", "crash 4 2")
+	d.runOn("disaster-unfence", "2")
+	d.add("boot 2", "await ready ${HOST[2]}", "await ready ${HOST[3]}",
+		"await scribe put shop/after-rehearsal kept", "scribe get shop/before-rehearsal --verifier-key ledger.key",
+		"boot 1", "await ready ${HOST[1]}")
+
+	d.add("crash 1", "await scribe put shop/only-old acknowledged", "crash 2 3")
+	d.recoverSurvivor()
+	d.add("boot 2 3", "await is_fenced 2", "await is_fenced 3", "if scribe get shop/only-old; then exit 1; fi")
+	d.add(d.block("disaster-reconcile")...)
+	d.add("crash 2 3")
+	d.joinOthers()
+	d.add(`test "$(scribe get shop/only-old --verifier-key ledger.key)" = acknowledged`)
+	d.run()
 }
