@@ -52,6 +52,17 @@ func TestAdviceAfterRestore(t *testing.T) {
 	}
 }
 
+// A pasted command must not take a placeholder for the name of a directory, because that backup would
+// end the step while the real location still rejects the nightly job.
+func TestUnknownBackupLocationIsAVariable(t *testing.T) {
+	list := &client.Checklist{Cause: "recovery", OriginalLost: true, Remaining: []string{"backup"}}
+	report := Diagnose(Facts{Nodes: []Node{{Health: &Health{Health: client.Health{Status: "ok", NodeID: 1, Leader: 1}},
+		Status: &client.Status{NodeID: 1, ClusterID: "c", Leader: 1, Checklist: list}}}})
+	if !strings.Contains(report.String(), "scribe backup $BACKUP --take-over") {
+		t.Error(report)
+	}
+}
+
 func TestBackupThroughFollowerEndsTheStep(t *testing.T) {
 	var facts Facts
 	for i, remaining := range [][]string{{"backup"}, {}} {

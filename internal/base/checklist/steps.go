@@ -7,8 +7,9 @@ const OriginalLost = "original-lost"
 // BackupStep is the name of the step that ends with the cluster's first backup.
 const BackupStep = "backup"
 
-// BackupPlaceholder stands for the backup's location in Step.Command.
-const BackupPlaceholder = "BACKUP"
+// BackupPlaceholder stands for the backup's location in Step.Command. It is the manual's shell
+// variable, because a pasted command would take a plain word for the name of a directory.
+const BackupPlaceholder = "$BACKUP"
 
 // Facts is what a node observes about its cluster.
 type Facts struct {
