@@ -12,7 +12,7 @@ QUIET ?= 1h
 # Extra flags for `make bench-peers` and `make load`.
 PEERS ?=
 # Build tags of the tests that need root, other programs or a long time.
-TAGS := alerts,containers,etcd,keyservices,large,netns,proxies,regions,runbook,sdk,sql,upgrade
+TAGS := alerts,containers,disaster,etcd,keyservices,large,netns,proxies,regions,runbook,sdk,sql,upgrade
 # With -trimpath, all checkouts and the test of `go install` share one build cache.
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 # By default, a program built with -race waits a second before it exits, and the tests run thousands.
@@ -141,8 +141,8 @@ bench-payments: build $(SQL_TOOLS)/stamp ## measure a tenant's transfers into on
 
 .PHONY: lint-sql
 lint-sql: $(SQL_TOOLS)/stamp
-	$(SQL_TOOLS)/bin/ruff check --no-cache --config sdk/python/pyproject.toml $(SQL_SCRIPTS) $(E2E)/sql
-	$(SQL_TOOLS)/bin/ruff format --no-cache --config sdk/python/pyproject.toml --check $(SQL_SCRIPTS) $(E2E)/sql
+	$(SQL_TOOLS)/bin/ruff check --no-cache --config sdk/python/pyproject.toml $(SQL_SCRIPTS) $(E2E)/sql $(E2E)/docs
+	$(SQL_TOOLS)/bin/ruff format --no-cache --config sdk/python/pyproject.toml --check $(SQL_SCRIPTS) $(E2E)/sql $(E2E)/docs
 	$(SQL_TOOLS)/bin/mypy --strict --cache-dir $(SQL_TOOLS)/mypy $(SQL_SCRIPTS)
 
 .PHONY: test-sql
@@ -185,7 +185,7 @@ race: $(BIN)/versitygw ## run all tests under the race detector
 check: lint portable test-dist race ## run the linters, the cross builds, the packaging tests and all tests under the race detector
 
 .PHONY: release-check
-release-check: ## run the checks that are too slow for .ci/run, with large, routine and race-concurrent (needs gcc, Python, Node.js, micromamba and user namespaces)
+release-check: ## run the checks that are too slow for .ci/run, with large, routine, disaster and race-concurrent (needs gcc, Python, Node.js, micromamba and user namespaces)
 	.ci/release-check
 
 # The two halves of the first stage of .ci/run and .ci/release-check. One mostly downloads, and the other compiles.
@@ -384,6 +384,11 @@ OUTAGE ?= 5m
 .PHONY: routine
 routine: $(BIN)/older/$(OLDER)/scribe-node $(BIN)/versitygw ## upgrade, cut the power, move, replace a node, lose S3 for OUTAGE (5m) and fill the disk, with no repair; ROUTINE takes flags
 	$(GO) test $(E2E)/routine -tags upgrade -count 1 -timeout 30m -v -older $(abspath $(<D)) -outage $(OUTAGE) $(ROUTINE)
+
+.PHONY: disaster
+disaster: $(BIN)/versitygw ## lose two nodes and then all disks under a running Python client and auditor, and follow the disaster page and doctor
+	$(MAKE) -C sdk/python tools
+	$(GO) test $(E2E)/docs -tags disaster -count 1 -v -run '^TestDisasterUnderClients$$' -python $(abspath sdk/python/.venv/bin/python)
 
 ENTRIES ?= 300000
 

@@ -135,6 +135,7 @@ func TestDisasterPage(t *testing.T) {
 // lags, and brings the old members back.
 func TestDisasterPageFences(t *testing.T) {
 	t.Parallel()
+	const withState = " --verifier-key ledger.key --state ledger.trust"
 	d := &disasterDrill{t: t}
 
 	// The rehearsal has a copy of node 1, which stays down, so production cannot tell it from a disaster.
@@ -147,12 +148,14 @@ func TestDisasterPageFences(t *testing.T) {
 		"await scribe put shop/after-rehearsal kept", "scribe get shop/before-rehearsal --verifier-key ledger.key",
 		"boot 1", "await ready ${HOST[1]}")
 
-	d.add("crash 1", "await scribe put shop/only-old acknowledged", "crash 2 3")
+	d.add("crash 1", "await scribe put shop/only-old acknowledged", "scribe get shop/only-old"+withState, "crash 2 3")
 	d.recoverSurvivor()
 	d.add("boot 2 3", "await is_fenced 2", "await is_fenced 3", "if scribe get shop/only-old; then exit 1; fi")
 	d.add(d.block("disaster-reconcile")...)
 	d.add("crash 2 3")
 	d.joinOthers()
-	d.add(`test "$(scribe get shop/only-old --verifier-key ledger.key)" = acknowledged`)
+	d.add("if scribe get shop/only-old" + withState + "; then exit 1; fi")
+	d.add(d.block("disaster-accept")...)
+	d.add(`test "$(scribe get shop/only-old` + withState + `)" = acknowledged`)
 	d.run()
 }
