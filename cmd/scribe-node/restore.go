@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/admin/backup"
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
@@ -45,6 +46,11 @@ func (p *process) AccessArchive(step func(context.Context) error) error {
 	p.slot.setPlaceholder(startingPlaceholder("this node is starting: reading the archive in " + from))
 	err := p.runInterruptible(func(ctx context.Context) error {
 		return retryTemporary(ctx, step, func(err error) {
+			if own, ok := errors.AsType[*backup.SurvivorError](err); ok {
+				p.logs.Warn("the restore waits for a store that may have newer erasures; if it is gone, configure a new one",
+					"store", own.Store, "problem", objstore.Describe(err))
+				return
+			}
 			p.logs.Warn("cannot read archive yet; retrying", "store", from, "problem", objstore.Describe(err))
 		})
 	})

@@ -28,12 +28,24 @@ type Survivors struct {
 	erased   map[erasure.SubjectID]uint32 // the newest generation that either store has erased
 }
 
+// A SurvivorError indicates that one of the ledger's own stores could not be examined.
+type SurvivorError struct {
+	Store string
+	Err   error
+}
+
+func (e *SurvivorError) Error() string {
+	return fmt.Sprintf("%s may have newer entries or erasures, but cannot be read: %v", e.Store, e.Err)
+}
+
+func (e *SurvivorError) Unwrap() error { return e.Err }
+
 // findSurvivors compares the publication p in backup with the stores in o.
 func (o *RestoreOptions) findSurvivors(ctx context.Context, backup objstore.Store, p *archive.Published) Survivors {
 	s := Survivors{erased: make(map[erasure.SubjectID]uint32)}
 	note := func(store objstore.Store, err error) {
 		if err != nil && !errors.Is(err, objstore.ErrNoBucket) && !errors.Is(err, archive.ErrNothingPublished) {
-			s.Problems = append(s.Problems, fmt.Errorf("%s may have newer entries or erasures, but cannot be read: %w", store.Name(), err))
+			s.Problems = append(s.Problems, &SurvivorError{Store: store.Name(), Err: err})
 		}
 	}
 	if o.Archive != nil && absoluteName(o.Archive.Name()) != absoluteName(backup.Name()) {
