@@ -138,7 +138,7 @@ func TestRestoreWaitsForSurvivingArchive(t *testing.T) {
 	t.Cleanup(proxy.Close)
 	env := slices.Concat(common, site.settings("archive", "new-keys"), []string{"SCRIBE_TIER_S3_ENDPOINT=" + proxy.URL})
 	restored := e2e.Launch(t, e2e.Options{Env: env, Args: []string{"--restore-from", site.url("backup")}})
-	restored.AwaitLine("503")
+	restored.AwaitLine("the restore waits for a store that may have newer erasures")
 	isDown.Store(false)
 	restored.AwaitReady()
 	e2e.Eventually(t, func() string {
