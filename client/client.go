@@ -182,7 +182,7 @@ func New(endpoints []string, opts Options) (*Client, error) {
 	if renewal.transport != nil {
 		c.opts.HTTPClient.Transport = renewal.transport
 	}
-	c.trustedKeys = trustedKeys{policy: opts.Policy, history: &c.history, now: c.opts.Now}
+	c.trustedKeys = trustedKeys{policy: opts.Policy, history: &c.history, now: c.opts.Now, onRestore: c.forgetGenerations}
 	c.connectProvers()
 	for _, s := range []*writeSharer{&c.sharing.writes, &c.sharing.batches, &c.sharing.proven} {
 		s.isTentative, s.gathers, s.isSerial = writeResult.isRejection, s != &c.sharing.writes, s == &c.sharing.proven

@@ -106,12 +106,13 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 	var limited time.Duration       // total wait imposed by rate limits
 	var hanging []string            // endpoints that this call has abandoned; never all of them
 	isDeclined, repeats := false, 0 // a node could not sign in this round; the rounds repeated for that
-	var untrusted map[uint32]error  // the endpoints whose checkpoints were rejected
+	var checks failedChecks
+	var sentErr error // of the last attempt that no check has held back
 	var err, serverErr error
 	for attempt := uint32(0); attempt < rounds*n || (isDeclined && repeats < maxDeclinedRounds); attempt++ {
 		if attempt > 0 && attempt%n == 0 {
-			if failedHandshakes == n || len(untrusted) == int(n) {
-				break // Waiting does not fix a certificate, or an untrusted checkpoint.
+			if failedHandshakes == n || checks.countFinal() == int(n) {
+				break // Waiting does not fix a certificate, an untrusted checkpoint or a rejected check.
 			}
 			if r.lastsLong != "" && IsCode(err, r.lastsLong) {
 				break
@@ -143,19 +144,16 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 			err = cmp.Or(err, outdated)
 			continue
 		}
-		checkErr := d.clearSuspect(ctx, at, r)
-		if isDistrust(checkErr) {
-			if untrusted == nil {
-				untrusted = make(map[uint32]error)
+		if checkErr := d.clearSuspect(ctx, at, r); checkErr != nil {
+			isTransient, _ := d.classifyFailure(ctx, checkErr)
+			checks.record(at, checkErr, isTransient)
+			err = sentErr
+			if err == nil || len(checks) == int(n) {
+				err = checks.explain(d.endpoints)
 			}
-			untrusted[at] = checkErr
-		}
-		if checkErr != nil {
-			// The cause is not wrapped, because it is not the response to the write.
-			err = fmt.Errorf("client: the write was not sent to %s: checking its checkpoint: %s", d.endpoints[at], checkErr.Error())
 			continue
 		}
-		delete(untrusted, at)
+		delete(checks, at)
 		endpoint := d.endpoints[at]
 		spare := d.spareEndpoints(endpoint, hanging)
 		if slices.Contains(hanging, endpoint) {
@@ -186,12 +184,10 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 		maybeApplied = maybeApplied || applied
 		if (again && (!repeatable || r.once)) || ctx.Err() == context.DeadlineExceeded || isSilent {
 			d.preferred.Store((at + 1) % n) // The caller's own retry starts elsewhere.
-			untrusted = nil
 			break
 		}
 		if !again {
 			d.preferred.Store(at) // The endpoint responded, or the caller cancelled.
-			untrusted = nil
 			break
 		}
 		switch {
@@ -208,9 +204,7 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 		case isDial(err) && serverErr != nil:
 			err = serverErr // A node's response is more informative than a dial error.
 		}
-	}
-	if len(untrusted) > 0 {
-		err = d.noTrustedEndpoint(untrusted)
+		sentErr = err
 	}
 	if maybeApplied {
 		err = r.outcomeUnknown(err)

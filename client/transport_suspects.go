@@ -55,13 +55,69 @@ func (d *dispatcher) doAt(ctx context.Context, at uint32, r *call) (*response, e
 	return d.attempt(ctx, endpoint, d.spareEndpoints(endpoint, nil), r)
 }
 
-// noTrustedEndpoint returns the error of a write, given why each endpoint's checkpoint was rejected. It
-// does not wrap those causes, because they are no verdict on the write.
-func (d *dispatcher) noTrustedEndpoint(rejected map[uint32]error) error {
+// A failedCheck is the reason why a suspect has not received a proven write.
+type failedCheck struct {
+	err     error
+	isFinal bool // another check would fail too
+}
+
+// failedChecks has the last failed check of each endpoint during one call.
+type failedChecks map[uint32]failedCheck
+
+func (f *failedChecks) record(at uint32, err error, isTransient bool) {
+	if *f == nil {
+		*f = failedChecks{}
+	}
+	(*f)[at] = failedCheck{err: err, isFinal: isDistrust(err) || !isTransient}
+}
+
+func (f failedChecks) countFinal() (n int) {
+	for _, check := range f {
+		if check.isFinal {
+			n++
+		}
+	}
+	return n
+}
+
+// explain returns the error of a write for which no endpoint has passed the check. It does not wrap
+// a verdict on a checkpoint, because that is no verdict on the write.
+func (f failedChecks) explain(endpoints []string) error {
 	var causes []string
-	for _, at := range slices.Sorted(maps.Keys(rejected)) {
-		causes = append(causes, fmt.Sprintf("%s: %v", d.endpoints[at], rejected[at]))
+	var outages []error
+	untrusted := 0
+	for _, at := range slices.Sorted(maps.Keys(f)) {
+		check := f[at]
+		causes = append(causes, fmt.Sprintf("%s: %v", endpoints[at], check.err))
+		switch {
+		case isDistrust(check.err):
+			untrusted++
+		case isVerdict(check.err):
+			// A rotation has overtaken the checkpoint, so the next one may pass.
+		case check.isFinal:
+			// The write would have failed in the same way, for example with a lost access key.
+			return check.err
+		default:
+			outages = append(outages, check.err)
+		}
+	}
+	if untrusted < len(endpoints) {
+		return &uncheckedError{causes: strings.Join(causes, "; "), outages: outages}
 	}
 	return fmt.Errorf("client: %w: %s; after a restore, give the client the new verifier key, and accept any "+
 		"loss with scribe trust accept-loss", ErrNoTrustedEndpoint, strings.Join(causes, "; "))
 }
+
+// An uncheckedError is an ErrNoTrustedEndpoint that may end without the operator, because some
+// endpoint has not presented any checkpoint.
+type uncheckedError struct {
+	causes  string
+	outages []error
+}
+
+func (e *uncheckedError) Error() string {
+	return "client: this attempt was not applied, because some endpoints could not be asked, and among the " +
+		"others no endpoint presents a trusted checkpoint: " + e.causes
+}
+
+func (e *uncheckedError) Unwrap() []error { return append([]error{ErrNoTrustedEndpoint}, e.outages...) }

@@ -125,6 +125,7 @@ func (ca *checkpointAcceptor) acceptInMemory(ctx context.Context, via sender, no
 // verifyAndPin applies the four rules to a checkpoint, and adds it to the history.
 func (ca *checkpointAcceptor) verifyAndPin(ctx context.Context, via sender, note string, seen tlog.Checkpoint) error {
 	for {
+		ca.rememberPinSigners()
 		pin, era := ca.history.currentPin()
 		isSigned, signatureErr := ca.checkSignature(ctx, via, note, seen)
 		// The end is checked second, because the first check can learn of a failover. It is reported

@@ -82,9 +82,9 @@ const (
 // relateOrigins returns the relation of the origin seen to that of the pin. The two must differ.
 func relateOrigins(keys trust.Keys, pin tlog.Checkpoint, seen string) originRelation {
 	switch {
-	case failsOverTo(keys, pin.Origin, seen):
+	case keys.FailsOverTo(pin.Origin, seen, 0):
 		return afterFailover
-	case failsOverTo(keys, seen, pin.Origin):
+	case keys.FailsOverTo(seen, pin.Origin, 0):
 		return beforeFailover
 	case sign.Descends(seen, pin.Origin):
 		return beforeRestore
@@ -97,21 +97,6 @@ func relateOrigins(keys trust.Keys, pin tlog.Checkpoint, seen string) originRela
 	default:
 		return unrelatedOrigin
 	}
-}
-
-// failsOverTo reports whether a chain of trusted failovers leads from one origin to another.
-func failsOverTo(keys trust.Keys, from, to string) bool {
-	for range maxChanges { // Statements can form a cycle.
-		end, hasEnded := keys.EndOf(from)
-		if !hasEnded {
-			return false
-		}
-		if end.Next == to {
-			return true
-		}
-		from = end.Next
-	}
-	return false
 }
 
 // isSibling reports whether the ledger with origin seen may have been restored from an ancestor of

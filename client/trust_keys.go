@@ -13,6 +13,8 @@ import (
 type trustedKeys struct {
 	history *history // its accepted checkpoints are discarded when the keys change
 	now     func() time.Time
+	// onRestore is called when the keys show that the ledger was restored.
+	onRestore func()
 
 	signersMu sync.Mutex    // guards the fields below; acquired before history.mu
 	sources   trust.Sources // where the caller has supplied keys
@@ -43,7 +45,8 @@ func (c *Client) SetVerifiers(verifiers ...string) error {
 		c.keys = trust.Keys{}
 	}
 	c.sources, c.given = trust.Sources{Fixed: signers}, trust.Given{Keys: signers}
-	c.keys, c.refreshed = c.keys.WithGiven(signers), ""
+	c.setKeys(c.keys.WithGiven(signers))
+	c.refreshed = ""
 	c.signersMu.Unlock()
 	c.history.mu.Lock()
 	defer c.history.mu.Unlock()
@@ -74,6 +77,9 @@ func (t *trustedKeys) currentKeys() trust.Keys {
 func (t *trustedKeys) setKeys(next trust.Keys) bool {
 	if next.Equal(t.keys) {
 		return false
+	}
+	if next.IsRestoredSince(t.keys) {
+		t.onRestore()
 	}
 	t.keys = next
 	t.history.mu.Lock()

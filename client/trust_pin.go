@@ -52,11 +52,15 @@ func (h *history) pinNote() string {
 func (h *history) pinnedNote() (pin sign.Signed, era uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	pin = sign.Signed{Checkpoint: h.pin, Note: h.note}
-	if pin.Note == "" {
-		pin.Note, _ = h.pin.Text() // empty if there is no pin, or if no server can have its origin
+	return sign.Signed{Checkpoint: h.pin, Note: h.noteLocked()}, h.era
+}
+
+func (h *history) noteLocked() string {
+	if h.note != "" {
+		return h.note
 	}
-	return pin, h.era
+	text, _ := h.pin.Text() // empty if there is no pin, or if no server can have its origin
+	return text
 }
 
 // SetPin replaces the pin with a checkpoint that the caller trusts, such as one obtained
@@ -90,17 +94,22 @@ func (h *history) addLosses(origins ...string) {
 }
 
 // adopt replaces the pin with that of a state file, if the file has accepted the pin's loss. It
-// reports whether it did.
-func (h *history) adopt(stored trust.State) bool {
+// returns the note of the former pin, and reports whether it has replaced that.
+func (h *history) adopt(stored trust.State, keys trust.Keys) (dropped string, isAdopted bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	own := trust.Lineage{Origin: h.pin.Origin, Accepted: h.losses}
 	if trust.JudgeStoredPin(own, stored.Lineage()) != trust.AdoptStoredPin {
-		return false
+		return "", false // A concurrent call has moved the pin.
 	}
+	if keys.FailsOverTo(h.pin.Origin, stored.Pin.Origin, h.pin.Size) {
+		// The failovers have lost no pinned entry, so a pin that contradicts the file shows a fork.
+		return "", false
+	}
+	dropped = h.noteLocked()
 	h.resetLocked(stored.Pin)
 	h.losses = trust.JoinOrigins(h.losses, stored.Accepted)
-	return true
+	return dropped, true
 }
 
 // startEra discards all accepted checkpoints except the pin. An era lasts until the pin is reset,

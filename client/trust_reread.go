@@ -5,12 +5,10 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
-	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/security/trust"
-	"github.com/scribe-ledger/scribe/sign"
 )
 
 // After a disaster, the operator replaces the verifier key file and accepts the loss in the state
@@ -52,25 +50,22 @@ func (ca *checkpointAcceptor) reread() {
 	if !ca.rereading.begun.CompareAndSwap(begun, begun+1) {
 		return // Another call has read the files while this one waited.
 	}
-	origins := originsGiven(ca.currentKeys())
 	ca.rereadKeyFiles()
 	if f := ca.state.Load(); f != nil {
 		if found, err := trust.Load(f.name); err == nil && found.Pin.Origin != "" {
 			_, _ = ca.mergeOffline(f, found) // The caller reports the error of its own checkpoint.
 		}
 	}
-	if !slices.Equal(origins, originsGiven(ca.currentKeys())) {
-		ca.endpoints.forgetGenerations()
-	}
 }
 
-// originsGiven returns the origins that the user has given keys for. Only a restore requires another.
-func originsGiven(keys trust.Keys) []string {
-	var origins []string
-	for _, key := range keys.Given {
-		origins = append(origins, sign.Public{Verifier: key}.Origin())
+// rememberPinSigners must precede a change of the pin, so that a key file cannot revive its signers.
+func (t *trustedKeys) rememberPinSigners() {
+	t.signersMu.Lock()
+	defer t.signersMu.Unlock()
+	if len(t.sources.Files) > 0 {
+		pin, _ := t.history.pinnedNote()
+		t.given = t.given.WithSigners(t.keys, pin)
 	}
-	return slices.Compact(origins)
 }
 
 // rereadKeyFiles continues from the keys that the files have now, except for the retired ones.
@@ -95,6 +90,7 @@ func (ca *checkpointAcceptor) mergeOffline(f *stateFile, found trust.State) (isS
 	if verdict == trust.ReplaceStoredPin {
 		return true, nil
 	}
+	ca.rememberPinSigners()
 	ca.mergeStoredKeys(f, found)
 	if verdict == trust.ComparePins {
 		return false, nil
@@ -104,11 +100,12 @@ func (ca *checkpointAcceptor) mergeOffline(f *stateFile, found trust.State) (isS
 		return false, fmt.Errorf("%w: the state file has accepted a loss and continues with %s, but %w",
 			ErrInconclusive, origin, errNoKeyAfterLoss)
 	}
-	if !ca.history.adopt(found) {
-		return false, nil // A concurrent call has moved the pin.
+	dropped, isAdopted := ca.history.adopt(found, keys)
+	if !isAdopted {
+		return false, nil
 	}
 	f.savedPin.Store(&found.Pin.Checkpoint)
-	ca.warn("the state file records an accepted loss; continuing with " + origin)
+	ca.warn(fmt.Sprintf("the state file records an accepted loss; continuing with %s; the former pin was %q", origin, dropped))
 	return true, nil
 }
 

@@ -81,7 +81,9 @@ func (k *persistentAuditor) auditStep(ctx context.Context, from auditSource) (kn
 			return "", nil, err
 		}
 	}
-	known = k.State().Pin.Note
+	state := k.State()
+	known = state.Pin.Note
+	k.given = k.given.WithSigners(state.Keys, state.Pin)
 	r, err = auditOnce(ctx, from, k.Auditor)
 	k.keepRereadKeys(k.State().Keys)
 	if err != nil {
@@ -117,6 +119,7 @@ func (k *persistentAuditor) reloadState() error {
 // does not and there is no error, the state is outdated, and the audit overwrites it.
 func (k *persistentAuditor) judgeStored(stored *audit.State) (isAdopted bool, _ error) {
 	own := k.State()
+	k.given = k.given.WithSigners(own.Keys, own.Pin)
 	verdict := trust.JudgeStoredPin(
 		trust.Lineage{Origin: own.Pin.Origin, Accepted: own.Accepted},
 		trust.Lineage{Origin: stored.Pin.Origin, Accepted: stored.Accepted},

@@ -69,35 +69,41 @@ func (s Sources) Reread() Sources {
 type Given struct {
 	Keys []string
 
-	replaced []string // see IsRetired
+	signers []string // the keys that have signed one of the verifier's pins
+}
+
+// WithSigners records which of the trusted keys have signed a pin. A verifier calls it before it
+// replaces the pin, so that Replace still recognizes those keys afterwards.
+func (g Given) WithSigners(trusted Keys, pin sign.Signed) Given {
+	for _, key := range trusted.Current {
+		if !slices.Contains(g.signers, key.Verifier) && hasSigned(key.Verifier, pin) {
+			g.signers = append(slices.Clip(g.signers), key.Verifier)
+		}
+	}
+	return g
 }
 
 // Replace returns the result of the user giving the keys in reread instead. It omits those that
-// would revive a retired key, and returns g if no key is left. The verifier trusts the keys in
+// would revive a retired key, and keeps g.Keys if no key is left. The verifier trusts the keys in
 // trusted so far.
 func (g Given) Replace(reread []string, trusted Keys, pin sign.Signed) Given {
+	g = g.WithSigners(trusted, pin)
+	current := sign.VerifiersOf(trusted.Current)
+	replaced := slices.DeleteFunc(slices.Clone(g.signers), func(key string) bool { return slices.Contains(current, key) })
 	revives := func(given string) bool {
 		// The known changes can lead from the given key to a retired one.
 		successors := Keys{Changes: trusted.Changes}.WithGiven([]string{given}).Current
-		isRetired := func(key sign.Public) bool { return IsRetired(key.Verifier, pin, g.replaced) }
+		isRetired := func(key sign.Public) bool { return IsRetired(key.Verifier, pin, replaced) }
 		return !slices.Contains(g.Keys, given) && slices.ContainsFunc(successors, isRetired)
 	}
-	next := Given{Keys: slices.DeleteFunc(slices.Clone(reread), revives), replaced: slices.Clone(g.replaced)}
-	if len(next.Keys) == 0 {
-		return g
+	if keys := slices.DeleteFunc(slices.Clone(reread), revives); len(keys) > 0 {
+		g.Keys = keys
 	}
-	kept := sign.VerifiersOf(trusted.WithGiven(next.Keys).Current)
-	for _, key := range sign.VerifiersOf(trusted.Current) {
-		isDropped := !slices.Contains(kept, key) && !slices.Contains(next.replaced, key)
-		if isDropped && hasSigned(key, pin) {
-			next.replaced = append(next.replaced, key)
-		}
-	}
-	return next
+	return g
 }
 
 // IsRetired reports whether a key in a file that was reread is one that the ledger has left behind.
-// replaced has the keys that had signed the pin when an earlier version of the file lost them.
+// replaced has the keys that have signed one of the verifier's pins, and are no longer trusted.
 func IsRetired(key string, pin sign.Signed, replaced []string) bool {
 	if pin.Origin == "" || hasSigned(key, pin) {
 		// The operator can undo a mistaken replacement, until the pin has moved on.

@@ -129,6 +129,33 @@ func (k Keys) EndOf(origin string) (End, bool) {
 	return end, ok
 }
 
+// FailsOverTo reports whether a chain of trusted failovers leads from one origin to another, and each
+// of them has kept at least the given number of entries.
+func (k Keys) FailsOverTo(from, to string, entries uint64) bool {
+	for range MaxChanges { // Statements can form a cycle.
+		end, hasEnded := k.ends[from]
+		if !hasEnded || end.Size < entries {
+			return false
+		}
+		if end.Next == to {
+			return true
+		}
+		from = end.Next
+	}
+	return false
+}
+
+// IsRestoredSince reports whether a key is of an origin that neither the earlier keys have, nor a
+// failover leads to. Only a restore creates such an origin.
+func (k Keys) IsRestoredSince(earlier Keys) bool {
+	isNew := func(key sign.Public) bool {
+		return !slices.ContainsFunc(earlier.Current, func(former sign.Public) bool {
+			return former.Origin() == key.Origin() || k.FailsOverTo(former.Origin(), key.Origin(), 0)
+		})
+	}
+	return len(earlier.Current) > 0 && slices.ContainsFunc(k.Current, isNew)
+}
+
 // Valid returns the keys that have not expired at now.
 func (k Keys) Valid(now time.Time) []string {
 	return (&sign.State{Keys: k.Current}).Verifiers(now.UnixMicro())

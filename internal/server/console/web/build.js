@@ -40,7 +40,7 @@ const UNUSED_HELPERS = {
   "proven.reader": "getStream watch", // The console watches only with its plain client.
   "proven.feed": "verifyEvent verifyErasure isProvable rewind enterCluster",
   "proven.trust": "acceptLoss recordLoss replacePin awaitCosigned", // It has no witness policy.
-  "proven.signers": "replaceGiven revives", // Its key is not in a file.
+  "proven.signers": "replaceGiven revives rememberSigners", // Its key is not in a file.
   "http.transport": "clearSuspect",
   "proven.storedtrust": "discardPin",
   "proven.ownwrites": "begin markUnsettled hasReceipt canClaim record", // Its plain client writes.

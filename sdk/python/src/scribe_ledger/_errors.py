@@ -179,6 +179,13 @@ def no_trusted_endpoint(causes: str) -> UnavailableError:
     )
 
 
+def unchecked_endpoints(causes: str) -> UnavailableError:
+    return UnavailableError(
+        "this attempt was not applied, because some endpoints could not be asked, and among the "
+        f"others no endpoint presents a trusted checkpoint: {causes}"
+    )
+
+
 def is_distrust(error: Exception) -> bool:
     """Report whether the error of accepting a checkpoint is likely to recur with the next one."""
     is_rejection = isinstance(error, VerificationError | InconclusiveError | StateFileError)

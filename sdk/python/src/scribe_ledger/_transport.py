@@ -9,7 +9,7 @@ from bisect import bisect_left
 from collections.abc import Awaitable, Iterator
 from contextlib import suppress
 from dataclasses import replace
-from typing import Protocol
+from typing import NoReturn, Protocol
 
 import httpx
 
@@ -26,6 +26,7 @@ from ._errors import (
     outcome_unknown,
     reject_stray_statement,
     too_old,
+    unchecked_endpoints,
 )
 from ._foreign import check_form
 from ._io import IO, Exchange, withhold_body
@@ -62,8 +63,14 @@ class LinkError(Exception):
         self.was_sent = was_sent
 
 
-class UntrustedEndpointError(LinkError):
-    """A proven write was not sent to an endpoint, because its checkpoint is not trusted."""
+class FailedCheckError(LinkError):
+    """A proven write was not sent to a suspect endpoint, because its check has failed."""
+
+    def __init__(self, reason: ScribeError) -> None:
+        super().__init__(str(reason), was_sent=False)
+        self.reason = reason
+        self.is_untrusted = is_distrust(reason)
+        self.is_rejected = not is_transient(reason) and not _cannot_sign(reason)
 
 
 class Guard(Protocol):
@@ -202,8 +209,12 @@ class Transport:
                     self._preferred = index
                     raise failure
                 self.leave(index)
-            if all(isinstance(cause, UntrustedEndpointError) for cause in failures.values()):
+            if all(map(_is_final_check, failures.values())):
                 break  # Only the operator can help, so another round would be in vain.
+            if isinstance(failure, FailedCheckError):
+                # An endpoint that has passed the check decides how long to wait, and is the cause.
+                sent = (f for f in failures.values() if not isinstance(f, FailedCheckError))
+                failure = next(sent, failure)
             keyless = [i for i, url in enumerate(self.endpoints) if _cannot_sign(failures[url])]
             if keyless and (declined := declined + 1) <= _SIGNER_ROUNDS:
                 continue
@@ -222,9 +233,9 @@ class Transport:
         unavailable = UnavailableError(f"no endpoint served the request: {causes}")
         if request.may_be_applied:
             raise outcome_unknown(unavailable, request.headers.get("Idempotency-Key")) from failure
-        for cause in failures.values():
-            if isinstance(cause, UntrustedEndpointError):
-                raise no_trusted_endpoint(causes) from cause.__cause__
+        checks = [cause for cause in failures.values() if isinstance(cause, FailedCheckError)]
+        if len(checks) == len(failures):
+            _raise_failed_checks(checks, causes)
         raise unavailable from failure
 
     async def _clear_suspect(self, endpoint: int) -> None:
@@ -235,8 +246,7 @@ class Transport:
         try:
             await self.guard.check_endpoint(endpoint)
         except ScribeError as error:
-            kind = UntrustedEndpointError if is_distrust(error) else LinkError
-            raise kind(str(error), was_sent=False) from error
+            raise FailedCheckError(error) from error
         suspects.discard(endpoint)
 
     def _iterate_round(self, only: list[int]) -> Iterator[int]:
@@ -414,6 +424,22 @@ class Transport:
     def check_open(self) -> None:
         if self._is_closed:
             raise RuntimeError("the client is closed")
+
+
+def _is_final_check(error: Exception) -> bool:
+    return isinstance(error, FailedCheckError) and (error.is_untrusted or error.is_rejected)
+
+
+def _raise_failed_checks(checks: list[FailedCheckError], causes: str) -> NoReturn:
+    """Raise the error of a write for which no endpoint has passed the check."""
+    for check in checks:
+        if check.is_rejected:
+            # The write would have failed in the same way, for example with a lost access key.
+            raise check.reason
+    for check in checks:
+        if not check.is_untrusted:
+            raise unchecked_endpoints(causes) from check.reason
+    raise no_trusted_endpoint(causes) from checks[0].reason
 
 
 def _cannot_sign(error: Exception) -> bool:

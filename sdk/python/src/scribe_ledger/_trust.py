@@ -58,7 +58,9 @@ class Trust:
         self.pin = self._saved.pin if self._saved else None
         stored = self._saved.keys if self._saved else Keys()
         verifiers = given.verifiers if given else []
-        self._trusted = TrustedKeys(fetcher, verifiers, stored, self._lock, lambda: self.pin)
+        self._trusted = TrustedKeys(
+            fetcher, verifiers, stored, self._lock, lambda: self.pin, transport.forget_generations
+        )
         self._accepted = self._saved.accepted if self._saved else frozenset()  # see State
         self._reread_lock = threading.Lock()  # acquired before the other lock
         self._rereads = 0  # how many have begun
@@ -147,7 +149,6 @@ class Trust:
             if self._rereads != begun:
                 return  # Another thread has read the files while this one waited.
             self._rereads += 1
-            origins = _origins_given(self.keys)
             if self._given:
                 verifiers = self._given.reread()
                 with self._lock:
@@ -155,8 +156,6 @@ class Trust:
             with suppress(ScribeError):
                 if self._file and (found := self._file.load()):
                     self._merge_offline(found)
-            if _origins_given(self.keys) != origins:
-                self._transport.forget_generations()
 
     @repeat_if_retired
     async def fetch_current(self, consistency: Consistency, at_least: int = 0) -> Checkpoint:
@@ -230,6 +229,7 @@ class Trust:
 
     def _start_era(self, pin: Checkpoint) -> None:
         """The caller holds the lock."""
+        self._trusted.remember_pin_signers()
         self.pin = pin
         self._era += 1
         self._prefixes.clear()
@@ -283,6 +283,7 @@ class Trust:
                     self._prefixes.add(seen)
                     return self.pin or pin
                 if self.pin is pin:  # Otherwise a concurrent call has moved it, so check again.
+                    self._trusted.remember_pin_signers()
                     self.pin = seen
                     return seen
 
@@ -337,10 +338,18 @@ class Trust:
                     f"the state file has accepted a loss and continues with {origin}, for which "
                     "the client has no key; give it the ledger's new verifier key"
                 )
+            pin = self.pin
+            if not pin or self.keys.leads_to(pin.origin, origin, pin.size):
+                # The failovers have lost no pinned entry, so a contradiction shows a fork.
+                return False
             self._start_era(found.pin)
             self._accepted |= found.accepted
             self._saved = found
-        LOG.warning("the state file records an accepted loss; continuing with %s", origin)
+        LOG.warning(
+            "the state file records an accepted loss; continuing with %s; the former pin was %r",
+            origin,
+            pin.note,
+        )
         return True
 
     def _judge(self, stored: State) -> str:
@@ -362,8 +371,3 @@ class Trust:
         if is_ahead_of_file and was_trusted and not self._trusted.is_trusted(pin):
             # Only a retired key, which may have leaked, vouches for the further entries.
             self._start_era(found.pin)
-
-
-def _origins_given(keys: Keys) -> set[str]:
-    """Return the origins that the user has given keys for. Only a restore requires another."""
-    return {text.partition("+")[0] for text in keys.given}

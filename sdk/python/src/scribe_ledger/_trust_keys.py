@@ -32,12 +32,14 @@ class TrustedKeys:
         stored: Keys,
         lock: threading.Lock,
         get_pin: Callable[[], Checkpoint | None],
+        on_restore: Callable[[], None],
     ) -> None:
         self._fetcher = fetcher
         self._given = given
         self._lock = lock
         self._get_pin = get_pin
-        self._replaced: set[Verifier] = set()  # see is_retired
+        self._on_restore = on_restore
+        self._pin_signers: set[Verifier] = set()  # the keys that have signed one of the pins
         self._refreshed_for: set[Signer] | None = None
         self.keys = stored.with_given(given)
 
@@ -96,7 +98,7 @@ class TrustedKeys:
         """Apply the changes that a trusted key has signed. Return all that the ledger lists."""
         listed = await self._fetcher.fetch_key_changes(consistency)
         with self._lock:
-            self.keys = self.keys.follow(listed.changes)
+            self._set_keys(self.keys.follow(listed.changes))
         return listed
 
     def merge(self, stored: Keys) -> bool:
@@ -107,28 +109,43 @@ class TrustedKeys:
         keys = stored.with_given(self._given).follow(self.keys.changes)
         if not stored.current or keys == self.keys:
             return False
-        self.keys = keys
+        self._set_keys(keys)
         return True
+
+    def _set_keys(self, keys: Keys) -> None:
+        """The caller holds the lock."""
+        if keys.is_restored_since(self.keys):
+            self._on_restore()
+        self.keys = keys
+
+    def remember_pin_signers(self) -> None:
+        """Record who has signed the pin, so that a key file cannot revive those keys later.
+
+        The caller holds the lock, and calls this before it changes the pin.
+        """
+        if pin := self._get_pin():
+            unrecorded = dict(self.keys.current).keys() - self._pin_signers
+            self._pin_signers |= {key for key in unrecorded if is_signed_by(pin.note, key)}
 
     def replace_given(self, verifiers: list[Verifier]) -> None:
         """Continue from the keys that the user gives now, except for the retired ones.
 
         The caller holds the lock.
         """
+        self.remember_pin_signers()
         given = [key for key in verifiers if not self._revives(key)]
         if not given or given == self._given:
             return
-        pin, keys = self._get_pin(), self.keys.with_given(given)
-        dropped = dict(self.keys.current).keys() - dict(keys.current).keys()
-        self._replaced |= {key for key in dropped if pin and is_signed_by(pin.note, key)}
-        self._given, self.keys = given, keys
+        self._given = given
+        self._set_keys(self.keys.with_given(given))
 
     def _revives(self, given: Verifier) -> bool:
         """Report whether a given key is retired, or the known changes lead to a retired one."""
         if given in self._given:
             return False
         successors = Keys(changes=self.keys.changes).with_given([given]).current
-        return any(is_retired(key, self._get_pin(), self._replaced) for key, _ in successors)
+        replaced = self._pin_signers - dict(self.keys.current).keys()
+        return any(is_retired(key, self._get_pin(), replaced) for key, _ in successors)
 
     async def _find_signer(self, note: Checkpoint, consistency: Consistency) -> None:
         """Follow the key changes up to a note's signer. Raise an error if the user must act."""

@@ -174,7 +174,7 @@ def is_put_back(found: Checkpoint, saved: Checkpoint) -> bool:
 def is_retired(key: Verifier, pin: Checkpoint | None, replaced: Collection[Verifier]) -> bool:
     """Report whether a key in a file that was reread is one that the ledger has left behind.
 
-    `replaced` has the keys that had signed the pin when an earlier version of the file lost them.
+    `replaced` has the keys that have signed one of the client's pins, and are no longer trusted.
     """
     if not pin or is_signed_by(pin.note, key):
         # The operator can undo a mistaken replacement, until the pin has moved on.

@@ -10,9 +10,9 @@ import {
   TrustStoreError,
   UnavailableError,
   VerificationError,
-  hasCode,
   messageOf,
 } from "../errors.js";
+import { isTemporary } from "./problem.js";
 
 /** The trust of a verifying client, as far as it decides where a request may go. */
 export interface Guard {
@@ -28,19 +28,39 @@ export function isDistrust(error: unknown): boolean {
   return kinds.some((kind) => error instanceof kind) && !(error instanceof StaleError);
 }
 
-/** Returns the failure of an attempt that was not sent, because the endpoint's check has failed. */
-export function unsent(cause: unknown): ServerError {
-  const code = isDistrust(cause) ? "untrusted" : "unchecked";
-  return Object.assign(new ServerError(messageOf(cause), { status: 503, code }), { cause });
+/** The failure of an attempt that was not sent, because the endpoint's check has failed. */
+export class FailedCheck extends ServerError {
+  readonly isUntrusted: boolean;
+  /** The endpoint has rejected the check, and would do so again. */
+  readonly isRejected: boolean;
+
+  constructor(override readonly cause: unknown) {
+    super(messageOf(cause), { status: 503, code: "unchecked" });
+    this.isUntrusted = isDistrust(cause);
+    this.isRejected = cause instanceof ServerError && !isTemporary(cause);
+  }
 }
 
-export function isUntrusted(failure: unknown): failure is ServerError {
-  return hasCode(failure, "untrusted");
+export function isFailedCheck(failure: unknown): failure is FailedCheck {
+  return failure instanceof FailedCheck;
 }
 
-export function noTrustedEndpoint(reasons: string, { cause }: ServerError): UnavailableError {
-  return new UnavailableError(
-    `this attempt was not applied, because no endpoint presents a trusted checkpoint: ${reasons}; after a restore, give the client the new verifier key, and accept any loss with scribe trust accept-loss`,
-    { cause },
-  );
+export function isFinalCheck(failure: unknown): boolean {
+  return isFailedCheck(failure) && (failure.isUntrusted || failure.isRejected);
+}
+
+/** Returns the error of a write for which no endpoint has passed the check. */
+export function explainChecks(checks: FailedCheck[], reasons: string): unknown {
+  // The write would have failed in the same way, for example with a lost access key.
+  const rejected = checks.find((check) => check.isRejected);
+  if (rejected) return rejected.cause;
+  const unasked = checks.find((check) => !check.isUntrusted);
+  const untrusted = `no endpoint presents a trusted checkpoint: ${reasons}`;
+  const why = unasked
+    ? `some endpoints could not be asked, and among the others ${untrusted}`
+    : `${untrusted}; after a restore, give the client the new verifier key, and accept any loss with scribe trust accept-loss`;
+  const { cause } = unasked ?? checks[0];
+  return new UnavailableError(`this attempt was not applied, because ${why}`, {
+    cause,
+  });
 }

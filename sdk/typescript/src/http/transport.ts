@@ -25,7 +25,7 @@ import {
   rejectStrayStatement,
 } from "./problem.js";
 import { type Staleness, sendStale } from "./stale.js";
-import { type Guard, isUntrusted, noTrustedEndpoint, unsent } from "./suspects.js";
+import { FailedCheck, type Guard, explainChecks, isFailedCheck, isFinalCheck } from "./suspects.js";
 import { isPlain, parseEndpoint, toHeaderValue } from "./url.js";
 import { Watchdog } from "./watchdog.js";
 
@@ -231,14 +231,16 @@ export class Transport {
             continue;
           }
 
+          // An endpoint that has passed the check decides how long to wait.
+          const errors = [...failures.values()];
+          const last = isFailedCheck(error) ? errors.find((e) => !isFailedCheck(e)) : error;
           // A rate limit uses up no round, as long as the waits add up to less than the timeout.
-          const askedMs = error instanceof ServerError ? (error.retryAfterMs ?? 0) : 0;
-          const isLimited = error instanceof ServerError && error.status === 429 && askedMs > 0;
+          const askedMs = last instanceof ServerError ? (last.retryAfterMs ?? 0) : 0;
+          const isLimited = last instanceof ServerError && last.status === 429 && askedMs > 0;
           if (isLimited && rounds > 1)
             rounds = (limitedMs += askedMs) > this.timeoutMs ? 0 : rounds + 1;
           const round = (attempt + 1) / length;
-          const errors = [...failures.values()];
-          const isHopeless = errors.every(isHandshakeFailure) || errors.every(isUntrusted);
+          const isHopeless = errors.every(isHandshakeFailure) || errors.every(isFinalCheck);
           if (round >= rounds || isHopeless)
             throw keyless.length > 0 ? failures.get(keyless[0]) : unavailable(failures);
           const waitMs = isLimited ? askedMs : Math.min(askedMs, MAX_BACKOFF_MS);
@@ -268,7 +270,7 @@ export class Transport {
       await this.guard?.refresh({ signal, endpoint });
     } catch (error) {
       signal?.throwIfAborted();
-      return unsent(error);
+      return new FailedCheck(error);
     }
     suspects.delete(endpoint);
     return undefined;
@@ -345,14 +347,14 @@ export function retryDelay(n: number): number {
   return backoff(n, MIN_BACKOFF_MS, MAX_BACKOFF_MS);
 }
 
-function unavailable(failures: Map<string, unknown>): UnavailableError {
+function unavailable(failures: Map<string, unknown>): unknown {
   const reasons = [...failures].map(
     ([endpoint, error]) => `${endpoint}: ${describeFailure(error)}`,
   );
   const errors = [...failures.values()];
-  const untrusted = errors.find(isUntrusted);
-  if (untrusted) return noTrustedEndpoint(reasons.join("; "), untrusted);
-  const cause = errors.findLast((error) => error instanceof ServerError) ?? errors.at(-1);
+  if (errors.every(isFailedCheck)) return explainChecks(errors, reasons.join("; "));
+  const sent = errors.filter((error) => !isFailedCheck(error));
+  const cause = sent.findLast((error) => error instanceof ServerError) ?? sent.at(-1);
   const hint = mayBeBlocked(cause)
     ? "; if the node is running, check that access.cors_origins lists this page's origin"
     : "";

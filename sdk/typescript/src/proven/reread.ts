@@ -42,7 +42,7 @@ export function isPutBack(found: Checkpoint, saved: Checkpoint): boolean {
 export interface RereadKey {
   origin: string;
   hasSignedPin: boolean;
-  /** The key had signed the pin when an earlier version of the file lost it. */
+  /** The key has signed one of the client's pins, and is no longer trusted. */
   wasReplaced: boolean;
 }
 

@@ -16,6 +16,7 @@ import {
   MAX_CHANGES,
   follow,
   isReplacedIn,
+  isRestoredSince,
   knownKeys,
   mayBeOutdated,
   newKeyring,
@@ -45,8 +46,8 @@ export class Signers {
   private ahead?: Checkpoint;
   /** The signers of the checkpoint for which the key changes were last fetched. */
   private askedFor?: string;
-  /** The keys that had signed the pin when the user stopped giving them. */
-  private readonly replaced = new Set<string>();
+  /** The keys that have signed one of the client's pins. */
+  private readonly pinSigners = new Set<string>();
 
   constructor(
     private readonly transport: Transport,
@@ -135,20 +136,24 @@ export class Signers {
     this.setKeys(await follow(await withGiven(stored, this.given), own));
   }
 
+  /** Must precede a change of the pin, so that a key file cannot revive its signers. */
+  async rememberSigners(pin: Checkpoint | undefined): Promise<void> {
+    for (const { key } of this.keys.current) {
+      if (pin && !this.pinSigners.has(key) && (await isSigned(pin, [key])))
+        this.pinSigners.add(key);
+    }
+  }
+
   /** Continues from the keys that the user gives now, except for the retired ones. */
   async replaceGiven(reread: readonly string[], pin: Checkpoint | undefined): Promise<void> {
+    await this.rememberSigners(pin);
     const given: string[] = [];
     for (const key of reread) {
       if (!pin || !(await this.revives(key, pin))) given.push(key);
     }
     if (given.length === 0) return;
-    const keys = await withGiven(this.keys, given);
-    for (const { key } of this.keys.current) {
-      const isDropped = !keys.current.some((kept) => kept.key === key);
-      if (isDropped && pin && (await isSigned(pin, [key]))) this.replaced.add(key);
-    }
     this.given = given;
-    this.setKeys(keys);
+    this.setKeys(await withGiven(this.keys, given));
   }
 
   /** Reports whether a given key is retired, or the known changes lead to a retired one. */
@@ -157,7 +162,9 @@ export class Signers {
     const successors = await withGiven({ ...this.keys, given: [] }, [given]);
     for (const { key } of successors.current) {
       const hasSignedPin = await isSigned(pin, [key]);
-      const facts = { origin: originOf(key), hasSignedPin, wasReplaced: this.replaced.has(key) };
+      const isTrusted = this.keys.current.some((trusted) => trusted.key === key);
+      const wasReplaced = this.pinSigners.has(key) && !isTrusted;
+      const facts = { origin: originOf(key), hasSignedPin, wasReplaced };
       if (isRetired(facts, pin.origin)) return true;
     }
     return false;
@@ -165,9 +172,7 @@ export class Signers {
 
   private setKeys(keys: Keyring): void {
     if (keys !== this.keys) this.onChange();
-    // Only a restore requires the user to give a key of another origin.
-    const originsOf = ({ given }: Keyring) => [...new Set(given.map(originOf))].join();
-    if (originsOf(keys) !== originsOf(this.keys)) this.transport.generations.forget();
+    if (isRestoredSince(keys, this.keys)) this.transport.generations.forget();
     this.keys = keys;
   }
 

@@ -182,6 +182,7 @@ export class Trust {
     return this.mutex.run(async () => {
       while (!this.accepted.get(seen.note)) {
         await this.merge(context);
+        if (this.source) await this.signers.rememberSigners(this.pin);
         await this.signers.verify(seen, this.pin, context);
         const shortfall = this.policy && (await findShortfall(this.policy, seen));
         if (shortfall) return shortfall;
@@ -342,22 +343,28 @@ export class Trust {
     const { state } = content;
     if (!state) return false;
     const { origin } = state.pin;
-    const own = this.pin && { origin: this.pin.origin, accepted: this.losses };
+    const { pin } = this;
+    if (this.source) await this.signers.rememberSigners(pin);
+    const own = pin && { origin: pin.origin, accepted: this.losses };
     const verdict = own
       ? judgeStoredPin(own, { origin, accepted: state.accepted ?? [] })
       : "compare";
     if (verdict !== "replace") await this.mergeKeys(state);
     if (verdict === "compare") return false;
-    if (verdict === "adopt") {
+    if (pin && verdict === "adopt") {
       const hasKey = this.signers.keys.current.some(({ key }) => descends(origin, originOf(key)));
       if (!hasKey) {
         throw new InconclusiveError(
           `the trust state has accepted a loss and continues with ${origin}, for which the client has no key; give it the ledger's new verifier key`,
         );
       }
+      // If the failovers have lost no pinned entry, a pin that contradicts the store shows a fork.
+      if (leadsTo(this.signers.keys, pin.origin, origin, pin.size)) return false;
       this.startEra(state.pin);
       const warn = this.transport.onHint ?? console.warn;
-      warn(`the trust state records an accepted loss; continuing with ${origin}`);
+      warn(
+        `the trust state records an accepted loss; continuing with ${origin}; the former pin was ${JSON.stringify(pin.note)}`,
+      );
     }
     this.addLosses(state.accepted);
     this.stored?.markMerged(content, verdict === "replace");

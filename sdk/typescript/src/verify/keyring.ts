@@ -104,14 +104,24 @@ export async function isReplacedIn(ring: Keyring, notes: readonly string[], orig
   return false;
 }
 
-/** Reports whether failovers lead from one origin to another. */
-export function leadsTo(ring: Keyring, from: string, to: string): boolean {
+/** Reports whether failovers lead from one origin to another, and keep that many entries. */
+export function leadsTo(ring: Keyring, from: string, to: string, entries = 0n): boolean {
   let end = ring.ends.get(from);
   // Statements can form a cycle.
   for (let i = 0; end && i < MAX_CHANGES; i++, end = ring.ends.get(end.next)) {
+    if (end.checkpoint.size < entries) return false;
     if (end.next === to) return true;
   }
   return false;
+}
+
+/** Reports whether a key is of an origin that is new, and that no failover leads to. */
+export function isRestoredSince(ring: Keyring, earlier: Keyring): boolean {
+  const originsOf = ({ current }: Keyring) => current.map(({ key }) => originOf(key));
+  const formers = originsOf(earlier);
+  const isNew = (origin: string) =>
+    !formers.some((former) => former === origin || leadsTo(ring, former, origin));
+  return formers.length > 0 && originsOf(ring).some(isNew);
 }
 
 /** Is like `parseChange`, but does not verify a stored change again. */

@@ -118,14 +118,23 @@ class Keys:
         """Return the statement that ended an origin after a failover."""
         return next((c for c in self.changes if c.end and c.end.origin == origin), None)
 
-    def leads_to(self, origin: str, later: str) -> bool:
-        """Report whether failovers lead from one origin to another."""
+    def leads_to(self, origin: str, later: str, entries: int = 0) -> bool:
+        """Report whether failovers lead from one origin to another, and keep that many entries."""
         for _ in self.changes:  # The statements could form a cycle.
-            if not (succession := self.succession_of(origin)):
+            succession = self.succession_of(origin)
+            if not succession or not succession.end or succession.end.size < entries:
                 break
             if (origin := succession.origin) == later:
                 return True
         return False
+
+    def is_restored_since(self, earlier: "Keys") -> bool:
+        """Report whether a key is of an origin that is new, and that no failover leads to."""
+        formers = {key.origin for key, _ in earlier.current}
+        added = {key.origin for key, _ in self.current} - formers
+        return bool(formers) and any(
+            not any(self.leads_to(former, origin) for former in formers) for origin in added
+        )
 
     def is_replaced_in(self, changes: Iterable[Change], origin: str) -> bool:
         """Report whether changes claim a restore or a lost key that no trusted key has endorsed."""
