@@ -184,6 +184,7 @@ class Transport:
     async def _send(self, request: Request) -> Response:
         """Try the endpoints in rounds, until one gives a final response."""
         failures: dict[httpx.URL, Exception] = {}
+        failure: Exception
         rounds = limited = declined = 0
         keyless: list[int] = []  # the endpoints that could not sign in the last round
         while True:
