@@ -115,8 +115,9 @@ func (rc *recoverCmd) unfenceDirectory(dir string) error {
 		if rc.yes {
 			return nil
 		}
-		return rc.prompt.askConfirmation(fmt.Sprintf("Node %d was recovered as cluster %s at %s. If clients use that cluster, "+
-			"lifting the fence splits the ledger in two. Lift it?", f.Head, f.Cluster, f.Time.Format(time.RFC3339)))
+		fmt.Fprintf(rc.env.stderr, "Node %d was recovered as cluster %s at %s.\nIf clients use that cluster, lifting the fence "+
+			"splits the ledger in two.\n", f.Head, f.Cluster, f.Time.Format(time.RFC3339))
+		return rc.prompt.askConfirmation("Lift the fence?")
 	})
 	if err != nil {
 		return err

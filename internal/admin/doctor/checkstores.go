@@ -21,6 +21,13 @@ func (d *diagnosis) reportOwner(u Urgency, h runbook.Heading, n *Node, message s
 	if !slices.ContainsFunc(stores, func(s client.StoreOwner) bool { return s.Kind == kind && s.IsReader }) {
 		return false
 	}
+	hasOtherOwner := slices.ContainsFunc(stores, func(s client.StoreOwner) bool {
+		return s.IsReader && s.Cluster != d.best.Status.ClusterID
+	})
+	if d.leader == 0 && !hasOtherOwner {
+		// Only a leader resumes a store, and the lack of one has a finding of its own.
+		return true
+	}
 	if !d.mayOfferTakeover() {
 		// The node's own remedy ends in a takeover.
 		message, _, _ = strings.Cut(message, "; give this cluster a store of its own")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -100,7 +101,11 @@ func (n *Node) admitKeyStore(ctx context.Context) (hasFormer bool, err error) {
 		return false, &ownership.Error{IsWaiting: n.ownerRole() == ownership.Isolated, Message: fmt.Sprintf(
 			"the key store %s holds the keys of another ledger; %s", n.owners.keys.StoreName(), ownership.TakeAdvice)}
 	}
-	return isRestored && n.owners.isFirstStart.Load(), n.subjects.CheckMaster(ctx)
+	err = n.subjects.CheckMaster(ctx)
+	if errors.Is(err, subject.ErrNoMaster) {
+		err = ownership.LockedError{Err: err}
+	}
+	return isRestored && n.owners.isFirstStart.Load(), err
 }
 
 // OwnStep checks the owner record of each store for which a check is due. On the leader, that also

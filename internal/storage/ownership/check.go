@@ -119,6 +119,8 @@ func (c *check) examineContents(ctx context.Context) {
 		c.facts.contents = contentsOurs
 	case errors.Is(err, ErrUnprepared):
 		c.facts.contents = contentsUnprepared
+	case errors.As(err, new(LockedError)):
+		c.facts.contents = contentsLocked
 	case c.keeper.opts.Kind == Keys && !errors.As(err, new(*Error)):
 		c.facts.contents = contentsBadKeyring
 	default:

@@ -114,6 +114,7 @@ const (
 	contentsUnprepared               // the archive does not name a ledger yet
 	contentsRejected                 // not admitted, or the archive could not be examined
 	contentsBadKeyring               // the key store's keyring could not be read or verified
+	contentsLocked                   // that keyring cannot be verified until the master key arrives
 )
 
 // A verdict is the output of decide.
@@ -205,7 +206,7 @@ func decideWithoutRecord(f facts) verdict {
 	case f.contents == contentsUnprepared:
 		// The store has no owner yet, and the writes that prepare it must be possible.
 		return permit
-	case f.contents == contentsBadKeyring && f.hasHeldStore:
+	case (f.contents == contentsBadKeyring || f.contents == contentsLocked) && f.hasHeldStore:
 		// The record and the keyring have vanished together, as when a folder is unmounted.
 		return reportOutage
 	case !f.contents.isAdmitting():
@@ -261,6 +262,9 @@ func decideAgainstRival(f facts) verdict {
 	switch {
 	case f.contents == contentsUnknown:
 		return needContents
+	case f.contents == contentsLocked && f.isSameCluster:
+		// The owner renews its lease during an outage of the key service. Otherwise it would look
+		// absent, and a rehearsal would take its key store.
 	case !f.contents.isAdmitting():
 		return rejectContents
 	}

@@ -218,3 +218,15 @@ func TestDecideAfterFailover(t *testing.T) {
 			takeOverAndKeep, wait, wait},
 	})
 }
+
+func TestDecideWithoutMasterKey(t *testing.T) {
+	stopped := &rival{isLeaseExpired: true, isAtSamePlace: true}
+	checkSituations(t, []situation{
+		{"the owner resumes its key store",
+			facts{isSameCluster: true, sessionWait: sessionTimeout, rival: stopped, contents: contentsLocked},
+			resume, wait, wait},
+		{"a restore does not take a key store that it cannot examine",
+			facts{rival: stopped, contents: contentsLocked},
+			rejectContents, rejectContents, wait},
+	})
+}

@@ -31,6 +31,13 @@ func IsWaiting(err error) bool {
 // store has no owner, so the Keeper permits the writes that prepare it.
 var ErrUnprepared = errors.New("the store is not prepared")
 
+// A LockedError is returned by Options.Admit for a key store that cannot be examined until the master
+// key has arrived. Only the cluster that the record already names is admitted meanwhile.
+type LockedError struct{ Err error }
+
+func (e LockedError) Error() string { return e.Err.Error() }
+func (e LockedError) Unwrap() error { return e.Err }
+
 // TakeAdvice is the remedy for a store that another cluster owns.
 const TakeAdvice = "give this cluster a store of its own, or, if it should own this one, run scribe store take " +
 	"(docs/operations/ownership.md)"

@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -43,6 +44,14 @@ func TestNodeWithoutKeyService(t *testing.T) {
 	s = e2e.Start(t, e2e.Options{Dir: s.Dir, Env: env})
 	s.Get("/v1/kv/plain").WantBody("1")
 	s.Get("/v1/kv/ann").WantProblem(503, "key_store_unavailable")
+	// Without a lease, a rehearsal could take the key store from the running node.
+	e2e.Eventually(t, func() string {
+		owner, err := os.ReadFile(filepath.Join(service.dir, "store", "owner"))
+		if err != nil || !strings.Contains(string(owner), `"lease_ms"`) {
+			return fmt.Sprintf("the key store's owner record: %s, %v", owner, err)
+		}
+		return ""
+	})
 	for _, command := range []string{"erase ann --yes", "subject record-loss", "subject rotate-master", "signing rotate", "signing rotate --lost"} {
 		if out := s.CLI(1, strings.Fields(command)...); !strings.Contains(out, "has not arrived from the key service") {
 			t.Errorf("scribe %s: %s", command, out)
