@@ -35,7 +35,7 @@ func startNode(t *testing.T) *caller {
 	fsys, logger := vfs.NewMem(), slog.New(slog.DiscardHandler)
 	opts := wiring.NodeOptions(fsys, c)
 	opts.NodeID, opts.RaftAddr, opts.HTTPAddr, opts.Logger = 1, "", "", logger
-	opts.Signing, err = wiring.PrepareSigning(fsys, c, logger)
+	opts.Signing, err = wiring.PrepareSigning(fsys, c, nil, logger)
 	testkit.NoError(t, err)
 	opts.Signing.Unpaced = true
 	n, err := node.Open(opts)

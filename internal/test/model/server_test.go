@@ -83,7 +83,7 @@ func (w *world) start(s *server) {
 	opts.NodeID, opts.RaftAddr, opts.HTTPAddr, opts.Logger = 1, "", "", logger
 	opts.Seed, opts.BackfillEntries = w.rand.Uint64(), w.config.backfillEntries
 	opts.Location.Host = s.name
-	opts.Signing, err = wiring.PrepareSigning(s.disk, c, logger)
+	opts.Signing, err = wiring.PrepareSigning(s.disk, c, nil, logger)
 	w.must(err)
 	if len(w.config.subjects) > 0 {
 		master, err := subject.ParseMasterKeys([]byte(strings.Repeat("A", 43)))

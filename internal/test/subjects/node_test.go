@@ -43,7 +43,7 @@ func startNode(t *testing.T, changes ...func(*node.Options, *httpapi.Options)) *
 	logger := slog.New(slog.NewTextHandler(&s.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	opts, api := wiring.NodeOptions(fsys, c), wiring.APIOptions(c)
 	opts.NodeID, opts.RaftAddr, opts.HTTPAddr, opts.Logger = 1, "", "", logger
-	opts.Signing, err = wiring.PrepareSigning(fsys, c, logger)
+	opts.Signing, err = wiring.PrepareSigning(fsys, c, nil, logger)
 	testkit.NoError(t, err)
 	opts.Signing.Unpaced, opts.KeyStore = true, s.newKeyStore(t)
 	cold := newFailingStore(&s.isArchiveDown)
