@@ -103,7 +103,8 @@ func (d *diagnosis) markSteps(do, command string) (steps []Step) {
 		steps = append(steps, Step{"The ledger can record the next step only once its upgrade is confirmed, which prevents a downgrade",
 			"scribe upgrade confirm" + d.bestEndpoint()})
 	}
-	return append(steps, Step{do, command + d.bestEndpoint()})
+	// Until the list is in the log, only a node that was restored or recovered can take a mark.
+	return append(steps, Step{do, command + " --endpoint " + shellQuote(d.checklistNode().URL)})
 }
 
 // bestEndpoint returns the flag that directs a command to the node with the authoritative view.

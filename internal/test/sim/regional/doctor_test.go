@@ -87,7 +87,7 @@ func (o *operator) followDoctor(isFormerLost bool) bool {
 			_, saving, _ := strings.Cut(step.Do, "scribe entries --from ")
 			switch _, err := fmt.Sscanf(saving, "%d", &from); {
 			case strings.HasPrefix(step.Command, "scribe disaster declare-lost") && finding.Heading == runbook.OtherOwner:
-				o.declareOriginalLost()
+				o.declareOriginalLost(step.Command)
 			case strings.HasPrefix(step.Command, "scribe store take") && finding.Heading == runbook.OtherOwner:
 				o.takeStores(false)
 			case strings.HasPrefix(step.Command, "scribe-node --restore-from") && err == nil && isFormerLost:
@@ -105,8 +105,9 @@ func (o *operator) followDoctor(isFormerLost bool) bool {
 }
 
 // declareOriginalLost runs scribe disaster declare-lost. After a failure, the doctor asks for it again.
-func (o *operator) declareOriginalLost() {
-	endpoints, done := []string{"http://" + o.awaitLeader().httpAddr}, make(chan struct{})
+func (o *operator) declareOriginalLost(command string) {
+	_, endpoint, _ := strings.Cut(command, " --endpoint ")
+	endpoints, done := []string{endpoint}, make(chan struct{})
 	c, err := client.New(endpoints, client.Options{HTTPClient: &http.Client{Transport: o.shell}})
 	o.must(err)
 	o.clients.Go(func() {
