@@ -53,8 +53,11 @@ func (n *Node) Drain() {
 }
 
 // CheckStaleReads returns a *nodeapi.Unavailable if this node's state is not an earlier state of its
-// ledger, because it has replaced a longer ledger with an empty one.
+// ledger, because it is fenced, or has replaced a longer ledger with an empty one.
 func (n *Node) CheckStaleReads() error {
+	if n.failover.Fenced() != nil {
+		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: n.failover.Fault().Message}
+	}
 	if other, mustStop := n.failover.OtherLedger(); mustStop {
 		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node cannot serve reads: " + other.Message}
 	}

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
@@ -27,7 +26,6 @@ const (
 type undecidedWrites struct {
 	log       *wal.Log
 	applied   *appliedPosition
-	failover  *failover.Agent
 	lifecycle *lifecycle
 
 	through atomic.Uint64 // the last index in the log when the core was opened
@@ -44,9 +42,6 @@ func (n *Node) Undecided(start, end []byte) error { return n.undecided.checkRang
 
 // checkRange implements [Node.Undecided].
 func (u *undecidedWrites) checkRange(start, end []byte) error {
-	if u.failover.Fenced() != nil {
-		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: u.failover.Fault().Message}
-	}
 	if u.lifecycle.caughtUp.Load() || u.applied.index.Load() >= u.through.Load() {
 		return nil
 	}

@@ -77,7 +77,7 @@ func (n *Node) createComponents() {
 		raft: n.raft, clock: n.clock, health: n.health, inbox: n.inbox,
 	}
 	n.undecided = &undecidedWrites{
-		log: n.log, applied: &n.applied, failover: n.failover, lifecycle: n.lifecycle,
+		log: n.log, applied: &n.applied, lifecycle: n.lifecycle,
 	}
 	n.signatures = &signatureQueue{
 		opts: &n.opts, status: &n.status, clock: n.clock, submitter: n.submitter, inbox: n.inbox,

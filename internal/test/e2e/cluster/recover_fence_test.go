@@ -168,7 +168,7 @@ func TestRecoveryFencesRunningMembers(t *testing.T) {
 	c.Recover(survivor, "--yes")
 	survivor.Start()
 	awaitCondition(t, "fenced_by_recovery", old...)
-	wantFenced(t, old[0], "/readyz", "/v1/kv/only-old")
+	wantFenced(t, old[0], "/readyz", "/v1/kv/only-old", "/v1/kv/only-old?consistency=stale")
 	e2e.WantOutput(t, nil, 0, "reconcile --endpoint "+survivor.Addr, "only-old")
 }
 
