@@ -167,6 +167,7 @@ func (h kvHandler) putKey(c *call) error {
 		return err
 	}
 	c.resp.addReceiptHeaders(&rc)
+	c.resp.markReplay(&rc)
 	c.resp.head.buf = append(append(c.resp.head.buf, pathPrefix(c.req.Header)...), "/v1/kv/"...)
 	c.resp.head.buf = appendEscapedKey(c.resp.head.buf, op.Key)
 	c.resp.head.buf = append(c.resp.head.buf, "?seq="...)
@@ -190,6 +191,7 @@ func (h kvHandler) deleteKey(c *call) error {
 		return err
 	}
 	c.resp.addReceiptHeaders(&rc)
+	c.resp.markReplay(&rc)
 	c.resp.out = appendReceipt(c.resp.out[:0], &rc, s.cmd.Principal, s.ops[0].Key, 0, false)
 	c.resp.out = h.appendEntryProofs(c, c.resp.out, s, &rc)
 	c.resp.sendJSON(http.StatusOK, c.resp.out)

@@ -63,6 +63,7 @@ func (h kvHandler) writeBatch(c *call) error {
 	if c.resp.out, err = c.appendBatchReceipt(c.resp.out[:0], cmd, &rc); err != nil {
 		return err
 	}
+	c.resp.markReplay(&rc)
 	c.resp.out = c.appendWriteProof(c.resp.out, &wait, cmd, &rc)
 	if wait.isWanted {
 		c.resp.out = h.appendCheckpoint(c, c.resp.out, &rc, &wait)

@@ -30,6 +30,21 @@ func idempotencyKey(h http.Header) (string, error) {
 	return v[0], nil
 }
 
+// replayedHeader marks the response to a write that an earlier request with its idempotency key
+// has applied. In the request of a stream or a list of writes, it asks for a mark on each such
+// result. Those marks are optional because older clients reject a result that they do not know.
+const replayedHeader = "X-Scribe-Replayed"
+
+// markReplay adds the replayedHeader if rc is the receipt of an earlier request.
+func (rw *responseWriter) markReplay(rc *ledger.Receipt) {
+	if rc.Replayed {
+		rw.head.add(replayedHeader, "1")
+	}
+}
+
+// wantsReplayMarks reports whether a stream or a list of writes asks which results are replays.
+func (ri *requestInfo) wantsReplayMarks() bool { return ri.Header.Get(replayedHeader) == "1" }
+
 // retentionHeader shortens the retention of a request's idempotency keys to a number of seconds.
 const retentionHeader = "X-Scribe-Idempotency-Retention"
 

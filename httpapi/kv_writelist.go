@@ -190,11 +190,12 @@ func (h kvHandler) prepareListedBatch(c *call, item *requestInfo, body []byte) (
 // appendWriteResult appends the result of cmd, which may be nil if r has an error.
 func appendWriteResult(c *call, dst []byte, cmd *ledger.Command, r *ledger.Result) []byte {
 	isBatch := cmd != nil && cmd.IsBatch
+	isMarked := r.Receipt.Replayed && c.req.wantsReplayMarks()
 	if isBatch && r.Err == nil {
 		receipt, err := c.appendBatchReceipt(make([]byte, 0, 256), cmd, &r.Receipt)
 		r.Err = err
 		if err == nil {
-			return listwire.AppendResult(dst, &listwire.Result{Status: http.StatusCreated, Document: receipt})
+			return listwire.AppendResult(dst, &listwire.Result{Status: http.StatusCreated, Document: receipt, IsReplayed: isMarked})
 		}
 	}
 	if r.Err != nil {
@@ -205,5 +206,6 @@ func appendWriteResult(c *call, dst []byte, cmd *ledger.Command, r *ledger.Resul
 	}
 	rc, op := &r.Receipt, &cmd.Ops[0]
 	return listwire.AppendResult(dst, &listwire.Result{Seq: rc.FirstSeq, Time: rc.Time, Leaf: rc.LeafHash, Size: uint64(len(op.Value)),
-		Principal: []byte(cmd.Principal), IsEncrypted: rc.Inherited || (op.Subject != "" && !cmd.CannotInherit)})
+		Principal: []byte(cmd.Principal), IsEncrypted: rc.Inherited || (op.Subject != "" && !cmd.CannotInherit),
+		IsReplayed: isMarked})
 }

@@ -104,6 +104,7 @@ paths:
           headers:
             ETag: {$ref: '#/components/headers/ETag'}
             X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
+            X-Scribe-Replayed: {$ref: '#/components/headers/X-Scribe-Replayed'}
             Location: {$ref: '#/components/headers/Location'}
           content:
             application/json: {schema: {$ref: '#/components/schemas/Receipt'}}
@@ -130,6 +131,7 @@ paths:
           headers:
             ETag: {$ref: '#/components/headers/ETag'}
             X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
+            X-Scribe-Replayed: {$ref: '#/components/headers/X-Scribe-Replayed'}
           content:
             application/json: {schema: {$ref: '#/components/schemas/Receipt'}}
         default: {$ref: '#/components/responses/Problem'}
@@ -160,6 +162,7 @@ paths:
           headers:
             ETag: {$ref: '#/components/headers/ETag'}
             X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
+            X-Scribe-Replayed: {$ref: '#/components/headers/X-Scribe-Replayed'}
             Location: {$ref: '#/components/headers/Location'}
           content:
             application/json: {schema: {$ref: '#/components/schemas/Receipt'}}
@@ -195,6 +198,8 @@ paths:
             application/json: {schema: {$ref: '#/components/schemas/ChecksHeld'}}
         '201':
           description: The operations were appended with consecutive seqs.
+          headers:
+            X-Scribe-Replayed: {$ref: '#/components/headers/X-Scribe-Replayed'}
           content:
             application/json: {schema: {$ref: '#/components/schemas/BatchReceipt'}}
         default: {$ref: '#/components/responses/Problem'}
@@ -212,6 +217,8 @@ paths:
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
         - $ref: '#/components/parameters/X-Scribe-Rejections'
         - $ref: '#/components/parameters/X-Scribe-Commit'
+        - {name: X-Scribe-Replayed, in: header, schema: {type: string, enum: ['1']},
+           description: Marks the result of each operation that an earlier request with its idempotency key has applied.}
         - $ref: '#/components/parameters/X-Scribe-Subject'
         - $ref: '#/components/parameters/X-Scribe-No-Subject'
         - $ref: '#/components/parameters/X-Scribe-Inherit-Subject'
@@ -1150,6 +1157,8 @@ paths:
       responses:
         '201':
           description: The operations were appended with consecutive seqs.
+          headers:
+            X-Scribe-Replayed: {$ref: '#/components/headers/X-Scribe-Replayed'}
           content:
             application/json:
               schema:
@@ -1917,6 +1926,7 @@ paths:
           headers:
             ETag: {$ref: '#/components/headers/ETag'}
             X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
+            X-Scribe-Replayed: {$ref: '#/components/headers/X-Scribe-Replayed'}
             Location: {$ref: '#/components/headers/Location'}
           content:
             application/json: {schema: {$ref: '#/components/schemas/Receipt'}}
@@ -1942,6 +1952,7 @@ paths:
           headers:
             ETag: {$ref: '#/components/headers/ETag'}
             X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
+            X-Scribe-Replayed: {$ref: '#/components/headers/X-Scribe-Replayed'}
           content:
             application/json: {schema: {$ref: '#/components/schemas/Receipt'}}
         default: {$ref: '#/components/responses/Problem'}
@@ -1968,6 +1979,7 @@ components:
     Repr-Digest: {required: true, schema: {type: string}, description: SHA-256 of the whole value (RFC 9530).}
     Content-Range: {required: true, schema: {type: string}, description: The range of bytes in the response.}
     X-Scribe-Seq: {required: true, schema: {type: integer, format: int64, minimum: 0}, description: The seq of the version.}
+    X-Scribe-Replayed: {schema: {type: string, enum: ['1']}, description: An earlier request with the idempotency key has applied the write.}
     X-Scribe-Time: {required: true, schema: {type: string, format: date-time}, description: The time of the version.}
     X-Scribe-From: {schema: {type: integer, format: int64, minimum: 0}, description: The seq at which the watch begins. Absent if the only event is `end`.}
     X-Scribe-Position: {schema: {$ref: '#/components/schemas/Position'}, description: The position at which a watch begins or a page ends.}
@@ -2276,6 +2288,7 @@ components:
         key_b64: {type: string, format: byte}
         size: {type: integer, format: int64, minimum: 0}
         encrypted: {type: boolean, description: 'The value has a subject, which it may have inherited.'}
+        replayed: {type: boolean, description: 'Only in a stream with X-Scribe-Replayed. An earlier request has applied the operation.'}
         principal: {type: string}
         proof: {type: string, nullable: true}
         proof_missing: {type: string}

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -241,6 +242,9 @@ func (s *writeStream) appendReceipts(r streamResult) (n uint64, err error) {
 		e := it.Entry()
 		c.resp.out = appendReceipt(c.resp.out, &ledger.Receipt{FirstSeq: e.Seq, Time: e.Time, LeafHash: e.Leaf},
 			e.Principal, e.Key, int(e.ValueSize), erasure.IsEnvelope(e.ContentType) && c.req.acceptsInheritance())
+		if r.isReplayed {
+			c.resp.out = append(bytes.TrimSuffix(c.resp.out, []byte("}\n")), `,"replayed":true}`+"\n"...)
+		}
 	}
 	return n, nil
 }

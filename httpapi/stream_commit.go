@@ -181,7 +181,8 @@ func (s *writeStream) proposeGroup(g *commitGroup) (end error) {
 			outcome.Err = c.explainRejection(step.command, outcome.Err)
 		}
 		if outcome.Err == nil {
-			done = append(done, streamResult{first: outcome.Receipt.FirstSeq, count: uint64(ops)})
+			isMarked := outcome.Receipt.Replayed && c.req.wantsReplayMarks()
+			done = append(done, streamResult{first: outcome.Receipt.FirstSeq, count: uint64(ops), isReplayed: isMarked})
 			continue
 		}
 		if ops > 1 && end == nil && errors.As(outcome.Err, new(*ledger.SubjectError)) {

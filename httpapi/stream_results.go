@@ -13,7 +13,7 @@ const (
 	maxWaitingResults = 16 << 20
 	receiptBytes      = 16
 	// resultBytes is the memory overhead of a result, including spare capacity in the queue.
-	resultBytes = 80
+	resultBytes = 96
 	// maxReceipts is the number of receipts that are built at a time.
 	maxReceipts = 128
 )
@@ -23,6 +23,13 @@ const (
 type streamResult struct {
 	failure      []byte // encoded error line
 	first, count uint64
+	isReplayed   bool // the lines of the run get the mark of a replay
+}
+
+// isContinuedBy reports whether r and next are runs that can be combined.
+func (r *streamResult) isContinuedBy(next *streamResult) bool {
+	areRuns := r.count > 0 && next.count > 0
+	return areRuns && r.first+r.count == next.first && r.isReplayed == next.isReplayed
 }
 
 func (r *streamResult) responseSize() int { return len(r.failure) + receiptBytes*int(r.count) }
@@ -48,7 +55,7 @@ func (q *resultQueue) add(ctx context.Context, more []streamResult) error {
 	q.mu.Lock()
 	for _, r := range more {
 		q.weight += r.responseSize()
-		if n := len(q.queue); n > 0 && r.count > 0 && q.queue[n-1].count > 0 && q.queue[n-1].first+q.queue[n-1].count == r.first {
+		if n := len(q.queue); n > 0 && q.queue[n-1].isContinuedBy(&r) {
 			q.queue[n-1].count += r.count
 			continue
 		}
@@ -101,7 +108,8 @@ func (q *resultQueue) next() (r streamResult, last bool, end error) {
 		return r, q.finished, q.end
 	}
 	if r = q.queue[0]; r.count > maxReceipts {
-		q.queue[0] = streamResult{first: r.first + maxReceipts, count: r.count - maxReceipts}
+		q.queue[0].first += maxReceipts
+		q.queue[0].count -= maxReceipts
 		r.count = maxReceipts
 	} else {
 		q.queue[0] = streamResult{}

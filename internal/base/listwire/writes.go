@@ -63,6 +63,8 @@ type Result struct {
 	Status int // 0 for the receipt of a put or delete, and 201 for that of a batch
 	// Seq is that of the receipt. With HasSeq, it is the X-Scribe-Seq of the problem.
 	Seq uint64
+	// IsReplayed marks a receipt of an earlier request. Older decoders reject the mark.
+	IsReplayed bool
 
 	Time        int64 // microseconds since the Unix epoch
 	Leaf        merkle.Hash
@@ -75,8 +77,14 @@ type Result struct {
 	Document  []byte // the problem, or the receipt of a batch, in JSON
 }
 
+// replayMark precedes a receipt that is a replay. No result has this status.
+const replayMark = 1
+
 // AppendResult appends an item of a list of results.
 func AppendResult(b []byte, r *Result) []byte {
+	if r.IsReplayed {
+		b = append(b, replayMark)
+	}
 	b = appendUint(appendUint(b, uint64(r.Status)), r.Seq)
 	if r.Status != 0 {
 		return wire.AppendBytes(wire.AppendBytes(wire.AppendBool(b, r.HasSeq), r.SubjectID), r.Document)
@@ -90,7 +98,12 @@ func DecodeResults(b []byte, each func(*Result) error) error {
 	var r Result
 	return decodeAll(b, func(d *decoder) {
 		status := d.Uvarint()
-		r = (Result{Status: int(status), Seq: d.Uvarint()})
+		isReplayed := status == replayMark
+		if isReplayed {
+			status = d.Uvarint()
+			d.FailIf(status != 0 && status != http.StatusCreated)
+		}
+		r = Result{Status: int(status), Seq: d.Uvarint(), IsReplayed: isReplayed}
 		if status != 0 {
 			d.FailIf((status < http.StatusBadRequest && status != http.StatusCreated) || status > 599)
 			r.HasSeq, r.SubjectID, r.Document = d.Bool(), d.bytes(), d.bytes()
