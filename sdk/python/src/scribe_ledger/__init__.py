@@ -51,6 +51,7 @@ from ._results import (
     Batch,
     Checkpoint,
     Confirmation,
+    DeclineReason,
     Entry,
     Erasure,
     ErasureReceipt,
@@ -67,11 +68,13 @@ from ._results import (
     Receipt,
     SubjectStatus,
     TransactionResult,
+    TransferResult,
 )
 from ._statement import StatementLine
 from ._streams import ValueStream
 from ._tenants import Tenant, TenantClosure
 from ._transaction import AsyncTransaction
+from ._transfer_records import Transfer
 from ._writer import AsyncWriter
 
 __all__ = [
@@ -89,6 +92,7 @@ __all__ = [
     "ConditionFailedError",
     "Confirmation",
     "ConflictError",
+    "DeclineReason",
     "Delete",
     "Entry",
     "ErasedError",
@@ -125,6 +129,8 @@ __all__ = [
     "TenantClosure",
     "Transaction",
     "TransactionResult",
+    "Transfer",
+    "TransferResult",
     "UnauthenticatedError",
     "UnavailableError",
     "UnknownKeyError",

@@ -1,9 +1,10 @@
 """The API of the package. `Client` runs the same methods with blocking I/O."""
 
-from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Mapping
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import ExitStack
 from datetime import datetime, timedelta
 from functools import partial
+from itertools import islice
 from typing import Any, TypeVar
 
 from ._access import excusing_replacement
@@ -61,6 +62,7 @@ from ._results import (
     Receipt,
     SubjectStatus,
     TransactionResult,
+    TransferResult,
 )
 from ._retired import repeat_if_retired
 from ._route import Route
@@ -72,10 +74,13 @@ from ._subject_records import OnSkip, read_records
 from ._subjects import Subjects, to_target
 from ._tenants import Tenant, TenantClosure, TenantRole, Tenants
 from ._transaction import AsyncTransaction, transact
+from ._transfer_records import Transfer, TransferRequest
+from ._transfers import MAX_TRANSFERS, Transfers
 from ._transport import Transport
 from ._trust import Trust
 from ._verification import Verification
 from ._watch import OnErasure, flatten
+from ._write_lists import WriteLists
 from ._writer import AsyncWriter, OnResult, flush_writers
 from ._writes import Writes
 
@@ -317,6 +322,35 @@ class AsyncClient:
         if prove and not self._trust:
             raise ValueError("proving a batch requires verify")
         return await self._writes.batch(ops, call, prove=prove)
+
+    async def transfer(
+        self, key: Key, adds: Sequence[Add], *, data: Any = None, subject: str | None = None
+    ) -> TransferResult:
+        """Move amounts between balances. The key has one outcome, however often it is submitted.
+
+        The amounts must sum to 0, and an add can have only `min`, `max` and `if_exists`. The record
+        under `key` keeps the outcome, the adds and `data`, which is any JSON value. With `subject`,
+        the data is encrypted, so that `erase` can make it unreadable.
+
+        A decline and a conflict are results. After an OutcomeUnknownError, repeat the call. At most
+        one call is told "applied", and after a crash or an unknown outcome possibly none.
+        A verifying client proves the result.
+        """
+        [result] = await self.transfer_many([Transfer(key, adds, data=data, subject=subject)])
+        if result.error:
+            raise result.error
+        return result
+
+    async def transfer_many(self, transfers: Iterable[Transfer]) -> list[TransferResult]:
+        """Run up to 10,000 independent transfers in few requests, and return the result of each.
+
+        An invalid transfer fails the call before anything is sent. Any other failure is the outcome
+        "unknown" of the transfers that it affects.
+        """
+        requests = [TransferRequest(transfer) for transfer in islice(transfers, MAX_TRANSFERS + 1)]
+        if len(requests) > MAX_TRANSFERS:
+            raise ValueError(f"a call can have at most {MAX_TRANSFERS} transfers")
+        return await Transfers(self._reads, WriteLists(self._writes)).run(requests)
 
     async def evidence(
         self,

@@ -1,9 +1,11 @@
 """Requests proofs together with a write, and verifies those that its receipt has."""
 
 from base64 import b64decode
+from bisect import bisect_left
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
+from operator import attrgetter
 from typing import Any
 
 from ._answers import Answers
@@ -20,7 +22,7 @@ from ._proofs.answer import (
     parse_response,
     parse_write_question,
 )
-from ._proofs.record import Record
+from ._proofs.record import SEGMENT, Record
 from ._proofs.stateproof import ShownState, View
 from ._results import Checkpoint, Proven
 from ._retired import RetiredSignerError
@@ -28,9 +30,30 @@ from ._selected import Newest
 from ._state_prover import StateProver
 from ._wire import Params, parsing
 
+_SEQ = attrgetter("seq")
+
+
+class _StateBeforeWrites:
+    """The state before the first write of a request, with the proven entries that follow it."""
+
+    def __init__(self, state: ShownState) -> None:
+        self._state = state
+        following = state.find_following()
+        self.sizes = range(state.size, state.size + len(following) + 1)  # those that it decides
+        self._versions: dict[bytes, list[Record]] = {}
+        for record in following:
+            if record.op != SEGMENT:
+                self._versions.setdefault(record.key, []).append(record)
+
+    def find_before(self, key: bytes, size: int) -> Record | None:
+        """Return the newest version of a key among the first size entries."""
+        versions = self._versions.get(key, [])
+        count = bisect_left(versions, size, key=_SEQ)
+        return versions[count - 1] if count else self._state.find_newest(key)
+
 
 class Attached:
-    """The proofs of one write. A server may omit any of them."""
+    """The proofs of one write, or of one list of writes. A server may omit any of them."""
 
     def __init__(
         self, driver: ProofDriver, states: StateProver, answers: Answers, keys: KeyProver
@@ -41,7 +64,10 @@ class Attached:
         self._keys = keys
         self.sent = states.view.get()
         self.shown: Included | None = None
-        self._state: ShownState | None = None
+        self._is_list = False
+        self._state: _StateBeforeWrites | None = None
+        self._answer: SignedAnswer | None = None
+        self._answer_choice: Choice | None = None  # set once the answer has been accepted
 
     async def request(self, ops: Sequence[Operation], prove: bool, least: str) -> Params:
         """Return the parameters of the write. `least` suffices to prove its entries."""
@@ -56,6 +82,14 @@ class Attached:
     async def receive(self, fields: dict[str, Any]) -> None:
         with parsing("receipt"):
             answer, state = (b64decode(fields.get(name, "")) for name in ("answer", "state"))
+        await self._open(answer, state)
+
+    async def receive_list(self, answer: bytes, state: bytes) -> None:
+        """Verify the proofs that the writes of a list share."""
+        self._is_list = True
+        await self._open(answer, state)
+
+    async def _open(self, answer: bytes, state: bytes) -> None:
         with suppress(RetiredSignerError):  # The caller asks for what is missing.
             if answer:
                 response = parse_response(answer)
@@ -63,7 +97,7 @@ class Attached:
                 self.shown = Included(response, View())
             if state:
                 opened = await self._states.open(state, self.sent, LINEARIZABLE)
-                self._state = None if isinstance(opened, Declined) else opened
+                self._state = None if isinstance(opened, Declined) else _StateBeforeWrites(opened)
 
     async def prove_before(
         self, keys: list[bytes], first: int, under: Checkpoint
@@ -72,23 +106,43 @@ class Attached:
         if first == 0:  # The empty state needs no proof.
             return [None] * len(keys), STATE.to_proven(under, first)
         if self._state:  # No proof is stronger, so it serves whichever one was chosen.
-            require(self._state.size == first, "the proof is for another state than requested")
-            return list(map(self._state.find_newest, keys)), STATE.to_proven(under, first)
-        shown = self.shown
-        # The question about a large write can be too long to keep. The client then asks in parts.
-        if shown and 0 < len(shown.question) <= MAX_QUESTION_BYTES:
-            choice = await self._choose_attached()
-            if choice.proof == "answer":
-                question = parse_write_question(shown.question, first)
-                answer = SignedAnswer(shown, question, shown.question, first)
-                is_whole = set(keys) <= answer.newest.keys()
-                with suppress(RetiredSignerError):
-                    if is_whole and await self._answers.accept(choice, answer, LINEARIZABLE):
-                        return list(map(answer.find_newest, keys)), choice.to_proven(under, first)
+            is_requested = self._is_list or self._state.sizes.start == first
+            require(is_requested, "the proof is for another state than requested")
+            if first in self._state.sizes:
+                found = [self._state.find_before(key, first) for key in keys]
+                return found, STATE.to_proven(under, first)
+        elif answered := await self._find_answered(keys, first, under):
+            return answered
         versions = await self._fetch_versions(keys, first - 1)
         weakest = max((version.proven for version in versions), key=lambda proven: proven.signed)
         proven = replace(weakest, checkpoint=under, as_of=first)
         return [version.record for version in versions], proven
+
+    async def _find_answered(
+        self, keys: list[bytes], first: int, under: Checkpoint
+    ) -> tuple[list[Record | None], Proven] | None:
+        """Like `prove_before`, but return None unless the attached signed answer suffices."""
+        shown = self.shown
+        # The question about a large write can be too long to keep. The client then asks in parts.
+        if not shown or not 0 < len(shown.question) <= MAX_QUESTION_BYTES:
+            return None
+        choice = self._answer_choice or await self._choose_attached()
+        if choice.proof != "answer":
+            return None
+        if not self._answer:
+            question, befores = parse_write_question(shown.question)
+            is_requested = self._is_list or set(befores) <= {first}
+            require(is_requested, "the receipt answers another question")
+            self._answer = SignedAnswer(shown, question, shown.question, befores)
+        try:
+            found = [self._answer.versions[key, first] for key in keys]
+        except KeyError:
+            return None
+        if not self._answer_choice:
+            with suppress(RetiredSignerError):
+                if await self._answers.accept(choice, self._answer, LINEARIZABLE):
+                    self._answer_choice = choice
+        return (found, choice.to_proven(under, first)) if self._answer_choice else None
 
     async def _choose_attached(self) -> Choice:
         """Return the proof of the conditions that the receipt should have."""

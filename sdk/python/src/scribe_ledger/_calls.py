@@ -53,8 +53,7 @@ class Call:
                 if (count := error._rejections) is None:
                     raise
                 if error.code != "attempt_cancelled":
-                    if count == self.rejections + 1:  # No other call was rejected meanwhile.
-                        self.rejections = count
+                    self.count_rejection(error)
                     raise
                 if (resends := resends + 1) > _MAX_RESENDS:
                     raise
@@ -64,6 +63,11 @@ class Call:
                     self.rejections = count
             finally:
                 self.may_be_applied |= request.may_be_applied
+
+    def count_rejection(self, error: ServerError) -> None:
+        """Let the next attempt follow a rejection, unless another call was rejected meanwhile."""
+        if error._rejections == self.rejections + 1:
+            self.rejections += 1
 
 
 class Calls:

@@ -209,6 +209,8 @@ class Client:
     delete = _blocking(AsyncClient.delete)
     add = _blocking(AsyncClient.add)
     batch = _blocking(AsyncClient.batch)
+    transfer = _blocking(AsyncClient.transfer)
+    transfer_many = _blocking(AsyncClient.transfer_many)
     get = _blocking(AsyncClient.get)
     get_stream = _blocking(AsyncClient.get_stream)
     get_many = _blocking(AsyncClient.get_many)

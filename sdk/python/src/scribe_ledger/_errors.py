@@ -75,7 +75,8 @@ class UnavailableError(ScribeError):
 class OutcomeUnknownError(ScribeError):
     """A write may have been applied. Repeating it with `idempotency_key` applies it at most once.
 
-    The key is None if a writer has kept its operations, so that a flush repeats them.
+    The key is None for a transfer, which its own key identifies. It is also None if a writer has
+    kept its operations, so that a flush repeats them.
     """
 
     def __init__(self, message: str, idempotency_key: str | None = None) -> None:
@@ -238,13 +239,31 @@ def erased_error(seq: int, subject_id: str) -> ErasedError:
 
 def outcome_unknown(cause: Exception, idempotency_key: str | None) -> OutcomeUnknownError:
     """Return the error of a write that may have been applied although it failed with cause."""
-    remedy = "flush the writer again"
-    if idempotency_key is not None:
-        remedy = f"repeat it with idempotency_key={idempotency_key!r}"
-    message = f"the write may have been applied: {cause}; {remedy}"
+    message = f"{_MAY_BE_APPLIED}{cause}{_describe_remedy(idempotency_key)}"
     return OutcomeUnknownError(message, idempotency_key)
 
 
+def transfer_unknown(cause: ScribeError) -> OutcomeUnknownError:
+    """Return the error of a transfer whose step has failed. Its key identifies the transfer."""
+    problem = str(cause)
+    root: BaseException | None = cause
+    if isinstance(cause, OutcomeUnknownError):
+        # The idempotency key of one batch is of no use to the caller.
+        remedy = _describe_remedy(cause.idempotency_key)
+        problem = problem.removeprefix(_MAY_BE_APPLIED).removesuffix(remedy)
+        root = cause.__cause__
+    error = OutcomeUnknownError(f"the outcome of the transfer is unknown: {problem}; repeat it")
+    error.__cause__ = root
+    return error
+
+
+def _describe_remedy(idempotency_key: str | None) -> str:
+    if idempotency_key is None:
+        return "; flush the writer again"
+    return f"; repeat it with idempotency_key={idempotency_key!r}"
+
+
+_MAY_BE_APPLIED = "the write may have been applied: "
 _ADD_CODES = "bound_violated", "integer_overflow", "not_an_integer", "add_to_subject"
 _CLASS_BY_CODE: dict[str, type[ServerError]] = {
     **dict.fromkeys(_ADD_CODES, AddRejectedError),

@@ -68,6 +68,22 @@ def compare(left: Any, relation: str, right: Any) -> bool:
     return not isinstance(left, bool | None) and bool(_ORDERINGS[relation](left, right))
 
 
+def is_same_json(left: Any, right: Any) -> bool:
+    """Report whether two results of `parse_json` are one value. `==` takes true for 1."""
+    pairs = [(left, right)]
+    while pairs:
+        left, right = pairs.pop()
+        if type(left) is not type(right) or left is OTHER:
+            return False
+        if isinstance(left, dict) and left.keys() == right.keys():
+            pairs += ((value, right[name]) for name, value in left.items())
+        elif isinstance(left, list) and len(left) == len(right):
+            pairs += zip(left, right, strict=True)
+        elif isinstance(left, dict | list) or left != right:
+            return False
+    return True
+
+
 def _reject_constant(name: str) -> None:
     raise ValueError(f"{name} is not JSON")
 

@@ -3,6 +3,7 @@
 import json as jsonlib
 import re
 from base64 import b64encode
+from collections.abc import Sequence
 from typing import Any
 
 from ._encoding import (
@@ -106,7 +107,7 @@ class Put(Operation):
         if (value is None) == (json is NO_JSON):
             raise TypeError("pass either a value or json=")
         if value is None:
-            value, content_type = _encode_json(json), content_type or "application/json"
+            value, content_type = encode_json(json), content_type or "application/json"
         self.value = to_bytes(value, "a value without json=")
         if subject is not None:
             self.subject = check_subject(subject)
@@ -115,6 +116,19 @@ class Put(Operation):
         self.no_subject = no_subject
         if content_type:
             self.content_type = clean_header(content_type, "content_type", 114 if subject else 255)
+
+
+class PutOrRead(Put):
+    """A plain put if absent, whose caller reads the key if it exists.
+
+    That read proves more than the rejection claims, so the rejection needs no proof of its own.
+    """
+
+    __slots__ = ()
+
+    def __init__(self, key: bytes, value: bytes, content_type: str) -> None:
+        Operation.__init__(self, key, if_absent=True)
+        self.value, self.content_type, self.no_subject = value, content_type, True
 
 
 class Add(Operation):
@@ -191,6 +205,10 @@ def has_condition(op: Operation) -> bool:
     return op.if_absent or op.if_exists or op.if_seq is not None
 
 
+def encode_batch(ops: Sequence[Operation]) -> bytes:
+    return b'{"ops":[{%b}]}' % b"},{".join(map(encode_fields, ops))
+
+
 def encode_fields(op: Operation) -> bytes:
     """Return the fields of an operation in JSON. Formatting is faster than `json.dumps`."""
     if isinstance(op, RangeCheck):
@@ -198,9 +216,9 @@ def encode_fields(op: Operation) -> bytes:
         return b'"op":"check","start_b64":"%b","end_b64":"%b","if_unchanged_since":%d' % bounds
     fields = b'"op":"%b","key%b"' % (op.kind.encode(), _encode_data(op.key))
     if op.content_type:
-        fields += b',"content_type":' + _encode_json(op.content_type)
+        fields += b',"content_type":' + encode_json(op.content_type)
     if op.subject:
-        fields += b',"subject":' + _encode_json(op.subject)
+        fields += b',"subject":' + encode_json(op.subject)
     if op.no_subject:
         fields += b',"no_subject":true'
     if op.if_seq is not None:
@@ -230,6 +248,6 @@ def _encode_data(data: bytes) -> bytes:
     return b'":"' + data if _PLAIN_TEXT.fullmatch(data) else b'_b64":"' + b64encode(data)
 
 
-def _encode_json(value: Any) -> bytes:
+def encode_json(value: Any) -> bytes:
     """Return JSON in UTF-8. Surrogates, as in a key that is not UTF-8, become JSON escapes."""
     return _ENCODER.encode(value).encode(errors="backslashreplace")

@@ -6,7 +6,7 @@ from datetime import datetime
 from typing import Any, Generic, Literal, NamedTuple, TypeVar
 
 from ._cursor import Cursor
-from ._errors import erased_error, server_error
+from ._errors import ScribeError, erased_error, server_error
 from ._serializable import Serializable
 
 T = TypeVar("T")
@@ -188,6 +188,40 @@ class TransactionResult(Serializable, Generic[T]):
     value: T | None
     receipt: Receipt | None
     repeated: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class DeclineReason(Serializable):
+    """Why the add to `key` has failed. `balance` is the balance before it, if there was one."""
+
+    code: Literal["bound_violated", "integer_overflow", "key_not_found"]
+    key: str
+    balance: int | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class TransferResult(Serializable):
+    """The outcome of a transfer.
+
+    Attributes:
+        outcome: With "applied", this call has moved the money, and with "applied_before" another
+            call with the same content. "declined" is permanent. With "conflict", the key holds
+            something else. Only `transfer_many` returns "unknown"; repeat such a transfer.
+        seq: The entry that is stored under the transfer's key, unless the outcome is unknown.
+        proven: What is proven about that entry. It is None unless the client verifies.
+        receipt: Only if the outcome is "applied". It has the new balances.
+        reason: Only for a decline.
+        existing: Only for a conflict: the stored entry, unless it is erased or unreadable.
+        error: Only if the outcome is unknown: what `transfer` would have raised.
+    """
+
+    outcome: Literal["applied", "applied_before", "declined", "conflict", "unknown"]
+    seq: int | None = None
+    proven: Proven | None = field(default=None, repr=False)
+    receipt: Receipt | None = None
+    reason: DeclineReason | None = None
+    existing: Entry | None = None
+    error: ScribeError | None = None
 
 
 @dataclass(frozen=True, slots=True)

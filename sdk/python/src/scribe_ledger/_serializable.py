@@ -7,6 +7,7 @@ from datetime import datetime
 from typing import Any, ClassVar
 
 from ._encoding import format_time
+from ._errors import ScribeError
 
 
 class Serializable:
@@ -19,7 +20,7 @@ class Serializable:
         """Return the attributes in a form that `json.dumps` accepts.
 
         Times are in RFC 3339. A `value` is text if it is UTF-8. Other bytes are in base64, and
-        their name ends in `_b64`.
+        their name ends in `_b64`. An error is its message.
         """
         result = {}
         for name in (field.name for field in fields(self) if not field.name.startswith("_")):
@@ -36,6 +37,8 @@ def _convert(value: Any) -> Any:
         return value.to_dict()
     if isinstance(value, list | tuple):
         return [_convert(item) for item in value]
+    if isinstance(value, ScribeError):
+        return str(value)
     if isinstance(value, bytes):
         return b64encode(value).decode()
     return format_time(value) if isinstance(value, datetime) else value

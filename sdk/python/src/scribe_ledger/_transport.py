@@ -158,6 +158,21 @@ class Transport:
             return response
         return await self._send(request)
 
+    async def send_write_once(self, request: Request) -> Response:
+        """Make one attempt at the preferred endpoint. It sets `request.may_be_applied`."""
+        index = self._preferred
+        try:
+            if request.is_proven:
+                await self._clear_suspect(index)
+            response = await self._attempt_with_renewal(index, request)
+        except (LinkError, ServerError, ProtocolError) as error:
+            request.may_be_applied = may_be_applied(error)
+            if is_transient(error):
+                self.leave(index)
+            raise UnavailableError(str(error)) from error
+        request.may_be_applied = True
+        return response
+
     async def _send_once(self, endpoint: int, request: Request) -> Response:
         try:
             return await self._attempt_with_renewal(endpoint, request)
@@ -199,7 +214,7 @@ class Transport:
                 else:
                     self._preferred = index
                     return response
-                request.may_be_applied |= request.is_write and _may_be_applied(failure)
+                request.may_be_applied |= request.is_write and may_be_applied(failure)
                 if isinstance(failure, ProtocolError) and not request.is_write:
                     raise failure
                 if not is_transient(failure) and (request.is_write or not _cannot_sign(failure)):
@@ -447,7 +462,7 @@ def _cannot_sign(error: Exception) -> bool:
     return isinstance(error, ServerError) and error.code == "cannot_sign"
 
 
-def _may_be_applied(error: Exception) -> bool:
+def may_be_applied(error: Exception) -> bool:
     if isinstance(error, ServerError):
         is_failure = error.status >= 500 or error.status == 429
         return is_failure and error.code in ("", "outcome_unknown", "internal")

@@ -24,7 +24,7 @@ from ._errors import (
 )
 from ._inclusion_prover import InclusionProver
 from ._key_prover import KeyProver
-from ._operations import Operation, RangeCheck, has_condition
+from ._operations import Operation, PutOrRead, RangeCheck, has_condition
 from ._own_writes import OwnWrites, Pending
 from ._proof_choice import INCLUSION
 from ._proofs.answer import Included
@@ -208,6 +208,8 @@ class WriteChecks:
         op = ops[index]
         if isinstance(rejection, AddRejectedError):
             return await self._is_add_justified(rejection, ops[: index + 1], since)
+        if isinstance(op, PutOrRead) and isinstance(rejection, ConditionFailedError):
+            return True
         if isinstance(op, RangeCheck):
             return await self._is_range_changed(op, rejection.seq)
         state, _, _ = await self._keys.prove_version(op.key, None, LINEARIZABLE)

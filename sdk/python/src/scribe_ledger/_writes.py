@@ -18,7 +18,7 @@ from ._errors import (
     VerificationError,
     outcome_unknown,
 )
-from ._operations import Operation, encode_fields
+from ._operations import Operation, encode_batch
 from ._own_writes import Pending
 from ._proof_fetcher import MAX_PROOF_BYTES
 from ._results import Receipt
@@ -44,12 +44,18 @@ class Writes:
     def __init__(self, transport: Transport, checks: WriteChecks | None, commit_adds: bool) -> None:
         self.transport, self.checks = transport, checks
         self.calls = Calls()
-        self._commit_header = {"X-Scribe-Commit": "1"} if checks or commit_adds else {}
+        self.commit_header = {"X-Scribe-Commit": "1"} if checks or commit_adds else {}
 
     def begin_call(self, idempotency_key: str | None) -> Call:
         """Start a call, with a generated key if there is none."""
         key = generate_idempotency_key() if idempotency_key is None else idempotency_key
         return self.calls.begin(clean_idempotency_key(key), is_new_key=idempotency_key is None)
+
+    def begin_write(self, idempotency_key: str, *, may_repeat: bool) -> Pending:
+        """Return what the client knows before the first attempt of a write."""
+        if self.checks:
+            return self.checks.own.begin(idempotency_key, may_repeat=may_repeat)
+        return Pending(idempotency_key, 0, may_repeat)
 
     async def write(
         self, op: Operation, call: Call, prove: bool, spool: Spool | None = None
@@ -67,7 +73,8 @@ class Writes:
         position: str | None = None,
     ) -> Receipt:
         with self.calls.track(call):
-            return await self._batch(call, ops, prove, position)
+            write = self.begin_write(call.key, may_repeat=not call.is_new_key)
+            return await self.send_batch(call, write, ops, prove=prove, position=position)
 
     async def _write(self, call: Call, op: Operation, prove: bool, spool: Spool | None) -> Receipt:
         # A server or proxy that ignored the header would store plaintext, but not on this route.
@@ -90,7 +97,8 @@ class Writes:
             request.headers["If-Match"] = "*"
         if op.if_absent:
             request.headers["If-None-Match"] = "*"
-        write = self._begin(request, call)
+        self._identify(request, call)
+        write = self.begin_write(call.key, may_repeat=not call.is_new_key)
         request.is_proven = prove or bool(op.subject)
         response = await self._send(request, call, write, [op])
         try:
@@ -109,25 +117,29 @@ class Writes:
         except ScribeError as error:
             raise self._unknown(write, error) from error
 
-    async def _batch(
-        self, call: Call, ops: Sequence[Operation], prove: bool, position: str | None
+    async def send_batch(
+        self,
+        call: Call,
+        write: Pending,
+        ops: Sequence[Operation],
+        *,
+        prove: bool,
+        position: str | None = None,
     ) -> Receipt:
-        body = b'{"ops":[%b]}' % b",".join(b"{%b}" % encode_fields(op) for op in ops)
+        """Like `batch`, but the caller accounts for the earlier attempts of the write."""
         headers = (
-            position_header(position) | {"Content-Type": "application/json"} | self._commit_header
+            position_header(position) | {"Content-Type": "application/json"} | self.commit_header
         )
         attached = self.checks and self.checks.attach()
         params = await attached.request(ops, prove, "entries") if attached else None
-        request = Request("POST", build_target("/v1/batch", params=params), headers, body)
-        write = self._begin(request, call)
-        count = sum(op.kind != "check" for op in ops)
-        request.is_write = count > 0
+        target = build_target("/v1/batch", params=params)
+        request = Request("POST", target, headers, encode_batch(ops))
+        self._identify(request, call)
+        request.is_write = any(op.kind != "check" for op in ops)
         request.is_proven = prove or any(op.subject for op in ops)
         response = await self._send(request, call, write, ops)
         try:
-            with parsing("receipt"):
-                fields = json.loads(response.body)
-                receipt = _parse_batch_receipt(fields, count, sum(op.kind == "add" for op in ops))
+            receipt, fields = parse_batch_receipt(response.body, ops)
             if self.checks and attached:
                 await attached.receive(fields)
                 can_commit = fields.get("cannot_commit") is not True
@@ -136,7 +148,7 @@ class Writes:
                 )
             return receipt
         except ScribeError as error:
-            if count == 0:
+            if not request.is_write:
                 raise
             raise self._unknown(write, error) from error
 
@@ -155,7 +167,7 @@ class Writes:
             time, balances = parse_time(fields["time"]), _parse_balances(fields)
             return Receipt(seq, time, count, repeated=True, balances=balances)
 
-    def _begin(self, request: Request, call: Call) -> Pending:
+    def _identify(self, request: Request, call: Call) -> None:
         # The ledger needs a generated key only while the retries last, but a caller may finish a
         # transaction later.
         if call.is_new_key and not call.is_transaction:
@@ -163,9 +175,6 @@ class Writes:
         request.headers["Idempotency-Key"] = call.key
         request.headers |= INHERIT_HEADER
         request.is_write, request.limit = True, MAX_PROOF_BYTES
-        if self.checks:
-            return self.checks.own.begin(call.key, may_repeat=not call.is_new_key)
-        return Pending(call.key, 0, not call.is_new_key)
 
     async def _send(
         self, request: Request, call: Call, write: Pending, ops: Sequence[Operation]
@@ -180,8 +189,7 @@ class Writes:
             try:
                 return await call.send(self.transport, request)
             except ServerError as error:
-                if isinstance(error, AddRejectedError) and 0 <= (error.op_index or 0) < len(ops):
-                    error.key = decode_key(ops[error.op_index or 0].key)
+                name_rejected_add(error, ops)
                 if not self.checks:
                     raise
                 rejection = error
@@ -209,7 +217,24 @@ def unjustified(rejection: ServerError) -> VerificationError:
     return VerificationError(f"the key's proven state contradicts the rejection {rejection}")
 
 
-def _parse_batch_receipt(fields: dict[str, Any], count: int, adds: int) -> Receipt:
+def name_rejected_add(error: ServerError, ops: Sequence[Operation]) -> None:
+    """Set the key of an AddRejectedError, which the response identifies only by its index."""
+    index = error.op_index or 0
+    if isinstance(error, AddRejectedError) and 0 <= index < len(ops):
+        error.key = decode_key(ops[index].key)
+
+
+def parse_batch_receipt(
+    document: bytes, ops: Sequence[Operation]
+) -> tuple[Receipt, dict[str, Any]]:
+    """Return the receipt of a batch, and all fields of its document."""
+    kinds = [op.kind for op in ops]
+    with parsing("receipt"):
+        fields = json.loads(document)
+        return _to_receipt(fields, len(ops) - kinds.count("check"), kinds.count("add")), fields
+
+
+def _to_receipt(fields: dict[str, Any], count: int, adds: int) -> Receipt:
     if fields["count"] != count:
         raise ValueError(f"it does not count {count} writes")
     if count == 0:

@@ -2,6 +2,7 @@
 
 import secrets
 from base64 import b64encode
+from collections.abc import Sequence
 from dataclasses import replace
 from hashlib import sha256
 from itertools import pairwise
@@ -55,15 +56,18 @@ def encode_question(q: Question, at_least: int, is_stale: bool) -> bytes:
     return head + encode(at_least, q.size or 0) + time + fields
 
 
-def parse_write_question(data: bytes, first: int) -> Question:
-    """Parse the question that a node has asked about the versions before a write."""
+def parse_write_question(data: bytes) -> tuple[Question, list[int]]:
+    """Parse the question that a node has asked about the versions before writes.
+
+    Also return the `before` of each key.
+    """
     reader = Reader(data)
     (kind, flags, *_), _, size = reader.take(18), reader.take_uint(), reader.take_uint()
     require(kind == _KEYS and flags < 8, "the receipt answers another question")
     items = [(reader.take_bytes(), reader.take_uint()) for _ in reader.take_count()]
     reader.finish()
-    require(all(before == first for _, before in items), "the receipt answers another question")
-    return Question(size - 1 if size else None, [key for key, _ in items])
+    question = Question(size - 1 if size else None, [key for key, _ in items])
+    return question, [before for _, before in items]
 
 
 class Response(NamedTuple):
@@ -116,8 +120,13 @@ def _check_keepable(shown: Included, q: Question, asked: bytes) -> None:
 class SignedAnswer:
     """Results that fit a question. The caller must check the note, the scope and the age."""
 
-    def __init__(self, shown: Included, q: Question, asked: bytes, before: int = 0) -> None:
-        """Apply the format's rules to the answer to q, which was encoded as `asked`."""
+    def __init__(
+        self, shown: Included, q: Question, asked: bytes, befores: Sequence[int] = ()
+    ) -> None:
+        """Apply the format's rules to the answer to q, which was encoded as `asked`.
+
+        A question about writes has the `before` of each key in `befores`.
+        """
         self.shown, self._asked, size, reader = shown, asked, shown.size, Reader(shown.claim)
         _check_keepable(shown, q, asked)
         require(q.time or size == q.size_under(shown.checkpoint), "the answer is for another state")
@@ -130,8 +139,8 @@ class SignedAnswer:
         seqs = [reader.take_uint() - 1 for _ in reader.take_count()]
         require(all(seq < 0 or seq in shown.records for seq in seqs), "a result is not proven")
         self.results = found = [shown.records[seq] for seq in seqs if seq >= 0]
-        require(before <= size, "the proof covers too few entries")
-        require(all(r.seq < (before or size) and r.is_within(q.time) for r in found), _MISFIT)
+        require(max(befores, default=0) <= size, "the proof covers too few entries")
+        require(all(r.seq < size and r.is_within(q.time) for r in found), _MISFIT)
         keys = [*q.named_keys, *(record.key for record in found)]
         require(all(has_key(self.prefixes, key) for key in keys), "a key is outside the answer")
         self.scope = q.range  # the keys that a list can select
@@ -157,7 +166,11 @@ class SignedAnswer:
             fits &= advances if self.has_more else not cursor
         else:
             require(len(seqs) == len(q.keys) and not self.has_more, _MISFIT)
-            self.newest = dict(zip(q.keys, map(shown.records.get, seqs), strict=True))
+            befores = befores or [0] * len(seqs)
+            is_earlier = all(seq < (end or size) for seq, end in zip(seqs, befores, strict=True))
+            require(is_earlier, _MISFIT)
+            items = zip(q.keys, befores, strict=True)
+            self.versions = dict(zip(items, map(shown.records.get, seqs), strict=True))
             fits = [r.key for r in found] == [q.keys[i] for i, seq in enumerate(seqs) if seq >= 0]
         require(fits, _MISFIT)
         reader.finish()
@@ -187,7 +200,7 @@ class SignedAnswer:
         return replace(self.shown.checkpoint, note=note.decode(errors="surrogateescape"))
 
     def find_newest(self, key: bytes) -> Record | None:
-        return self.newest.get(key)
+        return self.versions.get((key, 0))
 
     def find_versions(self, _: bytes) -> tuple[list[Record], bool]:
         return self.results, not self.has_more

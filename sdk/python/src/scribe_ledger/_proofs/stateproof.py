@@ -108,6 +108,11 @@ class ShownState(ShownEntries):
             return record
         return None
 
+    def find_following(self) -> list[Record]:
+        """Return the consecutive entries after the state, as far as the proof shows them."""
+        seqs = takewhile(self._known.__contains__, range(self.size, self.checkpoint.size))
+        return [self._known[seq].record for seq in seqs]
+
     def find_versions(self, key: bytes) -> tuple[list[Record], bool]:
         """Return a key's newest versions, newest first, and whether those are all."""
         steps = list(self._walk_versions(key))

@@ -1,0 +1,233 @@
+"""The requests and records of transfers, as defined in docs/reference/format/transfer.md."""
+
+import re
+import secrets
+from collections.abc import Sequence
+from dataclasses import KW_ONLY, dataclass
+from typing import Any, Literal, NamedTuple
+
+from ._encoding import Key, check_subject, encode_key
+from ._errors import ProtocolError
+from ._json_values import is_same_json, parse_json
+from ._operations import INT128, Add, Operation, Put, PutOrRead, encode_json
+from ._results import DeclineReason, Entry, check_readable
+
+_CONTENT_TYPE = "application/json;kind=transfer"
+_DATA_SUFFIX = b"/data"
+_DECLINE_CODES = "bound_violated", "integer_overflow", "key_not_found"
+_SALT = re.compile(r"[0-9a-fA-F]{32}")
+_SHORTEST_INTEGER = re.compile(r"0|-?[1-9][0-9]{0,38}")
+
+
+@dataclass(frozen=True, slots=True)
+class Transfer:
+    """The arguments of `transfer`, as an element of `transfer_many`."""
+
+    key: Key
+    adds: Sequence[Add]
+    _: KW_ONLY
+    data: Any = None
+    subject: str | None = None
+
+
+class Verdict(NamedTuple):
+    """What a stored value means for a request."""
+
+    outcome: Literal["applied_before", "declined", "conflict"]
+    reason: DeclineReason | None = None
+
+
+class _Terms(NamedTuple):
+    """The content of an add."""
+
+    key: str
+    amount: int
+    min: int | None
+    max: int | None
+    if_exists: bool
+
+
+class _Stored(NamedTuple):
+    """A valid record. Only a decline has a reason."""
+
+    adds: list[_Terms]
+    reason: DeclineReason | None
+    data: Any
+    has_subject: bool
+
+
+class TransferRequest:
+    """A valid transfer. The constructor raises ValueError or TypeError for any other."""
+
+    __slots__ = ("_data", "adds", "key", "subject")
+
+    def __init__(self, transfer: Transfer) -> None:
+        if not isinstance(transfer, Transfer):
+            raise TypeError(f"expected a Transfer, not {type(transfer).__name__}")
+        self.key = encode_key(transfer.key)
+        if self.key.endswith(_DATA_SUFFIX):
+            raise ValueError("the key of a transfer must not end in /data")
+        self.adds = list(transfer.adds)
+        _check_adds(self.key, self.adds)
+        try:
+            self._data = encode_json(transfer.data)
+        except RecursionError:
+            raise ValueError("the data of a transfer is nested too deeply") from None
+        self.subject = transfer.subject
+        if self.subject is not None:
+            check_subject(self.subject)
+            encode_key(self.key + _DATA_SUFFIX)
+
+    @property
+    def keys(self) -> list[bytes]:
+        """The key of the record, and that of the data if it has an entry."""
+        return [self.key, self.key + _DATA_SUFFIX] if self.subject else [self.key]
+
+    def build_batch(self, decline: DeclineReason | None) -> list[Operation]:
+        """Return the batch that applies the transfer, or the one that records its decline."""
+        ops: list[Operation] = [PutOrRead(self.key, self._encode_record(decline), _CONTENT_TYPE)]
+        if self.subject:
+            data = Put(
+                self.key + _DATA_SUFFIX,
+                self._data,
+                content_type="application/json",
+                subject=self.subject,
+                if_absent=True,
+            )
+            ops.append(data)
+        if not decline:
+            ops += self.adds
+        return ops
+
+    def compare(self, record: Entry, data: Entry | None = None) -> Verdict:
+        """Compare the request with the live versions of `keys`.
+
+        Raise ScribeError if the data cannot be compared now.
+        """
+        try:
+            stored = _parse_record(record)
+            if not stored or not self._has_same_content(stored, data):
+                return Verdict("conflict")
+        except RecursionError:
+            raise ProtocolError("the data of the transfer is nested too deeply") from None
+        return Verdict("declined" if stored.reason else "applied_before", stored.reason)
+
+    def _encode_record(self, decline: DeclineReason | None) -> bytes:
+        outcome = b"declined" if decline else b"applied"
+        record = b'{"outcome":"%b","adds":[%b]' % (outcome, b",".join(map(_encode_add, self.adds)))
+        if decline:
+            reason = {"code": decline.code, "key": decline.key}
+            if decline.balance is not None:
+                reason["balance"] = str(decline.balance)
+            record += b',"reason":' + encode_json(reason)
+        if self.subject:
+            record += b',"has_subject":true'
+        elif self._data != b"null":
+            record += b',"data":' + self._data
+        return b'%b,"salt":"%b"}' % (record, secrets.token_hex(16).encode())
+
+    def _has_same_content(self, stored: _Stored, data: Entry | None) -> bool:
+        adds = [
+            _Terms(a.key.decode(), a.amount, a.min, a.max, bool(a.if_exists)) for a in self.adds
+        ]
+        if _sort_by_key(adds) != _sort_by_key(stored.adds):
+            return False
+        if stored.has_subject != bool(self.subject):
+            return False
+        if not self.subject:
+            return is_same_json(stored.data, parse_json(self._data))
+        if not data or data.erased or data.lost:
+            # Nothing is left to compare, and the transfer must keep its outcome.
+            return True
+        check_readable(data)
+        try:
+            value = parse_json(data.value or b"")
+        except ValueError:
+            return False
+        return data.subject == self.subject and is_same_json(value, parse_json(self._data))
+
+
+def _check_adds(key: bytes, adds: list[Add]) -> None:
+    total = 0
+    for add in adds:
+        if not isinstance(add, Add):
+            raise TypeError(f"the adds of a transfer must be Add, not {type(add).__name__}")
+        if add.if_absent or add.if_seq is not None:
+            raise ValueError("the add of a transfer can have only min, max and if_exists")
+        if add.key == key:
+            raise ValueError("the key of a transfer must differ from the keys of its adds")
+        try:
+            add.key.decode()
+        except UnicodeError:
+            raise ValueError("the key of a transfer's add must be valid UTF-8") from None
+        total += add.amount
+    if len(adds) < 2:
+        raise ValueError("a transfer needs at least two adds")
+    if total != 0:
+        raise ValueError(f"the amounts of a transfer must sum to 0, got {total}")
+
+
+def _encode_add(add: Add) -> bytes:
+    fields = b'{"key":%b,"amount":"%d"' % (encode_json(add.key.decode()), add.amount)
+    if add.min is not None:
+        fields += b',"min":"%d"' % add.min
+    if add.max is not None:
+        fields += b',"max":"%d"' % add.max
+    return fields + (b',"if_exists":true}' if add.if_exists else b"}")
+
+
+def _sort_by_key(adds: list[_Terms]) -> list[_Terms]:
+    """The sort is stable, so the adds to one key keep their order."""
+    return sorted(adds, key=lambda add: add.key)
+
+
+def _parse_record(entry: Entry) -> _Stored | None:
+    """Return None for a foreign value."""
+    if entry.content_type != _CONTENT_TYPE or entry.subject_id:
+        return None
+    try:
+        fields = parse_json(entry.value or b"")
+        is_declined = {"applied": False, "declined": True}[fields["outcome"]]
+        reason = _parse_reason(fields["reason"]) if "reason" in fields else None
+        adds = [_parse_add(add) for add in fields["adds"]]
+        stored = _Stored(adds, reason, fields.get("data"), _parse_flag(fields, "has_subject"))
+        has_salt = bool(_SALT.fullmatch(fields["salt"]))
+    except (ValueError, LookupError, TypeError):
+        return None
+    has_stray_data = stored.has_subject and stored.data is not None
+    is_valid = has_salt and is_declined == bool(reason) and not has_stray_data
+    return stored if is_valid else None
+
+
+def _parse_add(fields: dict[str, Any]) -> _Terms:
+    key, amount = _parse_key(fields), _parse_number(fields["amount"])
+    least = _parse_number(fields["min"]) if "min" in fields else None
+    most = _parse_number(fields["max"]) if "max" in fields else None
+    return _Terms(key, amount, least, most, _parse_flag(fields, "if_exists"))
+
+
+def _parse_reason(fields: dict[str, Any]) -> DeclineReason:
+    if fields["code"] not in _DECLINE_CODES:
+        raise ValueError("unknown reason")
+    balance = _parse_number(fields["balance"]) if "balance" in fields else None
+    return DeclineReason(fields["code"], _parse_key(fields), balance)
+
+
+def _parse_key(fields: dict[str, Any]) -> str:
+    key = fields["key"]
+    if not isinstance(key, str):
+        raise TypeError("a key is not a string")
+    return key
+
+
+def _parse_number(text: str) -> int:
+    if not _SHORTEST_INTEGER.fullmatch(text) or int(text) not in INT128:
+        raise ValueError("a number is not a 128-bit integer in its shortest form")
+    return int(text)
+
+
+def _parse_flag(fields: dict[str, Any], name: str) -> bool:
+    flag = fields.get(name, False)
+    if not isinstance(flag, bool):
+        raise TypeError(f"{name} is not a boolean")
+    return flag
