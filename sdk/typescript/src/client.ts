@@ -72,7 +72,7 @@ import { type Prover, newProver } from "./proven/prover.js";
 import { ProvenReader } from "./proven/reader.js";
 import { repeatIfRetired } from "./proven/retired.js";
 import { type CheckedWrite, sendChecked } from "./proven/writes.js";
-import { PlainReader, type Reader, type Target } from "./reader.js";
+import { PlainReader, type Reader, type Target, versionsOf } from "./reader.js";
 import { type SubjectRecordsOptions, type SubjectSearchOptions, readRecords } from "./records.js";
 import { type StatementLine, type StatementOptions, readStatement } from "./statement.js";
 import { type ErasureReceipt, type Subject, type SubjectStatus, Subjects } from "./subjects.js";
@@ -90,6 +90,9 @@ import {
 } from "./tenants.js";
 import { type TransactOptions, type TransactResult, transact } from "./transact.js";
 import type { Transaction } from "./transaction.js";
+import { type TransferLedger, transferMany, transferOne } from "./transfer/call.js";
+import type { Transfer, TransferAdd, TransferOptions } from "./transfer/request.js";
+import type { TransferResult } from "./transfer/result.js";
 import { flushWriters } from "./unflushed.js";
 import { parseAuditor } from "./verify/audit.js";
 import { type Checkpoint, parseVerifiers } from "./verify/note.js";
@@ -194,7 +197,7 @@ export class Client extends Closable {
     checkArray("keys", keys);
     const context = this.#readContext(options);
     const selector = toSelector(options);
-    return (await this.#reader.getMany(keys.map(toKey), selector, context, true)).versions;
+    return versionsOf(await this.#reader.getMany(keys.map(toKey), selector, context, true));
   }
 
   /** Lists the puts and deletes of a key, newest first unless `reverse` is set. */
@@ -401,6 +404,30 @@ export class Client extends Closable {
   }
 
   /**
+   * Moves amounts that sum to 0 between balances, and records the outcome under `key`. Every call
+   * with that key gets the same outcome, and at most one is told "applied". A decline and a conflict
+   * are results. After an error, repeat the call. A verifying client proves the result.
+   */
+  transfer(
+    key: Data,
+    adds: readonly TransferAdd[],
+    options: TransferOptions = {},
+  ): Promise<TransferResult> {
+    return transferOne(this.#transferLedger, key, adds, options);
+  }
+
+  /**
+   * Sends up to 10,000 independent transfers in few requests, and returns one result for each. It
+   * throws only if one is invalid, and then sends none. Repeat those whose outcome is "unknown".
+   */
+  transferMany(
+    transfers: readonly Transfer[],
+    options: CallOptions = {},
+  ): Promise<TransferResult[]> {
+    return transferMany(this.#transferLedger, transfers, options);
+  }
+
+  /**
    * Runs `body` as a serializable transaction, and appends its writes as one batch. After a
    * conflict it runs `body` again, which must therefore have no other effects.
    */
@@ -603,6 +630,15 @@ export class Client extends Closable {
 
   get #verifies(): boolean {
     return this.#prover !== undefined;
+  }
+
+  get #transferLedger(): TransferLedger {
+    return {
+      transport: this.#transport,
+      reader: this.#reader,
+      prover: this.#prover,
+      commitAdds: this.#commitAdds,
+    };
   }
 
   get #subjects(): Subjects {

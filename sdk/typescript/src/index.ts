@@ -91,6 +91,9 @@ export type { AccessKeyOptions, Tenant, TenantClosure, TenantOptions } from "./t
 export type { Path, PathInput } from "./trace.js";
 export type { TransactOptions, TransactResult } from "./transact.js";
 export type { Transaction } from "./transaction.js";
+export type { DeclineReason } from "./transfer/record.js";
+export type { Transfer, TransferAdd, TransferOptions } from "./transfer/request.js";
+export type { TransferResult } from "./transfer/result.js";
 export type { Confirmation } from "./verify/audit.js";
 export type { IndexCoverage, IndexField } from "./verify/definition.js";
 export type { PathStep } from "./verify/merkle.js";

@@ -45,7 +45,11 @@ export interface Feed {
 export interface Snapshot {
   size: bigint;
   position?: string;
-  versions: (Version | null)[];
+  listed: (Listed | null)[];
+}
+
+export function versionsOf({ listed }: Snapshot): (Version | null)[] {
+  return listed.map((entry) => entry && toVersion(entry));
 }
 
 /** The reads of a client, which either trusts the server or verifies. */
@@ -161,13 +165,13 @@ export class PlainReader implements Reader {
   async getMany(keys: ByteString[], selector: Selector, context: Context): Promise<Snapshot> {
     const { size, position, listed } = await this.fetchMany(keys, selector, context);
     while (listed.length < keys.length) {
-      if (size === 0n) return { size, position, versions: keys.map(() => null) };
+      if (size === 0n) return { size, position, listed: keys.map(() => null) };
       const rest = keys.slice(listed.length, listed.length + MAX_KEYS_PER_REQUEST);
       const part = await this.fetchMany(rest, { seq: size - 1n }, { ...context, position });
       if (part.size !== size) throw new ProtocolError("the keys were read from different states");
       listed.push(...part.listed);
     }
-    return { size, position, versions: listed.map((entry) => entry && toVersion(entry)) };
+    return { size, position, listed };
   }
 
   async *history(
@@ -301,11 +305,7 @@ export class PlainReader implements Reader {
   }
 
   /** Reads as many of the first keys as one response covers. */
-  async fetchMany(
-    keys: ByteString[],
-    selector: Selector,
-    context: Context,
-  ): Promise<Omit<Snapshot, "versions"> & { listed: (Listed | null)[] }> {
+  async fetchMany(keys: ByteString[], selector: Selector, context: Context): Promise<Snapshot> {
     keys = keys.slice(0, MAX_KEYS_PER_REQUEST);
     const request = {
       method: "POST" as const,

@@ -16,7 +16,7 @@ import { ProtocolError, ScribeError } from "./errors.js";
 import type { Context } from "./http/transport.js";
 import { type Operation, newAdd, newOperation, stringify, withJsonType } from "./operation.js";
 import { type SubjectOption, checkOptions } from "./options.js";
-import type { PlainReader, Reader } from "./reader.js";
+import { type PlainReader, type Reader, versionsOf } from "./reader.js";
 import { type Change, WriteSet, applyChange } from "./writeset.js";
 
 const PAGE_SIZE = 1000;
@@ -194,8 +194,9 @@ export class Transaction {
     const context = this.#context;
     if (this.#size === 0n) return keys.map(() => null);
     if (this.#size)
-      return (await this.#reader.getMany(keys, { seq: this.#size - 1n }, context)).versions;
-    const { size, versions, ...snapshot } = await this.#reader.getMany(keys, {}, context);
+      return versionsOf(await this.#reader.getMany(keys, { seq: this.#size - 1n }, context));
+    const snapshot = await this.#reader.getMany(keys, {}, context);
+    const { size } = snapshot;
     if (size > 0n) {
       context.position =
         snapshot.position ?? (await this.#plain.getMany([], { seq: size - 1n }, context)).position;
@@ -204,7 +205,7 @@ export class Transaction {
       }
     }
     this.#size = size;
-    return versions;
+    return versionsOf(snapshot);
   }
 
   /** Runs one step, unless the transaction has failed or ended. */

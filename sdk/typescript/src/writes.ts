@@ -206,7 +206,6 @@ export function prepareBatch(
   context: Context,
   commitAdds = false,
 ): Send {
-  const count = BigInt(countWrites(ops));
   const request: Request = {
     method: "POST",
     path: "/v1/batch",
@@ -216,21 +215,29 @@ export function prepareBatch(
       ...(commitAdds && { "x-scribe-commit": "1" }),
       ...(write.canRerun && { "x-scribe-rerun": "1" }),
     },
-    body: toBytes(`{"ops":[${ops.map((op) => encodeOperation(op)).join()}]}`),
-    write: count > 0n ? write : undefined,
+    body: encodeBatch(ops),
+    write: countWrites(ops) > 0 ? write : undefined,
     isProven: ops.some((op) => op.subject),
   };
-  return prepare(transport, request, context, (fields) => {
-    if (fields.uint("count") !== count)
-      throw new ProtocolError("the receipt does not match the batch");
-    if (count === 0n) return { seq: fields.uint("tree_size"), time: 0n };
-    const claim = parseBatchReceipt(fields);
-    const adds = ops.filter((op) => op.addition).length;
-    if (adds > 0 && claim.balances?.length !== adds)
-      throw new ProtocolError("the receipt does not have one balance for each add");
-    const cannotCommit = fields.has("cannot_commit") && fields.boolean("cannot_commit");
-    return { ...claim, cannotCommit, balances: adds > 0 ? claim.balances : undefined };
-  });
+  return prepare(transport, request, context, (fields) => parseBatchClaim(fields, ops));
+}
+
+export function encodeBatch(ops: readonly Operation[]): Uint8Array {
+  return toBytes(`{"ops":[${ops.map((op) => encodeOperation(op)).join()}]}`);
+}
+
+/** Parses the receipt of a batch, and throws unless it fits the operations. */
+export function parseBatchClaim(fields: Fields, ops: readonly Operation[]): Claim {
+  const count = BigInt(countWrites(ops));
+  if (fields.uint("count") !== count)
+    throw new ProtocolError("the receipt does not match the batch");
+  if (count === 0n) return { seq: fields.uint("tree_size"), time: 0n };
+  const claim = parseBatchReceipt(fields);
+  const adds = ops.filter((op) => op.addition).length;
+  if (adds > 0 && claim.balances?.length !== adds)
+    throw new ProtocolError("the receipt does not have one balance for each add");
+  const cannotCommit = fields.has("cannot_commit") && fields.boolean("cannot_commit");
+  return { ...claim, cannotCommit, balances: adds > 0 ? claim.balances : undefined };
 }
 
 function prepare(

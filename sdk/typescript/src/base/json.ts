@@ -42,6 +42,37 @@ export function formatJson(value: Json, indent = "\n"): string {
   return JSON.stringify(value);
 }
 
+/**
+ * Reports whether two values are the same. The order of an object's fields does not matter, and
+ * numbers are compared by their exact decimal value.
+ */
+export function isSameJson(a: Json, b: Json | undefined): boolean {
+  if (a instanceof JsonNumber)
+    return b instanceof JsonNumber && normalizeNumber(a) === normalizeNumber(b);
+  if (Array.isArray(a))
+    return Array.isArray(b) && a.length === b.length && a.every((v, i) => isSameJson(v, b[i]));
+  if (a instanceof Map)
+    return (
+      b instanceof Map &&
+      a.size === b.size &&
+      [...a].every(([name, v]) => isSameJson(v, b.get(name)))
+    );
+  return a === b;
+}
+
+/** Returns a number as its significant digits and an exponent. */
+function normalizeNumber({ text }: JsonNumber): string {
+  const [mantissa, exponent = "0"] = text.split(/e/i);
+  const [whole, fraction = ""] = mantissa.split(".");
+  const digits = (whole + fraction).replace(/^-?0*/, "");
+  if (digits === "") return "0";
+  let end = digits.length;
+  while (digits[end - 1] === "0") end--;
+  const sign = text.startsWith("-") ? "-" : "";
+  const shift = digits.length - end - fraction.length;
+  return `${sign}${digits.slice(0, end)}e${BigInt(exponent) + BigInt(shift)}`;
+}
+
 class Parser {
   private at = 0;
 

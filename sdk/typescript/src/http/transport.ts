@@ -84,6 +84,8 @@ export interface Tracking {
   rejections?: number;
   /** Called after each attempt that may have been applied. */
   onUncertain?: () => void;
+  /** Set if an earlier request of the call may have applied the write. */
+  wasUncertain?: boolean;
 }
 
 export interface Request {
@@ -184,7 +186,8 @@ export class Transport {
     const { length } = this.endpoints;
     const failures = new Map<string, unknown>();
     const again: number[] = []; // The endpoints that could not sign, and prolong the round.
-    let [isUncertain, limitedMs, rounds, renewals] = [false, 0, this.attempts, 0];
+    let isUncertain = write?.wasUncertain ?? false;
+    let [limitedMs, rounds, renewals] = [0, this.attempts, 0];
     try {
       for (let attempt = 0, unsigned = 0, first = this.preferred; ; attempt++) {
         signal?.throwIfAborted();
@@ -326,7 +329,7 @@ export class Transport {
   }
 
   /** Returns how many seconds the ledger must remember a generated key to cover all retries. */
-  private retention(): string {
+  retention(): string {
     const roundMs = this.endpoints.length * this.timeoutMs + MAX_BACKOFF_MS;
     const seconds = Math.ceil((this.attempts * roundMs + this.timeoutMs) / 1000);
     return String(Math.min(Math.max(seconds, MIN_RETENTION_SECONDS), 2 ** 32 - 1));

@@ -6,6 +6,7 @@ import { RollbackError, check, hasCode } from "../errors.js";
 import { explainIfTooOld } from "../http/problem.js";
 import { linearizable } from "../http/stale.js";
 import type { Context, Transport } from "../http/transport.js";
+import type { LedgerRecord } from "../verify/record.js";
 import {
   ANSWER_TYPE,
   MAX_QUESTION_BYTES,
@@ -28,6 +29,12 @@ import { repeatIfRetired } from "./retired.js";
 import type { Trust } from "./trust.js";
 
 export type Answer = Shown & ReturnType<typeof verifyClaim>;
+
+/** Returns the newest version of each key below a seq, or undefined if a proof lacks any of them. */
+export type FindBefore = (
+  keys: ByteString[],
+  seq: bigint,
+) => (LedgerRecord | undefined)[] | undefined;
 
 /** Sends an encoded request, and returns the unverified reply. */
 export function requestAnswer(transport: Transport, body: Bytes, context: Context, query: string) {
@@ -94,15 +101,21 @@ export class Answers {
     return { ...reply, ...verifyShown(reply.proof, new Map()) };
   }
 
-  /** Returns the signed newest versions below `seq` that came with a receipt, in the keys' order. */
-  async verifyDependents(shown: Reply & Shown, keys: ByteString[], seq: bigint, context: Context) {
+  /** Verifies the signed versions that came with the receipts of one or more writes. */
+  async verifyDependents(shown: Reply & Shown, context: Context): Promise<FindBefore | undefined> {
     // The question about a large write can be too long to keep. The client then asks in parts.
     if (shown.question.length > MAX_QUESTION_BYTES) return undefined;
     const question = decodeQuestion(shown.question);
     const { results } = await this.verify("key", shown, question, shown.question, context);
-    const found = new Map(question.items.map(({ key }, i) => [key, results[i]]));
-    const isOwn = question.items.every(({ before }) => before === seq);
-    return isOwn && keys.every((k) => found.has(k)) ? keys.map((k) => found.get(k)) : undefined;
+    const found = new Map(
+      question.items.map(({ key, before }, i) => [`${before} ${key}`, results[i]]),
+    );
+    return (keys, seq) => {
+      const items = keys.map((key) => `${seq} ${key}`);
+      return items.every((item) => found.has(item))
+        ? items.map((item) => found.get(item))
+        : undefined;
+    };
   }
 
   private async verify(

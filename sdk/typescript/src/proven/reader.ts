@@ -48,7 +48,8 @@ export class ProvenReader implements Reader {
   constructor(private readonly prover: Prover) {}
 
   async get(key: ByteString, target: Target, context: Context): Promise<Version | null> {
-    const version = await this.getVersion(key, target, context);
+    const listed = await this.getVersion(key, target, context);
+    const version = listed && toVersion(listed);
     checkReadable(version);
     return version;
   }
@@ -94,8 +95,8 @@ export class ProvenReader implements Reader {
       const { selections, size, position } = obtained.result;
       const get = ([i, key]: [number, ByteString]) =>
         this.getListed(key, { seq: size - 1n }, context, { ...obtained, result: selections[i] });
-      const versions = await mapConcurrently([...keys.entries()], MAX_CONCURRENT_PROOFS, get);
-      return { size, position, versions };
+      const listed = await mapConcurrently([...keys.entries()], MAX_CONCURRENT_PROOFS, get);
+      return { size, position, listed };
     });
   }
 
@@ -161,7 +162,7 @@ export class ProvenReader implements Reader {
     } catch (error) {
       if (!hasCode(error, "subject_key_missing", "subject_key_lost", "corrupt")) throw error;
       for await (const listed of this.history(key, at, { pageSize: 1, keysOnly: false }, context)) {
-        if (listed.record.op === "put") return toVersion(listed);
+        if (listed.record.op === "put") return listed;
         break;
       }
       throw error;
@@ -174,15 +175,15 @@ export class ProvenReader implements Reader {
     target: Target,
     context: Context,
     known?: Obtained<Selection>,
-  ): Promise<Version | null> {
+  ): Promise<Listed | null> {
     return this.run(context, async () => {
       const fetch = (at: Target) => this.prover.plain.fetchValue(key, at, context);
       const selected = known ?? (await this.select(key, target, { values: true }, fetch, context));
       const found = await this.locate(selected, target, fetch, context);
-      if (!found?.response) return found && toVersion(found);
+      if (!found?.response) return found;
       const { value } = found.response;
       await verifyPlaintext(found.record, value, found.subject);
-      return new Version(found, value);
+      return { ...found, value };
     });
   }
 

@@ -3,6 +3,7 @@ import { hashValue, sha256 } from "../base/sha256.js";
 import {
   InconclusiveError,
   OutcomeUnknownError,
+  type ServerError,
   VerificationError,
   check,
   isRejection,
@@ -12,14 +13,10 @@ import type { ValueUpload } from "../http/upload.js";
 import { type Operation, hasCondition, isEncrypted } from "../operation.js";
 import { envelopeOf } from "../verify/envelope.js";
 import { formatPortable, verifyPortable } from "../verify/inclusion.js";
-import type { Reply } from "../verify/stateproof/answer.js";
-import { State } from "../verify/stateproof/state.js";
-import type { Shown } from "../verify/stateproof/view.js";
 import type { Claim, Send, WriteKey } from "../writes.js";
-import type { Access } from "./access.js";
 import { type Digest, expectedLeaf, isCommitted, proveAppended } from "./appended.js";
+import { type AttachedProofs, chooseForConditions, requestProofs } from "./attached.js";
 import { proveSums, settleAdds } from "./balances.js";
-import { type ProofChoice, type ProofKind, chooseProof } from "./choice.js";
 import { isJustified, proveConditions } from "./conditions.js";
 import { proofFailure } from "./failure.js";
 import { fetchInclusion, proveIncluded } from "./inclusion.js";
@@ -27,11 +24,7 @@ import type { PendingWrite } from "./ownwrites.js";
 import type { Prover, Using } from "./prover.js";
 import { max, min } from "./records.js";
 import { ignoreIfRetired } from "./retired.js";
-import type { Offer } from "./states.js";
 import { type KeyProver, selectAll } from "./versions.js";
-
-/** A longer view could make a proxy reject the write's URL. */
-const MAX_VIEW_LENGTH = 2048;
 
 export interface CheckedWrite {
   ops: readonly Operation[];
@@ -39,6 +32,12 @@ export interface CheckedWrite {
   prove: boolean;
   upload?: ValueUpload;
   send: Send;
+  /** Set if the write was first sent in a list. */
+  pending?: PendingWrite;
+  /** The proofs that the list has requested, if the write has its result from there. */
+  proofs?: AttachedProofs;
+  /** Reports whether the caller proves a rejection itself, by reading the key. */
+  isProvenByCaller?: (rejection: ServerError) => boolean;
 }
 
 export function digestOf({ value }: Operation): Digest {
@@ -61,24 +60,9 @@ export async function sendChecked(
   const isProven = prove || writes.some((op) => op.subject);
   const digests =
     writes.length === 1 ? [await digestOfOne(writes[0])] : isProven ? writes.map(digestOf) : [];
-  await prover.trust.load(context);
-  const dependent = prove ? ops.filter((op) => !op.range && (op.addition ?? hasCondition(op))) : [];
-  const keys = [...new Set(dependent.map((op) => op.key))];
-  if (keys.length > 0) await prover.access.load(context);
-  // The receipt can bring the proof of the versions that the write depends on.
-  const attached = keys.length > 0 ? chooseForConditions(prover.access)?.proof : undefined;
-  const offer = attached === "state" ? prover.states.offer() : undefined;
-  const query = {
-    prove: toProveParameter(attached, prove),
-    since: prover.trust.size,
-    view: offer && offer.parameter.length <= MAX_VIEW_LENGTH && offer.parameter,
-  };
-  const pending = prover.known.own.begin(
-    key.idempotencyKey,
-    prover.known.size,
-    prover.trust.era,
-    !key.isGenerated,
-  );
+  const keys = prove ? dependentKeys(ops) : [];
+  const proofs = write.proofs ?? (await requestProofs(prover, prove, keys.length > 0, context));
+  const pending = write.pending ?? beginWrite(prover, key);
   const unknown = (cause: unknown) => {
     forgetLostEntries(prover, pending);
     prover.known.own.markUnsettled(pending);
@@ -93,9 +77,10 @@ export async function sendChecked(
   let claim: Claim | undefined;
   for (let since: bigint | undefined; !claim; since = prover.known.size) {
     try {
-      claim = await send(query);
+      claim = await send(proofs.query);
     } catch (error) {
       if (!isRejection(error)) throw error instanceof OutcomeUnknownError ? unknown(error) : error;
+      if (write.isProvenByCaller?.(error)) throw error;
       if (upload && !upload.canRepeat()) since ??= pending.known;
       try {
         if (!(await isJustified(prover, error, ops, since, context))) {
@@ -136,13 +121,12 @@ export async function sendChecked(
       );
     verifyReceipt(prover, pending, ops, digests[0], claim);
     if (isProven || (writes.length === 1 && isEncrypted(writes[0], claim.encrypted))) {
-      const { seq, time, answer, encrypted } = claim;
-      const accepted = answer && prover.answers.acceptAttached(answer, query.since, context);
-      const shown = await accepted?.catch(ignoreIfRetired);
+      const { seq, time, encrypted } = claim;
+      const shown = await proofs.acceptEntries(claim);
       const appended = settled
         .map((op, i) => ({ op, digest: digests[i], seq: seq + BigInt(i), time }))
         .filter(({ op }) => prove || isEncrypted(op, encrypted));
-      const portable = await acceptPortable(prover, claim, query.since, context);
+      const portable = await acceptPortable(prover, claim, proofs.query.since, context);
       const known = shown ?? (portable && { proven: new Map([[seq, portable]]) });
       const records = await proveAppended(prover, appended, context, known);
       if (prove && claim.balances) {
@@ -158,7 +142,7 @@ export async function sendChecked(
       }
       if (prove) {
         await prover.trust.cover(seq, context);
-        const preceding = await provePreceding(prover, keys, claim, { shown, offer }, context);
+        const preceding = await provePreceding(prover, keys, claim, proofs, context);
         await proveConditions(prover, ops, seq, preceding, context);
         await proveSums(prover, settled, preceding, context);
         // Each condition has the first choice, or a fallback that is at least as strong.
@@ -175,16 +159,18 @@ export async function sendChecked(
   return claim;
 }
 
-/** Returns the first choice for the state before a write, which its conditions are about. */
-function chooseForConditions({ scope, options }: Access): ProofChoice | undefined {
-  return chooseProof({ read: "key", at: "seq" }, scope, options, []);
+/** Notes what the client knows before it first sends a write. The trust state must be loaded. */
+export function beginWrite(
+  { known, trust }: Using<"known" | "trust">,
+  key: WriteKey,
+): PendingWrite {
+  return known.own.begin(key.idempotencyKey, known.size, trust.era, !key.isGenerated);
 }
 
-/** Returns which proofs the receipt should have. `attached` is the proof of its conditions. */
-function toProveParameter(attached: ProofKind | undefined, prove: boolean): string {
-  if (attached === "state") return "state";
-  if (attached === "answer") return "signed";
-  return prove ? "entries" : "encrypted";
+/** Returns the keys whose preceding versions decide the result of a write. */
+function dependentKeys(ops: readonly Operation[]): ByteString[] {
+  const dependent = ops.filter((op) => !op.range && (op.addition ?? hasCondition(op)));
+  return [...new Set(dependent.map((op) => op.key))];
 }
 
 function checkPrincipal({ known, transport }: Using<"known" | "transport">, name: ByteString) {
@@ -285,20 +271,14 @@ async function acceptPortable(
 async function provePreceding(
   prover: KeyProver,
   keys: ByteString[],
-  { seq, state: body }: Claim,
-  { shown, offer }: { shown?: Reply & Shown; offer?: Offer },
+  claim: Claim,
+  proofs: AttachedProofs,
   context: Context,
 ) {
+  const { seq } = claim;
   if (keys.length === 0 || seq === 0n) return new Map<ByteString, undefined>();
   const wanted = { seq: seq - 1n, values: false };
-  const state = body && (await offer?.accept(body, context).catch(ignoreIfRetired));
-  const isUsable = state instanceof State && state.size === seq;
-  let records = isUsable ? keys.map((key) => state.findNewest(key)) : undefined;
-  if (shown?.question && !offer) {
-    // The access key may have lost its prefixes since the write was sent.
-    const ignore = (e: unknown) => (prover.access.usesAnswers ? ignoreIfRetired(e) : undefined);
-    records = await prover.answers.verifyDependents(shown, keys, seq, context).catch(ignore);
-  }
+  let records = await proofs.findPreceding(claim, keys);
   if (!records) {
     const { result } = await selectAll(prover, keys, wanted, context);
     records = result.selections.map((selection) => selection.record);

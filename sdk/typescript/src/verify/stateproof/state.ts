@@ -39,6 +39,8 @@ export class State {
     readonly unsorted: LedgerRecord[],
     /** Set if the parts reach back to entry 0. */
     readonly isComplete: boolean,
+    /** Returns a proven entry, which may follow the state. */
+    private readonly findEntry?: (seq: bigint) => LedgerRecord | undefined,
   ) {
     this.size = proof.size;
     this.tail = unsorted.filter(({ seq }) => seq < proof.size).reverse();
@@ -47,6 +49,23 @@ export class State {
   /** Returns a key's newest version among the first `size` entries, which may be a delete. */
   findNewest(key: ByteString, size = this.size): LedgerRecord | undefined {
     return this.findVersions(key, size, 1).records.at(0);
+  }
+
+  /**
+   * Returns the newest version of each key below a seq that may lie after the state. It returns
+   * undefined unless the proof shows every entry from the state up to that seq.
+   */
+  findAllBefore(keys: ByteString[], seq: bigint): (LedgerRecord | undefined)[] | undefined {
+    if (seq < this.size) return undefined;
+    const following: LedgerRecord[] = [];
+    for (let next = this.size; next < seq; next++) {
+      const record = this.findEntry?.(next);
+      if (!record) return undefined;
+      following.push(record);
+    }
+    return keys.map(
+      (key) => following.findLast((record) => isVersionOf(record, key)) ?? this.findNewest(key),
+    );
   }
 
   /** Returns a key's newest versions without omissions, and whether it has no older ones. */

@@ -47,7 +47,7 @@ export function verifyState(proof: StateProof, held: View): { state: State; view
     uncovered = shown.firstSeq;
     return shown;
   });
-  const state = new State(proof, parts, unsorted, uncovered === 0n);
+  const state = new State(proof, parts, unsorted, uncovered === 0n, (seq) => find(seq)?.record);
   return { state, view: known === held ? held : prune(known, sorted, uncovered, parts) };
 }
 

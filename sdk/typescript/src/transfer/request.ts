@@ -1,0 +1,87 @@
+// Validates a transfer: docs/reference/format/transfer.md#the-request.
+
+import { type Addition, type Amount, type BalanceBounds, toAddition } from "../balance.js";
+import type { CallOptions } from "../base/async.js";
+import { type ByteString, type Data, toData } from "../base/bytes.js";
+import { parseJson } from "../base/json.js";
+import { toKey } from "../base/keyrange.js";
+import { InvalidArgumentError, checkArgument } from "../errors.js";
+import { checkSubject, stringify } from "../operation.js";
+import { checkArray, checkOptions } from "../options.js";
+
+const DATA_SUFFIX = "/data";
+
+/** A debit, which has a negative amount, or a credit. */
+export interface TransferAdd extends BalanceBounds {
+  key: Data;
+  amount: Amount;
+  /** Declines the transfer if the key has no live version, instead of counting it as 0. */
+  ifExists?: boolean;
+}
+
+/** One transfer of `transferMany`. */
+export interface Transfer {
+  /** The key of the transfer's record, which identifies the transfer. */
+  key: Data;
+  /** At least two, whose amounts sum to 0. */
+  adds: readonly TransferAdd[];
+  /** Any JSON value. A call with the same key and other data is a conflict. */
+  data?: unknown;
+  /** Encrypts the data, so that it can be erased. The outcome and the amounts remain. */
+  subject?: string;
+}
+
+export type TransferOptions = Pick<Transfer, "data" | "subject"> & CallOptions;
+
+/** A validated add. */
+export interface RequestedAdd extends Addition {
+  key: string;
+  ifExists: boolean;
+}
+
+/** A validated transfer. */
+export interface TransferRequest {
+  key: ByteString;
+  adds: RequestedAdd[];
+  /** The data as JSON. */
+  data: string;
+  /** The subject, and the key of the entry that has the data. */
+  erasable?: { subject: string; key: ByteString };
+}
+
+export function parseTransfer(transfer: Transfer): TransferRequest {
+  checkOptions(transfer, ["key", "adds", "data", "subject"]);
+  const key = toKey(transfer.key);
+  checkArgument(!key.endsWith(DATA_SUFFIX), `a transfer's key must not end in ${DATA_SUFFIX}`);
+  checkArray("adds", transfer.adds);
+  const adds = Array.from(transfer.adds, parseAdd);
+  checkArgument(adds.length >= 2, "a transfer needs at least two adds");
+  const sum = adds.reduce((total, add) => total + add.amount, 0n);
+  checkArgument(sum === 0n, `the amounts of a transfer must sum to 0, but sum to ${sum}`);
+  const isAccount = adds.some((add) => toKey(add.key) === key);
+  checkArgument(!isAccount, "a transfer's key must differ from the keys of its adds");
+  const data = encodeData(transfer.data);
+  // An unset variable must not store data that can never be erased.
+  if (!("subject" in transfer)) return { key, adds, data };
+  const subject = checkSubject(transfer.subject);
+  const dataKey = toKey(toData((key + DATA_SUFFIX) as ByteString));
+  return { key, adds, data, erasable: { subject, key: dataKey } };
+}
+
+function encodeData(data: unknown): string {
+  const text = stringify(data ?? null);
+  try {
+    // A redelivery must be able to parse the record, in which the data is one level deeper.
+    parseJson(`[${text}]`);
+  } catch {
+    throw new InvalidArgumentError("a transfer's data is nested too deeply");
+  }
+  return text;
+}
+
+function parseAdd(add: TransferAdd): RequestedAdd {
+  checkOptions(add, ["key", "amount", "min", "max", "ifExists"]);
+  const key = toData(toKey(add.key));
+  checkArgument(typeof key === "string", "the key of a transfer's add must be valid UTF-8");
+  return { key, ...toAddition(add.amount, add), ifExists: !!add.ifExists };
+}

@@ -1,0 +1,469 @@
+// A transfer's key has one outcome, for every call and every kind of access key.
+
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import {
+  Client,
+  type ClientOptions,
+  ConditionFailedError,
+  type Fetch,
+  ForbiddenError,
+  InvalidArgumentError,
+  OutcomeUnknownError,
+  type Transfer,
+  type TransferAdd,
+  type TransferResult,
+  UnavailableError,
+  VerificationError,
+} from "scribe-ledger";
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { Ledger, loadVectors } from "./harness.js";
+
+const ledger = new Ledger().withErasure();
+const keyOf = (name: string) => readFileSync(join(ledger.dir, name), "utf8").trim();
+const failure = (call: Promise<unknown>) => call.catch((error: unknown) => error);
+const outcomesOf = (results: TransferResult[]) => results.map(({ outcome }) => outcome);
+const repeat = <T>(count: number, item: T) => Array<T>(count).fill(item);
+
+const LIST = "/v1/stream";
+const BATCH = "/v1/batch";
+
+let admin: Client;
+beforeAll(async () => {
+  await ledger.start();
+  await ledger.scribe("key", "add", "admin", "--role", "admin", "--to", "admin");
+  for (const args of [
+    "tenant --to tenant --tenant t --manage-subjects",
+    "wallet --to wallet --role writer --append-only --allow-adds",
+  ])
+    await ledger.scribe(...`key add ${args} --key-from admin`.split(" "));
+  admin = new Client(ledger.url, { accessKey: keyOf("admin"), verify: ledger.key });
+});
+afterAll(() => ledger.remove());
+
+type Step = (
+  send: (init?: RequestInit) => Promise<Response>,
+  init: RequestInit,
+) => Promise<Response>;
+
+/** Returns a fetch that passes each of the first writes to its own step. */
+function scripted(...steps: Step[]): Fetch {
+  return (url, init) => {
+    const step = /\/v1\/(?:batch|stream)/.test(url) && steps.shift();
+    if (!step) return fetch(url, init);
+    return step((changes) => fetch(url, { ...init, signal: null, ...changes }), init);
+  };
+}
+
+const pass: Step = (send) => send();
+const loseRequest: Step = () => Promise.reject(new Error("connection lost"));
+const loseResponse: Step = async (send, init) => {
+  await send();
+  return loseRequest(send, init);
+};
+
+function respond(status: number, problem: object): Step {
+  const headers = { "content-type": "application/problem+json" };
+  return () => Promise.resolve(new Response(JSON.stringify(problem), { status, headers }));
+}
+
+/** Replaces text in a request. In a list, the replacement must have the same length. */
+function alterRequest(from: string, to: string): Step {
+  return (send, { body }) => {
+    const text = Buffer.from(body as Uint8Array).toString("latin1");
+    expect(text).toContain(from);
+    return send({ body: Buffer.from(text.replace(from, to), "latin1") });
+  };
+}
+
+function alterResponse(from: string, to: string): Step {
+  return async (send) => {
+    const response = await send();
+    const text = Buffer.from(await response.arrayBuffer()).toString("latin1");
+    expect(text).toContain(from);
+    return new Response(Buffer.from(text.replace(from, to), "latin1"), response);
+  };
+}
+
+let [serial, id, ann, shop] = [0, "", "", ""];
+beforeEach(() => {
+  serial++;
+  [id, ann, shop] = ["t/pay", "t/änn", "t/shop"].map((name) => `${name}-${serial}`);
+});
+
+const pay = (amount: number): TransferAdd[] => [
+  { key: ann, amount: -amount, min: 0 },
+  { key: shop, amount },
+];
+const payments = (count: number, more?: Partial<Transfer>): Transfer[] =>
+  Array.from({ length: count }, (_, i) => ({ key: `${id}/${i}`, adds: pay(1), ...more }));
+const balance = async (key: string) => (await admin.get(key))?.json<number>();
+
+interface RecordVector {
+  name: string;
+  request: {
+    adds: { key: string; amount: string; min?: string; max?: string; if_exists?: boolean }[];
+    data: string;
+  };
+  content_type: string;
+  record: string;
+  want: string;
+  reason?: object;
+}
+
+test.each(loadVectors<RecordVector>("transfers"))("vector: $name", async (vector) => {
+  const { seq } = await admin.put(id, vector.record, { contentType: vector.content_type });
+  await admin.put(ann, vector.request.data);
+  const data = (await admin.get(ann))?.json({ bigint: true });
+  const adds = vector.request.adds.map(({ key, amount, min, max, if_exists }) => ({
+    key,
+    amount: BigInt(amount),
+    ...(min && { min: BigInt(min) }),
+    ...(max && { max: BigInt(max) }),
+    ifExists: if_exists,
+  }));
+  const result = await admin.transfer(id, adds, { data });
+  expect(result).toMatchObject({ outcome: vector.want, seq });
+  expect(JSON.parse(JSON.stringify(result))).toEqual(
+    expect.objectContaining(vector.reason ? { reason: vector.reason } : { seq: String(seq) }),
+  );
+  expect(result.existing?.text()).toBe(vector.want === "conflict" ? vector.record : undefined);
+});
+
+test("an invalid transfer is rejected before anything is sent", async () => {
+  const client = new Client(ledger.url, { fetch: () => expect.unreachable() });
+  const deep: unknown = JSON.parse("[".repeat(2001) + "]".repeat(2001));
+  const invalid: Partial<Transfer>[] = [
+    { key: "" },
+    { key: `${id}/data` },
+    { key: ann },
+    { key: "k".repeat(4092), subject: "ann" },
+    { adds: [] },
+    { adds: [{ key: ann, amount: 0 }] },
+    { adds: [...pay(1), { key: shop, amount: 1 }] },
+    { adds: pay(0.5) },
+    { adds: [...pay(1), { key: shop, amount: 0, min: undefined }] },
+    { adds: [...pay(1), { key: shop, amount: 0, ifAbsent: true } as TransferAdd] },
+    { adds: [...pay(1), { key: new Uint8Array([255]), amount: 0 }] },
+    { subject: undefined },
+    { data: () => 1 },
+    { data: deep },
+  ];
+  for (const change of invalid) {
+    const { key, adds, ...options } = { key: id, adds: pay(1), ...change };
+    await expect(client.transfer(key, adds, options)).rejects.toThrow(InvalidArgumentError);
+    const many = client.transferMany([...payments(2), { key, adds, ...options }]);
+    await expect(many).rejects.toThrow(/^transfer 2: /);
+  }
+  await expect(client.transferMany(payments(10_001))).rejects.toThrow("at most 10,000");
+  expect(await client.transferMany([])).toEqual([]);
+});
+
+describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
+  const verifies = kind !== "unverified";
+  const proven = verifies ? "current" : undefined;
+  const connect = (fetch?: Fetch, options?: ClientOptions) =>
+    new Client(ledger.url, {
+      accessKey: keyOf(verifies ? kind : "admin"),
+      fetch,
+      ...(verifies && { verify: ledger.key }),
+      ...options,
+    });
+
+  /** Returns a client that has made its first call, and a function that takes its requests since. */
+  async function counting(next: Fetch = fetch, options?: ClientOptions) {
+    const paths: string[] = [];
+    const client = connect((url, init) => {
+      paths.push(new URL(url).pathname);
+      return next(url, init);
+    }, options);
+    await client.get(id);
+    paths.length = 0;
+    return [client, () => paths.splice(0)] as const;
+  }
+
+  test("only the first call is told applied, and other content is a conflict", async () => {
+    await admin.add(ann, 100);
+    const [client, requests] = await counting();
+    const first = await client.transfer(id, pay(70), { data: { order: 7n } });
+    expect(requests()).toEqual([BATCH]);
+    const { seq } = first;
+    expect(first).toEqual({ outcome: "applied", seq, proven, receipt: expect.anything() });
+    expect(first.receipt).toMatchObject({ firstSeq: seq, count: 3, balances: [30n, 70n] });
+    expect(first.receipt?.committed).toBe(verifies || undefined);
+    expect(JSON.parse(JSON.stringify(first))).toMatchObject({
+      receipt: { balances: ["30", "70"] },
+    });
+
+    const again = await client.transfer(id, pay(70), { data: { order: 7 } });
+    expect(again).toEqual({ outcome: "applied_before", seq, proven });
+    expect(requests()).toHaveLength(2);
+    const other = await client.transfer(id, pay(7), { data: { order: 7 } });
+    expect(other).toMatchObject({ outcome: "conflict", seq, existing: { op: "put", proven } });
+    expect(other.existing?.json()).toEqual({
+      outcome: "applied",
+      adds: [
+        { key: ann, amount: "-70", min: "0" },
+        { key: shop, amount: "70" },
+      ],
+      data: { order: 7 },
+      salt: expect.stringMatching(/^[0-9a-f]{32}$/),
+    });
+    expect(await balance(ann)).toBe(30);
+  });
+
+  test("a decline outlasts a top-up", async () => {
+    await admin.add(ann, 30);
+    const first = await connect().transfer(id, pay(70));
+    const reason = { code: "bound_violated", key: ann, balance: 30n };
+    expect(first).toEqual({ outcome: "declined", seq: (await admin.get(id))?.seq, proven, reason });
+    await admin.add(ann, 100);
+    expect(await connect().transfer(id, pay(70))).toEqual(first);
+    expect(await balance(shop)).toBeUndefined();
+  });
+
+  test("a missing key and an overflow decline, but other rejections record nothing", async () => {
+    const client = connect();
+    const credit = [
+      { key: ann, amount: -1 },
+      { key: shop, amount: 1, ifExists: true },
+    ];
+    const missing = await client.transfer(`${id}/missing`, credit, { subject: "ann" });
+    expect(missing.reason).toEqual({ code: "key_not_found", key: shop });
+    const largest = 2n ** 127n - 1n;
+    await admin.add(shop, largest);
+    const overflow = await client.transfer(`${id}/overflow`, credit);
+    expect(overflow.reason).toEqual({ code: "integer_overflow", key: shop, balance: largest });
+    await admin.put(shop, "text");
+    await expect(client.transfer(id, credit)).rejects.toMatchObject({ code: "not_an_integer" });
+    await admin.put(`${id}/data`, "taken");
+    const blocked = client.transfer(id, pay(0), { subject: "ann" });
+    await expect(blocked).rejects.toThrow(ConditionFailedError);
+    expect(await admin.get(id)).toBeNull();
+  });
+
+  test("one of several concurrent calls is told applied", async () => {
+    await admin.add(ann, 70);
+    const results = await Promise.all(repeat(4, 0).map(() => connect().transfer(id, pay(70))));
+    expect(outcomesOf(results).sort()).toEqual(["applied", ...repeat(3, "applied_before")]);
+  });
+
+  test("a decline yields to a call that has applied the transfer meanwhile", async () => {
+    const overtake: Step = async (send) => {
+      await admin.add(ann, 70);
+      await admin.transfer(id, pay(70));
+      return send();
+    };
+    const result = await connect(scripted(pass, overtake)).transfer(id, pay(70));
+    expect(result.outcome).toBe("applied_before");
+  });
+
+  test("an erasure leaves the outcome, and a redelivery creates no new subject key", async () => {
+    const subject = `person-${serial}`;
+    const options = { subject, data: { card: "4111" } };
+    await admin.add(ann, 70);
+    const client = connect();
+    const both = [id, `${id}/late`].map((key) => ({ key, adds: pay(70), ...options }));
+    expect(outcomesOf(await client.transferMany(both))).toEqual(["applied", "declined"]);
+    expect((await admin.get(id))?.text()).not.toContain("4111");
+    const data = await client.get(`${id}/data`);
+    expect([data?.subject, data?.json()]).toEqual([subject, options.data]);
+    const outcomeWith = async (content: object, amount = 70) =>
+      (await client.transfer(id, pay(amount), content)).outcome;
+    expect(await outcomeWith(options)).toBe("applied_before");
+    expect(await outcomeWith({ ...options, data: 1 })).toBe("conflict");
+    expect(await outcomeWith({ ...options, subject: "other" })).toBe("conflict");
+    expect(await outcomeWith({ data: options.data })).toBe("conflict");
+
+    const eraser = kind === "tenant" ? client : admin;
+    await eraser.erase(subject);
+    const [redeliverer, requests] = await counting();
+    expect(outcomesOf(await redeliverer.transferMany(both))).toEqual([
+      "applied_before",
+      "declined",
+    ]);
+    expect(requests()).not.toContain(LIST);
+    expect(await outcomeWith({ ...options, data: 1 })).toBe("applied_before");
+    expect(await outcomeWith(options, 7)).toBe("conflict");
+    expect(await eraser.describeSubject(subject)).toMatchObject({ liveKeys: 0 });
+  });
+
+  test("an erased foreign value is a conflict without an entry", async () => {
+    const subject = `person-${serial}`;
+    const { seq } = await admin.put(id, "secret", { subject });
+    await admin.erase(subject);
+    expect(await connect().transfer(id, pay(0))).toEqual({ outcome: "conflict", seq, proven });
+  });
+
+  test("a lost response is retried, or leaves an unknown outcome without a key", async () => {
+    await admin.add(ann, 140);
+    const retried = await connect(scripted(loseResponse)).transfer(`${id}/retried`, pay(70));
+    expect(retried.outcome).toBe("applied");
+    const client = connect(scripted(loseResponse), { attempts: 1 });
+    const error = await failure(client.transfer(id, pay(70)));
+    expect(error).toBeInstanceOf(OutcomeUnknownError);
+    expect(error).toMatchObject({ idempotencyKey: undefined, message: /repeat the transfer$/ });
+    expect((await client.transfer(id, pay(70))).outcome).toBe("applied_before");
+    expect(await balance(shop)).toBe(140);
+  });
+
+  test("a decline that is not recorded is not reported", async () => {
+    const client = connect(scripted(pass, respond(403, { code: "forbidden" })));
+    await expect(client.transfer(id, pay(70))).rejects.toThrow(OutcomeUnknownError);
+  });
+
+  test("a false claim that the record exists gives no result", async () => {
+    const lie = respond(412, { code: "precondition_failed", op_index: 0 });
+    await expect(connect(scripted(lie)).transfer(id, pay(0))).rejects.toThrow(OutcomeUnknownError);
+  });
+
+  test.each([
+    [256, [LIST]],
+    [257, [LIST, BATCH]],
+    [258, [LIST, LIST]],
+  ])("%i transfers share their requests and proofs", async (count, expected) => {
+    await admin.add(ann, count);
+    const [client, requests] = await counting();
+    const results = await client.transferMany(payments(count));
+    expect(outcomesOf(results)).toEqual(repeat(count, "applied"));
+    expect(requests()).toEqual(expected);
+    expect(results.at(-1)?.receipt?.balances).toEqual([0n, BigInt(count)]);
+    const again = await client.transferMany(payments(count));
+    expect(again).toEqual(results.map(({ seq }) => ({ outcome: "applied_before", seq, proven })));
+    expect(requests()).toHaveLength(expected.length + 1);
+  });
+
+  test("large transfers are divided among lists, or sent alone", async () => {
+    const sizes = [400_000, 400_000, 400_000, 400_000, 1_100_000];
+    const transfers = payments(5).map(({ key }, i) => ({
+      key,
+      adds: pay(0),
+      data: "x".repeat(sizes[i]),
+    }));
+    const [client, requests] = await counting();
+    expect(outcomesOf(await client.transferMany(transfers))).toEqual(repeat(5, "applied"));
+    expect(requests()).toEqual([LIST, LIST, BATCH]);
+  });
+
+  test("each transfer of a call has its own result, also with duplicate keys", async () => {
+    await admin.add(ann, 100);
+    await admin.put("t/text", "text");
+    const results = await connect().transferMany([
+      { key: id, adds: pay(70) },
+      { key: id, adds: pay(70) },
+      { key: id, adds: pay(7) },
+      { key: `${id}/large`, adds: pay(31) },
+      { key: `${id}/large`, adds: pay(31) },
+      { key: `${id}/text`, adds: [...pay(1), { key: "t/text", amount: 0 }] },
+      { key: `${id}/erasable`, adds: pay(0), subject: "ann" },
+      { key: `${id}/erasable`, adds: pay(0), subject: "ann" },
+    ]);
+    expect(outcomesOf(results).join(" ")).toBe(
+      "applied applied_before conflict declined declined unknown applied applied_before",
+    );
+    expect(results[4]).toEqual(results[3]);
+    expect(JSON.parse(JSON.stringify(results[5]))).toEqual({
+      outcome: "unknown",
+      error: {
+        name: "AddRejectedError",
+        code: "not_an_integer",
+        message: results[5].error?.message,
+      },
+    });
+    expect(await balance(ann)).toBe(30);
+  });
+
+  test.each([
+    ["a lost response", loseResponse],
+    ["a lost request", loseRequest],
+    ["a node that knows no lists of batches", respond(400, { code: "bad_request" })],
+    ["a server error", respond(500, { code: "internal" })],
+  ])("after %s, each transfer is repeated alone", async (_, step) => {
+    await admin.add(ann, 3);
+    const [client, requests] = await counting(scripted(step));
+    const results = await client.transferMany([...payments(3), { key: id, adds: pay(9) }]);
+    expect(outcomesOf(results)).toEqual(["applied", "applied", "applied", "declined"]);
+    expect(requests().filter((path) => path === LIST)).toHaveLength(1);
+    expect(await balance(shop)).toBe(3);
+  });
+
+  test("a rejection that is not final leaves the transfers of a lost list unknown", async () => {
+    const forbid = respond(403, { code: "forbidden" });
+    const client = connect(scripted(loseResponse, forbid, forbid));
+    const results = await client.transferMany(payments(2, { adds: pay(0) }));
+    expect(results.map(({ error }) => error)).toEqual(repeat(2, expect.any(OutcomeUnknownError)));
+  });
+
+  test("an outage does not cost every transfer its retries", async () => {
+    let isDown = false;
+    const refuse = () => Promise.resolve(new Response('{"code":"no_leader"}', { status: 503 }));
+    const send: Fetch = (url, init) => (isDown ? refuse() : fetch(url, init));
+    const [client, requests] = await counting(send, { attempts: 2 });
+    isDown = true;
+    const results = await client.transferMany(payments(1000));
+    expect(outcomesOf(results)).toEqual(repeat(1000, "unknown"));
+    expect(results.at(-1)?.error).toBeInstanceOf(UnavailableError);
+    expect(requests().length).toBeLessThan(40);
+  });
+
+  test("a canceled call has unknown results", async () => {
+    const signal = AbortSignal.abort("enough");
+    const results = await connect().transferMany(payments(2), { signal });
+    expect(results).toMatchObject(repeat(2, { outcome: "unknown", error: { cause: "enough" } }));
+    await expect(connect().transfer(id, pay(0), { signal })).rejects.toBe("enough");
+  });
+
+  if (kind === "tenant") {
+    test.each([{}, { subject: "ann" }])(
+      "a foreign key fails only its transfer: %o",
+      async (more) => {
+        const transfers = [id, "other/pay"].map((key) => ({ key, adds: pay(0), ...more }));
+        const [own, foreign] = await connect().transferMany(transfers);
+        expect(own.outcome).toBe("applied");
+        expect(foreign.error).toBeInstanceOf(ForbiddenError);
+      },
+    );
+  }
+
+  if (!verifies) return;
+
+  const withoutCommitments: Step = (send, init) => {
+    const headers = new Headers(init.headers);
+    headers.delete("x-scribe-commit");
+    return send({ headers });
+  };
+
+  describe.each([1, 3])("a proxy cannot alter one of %i transfers", (count) => {
+    test.each([
+      ["amount", alterRequest('"amount":"-1"', '"amount":"-2"')],
+      ["bound", alterRequest('"min":"0"}', '"max":"9"}')],
+      ["data", alterRequest('\\"order\\":7', '\\"order\\":8')],
+      ["balance", alterResponse('"balances":["8"', '"balances":["7"')],
+      ["commitment", withoutCommitments],
+    ])("in its %s", async (part, step) => {
+      await admin.add(ann, 9);
+      const client = connect(scripted(step));
+      const [first, ...others] = await client.transferMany(payments(count, { data: { order: 7 } }));
+      expect(first.error).toBeInstanceOf(OutcomeUnknownError);
+      expect(first.error?.cause).toBeInstanceOf(VerificationError);
+      expect(outcomesOf(others)).toEqual(
+        repeat(count - 1, part === "commitment" ? "unknown" : "applied"),
+      );
+    });
+
+    test("by removing the record's condition", async () => {
+      const transfers = payments(count, { adds: pay(0) });
+      await admin.transferMany(transfers);
+      const step = alterRequest(',"if_none_match":"*"', " ".repeat(20));
+      const [first] = await connect(scripted(step)).transferMany(transfers);
+      expect(first.outcome).toBe("unknown");
+    });
+
+    test("to have it declined", async () => {
+      await admin.add(ann, 9);
+      const step = alterRequest('"min":"0"}', '"min":"9"}');
+      const results = await connect(scripted(step)).transferMany(payments(count));
+      expect(outcomesOf(results)).toEqual(repeat(count, "applied"));
+    });
+  });
+});
