@@ -5,7 +5,24 @@ from contextlib import suppress
 from datetime import datetime, timezone
 from pathlib import Path
 
-from scribe_ledger import Add, AddRejectedError, Client, ConditionFailedError, Put
+from scribe_ledger import Add, Client, ConditionFailedError, DeclineReason, Entry
+
+
+class DeclinedError(Exception):
+    """The payment is declined, and stays so after a top-up. A new attempt needs a new id."""
+
+    def __init__(self, reason: DeclineReason) -> None:
+        super().__init__(reason)
+        self.reason = reason
+
+    def __str__(self) -> str:
+        if self.reason.code == "integer_overflow":
+            return f"{self.reason.key} would overflow"
+        return f"{self.reason.key} has only {self.reason.balance} cents"
+
+
+class PaymentConflictError(Exception):
+    """The id belongs to a payment with other accounts or another amount."""
 
 
 def open_account(ledger: Client, name: str) -> None:
@@ -14,21 +31,34 @@ def open_account(ledger: Client, name: str) -> None:
         ledger.batch([Add(f"balances/{name}", 0, if_absent=True)], prove=True)
 
 
-def pay(ledger: Client, payment_id: str, payer: str, payee: str, cents: int) -> None:
-    """Apply a payment once, however often it is submitted."""
+def pay(ledger: Client, payment_id: str, payer: str, payee: str, cents: int) -> bool:
+    """Submit a payment, whose id has one outcome. Report whether this call has moved the money.
+
+    Raise LookupError for a missing account, DeclinedError for any other decline, and
+    PaymentConflictError if the id belongs to another payment.
+    """
     if cents <= 0:
         raise ValueError(f"the amount must be positive, got {cents}")
-    record = {"from": payer, "to": payee, "cents": cents}
-    transfer = [
-        Put(f"payments/{payment_id}", json=record, if_absent=True),
-        Add(f"balances/{payer}", -cents, min=None if payer == "bank" else 0, if_exists=True),
-        Add(f"balances/{payee}", cents, if_exists=True),
-    ]
+    debit = Add(f"balances/{payer}", -cents, min=None if payer == "bank" else 0, if_exists=True)
+    credit = Add(f"balances/{payee}", cents, if_exists=True)
+    result = ledger.transfer(f"payments/{payment_id}", [debit, credit])
+    if result.reason and result.reason.code == "key_not_found":
+        raise LookupError(f"no account {result.reason.key.removeprefix('balances/')}")
+    if result.reason:
+        raise DeclinedError(result.reason)
+    if result.outcome == "conflict" and not is_plain_record(result.existing, payer, payee, cents):
+        raise PaymentConflictError(f"the id {payment_id} belongs to another payment")
+    return result.outcome == "applied"
+
+
+def is_plain_record(entry: Entry | None, payer: str, payee: str, cents: int) -> bool:
+    """Report whether a worker from before the migration to transfers has made this payment."""
+    if not entry or entry.content_type != "application/json":
+        return False
     try:
-        ledger.batch(transfer, idempotency_key=payment_id, prove=True)
-    except ConditionFailedError as error:
-        if error.op_index != 0:  # Otherwise the payment was applied before.
-            raise LookupError(f"no account {payer if error.op_index == 1 else payee}") from error
+        return bool(entry.json() == {"from": payer, "to": payee, "cents": cents})
+    except ValueError:
+        return False
 
 
 def balances(ledger: Client, as_of: datetime) -> dict[str, int]:
@@ -52,8 +82,8 @@ def main(url: str, key_file: str) -> None:
         pay(ledger, "2", "alice", "bob", 2_500)  # A repetition changes nothing.
         try:
             pay(ledger, "3", "bob", "alice", 9_900)
-        except AddRejectedError as error:
-            print(f"declined: {error.key} has only {error.balance} cents")
+        except DeclinedError as error:
+            print(f"declined: {error}")
         try:
             pay(ledger, "4", "alice", "bbo", 100)
         except LookupError as error:
