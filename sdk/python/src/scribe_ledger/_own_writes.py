@@ -3,12 +3,12 @@
 Most receipts have no proof, so this knowledge only ever makes the client reject more responses.
 """
 
-import threading
 from collections.abc import Sequence
 from typing import NamedTuple
 
 from ._consistency import LINEARIZABLE, Consistency
 from ._errors import RollbackError, require
+from ._fork import STATE_LOCK
 from ._recent import Recent
 from ._results import Checkpoint
 from ._trust import Trust
@@ -29,7 +29,6 @@ class OwnWrites:
 
     def __init__(self, trust: Trust) -> None:
         self._trust = trust
-        self._lock = threading.Lock()
         # The receipts are from a ledger with one of these origins.
         self.origins = {key.verifier.origin for key in trust.keys.current}
         self._pinned_origin: str | None = None
@@ -46,14 +45,14 @@ class OwnWrites:
     @property
     def size(self) -> int:
         """The number of entries that exist according to the receipts."""
-        with self._lock:
+        with STATE_LOCK:
             self._forget_former_ledger()
             return self._size
 
     @property
     def known_size(self) -> int:
         """The number of entries that exist according to the pin and the receipts."""
-        with self._lock:
+        with STATE_LOCK:
             self._forget_former_ledger()
             return max(self._size, self._trust.size)
 
@@ -68,17 +67,17 @@ class OwnWrites:
         return pin
 
     def note_time(self, micros: int) -> None:
-        with self._lock:
+        with STATE_LOCK:
             self.micros = max(micros, self.micros or micros)
 
     def last_seq_of(self, key: bytes) -> int | None:
-        with self._lock:
+        with STATE_LOCK:
             self._forget_former_ledger()
             return self._seqs.get(key)
 
     def begin(self, idempotency_key: str, *, may_repeat: bool) -> Pending:
         era, known_size = self._trust.era, self.known_size
-        with self._lock:
+        with STATE_LOCK:
             return self._unsettled.get(idempotency_key) or Pending(
                 idempotency_key, known_size, may_repeat, era
             )
@@ -89,17 +88,17 @@ class OwnWrites:
 
     def keep_unsettled(self, write: Pending) -> None:
         """Hold a retry of a write with an unknown outcome to the same standard as the write."""
-        with self._lock:
+        with STATE_LOCK:
             self._unsettled.set(write.idempotency_key, write)
 
     def has_receipt(self, seq: int) -> bool:
-        with self._lock:
+        with STATE_LOCK:
             self._forget_former_ledger()
             return self._owners.get(seq) is not None
 
     def check_new(self, write: Pending, seq: int) -> bool:
         """Check that entry seq can be the result of a write. Report whether it was known before."""
-        with self._lock:
+        with STATE_LOCK:
             self._forget_former_ledger()
             owner = self._owners.get(seq)
         is_known = seq < self.size_before(write)
@@ -108,7 +107,7 @@ class OwnWrites:
         return is_known
 
     def record(self, write: Pending, keys: Sequence[bytes], first: int) -> None:
-        with self._lock:
+        with STATE_LOCK:
             self._forget_former_ledger()
             self._size = max(self._size, first + len(keys))
             self._owners.set(first, write.idempotency_key)
@@ -120,7 +119,7 @@ class OwnWrites:
         self, idempotency_keys: list[str], keys: list[bytes], seqs: list[int], known_size: int
     ) -> bool:
         """Record many receipts if they ascend and follow all others, which makes each one new."""
-        with self._lock:
+        with STATE_LOCK:
             self._forget_former_ledger()
             if seqs[0] < max(known_size, self._size) or seqs != sorted(set(seqs)):
                 return False

@@ -4,13 +4,13 @@ An archive or a lagging node may have no state proof. It then declines, and `cho
 another proof. An invalid proof is an error, with no fallback.
 """
 
-import threading
 from base64 import urlsafe_b64encode
 from collections.abc import Callable
 from typing import NamedTuple
 
 from ._consistency import Consistency
 from ._errors import ProofDeniedError, ServerError, UnprovableError, too_old
+from ._fork import STATE_LOCK
 from ._proof_driver import Declined
 from ._proof_fetcher import MAX_PROOF_BYTES, ProofFetcher
 from ._proofs.binary import MEDIA_TYPE, Proof, Question, encode
@@ -44,7 +44,7 @@ class HeldView:
     """The client's view. Safe for concurrent use."""
 
     def __init__(self, trust: Trust) -> None:
-        self._trust, self._lock = trust, threading.Lock()
+        self._trust = trust
         self._held = Held(View(), 0, "", 0)
 
     def get(self) -> Held:
@@ -58,13 +58,14 @@ class HeldView:
         """Accept a proof's checkpoint. Report whether the view of its request is still valid."""
         seen = proof.checkpoint
         paths = link_sizes(sent.size, seen, proof.consistency)
+        self._trust.share_hashes(proof)
         await self._trust.accept(seen, consistency, paths)
         return not sent.view.entries or (self._trust.era, seen.origin) == (sent.era, sent.origin)
 
     def keep(self, shown: ShownEntries, sent: Held) -> None:
         """Replace the view, unless a concurrent call has left a newer one."""
         new = Held(shown.view, sent.era, shown.checkpoint.origin, shown.checkpoint.size)
-        with self._lock:
+        with STATE_LOCK:
             old = self._held
             is_newer = new.origin != old.origin or new.size >= old.size
             if new.view is not sent.view and (new.era, is_newer) > (old.era, False):

@@ -3,12 +3,15 @@
 import os
 import sys
 from dataclasses import replace
+from io import FileIO
 from pathlib import Path
 
 from ._encoding import FileName, read_text
 from ._errors import StateFileError, VerificationError
+from ._fork import hiding_from_children
 from ._io import IO
 from ._proofs.state import State, encode_state, parse_state
+from ._streams import write_all
 from ._transport import backoff
 
 _MAX_BYTES = 8 << 20
@@ -24,6 +27,9 @@ if sys.platform == "win32":
         except PermissionError:
             raise BlockingIOError from None
 
+    def _unlock(descriptor: int) -> None:
+        """Windows has no fork, so closing the file releases the lock."""
+
     def _sync_directory(path: Path) -> None:
         """Windows cannot sync a directory."""
 
@@ -32,6 +38,10 @@ else:
 
     def _lock(descriptor: int) -> None:
         fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+
+    def _unlock(descriptor: int) -> None:
+        # Closing would not suffice while a child that has just been forked has the descriptor.
+        fcntl.flock(descriptor, fcntl.LOCK_UN)
 
     def _sync_directory(path: Path) -> None:
         descriptor = os.open(path, os.O_RDONLY)
@@ -81,24 +91,29 @@ class StateFile:
         )
 
     def _try_swap(self, expected: State | None, state: State, keeps_audit: bool) -> State:
-        with open(f"{self.path}.lock", "ab", buffering=0, opener=open_private) as lock:
+        with hiding_from_children(self._open_lock) as lock:
             _lock(lock.fileno())
-            found = self.load()
-            if found and found != expected:
-                return found
-            temporary = Path(f"{self.path}.tmp")
-            temporary.unlink(missing_ok=True)
-            with open(temporary, "xb", opener=open_private) as file:
-                file.write(
-                    encode_state(
-                        replace(state, audit=found.audit if found and keeps_audit else None)
-                    )
-                )
-                file.flush()
-                os.fsync(file.fileno())
-            temporary.replace(self.path)
-            _sync_directory(self.path.parent)
-            return state
+            try:
+                found = self.load()
+                if found and found != expected:
+                    return found
+                self._store(replace(state, audit=found.audit if found and keeps_audit else None))
+                return state
+            finally:
+                _unlock(lock.fileno())
+
+    def _open_lock(self) -> FileIO:
+        return FileIO(f"{self.path}.lock", "a", opener=open_private)
+
+    def _store(self, state: State) -> None:
+        temporary = Path(f"{self.path}.tmp")
+        temporary.unlink(missing_ok=True)
+        # A forked child could flush its copy of a buffer into the file.
+        with FileIO(temporary, "x", opener=open_private) as file:
+            write_all(file, encode_state(state))
+            os.fsync(file.fileno())
+        temporary.replace(self.path)
+        _sync_directory(self.path.parent)
 
 
 def open_private(name: str, flags: int) -> int:

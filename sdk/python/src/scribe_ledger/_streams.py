@@ -29,7 +29,8 @@ class Spool:
     """A temporary file with the size and the hash of its content."""
 
     def __init__(self) -> None:
-        self.file = tempfile.TemporaryFile()  # noqa: SIM115
+        # A forked child would flush its copy of a buffer, which also moves the shared offset.
+        self.file = tempfile.TemporaryFile(buffering=0)  # noqa: SIM115
         self.clear()
 
     def clear(self) -> None:
@@ -42,7 +43,7 @@ class Spool:
         if not isinstance(chunk, bytes | bytearray | memoryview):
             raise TypeError(f"a stream must yield bytes, not {type(chunk).__name__}")
         self.hash.update(chunk)
-        self.size += self.file.write(chunk)
+        self.size += write_all(self.file, chunk)
         if self.size > MAX_VALUE_BYTES:
             raise ValueError(f"a value must have at most {MAX_VALUE_BYTES >> 30} GiB")
 
@@ -93,6 +94,15 @@ class ValueStream(io.BufferedReader):
         spool.file.seek(0)
         super().__init__(cast(Any, spool.file))
         self.entry = entry
+
+
+def write_all(file: io.FileIO, data: bytes | bytearray | memoryview) -> int:
+    """Write to an unbuffered file, which may take only a part at a time. Return the size."""
+    rest = memoryview(data).cast("B")
+    size = len(rest)
+    while rest:
+        rest = rest[file.write(rest) :]
+    return size
 
 
 def _read_chunks(file: Readable) -> Iterator[bytes]:

@@ -1,6 +1,5 @@
 """The pin: the newest checkpoint that the client has accepted. `_trust_rules.py` has the rules."""
 
-import threading
 from contextlib import suppress
 
 from ._consistency import LINEARIZABLE, Consistency
@@ -13,8 +12,10 @@ from ._errors import (
     is_distrust,
     require,
 )
+from ._fork import STATE_LOCK, SlowLock
 from ._given_keys import GivenKeys
 from ._proof_fetcher import ProofFetcher
+from ._proofs.binary import Proof
 from ._proofs.keys import Keys
 from ._proofs.note import parse_checkpoint
 from ._proofs.origin import descends, leads
@@ -22,6 +23,7 @@ from ._proofs.policy import Policy
 from ._proofs.state import State
 from ._results import Checkpoint
 from ._retired import repeat_if_retired
+from ._shared_hashes import SharedHashes
 from ._statefile import StateFile
 from ._transport import LOG, Transport, backoff
 from ._trust_keys import TrustedKeys
@@ -36,7 +38,7 @@ _MAX_LOST_PINS = 3  # The client and its state file can each have one.
 
 
 class Trust:
-    """Safe for concurrent use. `_lock` is never held during I/O."""
+    """Safe for concurrent use. "The lock" is STATE_LOCK, which is never held during I/O."""
 
     def __init__(
         self,
@@ -53,19 +55,19 @@ class Trust:
         self._file = file
         self._policy = policy
         self._witnessed: Checkpoint | None = None  # meets the policy, and is a prefix of the pin
-        self._lock = threading.Lock()
         self._saved = file.load() if file else None  # always covered by the keys and the pin
         self.pin = self._saved.pin if self._saved else None
         stored = self._saved.keys if self._saved else Keys()
         verifiers = given.verifiers if given else []
         self._trusted = TrustedKeys(
-            fetcher, verifiers, stored, self._lock, lambda: self.pin, transport.forget_generations
+            fetcher, verifiers, stored, lambda: self.pin, transport.forget_generations
         )
         self._accepted = self._saved.accepted if self._saved else frozenset()  # see State
-        self._reread_lock = threading.Lock()  # acquired before the other lock
+        self._reread_lock = SlowLock()  # acquired before the other lock
         self._rereads = 0  # how many have begun
         self._prefixes: set[Checkpoint] = set()  # known to be consistent with the pin
         self._era = 0
+        self._hashes: SharedHashes | None = None  # set once another process has changed the file
         if not self.keys.current:
             raise ValueError("state_file has no keys yet; pass verify= too")
 
@@ -80,7 +82,7 @@ class Trust:
     @property
     def era(self) -> int:
         """Changes whenever the pin is replaced without a proof of consistency."""
-        with self._lock:
+        with STATE_LOCK:
             return self._era
 
     async def accept(
@@ -107,6 +109,11 @@ class Trust:
                 # The member may be a stale one. A new cluster is where a loss must be accepted.
                 self._transport.leave(endpoint)
             raise
+
+    def share_hashes(self, proof: Proof) -> None:
+        """Offer the hashes of a proof to the other processes that use the state file, if any."""
+        if self._hashes:
+            self._hashes.publish(proof)
 
     async def check_endpoint(self, endpoint: int) -> None:
         """Accept the current checkpoint of one endpoint."""
@@ -145,13 +152,13 @@ class Trust:
     def reread(self) -> None:
         """Take over a replaced key file and an accepted loss. Unusable files change nothing."""
         begun = self._rereads
-        with self._reread_lock:
+        with self._reread_lock.current:
             if self._rereads != begun:
                 return  # Another thread has read the files while this one waited.
             self._rereads += 1
             if self._given:
                 verifiers = self._given.reread()
-                with self._lock:
+                with STATE_LOCK:
                     self._trusted.replace_given(verifiers)
             with suppress(ScribeError):
                 if self._file and (found := self._file.load()):
@@ -209,7 +216,7 @@ class Trust:
         if self._file:
             # Even if this pin has lost nothing, that of a client that shares the file may have.
             await self._trusted.follow_changes(LINEARIZABLE)  # They carry the record.
-            with self._lock:
+            with STATE_LOCK:
                 self._accepted |= {pin.origin}
             await self._save(LINEARIZABLE)
         return lost
@@ -218,12 +225,12 @@ class Trust:
         """Replace a pin wherever it still is. Another caller may have replaced it already."""
         found = self._file.load() if self._file else None
         if self._file and found and found.pin == lost:
-            with self._lock:
+            with STATE_LOCK:
                 self._merge_keys(found)
             self._trusted.check(seen)  # The file's key changes may have retired its signer.
             state = State(self.keys, seen, accepted=found.accepted | {seen.origin})
             await self._file.swap(found, state, self._io, keeps_audit=False)
-        with self._lock:
+        with STATE_LOCK:
             if self.pin == lost:
                 self._start_era(seen)
 
@@ -269,10 +276,11 @@ class Trust:
             if pin and (seen == pin or seen in self._prefixes):
                 return self.pin or pin
             if pin and pin.origin == seen.origin:
-                await check_same_tree(self._fetcher, pin, seen, consistency, paths)
+                known = self._find_paths(pin, seen, paths)
+                await check_same_tree(self._fetcher, pin, seen, consistency, known)
             elif pin:
                 await self._check_across_origins(pin, seen, consistency)
-            with self._lock:
+            with STATE_LOCK:
                 if era != self._era:
                     # The check was against a pin that has been abandoned since.
                     continue
@@ -287,6 +295,14 @@ class Trust:
                     self.pin = seen
                     return seen
 
+    def _find_paths(self, pin: Checkpoint, seen: Checkpoint, given: Paths | None) -> Paths | None:
+        """Return the proofs of a response, or else one from the shared hashes."""
+        old, new = (pin, seen) if pin.size < seen.size else (seen, pin)
+        is_given = given and given.get((old.size, new.size))
+        if is_given or not self._hashes or not 0 < old.size < new.size:
+            return given
+        return {(old.size, new.size): self._hashes.find_path(old, new) or []}
+
     async def _check_across_origins(
         self, pin: Checkpoint, seen: Checkpoint, consistency: Consistency
     ) -> None:
@@ -298,7 +314,7 @@ class Trust:
     async def _save(self, consistency: Consistency) -> None:
         """Bring the state file up to date, after merging what other processes have stored."""
         while self._file:
-            with self._lock:
+            with STATE_LOCK:
                 state = State(self.keys, self.pin, accepted=self._accepted) if self.pin else None
                 expected = self._saved
                 has_lost_pin = expected is not None and self._judge(expected) == "replace"
@@ -306,8 +322,9 @@ class Trust:
                 return
             found = await self._file.swap(expected, state, self._io, keeps_audit=not has_lost_pin)
             if found != state:
+                self._hashes = self._hashes or SharedHashes(self._file.path)
                 await self._merge(found, consistency)
-            with self._lock:
+            with STATE_LOCK:
                 self._accepted |= found.accepted
                 self._saved = found
 
@@ -325,7 +342,7 @@ class Trust:
 
     def _merge_offline(self, found: State) -> bool:
         """Take over stored keys and an accepted loss. Report whether that has settled the pin."""
-        with self._lock:
+        with STATE_LOCK:
             verdict = self._judge(found)
             if verdict == "replace":
                 return True

@@ -1,6 +1,5 @@
 """The keys that a client trusts. It follows their changes, and checks signatures with them."""
 
-import threading
 from collections.abc import Callable
 from contextlib import suppress
 from datetime import datetime, timezone
@@ -13,6 +12,7 @@ from ._errors import (
     UnavailableError,
     VerificationError,
 )
+from ._fork import STATE_LOCK
 from ._proof_fetcher import ChangeList, ProofFetcher
 from ._proofs.keys import Keys
 from ._proofs.note import Signer, Verifier, is_signed_by, signers_of
@@ -23,20 +23,18 @@ from ._trust_trees import check_same_tree, former_origin
 
 
 class TrustedKeys:
-    """Safe for concurrent use. It shares the lock of `Trust`, which saves the keys with the pin."""
+    """Safe for concurrent use. "The lock" is STATE_LOCK, which also guards the pin."""
 
     def __init__(
         self,
         fetcher: ProofFetcher,
         given: list[Verifier],
         stored: Keys,
-        lock: threading.Lock,
         get_pin: Callable[[], Checkpoint | None],
         on_restore: Callable[[], None],
     ) -> None:
         self._fetcher = fetcher
         self._given = given
-        self._lock = lock
         self._get_pin = get_pin
         self._on_restore = on_restore
         self._pin_signers: set[Verifier] = set()  # the keys that have signed one of the pins
@@ -97,7 +95,7 @@ class TrustedKeys:
     async def follow_changes(self, consistency: Consistency) -> ChangeList:
         """Apply the changes that a trusted key has signed. Return all that the ledger lists."""
         listed = await self._fetcher.fetch_key_changes(consistency)
-        with self._lock:
+        with STATE_LOCK:
             self._set_keys(self.keys.follow(listed.changes))
         return listed
 

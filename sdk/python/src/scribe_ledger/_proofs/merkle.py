@@ -93,6 +93,36 @@ def check_multi(
     require(not unused, "a hash is left over")
 
 
+def list_gaps(ordinals: list[int], size: int) -> list[tuple[int, int]]:
+    """Return the first leaf and the width of each subtree whose hash `check_multi` takes."""
+    gaps, pending = [], [(0, size)]
+    while pending:
+        low, width = pending.pop()
+        count = bisect_left(ordinals, low + width) - bisect_left(ordinals, low)
+        if count == 0:
+            gaps.append((low, width))
+        elif count < width:
+            k = split(width)
+            pending += (low + k, width - k), (low, k)
+    return gaps
+
+
+def list_consistency_subtrees(old_size: int, size: int) -> list[tuple[int, int]]:
+    """Like `list_gaps`, for the path of `check_consistency`. The old tree must not be empty."""
+    subtrees, low, width = [], 0, size
+    while low + width != old_size:
+        k = split(width)
+        if old_size <= low + k:
+            subtrees.append((low + k, width - k))
+            width = k
+        else:
+            subtrees.append((low, k))
+            low, width = low + k, width - k
+    if low > 0:  # Otherwise the subtree is the old tree, whose root the verifier has.
+        subtrees.append((low, width))
+    return subtrees[::-1]
+
+
 def check_consistency(
     old_size: int, old_root: bytes, size: int, root: bytes, path: list[bytes]
 ) -> None:
