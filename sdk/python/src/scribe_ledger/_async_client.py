@@ -571,14 +571,21 @@ class AsyncClient:
         *,
         idempotency_key: str | None = None,
         attempts: int = 100,
+        prove: bool = False,
     ) -> TransactionResult[T]:
         """Run a function as a serializable transaction.
 
         After a conflict the function runs again, so it must have no other effects. If it raises,
         nothing is appended. Of all calls with one `idempotency_key`, at most one appends entries.
+
+        `prove` proves the receipt like that of `batch`, and requires `verify`. If an earlier call
+        has committed, the function runs on the state before its entries, and the receipt is
+        `committed` if they commit to the function's adds.
         """
         check_int(attempts, "attempts", least=1)
-        return await transact(self._reads, self._writes, function, idempotency_key, attempts)
+        if prove and not self._trust:
+            raise ValueError("proving a transaction requires verify")
+        return await transact(self._reads, self._writes, function, idempotency_key, attempts, prove)
 
     def writer(
         self, on_result: OnResult | None = None, *, flush_interval: float | timedelta | None = 1

@@ -4,12 +4,11 @@ import re
 from base64 import urlsafe_b64decode, urlsafe_b64encode
 from hashlib import sha256
 
-from ._operations import INT128, Add, Operation, Put
+from ._operations import BALANCE_TYPE, COMMITTED_PREFIX, INT128, Add, Operation, Put
 
 MAX_BALANCE_BYTES = 64
 
-_CONTENT_TYPE = "application/json;kind=balance"
-_COMMITTED = re.compile(_CONTENT_TYPE.encode() + rb";request=([\w-]{43})")
+_COMMITTED = re.compile(COMMITTED_PREFIX.encode() + rb"([\w-]{43})")
 _INTEGER = re.compile(rb"[ \t\r\n]*[+-]?[0-9]+[ \t\r\n]*")
 
 
@@ -41,7 +40,7 @@ class Sum(Put):
     __slots__ = ("request",)
 
     def __init__(self, add: Operation, balance: int, request: bytes = b"") -> None:
-        super().__init__(add.key, str(balance), content_type=_CONTENT_TYPE, no_subject=True)
+        super().__init__(add.key, str(balance), content_type=BALANCE_TYPE, no_subject=True)
         self.if_seq, self.if_absent, self.if_exists = add.if_seq, add.if_absent, add.if_exists
         self.request = request
 

@@ -4,13 +4,13 @@ The ledger counts the rejections of each idempotency key, and applies only an at
 the current count. See docs/guides/idempotency.md.
 """
 
-import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import NamedTuple
 
-from ._errors import OutcomeUnknownError, ScribeError, ServerError, outcome_unknown
+from ._errors import OutcomeUnknownError, ScribeError, ServerError, is_mismatch, outcome_unknown
+from ._fork import STATE_LOCK
 from ._recent import Recent
 from ._transport import Transport
 from ._wire import Request, Response
@@ -74,7 +74,6 @@ class Calls:
     """Remembers the recent calls of a client that did not succeed. Safe for concurrent use."""
 
     def __init__(self) -> None:
-        self._lock = threading.Lock()
         self._endings: Recent[str, _Ending] = Recent()
 
     def begin(self, key: str, *, is_new_key: bool) -> Call:
@@ -92,6 +91,8 @@ class Calls:
                 is_definite = isinstance(error, ScribeError) and not call.may_be_applied
                 if isinstance(error, ServerError) and error._rejections is not None:
                     self._record(key, _Ending(error._rejections))
+                elif is_mismatch(error):
+                    self._endings.discard(key)
                 elif not is_definite or isinstance(error, OutcomeUnknownError):
                     self._record(key, _Ending(call.rejections, is_unknown=True))
                 raise
@@ -112,5 +113,5 @@ class Calls:
         return self._endings.get(key) or _Ending()
 
     def _record(self, key: str, ending: _Ending) -> None:
-        with self._lock:
+        with STATE_LOCK:
             self._endings.set(key, ending)

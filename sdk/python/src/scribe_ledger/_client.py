@@ -178,11 +178,16 @@ class Client:
         *,
         idempotency_key: str | None = None,
         attempts: int = 100,
+        prove: bool = False,
     ) -> TransactionResult[T]:
         """Run a function as a serializable transaction.
 
         After a conflict the function runs again, so it must have no other effects. If it raises,
         nothing is appended. Of all calls with one `idempotency_key`, at most one appends entries.
+
+        `prove` proves the receipt like that of `batch`, and requires `verify`. If an earlier call
+        has committed, the function runs on the state before its entries, and the receipt is
+        `committed` if they commit to the function's adds.
         """
 
         async def attempt(core: AsyncTransaction) -> T:
@@ -192,7 +197,11 @@ class Client:
                 raise TypeError("Client.transact cannot run an async function; use AsyncClient")
             return value
 
-        return run(self._core.transact(attempt, idempotency_key=idempotency_key, attempts=attempts))
+        return run(
+            self._core.transact(
+                attempt, idempotency_key=idempotency_key, attempts=attempts, prove=prove
+            )
+        )
 
     def writer(
         self, on_result: OnResult | None = None, *, flush_interval: float | timedelta | None = 1

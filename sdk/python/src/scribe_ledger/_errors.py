@@ -10,6 +10,8 @@ class ScribeError(Exception):
 class ServerError(ScribeError):
     """The server rejected the request. A write was not applied.
 
+    With the code idempotency_mismatch, another request with the idempotency key was applied.
+
     `code` is the error code of the HTTP API, or empty if a proxy sent the response. `seq` is the
     version that the error concerns, and `op_index` the operation of a batch that failed.
     """
@@ -185,6 +187,11 @@ def unchecked_endpoints(causes: str) -> UnavailableError:
         "this attempt was not applied, because some endpoints could not be asked, and among the "
         f"others no endpoint presents a trusted checkpoint: {causes}"
     )
+
+
+def is_mismatch(error: BaseException) -> bool:
+    """Report whether another request has the idempotency key, so no attempt of this one can."""
+    return isinstance(error, ServerError) and error.code == "idempotency_mismatch"
 
 
 def is_distrust(error: Exception) -> bool:

@@ -21,6 +21,8 @@ from ._encoding import (
 NO_JSON: Any = ...
 
 INT128 = range(-(1 << 127), 1 << 127)
+BALANCE_TYPE = "application/json;kind=balance"
+COMMITTED_PREFIX = BALANCE_TYPE + ";request="
 
 _ENCODER = jsonlib.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"))
 _ERASED_TAG = re.compile(r"([0-9]{1,20})-erased")
@@ -116,6 +118,9 @@ class Put(Operation):
         self.no_subject = no_subject
         if content_type:
             self.content_type = clean_header(content_type, "content_type", 114 if subject else 255)
+        if self.content_type.startswith(COMMITTED_PREFIX):
+            # Only an add can write a commitment, so the copy of a balance has none.
+            self.content_type = BALANCE_TYPE
 
 
 class PutOrRead(Put):

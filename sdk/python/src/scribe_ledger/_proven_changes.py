@@ -4,7 +4,7 @@ from datetime import datetime
 from functools import partial
 
 from ._answers import Answers
-from ._consistency import Consistency
+from ._consistency import LINEARIZABLE, Consistency
 from ._encoding import KeyRange, to_micros
 from ._errors import UnprovableError, require
 from ._feed import Feed, Run
@@ -114,6 +114,22 @@ class ProvenChanges:
         """Return a checker for the entries with a prefix that a server sends from a seq on."""
         prove_run = partial(self._prove_run, KeyRange.of(prefix, "", ""), consistency)
         return Feed(prove_run, self._subjects, under, prefix, first, listing, consistency)
+
+    async def prove_unchanged(
+        self, keys: KeyRange, since: int, end: int, under: Checkpoint
+    ) -> bool:
+        """Prove that no key of a range was written from the seq since to before end.
+
+        Report whether that rests on a signed answer.
+        """
+        is_signed = False
+        while since < end:
+            run = await self._prove_run(keys, LINEARIZABLE, since, end, under)
+            is_changed = any(r.seq < end and r.is_client and r.key in keys for r in run.records)
+            require(not is_changed, "the write was applied although a range had changed")
+            is_signed |= run.choice.proof == "answer"
+            since, under = run.end, run.under
+        return is_signed
 
     async def _list_checked(
         self,

@@ -158,6 +158,9 @@ class Receipt(Serializable):
 
     `committed` indicates that the proven record of every add commits to this request. Proven adds
     without a commitment are `repeated`, unless the cluster is below feature level 7.
+
+    `replayed` is the server's claim that an earlier request with the idempotency key appended the
+    entries. That request may have been a lost attempt of this call. No proof covers the claim.
     """
 
     seq: int
@@ -168,6 +171,7 @@ class Receipt(Serializable):
     proven: Proven | None = field(default=None, repr=False)
     balances: tuple[int, ...] = ()
     committed: bool = False
+    replayed: bool = field(default=False, compare=False)
 
     @property
     def balance(self) -> int:

@@ -9,14 +9,18 @@ from typing import Any, TypeVar
 from ._balances import Sum, balance_after, find_violation, parse_balance
 from ._calls import Call
 from ._consistency import LINEARIZABLE
+from ._earlier_commit import prove_earlier_commit
 from ._encoding import Key, KeyRange, Value, decode_key, encode_key, encode_keys
 from ._errors import (
     AddRejectedError,
     ConditionFailedError,
     ConflictError,
+    OutcomeUnknownError,
     ProtocolError,
     ScribeError,
     ServerError,
+    is_mismatch,
+    outcome_unknown,
 )
 from ._operations import INT128, NO_JSON, Add, Check, Delete, Operation, Put, RangeCheck
 from ._reads import Entries, Listing, Reads, Snapshot, take
@@ -36,9 +40,9 @@ class AsyncTransaction:
     even if its function ignores the error. A transaction is for one thread or task at a time.
     """
 
-    def __init__(self, reads: Reads) -> None:
+    def __init__(self, reads: Reads, snapshot: Snapshot | None = None) -> None:
         self._source = reads
-        self._snapshot: Snapshot | None = None
+        self._snapshot = snapshot
         self._failure: Exception | None = None
         self._reads: dict[bytes, Entry | None] = {}
         self._ranges: list[RangeCheck] = []
@@ -129,6 +133,10 @@ class AsyncTransaction:
         with self._guard():
             self._overwrite(Delete(key))
 
+    def _has_only_verdict(self) -> bool:
+        """Report whether all reads have succeeded, so that an error is the function's decision."""
+        return isinstance(self._failure, AddRejectedError | ConditionFailedError | None)
+
     def _overwrite(self, op: Operation) -> None:
         if (writes := self._writes.get(op.key)) and writes[-1].kind == "add":
             self._replaced.append(writes)
@@ -150,7 +158,7 @@ class AsyncTransaction:
             entries, snapshot = await self._source.get_many(
                 unread, None, LINEARIZABLE, self._snapshot
             )
-            if not snapshot.position:
+            if not snapshot.position and not self._snapshot:
                 raise ProtocolError("transactions need feature level 5; run scribe upgrade confirm")
         if self._snapshot not in (None, snapshot):  # A concurrent read has selected the state.
             return await self._read(keys)
@@ -221,12 +229,13 @@ async def transact(
     function: Callable[[AsyncTransaction], Awaitable[T]],
     idempotency_key: str | None,
     attempts: int,
+    prove: bool,
 ) -> TransactionResult[T]:
     """Run the attempts of a transaction as one call, with one idempotency key."""
     call = writes.begin_call(idempotency_key)
     call.is_transaction = True
     with writes.calls.keep_unknown(call.key, Exception):
-        return await _run_attempts(reads, writes, function, call, attempts)
+        return await _run_attempts(reads, writes, function, call, attempts, prove)
 
 
 async def _run_attempts(
@@ -235,9 +244,14 @@ async def _run_attempts(
     function: Callable[[AsyncTransaction], Awaitable[T]],
     call: Call,
     attempts: int,
+    prove: bool,
 ) -> TransactionResult[T]:
     async def find_earlier_commit() -> TransactionResult[T] | None:
         receipt = await writes.find_outcome(call.key)
+        if receipt and prove and writes.checks:
+            with _keeping_unknown(call.key):
+                ops = await _rerun(reads, function, receipt.seq)
+                receipt = await prove_earlier_commit(writes.checks, receipt, ops, call.key)
         return TransactionResult(None, receipt, repeated=True) if receipt else None
 
     if not call.is_new_key and (earlier := await find_earlier_commit()):
@@ -259,8 +273,11 @@ async def _run_attempts(
             if isinstance(tx._failure, ServerError) and tx._failure.code == "history_changed":
                 conflict = tx._failure
                 continue
-            is_verdict = isinstance(tx._failure, AddRejectedError | ConditionFailedError | None)
-            if may_be_applied and is_verdict and (earlier := await find_earlier_commit()):
+            if (
+                may_be_applied
+                and tx._has_only_verdict()
+                and (earlier := await find_earlier_commit())
+            ):
                 return earlier
             raise
         finally:
@@ -270,10 +287,14 @@ async def _run_attempts(
             return earlier or TransactionResult(value, None)
         try:
             position = tx._snapshot.position if tx._snapshot else None
-            receipt = await writes.batch(ops, call, position=position)
+            receipt = await writes.batch(ops, call, prove=prove, position=position)
         except ServerError as error:
-            if error.code == "idempotency_mismatch" and (earlier := await find_earlier_commit()):
-                return earlier
+            if is_mismatch(error):
+                # The other request may be an earlier run of this transaction, with other writes.
+                with _keeping_unknown(call.key):
+                    earlier = await find_earlier_commit()
+                if earlier:
+                    return earlier
             if not _is_conflict(error, ops):
                 raise
             conflict = error
@@ -281,6 +302,36 @@ async def _run_attempts(
             return TransactionResult(None if receipt.repeated else value, receipt, receipt.repeated)
     message = f"the transaction conflicted with other writes in all {attempts} attempts"
     raise ConflictError(message) from conflict
+
+
+@contextmanager
+def _keeping_unknown(idempotency_key: str) -> Iterator[None]:
+    """Convert the error of a block to OutcomeUnknownError."""
+    try:
+        yield
+    except OutcomeUnknownError:
+        raise
+    except ScribeError as error:
+        raise outcome_unknown(error, idempotency_key) from error
+
+
+async def _rerun(
+    reads: Reads, function: Callable[[AsyncTransaction], Awaitable[T]], size: int
+) -> list[Operation]:
+    """Return the batch of a function that reads the first size entries. It is empty if that fails.
+
+    Transactions are serializable, so one that has committed at that size has read the same values.
+    """
+    tx = AsyncTransaction(reads, Snapshot(size))
+    try:
+        await function(tx)
+        return await tx._build_batch()
+    except Exception:
+        if not tx._has_only_verdict():
+            raise
+        return []
+    finally:
+        tx._failure = RuntimeError("the transaction has ended")
 
 
 def _is_conflict(error: ServerError, ops: list[Operation]) -> bool:

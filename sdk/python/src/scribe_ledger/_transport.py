@@ -22,6 +22,7 @@ from ._errors import (
     ServerError,
     UnavailableError,
     is_distrust,
+    is_mismatch,
     no_trusted_endpoint,
     outcome_unknown,
     reject_stray_statement,
@@ -219,7 +220,7 @@ class Transport:
                     raise failure
                 if not is_transient(failure) and (request.is_write or not _cannot_sign(failure)):
                     is_final = isinstance(failure, ServerError) and failure.final
-                    if request.may_be_applied and not is_final:
+                    if request.may_be_applied and not is_final and not is_mismatch(failure):
                         key = request.headers.get("Idempotency-Key")
                         raise outcome_unknown(failure, key) from failure
                     self._preferred = index

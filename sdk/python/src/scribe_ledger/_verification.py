@@ -86,5 +86,14 @@ class Verification:
         appended = AppendedChecks(answers, plain, subjects)
         attach = partial(Attached, driver, states, answers, keys)
         self.writes = WriteChecks(
-            trust, own, transport.credentials, inclusions, keys, answers, plain, appended, attach
+            trust,
+            own,
+            transport.credentials,
+            inclusions,
+            keys,
+            answers,
+            plain,
+            appended,
+            changes,
+            attach,
         )

@@ -30,6 +30,7 @@ from ._proof_choice import INCLUSION
 from ._proofs.answer import Included
 from ._proofs.inclusion import check_portable
 from ._proofs.record import PUT, Record, compute_leaf
+from ._proven_changes import ProvenChanges
 from ._reads import Reads
 from ._results import Checkpoint, Proven, Receipt
 from ._retired import RetiredSignerError
@@ -78,6 +79,7 @@ class WriteChecks:
         answers: Answers,
         reads: Reads,
         appended: AppendedChecks,
+        changes: ProvenChanges,
         attach: Callable[[], Attached],
     ) -> None:
         self.own = own
@@ -86,9 +88,10 @@ class WriteChecks:
         self._credentials = credentials
         self._inclusions = inclusions
         self._keys = keys
-        self._answers = answers
+        self.answers = answers
         self._reads = reads
         self._appended = appended
+        self._changes = changes
 
     async def check_receipt(
         self,
@@ -107,7 +110,7 @@ class WriteChecks:
         if not appended.is_encrypted:  # The leaf of an encrypted value cannot be predicted.
             is_same &= claim.leaf == appended.compute_leaf(claim.principal)
         require(is_same, "the receipt does not match the request")
-        self._check_principal(claim.principal, is_proven=False)
+        self.check_principal(claim.principal, is_proven=False)
         is_repeated, proven = await self._check_new(write, [op], claim.seq, spool), None
         if claim.proof and attached:
             record, checkpoint = check_portable(claim.proof)
@@ -122,8 +125,8 @@ class WriteChecks:
             except RetiredSignerError:
                 record, checkpoint = await self._inclusions.prove(op.key, claim.seq, LINEARIZABLE)
             await self._appended.check([appended], [record], checkpoint, attached.shown)
-            self._check_principal(claim.principal, is_proven=not is_repeated)
-            proven = await self._prove_conditions([op], {}, claim.seq, checkpoint, attached)
+            self.check_principal(claim.principal, is_proven=not is_repeated)
+            proven = await self.prove_conditions([op], {}, claim.seq, checkpoint, attached)
         self.own.record(write, [op.key], claim.seq)
         self.own.note_time(to_micros(claim.time))
         return Receipt(claim.seq, claim.time, 1, is_repeated, claim.proof, proven)
@@ -137,7 +140,7 @@ class WriteChecks:
     ) -> bool:
         """A fast path of check_receipt for unconditional puts. If it fails, check each receipt."""
         principal = claims[0].principal
-        self._check_principal(principal, is_proven=False)
+        self.check_principal(principal, is_proven=False)
         micros = {time: to_micros(time) for time in {claim.time for claim in claims}}
         for op, (seq, time, size, _, leaf, _, is_encrypted, _) in zip(ops, claims, strict=True):
             fields = op.key, op.content_type.encode(), principal, len(op.value)
@@ -181,10 +184,13 @@ class WriteChecks:
             elif receipt.balances:
                 receipt = replace(receipt, committed=True)
             for record in records:
-                self._check_principal(record.principal, is_proven=not receipt.repeated)
+                self.check_principal(record.principal, is_proven=not receipt.repeated)
             if not (under := self._trust.pin) or under.size < receipt.seq + len(writes):
                 under = await self._trust.fetch_current(LINEARIZABLE, receipt.seq + len(writes))
-            proven = await self._prove_conditions(ops, opening, receipt.seq, under, attached)
+            proven = await self.prove_conditions(ops, opening, receipt.seq, under, attached)
+            for op in ops:
+                if isinstance(op, RangeCheck):
+                    proven = await self._prove_range_check(op, receipt.seq, proven)
             receipt = replace(receipt, proven=proven)
         else:
             await self.prove_encrypted(appended, attached.shown)
@@ -235,7 +241,7 @@ class WriteChecks:
         rejection.seq = state.seq if state else None
         return await is_add_rejected(self._keys, self._reads, rejection, ops, state)
 
-    def _check_principal(self, name: bytes, *, is_proven: bool) -> None:
+    def check_principal(self, name: bytes, *, is_proven: bool) -> None:
         """Only a secret fixes the principal, and a new one may belong to another access key."""
         if self._credentials.has_secret and not self._credentials.has_rotated_secret:
             self.own.check_principal(name, is_proven=is_proven)
@@ -271,7 +277,7 @@ class WriteChecks:
         is_same = is_encrypted_put or appended.is_stored_in(record)
         require(is_same, "the repeated entry does not match the request")
 
-    async def _prove_conditions(
+    async def prove_conditions(
         self,
         ops: Sequence[Operation],
         opening: dict[bytes, int],
@@ -291,6 +297,12 @@ class WriteChecks:
         await check_opening(self._reads, opening, states)
         return proven
 
+    async def _prove_range_check(self, check: RangeCheck, first: int, proven: Proven) -> Proven:
+        """Prove that a range check held before the entry first, and add that to proven."""
+        under = proven.checkpoint
+        is_signed = await self._changes.prove_unchanged(check.keys, check.size, first, under)
+        return Proven("current", under, first, proven.signed or is_signed)
+
     async def _prove_state(self, key: bytes, size: int) -> Record | None:
         if size == 0:
             return None
@@ -299,7 +311,7 @@ class WriteChecks:
     async def _is_range_changed(self, check: RangeCheck, seq: int | None) -> bool:
         if seq is None or seq < check.size:
             return False
-        record = (await self._answers.fetch([seq])).records.get(seq)
+        record = (await self.answers.fetch([seq])).records.get(seq)
         return bool(record and record.is_client and record.key in check.keys)
 
 

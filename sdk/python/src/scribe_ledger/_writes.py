@@ -3,6 +3,7 @@
 import json
 import secrets
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Any
 
 from ._balances import MAX_BALANCE_BYTES
@@ -112,8 +113,10 @@ class Writes:
                 await attached.receive(fields)
                 if not claim.proof:
                     await self.checks.prove_encrypted([claim.appended(op, spool)], attached.shown)
-                return await self.checks.check_receipt(write, op, claim, spool, attached)
-            return Receipt(claim.seq, claim.time, proof=claim.proof)
+                receipt = await self.checks.check_receipt(write, op, claim, spool, attached)
+            else:
+                receipt = Receipt(claim.seq, claim.time, proof=claim.proof)
+            return _mark_replay(receipt, response)
         except ScribeError as error:
             raise self._unknown(write, error) from error
 
@@ -143,10 +146,10 @@ class Writes:
             if self.checks and attached:
                 await attached.receive(fields)
                 can_commit = fields.get("cannot_commit") is not True
-                return await self.checks.check_batch(
+                receipt = await self.checks.check_batch(
                     write, ops, receipt, attached, prove=prove, can_commit=can_commit
                 )
-            return receipt
+            return _mark_replay(receipt, response)
         except ScribeError as error:
             if not request.is_write:
                 raise
@@ -165,7 +168,7 @@ class Writes:
             fields = json.loads(response.body)
             seq, count = parse_uint(fields["first_seq"]), parse_uint(fields["count"])
             time, balances = parse_time(fields["time"]), _parse_balances(fields)
-            return Receipt(seq, time, count, repeated=True, balances=balances)
+            return Receipt(seq, time, count, repeated=True, balances=balances, replayed=True)
 
     def _identify(self, request: Request, call: Call) -> None:
         # The ledger needs a generated key only while the retries last, but a caller may finish a
@@ -215,6 +218,11 @@ class Writes:
 
 def unjustified(rejection: ServerError) -> VerificationError:
     return VerificationError(f"the key's proven state contradicts the rejection {rejection}")
+
+
+def _mark_replay(receipt: Receipt, response: Response) -> Receipt:
+    is_replay = response.headers.get("X-Scribe-Replayed") == "1"
+    return replace(receipt, replayed=True) if is_replay else receipt
 
 
 def name_rejected_add(error: ServerError, ops: Sequence[Operation]) -> None:
