@@ -48,21 +48,26 @@ class Appended(NamedTuple):
         is_same = self.op.subject in (None, subject) and sha256(value).digest() == self.digest
         require(is_same, _MISMATCH)
 
-    def compute_leaf(self, principal: bytes, stored: Record | None = None) -> bytes:
-        """Return the leaf hash. `stored` has the fields that the server chooses."""
+    def compute_leaf(self, principal: bytes) -> bytes:
+        """Return the leaf hash of a write that is stored as requested, without encryption."""
         op, micros = self.op, to_micros(self.time)
-        content_type = stored.content_type if stored else op.content_type.encode()
-        digest = stored.digest if stored and stored.envelope else self.digest
         kind = PUT if op.kind == "put" else DELETE
-        return compute_leaf(
-            kind, self.seq, micros, op.key, content_type, principal, self.size, digest
-        )
+        fields = op.key, op.content_type.encode(), principal, self.size, self.digest
+        return compute_leaf(kind, self.seq, micros, *fields)
 
     def is_stored_in(self, record: Record, *, is_encrypted: bool = False) -> bool:
         """Report whether record is the write's. That of an add may commit only to its request."""
-        is_committed = isinstance(self.op, Sum) and self.op.is_committed_by(record.content_type)
-        stored = record if is_encrypted or is_committed else None
-        return record.leaf == self.compute_leaf(record.principal, stored)
+        op = self.op
+        kind = PUT if op.kind == "put" else DELETE
+        requested = kind, self.seq, to_micros(self.time), op.key, self.size
+        if (record.op, record.seq, record.micros, record.key, record.size) != requested:
+            return False
+        if is_encrypted:
+            # The server chooses the envelope and the ciphertext, so the caller checks the value.
+            return bool(record.envelope)
+        is_committed = isinstance(op, Sum) and op.is_committed_by(record.content_type)
+        has_type = is_committed or record.content_type == op.content_type.encode()
+        return has_type and record.digest == self.digest
 
 
 class AppendedChecks:
@@ -76,7 +81,8 @@ class AppendedChecks:
     async def prove(self, writes: list[Appended], shown: Included | None) -> list[Record]:
         """Return the proven records of writes. Ask for them unless their receipt shows them."""
         records: list[Record] = []
-        while some := writes[len(records) :][:MAX_INCLUDED]:
+        for start in range(0, len(writes), MAX_INCLUDED):
+            some = writes[start : start + MAX_INCLUDED]
             seqs = {write.seq for write in some}
             if not shown or not seqs <= shown.records.keys():
                 shown = await self._answers.fetch(sorted(seqs))
@@ -112,6 +118,8 @@ class AppendedChecks:
                 else:
                     encrypted.append((write, record))
             require(write.is_stored_in(record, is_encrypted=is_encrypted), _MISMATCH)
+        if not encrypted:
+            return
         newest: list[Entry | None] = [None] * len(encrypted)
         if len(encrypted) > 1:
             keys = [record.key for _, record in encrypted]

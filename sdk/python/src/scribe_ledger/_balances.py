@@ -40,7 +40,9 @@ class Sum(Put):
     __slots__ = ("request",)
 
     def __init__(self, add: Operation, balance: int, request: bytes = b"") -> None:
-        super().__init__(add.key, str(balance), content_type=BALANCE_TYPE, no_subject=True)
+        # The add has valid fields, and checking them again would slow down every payment.
+        self.key, self.value, self.content_type = add.key, b"%d" % balance, BALANCE_TYPE
+        self.subject, self.no_subject, self.is_erased = None, True, False
         self.if_seq, self.if_absent, self.if_exists = add.if_seq, add.if_absent, add.if_exists
         self.request = request
 
@@ -55,5 +57,6 @@ class Sum(Put):
 
 def encode_request(add: Add, index: int, count: int, idempotency_key: str) -> bytes:
     """Return what the record of an add commits to, if it is entry index of a batch of count."""
-    fields = index, count, add.amount, add.min, add.max, idempotency_key
-    return "\n".join("" if field is None else str(field) for field in fields).encode()
+    least = "" if add.min is None else add.min
+    most = "" if add.max is None else add.max
+    return f"{index}\n{count}\n{add.amount}\n{least}\n{most}\n{idempotency_key}".encode()

@@ -235,8 +235,11 @@ def encode_fields(op: Operation) -> bytes:
     if op.kind == "put":
         fields += b',"value%b"' % _encode_data(op.value)
     elif isinstance(op, Add):
-        numbers = (b"amount", op.amount), (b"min", op.min), (b"max", op.max)
-        fields += b"".join(b',"%b":"%d"' % (name, n) for name, n in numbers if n is not None)
+        fields += b',"amount":"%d"' % op.amount
+        if op.min is not None:
+            fields += b',"min":"%d"' % op.min
+        if op.max is not None:
+            fields += b',"max":"%d"' % op.max
     return fields
 
 

@@ -20,12 +20,16 @@ class Recent(Generic[K, V]):
         return self._newer.get(key, self._older.get(key))
 
     def set(self, key: K, value: V) -> None:
-        self.update([(key, value)])
+        self._make_room()
+        self._newer[key] = value
 
     def update(self, items: Iterable[tuple[K, V]]) -> None:
+        self._make_room()
+        self._newer.update(items)
+
+    def _make_room(self) -> None:
         if len(self._newer) >= _MIN_REMEMBERED:
             self._older, self._newer = self._newer, {}
-        self._newer.update(items)
 
     def discard(self, key: K) -> None:
         self._newer.pop(key, None)

@@ -2,8 +2,7 @@
 
 import json
 from base64 import b64decode
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
@@ -25,6 +24,8 @@ Params = dict[str, str | bytes | int | datetime | tuple[str, ...] | None]
 MAX_RESPONSE_BYTES = 512 << 20
 ANY_BYTES = "application/octet-stream"
 TOO_LARGE = 413
+
+_PARSE_ERRORS = ValueError, LookupError, TypeError, AttributeError, RecursionError
 
 
 @dataclass(slots=True)
@@ -79,13 +80,24 @@ def position_header(position: str | None) -> dict[str, str]:
     return {"X-Scribe-If-Position": position} if position else {}
 
 
-@contextmanager
-def parsing(what: str) -> Iterator[None]:
-    """Convert the errors that a malformed response causes to ProtocolError."""
-    try:
-        yield
-    except (ValueError, LookupError, TypeError, AttributeError, RecursionError) as error:
-        raise ProtocolError(f"malformed {what}: {type(error).__name__}: {error}") from None
+class parsing:  # noqa: N801
+    """Converts the errors that a malformed response causes to ProtocolError.
+
+    It encloses every receipt, for which `contextmanager` would take several times as long.
+    """
+
+    __slots__ = ("_what",)
+
+    def __init__(self, what: str) -> None:
+        self._what = what
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, _: object, error: BaseException | None, __: object) -> None:
+        if isinstance(error, _PARSE_ERRORS):
+            cause = f"{type(error).__name__}: {error}"
+            raise ProtocolError(f"malformed {self._what}: {cause}") from None
 
 
 def parse_uint(number: Any) -> int:

@@ -1,7 +1,6 @@
 """Verifies the receipts and the rejections of writes."""
 
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import replace
 from datetime import datetime
 from hashlib import sha256
 from typing import Any, NamedTuple
@@ -24,7 +23,7 @@ from ._errors import (
 )
 from ._inclusion_prover import InclusionProver
 from ._key_prover import KeyProver
-from ._operations import Operation, PutOrRead, RangeCheck, has_condition
+from ._operations import BALANCE_TYPE, Operation, PutOrRead, RangeCheck, has_condition
 from ._own_writes import OwnWrites, Pending
 from ._proof_choice import INCLUSION
 from ._proofs.answer import Included
@@ -38,6 +37,8 @@ from ._streams import Spool
 from ._trust import Trust
 from ._trust_trees import link_sizes
 from ._wire import parse_uint
+
+_UNCOMMITTED = BALANCE_TYPE.encode()
 
 
 class Claim(NamedTuple):
@@ -164,41 +165,39 @@ class WriteChecks:
     ) -> Receipt:
         ops, opening = resolve_adds(ops, receipt.balances, write.idempotency_key)
         writes = [op for op in ops if op.kind != "check"]
+        first, time = receipt.seq, receipt.time
+        is_repeated, is_committed, proven = False, False, None
         if writes:
-            receipt = replace(receipt, repeated=await self._check_new(write, ops, receipt.seq))
+            is_repeated = await self._check_new(write, ops, first)
         else:
-            if receipt.seq < self.own.size_before(write):
+            if first < self.own.size_before(write):
                 await self._trust.fetch_current(LINEARIZABLE)  # It may show an accepted loss.
-            require(receipt.seq >= self.own.size_before(write), "the checks saw an earlier state")
-        seqs = enumerate(writes, receipt.seq)
-        appended = (Appended(op, seq, receipt.time) for seq, op in seqs if receipt.time)
+            require(first >= self.own.size_before(write), "the checks saw an earlier state")
+        appended = [Appended(op, seq, time) for seq, op in enumerate(writes, first)] if time else []
         if prove:
-            records = await self._appended.prove(list(appended), attached.shown)
+            records = await self._appended.prove(appended, attached.shown)
             pairs = zip(writes, records, strict=True)
-            if any(
-                isinstance(op, Sum) and op.content_type.encode() == r.content_type
-                for op, r in pairs
-            ):
+            if any(isinstance(op, Sum) and r.content_type == _UNCOMMITTED for op, r in pairs):
                 # This request asked for commitments, so an earlier one has appended the records.
-                receipt = replace(receipt, repeated=receipt.repeated or can_commit)
-            elif receipt.balances:
-                receipt = replace(receipt, committed=True)
-            for record in records:
-                self.check_principal(record.principal, is_proven=not receipt.repeated)
-            if not (under := self._trust.pin) or under.size < receipt.seq + len(writes):
-                under = await self._trust.fetch_current(LINEARIZABLE, receipt.seq + len(writes))
-            proven = await self.prove_conditions(ops, opening, receipt.seq, under, attached)
+                is_repeated |= can_commit
+            else:
+                is_committed = bool(receipt.balances)
+            for principal in {record.principal for record in records}:
+                self.check_principal(principal, is_proven=not is_repeated)
+            if not (under := self._trust.pin) or under.size < first + len(writes):
+                under = await self._trust.fetch_current(LINEARIZABLE, first + len(writes))
+            proven = await self.prove_conditions(ops, opening, first, under, attached)
             for op in ops:
                 if isinstance(op, RangeCheck):
-                    proven = await self._prove_range_check(op, receipt.seq, proven)
-            receipt = replace(receipt, proven=proven)
+                    proven = await self._prove_range_check(op, first, proven)
         else:
             await self.prove_encrypted(appended, attached.shown)
-        if writes:
-            self.own.record(write, [op.key for op in writes], receipt.seq)
-            if receipt.time:
-                self.own.note_time(to_micros(receipt.time))
-        return receipt
+        if time:
+            self.own.record(write, [op.key for op in writes], first)
+            self.own.note_time(to_micros(time))
+        return Receipt(
+            first, time, receipt.count, is_repeated, None, proven, receipt.balances, is_committed
+        )
 
     async def is_justified(
         self, rejection: ServerError, ops: Sequence[Operation], since: int | None

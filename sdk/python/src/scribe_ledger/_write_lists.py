@@ -37,11 +37,11 @@ class _Batch:
 
     __slots__ = ("call", "item", "ops", "result", "write")
 
-    def __init__(self, ops: Sequence[Operation], write: Pending, retention: str) -> None:
+    def __init__(self, ops: Sequence[Operation], write: Pending) -> None:
         self.ops = ops
         self.write = write
         self.call = Call(write.idempotency_key, is_new_key=True, rejections=0)
-        self.item = _list_wire.encode_batch(encode_batch(ops), write.idempotency_key, retention)
+        self.item = b""  # its encoding in a list
         self.result: Receipt | ScribeError | None = None
 
     def fail(self, error: ScribeError, outage: Outage) -> None:
@@ -68,6 +68,8 @@ class WriteLists:
     ) -> list[Receipt | ScribeError]:
         """Return the receipt or the error of each batch. No batch may have a check."""
         results: list[Receipt | ScribeError] = []
+        if not batches:
+            return results
         for listed in self._split(batches):
             if len(listed) > 1 and not outage.cause:
                 await self._send_list(listed, outage)
@@ -84,8 +86,10 @@ class WriteLists:
         listed: list[_Batch] = []
         size = count = 0
         for ops in batches:
-            write = self._writes.begin_write(generate_idempotency_key(), may_repeat=False)
-            batch = _Batch(ops, write, retention)
+            key = generate_idempotency_key()
+            batch = _Batch(ops, self._writes.begin_write(key, may_repeat=False))
+            if len(batches) > 1:
+                batch.item = _list_wire.encode_batch(encode_batch(ops), key, retention)
             size += len(batch.item)
             count += len(ops)
             is_too_large = size > _list_wire.MAX_BYTES or count > _MAX_OPERATIONS

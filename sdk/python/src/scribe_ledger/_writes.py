@@ -238,7 +238,7 @@ def parse_batch_receipt(
     """Return the receipt of a batch, and all fields of its document."""
     kinds = [op.kind for op in ops]
     with parsing("receipt"):
-        fields = json.loads(document)
+        fields = json.loads(document.decode())
         return _to_receipt(fields, len(ops) - kinds.count("check"), kinds.count("add")), fields
 
 

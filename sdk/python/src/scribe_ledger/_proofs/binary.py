@@ -20,6 +20,7 @@ MAX_UINT = (1 << 53) - 1
 BLOCK_BYTES = 64
 
 _VERSION = 1
+_TRUNCATED = "invalid proof: the state proof is truncated"
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,7 +81,8 @@ def encode(*fields: int | bytes | str) -> bytes:
         while number >= 0x80:
             data.append(number & 0x7F | 0x80)
             number >>= 7
-        data += b"%c%b" % (number, rest)
+        data.append(number)
+        data += rest
     return bytes(data)
 
 
@@ -141,26 +143,33 @@ class Proof:
 
 class Reader:
     def __init__(self, data: bytes) -> None:
-        self._data, self.offset = data, 0
+        self._data, self._size, self.offset = data, len(data), 0
 
     def take(self, size: int) -> bytes:
         start, self.offset = self.offset, self.offset + size
-        require(self.offset <= len(self._data), "the state proof is truncated")
+        if self.offset > self._size:
+            raise VerificationError(_TRUNCATED)
         return self._data[start : self.offset]
 
     def take_uint(self) -> int:
-        offset = self.offset
-        if offset < len(self._data) and self._data[offset] < 0x80:  # Most numbers have one byte.
-            self.offset = offset + 1
-            return self._data[offset]
-        number = 0
-        for shift in range(0, 56, 7):
-            byte = self.take(1)[0]
-            number |= (byte & 0x7F) << shift
-            if byte < 0x80 and (byte or not shift) and number <= MAX_UINT:
+        data, offset = self._data, self.offset
+        try:
+            number = data[offset]
+            if number < 0x80:  # Most numbers have one byte.
+                self.offset = offset + 1
                 return number
-            if byte < 0x80:
-                break
+            number &= 0x7F
+            for shift in (7, 14, 21, 28, 35, 42, 49):
+                offset += 1
+                byte = data[offset]
+                number |= (byte & 0x7F) << shift
+                if byte < 0x80:
+                    break
+        except IndexError:
+            raise VerificationError(_TRUNCATED) from None
+        if 0 < byte < 0x80 and number <= MAX_UINT:
+            self.offset = offset + 1
+            return number
         raise VerificationError("invalid proof: a number is too large or not in its shortest form")
 
     def take_count(self) -> range:
@@ -168,7 +177,12 @@ class Reader:
         return range(self.take_uint())
 
     def take_bytes(self) -> bytes:
-        return self.take(self.take_uint())
+        size = self.take_uint()
+        start = self.offset
+        self.offset = end = start + size
+        if end > self._size:
+            raise VerificationError(_TRUNCATED)
+        return self._data[start:end]
 
     def take_list(self, limit: int) -> tuple[bytes, ...]:
         require(len(count := self.take_count()) <= limit, "a list is too long")
@@ -197,8 +211,8 @@ class Reader:
         return parse_record(self.take_bytes())
 
     def take_entry(self) -> tuple[Record, bytes]:
-        record = self.take_record()
-        return record, self.take(DESCRIPTOR.size if record.op == SEGMENT else 0)
+        record = parse_record(self.take_bytes())
+        return record, self.take(DESCRIPTOR.size) if record.op == SEGMENT else b""
 
     def take_part(self) -> Part:
         seq, leaves = self.take_uint(), dict(self.take_steps(self.take_record))

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from hashlib import sha256
 from itertools import pairwise
 
-from .._errors import require
+from .._errors import VerificationError, require
 
 EMPTY_HASH = sha256().digest()
 
@@ -79,17 +79,22 @@ def check_multi(
     require(ordinals[-1] < size, "an ordinal is outside the tree")
     unused = hashes[::-1]
 
-    def subtree(low: int, width: int) -> bytes:
-        i, j = bisect_left(ordinals, low), bisect_left(ordinals, low + width)
+    def subtree(low: int, width: int, i: int, j: int) -> bytes:
+        """Return the hash of the subtree that has the leaves from i to before j."""
         if i == j:
-            require(unused, "a hash is missing")
             return unused.pop()
-        if j - i >= width:
-            return root_of(leaves[i:j])
-        k = split(width)
-        return node_hash(subtree(low, k), subtree(low + k, width - k))
+        if width == 1:
+            return leaves[i]
+        k = 1 << (width - 1).bit_length() - 1  # `split` and `node_hash` are inlined for speed.
+        middle = bisect_left(ordinals, low + k, i, j)
+        left = subtree(low, k, i, middle)
+        return sha256(b"\x01" + left + subtree(low + k, width - k, middle, j)).digest()
 
-    require(subtree(0, size) == root, "the records do not lead to the root")
+    try:
+        computed = subtree(0, size, 0, len(leaves))
+    except IndexError:
+        raise VerificationError("invalid proof: a hash is missing") from None
+    require(computed == root, "the records do not lead to the root")
     require(not unused, "a hash is left over")
 
 

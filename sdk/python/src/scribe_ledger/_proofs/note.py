@@ -88,7 +88,7 @@ def signers_of(note: str) -> set[Signer]:
 @lru_cache(maxsize=64)
 def is_signed_by(note: str, verifier: Verifier) -> bool:
     """Report whether the note has signatures in the key's name, all of which are valid."""
-    key = Ed25519PublicKey.from_public_bytes(verifier.public_key)
+    key = _load_public_key(verifier.public_key)
     body = note.partition("\n\n")[0].encode() + b"\n"
     signatures = [data for signer, data in parse_signatures(note) if signer == verifier.signer]
     try:
@@ -97,6 +97,11 @@ def is_signed_by(note: str, verifier: Verifier) -> bool:
     except InvalidSignature:
         return False
     return bool(signatures)
+
+
+@lru_cache(maxsize=16)
+def _load_public_key(data: bytes) -> Ed25519PublicKey:
+    return Ed25519PublicKey.from_public_bytes(data)
 
 
 def check_signature(checkpoint: Checkpoint, verifiers: Iterable[Verifier]) -> list[Verifier]:
