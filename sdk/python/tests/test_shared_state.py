@@ -9,7 +9,7 @@ import pytest
 
 import scribe_ledger as scribe
 from proxy import Call, Proxy, Reply
-from scribe_ledger import Add, Client
+from scribe_ledger import Add, Client, Put
 from scribe_ledger._proofs import merkle
 from scribe_ledger._proofs.state import parse_state
 from scribe_ledger.testing import Node
@@ -173,6 +173,21 @@ def test_workers_link_their_pins_without_requests(
         assert (count_links(proxy) == 0) == (hashes == "intact")
         for worker in workers:
             worker.close()
+
+
+@pytest.mark.parametrize(("extra", "is_kept"), [(0, True), (48, False)])
+def test_shared_hashes_are_limited(node: Node, tmp_path: Path, extra: int, is_kept: bool) -> None:
+    state, shared, size = tmp_path / "trust", tmp_path / "trust.hashes", (1 << 20) // 48 * 48 + extra
+    with (
+        Client(node.url, verify=node.verifier_key, state_file=state) as first,
+        Client(node.url, verify=node.verifier_key, state_file=state) as second,
+    ):
+        for client in first, second:
+            client.add("limited", 1, prove=True)
+        shared.write_bytes(bytes(size))
+        second.batch([Put("limited", "0")], prove=True)
+    assert shared.stat().st_size > 0
+    assert (shared.stat().st_size > size) == is_kept
 
 
 def test_shared_hashes_hide_no_fork(scribe_node: Node, tmp_path: Path) -> None:
