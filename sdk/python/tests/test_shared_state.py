@@ -177,7 +177,11 @@ def test_workers_link_their_pins_without_requests(
 
 @pytest.mark.parametrize(("extra", "is_kept"), [(0, True), (48, False)])
 def test_shared_hashes_are_limited(node: Node, tmp_path: Path, extra: int, is_kept: bool) -> None:
-    state, shared, size = tmp_path / "trust", tmp_path / "trust.hashes", (1 << 20) // 48 * 48 + extra
+    state, shared, size = (
+        tmp_path / "trust",
+        tmp_path / "trust.hashes",
+        (1 << 20) // 48 * 48 + extra,
+    )
     with (
         Client(node.url, verify=node.verifier_key, state_file=state) as first,
         Client(node.url, verify=node.verifier_key, state_file=state) as second,

@@ -385,9 +385,14 @@ def test_lost_responses_give_an_unknown_outcome(wallet: Wallet) -> None:
 
 
 @one_kind
-def test_an_outage_ends_the_call(wallet: Wallet) -> None:
-    wallet.proxy.handle = lambda _: None
-    results = wallet.client.transfer_many(wallet.order(i, 1) for i in range(10_000))
+@pytest.mark.parametrize(
+    ("reply", "count"),
+    [(None, 10_000), (problem(503, ""), 300), (Reply(body=b"<html>Sign in</html>"), 300)],
+    ids=["lost", "unavailable", "gateway"],
+)
+def test_an_outage_ends_the_call(wallet: Wallet, reply: Reply | None, count: int) -> None:
+    wallet.proxy.handle = lambda _: reply
+    results = wallet.client.transfer_many(wallet.order(i, 1) for i in range(count))
     assert wallet.take_paths() == [LIST, BATCH, BATCH]
     errors = [type(result.error) for result in results]
     assert set(errors[:WRITES_PER_LIST]) == {scribe.OutcomeUnknownError}

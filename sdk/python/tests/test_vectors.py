@@ -32,6 +32,7 @@ Result = tuple[scribe.Checkpoint, Fields]
 TESTDATA = Path(__file__).parents[2] / "testdata"
 PROOF_CHOICES = TESTDATA / "proof_choice.json"  # see test_proof_choice.py
 REREAD = TESTDATA / "reread.json"  # see test_trust_rules.py
+TRANSFERS = TESTDATA / "transfers.json"  # see test_transfers.py
 SPANS = TESTDATA / "index_spans.json"
 CURSORS = TESTDATA / "cursor.json"
 HINTS = TESTDATA / "hints.json"
@@ -276,7 +277,7 @@ RUNNERS: dict[str, Callable[[str, list[str], Fields], Result]] = {
 VECTORS = [
     pytest.param(path.stem, vector, id=f"{path.stem}: {vector['name']}")
     for path in sorted(TESTDATA.glob("*.json"))
-    if path not in (SPANS, HINTS, CURSORS, PROOF_CHOICES, REREAD)
+    if path not in (SPANS, HINTS, CURSORS, PROOF_CHOICES, REREAD, TRANSFERS)
     for vector in json.loads(path.read_bytes())
 ]
 

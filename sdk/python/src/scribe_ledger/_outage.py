@@ -3,26 +3,26 @@
 from ._errors import (
     CannotSignError,
     ForkError,
-    LostTailError,
+    InconclusiveError,
     OutcomeUnknownError,
+    ProtocolError,
     ScribeError,
     ServerError,
     StateFileError,
     UnauthenticatedError,
     UnavailableError,
-    UnwitnessedError,
 )
 from ._transport import LinkError, is_transient
 
 _GENERAL_FAILURES = (
     CannotSignError,
     ForkError,
+    InconclusiveError,
     LinkError,
-    LostTailError,
+    ProtocolError,
     StateFileError,
     UnauthenticatedError,
     UnavailableError,
-    UnwitnessedError,
 )
 
 
