@@ -111,6 +111,7 @@ func (h kvHandler) writeReconciled(c *call) error {
 	if err != nil {
 		return batchProblem(err, &batch)
 	}
+	c.resp.markReplay(&rc)
 	return c.resp.encodeJSON(http.StatusCreated, struct {
 		FirstSeq uint64 `json:"first_seq"`
 		Count    uint64 `json:"count"`

@@ -161,7 +161,7 @@ func (h kvHandler) putKey(c *call) error {
 	if err != nil {
 		return err
 	}
-	c.req.setRequestHash(&s.cmd, op.Key, op.Value)
+	c.req.setSingleHashes(&s.cmd)
 	rc, err := h.commitCommand(c, &s.cmd)
 	if err != nil {
 		return err
@@ -185,7 +185,7 @@ func (h kvHandler) deleteKey(c *call) error {
 	if err != nil {
 		return err
 	}
-	c.req.setRequestHash(&s.cmd, s.ops[0].Key, nil)
+	c.req.setSingleHashes(&s.cmd)
 	rc, err := h.commitCommand(c, &s.cmd)
 	if err != nil {
 		return err

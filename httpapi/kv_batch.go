@@ -107,8 +107,11 @@ func parseBatchHeaders(header http.Header) (b batchHeaders, err error) {
 // newBatchCommand decodes the body of the request ri. The caller must release c.usage.expansion.
 func (h kvHandler) newBatchCommand(c *call, ri *requestInfo, headers batchHeaders, body []byte) (*ledger.Command, request.Batch, error) {
 	cmd, limits := &ledger.Command{IdempotencyKey: headers.idempotencyKey, IsBatch: true}, h.opt.requestLimits()
-	ri.setRequestHash(cmd, nil, body)
+	ri.setRequestHash(cmd, nil, body) // before decoding modifies the body
 	batch, err := decodeBatch(&c.usage.expansion, headers.media, body, limits)
+	if err == nil && cmd.IdempotencyKey != "" {
+		cmd.Hashes = &command.RequestHashes{AsSent: cmd.RequestHash, Canonical: hashBatch(&batch)}
+	}
 	if err == nil && headers.subject != (defaultSubject{}) {
 		err = setDefaultSubject(&batch, headers.subject, limits)
 	}

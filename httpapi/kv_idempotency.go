@@ -2,8 +2,6 @@ package httpapi
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/binary"
 	"net/http"
 	"slices"
 	"strconv"
@@ -13,7 +11,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/merkle"
 )
 
 // idempotencyKey returns the request's Idempotency-Key, or "" if it has none.
@@ -60,62 +57,6 @@ func (o *Options) keyRetention(h http.Header) (time.Duration, error) {
 	}
 	return min(o.IdempotencyRetention, time.Duration(seconds)*time.Second), nil
 }
-
-// setRequestHash sets cmd.RequestHash if cmd has an idempotency key. The hash covers the method,
-// key, body, content type and preconditions, all as sent. Each part is prefixed with its length, so
-// that different requests cannot produce the same input.
-func (ri *requestInfo) setRequestHash(cmd *ledger.Command, key, body []byte) {
-	if cmd.IdempotencyKey == "" {
-		return
-	}
-	var space [hashBufferBytes]byte
-	head := appendLength(appendPart(appendPart(space[:0], ri.Method), key), len(body))
-	tail := head[len(head):]
-	for _, name := range [...]string{"Content-Type", "If-Match", "If-None-Match"} {
-		lines := ri.Header[name]
-		tail = appendLength(tail, len(lines))
-		for _, line := range lines {
-			tail = appendPart(tail, line)
-		}
-	}
-	for _, line := range ri.Header[ifUnchanged] {
-		tail = appendPart(tail, line)
-	}
-	cmd.RequestHash = hashAll(head, body, tail)
-}
-
-// hashOp returns the request hash of a stream operation. It depends on the operation's content and
-// not on its encoding.
-func hashOp(op *ledger.WriteOp) merkle.Hash {
-	var space [hashBufferBytes]byte
-	head := appendLength(appendPart(appendPart(space[:0], []byte{byte(op.Op)}), op.Key), len(op.Value))
-	tail := appendPart(head[len(head):], op.ContentType)
-	for _, c := range op.Conditions {
-		tail = append(appendLength(tail, 1+8*len(c.Seqs)), byte(c.Kind))
-		for _, seq := range c.Seqs {
-			tail = binary.BigEndian.AppendUint64(tail, seq)
-		}
-	}
-	return hashAll(head, op.Value, tail)
-}
-
-// hashBufferBytes fits the parts of a typical request other than its body.
-const hashBufferBytes = 256
-
-func hashAll(head, body, tail []byte) (sum merkle.Hash) {
-	h := sha256.New()
-	h.Write(head)
-	h.Write(body)
-	h.Write(tail)
-	h.Sum(sum[:0])
-	return sum
-}
-
-func appendPart[T string | []byte](b []byte, part T) []byte {
-	return append(appendLength(b, len(part)), part...)
-}
-
-func appendLength(b []byte, n int) []byte { return binary.BigEndian.AppendUint64(b, uint64(n)) }
 
 // getOutcome serves GET /v1/idempotency/*key. It is always linearizable, because a stale 404 would
 // suggest that an applied write is missing.

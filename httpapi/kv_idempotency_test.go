@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -47,6 +48,28 @@ func TestRetentionHeaderOnlyShortens(t *testing.T) {
 		"0": 0, "-1": 0, "1h": 0, "1 2": 0} {
 		if got, err := o.keyRetention(http.Header{retentionHeader: strings.Fields(header)}); got != want || (err != nil) != (want == 0) {
 			t.Errorf("%q gives %v, %v, want %v", header, got, err, want)
+		}
+	}
+}
+
+// TestCanonicalHashesAreStable pins the hashes that the ledger stores from feature level 8.
+func TestCanonicalHashesAreStable(t *testing.T) {
+	batch, err := request.DecodeBatch([]byte(`{"ops":[{"op":"put","key":"k","json":1,"if_match":7},{"op":"add","key":"n","amount":-5,"min":0},
+		{"op":"check","key":"c","if_none_match":"*"}]}`), (&Options{MaxKeyBytes: 9, MaxValueBytes: 9, MaxBatchOps: 9}).requestLimits())
+	const input = "scribe-batch-v1\n\x02" +
+		"\x01\x00\x01k\x10application/json\x00\x00\x01\x01\x00\x00\x01\x07\x011" +
+		"\x01\x01\x02-5\x01\x010\x00\x01n\x1dapplication/json;kind=balance\x00\x00\x00\x010" +
+		"\x00\x01c\x00\x02\x01\x00\x00"
+	if err != nil || hashBatch(&batch) != sha256.Sum256([]byte(input)) {
+		t.Errorf("the hash of a batch has changed: %v", err)
+	}
+	for _, header := range []http.Header{{}, {"Content-Type": {"a/b"}, "If-None-Match": {"*"}}, {"If-Match": {`"7", "7-erased"`}}} {
+		ri := requestInfo{Request: &http.Request{Method: "PUT", Header: header}}
+		conditions, err := ri.parseConditions()
+		cmd := ledger.Command{IdempotencyKey: "once", Ops: []ledger.WriteOp{{ContentType: header.Get("Content-Type"), Conditions: conditions}}}
+		ri.setSingleHashes(&cmd)
+		if err != nil || cmd.Hashes != nil {
+			t.Errorf("the usual headers %v need a second hash: %v", header, err)
 		}
 	}
 }

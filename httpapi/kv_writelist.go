@@ -158,7 +158,7 @@ func (h kvHandler) prepareListedWrite(c *call, item *requestInfo, w *listwire.Wr
 	if err != nil {
 		return nil, err
 	}
-	item.setRequestHash(&s.cmd, op.Key, op.Value)
+	item.setSingleHashes(&s.cmd)
 	return &s.cmd, h.completeCommand(c, item, &s.cmd)
 }
 

@@ -196,7 +196,8 @@ func classifyError(err error, write bool) *problem {
 	switch {
 	case errors.Is(err, ledger.ErrIdempotencyMismatch):
 		return &problem{status: http.StatusUnprocessableEntity, code: codeIdempotency,
-			detail: "the Idempotency-Key was used for a different request"}
+			detail: "the Idempotency-Key was used for a different request, and that request was applied; " +
+				"GET /v1/idempotency/<key> or scribe outcome shows its entries"}
 	case errors.Is(err, command.ErrTooManyRows):
 		return &problem{status: http.StatusRequestEntityTooLarge, code: codeBatchTooLarge, detail: err.Error()}
 	case errors.Is(err, command.ErrAddUnsupported):

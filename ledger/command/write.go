@@ -66,6 +66,8 @@ type Write struct {
 
 	// The remaining fields instruct the node that receives the write, and are not encoded.
 
+	// Hashes is set if the request has two hashes. The node then chooses RequestHash from them.
+	Hashes *RequestHashes
 	// Tenant owns the subjects that the ops name. It may be empty.
 	Tenant string
 	// CannotInherit indicates that the client predates inheritance. If a put would inherit a subject,

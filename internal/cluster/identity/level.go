@@ -12,7 +12,8 @@ package identity
 //	5  signing keys on every voter, and additions to proofs
 //	6  the sessions that own stores, whole backups, and lost subject keys
 //	7  auditors' confirmations, recoveries that endorse their new origin, and the time of the last backup
-//	8  recoveries that fence, the steps after a restore, roles for jobs, and wrapped signing keys
+//	8  recoveries that fence, the steps after a restore, roles for jobs, wrapped signing keys, and
+//	   canonical request hashes
 const Level = 8
 
 // LevelDisasters is the feature level that adds recoveries that fence the former members, and the

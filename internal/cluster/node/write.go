@@ -186,6 +186,9 @@ func (s *submitter) propose(ctx context.Context, a *writeAttempt, cmds []*ledger
 	plan.Read(s.planner, s.level(), len(cmds))
 	for i := 0; i < len(cmds) && plan.CanAdd(cmds[i]); i++ {
 		// 2. Look up the earlier outcome, the stored subjects and the erasures.
+		if err := plan.ChooseRequestHash(cmds[i]); err != nil {
+			return err
+		}
 		facts, err := plan.LookUp(ctx, cmds[i])
 		if err != nil {
 			return err

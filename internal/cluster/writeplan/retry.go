@@ -12,6 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
 )
@@ -25,18 +26,55 @@ func (p *Planner) dependsOnSubjects(cmd *ledger.Command) bool {
 	return canInherit(cmd.Ops) || p.findGuestPuts(cmd) != nil
 }
 
+// ChooseRequestHash sets the hash that the ledger compares and stores for cmd, if its request has two.
+// If an earlier attempt has stored the other hash, CompareRetry corrects the resulting mismatch.
+func (p *Plan) ChooseRequestHash(cmd *ledger.Command) error {
+	if cmd.Hashes == nil {
+		return nil
+	}
+	cmd.RequestHash = cmd.Hashes.AsSent
+	if p.level >= command.LevelCanonicalHash {
+		cmd.RequestHash = cmd.Hashes.Canonical
+	}
+	if cmd.Principal == "" {
+		return nil
+	}
+	// An attempt from before the ledger had access keys causes no mismatch. The ledger would apply
+	// cmd a second time, unless cmd has the hash of that attempt. A member that knows of access keys
+	// has applied every such attempt.
+	anonymous, err := p.Ledger.FindOutcome(cmd.SentKey())
+	if anonymous == nil {
+		return err
+	}
+	if hash, ok := cmd.Hashes.Find(anonymous.Request[:]); ok {
+		cmd.RequestHash = hash
+	}
+	return nil
+}
+
+// mayDifferIfEncrypted reports whether an earlier attempt of cmd can have stored another result of
+// hashEncrypted: its plan chose other subjects, or its client named an erased version differently.
+func (p *Planner) mayDifferIfEncrypted(cmd *ledger.Command) bool {
+	return p.Keys != nil && (p.dependsOnSubjects(cmd) || replacesErasedVersion(cmd.Ops))
+}
+
+// replacesErasedVersion reports whether ops is one op whose If-Match names an erased version.
+func replacesErasedVersion(ops []ledger.WriteOp) bool {
+	return len(ops) == 1 && len(ops[0].Conditions) > 0 && ops[0].Conditions[0].KnowsErasure
+}
+
 // IsLateRetry reports whether applying cmd has found its idempotency key in use, and CompareRetry
 // must confirm or correct the result r.
 func (p *Planner) IsLateRetry(cmd *ledger.Command, r *ledger.Result) bool {
-	if p.Keys == nil || cmd.IdempotencyKey == "" {
+	if cmd.IdempotencyKey == "" {
 		return false
 	}
 	if r.Receipt.Replayed {
 		// The request hash does not cover plaintext, so the values may differ despite the match.
-		return r.Receipt.Inherited || hasSubject(cmd.Ops)
+		return p.Keys != nil && (r.Receipt.Inherited || hasSubject(cmd.Ops))
 	}
-	// The same request has another hash if the plan chose other subjects than the first attempt did.
-	return errors.Is(r.Err, ledger.ErrIdempotencyMismatch) && p.dependsOnSubjects(cmd)
+	// The ledger has compared only one of the hashes that the same request can have.
+	return errors.Is(r.Err, ledger.ErrIdempotencyMismatch) && (cmd.Hashes != nil || p.mayDifferIfEncrypted(cmd))
 }
 
 // CompareRetry returns the receipt of the first attempt with the idempotency key of cmd, or
@@ -49,8 +87,8 @@ func (p *Planner) CompareRetry(ctx context.Context, cmd *ledger.Command, r ledge
 	}
 	hasExpired := first == nil
 	isMismatch := errors.Is(r.Err, ledger.ErrIdempotencyMismatch)
-	if isMismatch && (hasExpired || p.Ledger.Erasure().Revision == 0) {
-		// The mismatch stands: nothing is left to compare, or no subject can have caused it.
+	if isMismatch && hasExpired && cmd.Hashes == nil {
+		// The mismatch stands, because nothing is left to compare. It may be that of a claim.
 		return r
 	}
 	if hasExpired {
@@ -58,8 +96,13 @@ func (p *Planner) CompareRetry(ctx context.Context, cmd *ledger.Command, r ledge
 		return ledger.Result{Err: &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
 			Detail: "the idempotency key expired while its retry was compared"}}
 	}
-	hasSameHash := bytes.HasPrefix(cmd.RequestHash[:], first.Request[:])
+	_, hasEitherHash := cmd.Hashes.Find(first.Request[:])
+	hasSameHash := hasEitherHash || bytes.HasPrefix(cmd.RequestHash[:], first.Request[:])
 	if hasSubject(cmd.Ops) || !hasSameHash {
+		if isMismatch && (p.Ledger.Erasure().Revision == 0 || !p.mayDifferIfEncrypted(cmd)) {
+			// The mismatch stands, because encryption cannot have caused it.
+			return r
+		}
 		// The first attempt may have been encrypted, which replaces the hash of the request.
 		if err := p.compareEncrypted(ctx, cmd, first); err != nil {
 			return ledger.Result{Err: err}
@@ -111,7 +154,7 @@ func (p *Planner) compareEncrypted(ctx context.Context, cmd *ledger.Command, fir
 			first.Inherited = true
 		}
 	}
-	if hash := hashEncrypted(ops, cmd.Checks); !bytes.HasPrefix(hash[:], first.Request[:]) {
+	if !hasEncryptedHash(ops, cmd.Checks, first.Request[:]) {
 		return ledger.ErrIdempotencyMismatch
 	}
 
@@ -135,6 +178,27 @@ func (p *Planner) compareEncrypted(ctx context.Context, cmd *ledger.Command, fir
 		}
 	}
 	return nil
+}
+
+// hasEncryptedHash reports whether stored is the start of the hashEncrypted of a request.
+func hasEncryptedHash(ops []ledger.WriteOp, checks []ledger.Check, stored []byte) bool {
+	if hash := hashEncrypted(ops, checks); bytes.HasPrefix(hash[:], stored) {
+		return true
+	}
+	if !replacesErasedVersion(ops) {
+		return false
+	}
+	// Some clients send the version's plain tag beside its erased one, so that its seq is listed twice.
+	op := ops[0]
+	op.Conditions = slices.Clone(op.Conditions)
+	match := &op.Conditions[0]
+	if seq := match.Seqs[0]; len(match.Seqs) == 1 {
+		match.Seqs = []uint64{seq, seq}
+	} else {
+		match.Seqs = []uint64{seq}
+	}
+	hash := hashEncrypted([]ledger.WriteOp{op}, checks)
+	return bytes.HasPrefix(hash[:], stored)
 }
 
 // hashEncrypted returns the request hash of a write with encrypted values. It covers their lengths,

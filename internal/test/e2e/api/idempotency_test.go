@@ -117,3 +117,22 @@ func TestOutcomeIsScopedToTheCaller(t *testing.T) {
 		t.Errorf("scribe put printed %q, and scribe outcome %q", wrote, got)
 	}
 }
+
+func TestEveryMemberRecognizesARetryInAnotherEncoding(t *testing.T) {
+	t.Parallel()
+	c := e2e.FormCluster(t, e2e.ClusterOptions{})
+	leader := c.Leader()
+	send := func(p *e2e.Process, op string) (body, mark string) {
+		r := p.Do("POST", "/v1/batch", []byte(`{"ops":[`+op+`]}`), "Content-Type", "application/json", "Idempotency-Key", "k").WantStatus(201)
+		return string(r.Body), r.Header.Get("X-Scribe-Replayed")
+	}
+	first, mark := send(c.Except(leader)[0].Process, `{"op":"add","key":"n","amount":1}`)
+	if mark != "" {
+		t.Error("the first response is marked as a replay")
+	}
+	for _, p := range c.Nodes {
+		if body, mark := send(p.Process, `{"amount":"1","key_b64":"bg==","op":"add"}`); body != first || mark != "1" {
+			t.Errorf("got %s with the mark %q, want %s", body, mark, first)
+		}
+	}
+}
