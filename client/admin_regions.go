@@ -161,6 +161,7 @@ func (c *Client) Reconcile(ctx context.Context, ops []BatchOp, claims []byte, id
 	wire := make([]wireOp, len(ops))
 	for i := range ops {
 		wire[i] = ops[i].toWire()
+		wire[i].ContentType = ops[i].ContentType // A reconciled balance keeps its commitment.
 	}
 	body, err := json.Marshal(map[string]any{"claims": claims, "batch": map[string]any{"ops": wire}})
 	if err != nil {

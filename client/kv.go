@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/merkle"
 )
@@ -75,7 +76,9 @@ func (c Condition) addTo(header map[string]string) {
 
 // PutOptions holds the optional parameters of [Client.Put].
 type PutOptions struct {
-	ContentType    string // at most 255 bytes, stored with the version
+	// ContentType has at most 255 bytes, and is stored with the version. The content type of a
+	// balance is stored without its commitment, so a balance can be copied with the type that was read.
+	ContentType    string
 	If             Condition
 	IdempotencyKey string // 1 to 64 bytes; random if empty
 	Prove          bool   // wait up to about a second for a signed checkpoint, and fill Receipt.Proof
@@ -114,6 +117,10 @@ type Receipt struct {
 	// the write. The server claims that an earlier write with the caller's idempotency key appended
 	// the entry. No proof covers that claim, except in a batch with [BatchReceipt].Committed.
 	Repeated bool
+	// Replayed is the server's claim that an earlier request with the idempotency key appended the
+	// entry. That request can be this call's own attempt, whose response was lost. No proof covers the
+	// claim, no check relies on it, and older nodes never make it.
+	Replayed bool
 	// Encrypted indicates that the value has a subject, which it may have inherited from its key.
 	Encrypted bool
 }
@@ -121,8 +128,9 @@ type Receipt struct {
 // Put appends a version of a key and returns once it is durable. It returns an *Error if the ledger
 // rejects the write, and an *OutcomeUnknownError if the write may have been applied. Any other
 // error, such as a failure to connect, means that nothing was appended. After an unknown outcome, this
-// client's calls with that idempotency key report it as unknown until one gets a receipt or a final
-// rejection ([Error].Final).
+// client's calls with that idempotency key report it as unknown until one gets a receipt, a final
+// rejection ([Error].Final) or CodeIdempotencyMismatch. That code means that another request with the
+// key was applied, possibly by an earlier call; [Client.Outcome] returns its entries.
 //
 // With Options.Verifiers, the receipt must match the request and be newer than every entry that the
 // client knew of, and a failed condition is proven. Only o.Prove proves that the write was applied.
@@ -143,7 +151,7 @@ func (c *Client) putCall(key string, o PutOptions) *call {
 		header["X-Scribe-No-Subject"] = "1"
 	}
 	if o.ContentType != "" {
-		header["Content-Type"] = o.ContentType
+		header["Content-Type"] = integer.WithoutCommitment(o.ContentType)
 	}
 	o.If.addTo(header)
 	route := "/v1/kv/"
@@ -180,13 +188,15 @@ type wireReceipt struct {
 	Proof     string  `json:"proof"`
 	Unproven  string  `json:"proof_missing"`
 	Encrypted bool    `json:"encrypted"`
+	Replayed  bool    `json:"replayed"` // only in a stream
 }
 
 func (w *wireReceipt) toReceipt(path string) (_ Receipt, err error) {
 	if w.Seq == nil {
 		return Receipt{}, &ProtocolError{Path: path, Problem: "invalid receipt"}
 	}
-	out := Receipt{Seq: *w.Seq, Size: w.Size, Principal: w.By, Proof: w.Proof, Unproven: w.Unproven, Encrypted: w.Encrypted}
+	out := Receipt{Seq: *w.Seq, Size: w.Size, Principal: w.By, Proof: w.Proof, Unproven: w.Unproven, Encrypted: w.Encrypted,
+		Replayed: w.Replayed}
 	if out.Time, err = parseTime(w.Time); err != nil {
 		return Receipt{}, &ProtocolError{Path: path, Problem: "receipt has no time"}
 	}

@@ -108,6 +108,25 @@ func finalRejection(err error) *Error {
 	return nil
 }
 
+// settleMismatch returns err, the result of the call's write, as a definite error if it is a mismatch.
+// The idempotency key then belongs to another request, so no attempt of this write has been applied,
+// and none can be while the ledger remembers the key.
+func (w *writeCall) settleMismatch(err error) error {
+	e, ok := errors.AsType[*Error](err)
+	if !ok || e.Code != CodeIdempotencyMismatch {
+		return err
+	}
+	if w.isGenerated {
+		// The other request can only be this call's own attempt, as when its file has changed since.
+		return err
+	}
+	w.isUnknown = false
+	w.c.keyStates.mu.Lock()
+	defer w.c.keyStates.mu.Unlock()
+	w.c.keyStates.byKey.delete(inHeader(w.key))
+	return e
+}
+
 // end returns the call's error, and remembers it for the next call with the idempotency key.
 func (w *writeCall) end(err error) error {
 	isUnknown := errors.As(err, new(*OutcomeUnknownError))

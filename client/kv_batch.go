@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"time"
 	"unicode/utf8"
+
+	"github.com/scribe-ledger/scribe/internal/base/integer"
 )
 
 const batchPath = "/v1/batch"
@@ -40,8 +42,9 @@ type BatchReceipt struct {
 	LastSeq  uint64
 	Count    uint64
 	Time     time.Time
-	Proven   Proven   // as in Receipt; set only by BatchProven
+	Proven   Proven   // as in Receipt; set only by BatchProven and TxOptions.Prove
 	Repeated bool     // as in Receipt
+	Replayed bool     // as in Receipt
 	Balances Balances // one per add
 	// Committed is set by BatchProven if the batch has adds, and their records commit to this request
 	// and its idempotency key. Otherwise the proof could be that of another, equal payment. Records
@@ -78,7 +81,8 @@ type byteForm func(string) (text, b64 *string)
 func (o *BatchOp) toWire() wireOp { return o.toWireAs(shorterForm) }
 
 func (o *BatchOp) toWireAs(form byteForm) (w wireOp) {
-	w.Op, w.ContentType, w.Subject, w.NoSubject = o.Op, o.ContentType, o.Subject, o.NoSubject
+	w.Op, w.Subject, w.NoSubject = o.Op, o.Subject, o.NoSubject
+	w.ContentType = integer.WithoutCommitment(o.ContentType)
 	if o.Op == OpCheck && o.If.isRange {
 		w.Start, w.StartB64 = splitBytes(o.Key)
 		w.End, w.EndB64 = splitBytes(o.If.end)
@@ -146,7 +150,7 @@ func (c *Client) BatchProven(ctx context.Context, ops []BatchOp, idempotencyKey 
 func (c *Client) callBatch(ctx context.Context, ops []BatchOp, idempotencyKey string, prove bool) (BatchReceipt, error) {
 	attempts := c.beginWriteCall(ctx, c.keyOr(idempotencyKey), idempotencyKey == "")
 	out, err := c.writes.writeBatch(ctx, attempts, ops, prove)
-	return out, attempts.end(err)
+	return out, attempts.end(attempts.settleMismatch(err))
 }
 
 // writeBatch sends a batch. A client with verifier keys checks the response.
@@ -198,8 +202,8 @@ func (w *writeCall) sendBatchInAnyForm(ctx context.Context, ops []BatchOp, mode 
 	if !IsCode(err, CodeIdempotencyMismatch) || !slices.ContainsFunc(ops, isShortened) {
 		return receipt, proofs, err
 	}
-	// The ledger identifies a batch by its encoding. An older version of this package, which never
-	// encoded valid text as base64, may have sent the same batch.
+	// A batch from before feature level 8 is identified by its encoding. An older version of this
+	// package, which never encoded valid text as base64, may have sent the same batch.
 	receipt, proofs, again := w.sendBatch(ctx, ops, mode, splitBytes)
 	if e, ok := errors.AsType[*Error](again); ok && e.Status == http.StatusRequestEntityTooLarge {
 		return receipt, proofs, err
@@ -258,6 +262,7 @@ func (w *writeCall) sendBatch(ctx context.Context, ops []BatchOp, mode proofMode
 	if err != nil {
 		return out, proofs, r.outcomeUnknown(&ProtocolError{Path: batchPath, Problem: "receipt has no time"})
 	}
-	return BatchReceipt{FirstSeq: *got.FirstSeq, LastSeq: *got.FirstSeq + got.Count - 1, Count: got.Count, Time: at, Balances: balances},
-		batchProofs{result.proofs, got.CannotCommit}, nil
+	out = BatchReceipt{FirstSeq: *got.FirstSeq, LastSeq: *got.FirstSeq + got.Count - 1, Count: got.Count, Time: at, Balances: balances,
+		Replayed: result.receipt.Replayed}
+	return out, batchProofs{result.proofs, got.CannotCommit}, nil
 }

@@ -17,6 +17,10 @@ const GeneratedKeyRetention = 10 * time.Minute
 
 const retentionHeader = "X-Scribe-Idempotency-Retention"
 
+// replayedHeader marks the response to a replayed write. A stream or a list of writes sends it to ask
+// for a mark on each such result.
+const replayedHeader = "X-Scribe-Replayed"
+
 // retentionSeconds returns the retention to request for generated idempotency keys. It covers all
 // retries of a call, including those that wait for a rate limit.
 func (d *dispatcher) retentionSeconds(ctx context.Context) string {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -61,7 +62,7 @@ func newRequestedOp(op *BatchOp) requestedOp {
 	r := tlog.Record{Op: tlog.OpDelete, Key: []byte(op.Key), ValueHash: emptyValueHash}
 	if op.Op == OpPut {
 		// The conversion replaces invalid UTF-8, as the JSON encoder does.
-		r.Op, r.ContentType = tlog.OpPut, string([]rune(op.ContentType))
+		r.Op, r.ContentType = tlog.OpPut, string([]rune(integer.WithoutCommitment(op.ContentType)))
 		r.ValueSize, r.ValueHash = uint64(len(op.Value)), sha256.Sum256(op.Value)
 	}
 	return requestedOp{
@@ -163,7 +164,7 @@ func (c *Client) writeOne(ctx context.Context, r *call, request BatchOp, callers
 	}
 	attempts := c.beginWriteCall(ctx, r.key, !callersKey)
 	out, err := c.writes.writeOne(ctx, attempts, r, request, prove)
-	return out, attempts.end(err)
+	return out, attempts.end(attempts.settleMismatch(err))
 }
 
 // writeOne sends a put or delete. A client with verifier keys checks the receipt. If that fails, the

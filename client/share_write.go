@@ -41,7 +41,7 @@ type sharedWrite struct {
 
 // A writeResult is the result of a sharedWrite. Unless it is final, the write must be sent alone.
 type writeResult struct {
-	receipt  Receipt // of a put or delete
+	receipt  Receipt // of a put or delete; for a batch, only Replayed is set
 	document []byte  // the receipt of a batch
 	proofs   *writeProofs
 	err      error
@@ -70,7 +70,13 @@ func (c *Client) shareWrite(ctx context.Context, r *call, key string, isEligible
 	w := &sharedWrite{ctx: ctx, call: r, key: key}
 	result, err := s.do(ctx, w, size, c.sendWrites)
 	if err == nil && !result.isFinal {
+		listed := result.receipt
 		result = c.sendUnlisted(ctx, r)
+		lackedOnlyProof := !listed.Time.IsZero()
+		if lackedOnlyProof {
+			// The second request is always a replay, although no response was lost.
+			result.receipt.Replayed = listed.Replayed
+		}
 	}
 	// No sender that locks w later reads the caller's value.
 	w.mu.Lock()
@@ -111,6 +117,7 @@ func (c *Client) sendUnlisted(ctx context.Context, r *call) writeResult {
 		out.receipt, err = w.toReceipt(r.target)
 		out.err = r.outcomeUnknown(err)
 	}
+	out.receipt.Replayed = out.err == nil && a.header.Get(replayedHeader) == "1"
 	return out
 }
 
@@ -141,7 +148,7 @@ func (c *Client) sendWrites(ctx context.Context, writes []*sharedWrite) ([]write
 		return results, nil
 	}
 	list := &call{method: http.MethodPost, target: streamPath, change: true, once: true, limit: maxProofPageBytes,
-		header: c.addCommitHeader(map[string]string{"Content-Type": listwire.WritesMediaType}), countsRejections: true}
+		header: c.addCommitHeader(map[string]string{"Content-Type": listwire.WritesMediaType, replayedHeader: "1"}), countsRejections: true}
 	list.body = make([]byte, 0, len(writes)*typicalWriteBytes)
 	sent := make([]int, 0, len(writes)) // indexes into writes
 	for i, w := range writes {
@@ -253,10 +260,10 @@ func (a *response) parseWriteResults(writes []*sharedWrite, sent []int, results 
 func (a *response) toWriteResult(c *call, r *listwire.Result) writeResult {
 	switch r.Status {
 	case http.StatusCreated:
-		return writeResult{isFinal: c.listedKind() == listwire.Batch, document: r.Document}
+		return writeResult{isFinal: c.listedKind() == listwire.Batch, document: r.Document, receipt: Receipt{Replayed: r.IsReplayed}}
 	case 0:
 		return writeResult{isFinal: true, receipt: Receipt{Seq: r.Seq, Time: time.UnixMicro(r.Time).UTC(), LeafHash: r.Leaf,
-			Size: r.Size, Principal: string(r.Principal), Encrypted: r.IsEncrypted}}
+			Size: r.Size, Principal: string(r.Principal), Encrypted: r.IsEncrypted, Replayed: r.IsReplayed}}
 	}
 	header := http.Header{"Content-Type": {"application/problem+json"}, "X-Scribe-Subject-Id": {string(r.SubjectID)}}
 	if r.HasSeq {

@@ -126,6 +126,7 @@ func (tx *Tx) PutWith(key string, value []byte, o TxPutOptions) error {
 	if o.Subject == "" && !o.NoSubject {
 		o.Subject, o.NoSubject = tx.puts[key].Subject, tx.puts[key].NoSubject
 	}
+	o.ContentType = integer.WithoutCommitment(o.ContentType) // as later reads of the key return it
 	if tx.puts == nil {
 		tx.puts = map[string]TxPutOptions{}
 	}
@@ -186,13 +187,18 @@ func (tx *Tx) buildBatch() (ops []BatchOp) {
 	if len(ops) == 0 {
 		return nil
 	}
-	for _, key := range slices.Sorted(maps.Keys(unchecked)) {
-		ops = append(ops, CheckKey(key, conditionFor(unchecked[key])))
+	return append(ops, tx.buildChecks(unchecked)...)
+}
+
+// buildChecks returns a check for each of reads, and for each range that was read.
+func (tx *Tx) buildChecks(reads map[string]*Value) (checks []BatchOp) {
+	for _, key := range slices.Sorted(maps.Keys(reads)) {
+		checks = append(checks, CheckKey(key, conditionFor(reads[key])))
 	}
 	for _, r := range tx.ranges {
-		ops = append(ops, CheckRange(r.start, r.end, tx.snapshot.state.AsOf))
+		checks = append(checks, CheckRange(r.start, r.end, tx.snapshot.state.AsOf))
 	}
-	return ops
+	return checks
 }
 
 // conditionFor returns the condition that a key is still as it was read.

@@ -31,6 +31,14 @@ type TxOptions struct {
 	IdempotencyKey string
 	// Attempts limits how often the function runs. The default is 100.
 	Attempts int
+	// Prove proves the receipt as [Client.BatchProven] does, and requires Options.Verifiers. If the
+	// proof fails, the outcome is unknown. A transaction that only reads gets the receipt of a batch
+	// with only checks.
+	//
+	// If an earlier call has committed, its entries and balances are proven to be in the ledger. The
+	// function then runs on the state before those entries, and the receipt is Committed if the
+	// entries commit to the function's adds. The earlier call's puts and deletes may differ.
+	Prove bool
 }
 
 // A TxResult describes a transaction that has succeeded.
@@ -39,7 +47,7 @@ type TxResult struct {
 	Receipt BatchReceipt
 	// Repeated indicates that an earlier call with the idempotency key appended the entries. If the
 	// function ran, its writes and its error were discarded. The caller must also discard any
-	// result that the function computed. No proof covers this claim.
+	// result that the function computed. No proof covers this claim, unless Receipt.Committed is set.
 	Repeated bool
 }
 
@@ -63,7 +71,11 @@ func (c *Client) Transact(ctx context.Context, fn func(*Tx) error) error {
 
 // TransactWith is like Transact, but takes options and returns the receipt.
 func (c *Client) TransactWith(ctx context.Context, o TxOptions, fn func(*Tx) error) (TxResult, error) {
-	t := transaction{writeCall: c.beginWriteCall(ctx, c.keyOr(o.IdempotencyKey), false), fn: fn, mayRepeat: o.IdempotencyKey != ""}
+	if o.Prove && !c.verifiesReads() {
+		return TxResult{}, errors.New("client: TxOptions.Prove requires Options.Verifiers")
+	}
+	t := transaction{writeCall: c.beginWriteCall(ctx, c.keyOr(o.IdempotencyKey), false), fn: fn, mayRepeat: o.IdempotencyKey != "",
+		prove: o.Prove}
 	t.isTransaction = true
 	result, err := t.run(ctx, cmp.Or(o.Attempts, defaultTxAttempts))
 	if err == nil && result.Receipt.Count == 0 {
@@ -96,6 +108,7 @@ type transaction struct {
 	*writeCall
 	fn        func(*Tx) error
 	mayRepeat bool // the key is the caller's, so another call may use it too
+	prove     bool
 }
 
 // attempt runs the function once and commits its writes. It reports a conflict only if it is
@@ -112,14 +125,22 @@ func (t *transaction) attempt(ctx context.Context) (_ TxResult, isConflict bool,
 		if result, lookupErr := t.findEarlierCommit(ctx); result.Repeated || lookupErr != nil {
 			return result, false, lookupErr
 		}
-		return TxResult{}, false, err
+		if err != nil || !t.prove {
+			return TxResult{}, false, err
+		}
+		receipt, err := t.proveReads(ctx, tx)
+		if err != nil {
+			return TxResult{}, false, err
+		}
+		return TxResult{Receipt: receipt}, false, nil
 	}
 	t.position = tx.snapshot.position()
-	receipt, err := t.c.writes.writeBatch(ctx, t.writeCall, ops, false)
-	if IsCode(err, CodeIdempotencyMismatch) {
+	receipt, err := t.c.writes.writeBatch(ctx, t.writeCall, ops, t.prove)
+	if IsCode(err, CodeIdempotencyMismatch) && t.mayRepeat {
 		if result, lookupErr := t.findEarlierCommit(ctx); result.Repeated || lookupErr != nil {
 			return result, false, lookupErr
 		}
+		err = t.settleMismatch(err)
 	}
 	isConflict = IsCode(err, CodePreconditionFailed, CodeKeyNotFound, CodeHistoryChanged, CodeValueErased) &&
 		!errors.As(err, new(*OutcomeUnknownError)) && !isMissingAccount(err, ops)
@@ -145,6 +166,12 @@ func (t *transaction) findEarlierCommit(ctx context.Context) (TxResult, error) {
 	case err != nil:
 		return TxResult{}, fmt.Errorf("looking up the transaction's idempotency key: %w", err)
 	}
-	receipt := BatchReceipt{FirstSeq: o.FirstSeq, LastSeq: o.LastSeq, Count: o.Count, Time: o.Time, Balances: o.Balances}
+	receipt := BatchReceipt{FirstSeq: o.FirstSeq, LastSeq: o.LastSeq, Count: o.Count, Time: o.Time, Balances: o.Balances,
+		Replayed: true}
+	if t.prove {
+		if err := t.proveEarlierCommit(ctx, &receipt); err != nil {
+			return TxResult{}, &OutcomeUnknownError{IdempotencyKey: t.key, Err: proofRequestError("proving the earlier call", err)}
+		}
+	}
 	return TxResult{Receipt: receipt, Repeated: true}, nil
 }

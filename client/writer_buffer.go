@@ -124,7 +124,7 @@ func (b *writeBuffer) remove(n, size int) {
 
 // send sends the first n operations, which have size bytes, as one stream.
 func (b *writeBuffer) send(ctx context.Context, n, size int, unlessErased bool) (outcomes []Written, err error) {
-	header := map[string]string{"Content-Type": mediaNDJSON, inheritHeader: "1"}
+	header := map[string]string{"Content-Type": mediaNDJSON, inheritHeader: "1", replayedHeader: "1"}
 	if unlessErased {
 		header["X-Scribe-Unless-Erased"] = "1"
 	}

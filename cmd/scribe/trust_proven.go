@@ -94,9 +94,14 @@ func (e listedEntry) MarshalJSON() ([]byte, error) {
 	return e.change.appendToJSON(doc), nil
 }
 
-// noteRepeated warns if a receipt is for an entry that was known before the write was sent.
-func (pr *printer) noteRepeated(repeated bool) {
-	if repeated {
+// noteRepeated warns if a receipt is for an entry that was known before the write was sent. On a
+// terminal, it also reports the server's claim that the receipt is a replay.
+func (pr *printer) noteRepeated(isRepeated, isReplayed bool) {
+	switch {
+	case isRepeated:
 		fmt.Fprintln(pr.stderr, "scribe: nothing was appended, because the server reports an earlier write with this idempotency key")
+	case isReplayed && pr.isTerminal(pr.stderr):
+		// The earlier request can be this command's own attempt, so the command may have appended.
+		fmt.Fprintln(pr.stderr, "scribe: the server reports that this is the receipt of an earlier request with the same idempotency key")
 	}
 }

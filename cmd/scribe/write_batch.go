@@ -104,7 +104,7 @@ func (bc *batchCmd) run(ctx context.Context, c *client.Client, args []string) er
 
 // printBatchReceipt prints the receipt of a batch that has appended entries.
 func (pr *printer) printBatchReceipt(r client.BatchReceipt) error {
-	pr.noteRepeated(r.Repeated)
+	pr.noteRepeated(r.Repeated, r.Replayed)
 	at := r.Time.Format(humanize.TimeLayout)
 	return pr.printResult(struct {
 		FirstSeq  uint64      `json:"first_seq"`

@@ -214,7 +214,7 @@ func parseVersionTag(tag string) (_ client.Condition, ok bool) {
 
 // printReceipt prints the receipt for a put or delete.
 func (pr *printer) printReceipt(key string, r client.Receipt) error {
-	pr.noteRepeated(r.Repeated)
+	pr.noteRepeated(r.Repeated, r.Replayed)
 	if !pr.json {
 		_, err := fmt.Fprintf(pr.stdout, "entry %d  %s  %s  leaf %s\n",
 			r.Seq, r.Time.Format(humanize.TimeLayout), humanize.Key(key), r.LeafHash)

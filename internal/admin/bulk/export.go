@@ -15,6 +15,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/bulk/datafile"
 	"github.com/scribe-ledger/scribe/internal/admin/history"
+	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
@@ -69,7 +70,7 @@ func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each fun
 			return errors.New("the ledger returned keys without values; an export requires a role that can read values")
 		}
 		step(len(e.Value))
-		rec := datafile.Record{Key: e.Key, Value: e.Value, ContentType: withoutCommitment(e.ContentType), Subject: e.Subject}
+		rec := datafile.Record{Key: e.Key, Value: e.Value, ContentType: integer.WithoutCommitment(e.ContentType), Subject: e.Subject}
 		if err := each(&item{Record: rec, order: e.Seq}); err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/bulk/datafile"
+	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -113,7 +114,7 @@ func (m *importer) addRecord(rec datafile.Record, source int) error {
 		rec.Subject, m.hasSubjects = strings.Clone(rec.Subject), true
 	}
 	// Clone the strings: they may alias the whole line, which the sorter does not account for.
-	rec.Key, rec.ContentType, rec.Value = strings.Clone(rec.Key), strings.Clone(withoutCommitment(rec.ContentType)), bytes.Clone(rec.Value)
+	rec.Key, rec.ContentType, rec.Value = strings.Clone(rec.Key), strings.Clone(integer.WithoutCommitment(rec.ContentType)), bytes.Clone(rec.Value)
 	if m.input.count == 0 {
 		m.shared = rec.Key
 	}

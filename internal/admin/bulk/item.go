@@ -30,14 +30,6 @@ type item struct {
 // version would fail.
 const replacesErased = math.MaxUint64
 
-// withoutCommitment returns a content type that a put can have. Only an add can write a commitment.
-func withoutCommitment(contentType string) string {
-	if integer.IsBalance(contentType) {
-		return integer.ContentType
-	}
-	return contentType
-}
-
 // isSatisfiedBy reports whether the item needs no write. It takes the live version of the item's
 // key, which is nil if the key has no value. A record without a content type matches any type. The
 // leaf hash of an encrypted version does not reveal its value, so e must include the value.
@@ -45,7 +37,7 @@ func (it *item) isSatisfiedBy(e *client.Entry) bool {
 	if e == nil || it.Delete {
 		return e == nil && it.Delete
 	}
-	if it.ContentType != "" && it.ContentType != withoutCommitment(e.ContentType) {
+	if it.ContentType != "" && it.ContentType != integer.WithoutCommitment(e.ContentType) {
 		return false
 	}
 	if it.Subject != "" || e.SubjectID != "" {

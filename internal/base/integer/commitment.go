@@ -21,6 +21,15 @@ func IsBalance(contentType string) bool {
 // IsCommitted reports whether contentType is that of a balance with a commitment.
 func IsCommitted(contentType string) bool { return strings.HasPrefix(contentType, committedPrefix) }
 
+// WithoutCommitment returns the content type with which a put can copy a value of the given type.
+// Only an add can write a commitment.
+func WithoutCommitment(contentType string) string {
+	if IsCommitted(contentType) {
+		return ContentType
+	}
+	return contentType
+}
+
 // A Request is what the record of an add commits to. It omits the other operations of the batch,
 // because a reader of the record could confirm a guess of them.
 type Request struct {

@@ -150,15 +150,14 @@ func TestCommitmentsAreSaltedAndDoNotAffectRetries(t *testing.T) {
 				t.Fatalf("got %+v, %v", v, err)
 			}
 			salts[v.ContentType[:len(v.ContentType)-22]] = true
-			_, err = plain.Put(t.Context(), key, v.Data, client.PutOptions{ContentType: v.ContentType})
-			_, inBatch := plain.Batch(t.Context(), []client.BatchOp{{Op: client.OpPut, Key: key, ContentType: v.ContentType, Subject: "ann"}}, "")
-			if !client.IsCode(err, client.CodeBadRequest) || !client.IsCode(inBatch, client.CodeBadRequest) {
-				t.Errorf("a put has imitated a commitment: %v, %v", err, inBatch)
-			}
+			// A put cannot imitate a commitment.
+			n.want(400, "PUT /v1/kv/"+key+" 1", "Content-Type: "+v.ContentType)
+			n.want(400, `POST /v1/batch {"ops":[{"op":"put","key":"`+key+`","value":"","content_type":"`+v.ContentType+`","subject":"ann"}]}`)
 		}
 		if len(salts) != 2 {
 			t.Error("the adds of a batch have the same salt")
 		}
+		first.Replayed = true
 		if r, err := plain.Batch(t.Context(), payment, "p"); err != nil || r != first {
 			t.Errorf("a retry that asks for no commitment got %+v, %v, want %+v", r, err, first)
 		}
