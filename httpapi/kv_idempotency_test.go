@@ -56,10 +56,11 @@ func TestRetentionHeaderOnlyShortens(t *testing.T) {
 func TestCanonicalHashesAreStable(t *testing.T) {
 	batch, err := request.DecodeBatch([]byte(`{"ops":[{"op":"put","key":"k","json":1,"if_match":7},{"op":"add","key":"n","amount":-5,"min":0},
 		{"op":"check","key":"c","if_none_match":"*"}]}`), (&Options{MaxKeyBytes: 9, MaxValueBytes: 9, MaxBatchOps: 9}).requestLimits())
-	const input = "scribe-batch-v1\n\x02" +
-		"\x01\x00\x01k\x10application/json\x00\x00\x01\x01\x00\x00\x01\x07\x011" +
-		"\x01\x01\x02-5\x01\x010\x00\x01n\x1dapplication/json;kind=balance\x00\x00\x00\x010" +
-		"\x00\x01c\x00\x02\x01\x00\x00"
+	part := func(text string) string { return string(binary.BigEndian.AppendUint64(nil, uint64(len(text)))) + text }
+	input := "scribe-batch-v1\n\x02" +
+		"\x01\x00" + part("k") + part("application/json") + part("") + "\x00\x01\x01\x00\x00\x01\x07\x011" +
+		"\x01\x01\x02-5\x01\x010\x00" + part("n") + part("application/json;kind=balance") + part("") + "\x00\x00\x010" +
+		"\x00" + part("c") + part("") + "\x02\x01\x00\x00"
 	if err != nil || hashBatch(&batch) != sha256.Sum256([]byte(input)) {
 		t.Errorf("the hash of a batch has changed: %v", err)
 	}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/scribe-ledger/scribe/internal/base/wire"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
@@ -140,8 +139,8 @@ func hashBatch(batch *request.Batch) (sum merkle.Hash) {
 	}
 	for i := range batch.Checks {
 		c := &batch.Checks[i]
-		b = wire.AppendBool(b, c.IsRange)
-		b = wire.AppendBytes(wire.AppendBytes(b, c.Key), c.End)
+		b = appendFlag(b, c.IsRange)
+		b = appendPart(appendPart(b, c.Key), c.End)
 		h.Write(appendCondition(b, &c.Condition))
 		b = b[:0]
 	}
@@ -151,12 +150,12 @@ func hashBatch(batch *request.Batch) (sum merkle.Hash) {
 
 // appendOpWithoutValue appends the fields of op, of which the last is the length of its value.
 func appendOpWithoutValue(b []byte, op *ledger.WriteOp) []byte {
-	b = wire.AppendBool(append(b, byte(op.Op)), op.Add != nil)
+	b = appendFlag(append(b, byte(op.Op)), op.Add != nil)
 	if op.Add != nil {
 		b = op.Add.Append(b)
 	}
-	b = wire.AppendBytes(wire.AppendBytes(b, op.Key), op.ContentType)
-	b = wire.AppendBool(wire.AppendBytes(b, op.Subject), op.NoSubject)
+	b = appendPart(appendPart(b, op.Key), op.ContentType)
+	b = appendFlag(appendPart(b, op.Subject), op.NoSubject)
 	b = append(b, byte(len(op.Conditions)))
 	for i := range op.Conditions {
 		b = appendCondition(b, &op.Conditions[i])
@@ -166,7 +165,7 @@ func appendOpWithoutValue(b []byte, op *ledger.WriteOp) []byte {
 
 func appendCondition(b []byte, c *ledger.Condition) []byte {
 	b = append(b, byte(c.Kind))
-	b = wire.AppendBool(wire.AppendBool(b, c.Any), c.KnowsErasure)
+	b = appendFlag(appendFlag(b, c.Any), c.KnowsErasure)
 	b = binary.AppendUvarint(b, uint64(len(c.Seqs)))
 	for _, seq := range c.Seqs {
 		b = binary.AppendUvarint(b, seq)
@@ -203,3 +202,10 @@ func appendPart[T string | []byte](b []byte, part T) []byte {
 }
 
 func appendLength(b []byte, n int) []byte { return binary.BigEndian.AppendUint64(b, uint64(n)) }
+
+func appendFlag(b []byte, isSet bool) []byte {
+	if isSet {
+		return append(b, 1)
+	}
+	return append(b, 0)
+}
