@@ -76,6 +76,11 @@ export function isCommitmentTo(request: ByteString, contentType: string): boolea
   return hash.startsWith(toHex(bytes.slice(16)));
 }
 
+/** Removes a balance's commitment from a content type. Only an add can store one. */
+export function stripCommitment(contentType: string): string {
+  return COMMITTED_TYPE.test(contentType) ? BALANCE_TYPE : contentType;
+}
+
 function toInteger(name: string, n: Amount | undefined): bigint {
   checkArgument(
     n !== undefined && (typeof n === "bigint" ? isInRange(n) : Number.isSafeInteger(n)),

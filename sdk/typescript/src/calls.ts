@@ -3,7 +3,7 @@
 
 import { type ByteString, toText } from "./base/bytes.js";
 import { RecentMap } from "./base/recent.js";
-import { OutcomeUnknownError, ServerError } from "./errors.js";
+import { OutcomeUnknownError, ServerError, isSettling } from "./errors.js";
 import { type Claim, type Send, type WriteKey, toWriteKey } from "./writes.js";
 
 const REMEMBERED = 4096;
@@ -66,6 +66,7 @@ export class Calls {
           rejections: error.rejections.count,
           isUnknown: false,
         });
+      else if (isSettling(error)) this.endings.delete(key.idempotencyKey);
       else if (isUnknown)
         this.endings.set(key.idempotencyKey, { rejections: call.rejections, isUnknown });
       throw this.keepUnknown(key, error);

@@ -436,11 +436,13 @@ export class Client extends Closable {
     options: TransactOptions = {},
   ): Promise<TransactResult<T>> {
     checkOptions(options, KNOWN.transact);
+    const { prove } = options;
+    checkArgument(this.#verifies || !prove, "a transaction with prove requires the option verify");
     return transact(
       this.#transport,
       this.#reader,
       this.#calls,
-      this.#writeBatch.bind(this),
+      (ops, call, context) => this.#writeBatch(ops, call, context, prove),
       body,
       options,
     );

@@ -26,7 +26,10 @@ export interface Problem {
   rejections?: { count: number; ageMs: number };
 }
 
-/** The server rejected a request. A write was not applied. */
+/**
+ * The server rejected a request, which was not applied. With the code `idempotency_mismatch`,
+ * another request with the same idempotency key was.
+ */
 export class ServerError extends ScribeError {
   override name = "ServerError";
   readonly status: number;
@@ -239,6 +242,12 @@ export function isNotFound(error: unknown): error is ServerError {
 /** Reports whether an error is a statement about a key, which must be proven like a read. */
 export function isRejection(error: unknown): error is ServerError {
   return isNotFound(error) || hasCode(error, "precondition_failed", ...ADD_REJECTIONS);
+}
+
+/** Reports whether an error shows that no earlier attempt of the same request can be applied. */
+export function isSettling(error: unknown): boolean {
+  // After a mismatch, the idempotency key belongs to another request.
+  return error instanceof ServerError && (error.final || error.code === "idempotency_mismatch");
 }
 
 /** Enforces one rule of verification. */

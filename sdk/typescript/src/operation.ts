@@ -1,4 +1,10 @@
-import { type Addition, type Amount, type BalanceBounds, toAddition } from "./balance.js";
+import {
+  type Addition,
+  type Amount,
+  type BalanceBounds,
+  stripCommitment,
+  toAddition,
+} from "./balance.js";
 import {
   type ByteString,
   type Data,
@@ -89,7 +95,10 @@ export function newOperation(
   const subject = "subject" in options ? toByteString(checkSubject(options.subject)) : undefined;
   checkArgument(!subject || !noSubject, "set either subject or noSubject");
   const maxTypeBytes = subject ? 114 : 255;
-  const type = contentType ? toHeaderValue("contentType", contentType, maxTypeBytes) : EMPTY;
+  // A copy of a balance must not look committed.
+  const type = contentType
+    ? toHeaderValue("contentType", stripCommitment(contentType), maxTypeBytes)
+    : EMPTY;
   return {
     op,
     key,

@@ -342,7 +342,7 @@ export const KNOWN = {
   delete: [...WRITE, ...CONDITION],
   add: [...WRITE, ...CONDITION, "min", "max"],
   batch: WRITE,
-  transact: ["signal", "idempotencyKey", "attempts"],
+  transact: [...WRITE, "attempts"],
   checkpoint: ["signal"],
   prove: ["signal", "value", "erased"],
   evidence: ["signal", ...FORM, ...BOUNDS, "history", "values", "asOfTime", "fromTime", "toTime"],

@@ -18,6 +18,8 @@ export interface TransactOptions extends CallOptions {
   idempotencyKey?: string;
   /** Limits how often the function runs. The default is 100. */
   attempts?: number;
+  /** Proves the commit like a batch with `prove`. The receipt of a `repeated` result is not proven. */
+  prove?: boolean;
 }
 
 /**
@@ -101,7 +103,8 @@ async function lookUp(
     const outcome = Fields.parse(
       await transport.get(keyPath("/v1/idempotency/", key.idempotencyKey), context),
     );
-    return toBatchReceipt(parseBatchReceipt(outcome), Number(outcome.uint("count")));
+    const claim = { ...parseBatchReceipt(outcome), replayed: true };
+    return toBatchReceipt(claim, Number(outcome.uint("count")));
   } catch (error) {
     if (hasCode(error, "idempotency_key_not_found")) return undefined;
     throw error;

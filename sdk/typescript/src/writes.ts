@@ -35,6 +35,11 @@ export interface Receipt {
   proof?: string;
   /** With `prove`: set if the conditions or the preceding balances rest on a signed answer. */
   signed?: boolean;
+  /**
+   * Set if the server claims that an earlier request with the idempotency key has applied the
+   * write. That can be an attempt of this call. No proof covers the claim.
+   */
+  replayed?: boolean;
 }
 
 /** The result of an add. */
@@ -43,7 +48,7 @@ export interface AddReceipt extends Omit<Receipt, "proof">, Verdicts {
 }
 
 /** The result of a batch, which has appended `count` entries starting at `firstSeq`. */
-export interface BatchReceipt extends Pick<Receipt, "signed"> {
+export interface BatchReceipt extends Pick<Receipt, "signed" | "replayed"> {
   /** For a batch of only checks, the number of entries at which they held. */
   firstSeq: bigint;
   count: number;
@@ -61,7 +66,7 @@ export interface BatchReceipt extends Pick<Receipt, "signed"> {
 type Verdicts = Pick<BatchReceipt, "signed" | "committed" | "repeated">;
 
 /** What the server claims about a write. Only the receipt of a single write has `entry`. */
-export interface Claim extends Verdicts {
+export interface Claim extends Verdicts, Pick<Receipt, "replayed"> {
   seq: bigint;
   time: bigint;
   balances?: bigint[];
@@ -128,9 +133,9 @@ export function parsePlainReceipt(line: string): Claim | undefined {
   };
 }
 
-export function toReceipt({ seq, time, proof, signed }: Claim): Receipt {
+export function toReceipt({ seq, time, proof, signed, replayed }: Claim): Receipt {
   const proven = { ...(proof && { proof }), ...(signed && { signed }) };
-  return serializable({ seq, time: formatNanos(time), ...proven });
+  return serializable({ seq, time: formatNanos(time), ...proven, ...(replayed && { replayed }) });
 }
 
 export function parseBatchReceipt(fields: Fields): Claim {
@@ -141,19 +146,26 @@ export function parseBatchReceipt(fields: Fields): Claim {
 }
 
 export function toBatchReceipt(claim: Claim, count: number): BatchReceipt {
-  const { seq, time, balances } = claim;
+  const { seq, time, balances, replayed } = claim;
   return serializable({
     firstSeq: seq,
     count,
     time: count > 0 ? formatNanos(time) : undefined,
     ...(balances && { balances }),
     ...toVerdicts(claim),
+    ...(replayed && { replayed }),
   });
 }
 
 export function toAddReceipt(receipt: BatchReceipt): AddReceipt {
-  const { firstSeq: seq, time = "", balances = [] } = receipt;
-  return serializable({ seq, time, balance: balances[0], ...toVerdicts(receipt) });
+  const { firstSeq: seq, time = "", balances = [], replayed } = receipt;
+  return serializable({
+    seq,
+    time,
+    balance: balances[0],
+    ...toVerdicts(receipt),
+    ...(replayed && { replayed }),
+  });
 }
 
 /** Returns the fields that verification has set. */
@@ -257,7 +269,8 @@ function prepare(
         fields.has(name) ? fromByteString(fields.base64(name)) : undefined,
       );
       const consistency = fields.has("consistency") ? fields.hashes("consistency") : [];
-      return { ...parse(fields), consistency, answer, state };
+      const replayed = exchange.response.headers.get("x-scribe-replayed") === "1";
+      return { ...parse(fields), consistency, answer, state, replayed };
     });
   };
 }

@@ -12,6 +12,7 @@ import {
   OutcomeUnknownError,
   type Transaction,
   VerificationError,
+  type WriteOptions,
 } from "scribe-ledger";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { Ledger, tampering } from "./harness.js";
@@ -256,7 +257,97 @@ describe.each(["unverified", "admin", "tenant"])("%s", (kind) => {
     }
   });
 
-  if (!prove) return;
+  test("a receipt says when the server has replayed it", async () => {
+    const client = connect();
+    const writes: ((options: WriteOptions) => Promise<{ replayed?: boolean }>)[] = [
+      (options) => client.put(ann, "100", options),
+      (options) => client.add(ann, 1, options),
+      (options) => client.batch(payment, options),
+      (options) => client.delete(ann, options),
+    ];
+    for (const [i, write] of writes.entries()) {
+      const options = { idempotencyKey: `${idempotencyKey}-${i}`, prove };
+      const first = await write(options);
+      expect(first).not.toHaveProperty("replayed");
+      const again = await write(options);
+      expect(again.replayed).toBe(true);
+      expect(again).not.toHaveProperty("repeated");
+    }
+  });
+
+  test("the receipt of a transaction says when it is replayed", async () => {
+    const credit = (tx: Transaction) => tx.add(shop, 1);
+    const options = { idempotencyKey, prove };
+    let inner;
+    const outer = await connect().transact(async (tx) => {
+      inner = await connect().transact(credit, options);
+      credit(tx);
+    }, options);
+    expect(inner).not.toHaveProperty("receipt.replayed");
+    expect(outer).toMatchObject({ repeated: false, receipt: { replayed: true } });
+    const later = await connect().transact(credit, options);
+    expect(later).toMatchObject({ repeated: true, receipt: { replayed: true } });
+  });
+
+  test.each([1, 2])("a mismatch settles a lost attempt, with %i attempts", async (attempts) => {
+    await connect().add(shop, 1, { idempotencyKey });
+    const client = connect(
+      scripted(hold, (send) => send(), forbid),
+      { attempts },
+    );
+    if (attempts === 1) await expect(pay(client)).rejects.toThrow(OutcomeUnknownError);
+    const mismatch = { name: "ServerError", code: "idempotency_mismatch", final: false };
+    await expect(pay(client)).rejects.toMatchObject(mismatch);
+    await expect(pay(client)).rejects.toMatchObject({ status: 403 });
+  });
+
+  test("a balance is copied without its commitment", async () => {
+    const client = connect(fetch, { commitAdds: true });
+    await client.add(ann, 100);
+    const { contentType = "", value = "" } = (await client.get(ann)) ?? {};
+    expect(contentType).toContain(";request=");
+    const keys = [0, 1, 2, 3, 4].map((i) => `${shop}/${i}`);
+    await client.put(keys[0], value, { contentType, prove });
+    await client.putStream(keys[1], new Blob(["100"]), { contentType, prove });
+    await client.batch([{ op: "put", key: keys[2], value, contentType }], { prove });
+    await client.transact((tx) => tx.put(keys[3], value, { contentType }), { prove });
+    const writer = client.writer();
+    await writer.put(keys[4], value, { contentType });
+    await writer.close();
+    for (const copy of await client.getMany(keys))
+      expect([copy?.text(), copy?.contentType]).toEqual(["100", "application/json;kind=balance"]);
+  });
+
+  if (!prove) {
+    test("a proven transaction requires verify, and does not run without it", async () => {
+      const call = connect().transact(() => expect.unreachable(), { prove: true });
+      await expect(call).rejects.toThrow("requires the option verify");
+    });
+    return;
+  }
+
+  const spendCredit = async (tx: Transaction) => {
+    const credit = (await tx.get(`${ann}/credit`))?.json<number>() ?? 0;
+    await tx.range({ prefix: `${ann}/holds/` }).next();
+    tx.add(ann, -70, { min: -credit });
+    tx.add(shop, 70);
+  };
+
+  test("a transaction can be proven and committed", async () => {
+    await connect().put(`${ann}/credit`, "100");
+    const { receipt } = await connect().transact(spendCredit, { prove });
+    expect(receipt).toMatchObject({ committed: true, balances: [-70n, 70n] });
+    expect(receipt?.signed).toBe(kind === "tenant" || undefined);
+  });
+
+  test("a proven transaction detects an altered amount", async () => {
+    await connect().put(`${ann}/credit`, "100");
+    const alter: Step = async (send, { body }) =>
+      send({ body: (await new Response(body).text()).replace('"amount":"70"', '"amount":"7"') });
+    const error = await failure(connect(scripted(alter)).transact(spendCredit, { prove }));
+    expect(error).toBeInstanceOf(OutcomeUnknownError);
+    expect(error).toHaveProperty("cause", expect.any(VerificationError));
+  });
 
   test("a removed ifExists fails verification", async () => {
     const strip: Step = async (send, { body }) =>
@@ -275,7 +366,7 @@ describe.each(["unverified", "admin", "tenant"])("%s", (kind) => {
     let kept: Response;
     const first = await pay(connect(scripted(async (send) => (kept = await send()).clone())));
     expect(first.committed).toBe(true);
-    expect(await pay(connect())).toEqual(first);
+    expect(await pay(connect())).toEqual({ ...first, replayed: true });
     idempotencyKey += "b";
     const error = await failure(pay(connect(scripted(() => Promise.resolve(kept)))));
     expect(error).toBeInstanceOf(OutcomeUnknownError);
@@ -290,6 +381,6 @@ describe.each(["unverified", "admin", "tenant"])("%s", (kind) => {
     const stripped = await pay(connect(scripted(without("x-scribe-commit"))));
     expect(stripped).toMatchObject({ committed: false, repeated: true });
     const older = tampering(/batch/, (body) => body.replace("{", '{"cannot_commit":true,'));
-    expect(await pay(connect(older))).toEqual({ ...stripped, repeated: undefined });
+    expect(await pay(connect(older))).toEqual({ ...stripped, repeated: undefined, replayed: true });
   });
 });

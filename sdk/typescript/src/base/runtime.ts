@@ -24,6 +24,24 @@ export function hasTag(value: unknown, tag: string): boolean {
   return Object.prototype.toString.call(value) === `[object ${tag}]`;
 }
 
+/**
+ * Reports whether a value is an object of a built-in class or its subclass, from any realm.
+ * `method` must be one of that class that throws for other objects.
+ */
+export function isBuiltIn(value: unknown, Class: new () => object, method: () => unknown): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  if (value instanceof Class) return true;
+  const tag = (value as { [Symbol.toStringTag]?: unknown })[Symbol.toStringTag];
+  if (tag === undefined || tag === Class.name) return hasTag(value, Class.name);
+  // A subclass can replace the tag. This test comes last, because an exception is slow.
+  try {
+    method.call(value);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 export function isBytes(value: unknown): value is Uint8Array {
   return value instanceof Uint8Array || hasTag(value, "Uint8Array");
 }

@@ -1,8 +1,9 @@
 // Converts between JSON and values that contain a bigint.
 
+import { InvalidArgumentError } from "../errors.js";
 import { toByteString } from "./bytes.js";
 import { type Json, JsonNumber, parseJson } from "./json.js";
-import { isBytes } from "./runtime.js";
+import { isBuiltIn, isBytes } from "./runtime.js";
 
 /** Returns the fields of a result, with each bigint as decimal text and bytes in base64. */
 export function toJsonFields(result: object): Record<string, unknown> {
@@ -40,14 +41,50 @@ export function parseExactly(text: string): unknown {
   return convert(parseJson(text, "last"));
 }
 
-/** Is like `JSON.stringify`, but writes a bigint as a number. */
-export function stringifyExactly(value: unknown): string | undefined {
-  try {
-    return JSON.stringify(value);
-  } catch {
-    // Node.js 20 lacks JSON.rawJSON. Any error that a bigint did not cause is thrown again.
-    const mark = crypto.getRandomValues(new Uint32Array(4)).join("-") + ":";
-    const text = JSON.stringify(value, (_, v: unknown) => (typeof v === "bigint" ? mark + v : v));
-    return text.replace(new RegExp(`"${mark}(-?\\d+)"`, "g"), "$1");
-  }
+/**
+ * Is like `JSON.stringify`, but writes a bigint as a number. It throws an InvalidArgumentError for
+ * a value that `JSON.stringify` would silently replace with `null` or `{}`.
+ */
+export function stringifyExactly(root: unknown): string | undefined {
+  const places = new Map<object, Place>();
+  // Node.js 20 lacks JSON.rawJSON, so a bigint is first written as a string with this mark.
+  let mark: string | undefined;
+  // The replacer gets each value after its `toJSON` method, if it has one.
+  const text = JSON.stringify(root, function (this: object, name, value: unknown) {
+    const loss = describeLoss(value);
+    if (loss)
+      throw new InvalidArgumentError(`${pathOf({ holder: this, name }, places)} is ${loss}`);
+    if (typeof value === "object" && value !== null) places.set(value, { holder: this, name });
+    if (typeof value !== "bigint") return value;
+    mark ??= crypto.getRandomValues(new Uint32Array(4)).join("-") + ":";
+    return mark + value;
+  });
+  return mark ? text.replace(new RegExp(`"${mark}(-?\\d+)"`, "g"), "$1") : text;
+}
+
+/** Where a value is in an object or array. */
+interface Place {
+  holder: object;
+  name: string;
+}
+
+/** Returns what JSON cannot hold about a value, and the remedy. */
+function describeLoss(value: unknown): string | undefined {
+  const isNumber = typeof value === "number" || isBuiltIn(value, Number, Number.prototype.valueOf);
+  if (isNumber && !Number.isFinite(Number(value)))
+    return `${Number(value)}, which JSON cannot hold; pass a finite number, a string or null`;
+  if (isBuiltIn(value, Map, Map.prototype.keys))
+    return "a Map, which JSON cannot hold; convert it with Object.fromEntries(map)";
+  if (isBuiltIn(value, Set, Set.prototype.keys))
+    return "a Set, which JSON cannot hold; convert it with [...set]";
+  return undefined;
+}
+
+/** Returns a path such as `value.items[2]`. The holder of the root is not in `places`. */
+function pathOf({ holder, name }: Place, places: Map<object, Place>): string {
+  const outer = places.get(holder);
+  if (!outer) return "value";
+  const parent = pathOf(outer, places);
+  if (Array.isArray(holder)) return `${parent}[${name}]`;
+  return /^[a-z_$][\w$]*$/i.test(name) ? `${parent}.${name}` : `${parent}[${JSON.stringify(name)}]`;
 }

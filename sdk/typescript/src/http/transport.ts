@@ -9,6 +9,7 @@ import {
   VerificationError,
   checkArgument,
   hasCode,
+  isSettling,
 } from "../errors.js";
 import { type AccessKeySource, Credentials, type Presented } from "./credentials.js";
 import { Exchange } from "./exchange.js";
@@ -251,7 +252,7 @@ export class Transport {
         }
       }
     } catch (error) {
-      if (!write || !isUncertain || (error instanceof ServerError && error.final)) throw error;
+      if (!write || !isUncertain || isSettling(error)) throw error;
       throw new OutcomeUnknownError(write.idempotencyKey && toText(write.idempotencyKey), error);
     }
   }

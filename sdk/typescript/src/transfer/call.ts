@@ -12,6 +12,7 @@ import {
   ScribeError,
   VerificationError,
   checkArgument,
+  hasCode,
 } from "../errors.js";
 import type { Operation } from "../operation.js";
 import { checkArray, checkOptions } from "../options.js";
@@ -132,9 +133,12 @@ class Steps {
       }
       const { error } = write;
       const reason = toReason(error, request, batches[i]);
+      // The idempotency key is new, so a mismatch means that an altered attempt was applied.
+      const isUnknown =
+        error instanceof OutcomeUnknownError || hasCode(error, "idempotency_mismatch");
       if (isRecordTaken(error)) this.taken.push(request);
       else if (reason) this.declines.push({ request, reason });
-      else if (error instanceof OutcomeUnknownError) this.leaveUnknown(request, error);
+      else if (isUnknown) this.leaveUnknown(request, error);
       else this.results.set(request, { error });
     }
   }
