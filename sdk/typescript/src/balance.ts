@@ -78,7 +78,12 @@ export function isCommitmentTo(request: ByteString, contentType: string): boolea
 
 /** Removes a balance's commitment from a content type. Only an add can store one. */
 export function stripCommitment(contentType: string): string {
-  return COMMITTED_TYPE.test(contentType) ? BALANCE_TYPE : contentType;
+  return hasCommitment(contentType) ? BALANCE_TYPE : contentType;
+}
+
+/** Reports whether a content type is that of a balance which commits to any request. */
+export function hasCommitment(contentType: string): boolean {
+  return contentType.startsWith(`${BALANCE_TYPE};request=`);
 }
 
 function toInteger(name: string, n: Amount | undefined): bigint {

@@ -441,6 +441,7 @@ export class Client extends Closable {
     return transact(
       this.#transport,
       this.#reader,
+      this.#prover,
       this.#calls,
       (ops, call, context) => this.#writeBatch(ops, call, context, prove),
       body,

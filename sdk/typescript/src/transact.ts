@@ -1,13 +1,23 @@
 import { type CallOptions, backoff, sleep } from "./base/async.js";
+import { toText } from "./base/bytes.js";
 import { Fields } from "./base/fields.js";
 import type { Call, Calls } from "./calls.js";
-import { ConditionFailedError, checkArgument, hasCode } from "./errors.js";
+import { ConditionFailedError, OutcomeUnknownError, checkArgument, hasCode } from "./errors.js";
 import type { Context, Transport } from "./http/transport.js";
 import { keyPath } from "./http/url.js";
 import type { Operation } from "./operation.js";
+import { proveEarlierAdds } from "./proven/earlier.js";
+import { proofFailure } from "./proven/failure.js";
+import type { Prover } from "./proven/prover.js";
 import { PlainReader, type Reader } from "./reader.js";
 import { Transaction } from "./transaction.js";
-import { type BatchReceipt, type WriteKey, parseBatchReceipt, toBatchReceipt } from "./writes.js";
+import {
+  type BatchReceipt,
+  type Claim,
+  type WriteKey,
+  parseBatchReceipt,
+  toBatchReceipt,
+} from "./writes.js";
 
 const MIN_BACKOFF_MS = 2;
 const MAX_BACKOFF_MS = 500;
@@ -18,7 +28,10 @@ export interface TransactOptions extends CallOptions {
   idempotencyKey?: string;
   /** Limits how often the function runs. The default is 100. */
   attempts?: number;
-  /** Proves the commit like a batch with `prove`. The receipt of a `repeated` result is not proven. */
+  /**
+   * Proves the commit like a batch with `prove`. For a `repeated` result, the function runs on the
+   * state before the earlier commit, and the receipt is `committed` if that has the same adds.
+   */
   prove?: boolean;
 }
 
@@ -36,6 +49,7 @@ type Commit = (ops: Operation[], call: Call, context: Context) => Promise<BatchR
 export async function transact<T>(
   transport: Transport,
   reader: Reader,
+  prover: Prover | undefined,
   calls: Calls,
   commit: Commit,
   body: (tx: Transaction) => T | Promise<T>,
@@ -90,7 +104,39 @@ export async function transact<T>(
       }
     }
   }
-  return { repeated: true, receipt: earlier };
+  const { count, claim } = earlier;
+  if (prover && options.prove && claim.balances) {
+    try {
+      const context = { signal };
+      const tx = new Transaction(reader, prover.plain, context, claim.seq);
+      const writes = await findWrites(tx, body);
+      const verdicts =
+        writes.length === count
+          ? await proveEarlierAdds(prover, writes, key.idempotencyKey, claim, context)
+          : { committed: false };
+      Object.assign(claim, verdicts);
+    } catch (error) {
+      throw new OutcomeUnknownError(toText(key.idempotencyKey), proofFailure(error));
+    }
+  }
+  return { repeated: true, receipt: toBatchReceipt(claim, count) };
+}
+
+/**
+ * Returns the writes of `body` in the state before an earlier commit. Transactions are serializable,
+ * so the earlier call has read the same values. If `body` throws, that call had another function.
+ */
+async function findWrites(
+  tx: Transaction,
+  body: (tx: Transaction) => unknown,
+): Promise<Operation[]> {
+  try {
+    const [, ops] = await tx.run(body);
+    return ops.filter((op) => op.op !== "check");
+  } catch (error) {
+    if (tx.hasFailed) throw error;
+    return [];
+  }
 }
 
 /** Returns what the write with an idempotency key has appended. No proof covers this. */
@@ -98,13 +144,13 @@ async function lookUp(
   transport: Transport,
   key: WriteKey,
   context: Context,
-): Promise<BatchReceipt | undefined> {
+): Promise<{ claim: Claim; count: number } | undefined> {
   try {
     const outcome = Fields.parse(
       await transport.get(keyPath("/v1/idempotency/", key.idempotencyKey), context),
     );
     const claim = { ...parseBatchReceipt(outcome), replayed: true };
-    return toBatchReceipt(claim, Number(outcome.uint("count")));
+    return { claim, count: Number(outcome.uint("count")) };
   } catch (error) {
     if (hasCode(error, "idempotency_key_not_found")) return undefined;
     throw error;

@@ -41,8 +41,12 @@ export class Transaction {
   #failure?: { error: unknown };
   #hasEnded = false;
 
-  /** @internal The first read sets `context.position`, which the commit must require. */
-  constructor(reader: Reader, plain: PlainReader, context: Context) {
+  /**
+   * @internal The first read sets `context.position`, which the commit must require.
+   * With `size`, the transaction reads that earlier state instead, and must not be committed.
+   */
+  constructor(reader: Reader, plain: PlainReader, context: Context, size?: bigint) {
+    this.#size = size;
     this.#reader = reader;
     this.#plain = plain;
     this.#context = context;
@@ -148,6 +152,11 @@ export class Transaction {
   delete(key: Data): void {
     const op = this.#guard(() => newOperation("delete", toKey(key), "", {}));
     this.#writes.record(op);
+  }
+
+  /** @internal Reports whether a call of the transaction has failed. */
+  get hasFailed(): boolean {
+    return this.#failure !== undefined;
   }
 
   /** @internal Calls `body`, and returns its result with the batch that commits the transaction. */

@@ -340,6 +340,33 @@ describe.each(["unverified", "admin", "tenant"])("%s", (kind) => {
     expect(receipt?.signed).toBe(kind === "tenant" || undefined);
   });
 
+  test("a repeated transaction is committed only if the earlier call had its adds", async () => {
+    await connect().put(`${ann}/credit`, "100");
+    let runs = 0;
+    const body = (tx: Transaction) => {
+      tx.putJson(`${ann}/run`, runs++);
+      return spendCredit(tx);
+    };
+    const options = { idempotencyKey, prove };
+    const { receipt } = await connect().transact(body, options);
+    await connect().put(`${ann}/credit`, "0");
+    const again = await connect().transact(body, options);
+    expect(again).toEqual({ repeated: true, receipt: { ...receipt, replayed: true } });
+
+    const others = [
+      (tx: Transaction) => [tx.put(shop, ""), tx.add(ann, -7), tx.add(shop, 7)],
+      (tx: Transaction) => tx.add(ann, -70),
+      () => Promise.reject(new Error("insufficient funds")),
+    ];
+    for (const other of others) {
+      const result = await connect().transact<unknown>(other, options);
+      expect(result).toMatchObject({ repeated: true, receipt: { committed: false } });
+    }
+    const lying = connect(tampering(/idempotency/, (text) => text.replace('"70"', '"71"')));
+    const error = await failure(lying.transact(body, options));
+    expect(error).toHaveProperty("cause", expect.any(VerificationError));
+  });
+
   test("a proven transaction detects an altered amount", async () => {
     await connect().put(`${ann}/credit`, "100");
     const alter: Step = async (send, { body }) =>

@@ -69,6 +69,67 @@ test("the trust file is shared with scribe, and exposes a rollback and a fork", 
   await expect(connect().get("a")).rejects.toThrow(TrustStoreError);
 });
 
+/** Returns clients that have each seen another one change their trust file. The first uses `send`. */
+async function startWorkers(send: Fetch = fetch): Promise<Client[]> {
+  const first = new Client(ledger.url, {
+    verify: ledger.key,
+    trust: trustFile(path("trust")),
+    fetch: send,
+  });
+  const workers = [first, connect(), connect()];
+  for (const worker of [...workers, ...workers, ...workers]) await pay(worker);
+  return workers;
+}
+
+const pay = (client: Client) => client.add("a", 1, { prove: true });
+
+test.each<[string, (nodes: Buffer) => Uint8Array]>([
+  ["intact", (nodes) => nodes],
+  ["empty", () => new Uint8Array()],
+  ["torn", (nodes) => Buffer.concat([nodes, Buffer.alloc(1)])],
+  ["full", (nodes) => Buffer.concat([Buffer.alloc(48 << 15), nodes])],
+  ["forged", (nodes) => nodes.map((byte, i) => (i % 48 < 16 ? byte : 0))],
+])("workers link their pins if the shared hashes are %s", async (kind, edit) => {
+  await ledger.start();
+  const hashes = path("trust.hashes");
+  let links = 0;
+  const overtakers: Client[] = [];
+  const workers = await startWorkers(async (url, init) => {
+    if (url.includes("/v1/proof/consistency")) links++;
+    const [before, after] = overtakers.splice(0);
+    if (before) await pay(before);
+    const response = await fetch(url, init);
+    if (after) await pay(after);
+    if (before) writeFileSync(hashes, edit(readFileSync(hashes)));
+    return response;
+  });
+  links = 0;
+  for (let i = 0; i < 6; i++) {
+    overtakers.push(...workers.slice(1, 2 + (i % 2)));
+    await pay(workers[0]);
+  }
+  expect(links === 0).toBe(kind === "intact");
+  expect(readFileSync(hashes).length % 48).toBe(0);
+  expect(readFileSync(hashes).length).toBeLessThan(1 << 20);
+});
+
+test("shared hashes hide neither a rollback nor a fork", async () => {
+  await ledger.start();
+  const [reader, writer, ahead] = await startWorkers();
+  await ledger.kill();
+  cpSync(path("data"), path("old"), { recursive: true });
+  await ledger.start();
+  for (let i = 0; i < 9; i++) await pay(ahead);
+  await ledger.kill();
+  rmSync(path("data"), { recursive: true });
+  renameSync(path("old"), path("data"));
+  await ledger.start();
+  await expect(reader.get("a")).rejects.toThrow(RollbackError);
+  await expect(pay(writer)).rejects.toMatchObject({ cause: expect.any(RollbackError) });
+  for (let i = 0; i < 20; i++) await new Client(ledger.url).put("x", "");
+  await expect(reader.get("a")).rejects.toThrow(ForkError);
+});
+
 test("the trust file of a replaced ledger names the remedy", async () => {
   await ledger.start();
   await connect().put("a", "1", { prove: true });

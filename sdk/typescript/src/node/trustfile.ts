@@ -2,6 +2,7 @@ import { open, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import type { TrustStore } from "../proven/store.js";
 import { MAX_STATE_BYTES } from "../verify/state.js";
+import { hashFile } from "./hashfile.js";
 import { hasErrno, lockFile } from "./lock.js";
 
 /** Returns a store in a file, which Go clients and `scribe --state` can use at the same time. */
@@ -9,6 +10,7 @@ export function trustFile(path: string): TrustStore {
   const name = resolve(path);
   return {
     name,
+    hashes: hashFile(name + ".hashes"),
     load: () => load(name),
     async update(change, signal) {
       const lock = await lockFile(name + ".lock", signal);

@@ -97,7 +97,7 @@ export class Answers {
   /** Verifies the entries that came with a receipt. `since` is the pin that the write has named. */
   async acceptAttached(body: Uint8Array, since: bigint, context: Context): Promise<Reply & Shown> {
     const reply = decodeReply(body);
-    await this.trust.acceptProof(reply.proof, since, context);
+    await this.trust.acceptProof(reply.proof, since, context, true);
     return { ...reply, ...verifyShown(reply.proof, new Map()) };
   }
 

@@ -24,6 +24,13 @@ export const MAX_PROOF_BYTES = 512 << 10;
 export interface Hint {
   since: bigint;
   proof: Hash[];
+  /** Set if the checkpoint came with the receipt of a write. */
+  isOfWrite?: boolean;
+}
+
+/** Reports whether a hint has a proof for this pin. */
+export function canLink(hint: Hint | undefined, pin: Checkpoint): boolean {
+  return hint?.since === pin.size && hint.proof.length > 0;
 }
 
 /** Verifies that the smaller of two checkpoints is a prefix of the larger, whatever their origins. */
@@ -40,7 +47,7 @@ export async function verifySameTree(
     const path = withQuery("/v1/proof/consistency", { from: older.size, to: newer.size });
     try {
       proof =
-        hint?.since === pin.size
+        hint && canLink(hint, pin)
           ? hint.proof
           : parseConsistency(await transport.get(path, context, MAX_PROOF_BYTES), older, newer);
     } catch (cause) {

@@ -15,6 +15,17 @@ export interface TrustStore {
     change: (state: Data | undefined) => string | undefined,
     signal?: AbortSignal,
   ): Promise<void>;
+  /** @internal */
+  readonly hashes?: HashLog;
+}
+
+/** The size of a subtree's position and hash in a `HashLog`. */
+export const HASH_NODE_BYTES = 48;
+
+/** Holds the hashes that the clients of a store share. It may drop any of them. */
+export interface HashLog {
+  append(nodes: Uint8Array): Promise<void>;
+  readRecent(): Promise<Uint8Array>;
 }
 
 /**

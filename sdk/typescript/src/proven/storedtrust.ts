@@ -5,7 +5,7 @@ import type { Json } from "../base/json.js";
 import { ClientTooOldError, TrustStoreError, messageOf } from "../errors.js";
 import type { Checkpoint } from "../verify/note.js";
 import { type TrustState, formatState, parseState } from "../verify/state.js";
-import type { TrustStore } from "./store.js";
+import type { HashLog, TrustStore } from "./store.js";
 
 /** The content of a store. Both fields are undefined if it is empty. */
 export interface StoreContent {
@@ -19,6 +19,8 @@ export class StoredTrust {
   private merged?: { text?: string; audit?: Json };
   /** The newest pin that the store is known to have had. */
   savedPin?: Checkpoint;
+  /** Set once another client has changed the store, if that can share hashes. */
+  sharedHashes?: HashLog;
 
   constructor(private readonly store: TrustStore) {}
 
@@ -35,6 +37,7 @@ export class StoredTrust {
     try {
       const text = textOf(await this.store.load());
       if (this.merged && text === this.merged.text) return undefined;
+      if (this.merged) this.sharedHashes = this.store.hashes;
       return { text, state: text === undefined ? undefined : await parseState(text) };
     } catch (cause) {
       if (cause instanceof ClientTooOldError) throw cause;

@@ -10,7 +10,6 @@
 
 import { Mutex, sleep } from "../base/async.js";
 import { RecentMap } from "../base/recent.js";
-import type { Hash } from "../base/sha256.js";
 import {
   InconclusiveError,
   type Loss,
@@ -34,11 +33,13 @@ import {
 import { descends } from "../verify/origin.js";
 import { type Policy, findShortfall } from "../verify/policy.js";
 import type { TrustState } from "../verify/state.js";
+import type { StateProof } from "../verify/stateproof/codec.js";
 import { inOrder, isNewer } from "./acceptance.js";
 import { CURRENT, PUBLISHED, fetchCheckpoint } from "./checkpoints.js";
-import { type Hint, verifyAcrossOrigins, verifySameTree } from "./lineage.js";
+import { type Hint, canLink, verifyAcrossOrigins, verifySameTree } from "./lineage.js";
 import { isPutBack, judgeStoredPin } from "./reread.js";
 import { RetiredSignerError, repeatIfRetired } from "./retired.js";
+import { findSharedPath, publishHashes } from "./sharedhashes.js";
 import { Signers } from "./signers.js";
 import type { TrustStore } from "./store.js";
 import { type StoreContent, StoredTrust } from "./storedtrust.js";
@@ -171,9 +172,17 @@ export class Trust {
   }
 
   /** Accepts the checkpoint of a response to a request that has named the pin's size `since`. */
-  acceptProof(p: { checkpoint: Checkpoint; consistency: Hash[] }, since: bigint, context: Context) {
-    const hint = p.consistency.length > 0 ? { since, proof: p.consistency } : undefined;
-    return this.accept(p.checkpoint, context, hint);
+  async acceptProof(
+    proof: StateProof | Pick<StateProof, "checkpoint" | "consistency">,
+    since: bigint,
+    context: Context,
+    isOfWrite = false,
+  ): Promise<void> {
+    // The hashes precede the pin, so that a client which finds the pin can link it.
+    const log = this.stored?.sharedHashes;
+    const isNew = !this.accepted.get(proof.checkpoint.note);
+    if (log && "entries" in proof && (isNew || isOfWrite)) await publishHashes(log, proof);
+    return this.accept(proof.checkpoint, context, { since, proof: proof.consistency, isOfWrite });
   }
 
   /** If a checkpoint does not meet the policy, it pins nothing and returns the reason. */
@@ -313,13 +322,27 @@ export class Trust {
 
   private async verifyConsistent(pin: Checkpoint, seen: Checkpoint, context: Context, hint?: Hint) {
     const { transport, signers } = this;
-    if (pin.origin === seen.origin) return verifySameTree(transport, pin, seen, context, hint);
+    if (pin.origin === seen.origin) {
+      const best = canLink(hint, pin)
+        ? hint
+        : await this.findSharedHint(pin, seen, hint?.isOfWrite);
+      return verifySameTree(transport, pin, seen, context, best);
+    }
     // Unless a known failover links the origins, only the ledger's key changes can explain them.
     const { keys } = signers;
     const isLinked =
       leadsTo(keys, pin.origin, seen.origin) || leadsTo(keys, seen.origin, pin.origin);
     const changes = isLinked ? [] : (await signers.followChanges(context)).notes;
     await verifyAcrossOrigins(transport, signers.keys, changes, pin, seen, context);
+  }
+
+  private async findSharedHint(pin: Checkpoint, seen: Checkpoint, isOfWrite = false) {
+    const log = this.stored?.sharedHashes;
+    // A server that was rolled back shows an earlier checkpoint too, and only a request reveals
+    // that. A write to such a server would contradict the pin instead.
+    const mayBeRolledBack = seen.size < pin.size && !isOfWrite;
+    const proof = log && !mayBeRolledBack && (await findSharedPath(log, pin, seen));
+    return proof ? { since: pin.size, proof } : undefined;
   }
 
   /** Adopts what other clients have written to the store. */

@@ -258,7 +258,7 @@ async function acceptPortable(
   if (!proof) return undefined;
   let included = verifyPortable(proof);
   try {
-    await prover.trust.acceptProof({ ...included, consistency }, since, context);
+    await prover.trust.acceptProof({ ...included, consistency }, since, context, true);
   } catch (error) {
     ignoreIfRetired(error);
     included = await fetchInclusion(prover, included.record.key, claim.seq, context);

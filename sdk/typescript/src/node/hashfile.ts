@@ -1,0 +1,36 @@
+// The file of shared hashes: docs/reference/format/trust.md#shared-hashes. It is neither locked nor
+// synced, because its content is only a hint.
+
+import { open } from "node:fs/promises";
+import { HASH_NODE_BYTES, type HashLog } from "../proven/store.js";
+
+const RECENT_BYTES = 2048 * HASH_NODE_BYTES;
+const MAX_BYTES = 1 << 20;
+
+export function hashFile(path: string): HashLog {
+  return {
+    async append(nodes) {
+      const file = await open(path, "a", 0o600);
+      try {
+        const { size } = await file.stat();
+        const isTorn = size % HASH_NODE_BYTES !== 0;
+        if (size > MAX_BYTES || isTorn) await file.truncate(0);
+        await file.write(nodes.subarray(-RECENT_BYTES));
+      } finally {
+        await file.close();
+      }
+    },
+    async readRecent() {
+      const file = await open(path, "r");
+      try {
+        const { size } = await file.stat();
+        const start = Math.max(0, size - (size % HASH_NODE_BYTES) - RECENT_BYTES);
+        const nodes = new Uint8Array(RECENT_BYTES);
+        const { bytesRead } = await file.read(nodes, 0, nodes.length, start);
+        return nodes.subarray(0, bytesRead);
+      } finally {
+        await file.close();
+      }
+    },
+  };
+}
