@@ -65,6 +65,8 @@ func (view heldView) acceptCheckpointOf(
 	if len(p.Consistency) > 0 {
 		via = via.withConsistencyProof(view.pin, seen.Size, p.Consistency)
 	}
+	// The hashes precede the pin, so that a process which finds the pin can link it.
+	checkpoints.shareHashes(via, seen, p)
 	cosigned, err = checkpoints.acceptCosigned(ctx, via, p.Checkpoint)
 	if err != nil {
 		return seen, cosigned, err

@@ -98,7 +98,9 @@ func (wc *writeChecker) verifyAttached(ctx context.Context, p *writeProofs) erro
 		takesQuestion: p.mode == proveSigned,
 		hasConsent:    wc.chooser.signedAnswers.Load(),
 	}
-	entries, err := wc.answers.verify(ctx, wc.via, p.Answer, want)
+	via := wc.via
+	via.isAfterWrite = true
+	entries, err := wc.answers.verify(ctx, via, p.Answer, want)
 	var keys *provenState
 	if err == nil && len(p.State) > 0 {
 		keys, _, err = wc.states.verify(ctx, wc.via, p.State, p.view)

@@ -22,6 +22,8 @@ type sender struct {
 	trail *trail
 	// attached, if set, replaces the request for one consistency proof.
 	attached *attachedConsistency
+	// isAfterWrite indicates that the checkpoint being accepted came with the receipt of a write.
+	isAfterWrite bool
 	// only, if set, is the index of the only endpoint to ask. It gets one attempt.
 	only *uint32
 }

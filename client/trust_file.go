@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -21,6 +22,8 @@ type stateFile struct {
 	name string
 	// savedPin is the newest pin that the file is known to have had. It is nil at first.
 	savedPin atomic.Pointer[tlog.Checkpoint]
+	// isShared is set once another process has changed the file.
+	isShared atomic.Bool
 
 	turn chan struct{} // held while saving; guards the fields below
 
@@ -102,6 +105,7 @@ func (ca *checkpointAcceptor) saveState(ctx context.Context, via sender, f *stat
 			f.remember(mine, era)
 			return nil
 		}
+		f.isShared.Store(true)
 		if era, err = ca.merge(ctx, via, f, found); err != nil {
 			return fmt.Errorf("the checkpoint in %s: %w", f.name, err)
 		}
@@ -150,19 +154,20 @@ func (ca *checkpointAcceptor) merge(ctx context.Context, via sender, f *stateFil
 		_, era := ca.history.currentPin()
 		return era, err
 	}
-	return ca.mergePin(ctx, via, found.Pin)
+	return ca.mergePin(ctx, via, f, found.Pin)
 }
 
 // mergePin checks that a stored checkpoint is consistent with the pin, and pins the newer of the
 // two. It returns the era in which the pin covers stored.
-func (ca *checkpointAcceptor) mergePin(ctx context.Context, via sender, stored sign.Signed) (uint64, error) {
+func (ca *checkpointAcceptor) mergePin(ctx context.Context, via sender, f *stateFile, stored sign.Signed) (uint64, error) {
 	for {
 		pin, era := ca.history.pinnedNote()
 		older, newer := stored, pin
 		if hasLaterOrigin(stored.Checkpoint, pin.Checkpoint) {
 			older, newer = pin, stored // The origins must be compared in the order of succession.
 		}
-		if err := ca.checkConsistent(ctx, via, older.Checkpoint, newer.Checkpoint); err != nil {
+		linked := f.withSharedPath(via, pin.Checkpoint, stored.Checkpoint)
+		if err := ca.checkConsistent(ctx, linked, older.Checkpoint, newer.Checkpoint); err != nil {
 			if fork, ok := err.(*ForkError); ok {
 				fork.PinnedNote, fork.SeenNote = older.Note, newer.Note
 			}
@@ -172,4 +177,36 @@ func (ca *checkpointAcceptor) mergePin(ctx context.Context, via sender, stored s
 			return era, nil
 		}
 	}
+}
+
+// withSharedPath returns a sender that needs no request to link two pins, if the hashes that the
+// file's processes share allow that.
+func (f *stateFile) withSharedPath(via sender, pin, stored tlog.Checkpoint) sender {
+	// A server that was rolled back is behind the file too, and only a request reveals that. A write to
+	// such a server would contradict the file instead.
+	mayBeRolledBack := pin.Size < stored.Size && !via.isAfterWrite
+	if mayBeRolledBack {
+		return via
+	}
+	path, isFound := trust.SharedHashes{StateFile: f.name}.FindPath(pin, stored)
+	if !isFound {
+		return via
+	}
+	return via.withConsistencyProof(pin.Size, stored.Size, path)
+}
+
+// shareHashes offers the hashes of a proof to the other processes that use the state file, if any.
+func (ca *checkpointAcceptor) shareHashes(via sender, seen tlog.Checkpoint, p *stateproof.Proof) {
+	f := ca.state.Load()
+	if f == nil || !f.isShared.Load() {
+		return
+	}
+	if !via.isAfterWrite && ca.history.hasAccepted(p.Checkpoint) {
+		return // Reads of an idle ledger must not write to the disk.
+	}
+	records := make([][]byte, len(p.Entries))
+	for i, e := range p.Entries {
+		records[i] = e.Record
+	}
+	trust.SharedHashes{StateFile: f.name}.Publish(seen.Size, records, p.Hashes)
 }

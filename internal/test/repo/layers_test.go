@@ -78,7 +78,7 @@ var layers = []map[string]string{
 	},
 	{
 		"internal/security/erasure":  "system tlog wire",
-		"internal/security/trust":    "plaintext reload sign tlog vfs",
+		"internal/security/trust":    "merkle plaintext reload sign tlog vfs",
 		"internal/storage/folder":    "objstore vfs watchdog",
 		"internal/storage/ownership": "merkle objstore vfs",
 		"internal/storage/index":     "access jsonfilter system tlog",
