@@ -45,12 +45,14 @@ const UNUSED_HELPERS = {
   "proven.storedtrust": "discardPin",
   "proven.ownwrites": "begin markUnsettled hasReceipt canClaim record", // Its plain client writes.
   "proven.answers": "acceptAttached verifyDependents",
+  "verify.stateproof.state": "findAllBefore",
 };
 const UNUSED = [
   "unflushed",
   "http.stale",
   "http.upload",
   "proven.writes",
+  "proven.sharedhashes",
   "proven.signedtime",
   "proven.audits",
   "verify.policy",
