@@ -1,0 +1,231 @@
+package client
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/big"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
+)
+
+const (
+	// transferDataSuffix follows the record's key in the key of data that has a subject.
+	transferDataSuffix = "/data"
+	jsonNull           = "null"
+)
+
+// A transferRecord is the stored form of a transfer; see docs/reference/format/transfer.md.
+type transferRecord struct {
+	Outcome    TransferOutcome `json:"outcome"` // TransferApplied or TransferDeclined
+	Adds       []recordedAdd   `json:"adds"`
+	Reason     *recordedReason `json:"reason,omitempty"`
+	Data       json.RawMessage `json:"data,omitempty"`
+	HasSubject bool            `json:"has_subject,omitempty"`
+	Salt       string          `json:"salt"`
+}
+
+type recordedAdd struct {
+	Key      string `json:"key"`
+	Amount   string `json:"amount"`
+	Min      string `json:"min,omitempty"`
+	Max      string `json:"max,omitempty"`
+	IfExists bool   `json:"if_exists,omitempty"`
+}
+
+type recordedReason struct {
+	Code    Code   `json:"code"`
+	Key     string `json:"key"`
+	Balance string `json:"balance,omitempty"`
+}
+
+// A transferRequest is a valid Transfer with its data encoded.
+type transferRequest struct {
+	key, subject string
+	adds         []BatchOp
+	data         json.RawMessage
+}
+
+func newTransferRequest(t *Transfer) (*transferRequest, error) {
+	if t.Key == "" {
+		return nil, errors.New("its key is empty")
+	}
+	if strings.HasSuffix(t.Key, transferDataSuffix) {
+		return nil, fmt.Errorf("its key %q ends in %s, which is reserved for the data of transfers", t.Key, transferDataSuffix)
+	}
+	if err := checkSubject(t.Subject); err != nil {
+		return nil, err
+	}
+	adds, err := t.toAdds()
+	if err != nil {
+		return nil, err
+	}
+	data, err := json.Marshal(t.Data)
+	if err != nil {
+		return nil, fmt.Errorf("its data is not JSON: %w", err)
+	}
+	if !utf8.Valid(data) {
+		return nil, errors.New("its data is not valid UTF-8")
+	}
+	return &transferRequest{key: t.Key, subject: t.Subject, adds: adds, data: data}, nil
+}
+
+// toAdds validates the debits and credits, and returns them as operations.
+func (t *Transfer) toAdds() ([]BatchOp, error) {
+	if len(t.Adds) < 2 {
+		return nil, errors.New("it needs at least two adds: a debit and a credit")
+	}
+	ops := make([]BatchOp, len(t.Adds))
+	sum := new(big.Int)
+	for i, add := range t.Adds {
+		if add.Key == "" || !utf8.ValidString(add.Key) {
+			return nil, fmt.Errorf("the key %q of an add is empty or not valid UTF-8", add.Key)
+		}
+		if add.Key == t.Key {
+			return nil, fmt.Errorf("%q is both its key and that of an add", add.Key)
+		}
+		ops[i] = BatchOp{Op: OpAdd, Key: add.Key, Amount: add.Amount, Min: add.Min, Max: add.Max}
+		if add.IfExists {
+			ops[i].If = IfExists()
+		}
+		if err := ops[i].checkAdd(); err != nil {
+			return nil, err
+		}
+		sum.Add(sum, add.Amount)
+	}
+	if sum.Sign() != 0 {
+		return nil, fmt.Errorf("its amounts sum to %v, and not to 0", sum)
+	}
+	return ops, nil
+}
+
+func (t *transferRequest) dataKey() string { return t.key + transferDataSuffix }
+
+// applyingOps returns the batch that moves the money. The adds are its last operations.
+func (t *transferRequest) applyingOps() []BatchOp {
+	return append(t.recordOps(transferRecord{Outcome: TransferApplied}), t.adds...)
+}
+
+// decliningOps returns the batch that records a decline.
+func (t *transferRequest) decliningOps(reason DeclineReason) []BatchOp {
+	recorded := &recordedReason{Code: reason.Code, Key: reason.Key, Balance: decimalOrEmpty(reason.Balance)}
+	return t.recordOps(transferRecord{Outcome: TransferDeclined, Reason: recorded})
+}
+
+// recordOps completes record with the transfer's content. It returns the record's put, followed by
+// that of the data if the transfer has a subject.
+func (t *transferRequest) recordOps(record transferRecord) []BatchOp {
+	record.Adds = t.recordedAdds()
+	record.HasSubject = t.subject != ""
+	record.Salt = newKey()
+	if !record.HasSubject && string(t.data) != jsonNull {
+		record.Data = t.data
+	}
+	value, _ := json.Marshal(record) // It cannot fail, because the data is valid JSON.
+	ops := []BatchOp{{Op: OpPut, Key: t.key, Value: value, ContentType: integer.TransferContentType, If: IfAbsent(), NoSubject: true}}
+	if record.HasSubject {
+		ops = append(ops, BatchOp{Op: OpPut, Key: t.dataKey(), Value: t.data, ContentType: "application/json", If: IfAbsent(), Subject: t.subject})
+	}
+	return ops
+}
+
+func (t *transferRequest) recordedAdds() []recordedAdd {
+	adds := make([]recordedAdd, len(t.adds))
+	for i, op := range t.adds {
+		adds[i] = recordedAdd{Key: op.Key, Amount: op.Amount.String(), Min: decimalOrEmpty(op.Min), Max: decimalOrEmpty(op.Max),
+			IfExists: op.If == IfExists()}
+	}
+	return adds
+}
+
+// declineReason returns the reason if err, the rejection of applyingOps, declines the transfer.
+func (t *transferRequest) declineReason(err error) (_ DeclineReason, isDecline bool) {
+	rejection, isRejection := errors.AsType[*Error](err)
+	if !isRejection {
+		return DeclineReason{}, false
+	}
+	index := rejection.OpIndex - 1 // The record precedes the adds, and so does the data of a subject.
+	if t.subject != "" {
+		index--
+	}
+	if index < 0 || index >= len(t.adds) {
+		return DeclineReason{}, false
+	}
+	key := t.adds[index].Key
+	switch rejection.Code {
+	case CodePreconditionFailed:
+		return DeclineReason{Code: CodeKeyNotFound, Key: key}, true
+	case CodeBoundViolated, CodeIntegerOverflow:
+		return DeclineReason{Code: rejection.Code, Key: key, Balance: rejection.Balance}, true
+	default:
+		return DeclineReason{}, false
+	}
+}
+
+// resultOf returns the result of the transfer if stored is the value under its key. dataEntry is the
+// value under its dataKey, which may be nil.
+func (t *transferRequest) resultOf(stored, dataEntry *Value) (TransferResult, error) {
+	result := TransferResult{Outcome: TransferConflict, Seq: stored.Seq, Proven: stored.Proven}
+	record, isRecord := parseTransferRecord(stored)
+	isSame := isRecord && isSameAdds(record.Adds, t.recordedAdds()) && record.HasSubject == (t.subject != "")
+	if isSame {
+		var err error
+		isSame, err = t.isSameData(record, dataEntry)
+		if err != nil {
+			return TransferResult{}, err
+		}
+	}
+	switch {
+	case !isSame:
+		result.Existing = stored
+	case record.Outcome == TransferApplied:
+		result.Outcome = TransferAppliedBefore
+	default:
+		result.Outcome = TransferDeclined
+		result.Reason = DeclineReason{Code: record.Reason.Code, Key: record.Reason.Key, Balance: parseBalance(record.Reason.Balance)}
+	}
+	return result, nil
+}
+
+// parseTransferRecord returns the record in v, and reports false for a foreign value.
+func parseTransferRecord(v *Value) (record *transferRecord, isRecord bool) {
+	if v.ContentType != integer.TransferContentType || v.SubjectID != "" {
+		return nil, false
+	}
+	record = new(transferRecord)
+	if err := json.Unmarshal(v.Data, record); err != nil {
+		return nil, false
+	}
+	isDecline := record.Outcome == TransferDeclined && record.Reason != nil
+	return record, record.Outcome == TransferApplied || isDecline
+}
+
+// isSameAdds reports whether two lists differ at most in the order of adds to different keys. It sorts both.
+func isSameAdds(a, b []recordedAdd) bool {
+	byKey := func(x, y recordedAdd) int { return strings.Compare(x.Key, y.Key) }
+	slices.SortStableFunc(a, byKey)
+	slices.SortStableFunc(b, byKey)
+	return slices.Equal(a, b)
+}
+
+// isSameData reports whether the stored data is that of the transfer, as far as it can still be read.
+func (t *transferRequest) isSameData(record *transferRecord, dataEntry *Value) (bool, error) {
+	switch {
+	case !record.HasSubject && record.Data == nil:
+		return string(t.data) == jsonNull, nil
+	case !record.HasSubject:
+		return jsonfilter.IsSameDocument(record.Data, t.data), nil
+	case dataEntry == nil || dataEntry.Erased || dataEntry.Lost:
+		// The data is gone permanently, and the outcome must outlast it.
+		return true, nil
+	case dataEntry.KeyMissing:
+		// The key store may be restored, and the data may then turn out to differ.
+		return false, fmt.Errorf("client: cannot compare the data in %q, because the key store lacks its subject's key", t.dataKey())
+	default:
+		return dataEntry.Subject == t.subject && jsonfilter.IsSameDocument(dataEntry.Data, t.data), nil
+	}
+}

@@ -1,0 +1,100 @@
+package client
+
+import (
+	"encoding/json"
+	"math"
+	"math/big"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/base/integer"
+)
+
+func TestTransferVectors(t *testing.T) {
+	text, err := os.ReadFile("../sdk/testdata/transfers.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var vectors []struct {
+		Name    string
+		Request struct {
+			Adds []recordedAdd
+			Data string
+		}
+		ContentType string `json:"content_type"`
+		Record      string
+		Want        TransferOutcome
+		Reason      recordedReason
+	}
+	if err := json.Unmarshal(text, &vectors); err != nil {
+		t.Fatal(err)
+	}
+	for _, v := range vectors {
+		transfer := Transfer{Key: "transfers/1", Data: json.RawMessage(v.Request.Data)}
+		for _, add := range v.Request.Adds {
+			transfer.Adds = append(transfer.Adds, TransferAdd{Key: add.Key, Amount: parseBalance(add.Amount),
+				Min: parseBalance(add.Min), Max: parseBalance(add.Max), IfExists: add.IfExists})
+		}
+		request, err := newTransferRequest(&transfer)
+		if err != nil {
+			t.Fatalf("%s: %v", v.Name, err)
+		}
+		got, err := request.resultOf(&Value{Data: []byte(v.Record), ContentType: v.ContentType}, nil)
+		reason := recordedReason{Code: got.Reason.Code, Key: got.Reason.Key, Balance: decimalOrEmpty(got.Reason.Balance)}
+		if err != nil || got.Outcome != v.Want || reason != v.Reason {
+			t.Errorf("%s: got %s with %+v and %v, want %s with %+v", v.Name, got.Outcome, reason, err, v.Want, v.Reason)
+		}
+	}
+}
+
+func TestInvalidTransfersAreNotSent(t *testing.T) {
+	c, err := New([]string{"http://127.0.0.1:1"}, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	debit := TransferAdd{Key: "a", Amount: big.NewInt(-1)}
+	credit := TransferAdd{Key: "b", Amount: big.NewInt(1)}
+	valid := Transfer{Key: "t", Adds: []TransferAdd{debit, credit}}
+	tooLarge := new(big.Int).Lsh(big.NewInt(1), 127)
+	for want, invalid := range map[string]Transfer{
+		"key is empty":        {Adds: valid.Adds},
+		"ends in /data":       {Key: "t/data", Adds: valid.Adds},
+		"at least two adds":   {Key: "t", Adds: []TransferAdd{{Key: "a", Amount: new(big.Int)}}},
+		"sum to -1":           {Key: "t", Adds: []TransferAdd{debit, credit, debit}},
+		"must have an amount": {Key: "t", Adds: []TransferAdd{debit, {Key: "b"}}},
+		"128":                 {Key: "t", Adds: []TransferAdd{debit, {Key: "b", Amount: credit.Amount, Max: tooLarge}}},
+		"not valid UTF-8":     {Key: "t", Adds: []TransferAdd{debit, {Key: "\xff", Amount: credit.Amount}}},
+		"both its key":        {Key: "a", Adds: valid.Adds},
+		"data is not JSON":    {Key: "t", Adds: valid.Adds, Data: math.NaN()},
+	} {
+		if _, err := c.SubmitTransfer(t.Context(), invalid); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("SubmitTransfer: got %v, want %q", err, want)
+		}
+		_, err := c.SubmitTransfers(t.Context(), []Transfer{valid, invalid})
+		if err == nil || !strings.Contains(err.Error(), "transfer 1") || !strings.Contains(err.Error(), want) {
+			t.Errorf("SubmitTransfers: got %v, want %q for transfer 1", err, want)
+		}
+	}
+	if _, err := c.SubmitTransfers(t.Context(), make([]Transfer, maxTransfers+1)); err == nil || !strings.Contains(err.Error(), "limit") {
+		t.Errorf("too many transfers: %v", err)
+	}
+}
+
+// A missing subject key may be restored, so it must not turn other data into the same transfer.
+func TestTransferDataThatCannotBeRead(t *testing.T) {
+	adds := []TransferAdd{{Key: "a", Amount: big.NewInt(-1)}, {Key: "b", Amount: big.NewInt(1)}}
+	request, err := newTransferRequest(&Transfer{Key: "t", Adds: adds, Data: "note", Subject: "ann"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	record := &Value{Data: request.applyingOps()[0].Value, ContentType: integer.TransferContentType}
+	if got, err := request.resultOf(record, &Value{KeyMissing: true}); err == nil {
+		t.Errorf("a missing key gives %s", got.Outcome)
+	}
+	for name, dataEntry := range map[string]*Value{"deleted": nil, "lost": {KeyMissing: true, Lost: true}} {
+		if got, err := request.resultOf(record, dataEntry); err != nil || got.Outcome != TransferAppliedBefore {
+			t.Errorf("%s data gives %s, %v", name, got.Outcome, err)
+		}
+	}
+}
