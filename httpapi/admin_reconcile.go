@@ -107,6 +107,9 @@ func (h kvHandler) writeReconciled(c *call) error {
 	if err := h.protectBalances(c, cmd); err != nil {
 		return err
 	}
+	if err := protectTransfers(cmd); err != nil {
+		return err
+	}
 	rc, err := h.commitCommand(c, cmd)
 	if err != nil {
 		return batchProblem(err, &batch)
@@ -134,6 +137,17 @@ func (h kvHandler) protectBalances(c *call, cmd *ledger.Command) error {
 		}
 		if integer.IsCommitted(op.ContentType) || (err == nil && integer.IsCommitted(newest.ContentType)) {
 			return badRequest(fmt.Sprintf("%.200q is a balance that this version of scribe reconcile does not recognize; upgrade scribe", op.Key))
+		}
+	}
+	return nil
+}
+
+// protectTransfers rejects an older program's request if it writes a transfer's record without a
+// condition. That would replace the outcome of a redelivery.
+func protectTransfers(cmd *ledger.Command) error {
+	for _, op := range cmd.Ops {
+		if op.ContentType == integer.TransferContentType && len(op.Conditions) == 0 {
+			return badRequest(fmt.Sprintf("%.200q is a transfer that this version of scribe reconcile does not recognize; upgrade scribe", op.Key))
 		}
 	}
 	return nil

@@ -336,7 +336,8 @@ func (r *reconcileCmd) printSummary(ctx context.Context, t *reconcile.Tail, coun
 		{reconcile.KeyChange, "KEY CHANGES, which are never appended"},
 		{reconcile.IndexChange, "indexes that were added or dropped, which is never repeated"},
 		{reconcile.SubjectConflict, "UNENCRYPTED VALUES of keys that have since been given a subject, which are never appended"},
-		{reconcile.BalanceConflict, "BATCHES WITH A CHANGED BALANCE, which are never appended; --json shows the amounts and idempotency keys with which to send them again"},
+		{reconcile.BalanceConflict, "BATCHES WITH A CHANGED BALANCE, which are never appended; --json shows the amounts and idempotency keys with which to send them again; " +
+			"submit a transfer again under its own key instead, as with scribe pay"},
 		{reconcile.SubjectChange, "ERASURES OR LEGAL HOLDS, which are never repeated"},
 		{reconcile.Reserved, "audit trail and reconcile entries, which are never appended"},
 	} {

@@ -41,7 +41,7 @@ const (
 	SubjectChange State = "subject_change"
 	// an unencrypted put of a key that has since been given a subject; never appended
 	SubjectConflict State = "subject_conflict"
-	// its batch would replace a balance that differs from the one in the lost region; never appended
+	// its batch would replace a balance or a transfer's record that the lost region did not have; never appended
 	BalanceConflict State = "balance_conflict"
 	Reserved        State = "reserved" // any other entry under the reserved prefix or Prefix; never appended
 )
@@ -68,9 +68,16 @@ func (r *Row) isPending() bool {
 
 func (r *Row) isPlainPut() bool { return r.Op == client.OpPut && !erasure.IsEnvelope(r.ContentType) }
 
-// isBalance reports whether an add has written the row, or the version of key that it would replace.
-func (r *Row) isBalance(key *keyState) bool {
-	return key.isBalance || integer.IsBalance(r.ContentType)
+// isMoney reports whether the row, or the version of key that it would replace, is a balance or a
+// transfer's record.
+func (r *Row) isMoney(key *keyState) bool {
+	return key.isMoney || isMoneyType(r.ContentType)
+}
+
+// isMoneyType reports whether a value with this content type is valid only on top of the version that
+// its writer saw. A balance would otherwise undo payments, and a record would give its id two outcomes.
+func isMoneyType(contentType string) bool {
+	return integer.IsBalance(contentType) || contentType == integer.TransferContentType
 }
 
 // Counts holds the number of rows in each state.
@@ -235,7 +242,7 @@ func (t *Tail) lookUp(ctx context.Context, key string) (keyState, error) {
 	if newest == nil {
 		return keyState{}, err
 	}
-	state := keyState{live: newest.Op == client.OpPut, next: newest.Seq + 1, isBalance: integer.IsBalance(newest.ContentType)}
+	state := keyState{live: newest.Op == client.OpPut, next: newest.Seq + 1, isMoney: isMoneyType(newest.ContentType)}
 	if state.hasSubject, err = t.hasSubject(ctx, newest); err != nil || newest.Seq < t.Common {
 		return state, err
 	}

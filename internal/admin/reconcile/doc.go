@@ -23,6 +23,7 @@
 //   - With Unchanged, each version is written on the condition that its key has not changed since
 //     it was looked up. A transaction also has the condition that its reads are unchanged (reads.go).
 //   - With any choice, a balance is appended only on top of the version that it was derived from.
+//     A transfer's record likewise never replaces a newer version, and is never replaced.
 //   - The versions of a key are appended in order. The ledger's own entries are never appended.
 //   - Only one window of values is in memory at a time.
 package reconcile

@@ -33,6 +33,10 @@ func TestEachWriteTakesEffectOnce(t *testing.T) {
 		{"changed balance, and one derived from its batch", "a=+9,b=+1#1 a=+8,c=+1#2 d=+1", "b=+1", "b=+1 d=+1", 1},
 		{"put over a changed balance", "b=5", "b=+1", "b=+1", 0},
 		{"balance derived from a superseded put", "a=9,o=1#1 a=+8#2 o=2#3", "o=2#3", "o=2", 0},
+		{"transfer", "t=$applied,a=+9,b=+1#1 u=$declined#2", "k=1", "k=1 t=$applied a=+9 b=+1 u=$declined", 4},
+		{"transfer that was declined since", "t=$applied,a=+9,b=+1#1", "t=$declined#2", "t=$declined", 0},
+		{"decline that was applied since", "t=$declined#1", "t=$applied,a=+9,b=+1#2", "t=$applied a=+9 b=+1", 0},
+		{"put over a newer transfer", "t=1", "t=$declined#2", "t=$declined", 0},
 		{"forgotten key", "o=pending#1 k=1", "o=pending#1 o=paid", "o=pending o=paid k=1", 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -91,6 +95,13 @@ func TestBalanceChangesDuringTheRun(t *testing.T) {
 	f.beforeWrite(2, func() { f.write("b=+7") })
 	f.must(f.append(All))
 	f.want("b=+7", 0)
+}
+
+func TestTransferIsRedeliveredDuringTheRun(t *testing.T) {
+	f := newFork(t, "", "t=$declined#1", "")
+	f.beforeWrite(2, func() { f.write("t=$applied#2") })
+	f.must(f.append(All))
+	f.want("t=$applied", 0)
 }
 
 func TestAllAppendsToABusyKey(t *testing.T) {

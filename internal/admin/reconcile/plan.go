@@ -13,7 +13,7 @@ type keyState struct {
 	next  uint64        // all versions have a lower seq
 	since *client.Entry // the newest version, if a client wrote the key after the histories diverged
 
-	isBalance         bool // an add has written the newest version
+	isMoney           bool // the newest version is a balance or a transfer's record
 	hasSubject        bool
 	isEncryptedInTail bool // a write of the current window would give it a subject
 }
@@ -102,7 +102,7 @@ func (p *planner) classify(w *write, keys map[string]*keyState) State {
 	case p.declined[w.seq()]:
 		state, omitted = Declined, p.skipped
 	case hasRow(func(r *Row, key *keyState) bool {
-		return r.isBalance(key) && (hasChanged(r, key) || follows(p.skipped, r))
+		return r.isMoney(key) && (hasChanged(r, key) || follows(p.skipped, r))
 	}):
 		state = BalanceConflict
 	case hasRow(func(r *Row, _ *keyState) bool {
@@ -182,7 +182,7 @@ func (p *planner) planStep(choice Choice, w *write, keys map[string]*keyState, l
 		version := client.BatchOp{Op: r.Op, Key: r.Key(), Value: r.Value, ContentType: r.ContentType}
 		// The lost region knew this subject, so the write has opted out of it.
 		version.NoSubject = r.isPlainPut() && (key.hasSubject || key.isEncryptedInTail)
-		if choice == Unchanged || r.isBalance(key) || p.canBeSuperseded(w, r.Key()) {
+		if choice == Unchanged || r.isMoney(key) || p.canBeSuperseded(w, r.Key()) {
 			version.If = client.IfUnchangedSince(key.next)
 		}
 		s.versions, live[key] = append(s.versions, version), r.Op == client.OpPut

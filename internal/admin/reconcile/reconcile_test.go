@@ -43,8 +43,12 @@ func valueOf(short string) []byte {
 	return []byte(short)
 }
 
-// contentTypeOf makes a value with a plus sign the result of an add.
+// contentTypeOf makes a value with a plus sign the result of an add, and one with a dollar sign the
+// record of a transfer.
 func contentTypeOf(value []byte) string {
+	if bytes.HasPrefix(value, []byte("$")) {
+		return integer.TransferContentType
+	}
 	if bytes.HasPrefix(value, []byte("+")) {
 		return integer.ContentType
 	}
