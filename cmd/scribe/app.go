@@ -144,6 +144,7 @@ func (a *app) addCommands(root *cobra.Command) {
 		newGetCommand(run, env, out, exit),
 		newDeleteCommand(run, env, prompt, out, exit),
 		newAddCommand(run, env, out, exit),
+		newPayCommand(run, env, out, exit),
 		newBatchCommand(run, env, out, exit),
 		newOutcomeCommand(run, out),
 		newHistoryCommand(run, env, out, exit),

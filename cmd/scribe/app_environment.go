@@ -60,6 +60,14 @@ func (env *environment) awaitValue(args []string) ([]byte, error) {
 	return readInterruptibly(env.interrupted, func() ([]byte, error) { return env.readValue(args) })
 }
 
+// awaitFile is like awaitValue for a command whose argument is always a file, or - for standard input.
+func (env *environment) awaitFile(args []string) ([]byte, error) {
+	if len(args) > 0 && args[0] != "-" {
+		args = []string{"@" + strings.TrimPrefix(args[0], "@")}
+	}
+	return env.awaitValue(args)
+}
+
 func (env *environment) readValue(args []string) ([]byte, error) {
 	switch {
 	case len(args) == 0 && env.isTerminal(env.stdin):

@@ -102,7 +102,7 @@ func detailedExitCode(err error) int {
 		client.IsCode(err, client.CodeKeyNotFound, client.CodeVersionNotFound, client.CodeAccessKeyNotFound, client.CodeTenantNotFound, "member_not_found",
 			client.CodeIdempotencyKeyNotFound, client.CodeIndexNotFound, client.CodeErased, client.CodeSubjectNotFound):
 		return exitNotFound
-	case errors.Is(err, errHeld), errors.Is(err, errSeveralTenants), errors.Is(err, errTenantReadable), client.IsCode(err, client.CodeLegalHold, client.CodeSubjectRequired, client.CodeValueErased,
+	case errors.Is(err, errNotTransferred), errors.Is(err, errHeld), errors.Is(err, errSeveralTenants), errors.Is(err, errTenantReadable), client.IsCode(err, client.CodeLegalHold, client.CodeSubjectRequired, client.CodeValueErased,
 		client.CodePreconditionFailed, client.CodeIdempotencyMismatch, client.CodeAttemptCancelled, client.CodeSubjectAmbiguous,
 		client.CodeBoundViolated, client.CodeIntegerOverflow, client.CodeNotAnInteger, client.CodeAddToSubject,
 		client.CodeAccessKeyConflict, client.CodeTenantConflict, client.CodeSigningKeyConflict, "membership_conflict", client.CodeIndexConflict):

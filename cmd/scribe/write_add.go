@@ -41,7 +41,7 @@ KEY holds, and prints the receipt with the new balance. A key without a live
 version counts as 0. Numbers are signed integers of up to 128 bits.
 
 If the new balance would be below --min or above --max, the command fails and
-appends nothing. To move an amount between keys, use scribe batch.
+appends nothing. To move an amount between keys, use scribe pay.
 
 ` + provenWriteHelp,
 		Example: `  scribe add credits/alice 100

@@ -69,10 +69,7 @@ func (bc *batchCmd) run(ctx context.Context, c *client.Client, args []string) er
 	if len(args) == 0 && bc.env.isTerminal(bc.env.stdin) {
 		return &usageError{"batch requires operations: FILE, or - for standard input"}
 	}
-	if len(args) > 0 && args[0] != "-" {
-		args = []string{"@" + strings.TrimPrefix(args[0], "@")}
-	}
-	data, err := bc.env.awaitValue(args)
+	data, err := bc.env.awaitFile(args)
 	if err != nil {
 		return err
 	}

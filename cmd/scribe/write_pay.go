@@ -1,0 +1,285 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math/big"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/base/plaintext"
+)
+
+// errNotTransferred indicates that a transfer was declined or is a conflict.
+var errNotTransferred = errors.New("no money moved")
+
+// payCmd implements scribe pay.
+type payCmd struct {
+	env  *environment
+	out  *printer
+	exit *exitPolicy
+
+	min, max      integerValue
+	ifExists      bool
+	data, subject string
+	trust         trustFlags
+}
+
+// singleTransferFlags describe the transfer of the arguments, and do not apply to a file.
+var singleTransferFlags = []string{"min", "max", "if-exists", "data", "subject"}
+
+func newPayCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
+	pc := &payCmd{env: env, out: out, exit: exit}
+	cmd := &cobra.Command{
+		Use:   "pay KEY FROM TO AMOUNT | FILE | -",
+		Short: "Transfer an amount between balances, once for each id",
+		Long: `Pay transfers AMOUNT from the balance FROM to the balance TO, and records the
+outcome under KEY. Run it as often as you like: a KEY has one outcome.
+
+  applied         this command moved the money
+  applied_before  an earlier transfer with the same content did
+  declined        a bound or --if-exists failed, and KEY stays declined
+  conflict        KEY belongs to a transfer with other content
+
+The command fails for a decline or a conflict. After any other failure, run it
+again to learn the outcome.
+
+FILE or standard input has up to 10,000 independent transfers, as JSON objects
+one after another. Their fields are key, adds, data and subject. Each add has a
+key and an amount, and optionally a min, a max and if_exists (true). The amounts
+of a transfer sum to 0. The command prints one line for each transfer, in order.
+
+With --verifier-key, each outcome is proven.`,
+		Example: `  scribe pay transfers/1 accounts/bank accounts/ann 100
+  scribe pay transfers/2 accounts/ann accounts/shop 70 --min 0 --data '{"order":7}'
+  echo '{"key":"transfers/3","adds":[{"key":"a","amount":-5,"min":0},{"key":"b","amount":5}]}' | scribe pay -`,
+		Args: checkPayArguments,
+	}
+	cmd.Flags().Var(&pc.min, "min", "decline if the balance of FROM would be below `N`")
+	cmd.Flags().Var(&pc.max, "max", "decline if the balance of TO would be above `N`")
+	cmd.Flags().BoolVar(&pc.ifExists, "if-exists", false, "decline unless FROM and TO exist")
+	cmd.Flags().StringVar(&pc.data, "data", "", "store this `JSON` with the transfer")
+	cmd.Flags().StringVar(&pc.subject, "subject", "", "encrypt the data for the subject `NAME`, so that it can be erased")
+	pc.trust.addFlags(cmd)
+	return run.withClient(cmd, pc.run)
+}
+
+func checkPayArguments(cmd *cobra.Command, args []string) error {
+	switch len(args) {
+	case 4:
+		// An unset shell variable must not store personal data in clear.
+		subject := cmd.Flags().Lookup("subject")
+		if subject.Changed && subject.Value.String() == "" {
+			return errors.New("--subject is empty; omit it to store data that cannot be erased")
+		}
+		return nil
+	case 1:
+		for _, name := range singleTransferFlags {
+			if cmd.Flags().Changed(name) {
+				return fmt.Errorf("--%s does not apply to a file; set it in each transfer", name)
+			}
+		}
+		return nil
+	default:
+		return errors.New("pay requires KEY FROM TO AMOUNT, or a FILE, or - for standard input")
+	}
+}
+
+func (pc *payCmd) run(ctx context.Context, c *client.Client, args []string) error {
+	pc.exit.writes = true
+	transfers, err := pc.readTransfers(args)
+	if err != nil {
+		return err
+	}
+	if _, err := pc.trust.applyToWrite(ctx, pc.env, pc.exit, c); err != nil {
+		return err
+	}
+	results, err := c.SubmitTransfers(ctx, transfers)
+	if err != nil {
+		return fmt.Errorf("%w; nothing was written", err)
+	}
+	for i := range results {
+		if err := pc.out.printTransfer(transfers[i].Key, &results[i]); err != nil {
+			return err
+		}
+	}
+	return summarizeTransfers(results)
+}
+
+// readTransfers returns the transfer that the arguments describe, or those of the file that they name.
+func (pc *payCmd) readTransfers(args []string) ([]client.Transfer, error) {
+	if len(args) > 1 {
+		transfer, err := pc.parseArguments(args[0], args[1], args[2], args[3])
+		return []client.Transfer{transfer}, err
+	}
+	data, err := pc.env.awaitFile(args)
+	if err != nil {
+		return nil, err
+	}
+	transfers, err := parseTransfers(plaintext.Decode(data))
+	if err != nil {
+		return nil, fmt.Errorf("%w; nothing was written", err)
+	}
+	return transfers, nil
+}
+
+func (pc *payCmd) parseArguments(key, from, to, amountText string) (client.Transfer, error) {
+	var amount integerValue
+	if err := amount.Set(amountText); err != nil {
+		return client.Transfer{}, &usageError{"AMOUNT is " + err.Error()}
+	}
+	if amount.n.Sign() < 0 {
+		// It would take money from TO, which has no minimum.
+		return client.Transfer{}, &usageError{"AMOUNT is negative; swap FROM and TO"}
+	}
+	transfer := client.Transfer{Key: key, Subject: pc.subject, Adds: []client.TransferAdd{
+		{Key: from, Amount: new(big.Int).Neg(amount.n), Min: pc.min.n, IfExists: pc.ifExists},
+		{Key: to, Amount: amount.n, Max: pc.max.n, IfExists: pc.ifExists},
+	}}
+	if pc.data != "" {
+		if !json.Valid([]byte(pc.data)) {
+			return client.Transfer{}, &usageError{`--data is not JSON; put a text in double quotes, as in '"text"'`}
+		}
+		transfer.Data = json.RawMessage(pc.data)
+	}
+	return transfer, nil
+}
+
+// parseTransfers parses a sequence of JSON objects. It rejects unknown fields, which could be
+// mistyped bounds.
+func parseTransfers(text string) (transfers []client.Transfer, _ error) {
+	if !utf8.ValidString(text) {
+		return nil, errors.New("the transfers are not valid UTF-8")
+	}
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.DisallowUnknownFields()
+	for {
+		transfer, err := decodeTransfer(decoder)
+		if err == io.EOF && len(transfers) == 0 {
+			return nil, errors.New("the input has no transfers")
+		}
+		if err == io.EOF {
+			return transfers, nil
+		}
+		if err != nil {
+			return nil, fmt.Errorf("transfer %d: %w", len(transfers), err)
+		}
+		transfers = append(transfers, transfer)
+	}
+}
+
+func decodeTransfer(decoder *json.Decoder) (client.Transfer, error) {
+	var fields struct {
+		Key  string `json:"key"`
+		Adds []struct {
+			Key      string `json:"key"`
+			IfExists bool   `json:"if_exists"`
+			addFields
+		} `json:"adds"`
+		Data    json.RawMessage  `json:"data"`
+		Subject nullable[string] `json:"subject"`
+	}
+	err := decoder.Decode(&fields)
+	if mistyped, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		return client.Transfer{}, fmt.Errorf("unexpected JSON %s: give one object after another, as scribe pay --help shows", mistyped.Value)
+	}
+	if err != nil {
+		return client.Transfer{}, err
+	}
+	transfer := client.Transfer{Key: fields.Key, Data: fields.Data}
+	if fields.Subject.present {
+		if fields.Subject.value == nil || *fields.Subject.value == "" {
+			return client.Transfer{}, errors.New("the subject is empty or null; omit it to store data that cannot be erased")
+		}
+		transfer.Subject = *fields.Subject.value
+	}
+	for _, add := range fields.Adds {
+		transfer.Adds = append(transfer.Adds,
+			client.TransferAdd{Key: add.Key, Amount: add.Amount.n, Min: add.Min.n, Max: add.Max.n, IfExists: add.IfExists})
+	}
+	return transfer, nil
+}
+
+// transferJSON is the JSON form of a transfer's result.
+type transferJSON struct {
+	humanize.JSONKey
+	Outcome   client.TransferOutcome `json:"outcome"`
+	Seq       *uint64                `json:"seq,omitempty"`
+	Balances  []string               `json:"balances,omitempty"`
+	Reason    *declineJSON           `json:"reason,omitempty"`
+	Proven    *provenJSON            `json:"proven,omitempty"`
+	Committed bool                   `json:"committed,omitempty"`
+	Error     string                 `json:"error,omitempty"`
+}
+
+type declineJSON struct {
+	Code    client.Code `json:"code"`
+	Key     string      `json:"key"`
+	Balance string      `json:"balance,omitempty"`
+}
+
+// printTransfer prints one line, whose first word is the outcome.
+func (pr *printer) printTransfer(key string, r *client.TransferResult) error {
+	doc := transferJSON{JSONKey: humanize.KeyJSON(key), Outcome: r.Outcome, Seq: &r.Seq, Proven: toProvenJSON(r.Proven)}
+	var detail string
+	switch r.Outcome {
+	case client.TransferApplied:
+		doc.Balances = strings.Fields(string(r.Receipt.Balances))
+		doc.Committed = r.Receipt.Committed
+		detail = describeBalances(r.Receipt.Balances)
+	case client.TransferDeclined:
+		balance := integerValue{r.Reason.Balance}
+		doc.Reason = &declineJSON{Code: r.Reason.Code, Key: r.Reason.Key, Balance: balance.String()}
+		detail = fmt.Sprintf("  %s %s", humanize.Key(string(r.Reason.Code)), humanize.Key(r.Reason.Key))
+		if r.Reason.Balance != nil {
+			detail += "  balance " + balance.String()
+		}
+	case client.TransferUnknown:
+		doc.Seq = nil
+		doc.Error = oneLine(r.Err.Error())
+		detail = "  " + doc.Error
+	}
+	return pr.printResult(doc, "%s  %s%s", r.Outcome, humanize.Key(key), detail)
+}
+
+// summarizeTransfers returns the command's error. An unknown outcome takes precedence over a decline,
+// because the caller must then repeat the command.
+func summarizeTransfers(results []client.TransferResult) error {
+	var failures []error
+	declined, conflicts := 0, 0
+	for _, result := range results {
+		switch result.Outcome {
+		case client.TransferUnknown:
+			failures = append(failures, result.Err)
+		case client.TransferDeclined:
+			declined++
+		case client.TransferConflict:
+			conflicts++
+		}
+	}
+	isSingle := len(results) == 1
+	switch {
+	case len(failures) > 0 && isSingle:
+		return failures[0]
+	case len(failures) > 0:
+		// Other transfers may have been applied, so no hint may say that nothing was written.
+		cause := fmt.Errorf("%d of %d transfers have no outcome, so repeat the command; the first failed with: %w",
+			len(failures), len(results), failures[0])
+		return &client.OutcomeUnknownError{Err: cause}
+	case declined+conflicts == 0:
+		return nil
+	case isSingle && declined > 0:
+		return fmt.Errorf("%w: the transfer is declined, and a new attempt needs a new key", errNotTransferred)
+	case isSingle:
+		return fmt.Errorf("%w: the key belongs to a transfer with other content, which scribe get shows", errNotTransferred)
+	default:
+		return fmt.Errorf("%w for %d of %d transfers (declined: %d, conflicts: %d)", errNotTransferred, declined+conflicts, len(results), declined, conflicts)
+	}
+}

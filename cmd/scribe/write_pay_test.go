@@ -1,0 +1,46 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestPayCommand(t *testing.T) {
+	_, cli := newNodeCLI(t)
+	cli.env[detailedExitEnv] = "1"
+	cli.mustRun("put", "text", "x")
+	const two = `{"key":"t/5","adds":[{"key":"bank","amount":-1},{"key":"bob","amount":"1"}]}
+		{"key":"t/2","adds":[{"key":"shop","amount":70},{"key":"ann","amount":-70,"min":0}],"data":{ "order": 7.0 }}`
+	for _, step := range []struct {
+		args, stdin string
+		status      int
+		want        string // the start of the output
+	}{
+		{"t/1 bank ann 100", "", exitOK, "applied  t/1  balances -100 100\n"},
+		{`t/2 ann shop 70 --min 0 --data {"order":7}`, "", exitOK, "applied  t/2  balances 30 70\n"},
+		{"t/2 ann shop 70 --min 0", "", exitConflict, "conflict  t/2\n"},
+		{"t/3 ann shop 70 --min 0", "", exitConflict, "declined  t/3  bound_violated ann  balance 30\n"},
+		{"t/4 ann shoq 1 --if-exists --json", "", exitConflict,
+			`{"key":"t/4","outcome":"declined","seq":8,"reason":{"code":"key_not_found","key":"shoq"}}`},
+		{"-", two, exitOK, "applied  t/5  balances -101 1\napplied_before  t/2\n"},
+		{"t/6 ann text 1", "", exitConflict, "unknown  t/6"},
+		{"-", two + `{"key":"t/6","adds":[{"key":"ann","amount":-1},{"key":"text","amount":1}]}`, exitOutcomeUnknown,
+			"applied_before  t/5\napplied_before  t/2\nunknown  t/6"},
+		{"-", `{"key":"t/7","adds":[{"key":"ann","amount":-1,"minimum":0},{"key":"bob","amount":1}]}`, exitFailure, ""},
+		{"-", `{"key":"t/7","adds":[{"key":"ann","amount":-1},{"key":"bob","amount":2}]}`, exitFailure, ""},
+		{"- --min 0", two, exitUsage, ""},
+		{"t/7 ann shop -1", "", exitUsage, ""},
+		{"t/7 ann shop 1.50", "", exitUsage, ""},
+		{"t/7 ann shop 1 --data note", "", exitUsage, ""},
+		{"t/7 ann shop 1 --data 1 --subject=", "", exitUsage, ""},
+	} {
+		cli.stdin = step.stdin
+		status, stdout, stderr := cli.run(strings.Fields("pay " + step.args)...)
+		if status != step.status || !strings.HasPrefix(stdout, step.want) || (step.want == "" && stdout != "") {
+			t.Errorf("%s: exit %d with %q and %q, want %d with %q", step.args, status, stdout, stderr, step.status, step.want)
+		}
+	}
+	if balance := cli.mustRun("get", "ann"); balance != "30" {
+		t.Errorf("the balance is %q, want 30", balance)
+	}
+}
