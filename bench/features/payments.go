@@ -109,8 +109,11 @@ func (b *bank) open(ctx context.Context, l *lab, members int) (err error) {
 func (b *bank) rows(name string) []paymentRow {
 	hot := func() int { return 0 }
 	rows := []paymentRow{b.newRow(name+", hot", hot, false), b.newRow(name+", spread", randomAccount, false), b.newRow(name+", hot, proven", hot, true)}
-	return append(rows, pythonRows(name+", hot, proven", b.URL(), func(cents int64) { b.paidToHot.Add(cents) },
-		"BENCH_ACCESS_KEY="+b.secret, "BENCH_VERIFIERS="+strings.Join(b.verifiers, " "))...)
+	for _, perCall := range []int{1, transfersPerCall} {
+		rows = append(rows, pythonRows(name+", hot, proven", b.URL(), perCall, func(cents int64) { b.paidToHot.Add(cents) },
+			"BENCH_ACCESS_KEY="+b.secret, "BENCH_VERIFIERS="+strings.Join(b.verifiers, " "))...)
+	}
+	return rows
 }
 
 func randomAccount() int { return 1 + rand.IntN(*accounts) }
@@ -126,19 +129,22 @@ func (b *bank) transfer(ctx context.Context, from, to int, prove bool) error {
 	if to == 0 {
 		b.paidToHot.Add(cents)
 	}
-	send, id := b.plain.Batch, fmt.Sprintf("transfers/%012d", b.transfers.Add(1))
+	c := b.plain
 	if prove {
-		send = b.verifying.BatchProven
+		c = b.verifying
 	}
-	r, err := send(ctx, []client.BatchOp{
-		{Op: client.OpAdd, Key: accountKey(from), Amount: big.NewInt(-cents), Min: new(big.Int)},
-		{Op: client.OpAdd, Key: accountKey(to), Amount: big.NewInt(cents)},
-		{Op: client.OpPut, Key: id, Value: fmt.Appendf(nil, `{"from":%d,"to":%d,"cents":%d}`, from, to, cents)},
-	}, id)
-	if err == nil && prove && r.Proven.Guarantee != client.Current {
-		return fmt.Errorf("a receipt has the guarantee %q", r.Proven.Guarantee)
+	result, err := c.SubmitTransfer(ctx, client.Transfer{Key: fmt.Sprintf("transfers/%012d", b.transfers.Add(1)), Adds: []client.TransferAdd{
+		{Key: accountKey(from), Amount: big.NewInt(-cents), Min: new(big.Int)},
+		{Key: accountKey(to), Amount: big.NewInt(cents)},
+	}})
+	if err != nil {
+		return err
 	}
-	return err
+	isProven := result.Proven.Guarantee == client.Current
+	if result.Outcome != client.TransferApplied || isProven != prove {
+		return fmt.Errorf("a transfer has the outcome %s and the guarantee %q", result.Outcome, result.Proven.Guarantee)
+	}
+	return nil
 }
 
 // checkBalances checks the total, and that the hot account has received each payment once.

@@ -8,17 +8,23 @@ import (
 	"time"
 )
 
-// pythonProcesses is the number of callers in a Python row.
-const pythonProcesses = 8
+const (
+	// pythonProcesses is the number of callers in a Python row.
+	pythonProcesses = 8
+	// transfersPerCall is the size of a call in the rows that send many transfers together.
+	transfersPerCall = 16
+)
 
 // pythonRows returns the row in which payments.py pays into the hot account at url, unless -python
 // is empty. The script's environment gets env, and paid receives the cents of each round.
-func pythonRows(name, url string, paid func(cents int64), env ...string) []paymentRow {
+func pythonRows(name, url string, perCall int, paid func(cents int64), env ...string) []paymentRow {
 	if *python == "" {
 		return nil
 	}
-	return []paymentRow{{fmt.Sprintf("%s, %d Python processes", name, pythonProcesses), func(ctx context.Context, window time.Duration) (rate float64, _ error) {
-		cmd := exec.CommandContext(ctx, *python, "bench/features/payments.py", fmt.Sprint(pythonProcesses), fmt.Sprint(window.Seconds()), fmt.Sprint(*accounts), url)
+	name = fmt.Sprintf("%s, %d Python processes, %d per call", name, pythonProcesses, perCall)
+	return []paymentRow{{name, func(ctx context.Context, window time.Duration) (rate float64, _ error) {
+		cmd := exec.CommandContext(ctx, *python, "bench/features/payments.py",
+			fmt.Sprint(pythonProcesses), fmt.Sprint(window.Seconds()), fmt.Sprint(*accounts), fmt.Sprint(perCall), url)
 		cmd.Env, cmd.Stderr = append(os.Environ(), env...), os.Stderr
 		out, err := cmd.Output()
 		if err != nil {
