@@ -192,6 +192,18 @@ class Driver:
         await result_of(self.client.transact(suspending if IS_ASYNC else blocking))
         return {}
 
+    async def pay(self, fields: Fields) -> list[str]:
+        def adds_of(transfer: Fields) -> list[scribe.Add]:
+            debit = scribe.Add(transfer["from"], -transfer["amount"], min=0)
+            return [debit, scribe.Add(transfer["to"], transfer["amount"])]
+
+        requested = [(t["key"], adds_of(t), json.loads(t["data"])) for t in fields["transfers"]]
+        if len(requested) == 1:
+            [(key, adds, data)] = requested
+            return [(await result_of(self.client.transfer(key, adds, data=data))).outcome]
+        transfers = [scribe.Transfer(key, adds, data=data) for key, adds, data in requested]
+        return [result.outcome for result in await result_of(self.client.transfer_many(transfers))]
+
     async def bulk(self, fields: Fields) -> Fields:
         prefix, seqs = b64decode(fields.get("prefix", "")), []
 

@@ -170,6 +170,19 @@ const operations = {
     });
     return {};
   },
+  async pay(r) {
+    const transfers = r.transfers.map(({ key, from, to, amount, data }) => ({
+      key,
+      adds: [
+        { key: from, amount: -amount, min: 0 },
+        { key: to, amount },
+      ],
+      data: JSON.parse(data),
+    }));
+    if (transfers.length > 1) return (await client.transferMany(transfers)).map((t) => t.outcome);
+    const [{ key, adds, data }] = transfers;
+    return [(await client.transfer(key, adds, { data })).outcome];
+  },
   async bulk(r) {
     const seqs = [];
     const writer = client.writer({

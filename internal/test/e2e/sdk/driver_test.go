@@ -40,6 +40,7 @@ import (
 //	add       key, amount, min, max, idempotency_key, prove             {"seq", "balances"}
 //	transact  ops, idempotency_key                                      {"balances", "reads"}
 //	transfer  from, to, amount                                          {}
+//	pay       transfers                                                 their outcomes
 //	bulk      prefix, count, value_size                                 {"seqs"}
 //	writer_open  flush_ms                                               {}; it has no callback
 //	writer_put   key, value, if_absent                                  {}
@@ -57,6 +58,8 @@ import (
 // values, of which an absent one is 0. bulk writes the key prefix + i, with 8 digits, and the value
 // "v" + i for each i below count, with the bulk writer. The history of an unknown key is empty.
 // open closes the previous client. value_size pads each value with dots.
+//
+// pay makes a transfer call for each sdkTransfer. If there are several, it uses the form for many.
 //
 // An add can also be one of ops. Its numbers, and the result of get_integer, are decimal strings.
 // The ops of transact are adds, puts and gets, and reads has the value of each get. cancel_ms cancels
@@ -76,6 +79,7 @@ func TestSDK(t *testing.T) {
 		"failover": sdkFailover, "restore": sdkRestore, "conventions": sdkConventions, "nginx": sdkNginx, "answers": sdkAnswers,
 		"gateway-pages": sdkGatewayPages, "gateway-key": sdkGatewayKey, "replaced-key": sdkReplacedKey,
 		"resume":        sdkResume,
+		"bank":          sdkBank,
 		"forged":        func(t *testing.T) { sdkForged(t, false) },
 		"forged-json":   func(t *testing.T) { sdkForged(t, true) },
 		"tampered":      func(t *testing.T) { sdkTampered(t, false) },

@@ -136,6 +136,8 @@ func (g *goDriver) dispatch(ctx context.Context, r sdkRequest) (any, error) {
 			amount := fieldOf[int](r, "amount")
 			return cmp.Or(addAmount(tx, r.text("from"), -amount), addAmount(tx, r.text("to"), amount))
 		})
+	case "pay":
+		return g.pay(ctx, fieldOf[[]sdkTransfer](r, "transfers"))
 	case "bulk":
 		return g.bulk(ctx, prefix, fieldOf[int](r, "count"), fieldOf[int](r, "value_size"))
 	case "writer_open":
@@ -353,4 +355,27 @@ func collectEntries(list iter.Seq2[*client.Entry, error], limit int) (out []*sdk
 		}
 	}
 	return out, nil
+}
+
+func (g *goDriver) pay(ctx context.Context, requested []sdkTransfer) (outcomes []client.TransferOutcome, _ error) {
+	var transfers []client.Transfer
+	for _, r := range requested {
+		transfer := client.Transfer{Key: r.Key, Adds: []client.TransferAdd{
+			{Key: r.From, Amount: big.NewInt(-r.Amount), Min: new(big.Int)},
+			{Key: r.To, Amount: big.NewInt(r.Amount)},
+		}}
+		if err := json.Unmarshal([]byte(r.Data), &transfer.Data); err != nil {
+			return nil, err
+		}
+		transfers = append(transfers, transfer)
+	}
+	if len(transfers) == 1 {
+		result, err := g.c.SubmitTransfer(ctx, transfers[0])
+		return []client.TransferOutcome{result.Outcome}, err
+	}
+	results, err := g.c.SubmitTransfers(ctx, transfers)
+	for _, result := range results {
+		outcomes = append(outcomes, result.Outcome)
+	}
+	return outcomes, err
 }
