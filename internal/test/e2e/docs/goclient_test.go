@@ -22,24 +22,27 @@ func checkAccounts(ctx context.Context, c *client.Client) {
 	_, err := c.Batch(ctx, []client.BatchOp{{Op: client.OpAdd, Key: "accounts/ann", Amount: big.NewInt(100)}}, "")
 	want("deposit", err, nil)
 	want("open", openAccount(ctx, c, "bob"), nil)
-	want("mistyped payee", pay(ctx, c, "1", "ann", "bbo", 10), errNoAccount)
-	want("mistyped payer", pay(ctx, c, "1", "nan", "bob", 10), errNoAccount)
-	_, err = c.Put(ctx, "transfers/old", nil, client.PutOptions{})
-	want("old transfer", err, nil)
-	want("repetition after the idempotency key has expired", pay(ctx, c, "old", "ann", "bob", 10), nil)
+	want("mistyped payee", pay(ctx, c, "typo-1", "ann", "bbo", 10), errNoAccount)
+	want("mistyped payer", pay(ctx, c, "typo-2", "nan", "bob", 10), errNoAccount)
 	for range 2 {
 		want("pay", pay(ctx, c, "1", "ann", "bob", 10), nil)
+		want("reuse an id", pay(ctx, c, "1", "ann", "bob", 11), errReusedID)
 		want("reserve", reserve(ctx, c, "h", "ann", 80), nil)
 		want("spend held money", pay(ctx, c, "2", "ann", "bob", 11), errInsufficientFunds)
 	}
 	want("reserve held money", reserve(ctx, c, "i", "ann", 11), errInsufficientFunds)
-	want("capture a declined hold", capture(ctx, c, "i", "ann", "bob", 11), errInsufficientFunds)
+	want("capture a declined hold", capture(ctx, c, "i", "ann", "bob", 11), errNoAccount)
 	want("capture", capture(ctx, c, "h", "ann", "bob", 30), nil)
-	want("release captured money", release(ctx, c, "h", "ann", 80), errInsufficientFunds)
+	if closeHold(ctx, c, "h", "ann") == nil {
+		log.Fatal("a hold with money was closed")
+	}
 	for range 2 {
+		want("reserve again", reserve(ctx, c, "h", "ann", 80), nil)
 		want("capture again", capture(ctx, c, "h", "ann", "bob", 30), nil)
 		want("release", release(ctx, c, "h", "ann", 50), nil)
+		want("close", closeHold(ctx, c, "h", "ann"), nil)
 	}
+	want("a declined id after the release", pay(ctx, c, "2", "ann", "bob", 11), errInsufficientFunds)
 	_, err = c.Put(ctx, "credit/ann/1", []byte("5"), client.PutOptions{})
 	want("credit line", err, nil)
 	want("overdraft", transfer(ctx, c, "3", "ann", "bob", 65), nil)
@@ -48,7 +51,7 @@ func checkAccounts(ctx context.Context, c *client.Client) {
 		want("range", err, nil)
 		balances += e.Key + "=" + string(e.Value) + " "
 	}
-	if balances != "accounts/ann=-5 accounts/ann/holds/h=0 accounts/ann/holds/i=0 accounts/bob=105 " {
+	if balances != "accounts/ann=-5 accounts/bob=105 " {
 		log.Fatal(balances)
 	}
 }
@@ -66,7 +69,7 @@ func TestGoClientGuide(t *testing.T) {
 		source.WriteString(m[1])
 	}
 	program := strings.NewReplacer(
-		"import (\n", "import (\n\"encoding/json\"\n\"errors\"\n\"math/big\"\n\"strconv\"\n", // used only by the later blocks
+		"import (\n", "import (\n\"errors\"\n\"math/big\"\n\"strconv\"\n", // used only by the later blocks
 		"	fmt.Printf(\"entry %d", "	checkAccounts(ctx, c)\n	fmt.Printf(\"entry %d",
 		"http://127.0.0.1:8001", s.URL(""),
 	).Replace(source.String())
