@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 import scribe_ledger as scribe
-from proxy import Call, Proxy, Reply
+from proxy import Call, Proxy, Reply, problem
 from scribe_ledger import Add, Client, Put
 from scribe_ledger._proofs import merkle
 from scribe_ledger._proofs.state import parse_state
@@ -192,6 +192,32 @@ def test_shared_hashes_are_limited(node: Node, tmp_path: Path, extra: int, is_ke
         second.batch([Put("limited", "0")], prove=True)
     assert shared.stat().st_size > 0
     assert (shared.stat().st_size > size) == is_kept
+
+
+def test_shared_hashes_hide_no_rollback(scribe_node: Node, tmp_path: Path) -> None:
+    """The server repeats an earlier state, and lacks the entries of the file's pin."""
+
+    def roll_back(call: Call) -> Reply:
+        if not call.target.startswith("/v1/proof/state"):
+            return problem(400, "bad_request")
+        earlier = call.forward()
+        writer.add("a", 1, prove=True)
+        return earlier
+
+    state, key = tmp_path / "trust", scribe_node.verifier_key
+    with (
+        Proxy(scribe_node.url) as proxy,
+        Client(proxy.url, verify=key, state_file=state) as reader,
+        Client(scribe_node.url, verify=key, state_file=state) as writer,
+    ):
+        proxy.has_state_proofs = True
+        for client in [reader, writer] * 2 + [reader]:
+            client.add("a", 1, prove=True)
+        assert reader.get("a")
+        writer.add("a", 1, prove=True)
+        proxy.handle = roll_back
+        with pytest.raises(scribe.ScribeError, match="bad_request"):
+            reader.get("a")
 
 
 def test_shared_hashes_hide_no_fork(scribe_node: Node, tmp_path: Path) -> None:

@@ -9,7 +9,7 @@ from operator import attrgetter
 from typing import Any
 
 from ._answers import Answers
-from ._consistency import LINEARIZABLE
+from ._consistency import LINEARIZABLE, RECEIPT
 from ._errors import require
 from ._key_prover import KeyProver
 from ._operations import Operation, has_condition
@@ -93,10 +93,10 @@ class Attached:
         with suppress(RetiredSignerError):  # The caller asks for what is missing.
             if answer:
                 response = parse_response(answer)
-                await self._states.view.accept(response.proof, self.sent, LINEARIZABLE)
+                await self._states.view.accept(response.proof, self.sent, RECEIPT)
                 self.shown = Included(response, View())
             if state:
-                opened = await self._states.open(state, self.sent, LINEARIZABLE)
+                opened = await self._states.open(state, self.sent, RECEIPT)
                 self._state = None if isinstance(opened, Declined) else _StateBeforeWrites(opened)
 
     async def prove_before(

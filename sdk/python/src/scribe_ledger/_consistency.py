@@ -14,6 +14,8 @@ class Consistency(NamedTuple):
     least_size: Callable[[], int] | None = None
     # The index of the only endpoint to ask. It gets one attempt.
     endpoint: int | None = None
+    # The checkpoint came with a write. A server that was rolled back would have forked the ledger.
+    is_receipt: bool = False
 
     def add_to(self, target: str) -> str:
         """Return the target of a stale request."""
@@ -22,4 +24,5 @@ class Consistency(NamedTuple):
 
 
 LINEARIZABLE = Consistency()
+RECEIPT = Consistency(is_receipt=True)
 STALE = Consistency(is_stale=True)

@@ -268,15 +268,26 @@ class Trust:
         raise shortfall
 
     async def _advance(
-        self, seen: Checkpoint, consistency: Consistency, paths: Paths | None = None
+        self,
+        seen: Checkpoint,
+        consistency: Consistency,
+        paths: Paths | None = None,
+        *,
+        is_stored: bool = False,
     ) -> Checkpoint:
-        """Pin the newer of seen and the pin, if they are consistent."""
+        """Pin the newer of seen and the pin, if they are consistent.
+
+        is_stored indicates that seen is from the state file, and not from the server.
+        """
         while True:
             era, pin = self.era, self.pin
             if pin and (seen == pin or seen in self._prefixes):
                 return self.pin or pin
             if pin and pin.origin == seen.origin:
-                known = self._find_paths(pin, seen, paths)
+                is_server_behind = seen.size > pin.size if is_stored else seen.size < pin.size
+                # For a read, only a request reveals that the server has been rolled back.
+                must_ask = is_server_behind and not consistency.is_receipt
+                known = paths if must_ask else self._find_paths(pin, seen, paths)
                 await check_same_tree(self._fetcher, pin, seen, consistency, known)
             elif pin:
                 await self._check_across_origins(pin, seen, consistency)
@@ -338,7 +349,7 @@ class Trust:
             # then the earlier claim, whose entries the later origin must have kept.
             await self._check_across_origins(found.pin, pin, consistency)
         else:
-            await self._advance(found.pin, consistency)
+            await self._advance(found.pin, consistency, is_stored=True)
 
     def _merge_offline(self, found: State) -> bool:
         """Take over stored keys and an accepted loss. Report whether that has settled the pin."""

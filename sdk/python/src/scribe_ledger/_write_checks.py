@@ -10,7 +10,7 @@ from ._answers import Answers
 from ._appended import Appended, AppendedChecks
 from ._attached import Attached
 from ._balances import Sum
-from ._consistency import LINEARIZABLE
+from ._consistency import LINEARIZABLE, RECEIPT
 from ._credentials import Credentials
 from ._encoding import parse_time, to_micros
 from ._errors import (
@@ -122,7 +122,7 @@ class WriteChecks:
             )
             paths = link_sizes(attached.sent.size, checkpoint, claim.consistency)
             try:
-                await self._trust.accept(checkpoint, LINEARIZABLE, paths)
+                await self._trust.accept(checkpoint, RECEIPT, paths)
             except RetiredSignerError:
                 record, checkpoint = await self._inclusions.prove(op.key, claim.seq, LINEARIZABLE)
             await self._appended.check([appended], [record], checkpoint, attached.shown)
