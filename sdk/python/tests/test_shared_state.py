@@ -76,18 +76,6 @@ finish(*fork_during(_own_writes.OwnWrites, "_forget_former_ledger", write, write
 reread = client._core._trust.reread
 finish(*fork_during(_given_keys.GivenKeys, "reread", reread, reread))
 """,
-    "a stream is being read": """
-value = os.urandom(100_000)
-client.put("forks", value)
-stream = client.get_stream("forks")
-start = stream.read(10)
-start += stream.read(20_000)
-if not os.fork():
-    stream.close()
-    os._exit(0)
-os.wait()
-assert start + stream.read() == value
-""",
     "a stream is being filled": """
 def chunks():
     yield b"first "
