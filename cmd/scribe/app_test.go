@@ -409,6 +409,22 @@ func TestExitCodes(t *testing.T) {
 	}
 }
 
+func TestReplayIsNotedOnlyOnATerminal(t *testing.T) {
+	l, c := newTestCLI(t)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("X-Scribe-Replayed", "1")
+		l.ServeHTTP(w, r)
+	}))
+	defer server.Close()
+	c.env[endpointEnv], c.warns = server.URL, true
+	for _, c.terminal = range []bool{false, true} {
+		code, _, stderr := c.run("put", "a", "x")
+		if code != exitOK || strings.Contains(stderr, "receipt of an earlier request") != c.terminal {
+			t.Errorf("terminal %v: exit %d, %q", c.terminal, code, stderr)
+		}
+	}
+}
+
 func TestEveryCommandHasExamples(t *testing.T) {
 	_, c := newTestCLI(t)
 	for _, name := range []string{"put", "get", "del", "history", "range", "entries", "verify", "checkpoint", "status", "members", "join",

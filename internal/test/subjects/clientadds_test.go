@@ -211,12 +211,14 @@ func TestSharedBatchesEqualLoneOnes(t *testing.T) {
 				return liar{node: n, response: func(_ string, m *message) { m.body = "" }}.RoundTrip(r)
 			}, func(b *busyClient) {
 				alone := n.connect(client.Options{Key: n.secret, NoSharing: true}, nil)
-				for range 2 {
+				for round := range 2 {
 					for i, op := range ops {
 						b.start(func() {
 							batch := []client.BatchOp{addOf("t/hot", 1), op}
 							got, err := b.Batch(b.t.Context(), batch, fmt.Sprint(i))
 							want, wantErr := alone.Batch(b.t.Context(), batch, fmt.Sprint(i))
+							wasLost := mode == "lost response" && op.Op != client.OpCheck // A batch with a check is not listed.
+							want.Replayed = want.Replayed && (round > 0 || wasLost)
 							if got != want || !reflect.DeepEqual(withoutRequestID(err), withoutRequestID(wantErr)) || (err == nil) != (i < 3) {
 								b.t.Errorf("batch %d: got %+v, %v, want %+v, %v", i, got, err, want, wantErr)
 							}

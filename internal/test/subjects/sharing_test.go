@@ -196,6 +196,10 @@ func TestSharedWritesEqualLoneOnes(t *testing.T) {
 						if e, ok := err.(*client.Error); ok {
 							e.Proven = client.Proven{}
 						}
+						if got.Replayed || want.Replayed != (wantErr == nil) {
+							b.t.Errorf("write %d: Replayed is %v, and %v in its repetition", i, got.Replayed, want.Replayed)
+						}
+						want.Replayed = false
 						if got != want || !reflect.DeepEqual(withoutRequestID(err), withoutRequestID(wantErr)) || (err != nil) != (i < len(rejected)) {
 							b.t.Errorf("write %d: got %+v, %v, want %+v, %v", i, got, err, want, wantErr)
 						}
