@@ -132,7 +132,7 @@ describe.each(["verified", "plain"])("%s", (mode) => {
     const { value, receipt } = await once();
     expect(value).toEqual(["e", "b", "a"].map((name) => prefix + name));
     expect(receipt?.count).toBe(4);
-    expect(await once()).toEqual({ repeated: true, receipt });
+    expect(await once()).toEqual({ repeated: true, receipt: { ...receipt, replayed: true } });
   });
 
   test("a transaction's adds combine with its other writes and its ranges", async () => {
