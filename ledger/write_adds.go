@@ -7,7 +7,8 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/command"
 )
 
-// An AddError indicates that a command appended nothing because one of its adds was rejected.
+// An AddError indicates that a command appended nothing because one of its adds was rejected, or
+// a delete with OnlyZeroBalance.
 type AddError struct {
 	OpIndex int
 	// Balance has the reason and, if it is an integer, the key's value before the op.
@@ -30,28 +31,35 @@ func (x *typedVersion) balance() command.Balance {
 
 // An adder computes the sums of the adds of one command. It must see every op, in order.
 type adder struct {
-	earlier  map[string]*WriteOp // the last op of each key so far; nil if the command has no add
-	rejected error               // the *AddError of the first add that has failed
+	earlier  map[string]*WriteOp // the last op of each key so far; nil if no op reads a balance
+	rejected error               // the *AddError of the first op that has failed
 }
 
-// resolve sets the value of op i to its sum if it is an add. newest and b describe its key before the command.
+// resolve checks op i against its key's balance, and sets its value to the sum if it is an add.
+// newest and b describe its key before the command.
 func (s *adder) resolve(op *WriteOp, i int, newest Lookup, b command.Balance) {
 	if s.earlier == nil || s.rejected != nil {
 		return
 	}
-	if op.Add != nil {
+	if op.ReadsBalance() {
 		if last := s.earlier[string(op.Key)]; last != nil && last.IsPut() {
 			b = command.BalanceOf(last.ContentType, last.Value)
 		} else if last != nil {
 			b = command.Balance{}
 		}
 		var sum integer.Int
-		sum, b.Failure = op.Add.To(b)
+		if op.Add != nil {
+			sum, b.Failure = op.Add.To(b)
+		} else {
+			b.Failure = b.CheckZero()
+		}
 		if b.Failure != 0 {
 			s.rejected = &AddError{OpIndex: i, Balance: b, Exists: newest.Exists, Seq: newest.Seq}
 			return
 		}
-		op.Value = sum.Append(nil)
+		if op.Add != nil {
+			op.Value = sum.Append(nil)
+		}
 	}
 	s.earlier[string(op.Key)] = op
 }

@@ -55,10 +55,8 @@ func (l *Ledger) lookUpVersions(ctx context.Context, w *Command) (Lookups, error
 		w = &Command{Ops: w.Ops, Checks: withoutIndexEntries(w.Checks)}
 	}
 	found := Lookups{Size: size, Newest: make([]Lookup, n)}
-	for i := range w.Ops {
-		if w.Ops[i].Add != nil {
-			found.Balances = append(found.Balances, command.Balance{})
-		}
+	for range command.CountBalances(w.Ops) {
+		found.Balances = append(found.Balances, command.Balance{})
 	}
 	if !l.opts.Manual && n > 1 && slices.ContainsFunc(v.tables, (*table).isCold) {
 		err = v.findConcurrently(ctx, w, found)
@@ -84,13 +82,13 @@ func FindCheckBeyond(checks []Check, size uint64) int {
 type lookupTask struct {
 	subject Check
 	newest  *Lookup
-	balance *command.Balance // only for an add
+	balance *command.Balance // only for an op that reads a balance
 }
 
 // tasksOf yields the lookups that fill found for w.
 func tasksOf(w *Command, found Lookups) iter.Seq[lookupTask] {
 	return func(yield func(lookupTask) bool) {
-		n, adds := 0, 0
+		n, balances := 0, 0
 		for i := range w.Ops {
 			op := &w.Ops[i]
 			if !op.DependsOnKey() {
@@ -98,8 +96,9 @@ func tasksOf(w *Command, found Lookups) iter.Seq[lookupTask] {
 			}
 			task := lookupTask{subject: Check{Key: op.Key}, newest: &found.Newest[n]}
 			n++
-			if op.Add != nil {
-				task.balance, adds = &found.Balances[adds], adds+1
+			if op.ReadsBalance() {
+				task.balance = &found.Balances[balances]
+				balances++
 			}
 			if !yield(task) {
 				return

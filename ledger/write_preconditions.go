@@ -24,10 +24,10 @@ func (a *applier) checkPreconditions(w *Command, found Lookups) (outcome, err er
 	}
 	defer v.release()
 	var sums adder
-	if command.HasAdd(w.Ops) {
+	if command.CountBalances(w.Ops) > 0 {
 		sums.earlier = make(map[string]*WriteOp)
 	}
-	dependent, adds := 0, 0
+	dependent, balances := 0, 0
 	for i := range w.Ops {
 		op := &w.Ops[i]
 		var newest typedVersion
@@ -36,12 +36,12 @@ func (a *applier) checkPreconditions(w *Command, found Lookups) (outcome, err er
 			if newest, err = v.newestTypedVersion(op.Key, found.Size, ^uint64(0)); err != nil {
 				return nil, err
 			}
-			if op.Add != nil {
+			if op.ReadsBalance() {
 				balance = newest.balance()
 				if !newest.Exists && len(found.Newest) > 0 {
-					balance = found.Balances[adds]
+					balance = found.Balances[balances]
 				}
-				adds++
+				balances++
 			}
 			if !newest.Exists {
 				newest.Lookup = lookupAt(found.Newest, dependent)

@@ -131,7 +131,7 @@ create, or else to TENANT/.`,
 		"restrict access to keys with this `PREFIX` (repeatable; default the whole ledger)")
 	addTenantFlag(cmd, &kc.key.Tenant, "the `TENANT` that owns the subjects which the access key names")
 	cmd.Flags().BoolVar(&kc.key.AppendOnly, "append-only", false, "allow creating keys, but not overwriting or deleting them")
-	cmd.Flags().BoolVar(&kc.key.AllowAdds, "allow-adds", false, "with --append-only, also allow adds to balances")
+	cmd.Flags().BoolVar(&kc.key.AllowAdds, "allow-adds", false, "with --append-only, also allow adding to balances, and deleting a balance of 0")
 	cmd.Flags().BoolVar(&kc.key.ManageSubjects, "manage-subjects", false, "with --tenant, allow listing, holding and erasing its subjects")
 	cmd.Flags().BoolVar(&kc.key.NeighborProofs, "neighbor-proofs", false,
 		"with --prefix, allow the proofs that older clients need, which reveal adjacent keys outside the prefixes")

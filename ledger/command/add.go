@@ -14,6 +14,9 @@ import (
 // LevelAdd is the feature level that an Add requires.
 const LevelAdd = 6
 
+// LevelZeroBalance is the feature level that Op.OnlyZeroBalance requires.
+const LevelZeroBalance = 8
+
 // ErrAddUnsupported indicates that a member of the cluster could not apply an add.
 var ErrAddUnsupported = errors.New("not every member supports adds")
 
@@ -22,6 +25,8 @@ const (
 	opAdd = 4
 	// opAddToBalance replaces opAdd if the Add has OnlyBalance.
 	opAddToBalance = 5
+	// opDeleteZeroBalance replaces tlog.OpDelete in the encoding of an op with OnlyZeroBalance.
+	opDeleteZeroBalance = 6
 	// pendingSum is the value of an add until it is applied. An integer has no fields, so every sum
 	// has the same index rows.
 	pendingSum = "0"
@@ -71,18 +76,26 @@ func (w *Write) WithCommitments() *Write {
 }
 
 // HasAdd reports whether one of the ops is an add.
-func HasAdd(ops []Op) bool { return countAdds(ops) > 0 }
-
-func countAdds(ops []Op) (n int) {
+func HasAdd(ops []Op) bool {
 	for i := range ops {
 		if ops[i].Add != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// CountBalances returns the number of ops that read a balance.
+func CountBalances(ops []Op) (n int) {
+	for i := range ops {
+		if ops[i].ReadsBalance() {
 			n++
 		}
 	}
 	return n
 }
 
-// An AddFailure is the reason why an add is rejected, or 0.
+// An AddFailure is the reason why an op that reads a balance is rejected, or 0.
 type AddFailure uint8
 
 // The reasons. The first three can describe a balance.
@@ -93,6 +106,7 @@ const (
 	SumOutOfRange
 	BelowMin
 	AboveMax
+	NotZero // only for a delete with OnlyZeroBalance
 )
 
 // A Balance is the value of a key as an add sees it. The zero Balance is that of an absent key.
@@ -116,17 +130,26 @@ func BalanceOf(contentType string, value []byte) Balance {
 	return Balance{Failure: NotInteger}
 }
 
-// restrict returns b as the add sees it.
-func (a *Add) restrict(b Balance) Balance {
-	if a.OnlyBalance && b.IsOrdinary {
+// restrict returns b as an op sees it. With onlyBalance, an ordinary value counts as no integer.
+func (b Balance) restrict(onlyBalance bool) Balance {
+	if onlyBalance && b.IsOrdinary {
 		return Balance{Failure: NotInteger}
 	}
 	return b
 }
 
+// CheckZero returns the reason why a delete with OnlyZeroBalance is rejected for b, or 0.
+func (b Balance) CheckZero() AddFailure {
+	b = b.restrict(true)
+	if b.Failure == 0 && b.Value != (integer.Int{}) {
+		return NotZero
+	}
+	return b.Failure
+}
+
 // To returns the result of the add for a balance.
 func (a *Add) To(b Balance) (sum integer.Int, failure AddFailure) {
-	b = a.restrict(b)
+	b = b.restrict(a.OnlyBalance)
 	sum, ok := b.Value.Add(a.Amount)
 	switch {
 	case b.Failure != 0:
@@ -181,7 +204,7 @@ func ParseBalance(data []byte) (Balance, bool) {
 
 func decodeBalance(d *wire.Decoder) Balance {
 	failure := AddFailure(d.U8())
-	d.FailIf(failure > AboveMax)
+	d.FailIf(failure > NotZero)
 	return Balance{Value: decodeInteger(d), Failure: failure}
 }
 

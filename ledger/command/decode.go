@@ -146,6 +146,9 @@ func decodeOp(d *wire.Decoder, op *Op) {
 		op.Add = decodeAdd(d)
 		op.Op, op.Add.OnlyBalance = tlog.OpPut, op.Op == opAddToBalance
 	}
+	if op.Op == opDeleteZeroBalance {
+		op.Op, op.OnlyZeroBalance = tlog.OpDelete, true
+	}
 	op.Key = d.Take(d.Uvarint())
 	op.ContentType = string(d.Take(uint64(d.U8())))
 	n := d.U8()

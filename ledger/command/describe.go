@@ -120,7 +120,9 @@ func describeWrite(w *Write) string {
 			break
 		}
 		op := &w.Ops[i]
-		if op.Op == tlog.OpDelete {
+		if op.OnlyZeroBalance {
+			parts = append(parts, fmt.Sprintf("delete %.64q if its balance is 0", op.Key))
+		} else if op.Op == tlog.OpDelete {
 			parts = append(parts, fmt.Sprintf("delete %.64q", op.Key))
 		} else if op.Add != nil {
 			parts = append(parts, fmt.Sprintf("add %v to %.64q", op.Add.Amount, op.Key))

@@ -114,11 +114,14 @@ func (w *Write) append(b []byte) []byte {
 }
 
 func appendOp(b []byte, op *Op) []byte {
-	if op.Add != nil && op.Add.OnlyBalance {
+	switch {
+	case op.Add != nil && op.Add.OnlyBalance:
 		b = op.Add.Append(append(b, opAddToBalance))
-	} else if op.Add != nil {
+	case op.Add != nil:
 		b = op.Add.Append(append(b, opAdd))
-	} else {
+	case op.OnlyZeroBalance:
+		b = append(b, opDeleteZeroBalance)
+	default:
 		b = append(b, byte(op.Op))
 	}
 	b = binary.AppendUvarint(b, uint64(len(op.Key)))

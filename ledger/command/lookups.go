@@ -32,7 +32,7 @@ type Lookups struct {
 	// Newest has one element per op that depends on its key, followed by one per check. It is empty
 	// if there are no lookups. For a range check, it holds any one entry that violates the check.
 	Newest []Lookup
-	// Balances has one element per add, unless Newest is empty.
+	// Balances has one element per op that reads a balance, unless Newest is empty.
 	Balances []Balance
 	// KeysUnusedBelow is a seq below which no entry retains an unexpired idempotency key that the
 	// write matches. It is encoded only for a write with a retention.
@@ -69,8 +69,8 @@ func (f *Lookups) validate(w *Write) error {
 	if n := Dependent(w.Ops) + len(w.Checks); n != len(f.Newest) {
 		return fmt.Errorf("%w: got %d lookups, but %d ops and checks need one", errLookups, len(f.Newest), n)
 	}
-	if n := countAdds(w.Ops); n != len(f.Balances) {
-		return fmt.Errorf("%w: got %d balances for %d adds", errLookups, len(f.Balances), n)
+	if n := CountBalances(w.Ops); n != len(f.Balances) {
+		return fmt.Errorf("%w: got %d balances, but %d ops need one", errLookups, len(f.Balances), n)
 	}
 	if f.Size == 0 {
 		return fmt.Errorf("%w: ledger size is zero", errLookups)
@@ -111,8 +111,10 @@ func (f *Lookups) append(b []byte, ops []Op) []byte {
 	}
 	balances := f.Balances
 	for i := range ops {
-		if a := ops[i].Add; a != nil {
-			b, balances = a.restrict(balances[0]).Append(b), balances[1:]
+		if op := &ops[i]; op.ReadsBalance() {
+			onlyBalance := op.OnlyZeroBalance || op.Add.OnlyBalance
+			b = balances[0].restrict(onlyBalance).Append(b)
+			balances = balances[1:]
 		}
 	}
 	return b
@@ -133,7 +135,7 @@ func decodeLookups(d *wire.Decoder, w *Write) (f Lookups) {
 	for i := range f.Newest {
 		f.Newest[i] = decodeLookup(d, f.Size)
 	}
-	for range countAdds(w.Ops) {
+	for range CountBalances(w.Ops) {
 		f.Balances = append(f.Balances, decodeBalance(d))
 	}
 	return f

@@ -114,11 +114,14 @@ func (w *Write) isKeyEncodable() bool {
 type Op struct {
 	Op tlog.Op // OpPut or OpDelete
 	// NoSubject stores a put unencrypted, even if its key has a subject. It is not encoded.
-	NoSubject   bool
-	Key         []byte
-	ContentType string
-	Value       []byte
-	Conditions  []Condition
+	NoSubject bool
+	// OnlyZeroBalance rejects a delete unless the key holds a balance of 0 after the earlier ops of
+	// the write. It requires LevelZeroBalance.
+	OnlyZeroBalance bool
+	Key             []byte
+	ContentType     string
+	Value           []byte
+	Conditions      []Condition
 	// Subject is the name of the subject under whose key the node encrypts the value. It is never
 	// encoded: an op that still has one is rejected.
 	Subject string
@@ -130,6 +133,9 @@ type Op struct {
 
 // IsPut reports whether the op is a put.
 func (op *Op) IsPut() bool { return op.Op == tlog.OpPut }
+
+// ReadsBalance reports whether the op's outcome depends on the balance of its key.
+func (op *Op) ReadsBalance() bool { return op.Add != nil || op.OnlyZeroBalance }
 
 // CanInherit reports whether the op is a put that gets the subject of its key, if that has one.
 func (op *Op) CanInherit() bool {
@@ -182,6 +188,8 @@ func (op *Op) validate() error {
 		return fmt.Errorf("a content type must have at most %d bytes, got %d", MaxContentTypeBytes, len(op.ContentType))
 	case op.Op == tlog.OpDelete && (len(op.Value) > 0 || op.ContentType != ""):
 		return errors.New("a delete must not have a value or a content type")
+	case op.OnlyZeroBalance && op.Op != tlog.OpDelete:
+		return errors.New("only a delete can require a balance of 0")
 	case op.Add != nil && (!integer.IsBalance(op.ContentType) || string(op.Value) != pendingSum):
 		return errors.New("an add must not have a value or a content type of its own")
 	case op.Subject != "":

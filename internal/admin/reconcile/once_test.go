@@ -104,6 +104,15 @@ func TestTransferIsRedeliveredDuringTheRun(t *testing.T) {
 	f.want("t=$applied", 0)
 }
 
+func TestClosedBalanceHidesNoAdd(t *testing.T) {
+	// Only the lost region closed the balance, and then only the surviving one.
+	for _, test := range []struct{ lost, since string }{{lost: "b", since: "b=+7"}, {lost: "b=+7", since: "b"}} {
+		f := newFork(t, "b=+0", test.lost, test.since)
+		f.must(f.append(All))
+		f.want(test.since, 0)
+	}
+}
+
 func TestAllAppendsToABusyKey(t *testing.T) {
 	f := newFork(t, "", "k=1#1 k=2#2", "")
 	f.before = func() error {
