@@ -67,6 +67,9 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 			Values:  !o.NoValues,
 		},
 	}
+	if err := p.via.closeTime(ctx, o.AsOfTime, Consistency{}); err != nil {
+		return nil, err
+	}
 	now, err := c.coverOwnWrites(ctx)
 	if err != nil {
 		return nil, err

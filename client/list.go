@@ -96,7 +96,7 @@ func (c *Client) rangeVia(ctx context.Context, via sender, o RangeOptions) iter.
 	if c.verifiesReads() && o.Filter.isSet() {
 		f := c.newLocalFilter(o.Filter, unordered, o.Limit, o.KeysOnly)
 		o.Filter, o.Limit, o.KeysOnly = nil, 0, !f.needsValues()
-		return f.apply(c.rangeVia(ctx, via, o))
+		return f.apply(via.closingTime(ctx, f.To, o.Consistency, c.rangeVia(ctx, via, o)))
 	}
 	if c.verifiesReads() {
 		return c.provenList(func(yield func(*Entry) bool) error {
@@ -126,7 +126,7 @@ func (c *Client) historyVia(ctx context.Context, via sender, key string, o Histo
 	if c.verifiesReads() && o.Filter.isSet() {
 		f := c.newLocalFilter(o.Filter, newestFirst, o.Limit, !o.Values)
 		o.Filter, o.Limit, o.Values = nil, 0, f.needsValues()
-		return f.apply(c.historyVia(ctx, via, key, o))
+		return f.apply(via.closingTime(ctx, f.To, o.Consistency, c.historyVia(ctx, via, key, o)))
 	}
 	if c.verifiesReads() {
 		return c.provenList(func(yield func(*Entry) bool) error { return c.versions.history(ctx, via, key, o, yield) })
@@ -153,7 +153,8 @@ func (c *Client) Entries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry
 		f := c.newLocalFilter(o.Filter, oldestFirst, o.Limit, o.KeysOnly)
 		o.Filter, o.Limit, o.KeysOnly = nil, 0, !f.needsValues()
 		showsRows := o.IndexRows || (f.Op == "" && f.SubjectID == "" && !f.hasValueConditions())
-		return f.apply(keepEntries(c.Entries(ctx, o), func(e *Entry) bool { return showsRows || !system.IsPrincipal(e.Principal) }))
+		all := c.direct().closingTime(ctx, f.To, o.Consistency, c.Entries(ctx, o))
+		return f.apply(keepEntries(all, func(e *Entry) bool { return showsRows || !system.IsPrincipal(e.Principal) }))
 	}
 	if c.verifiesReads() {
 		return c.provenList(func(yield func(*Entry) bool) error {

@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"iter"
+	"net/http"
 	"time"
 
 	"github.com/scribe-ledger/scribe/merkle"
@@ -13,6 +15,35 @@ type timeProver struct {
 	chooser *proofChooser
 	answers *answerProver
 	records *recordReader
+}
+
+// closeTime returns once every write at or before t is committed, if t is in the past. A read that
+// selects entries by time itself must call it first, because its other requests do not name the time.
+// It does nothing for a stale read or the zero time.
+func (via sender) closeTime(ctx context.Context, t time.Time, consistency Consistency) error {
+	if t.IsZero() || consistency.Stale {
+		return nil
+	}
+	var q query
+	AsOfTime(t).addTo(&q)
+	_, err := via.do(ctx, &call{method: http.MethodGet, target: "/checkpoint" + q.String(), limit: tlog.MaxCheckpointBytes})
+	if IsCode(err, CodeNoRoute) {
+		return nil // The node has waited, but the ledger has not signed anything yet.
+	}
+	return err
+}
+
+// closingTime returns a list that calls closeTime before it reads list.
+func (via sender) closingTime(
+	ctx context.Context, t time.Time, consistency Consistency, list iter.Seq2[*Entry, error],
+) iter.Seq2[*Entry, error] {
+	return func(yield func(*Entry, error) bool) {
+		if err := via.closeTime(ctx, t, consistency); err != nil {
+			yield(nil, err)
+			return
+		}
+		list(yield)
+	}
 }
 
 // askSize returns the number of entries whose time is at or before t, if a signed answer is the proof

@@ -117,6 +117,9 @@ func (kp *keyProver) proveStateSize(ctx context.Context, via sender, o GetOption
 	if before > 0 && before <= kp.checkpoints.history.pinned().Size {
 		return before, nil
 	}
+	if err := via.closeTime(ctx, o.Version.time, o.Consistency); err != nil {
+		return 0, err
+	}
 	err = kp.age.retryIfOutdated(func() error {
 		pin, err := kp.pinRecentState(ctx, via, o.Consistency)
 		if err != nil {

@@ -123,6 +123,9 @@ func (p *queryProver) fetchCurrent(ctx context.Context) (s *verify.IndexStatemen
 
 // sizeAt returns the proven number of entries with a time at or before o.AsOfTime.
 func (p queryProver) sizeAt(ctx context.Context, o *QueryOptions) (uint64, error) {
+	if err := p.via.closeTime(ctx, o.AsOfTime, o.Consistency); err != nil {
+		return 0, err
+	}
 	p.limit, p.want.Values = 1, false
 	_, x, err := p.fetchCurrent(ctx)
 	if err != nil {

@@ -33,6 +33,9 @@ func (rp *rangeProver) listFromSegments(
 func (rp *rangeProver) provenSize(
 	ctx context.Context, via sender, proof CompleteOptions, asOf time.Time,
 ) (uint64, error) {
+	if err := via.closeTime(ctx, asOf, proof.Consistency); err != nil {
+		return 0, err
+	}
 	proof.PageSize = 1
 	for p, err := range rp.segments.proveRange(ctx, via, proof) {
 		switch {

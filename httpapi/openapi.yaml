@@ -905,6 +905,12 @@ paths:
           in: query
           description: Wait for a signed checkpoint that covers every committed entry.
           schema: {$ref: '#/components/schemas/Flag'}
+        - name: as_of_time
+          in: query
+          description: >-
+            If this time is before the leader's clock, first wait until every write up to it is
+            committed. It does not select the checkpoint, and has no effect on a stale read.
+          schema: {type: string, format: date-time}
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/max_staleness'
       responses:

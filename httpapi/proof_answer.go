@@ -44,7 +44,11 @@ func (h proofHandler) proveAnswer(c *call) error {
 	if !q.Stale || q.AtLeast > h.backend.NextSeq() {
 		params = query{} // The signature does not cover the parameters, so they alone allow no stale read.
 	}
-	if err := c.read.awaitConsistency(&params); err != nil {
+	var times []int64
+	if q.ByTime {
+		times = []int64{q.Time}
+	}
+	if err := c.read.awaitConsistencyAt(&params, times); err != nil {
 		return err
 	}
 	opts := ledger.AnswerOptions{AnswerRequest: r, Lagging: c.read.localOnly || c.read.age.Measured, Bytes: h.opt.MaxPageBytes / 2}

@@ -9,12 +9,17 @@ import (
 
 // getCheckpoint serves /checkpoint, the latest signed checkpoint as specified by C2SP tlog-tiles.
 // With current=1, it first has a checkpoint signed that covers every entry that the read sees.
+// A client that selects entries by time itself passes as_of_time, to wait for the writes until then.
 func (h proofHandler) getCheckpoint(c *call) error {
 	q, err := c.req.parseQuery()
 	if err != nil {
 		return err
 	}
 	current, err := q.getBool("current")
+	if err != nil {
+		return err
+	}
+	_, waitsForTime, err := q.getTime("as_of_time")
 	if err != nil {
 		return err
 	}
@@ -43,7 +48,7 @@ func (h proofHandler) getCheckpoint(c *call) error {
 		return err
 	}
 	c.resp.w.Header()["Cache-Control"] = c.cachePolicy().oneSecond
-	if current || (c.read.age.Measured && !c.read.localOnly) { // a second in a cache is too long
+	if current || waitsForTime || (c.read.age.Measured && !c.read.localOnly) { // a second in a cache is too long
 		c.resp.w.Header()["Cache-Control"] = c.resp.fixed.noCache
 	}
 	c.resp.sendText(shown.Note)

@@ -34,8 +34,14 @@ type readBackend interface {
 }
 
 // awaitConsistency waits until subsequent reads meet the consistency level that q requests, and
-// include the position that the request requires.
+// include the position that the request requires. A linearizable read also waits for the writes up
+// to each past time that q names.
 func (rs *readState) awaitConsistency(q *query) error {
+	return rs.awaitConsistencyAt(q, q.readTimes())
+}
+
+// awaitConsistencyAt is awaitConsistency for a read whose times are not in q.
+func (rs *readState) awaitConsistencyAt(q *query, times []int64) error {
 	if q.isProbe {
 		return nil
 	}
@@ -47,7 +53,7 @@ func (rs *readState) awaitConsistency(q *query) error {
 		return err
 	}
 	if !want.stale {
-		err := rs.backend.Barrier(rs.req.deadlineContext())
+		err := rs.passBarrier(times)
 		rs.isCurrent = err == nil
 		return err
 	}
@@ -64,6 +70,25 @@ func (rs *readState) awaitConsistency(q *query) error {
 	}
 	rs.addStalenessHeader()
 	return rs.addAppliedHeader()
+}
+
+// passBarrier waits until a read is linearizable, and until its result as of each past one of the
+// times can no longer change.
+func (rs *readState) passBarrier(times []int64) error {
+	ctx := rs.req.deadlineContext()
+	if len(times) == 0 {
+		return rs.backend.Barrier(ctx)
+	}
+	node, hasLeader := rs.backend.(capability.TimeCloser)
+	if !hasLeader {
+		return rs.backend.Barrier(ctx)
+	}
+	for _, micros := range times {
+		if err := node.BarrierAt(ctx, micros); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // addAppliedHeader reports the last applied seq for a stale read. It is called before the read, so

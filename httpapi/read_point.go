@@ -23,6 +23,18 @@ func (q *query) parseReadPoint() (pin, error) {
 	return p, nil
 }
 
+// readTimes returns the last microsecond that as_of_time includes, and the same for to_time. It
+// omits an invalid time, which the routes that take the parameter reject.
+func (q *query) readTimes() (times []int64) {
+	if asOf, isGiven, _ := q.getMicros("as_of_time"); isGiven {
+		times = append(times, asOf)
+	}
+	if end, _ := q.getTimeBound("to_time"); end != nil {
+		times = append(times, *end-1)
+	}
+	return times
+}
+
 // resolveSize returns the number of entries that the scan sees and the last requested seq. That seq
 // may be past the end of the ledger.
 func (p *pin) resolveSize(r EntryReader) (size, wanted uint64, err error) {

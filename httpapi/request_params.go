@@ -66,7 +66,7 @@ func paramsOf(method, path string) []string {
 		"GET /v1/proof/range":                "prefix start end as_of as_of_seq as_of_time compact" + page + fresh,
 		"GET /v1/proof/evidence":             "extract total prefix start end history values as_of_time from_time to_time",
 		"GET /v1/proof/index/:name":          "extract total eq from to history values as_of as_of_seq as_of_time limit reverse start end supplement view current" + fresh,
-		"GET /checkpoint":                    "current" + fresh,
+		"GET /checkpoint":                    "current as_of_time" + fresh,
 		"GET /checkpoint/key/changes":        fresh,
 		"GET /tile/*tile":                    fresh,
 		"GET /v1/admin/debug/:part":          "seconds",

@@ -62,6 +62,9 @@ type clockSurveyor struct {
 	ledTerm    uint64      // the last term in which this node was the leader
 	logged     clock.Fault // the fault that was last logged
 	quietUntil instant     // no fault is logged before this time
+	// minEntryTime is the earliest timestamp that this node may give an entry. It starts at the
+	// epoch, because replicas do not apply an earlier time.
+	minEntryTime int64
 }
 
 // pollClocks queries the members that are due for a query, and updates the verdict from the
@@ -124,9 +127,13 @@ func (cs *clockSurveyor) entryTime() (micros int64, ok bool) {
 	if cs.markSuspect(now) {
 		cs.pollClocks()
 	}
-	// Replicas do not apply a time before the epoch.
-	micros = max(0, cs.clock.verdict.Load().Time(now).UnixMicro())
+	micros = max(cs.minEntryTime, cs.clock.verdict.Load().Time(now).UnixMicro())
 	return micros, cs.survey.Settled(now, cs.ledger.Time())
+}
+
+// stampAfter makes every later result of entryTime exceed micros, even if the clock is set back.
+func (cs *clockSurveyor) stampAfter(micros int64) {
+	cs.minEntryTime = max(cs.minEntryTime, micros+1)
 }
 
 // logFaults logs when a clock fault starts, changes or ends.

@@ -26,8 +26,8 @@
 //   - Writes: submitter queues a caller's proposals in proposalQueue. On the leader, proposer
 //     passes them to the core if admission allows it. On a follower, forwarder sends them to the
 //     leader's forwardReceiver. logWriter persists entries, and applier applies them.
-//   - Reads: readIndexer implements linearizable reads. undecidedWrites guards local reads after a
-//     restart.
+//   - Reads: readIndexer implements linearizable reads, and timeCloser makes those of a past time
+//     final. undecidedWrites guards local reads after a restart.
 //   - Membership: confChanger changes the configuration. introducer verifies the identity of
 //     members, peerTracker tracks their addresses and liveness, and leaderStatusExchange shares the
 //     leader's view with the followers.

@@ -69,6 +69,13 @@ func (d Driver) BeginTree(deadline time.Time) *Pending {
 // deadline.
 func (d Driver) BeginBarrier(deadline time.Time) *Pending { return d.n.reads.begin(deadline, nil) }
 
+// BeginBarrierAt is like BeginBarrier for BarrierAt. It always has the leader close the time.
+func (d Driver) BeginBarrierAt(micros int64, deadline time.Time) *Pending {
+	r := newReadRequest()
+	r.asOf = &readTime{micros: micros}
+	return d.n.reads.beginRequest(r, deadline)
+}
+
 // A PendingChange is a cluster change in flight, whose outcome the caller polls.
 type PendingChange struct {
 	change *confChange

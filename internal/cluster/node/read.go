@@ -25,6 +25,7 @@ type readRequest struct {
 	deadline instant    // when the raft loop times it out; 0 means never
 	queuedAt uint64     // the tick at which the raft loop received it
 	notify   func()     // called after the send to done; may be nil
+	asOf     *readTime  // nil unless the read needs a time closed; see readtime.go
 }
 
 func newReadRequest() *readRequest { return &readRequest{done: make(chan error, 1)} }
@@ -46,6 +47,7 @@ type readIndexer struct {
 	clock     *clusterClock
 	health    *health
 	inbox     *inbox
+	times     *timeCloser
 
 	// Shared by all goroutines.
 	count    atomic.Int64 // unresolved reads; bounded by Options.MaxQueue
@@ -53,7 +55,7 @@ type readIndexer struct {
 	donePool sync.Pool // done channels of resolved reads, which have no sender left
 
 	// Owned by the raft loop.
-	pending     []*readRequest // not requested yet, because there is no leader or the core is full
+	pending     []*readRequest // not requested yet, for lack of a leader, capacity or a closed time
 	inFlight    []readRound    // sorted by context
 	lastContext uint64
 	lostUnder   raft.SoftState // the leader and term when a read index was last lost
@@ -66,10 +68,14 @@ func (ri *readIndexer) barrier(ctx context.Context) error {
 	if ri.health.localReads.Load() {
 		return nil
 	}
+	return ri.await(ctx, new(readRequest))
+}
+
+// await passes r to the raft loop and waits until it is resolved.
+func (ri *readIndexer) await(ctx context.Context, r *readRequest) error {
 	if ri.lifecycle.err() == nil {
 		ri.health.awaitReady(ctx)
 	}
-	r := new(readRequest)
 	if r.done, _ = ri.donePool.Get().(chan error); r.done == nil {
 		r.done = make(chan error, 1)
 	}
@@ -93,12 +99,17 @@ func (ri *readIndexer) barrier(ctx context.Context) error {
 // begin starts a read without waiting for it. If notify is not nil, it is called when an enqueued
 // read is resolved.
 func (ri *readIndexer) begin(deadline time.Time, notify func()) *Pending {
-	out := &Pending{done: ri.health.localReads.Load()}
-	if out.done {
-		return out
+	if ri.health.localReads.Load() {
+		return &Pending{done: true}
 	}
-	out.read = newReadRequest()
-	out.read.notify = notify
+	r := newReadRequest()
+	r.notify = notify
+	return ri.beginRequest(r, deadline)
+}
+
+// beginRequest passes r to the raft loop without waiting for it.
+func (ri *readIndexer) beginRequest(r *readRequest, deadline time.Time) *Pending {
+	out := &Pending{read: r}
 	if !deadline.IsZero() {
 		out.read.deadline = ri.clock.deadlineOf(deadline)
 	}
@@ -163,7 +174,7 @@ func (ri *readIndexer) checkCaughtUp() {
 }
 
 // requestReadIndex requests one read index for all pending reads. They stay pending if there is no
-// leader or the core is full.
+// leader, if the core is full, or while their time is open.
 func (ri *readIndexer) requestReadIndex() error {
 	if len(ri.pending) == 0 || (ri.lostAt == ri.raft.ticks && ri.lostUnder == ri.raft.core.SoftState()) {
 		return nil // a leader that just failed to confirm a read would fail again
@@ -175,17 +186,26 @@ func (ri *readIndexer) requestReadIndex() error {
 		}
 		return nil
 	}
+	ready, held := ri.times.splitReads(ri.pending)
+	if len(ready) == 0 {
+		return nil
+	}
 	err := ri.raft.core.ReadIndex(ri.lastContext + 1)
 	switch {
 	case err == nil:
 		ri.lastContext++
-		ri.inFlight = append(ri.inFlight, readRound{ri.lastContext, ri.pending})
-		ri.pending = nil
+		ri.inFlight = append(ri.inFlight, readRound{ri.lastContext, ready})
+		ri.pending = held
 		return nil
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrOverloaded):
 		return nil
 	}
 	return err
+}
+
+// handleCloseTime handles a closeTimeMessage.
+func (ri *readIndexer) handleCloseTime(from uint64, payload []byte) error {
+	return ri.times.handleMessage(from, payload, ri.pending)
 }
 
 // handleReadState handles a read index from the core. The reads that requested s now wait until

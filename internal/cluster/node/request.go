@@ -37,6 +37,7 @@ const (
 	requestQueryResult      requestKind = 33
 	requestSessions         requestKind = 40 // see sessionExchange
 	requestPulse            requestKind = 41 // see failover.PulseTracker
+	requestCloseTime        requestKind = 42 // closeTimeMessage
 )
 
 var errMalformedRequest = errors.New("node: malformed request")

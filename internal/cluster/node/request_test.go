@@ -9,6 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/raft"
@@ -30,6 +31,7 @@ func exampleRequests() [][]byte {
 	disk := diskReport{term: 3, low: true, free: 1 << 40, reserve: 5}
 	all := [][]byte{view.encode(identity.LevelKeys), disk.encode(), f.append(nil), encodeForwardResponses(5, exampleResponses()), intro.encode(), join.Encode(identity.LevelKeys), transfer.Encode(identity.LevelKeys),
 		report.encode(), (&rootReport{}).encode(),
+		closeTimeMessage{isResponse: true, incarnation: 1, id: 2, micros: -3, term: 4, index: 5}.encode(),
 		encodePulse(identity.MemberPulse{Instance: 9, Pulse: identity.Pulse{Series: 3, Count: 41}})}
 	for _, err := range []error{nil, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "no"}, &nodeapi.Unavailable{Reason: nodeapi.DiskFull, Detail: "full"}, errNotLeader} {
 		c := changeResponse{incarnation: 1, number: 2, err: err}
@@ -47,6 +49,7 @@ func exampleResponses() []forwardResponse {
 		{id: 1, ordinal: 1, result: ledger.Result{Err: &ledger.NotFoundError{Tombstone: true, Seq: 3, OpIndex: 1}}},
 		{id: 2, ordinal: 0, result: ledger.Result{Err: &ledger.PreconditionError{Exists: true, Seq: 3, OpIndex: 2}}},
 		{id: 4, ordinal: 0, result: ledger.Result{Err: &ledger.PreconditionError{IsCheck: true, Exists: true, Seq: 3, OpIndex: 2}}},
+		{id: 4, ordinal: 2, result: ledger.Result{Err: &ledger.AddError{OpIndex: 1, Balance: command.Balance{Failure: command.NotZero}}}},
 		{id: 4, ordinal: 1, result: ledger.Result{Err: ledger.ErrStaleLookups}},
 		{id: 2, ordinal: 1, result: ledger.Result{Err: ledger.ErrIdempotencyMismatch}},
 		{id: 3, ordinal: 0, result: ledger.Result{Err: ledger.ErrAnonymous}},
@@ -93,6 +96,10 @@ func reencode(b []byte) []byte {
 		}
 	case requestClock:
 		if m, err := parseClockMessage(b); err == nil {
+			return m.encode()
+		}
+	case requestCloseTime:
+		if m, err := parseCloseTimeMessage(b); err == nil {
 			return m.encode()
 		}
 	case requestLeaderStatus:

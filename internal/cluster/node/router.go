@@ -30,6 +30,7 @@ type frameRouter struct {
 	memberDisks     *memberDisks
 	forwarder       *forwarder
 	forwardReceiver *forwardReceiver
+	reads           *readIndexer
 	roots           *rootAgreement
 	confChanger     *confChanger
 	peers           *peerTracker
@@ -103,6 +104,8 @@ func (r *frameRouter) handleRequest(from uint64, payload []byte) error {
 		return handlePulse(r.pulses, from, payload)
 	case requestClock:
 		return r.clockSurveyor.handleMessage(from, payload)
+	case requestCloseTime:
+		return r.reads.handleCloseTime(from, payload)
 	case requestReport:
 		return r.peers.handleReport(from, payload)
 	case regions.KindNote, regions.KindSurvey:

@@ -182,6 +182,7 @@ func (n *Node) newRaftLoop() *raftLoop {
 		opts: &n.opts, ledger: n.ledger, status: &n.status, net: n.net, raft: n.raft,
 		clock: n.clock, health: n.health,
 	}
+	n.reads.times = &timeCloser{net: n.net, raft: n.raft, clockSurveyor: l.clockSurveyor}
 	l.forwarder = &forwarder{
 		opts: &n.opts, ledger: n.ledger, metrics: n.metrics, net: n.net, raft: n.raft,
 		clock: n.clock, health: n.health, queue: n.queue, failover: n.failover,
@@ -228,7 +229,7 @@ func (n *Node) newRaftLoop() *raftLoop {
 	l.router = &frameRouter{
 		opts: &n.opts, metrics: n.metrics, status: &n.status, detector: &n.detector, tier: n.tier,
 		signer: n.signer, failover: n.failover, regions: n.regions, raft: n.raft,
-		clockSurveyor: l.clockSurveyor, memberDisks: n.memberDisks, forwarder: l.forwarder,
+		clockSurveyor: l.clockSurveyor, memberDisks: n.memberDisks, forwarder: l.forwarder, reads: n.reads,
 		forwardReceiver: forwardReceiver, roots: roots, confChanger: l.confChanger, peers: n.peers,
 		introducer: l.introducer, leaderStatus: n.leaderStatus, tierMessenger: l.tierMessenger,
 		sessions: l.sessions, pulses: n.pulses,

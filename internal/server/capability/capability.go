@@ -21,6 +21,7 @@ type Member interface {
 	SplitLeaver
 	StaleReadChecker
 	SubjectKeyHolder
+	TimeCloser
 	WriteCounter
 }
 
@@ -41,6 +42,9 @@ type (
 	}
 	SplitLeaver interface {
 		SplitLeave(ctx context.Context, id uint64) error
+	}
+	TimeCloser interface {
+		BarrierAt(ctx context.Context, micros int64) error
 	}
 )
 

@@ -51,7 +51,7 @@ def to_arguments(fields: Fields) -> Fields:
     for name, value in fields.items():
         if name in ("key", "value", "prefix", "start", "end"):
             value = b64decode(value)
-        elif name == "as_of_time":
+        elif name in TIMES:
             value = parse_time(value)
         elif name in ("amount", "min", "max"):
             value = int(value)
@@ -123,6 +123,10 @@ class Driver:
         keys = [b64decode(key) for key in fields.pop("keys", [])]
         entries = await result_of(self.client.get_many(keys, **to_arguments(fields)))
         return [encode_entry(entry) for entry in entries]
+
+    async def statement(self, fields: Fields) -> list[Fields | None]:
+        lines = await list_of(self.client.statement(**to_arguments(fields)))
+        return [encode_entry(line.entry) for line in lines]
 
     async def batch(self, fields: Fields) -> Fields:
         kinds = {

@@ -30,6 +30,8 @@ export interface Listing {
   pageSize: number;
   keysOnly: boolean;
   query?: Query;
+  /** The end of the period that the client will select from a verified list, in nanoseconds. */
+  toTime?: bigint;
 }
 
 /** Where a list in seq order starts, and which keys it has. */

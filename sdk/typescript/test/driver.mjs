@@ -98,8 +98,13 @@ const operations = {
     entryOf(
       await client.get(decode(r.key), { seq: r.seq, ...asOf(r), ...staleness(r), ...cancel(r) }),
     ),
-  get_many: async (r) => (await client.getMany((r.keys ?? []).map(decode))).map(entryOf),
-  history: (r) => collect(client.history(decode(r.key), { pageSize: r.page_size })),
+  get_many: async (r) => (await client.getMany((r.keys ?? []).map(decode), asOf(r))).map(entryOf),
+  history: (r) =>
+    collect(client.history(decode(r.key), { pageSize: r.page_size, toTime: r.to_time })),
+  statement: (r) =>
+    collect(client.statement(decode(r.key), { before: r.before, toTime: r.to_time }), (line) =>
+      entryOf(line.entry),
+    ),
   range(r) {
     const [prefix, start, end] = [r.prefix, r.start, r.end].map(decode);
     const filter = r.filter?.map((expression) => `(${expression})`).join(" and ");
@@ -126,7 +131,14 @@ const operations = {
       }),
     ),
   entries: (r) =>
-    collect(client.entries({ from: r.from, prefix: decode(r.prefix), pageSize: r.page_size })),
+    collect(
+      client.entries({
+        from: r.from,
+        prefix: decode(r.prefix),
+        pageSize: r.page_size,
+        toTime: r.to_time,
+      }),
+    ),
   watch: (r) => collect(client.watch(watching(r))),
   watch_batches: (r) => collect(client.watchBatches(watching(r)), (batch) => batch.map(entryOf)),
   async add(r) {

@@ -28,12 +28,13 @@ import (
 //	delete    key, if_seq, idempotency_key                              {"seq"}
 //	get       key, seq, as_of, as_of_time, stale, max_staleness_ms,     ENTRY or null
 //	          cancel_ms
-//	get_many  keys                                                      a list of ENTRY or null
-//	history   key, page_size                                            all versions, newest first
+//	get_many  keys, as_of_time                                          a list of ENTRY or null
+//	history   key, page_size, to_time                                   all versions, newest first
+//	statement key, before, to_time                                      the ENTRY of each line
 //	range     prefix, start, end, reverse, as_of, as_of_time, filter,   all entries
 //	          page_size, stale, max_staleness_ms
-//	query     index, eq, page_size                                      all results
-//	entries   from, prefix, page_size                                   all but segment records
+//	query     index, eq, page_size, as_of_time                          all results
+//	entries   from, prefix, page_size, to_time                          all but segment records
 //	watch     from, prefix, count                                       the first count of those
 //	watch_batches  from, prefix, count                                  count lists of ENTRY
 //	batch     ops, idempotency_key, prove                               {"first_seq", "balances"}
@@ -80,6 +81,7 @@ func TestSDK(t *testing.T) {
 		"gateway-pages": sdkGatewayPages, "gateway-key": sdkGatewayKey, "replaced-key": sdkReplacedKey,
 		"resume":        sdkResume,
 		"bank":          sdkBank,
+		"past-time":     sdkPastTime,
 		"forged":        func(t *testing.T) { sdkForged(t, false) },
 		"forged-json":   func(t *testing.T) { sdkForged(t, true) },
 		"tampered":      func(t *testing.T) { sdkTampered(t, false) },

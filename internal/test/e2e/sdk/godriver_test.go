@@ -83,6 +83,7 @@ func (g *goDriver) serve(r sdkRequest) sdkAnswer {
 func (g *goDriver) dispatch(ctx context.Context, r sdkRequest) (any, error) {
 	key, prefix, pageSize := r.text("key"), r.text("prefix"), uint64(fieldOf[int](r, "page_size"))
 	consistency := client.Consistency{Stale: fieldOf[bool](r, "stale"), MaxStaleness: r.duration("max_staleness_ms")}
+	period := &client.Filter{To: fieldOf[time.Time](r, "to_time")}
 	switch idempotencyKey := fieldOf[string](r, "idempotency_key"); r["op"] {
 	case "open":
 		return struct{}{}, g.open(r)
@@ -95,9 +96,9 @@ func (g *goDriver) dispatch(ctx context.Context, r sdkRequest) (any, error) {
 		v, err := g.c.Get(ctx, key, client.GetOptions{Version: r.selector(), Consistency: consistency})
 		return toEntry(key, v), ignoreNotFound(err)
 	case "get_many":
-		return g.getMany(ctx, fieldOf[[][]byte](r, "keys"))
+		return g.getMany(ctx, fieldOf[[][]byte](r, "keys"), r.selector())
 	case "history":
-		versions, err := collectEntries(g.c.History(ctx, key, client.HistoryOptions{PageSize: pageSize, Values: true}), 0)
+		versions, err := collectEntries(g.c.History(ctx, key, client.HistoryOptions{PageSize: pageSize, Values: true, Filter: period}), 0)
 		return versions, ignoreNotFound(err)
 	case "range":
 		o := client.RangeOptions{Prefix: prefix, Start: r.text("start"), End: r.text("end"), Reverse: fieldOf[bool](r, "reverse"),
@@ -107,9 +108,12 @@ func (g *goDriver) dispatch(ctx context.Context, r sdkRequest) (any, error) {
 		}
 		return collectEntries(g.c.Range(ctx, o), 0)
 	case "query":
-		return collectEntries(g.c.Query(ctx, fieldOf[string](r, "index"), client.QueryOptions{Eq: fieldOf[[]string](r, "eq"), PageSize: pageSize}), 0)
+		o := client.QueryOptions{Eq: fieldOf[[]string](r, "eq"), PageSize: pageSize, AsOfTime: fieldOf[time.Time](r, "as_of_time")}
+		return collectEntries(g.c.Query(ctx, fieldOf[string](r, "index"), o), 0)
+	case "statement":
+		return g.statement(ctx, key, client.StatementOptions{Before: r.seq("before"), To: period.To})
 	case "entries":
-		return collectEntries(g.c.Entries(ctx, client.EntriesOptions{From: fieldOf[uint64](r, "from"), Prefix: prefix, PageSize: pageSize}), 0)
+		return collectEntries(g.c.Entries(ctx, client.EntriesOptions{From: fieldOf[uint64](r, "from"), Prefix: prefix, PageSize: pageSize, Filter: period}), 0)
 	case "watch":
 		return collectEntries(g.c.Watch(ctx, client.WatchOptions{From: r.seq("from"), Prefix: prefix}), fieldOf[int](r, "count"))
 	case "watch_batches":
@@ -211,17 +215,27 @@ func (g *goDriver) open(r sdkRequest) (err error) {
 	return err
 }
 
-func (g *goDriver) getMany(ctx context.Context, keys [][]byte) (out []*sdkEntry, err error) {
+func (g *goDriver) getMany(ctx context.Context, keys [][]byte, version client.Selector) (out []*sdkEntry, err error) {
 	var names []string
 	for _, key := range keys {
 		names = append(names, string(key))
 	}
-	values, err := g.c.GetMany(ctx, names, client.GetOptions{})
+	values, err := g.c.GetMany(ctx, names, client.GetOptions{Version: version})
 	if err != nil {
 		return nil, err
 	}
 	for i, v := range values.Values {
 		out = append(out, toEntry(names[i], v))
+	}
+	return out, nil
+}
+
+func (g *goDriver) statement(ctx context.Context, key string, o client.StatementOptions) (out []*sdkEntry, _ error) {
+	for line, err := range g.c.Statement(ctx, key, o) {
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, newSDKEntry(line.Entry))
 	}
 	return out, nil
 }

@@ -5,8 +5,10 @@ from contextlib import aclosing
 from dataclasses import replace
 from typing import Literal
 
+from ._consistency import Consistency
 from ._errors import server_error
 from ._expression import compile_filter
+from ._past_times import close_time
 from ._reads import Entries, Listing
 from ._results import Entry
 from ._transport import Transport
@@ -23,9 +25,12 @@ def apply_filter(
     transport: Transport,
     entries: Entries,
     listing: Listing,
+    consistency: Consistency,
     order: Literal["oldest first", "newest first", None] = None,
 ) -> Entries:
-    return _select(transport, entries, listing, order) if listing.is_filtered else entries
+    if not listing.is_filtered:
+        return entries
+    return _select(transport, entries, listing, consistency, order)
 
 
 def compile_selector(transport: Transport, listing: Listing) -> Callable[[Entry], Entry | None]:
@@ -46,10 +51,15 @@ def compile_selector(transport: Transport, listing: Listing) -> Callable[[Entry]
 
 
 async def _select(
-    transport: Transport, entries: Entries, listing: Listing, order: str | None
+    transport: Transport,
+    entries: Entries,
+    listing: Listing,
+    consistency: Consistency,
+    order: str | None,
 ) -> Entries:
     select = compile_selector(transport, listing)
     async with aclosing(entries):
+        await close_time(transport, listing.to_time, consistency)
         async for entry in entries:
             is_early = listing.from_time and entry.time < listing.from_time
             is_late = listing.to_time and entry.time >= listing.to_time

@@ -124,7 +124,9 @@ class ProvenReads(Reads):
         self, key: bytes, as_of: AsOf, listing: Listing, consistency: Consistency
     ) -> Entries:
         entries = self._list_versions(key, as_of, without_filter(listing), consistency)
-        return apply_filter(self._transport, self._excuse(entries), listing, order="newest first")
+        return apply_filter(
+            self._transport, self._excuse(entries), listing, consistency, order="newest first"
+        )
 
     def range(
         self,
@@ -137,7 +139,7 @@ class ProvenReads(Reads):
         position: str | None = None,  # not needed: the pin identifies the history
     ) -> Entries:
         entries = self._ranges.read(keys, as_of, without_filter(listing), reverse, consistency)
-        return apply_filter(self._transport, self._excuse(entries), listing)
+        return apply_filter(self._transport, self._excuse(entries), listing, consistency)
 
     def query(
         self,
@@ -152,7 +154,7 @@ class ProvenReads(Reads):
         limit, values = page.first_page_size, not page.keys_only
         question = Question(as_of, search=search, limit=limit, reverse=reverse, values=values)
         entries = self._queries.read(question, on_coverage, consistency)
-        return apply_filter(self._transport, self._excuse(entries), listing)
+        return apply_filter(self._transport, self._excuse(entries), listing, consistency)
 
     def entries(
         self,
@@ -164,7 +166,9 @@ class ProvenReads(Reads):
     ) -> Entries:
         page, from_time = without_filter(listing), listing.from_time
         entries = self._changes.read(prefix, from_seq, after, from_time, page, consistency)
-        return apply_filter(self._transport, self._excuse(entries), listing, order="oldest first")
+        return apply_filter(
+            self._transport, self._excuse(entries), listing, consistency, order="oldest first"
+        )
 
     async def watch(
         self,

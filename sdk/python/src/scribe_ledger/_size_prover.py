@@ -7,11 +7,13 @@ from ._answers import Answers
 from ._consistency import Consistency
 from ._encoding import AsOf, size_at
 from ._own_writes import OwnWrites
+from ._past_times import close_time
 from ._proof_choice import Choice, ReadKind, point_of
 from ._proof_driver import Declined, ProofDriver
 from ._proofs.binary import Question
 from ._records import Records
 from ._results import Checkpoint
+from ._transport import Transport
 from ._trust import Trust
 
 
@@ -20,6 +22,7 @@ class SizeProver:
 
     def __init__(
         self,
+        transport: Transport,
         driver: ProofDriver,
         answers: Answers,
         trust: Trust,
@@ -27,6 +30,7 @@ class SizeProver:
         records: Records,
         age: AgeCheck,
     ) -> None:
+        self._transport = transport
         self._driver = driver
         self._answers = answers
         self._trust = trust
@@ -86,6 +90,8 @@ class SizeProver:
         """Like `prove_size`, for a read with a full proof, which a signed size would weaken."""
         if pinned := self._find_in_pin(as_of):
             return pinned
+        if isinstance(as_of, datetime):
+            await close_time(self._transport, as_of, consistency)
         pin = await self._own.fetch_current(consistency)
         if isinstance(as_of, datetime):
             size = await self._records.count_until(pin, as_of, consistency)

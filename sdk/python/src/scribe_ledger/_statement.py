@@ -13,6 +13,7 @@ from ._consistency import LINEARIZABLE
 from ._encoding import AsOf
 from ._errors import ServerError, require
 from ._operations import INT128
+from ._past_times import close_time
 from ._proof_choice import INCLUSION
 from ._proof_fetcher import MAX_PROOF_BYTES
 from ._proofs.answer import MEDIA_TYPE, Included, encode_request, parse_response
@@ -70,6 +71,8 @@ async def read_statement(
     before: int | None,
     listing: Listing,
 ) -> Lines:
+    if before:  # The history is then read as of a seq, and does not name the time.
+        await close_time(transport, listing.to_time, LINEARIZABLE)
     page: list[StatementLine] = []
     async with aclosing(take(_read_lines(reads, key, before, listing), listing.limit)) as lines:
         while True:

@@ -67,7 +67,7 @@ class Verification:
 
         # One component for each kind of read.
         keys = KeyProver(driver, questions, segments, trust, own)
-        sizes = SizeProver(driver, answers, trust, own, records, age)
+        sizes = SizeProver(transport, driver, answers, trust, own, records, age)
         ranges = ProvenRanges(driver, questions, segments, sizes, plain, subjects)
         pages = QueryPages(driver, fetcher, trust, states, coverage)
         queries = ProvenQueries(driver, answers, pages, sizes, plain, subjects)

@@ -90,7 +90,7 @@ function compileSelection(options: ListOptions, { isLocal, onHint }: Filtering) 
   const isEarly = ({ record }: Listed) => from !== undefined && record.time < from;
   const isLate = ({ record }: Listed) => to !== undefined && record.time >= to;
   return {
-    listing: { pageSize, keysOnly: keysOnly && !matches, query: isLocal ? {} : query },
+    listing: { pageSize, keysOnly: keysOnly && !matches, query: isLocal ? {} : query, toTime: to },
     isBeyond: (listed: Listed, order: Order) =>
       (order === "newestFirst" && isEarly(listed)) || (order === "oldestFirst" && isLate(listed)),
     select(listed: Listed): Entry | undefined {

@@ -5,6 +5,7 @@ import { check } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import { rangeOfPrefix } from "../verify/extract.js";
 import type { LedgerRecord, Selector } from "../verify/record.js";
+import { closeTime } from "./checkpoints.js";
 import { type Obtained, type ProofDriver, requestOf } from "./driver.js";
 import type { Using } from "./prover.js";
 import { MAX_RUN, min } from "./records.js";
@@ -59,12 +60,13 @@ export function proveChanges(
  * step of a full proof, so it never takes the size from a signed answer.
  */
 export async function proveSize(
-  prover: Using<"trust" | "known" | "records" | "freshness">,
+  prover: Using<"transport" | "trust" | "known" | "records" | "freshness">,
   driver: ProofDriver,
   { seq, time }: Selector,
   context: Context,
 ): Promise<bigint> {
   if (seq !== undefined && seq < prover.trust.size) return seq + 1n;
+  await closeTime(prover.transport, time, context);
   const pin = await prover.known.currentCheckpoint(context);
   if (seq !== undefined && seq < pin.size) return seq + 1n;
   let { size } = pin;
@@ -84,7 +86,7 @@ export async function proveSize(
  * state proof.
  */
 export async function searchSizeAt(
-  prover: Using<"trust" | "known" | "records" | "freshness">,
+  prover: Using<"transport" | "trust" | "known" | "records" | "freshness">,
   driver: ProofDriver,
   time: bigint,
   context: Context,

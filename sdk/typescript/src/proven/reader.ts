@@ -25,6 +25,7 @@ import {
 } from "../verify/record.js";
 import { type WatchRequest, watch } from "../watch.js";
 import { proveChanges } from "./changes.js";
+import { closeTime } from "./checkpoints.js";
 import { Declined, type Obtained, ProofDriver, requestOf } from "./driver.js";
 import { returnIfErased } from "./erasures.js";
 import { failProof, proofFailure } from "./failure.js";
@@ -102,12 +103,12 @@ export class ProvenReader implements Reader {
 
   history(key: ByteString, selector: Selector, listing: Listing, context: Context) {
     const question = { kind: "history", key, ...toPaging(selector, listing) } as const;
-    return this.iterate(() => proveList(this.prover, question, context), context);
+    return this.iterate(() => proveList(this.prover, question, context), listing, context);
   }
 
   range(range: KeyRange, selector: Selector, reverse: boolean, listing: Listing, context: Context) {
     const question = { kind: "range", ...range, reverse, ...toPaging(selector, listing) } as const;
-    return this.iterate(() => proveList(this.prover, question, context), context);
+    return this.iterate(() => proveList(this.prover, question, context), listing, context);
   }
 
   query(search: Search, selector: Selector, reverse: boolean, listing: Listing, context: Context) {
@@ -118,11 +119,11 @@ export class ProvenReader implements Reader {
       cursor: search.restart ?? "",
       ...toPaging(selector, listing),
     } as const;
-    return this.iterate(() => proveQuery(this.prover, q, context), context);
+    return this.iterate(() => proveQuery(this.prover, q, context), listing, context);
   }
 
   entries(feed: Feed, listing: Listing, context: Context) {
-    return this.iterate(() => proveEntries(this.prover, feed, listing, context), context);
+    return this.iterate(() => proveEntries(this.prover, feed, listing, context), listing, context);
   }
 
   async *watch(
@@ -256,11 +257,12 @@ export class ProvenReader implements Reader {
   }
 
   /** Yields a list, which it opens once the choice of a proof can depend on a signed time. */
-  private async *iterate(open: () => List, context: Context): List {
+  private async *iterate(open: () => List, listing: Listing, context: Context): List {
     const { transport, trust } = this.prover;
     const began = transport.credentials.current();
     try {
       await this.beginRead(context).catch(failProof);
+      await closeTime(transport, listing.toTime, context);
       for await (const listed of open()) yield { checkpoint: trust.pin, ...listed };
     } catch (error) {
       // The driver has converted the error if only the proof is forbidden.
