@@ -106,7 +106,7 @@ func TestVerifyingClientDeletesZeroBalances(t *testing.T) {
 		remove := func(s string) client.BatchOp { return client.BatchOp{Op: client.OpDelete, Key: key(s)} }
 		app.want(201, batchOf(addOp(key("open"), "5", ""), addOp(key("hold"), "5", ""), addOp(key("zero"), "0", ""), addOp(key("read"), "0", "")))
 
-		c := app.connect(client.Options{Verifiers: admin.verifiers()}, nil)
+		c := app.connect(client.Options{Key: app.secret, Verifiers: admin.verifiers()}, nil)
 		for _, test := range []struct {
 			ops  []client.BatchOp
 			code client.Code
@@ -161,7 +161,7 @@ func TestListOfWritesDeletesOnlyZeroBalances(t *testing.T) {
 func TestDeleteOfBalanceLosesNoAdd(t *testing.T) {
 	admin := startNode(t).as("root", "admin", "")
 	app, ctx := admin.as("app", "writer", walletRights), t.Context()
-	c := app.connect(client.Options{}, nil)
+	c := app.connect(client.Options{Key: app.secret}, nil)
 	done := make(chan struct{})
 	var closers sync.WaitGroup
 	for range 3 {
