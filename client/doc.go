@@ -45,6 +45,11 @@
 // the ledger and resumes on another node after a failure. [Client.PutReader] and [Client.GetReader]
 // transfer large values without holding them in memory.
 //
+// # Transfers
+//
+// [Client.SubmitTransfer] moves amounts between balances, and gives each payment id one outcome,
+// however often and by whichever client it is submitted. See docs/guides/transfers.md.
+//
 // # Transactions
 //
 // [Client.Transact] runs a function as a serializable transaction, and runs it again after a

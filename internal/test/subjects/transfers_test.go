@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
@@ -272,4 +273,16 @@ func TestSubmitTransfersStopsInAnOutage(t *testing.T) {
 			t.Errorf("transfer %d: %s, %v", i, result.Outcome, result.Err)
 		}
 	}
+}
+
+// A released scribe reconcile takes a transfer's record for an ordinary value, and sends it without a condition.
+func TestReconciledTransferNeedsACondition(t *testing.T) {
+	c := startNode(t).connect(client.Options{}, nil)
+	record := client.BatchOp{Op: client.OpPut, Key: "t/transfers/1", Value: []byte("{}"), ContentType: integer.TransferContentType}
+	if _, err := c.Reconcile(t.Context(), []client.BatchOp{record}, nil, ""); err == nil || !strings.Contains(err.Error(), "upgrade scribe") {
+		t.Errorf("an unconditional record got %v", err)
+	}
+	record.If = client.IfUnchangedSince(0)
+	_, err := c.Reconcile(t.Context(), []client.BatchOp{record}, nil, "")
+	testkit.NoError(t, err)
 }
