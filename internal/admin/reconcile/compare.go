@@ -152,6 +152,9 @@ func (p *pass) refreshStates(ctx context.Context, window []*write) (map[string]*
 	if err := p.markReconciled(ctx, window); err != nil {
 		return nil, err
 	}
+	if len(p.earlier) > 0 {
+		p.planner.noteReconciled(window)
+	}
 	window = slices.DeleteFunc(slices.Clone(window), func(w *write) bool { return !w.isPending() })
 	keys, names := map[string]*keyState{}, []string{}
 	for _, w := range window {
@@ -246,7 +249,13 @@ func (t *Tail) lookUp(ctx context.Context, key string) (keyState, error) {
 	if state.hasSubject, err = t.hasSubject(ctx, newest); err != nil || newest.Seq < t.Common {
 		return state, err
 	}
-	c, err := t.companionOf(ctx, newest, t.precedingKeyspaces())
+	c, err := t.companionOf(ctx, newest, []keyspace{t.names})
+	if err == nil && c == nil && len(t.earlier) > 0 {
+		c, err = t.companionOf(ctx, newest, t.precedingKeyspaces())
+		if c != nil {
+			state.leafInOtherTail = c.LeafHash
+		}
+	}
 	if c == nil || c.Conflict {
 		state.since = newest
 	}

@@ -12,6 +12,8 @@ type keyState struct {
 	live  bool
 	next  uint64        // all versions have a lower seq
 	since *client.Entry // the newest version, if a client wrote the key after the histories diverged
+	// leafInOtherTail is the former leaf hash of the newest version, if that was appended from an earlier tail.
+	leafInOtherTail string
 
 	isMoney           bool // the newest version is a balance or a transfer's record
 	hasSubject        bool
@@ -41,11 +43,14 @@ type planner struct {
 	lastKeyed map[string]uint64
 	changes   map[string]int // how often clients have changed each key between plan and append
 	reads     *readSet
+	// For each key, the leaf hash of its last row that an earlier run or an earlier tail has appended.
+	lastReconciled map[string]string
 }
 
 func newPlanner(reads *readSet) *planner {
 	return &planner{reads: reads, retried: map[uint64]bool{}, declined: map[uint64]bool{}, lastRetry: map[string]uint64{}, held: map[string]uint64{},
-		lastKeyed: map[string]uint64{}, changes: map[string]int{}, lastLinkedRetry: map[string]uint64{}, skipped: map[string]uint64{}}
+		lastKeyed: map[string]uint64{}, changes: map[string]int{}, lastLinkedRetry: map[string]uint64{}, skipped: map[string]uint64{},
+		lastReconciled: map[string]string{}}
 }
 
 // noteRetry records that the client repeated w after the histories diverged. isLinked indicates
@@ -67,6 +72,17 @@ func (p *planner) noteRetry(w *write, isLinked bool) {
 func (p *planner) noteKeyed(w *write) {
 	for _, r := range w.rows {
 		p.lastKeyed[r.Key()] = max(p.lastKeyed[r.Key()], w.position)
+	}
+}
+
+// noteReconciled records the rows of window that are already in the ledger.
+func (p *planner) noteReconciled(window []*write) {
+	for _, w := range window {
+		for _, r := range w.rows {
+			if r.State == Reconciled {
+				p.lastReconciled[r.Key()] = r.LeafHash
+			}
+		}
 	}
 }
 
@@ -102,7 +118,9 @@ func (p *planner) classify(w *write, keys map[string]*keyState) State {
 	case p.declined[w.seq()]:
 		state, omitted = Declined, p.skipped
 	case hasRow(func(r *Row, key *keyState) bool {
-		return r.isMoney(key) && (hasChanged(r, key) || follows(p.skipped, r))
+		// The row's writer has not seen the version from another tail, unless both tails have that entry.
+		isUnseen := key.leafInOtherTail != "" && key.leafInOtherTail != p.lastReconciled[r.Key()]
+		return r.isMoney(key) && (isUnseen || hasChanged(r, key) || follows(p.skipped, r))
 	}):
 		state = BalanceConflict
 	case hasRow(func(r *Row, _ *keyState) bool {

@@ -43,6 +43,9 @@ func TestSeveralTailsArePlannedTogether(t *testing.T) {
 		{"forgotten earlier write in both tails", All, "o=pending o=paid; o=pending", "o=pending", "o=pending o=paid", 1},
 		{"appended versions are no conflict", Unchanged, "o=pending#1 r=1 b=L1; o=pending#1 o=paid#2 r=2 b=L2", "",
 			"o=pending r=1 b=L1 o=paid r=2 b=L2", 3},
+		{"a transfer in both tails", All, "t=$applied,a=+9,b=+1#1; t=$declined#2", "", "t=$applied a=+9 b=+1", 3},
+		{"a balance in both tails", All, "a=+9#1; a=+8#2 b=+1#3", "", "a=+9 b=+1", 1},
+		{"a balance after an entry of both tails", All, "a=+9; a=+9 a=+8", "", "a=+9 a=+8", 1},
 		{"client versions are a conflict", Unchanged, "o=1; o=2", "o=new", "o=new", 0},
 		{"a skipped batch is not overtaken", Unchanged, "a=1,b=1; a=2 c=1", "b=new", "b=new c=1", 0},
 	} {
