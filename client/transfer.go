@@ -164,7 +164,8 @@ func (c *Client) decideTransfer(ctx context.Context, t *transferRequest) (Transf
 		return TransferResult{}, unknownTransfer(invalidProof("record", "the adds of entry %d do not commit to the transfer", receipt.FirstSeq))
 	case err == nil:
 		return TransferResult{Outcome: TransferApplied, Seq: receipt.FirstSeq, Proven: receipt.Proven, Receipt: receipt}, nil
-	case errors.As(err, new(*OutcomeUnknownError)):
+	case errors.As(err, new(*OutcomeUnknownError)), IsCode(err, CodeIdempotencyMismatch):
+		// The idempotency key is new, so a mismatch means that an altered attempt was applied.
 		return TransferResult{}, unknownTransfer(err)
 	case isRecordTaken(err):
 		return c.readDecidedTransfer(ctx, t)

@@ -1,6 +1,8 @@
 package client
 
 import (
+	"crypto/rand"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,6 +18,7 @@ import (
 const (
 	// transferDataSuffix follows the record's key in the key of data that has a subject.
 	transferDataSuffix = "/data"
+	transferSaltBytes  = 16
 	jsonNull           = "null"
 )
 
@@ -121,7 +124,9 @@ func (t *transferRequest) decliningOps(reason DeclineReason) []BatchOp {
 func (t *transferRequest) recordOps(record transferRecord) []BatchOp {
 	record.Adds = t.recordedAdds()
 	record.HasSubject = t.subject != ""
-	record.Salt = newKey()
+	var salt [transferSaltBytes]byte
+	rand.Read(salt[:]) // never fails (crypto/rand)
+	record.Salt = hex.EncodeToString(salt[:])
 	if !record.HasSubject && string(t.data) != jsonNull {
 		record.Data = t.data
 	}
@@ -200,9 +205,29 @@ func parseTransferRecord(v *Value) (record *transferRecord, isRecord bool) {
 	if err := json.Unmarshal(v.Data, record); err != nil {
 		return nil, false
 	}
-	isDecline := record.Outcome == TransferDeclined && record.Reason != nil
-	return record, record.Outcome == TransferApplied || isDecline
+	return record, record.isValid()
 }
+
+// isValid reports whether r follows the rules of the format. Its adds need no check, because they
+// are only compared with valid ones.
+func (r *transferRecord) isValid() bool {
+	salt, err := hex.DecodeString(r.Salt)
+	if err != nil || len(salt) != transferSaltBytes {
+		return false
+	}
+	if r.HasSubject && r.hasData() {
+		return false
+	}
+	if r.Reason == nil {
+		return r.Outcome == TransferApplied
+	}
+	isKnownCode := slices.Contains([]Code{CodeBoundViolated, CodeIntegerOverflow, CodeKeyNotFound}, r.Reason.Code)
+	namesAdd := slices.ContainsFunc(r.Adds, func(add recordedAdd) bool { return add.Key == r.Reason.Key })
+	isShortestForm := decimalOrEmpty(parseBalance(r.Reason.Balance)) == r.Reason.Balance
+	return r.Outcome == TransferDeclined && isKnownCode && namesAdd && isShortestForm
+}
+
+func (r *transferRecord) hasData() bool { return r.Data != nil && string(r.Data) != jsonNull }
 
 // isSameAdds reports whether two lists differ at most in the order of adds to different keys. It sorts both.
 func isSameAdds(a, b []recordedAdd) bool {
@@ -215,7 +240,7 @@ func isSameAdds(a, b []recordedAdd) bool {
 // isSameData reports whether the stored data is that of the transfer, as far as it can still be read.
 func (t *transferRequest) isSameData(record *transferRecord, dataEntry *Value) (bool, error) {
 	switch {
-	case !record.HasSubject && record.Data == nil:
+	case !record.HasSubject && !record.hasData():
 		return string(t.data) == jsonNull, nil
 	case !record.HasSubject:
 		return jsonfilter.IsSameDocument(record.Data, t.data), nil

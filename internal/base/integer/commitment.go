@@ -13,9 +13,6 @@ const SaltBytes = 16
 // committedPrefix starts the content type of a balance that commits to its request.
 const committedPrefix = ContentType + ";request="
 
-// TransferContentType is the content type of the record that a client stores for a transfer between balances.
-const TransferContentType = "application/json;kind=transfer"
-
 // IsBalance reports whether contentType is one that an add gives its put.
 func IsBalance(contentType string) bool {
 	return contentType == ContentType || IsCommitted(contentType)

@@ -58,6 +58,9 @@ func sdkBank(t *testing.T) {
 	e2e.AwaitSigningKey(t, cluster.Nodes...)
 	admin := newLedgerReader(t, client.Options{Rounds: 20}, endpoints...).addKey(t, client.AccessKey{Name: "admin", Role: "admin"})
 	ledger := newLedgerReader(t, client.Options{Key: admin, Rounds: 20}, endpoints...)
+	for _, node := range cluster.Nodes {
+		node.Key.Store(&admin)
+	}
 
 	var workers []*driver
 	for _, l := range languages {

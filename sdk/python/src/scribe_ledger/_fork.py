@@ -12,8 +12,8 @@ from contextlib import contextmanager
 from io import FileIO
 from weakref import WeakSet
 
-# Guards what the threads of a client share. It is never held during I/O that can wait, so all
-# clients can use one lock, and a fork can wait for it.
+# Guards what the threads of a client share. It is held during no I/O except the opening and closing
+# of a file, so all clients can use one lock, and a fork can wait for it.
 STATE_LOCK = threading.RLock()
 
 _slow_locks: "WeakSet[SlowLock]" = WeakSet()

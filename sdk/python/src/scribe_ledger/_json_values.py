@@ -3,9 +3,10 @@
 import json
 import operator
 import re
+from collections.abc import Callable
 from datetime import datetime
 from decimal import Decimal
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 OTHER = object()  # the result of a failed conversion, which equals nothing
 
@@ -25,10 +26,14 @@ class Instant(NamedTuple):
     nanoseconds: int
 
 
-def parse_json(value: bytes) -> Any:
-    """Parse a value with exact numbers. Raise ValueError if it is not JSON."""
+def parse_json(value: bytes, duplicate: Literal["first", "last"] = "first") -> Any:
+    """Parse a value with exact numbers. Raise ValueError if it is not JSON.
+
+    duplicate selects which of an object's fields with the same name counts.
+    """
     text = value.decode(errors="surrogateescape").removeprefix("\ufeff").strip()
-    return _decoder.decode(_ESCAPE.sub(lambda match: "\ufffd" if match[1] else match[0], text))
+    text = _ESCAPE.sub(lambda match: "\ufffd" if match[1] else match[0], text)
+    return _DECODERS[duplicate].decode(text)
 
 
 def to_number(value: Any) -> Any:
@@ -88,9 +93,13 @@ def _reject_constant(name: str) -> None:
     raise ValueError(f"{name} is not JSON")
 
 
-_decoder = json.JSONDecoder(
-    object_pairs_hook=lambda pairs: dict(reversed(pairs)),  # The first duplicate counts.
-    parse_int=to_number,
-    parse_float=to_number,
-    parse_constant=_reject_constant,
-)
+def _new_decoder(to_object: Callable[[list[tuple[str, Any]]], Any]) -> json.JSONDecoder:
+    return json.JSONDecoder(
+        object_pairs_hook=to_object,
+        parse_int=to_number,
+        parse_float=to_number,
+        parse_constant=_reject_constant,
+    )
+
+
+_DECODERS = {"first": _new_decoder(lambda pairs: dict(reversed(pairs))), "last": _new_decoder(dict)}

@@ -58,7 +58,7 @@ class HeldView:
         """Accept a proof's checkpoint. Report whether the view of its request is still valid."""
         seen = proof.checkpoint
         paths = link_sizes(sent.size, seen, proof.consistency)
-        self._trust.share_hashes(proof)
+        self._trust.share_hashes(proof, consistency)
         await self._trust.accept(seen, consistency, paths)
         return not sent.view.entries or (self._trust.era, seen.origin) == (sent.era, sent.origin)
 

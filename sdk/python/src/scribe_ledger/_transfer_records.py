@@ -135,16 +135,16 @@ class TransferRequest:
         if stored.has_subject != bool(self.subject):
             return False
         if not self.subject:
-            return is_same_json(stored.data, parse_json(self._data))
+            return is_same_json(stored.data, _parse(self._data))
         if not data or data.erased or data.lost:
             # Nothing is left to compare, and the transfer must keep its outcome.
             return True
         check_readable(data)
         try:
-            value = parse_json(data.value or b"")
+            value = _parse(data.value)
         except ValueError:
             return False
-        return data.subject == self.subject and is_same_json(value, parse_json(self._data))
+        return data.subject == self.subject and is_same_json(value, _parse(self._data))
 
 
 def _check_adds(key: bytes, adds: list[Add]) -> None:
@@ -181,21 +181,33 @@ def _sort_by_key(adds: list[_Terms]) -> list[_Terms]:
     return sorted(adds, key=lambda add: add.key)
 
 
+def _parse(value: bytes | None) -> Any:
+    return parse_json(value or b"", duplicate="last")
+
+
+def _drop_nulls(fields: Any) -> dict[str, Any]:
+    """In a record, a field that is null counts as omitted."""
+    if not isinstance(fields, dict):
+        raise TypeError("expected an object")
+    return {name: value for name, value in fields.items() if value is not None}
+
+
 def _parse_record(entry: Entry) -> _Stored | None:
     """Return None for a foreign value."""
     if entry.content_type != _CONTENT_TYPE or entry.subject_id:
         return None
     try:
-        fields = parse_json(entry.value or b"")
+        fields = _drop_nulls(_parse(entry.value))
         is_declined = {"applied": False, "declined": True}[fields["outcome"]]
-        reason = _parse_reason(fields["reason"]) if "reason" in fields else None
-        adds = [_parse_add(add) for add in fields["adds"]]
+        reason = _parse_reason(_drop_nulls(fields["reason"])) if "reason" in fields else None
+        adds = [_parse_add(_drop_nulls(add)) for add in fields["adds"]]
         stored = _Stored(adds, reason, fields.get("data"), _parse_flag(fields, "has_subject"))
         has_salt = bool(_SALT.fullmatch(fields["salt"]))
     except (ValueError, LookupError, TypeError):
         return None
     has_stray_data = stored.has_subject and stored.data is not None
-    is_valid = has_salt and is_declined == bool(reason) and not has_stray_data
+    has_stray_reason = reason is not None and all(add.key != reason.key for add in adds)
+    is_valid = has_salt and is_declined == bool(reason) and not (has_stray_data or has_stray_reason)
     return stored if is_valid else None
 
 

@@ -10,6 +10,7 @@ from ._errors import (
     InconclusiveError,
     OutcomeUnknownError,
     ScribeError,
+    ServerError,
     VerificationError,
     transfer_unknown,
 )
@@ -34,24 +35,13 @@ class Transfers:
 
     async def run(self, requests: Sequence[TransferRequest]) -> list[TransferResult]:
         """Return the result of each request. A failure is the result "unknown"."""
-        firsts: dict[bytes, TransferRequest] = {}
-        repeats = []
-        for request in requests:
-            if firsts.setdefault(request.key, request) is not request:
-                repeats.append(request)
-        await self._run_steps(list(firsts.values()))
-        if repeats:
-            # In the same list, a repeat could take the key before the first decline is recorded.
-            await self._run_steps(repeats)
-        return [self._results[request] for request in requests]
-
-    async def _run_steps(self, requests: list[TransferRequest]) -> None:
         await self._skip_recorded([request for request in requests if request.subject])
         declines = await self._apply(self._select_open(requests))
         await self._record_declines(declines)
         await self._read_outcomes(self._select_open(requests))
+        return [self._results[request] for request in requests]
 
-    def _select_open(self, requests: list[TransferRequest]) -> list[TransferRequest]:
+    def _select_open(self, requests: Sequence[TransferRequest]) -> list[TransferRequest]:
         return [request for request in requests if request not in self._results]
 
     async def _skip_recorded(self, requests: list[TransferRequest]) -> None:
@@ -72,7 +62,7 @@ class Transfers:
                 self._accept_receipt(request, result)
             elif reason := _find_decline(result, ops):
                 declines[request] = reason
-            elif isinstance(result, OutcomeUnknownError):
+            elif _may_be_applied(result):
                 self._fail(request, transfer_unknown(result))
             elif not _is_record_taken(result):
                 self._fail(request, result)
@@ -168,3 +158,9 @@ def _find_decline(error: ScribeError, ops: Sequence[Operation]) -> DeclineReason
     if error.code == "integer_overflow":
         return DeclineReason("integer_overflow", key, error.balance)
     return None
+
+
+def _may_be_applied(error: ScribeError) -> bool:
+    """The idempotency key is new, so a mismatch means that an altered attempt was applied."""
+    is_mismatch = isinstance(error, ServerError) and error.code == "idempotency_mismatch"
+    return is_mismatch or isinstance(error, OutcomeUnknownError)

@@ -110,9 +110,11 @@ class Trust:
                 self._transport.leave(endpoint)
             raise
 
-    def share_hashes(self, proof: Proof) -> None:
+    def share_hashes(self, proof: Proof, consistency: Consistency) -> None:
         """Offer the hashes of a proof to the other processes that use the state file, if any."""
-        if self._hashes:
+        # Reads of an idle ledger must not write to the disk.
+        is_idle_read = proof.checkpoint == self.pin and not consistency.is_receipt
+        if self._hashes and not is_idle_read:
             self._hashes.publish(proof)
 
     async def check_endpoint(self, endpoint: int) -> None:

@@ -44,20 +44,25 @@ export function formatJson(value: Json, indent = "\n"): string {
 
 /**
  * Reports whether two values are the same. The order of an object's fields does not matter, and
- * numbers are compared by their exact decimal value.
+ * numbers are compared by their exact decimal value. Half of a surrogate pair counts as U+FFFD,
+ * which is how other languages read it.
  */
 export function isSameJson(a: Json, b: Json | undefined): boolean {
   if (a instanceof JsonNumber)
     return b instanceof JsonNumber && normalizeNumber(a) === normalizeNumber(b);
   if (Array.isArray(a))
     return Array.isArray(b) && a.length === b.length && a.every((v, i) => isSameJson(v, b[i]));
-  if (a instanceof Map)
-    return (
-      b instanceof Map &&
-      a.size === b.size &&
-      [...a].every(([name, v]) => isSameJson(v, b.get(name)))
-    );
+  if (a instanceof Map) {
+    if (!(b instanceof Map)) return false;
+    const [left, right] = [withWellFormedNames(a), withWellFormedNames(b)];
+    return left.size === right.size && [...left].every(([k, v]) => isSameJson(v, right.get(k)));
+  }
+  if (typeof a === "string") return typeof b === "string" && a.toWellFormed() === b.toWellFormed();
   return a === b;
+}
+
+function withWellFormedNames(object: JsonObject): JsonObject {
+  return new Map([...object].map(([name, value]) => [name.toWellFormed(), value]));
 }
 
 /** Returns a number as its significant digits and an exponent. */

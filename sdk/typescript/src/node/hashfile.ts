@@ -1,7 +1,7 @@
 // The file of shared hashes: docs/reference/format/trust.md#shared-hashes. It is neither locked nor
 // synced, because its content is only a hint.
 
-import { open } from "node:fs/promises";
+import { open, truncate } from "node:fs/promises";
 import { HASH_NODE_BYTES, type HashLog } from "../proven/store.js";
 
 const RECENT_BYTES = 2048 * HASH_NODE_BYTES;
@@ -14,7 +14,8 @@ export function hashFile(path: string): HashLog {
       try {
         const { size } = await file.stat();
         const isTorn = size % HASH_NODE_BYTES !== 0;
-        if (size > MAX_BYTES || isTorn) await file.truncate(0);
+        // Windows cannot truncate a file through a handle that only appends.
+        if (size > MAX_BYTES || isTorn) await truncate(path, 0);
         await file.write(nodes.subarray(-RECENT_BYTES));
       } finally {
         await file.close();

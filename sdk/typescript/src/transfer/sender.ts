@@ -119,11 +119,13 @@ export class Sender {
   }
 
   /** Runs a batch like any other, except that a list may have given its first response already. */
-  private finish({ ops, call, key }: CalledBatch, listed: FromList): Promise<Claim> {
+  private async finish({ ops, call, key }: CalledBatch, listed: FromList): Promise<Claim> {
     const { transport, prover, commitAdds } = this.ledger;
     const { pending, proofs, mayBeApplied: wasUncertain } = listed;
     let unused = listed.result;
+    let isSent = false as boolean;
     const sendNext: Send = async (query, tracking) => {
+      isSent = true;
       const result = unused;
       unused = undefined;
       if (result instanceof ServerError) throw result;
@@ -132,9 +134,15 @@ export class Sender {
       return sendAlone(query, { ...tracking, wasUncertain });
     };
     const write = { ops, key, prove: true, pending, proofs, isProvenByCaller: isRecordTaken };
-    return this.calls.run(call, sendNext, (send) =>
-      prover ? sendChecked(prover, { ...write, send }, this.context) : send(),
-    );
+    try {
+      return await this.calls.run(call, sendNext, (send) =>
+        prover ? sendChecked(prover, { ...write, send }, this.context) : send(),
+      );
+    } catch (error) {
+      // A failure before the next attempt says nothing about the attempt in the list.
+      const isSettled = isSent || !wasUncertain || error instanceof OutcomeUnknownError;
+      throw isSettled ? error : new OutcomeUnknownError(key.idempotencyKey, error);
+    }
   }
 
   private async settle<T>(step: () => Promise<T>): Promise<Settled<T>> {
