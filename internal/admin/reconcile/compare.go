@@ -251,6 +251,7 @@ func (t *Tail) lookUp(ctx context.Context, key string) (keyState, error) {
 	}
 	c, err := t.companionOf(ctx, newest, []keyspace{t.names})
 	if err == nil && c == nil && len(t.earlier) > 0 {
+		// The tail's own keyspace has no companion, so any that is found belongs to an earlier tail.
 		c, err = t.companionOf(ctx, newest, t.precedingKeyspaces())
 		if c != nil {
 			state.leafInOtherTail = c.LeafHash

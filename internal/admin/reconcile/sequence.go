@@ -95,10 +95,11 @@ func (t *Tail) hasNoKey(w *write) bool {
 	return w.request == nil && t.Keyed != nil && w.seq() >= t.Keyed.From
 }
 
-// precedingKeyspaces returns the keyspaces of other tails, newest first, whose appended versions precede the
+// precedingKeyspaces returns the keyspaces, newest first, whose appended versions precede the
 // tail's remaining writes instead of conflicting with them. It omits a tail that diverges later
 // than t, because that tail's companions do not record all conflicts since t.Common.
-func (t *Tail) precedingKeyspaces() (names []keyspace) {
+func (t *Tail) precedingKeyspaces() []keyspace {
+	names := []keyspace{t.names}
 	for _, e := range slices.Backward(t.earlier) {
 		if e.Common <= t.Common {
 			names = append(names, e.names)
