@@ -35,13 +35,24 @@ class Transfers:
 
     async def run(self, requests: Sequence[TransferRequest]) -> list[TransferResult]:
         """Return the result of each request. A failure is the result "unknown"."""
+        firsts: dict[bytes, TransferRequest] = {}
+        repeats = []
+        for request in requests:
+            if firsts.setdefault(request.key, request) is not request:
+                repeats.append(request)
+        await self._run_steps(list(firsts.values()))
+        if repeats:
+            # In the same list, a repeat could take the key before the first decline is recorded.
+            await self._run_steps(repeats)
+        return [self._results[request] for request in requests]
+
+    async def _run_steps(self, requests: list[TransferRequest]) -> None:
         await self._skip_recorded([request for request in requests if request.subject])
         declines = await self._apply(self._select_open(requests))
         await self._record_declines(declines)
         await self._read_outcomes(self._select_open(requests))
-        return [self._results[request] for request in requests]
 
-    def _select_open(self, requests: Sequence[TransferRequest]) -> list[TransferRequest]:
+    def _select_open(self, requests: list[TransferRequest]) -> list[TransferRequest]:
         return [request for request in requests if request not in self._results]
 
     async def _skip_recorded(self, requests: list[TransferRequest]) -> None:
