@@ -189,17 +189,17 @@ func (m *batchIfMatch) UnmarshalJSON(data []byte) error {
 
 func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 	var w struct {
-		Op          client.Op        `json:"op"`
-		Key         string           `json:"key"`
-		KeyB64      []byte           `json:"key_b64"`
-		Value       *string          `json:"value"`
-		ValueB64    []byte           `json:"value_b64"`
-		ContentType string           `json:"content_type"`
-		Subject     nullable[string] `json:"subject"`
-		NoSubject   bool             `json:"no_subject"`
-		JSON        json.RawMessage  `json:"json"`
-		IfMatch     *batchIfMatch    `json:"if_match"`
-		IfNoneMatch string           `json:"if_none_match"`
+		Op          client.Op           `json:"op"`
+		Key         exactText           `json:"key"`
+		KeyB64      []byte              `json:"key_b64"`
+		Value       *exactText          `json:"value"`
+		ValueB64    []byte              `json:"value_b64"`
+		ContentType string              `json:"content_type"`
+		Subject     nullable[exactText] `json:"subject"`
+		NoSubject   bool                `json:"no_subject"`
+		JSON        json.RawMessage     `json:"json"`
+		IfMatch     *batchIfMatch       `json:"if_match"`
+		IfNoneMatch string              `json:"if_none_match"`
 		checkFields
 		addFields
 	}
@@ -235,10 +235,10 @@ func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 	case w.IfNoneMatch != "" && (w.IfNoneMatch != "*" || w.IfMatch != nil):
 		return op, errors.New(`if_none_match must be "*" and cannot be combined with if_match`)
 	}
-	op = client.BatchOp{Op: w.Op, Key: w.Key + string(w.KeyB64), Value: w.ValueB64, ContentType: w.ContentType, NoSubject: w.NoSubject,
+	op = client.BatchOp{Op: w.Op, Key: string(w.Key) + string(w.KeyB64), Value: w.ValueB64, ContentType: w.ContentType, NoSubject: w.NoSubject,
 		Amount: w.Amount.n, Min: w.Min.n, Max: w.Max.n}
 	if w.Subject.present {
-		op.Subject = *w.Subject.value
+		op.Subject = string(*w.Subject.value)
 	}
 	if w.Value != nil {
 		op.Value = []byte(*w.Value)

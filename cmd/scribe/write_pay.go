@@ -177,14 +177,14 @@ func parseTransfers(text string) (transfers []client.Transfer, _ error) {
 
 func decodeTransfer(decoder *json.Decoder) (client.Transfer, error) {
 	var fields struct {
-		Key  string `json:"key"`
+		Key  exactText `json:"key"`
 		Adds []struct {
-			Key      string `json:"key"`
-			IfExists bool   `json:"if_exists"`
+			Key      exactText `json:"key"`
+			IfExists bool      `json:"if_exists"`
 			addFields
 		} `json:"adds"`
-		Data    json.RawMessage  `json:"data"`
-		Subject nullable[string] `json:"subject"`
+		Data    json.RawMessage     `json:"data"`
+		Subject nullable[exactText] `json:"subject"`
 	}
 	err := decoder.Decode(&fields)
 	if mistyped, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
@@ -193,16 +193,16 @@ func decodeTransfer(decoder *json.Decoder) (client.Transfer, error) {
 	if err != nil {
 		return client.Transfer{}, err
 	}
-	transfer := client.Transfer{Key: fields.Key, Data: fields.Data}
+	transfer := client.Transfer{Key: string(fields.Key), Data: fields.Data}
 	if fields.Subject.present {
 		if fields.Subject.value == nil || *fields.Subject.value == "" {
 			return client.Transfer{}, errors.New("the subject is empty or null; omit it to store data that cannot be erased")
 		}
-		transfer.Subject = *fields.Subject.value
+		transfer.Subject = string(*fields.Subject.value)
 	}
 	for _, add := range fields.Adds {
 		transfer.Adds = append(transfer.Adds,
-			client.TransferAdd{Key: add.Key, Amount: add.Amount.n, Min: add.Min.n, Max: add.Max.n, IfExists: add.IfExists})
+			client.TransferAdd{Key: string(add.Key), Amount: add.Amount.n, Min: add.Min.n, Max: add.Max.n, IfExists: add.IfExists})
 	}
 	return transfer, nil
 }
@@ -278,7 +278,7 @@ func summarizeTransfers(results []client.TransferResult) error {
 	case isSingle && declined > 0:
 		return fmt.Errorf("%w: the transfer is declined, and a new attempt needs a new key", errNotTransferred)
 	case isSingle:
-		return fmt.Errorf("%w: the key belongs to a transfer with other content, which scribe get shows", errNotTransferred)
+		return fmt.Errorf("%w: the key already has another transfer or value, which scribe get shows", errNotTransferred)
 	default:
 		return fmt.Errorf("%w for %d of %d transfers (declined: %d, conflicts: %d)", errNotTransferred, declined+conflicts, len(results), declined, conflicts)
 	}

@@ -28,6 +28,8 @@ func TestPayCommand(t *testing.T) {
 			"applied_before  t/5\napplied_before  t/2\nunknown  t/6"},
 		{"-", `{"key":"t/7","adds":[{"key":"ann","amount":-1,"minimum":0},{"key":"bob","amount":1}]}`, exitFailure, ""},
 		{"-", `{"key":"t/7","adds":[{"key":"ann","amount":-1},{"key":"bob","amount":2}]}`, exitFailure, ""},
+		{"-", `{"key":"t/7\ud800","adds":[{"key":"ann","amount":-1},{"key":"bob","amount":1}]}`, exitFailure, ""},
+		{"-", `{"key":"t/\ud83d\ude00\\ud800","adds":[{"key":"bank","amount":-1},{"key":"bob","amount":1}]}`, exitOK, "applied"},
 		{"- --min 0", two, exitUsage, ""},
 		{"t/7 ann shop -1", "", exitUsage, ""},
 		{"t/7 ann shop 1.50", "", exitUsage, ""},
