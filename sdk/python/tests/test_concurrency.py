@@ -294,3 +294,17 @@ def test_ending_a_watch_closes_its_connection(ending: str) -> None:
             for _ in client.watch():
                 break
             assert served.result() == b""
+
+
+def test_first_calls_import_nothing(node: Node, prefix: str) -> None:
+    """A child that is forked during another thread's import would wait for it forever."""
+    script = f"""
+import sys
+from scribe_ledger import Add, Client
+client = Client({node.url!r}, verify={node.verifier_key!r})
+loaded = set(sys.modules)
+client.transfer({prefix!r}, [Add({prefix!r} + "a", -1), Add({prefix!r} + "b", 1)])
+list(client.range({prefix!r}))
+print(sorted(set(sys.modules) - loaded))
+"""
+    assert subprocess.check_output([sys.executable, "-c", script], text=True) == "[]\n"

@@ -1,6 +1,7 @@
 """Endpoints, access keys and TLS settings."""
 
 import codecs
+import importlib
 import ipaddress
 import os
 import re
@@ -58,6 +59,9 @@ class Credentials:
         if any(_WHOLE_SECRET.fullmatch(name) for name in names):
             raise ValueError("a TLS option holds an access key; pass it as access_key")
         self._ca_file, self._cert_file = _to_absolute(ca_file), _to_absolute(cert_file)
+        if self._cert_file:
+            # `matches` needs it, and a fork during another thread's import would hang the child.
+            importlib.import_module("cryptography.x509")
         self._key_file = _to_absolute(key_file or None)
         self._has_https = any(url.scheme == "https" for url in endpoints)
         self._revision, self._read_at = 0, time.monotonic()

@@ -8,6 +8,7 @@ Both use httpx transports directly, which follow no redirect and read no proxy v
 """
 
 import asyncio
+import importlib
 import os
 import threading
 import time
@@ -202,8 +203,18 @@ class AsyncIO:
             await link.transport.aclose()
 
 
+def _load_lazy_modules() -> None:
+    """Load the modules that the first request would.
+
+    A child that is forked while another thread imports a module would wait for that import forever.
+    """
+    for name in "httpcore", "encodings.idna":
+        importlib.import_module(name)
+
+
 class BlockingIO:
     def __init__(self, route: Route) -> None:
+        _load_lazy_modules()
         self._credentials = route.credentials
         self._pool = _Pool(lambda: _Link(httpx.HTTPTransport, route), os.getpid)
 
