@@ -13,6 +13,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 const (
@@ -60,6 +61,13 @@ func newTransferRequest(t *Transfer) (*transferRequest, error) {
 	if strings.HasSuffix(t.Key, transferDataSuffix) {
 		return nil, fmt.Errorf("its key %q ends in %s, which is reserved for the data of transfers", t.Key, transferDataSuffix)
 	}
+	longestKey := t.Key
+	if t.Subject != "" {
+		longestKey += transferDataSuffix
+	}
+	if len(longestKey) > tlog.MaxKeyBytes {
+		return nil, fmt.Errorf("the key %.50q has more than %d bytes", longestKey, tlog.MaxKeyBytes)
+	}
 	if err := checkSubject(t.Subject); err != nil {
 		return nil, err
 	}
@@ -88,6 +96,12 @@ func (t *Transfer) toAdds() ([]BatchOp, error) {
 		if add.Key == "" || !utf8.ValidString(add.Key) {
 			return nil, fmt.Errorf("the key %q of an add is empty or not valid UTF-8", add.Key)
 		}
+		if len(add.Key) > tlog.MaxKeyBytes {
+			return nil, fmt.Errorf("the key %.50q of an add has more than %d bytes", add.Key, tlog.MaxKeyBytes)
+		}
+		if add.Min != nil && add.Max != nil && add.Min.Cmp(add.Max) > 0 {
+			return nil, fmt.Errorf("the minimum of %q exceeds its maximum", add.Key)
+		}
 		if add.Key == t.Key {
 			return nil, fmt.Errorf("%q is both its key and that of an add", add.Key)
 		}
@@ -107,6 +121,10 @@ func (t *Transfer) toAdds() ([]BatchOp, error) {
 }
 
 func (t *transferRequest) dataKey() string { return t.key + transferDataSuffix }
+
+// wrappedData returns the value under dataKey. The wrapper keeps a field of the data from being taken
+// for a field of a record, such as its outcome.
+func (t *transferRequest) wrappedData() []byte { return fmt.Appendf(nil, `{"data":%s}`, t.data) }
 
 // applyingOps returns the batch that moves the money. The adds are its last operations.
 func (t *transferRequest) applyingOps() []BatchOp {
@@ -133,7 +151,7 @@ func (t *transferRequest) recordOps(record transferRecord) []BatchOp {
 	value, _ := json.Marshal(record) // It cannot fail, because the data is valid JSON.
 	ops := []BatchOp{{Op: OpPut, Key: t.key, Value: value, ContentType: integer.TransferContentType, If: IfAbsent(), NoSubject: true}}
 	if record.HasSubject {
-		ops = append(ops, BatchOp{Op: OpPut, Key: t.dataKey(), Value: t.data, ContentType: "application/json", If: IfAbsent(), Subject: t.subject})
+		ops = append(ops, BatchOp{Op: OpPut, Key: t.dataKey(), Value: t.wrappedData(), ContentType: "application/json", If: IfAbsent(), Subject: t.subject})
 	}
 	return ops
 }
@@ -251,6 +269,6 @@ func (t *transferRequest) isSameData(record *transferRecord, dataEntry *Value) (
 		// The key store may be restored, and the data may then turn out to differ.
 		return false, fmt.Errorf("client: cannot compare the data in %q, because the key store lacks its subject's key", t.dataKey())
 	default:
-		return dataEntry.Subject == t.subject && jsonfilter.IsSameDocument(dataEntry.Data, t.data), nil
+		return dataEntry.Subject == t.subject && jsonfilter.IsSameDocument(dataEntry.Data, t.wrappedData()), nil
 	}
 }

@@ -65,6 +65,8 @@ func TestInvalidTransfersAreNotSent(t *testing.T) {
 		"must have an amount": {Key: "t", Adds: []TransferAdd{debit, {Key: "b"}}},
 		"128":                 {Key: "t", Adds: []TransferAdd{debit, {Key: "b", Amount: credit.Amount, Max: tooLarge}}},
 		"not valid UTF-8":     {Key: "t", Adds: []TransferAdd{debit, {Key: "\xff", Amount: credit.Amount}}},
+		"exceeds its maximum": {Key: "t", Adds: []TransferAdd{debit, {Key: "b", Amount: credit.Amount, Min: credit.Amount, Max: debit.Amount}}},
+		"more than 4096":      {Key: strings.Repeat("t", 4092), Adds: valid.Adds, Subject: "ann"},
 		"both its key":        {Key: "a", Adds: valid.Adds},
 		"data is not JSON":    {Key: "t", Adds: valid.Adds, Data: math.NaN()},
 	} {

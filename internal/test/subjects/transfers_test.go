@@ -126,6 +126,9 @@ func TestTransferOutlastsItsErasedData(t *testing.T) {
 
 		data, err := admin.Get(t.Context(), "t/transfers/2/data", client.GetOptions{})
 		testkit.NoError(t, err)
+		if string(data.Data) != `{"data":"for the clinic"}` {
+			t.Errorf("the data's entry is %s", data.Data)
+		}
 		n.want(200, `POST /v1/admin/subjects/erase {"subject_id":"`+data.SubjectID+`"}`)
 		keyStore := n.objects("")
 		topUp(t, c, 100)

@@ -306,7 +306,7 @@ def test_outcome_survives_an_erasure(wallet: Wallet) -> None:
     assert record
     assert data
     assert (record.subject_id, "Ann" in record.text) == (None, False)
-    assert (data.subject, data.json()) == (who, {"name": "Ann"})
+    assert (data.subject, data.json()) == (who, {"data": {"name": "Ann"}})
 
     wallet.admin.erase(subject_id=data.subject_id)
     wallet.take_paths()

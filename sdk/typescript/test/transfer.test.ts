@@ -268,7 +268,7 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
     expect(outcomesOf(await client.transferMany(both))).toEqual(["applied", "declined"]);
     expect((await admin.get(id))?.text()).not.toContain("4111");
     const data = await client.get(`${id}/data`);
-    expect([data?.subject, data?.json()]).toEqual([subject, options.data]);
+    expect([data?.subject, data?.json()]).toEqual([subject, { data: options.data }]);
     const outcomeWith = async (content: object, amount = 70) =>
       (await client.transfer(id, pay(amount), content)).outcome;
     expect(await outcomeWith(options)).toBe("applied_before");

@@ -89,7 +89,7 @@ class TransferRequest:
         if self.subject:
             data = Put(
                 self.key + _DATA_SUFFIX,
-                self._data,
+                self._wrap_data(),
                 content_type="application/json",
                 subject=self.subject,
                 if_absent=True,
@@ -111,6 +111,10 @@ class TransferRequest:
         except RecursionError:
             raise ProtocolError("the data of the transfer is nested too deeply") from None
         return Verdict("declined" if stored.reason else "applied_before", stored.reason)
+
+    def _wrap_data(self) -> bytes:
+        """The wrapper keeps a field of the data from being taken for a field of a record."""
+        return b'{"data":%b}' % self._data
 
     def _encode_record(self, decline: DeclineReason | None) -> bytes:
         outcome = b"declined" if decline else b"applied"
@@ -144,7 +148,7 @@ class TransferRequest:
             value = _parse(data.value)
         except ValueError:
             return False
-        return data.subject == self.subject and is_same_json(value, _parse(self._data))
+        return data.subject == self.subject and is_same_json(value, _parse(self._wrap_data()))
 
 
 def _check_adds(key: bytes, adds: list[Add]) -> None:

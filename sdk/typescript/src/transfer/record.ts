@@ -57,7 +57,12 @@ function toPuts({ key, adds, data, erasable }: TransferRequest, reason?: Decline
   const record = newOperation("put", key, value, options);
   if (!erasable) return [record];
   const dataOptions = { contentType: JSON_TYPE, ifAbsent: true, subject: erasable.subject };
-  return [record, newOperation("put", erasable.key, data, dataOptions)];
+  return [record, newOperation("put", erasable.key, wrapData(data), dataOptions)];
+}
+
+/** The wrapper keeps a field of the data from being taken for a field of a record. */
+function wrapData(data: string): string {
+  return `{"data":${data}}`;
 }
 
 function encodeAdd({ key, amount, min, max, ifExists }: RequestedAdd) {
@@ -149,7 +154,7 @@ function isSameAdd(add: RequestedAdd, stored: JsonObject): boolean {
 function hasSameData(record: JsonObject, request: TransferRequest, dataEntry?: Entry): boolean {
   const { erasable } = request;
   if ((record.get("has_subject") ?? false) !== !!erasable) return false;
-  const data = parseJson(request.data, "last");
+  const data = parseJson(erasable ? wrapData(request.data) : request.data, "last");
   const recorded = record.get("data") ?? null;
   if (!erasable) return isSameJson(data, recorded);
   if (recorded !== null) return false;
