@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -288,4 +289,34 @@ func TestReconciledTransferNeedsACondition(t *testing.T) {
 	record.If = client.IfUnchangedSince(0)
 	_, err := c.Reconcile(t.Context(), []client.BatchOp{record}, nil, "")
 	testkit.NoError(t, err)
+}
+
+// Concurrent deletes share a list of writes, in which each has its own result.
+func TestHoldsAreClosedConcurrently(t *testing.T) {
+	withEachPayer(t, func(t *testing.T, n *caller, o, _ client.Options) {
+		c := n.connect(o, nil)
+		holds := make([]client.BatchOp, 40)
+		for i := range holds {
+			holds[i] = addOf(fmt.Sprint("t/holds/", i), 0)
+		}
+		_, err := c.Batch(t.Context(), holds, "")
+		testkit.NoError(t, err)
+
+		var closed atomic.Int32
+		var workers sync.WaitGroup
+		for _, hold := range slices.Repeat(holds, 2) {
+			workers.Go(func() {
+				_, err := c.Delete(t.Context(), hold.Key, client.DeleteOptions{Prove: o.Verifiers != nil})
+				if err == nil {
+					closed.Add(1)
+				} else if !client.IsCode(err, client.CodeKeyNotFound) {
+					t.Errorf("%s: %v", hold.Key, err)
+				}
+			})
+		}
+		workers.Wait()
+		if int(closed.Load()) != len(holds) {
+			t.Errorf("%d deletes have succeeded, want %d", closed.Load(), len(holds))
+		}
+	})
 }
