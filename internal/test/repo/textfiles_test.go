@@ -25,7 +25,7 @@ func TestUserFilesAreDecoded(t *testing.T) {
 		"cmd/scribe-cluster/process.go", "cmd/scribe-demo", "cmd/scribe-node/recoverykey.go",
 		"internal/server/wiring/location.go", "cmd/scribe/audit_tamper.go", "internal/admin/audit", "internal/admin/doctor/localdir.go",
 		"internal/admin/doctor/pack.go", "internal/admin/fsck", "internal/admin/inspect",
-		"internal/security/signer/sources.go",
+		"internal/security/signer/sources.go", "internal/security/trust/hashes.go",
 	}
 	readsFile := regexp.MustCompile(`\b(os\.Open|os\.ReadFile|vfs\.ReadFile)\b`)
 	skipsBlocks := regexp.MustCompile(`\b(pem\.Decode|AppendCertsFromPEM|tls\.(Load)?X509KeyPair)\(`)
