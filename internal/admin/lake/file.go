@@ -21,7 +21,7 @@ const (
 type fileWriter struct {
 	out     spool.Buffer
 	encoder *parquet.GenericWriter[history.Row]
-	rows    []history.Row // not yet passed to encoder
+	rows    []parquet.Row // not yet passed to encoder
 	count   int64
 	size    int64 // of all rows
 	flushed int64 // size at the end of the last row group
@@ -39,7 +39,11 @@ func newFileWriter() *fileWriter {
 }
 
 func (f *fileWriter) add(row history.Row) error {
-	f.rows, f.count, f.size = append(f.rows, row), f.count+1, f.size+row.Size()
+	// The encoder's Write takes structs, but in parquet-go v0.32.0 it misreads its own bitmap of nulls,
+	// and writes empty values for up to 62 of them at a time. Deconstruct decides each field separately.
+	f.rows = append(f.rows, f.encoder.Schema().Deconstruct(nil, &row))
+	f.count++
+	f.size += row.Size()
 	isGroupFull := f.size-f.flushed >= rowGroupBytes
 	if len(f.rows) < bufferedRows && !isGroupFull {
 		return nil
@@ -52,7 +56,7 @@ func (f *fileWriter) add(row history.Row) error {
 }
 
 func (f *fileWriter) encodeRows() error {
-	_, err := f.encoder.Write(f.rows)
+	_, err := f.encoder.WriteRows(f.rows)
 	clear(f.rows)
 	f.rows = f.rows[:0]
 	return err
