@@ -22,6 +22,8 @@ type Cursor struct {
 	Next uint64 `json:"next_seq"`
 	// HasSubjects indicates that an earlier row has a subject. Until then, no erasures are read.
 	HasSubjects bool `json:"has_subjects,omitempty"`
+	// HasErasures indicates that an earlier row is an erasure.
+	HasErasures bool `json:"has_erasures,omitempty"`
 	// Pending has the last generation of each erasure that has its row but is not complete, by subject
 	// id. Until it is complete, a legal hold repeats its status.
 	Pending map[string]uint32 `json:"pending_erasures,omitempty"`
@@ -33,15 +35,20 @@ type Reader struct {
 	Checkpoint client.SignedCheckpoint
 	Scope      []string // the prefixes of the access key
 	Cursor     Cursor   // while a row is being handled, it precedes that row
+	// Subjects has the subjects of the values before Cursor. A caller that sets Cursor must add those.
+	Subjects SubjectSet
 
 	c        *client.Client
 	erasures *erasureFeed // nil until it is needed
 	omitted  int          // values that were left out because they have a subject
+	// unlisted is like Cursor.Pending, for the erasures without a row. It is not in the cursor, which is
+	// stored with the export and must not name their subjects.
+	unlisted map[string]uint32
 }
 
 // NewReader returns a Reader for everything that is committed.
 func NewReader(ctx context.Context, c *client.Client, o Options) (_ *Reader, err error) {
-	r := &Reader{Options: o, c: c}
+	r := &Reader{Options: o, Subjects: make(SubjectSet), c: c, unlisted: make(map[string]uint32)}
 	if r.Checkpoint, err = c.CurrentCheckpoint(ctx); err != nil {
 		return nil, fmt.Errorf("reading the ledger's checkpoint: %w", err)
 	}
@@ -113,7 +120,7 @@ func (r *Reader) handleRow(row Row, handle func(Row) error) error {
 		r.omitted++
 	}
 	r.Cursor.HasSubjects = r.Cursor.HasSubjects || row.SubjectID != ""
-	return nil
+	return r.Subjects.AddRow(row.Op, row.SubjectID)
 }
 
 // handleErasures handles the erasures before seq, which is that of a selected entry or the end.
@@ -121,27 +128,72 @@ func (r *Reader) handleErasures(ctx context.Context, seq uint64, handle func(Row
 	if !r.Cursor.HasSubjects {
 		return nil
 	}
-	if r.erasures == nil {
-		r.erasures = startErasureFeed(ctx, r.c, r.Cursor.Next, r.Checkpoint.Size, r.Prefix, len(r.Scope) > 0)
-	}
 	if r.Cursor.Pending == nil {
 		r.Cursor.Pending = make(map[string]uint32)
 	}
 	for {
-		switch s, err := r.erasures.nextBefore(seq); {
-		case err != nil:
+		if r.erasures == nil {
+			r.erasures = startErasureFeed(ctx, r.c, r.Cursor.Next, r.Checkpoint.Size, r.watchedPrefix(), len(r.Scope) > 0)
+		}
+		s, err := r.erasures.nextBefore(seq)
+		if err != nil {
 			return fmt.Errorf("reading erasures: %w", err)
-		case s == nil:
+		}
+		if s == nil {
 			return nil
-		case s.isComplete:
-			delete(r.Cursor.Pending, s.SubjectID)
-		case s.ErasedThrough > r.Cursor.Pending[s.SubjectID]:
-			if err := r.handleRow(erasureRow(s.Erasure), handle); err != nil {
-				return err
-			}
-			if !r.erasures.isWatch { // which reports neither repetitions nor completions
-				r.Cursor.Pending[s.SubjectID] = s.ErasedThrough
-			}
+		}
+		if err := r.handleStatus(s, handle); err != nil {
+			return err
 		}
 	}
+}
+
+// watchedPrefix returns the prefix of the watch that reports erasures. A watch omits a subject's second
+// erasure if the values since the first are outside its prefix. From the first erasure on, the watch
+// therefore covers all that the access key may read.
+func (r *Reader) watchedPrefix() string {
+	if r.Cursor.HasErasures {
+		return ""
+	}
+	return r.Prefix
+}
+
+// handleStatus handles the row of a status, if the status orders an erasure that concerns an earlier row.
+func (r *Reader) handleStatus(s *status, handle func(Row) error) error {
+	id := s.SubjectID
+	switch {
+	case s.isComplete:
+		delete(r.Cursor.Pending, id)
+		delete(r.unlisted, id)
+		return nil
+	case s.ErasedThrough <= max(r.Cursor.Pending[id], r.unlisted[id]):
+		// The status repeats a pending erasure, or only shows how far the feed has read.
+		return nil
+	}
+	pending := r.unlisted
+	isWatch := r.erasures.isWatch
+	if r.Subjects.mayHave(id) {
+		pending = r.Cursor.Pending
+		if err := r.handleErasure(s.Erasure, handle); err != nil {
+			return err
+		}
+	}
+	if !isWatch { // a watch reports neither repetitions nor completions
+		pending[id] = s.ErasedThrough
+	}
+	return nil
+}
+
+// handleErasure handles the row of an erasure, and ends a watch whose prefix has become too narrow.
+func (r *Reader) handleErasure(e client.Erasure, handle func(Row) error) error {
+	if err := r.handleRow(erasureRow(e), handle); err != nil {
+		return err
+	}
+	watched := r.watchedPrefix()
+	r.Cursor.HasErasures = true
+	if r.erasures.isWatch && watched != r.watchedPrefix() {
+		r.erasures.close()
+		r.erasures = nil
+	}
+	return nil
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
+const opErasure = "erasure"
+
 // A Row is a put, a delete or an erasure. A key or value that is not UTF-8 is in the field for its
 // bytes, and not in the one for its text.
 type Row struct {
@@ -70,5 +72,5 @@ func entryRow(e *client.Entry, isStored bool) (Row, error) {
 }
 
 func erasureRow(e client.Erasure) Row {
-	return Row{Seq: int64(e.Seq), Time: e.Time, Op: "erasure", Batch: int64(e.Seq), SubjectID: e.SubjectID}
+	return Row{Seq: int64(e.Seq), Time: e.Time, Op: opErasure, Batch: int64(e.Seq), SubjectID: e.SubjectID}
 }

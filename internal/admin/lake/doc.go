@@ -6,5 +6,6 @@
 // stops if the name is taken. The files therefore always hold a prefix of the history without
 // duplicates, even if runs are killed or concurrent.
 //
-// Memory use is that of one row group. The package starts no goroutines.
+// Memory use is that of one row group, and a set of the exported subjects. The package starts no
+// goroutines.
 package lake

@@ -30,20 +30,21 @@ type Result struct {
 
 // An exporter is one run of Export.
 type exporter struct {
-	o      Options
-	store  objstore.Store
-	reader *history.Reader
-	state  state       // of the file being written
-	file   *fileWriter // nil until that file has a row
-	batch  int64       // of the last row
-	result Result
+	o       Options
+	store   objstore.Store
+	reader  *history.Reader
+	state   state       // of the file being written
+	file    *fileWriter // nil until that file has a row
+	batch   int64       // of the last row
+	backlog int64       // of the files since the last one that lists the subjects
+	result  Result
 }
 
 // Export adds the rows that store does not have yet. After an error, the files that were completed
 // remain, and another run continues after them.
 func Export(ctx context.Context, c *client.Client, store objstore.Store, o Options) (Result, error) {
 	// The checkpoint is read second, so that it is not older than a file of a concurrent run.
-	last, err := readLastState(ctx, store)
+	files, last, err := readLastState(ctx, store)
 	if err != nil {
 		return Result{}, err
 	}
@@ -56,10 +57,8 @@ func Export(ctx context.Context, c *client.Client, store objstore.Store, o Optio
 		if err := x.state.checkFollows(ctx, c, last, o.NewOrigin); err != nil {
 			return Result{}, fmt.Errorf("cannot continue the export in %s: %w", store.Name(), err)
 		}
-		x.state.Part, x.state.Plain, reader.Cursor = last.Part+1, last.Plain, last.Cursor
-		if !last.Plain && o.Note != nil {
-			o.Note(store.Name() + " has files from an earlier version of scribe, from which Spark can silently read wrong values; " +
-				"export again to a new destination")
+		if err := x.resume(ctx, files, last); err != nil {
+			return Result{}, err
 		}
 	}
 	x.result = Result{TreeSize: reader.Checkpoint.Size, Verified: x.state.Verified}
@@ -69,6 +68,28 @@ func Export(ctx context.Context, c *client.Client, store objstore.Store, o Optio
 		err = x.publishFile(ctx)
 	}
 	return x.result, err
+}
+
+// resume makes the run continue after files, of which last is the newest metadata.
+func (x *exporter) resume(ctx context.Context, files []objstore.Object, last *state) (err error) {
+	x.state.Part = last.Part + 1
+	x.state.Plain = last.Plain
+	x.state.ExactNulls = last.ExactNulls
+	x.reader.Cursor = last.Cursor
+	var fault string
+	switch {
+	case !last.Plain:
+		fault = "from which Spark can silently read wrong values"
+	case !last.ExactNulls:
+		fault = "which can have empty values in place of nulls, and the erasures of subjects outside the prefix"
+	}
+	if fault != "" && x.o.Note != nil {
+		x.o.Note(fmt.Sprintf("%s has files from an earlier version of scribe, %s; export again to a new destination", x.store.Name(), fault))
+	}
+	if last.HasSubjects {
+		x.backlog, err = readSubjects(ctx, x.store, files, x.reader.Subjects)
+	}
+	return err
 }
 
 func (x *exporter) addRow(ctx context.Context, row history.Row) error {
@@ -90,6 +111,12 @@ func (x *exporter) addRow(ctx context.Context, row history.Row) error {
 func (x *exporter) publishFile(ctx context.Context) error {
 	defer x.discardFile()
 	x.state.Cursor = x.reader.Cursor
+	x.state.Subjects = nil
+	x.backlog += backlogPerFile + x.file.count
+	if isListDue(len(x.reader.Subjects), x.backlog) {
+		x.state.Subjects = x.reader.Subjects.Encode()
+		x.backlog = 0
+	}
 	body, err := x.file.finish(&x.state)
 	if err != nil {
 		return err

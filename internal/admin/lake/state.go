@@ -25,6 +25,9 @@ const (
 
 const formatVersion = 1
 
+// readBytes is the size of the requests that read a column from the store.
+const readBytes = 1 << 20
+
 var retry = objstore.Retry{Tries: 6}
 
 func fileName(part int) string { return fmt.Sprintf("part-%010d.parquet", part) }
@@ -37,15 +40,18 @@ type state struct {
 	Scope         []string `json:"access_prefixes,omitempty"`
 	SubjectValues bool     `json:"subject_values"`
 	Verified      bool     `json:"verified"`
-	Plain         bool     `json:"plain"` // this file and all earlier ones have only the plain encoding
+	Plain         bool     `json:"plain"`       // this file and all earlier ones have only the plain encoding
+	ExactNulls    bool     `json:"exact_nulls"` // neither this file nor an earlier one has empty values in place of nulls
 	history.Cursor
+	// Subjects, if it is set, is the encoded history.SubjectSet of this file and all earlier ones.
+	Subjects []byte `json:"subjects,omitempty"`
 
 	checkpoint string // a signed note
 }
 
 func newState(r *history.Reader, isVerified bool) state {
 	return state{Version: formatVersion, Prefix: (&url.URL{Path: r.Prefix}).EscapedPath(), Scope: slices.Sorted(slices.Values(r.Scope)),
-		SubjectValues: r.SubjectValues, Verified: isVerified, Plain: true, checkpoint: r.Checkpoint.Note}
+		SubjectValues: r.SubjectValues, Verified: isVerified, Plain: true, ExactNulls: true, checkpoint: r.Checkpoint.Note}
 }
 
 // checkFollows returns an error unless s has the options and the history of last.
@@ -88,54 +94,56 @@ func (s *state) findDifference(last *state) string {
 	return ""
 }
 
-// readLastState returns the metadata of the last file, or nil if there are no files.
-func readLastState(ctx context.Context, store objstore.Store) (s *state, _ error) {
-	err := retry.Do(ctx, func(ctx context.Context) error {
-		last, err := findLastFile(ctx, store)
-		if err != nil || last.Key == "" {
+// readLastState returns the export's files and the metadata of the last, which is nil if there is none.
+func readLastState(ctx context.Context, store objstore.Store) (files []objstore.Object, s *state, _ error) {
+	err := retry.Do(ctx, func(ctx context.Context) (err error) {
+		files, err = listFiles(ctx, store)
+		if err != nil || len(files) == 0 {
 			return err
 		}
-		if s, err = readState(ctx, store, last); err != nil {
+		last := files[len(files)-1]
+		if _, s, err = openFile(ctx, store, last); err != nil {
 			return fmt.Errorf("reading %s in %s: %w", last.Key, store.Name(), err)
 		}
 		return nil
 	})
-	return s, err
+	return files, s, err
 }
 
-// findLastFile returns the last Parquet file, and checks that none is missing or foreign.
-func findLastFile(ctx context.Context, store objstore.Store) (last objstore.Object, _ error) {
-	part := 0
+// listFiles returns the Parquet files in order, and checks that none is missing or foreign.
+func listFiles(ctx context.Context, store objstore.Store) (files []objstore.Object, _ error) {
 	for page, err := range objstore.Pages(ctx, store, "", "") {
 		if err != nil {
-			return last, err
+			return nil, err
 		}
 		for _, o := range page.Objects {
 			if !strings.HasSuffix(o.Key, ".parquet") || strings.Contains(o.Key, "/") {
 				continue
 			}
-			if o.Key != fileName(part) {
-				return last, fmt.Errorf("%s has %s where %s is expected; an export needs all of its files and no other Parquet files",
-					store.Name(), o.Key, fileName(part))
+			if o.Key != fileName(len(files)) {
+				return nil, fmt.Errorf("%s has %s where %s is expected; an export needs all of its files and no other Parquet files",
+					store.Name(), o.Key, fileName(len(files)))
 			}
-			last, part = o, part+1
+			files = append(files, o)
 		}
 	}
-	return last, nil
+	return files, nil
 }
 
-func readState(ctx context.Context, store objstore.Store, o objstore.Object) (*state, error) {
-	f, err := parquet.OpenFile(objectReader{ctx, store, o.Key}, o.Size, parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true))
+// openFile opens one of the export's files, and returns its metadata.
+func openFile(ctx context.Context, store objstore.Store, o objstore.Object) (*parquet.File, *state, error) {
+	f, err := parquet.OpenFile(objectReader{ctx, store, o.Key}, o.Size,
+		parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true), parquet.ReadBufferSize(readBytes))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	s := new(state)
 	text, _ := f.Lookup(stateKey)
 	if json.Unmarshal([]byte(text), s) != nil || s.Version != formatVersion || fileName(s.Part) != o.Key {
-		return nil, errors.New("the file was renamed, or written by another program or a newer version")
+		return nil, nil, errors.New("the file was renamed, or written by another program or a newer version")
 	}
 	s.checkpoint, _ = f.Lookup(checkpointKey)
-	return s, nil
+	return f, s, nil
 }
 
 // An objectReader is an io.ReaderAt for an object.

@@ -247,6 +247,9 @@ func TestExportReportsFilesOfEarlierVersions(t *testing.T) {
 	// Earlier versions do not write the field.
 	s.WantOutput(`LC_ALL=C sed -i 's/"plain":true/"other":true/g' out/*.parquet; scribe put b 2; `+export, notice, "1 record")
 	s.WantOutput(export, notice, "0 records")
+	s.WantOutput(`rm -r out; `+export+`; LC_ALL=C sed -i 's/"exact_nulls":/"other_field":/g' out/*.parquet; scribe put c 3; `+export,
+		notice, "in place of nulls", "1 record")
+	s.WantOutput(export, notice, "0 records")
 }
 
 func TestExportRejectsStagingCopy(t *testing.T) {
