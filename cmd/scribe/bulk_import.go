@@ -86,6 +86,7 @@ Records of erased subjects are skipped, unless --include-erased is set.`,
 		return err
 	})
 	addFormatFlags(cmd, &ic.opts.File.Format, &ic.opts.File.Separator)
+	f.StringVar(&ic.opts.File.List, "records", "", "import the list in this `FIELD` of a JSON document, such as Records or data.items")
 	f.IntVar(&ic.opts.File.HeaderLine, "header-line", 0,
 		"`LINE` number of a table's header (default the first line with the columns in --key)")
 	f.IntVar(&ic.opts.File.LastLine, "last-line", 0, "ignore a table's rows after this `LINE`")
@@ -98,7 +99,7 @@ Records of erased subjects are skipped, unless --include-erased is set.`,
 	f.BoolVar(&ic.opts.File.Workbook.ZeroResults, "zero-results", false, "accept formula results of 0 that may be a workbook's placeholders")
 	addTypeFlags(cmd, &ic.opts.File.Types)
 	f.BoolVar(&ic.opts.File.Log, "lines", false, "import a log, with one record per line")
-	for _, name := range strings.Fields("format csv tsv separator columns header-line last-line types infer-types") {
+	for _, name := range strings.Fields("format csv tsv records separator columns header-line last-line types infer-types") {
 		cmd.MarkFlagsMutuallyExclusive("lines", name)
 	}
 	return run.withClient(cmd, ic.addMigration(cmd))

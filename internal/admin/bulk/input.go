@@ -70,9 +70,9 @@ func (m *importer) readSource(ctx context.Context, name string, o datafile.ReadO
 		in := cancelableReader(ctx, f)
 		defer in.Close()
 		return datafile.ReadRecords(in, name, o, each)
-	case o.Key != nil || o.Format != "" || o.Log:
+	case o.Key != nil || o.Format != "" || o.Log || o.List != "":
 		return errors.New("files in a directory are imported whole, with --prefix and their paths as keys; to read " +
-			"their rows with --key, --format or --lines, name the files")
+			"their rows with --key, --format, --records or --lines, name the files")
 	}
 	return datafile.ReadDirectory(name, o, each)
 }

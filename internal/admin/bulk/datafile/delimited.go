@@ -51,6 +51,8 @@ func (d *delimitedRows) next() (row, error) {
 		switch {
 		case hint == d.detected, hint != 0 && next.line < d.start:
 			continue
+		case next.line < d.start && !slices.ContainsFunc(next.cells, isFilledTitleCell):
+			continue
 		case next.line < d.start:
 			return next, nil
 		case hint != 0:
@@ -67,6 +69,9 @@ func (d *delimitedRows) next() (row, error) {
 		return next, nil
 	}
 }
+
+// isFilledTitleCell is like isFilled for a cell above the header, which keeps its quotes.
+func isFilledTitleCell(cell string) bool { return isFilled(cell) && strings.TrimSpace(cell) != `""` }
 
 // separatorHint returns the separator that r declares if it is Excel's "sep=" line, and otherwise 0.
 func (d *delimitedRows) separatorHint(r row) byte {

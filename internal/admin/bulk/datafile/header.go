@@ -127,8 +127,8 @@ func (r *reader) columnNames(header row) ([]string, error) {
 		names = slices.Clone(r.Columns)
 	}
 	unconfirmed := r.isHeaderAssumed()
-	isSentence := len(names) == 1 && r.extension == ".log" && strings.Contains(names[0], " ")
-	if unconfirmed && r.Format == "" && (isSentence || clockPattern.MatchString(names[0])) {
+	isLogLine := len(names) == 1 && r.extension == ".log" && strings.Contains(names[0], " ")
+	if unconfirmed && r.Format == "" && (isLogLine || clockPattern.MatchString(names[0])) {
 		return nil, fmt.Errorf("%s looks like a log line, not a header; %s, and --header-line %d confirms the header",
 			r.quoteRow(header), logHint, header.line)
 	}

@@ -16,7 +16,8 @@ type objectScanner struct {
 	compact bytes.Buffer
 }
 
-// readJSON reads a sequence of objects and arrays of objects, which covers NDJSON and jq output.
+// readJSON reads a sequence of objects and arrays of objects, which covers NDJSON and jq output. The
+// objects are the records, or with List, the documents that hold them.
 func (r *reader) readJSON() error {
 	s := &objectScanner{lineReader: lineReader{in: r.in}}
 	inArray, before := false, byte(0) // before is the previous token; '{' represents a whole object
@@ -27,21 +28,22 @@ func (r *reader) readJSON() error {
 		case errors.Is(err, io.EOF) && inArray:
 			return fmt.Errorf("line %d: the file ends within its array", line)
 		case errors.Is(err, io.EOF):
+			r.noteWholeDocument()
 			return nil
 		case err != nil:
 			return err
-		case c == ' ' || c == '\t' || c == '\r' || c == '\n':
+		case isJSONSpace(c):
 			continue
 		case c == byteOrderMark[0] && !inArray && s.skipText(byteOrderMark[1:]): // the start of a joined file
 			continue
 		case c == '{' && inArray && before == '{':
 			return fmt.Errorf("line %d: a comma is missing between two objects", line)
-		case c == '{':
-			object, err := s.scanObject(inArray)
-			if err != nil {
-				return fmt.Errorf("line %d: %w", line, err)
+		case c == '{' && r.List != "":
+			if err := r.readDocument(s); err != nil {
+				return err
 			}
-			if err := r.emitObject(object, object, line); err != nil {
+		case c == '{':
+			if err := r.readRecord(s, inArray); err != nil {
 				return err
 			}
 		case c == ']' && before == ',':
@@ -56,6 +58,42 @@ func (r *reader) readJSON() error {
 	}
 }
 
+func isJSONSpace(c byte) bool { return c == ' ' || c == '\t' || c == '\r' || c == '\n' }
+
+// readRecord emits the object whose opening brace was just consumed. If the file's first object fails and
+// holds a list of objects, the error names that list.
+func (r *reader) readRecord(s *objectScanner, inArray bool) error {
+	isFirst := r.rows == 0
+	err := r.emitNextObject(s, inArray)
+	if !isFirst {
+		return err
+	}
+	r.listAdvice = r.suggestList(s.text)
+	if err != nil && r.listAdvice != "" {
+		return fmt.Errorf("%w; %s", err, r.listAdvice)
+	}
+	return err
+}
+
+// emitNextObject scans and emits the object whose opening brace was just consumed.
+func (r *reader) emitNextObject(s *objectScanner, inArray bool) error {
+	line := s.ended + 1
+	object, err := s.scanObject(inArray)
+	if err != nil {
+		return fmt.Errorf("line %d: %w", line, err)
+	}
+	return r.emitObject(object, object, line)
+}
+
+// noteWholeDocument reports a file that became a single record although it holds a list. A key that
+// names no field fits any object, so no error has shown which objects were meant.
+func (r *reader) noteWholeDocument() {
+	isKeyPositional := r.Key != nil && r.Key.requiredFields() == nil
+	if isKeyPositional && r.rows == 1 && r.listAdvice != "" {
+		r.notef("the whole file is one record; %s", r.listAdvice)
+	}
+}
+
 // skipText consumes text if it is next, and reports whether it was.
 func (s *objectScanner) skipText(text string) bool {
 	if next, _ := s.in.Peek(len(text)); string(next) != text { // the caller fails in any case
@@ -65,12 +103,35 @@ func (s *objectScanner) skipText(text string) bool {
 	return true
 }
 
+// nesting tracks the position within JSON text that is read byte by byte.
+type nesting struct {
+	depth     int // of open objects and arrays
+	isQuoted  bool
+	isEscaped bool
+}
+
+func (n *nesting) advance(c byte) {
+	switch {
+	case n.isEscaped:
+		n.isEscaped = false
+	case c == '"':
+		n.isQuoted = !n.isQuoted
+	case n.isQuoted:
+		n.isEscaped = c == '\\'
+	case c == '{' || c == '[':
+		n.depth++
+	case c == '}' || c == ']':
+		n.depth--
+	}
+}
+
 // scanObject reads the rest of the object whose opening brace was just consumed. An NDJSON line is
 // returned unchanged; other objects are compacted.
 func (s *objectScanner) scanObject(inArray bool) ([]byte, error) {
 	s.text = append(s.text[:0], '{')
 	began := s.ended
-	for depth, quoted, escaped := 1, false, false; depth > 0; {
+	within := nesting{depth: 1}
+	for within.depth > 0 {
 		c, err := s.readByte()
 		if errors.Is(err, io.EOF) {
 			break // Compact reports the error
@@ -81,17 +142,8 @@ func (s *objectScanner) scanObject(inArray bool) ([]byte, error) {
 			return nil, err
 		case len(s.text) > MaxRecordBytes:
 			return nil, fmt.Errorf("the object has more than %d MiB; is a brace or a quote not closed?", MaxRecordBytes>>20)
-		case escaped:
-			escaped = false
-		case c == '"':
-			quoted = !quoted
-		case quoted:
-			escaped = c == '\\'
-		case c == '{':
-			depth++
-		case c == '}':
-			depth--
 		}
+		within.advance(c)
 	}
 	s.compact.Reset()
 	if err := json.Compact(&s.compact, s.text); err != nil {

@@ -32,6 +32,36 @@ func (r *reader) findLayout(head []byte) (layout, error) {
 	if r.Separator != 0 {
 		candidates = string(rune(r.Separator))
 	}
+	if len(r.Columns) == 1 {
+		// The table has no separator, so a line such as "," is a value.
+		return r.findLayoutFrom(head, from, candidates)
+	}
+	// A leading row such as ",," is empty with its own separator, but looks like the header of a single
+	// column with every other. It is left out if the rest of the file has that separator.
+	firstLine := r.findFirstRow(head, '\n', from)
+	for _, separator := range []byte(candidates) {
+		start := r.findFirstRow(head, separator, from)
+		if start == firstLine {
+			continue
+		}
+		l, err := r.findLayoutFrom(head, start, candidates)
+		if err != nil || l.separator == separator {
+			return l, err
+		}
+	}
+	return r.findLayoutFrom(head, from, candidates)
+}
+
+// findFirstRow returns the first line at or after from that is not an empty row with this separator.
+func (r *reader) findFirstRow(head []byte, separator byte, from int) int {
+	s := r.newScanner(bufio.NewReader(bytes.NewReader(head)), separator)
+	_ = s.skipTo(from)   // findLayoutFrom reports the same EOF
+	first, _ := s.next() // the line is set even on error
+	return first.line
+}
+
+// findLayoutFrom is like findLayout, for the lines from a given one and some separators.
+func (r *reader) findLayoutFrom(head []byte, from int, candidates string) (layout, error) {
 	wanted := r.wantedColumns()
 	var found []layout
 	var malformed error

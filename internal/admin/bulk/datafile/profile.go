@@ -91,7 +91,9 @@ func amountOf(figure string) (value, unit float64) {
 type profile struct {
 	columns    []columnProfile
 	rows       int
+	loneRows   int  // records that have only one filled cell
 	hasFigures bool // in the current row
+	isLone     bool // the current row has only one filled cell
 }
 
 type columnProfile struct {
@@ -133,6 +135,7 @@ func (s series) hasSum(amount, unit float64) bool {
 // measure makes r the current row.
 func (p *profile) measure(r row) {
 	p.hasFigures = false
+	filled := 0
 	for i := range p.columns {
 		c, cell := &p.columns[i], strings.Map(toASCII, r.cell(i))
 		c.kind, c.amount, c.unit = kindOf(cell), 0, 0
@@ -140,12 +143,19 @@ func (p *profile) measure(r row) {
 			c.amount, c.unit = amountOf(cell)
 			p.hasFigures = true
 		}
+		if c.kind != blankCell {
+			filled++
+		}
 	}
+	p.isLone = filled == 1
 }
 
 // add counts the current row as a record. isLabeled indicates that it resembles a total.
 func (p *profile) add(isLabeled bool) {
 	p.rows++
+	if p.isLone {
+		p.loneRows++
+	}
 	for i := range p.columns {
 		c := &p.columns[i]
 		c.seen[c.kind]++

@@ -69,6 +69,10 @@ type ReadOptions struct {
 	Subject  *Template    // for puts that do not name their own subject; may be nil
 	Note     func(string) // reports assumptions and skipped input; may be nil
 
+	// List is the dotted path of the field in which each JSON document lists its records. If it is empty,
+	// the documents are the records.
+	List string
+
 	Log            bool   // each line is a record, and Key is optional
 	MixedEncodings bool   // lines that are UTF-8 are not decoded with Encoding
 	KeepLines      Lines  // imported as they are, whatever they look like
@@ -114,6 +118,8 @@ type reader struct {
 	noted     map[string]bool
 	each      func(Record) error
 
+	listAdvice string // names the lists within the first JSON object, if it has any
+
 	types    []columnType // by column; nil for entries
 	isSurvey bool         // this pass only determines the types
 }
@@ -150,7 +156,9 @@ func (r *reader) readText(in io.Reader) error {
 	if named := FormatOf(r.extension); r.Format == "" && named != XLSX { // text may be misnamed
 		r.Format = named
 	}
-	switch text := bytes.TrimSpace(head); {
+	text := bytes.TrimSpace(head)
+	isTable := r.Format.IsTable() || (r.Format == "" && bytes.IndexAny(text, "[{") != 0)
+	switch {
 	case r.Log:
 		err = r.readLog(r.in)
 	case r.Format == XLSX:
@@ -160,7 +168,9 @@ func (r *reader) readText(in io.Reader) error {
 	case len(text) == 0 && len(head) < headBytes:
 	case bytes.HasPrefix(text, []byte("```")):
 		return errors.New("the file begins with a Markdown code fence; remove the lines with ```")
-	case r.Format.IsTable(), r.Format == "" && bytes.IndexAny(text, "[{") != 0:
+	case isTable && r.List != "":
+		return errors.New("the file is read as a table, but --records applies only to JSON")
+	case isTable:
 		err = r.readDelimited(head)
 	case r.HeaderLine > 0 || r.LastLine > 0 || r.Columns != nil || r.SkipLines != nil:
 		return errors.New("the file is read as JSON, but --header-line, --last-line, --skip-lines and --columns apply only to tables")

@@ -34,7 +34,8 @@ type table struct {
 	hasDecimalComma bool // some cell is a number only with that mark
 
 	skippedHeaders             tally
-	likeHeaders, likeSummaries tally // imported rows
+	likeHeaders, likeSummaries tally   // imported rows
+	footer                     *footer // nil unless the rows so far end with one
 }
 
 // readTable finds the header among rows and converts the rows below it to records.
@@ -86,6 +87,7 @@ func (t *table) readRow(next row) error {
 	}
 	t.profile.measure(next)
 	found, kind := noEvidence, ""
+	var resembling *tally
 	if !kept {
 		if t.header.isGluedTo(next) {
 			return t.gluedError(next)
@@ -97,9 +99,9 @@ func (t *table) readRow(next row) error {
 		case found < likelihood && t.startsOtherTable(next):
 			return t.otherHeaderError(next)
 		case found != noEvidence && !repeats:
-			t.likeSummaries.add(next.line)
+			resembling = &t.likeSummaries
 		case repeats || t.resemblesHeader(next):
-			t.likeHeaders.add(next.line)
+			resembling = &t.likeHeaders
 		}
 	}
 	isPadded := t.Pad || next.sparse
@@ -108,6 +110,10 @@ func (t *table) readRow(next row) error {
 	}
 	if width > t.width || (width < t.width && !isPadded) || !next.isBlankFrom(len(t.names)) {
 		return t.widthError(next, width)
+	}
+	t.trackFooter(next, found, kept)
+	if resembling != nil {
+		resembling.add(next.line)
 	}
 	t.profile.add(found != noEvidence)
 	t.before = next
@@ -138,13 +144,7 @@ func (t *table) finish() error {
 	if t.skippedHeaders.count > 0 {
 		t.notef("skipped repeated headers: line %s", t.skippedHeaders)
 	}
-	const advice = "--skip-lines leaves rows out, and --keep-lines confirms them"
-	if t.likeHeaders.count > 0 {
-		t.notef("read as data, although they resemble headers: line %s; %s", t.likeHeaders, advice)
-	}
-	if t.likeSummaries.count > 0 {
-		t.notef("read as data, although they resemble totals, footers or rules: line %s; %s", t.likeSummaries, advice)
-	}
+	t.noteResemblances()
 	if t.HeaderLine == 0 && t.header.named == 2 && t.header.isLabelAndValue() {
 		t.notef("line %d is taken as the header, although it resembles a label and its value: %s; --header-line %[1]d confirms it",
 			t.header.line, t.quoteRow(t.header.row))

@@ -30,6 +30,8 @@ func (r *reader) readWorkbook(file *io.SectionReader) error {
 	switch {
 	case r.Log:
 		return errors.New("the file is a workbook, not a log; omit --lines")
+	case r.List != "":
+		return errors.New("the file is a workbook, but --records applies only to JSON")
 	case r.Format != "" && r.Format != XLSX:
 		return fmt.Errorf("the file is a workbook, not %s; omit the format flag", r.Format)
 	case book.ExpandedSize() > limit:

@@ -1,0 +1,110 @@
+package datafile
+
+import (
+	"slices"
+	"strings"
+)
+
+// sentenceWords is the number of words from which a cell counts as a sentence instead of a name.
+const sentenceWords = 4
+
+// A footer is a run of imported rows that are unlike the records above them, such as a disclaimer. If
+// the run lasts until the end of the table, one note names all of it. It never changes what is imported.
+type footer struct {
+	lines      lineRange
+	lastRecord int  // the last line of the record above it
+	body       body // the records above it
+
+	// The table's tallies before the footer. The footer's note replaces those for its single rows.
+	likeHeaders, likeSummaries tally
+}
+
+// A body summarizes the records with which a row is compared.
+type body struct {
+	columns      []columnProfile
+	isMostlyLone bool // most records have only one filled cell, so such a row is ordinary
+}
+
+// trackFooter starts, extends or discards the footer for the current row, which becomes a record and is
+// not yet in the profile or the tallies. found is the evidence that the row is a summary.
+func (t *table) trackFooter(r row, found evidence, isKept bool) {
+	isSummary := found != noEvidence
+	isConfirmed := isKept || r.line == t.LastLine || (isSummary && t.Totals == Keep)
+	above := body{columns: t.profile.columns, isMostlyLone: 2*t.profile.loneRows > t.profile.rows}
+	switch {
+	case isConfirmed || t.profile.rows == 0:
+		t.footer = nil
+	case t.footer != nil && (isSummary || t.isUnlike(t.footer.body)):
+		t.footer.lines.last = r.lines().last
+	case t.startsFooter(r, above, isSummary):
+		above.columns = slices.Clone(above.columns)
+		t.footer = &footer{lines: r.lines(), lastRecord: t.before.lines().last, body: above,
+			likeHeaders: t.likeHeaders, likeSummaries: t.likeSummaries}
+	default:
+		// The records continue, so the run was a heading or a remark within the table.
+		t.footer = nil
+	}
+}
+
+// startsFooter reports whether the current row could be the first of a footer. An empty cell alone does
+// not suffice, because the note's advice would then cut off a record such as a pending payment.
+func (t *table) startsFooter(r row, above body, isSummary bool) bool {
+	if isSummary && t.window.isAtEnd() {
+		return true
+	}
+	if !t.isUnlike(above) {
+		return false
+	}
+	isProse := !t.profile.hasFigures && slices.ContainsFunc(r.cells, isSentence)
+	isMisplacedText := t.profile.isLone && t.hasTextAmongFigures(above)
+	return r.apart || isSummary || isProse || isMisplacedText
+}
+
+func isSentence(cell string) bool { return len(strings.Fields(cell)) >= sentenceWords }
+
+// isUnlike reports whether the current row has another shape than the records of b.
+func (t *table) isUnlike(b body) bool {
+	for i, c := range t.profile.columns {
+		if c.kind == blankCell && b.columns[i].seen[blankCell] == 0 {
+			return true
+		}
+	}
+	return (t.profile.isLone && !b.isMostlyLone) || t.hasTextAmongFigures(b)
+}
+
+// hasTextAmongFigures reports whether the current row has text in a column in which b has only figures.
+func (t *table) hasTextAmongFigures(b body) bool {
+	for i, c := range t.profile.columns {
+		seen := b.columns[i].seen
+		hasOnlyFigures := seen[figureCell] > 0 && seen[wordCell] == 0 && seen[codeCell] == 0
+		if hasOnlyFigures && (c.kind == wordCell || c.kind == codeCell) {
+			return true
+		}
+	}
+	return false
+}
+
+// noteResemblances reports the imported rows that may not be data.
+func (t *table) noteResemblances() {
+	const advice = "--skip-lines leaves rows out, and --keep-lines confirms them"
+	headers, summaries := t.likeHeaders, t.likeSummaries
+	if t.footer != nil {
+		headers, summaries = t.footer.likeHeaders, t.footer.likeSummaries
+	}
+	if headers.count > 0 {
+		t.notef("read as data, although they resemble headers: line %s; %s", headers, advice)
+	}
+	if summaries.count > 0 {
+		t.notef("read as data, although they resemble totals, footers or rules: line %s; %s", summaries, advice)
+	}
+	if t.footer == nil {
+		return
+	}
+	noun := "lines"
+	if t.footer.lines.first == t.footer.lines.last {
+		noun = "line"
+	}
+	t.notef("read as data, although they resemble totals, footers or rules: %s %s; --last-line leaves them out, "+
+		"and --keep-lines confirms them", noun, t.footer.lines)
+	t.notef("to end the table above that footer, use --last-line %d", t.footer.lastRecord)
+}
