@@ -15,7 +15,7 @@ node_modules/.installed: package.json package-lock.json
 
 dist/index.js: node_modules/.installed tsconfig.build.json $(SOURCES)
 	rm -rf dist
-	$(BIN)/tsc -p tsconfig.build.json --noCheck
+	npm run --silent prepare
 
 page: node_modules/.installed ## build the evidence page for Go, Python and TypeScript
 	node page/build.mjs

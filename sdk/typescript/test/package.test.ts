@@ -44,19 +44,23 @@ async function runQuickStart(): Promise<void> {
   expect(await inProject("node", "hello.mjs")).toBe(want);
 }
 
-test("the tarball runs the README and the guide", async () => {
+async function installTarball(type: "module" | "commonjs"): Promise<void> {
   // npm would run `prepare`, which rewrites files that other tests are using.
   const copy = join(ledger.dir, "copy");
   for (const name of ["dist", "README.md", "LICENSE"])
     cpSync(join(PACKAGE, name), join(copy, name), { recursive: true });
   const manifest = JSON.parse(read("sdk/typescript/package.json")) as object;
   writeFileSync(join(copy, "package.json"), JSON.stringify({ ...manifest, scripts: {} }));
-  writeFileSync(join(project, "package.json"), '{"type":"module"}');
+  writeFileSync(join(project, "package.json"), JSON.stringify({ type }));
   await inProject(
     "npm",
     ...INSTALL,
     "./" + (await inProject("npm", "pack", "--silent", copy)).trim(),
   );
+}
+
+test("the tarball runs the README and the guide", async () => {
+  await installTarball("module");
   await runQuickStart();
 
   extract(guide, "whole.ts");
@@ -84,6 +88,43 @@ test("the tarball runs the README and the guide", async () => {
   expect(await inProject("node", "readme.mjs")).toBe("one book\n");
 });
 
+/** Checks that `require` works, and gives the same classes as `import`. */
+async function runCommonJs(): Promise<void> {
+  const program = `
+    const { Client, ScribeError } = require("scribe-ledger");
+    const { trustFile } = require("scribe-ledger/node");
+    const verify = require("node:fs").readFileSync("ledger.key");
+    const client = new Client(${JSON.stringify(ledger.url)}, { verify, trust: trustFile("cjs.trust") });
+    client.put("cjs", "loaded").then(async () => {
+      const imported = await import("scribe-ledger");
+      console.log((await client.get("cjs")).text(), imported.ScribeError === ScribeError);
+    });`;
+  writeFileSync(join(project, "main.cjs"), program);
+  // With this flag, require cannot load an ES module, as under Jest and before Node.js 20.19.
+  const flag = "--no-experimental-require-module";
+  for (const flags of [[], process.allowedNodeEnvironmentFlags.has(flag) ? [flag] : []])
+    expect(await inProject("node", ...flags, "main.cjs")).toBe("loaded true\n");
+}
+
+test("the tarball works in a CommonJS project, with its types", async () => {
+  await installTarball("commonjs");
+  await runCommonJs();
+  const program = `
+    import { Client } from "scribe-ledger";
+    import { trustFile } from "scribe-ledger/node";
+    new Client("localhost", { trust: trustFile("file") });
+    // @ts-expect-error
+    trustFile(1);`;
+  writeFileSync(join(project, "typed.ts"), program);
+  const resolutions = { node10: "commonjs", node16: "node16", bundler: "esnext" };
+  for (const [moduleResolution, module] of Object.entries(resolutions)) {
+    const options = { moduleResolution, module, target: "es2022", strict: true, noEmit: true };
+    const config = { compilerOptions: { ...options, skipLibCheck: true }, files: ["typed.ts"] };
+    writeFileSync(join(project, "tsconfig.json"), JSON.stringify(config));
+    expect(await inProject(join(PACKAGE, "node_modules/.bin/tsc"))).toBe("");
+  }
+});
+
 test("a git URL runs the quick start and the example", async () => {
   const clone = join(ledger.dir, "clone");
   for (const name of [
@@ -106,6 +147,7 @@ test("a git URL runs the quick start and the example", async () => {
     writeFileSync(join(project, name), read("examples/audit-trail", name));
   await inProject("npm", ...INSTALL, `git+${pathToFileURL(clone).href}`);
   await runQuickStart();
+  await runCommonJs();
 
   const readme = read("examples/audit-trail/README.md");
   for (const [, args] of readme.matchAll(/^scribe ((?:key|index) add .*)/gm))

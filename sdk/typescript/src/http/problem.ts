@@ -138,7 +138,9 @@ export function describeFailure(error: unknown): string {
 }
 
 function rootCause(error: unknown): { code?: string; syscall?: string; message?: string } {
-  return (error instanceof TypeError ? (error.cause ?? error) : error) ?? {};
+  // Under Jest, the errors of fetch belong to another realm, so `instanceof` does not work.
+  const { name, cause } = (error ?? {}) as Partial<Error>;
+  return (name === "TypeError" ? (cause ?? error) : error) ?? {};
 }
 
 function newServerError(detail: string, problem: Problem): ServerError {

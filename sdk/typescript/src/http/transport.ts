@@ -25,6 +25,7 @@ import {
   mayHaveApplied,
   rejectStrayStatement,
 } from "./problem.js";
+import { fetchWithoutRedirects } from "./redirect.js";
 import { type Staleness, sendStale } from "./stale.js";
 import { FailedCheck, type Guard, explainChecks, isFailedCheck, isFinalCheck } from "./suspects.js";
 import { isPlain, parseEndpoint, toHeaderValue } from "./url.js";
@@ -46,7 +47,8 @@ export interface TransportOptions {
   fetch?: Fetch;
   /**
    * Receives advice if the text of a query suggests a mistake. Each page may repeat it. It also
-   * replaces `console.warn` for an incomplete answer, and for an `answerLog` that stays empty.
+   * replaces `console.warn` for an incomplete answer, for the count of the times that a filter
+   * could not read, and for an `answerLog` that stays empty.
    */
   onHint?: (text: string) => void;
 }
@@ -149,7 +151,7 @@ export class Transport {
     this.timeoutMs = timeoutMs;
     this.onHint = options.onHint;
     this.fetch = async ({ endpoint, signal }, path, init) => {
-      const response = await (send ?? fetch)(endpoint + path, {
+      const response = await fetchWithoutRedirects(send ?? fetch, endpoint + path, {
         ...FETCH_DEFAULTS,
         ...init,
         signal,
@@ -337,14 +339,7 @@ export class Transport {
   }
 }
 
-// The API never redirects, and a redirect could send a write and its access key anywhere. With
-// `window: null` as well, fetch does not keep a copy of a streamed body.
-const FETCH_DEFAULTS = {
-  redirect: "error",
-  window: null,
-  cache: "no-store",
-  duplex: "half",
-} as const;
+const FETCH_DEFAULTS = { cache: "no-store", duplex: "half" } as const;
 
 /** Returns the wait after round `n`, counting from 1. */
 export function retryDelay(n: number): number {

@@ -1,0 +1,34 @@
+// The API never redirects, and a redirect could send a write and its access key anywhere.
+
+import { messageOf } from "../errors.js";
+import type { Fetch } from "./fetch.js";
+
+const REDIRECTS = [301, 302, 303, 307, 308];
+
+/** Sends a request, and fails like a broken connection if the response is a redirect. */
+export async function fetchWithoutRedirects(send: Fetch, url: string, init: RequestInit) {
+  const response = await sendUnfollowed(send, url, init);
+  // A browser hides the status of a redirect, and a custom fetch may have followed it.
+  const isRedirect =
+    REDIRECTS.includes(response.status) ||
+    response.type === "opaqueredirect" ||
+    response.redirected;
+  if (!isRedirect) return response;
+  response.body?.cancel().catch(() => undefined);
+  throw new Error("redirects are not followed; use the address of a node");
+}
+
+/** Prefers the mode "manual", because Cloudflare Workers reject the mode "error". */
+async function sendUnfollowed(send: Fetch, url: string, init: RequestInit): Promise<Response> {
+  const stream = init.body as Partial<ReadableStream> | undefined;
+  if (stream?.getReader) {
+    try {
+      // With any other mode, or without `window: null`, Node.js keeps a copy of the whole stream.
+      return await send(url, { ...init, redirect: "error", window: null });
+    } catch (error) {
+      const isModeRejected = !stream.locked && /redirect/i.test(messageOf(error));
+      if (!isModeRejected) throw error;
+    }
+  }
+  return send(url, { ...init, redirect: "manual" });
+}
