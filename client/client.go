@@ -65,7 +65,8 @@ type Options struct {
 	Ignored func(names string)
 	// Hint, if set, is called with advice for a person if the text of a query suggests a mistake, such
 	// as the Where condition amount:>10. The query is still answered as written. Hint may be called
-	// concurrently, and once for each page.
+	// concurrently, and once for each page. It also receives the number of values whose time a
+	// filter could not read: at the end of a list, and during a watch whenever that has doubled.
 	Hint func(text string)
 	// Rounds is the number of times that a call tries each endpoint. The default is 4; 1 disables
 	// retries.

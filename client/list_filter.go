@@ -25,7 +25,8 @@ type Filter struct {
 	// value, such as "user.id:42".
 	Where []string
 	// Expr is an expression that must hold for JSON values, such as `amount > 10 and "a" in tags`.
-	// See docs/guides/queries.md for the language.
+	// See docs/guides/queries.md for the language. Values whose time a date comparison cannot read
+	// are counted, and reported to Options.Hint or else logged as a warning.
 	Expr string
 	// SubjectID selects the values of one subject, including erased ones; see [Entry].
 	SubjectID string
@@ -50,6 +51,8 @@ func (f *Filter) addTo(q *query) {
 	if f.Expr != "" {
 		q.add("filter", f.Expr)
 	}
+	// Only a call of date can meet an unreadable time, and an older node warns of this parameter.
+	q.addFlag("unreadable_times", strings.Contains(f.Expr, "date"))
 	if f.SubjectID != "" {
 		q.add("subject_id", f.SubjectID)
 	}
@@ -108,13 +111,24 @@ type localFilter struct {
 	order    listOrder
 	limit    uint64 // matching entries; 0 means no limit
 	keysOnly bool
+
+	unreadable unreadableTimes // each iteration counts in a copy
 }
 
 // needsValues reports whether the unfiltered list must include values.
 func (f localFilter) needsValues() bool { return !f.keysOnly || f.hasValueConditions() }
 
-// apply returns the matching entries of list.
+// apply returns the matching entries of list, and reports the times that it could not read.
 func (f localFilter) apply(list iter.Seq2[*Entry, error]) iter.Seq2[*Entry, error] {
+	return func(yield func(*Entry, error) bool) {
+		unreadable := f.unreadable
+		defer unreadable.report()
+		f.applyCounting(list, &unreadable)(yield)
+	}
+}
+
+// applyCounting is like apply, but leaves the final report to the caller.
+func (f localFilter) applyCounting(list iter.Seq2[*Entry, error], unreadable *unreadableTimes) iter.Seq2[*Entry, error] {
 	conditions, err := f.parse()
 	if err != nil {
 		return failedList(rejectedFilter(err))
@@ -135,7 +149,11 @@ func (f localFilter) apply(list iter.Seq2[*Entry, error]) iter.Seq2[*Entry, erro
 			if (f.SubjectID != "" && !strings.EqualFold(f.SubjectID, e.SubjectID)) || (len(conditions) > 0 && e.Erased) {
 				continue
 			}
-			if !conditions.Matches(e.Value) && !e.KeyMissing { // Nothing proves that such a value does not match.
+			verdict := conditions.Test(e.Value)
+			if verdict.IsUncertain() {
+				unreadable.add(1)
+			}
+			if !verdict.IsMatch() && !e.KeyMissing { // Nothing proves that such a value does not match.
 				continue
 			}
 			if f.keysOnly {
@@ -177,7 +195,7 @@ func (f localFilter) parse() (conditions jsonfilter.Set, err error) {
 
 // newLocalFilter returns a localFilter, and reports the hint that a server would have sent for it.
 func (c *Client) newLocalFilter(filter *Filter, order listOrder, limit uint64, keysOnly bool) localFilter {
-	f := localFilter{filter, order, limit, keysOnly}
+	f := localFilter{filter, order, limit, keysOnly, unreadableTimes{hint: c.opts.Hint}}
 	if conditions, err := f.parse(); err == nil {
 		c.opts.reportHint(access.Redact(conditions.Hint()))
 	}
@@ -202,6 +220,7 @@ func watchLocally(ctx context.Context, c *Client, o WatchOptions) iter.Seq2[*Ent
 // filter must see.
 func (c *Client) takeWatchFilter(o *WatchOptions) (localFilter, error) {
 	f := c.newLocalFilter(o.Filter, unordered, 0, o.KeysOnly)
+	f.unreadable.isEndless = true
 	if !f.To.IsZero() {
 		return f, rejectedFilter(errors.New("a watch does not support to_time; use Entries"))
 	}

@@ -20,6 +20,8 @@ type sender struct {
 	position string
 	// trail, if set, learns what the responses say about a list.
 	trail *trail
+	// unreadable, if set, adds up the unreadable times of the pages of a list.
+	unreadable *unreadableTimes
 	// attached, if set, replaces the request for one consistency proof.
 	attached *attachedConsistency
 	// isAfterWrite indicates that the checkpoint being accepted came with the receipt of a write.

@@ -80,7 +80,8 @@ type watch struct {
 	generation  uint64              // of the cluster that was watched last
 	restores    uint64              // routing.restores when generation was set
 	cluster     string
-	callbackErr error // of o.Erased
+	callbackErr error           // of o.Erased
+	unreadable  unreadableTimes // as the nodes report them
 
 	credential credential // with which the stream was opened
 	// delivered follows the last event that the caller has got. o.From can be further, because a node
@@ -120,6 +121,8 @@ func (w *watch) adoptCredential() bool {
 
 // start validates the options and runs the watch.
 func (w *watch) start(ctx context.Context) (err error) {
+	w.unreadable = unreadableTimes{hint: w.c.opts.Hint, isEndless: true}
+	defer w.unreadable.report()
 	w.restores = w.c.routing.restores.Load()
 	if w.o.After != "" {
 		from, err := seqAfter(w.o.After)
@@ -362,6 +365,10 @@ func (w *watch) handleLine(ctx context.Context, line []byte, endpoint string, h 
 	}
 	if w.o.Erased != nil && isErasureEvent(line) {
 		err := w.handleErasure(ctx, line)
+		return err == nil, err
+	}
+	if isUnreadableEvent(line) {
+		err := w.unreadable.addEvent(line)
 		return err == nil, err
 	}
 	e := new(Entry)

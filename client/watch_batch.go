@@ -28,8 +28,10 @@ func (c *Client) WatchBatches(ctx context.Context, o WatchOptions) iter.Seq2[[]*
 				yield(nil, err)
 				return
 			}
+			unreadable := f.unreadable
+			defer unreadable.report()
 			w.yieldBatch = func(entries []*Entry) bool {
-				entries = f.selectFrom(entries)
+				entries = f.selectFrom(entries, &unreadable)
 				return len(entries) == 0 || yield(entries, nil)
 			}
 		}
@@ -40,12 +42,12 @@ func (c *Client) WatchBatches(ctx context.Context, o WatchOptions) iter.Seq2[[]*
 }
 
 // selectFrom returns the entries that match f, which must be valid.
-func (f localFilter) selectFrom(entries []*Entry) (matching []*Entry) {
+func (f localFilter) selectFrom(entries []*Entry, unreadable *unreadableTimes) (matching []*Entry) {
 	all := listOf(func(yield func(*Entry) bool) error {
 		slices.Values(entries)(yield)
 		return nil
 	})
-	for e := range f.apply(all) {
+	for e := range f.applyCounting(all, unreadable) {
 		matching = append(matching, e)
 	}
 	return matching

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
@@ -31,6 +32,8 @@ type listFilter struct {
 	isNewest func(*ledger.Entry) (bool, error)
 	// showsIndexEntries lets definitions, fences and rows pass the filter.
 	showsIndexEntries bool
+	// wantsUnreadableTimes indicates that the client reads the counts of unreadable times.
+	wantsUnreadableTimes bool
 }
 
 // parseFilter parses the filter conditions of a query, except for the prefix. It adds the query's
@@ -53,6 +56,9 @@ func parseFilter(c *call, q *query) (f listFilter, err error) {
 	}
 	if f.showsIndexEntries && c.auth.hasPrefixes() {
 		return f, forbidden("index_rows covers the whole ledger and requires an access key without prefixes")
+	}
+	if f.wantsUnreadableTimes, err = q.getBool("unreadable_times"); err != nil {
+		return f, err
 	}
 	params := q.getAll("where")
 	if len(params) > maxFields {
@@ -196,6 +202,12 @@ type filteredWalk struct {
 	isText         bool            // chunked is valid UTF-8
 	protected      *protectedValue // nil unless the current entry is encrypted, and was described or loaded
 	err            error
+
+	// The values whose verdict rests on a time that the filter could not read. Only entries that the
+	// caller is allowed to see reach the filter's conditions.
+	unreadableTimes   uint64
+	hasUnreadableTime bool      // the current entry is among them
+	unreadableSeqs    *[]uint64 // if set, collects their seqs
 }
 
 // Next advances to the next matching entry.
@@ -241,6 +253,7 @@ func (f *filteredWalk) Next() bool {
 
 // matchEntry reports whether e passes the filter. It loads the value if necessary.
 func (f *filteredWalk) matchEntry(e *ledger.Entry) bool {
+	f.hasUnreadableTime = false
 	if system.IsRecord(&e.Record) && !f.filter.showsIndexEntries {
 		return false
 	}
@@ -264,14 +277,21 @@ func (f *filteredWalk) matchEntry(e *ledger.Entry) bool {
 	if f.err == nil && f.isUnreadable() { // a value that can still be restored may match
 		return f.protected.missing != nil && !f.protected.missing.IsLost
 	}
-	if f.err != nil || work <= maxScannedBytes {
-		return f.err == nil && f.filter.Fields.Matches(f.value())
+	if f.err != nil {
+		return false
 	}
-	// This value alone is more work than a page, so other scans take turns during its evaluation.
-	f.Pause()
-	var matches bool
-	matches, f.err = f.filter.Fields.MatchesInSteps(f.value(), f.c.turn.yield)
-	return matches
+	var verdict jsonfilter.Verdict
+	if work <= maxScannedBytes {
+		verdict = f.filter.Fields.Test(f.value())
+	} else {
+		// This value alone is more work than a page, so other scans take turns during its evaluation.
+		f.Pause()
+		verdict, f.err = f.filter.Fields.TestInSteps(f.value(), f.c.turn.yield)
+	}
+	if verdict.IsUncertain() {
+		f.countUnreadableTime(e.Seq)
+	}
+	return verdict.IsMatch()
 }
 
 // Err returns the error that ended the walk early, if any.

@@ -145,6 +145,7 @@ func (w *listWriter) addHeaders() {
 		media = listwire.MediaType
 	}
 	w.c.resp.head.add("Content-Type", media)
+	w.addUnreadableHeaders()
 	if w.positions && w.last.Size > 0 {
 		w.c.resp.head.add("X-Scribe-Position", w.last.String())
 	}

@@ -265,6 +265,7 @@ paths:
         - $ref: '#/components/parameters/op'
         - $ref: '#/components/parameters/where'
         - $ref: '#/components/parameters/filter'
+        - $ref: '#/components/parameters/unreadable_times'
         - $ref: '#/components/parameters/subject_id'
         - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/limit'
@@ -278,6 +279,7 @@ paths:
             X-Scribe-Position: {$ref: '#/components/headers/X-Scribe-Position'}
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
             X-Scribe-Hint: {$ref: '#/components/headers/X-Scribe-Hint'}
+            X-Scribe-Unreadable-Times: {$ref: '#/components/headers/X-Scribe-Unreadable-Times'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
@@ -327,6 +329,7 @@ paths:
         - $ref: '#/components/parameters/op'
         - $ref: '#/components/parameters/where'
         - $ref: '#/components/parameters/filter'
+        - $ref: '#/components/parameters/unreadable_times'
         - $ref: '#/components/parameters/subject_id'
         - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/keys_only'
@@ -343,6 +346,7 @@ paths:
             X-Scribe-List: {$ref: '#/components/headers/X-Scribe-List'}
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
             X-Scribe-Hint: {$ref: '#/components/headers/X-Scribe-Hint'}
+            X-Scribe-Unreadable-Times: {$ref: '#/components/headers/X-Scribe-Unreadable-Times'}
             X-Scribe-Index: {$ref: '#/components/headers/X-Scribe-Index'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
@@ -389,6 +393,7 @@ paths:
         - $ref: '#/components/parameters/op'
         - $ref: '#/components/parameters/where'
         - $ref: '#/components/parameters/filter'
+        - $ref: '#/components/parameters/unreadable_times'
         - $ref: '#/components/parameters/subject_id'
         - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/keys_only'
@@ -405,6 +410,7 @@ paths:
             X-Scribe-Uncovered: {$ref: '#/components/headers/X-Scribe-Uncovered'}
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
             X-Scribe-Hint: {$ref: '#/components/headers/X-Scribe-Hint'}
+            X-Scribe-Unreadable-Times: {$ref: '#/components/headers/X-Scribe-Unreadable-Times'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
@@ -423,6 +429,7 @@ paths:
         - $ref: '#/components/parameters/op'
         - $ref: '#/components/parameters/where'
         - $ref: '#/components/parameters/filter'
+        - $ref: '#/components/parameters/unreadable_times'
         - $ref: '#/components/parameters/subject_id'
         - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/keys_only'
@@ -441,6 +448,7 @@ paths:
             X-Scribe-Beyond-End: {$ref: '#/components/headers/X-Scribe-Beyond-End'}
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
             X-Scribe-Hint: {$ref: '#/components/headers/X-Scribe-Hint'}
+            X-Scribe-Unreadable-Times: {$ref: '#/components/headers/X-Scribe-Unreadable-Times'}
             X-Scribe-Index: {$ref: '#/components/headers/X-Scribe-Index'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
@@ -460,6 +468,7 @@ paths:
         - $ref: '#/components/parameters/op'
         - $ref: '#/components/parameters/where'
         - $ref: '#/components/parameters/filter'
+        - $ref: '#/components/parameters/unreadable_times'
         - $ref: '#/components/parameters/subject_id'
         - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/keys_only'
@@ -475,7 +484,7 @@ paths:
         - $ref: '#/components/parameters/Last-Event-ID'
       responses:
         '200':
-          description: "An optional `notice` event, `entry` events (`batch` events with whole_batches) and an optional `end` event. NDJSON has only the data of the last two, with empty lines as heartbeats."
+          description: "An optional `notice` event, `entry` events (`batch` events with whole_batches) and an optional `end` event. NDJSON has only the data of the last two, with empty lines as heartbeats. An `unreadable_times` event lists values whose time the filter could not read; NDJSON has it on request."
           headers:
             X-Scribe-From: {$ref: '#/components/headers/X-Scribe-From'}
             X-Scribe-Position: {$ref: '#/components/headers/X-Scribe-Position'}
@@ -1996,7 +2005,8 @@ components:
     X-Scribe-Proof: {schema: {type: string}, description: The version's base64-encoded C2SP tlog-proof. Sent only with proof=1.}
     X-Scribe-Applied: {schema: {type: integer, format: int64, minimum: 0}, description: The last seq that this node has applied. Sent only for a stale read.}
     X-Scribe-Filtered: {schema: {type: string, enum: ['1']}, description: Present if entries may have been filtered out.}
-    X-Scribe-Hint: {schema: {type: string}, description: Advice for a person if the text of the query suggests a mistake. The query is answered as written.}
+    X-Scribe-Hint: {schema: {type: string}, description: "Advice for a person if the text of the query suggests a mistake, or if a filter could not read some times. The query is answered as written."}
+    X-Scribe-Unreadable-Times: {schema: {type: integer}, description: The number of values on this page whose time a date comparison could not read. It is omitted if there are none.}
     X-Scribe-List: {schema: {type: string}, description: "The state of a range or a query, and its erased uncovered documents; see docs/reference/format/cursor.md."}
     X-Scribe-Uncovered: {schema: {type: string}, description: "The count of `uncovered`, with a + if it is not exact."}
     X-Scribe-Index: {schema: {type: string}, description: The index that found the entries for a filter.}
@@ -2110,6 +2120,9 @@ components:
     filter:
       {name: filter, in: query, schema: {type: string, minLength: 1, maxLength: 4096},
        description: 'Return only JSON values for which this expression holds, such as `amount > 10 and "a" in tags`.'}
+    unreadable_times:
+      {name: unreadable_times, in: query, schema: {$ref: '#/components/schemas/Flag'},
+       description: "Report the values whose time a date comparison could not read as counts instead of hints. NDJSON then has lines with `unreadable_times`, and in a watch also their `seqs`."}
     json:
       {name: json, in: query, schema: {$ref: '#/components/schemas/Flag'},
        description: "Return a JSON value in `json` instead of `value`, if it can be embedded byte for byte."}

@@ -189,7 +189,7 @@ func (rw *responseWriter) encodeJSON(status int, v any) error {
 const maxHintBytes = 512
 
 // addHint adds X-Scribe-Hint if the text of a query suggests that its sender meant something else.
-// The hint never depends on stored data.
+// This hint never depends on stored data.
 func (c *call) addHint(q *query, conditions jsonfilter.Set) {
 	hint := conditions.Hint()
 	if i := slices.IndexFunc(q.params, param.isAmbiguous); i >= 0 {

@@ -39,7 +39,6 @@ func (w *watchStream) alignToBatch() error {
 
 // addToBatchEvent encodes the walk's current entry, and starts a new event if necessary.
 func (w *watchStream) addToBatchEvent(e *ledger.Entry) error {
-	w.endBatchEvent(e.Seq)
 	prefix := ","
 	if !w.batches.isInEvent() {
 		w.addFraming("event: batch\ndata: ")

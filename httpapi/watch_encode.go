@@ -73,6 +73,9 @@ func (w *watchStream) addEvent(e *ledger.Entry) error {
 	if err := w.out.prepareEntry(); err != nil {
 		return err
 	}
+	// A client may stop at this entry, so it first learns of the values that were skipped.
+	w.endBatchEvent(e.Seq)
+	w.addUnreadableEvent()
 	if w.batches != nil {
 		return w.addToBatchEvent(e)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 	"github.com/scribe-ledger/scribe/internal/security/certs"
 )
@@ -276,12 +277,12 @@ var optionsAsFlags = strings.NewReplacer("Options.SignedAnswers", "--signed-answ
 	"Options.Verifiers", "--verifier-key")
 
 // newHintPrinter returns a function for client.Options.Hint. It prints only the first hint about a query,
-// and any warning about the answer log.
+// and any warning about the answer log or about unreadable times.
 func (env *environment) newHintPrinter() func(text string) {
 	var once sync.Once
 	return func(text string) {
-		if strings.HasPrefix(text, "Options.AnswerLog") {
-			fmt.Fprintf(env.stderr, "scribe: warning: %s\n", optionsAsFlags.Replace(text))
+		if strings.HasPrefix(text, "Options.AnswerLog") || strings.HasPrefix(text, jsonfilter.UnreadableTimesPrefix) {
+			fmt.Fprintf(env.stderr, "scribe: warning: %s\n", humanize.Line(optionsAsFlags.Replace(text)))
 			return
 		}
 		once.Do(func() { fmt.Fprintf(env.stderr, "scribe: hint: %s\n", humanize.Line(text)) })

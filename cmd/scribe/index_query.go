@@ -74,18 +74,19 @@ func (qc *indexQueryCmd) run(ctx context.Context, c *client.Client, args []strin
 	}
 	qc.opts.Paging = qc.paging.begin(qc.out, qc.opts.Limit)
 	defer qc.paging.report(qc.out, &err)
-	hasUncovered := false
+	mayOmit := false
 	qc.opts.OnCoverage = func(v client.IndexCoverage) {
-		hasUncovered = v.Uncovered > 0 && !v.OnlyErased
+		mayOmit = !v.IsComplete() && !v.OnlyErased
 		qc.out.noteOmissions(args[0], v)
 	}
-	if err := qc.out.printEntries(c.Query(ctx, args[0], qc.opts), nil); err != nil || !hasUncovered {
+	if err := qc.out.printEntries(c.Query(ctx, args[0], qc.opts), nil); err != nil || !mayOmit {
 		return err
 	}
 	indexes, _ := c.Indexes(ctx) // the explanation is optional
 	for _, x := range indexes {
 		if x.Name == args[0] {
 			qc.out.noteTypeMismatch(x)
+			qc.out.noteTimeForms(x)
 		}
 	}
 	return nil

@@ -16,7 +16,8 @@ type Condition struct {
 	Root  Node
 
 	cost          int
-	arraySearches int // the number of Contains nodes
+	arraySearches int  // the number of Contains nodes
+	comparesTimes bool // the text calls date
 }
 
 // A Set is a list of conditions that must all hold.
@@ -26,7 +27,7 @@ type Set []*Condition
 // skips the array.
 const arraySearchCost = 30
 
-// Cost estimates the most work that Matches does, in passes over the value.
+// Cost estimates the most work that Test does, in passes over the value.
 func (s Set) Cost() (passes int) {
 	for _, c := range s {
 		passes += c.cost + arraySearchCost*c.arraySearches
@@ -34,40 +35,55 @@ func (s Set) Cost() (passes int) {
 	return passes
 }
 
-// Matches reports whether value meets all conditions. A value that is not valid JSON meets no
+// Test returns the verdict of all conditions for value. A value that is not valid JSON meets no
 // condition, not even a negated one.
-func (s Set) Matches(value []byte) bool {
-	value = trimValue(value)
-	root := rootOf(value)
-	for _, c := range s {
-		if !c.Root.holds(root) {
-			return false
-		}
-	}
-	return len(s) == 0 || json.Valid(value)
+func (s Set) Test(value []byte) Verdict {
+	return s.test(value, func(n Node, root gjson.Result) Verdict { return n.test(root) })
 }
 
-// MatchesInSteps is like Matches, but calls pause before each comparison, and stops if it fails.
-func (s Set) MatchesInSteps(value []byte, pause func() error) (matches bool, err error) {
-	value = trimValue(value)
-	root := rootOf(value)
-	var holds func(Node) bool
-	holds = func(n Node) bool {
+// TestInSteps is like Test, but calls pause before each comparison, and stops if it fails.
+func (s Set) TestInSteps(value []byte, pause func() error) (Verdict, error) {
+	var err error
+	var step func(Node, gjson.Result) Verdict
+	step = func(n Node, root gjson.Result) Verdict {
+		testChild := func(child Node) Verdict { return step(child, root) }
 		switch n := n.(type) {
 		case And:
-			return !slices.ContainsFunc(n, func(m Node) bool { return !holds(m) })
+			return testAll(n, testChild)
 		case Or:
-			return slices.ContainsFunc(n, holds)
+			return testAny(n, testChild)
 		case *Not:
-			return !holds(n.Node)
+			return testChild(n.Node).negate()
 		}
 		if err == nil {
 			err = pause()
 		}
-		return err == nil && n.holds(root)
+		if err != nil {
+			return mismatch
+		}
+		return n.test(root)
 	}
-	fails := slices.ContainsFunc(s, func(c *Condition) bool { return !holds(c.Root) })
-	return !fails && err == nil && (len(s) == 0 || json.Valid(value)), err
+	verdict := s.test(value, step)
+	if err != nil {
+		return mismatch, err
+	}
+	return verdict, nil
+}
+
+func (s Set) test(value []byte, testNode func(Node, gjson.Result) Verdict) Verdict {
+	value = trimValue(value)
+	root := rootOf(value)
+	verdict := testAll(s, func(c *Condition) Verdict { return testNode(c.Root, root) })
+	// Validation comes last, because it reads the whole value and most values do not match.
+	if verdict != mismatch && len(s) > 0 && !json.Valid(value) {
+		return mismatch
+	}
+	return verdict
+}
+
+// ComparesTimes reports whether a verdict of s can be uncertain.
+func (s Set) ComparesTimes() bool {
+	return slices.ContainsFunc(s, func(c *Condition) bool { return c.comparesTimes })
 }
 
 func trimValue(value []byte) []byte {

@@ -59,8 +59,8 @@ func visitOne(at gjson.Result, path Path, f func(Value) bool) bool {
 	return v.Kind == Null || f(v)
 }
 
-// ParseAs parses text as a Number or a Time, as the functions number and date of a filter do.
-func ParseAs(kind Kind, text string) (Value, bool) {
-	v := Value{Kind: String, Text: text}.convert(kind)
-	return v, v.Kind == kind
+// ParseNumber parses text as the function number of a filter does.
+func ParseNumber(text string) (Value, bool) {
+	v := Value{Kind: String, Text: text}.convert(Number)
+	return v, v.Kind == Number
 }

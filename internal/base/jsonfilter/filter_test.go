@@ -45,13 +45,13 @@ func TestFilterMeaning(t *testing.T) {
 		},
 	} {
 		for _, text := range filters {
-			if got := (Set{mustParse(t, text)}).Matches([]byte(payment)); got != want {
+			if got := (Set{mustParse(t, text)}).Test([]byte(payment)).IsMatch(); got != want {
 				t.Errorf("%s: got %v", text, got)
 			}
 		}
 	}
 	for value, want := range map[string]bool{`5`: true, "\ufeff {}\n": true, ``: false, `text`: false, `{"a":1`: false, `{} {}`: false} {
-		if got := (Set{mustParse(t, `a != 2`)}).Matches([]byte(value)); got != want {
+		if got := (Set{mustParse(t, `a != 2`)}).Test([]byte(value)).IsMatch(); got != want {
 			t.Errorf("a != 2 on %q: got %v", value, got)
 		}
 	}
@@ -123,16 +123,16 @@ func TestHints(t *testing.T) {
 	}
 }
 
-func TestMatchesInStepsStops(t *testing.T) {
+func TestEvaluationInStepsStops(t *testing.T) {
 	stop, pauses := errors.New("stop"), 0
-	matches, err := Set{mustParse(t, `not (a == 1 or a == 2 or a == 3)`)}.MatchesInSteps([]byte(`{}`), func() error {
+	verdict, err := Set{mustParse(t, `not (a == 1 or a == 2 or a == 3)`)}.TestInSteps([]byte(`{}`), func() error {
 		if pauses++; pauses == 2 {
 			return stop
 		}
 		return nil
 	})
-	if matches || !errors.Is(err, stop) || pauses != 2 {
-		t.Errorf("got %v, %v after %d pauses", matches, err, pauses)
+	if verdict.IsMatch() || !errors.Is(err, stop) || pauses != 2 {
+		t.Errorf("got %v, %v after %d pauses", verdict, err, pauses)
 	}
 }
 
@@ -166,12 +166,12 @@ func FuzzFilter(f *testing.F) {
 				return
 			}
 		}
-		matches := Set{c}.Matches(value)
-		if inSteps, _ := (Set{c}).MatchesInSteps(value, func() error { return nil }); matches != inSteps {
-			t.Fatalf("Matches is %v, but MatchesInSteps is %v", matches, inSteps)
+		verdict := Set{c}.Test(value)
+		if inSteps, _ := (Set{c}).TestInSteps(value, func() error { return nil }); verdict != inSteps {
+			t.Fatalf("Test gives %v, but TestInSteps gives %v", verdict, inSteps)
 		}
 		Set{c}.Hint() // must not panic
-		if not, err := Parse(fmt.Sprintf("not (%s)", text)); err == nil && c.Param == "filter" && matches && (Set{not}).Matches(value) {
+		if not, err := Parse(fmt.Sprintf("not (%s)", text)); err == nil && c.Param == "filter" && verdict.IsMatch() && (Set{not}).Test(value).IsMatch() {
 			t.Fatal("a filter and its negation both match")
 		}
 	})
@@ -180,6 +180,6 @@ func FuzzFilter(f *testing.F) {
 func BenchmarkFilter(b *testing.B) {
 	set, value := Set{mustParse(b, `amount > 10 and "b" in tags`)}, []byte(payment)
 	for b.Loop() {
-		set.Matches(value)
+		set.Test(value)
 	}
 }

@@ -131,10 +131,10 @@ func literalOf(text, op string) (literal string, plain bool) {
 	_, isNumber := parseDecimal(text)
 	_, isTime := parseTime(text)
 	switch {
+	case isNumber: // even if it could be a date, such as 20260301
+		return text, true
 	case isTime && op != "" && op != "==":
 		return "date(" + strconv.Quote(text) + ")", true
-	case isNumber:
-		return text, true
 	case isConstantName(text):
 		return strings.ToLower(text), text == strings.ToLower(text)
 	}

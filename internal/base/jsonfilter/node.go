@@ -10,7 +10,7 @@ import (
 // A Node is a node of a condition's syntax tree: And, Or, *Not, *Compare, *OneOf, *Contains or
 // *TextEquals.
 type Node interface {
-	holds(root gjson.Result) bool
+	test(root gjson.Result) Verdict
 }
 
 // And holds if all of its nodes hold.
@@ -52,21 +52,31 @@ type Step struct {
 	pattern string // Name in gjson syntax
 }
 
-func (n And) holds(root gjson.Result) bool {
-	return !slices.ContainsFunc(n, func(m Node) bool { return !m.holds(root) })
+func (n And) test(root gjson.Result) Verdict {
+	return testAll(n, func(m Node) Verdict { return m.test(root) })
 }
 
-func (n Or) holds(root gjson.Result) bool {
-	return slices.ContainsFunc(n, func(m Node) bool { return m.holds(root) })
+func (n Or) test(root gjson.Result) Verdict {
+	return testAny(n, func(m Node) Verdict { return m.test(root) })
 }
 
-func (n *Not) holds(root gjson.Result) bool { return !n.Node.holds(root) }
+func (n *Not) test(root gjson.Result) Verdict { return n.Node.test(root).negate() }
 
-func (n *Compare) holds(root gjson.Result) bool {
+func (n *Compare) test(root gjson.Result) Verdict {
 	left, right := n.Left.evaluate(root), n.Right.evaluate(root)
 	if n.Right.IsField && left.Kind == Null {
-		return false // two missing fields, which may both be misspelled, are not equal
+		return mismatch // two missing fields, which may both be misspelled, are not equal
 	}
+	if n.Left.isTime() || n.Right.isTime() {
+		left, right = left.convert(Time), right.convert(Time)
+		if hasUnreadableTime(left, right) {
+			return uncertainMismatch
+		}
+	}
+	return verdictOf(n.holds(left, right))
+}
+
+func (n *Compare) holds(left, right Value) bool {
 	order, ok := compare(left, right)
 	switch {
 	case !ok:
@@ -81,25 +91,41 @@ func (n *Compare) holds(root gjson.Result) bool {
 	return order < 0 == strings.HasPrefix(n.Op, "<")
 }
 
-func (n *OneOf) holds(root gjson.Result) bool {
+func (n *OneOf) test(root gjson.Result) Verdict {
 	field := n.Field.evaluate(root)
 	if len(n.List) > 0 && n.List[0].Kind == Time {
-		field = field.convert(Time) // only once
+		field = field.convert(Time)
+		if hasUnreadableTime(field, n.List[0]) {
+			return uncertainMismatch
+		}
 	}
-	return slices.ContainsFunc(n.List, field.equals)
+	return verdictOf(slices.ContainsFunc(n.List, field.equals))
 }
 
-func (n *Contains) holds(root gjson.Result) (found bool) {
+func (n *Contains) test(root gjson.Result) Verdict {
 	array, want := n.Array.find(root), n.Element.evaluate(root)
 	if !array.IsArray() || (n.Element.IsField && want.Kind == Null) {
-		return false
+		return mismatch
 	}
-	array.ForEach(func(_, element gjson.Result) bool {
-		found = valueOf(element).equals(want)
-		return !found
+	verdict := mismatch
+	array.ForEach(func(_, item gjson.Result) bool {
+		element := valueOf(item)
+		if n.Element.isTime() {
+			element = element.convert(Time)
+			if hasUnreadableTime(element, want) {
+				verdict = uncertainMismatch
+			}
+		}
+		if element.equals(want) {
+			verdict = match
+		}
+		return verdict != match
 	})
-	return found
+	return verdict
 }
+
+// isTime reports whether o is a call of date. Whatever is compared with it is read as a time.
+func (o *Operand) isTime() bool { return o.As == Time || o.Literal.Kind == Time }
 
 func (o *Operand) evaluate(root gjson.Result) Value {
 	if !o.IsField {

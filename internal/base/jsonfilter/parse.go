@@ -41,12 +41,14 @@ func Parse(text string) (*Condition, error) {
 	if p.err != nil {
 		return nil, p.err
 	}
-	return &Condition{Param: "filter", Text: text, Root: root, cost: p.cost, arraySearches: p.arraySearches}, nil
+	return &Condition{Param: "filter", Text: text, Root: root, cost: p.cost, arraySearches: p.arraySearches,
+		comparesTimes: p.comparesTimes}, nil
 }
 
 type parser struct {
 	tokenStream
 	depth, cost, arraySearches int
+	comparesTimes              bool
 }
 
 func (p *parser) addCost() {
@@ -202,6 +204,7 @@ func (p *parser) parseOperand() parsedOperand {
 	switch t.Value {
 	case "number":
 	case "date":
+		p.comparesTimes = true
 		kind, remedy = Time, `a date such as "2026-03-01", or a time with a zone such as "2026-03-01T10:00:00+02:00" (+ is %2B in a URL)`
 	default:
 		p.fail(t, "unknown function %.40q; the functions are date and number%s", t.Value, adviceFor(t))

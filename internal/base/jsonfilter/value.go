@@ -61,12 +61,8 @@ func (v Value) convert(to Kind) Value {
 	return out
 }
 
-// compare orders two values, and reports false if they cannot be compared. A string that is
-// compared with a time is converted to a time.
+// compare orders two values, and reports false if they cannot be compared.
 func compare(a, b Value) (order int, ok bool) {
-	if a.Kind == Time || b.Kind == Time {
-		a, b = a.convert(Time), b.convert(Time)
-	}
 	switch {
 	case a.Kind != b.Kind, a.Kind == Other:
 		return 0, false
@@ -81,22 +77,6 @@ func compare(a, b Value) (order int, ok bool) {
 func (v Value) equals(w Value) bool {
 	order, ok := compare(v, w)
 	return ok && order == 0
-}
-
-// parseTime parses an RFC 3339 time, or a date, which means midnight UTC.
-func parseTime(s string) (time.Time, bool) {
-	const date, longest = len(time.DateOnly), 64
-	layout := time.RFC3339
-	switch {
-	case len(s) < date || len(s) > longest:
-		return time.Time{}, false
-	case len(s) == date:
-		layout = time.DateOnly
-	case s[date] == ' ': // RFC 3339 §5.6 allows a space
-		s = s[:date] + "T" + s[date+1:]
-	}
-	t, err := time.Parse(layout, strings.ToUpper(s))
-	return t, err == nil
 }
 
 // A Decimal is the exact number Sign × 0.Digits × 10^Exponent. Equal numbers have equal fields.

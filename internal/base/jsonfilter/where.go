@@ -31,7 +31,7 @@ func ParseWhere(condition string) (*Condition, error) {
 	return &Condition{Param: "where", Text: condition, Root: &TextEquals{names, text, escaped}, cost: 1}, nil
 }
 
-func (n *TextEquals) holds(root gjson.Result) bool { return n.equals(n.find(root)) }
+func (n *TextEquals) test(root gjson.Result) Verdict { return verdictOf(n.equals(n.find(root))) }
 
 // find takes one step at a time, because a gjson path also searches duplicates of a member.
 func (n *TextEquals) find(at gjson.Result) gjson.Result {

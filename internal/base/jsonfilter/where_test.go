@@ -22,7 +22,7 @@ func TestWhere(t *testing.T) {
 		{`[1,` + strings.Repeat("[", 1<<20), "0:1", false},
 	} {
 		field, err := ParseWhere(c.condition)
-		if err != nil || (Set{field}).Matches([]byte(c.value)) != c.want {
+		if err != nil || (Set{field}).Test([]byte(c.value)).IsMatch() != c.want {
 			t.Errorf("%s in %.30s: want %v; %v", c.condition, c.value, c.want, err)
 		}
 	}

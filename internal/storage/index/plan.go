@@ -36,6 +36,7 @@ func NewPlan(x *Index, conditions jsonfilter.Set) (p Plan, ok bool) {
 	for i := range x.Fields {
 		c := &constraints[i]
 		c.field, c.areTypesRight = &x.Fields[i], omitted[WrongType] == 0
+		c.hasSupplement = x.Supplement.Exists
 		for _, cond := range conditions {
 			c.add(cond.Root)
 		}
@@ -81,7 +82,8 @@ func NewPlan(x *Index, conditions jsonfilter.Set) (p Plan, ok bool) {
 // A constraint describes a value that a field has in every matching document.
 type constraint struct {
 	field         *Field
-	areTypesRight bool    // no document was skipped for the type of a field
+	areTypesRight bool // no document was skipped for the type of a field
+	hasSupplement bool
 	oneOf         []Tuple // ascending; nil if the value can be any
 	min, max      Tuple   // inclusive; nil if unbounded
 }
@@ -109,7 +111,10 @@ func (c *constraint) add(node jsonfilter.Node) {
 			c.addOneOf(n.List...)
 		}
 	case *jsonfilter.Contains:
-		if !n.Element.IsField && c.isField(n.Array) {
+		// A filter reads times that the index ignores. If the array also has a time that the index
+		// reads, the document is not counted as skipped, and only a supplement accounts for it.
+		mayMissElement := n.Element.Literal.Kind == jsonfilter.Time && !c.hasSupplement
+		if !n.Element.IsField && c.isField(n.Array) && !mayMissElement {
 			c.addOneOf(n.Element.Literal)
 		}
 	case *jsonfilter.TextEquals:
@@ -127,9 +132,15 @@ func (c *constraint) isField(o jsonfilter.Operand) bool {
 		slices.EqualFunc(o.Path, c.field.steps, func(a, b jsonfilter.Step) bool { return a.Name == b.Name })
 }
 
+// mayMissTime reports whether a comparison with v can match a document that the index has skipped,
+// because only filters read the form of its time.
+func (c *constraint) mayMissTime(v jsonfilter.Value) bool {
+	return v.Kind == jsonfilter.Time && !c.areTypesRight
+}
+
 // addText adds a where condition, which matches a string by its content and all else by its literal.
 func (c *constraint) addText(text string) {
-	number, isNumber := jsonfilter.ParseAs(jsonfilter.Number, text)
+	number, isNumber := jsonfilter.ParseNumber(text)
 	asString, isLiteral := jsonfilter.Value{Kind: jsonfilter.String, Text: text}, json.Valid([]byte(text))
 	switch {
 	case c.field.Type == Number && isNumber && c.areTypesRight:
@@ -143,7 +154,7 @@ func (c *constraint) addOneOf(literals ...jsonfilter.Value) {
 	var values []Tuple
 	for _, v := range literals {
 		encoded, ok := c.field.Type.encodeLiteral(v)
-		if !ok {
+		if !ok || c.mayMissTime(v) {
 			return
 		}
 		values = append(values, encoded)
@@ -158,7 +169,7 @@ func (c *constraint) addOneOf(literals ...jsonfilter.Value) {
 func (c *constraint) addBound(op string, v jsonfilter.Value) {
 	hasSameOrder := map[Type]jsonfilter.Kind{Text: jsonfilter.String, Number: jsonfilter.Number, Time: jsonfilter.Time}[c.field.Type] == v.Kind
 	switch bound, ok := c.field.Type.encodeLiteral(v); {
-	case !ok || !hasSameOrder:
+	case !ok || !hasSameOrder || c.mayMissTime(v):
 	case op[0] == '>' && bytes.Compare(bound, c.min) > 0:
 		c.min = bound
 	case op[0] == '<' && (c.max == nil || bytes.Compare(bound, c.max) < 0):
@@ -177,8 +188,8 @@ func (t Type) encodeLiteral(v jsonfilter.Value) (_ Tuple, ok bool) {
 	case t == Number && v.Kind == jsonfilter.Number:
 		return appendNumber(nil, v.Number)
 	case t == Time && v.Kind == jsonfilter.String:
-		v, ok = jsonfilter.ParseAs(jsonfilter.Time, v.Text)
-		return appendTime(nil, v.Time), ok
+		at, ok := parseTime(v.Text)
+		return appendTime(nil, at), ok
 	}
 	return appendTime(nil, v.Time), t == Time && v.Kind == jsonfilter.Time
 }

@@ -88,15 +88,15 @@ func (f *Field) appendParsed(dst []byte, param, text string) ([]byte, error) {
 			return appendText(dst, text), nil
 		}
 	case Number:
-		if v, ok := jsonfilter.ParseAs(jsonfilter.Number, text); ok {
+		if v, ok := jsonfilter.ParseNumber(text); ok {
 			if dst, ok := appendNumber(dst, v.Number); ok {
 				return dst, nil
 			}
 		}
 		want = "a number such as 1234.5"
 	case Time:
-		if v, ok := jsonfilter.ParseAs(jsonfilter.Time, text); ok {
-			return appendTime(dst, v.Time), nil
+		if at, ok := parseTime(text); ok {
+			return appendTime(dst, at), nil
 		}
 		want = "a time with seconds and a zone, such as 2026-03-01T09:30:00Z, or a date such as 2026-03-01"
 	}

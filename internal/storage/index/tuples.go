@@ -124,8 +124,8 @@ func (t Type) appendValues(values []Tuple, v jsonfilter.Value) (_ []Tuple, fits 
 		encoded, fits := appendNumber(make([]byte, 0, len(v.Number.Digits)+4), v.Number)
 		return append(values, encoded), fits
 	case t == Time && v.Kind == jsonfilter.String:
-		if v, ok := jsonfilter.ParseAs(jsonfilter.Time, v.Text); ok {
-			values = append(values, appendTime(nil, v.Time))
+		if at, ok := parseTime(v.Text); ok {
+			values = append(values, appendTime(nil, at))
 		}
 	case t == Text && v.Kind != jsonfilter.Other:
 		if len(v.Text) > MaxValueBytes {

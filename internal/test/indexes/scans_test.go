@@ -78,7 +78,9 @@ func TestFiltersEqualScans(t *testing.T) {
 	texts := []string{`"a"`, `"b"`, `"42"`, `42`, `42.0`, `4.2e1`, `-0`, `1.5`, `true`, `"true"`, `"null"`, `""`, `["a",42]`}
 	numbers := []string{`42`, `42.0`, `-1`, `0`, `1.5`, `[1.5,42]`}
 	times := []string{`"2026-03-01"`, `"2026-03-01T02:00:00+02:00"`, `"2026-03-01T00:00:00.0000005Z"`, `"2026-04-01"`}
-	odd := slices.Concat(texts, times, []string{`null`, `[]`, `{}`, `[[42]]`, `1e99999999999`})
+	// Filters read these times, except for the one without a zone, but indexes do not.
+	looseTimes := []string{`"2026-03-01T02:00+0200"`, `"2026-04-01 00:00:00+00"`, `"20260301"`, `"2027-01-01T00:00:00"`}
+	odd := slices.Concat(texts, times, looseTimes, []string{`null`, `[]`, `{}`, `[[42]]`, `1e99999999999`})
 	for name, extra := range map[string][]string{"regular": nil, "irregular": odd} {
 		t.Run(name, func(t *testing.T) {
 			c, r := startNode(t), rand.New(rand.NewPCG(41, 2))

@@ -175,7 +175,7 @@ var layers = []map[string]string{
 	{
 		"embedded/embeddedtest": "client embedded",
 		"cmd/scribe": `access archive audit auditfeed awskms backoff backup bootstrap bulk certs checklist client
-			config cosig datafile diag doctor erasure evidence failback fsck history httpapi httpserver humanize identity index inspect integer keybackup lake masterkey migrate objopen
+			config cosig datafile diag doctor erasure evidence failback fsck history httpapi httpserver humanize identity index inspect integer jsonfilter keybackup lake masterkey migrate objopen
 			objstore plaintext position readonly reconcile recovery reload segfile sign sstable subject system tlog trust vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config signer",

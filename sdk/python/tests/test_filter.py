@@ -65,3 +65,35 @@ def test_limit_counts_matches(clients: tuple[Client, Client]) -> None:
     for client in clients:
         entries = client.entries("filter/", filter="a == true", keys_only=True, limit=2)
         assert [(e.key, e.value) for e in entries] == [("filter/05", None), ("filter/36", None)]
+
+
+@pytest.mark.parametrize("verifies", [False, True])
+def test_unreadable_times_are_counted(
+    clients: tuple[Client, Client], caplog: pytest.LogCaptureFixture, verifies: bool
+) -> None:
+    client, prefix = clients[verifies], f"times-{verifies}/"
+    times = ['"2026-04-13T10:00"', '"2026-04-14T12:00+0200"', "7", "null", '"soon"', '"20260415"']
+    values = [f'{{"at":{at}}}'.encode() for at in times]
+    client.batch([Put(f"{prefix}{i}", value) for i, value in enumerate(values)])
+    client.batch([Put(prefix[:-1], value) for value in values])
+    april = 'at >= date("2026-04-01")'
+
+    def take_counts() -> list[int]:
+        counts = [int(text.split(" time in ")[1].split()[0]) for text in caplog.messages]
+        caplog.clear()
+        return counts
+
+    for entries in (
+        client.range(prefix, filter=april, page_size=1),
+        client.range(prefix, filter=april, limit=2),
+        client.entries(prefix, filter=april, page_size=1),
+        client.history(prefix[:-1], filter=april, page_size=1),
+    ):
+        assert len(list(entries)) == 2
+        assert take_counts() == [3]
+
+    watch = client.watch(prefix, from_seq=0, filter=april)
+    assert [next(watch).key, next(watch).key] == [f"{prefix}1", f"{prefix}5"]
+    assert caplog.messages, "a watch must warn before it ends"
+    watch.close()
+    assert take_counts()[-1] == 3

@@ -36,6 +36,7 @@ TRANSFERS = TESTDATA / "transfers.json"  # see test_transfers.py
 SPANS = TESTDATA / "index_spans.json"
 CURSORS = TESTDATA / "cursor.json"
 HINTS = TESTDATA / "hints.json"
+TIMES = TESTDATA / "times.json"
 
 
 def encode(data: bytes) -> str:
@@ -277,7 +278,7 @@ RUNNERS: dict[str, Callable[[str, list[str], Fields], Result]] = {
 VECTORS = [
     pytest.param(path.stem, vector, id=f"{path.stem}: {vector['name']}")
     for path in sorted(TESTDATA.glob("*.json"))
-    if path not in (SPANS, HINTS, CURSORS, PROOF_CHOICES, REREAD, TRANSFERS)
+    if path not in (SPANS, HINTS, CURSORS, PROOF_CHOICES, REREAD, TRANSFERS, TIMES)
     for vector in json.loads(path.read_bytes())
 ]
 
@@ -321,3 +322,17 @@ def test_span(vector: Fields) -> None:
 def test_hint(vector: Fields) -> None:
     _, hint = compile_filter(vector["filter"])
     assert hint == vector["hint"]
+
+
+@pytest.mark.parametrize("vector", json.loads(TIMES.read_bytes())["forms"])
+def test_time_form(vector: Fields) -> None:
+    test, _ = compile_filter(f'at == date("{vector["utc"] or "2026-04-01"}")')
+    verdict = test(json.dumps({"at": vector["text"]}).encode())
+    assert (verdict.is_match, verdict.is_uncertain) == (bool(vector["utc"]), not vector["utc"])
+
+
+@pytest.mark.parametrize("vector", json.loads(TIMES.read_bytes())["verdicts"])
+def test_time_verdict(vector: Fields) -> None:
+    test, _ = compile_filter(vector["filter"])
+    verdict = test(vector["value"].encode())
+    assert (verdict.is_match, verdict.is_uncertain) == (vector["matches"], vector["counted"])

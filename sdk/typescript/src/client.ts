@@ -667,7 +667,7 @@ export class Client extends Closable {
     checkOptions(options, KNOWN.watch);
     const { prefix = "", after, fromTime, onInterrupt, onErasure, signal } = options;
     const from = toFirstSeq(options) ?? (this.#verifies && fromTime !== undefined ? 0n : undefined);
-    yield* selectEvents(options, this.#filtering, ({ query, keysOnly }) => {
+    yield* selectEvents(options, this.#filtering, ({ query, keysOnly, unreadable }) => {
       const request = {
         prefix: toByteString(prefix),
         from,
@@ -676,6 +676,7 @@ export class Client extends Closable {
         withSegments: options.op === "segment",
         onInterrupt,
         onErasure,
+        unreadable,
         query: { ...query, keys_only: keysOnly },
       };
       return this.#reader instanceof ProvenReader

@@ -11,6 +11,7 @@ import {
   toVersion,
 } from "./entry.js";
 import { ErasedError, ProtocolError, hasCode, isNotFound } from "./errors.js";
+import type { UnreadableTimes } from "./filter/unreadable.js";
 import type { Exchange } from "./http/exchange.js";
 import { checkApplied } from "./http/problem.js";
 import type { Context, Transport } from "./http/transport.js";
@@ -32,6 +33,8 @@ export interface Listing {
   query?: Query;
   /** The end of the period that the client will select from a verified list, in nanoseconds. */
   toTime?: bigint;
+  /** Adds up the unreadable times that a node reports for the filter in `query`. */
+  unreadable?: UnreadableTimes;
 }
 
 /** Where a list in seq order starts, and which keys it has. */
@@ -291,6 +294,7 @@ export class PlainReader implements Reader {
       for (const name of ["filter", "uncovered"]) checkApplied(name, headers);
       const page = Fields.parse(body);
       onPage?.(headers);
+      listing.unreadable?.add(Number(headers.get("x-scribe-unreadable-times")) || 0);
       context.trail?.beginPage(query.cursor as string | undefined);
       for (const fields of page.objects("entries")) {
         context.signal?.throwIfAborted();

@@ -4,6 +4,7 @@ import { Fields, parseUint } from "./base/fields.js";
 import { serializable } from "./base/serialize.js";
 import { type Listed, parseListed, positionOf } from "./entry.js";
 import { ForkError, ProtocolError, ScribeError, ServerError, UnavailableError } from "./errors.js";
+import type { UnreadableTimes } from "./filter/unreadable.js";
 import type { Exchange } from "./http/exchange.js";
 import { checkApplied, errorOfProblem, isTemporary } from "./http/problem.js";
 import { type Context, type Transport, retryDelay } from "./http/transport.js";
@@ -25,6 +26,7 @@ export interface WatchRequest {
   checker?: FeedChecker;
   onInterrupt?: (error: unknown) => void;
   onErasure?: WatchOptions["onErasure"];
+  unreadable?: UnreadableTimes;
 }
 
 /**
@@ -46,6 +48,7 @@ export async function* watch(
   // The point after the last event. A node moves `from` further, past entries that `opened` cannot see.
   let delivered: { from: bigint; after?: string } | undefined;
   let cluster: string | null = null; // The one that has served the last stream.
+  let lastUnreadable = -1n; // A stream that resumes before this seq reports it again.
   for (let failures = 0, eventEnd = 0n, hasBegun = false, isInCallback = false; ;) {
     if (credentials.isReplaced(opened)) {
       opened = credentials.current();
@@ -96,6 +99,13 @@ export async function* watch(
               adopt(fields.string("position", ""));
             }
             throw errorOfProblem(fields);
+          }
+          if (fields.has("unreadable_times")) {
+            const seqs = fields.uints("seqs").filter((seq) => seq > lastUnreadable);
+            lastUnreadable = seqs.at(-1) ?? lastUnreadable;
+            request.unreadable?.add(seqs.length);
+            failures = 0;
+            continue;
           }
           if (onErasure && fields.has("erasure")) {
             const event = fields.object("erasure");

@@ -2,6 +2,7 @@ import { once } from "node:events";
 import type { RequestListener, ServerResponse } from "node:http";
 import { PassThrough, Readable } from "node:stream";
 import { inspect } from "node:util";
+import { runInNewContext } from "node:vm";
 import { Client, type Fetch, OutcomeUnknownError, UnavailableError } from "scribe-ledger";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Ledger, PACKAGE, collect, run, serve } from "./harness.js";
@@ -197,4 +198,76 @@ test("a node's hint is passed to onHint", async () => {
   await collect(client.range({ filter: "cents > 500" }));
   await collect(client.range({ filter: 'cents > "500"' }));
   expect(hints).toEqual([expect.stringContaining("write 500 without quotes")]);
+});
+
+test.each([false, true])("unreadable times are counted, verifying: %s", async (verifies) => {
+  const counts: number[] = [];
+  const onHint = (text: string) => counts.push(Number(/the time in (\d+)/.exec(text)?.[1]));
+  const client = new Client(ledger.url, { onHint, ...(verifies && { verify: ledger.key }) });
+  const [key, prefix] = [`times-${verifies}`, `times-${verifies}/`];
+  const times = ["2026-04-13T10:00", "2026-04-14T12:00+0200", 7, null, "soon", "20260415"];
+  for (const [i, at] of times.entries()) {
+    await client.putJson(prefix + i, { at });
+    await client.putJson(key, { at });
+  }
+  const filter = 'at >= date("2026-04-01")';
+  for (const list of [
+    client.range({ prefix, filter, pageSize: 1 }),
+    client.range({ prefix, filter, limit: 2 }),
+    client.entries({ prefix, filter, pageSize: 1 }),
+    client.history(key, { filter, pageSize: 1 }),
+  ]) {
+    expect(await collect(list)).toHaveLength(2);
+    expect(counts.splice(0)).toEqual([3]);
+  }
+  const watch = client.watch({ prefix, filter, from: 0 });
+  await watch.next();
+  expect(counts).toEqual([1]);
+  await watch.next();
+  await watch.return();
+  expect(counts.at(-1)).toBe(3);
+});
+
+/** Rejects the mode "error", as the fetch of Cloudflare Workers does. */
+const workersFetch: Fetch = (url, init) =>
+  init.redirect === "error"
+    ? Promise.reject(new TypeError('Invalid redirect value, must be one of "follow" or "manual"'))
+    : fetch(url, init);
+
+test("the client works with the fetch of Cloudflare Workers", async () => {
+  const client = new Client(ledger.url, { fetch: workersFetch, verify: ledger.key, attempts: 1 });
+  await client.put("workers/1", "small");
+  await client.putStream("workers/2", new Blob(["streamed"]).stream());
+  const entries = await collect(client.range({ prefix: "workers/" }));
+  expect(entries.map((entry) => entry.text())).toEqual(["small", "streamed"]);
+});
+
+test.each([301, 302, 303, 307, 308])("a redirect with status %d fails", async (status) => {
+  let followed = 0;
+  const elsewhere = await mock((_, response) => response.end(String(++followed)));
+  const url = await mock((_, response) =>
+    response.writeHead(status, { location: elsewhere }).end(),
+  );
+  for (const send of [fetch, workersFetch]) {
+    const client = new Client(url, { fetch: send, accessKey: ACCESS_KEY, attempts: 1 });
+    await expect(client.get("k")).rejects.toThrow("redirects are not followed");
+    await expect(client.put("k", "v")).rejects.toThrow(OutcomeUnknownError);
+    await expect(client.putStream("k", new Blob(["v"]))).rejects.toThrow(OutcomeUnknownError);
+  }
+  expect(followed).toBe(0);
+  expect(await new Client([url, ledger.url], { attempts: 1 }).get("absent")).toBeNull();
+});
+
+test("a browser's opaque redirect fails", async () => {
+  const opaque = Object.defineProperty(Response.error(), "type", { value: "opaqueredirect" });
+  const client = new Client(ledger.url, { fetch: () => Promise.resolve(opaque), attempts: 1 });
+  await expect(client.get("k")).rejects.toThrow("redirects are not followed");
+});
+
+test("a refused connection is recognized in the error of another realm, as under Jest", async () => {
+  const foreign = runInNewContext(
+    'new TypeError("fetch failed", { cause: { code: "ECONNREFUSED" } })',
+  ) as Error;
+  const client = new Client(ledger.url, { fetch: () => Promise.reject(foreign), attempts: 1 });
+  await expect(client.put("k", "v")).rejects.toThrow(UnavailableError);
 });

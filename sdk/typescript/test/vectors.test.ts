@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { compileFilter } from "../dist/filter/expression.js";
+import { isMatch, isUncertain } from "../dist/filter/verdict.js";
 import { VerificationError } from "../dist/index.js";
 import { type Terms, parseDefinition, spanOf } from "../dist/verify/definition.js";
 import { loadVectors } from "./harness.js";
@@ -28,3 +29,25 @@ test.each(loadVectors<SpanVector>("index_spans"))("span of $name", (vector) => {
 test.each(loadVectors<{ filter: string; hint: string }>("hints"))("hint of $filter", (vector) => {
   expect(compileFilter(vector.filter).hint).toBe(vector.hint);
 });
+
+const times = loadVectors("times") as unknown as {
+  forms: { text: string; utc: string | null }[];
+  verdicts: { filter: string; value: string; matches: boolean; counted: boolean }[];
+};
+
+function outcomeOf(filter: string, value: string) {
+  const verdict = compileFilter(filter).testValue(new TextEncoder().encode(value));
+  return { matches: isMatch(verdict), counted: isUncertain(verdict) };
+}
+
+test.each(times.forms)("time $text", ({ text, utc }) => {
+  const outcome = outcomeOf(`at == date("${utc ?? "2026-04-01"}")`, JSON.stringify({ at: text }));
+  expect(outcome).toEqual({ matches: !!utc, counted: !utc });
+});
+
+test.each(times.verdicts)(
+  "verdict of $filter for $value",
+  ({ filter, value, matches, counted }) => {
+    expect(outcomeOf(filter, value)).toEqual({ matches, counted });
+  },
+);

@@ -1,14 +1,36 @@
 """Compiles filter expressions: see "Filter syntax" in docs/guides/queries.md."""
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from decimal import Decimal
+from enum import IntEnum
 from typing import Any, NamedTuple, NoReturn
 
 from ._errors import UnprovableError
 from ._json_values import OTHER, Instant, compare, parse_json, to_instant, to_number
 
-Test = Callable[[Any], bool]
+
+class Verdict(IntEnum):
+    """The result of a test. It is uncertain if it rests on a time that could not be read.
+
+    In this order, "and" is the minimum and "or" the maximum.
+    """
+
+    MISMATCH = 0
+    UNCERTAIN_MISMATCH = 1
+    UNCERTAIN_MATCH = 2  # only under a negation
+    MATCH = 3
+
+    @property
+    def is_match(self) -> bool:
+        return self >= Verdict.UNCERTAIN_MATCH
+
+    @property
+    def is_uncertain(self) -> bool:
+        return Verdict.MISMATCH < self < Verdict.MATCH
+
+
+Test = Callable[[Any], Verdict]
 
 _MAX_BYTES, _MAX_DEPTH = 4096, 32
 _TOKEN = re.compile(
@@ -29,8 +51,8 @@ _QUOTED_BOUND_HINT = (
 )
 
 
-def compile_filter(text: str) -> tuple[Callable[[bytes], bool], str]:
-    """Return a function that reports whether a value matches, and the filter's hint or "".
+def compile_filter(text: str) -> tuple[Callable[[bytes], Verdict], str]:
+    """Return a function that gives the verdict for a value, and the filter's hint or "".
 
     Raise ValueError for bad syntax.
     """
@@ -41,15 +63,15 @@ def compile_filter(text: str) -> tuple[Callable[[bytes], bool], str]:
     if parser.token.kind != "end":
         parser.fail("and, or, or the end of the filter")
 
-    def matches(value: bytes) -> bool:
+    def test_value(value: bytes) -> Verdict:
         try:
             return test(parse_json(value))
         except ValueError:
-            return False
+            return Verdict.MISMATCH
         except RecursionError:
             raise UnprovableError("cannot filter a value that is nested this deeply") from None
 
-    return matches, parser.hint
+    return test_value, parser.hint
 
 
 class _Token(NamedTuple):
@@ -63,6 +85,11 @@ class _Operand(NamedTuple):
     path: tuple[str | int, ...] | None = None  # None for a literal
     literal: Any = None
     convert: Callable[[Any], Any] | None = None
+
+    @property
+    def is_time(self) -> bool:
+        """Whether this is a call of date. Whatever is compared with it is read as a time."""
+        return self.convert is to_instant or isinstance(self.literal, Instant)
 
     def evaluate(self, value: Any) -> Any:
         if self.path is None:
@@ -91,13 +118,13 @@ class _Parser:
         tests = [self._parse_and(depth)]
         while self._accept("or", "||"):
             tests.append(self._parse_and(depth))
-        return lambda value: any(test(value) for test in tests)
+        return lambda value: _any(test(value) for test in tests)
 
     def _parse_and(self, depth: int) -> Test:
         tests = [self._parse_unary(depth)]
         while self._accept("and", "&&"):
             tests.append(self._parse_unary(depth))
-        return lambda value: all(test(value) for test in tests)
+        return lambda value: _all(test(value) for test in tests)
 
     def _parse_unary(self, depth: int) -> Test:
         if depth >= _MAX_DEPTH:
@@ -131,10 +158,13 @@ class _Parser:
             if is_quoted and relation != "==" and not self.hint:
                 self.hint = _QUOTED_BOUND_HINT.format(operand.literal)
         has_literal = left.path is None or right.path is None
+        are_times = left.is_time or right.is_time
 
-        def test(value: Any) -> bool:
-            a = left.evaluate(value)  # Two missing fields are not equal.
-            return (has_literal or a is not None) and compare(a, relation, right.evaluate(value))
+        def test(value: Any) -> Verdict:
+            a = left.evaluate(value)
+            if a is None and not has_literal:  # Two missing fields are not equal.
+                return Verdict.MISMATCH
+            return _relate(a, relation, right.evaluate(value), are_times)
 
         return test
 
@@ -158,7 +188,10 @@ class _Parser:
                 self.fail("a list of only times, or without times", item.token)
             self._check_operands(left, item)
             items.append(item.literal)
-        return lambda value: any(compare(left.evaluate(value), "==", item) for item in items)
+        are_times = bool(items) and isinstance(items[0], Instant)
+        return lambda value: _any(
+            _relate(left.evaluate(value), "==", item, are_times) for item in items
+        )
 
     def _check_operands(self, left: _Operand, right: _Operand) -> None:
         """Reject the operands that result from misplaced quotes, and that would match nothing."""
@@ -233,11 +266,38 @@ class _Parser:
 
 
 def _negate(test: Test) -> Test:
-    return lambda value: not test(value)
+    return lambda value: Verdict(Verdict.MATCH - test(value))
 
 
-def _contains(array: Any, element: _Operand, value: Any) -> bool:
+def _all(verdicts: Iterable[Verdict]) -> Verdict:
+    result = Verdict.MATCH
+    for verdict in verdicts:
+        if verdict is Verdict.MISMATCH:
+            return verdict
+        result = min(result, verdict)
+    return result
+
+
+def _any(verdicts: Iterable[Verdict]) -> Verdict:
+    result = Verdict.MISMATCH
+    for verdict in verdicts:
+        if verdict is Verdict.MATCH:
+            return verdict
+        result = max(result, verdict)
+    return result
+
+
+def _relate(left: Any, relation: str, right: Any, are_times: bool) -> Verdict:
+    if are_times:
+        left, right = to_instant(left), to_instant(right)
+        are_present = left is not None and right is not None
+        if are_present and (left is OTHER or right is OTHER):
+            return Verdict.UNCERTAIN_MISMATCH
+    return Verdict.MATCH if compare(left, relation, right) else Verdict.MISMATCH
+
+
+def _contains(array: Any, element: _Operand, value: Any) -> Verdict:
     wanted = element.evaluate(value)
     if not isinstance(array, list) or (wanted is None and element.path is not None):
-        return False
-    return any(compare(item, "==", wanted) for item in array)
+        return Verdict.MISMATCH
+    return _any(_relate(item, "==", wanted, element.is_time) for item in array)

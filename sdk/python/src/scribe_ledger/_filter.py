@@ -12,6 +12,7 @@ from ._past_times import close_time
 from ._reads import Entries, Listing
 from ._results import Entry
 from ._transport import Transport
+from ._unreadable_times import UnreadableTimes
 
 
 def without_filter(listing: Listing) -> Listing:
@@ -33,18 +34,24 @@ def apply_filter(
     return _select(transport, entries, listing, consistency, order)
 
 
-def compile_selector(transport: Transport, listing: Listing) -> Callable[[Entry], Entry | None]:
+def compile_selector(
+    transport: Transport, listing: Listing, unreadable: UnreadableTimes
+) -> Callable[[Entry], Entry | None]:
     """Return a function that applies the filter expression to an entry of the unfiltered list."""
     try:
-        matches, hint = compile_filter(listing.filter) if listing.filter else (None, "")
+        test, hint = compile_filter(listing.filter) if listing.filter else (None, "")
     except ValueError as error:  # The error does not depend on who evaluates the filter.
         raise server_error(f"400 bad_request: filter: {error}", 400, "bad_request") from None
     transport.report_hint(hint)
 
     def select(entry: Entry) -> Entry | None:
         # Nothing proves that a value whose key is missing does not match.
-        if matches and not entry.key_missing and not matches(entry.value or b""):
-            return None
+        if test and not entry.key_missing:
+            verdict = test(entry.value or b"")
+            if verdict.is_uncertain:
+                unreadable.add(1)
+            if not verdict.is_match:
+                return None
         return replace(entry, value=None, subject=None, _salt=None) if listing.keys_only else entry
 
     return select
@@ -57,8 +64,9 @@ async def _select(
     consistency: Consistency,
     order: str | None,
 ) -> Entries:
-    select = compile_selector(transport, listing)
-    async with aclosing(entries):
+    unreadable = UnreadableTimes()
+    select = compile_selector(transport, listing, unreadable)
+    async with aclosing(entries), unreadable:
         await close_time(transport, listing.to_time, consistency)
         async for entry in entries:
             is_early = listing.from_time and entry.time < listing.from_time

@@ -11,10 +11,13 @@ from typing import Any, Literal, NamedTuple
 OTHER = object()  # the result of a failed conversion, which equals nothing
 
 _NUMBER = re.compile(r"[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE]([+-]?)0*(\d{1,10}))?", re.ASCII)
+# The grammar of a filter's times, which sdk/testdata/times.json checks. An index reads fewer.
 _TIME = re.compile(
-    r"(\d{4})-(\d\d)-(\d\d)"
-    r"(?:[T ](\d\d?):(\d\d):(\d\d)(?:[.,](\d+))?(?:Z|([+-])([01]\d|2[0-4]):([0-5]\d|60)))?",
-    re.ASCII | re.IGNORECASE,
+    r"(\d{4}-\d\d-\d\d|\d{8})"
+    r"(?:[Tt ](\d\d?:|\d\d)(\d\d)(?::?(\d\d)(?:[.,](\d+))?)?"
+    r" ?(?:[Zz]|UTC|GMT|([+-])([01]\d|2[0-4])(?::?([0-5]\d|60)(?::?([0-5]\d))?)?(?: [A-Z]{3,5})?)"
+    r"(?:\[[\w!/+:=.-]{1,64}\]){0,2})?",
+    re.ASCII,
 )
 # An escape sequence. Its group matches half of a surrogate pair, which a node reads as U+FFFD.
 _ESCAPE = re.compile(r"\\(?:u[dD][89abAB]..\\u[dD][c-fC-F]..|(u[dD][89a-fA-F][0-9a-fA-F]{2})|.)")
@@ -48,22 +51,24 @@ def to_number(value: Any) -> Any:
 def to_instant(value: Any) -> Any:
     if value is None or isinstance(value, Instant):
         return value
-    if not isinstance(value, str) or len(value) > 64 or not (match := _TIME.fullmatch(value)):
+    if not isinstance(value, str) or not (match := _TIME.fullmatch(value)):
         return OTHER
-    year, month, day, hour, minute, second = (int(part) for part in match.groups("0")[:6])
+    date, hour, minute, second, fraction, sign, *offset = match.groups("0")
+    digits = date.replace("-", "")
+    year, month, day = int(digits[:4]), int(digits[4:6]), int(digits[6:])
+    clock = int(hour.rstrip(":")), int(minute), int(second)
     try:  # The calendar repeats every 400 years, and datetime has no year 0.
-        local = datetime(year % 400 + 400, month, day, hour, minute, second) - datetime.min
+        local = datetime(year % 400 + 400, month, day, *clock) - datetime.min
     except ValueError:
         return OTHER
-    offset = int(f"{match[8]}1") * (int(match[9]) * 60 + int(match[10])) * 60 if match[8] else 0
-    seconds = (local.days + year // 400 * 146_097) * 86_400 + local.seconds - offset
-    return Instant(seconds, int((match[7] or "").ljust(9, "0")[:9]))
+    seconds = (local.days + year // 400 * 146_097) * 86_400 + local.seconds
+    ahead = int(offset[0]) * 3600 + int(offset[1]) * 60 + int(offset[2])
+    seconds += ahead if sign == "-" else -ahead
+    return Instant(seconds, int(fraction[:9].ljust(9, "0")))
 
 
 def compare(left: Any, relation: str, right: Any) -> bool:
     """Report whether ==, <, <=, > or >= holds. Values of different types are not related."""
-    if isinstance(left, Instant) or isinstance(right, Instant):
-        left, right = to_instant(left), to_instant(right)
     if type(left) is not type(right) or left is OTHER or isinstance(left, list | dict):
         return False
     if isinstance(left, str):

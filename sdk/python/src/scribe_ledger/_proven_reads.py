@@ -32,6 +32,7 @@ from ._size_prover import SizeProver
 from ._streams import Spool
 from ._subjects import Subjects
 from ._transport import Transport
+from ._unreadable_times import UnreadableTimes
 from ._values import check_read, join_values, read_value, to_value
 from ._watch import Events, OnErasure, watch
 from ._wire import ANY_BYTES, Params
@@ -180,7 +181,9 @@ class ProvenReads(Reads):
         *,
         whole_batches: bool = False,
     ) -> Events:
-        select, unfiltered = compile_selector(self._transport, listing), without_filter(listing)
+        unreadable = UnreadableTimes(is_endless=True)
+        select = compile_selector(self._transport, listing, unreadable)
+        unfiltered = without_filter(listing)
         pin = await self._sizes.prove_end(LINEARIZABLE)
         if from_seq is None:  # A start that the server names could skip entries.
             from_seq = pin.size
@@ -188,7 +191,7 @@ class ProvenReads(Reads):
         params: Params = {"prefix": prefix, "keys_only": unfiltered.keys_only}
         params |= {"whole_batches": whole_batches}
         events = watch(self._transport, params, from_seq, after, on_erasure, feed)
-        async with aclosing(events):
+        async with aclosing(events), unreadable:
             async for entries in events:
                 if selected := list(filter(None, map(select, entries))):
                     yield selected

@@ -18,6 +18,7 @@ from ._proofs.binary import Search
 from ._results import Entry
 from ._streams import MAX_VALUE_BYTES, Spool
 from ._transport import Transport
+from ._unreadable_times import UnreadableTimes
 from ._watch import Events, OnErasure, watch
 from ._wire import (
     ANY_BYTES,
@@ -71,7 +72,8 @@ class Listing:
 
     @property
     def conditions(self) -> Params:
-        return {"filter": self.filter, "from_time": self.from_time, "to_time": self.to_time}
+        params: Params = {"filter": self.filter, "unreadable_times": bool(self.filter)}
+        return params | {"from_time": self.from_time, "to_time": self.to_time}
 
 
 class Snapshot(NamedTuple):
@@ -171,9 +173,11 @@ class Reads:
         self, key: bytes, as_of: AsOf, listing: Listing, consistency: Consistency
     ) -> Entries:
         params = as_of_param(as_of) | {"values": not listing.keys_only}
+        entries = self._list("/v1/history/", key, params, listing, consistency)
         try:
-            async for entry in self._list("/v1/history/", key, params, listing, consistency):
-                yield entry
+            async with aclosing(entries):
+                async for entry in entries:
+                    yield entry
         except NotFoundError:
             return
 
@@ -191,8 +195,10 @@ class Reads:
             return
         params: Params = {"start": keys.start, "end": keys.end, "reverse": reverse}
         params |= as_of_param(as_of) | {"keys_only": listing.keys_only}
-        async for entry in self._list("/v1/range", b"", params, listing, consistency, position):
-            yield entry
+        entries = self._list("/v1/range", b"", params, listing, consistency, position)
+        async with aclosing(entries):
+            async for entry in entries:
+                yield entry
 
     def query(
         self,
@@ -269,34 +275,38 @@ class Reads:
         if trail.restart:
             params |= {"cursor": trail.restart}
         start = trail.restart
-        while True:
-            request = Request("GET", build_target(path, key, params), position_header(position))
-            response = await self._transport.send(request, consistency)
-            is_filtered = "X-Scribe-Filtered" in response.headers
-            with parsing(f"page of {path}"):
-                page = json.loads(response.body)
-                entries = [parse_entry(fields) for fields in page["entries"]]
-                # Unlike a seq, a position lets the server detect that the history has changed.
-                cursor = page.get("next") and response.headers.get(
-                    "X-Scribe-Position", page["next"]
-                )
-                if not isinstance(cursor, str | None):
-                    raise TypeError("next is not a string")
-            if entries and listing.is_filtered and not is_filtered:
-                raise ProtocolError("the server ignored the filter; upgrade it")
-            may_be_empty = is_filtered or path == "/v1/index/"  # Both limit the work for a page.
-            if cursor and (cursor == params.get("cursor") or not (entries or may_be_empty)):
-                raise ProtocolError(f"a page of {path} makes no progress")
-            if on_page:
-                on_page(response.headers)
-            trail.begin_page(PAGE, start)
-            for entry in filter(None, entries):
-                yield entry
-            if not cursor:
-                return
-            params, start = params | {"cursor": cursor}, cursor.encode()
-            if path == "/v1/entries":
-                params.pop("from", None)
+        async with UnreadableTimes() as unreadable:
+            while True:
+                request = Request("GET", build_target(path, key, params), position_header(position))
+                response = await self._transport.send(request, consistency)
+                is_filtered = "X-Scribe-Filtered" in response.headers
+                with parsing(f"page of {path}"):
+                    page = json.loads(response.body)
+                    entries = [parse_entry(fields) for fields in page["entries"]]
+                    # Unlike a seq, a position lets the server detect that the history has changed.
+                    cursor = page.get("next") and response.headers.get(
+                        "X-Scribe-Position", page["next"]
+                    )
+                    if not isinstance(cursor, str | None):
+                        raise TypeError("next is not a string")
+                    unreadable.add(int(response.headers.get("X-Scribe-Unreadable-Times", "0")))
+                if entries and listing.is_filtered and not is_filtered:
+                    raise ProtocolError("the server ignored the filter; upgrade it")
+                may_be_empty = (
+                    is_filtered or path == "/v1/index/"
+                )  # Both limit the work for a page.
+                if cursor and (cursor == params.get("cursor") or not (entries or may_be_empty)):
+                    raise ProtocolError(f"a page of {path} makes no progress")
+                if on_page:
+                    on_page(response.headers)
+                trail.begin_page(PAGE, start)
+                for entry in filter(None, entries):
+                    yield entry
+                if not cursor:
+                    return
+                params, start = params | {"cursor": cursor}, cursor.encode()
+                if path == "/v1/entries":
+                    params.pop("from", None)
 
     def _check_digest(self, header: str, body: bytes, sink: Spool | None) -> None:
         digest = (sink.hash if sink else sha256(body)).digest()

@@ -19,6 +19,7 @@ from ._errors import (
 from ._io import Exchange
 from ._results import Entry, Erasure
 from ._transport import LinkError, Transport, backoff, is_transient
+from ._unreadable_times import UnreadableTimes
 from ._wire import (
     MAX_RESPONSE_BYTES,
     Params,
@@ -63,6 +64,7 @@ async def watch(
     params = params | {"erasures": on_erasure is not None}
     credentials = transport.credentials
     revision = credentials.refresh()  # with which the stream was opened
+    unreadable = UnreadableTimes(is_endless=True)
     cluster = None  # that has served the last stream
     while True:
         if credentials.refresh() != revision:
@@ -86,7 +88,7 @@ async def watch(
                 if checker and has_begun and cluster != former:
                     checker.forget()
                 has_begun = True
-                async with aclosing(_read_lines(transport, exchange)) as lines:
+                async with aclosing(_read_lines(transport, exchange)) as lines, unreadable:
                     async for line in lines:
                         if credentials.refresh() != revision:
                             raise LinkError("the access key was replaced")
@@ -99,6 +101,9 @@ async def watch(
                                 await result
                             is_in_callback = False
                             cursor.mark_delivered(erasure.seq + 1, erasure.position)
+                        elif line.startswith(b'{"unreadable_times":'):
+                            with parsing("line of a watch"):
+                                unreadable.add_seqs(map(parse_uint, json.loads(line)["seqs"]))
                         elif line and (entries := cursor.parse_line(line)):
                             yield await cursor.take(entries, checker)
                         failures = 0

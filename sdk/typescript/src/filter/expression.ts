@@ -4,10 +4,12 @@
 import { toBytes, toText } from "../base/bytes.js";
 import { type Json, parseJson } from "../base/json.js";
 import { checkArgument } from "../errors.js";
+import { readTime } from "./time.js";
 import { type Token, Tokens } from "./tokens.js";
-import { type Value, order, toNumber, toTime, valueOf } from "./value.js";
+import { type Value, toNumber, valueOf } from "./value.js";
+import { MATCH, MISMATCH, type Verdict, relate, testAll, testAny } from "./verdict.js";
 
-type Test = (root: Json) => boolean;
+type Test = (root: Json) => Verdict;
 
 interface Operand {
   first: Token;
@@ -33,8 +35,8 @@ const ORDERINGS: Record<string, (sign: number) => boolean> = {
 };
 
 interface Filter {
-  /** Reports whether a value is JSON and matches the filter. */
-  matches: (value: Uint8Array) => boolean;
+  /** Returns the verdict for a value. A value that is not JSON is a mismatch. */
+  testValue: (value: Uint8Array) => Verdict;
   /** What a node would send in X-Scribe-Hint, or "". */
   hint: string;
 }
@@ -45,16 +47,16 @@ export function compileFilter(filter: string): Filter {
   const test = parser.or(1);
   if (parser.peek().kind !== "end")
     parser.fail(parser.peek(), "expected and, or, or the end of the filter");
-  const matches = (value: Uint8Array) => {
+  const testValue = (value: Uint8Array) => {
     let root: Json;
     try {
       root = parseJson(toText(value).trim(), "first");
     } catch {
-      return false;
+      return MISMATCH;
     }
     return test(root);
   };
-  return { matches, hint: parser.hint };
+  return { testValue, hint: parser.hint };
 }
 
 class Parser extends Tokens {
@@ -63,13 +65,13 @@ class Parser extends Tokens {
   or(depth: number): Test {
     const tests = [this.and(depth)];
     while (this.accept("or", "||")) tests.push(this.and(depth));
-    return (root) => tests.some((test) => test(root));
+    return (root) => testAny(tests, (test) => test(root));
   }
 
   private and(depth: number): Test {
     const tests = [this.unary(depth)];
     while (this.accept("and", "&&")) tests.push(this.unary(depth));
-    return (root) => tests.every((test) => test(root));
+    return (root) => testAll(tests, (test) => test(root));
   }
 
   private unary(depth: number): Test {
@@ -108,10 +110,13 @@ class Parser extends Tokens {
           `numbers, write ${bound} without quotes, and number(field) if the field is a string`;
       }
     }
+    const areTimes = isTime(left) || isTime(right);
     return (root) => {
       const [a, b] = [left.evaluate(root), right.evaluate(root)];
-      if (operator === "==") return order(a, b) === 0 && (literal !== undefined || a !== null);
-      return !isUnordered(a) && ORDERINGS[operator](order(a, b));
+      // Two missing fields, which may both be misspelled, are not equal.
+      if (!literal && a === null) return MISMATCH;
+      if (operator === "==") return relate(a, b, areTimes);
+      return relate(a, b, areTimes, (sign) => !isUnordered(a) && ORDERINGS[operator](sign));
     };
   }
 
@@ -122,10 +127,11 @@ class Parser extends Tokens {
       if (!find || array.convert)
         this.fail(array.first, "in requires a list, or a field that holds an array");
       this.checkOperands(left, array);
+      const areTimes = isTime(left);
       return (root) => {
         const [items, wanted] = [find(root), left.evaluate(root)];
-        if (!Array.isArray(items) || (left.find && wanted === null)) return false;
-        return items.some((item) => order(valueOf(item), wanted) === 0);
+        if (!Array.isArray(items) || (left.find && wanted === null)) return MISMATCH;
+        return testAny(items, (item) => relate(valueOf(item), wanted, areTimes));
       };
     }
     if (!left.find) this.fail(left.first, "a comparison needs a field");
@@ -142,7 +148,7 @@ class Parser extends Tokens {
     }
     return (root) => {
       const value = left.evaluate(root);
-      return list.some((item) => order(value, item) === 0);
+      return testAny(list, (item) => relate(value, item, typeof item === "bigint"));
     };
   }
 
@@ -164,7 +170,8 @@ class Parser extends Tokens {
   private operand(): Operand {
     const first = this.next();
     if (first.kind !== "name" || !this.accept("(")) return this.fieldOrLiteral(first);
-    const convert = first.text === "number" ? toNumber : first.text === "date" ? toTime : undefined;
+    const convert =
+      first.text === "number" ? toNumber : first.text === "date" ? readTime : undefined;
     if (!convert) this.fail(first, "unknown function; the functions are date and number");
     const inner = this.fieldOrLiteral(this.next());
     this.expect(")");
@@ -217,7 +224,12 @@ function step(at: Json, name: string | number): Json {
 }
 
 function negate(test: Test): Test {
-  return (root) => !test(root);
+  return (root) => MATCH - test(root);
+}
+
+/** Reports whether an operand is a call of date. Whatever is compared with it is read as a time. */
+function isTime({ convert, evaluate }: Operand): boolean {
+  return convert === readTime || typeof evaluate(null) === "bigint";
 }
 
 function isUnordered(value: Value): boolean {

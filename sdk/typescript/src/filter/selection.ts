@@ -7,13 +7,16 @@ import type { ListOptions } from "../options.js";
 import type { Listing } from "../reader.js";
 import { OPS, isSystemRecord } from "../verify/record.js";
 import { compileFilter } from "./expression.js";
+import { UnreadableTimes } from "./unreadable.js";
+import { isMatch, isUncertain } from "./verdict.js";
 
 /** The order of a list in time, which decides whether a time bound ends it. */
 type Order = "oldestFirst" | "newestFirst" | "byKey";
 
 /**
  * If `isLocal` is set, the client reads the whole list and filters it, and passes the filter's hint
- * to `onHint`. Otherwise the server filters, and the transport reports the hint.
+ * to `onHint`. Otherwise the server filters, and the transport reports the hint. In both cases,
+ * `onHint` receives the count of the times that the filter could not read.
  */
 export interface Filtering {
   isLocal: boolean;
@@ -27,16 +30,21 @@ export async function* selectEntries(
   filtering: Filtering,
   read: (listing: Listing) => AsyncIterable<Listed>,
 ): AsyncGenerator<Entry, void> {
-  const selection = compileSelection(options, filtering);
+  const unreadable = new UnreadableTimes(filtering.onHint);
+  const selection = compileSelection(options, filtering, unreadable);
   if (!selection) return;
   let count = 0;
-  for await (const listed of read(selection.listing)) {
-    options.signal?.throwIfAborted();
-    if (selection.isBeyond(listed, order)) return;
-    const entry = selection.select(listed);
-    if (!entry) continue;
-    yield entry;
-    if (++count === options.limit) return;
+  try {
+    for await (const listed of read(selection.listing)) {
+      options.signal?.throwIfAborted();
+      if (selection.isBeyond(listed, order)) return;
+      const entry = selection.select(listed);
+      if (!entry) continue;
+      yield entry;
+      if (++count === options.limit) return;
+    }
+  } finally {
+    unreadable.report();
   }
 }
 
@@ -46,20 +54,29 @@ export async function* selectEvents(
   filtering: Filtering,
   read: (listing: Listing) => AsyncIterable<Listed[]>,
 ): AsyncGenerator<Entry[], void> {
-  const selection = compileSelection(options, filtering);
+  const unreadable = new UnreadableTimes(filtering.onHint, true);
+  const selection = compileSelection(options, filtering, unreadable);
   if (!selection) return;
   let count = 0;
-  for await (const event of read(selection.listing)) {
-    options.signal?.throwIfAborted();
-    const entries = event.flatMap((listed) => selection.select(listed) ?? []);
-    if (entries.length === 0) continue;
-    yield entries;
-    if (++count === options.limit) return;
+  try {
+    for await (const event of read(selection.listing)) {
+      options.signal?.throwIfAborted();
+      const entries = event.flatMap((listed) => selection.select(listed) ?? []);
+      if (entries.length === 0) continue;
+      yield entries;
+      if (++count === options.limit) return;
+    }
+  } finally {
+    unreadable.report();
   }
 }
 
 /** Validates the options. It returns undefined if the limit is 0. */
-function compileSelection(options: ListOptions, { isLocal, onHint }: Filtering) {
+function compileSelection(
+  options: ListOptions,
+  { isLocal, onHint }: Filtering,
+  unreadable: UnreadableTimes,
+) {
   const { filter, op, keysOnly = false, limit = Infinity } = options;
   const [from, to] = [options.fromTime, options.toTime].map((time) =>
     time === undefined ? time : toNanos(time),
@@ -79,10 +96,11 @@ function compileSelection(options: ListOptions, { isLocal, onHint }: Filtering) 
     "pageSize must be from 1 to 10,000",
   );
 
-  const { matches, hint } = isLocal && filter ? compileFilter(filter) : {};
+  const { testValue, hint } = isLocal && filter ? compileFilter(filter) : {};
   if (hint) onHint?.(hint);
   const query = {
     filter: filter && toByteString(filter),
+    unreadable_times: !!filter,
     op,
     from_time: timeParameter(from),
     to_time: timeParameter(to),
@@ -90,7 +108,13 @@ function compileSelection(options: ListOptions, { isLocal, onHint }: Filtering) 
   const isEarly = ({ record }: Listed) => from !== undefined && record.time < from;
   const isLate = ({ record }: Listed) => to !== undefined && record.time >= to;
   return {
-    listing: { pageSize, keysOnly: keysOnly && !matches, query: isLocal ? {} : query, toTime: to },
+    listing: {
+      pageSize,
+      keysOnly: keysOnly && !testValue,
+      query: isLocal ? {} : query,
+      toTime: to,
+      unreadable,
+    },
     isBeyond: (listed: Listed, order: Order) =>
       (order === "newestFirst" && isEarly(listed)) || (order === "oldestFirst" && isLate(listed)),
     select(listed: Listed): Entry | undefined {
@@ -98,8 +122,12 @@ function compileSelection(options: ListOptions, { isLocal, onHint }: Filtering) 
       if (isEarly(listed) || isLate(listed) || isSystemRecord(record)) return undefined;
       if (op ? record.op !== op : record.op === "segment") return undefined;
       // Nothing proves that a value whose key is missing does not match.
-      if (matches && !listed.missing && !(record.op === "put" && value && matches(value)))
-        return undefined;
+      if (testValue && !listed.missing) {
+        if (record.op !== "put" || !value) return undefined;
+        const verdict = testValue(value);
+        if (isUncertain(verdict)) unreadable.add(1);
+        if (!isMatch(verdict)) return undefined;
+      }
       if (!keysOnly) return new Entry(listed);
       const subject = listed.subject && { ...listed.subject, name: undefined };
       return new Entry({ ...listed, value: undefined, subject });
