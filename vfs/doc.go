@@ -6,6 +6,8 @@
 //     returns a possible state after such a failure.
 //   - Inject wraps another FS so that a test can fail any call or inspect the state just before it.
 //
+// Portable adapts an FS to a file system without hard links or directory sync.
+//
 // Callers can rely on the following:
 //
 //   - Durability is explicit. Data is durable once File.Sync or Mapping.Sync returns nil, and a

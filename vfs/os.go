@@ -60,7 +60,9 @@ func (OS) Remove(name string) error {
 func (OS) Rename(oldName, newName string) error { return os.Rename(oldName, newName) }
 
 // Link implements FS.
-func (OS) Link(oldName, newName string) error { return os.Link(oldName, newName) }
+func (OS) Link(oldName, newName string) error {
+	return nameFeature(os.Link(oldName, newName), lacksLinks, errNoLinks)
+}
 
 // MkdirAll implements FS. It syncs each new directory into its parent before creating the next, so
 // a crash cannot leave a durable child without its parent. If dir already exists, it is synced into
@@ -96,8 +98,7 @@ func makeAll(dir string, sync func(dir string) error) error {
 // that the file system does not support directory syncs. An example is a read-only file system that
 // contains a mount point. In either case, this process cannot have created the directory's entries.
 func cannotSync(err error) bool {
-	return errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) || errors.Is(err, syscall.EINVAL) ||
-		errors.Is(err, syscall.ENOTSUP)
+	return errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) || isUnimplemented(err)
 }
 
 // List implements FS.
@@ -135,7 +136,7 @@ func (OS) SyncDir(dir string) error {
 	if err != nil {
 		return err
 	}
-	err = syncDir(d)
+	err = nameFeature(syncDir(d), isUnimplemented, errNoDirSync)
 	if cerr := d.Close(); err == nil {
 		err = cerr
 	}

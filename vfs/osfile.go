@@ -31,7 +31,7 @@ func (f *osFile) Size() (int64, error) {
 }
 
 func (f *osFile) Sync() error {
-	return f.withFD("fdatasync", fdatasync)
+	return nameFeature(f.withFD("fdatasync", fdatasync), isUnimplemented, errNoFileSync)
 }
 
 func (f *osFile) StartSync(off, n int64) error {

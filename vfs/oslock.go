@@ -45,7 +45,7 @@ func flock(name string, openFlags int, exclusive bool) (*osFile, error) {
 		err = fmt.Errorf("%w: %s, %s", ErrLocked, name, lock.describeHolder())
 	}
 	if err != nil {
-		return nil, errors.Join(err, f.Close())
+		return nil, errors.Join(nameFeature(err, lacksLocks, errNoLocks), f.Close())
 	}
 	return lock, nil
 }

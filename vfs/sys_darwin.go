@@ -16,6 +16,11 @@ func fullSync(fd int) (supported bool, err error) {
 	return err != unix.ENOTSUP && err != unix.ENOTTY && err != unix.EINVAL, err
 }
 
+// renameExclusive renames a file, and fails if newName exists.
+func renameExclusive(oldName, newName string) error {
+	return retryEINTR(func() error { return unix.RenamexNp(oldName, newName, unix.RENAME_EXCL) })
+}
+
 func syncReachesDisk(dir string) bool {
 	fd, err := unix.Open(dir, unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if err != nil {

@@ -53,6 +53,13 @@ func lockSideThread() (tid int, ok bool) {
 
 func fdatasync(fd int) error { return unix.Fdatasync(fd) }
 
+// renameExclusive renames a file, and fails if newName exists.
+func renameExclusive(oldName, newName string) error {
+	return retryEINTR(func() error {
+		return unix.Renameat2(unix.AT_FDCWD, oldName, unix.AT_FDCWD, newName, unix.RENAME_NOREPLACE)
+	})
+}
+
 // startSync starts writeback of dirty pages without waiting (see sync_file_range(2)).
 func startSync(fd int, off, n int64) error {
 	err := unix.SyncFileRange(fd, off, n, unix.SYNC_FILE_RANGE_WRITE)

@@ -9,3 +9,5 @@ func fdatasync(fd int) error { return unix.Fsync(fd) }
 func syncReachesDisk(string) bool { return true }
 
 func disableCopyOnWrite(string) bool { return true }
+
+func renameExclusive(string, string) error { return unix.ENOTSUP }

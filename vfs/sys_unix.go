@@ -8,6 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// errInvalidCall is one of the errors of a call that a file system does not implement.
+const errInvalidCall = unix.EINVAL
+
 func unlink(name string) error { return unix.Unlink(name) }
 
 func syncDir(d *os.File) error { return d.Sync() }

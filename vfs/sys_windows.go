@@ -11,6 +11,22 @@ import (
 // Nodes do not run on Windows. These functions cover what the command-line client needs there:
 // reading a node's files and writing a few small ones of its own.
 
+// errInvalidCall is one of the errors of a call that a file system does not implement.
+const errInvalidCall = windows.ERROR_INVALID_FUNCTION
+
+// renameExclusive renames a file, and fails if newName exists.
+func renameExclusive(oldName, newName string) error {
+	from, err := windows.UTF16PtrFromString(oldName)
+	if err != nil {
+		return err
+	}
+	to, err := windows.UTF16PtrFromString(newName)
+	if err != nil {
+		return err
+	}
+	return windows.MoveFileEx(from, to, windows.MOVEFILE_WRITE_THROUGH)
+}
+
 func unlink(name string) error {
 	p, err := windows.UTF16PtrFromString(name)
 	if err != nil {

@@ -79,5 +79,5 @@ func (env *environment) withTextStream(name string, read func(io.Reader) error) 
 
 // writeFile atomically replaces a file with one that only its owner can read.
 func writeFile(files vfs.FS, name string, data []byte) error {
-	return vfs.WriteFileAtomic(files, filepath.ToSlash(filepath.Dir(name)), filepath.Base(name), data)
+	return vfs.WriteFileAtomic(vfs.Portable(files), filepath.ToSlash(filepath.Dir(name)), filepath.Base(name), data)
 }

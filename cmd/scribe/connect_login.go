@@ -19,6 +19,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 	"github.com/scribe-ledger/scribe/internal/base/reload"
 	"github.com/scribe-ledger/scribe/internal/security/certs"
+	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // savedLogin holds the address of a ledger and the credentials for it. It is stored as JSON in a
@@ -274,7 +275,7 @@ func (cs *contextStore) writeLogin(l savedLogin, file string) error {
 	if err != nil {
 		return err
 	}
-	if err := cs.env.fs.MkdirAll(filepath.Dir(file)); err != nil {
+	if err := vfs.Portable(cs.env.fs).MkdirAll(filepath.Dir(file)); err != nil {
 		return err
 	}
 	return writeFile(cs.env.fs, file, append(text, '\n'))

@@ -12,6 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/admin/failback"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
+	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // openSource opens the tail at a member's URL, in a stopped member's data directory, or in a file.
@@ -85,7 +86,7 @@ func (rc *regionTailCmd) run(ctx context.Context, _ *client.Client, args []strin
 		return err
 	}
 	defer r.Close()
-	h, err := recovery.SaveTail(rc.env.fs, filepath.ToSlash(args[1]), r)
+	h, err := recovery.SaveTail(vfs.Portable(rc.env.fs), filepath.ToSlash(args[1]), r)
 	if err != nil {
 		return err
 	}

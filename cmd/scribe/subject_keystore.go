@@ -64,13 +64,14 @@ func replaceFile(name string, write func(io.Writer) error) error {
 	if err != nil {
 		return err
 	}
-	if err = cmp.Or(write(f), f.Sync(), f.Close()); err == nil {
-		err = os.Rename(f.Name(), name)
+	files := vfs.Portable(vfs.NewOS())
+	if err = cmp.Or(write(f), vfs.SyncFile(f), f.Close()); err == nil {
+		err = files.Rename(f.Name(), name)
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(f.Name()))
 	}
-	return vfs.NewOS().SyncDir(filepath.ToSlash(filepath.Dir(name)))
+	return files.SyncDir(filepath.ToSlash(filepath.Dir(name)))
 }
 
 func newKeyStoreRestoreCommand(run *runner, env *environment, out *printer) *cobra.Command {

@@ -78,6 +78,8 @@ func (d *Dir) wrapError(op, key string, err error) error {
 		return err
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return ContextError(op, key, err)
+	case vfs.IsUnsupported(err):
+		// The system may report a missing feature as a missing permission, which would mislead.
 	case errors.Is(err, fs.ErrNotExist):
 		err = fmt.Errorf("%w: %w", ErrNotFound, err)
 	case errors.Is(err, fs.ErrPermission):

@@ -17,7 +17,7 @@ import (
 // A put writes the content and trailer to a temporary file in the object's directory and syncs the
 // file. It then links the file to the object's name, syncs the directory and removes the temporary
 // name. After a crash the object is either complete or absent. The temporary file may remain, and
-// its name records the key and the start time.
+// its name records the key and the start time. With vfs.Portable, the link may be a move.
 const (
 	tempPrefix  = "."
 	tempSuffix  = ".tmp"

@@ -20,8 +20,7 @@ type folder struct {
 	path string
 }
 
-// OpenFolder returns a store for Export in a directory, which it creates if necessary. The file system
-// must support hard links.
+// OpenFolder returns a store for Export in a directory, which it creates if necessary.
 func OpenFolder(path string) (objstore.Store, error) {
 	if err := os.MkdirAll(path, 0o777); err != nil {
 		return nil, err
@@ -45,17 +44,18 @@ func (f folder) Put(_ context.Context, key string, body objstore.Body, _ objstor
 	}
 	defer os.Remove(temp.Name())
 	_, err = io.Copy(temp, body.Section(0, body.Size))
-	if err = errors.Join(err, temp.Sync(), temp.Close()); err != nil {
+	if err = errors.Join(err, vfs.SyncFile(temp), temp.Close()); err != nil {
 		return o, err
 	}
-	if err := os.Link(temp.Name(), name); err != nil {
+	files := vfs.Portable(vfs.NewOS())
+	if err := files.Link(temp.Name(), name); err != nil {
 		if _, missing := os.Lstat(name); missing == nil { // the other run may also have removed temp
 			err = objstore.ErrExists
 		}
 		return o, err
 	}
 	f.removeTemporaries(key)
-	return o, vfs.OS{}.SyncDir(f.path)
+	return o, files.SyncDir(f.path)
 }
 
 // removeTemporaries removes what killed runs have left of the files up to key. It ignores errors,

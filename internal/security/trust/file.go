@@ -52,7 +52,7 @@ func FileError(name string, err error, removal string) error {
 }
 
 // Store atomically and durably replaces a file with data. The caller must hold its lock.
-func Store(name string, data []byte) error { return store(vfs.NewOS(), name, data) }
+func Store(name string, data []byte) error { return store(vfs.Portable(vfs.NewOS()), name, data) }
 
 func store(files vfs.FS, name string, data []byte) error {
 	return retryShared(func() error {
