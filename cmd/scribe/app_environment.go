@@ -102,7 +102,7 @@ func (env *environment) openBucket(url string) (objstore.Store, error) {
 	if err != nil {
 		return nil, &usageError{err.Error()}
 	}
-	store, err := objopen.Store(c.Tier, objopen.Options{Existing: true})
+	store, err := objopen.Store(c.Tier, objopen.Options{FS: vfs.Portable(vfs.NewOS()), Patient: true, Existing: true})
 	if errors.Is(err, objstore.ErrNoBucket) { // only a folder is checked when it is opened
 		err = fmt.Errorf("folder %s does not exist or is not mounted: %w", c.Tier.Dir, objstore.ErrNoBucket)
 	}
@@ -127,7 +127,7 @@ func (env *environment) openKeyStore(ctx context.Context, url string, archive ob
 	if record.IsComplete() {
 		objects, err = keybackup.Opener(env.openBucket).Store(archive, record.Place)
 	} else {
-		objects, err = objopen.Store(c.KeyStore(), objopen.Options{AwaitDir: true})
+		objects, err = objopen.Store(c.KeyStore(), objopen.Options{Patient: true, AwaitDir: true})
 	}
 	if err != nil {
 		return nil, err
@@ -147,5 +147,5 @@ func (env *environment) openOrCreateBucket(url string) (objstore.Store, error) {
 	if err != nil {
 		return nil, &usageError{err.Error()}
 	}
-	return objopen.Store(c.Tier, objopen.Options{})
+	return objopen.Store(c.Tier, objopen.Options{FS: vfs.Portable(vfs.NewOS()), Patient: true})
 }

@@ -80,7 +80,7 @@ func (rc *restoreCmd) warnf(format string, args ...any) {
 func (rc *restoreCmd) openOwnStores() {
 	c, err := rc.env.loadOwnStores()
 	open := func(t config.Tier) objstore.Store {
-		store, failure := objopen.Store(t, objopen.Options{Existing: true})
+		store, failure := objopen.Store(t, objopen.Options{Patient: true, Existing: true})
 		if failure == nil {
 			rc.keys.opened = append(rc.keys.opened, store)
 			return store

@@ -228,15 +228,33 @@ func (c *copier) publishPointers(ctx context.Context, latest, now Latest, etag s
 	}
 	w := &publisher{store: c.to, p: Publication{Identity: p.Identity, State: p.State, Checkpoint: p.Note, Retry: c.Retry}, root: latest.Root}
 	if now != latest {
-		b, err := latest.encode()
-		if err != nil {
-			return err
-		}
-		if err := w.updatePointer(ctx, objstore.LatestName, b, etag); err != nil {
+		if err := c.moveLatest(ctx, w, latest, etag); err != nil {
 			return err
 		}
 	}
-	return w.updateCheckpoint(ctx)
+	err = w.updateCheckpoint(ctx)
+	if errors.Is(err, errPointerChanged) {
+		// An attempt that timed out may have moved the pointer, in which case nothing is left to do.
+		return w.updateCheckpoint(ctx)
+	}
+	return err
+}
+
+// moveLatest sets the target's "latest" object, which has the given ETag, to latest.
+func (c *copier) moveLatest(ctx context.Context, w *publisher, latest Latest, etag string) error {
+	b, err := latest.encode()
+	if err != nil {
+		return err
+	}
+	err = w.updatePointer(ctx, objstore.LatestName, b, etag)
+	if !errors.Is(err, errPointerChanged) {
+		return err
+	}
+	now, _, unread := readLatest(ctx, c.to)
+	if unread == nil && now == latest {
+		return nil // an attempt that timed out has moved the pointer
+	}
+	return err
 }
 
 // isPointer reports whether name is a mutable archive object.

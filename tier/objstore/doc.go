@@ -37,9 +37,9 @@
 //
 // This package never holds a lock that could block a write or a read of local data.
 //
-// Retry policy belongs to the caller ([Retry], [Budget]). Stores attempt each request once, except
-// that each part of a large upload may be sent a few times. Every request has its own deadline in
-// addition to the caller's.
+// Callers retry whole operations ([Retry], [Budget]). The S3 store can also repeat a single request
+// that the server has throttled or failed. Every request has its own deadline in addition to the
+// caller's.
 //
 // Stores start goroutines only within a call and wait for them before returning. The body of a
 // [Reader] holds a connection or file until it is closed. An error does not imply that the request

@@ -3,6 +3,7 @@ package objstore
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"sync"
@@ -56,11 +57,22 @@ func ProbeParts(ctx context.Context, s Store, put Probing, token string) (bool, 
 	return p.checkWriteOnce(ctx, "parts", put.PutInParts)
 }
 
-// IgnoresConditions puts an existing object again, with its own content, and reports whether the
-// store accepted that.
+// ProbeOverwrite puts an existing object again, with its own content, and reports whether the store
+// accepted that. It returns only temporary errors, which leave the question open.
+func ProbeOverwrite(ctx context.Context, s Store, key string, content []byte) (bool, error) {
+	// Without metadata of its own, a repeated put would take the existing object for its result.
+	opts := PutOptions{Metadata: Metadata{"probe": rand.Text()}}
+	_, err := s.Put(ctx, key, BytesBody(content), opts)
+	if _, again := Temporary(err); again {
+		return false, err
+	}
+	return err == nil, nil
+}
+
+// IgnoresConditions is like ProbeOverwrite, but reports false if the store fails.
 func IgnoresConditions(ctx context.Context, s Store, key string, content []byte) bool {
-	_, err := s.Put(ctx, key, BytesBody(content), PutOptions{})
-	return err == nil
+	overwrites, _ := ProbeOverwrite(ctx, s, key, content)
+	return overwrites
 }
 
 var probeBackoff = Backoff{Base: 2 * time.Second}
@@ -174,6 +186,9 @@ func (p *preflight) checkRanges(ctx context.Context) error {
 		}
 	}
 	err = readAt(make([]byte, 10), 995)
+	if _, again := Temporary(err); again {
+		return err
+	}
 	p.report.Ranges = p.report.Ranges && errors.Is(err, ErrRange)
 	return nil
 }
@@ -206,6 +221,9 @@ func (p *preflight) checkReplace(ctx context.Context) error {
 	}
 	made := now.ETag
 	err = replace("lost")
+	if _, again := Temporary(err); again {
+		return err
+	}
 	p.report.Replaces = errors.Is(err, ErrChanged) && made != old.ETag
 	return nil
 }
@@ -227,11 +245,15 @@ func (p *preflight) checkList(ctx context.Context) error {
 	return nil
 }
 
-func (p *preflight) checkObjectLock(ctx context.Context) (err error) {
-	if locking, ok := p.s.(Locking); ok && p.report.LockWanted {
-		p.report.ObjectLock, err = locking.LockAvailable(ctx)
+func (p *preflight) checkObjectLock(ctx context.Context) error {
+	locking, ok := p.s.(Locking)
+	if !ok || !p.report.LockWanted {
+		return nil
 	}
-	return err
+	return p.retry.Do(ctx, func(ctx context.Context) (err error) {
+		p.report.ObjectLock, err = locking.LockAvailable(ctx)
+		return err
+	})
 }
 
 // cleanup deletes the scratch objects. A bucket's default retention may prevent that.

@@ -66,6 +66,8 @@ type Retry struct {
 	Backoff Backoff
 	Tries   int     // total attempts; default 3
 	Budget  *Budget // optional
+	// MaxDelay, if set, ends the retries when the next one would have to wait longer.
+	MaxDelay time.Duration
 	// Random returns a value in [0, 1). The default uses math/rand/v2.
 	Random func() float64
 	// Sleep waits for d, or returns the context's error if ctx is done first. The default uses real
@@ -74,7 +76,8 @@ type Retry struct {
 }
 
 // Do runs call until it succeeds, fails permanently or runs out of attempts, and returns the last
-// error. It stops if ctx is done while waiting to retry.
+// error. It stops if ctx is done while waiting to retry, and does not start a wait in real time that
+// would outlast the deadline of ctx.
 func (r Retry) Do(ctx context.Context, call func(ctx context.Context) error) error {
 	random, wait := r.Random, r.Sleep
 	if random == nil {
@@ -92,13 +95,27 @@ func (r Retry) Do(ctx context.Context, call func(ctx context.Context) error) err
 		if !again || failures >= cmp.Or(r.Tries, 3) || ctx.Err() != nil {
 			return err
 		}
+		delay := r.Backoff.Delay(failures, after, random())
+		if !r.canWait(ctx, delay) {
+			return err
+		}
 		if r.Budget != nil && !r.Budget.Take() {
 			return err
 		}
-		if werr := wait(ctx, r.Backoff.Delay(failures, after, random())); werr != nil {
+		if werr := wait(ctx, delay); werr != nil {
 			return err
 		}
 	}
+}
+
+// canWait reports whether an attempt after delay would still be in time.
+func (r Retry) canWait(ctx context.Context, delay time.Duration) bool {
+	if r.MaxDelay > 0 && delay > r.MaxDelay {
+		return false
+	}
+	deadline, hasDeadline := ctx.Deadline()
+	isRealTime := r.Sleep == nil
+	return !hasDeadline || !isRealTime || delay < time.Until(deadline)
 }
 
 // sleep waits for d, or returns the context's error if ctx is done first.

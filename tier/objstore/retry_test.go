@@ -80,6 +80,17 @@ func TestRetryStopsOnCancel(t *testing.T) {
 	}
 }
 
+// A request that cannot be repeated before its deadline fails without waiting for that deadline.
+func TestRetryDoesNotWaitPastDeadline(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	busy := &objstore.Error{Temporary: true, RetryAfter: time.Hour, Err: errors.New("busy")}
+	err := objstore.Retry{}.Do(ctx, func(context.Context) error { return busy })
+	if err != busy || ctx.Err() != nil {
+		t.Errorf("%v, and the context has %v", err, ctx.Err())
+	}
+}
+
 // Retries never exceed the initial budget plus the refill from successes.
 func TestBudget(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {

@@ -1,6 +1,7 @@
 package subject
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -68,6 +69,7 @@ type Options struct {
 	HasTenants func() bool
 	// Index is required by FindMissing and RecordLoss.
 	Index IndexOptions
+	// Retry is the policy for requests to the store. MaxDelay defaults to 5 s.
 	Retry objstore.Retry
 }
 
@@ -120,6 +122,7 @@ func New(o Options) *Keys {
 	if o.CheckLoss == nil {
 		o.CheckLoss = func(context.Context, bool) error { return nil }
 	}
+	o.Retry.MaxDelay = cmp.Or(o.Retry.MaxDelay, maxRetryDelay)
 	k := &Keys{ledger: o.Ledger, owner: o.Owner, master: o.Master, service: o.KeyService, isArchive: o.IsArchive, cache: newCache(),
 		store:      store{objects: o.Objects, retry: o.Retry, breaker: objstore.NewBreaker(), checkWrite: o.CheckWrite, checkDestroy: o.CheckDestroy},
 		checkStore: o.CheckStore, checkRotation: o.CheckRotation, checkLoss: o.CheckLoss, hasTenants: o.HasTenants,

@@ -59,7 +59,7 @@ func (k *Keys) WithProbe(ctx context.Context, use func(*Probe) error) (err error
 		return err
 	}
 	overwrites, err := request(ctx, &k.store, writeTimeout, func(ctx context.Context) (bool, error) {
-		return objstore.IgnoresConditions(ctx, k.store.objects, object, content), nil
+		return objstore.ProbeOverwrite(ctx, k.store.objects, object, content)
 	})
 	if overwrites {
 		err = errOverwrites

@@ -21,6 +21,8 @@ const (
 	// slowTime is how long a caller waits for a store that is failing. A request that its caller
 	// abandons after that time also counts as a failure.
 	slowTime = time.Second
+	// maxRetryDelay is the longest Retry-After that a node's client is made to wait for.
+	maxRetryDelay = 5 * time.Second
 	// cancelTime is how long a request may take to notice that it was canceled.
 	cancelTime = 250 * time.Millisecond
 )

@@ -24,6 +24,9 @@ type Options struct {
 	// AwaitDir lets the store open without its directory, and keeps the store from creating the
 	// directory. Every operation fails with objstore.ErrNoBucket until the directory exists.
 	AwaitDir bool
+	// Patient makes a bucket wait as long as its server asks, and repeat a request several times. It
+	// is meant for commands. By default a request is repeated once, because a client may be waiting.
+	Patient bool
 	// Now is the clock for retention and for the folder store's objects. The default is the system
 	// clock.
 	Now func() time.Time
@@ -60,10 +63,21 @@ func s3Options(s config.S3, opts Options) s3store.Options {
 	o := s3store.Options{Bucket: s.Bucket, Prefix: s.Prefix, Region: s.Region, Endpoint: s.Endpoint,
 		PathStyle: s.PathStyle, AccessKeyID: s.AccessKeyID, SecretAccessKey: s.SecretAccessKey.Reveal(),
 		StorageClass: s.StorageClass, Encryption: s.SSE, KMSKeyID: s.SSEKMSKeyID, PartBytes: s.PartBytes, Now: opts.Now}
+	o.Retry = retryPolicy(opts.Patient)
 	if s.ObjectLock {
 		o.LockMode, o.Retention = s.ObjectLockMode, s.ObjectLockRetention
 	}
 	return o
+}
+
+// retryPolicy returns the policy for the single requests of one store. Callers may retry a whole
+// operation too, so the budget keeps the two from multiplying in an outage.
+func retryPolicy(isPatient bool) objstore.Retry {
+	if isPatient {
+		return objstore.Retry{Tries: 5, Budget: objstore.NewBudget(100, 1)}
+	}
+	// The short delay also keeps a write close to the check of ownership that has permitted it.
+	return objstore.Retry{Tries: 2, MaxDelay: 2 * time.Second, Budget: objstore.NewBudget(10, 0.5)}
 }
 
 func newFolder(root string, opts Options) (objstore.Store, error) {

@@ -62,7 +62,9 @@ func (s *Store) deleteVersions(ctx context.Context, key string, keep int) (err e
 	const maxPasses = 4
 	for range maxPasses {
 		err = s.deleteListedVersions(ctx, key, keep)
-		if err == nil || ctx.Err() != nil || errors.Is(err, objstore.ErrLocked) || errors.Is(err, objstore.ErrAccessDenied) {
+		wait, _ := objstore.Temporary(err) // another pass would ignore the server's request to wait
+		isForbidden := errors.Is(err, objstore.ErrLocked) || errors.Is(err, objstore.ErrAccessDenied)
+		if err == nil || ctx.Err() != nil || isForbidden || wait > 0 {
 			break
 		}
 	}
@@ -70,10 +72,12 @@ func (s *Store) deleteVersions(ctx context.Context, key string, keep int) (err e
 }
 
 const (
-	// maxVersionPages limits the pages of one listing of versions.
+	// maxVersionPages limits the pages of versions that a deletion lists before it deletes them.
 	maxVersionPages = 10
 	// maxVersionListings limits the listings of one deletion, in case a server never ends them.
 	maxVersionListings = 100
+	// maxHiddenVersions limits the versions and delete markers that ListHidden searches.
+	maxHiddenVersions = 10_000
 )
 
 func (s *Store) deleteListedVersions(ctx context.Context, key string, keep int) error {
@@ -99,13 +103,9 @@ func (s *Store) deleteListedVersions(ctx context.Context, key string, keep int) 
 }
 
 // listVersions returns the first pages of the version IDs of a key, newest first, and reports
-// whether those are all. It omits the skip newest versions.
+// whether those are all. It omits the skip newest versions, and empty pages.
 func (s *Store) listVersions(ctx context.Context, key string, skip int) (pages [][]string, isComplete bool, _ error) {
-	in := &s3.ListObjectVersionsInput{Bucket: s.bucket(), Prefix: s.fullKey(key)}
-	for range maxVersionPages {
-		rctx, cancel := s.requestContext(ctx, 0)
-		out, err := s.client.ListObjectVersions(rctx, in)
-		cancel()
+	for out, err := range s.versionPages(ctx, key) {
 		if err != nil {
 			return nil, false, err
 		}
@@ -117,48 +117,53 @@ func (s *Store) listVersions(ctx context.Context, key string, skip int) (pages [
 				page = append(page, aws.ToString(m.VersionId))
 			}
 		}
+		hasKey := len(page) > 0
 		for _, v := range out.Versions {
-			switch {
-			case aws.ToString(v.Key) != *s.fullKey(key):
-			case skip > 0:
+			if aws.ToString(v.Key) != *s.fullKey(key) {
+				continue
+			}
+			hasKey = true
+			if skip > 0 {
 				skip--
-			default:
+			} else {
 				page = append(page, aws.ToString(v.VersionId))
 			}
 		}
-		pages = append(pages, page)
-		if !aws.ToBool(out.IsTruncated) || len(page) == 0 {
-			return pages, true, nil
+		isPastKey := !hasKey && len(out.Versions)+len(out.DeleteMarkers) > 0 // longer keys follow it
+		if isPastKey {
+			break
 		}
-		in.KeyMarker, in.VersionIdMarker = out.NextKeyMarker, out.NextVersionIdMarker
+		if len(page) > 0 {
+			pages = append(pages, page)
+		}
+		if len(pages) == maxVersionPages {
+			return pages, !aws.ToBool(out.IsTruncated), nil
+		}
 	}
-	return pages, false, nil
+	return pages, true, nil
 }
 
 // ListHidden implements [objstore.HiddenLister]. A server that does not implement versions hides
 // nothing.
 func (s *Store) ListHidden(ctx context.Context, prefix string) (keys []string, _ error) {
-	in := &s3.ListObjectVersionsInput{Bucket: s.bucket(), Prefix: s.fullKey(prefix)}
-	for range maxVersionPages {
-		rctx, cancel := s.requestContext(ctx, 0)
-		out, err := s.client.ListObjectVersions(rctx, in)
-		cancel()
+	listed := 0
+	for out, err := range s.versionPages(ctx, prefix) {
 		if status := statusOf(err); status == http.StatusNotImplemented || status == http.StatusMethodNotAllowed {
 			return nil, nil
 		} else if err != nil {
 			return nil, s.classifyError(ctx, "list versions", prefix, err)
 		}
 		for _, m := range out.DeleteMarkers {
-			if rest, ok := strings.CutPrefix(aws.ToString(m.Key), *in.Prefix); ok && aws.ToBool(m.IsLatest) {
+			if rest, ok := strings.CutPrefix(aws.ToString(m.Key), *s.fullKey(prefix)); ok && aws.ToBool(m.IsLatest) {
 				keys = append(keys, prefix+rest)
 			}
 		}
-		if !aws.ToBool(out.IsTruncated) {
-			return keys, nil
+		listed += len(out.Versions) + len(out.DeleteMarkers)
+		if listed > maxHiddenVersions {
+			return nil, permanentError("list versions", prefix, errors.New("too many versions"))
 		}
-		in.KeyMarker, in.VersionIdMarker = out.NextKeyMarker, out.NextVersionIdMarker
 	}
-	return nil, permanentError("list versions", prefix, errors.New("too many versions"))
+	return keys, nil
 }
 
 // DeleteHidden implements [objstore.HiddenLister].
@@ -168,13 +173,13 @@ func (s *Store) DeleteHidden(ctx context.Context, key string) error {
 
 // deleteOne deletes one version, or the object in an unversioned bucket if version is empty.
 func (s *Store) deleteOne(ctx context.Context, key, version string) error {
-	rctx, cancel := s.requestContext(ctx, 0)
-	defer cancel()
 	in := &s3.DeleteObjectInput{Bucket: s.bucket(), Key: s.fullKey(key)}
 	if version != "" {
 		in.VersionId = aws.String(version)
 	}
-	out, err := s.client.DeleteObject(rctx, in)
+	out, err := send(ctx, s, "delete", 0, func(ctx context.Context) (*s3.DeleteObjectOutput, error) {
+		return s.client.DeleteObject(ctx, in)
+	})
 	if err == nil && version == "" && aws.ToBool(out.DeleteMarker) && aws.ToString(out.VersionId) != "null" {
 		return s.deleteVersions(ctx, key, 0) // the object is older than the bucket's versioning, and is only hidden
 	}
@@ -219,15 +224,16 @@ func (s *Store) isLocked(ctx context.Context, key, version string, failure error
 // LockAvailable implements [objstore.Locking]. It reports whether the bucket has Object Lock
 // enabled.
 func (s *Store) LockAvailable(ctx context.Context) (bool, error) {
-	rctx, cancel := s.requestContext(ctx, 0)
-	defer cancel()
-	out, err := s.client.GetObjectLockConfiguration(rctx, &s3.GetObjectLockConfigurationInput{Bucket: s.bucket()})
+	const op = "get object lock configuration"
+	out, err := send(ctx, s, op, 0, func(ctx context.Context) (*s3.GetObjectLockConfigurationOutput, error) {
+		return s.client.GetObjectLockConfiguration(ctx, &s3.GetObjectLockConfigurationInput{Bucket: s.bucket()})
+	})
 	var api smithy.APIError
 	if errors.As(err, &api) && api.ErrorCode() == "ObjectLockConfigurationNotFoundError" {
 		return false, nil
 	}
 	if err != nil {
-		return false, s.classifyError(ctx, "get object lock configuration", "", err)
+		return false, s.classifyError(ctx, op, "", err)
 	}
 	return out.ObjectLockConfiguration != nil &&
 		out.ObjectLockConfiguration.ObjectLockEnabled == types.ObjectLockEnabledEnabled, nil

@@ -2,8 +2,10 @@
 // that imports the AWS SDK.
 //
 // In addition to the objstore.Store guarantees:
-//   - Each request is attempted once. SDK retries are disabled. Only the parts of a multipart
-//     upload are retried, a few times.
+//   - SDK retries are disabled. A request is repeated only as [Options.Retry] allows, and a part of
+//     a multipart upload a few times. A write that is repeated succeeds if the stored object has its
+//     content and metadata, even if another writer has stored the same object.
+//   - A listing continues after a truncated page, even if that page is short or empty.
 //   - Every request has a deadline of [Options.Timeout] plus the time to transfer its body at
 //     [Options.MinBytesPerSecond].
 //   - Bodies and parts are read twice, to hash them and to send them, instead of being buffered, so

@@ -18,6 +18,10 @@ import (
 // maxRetryAfter caps the delay that a store may request.
 const maxRetryAfter = 5 * time.Minute
 
+// writeInterval is the wait after a write that got status 429. Cloudflare R2 allows one write per
+// second to a name, and need not send Retry-After.
+const writeInterval = time.Second
+
 // classifyError converts an SDK error to an *objstore.Error. ctx is the caller's context, without
 // the request's deadline.
 func (s *Store) classifyError(ctx context.Context, op, key string, err error) error {
@@ -52,6 +56,10 @@ func (s *Store) classifyError(ctx context.Context, op, key string, err error) er
 	}
 	date, _ := http.ParseTime(resp.Response.Header.Get("Date"))
 	e.RetryAfter = retryAfter(resp.Response.Header, s.storeTime(date))
+	isWrite := op == "put" || op == "replace" || op == "delete"
+	if isWrite && status == http.StatusTooManyRequests {
+		e.RetryAfter = max(e.RetryAfter, writeInterval)
+	}
 	var api smithy.APIError
 	code := ""
 	if errors.As(err, &api) {
@@ -115,6 +123,8 @@ func interpretStatus(status int, code string) (cause error, temporary bool) {
 		return objstore.ErrAccessDenied, false
 	case "ConditionalRequestConflict", "OperationAborted", "RequestTimeout", "IncompleteBody", "SlowDown", "Throttling",
 		"InternalError", "ServiceUnavailable":
+		return nil, true
+	case "Conflict": // the SDK's code for a 409 without a body, such as the response to a HEAD
 		return nil, true
 	case "EntityTooLarge":
 		return objstore.ErrTooLarge, false

@@ -25,6 +25,12 @@ import (
 // requests to next.
 func proxiedStore(t testing.TB, handler func(w http.ResponseWriter, r *http.Request, next http.Handler)) *s3store.Store {
 	t.Helper()
+	return open(t, proxiedOptions(t, handler))
+}
+
+// proxiedOptions returns the options of proxiedStore.
+func proxiedOptions(t testing.TB, handler func(w http.ResponseWriter, r *http.Request, next http.Handler)) s3store.Options {
+	t.Helper()
 	target, err := url.Parse(server.Endpoint)
 	if err != nil {
 		t.Fatal(err)
@@ -38,7 +44,7 @@ func proxiedStore(t testing.TB, handler func(w http.ResponseWriter, r *http.Requ
 	t.Cleanup(front.Close)
 	opts := options()
 	opts.Endpoint, opts.Timeout, opts.MinBytesPerSecond = front.URL, 2*time.Second, 100<<20
-	return open(t, opts)
+	return opts
 }
 
 func noSleep(ctx context.Context, _ time.Duration) error { return ctx.Err() }

@@ -34,7 +34,28 @@ func (s *Store) Get(ctx context.Context, key string, off, n int64) (*objstore.Re
 	case off > 0:
 		in.Range = aws.String(fmt.Sprintf("bytes=%d-", off))
 	}
-	// The deadline is reset for the body once its length is known.
+	out, err := retry(ctx, s, "get", func() (*s3.GetObjectOutput, error) { return s.getObject(ctx, key, in) })
+	if err != nil {
+		status := statusOf(err)
+		err = s.classifyError(ctx, "get", key, err)
+		if status == http.StatusForbidden {
+			return nil, s.explainDenial(ctx, key, err)
+		}
+		if errors.Is(err, objstore.ErrRange) && n == objstore.Rest {
+			return s.getEmptyTail(ctx, key, off)
+		}
+		return nil, err
+	}
+	o, length, err := s.checkResponse(key, off, n, out)
+	if err != nil {
+		return nil, errors.Join(permanentError("get", key, err), out.Body.Close())
+	}
+	return objstore.NewReader(o, length, out.Body), nil
+}
+
+// getObject makes one request. The body of the response has its own deadline, and closing the body
+// ends the request.
+func (s *Store) getObject(ctx context.Context, key string, in *s3.GetObjectInput) (*s3.GetObjectOutput, error) {
 	rctx, cancel := context.WithCancelCause(ctx)
 	late := func() { cancel(context.DeadlineExceeded) }
 	timer := time.AfterFunc(s.timeoutFor(0), late)
@@ -48,23 +69,11 @@ func (s *Store) Get(ctx context.Context, key string, off, n int64) (*objstore.Re
 		if context.Cause(rctx) == context.DeadlineExceeded {
 			err = objstore.ContextError("get", key, context.DeadlineExceeded)
 		}
-		status := statusOf(err)
-		err = s.classifyError(ctx, "get", key, err)
-		if status == http.StatusForbidden {
-			return nil, s.explainDenial(ctx, key, err)
-		}
-		if errors.Is(err, objstore.ErrRange) && n == objstore.Rest {
-			return s.getEmptyTail(ctx, key, off)
-		}
 		return nil, err
 	}
-	o, length, err := s.checkResponse(key, off, n, out)
-	if err != nil {
-		end()
-		return nil, errors.Join(permanentError("get", key, err), out.Body.Close())
-	}
-	timer.Reset(s.timeoutFor(length))
-	return objstore.NewReader(o, length, &body{ctx: rctx, caller: ctx, key: key, body: out.Body, end: end}), nil
+	timer.Reset(s.timeoutFor(aws.ToInt64(out.ContentLength)))
+	out.Body = &body{ctx: rctx, caller: ctx, key: key, body: out.Body, end: end}
+	return out, nil
 }
 
 // checkResponse verifies that a response covers exactly the requested range, and returns its
@@ -161,13 +170,13 @@ func (s *Store) Head(ctx context.Context, key string) (objstore.Object, error) {
 }
 
 func (s *Store) headObject(ctx context.Context, key, version string) (*s3.HeadObjectOutput, error) {
-	rctx, cancel := s.requestContext(ctx, 0)
-	defer cancel()
 	in := &s3.HeadObjectInput{Bucket: s.bucket(), Key: s.fullKey(key)}
 	if version != "" {
 		in.VersionId = aws.String(version)
 	}
-	return s.client.HeadObject(rctx, in)
+	return send(ctx, s, "head", 0, func(ctx context.Context) (*s3.HeadObjectOutput, error) {
+		return s.client.HeadObject(ctx, in)
+	})
 }
 
 // mayBeMissing reports whether a failed HEAD needs confirmNotFound.

@@ -34,19 +34,23 @@ func (s *Store) List(ctx context.Context, prefix, after string, limit int) (objs
 	}
 }
 
+// listPage returns the first page that has a key to continue from, or that ends the listing.
 func (s *Store) listPage(ctx context.Context, prefix, after string, limit int) (objstore.Page, error) {
-	rctx, cancel := s.requestContext(ctx, 0)
-	defer cancel()
-	in := &s3.ListObjectsV2Input{Bucket: s.bucket(), Prefix: s.fullKey(prefix),
-		// With MaxKeys of 1, MinIO returns the object named like the prefix and reports no more.
-		MaxKeys: aws.Int32(int32(max(limit, 2)))}
-	if after != "" {
-		in.StartAfter = s.fullKey(after)
+	for out, err := range s.objectPages(ctx, prefix, after, limit) {
+		if err != nil {
+			return objstore.Page{}, err
+		}
+		page, err := s.parsePage(out, prefix, after, limit)
+		hasAdvanced := page.Next != "" && page.Next != after
+		if err != nil || hasAdvanced || !aws.ToBool(out.IsTruncated) {
+			return page, err
+		}
 	}
-	out, err := s.client.ListObjectsV2(rctx, in)
-	if err != nil {
-		return objstore.Page{}, err
-	}
+	return objstore.Page{}, nil
+}
+
+// parsePage checks and converts a response. If it is truncated and has no keys, Next equals after.
+func (s *Store) parsePage(out *s3.ListObjectsV2Output, prefix, after string, limit int) (objstore.Page, error) {
 	if out.Name == nil && out.KeyCount == nil && out.MaxKeys == nil {
 		return objstore.Page{}, permanentError("list", prefix, objstore.ErrNoStore) // a 200 that is not a listing
 	}
@@ -74,10 +78,6 @@ func (s *Store) listPage(ctx context.Context, prefix, after string, limit int) (
 		page.Next = page.Objects[limit-1].Key
 	} else if aws.ToBool(out.IsTruncated) {
 		page.Next = last
-		if last == after {
-			// truncated, but with no key to continue from
-			return objstore.Page{}, permanentError("list", prefix, objstore.ErrNoStore)
-		}
 	}
 	return page, nil
 }
@@ -153,30 +153,36 @@ func (s *Store) uploadsOf(ctx context.Context, key string) ([]objstore.Upload, e
 	return same, err
 }
 
+// uploadsPage lists the uploads under prefix that follow afterKey, until it has at least limit.
 func (s *Store) uploadsPage(ctx context.Context, prefix, afterKey string, limit int) (objstore.UploadPage, error) {
-	rctx, cancel := s.requestContext(ctx, 0)
-	defer cancel()
-	in := &s3.ListMultipartUploadsInput{Bucket: s.bucket(), Prefix: s.fullKey(prefix), MaxUploads: aws.Int32(int32(limit))}
-	if afterKey != "" {
-		in.KeyMarker = s.fullKey(afterKey)
-	}
-	out, err := s.client.ListMultipartUploads(rctx, in)
-	if err != nil {
-		return objstore.UploadPage{}, err
-	}
 	var page objstore.UploadPage
-	for _, u := range out.Uploads {
-		key, ours := strings.CutPrefix(aws.ToString(u.Key), s.prefix)
-		if !ours || !strings.HasPrefix(key, prefix) {
-			return objstore.UploadPage{}, permanentError("list uploads", prefix, objstore.ErrNoStore)
+	hasEntries := false
+	for out, err := range s.uploadPages(ctx, prefix, afterKey, limit) {
+		if hasEntries && errors.Is(err, errEndlessListing) {
+			break // MinIO ignores the marker, so its first page is all that it shows
 		}
-		if objstore.CheckKey(key) == nil && key > afterKey { // MinIO ignores the marker
-			page.Uploads = append(page.Uploads, objstore.Upload{
-				Key: key, ID: aws.ToString(u.UploadId), Started: aws.ToTime(u.Initiated),
+		if err != nil {
+			return objstore.UploadPage{}, err
+		}
+		hasEntries = len(out.Uploads) > 0
+		for _, u := range out.Uploads {
+			key, ours := strings.CutPrefix(aws.ToString(u.Key), s.prefix)
+			if !ours || !strings.HasPrefix(key, prefix) {
+				return objstore.UploadPage{}, permanentError("list uploads", prefix, objstore.ErrNoStore)
+			}
+			upload := objstore.Upload{Key: key, ID: aws.ToString(u.UploadId), Started: aws.ToTime(u.Initiated)}
+			isRepeated := key <= afterKey || slices.ContainsFunc(page.Uploads, func(v objstore.Upload) bool {
+				return v.Compare(upload) == 0
 			})
+			if objstore.CheckKey(key) == nil && !isRepeated {
+				page.Uploads = append(page.Uploads, upload)
+			}
+		}
+		page.More = aws.ToBool(out.IsTruncated) && len(page.Uploads) > 0
+		if len(page.Uploads) >= limit {
+			break
 		}
 	}
-	page.More = aws.ToBool(out.IsTruncated) && len(page.Uploads) > 0
 	return page, nil
 }
 
@@ -185,10 +191,9 @@ func (s *Store) AbortUpload(ctx context.Context, u objstore.Upload) error {
 	if err := cmp.Or(objstore.CheckKey(u.Key), checkUploadID(u.ID)); err != nil {
 		return permanentError("abort upload", u.Key, err)
 	}
-	rctx, cancel := s.requestContext(ctx, 0)
-	defer cancel()
-	_, err := s.client.AbortMultipartUpload(rctx, &s3.AbortMultipartUploadInput{
-		Bucket: s.bucket(), Key: s.fullKey(u.Key), UploadId: aws.String(u.ID),
+	in := &s3.AbortMultipartUploadInput{Bucket: s.bucket(), Key: s.fullKey(u.Key), UploadId: aws.String(u.ID)}
+	_, err := send(ctx, s, "abort upload", 0, func(ctx context.Context) (*s3.AbortMultipartUploadOutput, error) {
+		return s.client.AbortMultipartUpload(ctx, in)
 	})
 	err = s.classifyError(ctx, "abort upload", u.Key, err)
 	if errors.Is(err, objstore.ErrNotFound) {

@@ -42,6 +42,9 @@ type Options struct {
 	Parallel int
 	// PartTries is the number of attempts per part. The default is 3.
 	PartTries int
+	// Retry is the policy for any other request that the server throttles, fails temporarily or cuts
+	// off. Tries defaults to 1, which leaves retries to the caller.
+	Retry objstore.Retry
 	// Timeout limits a request, excluding the time for its body. The default is 30 s.
 	Timeout time.Duration
 	// MinBytesPerSecond is the transfer rate below which a body times out. The default is 65,536.
@@ -67,6 +70,7 @@ func (o Options) withDefaults() (Options, error) {
 	o.PartBytes = cmp.Or(o.PartBytes, 8<<20)
 	o.Parallel = cmp.Or(o.Parallel, 4)
 	o.PartTries = cmp.Or(o.PartTries, 3)
+	o.Retry.Tries = cmp.Or(o.Retry.Tries, 1)
 	o.Timeout = cmp.Or(o.Timeout, 30*time.Second)
 	o.MinBytesPerSecond = cmp.Or(o.MinBytesPerSecond, 64<<10)
 	if o.Now == nil {

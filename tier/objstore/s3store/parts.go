@@ -34,9 +34,9 @@ func (s *Store) putParts(ctx context.Context, key string, body objstore.Body, op
 		return objstore.Object{}, s.classifyError(ctx, "put", key, err)
 	}
 	err := u.sendParts(ctx)
-	var out *s3.CompleteMultipartUploadOutput
+	var o objstore.Object
 	if err == nil {
-		out, err = u.completeUpload(ctx, c)
+		o, err = u.completeUpload(ctx, c)
 	}
 	if err != nil {
 		actx, cancel := objstore.Cleanup(ctx)
@@ -45,7 +45,7 @@ func (s *Store) putParts(ctx context.Context, key string, body objstore.Body, op
 		_ = s.AbortUpload(actx, objstore.Upload{Key: key, ID: u.id})
 		return objstore.Object{}, s.classifyError(ctx, "put", key, err)
 	}
-	return s.createdObject(key, body, opts, out.ETag), nil
+	return o, nil
 }
 
 func (u *upload) createUpload(ctx context.Context) error {
@@ -58,9 +58,9 @@ func (u *upload) createUpload(ctx context.Context) error {
 	if in.StorageClass, in.ObjectLockMode, in.ObjectLockRetainUntilDate, err = s.sealOptions(ctx, u.key, u.opts); err != nil {
 		return err
 	}
-	rctx, cancel := s.requestContext(ctx, 0)
-	defer cancel()
-	out, err := s.client.CreateMultipartUpload(rctx, in)
+	out, err := send(ctx, s, "put", 0, func(ctx context.Context) (*s3.CreateMultipartUploadOutput, error) {
+		return s.client.CreateMultipartUpload(ctx, in)
+	})
 	if err != nil {
 		return err
 	}
@@ -113,8 +113,7 @@ func (u *upload) readParts(ctx, stop context.Context, group *errgroup.Group) err
 // restarting a large upload.
 func (u *upload) sendPart(ctx context.Context, i int, off, n int64, sums checksums) error {
 	s, number := u.s, aws.Int32(int32(i+1))
-	retry := objstore.Retry{Tries: s.opts.PartTries}
-	return retry.Do(ctx, func(ctx context.Context) error {
+	return objstore.Retry{Tries: s.opts.PartTries}.Do(ctx, func(ctx context.Context) error {
 		rctx, cancel := s.requestContext(ctx, n)
 		defer cancel()
 		out, err := s.client.UploadPart(rctx, &s3.UploadPartInput{
@@ -129,12 +128,18 @@ func (u *upload) sendPart(ctx context.Context, i int, off, n int64, sums checksu
 	})
 }
 
-// completeUpload assembles the parts.
-func (u *upload) completeUpload(ctx context.Context, c condition) (*s3.CompleteMultipartUploadOutput, error) {
-	rctx, cancel := u.s.requestContext(ctx, u.body.Size) // some servers copy the parts before responding
-	defer cancel()
-	return u.s.client.CompleteMultipartUpload(rctx, &s3.CompleteMultipartUploadInput{
+// completeUpload assembles the parts. Its deadline depends on the size of the object, because some
+// servers copy the parts before responding.
+func (u *upload) completeUpload(ctx context.Context, c condition) (objstore.Object, error) {
+	in := &s3.CompleteMultipartUploadInput{
 		Bucket: u.s.bucket(), Key: u.s.fullKey(u.key), UploadId: aws.String(u.id), IfNoneMatch: c.ifNoneMatch, IfMatch: c.ifMatch,
 		MultipartUpload: &types.CompletedMultipartUpload{Parts: u.parts},
+	}
+	return u.s.sendWrite(ctx, write{"put", u.key, u.body, u.opts, c}, func(ctx context.Context) (*string, error) {
+		out, err := u.s.client.CompleteMultipartUpload(ctx, in)
+		if err != nil {
+			return nil, err
+		}
+		return out.ETag, nil
 	})
 }

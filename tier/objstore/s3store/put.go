@@ -116,20 +116,21 @@ func (s *Store) putOne(ctx context.Context, op, key string, body objstore.Body, 
 		return objstore.Object{}, permanentError(op, key, err)
 	}
 	in := &s3.PutObjectInput{
-		Bucket: s.bucket(), Key: s.fullKey(key), Body: requestBody{body.Section(0, body.Size)}, ContentLength: aws.Int64(body.Size),
+		Bucket: s.bucket(), Key: s.fullKey(key), ContentLength: aws.Int64(body.Size),
 		ContentMD5: &sums.md5, IfNoneMatch: c.ifNoneMatch, IfMatch: c.ifMatch, Metadata: s.objectMetadata(body, opts),
 		ServerSideEncryption: types.ServerSideEncryption(s.opts.Encryption), SSEKMSKeyId: s.kmsKey(),
 	}
 	if in.StorageClass, in.ObjectLockMode, in.ObjectLockRetainUntilDate, err = s.sealOptions(ctx, key, opts); err != nil {
 		return objstore.Object{}, err
 	}
-	rctx, cancel := s.requestContext(ctx, body.Size)
-	defer cancel()
-	out, err := s.client.PutObject(rctx, in, payloadHash(body.SHA256))
-	if err != nil {
-		return objstore.Object{}, s.classifyError(ctx, op, key, err)
-	}
-	return s.createdObject(key, body, opts, out.ETag), nil
+	return s.sendWrite(ctx, write{op, key, body, opts, c}, func(ctx context.Context) (*string, error) {
+		in.Body = requestBody{body.Section(0, body.Size)}
+		out, err := s.client.PutObject(ctx, in, payloadHash(body.SHA256))
+		if err != nil {
+			return nil, err
+		}
+		return out.ETag, nil
+	})
 }
 
 // createdObject returns the attributes of an object that was just put.

@@ -63,6 +63,7 @@ func New(opts Options) (*Store, error) {
 		Region:                     opts.Region,
 		UsePathStyle:               opts.PathStyle,
 		Credentials:                aws.CredentialsProviderFunc(s.retrieveCredentials),
+		HTTPSignerV4:               uncachedSigner{},
 		HTTPClient:                 identityClient{&http.Client{Transport: round, CheckRedirect: noRedirects}},
 		APIOptions:                 []func(*middleware.Stack) error{omitAcceptEncoding},
 		Retryer:                    aws.NopRetryer{},

@@ -110,7 +110,7 @@ func coldTierMutations() []Mutation {
 			Tests: []string{"./tier/objstore"}, SkipSim: ownStore},
 		{Bug: 74, Name: "folder-is-a-fault",
 			What: "a folder marker created by a web console makes the store unusable",
-			Edits: []Edit{{File: "tier/objstore/s3store/list.go", In: "func (s *Store) listPage(",
+			Edits: []Edit{{File: "tier/objstore/s3store/list.go", In: "func (s *Store) parsePage(",
 				Old: `if ours && key == "" {`, New: `if ours && key == "-" {`}},
 			Tests: []string{"./tier/objstore/s3store"}, SkipSim: ownStore},
 		{Bug: 74, Name: "completion-cut", What: "the completion of a slow multipart upload times out",
