@@ -33,18 +33,14 @@ func (r *reader) readDocument(s *objectScanner) error {
 // readFields reads the rest of an object, and emits the records of the lists at path. It returns the
 // number of those lists.
 func (r *reader) readFields(s *objectScanner, path string) (lists int, _ error) {
-	if next, _ := s.peekToken(); next == '}' { // after an error, scanValue fails too
+	if next, _ := s.peekToken(); next == '}' { // after an error, scanName fails too
 		_, err := s.readByte()
 		return 0, err
 	}
 	for {
-		quoted, err := s.scanValue(":")
+		name, err := s.scanName()
 		if err != nil {
 			return 0, err
-		}
-		var name string
-		if quoted[0] != '"' || json.Unmarshal(quoted, &name) != nil {
-			return 0, fmt.Errorf("line %d: found %s, expected the name of a field", s.ended+1, quoteExcerpt(string(quoted)))
 		}
 		found, err := r.readField(s, name, path)
 		if err != nil {
@@ -146,11 +142,36 @@ func (s *objectScanner) expectToken(tokens, expected string) error {
 		return err
 	}
 	if strings.IndexByte(tokens, next) < 0 {
-		rest, _, _ := s.in.ReadLine() // for the message only
-		return fmt.Errorf("line %d: found %s, expected %s", s.ended+1, quoteExcerpt(string(rest)), expected)
+		return s.unexpectedError(expected)
 	}
 	_, err = s.readByte()
 	return err
+}
+
+// unexpectedError returns the error for the text that comes next.
+func (s *objectScanner) unexpectedError(expected string) error {
+	rest, _, _ := s.in.ReadLine() // for the message only
+	return fmt.Errorf("line %d: found %s, expected %s", s.ended+1, quoteExcerpt(string(rest)), expected)
+}
+
+// scanName returns the name of the next field, and consumes the colon after it.
+func (s *objectScanner) scanName() (name string, _ error) {
+	next, err := s.peekToken()
+	if err != nil {
+		return "", err
+	}
+	if next == '}' {
+		return "", fmt.Errorf("line %d: JSON allows no comma before }", s.ended+1)
+	}
+	if next != '"' {
+		return "", s.unexpectedError("the name of a field")
+	}
+	quoted, err := s.scanValue(":")
+	if err != nil {
+		return "", err
+	}
+	err = json.Unmarshal(quoted, &name)
+	return name, err
 }
 
 // scanValue returns the next JSON value, and consumes the byte after it, which is one of ends.

@@ -30,6 +30,7 @@ func TestMalformedDocumentsFail(t *testing.T) {
 		`{}`:                                 `has no list "a"`,
 		`{"a":[]}` + "\n" + `{"b":[]}`:       `line 2: the document has no list "a"`,
 		`{"a":[],"A":[]}`:                    "has 2 lists",
+		`{"a":[],}`:                          "no comma before }",
 		`{"a":null}`:                         `expected a list in the field "a"`,
 		`{"a":[` + zoe + ",\n7]}":            `line 2: found "7]}", expected a JSON object`,
 		`{"a":[` + zoe + `,]}`:               "expected a JSON object",

@@ -120,7 +120,24 @@ func (t *table) resemblesHeader(r row) bool {
 	if t.header.line > 0 && len(t.names) == 1 && strings.HasSuffix(r.cells[0], t.header.anchor) {
 		return true
 	}
+	if t.isRowOfUnits(r) {
+		return true
+	}
 	return !t.profile.hasFigures && (r.marked || t.header.hasAnchor(r) || t.countContrasts() > 1 || (r.apart && t.countContrasts() > 0))
+}
+
+// isRowOfUnits reports whether the current row continues the header with units, such as ",,$": it is the
+// first row, has no figures, and has a filled cell only where the next row has a figure.
+func (t *table) isRowOfUnits(r row) bool {
+	if t.profile.rows > 0 || t.profile.hasFigures {
+		return false
+	}
+	for i, cell := range r.cells {
+		if isFilled(cell) && kindOf(t.window.ahead.cell(i)) != figureCell {
+			return false
+		}
+	}
+	return true
 }
 
 // countContrasts returns the number of words in the current row whose column has only figures above

@@ -29,6 +29,8 @@ func TestResemblanceIsANote(t *testing.T) {
 		{"id,name\nen,English\nde,German\n\nid,Indonesian\nit,Italian\n", header + "5", 4, 0},
 		{"name,val\nversion,2\nname,shop\nport,80\n", header + "3", 3, 0},
 		{"id,speakers\nen,1500\nit,68\nid,unknown\n", header + "4", 3, 0},
+		{"day,text,amount\n,,$\n2026-04-13,Rent,-900\n", header + "2", 2, 0},
+		{"item,mass\n,kg\nsalt,5\n", header + "2", 2, 0},
 		{"id,mass\n1,5\ndate,kg\n", header + "3", 2, 0},
 		{"en,de\nyes,ja\nde,en\nno,nein\n", header + "3", 3, 0},
 		{"Name,Value\nfoo,1\nname,value\nbar,2\n", header + "3", 3, 0},
