@@ -19,12 +19,13 @@ const (
 
 // A fileWriter encodes one Parquet file into temporary storage.
 type fileWriter struct {
-	out     spool.Buffer
-	encoder *parquet.GenericWriter[history.Row]
-	rows    []parquet.Row // not yet passed to encoder
-	count   int64
-	size    int64 // of all rows
-	flushed int64 // size at the end of the last row group
+	out      spool.Buffer
+	encoder  *parquet.GenericWriter[history.Row]
+	rows     [bufferedRows]parquet.Row
+	buffered int // how many of rows are not yet passed to encoder
+	count    int64
+	size     int64 // of all rows
+	flushed  int64 // size at the end of the last row group
 }
 
 func newFileWriter() *fileWriter {
@@ -39,13 +40,12 @@ func newFileWriter() *fileWriter {
 }
 
 func (f *fileWriter) add(row history.Row) error {
-	// The encoder's Write takes structs, but in parquet-go v0.32.0 it misreads its own bitmap of nulls,
-	// and writes empty values for up to 62 of them at a time. Deconstruct decides each field separately.
-	f.rows = append(f.rows, f.encoder.Schema().Deconstruct(nil, &row))
+	f.rows[f.buffered] = columnsOf(&row, f.rows[f.buffered])
+	f.buffered++
 	f.count++
 	f.size += row.Size()
 	isGroupFull := f.size-f.flushed >= rowGroupBytes
-	if len(f.rows) < bufferedRows && !isGroupFull {
+	if f.buffered < bufferedRows && !isGroupFull {
 		return nil
 	}
 	if err := f.encodeRows(); err != nil || !isGroupFull {
@@ -56,9 +56,11 @@ func (f *fileWriter) add(row history.Row) error {
 }
 
 func (f *fileWriter) encodeRows() error {
-	_, err := f.encoder.WriteRows(f.rows)
-	clear(f.rows)
-	f.rows = f.rows[:0]
+	_, err := f.encoder.WriteRows(f.rows[:f.buffered])
+	for _, row := range f.rows[:f.buffered] {
+		clear(row) // releases large values
+	}
+	f.buffered = 0
 	return err
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/format"
@@ -68,6 +69,17 @@ func TestRowsBeyondTheBufferKeepTheirOrder(t *testing.T) {
 	for i, row := range rows {
 		if row.Seq != int64(i) || *row.Value != fmt.Sprint(i) {
 			t.Fatalf("row %d has seq %d and the value %q", i, row.Seq, *row.Value)
+		}
+	}
+}
+
+func TestColumnsFollowTheSchema(t *testing.T) {
+	full := history.Row{Seq: 1, Time: time.UnixMicro(2), Op: "a", Writer: "b", Batch: 3, Key: "c", KeyBytes: []byte("d"),
+		Value: new("e"), ValueBytes: []byte("f"), ContentType: "g", SubjectID: "h", Omitted: "i"}
+	for _, row := range []history.Row{full, {Time: full.Time, Op: "a"}} {
+		got, want := columnsOf(&row, nil), parquet.SchemaOf(row).Deconstruct(nil, &row)
+		if !got.Equal(want) {
+			t.Errorf("got %+v, want %+v", got, want)
 		}
 	}
 }
