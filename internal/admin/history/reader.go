@@ -41,14 +41,11 @@ type Reader struct {
 	c        *client.Client
 	erasures *erasureFeed // nil until it is needed
 	omitted  int          // values that were left out because they have a subject
-	// unlisted is like Cursor.Pending, for the erasures without a row. It is not in the cursor, which is
-	// stored with the export and must not name their subjects.
-	unlisted map[string]uint32
 }
 
 // NewReader returns a Reader for everything that is committed.
 func NewReader(ctx context.Context, c *client.Client, o Options) (_ *Reader, err error) {
-	r := &Reader{Options: o, Subjects: make(SubjectSet), c: c, unlisted: make(map[string]uint32)}
+	r := &Reader{Options: o, Subjects: make(SubjectSet), c: c}
 	if r.Checkpoint, err = c.CurrentCheckpoint(ctx); err != nil {
 		return nil, fmt.Errorf("reading the ledger's checkpoint: %w", err)
 	}
@@ -142,7 +139,7 @@ func (r *Reader) handleErasures(ctx context.Context, seq uint64, handle func(Row
 		if s == nil {
 			return nil
 		}
-		if err := r.handleStatus(s, handle); err != nil {
+		if err := r.handleStatus(ctx, s, handle); err != nil {
 			return err
 		}
 	}
@@ -159,28 +156,30 @@ func (r *Reader) watchedPrefix() string {
 }
 
 // handleStatus handles the row of a status, if the status orders an erasure that concerns an earlier row.
-func (r *Reader) handleStatus(s *status, handle func(Row) error) error {
+func (r *Reader) handleStatus(ctx context.Context, s *status, handle func(Row) error) error {
 	id := s.SubjectID
 	switch {
 	case s.isComplete:
 		delete(r.Cursor.Pending, id)
-		delete(r.unlisted, id)
 		return nil
-	case s.ErasedThrough <= max(r.Cursor.Pending[id], r.unlisted[id]):
+	case s.ErasedThrough <= r.Cursor.Pending[id]:
 		// The status repeats a pending erasure, or only shows how far the feed has read.
 		return nil
+	case !r.Subjects.mayHave(id):
+		return nil
+	case r.erasures.isWatch:
+		// A watch reports neither repetitions nor completions, so nothing needs to be remembered.
+		return r.handleErasure(s.Erasure, handle)
 	}
-	pending := r.unlisted
-	isWatch := r.erasures.isWatch
-	if r.Subjects.mayHave(id) {
-		pending = r.Cursor.Pending
-		if err := r.handleErasure(s.Erasure, handle); err != nil {
-			return err
-		}
+	// The erasure may have been ordered before the subject's first row, and then does not reach any row.
+	isRepeated, err := s.repeatsEarlierOrder(ctx, r.c)
+	if err != nil || isRepeated {
+		return err
 	}
-	if !isWatch { // a watch reports neither repetitions nor completions
-		pending[id] = s.ErasedThrough
+	if err := r.handleErasure(s.Erasure, handle); err != nil {
+		return err
 	}
+	r.Cursor.Pending[id] = s.ErasedThrough
 	return nil
 }
 

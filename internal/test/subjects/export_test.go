@@ -157,4 +157,11 @@ func TestExportKeepsPendingErasuresOfOthersOutOfItsFiles(t *testing.T) {
 	n.put("a/2", "v", "cy")
 	n.admin(200, "hold", "cy")
 	x.wantErasures(t, ann)
+
+	// The same holds if the erasure, the value and the hold are in different runs.
+	n.put("a/3", "v", "bob")
+	x.wantErasures(t, ann)
+	n.admin(200, "hold", "bob")
+	n.admin(200, "release", "cy")
+	x.wantErasures(t, ann)
 }
