@@ -11,7 +11,7 @@ import (
 // The features that a file system may lack. The system's own errors for them, such as "invalid
 // argument", name neither the feature nor the file system.
 var (
-	errNoLinks    = errors.New("the file system does not support hard links")
+	errNoLinks    = errors.New("the file system does not support hard links, or does not permit them")
 	errNoDirSync  = errors.New("the file system does not support directory sync")
 	errNoFileSync = errors.New("the file system does not support file sync")
 	errNoLocks    = errors.New("the file system does not support file locks")

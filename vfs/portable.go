@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"path"
 	"path/filepath"
 	"sync"
 	"time"
@@ -56,7 +57,7 @@ func (p *portable) moveIfAbsent(oldName, newName string) error {
 	}
 	err = pathError("rename", newName, renameExclusive(oldName, newName))
 	if isUnimplemented(err) {
-		err = fmt.Errorf("%w or an exclusive rename, so two writers could replace each other's file; "+
+		err = fmt.Errorf("%w, and has no exclusive rename, so two writers could replace each other's file; "+
 			"use another file system: %w", errNoLinks, err)
 	}
 	return errors.Join(err, lock.Close())
@@ -90,11 +91,23 @@ func (p *portable) SyncDir(dir string) error {
 			err = errors.Join(err, p.syncFile(name))
 		}
 	}
-	// The names stay until now, so that a concurrent call does not return before they are synced.
+	if err != nil {
+		return err
+	}
+	// The names stay until now, so that neither a concurrent call nor a retry returns before they are synced.
 	for _, name := range names {
 		p.unsynced.Delete(name)
 	}
-	return err
+	return nil
+}
+
+// SyncName makes the name of an existing file durable. Unlike SyncDir, it also does so on a Portable FS
+// if another process has created the name.
+func SyncName(fsys FS, name string) error {
+	if p, isPortable := fsys.(*portable); isPortable {
+		p.unsynced.Store(name, nil)
+	}
+	return fsys.SyncDir(path.Dir(name))
 }
 
 func (p *portable) unsyncedIn(dir string) []string {

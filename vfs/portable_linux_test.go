@@ -64,6 +64,21 @@ func TestPortableSyncsFileInsteadOfDirectory(t *testing.T) {
 	}
 }
 
+// Neither a failed sync nor a new process may leave a name unsynced that is then reported as durable.
+func TestPortableRepeatsAFailedSync(t *testing.T) {
+	name := path.Join(t.TempDir(), "file")
+	if err := writeSynced(NewOS(), name, nil); err != nil {
+		t.Fatal(err)
+	}
+	fsys := Portable(NewInject(failing(syscall.EINVAL, OpSyncDir), FailFrom(0, syscall.EIO).Kinds(OpSync).Hook))
+	if err := SyncName(fsys, name); !errors.Is(err, syscall.EIO) {
+		t.Errorf("the first sync: %v", err)
+	}
+	if err := fsys.SyncDir(path.Dir(name)); !errors.Is(err, syscall.EIO) {
+		t.Errorf("the second sync: %v", err)
+	}
+}
+
 func TestPortableReturnsOtherFailures(t *testing.T) {
 	for _, c := range []struct {
 		errno error

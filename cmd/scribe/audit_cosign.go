@@ -14,6 +14,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/audit"
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
+	"github.com/scribe-ledger/scribe/vfs"
 	"github.com/scribe-ledger/scribe/witness"
 )
 
@@ -41,7 +42,7 @@ the public key. Give the public key to those who rely on the audit.`,
 			return err
 		}
 		_, err = fmt.Fprintln(file, key.Secret())
-		if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
+		if err = errors.Join(err, vfs.SyncFile(file), file.Close()); err != nil {
 			return errors.Join(err, os.Remove(to))
 		} else if ac.out.json {
 			return json.NewEncoder(ac.out.stdout).Encode(map[string]string{"auditor": key.Verifier()})

@@ -16,6 +16,7 @@ import (
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tier/archive"
+	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // tamperDemoCmd implements scribe tamper-demo.
@@ -158,7 +159,7 @@ func (d *tamperDemo) copyLedger(ctx context.Context) error {
 	}
 	server := from.(*serverSource)
 	server.awaitSigned(ctx)
-	if err := audit.Export(ctx, server, d.keys, d.env.fs, d.dir); errors.Is(err, audit.ErrTooLarge) {
+	if err := audit.Export(ctx, server, d.keys, vfs.Portable(d.env.fs), d.dir); errors.Is(err, audit.ErrTooLarge) {
 		return fmt.Errorf("%w; use its archive with --bucket URL", err)
 	} else if errors.Is(err, audit.ErrNothingToForge) {
 		return errNoText

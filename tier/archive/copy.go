@@ -234,7 +234,7 @@ func (c *copier) publishPointers(ctx context.Context, latest, now Latest, etag s
 	}
 	err = w.updateCheckpoint(ctx)
 	if errors.Is(err, errPointerChanged) {
-		// An attempt that timed out may have moved the pointer, in which case nothing is left to do.
+		// An attempt that timed out may have moved the pointer. Another call reads it again, and then succeeds.
 		return w.updateCheckpoint(ctx)
 	}
 	return err

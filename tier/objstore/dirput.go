@@ -64,7 +64,6 @@ func (d *Dir) Put(ctx context.Context, key string, body Body, opts PutOptions) (
 
 func (d *Dir) putNew(ctx context.Context, key string, body Body, opts PutOptions) (Object, error) {
 	name := d.keyPath(key)
-	dir := path.Dir(name)
 	if err := d.checkAbsent(name); err != nil {
 		return Object{}, err
 	}
@@ -79,7 +78,7 @@ func (d *Dir) putNew(ctx context.Context, key string, body Body, opts PutOptions
 	if err == nil || errors.Is(err, ErrExists) {
 		// The caller may rely on ErrExists, so make the name durable even if another writer created
 		// it.
-		if serr := d.fs.SyncDir(dir); serr != nil {
+		if serr := vfs.SyncName(d.fs, name); serr != nil {
 			err = serr
 		}
 	}
@@ -100,7 +99,7 @@ func (d *Dir) checkAbsent(name string) error {
 	case info.IsDir:
 		return fmt.Errorf("%w: %s is a directory of other keys", ErrInvalid, name)
 	}
-	if err := d.fs.SyncDir(path.Dir(name)); err != nil {
+	if err := vfs.SyncName(d.fs, name); err != nil {
 		return err
 	}
 	return ErrExists
@@ -110,7 +109,7 @@ func (d *Dir) checkAbsent(name string) error {
 func (d *Dir) Sync(ctx context.Context, key string) error {
 	err := errors.Join(CheckKey(key), ctx.Err())
 	if err == nil {
-		err = d.fs.SyncDir(path.Dir(d.keyPath(key)))
+		err = vfs.SyncName(d.fs, d.keyPath(key))
 	}
 	if err != nil {
 		return d.wrapError("sync", key, err)

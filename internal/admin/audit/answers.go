@@ -16,6 +16,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // AnswerCounts counts the lines of answer logs that one step has read.
@@ -284,7 +285,7 @@ func (s *answerAudit) reportLie(f Finding, line []byte) error {
 		return err
 	}
 	_, err = fmt.Fprintf(file, "%s\n", line)
-	if err = errors.Join(err, file.Sync(), file.Close()); err == nil {
+	if err = errors.Join(err, vfs.SyncFile(file), file.Close()); err == nil {
 		f.File, f.Offset = s.a.opts.Lies, nil
 	}
 	return err

@@ -17,6 +17,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/admin/history"
 	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // ExportOptions configures an export.
@@ -189,7 +190,7 @@ func ExportFile(ctx context.Context, c *client.Client, name string, o ExportOpti
 		}
 		incomplete, err = fmt.Errorf("%s is incomplete: %w", name, err), nil
 	}
-	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
+	if err = errors.Join(err, vfs.SyncFile(f), f.Close()); err == nil {
 		err = os.Rename(f.Name(), name)
 	}
 	if err != nil {

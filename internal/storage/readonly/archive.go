@@ -103,7 +103,7 @@ func Open(ctx context.Context, store objstore.Store, opts Options) (*Archive, er
 	}
 	if opts.KeyStore != nil {
 		a.subjects = subject.New(subject.Options{Ledger: subjectLedger{a}, Store: *opts.KeyStore, IsArchive: true,
-			CheckStore: subjectLedger{a}.Barrier})
+			CheckStore: subjectLedger{a}.Barrier, Retry: objstore.Retry{MaxDelay: maxKeyStoreDelay}})
 	}
 	a.refreshTime(ctx)
 	a.confirmed.Store(new(opts.Now()))
@@ -228,3 +228,7 @@ func (e *publication) checkExtends(before *publication) error {
 	}
 	return err
 }
+
+// maxKeyStoreDelay lets a command wait as long as a throttled key store asks. A client's request still
+// ends at its deadline.
+const maxKeyStoreDelay = 5 * time.Minute

@@ -144,7 +144,7 @@ var layers = []map[string]string{
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
 			segfile sign sstable stateproof system tlog trust vfs`,
 		"internal/admin/auditfeed": "client merkle sstable tlog",
-		"internal/admin/bulk":      "access client datafile erasure history integer tlog",
+		"internal/admin/bulk":      "access client datafile erasure history integer tlog vfs",
 		"internal/admin/failback":  "client identity merkle raft recovery",
 		"internal/admin/fsck": `access archive bootstrap command discovery erasure humanize identity index keybackup ledger
 			manifest merkle objstore ownership raft signer sstable subject tlog vfs wal`,

@@ -12,14 +12,20 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
+// errNotRepeated ends the retries of a request without counting it as a success.
+var errNotRepeated = errors.New("the request is not repeated")
+
 // retry calls attempt, which makes one request for the operation op, and repeats it as far as
 // Options.Retry allows. It returns the result of the last attempt, with an unclassified error.
 func retry[T any](ctx context.Context, s *Store, op string, attempt func() (T, error)) (out T, err error) {
 	_ = s.opts.Retry.Do(ctx, func(ctx context.Context) error { // its result only classifies err
 		out, err = attempt()
 		failure := s.classifyError(ctx, op, "", err)
+		if _, isTemporary := objstore.Temporary(failure); !isTemporary {
+			return nil // The server has responded, which earns the budget a retry even for "not found".
+		}
 		if !isWorthRepeating(failure) {
-			return nil
+			return errNotRepeated
 		}
 		return failure
 	})
@@ -35,13 +41,12 @@ func send[T any](ctx context.Context, s *Store, op string, n int64, attempt func
 	})
 }
 
-// isWorthRepeating reports whether a server that is up has failed a request temporarily. Repeating a
+// isWorthRepeating reports whether a temporary failure came from a server that is up. Repeating a
 // request to a silent or unreachable server would only delay the report of an outage.
 func isWorthRepeating(err error) bool {
-	_, isTemporary := objstore.Temporary(err)
 	network, ok := errors.AsType[*net.OpError](err)
 	isUnreachable := ok && network.Op == "dial"
-	return isTemporary && !isUnreachable && !errors.Is(err, context.DeadlineExceeded)
+	return !isUnreachable && !errors.Is(err, context.DeadlineExceeded)
 }
 
 // A write is the request that makes an object visible: a put, or the completion of an upload.
