@@ -65,6 +65,10 @@ func TestMessagesNameTheList(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", c.text, err, c.wantMessage)
 		}
 	}
+	joined := readCase{text: strings.Repeat(`{"Records":`+people+"}\n", 2), key: "{#}"}
+	if _, notes, err := joined.read(t); err != nil || !strings.Contains(notes, "--records Records") {
+		t.Errorf("joined documents: notes %q, error %v", notes, err)
+	}
 	const order = `{"id":7,"items":` + people + `}`
 	for key, wantNote := range map[string]bool{"{id}": false, "7{#}": true} {
 		got, notes, err := readCase{text: order, key: key}.read(t)

@@ -57,13 +57,17 @@ func (t *table) startsFooter(r row, above body, isSummary bool) bool {
 	}
 	isProse := !t.profile.hasFigures && slices.ContainsFunc(r.cells, isSentence)
 	isMisplacedText := t.profile.isLone && t.hasTextAmongFigures(above)
-	return r.apart || isSummary || isProse || isMisplacedText
+	isBareName := t.profile.isLone && !t.profile.hasFigures && !above.isMostlyLone && above.firstFigureColumn() >= 0
+	return r.apart || isSummary || isProse || isMisplacedText || isBareName
 }
 
 func isSentence(cell string) bool { return len(strings.Fields(cell)) >= sentenceWords }
 
 // isUnlike reports whether the current row has another shape than the records of b.
 func (t *table) isUnlike(b body) bool {
+	if t.isIncompleteRecord(b) {
+		return false
+	}
 	for i, c := range t.profile.columns {
 		if c.kind == blankCell && b.columns[i].seen[blankCell] == 0 {
 			return true
@@ -72,12 +76,25 @@ func (t *table) isUnlike(b body) bool {
 	return (t.profile.isLone && !b.isMostlyLone) || t.hasTextAmongFigures(b)
 }
 
+// isIncompleteRecord reports whether the current row begins like the records of b, whatever it leaves
+// blank. A pending payment, for example, has a date but no balance.
+func (t *table) isIncompleteRecord(b body) bool {
+	first := b.firstFigureColumn()
+	hasFirstFigure := first >= 0 && t.profile.columns[first].kind == figureCell
+	return hasFirstFigure && !t.profile.isLone && !t.hasTextAmongFigures(b)
+}
+
+// firstFigureColumn returns the index of the first column that has only figures, or -1.
+func (b body) firstFigureColumn() int { return slices.IndexFunc(b.columns, hasOnlyFigures) }
+
+func hasOnlyFigures(c columnProfile) bool {
+	return c.seen[figureCell] > 0 && c.seen[wordCell] == 0 && c.seen[codeCell] == 0
+}
+
 // hasTextAmongFigures reports whether the current row has text in a column in which b has only figures.
 func (t *table) hasTextAmongFigures(b body) bool {
 	for i, c := range t.profile.columns {
-		seen := b.columns[i].seen
-		hasOnlyFigures := seen[figureCell] > 0 && seen[wordCell] == 0 && seen[codeCell] == 0
-		if hasOnlyFigures && (c.kind == wordCell || c.kind == codeCell) {
+		if hasOnlyFigures(b.columns[i]) && (c.kind == wordCell || c.kind == codeCell) {
 			return true
 		}
 	}

@@ -45,6 +45,7 @@ func TestNoteNamesTheWholeFooter(t *testing.T) {
 		"below a skipped total": {text: statement + "Total,,579.90\n" + disclaimer, o: ReadOptions{Totals: Drop}, lines: "lines 6-8", records: 6},
 		"one line":              {text: statement + "Page 1 of 1,,\n", lines: "line 5", records: 4},
 		"table of words":        {text: "a,b,c\nAnn,Rome,Italy\nBob,Oslo,Norway\nCy,Bern,\n\n" + disclaimer, lines: "lines 6-8", records: 6},
+		"below names":           {text: "Payee,Day,Amount\nAnn,04/13/2026,1\nBob,04/14/2026,2\nCy,04/15/2026,3\nExample Securities,,\n" + disclaimer, lines: "lines 5-8", records: 7},
 		"record without amount": {text: strings.Replace(statement, "-20.10", "", 1) + disclaimer, lines: "lines 5-7", records: 6},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -70,6 +71,8 @@ func TestLastLineIsNotSuggestedAboveRecords(t *testing.T) {
 		"a pending payment":         {text: statement + "04/16/2026,Card payment at the station,\n"},
 		"a word for an amount":      {text: statement + "04/16/2026,Gas,pending\n"},
 		"a record after a gap":      {text: statement + "\n04/16/2026,Gas,-5.00\n"},
+		"pending below a gap":       {text: statement + "\n04/16/2026,Gas,\n04/17/2026,Bread,\n"},
+		"pending below a heading":   {text: statement + "Pending,,\n04/16/2026,Gas,\n"},
 		"mostly empty columns":      {text: "title,note\nUp,\nHeat,good\nTron,\nGone with the Wind,\n"},
 		"confirmed lines":           {text: statement + disclaimer, o: ReadOptions{KeepLines: lines(5, 7)}},
 	} {

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/tidwall/gjson"
 )
 
 // objectScanner splits JSON into top-level objects. Unlike json.Decoder, it tracks line numbers and
@@ -69,6 +71,7 @@ func (r *reader) readRecord(s *objectScanner, inArray bool) error {
 		return err
 	}
 	r.listAdvice = r.suggestList(s.text)
+	r.isWrapper = r.listAdvice != "" && len(gjson.ParseBytes(s.text).Map()) == 1
 	if err != nil && r.listAdvice != "" {
 		return fmt.Errorf("%w; %s", err, r.listAdvice)
 	}
@@ -85,12 +88,17 @@ func (r *reader) emitNextObject(s *objectScanner, inArray bool) error {
 	return r.emitObject(object, object, line)
 }
 
-// noteWholeDocument reports a file that became a single record although it holds a list. A key that
+// noteWholeDocument reports documents that became records although they hold a list. A key that
 // names no field fits any object, so no error has shown which objects were meant.
 func (r *reader) noteWholeDocument() {
 	isKeyPositional := r.Key != nil && r.Key.requiredFields() == nil
-	if isKeyPositional && r.rows == 1 && r.listAdvice != "" {
+	switch {
+	case !isKeyPositional || r.listAdvice == "":
+		// The records are the objects that were meant.
+	case r.rows == 1:
 		r.notef("the whole file is one record; %s", r.listAdvice)
+	case r.isWrapper:
+		r.notef("each whole document is one record; %s", r.listAdvice)
 	}
 }
 

@@ -38,7 +38,8 @@ func (r *reader) findLayout(head []byte) (layout, error) {
 	}
 	// A leading row such as ",," is empty with its own separator, but looks like the header of a single
 	// column with every other. It is left out if the rest of the file has that separator.
-	firstLine := r.findFirstRow(head, '\n', from)
+	const noSeparator = '\n' // It occurs in no line.
+	firstLine := r.findFirstRow(head, noSeparator, from)
 	for _, separator := range []byte(candidates) {
 		start := r.findFirstRow(head, separator, from)
 		if start == firstLine {

@@ -119,6 +119,7 @@ type reader struct {
 	each      func(Record) error
 
 	listAdvice string // names the lists within the first JSON object, if it has any
+	isWrapper  bool   // the first object has nothing but such a list
 
 	types    []columnType // by column; nil for entries
 	isSurvey bool         // this pass only determines the types
