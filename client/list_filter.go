@@ -51,11 +51,23 @@ func (f *Filter) addTo(q *query) {
 	if f.Expr != "" {
 		q.add("filter", f.Expr)
 	}
-	// Only a call of date can meet an unreadable time, and an older node warns of this parameter.
-	q.addFlag("unreadable_times", strings.Contains(f.Expr, "date"))
+	q.addFlag(unreadableTimesParameter, f.comparesTimes())
 	if f.SubjectID != "" {
 		q.add("subject_id", f.SubjectID)
 	}
+}
+
+// unreadableTimesParameter asks for the count of the times that a filter could not read. A node that
+// ignores it also reads fewer forms of time.
+const unreadableTimesParameter = "unreadable_times"
+
+// olderNodeTimesHint is the warning for such a node.
+const olderNodeTimesHint = "the node skips times that are not RFC 3339, such as those with +0200, without counting them; upgrade it"
+
+// comparesTimes reports whether Expr is valid and can meet an unreadable time.
+func (f *Filter) comparesTimes() bool {
+	condition, err := jsonfilter.Parse(f.Expr)
+	return err == nil && jsonfilter.Set{condition}.ComparesTimes()
 }
 
 // isSet reports whether the filter has any condition.

@@ -55,3 +55,18 @@ func TestFilteredLists(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) { converse(t, c.turns, c.list, c.want, c.problem) })
 	}
 }
+
+// Only a filter that compares times gets a warning from a node that does not count unreadable ones.
+func TestOlderNodeReadsFewerTimes(t *testing.T) {
+	for expr, want := range map[string]bool{`date(at) > date("2026-04-01")`: true, `updated == "validated"`: false, "": false} {
+		if got := (&Filter{Expr: expr}).comparesTimes(); got != want {
+			t.Errorf("%q compares times: %t, want %t", expr, got, want)
+		}
+	}
+	var hint, ignored string
+	o := Options{Hint: func(text string) { hint = text }, Ignored: func(names string) { ignored = names }}
+	o.reportIgnored("colour, " + unreadableTimesParameter)
+	if hint != olderNodeTimesHint || ignored != "colour" {
+		t.Errorf("got the hint %q and the ignored parameters %q", hint, ignored)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -96,9 +97,7 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 		resp.Body.Close()
 		return nil, err
 	}
-	if names := resp.Header.Get("X-Scribe-Ignored"); names != "" && d.opts.Ignored != nil {
-		d.opts.Ignored(names)
-	}
+	d.opts.reportIgnored(resp.Header.Get("X-Scribe-Ignored"))
 	r.trail.observe(resp.Header.Get("X-Scribe-List"))
 	d.opts.reportHint(resp.Header.Get("X-Scribe-Hint"))
 	return resp, nil
@@ -108,6 +107,22 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 func (o *Options) reportHint(hint string) {
 	if hint != "" && o.Hint != nil {
 		o.Hint(hint)
+	}
+}
+
+// reportIgnored reports the comma-separated parameters that a server has ignored, if any.
+func (o *Options) reportIgnored(list string) {
+	if list == "" {
+		return
+	}
+	names := strings.Split(list, ", ")
+	if i := slices.Index(names, unreadableTimesParameter); i >= 0 {
+		// The caller never chose this parameter, so its name would explain nothing.
+		names = slices.Delete(names, i, i+1)
+		o.reportHint(olderNodeTimesHint)
+	}
+	if len(names) > 0 && o.Ignored != nil {
+		o.Ignored(strings.Join(names, ", "))
 	}
 }
 

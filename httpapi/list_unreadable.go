@@ -44,7 +44,7 @@ func (w *listWriter) addUnreadableHeaders() {
 	w.c.resp.head.addUint("X-Scribe-Unreadable-Times", w.walk.unreadableTimes)
 	if !w.walk.filter.wantsUnreadableTimes {
 		// A client that does not know the count still shows a hint.
-		w.c.resp.head.add("X-Scribe-Hint", jsonfilter.DescribeUnreadableTimes(w.walk.unreadableTimes))
+		w.c.resp.head.add("X-Scribe-Hint", "on this page, "+jsonfilter.DescribeUnreadableTimes(w.walk.unreadableTimes))
 	}
 }
 

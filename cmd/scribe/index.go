@@ -144,7 +144,7 @@ func (pr *printer) noteTimeForms(x client.Index) {
 	hasTimeField := slices.ContainsFunc(x.Fields, func(f client.IndexField) bool { return f.Type == "time" })
 	areTypesRight := x.Counts != nil && x.Counts.Skipped.WrongType == 0 // the counts can be hidden from the caller
 	if hasTimeField && !areTypesRight {
-		fmt.Fprintln(pr.stderr, "scribe: an index reads only dates and RFC 3339 times; to find other forms, "+
+		fmt.Fprintln(pr.stderr, "scribe: an index reads only dates and RFC 3339 times; if documents have other forms, "+
 			"such as 2026-03-01T10:00+0200, use scribe range with --filter and date()")
 	}
 }

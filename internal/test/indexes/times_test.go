@@ -162,7 +162,7 @@ func TestUnreadableTimesOverHTTP(t *testing.T) {
 	// The values of other prefixes are never counted.
 	for _, list := range []string{"/v1/range?", "/v1/entries?", "/v1/index/kinds?eq=payment&"} {
 		h, body := tenant.get(list+filter, ndjson)
-		if h.Get("X-Scribe-Unreadable-Times") != "1" || h.Get("X-Scribe-Hint") != jsonfilter.DescribeUnreadableTimes(1) || body != "" {
+		if h.Get("X-Scribe-Unreadable-Times") != "1" || h.Get("X-Scribe-Hint") != "on this page, "+jsonfilter.DescribeUnreadableTimes(1) || body != "" {
 			t.Errorf("%s: got %v and %q", list, h, body)
 		}
 		h, body = tenant.get(list+filter+"&unreadable_times=1", ndjson)

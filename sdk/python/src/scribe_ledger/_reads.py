@@ -1,6 +1,7 @@
 """Reads that return what the server claims. A verifying client uses them to fetch values."""
 
 import json
+import re
 from base64 import b64decode, b64encode
 from collections.abc import AsyncGenerator, Callable, Mapping
 from contextlib import aclosing
@@ -41,6 +42,7 @@ StartList = Callable[[Consistency], Entries]
 _MAX_PAGE_SIZE = 10_000
 _MAX_KEYS_PER_GET = 1000
 _GONE = 410
+_DATE_CALL = re.compile(r"\bdate\s*\(")
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,7 +74,8 @@ class Listing:
 
     @property
     def conditions(self) -> Params:
-        params: Params = {"filter": self.filter, "unreadable_times": bool(self.filter)}
+        compares_times = bool(self.filter and _DATE_CALL.search(self.filter))
+        params: Params = {"filter": self.filter, "unreadable_times": compares_times}
         return params | {"from_time": self.from_time, "to_time": self.to_time}
 
 
@@ -292,9 +295,8 @@ class Reads:
                     unreadable.add(int(response.headers.get("X-Scribe-Unreadable-Times", "0")))
                 if entries and listing.is_filtered and not is_filtered:
                     raise ProtocolError("the server ignored the filter; upgrade it")
-                may_be_empty = (
-                    is_filtered or path == "/v1/index/"
-                )  # Both limit the work for a page.
+                # Both limit the work for a page.
+                may_be_empty = is_filtered or path == "/v1/index/"
                 if cursor and (cursor == params.get("cursor") or not (entries or may_be_empty)):
                     raise ProtocolError(f"a page of {path} makes no progress")
                 if on_page:

@@ -47,6 +47,10 @@ _EARLY_REJECTION_TIMEOUT = 2
 _WATCH_SILENCE = 30  # three heartbeats
 # A rotation without overlap invalidates a secret just before the new one reaches its file.
 _NEW_SECRET_POLLS, _NEW_SECRET_INTERVAL = 10, 0.1
+_OLDER_NODE_TIMES = (
+    "the node skips times that are not RFC 3339, such as those with +0200, without counting them; "
+    "upgrade it"
+)
 _REPLACED = "the node belongs to a cluster that a failover has replaced"
 _LAG_CODES = "bad_request", "no_route", "key_not_found", "version_not_found"
 
@@ -326,6 +330,8 @@ class Transport:
             await exchange.close()
             raise LinkError(_REPLACED)
         self.report_hint(exchange.headers.get("X-Scribe-Hint", ""))
+        if "unreadable_times" in exchange.headers.get("X-Scribe-Ignored", ""):
+            self.report_hint(_OLDER_NODE_TIMES)
         if request.is_watch and exchange.status == 200:
             timeouts["read"] = max(self._timeout, _WATCH_SILENCE)
             stream = Response(exchange.headers, unread=exchange, endpoint=endpoint)

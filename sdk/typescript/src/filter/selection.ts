@@ -100,7 +100,7 @@ function compileSelection(
   if (hint) onHint?.(hint);
   const query = {
     filter: filter && toByteString(filter),
-    unreadable_times: !!filter,
+    unreadable_times: /\bdate\s*\(/.test(filter ?? ""),
     op,
     from_time: timeParameter(from),
     to_time: timeParameter(to),

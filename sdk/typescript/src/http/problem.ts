@@ -94,7 +94,7 @@ export function explainIfTooOld(cause: unknown): never {
   throw new UnprovableError(TOO_OLD, { cause });
 }
 
-function isIgnored(parameter: string, headers: Headers): boolean {
+export function isIgnored(parameter: string, headers: Headers): boolean {
   return !!headers.get("x-scribe-ignored")?.split(", ").includes(parameter);
 }
 

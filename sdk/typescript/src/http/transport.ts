@@ -20,6 +20,7 @@ import {
   describeFailure,
   errorOfResponse,
   isHandshakeFailure,
+  isIgnored,
   isTemporary,
   mayBeBlocked,
   mayHaveApplied,
@@ -134,6 +135,7 @@ export class Transport {
   readonly onHint?: (text: string) => void;
   guard?: Guard;
   private preferred = 0;
+  private hasWarnedOfOlderTimes = false;
   /** Each call of `suspectEndpoints` starts a new set, which voids the checks in flight. */
   private suspects = new Set<number>();
 
@@ -322,6 +324,7 @@ export class Transport {
       exchange.checkBody = (received) => checkForm(method ?? "GET", path, response, received);
       const hint = response.headers.get("x-scribe-hint");
       if (hint) this.onHint?.(hint);
+      if (isIgnored("unreadable_times", response.headers)) this.warnOfOlderTimes();
       context.trail?.observe(response.headers.get("x-scribe-list"));
       if (response.ok || response.status === request.readsStatus) return await read(exchange);
       const problem = toText(await exchange.bytes(MAX_PROBLEM_BYTES));
@@ -329,6 +332,14 @@ export class Transport {
     } finally {
       stopWatchdog();
     }
+  }
+
+  /** A node that does not count unreadable times also reads fewer forms. One warning is enough. */
+  private warnOfOlderTimes(): void {
+    if (this.hasWarnedOfOlderTimes) return;
+    this.hasWarnedOfOlderTimes = true;
+    const warn = this.onHint ?? console.warn;
+    warn("the node skips times that are not RFC 3339 without counting them; upgrade it");
   }
 
   /** Returns how many seconds the ledger must remember a generated key to cover all retries. */
