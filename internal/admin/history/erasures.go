@@ -19,24 +19,6 @@ const maxInterruptions = 10
 type status struct {
 	client.Erasure
 	isComplete bool
-	key        string // of its entry; empty if a watch has reported it
-}
-
-// repeatsEarlierOrder reports whether the previous version of a listed status already had its erasure.
-// A legal hold and its release repeat the status of a pending erasure.
-func (s *status) repeatsEarlierOrder(ctx context.Context, c *client.Client) (bool, error) {
-	v, err := c.Get(ctx, s.key, client.GetOptions{Version: client.AsOfSeq(s.Seq - 1)})
-	if client.IsCode(err, client.CodeKeyNotFound, client.CodeVersionNotFound) {
-		return false, nil
-	}
-	if err != nil {
-		return false, fmt.Errorf("reading the status before entry %d: %w", s.Seq, err)
-	}
-	previous, err := erasure.ParseStatus(v.Data)
-	if err != nil {
-		return false, fmt.Errorf("entry %d: %w", v.Seq, err)
-	}
-	return previous.Erased >= s.ErasedThrough, nil
 }
 
 // An erasureFeed reads statuses in seq order. It lists their entries, or uses a watch for an access
@@ -77,8 +59,7 @@ func (f *erasureFeed) list(ctx context.Context, c *client.Client, from uint64) e
 		if err != nil {
 			return fmt.Errorf("entry %d: %w", e.Seq, err)
 		}
-		order := client.Erasure{SubjectID: id.String(), ErasedThrough: s.Erased, Seq: e.Seq, Time: e.Time}
-		f.statuses <- &status{Erasure: order, isComplete: !s.IsPending(), key: e.Key}
+		f.statuses <- &status{client.Erasure{SubjectID: id.String(), ErasedThrough: s.Erased, Seq: e.Seq, Time: e.Time}, !s.IsPending()}
 	}
 	return nil
 }

@@ -2,6 +2,8 @@ package history
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"strings"
 
@@ -27,6 +29,15 @@ type Cursor struct {
 	// Pending has the last generation of each erasure that has its row but is not complete, by subject
 	// id. Until it is complete, a legal hold repeats its status.
 	Pending map[string]uint32 `json:"pending_erasures,omitempty"`
+	// Unlisted is like Pending, for the erasures without a row. Its keys are results of concealID, because
+	// the cursor is stored with the export, which must not name other subjects.
+	Unlisted map[string]uint32 `json:"unlisted_erasures,omitempty"`
+}
+
+// concealID returns a digest from which a subject id cannot be recovered.
+func concealID(id string) string {
+	sum := sha256.Sum256([]byte("scribe-unlisted-erasure\n" + id))
+	return hex.EncodeToString(sum[:16])
 }
 
 // A Reader reads the rows from Cursor up to Checkpoint. It is not safe for concurrent use.
@@ -128,6 +139,9 @@ func (r *Reader) handleErasures(ctx context.Context, seq uint64, handle func(Row
 	if r.Cursor.Pending == nil {
 		r.Cursor.Pending = make(map[string]uint32)
 	}
+	if r.Cursor.Unlisted == nil {
+		r.Cursor.Unlisted = make(map[string]uint32)
+	}
 	for {
 		if r.erasures == nil {
 			r.erasures = startErasureFeed(ctx, r.c, r.Cursor.Next, r.Checkpoint.Size, r.watchedPrefix(), len(r.Scope) > 0)
@@ -139,7 +153,7 @@ func (r *Reader) handleErasures(ctx context.Context, seq uint64, handle func(Row
 		if s == nil {
 			return nil
 		}
-		if err := r.handleStatus(ctx, s, handle); err != nil {
+		if err := r.handleStatus(s, handle); err != nil {
 			return err
 		}
 	}
@@ -156,30 +170,30 @@ func (r *Reader) watchedPrefix() string {
 }
 
 // handleStatus handles the row of a status, if the status orders an erasure that concerns an earlier row.
-func (r *Reader) handleStatus(ctx context.Context, s *status, handle func(Row) error) error {
+func (r *Reader) handleStatus(s *status, handle func(Row) error) error {
 	id := s.SubjectID
+	if id == "" {
+		return nil // The status only shows how far the feed has read.
+	}
+	concealed := concealID(id)
 	switch {
 	case s.isComplete:
 		delete(r.Cursor.Pending, id)
-		return nil
-	case s.ErasedThrough <= r.Cursor.Pending[id]:
-		// The status repeats a pending erasure, or only shows how far the feed has read.
-		return nil
-	case !r.Subjects.mayHave(id):
-		return nil
+		delete(r.Cursor.Unlisted, concealed)
+	case s.ErasedThrough <= max(r.Cursor.Pending[id], r.Cursor.Unlisted[concealed]):
+		// The status repeats a pending erasure, which does not reach the values that were written since.
+	case r.erasures.isWatch && r.Subjects.mayHave(id):
+		return r.handleErasure(s.Erasure, handle)
 	case r.erasures.isWatch:
 		// A watch reports neither repetitions nor completions, so nothing needs to be remembered.
-		return r.handleErasure(s.Erasure, handle)
+	case r.Subjects.mayHave(id):
+		if err := r.handleErasure(s.Erasure, handle); err != nil {
+			return err
+		}
+		r.Cursor.Pending[id] = s.ErasedThrough
+	default:
+		r.Cursor.Unlisted[concealed] = s.ErasedThrough
 	}
-	// The erasure may have been ordered before the subject's first row, and then does not reach any row.
-	isRepeated, err := s.repeatsEarlierOrder(ctx, r.c)
-	if err != nil || isRepeated {
-		return err
-	}
-	if err := r.handleErasure(s.Erasure, handle); err != nil {
-		return err
-	}
-	r.Cursor.Pending[id] = s.ErasedThrough
 	return nil
 }
 
