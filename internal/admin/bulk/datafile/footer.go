@@ -1,6 +1,7 @@
 package datafile
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -12,7 +13,7 @@ const sentenceWords = 4
 // the run lasts until the end of the table, one note names all of it. It never changes what is imported.
 type footer struct {
 	lines      lineRange
-	lastRecord int  // the last line of the record above it
+	lastRecord int  // the last line of the record or header above it
 	body       body // the records above it
 
 	// The table's tallies before the footer. The footer's note replaces those for its single rows.
@@ -22,6 +23,7 @@ type footer struct {
 // A body summarizes the records with which a row is compared.
 type body struct {
 	columns      []columnProfile
+	isEmpty      bool // the table has no record yet
 	isMostlyLone bool // most records have only one filled cell, so such a row is ordinary
 }
 
@@ -30,15 +32,15 @@ type body struct {
 func (t *table) trackFooter(r row, found evidence, isKept bool) {
 	isSummary := found != noEvidence
 	isConfirmed := isKept || r.line == t.LastLine || (isSummary && t.Totals == Keep)
-	above := body{columns: t.profile.columns, isMostlyLone: 2*t.profile.loneRows > t.profile.rows}
+	above := body{columns: t.profile.columns, isEmpty: t.profile.rows == 0, isMostlyLone: 2*t.profile.loneRows > t.profile.rows}
 	switch {
-	case isConfirmed || t.profile.rows == 0:
+	case isConfirmed:
 		t.footer = nil
 	case t.footer != nil && (isSummary || t.isUnlike(t.footer.body)):
 		t.footer.lines.last = r.lines().last
 	case t.startsFooter(r, above, isSummary):
 		above.columns = slices.Clone(above.columns)
-		t.footer = &footer{lines: r.lines(), lastRecord: t.before.lines().last, body: above,
+		t.footer = &footer{lines: r.lines(), lastRecord: t.lastRecordLine(), body: above,
 			likeHeaders: t.likeHeaders, likeSummaries: t.likeSummaries}
 	default:
 		// The records continue, so the run was a heading or a remark within the table.
@@ -46,9 +48,29 @@ func (t *table) trackFooter(r row, found evidence, isKept bool) {
 	}
 }
 
+// lastRecordLine returns the line on which the table would end without the current row.
+func (t *table) lastRecordLine() int {
+	if t.profile.rows == 0 {
+		return t.header.lines().last
+	}
+	return t.before.lines().last
+}
+
+// explainFooter adds the remedy for a footer to err, which is about the current row, if that row may be in one.
+func (t *table) explainFooter(err error) error {
+	if err == nil || t.footer == nil {
+		return err
+	}
+	return fmt.Errorf("%w; if a footer begins on line %d, use --last-line %d", err, t.footer.lines.first, t.footer.lastRecord)
+}
+
 // startsFooter reports whether the current row could be the first of a footer. An empty cell alone does
 // not suffice, because the note's advice would then cut off a record such as a pending payment.
 func (t *table) startsFooter(r row, above body, isSummary bool) bool {
+	if above.isEmpty {
+		// A statement for a month without transactions has nothing but its footer.
+		return t.isUnlike(above) && (r.apart || slices.ContainsFunc(r.cells, isSentence))
+	}
 	if isSummary && t.window.isAtEnd() {
 		return true
 	}
@@ -65,6 +87,9 @@ func isSentence(cell string) bool { return len(strings.Fields(cell)) >= sentence
 
 // isUnlike reports whether the current row has another shape than the records of b.
 func (t *table) isUnlike(b body) bool {
+	if b.isEmpty {
+		return t.profile.isLone && len(t.names) > 1
+	}
 	if t.isIncompleteRecord(b) {
 		return false
 	}

@@ -81,3 +81,18 @@ func TestLastLineIsNotSuggestedAboveRecords(t *testing.T) {
 		}
 	}
 }
+
+func TestStatementWithoutTransactions(t *testing.T) {
+	records, notes := readWithNotes(t, "Day,Text,Amount\n,,\nNo transactions in this period,,\nExample Securities,,\n", ReadOptions{})
+	if records != 2 || !strings.Contains(notes, "lines 3-4;") || !strings.HasSuffix(notes, "--last-line 1\n") {
+		t.Errorf("%d records and the notes %q", records, notes)
+	}
+}
+
+func TestErrorsInAFooterNameItsRemedy(t *testing.T) {
+	for _, footer := range []string{disclaimer, strings.ReplaceAll(disclaimer, ",", "")} {
+		if _, err := readKeys(statement+"\n"+footer, "{Text}", ReadOptions{}); err == nil || !strings.Contains(err.Error(), "--last-line 4") {
+			t.Errorf("%q: %v", footer, err)
+		}
+	}
+}

@@ -120,7 +120,7 @@ func (t *table) readRow(next row) error {
 	if t.opener.cells == nil {
 		t.opener = next
 	}
-	return t.emitRow(next)
+	return t.explainFooter(t.emitRow(next))
 }
 
 // beginGroup starts the group of records that the next subtotal adds up.
@@ -159,7 +159,7 @@ func (t *table) widthError(r row, width int) error {
 			t.widthLine, width, r.line, t.width)
 	}
 	if width < len(t.names) {
-		advice = "--pad fills short rows with empty cells, and --last-line skips a footer"
+		advice = fmt.Sprintf("--pad fills short rows with empty cells, and --last-line %d skips a footer", t.lastRecordLine())
 	} else if r.sparse {
 		advice = "name every column in the header, or give --header-line if the header is another line"
 	} else if t.profile.rows == 0 && width == len(t.names)+1 && t.Columns == nil {
