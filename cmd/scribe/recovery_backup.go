@@ -158,6 +158,7 @@ func (b *backupJSON) printSummary(w io.Writer) *humanize.Printer {
 }
 
 func backupError(err error) error {
+	_, isTemporary := objstore.Temporary(err)
 	switch {
 	case errors.Is(err, context.Canceled):
 		return errors.New("interrupted; run the command again to resume")
@@ -166,6 +167,8 @@ func backupError(err error) error {
 			"once with --take-over; that deletes any entries that only the backup has, so first compare it with this ledger (scribe fsck --bucket)", err)
 	case errors.Is(err, backup.ErrNoDeletion):
 		return fmt.Errorf("%w; give the keys another place with --subject-keys-to, or decline them with --no-subject-keys", err)
+	case errors.Is(err, keybackup.ErrUnavailable) && isTemporary:
+		return fmt.Errorf("%w; run the command again when the store responds", err)
 	case errors.Is(err, keybackup.ErrUnavailable):
 		return fmt.Errorf("%w; name their place with --subject-keys-from, or restore without them with --no-subject-keys", err)
 	case vfs.IsCorrupt(err):

@@ -38,7 +38,8 @@ readable.
 Every object is checked against its SHA-256 and read back. Objects that already
 exist are skipped, so you can resume an interrupted copy by running it again. A
 publication becomes visible at TO only once all of it is there. The command
-fails if TO belongs to another ledger or is newer than FROM.
+fails if TO belongs to another ledger or is newer than FROM. It does not copy
+the subject keys of a backup; for a second whole backup, run scribe backup.
 
 To move a cold tier, copy it while the nodes are running, stop them, run the
 same copy again to pick up new objects, and start them with tier.* set to the

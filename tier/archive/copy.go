@@ -78,15 +78,19 @@ const maxCopyErrors = 100
 // the target has a newer archive or another ledger's.
 func Copy(ctx context.Context, from, to objstore.Store, opts CopyOptions) (*Copied, error) {
 	c := &copier{CopyOptions: opts, from: from, to: to}
-	id, err := c.readIdentity(ctx)
+	// A store repeats a failed request, but not a response that breaks off, as a large manifest can.
+	var id Identity
+	var latest Latest
+	err := c.Retry.Do(ctx, func(ctx context.Context) (err error) {
+		id, err = c.readIdentity(ctx)
+		if err != nil || c.SegmentsOnly {
+			return err
+		}
+		latest, err = c.readNeeded(ctx)
+		return err
+	})
 	if err != nil {
 		return nil, err
-	}
-	var latest Latest
-	if !c.SegmentsOnly {
-		if latest, err = c.readNeeded(ctx); err != nil {
-			return nil, err
-		}
 	}
 	if err := Claim(ctx, c.to, id); err != nil {
 		return nil, err
@@ -222,7 +226,11 @@ func (c *copier) recordOutcome(ctx context.Context, o objstore.Object, made bool
 // publishPointers sets the target's pointers to the source's values at the start of the copy. The
 // arguments now and etag describe the target's current "latest" object.
 func (c *copier) publishPointers(ctx context.Context, latest, now Latest, etag string) error {
-	p, err := ReadVersion(ctx, c.to, latest)
+	var p *Published
+	err := c.Retry.Do(ctx, func(ctx context.Context) (err error) {
+		p, err = ReadVersion(ctx, c.to, latest)
+		return err
+	})
 	if err != nil {
 		return err
 	}
