@@ -94,6 +94,11 @@ const omitUnused = {
     onLoad({ filter: /typescript.src.http.watchdog\.ts$/ }, () => ({
       contents: "export class Watchdog { monitor() { return () => {}; } }",
     }));
+    // Nor is there another that a failover could have replaced.
+    onLoad({ filter: /typescript.src.http.generations\.ts$/ }, () => ({
+      contents: `export const OUTDATED = "";
+        export class Generations { observe() {} forget() {} isOutdated() { return false; } }`,
+    }));
     // The console's lists need no cursors.
     onLoad({ filter: /typescript.src.cursor\.ts$/ }, () => ({
       contents: "export const withCursors = (reader) => reader;",
@@ -127,7 +132,8 @@ const { outputFiles } = await build({
 // Terser's output compresses about 3% better than that of esbuild's minifier alone.
 async function shrink({ path, contents, text }) {
   if (!path.endsWith(".js")) return contents;
-  const { code } = await minify(text, { module: true, ecma: 2020, format: { ascii_only: true } });
+  const options = { module: true, ecma: 2020, compress: { passes: 3 } };
+  const { code } = await minify(text, { ...options, format: { ascii_only: true } });
   return new TextEncoder().encode(code + "\n");
 }
 
