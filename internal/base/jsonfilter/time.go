@@ -20,7 +20,9 @@ var timePattern = sync.OnceValue(func() *regexp.Regexp {
 		offset = `([+-])([01]\d|2[0-4])(?::?([0-5]\d|60)(?::?([0-5]\d))?)?`
 		// The offset decides, so the name of a zone after it is ignored. PostgreSQL's BC is too
 		// short to be taken for one.
-		zone       = ` ?(?:[Zz]|UTC|GMT|` + offset + `(?: [A-Z]{3,5})?)`
+		// Go prints a name such as +04 if a zone has no other, and may add its monotonic clock.
+		zoneName   = `(?: (?:[A-Z]{3,5}|[+-]\d\d|[+-]\d{4})(?: m=[+-][\d.]{1,24})?)?`
+		zone       = ` ?(?:[Zz]|UTC|GMT|` + offset + zoneName + `)`
 		annotation = `\[[\w!/+:=.-]{1,64}\]`
 	)
 	return regexp.MustCompile(`^` + date + `(?:` + clock + zone + `(?:` + annotation + `){0,2})?$`)

@@ -4,7 +4,7 @@ import { parseNanos } from "../base/time.js";
 import { type Value, toTime } from "./value.js";
 
 const TIME =
-  /^(\d{4}-\d\d-\d\d|\d{8})(?:[Tt ](\d\d?:|\d\d)(\d\d)(?::?(\d\d)(?:[.,](\d+))?)? ?(?:[Zz]|UTC|GMT|([+-])([01]\d|2[0-4])(?::?([0-5]\d|60)(?::?([0-5]\d))?)?(?: [A-Z]{3,5})?)(?:\[[\w!/+:=.-]{1,64}\]){0,2})?$/;
+  /^(\d{4}-\d\d-\d\d|\d{8})(?:[Tt ](\d\d?:|\d\d)(\d\d)(?::?(\d\d)(?:[.,](\d+))?)? ?(?:[Zz]|UTC|GMT|([+-])([01]\d|2[0-4])(?::?([0-5]\d|60)(?::?([0-5]\d))?)?(?: (?:[A-Z]{3,5}|[+-]\d\d|[+-]\d{4})(?: m=[+-][\d.]{1,24})?)?)(?:\[[\w!/+:=.-]{1,64}\]){0,2})?$/;
 
 /** Is like `toTime`, but also reads the forms of ISO 8601 that are not RFC 3339. */
 export function readTime(value: Value): Value {
