@@ -108,7 +108,9 @@ func TestSize(t *testing.T) {
 		}
 		total := 0
 		for path, f := range files() {
-			if isLoaded[path] || !strings.HasSuffix(path, ".js") {
+			// No view requests the licenses, which are a page of their own.
+			isAsset := !strings.HasSuffix(path, ".js") && path != "/ui/licenses.txt"
+			if isLoaded[path] || isAsset {
 				total += len(f.gzipped)
 			}
 		}
