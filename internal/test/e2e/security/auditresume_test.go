@@ -129,6 +129,8 @@ func TestFollowingAuditResumes(t *testing.T) {
 	e2e.SaveText(t, keyFile, secondKey)
 	awaitConfirmation(second)
 
+	// The confirmation precedes the end of its step, and an interrupted step leaves the earlier failure as the result.
+	betweenSteps(func() {})
 	if err := audit.Process.Signal(syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}
