@@ -44,6 +44,7 @@ export function toTime(value: Value): Value {
 
 /** Returns the order of two values, or NaN if they have none. Booleans are only equal or not. */
 export function order(a: Value, b: Value): number {
+  if (typeof a === "bigint" || typeof b === "bigint") [a, b] = [toTime(a), toTime(b)];
   if (typeof a === "bigint" && typeof b === "bigint") return compare(a, b);
   if (typeof a === "string" && typeof b === "string") return compare(toUtf8(a), toUtf8(b));
   if (a && b && typeof a === "object" && typeof b === "object") {
