@@ -15,8 +15,14 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// listedStatusBytes estimates the memory of one status in a page, with its encoding.
-const listedStatusBytes = 512
+const (
+	// listedStatusBytes estimates the memory of one status in a page, with its encoding.
+	listedStatusBytes = 512
+	// maxSearchedSubjects limits the subjects that a tenant's list searches for together.
+	maxSearchedSubjects = 1 << 14
+	// searchedSubjectBytes estimates the memory of one of those subjects.
+	searchedSubjectBytes = 192
+)
 
 type statusPage struct {
 	Subjects []listedStatus `json:"subjects"`
@@ -62,10 +68,11 @@ func (h subjectHandler) listSubjects(c *call) error {
 	}
 	page := statusPage{Subjects: []listedStatus{}}
 	if err = c.read.checkAvailable(); err == nil && h.backend.Erasure().HasStatuses() {
+		statuses := feed.Scan(h.backend, ledger.ScanOptions{AsOf: h.backend.NextSeq() - 1, Yield: c.turn.yield}, []access.Span{span})
 		if c.auth.tenant() != "" {
-			err = h.fillForTenant(c, &page, span.Start, limit)
+			err = page.fillForTenant(statuses, limit, searchCallerKeys(c, h.backend))
 		} else {
-			err = page.fill(feed.Scan(h.backend, ledger.ScanOptions{AsOf: h.backend.NextSeq() - 1, Yield: c.turn.yield}, []access.Span{span}), limit)
+			err = page.fill(statuses, limit)
 		}
 	}
 	if err != nil {
@@ -77,26 +84,95 @@ func (h subjectHandler) listSubjects(c *call) error {
 // fill adds up to limit statuses, and closes the walk.
 func (p *statusPage) fill(statuses *feed.Walk, limit int) error {
 	defer statuses.Close()
-	for statuses.Next() {
+	for p.Next == "" && statuses.Next() {
 		if err := statuses.Load(); err != nil {
 			return err
 		}
-		e := statuses.Entry()
-		id, _ := erasure.ParseStatusKey(e.Key) // the span has no other keys
-		status, err := erasure.ParseStatus(e.Value)
+		if err := p.add(statuses.Entry(), limit); err != nil {
+			return err
+		}
+	}
+	return statuses.Err()
+}
+
+// fillForTenant is like fill, but adds only the subjects that search finds. It searches for groups of
+// subjects. The first group fills the page if all of its subjects are the tenant's. Later groups are
+// larger, because each search scans the segments that have no subject index again.
+func (p *statusPage) fillForTenant(statuses *feed.Walk, limit int, search *subjectSearch) error {
+	const growth = 4
+	defer statuses.Close()
+	c := search.c
+	reserved := 0 // subjects
+	for size := limit + 1; p.Next == ""; size = min(size*growth, maxSearchedSubjects) {
+		ids, err := readSubjectIDs(c, statuses, size)
+		if err != nil || len(ids) == 0 {
+			return err
+		}
+		if len(ids) > reserved {
+			if err := c.usage.reserveMemory((len(ids) - reserved) * searchedSubjectBytes); err != nil {
+				return err
+			}
+			reserved = len(ids)
+		}
+		if err := p.addFound(ids, limit, search); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readSubjectIDs returns the subjects of the next statuses, at most size of them.
+func readSubjectIDs(c *call, statuses *feed.Walk, size int) (ids []erasure.SubjectID, _ error) {
+	for len(ids) < size && statuses.Next() {
+		id, _ := erasure.ParseStatusKey(statuses.Entry().Key) // the span has no other keys
+		ids = append(ids, id)
+		if c.thresholds().IsReached("httpapi.maxSearchedSubjects", len(ids), maxSearchedSubjects) {
+			break
+		}
+	}
+	return ids, statuses.Err()
+}
+
+// addFound adds the statuses of those subjects among ids that search finds, until the page is full.
+func (p *statusPage) addFound(ids []erasure.SubjectID, limit int, search *subjectSearch) error {
+	found, err := search.find(ids)
+	if err != nil {
+		return err
+	}
+	for _, id := range ids {
+		if !found[id] || p.Next != "" {
+			continue
+		}
+		e, err := search.source.Get(erasure.StatusKey(id), ledger.Selector{})
 		if err != nil {
 			return err
 		}
-		if id.IsLossMarker() && status == (erasure.Status{}) {
-			continue
+		if err := p.add(e, limit); err != nil {
+			return err
 		}
-		if len(p.Subjects) == limit {
-			p.Next = p.Subjects[limit-1].SubjectID.String()
-			break
+		if err := search.c.turn.yield(); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// add adds the status entry e. If the page already has limit statuses, it sets the cursor instead.
+func (p *statusPage) add(e *ledger.Entry, limit int) error {
+	id, _ := erasure.ParseStatusKey(e.Key)
+	status, err := erasure.ParseStatus(e.Value)
+	if err != nil {
+		return err
+	}
+	switch {
+	case id.IsLossMarker() && status == (erasure.Status{}):
+		// The entry records a loss of keys, and belongs to no subject.
+	case len(p.Subjects) == limit:
+		p.Next = p.Subjects[limit-1].SubjectID.String()
+	default:
 		p.Subjects = append(p.Subjects, listedStatus{statusJSON{id, status}, e.Seq, string(jsonenc.AppendTime(nil, e.Time))})
 	}
-	return statuses.Err()
+	return nil
 }
 
 // maxAskedSubjects limits the names in one request to /v1/subjects/erased. Each can take a request to

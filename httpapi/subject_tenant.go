@@ -1,26 +1,19 @@
 package httpapi
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
-	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/server/capability"
-	"github.com/scribe-ledger/scribe/internal/server/feed"
-	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
 // A tenant can change only its own subjects. It can also see the status of any other subject that has a
 // value under its prefixes, because it could not verify the erasure of that value otherwise.
-
-// maxSeenSubjects limits the ids that one scan remembers in order to skip them.
-const maxSeenSubjects = 4096
 
 // tenant returns the tenant of the caller's access key, or "".
 func (az *authorization) tenant() string {
@@ -94,19 +87,8 @@ func (h subjectHandler) canSeeSubject(c *call, id erasure.SubjectID) (isVisible 
 		return false, err
 	}
 	defer c.turn.end()
-	isPartial, err := h.visitValues(c.req.Context(), c, id, func(*ledger.Entry) (bool, error) {
-		isVisible = true
-		return true, nil
-	})
-	if isVisible || !isPartial || err != nil {
-		return isVisible, err
-	}
-	// The tenant must be able to verify the erasure of a value in a segment without a subject index.
-	err = h.scanSubjects(c, func(found erasure.SubjectID) (bool, error) {
-		isVisible = found == id
-		return isVisible, nil
-	})
-	return isVisible, err
+	found, err := searchCallerKeys(c, h.backend).find([]erasure.SubjectID{id})
+	return found[id], err
 }
 
 // visitValues calls visit with each put of a subject under the caller's prefixes, without its value. It
@@ -130,52 +112,4 @@ func (h subjectHandler) visitValues(ctx context.Context, c *call, id erasure.Sub
 		err = cmp.Or(err, c.turn.yield())
 	}
 	return isPartial, cmp.Or(err, c.turn.yield())
-}
-
-// scanSubjects calls visit at least once for each subject with a value under the caller's prefixes.
-func (h subjectHandler) scanSubjects(c *call, visit func(erasure.SubjectID) (isDone bool, _ error)) error {
-	walk := feed.Selected(h.backend, new(listFilter).selectKeys(c), 0, h.backend.NextSeq(), true)
-	defer walk.Close()
-	seen := make(map[erasure.SubjectID]bool)
-	for walk.Next() {
-		e := walk.Entry()
-		if envelope, ok := erasure.ParseEnvelope(e.ContentType); ok && !seen[envelope.Key.Subject] && c.auth.checkKey(e.Key) == nil {
-			if c.thresholds().IsReached("httpapi.maxSeenSubjects", len(seen), maxSeenSubjects) {
-				clear(seen)
-			}
-			seen[envelope.Key.Subject] = true
-			if isDone, err := visit(envelope.Key.Subject); isDone || err != nil {
-				return err
-			}
-		}
-		if err := c.turn.yield(); err != nil {
-			return err
-		}
-	}
-	return walk.Err()
-}
-
-// fillForTenant is like statusPage.fill for the subjects of scanSubjects, from the status key start on.
-func (h subjectHandler) fillForTenant(c *call, p *statusPage, start []byte, limit int) error {
-	err := h.scanSubjects(c, func(id erasure.SubjectID) (bool, error) {
-		key := erasure.StatusKey(id)
-		at, isListed := slices.BinarySearchFunc(p.Subjects, id[:], func(s listedStatus, id []byte) int { return bytes.Compare(s.SubjectID[:], id) })
-		if isListed || at > limit || bytes.Compare(key, start) < 0 {
-			return false, nil
-		}
-		e, err := h.backend.Get(key, ledger.Selector{})
-		if errors.As(err, new(*ledger.NotFoundError)) {
-			return false, nil
-		} else if err != nil {
-			return false, err
-		}
-		status, err := erasure.ParseStatus(e.Value)
-		p.Subjects = slices.Insert(p.Subjects[:min(len(p.Subjects), limit)], at,
-			listedStatus{statusJSON{id, status}, e.Seq, string(jsonenc.AppendTime(nil, e.Time))})
-		return false, err
-	})
-	if len(p.Subjects) > limit {
-		p.Subjects, p.Next = p.Subjects[:limit], p.Subjects[limit-1].SubjectID.String()
-	}
-	return err
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/base/position"
@@ -15,12 +16,8 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-const (
-	// maxWatchedStatuses limits the status entries that a watch examines together.
-	maxWatchedStatuses = 1024
-	// maxVisitedEntries limits the entries that keepVisible reads between two chances of a heartbeat.
-	maxVisitedEntries = 1 << 14
-)
+// maxWatchedStatuses limits the status entries that a watch examines together.
+const maxWatchedStatuses = 1024
 
 // An erasureEvent reports the status entry that ordered an erasure.
 type erasureEvent struct {
@@ -112,47 +109,28 @@ func (w *watchStream) statusBefore(e *ledger.Entry) (erasure.Status, error) {
 }
 
 // keepVisible returns the events that erase a value under the watch's prefix which the caller is
-// allowed to see. The ledger has no index by subject, so it scans the records of those keys, once
-// for all events.
+// allowed to see.
 func (w *watchStream) keepVisible(events []*erasureEvent) ([]*erasureEvent, error) {
 	bySubject := make(map[erasure.SubjectID][]*erasureEvent)
 	for _, event := range events {
 		bySubject[event.SubjectID] = append(bySubject[event.SubjectID], event)
 	}
-	hidden := len(events)
-	for from, end := uint64(0), events[len(events)-1].Seq; from < end && hidden > 0; {
-		var err error
-		if from, err = w.visitEncrypted(from, w.walkEnd(from, end), func(key erasure.KeyID) {
-			for _, event := range bySubject[key.Subject] {
-				if !event.isVisible && key.Generation <= event.ErasedThrough && !event.previous.IsErased(key) {
-					event.isVisible, hidden = true, hidden-1
-				}
+	markVisible := func(key erasure.KeyID) (areAllVisible bool) {
+		areAllVisible = true
+		for _, event := range bySubject[key.Subject] {
+			if key.Generation <= event.ErasedThrough && !event.previous.IsErased(key) {
+				event.isVisible = true
 			}
-		}); err != nil {
-			return nil, err
+			areAllVisible = areAllVisible && event.isVisible
 		}
-		if err := cmp.Or(w.c.turn.yield(), w.pollHeartbeat()); err != nil {
-			return nil, err
-		}
+		return areAllVisible
+	}
+	search := subjectSearch{c: w.c, source: w.h.backend, only: w.filter.selectKeys(w.c), end: events[len(events)-1].Seq,
+		isEnough: markVisible, afterStep: w.pollHeartbeat}
+	if _, err := search.find(slices.Collect(maps.Keys(bySubject))); err != nil {
+		return nil, err
 	}
 	return slices.DeleteFunc(events, func(event *erasureEvent) bool { return !event.isVisible }), nil
-}
-
-// visitEncrypted calls visit with the encryption keys of the watched entries from seq from. It stops
-// at end or after a limited number of entries, and returns the seq at which to continue.
-func (w *watchStream) visitEncrypted(from, end uint64, visit func(erasure.KeyID)) (next uint64, _ error) {
-	walk := feed.Selected(w.h.backend, w.filter.selectKeys(w.c), from, end, true)
-	defer walk.Close()
-	for n := 0; walk.Next(); n++ {
-		e := walk.Entry()
-		if w.c.thresholds().IsReached("httpapi.maxVisitedEntries", n, maxVisitedEntries) {
-			return e.Seq, nil
-		}
-		if envelope, ok := erasure.ParseEnvelope(e.ContentType); ok && w.c.auth.checkKey(e.Key) == nil {
-			visit(envelope.Key)
-		}
-	}
-	return end, walk.Err()
 }
 
 // sendErasure sends an event. All matching entries before it must have been sent.

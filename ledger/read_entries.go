@@ -26,6 +26,8 @@ type EntriesOptions struct {
 	// Subjects, if it is not empty, lets the iterator skip the entries that are not encrypted for one
 	// of these distinct subjects. It skips none in a segment without a subject index.
 	Subjects *[]sstable.SubjectID
+	// FirstOfSubject also lets the iterator skip a subject's values once it has yielded one of them.
+	FirstOfSubject bool
 }
 
 // Entries iterates over entries in seq order, including segment records. It fails with
@@ -40,8 +42,16 @@ func (l *Ledger) Entries(o EntriesOptions) (Iterator, error) {
 		v.release()
 		return nil, ErrRebuilding
 	}
-	return &entriesIterator{iterator: iterator{ledger: l, view: v, lazy: o.KeysOnly},
-		next: o.From, end: cmp.Or(o.End, size), only: o.Only, subjects: *cmp.Or(o.Subjects, new([]sstable.SubjectID)), keysOnly: o.KeysOnly}, nil
+	it := &entriesIterator{iterator: iterator{ledger: l, view: v, lazy: o.KeysOnly},
+		next: o.From, end: cmp.Or(o.End, size), only: o.Only, subjects: *cmp.Or(o.Subjects, new([]sstable.SubjectID)), keysOnly: o.KeysOnly}
+	if o.FirstOfSubject && len(it.subjects) > 0 {
+		it.subjects = slices.Clone(it.subjects)
+		it.unseen = make(map[sstable.SubjectID]bool, len(it.subjects))
+		for _, id := range it.subjects {
+			it.unseen[id] = true
+		}
+	}
+	return it, nil
 }
 
 // An entriesIterator reads one segment or memtable after another.
@@ -52,6 +62,8 @@ type entriesIterator struct {
 	only     *Selection // nil selects all entries
 	subjects []sstable.SubjectID
 	keysOnly bool
+	// unseen has the subjects of which no value was yielded yet. It is nil without FirstOfSubject.
+	unseen map[sstable.SubjectID]bool
 
 	table    *sstable.SeqIter // nil unless the current source is a segment
 	mem      memtableScan
@@ -64,6 +76,7 @@ func (it *entriesIterator) Next() bool {
 		if it.table != nil {
 			for it.table.Next() {
 				if e := it.table.Entry(); len(it.subjects) == 0 || it.only == nil || it.only.HasKey(e.Key) {
+					it.markSeen(e)
 					return it.setCurrent(e, it.table)
 				}
 			}
@@ -73,9 +86,11 @@ func (it *entriesIterator) Next() bool {
 		if r := it.mem.nextRef(); r != 0 {
 			loadEntry(it.mem.table, r, &it.memEntry)
 			it.entry = &it.memEntry
+			it.markSeen(it.entry)
 			return true
 		}
-		if it.next >= it.end {
+		hasSeenAll := it.unseen != nil && len(it.unseen) == 0
+		if it.next >= it.end || hasSeenAll {
 			break
 		}
 		it.err = it.openSource()
@@ -85,13 +100,27 @@ func (it *entriesIterator) Next() bool {
 	return false
 }
 
+// markSeen removes the subject of e from it.unseen.
+func (it *entriesIterator) markSeen(e *Entry) {
+	if it.unseen == nil {
+		return
+	}
+	if id, ok := sstable.SubjectOf(e.ContentType); ok {
+		delete(it.unseen, id)
+	}
+}
+
 // openSource starts reading the segment or memtable that contains it.next.
 func (it *entriesIterator) openSource() error {
+	isFirstOnly := it.unseen != nil
+	if isFirstOnly {
+		it.subjects = slices.DeleteFunc(it.subjects, func(id sstable.SubjectID) bool { return !it.unseen[id] })
+	}
 	from := it.next
 	if t := it.view.tableOf(from); t != nil {
 		it.next = min(it.end, t.last+1)
 		it.table = t.BySeq(sstable.SeqOptions{From: from, End: it.next, Only: it.only, KeysOnly: it.keysOnly,
-			Subjects: &it.subjects, LeaveLarge: true, Copies: t.owner.copies.Transposer})
+			Subjects: &it.subjects, FirstOfSubject: isFirstOnly, LeaveLarge: true, Copies: t.owner.copies.Transposer})
 		return nil
 	}
 	m := it.view.memtableOf(from)
@@ -110,10 +139,18 @@ func (it *entriesIterator) openSource() error {
 	}
 	var refs []memtable.Ref
 	for _, id := range it.subjects {
-		refs = append(refs, m.FindSubject(id, from, it.next, sstable.SubjectOf)...)
+		for _, r := range m.FindSubject(id, from, it.next, sstable.SubjectOf) {
+			if it.only != nil && !it.only.HasKey(m.Key(r)) {
+				continue
+			}
+			refs = append(refs, r)
+			if isFirstOnly {
+				break
+			}
+		}
 	}
 	slices.Sort(refs)
-	it.mem = memtableScan{table: m, sorted: slices.DeleteFunc(refs, func(r memtable.Ref) bool { return it.only != nil && !it.only.HasKey(m.Key(r)) })}
+	it.mem = memtableScan{table: m, sorted: refs}
 	return nil
 }
 

@@ -19,6 +19,9 @@ type SeqOptions struct {
 	// Subjects, if it is not empty and the table has a subject index, replaces Only: it selects the
 	// values of these distinct subjects. The pointer keeps the options comparable.
 	Subjects *[]SubjectID
+	// FirstOfSubject changes the meaning of Subjects: Only applies, and the iterator may skip all but
+	// the first selected value of each subject.
+	FirstOfSubject bool
 }
 
 // A SeqIter iterates over entries in seq order, with their leaf hashes. Call Next until it returns
@@ -63,8 +66,14 @@ func (t *Table) BySeq(opts SeqOptions) *SeqIter {
 		it.end = min(it.end, opts.End)
 	}
 	if opts.Subjects != nil && len(*opts.Subjects) > 0 && t.HasSubjectIndex() {
-		it.t, it.isSorted, it.isBySubject = t, true, true
-		return it
+		it.t, it.isBySubject = t, true
+		if opts.FirstOfSubject {
+			it.isBySubject, it.err = it.findFirstPlaces()
+		}
+		if it.isBySubject || it.err != nil {
+			it.isSorted = true
+			return it
+		}
 	}
 	it.subset, it.err = t.resolve(opts.Only)
 	if it.err != nil || it.next >= it.end {

@@ -207,7 +207,7 @@ func (t *Table) FindSubjectSeqs(id SubjectID, from uint64, limit int) (seqs []ui
 
 // findSubjectPlaces sets it.places to the next entries of SeqOptions.Subjects.
 func (it *SeqIter) findSubjectPlaces() error {
-	var seqs, ordinals []uint64
+	var seqs []uint64
 	for _, id := range *it.opts.Subjects {
 		found, err := it.t.FindSubjectSeqs(id, it.next, subjectBatch)
 		if err != nil {
@@ -226,10 +226,19 @@ func (it *SeqIter) findSubjectPlaces() error {
 		if err != nil {
 			return err
 		}
-		it.places, ordinals = append(it.places, place((seq-it.t.props.FirstSeq)<<32|ordinal)), append(ordinals, ordinal)
+		it.places = append(it.places, place((seq-it.t.props.FirstSeq)<<32|ordinal))
 	}
-	if n < 2 || it.t.prefetcher == nil {
+	return it.prefetchPlaces()
+}
+
+// prefetchPlaces fetches the blocks of it.places together, if the table is in the cold tier.
+func (it *SeqIter) prefetchPlaces() error {
+	if len(it.places) < 2 || it.t.prefetcher == nil {
 		return nil
+	}
+	ordinals := make([]uint64, len(it.places))
+	for i, p := range it.places {
+		ordinals[i] = uint64(uint32(p))
 	}
 	slices.Sort(ordinals)
 	_, err := it.t.prefetchOrdinals(ordinals)

@@ -35,13 +35,19 @@ func Selected(l Source, only *ledger.Selection, from, end uint64, keysOnly bool)
 // OfSubjects is like Selected, but may also skip the entries that are not encrypted for one of
 // subjects, unless that is empty. See ledger.EntriesOptions.
 func OfSubjects(l Source, subjects [][16]byte, only *ledger.Selection, from, end uint64, keysOnly bool) *Walk {
-	return &Walk{ledger: l, order: &bySeq{from, end, only, subjects, keysOnly}}
+	return &Walk{ledger: l, order: &bySeq{from: from, end: end, only: only, subjects: subjects, keysOnly: keysOnly}}
+}
+
+// FirstOfSubjects is like OfSubjects, but may also skip all but the first selected value of each subject.
+func FirstOfSubjects(l Source, subjects [][16]byte, only *ledger.Selection, from, end uint64, keysOnly bool) *Walk {
+	return &Walk{ledger: l, order: &bySeq{from: from, end: end, only: only, subjects: subjects, firstOnly: true, keysOnly: keysOnly}}
 }
 
 type bySeq struct {
 	from, end uint64
 	only      *ledger.Selection
 	subjects  [][16]byte
+	firstOnly bool
 	keysOnly  bool
 }
 
@@ -53,7 +59,8 @@ func (o *bySeq) nextSeq(last *ledger.Entry) uint64 {
 }
 
 func (o *bySeq) open(l Source, last *ledger.Entry) (ledger.Iterator, error) {
-	return l.Entries(ledger.EntriesOptions{From: o.nextSeq(last), End: o.end, Only: o.only, Subjects: &o.subjects, KeysOnly: o.keysOnly})
+	return l.Entries(ledger.EntriesOptions{From: o.nextSeq(last), End: o.end, Only: o.only, KeysOnly: o.keysOnly,
+		Subjects: &o.subjects, FirstOfSubject: o.firstOnly})
 }
 
 func (o *bySeq) isDone(last *ledger.Entry) bool { return o.nextSeq(last) >= o.end }

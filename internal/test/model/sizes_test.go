@@ -158,18 +158,22 @@ func TestEvictedSegmentKeepsNoProofBlocks(t *testing.T) {
 
 func TestTenantWatchFindsALateErasedValue(t *testing.T) {
 	withThresholds(t, map[string]int{"httpapi.maxVisitedEntries": 2}, func(w *world) {
-		w.putKeys("t/a", 7)
-		_, err := w.plain.Put(w.ctx, "t/a-erased", nil, client.PutOptions{Subject: "ann"})
-		w.must(err)
-		_, err = w.plain.Erase(w.ctx, client.Subject{Name: "ann"})
-		w.must(err)
+		// The search for the second erasure's value passes over those of the first erasure.
+		for _, values := range []int{7, 1} {
+			for i := range values {
+				_, err := w.plain.Put(w.ctx, fmt.Sprint("t/a", i), nil, client.PutOptions{Subject: "ann"})
+				w.must(err)
+			}
+			_, err := w.plain.Erase(w.ctx, client.Subject{Name: "ann"})
+			w.must(err)
+		}
 		erasures := 0
 		o := client.WatchOptions{From: new(uint64(0)), Until: w.size(), Erased: func(client.Erasure) error {
 			erasures++
 			return nil
 		}}
-		if got := w.collect(w.tenant.Watch(w.ctx, o)); len(got) != 8 || erasures != 1 {
-			w.t.Errorf("the watch has %d entries and %d erasures, want 8 and 1", len(got), erasures)
+		if got := w.collect(w.tenant.Watch(w.ctx, o)); len(got) != 8 || erasures != 2 {
+			w.t.Errorf("the watch has %d entries and %d erasures, want 8 and 2", len(got), erasures)
 		}
 	})
 }
@@ -373,8 +377,8 @@ func TestLedgerWithSignedTimesSealsEarly(t *testing.T) {
 	}, inRegion)
 }
 
-func TestTenantListsMoreSubjectsThanAScanRemembers(t *testing.T) {
-	withThresholds(t, map[string]int{"httpapi.maxSeenSubjects": 2}, func(w *world) {
+func TestTenantListsMoreSubjectsThanOneSearchCovers(t *testing.T) {
+	withThresholds(t, map[string]int{"httpapi.maxSearchedSubjects": 2}, func(w *world) {
 		key, err := w.plain.AddKey(w.ctx, client.NewAccessKey{AccessKey: client.AccessKey{Name: "shop", Role: "writer",
 			Prefixes: []string{"shop/"}, Tenant: "shop", ManageSubjects: true}})
 		w.must(err)
