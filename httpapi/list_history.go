@@ -11,7 +11,8 @@ import (
 )
 
 // listHistory serves /v1/history/<key>. The cursor is the seq or position of the last version
-// returned. The seq can also be passed as ?before=.
+// returned. The seq can also be passed as ?before=. With ?reverse=1, the list is oldest first, and
+// has the cursors of listEntries.
 func (h listHandler) listHistory(c *call, q *query, send listSink) error {
 	// Do not decode into c.req.key: sendList stores the last key there while the iterator may still
 	// be using this one.
@@ -45,11 +46,19 @@ func (h listHandler) listHistory(c *call, q *query, send listSink) error {
 	if !ok {
 		before = math.MaxUint64
 	}
-	at, err := q.getResumePoint(1)
+	isReverse, err := q.getBool("reverse")
 	if err != nil {
 		return err
 	}
-	if at != nil {
+	cursorOffset := uint64(1)
+	if isReverse {
+		cursorOffset = 0
+	}
+	at, err := q.getResumePoint(cursorOffset)
+	if err != nil {
+		return err
+	}
+	if at != nil && !isReverse {
 		if at.Size-1 > before {
 			return badRequest("the cursor belongs to a different query")
 		}
@@ -76,13 +85,37 @@ func (h listHandler) listHistory(c *call, q *query, send listSink) error {
 		return err
 	}
 	p.positions = true
-	p.next = func(_ []byte, lastSeq uint64) string { return strconv.FormatUint(lastSeq, 10) }
-	it := &filteredWalk{Walk: feed.History(h.backend, key, min(before, end), p.values || len(f.Fields) > 0),
-		c: c, reader: h.backend, order: newestFirst}
+	p.next = func(_ []byte, lastSeq uint64) string { return strconv.FormatUint(lastSeq+1-cursorOffset, 10) }
+	end = min(end, before)
+	needsValues := p.values || len(f.Fields) > 0
+	it := &filteredWalk{c: c, reader: h.backend}
+	if isReverse {
+		it.order = oldestFirst
+		if it.Walk, err = h.walkOldestFirst(key, at, end, &f, needsValues); err != nil {
+			return err
+		}
+	} else {
+		it.order = newestFirst
+		it.Walk = feed.History(h.backend, key, end, needsValues)
+	}
 	if !f.MatchesAll() {
 		it.filter = &f
 	}
 	return send(it, p)
+}
+
+// walkOldestFirst walks the versions of key from the resume point, which may be nil, and the filter's
+// lower time bound up to the seq end.
+func (h listHandler) walkOldestFirst(key []byte, at *resumePoint, end uint64, f *listFilter, values bool) (*feed.Walk, error) {
+	from, err := seekFromTime(h.backend, f, 0)
+	if err != nil {
+		return nil, err
+	}
+	if at != nil {
+		from = max(from, at.Size)
+	}
+	only := &ledger.Selection{Spans: []ledger.KeySpan{{Start: key, End: append(slices.Clip(key), 0)}}}
+	return feed.Selected(h.backend, only, from, min(end, h.backend.NextSeq()), !values), nil
 }
 
 // findHistoryEnd returns the seq below which versions are visible at the read point and were

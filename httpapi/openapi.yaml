@@ -257,6 +257,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/before'
+        - {name: reverse, in: query, schema: {$ref: '#/components/schemas/Flag'}, description: List oldest first.}
         - $ref: '#/components/parameters/values'
         - $ref: '#/components/parameters/as_of_seq'
         - $ref: '#/components/parameters/as_of_time'

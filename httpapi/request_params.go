@@ -44,7 +44,7 @@ func paramsOf(method, path string) []string {
 		"POST /v1/batch":                     proofs,
 		"POST /v1/admin/keystore/loss":       "dry_run whole_store",
 		"POST /v1/stream":                    "stop_on_error" + proofs,
-		"GET /v1/history/*key":               "before values as_of_seq as_of_time" + conditions + page + fresh,
+		"GET /v1/history/*key":               "before reverse values as_of_seq as_of_time" + conditions + page + fresh,
 		"GET /v1/range":                      "start end reverse as_of_seq as_of_time index_rows" + filters + page + fresh,
 		"GET /v1/index":                      fresh,
 		"GET /v1/index/:name":                "eq from to history uncovered reverse as_of_seq as_of_time" + filters + page + fresh,

@@ -315,7 +315,7 @@ func TestHistoryFilters(t *testing.T) {
 func TestUnsupportedSelectorsAreRejected(t *testing.T) {
 	r := newPeopleServer(t)
 	for _, target := range []string{"entries?reverse=1", "entries?as_of_seq=1", "entries?to=1", "range?from=1", "watch?start=a",
-		"history/tel/+49?reverse=1", "proof/range?where=a:1", "proof/history/a?from_time=2001-03-01T00:00:00Z"} {
+		"proof/history/tel/+49?reverse=1", "proof/range?where=a:1", "proof/history/a?from_time=2001-03-01T00:00:00Z"} {
 		wantDetail(t, r.get("/v1/"+target), "does not support the query parameter")
 	}
 	wantDetail(t, r.get("/v1/history/tel/+49?prefix=users/"), "does not support the query parameter")

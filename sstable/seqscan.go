@@ -38,6 +38,9 @@ type SeqIter struct {
 	seqs     ordinalReader
 	// isBySubject indicates that places is refilled from the subject index.
 	isBySubject bool
+	// isByKey indicates that one key is selected. versions then has the ordinals that remain.
+	isByKey  bool
+	versions ordinalRange
 
 	copied   copyReader
 	isCached bool // the subset fits in the block cache
@@ -74,6 +77,12 @@ func (t *Table) BySeq(opts SeqOptions) *SeqIter {
 			it.isSorted = true
 			return it
 		}
+	}
+	if key, ok := opts.Only.singleKey(); ok {
+		it.t, it.isByKey, it.isCached = t, true, true
+		it.ahead.keysOnly = opts.KeysOnly
+		it.versions, it.err = t.findVersions(key, it.next, it.end)
+		return it
 	}
 	it.subset, it.err = t.resolve(opts.Only)
 	if it.err != nil || it.next >= it.end {
@@ -120,6 +129,9 @@ func (it *SeqIter) Next() bool {
 // nextPlace returns the seq and ordinal of the next selected entry, or false at the end or after an
 // error.
 func (it *SeqIter) nextPlace() (seq, ordinal uint64, ok bool) {
+	if it.isByKey {
+		return it.nextVersion()
+	}
 	if it.isBySubject && len(it.places) == 0 && it.next < it.end {
 		it.err = it.findSubjectPlaces()
 	}
@@ -204,8 +216,8 @@ func (it *SeqIter) seekBlock(ordinal uint64) (cost uint64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	if it.opts.Only == nil && !it.isBySubject {
-		it.ahead.beforeRead(t, at) // effective if the keys ascend with the seqs
+	if it.isByKey || (it.opts.Only == nil && !it.isBySubject) {
+		it.ahead.beforeRead(t, at) // effective for one key, or if the keys ascend with the seqs
 	}
 	b := t.cachedBlock(at)
 	if b == nil {

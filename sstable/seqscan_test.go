@@ -110,7 +110,9 @@ func TestSelections(t *testing.T) {
 		}
 		copies, _ := newTestTransposer(0, 1<<30)
 		seq := rapid.Uint64Range(m.first, m.last()+1)
-		for _, only := range []*Selection{only, nil} {
+		key := rapid.SampledFrom(m.entries).Draw(rt, "single key").Key
+		single := &Selection{Spans: []KeySpan{{key, append(slices.Clip(key), 0)}}}
+		for _, only := range []*Selection{only, single, nil} {
 			opts := SeqOptions{From: seq.Draw(rt, "from"), End: seq.Draw(rt, "end"), Only: only,
 				KeysOnly: rapid.Bool().Draw(rt, "keysOnly"), Copies: copies}
 			if _, err := checkBySeq(m, table, opts, len(m.entries)+1); err != nil {

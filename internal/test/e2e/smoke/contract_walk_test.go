@@ -157,6 +157,7 @@ func (c *contract) walkProofs() {
 
 func (c *contract) walkLists() {
 	c.walkPages("/v1/history/v?values=1&" + walkFresh)
+	c.walkPages("/v1/history/v?reverse=1")
 	c.send(200, "GET /v1/history/v?before=2", "Accept", walkLines)
 	c.send(200, "GET /v1/history/v?as_of_seq=9&json=1&from_time=2000-01-01T00:00:00Z&to_time="+walkLater)
 	c.send(200, "GET /v1/history/v?unreadable_times=1&op=put&where=a:1&filter=a%3E0&as_of_time="+walkLater)
