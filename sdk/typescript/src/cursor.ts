@@ -146,15 +146,15 @@ export function withCursors(reader: Reader, options: HistoryOptions & QueryOptio
       const { after } = trail;
       if (after?.seq === 0n && !reverse) return;
       const at = after && !reverse ? { seq: after.seq - 1n } : trail.selector;
-      const held: Listed[] = [];
-      if (reverse) listing = widen(listing, options);
-      for await (const listed of reader.history(key, at, listing, trail.context)) {
+      const onNewest = (newest: Listed) => trail.endAt(newest);
+      const from = after ? after.seq + 1n : 0n;
+      const versions = reverse
+        ? reader.oldestFirst({ key, from, selector: at, onNewest }, listing, trail.context)
+        : reader.history(key, at, listing, trail.context);
+      for await (const listed of versions) {
         trail.endAt(listed);
-        if (!reverse) yield trail.mark(listed, "");
-        else if (after && listed.record.seq <= after.seq) break;
-        else held.push(trail.mark(listed, ""));
+        yield trail.mark(listed, "");
       }
-      yield* held.reverse();
     },
 
     async *range(range, selector, reverse, listing, context) {

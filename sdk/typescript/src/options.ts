@@ -99,7 +99,7 @@ export interface CursorOption {
 }
 
 export interface HistoryOptions extends ListOptions, AsOfOptions, CursorOption {
-  /** Lists oldest first. The call then reads all remaining versions before it returns one. */
+  /** Lists oldest first. */
   reverse?: boolean;
 }
 

@@ -12,13 +12,14 @@ import {
 } from "./entry.js";
 import { ErasedError, ProtocolError, hasCode, isNotFound } from "./errors.js";
 import type { UnreadableTimes } from "./filter/unreadable.js";
+import { type ReverseHistory, type Versions, beginReverse, readBackward } from "./history.js";
 import type { Exchange } from "./http/exchange.js";
 import { checkApplied } from "./http/problem.js";
 import type { Context, Transport } from "./http/transport.js";
 import { type Query, isDotSegment, keyPath, selectorQuery, withQuery } from "./http/url.js";
 import { type Search, parseCoverage, searchQuery } from "./indexes.js";
 import { isSubjectId } from "./verify/envelope.js";
-import type { Selector } from "./verify/record.js";
+import { type Selector, isSelected } from "./verify/record.js";
 import { streamOf } from "./base/async.js";
 
 /** Selects one version. If `isExact` is set, it must have exactly the seq. */
@@ -31,8 +32,11 @@ export interface Listing {
   pageSize: number;
   keysOnly: boolean;
   query?: Query;
-  /** The end of the period that the client will select from a verified list, in nanoseconds. */
+  /** The period that the client will select from a verified list, in nanoseconds. */
+  fromTime?: bigint;
   toTime?: bigint;
+  /** A smaller page size, which suffices if the list starts within that period. */
+  needed?: number;
   /** Adds up the unreadable times that a node reports for the filter in `query`. */
   unreadable?: UnreadableTimes;
 }
@@ -78,6 +82,7 @@ export interface Reader {
     listing: Listing,
     context: Context,
   ): AsyncIterable<Listed>;
+  oldestFirst(history: ReverseHistory, listing: Listing, context: Context): AsyncIterable<Listed>;
   range(
     range: KeyRange,
     selector: Selector,
@@ -185,8 +190,15 @@ export class PlainReader implements Reader {
     listing: Listing,
     context: Context,
   ): AsyncGenerator<Listed> {
-    if (isDotSegment(key)) return yield* this.scanHistory(key, selector, listing, context);
+    if (isDotSegment(key)) {
+      const versions: Listed[] = [];
+      for await (const listed of this.scanHistory({ key, from: 0n, selector }, listing, context)) {
+        versions.push(listed);
+      }
+      return yield* versions.reverse();
+    }
     const query = { ...selectorQuery(selector), values: !listing.keysOnly };
+    listing = { ...listing, pageSize: listing.needed ?? listing.pageSize };
     let previous: bigint | undefined;
     try {
       for await (const listed of this.list(keyPath("/v1/history/", key), query, listing, context)) {
@@ -197,6 +209,47 @@ export class PlainReader implements Reader {
       }
     } catch (error) {
       if (previous !== undefined || !hasCode(error, "key_not_found")) throw error;
+    }
+  }
+
+  async *oldestFirst(
+    history: ReverseHistory,
+    listing: Listing,
+    context: Context,
+  ): AsyncGenerator<Listed> {
+    const rest = await beginReverse(this, history, listing, context);
+    if (!rest) return;
+    try {
+      for await (const listed of this.listAscending(rest, listing, rest.context)) {
+        rest.from = listed.record.seq + 1n;
+        yield listed;
+      }
+    } catch (error) {
+      // An older node lists only newest first. Any other mistake is reported again.
+      if (!hasCode(error, "bad_request")) throw error;
+      yield* await readBackward(this, rest, listing);
+    }
+  }
+
+  /** Lists the versions of a key from a seq on, oldest first. */
+  async *listAscending(
+    { key, from, selector }: Versions,
+    listing: Listing,
+    context: Context,
+  ): AsyncGenerator<Listed> {
+    if (isDotSegment(key))
+      return yield* this.scanHistory({ key, from, selector }, listing, context);
+    const query = {
+      ...selectorQuery(selector),
+      values: !listing.keysOnly,
+      reverse: true,
+      cursor: `${from}`,
+    };
+    for await (const listed of this.list(keyPath("/v1/history/", key), query, listing, context)) {
+      const { record } = listed;
+      checkOrder(record.key === key && record.seq >= from && isSelected(record, selector));
+      from = record.seq + 1n;
+      yield listed;
     }
   }
 
@@ -258,20 +311,16 @@ export class PlainReader implements Reader {
     }
   }
 
-  /** Lists the versions of a key that cannot be part of a URL's path. */
+  /** Lists the versions of a key that cannot be part of a URL's path, oldest first. */
   private async *scanHistory(
-    key: ByteString,
-    { seq, time }: Selector,
+    { key, from, selector }: Versions,
     listing: Listing,
     context: Context,
   ) {
-    const versions: Listed[] = [];
-    for await (const listed of this.entries({ prefix: key, from: 0n }, listing, context)) {
-      const { record } = listed;
-      if (record.seq > (seq ?? record.seq) || record.time > (time ?? record.time)) break;
-      if (record.key === key) versions.push(listed);
+    for await (const listed of this.entries({ prefix: key, from }, listing, context)) {
+      if (!isSelected(listed.record, selector)) break;
+      if (listed.record.key === key) yield listed;
     }
-    yield* versions.reverse();
   }
 
   private async *list(
@@ -291,7 +340,7 @@ export class PlainReader implements Reader {
           headers: exchange.response.headers,
         }),
       );
-      for (const name of ["filter", "uncovered"]) checkApplied(name, headers);
+      for (const name of ["filter", "uncovered", "reverse"]) checkApplied(name, headers);
       const page = Fields.parse(body);
       onPage?.(headers);
       listing.unreadable?.add(Number(headers.get("x-scribe-unreadable-times")) || 0);

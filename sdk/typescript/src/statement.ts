@@ -10,7 +10,7 @@ import { check, checkArgument, hasCode } from "./errors.js";
 import type { Context, Transport } from "./http/transport.js";
 import { type FilterOptions, type Seq, toSeq } from "./options.js";
 import { requestAnswer } from "./proven/answers.js";
-import { closeTime } from "./proven/checkpoints.js";
+import { timeParameter } from "./http/url.js";
 import { GUARANTEES } from "./proven/choice.js";
 import { failProof } from "./proven/failure.js";
 import type { Using } from "./proven/prover.js";
@@ -71,10 +71,10 @@ export async function* readStatement(
   const before = toSeq(options.before);
   const [from, to] = [fromTime, toTime].map((time) => (time === undefined ? time : toNanos(time)));
   if (limit === 0 || before === 0n) return;
-  // With `before`, the history is read as of a seq, and does not name the time.
-  if (before) await closeTime(source.transport, to, context);
   const selector = before ? { seq: before - 1n } : { time: to === undefined ? to : to - 1n };
-  const listing = { pageSize: Math.min(limit + 1, 1000), keysOnly: false };
+  // A history is read as of a seq or a time. With both, the time is a filter.
+  const period = before ? { toTime: to, query: { to_time: timeParameter(to) } } : {};
+  const listing = { pageSize: Math.min(limit + 1, 1000), keysOnly: false, ...period };
   const page: Change[] = [];
   let newer: Listed | undefined;
   let count = 0;

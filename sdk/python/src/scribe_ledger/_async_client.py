@@ -676,8 +676,7 @@ class AsyncClient:
     ) -> AsyncGenerator[Entry, None]:
         """Iterate over the versions of a key, including tombstones, newest first.
 
-        `reverse` lists oldest first, and reads all remaining versions before it returns one. The
-        other arguments are those of `range`.
+        `reverse` lists oldest first. The other arguments are those of `range`.
         """
         check_as_of(as_of)
         listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)

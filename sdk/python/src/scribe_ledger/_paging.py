@@ -62,25 +62,29 @@ def list_history(
     pager = _Pager("history", reverse, (key,), as_of, after)
     last, trail = pager.after.seq if pager.after else -1, Trail(pager.anchor)
 
+    def end_at(newest: Entry) -> None:
+        if not pager.size:  # The state of a history ends with its newest version.
+            pager.size, pager.anchor = newest.seq + 1, newest.position
+
+    def require_newest(newest: Entry) -> None:
+        end_at(newest)
+        # A node that lags, or has lost the newest version, must not serve the remaining requests.
+        trail.required = pager.anchor
+
     async def read(consistency: Consistency) -> Entries:
-        if last == 0 and not reverse:
+        if reverse:
+            versions = reads.oldest_first(
+                key, last + 1, pager.as_of, listing, consistency, require_newest
+            )
+        elif last == 0:
             return
-        at = last - 1 if last > 0 and not reverse else pager.as_of
-        options = replace(listing, limit=None) if reverse else listing
-        versions = reads.history(key, at, options, consistency)
-        held = []
+        else:
+            at = last - 1 if last > 0 else pager.as_of
+            versions = reads.history(key, at, listing, consistency)
         async with aclosing(_follow(versions, trail)) as entries:
             async for entry in entries:
-                if not pager.size:  # The state of a history ends with its newest version.
-                    pager.size, pager.anchor = entry.seq + 1, entry.position
-                if not reverse:
-                    yield pager.mark(entry, trail, b"")
-                elif entry.seq <= last:
-                    break
-                else:
-                    held.append(pager.mark(entry, trail, b""))
-        for entry in reversed(held):
-            yield entry
+                end_at(entry)
+                yield pager.mark(entry, trail, b"")
 
     return read
 

@@ -6,6 +6,7 @@ that `choose_proof` selects.
 
 from __future__ import annotations  # Otherwise each read evaluates those of its attempt.
 
+from collections.abc import Callable
 from contextlib import aclosing, suppress
 from dataclasses import replace
 from datetime import datetime
@@ -15,6 +16,7 @@ from ._consistency import LINEARIZABLE, Consistency
 from ._encoding import AsOf, KeyRange, seq_after
 from ._errors import InconclusiveError, ScribeError, ServerError, UnprovableError, require
 from ._filter import apply_filter, compile_selector, without_filter
+from ._history_hints import prove_oldest_first, skip_later_versions
 from ._inclusion_prover import InclusionProver
 from ._indexes import OnCoverage
 from ._key_prover import KeyProver
@@ -124,10 +126,23 @@ class ProvenReads(Reads):
     def history(
         self, key: bytes, as_of: AsOf, listing: Listing, consistency: Consistency
     ) -> Entries:
-        entries = self._list_versions(key, as_of, without_filter(listing), consistency)
+        entries = self._list_versions(key, as_of, listing, consistency)
         return apply_filter(
             self._transport, self._excuse(entries), listing, consistency, order="newest first"
         )
+
+    def oldest_first(
+        self,
+        key: bytes,
+        from_seq: int,
+        as_of: AsOf,
+        listing: Listing,
+        consistency: Consistency,
+        on_newest: Callable[[Entry], None],
+    ) -> Entries:
+        entries = prove_oldest_first(self, key, from_seq, as_of, listing, consistency, on_newest)
+        on_values = replace(listing, from_time=None, to_time=None)
+        return apply_filter(self._transport, self._excuse(entries), on_values, consistency)
 
     def range(
         self,
@@ -283,6 +298,7 @@ class ProvenReads(Reads):
         def list_run(run: list[Record], page: Listing) -> Entries:
             return Reads.history(self, key, run[0].seq, page, consistency)
 
+        as_of, listing = await skip_later_versions(self, key, as_of, listing, consistency)
         limit, values = listing.first_page_size, not listing.keys_only
         async for page in self._keys.prove_history(key, as_of, limit, consistency, values=values):
             if page.records and not page.records[0].is_system:

@@ -13,7 +13,7 @@ from typing import NamedTuple, TypeVar
 from ._consistency import LINEARIZABLE, Consistency
 from ._cursor import PAGE, Trail, current_trail
 from ._encoding import AsOf, KeyRange, check_int, check_time, decode_key, parse_time
-from ._errors import ErasedError, NotFoundError, ProtocolError, erased_error
+from ._errors import ErasedError, NotFoundError, ProtocolError, ServerError, erased_error
 from ._indexes import OnCoverage, parse_coverage, search_params
 from ._proofs.binary import Search
 from ._results import Entry
@@ -183,6 +183,66 @@ class Reads:
                     yield entry
         except NotFoundError:
             return
+
+    async def oldest_first(
+        self,
+        key: bytes,
+        from_seq: int,
+        as_of: AsOf,
+        listing: Listing,
+        consistency: Consistency,
+        on_newest: Callable[[Entry], None],
+    ) -> Entries:
+        """Yield the versions from a seq on. First call on_newest with the last of them."""
+        if not (newest := await self.read_newest(key, as_of, listing, consistency)):
+            return
+        on_newest(newest)
+        entries = self.list_ascending(key, from_seq, newest.seq, listing, consistency)
+        try:
+            async with aclosing(entries):
+                async for entry in entries:
+                    from_seq = entry.seq + 1
+                    yield entry
+        except ServerError as error:
+            if error.code != "bad_request":
+                raise
+            # An older node lists only newest first. Any other mistake is reported again.
+            rest = replace(listing, limit=None)
+            for entry in await self.read_backward(key, from_seq, newest.seq, rest, consistency):
+                yield entry
+
+    async def read_newest(
+        self, key: bytes, as_of: AsOf, period: Listing, consistency: Consistency
+    ) -> Entry | None:
+        """Return the newest version between the times of period, without its value."""
+        listing = replace(period, filter=None, keys_only=True, limit=1)
+        async with aclosing(self.history(key, as_of, listing, consistency)) as entries:
+            return await anext(entries, None)
+
+    async def read_backward(
+        self, key: bytes, from_seq: int, last_seq: int, listing: Listing, consistency: Consistency
+    ) -> list[Entry]:
+        """Read a history from last_seq down to from_seq, and return it oldest first."""
+        page = []
+        async with aclosing(self.history(key, last_seq, listing, consistency)) as entries:
+            async for entry in entries:
+                if entry.seq < from_seq:
+                    break
+                page.append(entry)
+        return page[::-1]
+
+    def list_ascending(
+        self, key: bytes, from_seq: int, as_of: AsOf, listing: Listing, consistency: Consistency
+    ) -> Entries:
+        """Yield the versions that the server claims, oldest first, also if the client verifies."""
+
+        def check(headers: Mapping[str, str]) -> None:
+            if "reverse" in headers.get("X-Scribe-Ignored", ""):
+                raise ProtocolError("the server cannot list a history oldest first; upgrade it")
+
+        params = as_of_param(as_of) | {"values": not listing.keys_only}
+        params |= {"reverse": True, "cursor": str(from_seq)}
+        return self._list("/v1/history/", key, params, listing, consistency, on_page=check)
 
     async def range(
         self,

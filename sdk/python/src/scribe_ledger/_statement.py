@@ -13,7 +13,6 @@ from ._consistency import LINEARIZABLE
 from ._encoding import AsOf
 from ._errors import ServerError, require
 from ._operations import INT128
-from ._past_times import close_time
 from ._proof_choice import INCLUSION
 from ._proof_fetcher import MAX_PROOF_BYTES
 from ._proofs.answer import MEDIA_TYPE, Included, encode_request, parse_response
@@ -71,8 +70,6 @@ async def read_statement(
     before: int | None,
     listing: Listing,
 ) -> Lines:
-    if before:  # The history is then read as of a seq, and does not name the time.
-        await close_time(transport, listing.to_time, LINEARIZABLE)
     page: list[StatementLine] = []
     async with aclosing(take(_read_lines(reads, key, before, listing), listing.limit)) as lines:
         while True:
@@ -92,7 +89,10 @@ async def _read_lines(reads: Reads, key: bytes, before: int | None, listing: Lis
         return
     start, end = listing.from_time, listing.to_time
     as_of: AsOf = before - 1 if before else end and end - timedelta(microseconds=1)
-    with_preceding = Listing(limit=listing.limit and listing.limit + 1)
+    # A history is read as of a seq or a time. With both, the time is a filter.
+    with_preceding = Listing(
+        to_time=end if before else None, limit=listing.limit and listing.limit + 1
+    )
     versions = reads.history(key, as_of, with_preceding, LINEARIZABLE)
     async with aclosing(versions):
         entry = await anext(versions, None)

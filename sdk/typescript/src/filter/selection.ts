@@ -112,7 +112,9 @@ function compileSelection(
       pageSize,
       keysOnly: keysOnly && !testValue,
       query: isLocal ? {} : query,
+      fromTime: from,
       toTime: to,
+      needed: filter || op ? undefined : Math.min(limit, pageSize),
       unreadable,
     },
     isBeyond: (listed: Listed, order: Order) =>

@@ -169,7 +169,7 @@ export class ProofDriver {
   }
 }
 
-const LISTED_LOST = "the list may have entries that were lost since; repeat it";
+export const LISTED_LOST = "the list may have entries that were lost since; repeat it";
 const SCOPE_CHANGED = "the access key's prefixes have changed during the read; repeat it";
 
 /** Reports whether a proof shows by itself that a result is complete and current. */

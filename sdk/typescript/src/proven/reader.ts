@@ -11,6 +11,7 @@ import {
   toVersion,
 } from "../entry.js";
 import { ErasedError, ForbiddenError, check, hasCode } from "../errors.js";
+import type { ReverseHistory } from "../history.js";
 import type { Exchange } from "../http/exchange.js";
 import type { Context } from "../http/transport.js";
 import type { Search } from "../indexes.js";
@@ -30,6 +31,7 @@ import { Declined, type Obtained, ProofDriver, requestOf } from "./driver.js";
 import { returnIfErased } from "./erasures.js";
 import { failProof, proofFailure } from "./failure.js";
 import { FeedChecker } from "./feed.js";
+import { proveNewestFirst, proveOldestFirst } from "./hints.js";
 import { proveIncluded } from "./inclusion.js";
 import { proveEntries, proveList, toPaging } from "./lists.js";
 import type { Prover } from "./prover.js";
@@ -101,9 +103,13 @@ export class ProvenReader implements Reader {
     });
   }
 
-  history(key: ByteString, selector: Selector, listing: Listing, context: Context) {
-    const question = { kind: "history", key, ...toPaging(selector, listing) } as const;
-    return this.iterate(() => proveList(this.prover, question, context), listing, context);
+  history(key: ByteString, selector: Selector, listing: Listing, context: Context): List {
+    const open = () => proveNewestFirst(this, this.prover, key, selector, listing, context);
+    return this.iterate(open, listing, context);
+  }
+
+  oldestFirst(history: ReverseHistory, listing: Listing, context: Context): List {
+    return proveOldestFirst(this, this.prover, history, listing, context);
   }
 
   range(range: KeyRange, selector: Selector, reverse: boolean, listing: Listing, context: Context) {

@@ -149,7 +149,10 @@ export function isBefore(record: LedgerRecord, key: ByteString): boolean {
   return record.op === "segment" || record.key < key;
 }
 
-export function isSelected(record: LedgerRecord, { seq, time }: Selector): boolean {
+export function isSelected(
+  record: Pick<LedgerRecord, "seq" | "time">,
+  { seq, time }: Selector,
+): boolean {
   return record.seq <= (seq ?? record.seq) && record.time <= (time ?? record.time);
 }
 
