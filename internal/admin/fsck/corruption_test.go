@@ -263,7 +263,7 @@ func TestRecords(t *testing.T) {
 	desc := func(first, last uint64) tlog.Descriptor {
 		return tlog.Descriptor{FirstSeq: first, LastSeq: last, Entries: last - first + 1, Root: merkle.Hash{byte(first), byte(last)}}
 	}
-	var line []tlog.Descriptor
+	var line []segmentRecord
 	for _, tc := range []struct {
 		first, last uint64
 		ok          bool
@@ -272,7 +272,7 @@ func TestRecords(t *testing.T) {
 		{0, 9, true, 1}, {10, 19, true, 2}, {20, 29, true, 3}, {20, 29, false, 3}, {31, 40, false, 3}, {0, 9, false, 3},
 		{5, 19, false, 3}, {10, 29, true, 2}, {30, 39, true, 3}, {10, 35, false, 3}, {0, 39, true, 1}, {0, 39, false, 1},
 	} {
-		next, ok := applyRecord(slices.Clone(line), desc(tc.first, tc.last))
+		next, ok := applyRecord(slices.Clone(line), segmentRecord{desc: desc(tc.first, tc.last)})
 		if ok != tc.ok || ok && len(next) != tc.want {
 			t.Fatalf("%d to %d: %v, %v", tc.first, tc.last, ok, next)
 		}
@@ -280,7 +280,7 @@ func TestRecords(t *testing.T) {
 			line = next
 		}
 	}
-	if line[0] != desc(0, 39) {
+	if line[0].desc != desc(0, 39) {
 		t.Error(line)
 	}
 }

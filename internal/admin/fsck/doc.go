@@ -18,8 +18,8 @@
 //     wherever the format allows.
 //   - Crash artifacts (a torn tail, a temporary file, a segment that was built but not installed)
 //     are not corruption.
-//   - Memory use is independent of segment size: a window of leaf hashes, a block cache and the
-//     log's index.
+//   - Memory use levels off: a window of leaf hashes, a block cache, a bounded number of segment
+//     records and the log's index.
 //
 // Check starts no goroutines. The caller must ensure that no process writes to the directory during
 // the check.

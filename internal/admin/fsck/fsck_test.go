@@ -203,9 +203,12 @@ func TestClean(t *testing.T) {
 	if r.Log.First == 1 {
 		t.Error("no log file was dropped: the test shows less than it should")
 	}
-	small, err := Check(context.Background(), Options{FS: d.mem, Dir: testDir + "/", WindowEntries: 16, CacheBytes: 1 << 12})
-	if err != nil || !small.Clean || small.Root != d.root {
-		t.Errorf("with a window of 16 entries: %v, %+v", err, small)
+	// The smaller window leaves no room for a pending segment record.
+	for _, window := range []uint64{leavesPerRecord - 1, leavesPerRecord} {
+		small, err := Check(context.Background(), Options{FS: d.mem, Dir: testDir + "/", WindowEntries: window, CacheBytes: 1 << 12})
+		if err != nil || !small.Clean || small.Notices != 0 || small.Root != d.root {
+			t.Errorf("with a window of %d entries: %v, %+v", window, err, small)
+		}
 	}
 }
 

@@ -80,3 +80,23 @@ func TestCommandsBeyondTheLimitAreNotKept(t *testing.T) {
 	// An entry that overwrites a kept one takes its place, even at the limit.
 	visitInvalid(maxCommands, "new-term.log", "new-term.log")
 }
+
+func TestRecordsOfAbsorbedTreesAreNotKept(t *testing.T) {
+	var r recordCheck
+	r.expect([]*manifest.Segment{{LastSeq: 7}}, nil)
+	for last := range uint64(maxFindings + 1) {
+		tree := segmentRecord{seq: 2*last + 1, desc: tlog.Descriptor{LastSeq: last}}
+		repeated := segmentRecord{seq: tree.seq + 1, desc: tree.desc}
+		r.pending = append(r.pending, repeated, tree)
+		r.replayPending()
+		if len(r.pending) != 0 || len(r.line) != 1 || r.line[0] != tree || len(r.known) != 1 {
+			t.Fatalf("after tree %d, the check keeps %v, %v and %v", last, r.pending, r.line, r.known)
+		}
+		if want := min(int(last)+1, maxFindings); len(r.misfits) != want {
+			t.Fatalf("got %d misfits, want %d", len(r.misfits), want)
+		}
+	}
+	if r.known[tlog.SegmentID(0, 7)] == nil {
+		t.Error("the record of a listed segment was dropped")
+	}
+}

@@ -23,6 +23,7 @@ func (b *bucketChecker) checkObjects() error {
 	b.walk = &tileWalk{compare: b.streams.compareAsync}
 	b.tree.leaf = func(leaf merkle.Hash) { b.walk.addNode(0, leaf) }
 	b.tree.fallback = b.addTiles
+	b.records.expect(b.listedSegments(), nil)
 	for _, s := range b.listedSegments() {
 		if err := b.checkObject(s); err != nil {
 			return err

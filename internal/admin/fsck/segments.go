@@ -21,6 +21,7 @@ func (c *checker) checkSegments() error {
 	if c.state == nil {
 		return c.checkUnlisted()
 	}
+	c.records.expect(c.listedSegments(), c.commands.recorded)
 	var before *manifest.Segment
 	for _, s := range c.listedSegments() {
 		if err := c.ctx.Err(); err != nil {
@@ -135,16 +136,21 @@ func (c *checker) checkAlone(s *manifest.Segment, name string) error {
 func (c *checker) verifySegment(t *sstable.Table, s *manifest.Segment, name string) (whole bool, err error) {
 	window := &c.window
 	window.startSegment(s.FirstSeq, s.Entries, c.opts.WindowEntries)
+	canHoldRecords := t.SegmentEntries() <= c.opts.WindowEntries/leavesPerRecord
 	err = t.Verify(c.ctx, func(e *sstable.Entry) merkle.Hash {
 		leaf := e.LeafHash()
 		window.setLeaf(e.Seq, leaf)
 		c.report.Checked.Entries++
-		if e.Op == tlog.OpSegment {
+		if e.Op == tlog.OpSegment && canHoldRecords {
 			c.records.add(e)
 		}
 		c.keyUses.add(e)
 		return leaf
 	})
+	c.records.replayPending()
+	if err == nil && !canHoldRecords {
+		err = c.records.replayStored(c.ctx, t)
+	}
 	if ctxErr := c.ctx.Err(); ctxErr != nil {
 		return false, ctxErr
 	}

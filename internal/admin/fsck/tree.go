@@ -36,7 +36,7 @@ func (w *window) setLeaf(seq uint64, leaf merkle.Hash) {
 // each of the segment's tiles is read once per window.
 func (w *window) loadStored(t *sstable.Table, first, n uint64) error {
 	w.first, w.leaves = first, w.leaves[:n]
-	w.order = w.order[:0] // ordinal in the high 32 bits, index in the window in the low 32
+	w.order = slices.Grow(w.order[:0], int(n)) // ordinal in the high 32 bits, index in the window in the low 32
 	for i := range n {
 		ordinal, err := t.Ordinal(first + i)
 		if err != nil {
