@@ -39,8 +39,7 @@ type HistoryOptions struct {
 	Consistency
 	InclusionOnly bool    // like Options.InclusionOnly, for this read
 	Filter        *Filter // optional
-	// Reverse lists oldest first. The call then reads all remaining versions before it yields one.
-	Reverse bool
+	Reverse       bool    // oldest first
 	Paging
 }
 
@@ -124,9 +123,7 @@ func (c *Client) historyVia(ctx context.Context, via sender, key string, o Histo
 		return listOf(func(yield func(*Entry) bool) error { return c.pageHistory(ctx, via, key, o, yield) })
 	}
 	if c.verifiesReads() && o.Filter.isSet() {
-		f := c.newLocalFilter(o.Filter, newestFirst, o.Limit, !o.Values)
-		o.Filter, o.Limit, o.Values = nil, 0, f.needsValues()
-		return f.apply(via.closingTime(ctx, f.To, o.Consistency, c.historyVia(ctx, via, key, o)))
+		return c.filterHistory(ctx, via, key, o)
 	}
 	if c.verifiesReads() {
 		return c.provenList(func(yield func(*Entry) bool) error { return c.versions.history(ctx, via, key, o, yield) })

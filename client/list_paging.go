@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"iter"
-	"slices"
 	"strings"
 	"time"
 
@@ -114,41 +113,42 @@ func (c *Client) pageHistory(
 	if err != nil || (o.After != "" && o.Before != nil && p.at.size > *o.Before) {
 		return ErrInvalidCursor
 	}
-	reverse, limit, last := o.Reverse, o.Limit, p.at.seq
-	if o.After != "" && reverse {
+	isReverse := o.Reverse
+	var from uint64
+	if o.After != "" && isReverse {
+		from = p.at.seq + 1
 		o.Before = new(p.at.size)
 	} else if o.After != "" {
-		o.Before = &last
+		o.Before = new(p.at.seq)
 	}
 	o.Paging, o.Reverse = (Paging{}), false
-	if reverse {
-		o.Limit = 0
+	var list iter.Seq2[*Entry, error]
+	if isReverse {
+		list = c.listOldestFirst(ctx, p.follow(via, nil), key, from, o, p.endAt)
+	} else {
+		list = c.historyVia(ctx, p.follow(via, nil), key, o)
 	}
-	var held []*Entry
-	for e, err := range c.historyVia(ctx, p.follow(via, nil), key, o) {
+	var count uint64
+	for e, err := range list {
 		if err != nil {
 			return err
 		}
-		if p.at.size == 0 { // The state of a history ends with its newest version.
-			p.at.size, p.at.anchor = e.Seq+1, position.After(e.Seq, e.LeafHash)
+		if p.at.size == 0 {
+			p.endAt(e)
 		}
-		if !reverse {
-			if err := p.mark(e, nil, ""); err != nil || !yield(e) {
-				return err
-			}
-		} else if p.After != "" && e.Seq <= last {
-			break
-		} else {
-			held = append(held, e)
-		}
-	}
-	slices.Reverse(held)
-	for i, e := range held {
-		if err := p.mark(e, nil, ""); err != nil || !yield(e) || uint64(i+1) == limit {
+		count++
+		if err := p.mark(e, nil, ""); err != nil || !yield(e) || count == o.Limit {
 			return err
 		}
 	}
 	return nil
+}
+
+// endAt fixes the state of a history, which ends with its newest version, unless a cursor has fixed it.
+func (p *pager) endAt(newest *Entry) {
+	if p.After == "" {
+		p.at.size, p.at.anchor = newest.Seq+1, position.After(newest.Seq, newest.LeafHash)
+	}
 }
 
 func (c *Client) pageQuery(ctx context.Context, name string, o QueryOptions, yield func(*Entry) bool) error {

@@ -72,26 +72,39 @@ func (w *historyWalk) nextTarget(limit uint64, cursor string) string {
 	if isPosition(cursor) || (cursor != "" && w.o.Filter.isSet()) {
 		q.add("cursor", cursor)
 	}
-	q.addUint("limit", limit)
-	if w.o.Before != nil {
-		q.addUint("before", *w.o.Before)
-	}
-	q.addFlag("values", w.o.Values)
-	w.o.Filter.addTo(&q)
-	w.o.Consistency.addTo(&q)
-	return keyPath("/v1/history/", w.key) + q.String()
+	return w.o.target(w.key, &q, limit)
 }
 
 func (w *historyWalk) startPage(h http.Header) error { return checkFiltered(w.o.Filter.isSet(), h) }
 
 func (w *historyWalk) checkEntry(e *Entry) error {
-	if e.Key != w.key {
-		return fmt.Errorf("entry %d has key %q", e.Seq, e.Key)
-	}
-	if w.o.Before != nil && e.Seq >= *w.o.Before {
-		return fmt.Errorf("got entry %d, want one before %d", e.Seq, *w.o.Before)
+	if err := w.o.checkVersion(w.key, e); err != nil {
+		return err
 	}
 	w.o.Before = &e.Seq
+	return nil
+}
+
+// target returns the request for a page of the history of key. q has the order and the cursor.
+func (o *HistoryOptions) target(key string, q *query, limit uint64) string {
+	q.addUint("limit", limit)
+	if o.Before != nil {
+		q.addUint("before", *o.Before)
+	}
+	q.addFlag("values", o.Values)
+	o.Filter.addTo(q)
+	o.Consistency.addTo(q)
+	return keyPath("/v1/history/", key) + q.String()
+}
+
+// checkVersion returns an error unless e is a version of key below o.Before.
+func (o *HistoryOptions) checkVersion(key string, e *Entry) error {
+	if e.Key != key {
+		return fmt.Errorf("entry %d has key %q", e.Seq, e.Key)
+	}
+	if o.Before != nil && e.Seq >= *o.Before {
+		return fmt.Errorf("got entry %d, want one before %d", e.Seq, *o.Before)
+	}
 	return nil
 }
 

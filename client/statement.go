@@ -98,7 +98,7 @@ func (c *Client) statementVersions(ctx context.Context, key string, o StatementO
 		list.Filter = &Filter{To: o.To}
 		return c.direct().listHistory(ctx, key, list)
 	}
-	if !o.To.IsZero() { // A filter would read all later versions.
+	if !o.To.IsZero() { // A filter would take more requests, and could settle for inclusion.
 		s, err := c.versions.proveSelected(ctx, c.direct(), key, AsOfTime(o.To.Add(-time.Nanosecond)), Consistency{})
 		if err != nil {
 			return failedList(err)
