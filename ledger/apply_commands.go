@@ -174,7 +174,7 @@ func (a *applier) applySeal(first, index, term uint64) {
 		return
 	}
 	s := a.sealPoint(index, term)
-	a.active = memtable.New(a.next, memtable.Options{Keys: a.active.Keys(), LinkRun: a.l.opts.linkRun})
+	a.active = memtable.New(a.next, memtable.Options{Keys: a.active.Keys(), LinkRun: a.l.opts.linkRun, Visits: a.l.visits})
 	a.sealedThrough, a.indexes.fences = a.next, fencePlan{start: a.next}
 	a.erasures = recentErasures{since: s.erasure.Revision}
 	a.l.updateView(func(v *view) {

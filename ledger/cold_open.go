@@ -119,7 +119,7 @@ func (t *table) openRemote(g manifest.Segment, fresh bool) error {
 	defer held.freeBuffer()
 	expect := infoOf(g)
 	expect.Bytes = g.Object.Bytes
-	if t.Table, err = sstable.Open(held, sstable.Options{Cache: t.owner.cache, Expect: &expect}); err != nil {
+	if t.Table, err = sstable.Open(held, sstable.Options{Cache: t.owner.cache, Visits: t.owner.visits, Expect: &expect}); err != nil {
 		return err
 	}
 	if t.MetaOffset() != g.Object.MetaOffset {

@@ -169,12 +169,12 @@ func (l *Ledger) ScanSubjectKeys(ctx context.Context, from uint64, visit func(er
 		next = t.last + 1
 	}
 	if t != nil && (next-from)*seqScanFraction >= t.Info().Entries {
-		it := t.ByOrdinal(sstable.ScanOptions{KeysOnly: true, Reuse: true})
+		it := t.ByOrdinal(sstable.ScanOptions{KeysOnly: true, Reuse: true, Background: true})
 		err = visitSubjectKeys(ctx, it, from, visit)
 		l.corruption.report(it.Err())
 		return next, err
 	}
-	it, err := l.Entries(EntriesOptions{From: from, End: next, KeysOnly: true})
+	it, err := l.Entries(EntriesOptions{From: from, End: next, KeysOnly: true, isBackground: true})
 	if err != nil {
 		return from, err
 	}

@@ -292,7 +292,7 @@ func (s *keyFilters) build(ctx context.Context, t *table, pace filterPace) error
 
 // scanKeys calls add for each key of t. It gives up once t is replaced, to release its file.
 func (s *keyFilters) scanKeys(ctx context.Context, t *table, pace filterPace, add func([]byte)) error {
-	it := t.ByOrdinal(sstable.ScanOptions{KeysOnly: true, NoFill: true, Reuse: true})
+	it := t.ByOrdinal(sstable.ScanOptions{KeysOnly: true, NoFill: true, Reuse: true, Background: true})
 	began := s.l.opts.Now()
 	for n := 1; it.Next(); n++ {
 		if e := it.Entry(); e.Op != tlog.OpSegment {

@@ -22,6 +22,7 @@ type Ledger struct {
 	opts    Options
 	metrics *metrics
 	cache   *sstable.BlockCache
+	visits  *atomic.Uint64 // entries that reads have visited in memtables and segments
 
 	views                                    // the state visible to readers
 	tree      atomic.Pointer[tlog.Tree]      // replaced only by Install
@@ -97,7 +98,7 @@ func Open(opts Options) (*Ledger, error) {
 }
 
 func newLedger(opts Options) *Ledger {
-	l := &Ledger{opts: opts, cache: cacheFor(opts), stop: make(chan struct{})}
+	l := &Ledger{opts: opts, cache: cacheFor(opts), visits: new(atomic.Uint64), stop: make(chan struct{})}
 	l.closing, l.interrupt = context.WithCancel(context.Background())
 	l.erasure.Store(new(erasure.State))
 	l.progress.changed = make(chan struct{})
@@ -110,7 +111,7 @@ func newLedger(opts Options) *Ledger {
 	l.corruption = &corruptionReporter{dir: l.dir, file: opts.OnCorruptFile, object: opts.OnCorruptObject}
 	l.filters, l.extracts = newKeyFilters(l), newExtracts(l)
 	l.segments = &segments{opts: &l.opts, dir: l.dir, files: l.files, corruption: l.corruption, cache: l.cache, closing: l.closing,
-		partition: &l.partition, copies: copiesFor(opts, l.dir), views: &l.views, rebuilder: derivedRebuilder{tree: &l.tree},
+		visits: l.visits, partition: &l.partition, copies: copiesFor(opts, l.dir), views: &l.views, rebuilder: derivedRebuilder{tree: &l.tree},
 		filters: l.filters, workers: make(workerPool, maxColdWorkers)}
 	l.prover = prover{ledger: l, tree: &l.tree, segments: l.segments}
 	return l

@@ -68,6 +68,9 @@ func newMetrics(l *Ledger, r prometheus.Registerer) *metrics {
 	m.filterFailures = m.Counter("scribe_ledger_filter_failures_total", "Key filter files that could not be built or read, and are built again.")
 	m.GaugeFunc("scribe_ledger_filters", "Segments whose key filter file is ready.", func() float64 { return float64(len(l.FilterRoots())) })
 	m.Add(m.flushSeconds, m.compactSeconds)
+	m.Add(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "scribe_ledger_read_entries_total",
+		Help: "Entries that reads have visited in memtables and segments, including those that they skipped."},
+		func() float64 { return float64(l.visits.Load()) }))
 	m.addState(l)
 	m.addBlockCache(l.cache)
 	m.addSeqCopies(l.segments.copies)

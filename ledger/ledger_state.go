@@ -109,7 +109,7 @@ func (l *Ledger) deriveState(state *manifest.State, tables []*table) (*derivedSt
 	if frontier.Size() != state.TreeSize {
 		return fail(fmt.Errorf("manifest frontier has %d leaves, but its segments have %d", frontier.Size(), state.TreeSize))
 	}
-	v.active = memtable.New(state.TreeSize, memtable.Options{LinkRun: l.opts.linkRun})
+	v.active = memtable.New(state.TreeSize, memtable.Options{LinkRun: l.opts.linkRun, Visits: l.visits})
 	tail := make([]merkle.Hash, state.TreeSize%merkle.TileWidth)
 	first := state.TreeSize - uint64(len(tail))
 	var tree *tlog.Tree

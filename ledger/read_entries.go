@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/base/tally"
 	"github.com/scribe-ledger/scribe/internal/storage/memtable"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -28,6 +29,8 @@ type EntriesOptions struct {
 	Subjects *[]sstable.SubjectID
 	// FirstOfSubject also lets the iterator skip a subject's values once it has yielded one of them.
 	FirstOfSubject bool
+
+	isBackground bool // as sstable.ScanOptions.Background
 }
 
 // Entries iterates over entries in seq order, including segment records. It fails with
@@ -42,7 +45,7 @@ func (l *Ledger) Entries(o EntriesOptions) (Iterator, error) {
 		v.release()
 		return nil, ErrRebuilding
 	}
-	it := &entriesIterator{iterator: iterator{ledger: l, view: v, lazy: o.KeysOnly},
+	it := &entriesIterator{iterator: iterator{ledger: l, view: v, lazy: o.KeysOnly}, isBackground: o.isBackground,
 		next: o.From, end: cmp.Or(o.End, size), only: o.Only, subjects: *cmp.Or(o.Subjects, new([]sstable.SubjectID)), keysOnly: o.KeysOnly}
 	if o.FirstOfSubject && len(it.subjects) > 0 {
 		it.subjects = slices.Clone(it.subjects)
@@ -64,6 +67,8 @@ type entriesIterator struct {
 	keysOnly bool
 	// unseen has the subjects of which no value was yielded yet. It is nil without FirstOfSubject.
 	unseen map[sstable.SubjectID]bool
+
+	isBackground bool
 
 	table    *sstable.SeqIter // nil unless the current source is a segment
 	mem      memtableScan
@@ -120,7 +125,8 @@ func (it *entriesIterator) openSource() error {
 	if t := it.view.tableOf(from); t != nil {
 		it.next = min(it.end, t.last+1)
 		it.table = t.BySeq(sstable.SeqOptions{From: from, End: it.next, Only: it.only, KeysOnly: it.keysOnly,
-			Subjects: &it.subjects, FirstOfSubject: isFirstOnly, LeaveLarge: true, Copies: t.owner.copies.Transposer})
+			Subjects: &it.subjects, FirstOfSubject: isFirstOnly, LeaveLarge: true, Copies: t.owner.copies.Transposer,
+			Background: it.isBackground})
 		return nil
 	}
 	m := it.view.memtableOf(from)
@@ -135,6 +141,9 @@ func (it *entriesIterator) openSource() error {
 	}
 	if len(it.subjects) == 0 {
 		it.mem = scanMemtable(m, it.only, from, it.next)
+		if it.isBackground {
+			it.mem.visits = tally.Tally{}
+		}
 		return nil
 	}
 	var refs []memtable.Ref
@@ -164,6 +173,7 @@ type memtableScan struct {
 	sorted    []memtable.Ref // the entries, if the key order or the subject index found them
 	only      *Selection
 	next, end uint64 // otherwise, the seqs to examine
+	visits    tally.Tally
 }
 
 // scanMemtable returns a scan of the seqs [from, end). It uses the key order if few entries match.
@@ -173,7 +183,7 @@ func scanMemtable(m *memtable.Table, only *Selection, from, end uint64) memtable
 			return memtableScan{table: m, sorted: refs}
 		}
 	}
-	return memtableScan{table: m, only: only, next: from, end: end}
+	return memtableScan{table: m, only: only, next: from, end: end, visits: m.NewTally()}
 }
 
 // sortSelected returns the entries with a key in spans and a seq in [from, end), in seq order. It
@@ -202,7 +212,7 @@ func (s *memtableScan) nextRef() memtable.Ref {
 		return r
 	}
 	for s.next < s.end {
-		r := s.table.At(s.next)
+		r := s.table.ScanAt(s.next, &s.visits)
 		s.next++
 		if s.only == nil || s.isSelected(r) {
 			return r

@@ -20,6 +20,7 @@ type segments struct {
 	files      *fileRefs
 	corruption *corruptionReporter
 	cache      *sstable.BlockCache
+	visits     *atomic.Uint64
 	copies     *seqCopies
 	closing    context.Context // canceled by Interrupt or Close
 	partition  *atomic.Pointer[partition]

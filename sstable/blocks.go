@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 
+	"github.com/scribe-ledger/scribe/internal/base/tally"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -64,7 +65,7 @@ func (t *Table) describeBlock(at blockRef) (*BlockInfo, error) {
 	}
 	var e Entry
 	var keys keyArena
-	if err := t.fillEntry(&e, b, 0, true, &keys); err != nil {
+	if err := t.fillEntry(&e, b, 0, true, &keys, &tally.Tally{}); err != nil {
 		return nil, err
 	}
 	info.RawBytes, info.FirstKey = uint64(len(b.data)), bytes.Clone(e.Key)

@@ -3,6 +3,7 @@ package sstable
 import (
 	"encoding/binary"
 
+	"github.com/scribe-ledger/scribe/internal/base/tally"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -42,8 +43,10 @@ func (r copyRecord) size() int     { return r.valueAt() + int(le.Uint32(r[7:])) 
 func (r copyRecord) storedValue() []byte { return r[r.valueAt():r.size():r.size()] }
 
 // fillFromRecord sets e to the entry in r, with its leaf hash and without a large value. e must be
-// zero or an entry of t: its strings and batch are kept if they still apply.
-func (t *Table) fillFromRecord(e *Entry, seq uint64, r copyRecord) {
+// zero or an entry of t: its strings and batch are kept if they still apply. It counts the entry in
+// visits.
+func (t *Table) fillFromRecord(e *Entry, seq uint64, r copyRecord, visits *tally.Tally) {
+	visits.Add(1)
 	e.Op, e.Seq, e.Time = tlog.Op(r[2]&opMask), seq, int64(le.Uint64(r[11:]))
 	e.Leaf, e.Key = merkle.Hash(r[19:]), r[r.keyAt():r.valueAt():r.valueAt()]
 	names := r[copyRecordHeader:r.keyAt()]

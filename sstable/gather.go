@@ -16,12 +16,13 @@ const gatherGap = 32 << 10
 // Entries have ValueHash but no Value, and are valid only until visit returns.
 func (t *Table) Gather(first uint64, n int, copies *Transposer, visit func(*Entry) error) error {
 	var e Entry
+	visits := t.newTally()
 	var ordinals []uint64
 	var seqs ordinalReader
 	copied := newCopyReader(copies, t.selectAll())
 	for seq := first; seq < first+uint64(n); seq++ {
 		if r := copied.find(seq, true); r != nil {
-			t.fillFromRecord(&e, seq, r)
+			t.fillFromRecord(&e, seq, r, visits)
 			e.Sum()
 			e.Value = nil
 			if err := visit(&e); err != nil {
@@ -50,6 +51,7 @@ func (t *Table) Gather(first uint64, n int, copies *Transposer, visit func(*Entr
 // visitOrdinals visits the entries at the given sorted ordinals.
 func (t *Table) visitOrdinals(ordinals []uint64, visit func(*Entry) error) error {
 	var e Entry
+	visits := t.newTally()
 	keys := keyArena{reuse: true}
 	for len(ordinals) > 0 {
 		at, err := t.blockOfOrdinal(ordinals[0], true)
@@ -62,7 +64,7 @@ func (t *Table) visitOrdinals(ordinals []uint64, visit func(*Entry) error) error
 		}
 		for first, end := at.p.ordinalRange(at.i); len(ordinals) > 0 && ordinals[0] < end; ordinals = ordinals[1:] {
 			i := int(ordinals[0] - first)
-			if err := t.fillEntry(&e, b, i, true, &keys); err != nil {
+			if err := t.fillEntry(&e, b, i, true, &keys, visits); err != nil {
 				return err
 			}
 			e.ValueHash = b.valueHash(i)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/scribe-ledger/scribe/internal/base/tally"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -45,6 +46,7 @@ type Iter struct {
 	blockWalk
 	started bool
 	keys    keyArena
+	visits  tally.Tally
 	entry   Entry
 
 	holder     *cursor // on the loaded entry in its data block; nil if a head block has the entry
@@ -56,7 +58,7 @@ type Iter struct {
 
 // Iter returns an iterator that is positioned before the first key. It retains the bounds' slices.
 func (t *Table) Iter(opts IterOptions) *Iter {
-	it := &Iter{keys: keyArena{reuse: opts.Reuse}}
+	it := &Iter{keys: keyArena{reuse: opts.Reuse}, visits: tally.New(t.visits)}
 	it.init(t, opts)
 	return it
 }
@@ -109,6 +111,7 @@ func (it *Iter) seek(key []byte) bool {
 func (it *Iter) settle() bool {
 	for blocks := 1; ; blocks++ {
 		for ; 0 <= it.i && it.i < it.b.count; it.i += it.step {
+			it.visits.Add(1)
 			if !it.isVisible() {
 				continue
 			}

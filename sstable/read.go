@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/scribe-ledger/scribe/internal/base/tally"
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
@@ -72,7 +73,7 @@ func (t *Table) Get(key []byte, maxSeq uint64, opts GetOptions) (e Entry, found 
 	if i == b.count || b.compareKey(i, key) != 0 {
 		return e, false, nil
 	}
-	err = t.fillEntry(&e, b, i, opts.LeaveLarge && b.isLarge(i), &keyArena{})
+	err = t.fillEntry(&e, b, i, opts.LeaveLarge && b.isLarge(i), &keyArena{}, t.newTally())
 	return e, err == nil, err
 }
 
@@ -97,7 +98,7 @@ func (t *Table) Find(key []byte, maxSeq uint64) (e Entry, ordinal uint64, found 
 	if i == b.count || b.compareKey(i, key) != 0 {
 		return Entry{}, ordinal, false, nil
 	}
-	err = t.fillEntry(&e, b, i, true, &keyArena{})
+	err = t.fillEntry(&e, b, i, true, &keyArena{}, t.newTally())
 	e.ValueHash = b.valueHash(i)
 	return e, ordinal, err == nil, err
 }
@@ -117,7 +118,7 @@ func (t *Table) GetBySeq(seq uint64, leaveLarge bool) (e Entry, err error) {
 	if err != nil {
 		return e, err
 	}
-	err = t.fillEntry(&e, b, i, leaveLarge && b.isLarge(i), &keyArena{})
+	err = t.fillEntry(&e, b, i, leaveLarge && b.isLarge(i), &keyArena{}, t.newTally())
 	return e, err
 }
 
@@ -136,7 +137,7 @@ func (t *Table) At(ordinal uint64, keysOnly bool) (Entry, error) {
 	}
 	i := int(ordinal - at.firstOrdinal())
 	e := Entry{}
-	err = t.fillEntry(&e, b, i, keysOnly, &keyArena{})
+	err = t.fillEntry(&e, b, i, keysOnly, &keyArena{}, t.newTally())
 	e.ValueHash = b.valueHash(i)
 	return e, err
 }
@@ -162,8 +163,9 @@ func (t *Table) locateSeq(seq uint64, fill bool) (*dataBlock, int, error) {
 	return b, i, nil
 }
 
-// fillEntry sets e to entry i of b, allocating its key from keys.
-func (t *Table) fillEntry(e *Entry, b *dataBlock, i int, keysOnly bool, keys *keyArena) error {
+// fillEntry sets e to entry i of b, allocating its key from keys. It counts the entry in visits.
+func (t *Table) fillEntry(e *Entry, b *dataBlock, i int, keysOnly bool, keys *keyArena, visits *tally.Tally) error {
+	visits.Add(1)
 	e.Op, e.Seq, e.Key = b.op(i), b.seq(i), keys.key(b, i)
 	return t.completeEntry(e, b, i, keysOnly)
 }

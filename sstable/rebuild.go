@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/scribe-ledger/scribe/internal/base/tally"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -148,7 +149,7 @@ func (t *Table) replayEntries(b *dataBlock, w *Writer) error {
 	var e Entry
 	keys := keyArena{reuse: true}
 	for i := range b.count {
-		if err := t.fillEntry(&e, b, i, b.isLarge(i), &keys); err != nil {
+		if err := t.fillEntry(&e, b, i, b.isLarge(i), &keys, &tally.Tally{}); err != nil {
 			return err
 		}
 		if !b.isLarge(i) {

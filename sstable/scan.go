@@ -1,6 +1,9 @@
 package sstable
 
-import "github.com/scribe-ledger/scribe/merkle"
+import (
+	"github.com/scribe-ledger/scribe/internal/base/tally"
+	"github.com/scribe-ledger/scribe/merkle"
+)
 
 // A VersionIter iterates over the versions of one key, newest first. Call Next until it returns
 // false, then check Err. It is not safe for concurrent use.
@@ -13,13 +16,15 @@ type VersionIter struct {
 	keysOnly bool
 	begun    bool
 	keys     keyArena
+	visits   tally.Tally
 	leaves   leafReader
 	entry    Entry
 }
 
 // Versions returns an iterator over the versions of key with Seq <= maxSeq. It retains key.
 func (t *Table) Versions(key []byte, maxSeq uint64, keysOnly bool) *VersionIter {
-	return &VersionIter{cursor: cursor{t: t, fill: true, ahead: readAhead{keysOnly: keysOnly}}, key: key, maxSeq: maxSeq, keysOnly: keysOnly}
+	return &VersionIter{cursor: cursor{t: t, fill: true, ahead: readAhead{keysOnly: keysOnly}}, key: key, maxSeq: maxSeq, keysOnly: keysOnly,
+		visits: tally.New(t.visits)}
 }
 
 // Next moves to the next older version, starting with the newest.
@@ -37,7 +42,7 @@ func (it *VersionIter) Next() bool {
 		it.cursor.b = nil
 		return false
 	}
-	if err := it.cursor.t.fillEntry(&it.entry, it.cursor.b, it.cursor.i, it.keysOnly || (it.LeaveLarge && it.cursor.b.isLarge(it.cursor.i)), &it.keys); err != nil {
+	if err := it.cursor.t.fillEntry(&it.entry, it.cursor.b, it.cursor.i, it.keysOnly || (it.LeaveLarge && it.cursor.b.isLarge(it.cursor.i)), &it.keys, &it.visits); err != nil {
 		it.cursor.err, it.cursor.b = err, nil
 		return false
 	}
@@ -72,30 +77,36 @@ type ScanOptions struct {
 	// LeaveLarge omits large values, for use with Writer.AddFrom: Entry.Value is nil, but ValueSize
 	// and ValueHash are set.
 	LeaveLarge bool
+	Background bool // the scan is maintenance, which Options.Visits does not count
 }
 
 // A ScanIter iterates over all entries in segment order, including OpSegment entries. Call Next
 // until it returns false, then check Err. It is not safe for concurrent use.
 type ScanIter struct {
-	t     *Table
-	opts  ScanOptions
-	next  uint64 // ordinal
-	at    blockRef
-	first uint64 // ordinals [first, end) of block b
-	end   uint64
-	b     *dataBlock
-	ahead readAhead
-	i     int // position in b
-	tile  leafReader
-	keys  keyArena
-	own   dataBlock // the current block, with opts.Reuse
-	entry Entry
-	err   error
+	t      *Table
+	opts   ScanOptions
+	next   uint64 // ordinal
+	at     blockRef
+	first  uint64 // ordinals [first, end) of block b
+	end    uint64
+	b      *dataBlock
+	ahead  readAhead
+	i      int // position in b
+	tile   leafReader
+	keys   keyArena
+	visits tally.Tally
+	own    dataBlock // the current block, with opts.Reuse
+	entry  Entry
+	err    error
 }
 
 // ByOrdinal iterates in segment order, starting at ordinal opts.From. Compaction uses it.
 func (t *Table) ByOrdinal(opts ScanOptions) *ScanIter {
-	return &ScanIter{t: t, opts: opts, next: opts.From, ahead: readAhead{keysOnly: opts.KeysOnly}}
+	it := &ScanIter{t: t, opts: opts, next: opts.From, ahead: readAhead{keysOnly: opts.KeysOnly}}
+	if !opts.Background {
+		it.visits = tally.New(t.visits)
+	}
+	return it
 }
 
 // SkipTo makes the next move of a scan by ordinal go to the given ordinal.
@@ -120,7 +131,7 @@ func (it *ScanIter) loadEntry() error {
 	}
 	it.i = int(ordinal - it.first)
 	keysOnly := it.opts.KeysOnly || (it.opts.LeaveLarge && it.b.isLarge(it.i))
-	if err := it.t.fillEntry(&it.entry, it.b, it.i, keysOnly, &it.keys); err != nil {
+	if err := it.t.fillEntry(&it.entry, it.b, it.i, keysOnly, &it.keys, &it.visits); err != nil {
 		return err
 	}
 	if it.opts.Leaves {

@@ -3,6 +3,7 @@ package sstable
 import (
 	"fmt"
 
+	"github.com/scribe-ledger/scribe/internal/base/tally"
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
@@ -13,6 +14,7 @@ type SeqOptions struct {
 	Only       *Selection // nil selects all entries
 	KeysOnly   bool       // omit values
 	LeaveLarge bool       // as in ScanOptions
+	Background bool       // as in ScanOptions
 	// Copies supplies seq-ordered copies of the segments that are too large for the block cache. If
 	// it is nil, an entry of such a segment may cost a block read.
 	Copies *Transposer
@@ -50,6 +52,7 @@ type SeqIter struct {
 	leaves   leafReader
 	leafTile uint64 // the tile of the last entry that was read from a block
 	keys     keyArena
+	visits   tally.Tally
 
 	entry   Entry
 	stored  []byte // the current entry's value, or the reference to it if isLarge
@@ -65,6 +68,9 @@ const lookupEntries = 4
 // selects many entries, it also searches the seq index, which costs a few bytes per seq.
 func (t *Table) BySeq(opts SeqOptions) *SeqIter {
 	it := &SeqIter{opts: opts, next: max(opts.From, t.props.FirstSeq), end: t.props.LastSeq + 1}
+	if !opts.Background {
+		it.visits = tally.New(t.visits)
+	}
 	if opts.End > 0 {
 		it.end = min(it.end, opts.End)
 	}
@@ -91,6 +97,7 @@ func (t *Table) BySeq(opts SeqOptions) *SeqIter {
 	it.isSorted = it.isWorthSorting(it.end - it.next)
 	if it.isSorted {
 		it.places, it.err = it.sortPlaces(it.next, it.end)
+		it.visits.Add(int(it.entries))
 	} else {
 		it.copied = newCopyReader(opts.Copies, it.subset)
 	}
@@ -110,7 +117,7 @@ func (it *SeqIter) Next() bool {
 	it.yielded++
 	e := &it.entry
 	if r := it.copied.find(seq, it.yielded > lookupEntries); r != nil {
-		it.t.fillFromRecord(e, seq, r)
+		it.t.fillFromRecord(e, seq, r, &it.visits)
 		it.stored, it.isLarge = r.storedValue(), r.isLarge()
 	} else {
 		it.err = it.readEntry(seq, ordinal)
@@ -188,7 +195,7 @@ func (it *SeqIter) readEntry(seq, ordinal uint64) (err error) {
 		return t.corruptError(offset, fmt.Errorf("invalid seq index: a lookup of seq %d found seq %d", seq, got))
 	}
 	it.stored, it.isLarge = it.b.storedValue(i), it.b.isLarge(i)
-	if err := t.fillEntry(e, it.b, i, it.isLarge, &it.keys); err != nil {
+	if err := t.fillEntry(e, it.b, i, it.isLarge, &it.keys, &it.visits); err != nil {
 		return err
 	}
 	tile := ordinal / merkle.TileWidth

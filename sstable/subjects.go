@@ -202,7 +202,9 @@ func (t *Table) FindSubjectSeqs(id SubjectID, from uint64, limit int) (seqs []ui
 		}
 	}
 	slices.Sort(seqs)
-	return seqs[:min(len(seqs), limit)], nil
+	seqs = seqs[:min(len(seqs), limit)]
+	t.newTally().Add(len(seqs))
+	return seqs, nil
 }
 
 // findSubjectPlaces sets it.places to the next entries of SeqOptions.Subjects.

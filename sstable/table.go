@@ -5,6 +5,7 @@ import (
 	"math"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/internal/base/tally"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -26,6 +27,9 @@ type Options struct {
 	// value, together with the leaf hash of the whole entry. Readers then always return the stored leaf
 	// hash. Otherwise they hash the entry wherever that is cheaper than reading a tile.
 	Abridged bool
+	// Visits, if set, counts the entries that reads visit, whether they return or skip them. It may lack
+	// 1/32 of a long scan. Merges, verification and Background scans do not count.
+	Visits *atomic.Uint64
 }
 
 const defaultResidentBytes = 64 << 20
@@ -53,8 +57,9 @@ type Table struct {
 	summaries  atomic.Pointer[[]summaryRef]   // see getSummaryIndex
 	encrypted  atomic.Pointer[encryptedIndex] // see getEncryptedIndex
 	cache      *BlockCache
-	number     uint64 // identifies the table in cache keys
-	isAbridged bool   // see Options.Abridged
+	number     uint64         // identifies the table in cache keys
+	isAbridged bool           // see Options.Abridged
+	visits     *atomic.Uint64 // see Options.Visits
 
 	subjectFences atomic.Pointer[[]byte] // see getSubjectFences
 }
@@ -67,7 +72,7 @@ func Open(src segfile.Source, opts Options) (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &Table{src: src, file: file, cache: opts.Cache, number: opts.Cache.newTable(), isAbridged: opts.Abridged}
+	t := &Table{src: src, file: file, cache: opts.Cache, number: opts.Cache.newTable(), isAbridged: opts.Abridged, visits: opts.Visits}
 	t.prefetcher, _ = src.(segfile.Prefetcher)
 	for _, s := range []struct {
 		kind  uint32
@@ -162,6 +167,9 @@ func (t *Table) checkExpected(want *Info) error {
 	}
 	return nil
 }
+
+// newTally returns the tally of the entries that one read visits.
+func (t *Table) newTally() *tally.Tally { return new(tally.New(t.visits)) }
 
 // Info describes the segment.
 func (t *Table) Info() Info { return t.props.Info }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/maphash"
 
+	"github.com/scribe-ledger/scribe/internal/base/tally"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -59,7 +60,7 @@ func (w *verifier) verifyBlock(at blockRef) error {
 			w.offset += large.Length
 		}
 		e := &w.e
-		if err := t.fillEntry(e, b, i, true, &w.keyArena); err != nil {
+		if err := t.fillEntry(e, b, i, true, &w.keyArena, &tally.Tally{}); err != nil {
 			return err
 		}
 		if !b.isLarge(i) {

@@ -1,6 +1,10 @@
 package memtable
 
-import "bytes"
+import (
+	"bytes"
+
+	"github.com/scribe-ledger/scribe/internal/base/tally"
+)
 
 // Bounds configures a Cursor.
 type Bounds struct {
@@ -21,11 +25,12 @@ type Cursor struct {
 	ended   bool
 	at      position
 	ref     Ref
+	visits  tally.Tally
 }
 
 // Cursor returns a cursor positioned before the first key.
 func (t *Table) Cursor(b Bounds) *Cursor {
-	c := &Cursor{t: t, Bounds: b, bound: headOf(b.End)}
+	c := &Cursor{t: t, Bounds: b, bound: headOf(b.End), visits: t.NewTally()}
 	if b.Reverse {
 		c.bound = headOf(b.Start)
 	}
@@ -76,6 +81,7 @@ func (c *Cursor) advanceToVisible() bool {
 	end = max(from, end)
 	skipped := uint64(0)
 	for slot, ok := c.nextSlot(); ok && c.isInBounds(slot); slot, ok = c.nextSlot() {
+		c.visits.Add(1)
 		key := c.at.leaf.key[slot]
 		c.ref = c.t.asOf(Ref(c.t.order.keys.at(key).newest.Load()), c.AsOf)
 		if c.ref != 0 && c.t.Seq(c.ref) >= c.Since {

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"sort"
 
+	"github.com/scribe-ledger/scribe/internal/base/tally"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -14,6 +15,15 @@ type Ref uint32
 
 func (t *Table) version(r Ref) *version { return t.versions.at(uint32(r) - 1) }
 
+// NewTally returns the tally of the entries that one read visits.
+func (t *Table) NewTally() tally.Tally { return tally.New(t.visits) }
+
+// countVisits counts the entries of a read that takes a single step.
+func (t *Table) countVisits(n int) {
+	visits := t.NewTally()
+	visits.Add(n)
+}
+
 // Find returns the newest version of key with seq <= maxSeq, including tombstones, or zero. The
 // writer can also find unpublished versions.
 func (t *Table) Find(key []byte, maxSeq uint64) Ref {
@@ -21,6 +31,7 @@ func (t *Table) Find(key []byte, maxSeq uint64) Ref {
 	if !known {
 		return 0
 	}
+	t.countVisits(1)
 	return t.asOf(Ref(t.order.keys.at(k).newest.Load()), maxSeq)
 }
 
@@ -42,13 +53,20 @@ func (t *Table) asOf(r Ref, maxSeq uint64) Ref {
 }
 
 // Older returns the previous version of r's key in this table, or zero.
-func (t *Table) Older(r Ref) Ref { return t.version(r).older }
+func (t *Table) Older(r Ref) Ref {
+	t.countVisits(1)
+	return t.version(r).older
+}
 
 // At returns the published entry with this seq, or zero if the table does not contain it.
-func (t *Table) At(seq uint64) Ref {
+func (t *Table) At(seq uint64) Ref { return t.ScanAt(seq, new(t.NewTally())) }
+
+// ScanAt is At for a loop, which counts its entries in a tally of its own.
+func (t *Table) ScanAt(seq uint64, visits *tally.Tally) Ref {
 	if seq < t.first || seq-t.first >= uint64(t.published.Load()) {
 		return 0
 	}
+	visits.Add(1)
 	return Ref(seq-t.first) + 1
 }
 
@@ -56,7 +74,9 @@ func (t *Table) At(seq uint64) Ref {
 // be in the table. The writer can include unpublished entries.
 func (t *Table) Writes(from, end uint64) iter.Seq2[uint64, []byte] {
 	return func(yield func(uint64, []byte) bool) {
+		visits := t.NewTally()
 		for seq := from; seq < end; seq++ {
+			visits.Add(1)
 			v := t.versions.at(uint32(seq - t.first))
 			if v.op != tlog.OpSegment && !yield(seq, t.order.keyBytesOf(v.key, &t.data)) {
 				return

@@ -31,5 +31,7 @@ func (t *Table) FindSubject(id [16]byte, from, end uint64, subjectOf func(conten
 	}
 	refs := x.refs[id]
 	countBefore := func(seq uint64) int { return sort.Search(len(refs), func(i int) bool { return t.Seq(refs[i]) >= seq }) }
-	return slices.Clip(refs[countBefore(min(from, end)):countBefore(end)])
+	found := refs[countBefore(min(from, end)):countBefore(end)]
+	t.countVisits(len(found))
+	return slices.Clip(found)
 }

@@ -30,6 +30,7 @@ type Table struct {
 	index    keyIndex
 	data     arena
 	names    names
+	visits   *atomic.Uint64 // see Options.Visits
 
 	published atomic.Uint32 // number of versions visible to readers
 	bytes     atomic.Int64  // keys, values and overhead
@@ -66,11 +67,14 @@ type version struct {
 type Options struct {
 	Keys    int // expected number of keys; default small
 	LinkRun int // new keys per background tree insertion in a large batch; default 16,384
+	// Visits, if set, counts the entries that readers visit. Every method that gives a reader a Ref adds
+	// to it, except SegmentOrder, which serves the flush.
+	Visits *atomic.Uint64
 }
 
 // New returns an empty table whose first entry will have the seq first.
 func New(first uint64, o Options) *Table {
-	t := &Table{first: first, seed: maphash.MakeSeed(), linker: linker{run: cmp.Or(o.LinkRun, linkRun)}}
+	t := &Table{first: first, seed: maphash.MakeSeed(), visits: o.Visits, linker: linker{run: cmp.Or(o.LinkRun, linkRun)}}
 	t.order.init()
 	t.index.init(o.Keys)
 	t.names.init()

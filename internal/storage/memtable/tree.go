@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/scribe-ledger/scribe/internal/base/tally"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -38,7 +39,10 @@ func (x *Tree) size() uint64 { return uint64(len(x.order)) }
 func (x *Tree) RecordSeq() uint64 { return x.record }
 
 // At returns the entry at an ordinal, which must be less than the number of entries.
-func (x *Tree) At(ordinal uint64) Ref { return x.order[ordinal] }
+func (x *Tree) At(ordinal uint64) Ref {
+	x.table.countVisits(1)
+	return x.order[ordinal]
+}
 
 // Find returns the ordinal of the newest version of key with seq <= maxSeq. If the tree has no such
 // version, it returns the ordinal that the version would have.
@@ -122,7 +126,7 @@ func (t *Table) sortEntries(first, end uint64) []Ref {
 	}
 	items := make([]item, end-first)
 	for i := range items {
-		r := t.At(first + uint64(i))
+		r := t.ScanAt(first+uint64(i), &tally.Tally{}) // building a tree is not a read
 		items[i].ref = r
 		if t.Op(r) != tlog.OpSegment {
 			h := headOf(t.keyOf(r))

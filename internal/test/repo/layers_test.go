@@ -38,6 +38,7 @@ var layers = []map[string]string{
 		"internal/base/reload":      "",
 		"internal/base/route":       "",
 		"internal/base/socket":      "",
+		"internal/base/tally":       "",
 		"internal/base/threshold":   "",
 		"internal/base/watchdog":    "",
 		"internal/security/awskms":  "",
@@ -71,9 +72,9 @@ var layers = []map[string]string{
 		"internal/base/evidence":    "merkle tlog",
 		"internal/cluster/identity": "bootstrap checklist merkle raft vfs wal",
 		"internal/storage/system":   "tlog",
-		"internal/storage/memtable": "merkle tlog",
+		"internal/storage/memtable": "merkle tally tlog",
 		"sign":                      "merkle tlog",
-		"sstable":                   "merkle segfile tlog vfs wire",
+		"sstable":                   "merkle segfile tally tlog vfs wire",
 		"tier/objstore":             "backoff merkle metricset segfile tlog vfs wire",
 	},
 	{
@@ -108,7 +109,7 @@ var layers = []map[string]string{
 		"internal/storage/keybackup":   "archive erasure manifest objstore subject vfs",
 		"internal/storage/objopen":     "config folder objstore reload s3store vfs",
 		"ledger": `access checklist command condition erasure extractfile hashindex index integer keyfilter manifest memtable merkle
-			metricset quota segfile sign sstable stateproof system threshold tlog vfs`,
+			metricset quota segfile sign sstable stateproof system tally threshold tlog vfs`,
 		"ledger/nodeapi": "client condition identity merkle objstore",
 	},
 	{
