@@ -73,6 +73,12 @@ type TenantClosure struct {
 // subjects, except those under a legal hold. It cannot be undone. After an error, or after releasing a hold,
 // call it again.
 func (c *Client) CloseTenant(ctx context.Context, name string) (TenantClosure, error) {
+	return c.CloseTenantWithProgress(ctx, name, nil)
+}
+
+// CloseTenantWithProgress is like CloseTenant. After each request, it calls progress, unless that is
+// nil, with the number of subjects erased so far.
+func (c *Client) CloseTenantWithProgress(ctx context.Context, name string, progress func(erased int)) (TenantClosure, error) {
 	out := TenantClosure{Held: []string{}, OtherSubjects: []string{}}
 	err := followCursor(keyPath(tenantsPath+"/", name)+"/close", func(target string) (string, error) {
 		var part struct {
@@ -82,6 +88,9 @@ func (c *Client) CloseTenant(ctx context.Context, name string) (TenantClosure, e
 		err := c.changeJSON(ctx, http.MethodPost, target, nil, &part)
 		out.Erased, out.Pending, out.Unencrypted = out.Erased+part.Erased, out.Pending+part.Pending, out.Unencrypted+part.Unencrypted
 		out.Held, out.OtherSubjects = append(out.Held, part.Held...), append(out.OtherSubjects, part.OtherSubjects...)
+		if progress != nil {
+			progress(out.Erased)
+		}
 		return part.Next, err
 	})
 	slices.Sort(out.Held)

@@ -23,6 +23,8 @@ type scrubMetrics struct {
 	copies   *prometheus.CounterVec // by kind
 	findings *prometheus.CounterVec // by kind
 	repairs  *prometheus.CounterVec // by kind and source
+
+	passBytes prometheus.Gauge
 }
 
 func newScrubMetrics(s *Scrubber) *scrubMetrics {
@@ -47,6 +49,9 @@ func newScrubMetrics(s *Scrubber) *scrubMetrics {
 			m.repairs.WithLabelValues(what, repairSource(from))
 		}
 	}
+	m.passBytes = prometheus.NewGauge(prometheus.GaugeOpts{Name: "scribe_scrub_pass_bytes",
+		Help: "Bytes that the running scribe scrub has read, or 0 if none is running."})
+	m.set.Add(m.passBytes)
 	m.set.GaugeFunc("scribe_scrub_bad_objects", "Objects that this node found corrupt and that are not yet repaired.", func() float64 {
 		s.mu.Lock()
 		defer s.mu.Unlock()

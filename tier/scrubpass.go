@@ -38,6 +38,7 @@ func (s *Scrubber) Pass(ctx context.Context) (nodeapi.ScrubResult, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
+	defer s.metrics.passBytes.Set(0)
 	p := &scrubPass{Scrubber: s}
 	err := p.readFiles(ctx)
 	if err == nil {
@@ -57,6 +58,7 @@ func (s *Scrubber) Pass(ctx context.Context) (nodeapi.ScrubResult, error) {
 // countBytes is a pass's pacer. It never waits.
 func (p *scrubPass) countBytes(ctx context.Context, n int) error {
 	p.out.Bytes += uint64(n)
+	p.metrics.passBytes.Set(float64(p.out.Bytes))
 	return ctx.Err()
 }
 

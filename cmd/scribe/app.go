@@ -58,7 +58,10 @@ func (a *app) run(ctx context.Context, args []string) int {
 	root.SetIn(a.env.stdin)
 	root.SetOut(a.out.stdout)
 	root.SetErr(a.env.stderr)
-	cmd, err := root.ExecuteContextC(ctx)
+	running, finish := context.WithCancel(ctx)
+	defer finish()
+	cmd, err := root.ExecuteContextC(running)
+	a.out.status.end()
 	if err == nil {
 		a.env.warnIfAnswerLogIsEmpty(cmd)
 		return exitOK
@@ -118,7 +121,7 @@ With --detailed-exit-codes, these replace status 1:
 		"exit with 3 for not found, 4 for a conflict, 6 for unavailable and 7 for an unknown outcome (default $"+detailedExitEnv+")")
 	flags.BoolVar(&a.out.json, "json", false, "print JSON, one object per line")
 	a.addCommands(root)
-	root.PersistentPreRunE = a.checkGlobalFlags
+	root.PersistentPreRunE = a.prepareCommand
 	root.SetFlagErrorFunc(flagError)
 	root.SetGlobalNormalizationFunc(renameFlag)
 	a.addBuiltins(root)
@@ -203,7 +206,16 @@ func (a *app) addCommands(root *cobra.Command) {
 	root.AddCommand(newVersionCommand(run, out))
 }
 
-func (a *app) checkGlobalFlags(cmd *cobra.Command, _ []string) error {
+// prepareCommand runs before every command, once its flags are parsed.
+func (a *app) prepareCommand(cmd *cobra.Command, _ []string) error {
+	if a.env.statusTicks != nil && a.out.canShowProgress() {
+		a.out.status.attach(a.env, a.out)
+		go a.out.status.run(cmd.Context(), cmd.CommandPath(), a.env.statusTicks)
+	}
+	return a.checkGlobalFlags(cmd)
+}
+
+func (a *app) checkGlobalFlags(cmd *cobra.Command) error {
 	// an unset shell variable must not select a different ledger
 	if cmd.Flags().Changed("context") && a.contexts.contextName == "" {
 		return &usageError{"--context must not be empty"}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"time"
 
 	"golang.org/x/term"
 
@@ -34,6 +35,7 @@ type environment struct {
 	lock        func(name string) (io.Closer, error) // takes a shared lock on an existing file
 	readSecret  func() ([]byte, error)               // reads from the terminal without echo
 	interrupted <-chan struct{}                      // closed when a signal arrives
+	statusTicks <-chan time.Time                     // paces the status line; nil disables it
 
 	answerKeeper *client.Client // the client that was given --answer-log, if any
 }

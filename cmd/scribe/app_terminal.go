@@ -20,7 +20,11 @@ type printer struct {
 	isTerminal     func(any) bool
 	json           bool // set by --json
 	hasNotedSigned bool
+	status         statusLine
 }
+
+// canShowProgress reports whether a status line or a progress bar may be drawn.
+func (pr *printer) canShowProgress() bool { return !pr.json && pr.isTerminal(pr.stderr) }
 
 // printResult prints doc as JSON if --json is set, and otherwise prints the formatted line.
 func (pr *printer) printResult(doc any, format string, args ...any) error {
@@ -39,7 +43,7 @@ func (pr *printer) startProgress(what string) (move func(done, total int64), end
 
 // startProgressWith is like startProgress, with custom display options.
 func (pr *printer) startProgressWith(what string, count ...progressbar.Option) (move func(done, total int64), end func()) {
-	if pr.json || !pr.isTerminal(pr.stderr) {
+	if !pr.canShowProgress() {
 		return nil, func() {}
 	}
 	var bar *progressbar.ProgressBar

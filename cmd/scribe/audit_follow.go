@@ -45,6 +45,7 @@ func (ac *auditCmd) followLedger(ctx context.Context, from auditSource, auditor 
 	for {
 		began := time.Now()
 		known, r, err := auditor.auditStep(ctx, from)
+		ac.out.status.end() // after the first audit, a silent auditor is idle
 		if err != nil && ctx.Err() != nil {
 			break
 		}

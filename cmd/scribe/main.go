@@ -6,6 +6,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"syscall"
+	"time"
 
 	"golang.org/x/term"
 
@@ -25,6 +26,7 @@ func main() {
 		lock:       vfs.NewOS().LockShared,
 	}
 	env.readSecret = env.readHidden
+	env.statusTicks = time.Tick(statusInterval)
 	var loginFile string
 	if dir, err := os.UserConfigDir(); err == nil {
 		loginFile = filepath.Join(dir, "scribe", "login.json")

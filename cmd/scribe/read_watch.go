@@ -109,6 +109,7 @@ func (wc *watchCmd) run(ctx context.Context, c *client.Client, args []string) (e
 		return err
 	}
 	wc.opts.KeysOnly = wc.opts.KeysOnly || !wc.out.json
+	wc.out.status.end() // a silent watch is idle
 	var said time.Time
 	wc.opts.Interrupted = func(err error) {
 		if time.Since(said) > 10*time.Second {

@@ -62,6 +62,7 @@ storage.compact_max_bytes allows.`,
 }
 
 func (cc *compactCmd) run(ctx context.Context, c *client.Client, _ []string) error {
+	cc.out.status.describeWith(pollCompaction(c))
 	r, err := c.Compact(ctx, cc.full)
 	if err != nil {
 		return err

@@ -62,6 +62,7 @@ those segments go to the object store.`,
 }
 
 func runTiering(ctx context.Context, out *printer, c *client.Client, evict bool) error {
+	out.status.describeWith(pollTiering(c))
 	r, err := c.Tier(ctx, evict)
 	if err != nil {
 		return err
@@ -162,6 +163,7 @@ a key is missing, or if corruption was found that could not be repaired.`,
 }
 
 func (sc *scrubCmd) run(ctx context.Context, c *client.Client, _ []string) error {
+	sc.out.status.describeWith(pollScrub(c))
 	r, err := c.Scrub(ctx)
 	if err != nil {
 		return err

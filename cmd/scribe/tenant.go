@@ -113,7 +113,9 @@ if that includes a subject, such as one under a legal hold. It is safe to run ag
 			humanize.Count(len(t.Keys), "access key", "access keys"), humanize.Line(t.Name))); err != nil {
 			return err
 		}
-		r, err := c.CloseTenant(ctx, t.Name)
+		r, err := c.CloseTenantWithProgress(ctx, t.Name, func(erased int) {
+			out.status.describeWith(func(context.Context) string { return "erased " + humanize.Count(erased, "subject", "subjects") })
+		})
 		if err != nil {
 			return fmt.Errorf("%w; it is safe to run the command again", err)
 		}

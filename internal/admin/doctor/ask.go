@@ -121,7 +121,7 @@ func (o Options) queryNode(ctx context.Context, n *Node, visit func([]string)) {
 		}
 	}
 	if metrics, err := c.Document(ctx, "/metrics/prometheus"); err == nil {
-		n.FreeBytes, n.ReserveBytes = parseGauge(metrics, "scribe_node_disk_free_bytes"), parseGauge(metrics, "scribe_node_disk_reserve_bytes")
+		n.FreeBytes, n.ReserveBytes = ParseGauge(metrics, "scribe_node_disk_free_bytes"), ParseGauge(metrics, "scribe_node_disk_reserve_bytes")
 	}
 }
 
@@ -148,8 +148,8 @@ func (o Options) explainFailure(err error, withheld bool) (text string, barred b
 	return err.Error(), false
 }
 
-// parseGauge returns the value of an unlabeled metric, or 0 if it is missing.
-func parseGauge(metrics []byte, name string) uint64 {
+// ParseGauge returns the value of a metric, whose name includes any labels, or 0 if it is missing.
+func ParseGauge(metrics []byte, name string) uint64 {
 	_, rest, _ := strings.Cut(string(metrics), "\n"+name+" ")
 	text, _, _ := strings.Cut(rest, "\n")
 	value, _ := strconv.ParseFloat(text, 64)
