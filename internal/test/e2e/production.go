@@ -35,13 +35,23 @@ type Production struct {
 // s3 at endpoint, which is its own or that of a proxy.
 func NewProduction(t *testing.T, s3 *s3test.Server, endpoint string) *Production {
 	t.Helper()
-	p := &Production{name: "payments", Backup: "s3://" + s3.Bucket + "/backup", t: t, bucket: s3.Bucket, files: NewCA(t), addrs: FreePorts(t, 8)}
-	p.HTTP = ClientTrusting(t, p.files, false)
-	p.env = []string{NewMasterKeyFile(t).Env()}
+	p := NewProductionWithoutS3(t)
+	p.bucket = s3.Bucket
+	p.Backup = "s3://" + s3.Bucket + "/backup"
 	for _, v := range s3.Environ() {
 		v = strings.Replace(v, s3.Endpoint, endpoint, 1)
 		p.env = append(p.env, v, strings.Replace(v, "_TIER_", "_ERASURE_", 1))
 	}
+	return p
+}
+
+// NewProductionWithoutS3 is like NewProduction for a single node, which has no archive and keeps the
+// key store on its disk.
+func NewProductionWithoutS3(t *testing.T) *Production {
+	t.Helper()
+	p := &Production{name: "payments", t: t, files: NewCA(t), addrs: FreePorts(t, 8)}
+	p.HTTP = ClientTrusting(t, p.files, false)
+	p.env = []string{NewMasterKeyFile(t).Env()}
 	WantOutput(t, nil, 0, "key new "+p.File("admin.key"))
 	return p
 }
@@ -93,6 +103,9 @@ func (p *Production) NodeOptions(id int) Options {
 }
 
 func (p *Production) storeEnv() []string {
+	if p.bucket == "" {
+		return p.env
+	}
 	return slices.Concat(p.env, []string{"SCRIBE_TIER_S3_PREFIX=" + p.name + "/archive", "SCRIBE_ERASURE_S3_PREFIX=" + p.name + "/keys"})
 }
 

@@ -11,6 +11,9 @@
 // records each acknowledged write with its seq and time, but computes its value on demand. A job
 // derives its expectation from the model, and never from another read of the ledger.
 //
+// TestGrowth (growth_test.go) builds two further ledgers, one with ten times the writes of the other,
+// and compares what the same jobs cost on both.
+//
 // # Add a job
 //
 //  1. If the feature needs new data, add a kind of write to the generator, and to its round.

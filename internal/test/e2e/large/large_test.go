@@ -16,11 +16,18 @@ var entries = flag.Int("entries", 300_000, "writes that the generator loads into
 
 func TestMain(m *testing.M) { e2e.Main(m) }
 
+func checkEntriesFlag(t *testing.T) {
+	if *entries < minEntries {
+		t.Fatalf("-entries must be at least %d", minEntries)
+	}
+}
+
 var jobs = []struct {
 	name string
 	run  func(*ledger)
 }{
-	{"add tenants and indexes", setUpTenants},
+	{"add tenants", addTenants},
+	{"add indexes", addIndexes},
 	{"load", load},
 	{"evict", evictSegments},
 	{"write recent entries", writeMore},
@@ -66,9 +73,7 @@ var jobs = []struct {
 
 // TestLargeLedger runs the jobs in order. They are not subtests, because none can run alone.
 func TestLargeLedger(t *testing.T) {
-	if *entries < minEntries {
-		t.Fatalf("-entries must be at least %d", minEntries)
-	}
+	checkEntriesFlag(t)
 	l := startLedger(t)
 	for _, job := range jobs {
 		began := time.Now()

@@ -12,13 +12,16 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
-func setUpTenants(l *ledger) {
+func addTenants(l *ledger) {
 	for _, name := range tenants {
 		l.scribe("admin", "key", "add", name, "--tenant", name, "--prefix", name+"/", "--prefix", "orders/"+name+"/",
 			"--manage-subjects", "--to", l.File(name+".key"))
 		l.writers[name] = l.newClient(name, l.endpoints, client.Options{})
 	}
 	l.scribe("admin", "key", "add", unlimited, "--role", "reader", "--to", l.File(unlimited+".key"))
+}
+
+func addIndexes(l *ledger) {
 	l.scribe("admin", "index", "add", "by-customer", "--prefix", "shop/invoices/", "--field", "customer", "--field", "date:time")
 	l.scribe("admin", "index", "add", "by-patient", "--prefix", "clinic/visits/", "--field", "patient", "--clear", "patient")
 }
