@@ -29,50 +29,82 @@ type SubjectRecordsOptions struct {
 // With Options.Verifiers, each entry is proven. That the list is complete is the server's claim.
 func (c *Client) SubjectRecords(ctx context.Context, s Subject, o SubjectRecordsOptions) iter.Seq2[*Entry, error] {
 	return listOf(func(yield func(*Entry) bool) error {
-		for e, err := range c.listSubjectRecords(ctx, s, o) {
-			if err == nil && c.verifiesReads() {
-				err = proofRequestError("proving the subject's records", c.proveSubjectRecord(ctx, s, e, !o.KeysOnly))
+		return c.direct().walkRecords(ctx, s, &recordsWalk{o: o}, func(page []*Entry) (bool, error) {
+			prover := pageProver{answers: &c.answers, inclusion: &c.inclusion, age: &c.age, via: c.direct()}
+			for i, e := range page {
+				if c.verifiesReads() {
+					if err := c.proveSubjectRecord(ctx, &prover, s, page[i:], !o.KeysOnly); err != nil {
+						return false, proofRequestError("proving the subject's records", err)
+					}
+				}
+				if !yield(e) {
+					return false, nil
+				}
 			}
-			if err != nil || !yield(e) {
-				return err
-			}
-		}
-		return nil
+			return true, nil
+		})
 	})
 }
 
-func (c *Client) proveSubjectRecord(ctx context.Context, s Subject, e *Entry, wantValue bool) error {
-	var evidence *Evidence
-	err := c.age.retryIfOutdated(func() (err error) {
-		evidence, err = c.inclusion.proveClaim(ctx, c.direct(), Claim{Key: e.Key, Seq: &e.Seq}, Consistency{})
-		return err
-	})
-	if err == nil {
-		err = c.values.checkEntry(ctx, c.direct(), e, &evidence.Record, wantValue)
-	}
+// proveSubjectRecord proves that the first of a page's remaining entries is a record of s.
+func (c *Client) proveSubjectRecord(
+	ctx context.Context, prover *pageProver, s Subject, remaining []*Entry, wantValue bool,
+) error {
+	e := remaining[0]
+	record, checkpoint, err := prover.proveFirst(ctx, remaining)
 	if err != nil {
 		return err
 	}
-	if id := entryOf(&evidence.Record).SubjectID; id == "" || (s.ID != "" && !strings.EqualFold(id, s.ID)) || (s.Name != "" && e.HasValue && e.Subject != s.Name) {
+	if err := c.values.checkEntry(ctx, c.direct(), e, record, wantValue); err != nil {
+		return err
+	}
+	id := entryOf(record).SubjectID
+	hasOtherID := s.ID != "" && !strings.EqualFold(id, s.ID)
+	hasOtherName := s.Name != "" && e.HasValue && e.Subject != s.Name
+	if id == "" || hasOtherID || hasOtherName {
 		return invalidProof("subject", "entry %d is not a value of this subject", e.Seq)
 	}
-	e.Proven = using(inclusionProof).proven(0, evidence.Checkpoint)
+	e.Proven = using(inclusionProof).proven(0, checkpoint)
 	return nil
 }
 
-// listSubjectRecords is like SubjectRecords, but proves nothing.
-func (c *Client) listSubjectRecords(ctx context.Context, s Subject, o SubjectRecordsOptions) iter.Seq2[*Entry, error] {
+// walkRecords passes each unproven page of a subject's records to visit, until visit returns false
+// or an error.
+func (via sender) walkRecords(
+	ctx context.Context, s Subject, w *recordsWalk, visit func(page []*Entry) (bool, error),
+) error {
 	body, err := json.Marshal(s)
-	if err = cmp.Or(err, s.check()); err != nil {
-		return failedList(err)
+	if err := cmp.Or(err, s.check()); err != nil {
+		return err
 	}
-	return c.direct().walkPages(ctx, 0, 0, func() walker { return &recordsWalk{body: body, o: o} })
+	w.body = body
+	cursor := ""
+	for {
+		path := w.nextTarget(defaultPageSize, cursor)
+		page, next, err := via.fetchPage(ctx, w, path, cursor, defaultPageSize)
+		if err != nil {
+			return err
+		}
+		for _, e := range page {
+			if err := w.checkEntry(e); err != nil {
+				return &ProtocolError{Path: path, Problem: err.Error()}
+			}
+		}
+		wantsMore, err := visit(page)
+		if err != nil || !wantsMore || next == "" {
+			return err
+		}
+		cursor = next
+	}
 }
 
 type recordsWalk struct {
 	body []byte // names the subject
 	o    SubjectRecordsOptions
-	next uint64
+	// wantsPlaintextKeys lets the server omit the keys that have no plaintext version. An older
+	// server lists them anyway.
+	wantsPlaintextKeys bool
+	next               uint64
 }
 
 func (w *recordsWalk) nextTarget(limit uint64, cursor string) string {
@@ -83,6 +115,7 @@ func (w *recordsWalk) nextTarget(limit uint64, cursor string) string {
 	q.addUint("limit", limit)
 	q.addFlag("keys_only", w.o.KeysOnly)
 	q.addFlag("indexed_only", w.o.Skipped != nil)
+	q.addFlag("plaintext_keys", w.wantsPlaintextKeys)
 	return recordsPath + q.String()
 }
 
@@ -112,20 +145,24 @@ func (c *Client) PlaintextVersions(ctx context.Context, subjectID string) iter.S
 func (c *Client) SearchPlaintext(ctx context.Context, subjectID string, skipped func(from uint64)) iter.Seq2[*Entry, error] {
 	return listOf(func(yield func(*Entry) bool) error {
 		seen := make(map[string]bool)
-		for e, err := range c.listSubjectRecords(ctx, Subject{ID: subjectID}, SubjectRecordsOptions{KeysOnly: true, Skipped: skipped}) {
-			if err != nil {
-				return err
-			}
-			if seen[e.Key] {
-				continue
-			}
-			seen[e.Key] = true
-			for version, err := range c.History(ctx, e.Key, HistoryOptions{}) {
-				if err != nil || (version.Op == OpPut && version.SubjectID == "" && !yield(version)) {
-					return err
+		w := &recordsWalk{o: SubjectRecordsOptions{KeysOnly: true, Skipped: skipped}, wantsPlaintextKeys: true}
+		return c.direct().walkRecords(ctx, Subject{ID: subjectID}, w, func(page []*Entry) (bool, error) {
+			for _, e := range page {
+				if seen[e.Key] {
+					continue
+				}
+				seen[e.Key] = true
+				for version, err := range c.History(ctx, e.Key, HistoryOptions{}) {
+					if err != nil {
+						return false, err
+					}
+					isPlaintext := version.Op == OpPut && version.SubjectID == ""
+					if isPlaintext && !yield(version) {
+						return false, nil
+					}
 				}
 			}
-		}
-		return nil
+			return true, nil
+		})
 	})
 }

@@ -138,3 +138,17 @@ func (t *scanTurn) end() {
 	}
 	t.began, t.steps = time.Time{}, 0
 }
+
+// maxPageMillis limits the time for a page whose entries can each take several reads of the object
+// store. No limit on their number suits both local and cold segments.
+const maxPageMillis = 5000
+
+// startPageTimer returns a function that reports whether maxPageMillis have passed. The page should
+// then end, so that the client gets a response before its timeout.
+func (c *call) startPageTimer() (isOverdue func() bool) {
+	began := time.Now()
+	return func() bool {
+		elapsed := int(time.Since(began).Milliseconds())
+		return c.thresholds().IsReached("httpapi.maxPageMillis", elapsed, maxPageMillis)
+	}
+}

@@ -28,8 +28,8 @@ const maxFields = 32
 // A listFilter is the filter of a list or watch.
 type listFilter struct {
 	request.Filter
-	// isNewest, if set, is another condition. See narrowScan.
-	isNewest func(*ledger.Entry) (bool, error)
+	// isSelected, if set, is another condition, for the entries that the caller is allowed to see.
+	isSelected func(*ledger.Entry) (bool, error)
 	// showsIndexEntries lets definitions, fences and rows pass the filter.
 	showsIndexEntries bool
 	// wantsUnreadableTimes indicates that the client reads the counts of unreadable times.
@@ -260,10 +260,10 @@ func (f *filteredWalk) matchEntry(e *ledger.Entry) bool {
 	if !f.filter.MatchesRecord(&e.Record) || (f.c.auth.hasPrefixes() && (e.Op == tlog.OpSegment || !f.c.auth.principal.Covers(e.Key))) {
 		return false
 	}
-	if f.filter.isNewest != nil {
-		var isNewest bool
-		isNewest, f.err = f.filter.isNewest(e)
-		if !isNewest {
+	if f.filter.isSelected != nil {
+		var isSelected bool
+		isSelected, f.err = f.filter.isSelected(e)
+		if !isSelected {
 			return false
 		}
 	}

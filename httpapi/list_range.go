@@ -88,7 +88,7 @@ func (f *listFilter) narrowScan(r EntryReader, pinned uint64) (since, asOf uint6
 	if size > pinned/earlyShare || err != nil {
 		return since, pinned, err
 	}
-	f.isNewest = func(e *ledger.Entry) (bool, error) {
+	f.isSelected = func(e *ledger.Entry) (bool, error) {
 		newest, err := r.Peek(e.Key, ledger.Selector{Kind: ledger.AsOfSeq, Seq: pinned})
 		if errors.As(err, new(*ledger.NotFoundError)) {
 			return false, nil

@@ -639,6 +639,7 @@ paths:
         - $ref: '#/components/parameters/max_staleness'
         - $ref: '#/components/parameters/If-Position'
         - $ref: '#/components/parameters/values'
+        - {name: ledger_tree, in: query, schema: {type: boolean}, description: Prove the included entries in the ledger tree and omit their values.}
       requestBody:
         required: true
         content:
@@ -1270,6 +1271,7 @@ paths:
         - $ref: '#/components/parameters/keys_only'
         - $ref: '#/components/parameters/json'
         - {name: indexed_only, in: query, schema: {type: boolean}, description: Start after the last segment that has no subject index.}
+        - {name: plaintext_keys, in: query, schema: {type: boolean}, description: Omit repeated keys and those that have no put without a subject.}
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor'
         - $ref: '#/components/parameters/consistency'

@@ -34,7 +34,14 @@ func (h proofHandler) proveAnswer(c *call) error {
 	if r.IncludedValues, err = params.getBool("values"); err != nil {
 		return err
 	}
-	if _, ok := h.backend.(AnswerProver); !ok && r.IncludedValues { // A client would retry after cannot_sign.
+	r.InLedgerTree, err = params.getBool("ledger_tree")
+	if err != nil {
+		return err
+	}
+	if r.InLedgerTree && (r.IncludedValues || r.Question != nil) {
+		return badRequest("ledger_tree cannot be combined with values or a question")
+	}
+	if _, ok := h.backend.(AnswerProver); !ok && (r.IncludedValues || r.InLedgerTree) { // A client would retry after cannot_sign.
 		return proofUnavailable("this server does not support it")
 	}
 	q, began := cmp.Or(r.Question, new(stateproof.Question)), c.auth.clusterTime()
@@ -52,6 +59,9 @@ func (h proofHandler) proveAnswer(c *call) error {
 		return err
 	}
 	opts := ledger.AnswerOptions{AnswerRequest: r, Lagging: c.read.localOnly || c.read.age.Measured, Bytes: h.opt.MaxPageBytes / 2}
+	if r.InLedgerTree {
+		opts.IsOverdue = c.startPageTimer()
+	}
 	return h.sendAnswer(c, opts, began)
 }
 

@@ -39,6 +39,10 @@ func (h subjectHandler) listRecords(c *call) error {
 	if err != nil {
 		return err
 	}
+	wantsPlaintextKeys, err := q.getBool("plaintext_keys")
+	if err != nil {
+		return err
+	}
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
@@ -49,25 +53,34 @@ func (h subjectHandler) listRecords(c *call) error {
 	if err != nil {
 		return err
 	}
-	var from uint64
-	if at != nil {
-		from = at.Size
-	} else if owner, ok := h.backend.(capability.LedgerOwner); ok && isIndexedOnly {
-		if from, err = owner.Ledger().SubjectsIndexedFrom(); err != nil {
+	var searchedFrom uint64
+	if owner, ok := h.backend.(capability.LedgerOwner); ok && isIndexedOnly {
+		searchedFrom, err = owner.Ledger().SubjectsIndexedFrom()
+		if err != nil {
 			return err
-		} else if from > 0 {
-			c.resp.head.addUint("X-Scribe-Searched-From", from)
 		}
 	}
-	f := &listFilter{isNewest: func(e *ledger.Entry) (bool, error) {
+	from := searchedFrom
+	if at != nil {
+		from = at.Size
+	} else if searchedFrom > 0 {
+		c.resp.head.addUint("X-Scribe-Searched-From", searchedFrom)
+	}
+	isRecord := func(e *ledger.Entry) bool {
 		envelope, ok := erasure.ParseEnvelope(e.ContentType)
 		i := slices.Index(ids, [16]byte(envelope.Key.Subject))
-		return ok && (i == 0 || (i > 0 && c.auth.keys.TenantOf(e.Key) == r.tenant)), nil
-	}}
+		return ok && (i == 0 || (i > 0 && c.auth.keys.TenantOf(e.Key) == r.tenant))
+	}
+	f := &listFilter{isSelected: func(e *ledger.Entry) (bool, error) { return isRecord(e), nil }}
 	p.positions, p.isSparse = true, true
 	p.next = func(_ []byte, lastSeq uint64) string { return strconv.FormatUint(lastSeq+1, 10) }
 	walk := feed.OfSubjects(h.backend, ids, f.selectKeys(c), from, h.backend.NextSeq(), !p.values)
-	return sendList(c, &filteredWalk{Walk: walk, c: c, reader: h.backend, filter: f, order: oldestFirst}, p, func() error { return nil })
+	records := &filteredWalk{Walk: walk, c: c, reader: h.backend, filter: f, order: oldestFirst}
+	if wantsPlaintextKeys {
+		search := plaintextSearch{records: records, isRecord: isRecord, from: searchedFrom, isOverdue: c.startPageTimer()}
+		f.isSelected = search.isSelected
+	}
+	return sendList(c, records, p, func() error { return nil })
 }
 
 // identifyPerson returns the subject of r. For a tenant's name, the subject of that name without a tenant

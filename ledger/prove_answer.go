@@ -24,6 +24,8 @@ type AnswerOptions struct {
 	Query    func(size uint64) (QueryExtractOptions, error)
 	Bytes    int                      // a page ends once its records and values have this size
 	Progress func(EvidenceSize) error // as in StateProofOptions
+	// IsOverdue, if set, reports whether a request with InLedgerTree should omit its remaining entries.
+	IsOverdue func() bool
 }
 
 // An Answer is the proof of some entries, and the statement that they answer a question. Unless the answer
@@ -158,11 +160,11 @@ func (b *answerProver) sizeWithVersions(keys []stateproof.KeyAt, size, next uint
 }
 
 // prove proves each record in its segment's tree if the checkpoint covers that segment's record, and
-// otherwise in the ledger tree, whose leaves take more reads.
+// otherwise in the ledger tree, whose leaves take more reads. InLedgerTree selects the latter for all.
 func (b *answerProver) prove(signed *sign.Signed) error {
 	slices.SortFunc(b.records, func(x, y []byte) int { return cmp.Compare(seqOfRecord(x), seqOfRecord(y)) })
 	rest := slices.CompactFunc(b.records, bytes.Equal)
-	for len(rest) > 0 {
+	for len(rest) > 0 && !b.InLedgerTree {
 		i := sort.Search(len(b.view.tables), func(i int) bool { return b.view.tables[i].last >= seqOfRecord(rest[0]) })
 		if i == len(b.view.tables) {
 			break

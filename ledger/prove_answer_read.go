@@ -57,20 +57,50 @@ func (b *answerProver) timeOfEntry(seq uint64) int64 {
 func (b *answerProver) readIncluded() error {
 	for _, run := range b.Included {
 		for seq := run.First; seq < min(run.End, b.Statement.Checkpoint.Size); seq++ {
-			e, err := b.view.entryAt(seq, true)
-			if err == nil && e != nil && e.Op != tlog.OpSegment && !system.IsRecord(&e.Record) && b.Scope.HasKey(e.Key) {
-				if _, err = b.add(*e, b.IncludedValues || erasure.IsEnvelope(e.ContentType)); err == nil && b.IncludedValues {
-					err = b.addErasure(e)
-				}
-			} else if err == nil {
-				err = b.report()
-			}
-			if err != nil {
+			if err := b.include(seq); err != nil {
 				return err
+			}
+			if b.InLedgerTree && b.IsOverdue != nil && b.IsOverdue() {
+				return nil
 			}
 		}
 	}
 	return nil
+}
+
+// include adds an entry to the proof, if it is a put or a delete that the caller can see.
+func (b *answerProver) include(seq uint64) error {
+	e, err := b.view.entryAt(seq, true)
+	if err != nil {
+		return err
+	}
+	isVisible := e != nil && e.Op != tlog.OpSegment && !system.IsRecord(&e.Record) && b.Scope.HasKey(e.Key)
+	if !isVisible {
+		return b.report()
+	}
+	if b.InLedgerTree {
+		return b.includeInLedgerTree(e)
+	}
+	_, err = b.add(*e, b.IncludedValues || erasure.IsEnvelope(e.ContentType))
+	if err != nil || !b.IncludedValues {
+		return err
+	}
+	return b.addErasure(e)
+}
+
+// includeInLedgerTree adds an entry without its value, and loads its tile into the tree's cache. A
+// tile can take a read for each leaf, and the final proof can neither yield nor end early.
+func (b *answerProver) includeInLedgerTree(e *Entry) error {
+	n := len(b.records)
+	isNewTile := n == 0 || seqOfRecord(b.records[n-1])/merkle.TileWidth != e.Seq/merkle.TileWidth
+	if _, err := b.add(*e, false); err != nil || !isNewTile {
+		return err
+	}
+	tree := b.ledger.tree.Load()
+	if _, err := tree.MultiProof([]uint64{e.Seq}, b.Statement.Checkpoint.Size, b.ledger); err != nil {
+		return err
+	}
+	return b.report()
 }
 
 // addErasure adds the status of the subject of e, if the checkpoint covers the erasure of its value.

@@ -19,7 +19,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
-// maxCountTime limits each scan that shows what an erasure affects, or leaves.
+// maxCountTime limits the count of values that precedes the confirmation of an erasure.
 const maxCountTime = 10 * time.Second
 
 var (

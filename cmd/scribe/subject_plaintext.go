@@ -40,18 +40,16 @@ type plaintextReport struct {
 	failure    error // why the search is incomplete
 }
 
-// findPlaintext searches for at most maxCountTime. The erasure has succeeded, so an error only makes
-// the report incomplete.
+// findPlaintext searches for the data that an erasure leaves. The erasure has succeeded, so an error
+// or an interrupt only makes the report incomplete.
 func findPlaintext(ctx context.Context, c *client.Client, subjectIDs []string, scansOlder bool) *plaintextReport {
-	scan, cancel := context.WithTimeoutCause(ctx, maxCountTime, fmt.Errorf("it takes longer than %s", maxCountTime))
-	defer cancel()
 	r := &plaintextReport{Examples: []*client.Entry{}, ClearFields: make(map[string][]string)}
-	r.failure, r.subjectIDs = r.addClearFields(scan, c), subjectIDs
+	r.failure, r.subjectIDs = r.addClearFields(ctx, c), subjectIDs
 	for _, id := range subjectIDs {
-		r.failure = cmp.Or(r.failure, r.addVersions(scan, c, id, scansOlder))
+		r.failure = cmp.Or(r.failure, r.addVersions(ctx, c, id, scansOlder))
 	}
-	if r.failure != nil && scan.Err() != nil {
-		r.failure = context.Cause(scan)
+	if r.failure != nil && ctx.Err() != nil {
+		r.failure = context.Cause(ctx)
 	}
 	if r.failure == nil && r.SearchedFrom > 0 {
 		r.failure = fmt.Errorf("the entries before %d were skipped, because their segments have no subject index", r.SearchedFrom)

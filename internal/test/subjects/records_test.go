@@ -145,10 +145,14 @@ func TestSkippedSegmentsAreReported(t *testing.T) {
 		level.Store(6 + uint32(i))
 		c.want(201, "PUT /v1/kv/"+key+" plain")
 		id = c.put(key, "v", "ann")
+		if key == "old" {
+			c.want(201, "PUT /v1/kv/both plain")
+		}
+		c.put("both", "v", "ann")
 		c.want(200, "POST /v1/admin/seal")
 	}
 	var from uint64
-	for want, skipped := range map[string]func(uint64){"old new ": nil, "new ": func(seq uint64) { from = seq }} {
+	for want, skipped := range map[string]func(uint64){"old both new ": nil, "new both ": func(seq uint64) { from = seq }} {
 		got := ""
 		for e, err := range c.connect(client.Options{}, nil).SearchPlaintext(t.Context(), id, skipped) {
 			testkit.NoError(t, err)

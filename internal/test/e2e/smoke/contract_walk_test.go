@@ -248,7 +248,7 @@ func (c *contract) walkSubjects() string {
 	c.send(200, `POST /v1/admin/subjects/erase {"subject":"ann"}`)
 	c.send(410, "GET /v1/kv/p/1")
 	c.send(200, `POST /v1/subjects/records?keys_only=0&json=1&indexed_only=1&limit=1&consistency=stale&max_staleness=1m {"subject":"ann"}`)
-	c.send(200, `POST /v1/subjects/records?cursor=1 {"subject":"ann"}`)
+	c.send(200, `POST /v1/subjects/records?cursor=1&plaintext_keys=1 {"subject":"ann"}`)
 	c.send(200, `POST /v1/subjects/erased {"subjects":["ann","ben"]}`)
 	c.send(200, "GET /v1/watch?from=0&erasures=1&prefix=none/")
 	c.send(409, "PUT /v1/kv/p/1 again", "X-Scribe-Inherit-Subject", "1")
@@ -364,7 +364,7 @@ func (c *contract) walkAccess() {
 	state := stateproof.Request{Keys: [][]byte{[]byte("b")}}
 	c.send(200, "POST /v1/proof/extract?"+walkFresh+" "+string(state.Append(nil)), append(writer, "Content-Type", stateproof.MediaType)...)
 	answer := stateproof.AnswerRequest{Question: &stateproof.Question{Kind: stateproof.AskRange, Stale: true, Limit: 1}}
-	c.send(200, "POST /v1/proof/answer?values=1&"+walkFresh+" "+string(answer.Append(nil)), append(writer, "Content-Type", stateproof.AnswerMediaType)...)
+	c.send(200, "POST /v1/proof/answer?values=1&ledger_tree=0&"+walkFresh+" "+string(answer.Append(nil)), append(writer, "Content-Type", stateproof.AnswerMediaType)...)
 	auditor, err := witness.NewAuditor("acme", rand.Reader)
 	c.check("an auditor's key", err)
 	note, err := auditor.Cosign(string(c.send(200, "GET /checkpoint?current=1", admin...).Body), time.Now())
