@@ -395,6 +395,54 @@ def test_subject_records(node: Node, verify: bool) -> None:
         assert [e.seq for e in by_id] == [e.seq for e in records]
 
 
+@pytest.mark.parametrize(("server", "singles"), [("current", 0), ("older", 3), ("archive", 3)])
+def test_records_are_proven_by_page(
+    node: Node, proxy: Proxy, prefix: str, server: str, singles: int
+) -> None:
+    def handle(call: Call) -> Reply:
+        if server == "archive" and "ledger_tree" in call.target:
+            return problem(409, "proof_unavailable")
+        if server == "older":  # Its proofs are in the segment's tree.
+            call.target = call.target.replace("ledger_tree", "unknown")
+        return call.forward()
+
+    with Client(node.url) as writer:
+        seqs = [writer.put(prefix + name, "v", subject=prefix).seq for name in "abc"]
+    httpx.post(node.url + "/v1/admin/seal").raise_for_status()
+    httpx.get(node.url + "/checkpoint?current=1").raise_for_status()
+    proxy.handle = handle
+    with Client(proxy.url, verify=node.verifier_key) as client:
+        assert [entry.seq for entry in client.subject_records(prefix) if entry.proven] == seqs
+    assert sum(call.target.startswith("/v1/proof/answer") for call in proxy.calls) == 1
+    assert sum(call.target.startswith("/verify/") for call in proxy.calls) == singles
+
+
+@pytest.mark.parametrize("genuine", [b"home", b"road"])
+def test_forged_records_are_rejected(node: Node, proxy: Proxy, prefix: str, genuine: bytes) -> None:
+    def forge(call: Call) -> Reply:
+        reply = call.forward()
+        if call.target.startswith("/v1/subjects/records"):
+            reply.body = reply.body.replace(genuine, b"fake")
+        return reply
+
+    proxy.handle = forge
+    with Client(proxy.url, verify=node.verifier_key) as client:
+        client.put(prefix + "home", "road", subject=prefix)
+        with pytest.raises(VerificationError):
+            list(client.subject_records(prefix))
+
+
+def test_plaintext_search_skips_encrypted_keys(proxy: Proxy, prefix: str) -> None:
+    with Client(proxy.url) as client:
+        plain = client.put(prefix + "b", "v").seq
+        for name in "abc":
+            client.put(prefix + name, "v", subject=prefix)
+        subject_id = client.erase(prefix).subject_id
+        proxy.calls.clear()
+        assert [entry.seq for entry in client.plaintext_versions(subject_id)] == [plain]
+    assert len(proxy.calls) == 2
+
+
 def test_add_to_a_subject(client: Client, prefix: str) -> None:
     put, add = scribe.Put(prefix, "1", subject=prefix), scribe.Add(prefix, 1)
     with pytest.raises(scribe.AddRejectedError, match="add_to_subject"):

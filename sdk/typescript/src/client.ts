@@ -334,7 +334,8 @@ export class Client extends Closable {
     options: SubjectSearchOptions = {},
   ): AsyncGenerator<Entry, void> {
     checkOptions(options, ["signal", "onSkip"]);
-    const [search, seen] = [{ ...options, keysOnly: true }, new Set<string>()];
+    const search = { ...options, keysOnly: true, plaintextKeys: true };
+    const seen = new Set<string>();
     const listing = { signal: options.signal, keysOnly: true };
     for await (const listed of readRecords(this.#transport, undefined, { id: subjectId }, search)) {
       if (seen.has(listed.record.key)) continue;

@@ -9,9 +9,8 @@ import { withQuery } from "./http/url.js";
 import { JSON_TYPE, checkSubject } from "./operation.js";
 import type { CallOptions } from "./base/async.js";
 import { GUARANTEES } from "./proven/choice.js";
-import { failProof } from "./proven/failure.js";
-import { fetchInclusion } from "./proven/inclusion.js";
 import { verifyListed } from "./proven/listvalues.js";
+import { provePage } from "./proven/pageinclusion.js";
 import type { Using } from "./proven/prover.js";
 import { checkOrder } from "./reader.js";
 import type { Subject } from "./subjects.js";
@@ -31,12 +30,17 @@ export interface SubjectRecordsOptions extends SubjectSearchOptions {
   keysOnly?: boolean;
 }
 
+interface Search extends SubjectRecordsOptions {
+  /** Lets the server omit the keys without a plaintext version. An older server lists them anyway. */
+  plaintextKeys?: boolean;
+}
+
 /** Lists a subject's records. With a prover, it proves each one, but not that none is omitted. */
 export async function* readRecords(
   transport: Transport,
-  prover: Using<"transport" | "trust" | "freshness" | "erasures"> | undefined,
+  prover: Using<"transport" | "trust" | "freshness" | "erasures" | "answers"> | undefined,
   subject: Subject,
-  options: SubjectRecordsOptions,
+  options: Search,
 ): AsyncGenerator<Listed, void> {
   const context = { signal: options.signal };
   const id = typeof subject === "object" && subject ? subject.id : undefined;
@@ -46,36 +50,43 @@ export async function* readRecords(
   );
   const target = id ? { subject_id: id } : { subject: checkSubject(subject as string) };
   await prover?.trust.load(context);
-  let next = 0n;
-  for await (const listed of listRecords(transport, target, options, context)) {
-    const { key, seq } = listed.record;
-    checkOrder(seq >= next);
-    next = seq + 1n;
-    options.signal?.throwIfAborted();
+  for await (const page of listPages(transport, target, options, context)) {
     if (!prover) {
-      yield listed;
+      for (const listed of page) {
+        options.signal?.throwIfAborted();
+        yield listed;
+      }
       continue;
     }
-    const { record, checkpoint } = await fetchInclusion(prover, key, seq, context).catch(failProof);
-    const proven = await verifyListed(prover, listed, record, !!options.keysOnly, context);
-    const [own, name] = [envelopeOf(record)?.subjectId, proven.subject?.name];
-    check(
-      id ? own === id : own && (!proven.value || toText(name ?? toBytes("")) === subject),
-      "an entry is not a value of this subject",
-    );
-    yield { ...proven, ...GUARANTEES.inclusion, checkpoint };
+    for await (const { listed, record, checkpoint } of provePage(prover, page, context)) {
+      options.signal?.throwIfAborted();
+      const proven = await verifyListed(prover, listed, record, !!options.keysOnly, context);
+      const [own, name] = [envelopeOf(record)?.subjectId, proven.subject?.name];
+      check(
+        id ? own === id : own && (!proven.value || toText(name ?? toBytes("")) === subject),
+        "an entry is not a value of this subject",
+      );
+      yield { ...proven, ...GUARANTEES.inclusion, checkpoint };
+    }
   }
 }
 
-async function* listRecords(
+async function* listPages(
   transport: Transport,
   target: { subject?: string; subject_id?: string },
-  { tenant, keysOnly = false, onSkip }: SubjectRecordsOptions,
+  { tenant, keysOnly = false, plaintextKeys = false, onSkip }: Search,
   context: Context,
-): AsyncGenerator<Listed, void> {
+): AsyncGenerator<Listed[], void> {
   const body = toBytes(JSON.stringify({ ...target, tenant }));
+  let nextSeq = 0n;
   for (let cursor: string | undefined; cursor !== "";) {
-    const query = { cursor, limit: 1000, keys_only: keysOnly, indexed_only: !!onSkip };
+    const query = {
+      cursor,
+      limit: 1000,
+      keys_only: keysOnly,
+      indexed_only: !!onSkip,
+      plaintext_keys: plaintextKeys,
+    };
     const path = withQuery("/v1/subjects/records", query);
     const request = { method: "POST" as const, path, headers: { "content-type": JSON_TYPE }, body };
     const reply = await transport.send(request, context, async (exchange) => ({
@@ -84,7 +95,12 @@ async function* listRecords(
     }));
     const from = parseUint(reply.headers.get("x-scribe-searched-from") ?? "");
     if (from !== undefined) onSkip?.(from);
-    yield* reply.page.objects("entries").map(parseListed);
+    const page = reply.page.objects("entries").map(parseListed);
+    for (const { record } of page) {
+      checkOrder(record.seq >= nextSeq);
+      nextSeq = record.seq + 1n;
+    }
+    yield page;
     const next = reply.page.string("next", "");
     const following = next && (reply.headers.get("x-scribe-position") ?? next);
     checkOrder(following !== cursor);

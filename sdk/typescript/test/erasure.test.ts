@@ -423,3 +423,52 @@ test.each([false, true])("a subject's records are listed (verifying: %s)", async
   const byId = await collect(c.subjectRecords({ id: subjectId }, { keysOnly: true }));
   expect(byId.map((e) => e.seq)).toEqual(records.map((e) => e.seq));
 });
+
+test.each([
+  ["current", 0],
+  ["older", 3],
+  ["archive", 3],
+])("a page of records takes one proof, or one each (%s server)", async (server, singles) => {
+  const name = `page ${server}/`;
+  for (const key of "abc") await new Client(ledger.url).put(name + key, key, { subject: name });
+  await fetch(ledger.url + "/v1/admin/seal", { method: "POST" });
+  await fetch(ledger.url + "/checkpoint?current=1");
+  const urls: string[] = [];
+  const c = verifying(async (url, init) => {
+    urls.push(url);
+    if (server === "archive" && url.includes("ledger_tree")) {
+      const headers = { "content-type": "application/problem+json" };
+      return new Response('{"status":409,"code":"proof_unavailable"}', { status: 409, headers });
+    }
+    // The proofs of an older server are in the segment's tree.
+    return fetch(server === "older" ? url.replace("ledger_tree", "unknown") : url, init);
+  });
+  expect((await collect(c.subjectRecords(name))).map((e) => e.text())).toEqual(["a", "b", "c"]);
+  expect(urls.filter((url) => url.includes("/v1/proof/answer"))).toHaveLength(1);
+  expect(urls.filter((url) => url.includes("/verify/"))).toHaveLength(singles);
+});
+
+test.each(["home", "road"])("a record with a forged %s is rejected", async (genuine) => {
+  const c = verifying(async (url, init) => {
+    const response = await fetch(url, init);
+    if (!url.includes("/v1/subjects/records")) return response;
+    return new Response((await response.text()).replaceAll(genuine, "fake"), response);
+  });
+  await c.put("forged/home", "road", { subject: "forged" });
+  await expect(collect(c.subjectRecords("forged"))).rejects.toThrow(VerificationError);
+});
+
+test("the search for plaintext skips the keys that have none", async () => {
+  let requests = 0;
+  const counting: Fetch = (url, init) => {
+    requests++;
+    return fetch(url, init);
+  };
+  const c = new Client(ledger.url, { fetch: counting });
+  const plain = await c.put("mixed/b", "v");
+  for (const key of "abc") await c.put("mixed/" + key, "v", { subject: "mixed" });
+  const { subjectId } = await c.erase("mixed");
+  requests = 0;
+  expect((await collect(c.plaintextVersions(subjectId))).map((e) => e.seq)).toEqual([plain.seq]);
+  expect(requests).toBe(2);
+});

@@ -70,7 +70,7 @@ from ._stale_reads import StaleReads
 from ._statefile import StateFile
 from ._statement import StatementLine, read_statement
 from ._streams import Source, Spool, ValueStream
-from ._subject_records import OnSkip, read_records
+from ._subject_records import OnSkip, read_plaintext_keys, read_records
 from ._subjects import Subjects, to_target
 from ._tenants import Tenant, TenantClosure, TenantRole, Tenants
 from ._transaction import AsyncTransaction, transact
@@ -872,7 +872,7 @@ class AsyncClient:
         read in full. If there are any, it is called first, with the seq at which the search starts.
         """
         target, listing = to_target(subject, subject_id, tenant), Listing(keys_only=keys_only)
-        prover = self._verified.inclusions if self._verified else None
+        prover = self._verified.pages if self._verified else None
         return read_records(self._transport, prover, self._subjects, target, listing, on_skip)
 
     async def plaintext_versions(
@@ -883,15 +883,11 @@ class AsyncClient:
         No erasure affects them. The values are omitted. Which keys the subject has is the server's
         claim. `on_skip` is as in `subject_records`.
         """
-        seen: set[str] = set()
-        target, listing = to_target(None, subject_id, None), Listing(keys_only=True)
-        records = read_records(self._transport, None, self._subjects, target, listing, on_skip)
-        async for entry in records:
-            if entry.key not in seen:
-                seen.add(entry.key)
-                async for version in self.history(entry.key, keys_only=True):
-                    if not version.deleted and not version.subject_id:
-                        yield version
+        target = to_target(None, subject_id, None)
+        async for key in read_plaintext_keys(self._transport, target, on_skip):
+            async for version in self.history(key, keys_only=True):
+                if not version.deleted and not version.subject_id:
+                    yield version
 
 
 def _check_version(seq: int | None, as_of: AsOf) -> None:

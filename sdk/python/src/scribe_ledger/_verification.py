@@ -14,6 +14,7 @@ from ._evidence_request import EvidenceChecks
 from ._inclusion_prover import InclusionProver
 from ._key_prover import KeyProver
 from ._own_writes import OwnWrites
+from ._page_prover import PageProver
 from ._proof_choice import ProofOptions
 from ._proof_driver import ProofDriver
 from ._proof_fetcher import ProofFetcher
@@ -75,7 +76,7 @@ class Verification:
 
         self.own = own
         self.log = log
-        self.inclusions = inclusions
+        self.pages = PageProver(answers, inclusions)
         self.signed_times = SignedTimes(transport, trust, own)
         self.reads = ProvenReads(
             transport, driver, inclusions, keys, sizes, ranges, queries, changes, subjects

@@ -90,7 +90,7 @@ export class Answers {
   }
 
   /** Proves those of the puts and deletes with these seqs that the server shows. */
-  include(seqs: bigint[], context: Context, query = ""): Promise<Shown> {
+  include(seqs: bigint[], context: Context, query = ""): Promise<Reply & Shown> {
     return repeatIfRetired(() => this.fetch([...new Set(seqs)].sort(compare), "", context, query));
   }
 
