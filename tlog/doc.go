@@ -9,9 +9,8 @@
 // Invariants:
 //   - Entry n is leaf n of the ledger tree. Leaves are only appended, so every earlier tree is a
 //     prefix of the latest, and a Tree can serve any size up to its own.
-//   - A Tree stores only the nodes at level 8 and above and the leaves of the last, incomplete
-//     tile. Complete leaf tiles come from a LeafReader, because segments and memtables already
-//     store them.
+//   - A Tree stores only the nodes at level 8 and above and those of its newest tiles. Older
+//     leaf tiles come from a LeafReader, because segments and memtables already store them.
 //   - When a Tree is opened from stored nodes, their root is checked against a separately stored
 //     frontier.
 //

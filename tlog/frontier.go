@@ -29,13 +29,13 @@ type Frontier struct {
 func (f *Frontier) Size() uint64 { return f.size }
 
 // Append adds a leaf. It computes one NodeHash on average and at most log2(size).
-func (f *Frontier) Append(leaf merkle.Hash) { f.appendLeaf(leaf) }
+func (f *Frontier) Append(leaf merkle.Hash) { f.appendNode(0, leaf, nil) }
 
 // AppendLeaves adds leaves and returns the hashes of the tiles that they complete, which are nodes
 // at level merkle.TileHeight.
 func (f *Frontier) AppendLeaves(leaves []merkle.Hash) (tiles []merkle.Hash) {
 	for _, leaf := range leaves {
-		tile := f.appendLeaf(leaf)
+		tile := f.appendNode(0, leaf, nil)
 		if f.size%merkle.TileWidth == 0 {
 			tiles = append(tiles, tile)
 		}
@@ -49,21 +49,28 @@ func (f *Frontier) AppendSubtree(level uint, root merkle.Hash) {
 	if f.size&(1<<level-1) != 0 {
 		panic("tlog: appended subtree is not aligned with the tree size")
 	}
-	f.appendNode(int(level), root)
+	f.appendNode(level, root, nil)
 }
 
-// appendLeaf is like Append, but returns the tile's hash if the leaf completes a tile.
-func (f *Frontier) appendLeaf(leaf merkle.Hash) (tile merkle.Hash) { return f.appendNode(0, leaf) }
-
-// appendNode adds a complete subtree and returns the hash of any tile that it completes.
-func (f *Frontier) appendNode(level int, node merkle.Hash) (tile merkle.Hash) {
+// appendNode adds a complete subtree and returns the hash of any tile that it completes. Unless kept
+// is nil, it stores the new nodes below that tile's hash in kept.
+func (f *Frontier) appendNode(level uint, node merkle.Hash, kept *tileNodes) (tile merkle.Hash) {
 	// This is binary addition: each carry joins two subtrees.
 	added := uint64(1) << level
-	for ; f.size>>level&1 == 1; level++ {
-		node = merkle.NodeHash(f.nodes[level], node)
-		if level+1 == merkle.TileHeight {
+	for {
+		index := f.size >> level
+		if level == merkle.TileHeight {
 			tile = node
 		}
+		if level < merkle.TileHeight && kept != nil {
+			*kept.at(level, index) = node
+		}
+		hasLeftSibling := index%2 == 1
+		if !hasLeftSibling {
+			break
+		}
+		node = merkle.NodeHash(f.nodes[level], node)
+		level++
 	}
 	f.nodes[level] = node
 	f.size += added

@@ -11,27 +11,27 @@ import (
 // A prefixTree is the tree at a size for which many proofs are requested, such as that of a
 // checkpoint. It holds the data that those proofs share and is immutable.
 type prefixTree struct {
-	edge  *merkle.Edge
-	upper merkle.Upper         // includes all tiles that are complete at that size
-	tail  []merkle.Hash        // the leaves after those tiles
-	inner func() *merkle.Inner // inner nodes of the tail, computed once
+	size   uint64
+	edge   *merkle.Edge
+	upper  merkle.Upper // includes all tiles that are complete at that size
+	recent recentTiles
+	tail   []merkle.Hash        // the leaves after those tiles; nil if recent has them
+	inner  func() *merkle.Inner // inner nodes of the tail, computed once
 }
 
 // prefixAt returns the tree of the first size leaves. The largest tree requested is cached.
 func (t *Tree) prefixAt(size uint64, leaves LeafReader) (*prefixTree, error) {
 	kept := t.cachedPrefix.Load()
-	if kept != nil && kept.edge.Size() == size {
+	if kept != nil && kept.size == size {
 		return kept, nil
 	}
 	s := t.snapshot()
 	if err := s.checkSize(size); err != nil {
 		return nil, err
 	}
-	p := &prefixTree{upper: s.upper}
+	p := &prefixTree{size: size, upper: s.upper, recent: s.recent}
 	tile, n := size/merkle.TileWidth, int(size%merkle.TileWidth)
-	if tile == s.upper.Tiles() {
-		p.tail = s.tail[:n]
-	} else if n > 0 {
+	if n > 0 && s.recent.find(tile) == nil {
 		var err error
 		if p.tail, err = s.readTile(tile, n, leaves); err != nil {
 			return nil, err
@@ -39,10 +39,10 @@ func (t *Tree) prefixAt(size uint64, leaves LeafReader) (*prefixTree, error) {
 	}
 	p.inner = sync.OnceValue(func() *merkle.Inner { return merkle.InnerOf(p.tail) })
 	var err error
-	if p.edge, err = merkle.NewEdge(size, p.upper.NodesBy(&tileReader{p, tile, t, leaves}, size)); err != nil {
+	if p.edge, err = merkle.NewEdge(size, p.nodes(t, leaves)); err != nil {
 		return nil, err
 	}
-	if kept == nil || kept.edge.Size() < size {
+	if kept == nil || kept.size < size {
 		t.cachedPrefix.CompareAndSwap(kept, p)
 	}
 	return p, nil
@@ -55,8 +55,8 @@ func (p *prefixTree) inclusionProof(t *Tree, index uint64, leaves LeafReader) ([
 
 // nodes returns the nodes of the prefix, for one proof.
 func (p *prefixTree) nodes(t *Tree, leaves LeafReader) merkle.NodeFunc {
-	size := p.edge.Size()
-	return p.upper.NodesBy(&tileReader{p, size / merkle.TileWidth, t, leaves}, size)
+	stored := p.upper.NodesBy(&tileReader{p, p.size / merkle.TileWidth, t, leaves}, p.size)
+	return p.recent.orElse(stored)
 }
 
 // A tileReader reads tiles for one proof. It reads the last tile from memory, and all other tiles

@@ -31,7 +31,7 @@ type LeafPeeker interface {
 }
 
 // A Tree is the ledger's Merkle tree. It stores the complete nodes at levels >= 8, about 0.17 bytes
-// per entry, and the leaves of the last incomplete tile. A LeafReader supplies the other leaves.
+// per entry, and all nodes of its newest tiles. A LeafReader supplies the leaves of the other tiles.
 // Readers work on a snapshot and do not block the writer.
 //
 // Up to 20 MiB of intermediate results are cached between proofs. A proof at the same size as the
@@ -46,11 +46,11 @@ type Tree struct {
 	head treeState // the readers' copy of next, as of the last append; guarded by mu
 }
 
-// A copy of a treeState is a snapshot, because its slices are only ever appended to.
+// A copy of a treeState is a snapshot, because nodes are only ever added.
 type treeState struct {
 	frontier Frontier
 	upper    merkle.Upper
-	tail     []merkle.Hash // leaves of the last tile, fewer than 256; reallocated for each tile
+	recent   recentTiles // always has the incomplete tile, even if that is empty
 }
 
 // NewTree opens a tree from its stored nodes. The argument sealed is the tree's frontier. level8
@@ -66,7 +66,13 @@ func NewTree(sealed *Frontier, level8, tail []merkle.Hash) (*Tree, error) {
 	if n := size % merkle.TileWidth; uint64(len(tail)) != n {
 		return nil, fmt.Errorf("%w: %d leaves after the last tile, want %d of %d", ErrTreeMismatch, len(tail), n, size)
 	}
-	t := &Tree{next: treeState{frontier: *sealed, upper: *merkle.NewUpper(level8), tail: newTail(tail)}}
+	t := &Tree{next: treeState{frontier: *sealed, upper: *merkle.NewUpper(level8)}}
+	t.next.recent.begin(size / merkle.TileWidth)
+	// A node's place in a tile does not depend on the tiles before it, so an empty frontier suffices.
+	var withinTile Frontier
+	for _, leaf := range tail {
+		withinTile.appendNode(0, leaf, t.next.incompleteTile())
+	}
 	root, err := merkle.RootAt(size, t.next.nodeFunc(size, nil))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrTreeMismatch, err)
@@ -78,20 +84,18 @@ func NewTree(sealed *Frontier, level8, tail []merkle.Hash) (*Tree, error) {
 	return t, nil
 }
 
-func newTail(leaves []merkle.Hash) []merkle.Hash {
-	return append(make([]merkle.Hash, 0, merkle.TileWidth), leaves...)
-}
+// incompleteTile returns the tile that receives the next leaf.
+func (s *treeState) incompleteTile() *tileNodes { return s.recent.find(s.upper.Tiles()) }
 
 // Append adds leaves and makes them visible to readers atomically. Only the tree's single writer
 // may call it.
 func (t *Tree) Append(leaves ...merkle.Hash) {
 	s := &t.next
 	for _, leaf := range leaves {
-		tile := s.frontier.appendLeaf(leaf)
-		s.tail = append(s.tail, leaf)
-		if len(s.tail) == merkle.TileWidth {
+		tile := s.frontier.appendNode(0, leaf, s.incompleteTile())
+		if s.frontier.Size()%merkle.TileWidth == 0 {
 			s.upper.Append(tile)
-			s.tail = newTail(nil)
+			s.recent.begin(s.upper.Tiles())
 		}
 	}
 	t.mu.Lock()
@@ -135,7 +139,7 @@ func (t *Tree) RootAt(size uint64, leaves LeafReader) (merkle.Hash, error) {
 	if err := s.checkSize(size); err != nil {
 		return merkle.Hash{}, err
 	}
-	if p := t.cachedPrefix.Load(); p != nil && size <= p.edge.Size() && size/merkle.TileWidth == p.edge.Size()/merkle.TileWidth {
+	if p := t.cachedPrefix.Load(); p != nil && size <= p.size && size/merkle.TileWidth == p.size/merkle.TileWidth {
 		return merkle.RootAt(size, p.nodes(t, leaves))
 	}
 	return merkle.RootAt(size, s.nodeFunc(size, leaves))
@@ -165,7 +169,7 @@ func (t *Tree) MultiProof(indexes []uint64, size uint64, leaves LeafReader) ([]m
 // Consistency returns the proof that the tree of size from is a prefix of the tree of size to. It
 // returns merkle.ErrRange unless from <= to <= Size, and passes on errors from leaves.
 func (t *Tree) Consistency(from, to uint64, leaves LeafReader) ([]merkle.Hash, error) {
-	if p := t.cachedPrefix.Load(); p != nil && p.edge.Size() == to {
+	if p := t.cachedPrefix.Load(); p != nil && p.size == to {
 		return merkle.ConsistencyProof(from, to, p.nodes(t, leaves))
 	}
 	s := t.snapshot()
@@ -210,7 +214,7 @@ func (t *Tree) TileHashes(tile merkle.Tile, leaves LeafReader) ([]merkle.Hash, e
 		return dst, nil
 	}
 	if tile.Index == s.upper.Tiles() {
-		copy(dst, s.tail)
+		copy(dst, s.incompleteTile().leaves(tile.Width))
 		return dst, nil
 	}
 	if s.peekTile(tile.Index, dst, leaves) {
@@ -242,10 +246,8 @@ func (s *treeState) checkSize(size uint64) error {
 // nodeFunc returns the nodes of the tree of the first size leaves, for one proof. It never calls
 // ReadLeaves for leaves at or beyond size, so a reader pinned at that size suffices.
 func (s *treeState) nodeFunc(size uint64, leaves LeafReader) merkle.NodeFunc {
-	return s.upper.Nodes(func(tile uint64) ([]merkle.Hash, error) {
-		if tile == s.upper.Tiles() {
-			return s.tail, nil
-		}
+	stored := s.upper.Nodes(func(tile uint64) ([]merkle.Hash, error) {
 		return s.readTile(tile, int(min(merkle.TileWidth, size-tile*merkle.TileWidth)), leaves)
 	})
+	return s.recent.orElse(stored)
 }

@@ -236,23 +236,24 @@ func (h hookedLeaves) ReadLeaves(first uint64, dst []merkle.Hash) error {
 // The tree may grow while a proof reads leaves. Reading holds no lock, and the proof is for the
 // requested size.
 func TestTreeGrowsDuringProof(t *testing.T) {
-	leaves := testLeaves(2000)
-	tree := newTree(t, leaves[:300])
-	root, next := tree.Root(), 300
-	grow := hookedLeaves{boundedLeaves: leaves[:300], hook: func() error {
-		tree.Append(leaves[next : next+700]...)
-		next += 700
+	const size = 3000 // The first tile is no longer recent, so the proof calls the reader.
+	leaves := testLeaves(2 * size)
+	tree := newTree(t, leaves[:size])
+	root, next := tree.Root(), size
+	grow := hookedLeaves{boundedLeaves: leaves[:size], hook: func() error {
+		tree.Append(leaves[next : next+size]...)
+		next += size
 		return nil
 	}}
-	proof, err := tree.Inclusion(5, 300, grow)
-	if err != nil || next != 1000 {
+	proof, err := tree.Inclusion(5, size, grow)
+	if err != nil || next != 2*size {
 		t.Fatalf("%d leaves, %v", next, err)
 	}
-	if err := merkle.VerifyInclusion(leaves[5], 5, 300, proof, root); err != nil {
+	if err := merkle.VerifyInclusion(leaves[5], 5, size, proof, root); err != nil {
 		t.Error(err)
 	}
 	failed := errors.New("disk gone")
-	_, err = tree.Inclusion(5, 300, hookedLeaves{hook: func() error { return failed }, boundedLeaves: leaves})
+	_, err = tree.Inclusion(5, size, hookedLeaves{hook: func() error { return failed }, boundedLeaves: leaves})
 	if !errors.Is(err, failed) {
 		t.Errorf("a failing reader: %v", err)
 	}
