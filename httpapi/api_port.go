@@ -41,12 +41,19 @@ func (a *API) Probes() http.Handler {
 	return mux
 }
 
-// isCommonPath reports whether a path is that of a key, or of a proof that verifying clients
-// request with each read or write of a key.
+// isCommonPath reports whether a path is that of a key, of a batch, or of a proof that verifying
+// clients request with their reads and writes.
 func isCommonPath(path string) bool {
-	_, ok := keyFromPath(path)
-	return ok || strings.HasPrefix(path, erasablePrefix) ||
-		strings.HasPrefix(path, "/v1/proof/latest/") || strings.HasPrefix(path, "/verify/") || path == "/v1/proof/consistency"
+	switch path {
+	case "/v1/batch", "/v1/proof/answer", "/v1/proof/state", "/v1/proof/consistency":
+		return true
+	case "/v1/proof/access":
+		// A client requests this only once, but its connection would never return to the fast path.
+		return true
+	}
+	_, isKey := keyFromPath(path)
+	return isKey || strings.HasPrefix(path, erasablePrefix) ||
+		strings.HasPrefix(path, "/v1/proof/latest/") || strings.HasPrefix(path, "/verify/")
 }
 
 // overflowHandler returns the handler for connections above the connection limit. Health and

@@ -87,6 +87,8 @@ func supportedRequests() []string {
 		head("PUT /a", "Content-Length: 5", "Content-Type: text/plain") + "hello",
 		head("PUT /a?unread", "content-length: 005") + "GET /",
 		head("PUT /a", "Content-Length: 16384") + strings.Repeat("v", maxBody),
+		head("POST /a"), head("POST /a?unread", "Content-Length: 5") + "GET /",
+		head("POST /a?long", "Content-Length: 16384") + strings.Repeat("v", maxBody),
 		head("PUT /a"), head("DELETE /a", "Content-Length: 0"), head("HEAD /a"), head("HEAD /a?empty"), head("HEAD /a?long"),
 		head("GET /a?status=304&length"), head("GET /a?status=204"), head("GET /a?status=404&empty"), head("GET /a?long"),
 		head("GET /a?say=+b%0D%0AInjected:+1%0A&say=c"), head("GET /a?short"), head("GET /a?abort"), head("GET /a?close"),
@@ -96,7 +98,7 @@ func supportedRequests() []string {
 
 func unsupportedRequests() []string {
 	return []string{
-		head("GET /general"), head("POST /a"), head("get /a"), head("GET  /a"), head("GET /a b"), head("GET /%zz"), head("GET /ä"),
+		head("GET /general"), head("POST /general"), head("PATCH /a"), head("get /a"), head("GET  /a"), head("GET /a b"), head("GET /%zz"), head("GET /ä"),
 		head("GET http://other/a"), head("GET *"), "\r\n" + head("GET /a"), preface + "\r\nSM\r\n\r\n",
 		"GET /a HTTP/1.0\r\nHost: x\r\n\r\n", "GET /a HTTP/1.1\r\n\r\n", "GET /a HTTP/1.1\nHost: x\n\n", "GET /a HTTP/1.1\r\nHost: a/b\r\n\r\n",
 		head("GET /a", "Host: second"), head("GET /a", "A: 1", "a: 2"), head("GET /a", "A: 1", " folded"), head("GET /a", "A : 1"),
@@ -106,6 +108,7 @@ func unsupportedRequests() []string {
 		head("PUT /a", "Content-Length: +1") + "x",
 		head("PUT /a", "Content-Length: 1", "Content-Length: 2") + "xy",
 		head("PUT /a", "Content-Length: 16385") + strings.Repeat("v", maxBody+1),
+		head("POST /a", "Content-Length: 16385") + strings.Repeat("v", maxBody+1),
 		head("PUT /a", "Content-Length: 900") + "never whole",
 		head("PUT /a", "Content-Length: 1", "Expect: 100-continue") + "x",
 		head("PUT /a", "Content-Length: 3", "Transfer-Encoding: chunked") + "1\r\nx\r\n0\r\n\r\n",

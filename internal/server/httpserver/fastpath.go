@@ -2,6 +2,7 @@ package httpserver
 
 import (
 	"bytes"
+	"context"
 	"crypto/tls"
 	"fmt"
 	"net"
@@ -29,18 +30,22 @@ type fastPath struct {
 
 	request  request
 	response response
+	watcher  disconnectWatcher
 }
 
 func newFastPath(s *Server, c *conn, stream net.Conn, state *tls.ConnectionState) *fastPath {
 	l := &fastPath{server: s, conn: c, stream: stream, buf: make([]byte, 1<<10), reading: deadline{set: stream.SetReadDeadline}}
+	connected, cancel := context.WithCancel(s.alive)
+	l.watcher = disconnectWatcher{stream: stream, cancel: cancel}
 	l.request.Request = (&http.Request{Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Header: http.Header{},
-		RemoteAddr: c.RemoteAddr().String(), TLS: state}).WithContext(s.alive)
+		RemoteAddr: c.RemoteAddr().String(), TLS: state}).WithContext(connected)
 	l.response = response{to: stream, conn: c, header: http.Header{}, writing: deadline{set: stream.SetWriteDeadline}}
 	return l
 }
 
 // run serves requests until the connection is closed or handed over.
 func (l *fastPath) run() {
+	defer l.watcher.cancel()
 	for ; l.awaitRequest(); l.used = true {
 		if !l.readRequest() {
 			l.handOver()
@@ -124,8 +129,22 @@ func (l *fastPath) serveRequest() (keepAlive bool) {
 	if s.draining.Load() {
 		w.header.Set("Connection", "close")
 	}
+	if r.Method == http.MethodPost {
+		// A POST can start a scan or wait for memory. The other methods concern a single key.
+		l.watcher.start()
+		defer l.stopWatching()
+	}
 	s.handler.ServeHTTP(w, r)
 	return w.finish()
+}
+
+// stopWatching takes the connection back from the watcher.
+func (l *fastPath) stopWatching() {
+	next, hasChangedDeadline := l.watcher.stop()
+	l.unread = append(l.unread, next...)
+	if hasChangedDeadline {
+		l.reading = deadline{set: l.stream.SetReadDeadline}
+	}
 }
 
 // handOver passes the connection to net/http, which rereads the unprocessed bytes.

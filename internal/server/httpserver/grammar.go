@@ -12,14 +12,14 @@ import (
 // The fast path accepts this subset of RFC 9112:
 //
 //	request = method SP target SP "HTTP/1.1" CRLF *32( name ":" *SP value *SP CRLF ) CRLF body
-//	method  = "GET" / "HEAD" / "PUT" / "DELETE"
+//	method  = "GET" / "HEAD" / "PUT" / "POST" / "DELETE"
 //	target  = "/" *%x21-7E              ; path is validly percent-encoded and in Options.Common
 //	name    = 1*( ALPHA / DIGIT / "-" ) ; unique; not Expect, Pragma, Trailer, Transfer-Encoding, Upgrade
 //	value   = *%x20-7E
 //
 //	Host           = 1*( ALPHA / DIGIT / "-" / "." / "_" / ":" / "[" / "]" ) ; required
 //	Connection     = "keep-alive" / "close"
-//	Content-Length = 1*DIGIT                                                 ; 0 except for PUT
+//	Content-Length = 1*DIGIT                                                 ; 0 except for PUT and POST
 const (
 	maxHead   = 4 << 10
 	maxBody   = 16 << 10
@@ -70,7 +70,7 @@ func (r *request) parseLine(line string, common func(path string) bool) bool {
 	line, ok := strings.CutSuffix(line, " HTTP/1.1")
 	r.Method, r.RequestURI, _ = strings.Cut(line, " ")
 	switch r.Method {
-	case http.MethodGet, http.MethodHead, http.MethodPut, http.MethodDelete:
+	case http.MethodGet, http.MethodHead, http.MethodPut, http.MethodPost, http.MethodDelete:
 	default:
 		return false
 	}
@@ -121,7 +121,8 @@ func (r *request) applyField(name, value string) bool {
 	case "Content-Length":
 		n, err := strconv.ParseUint(value, 10, 31)
 		r.ContentLength = int64(n)
-		return err == nil && (n == 0 || (n <= maxBody && r.Method == http.MethodPut))
+		mayHaveBody := r.Method == http.MethodPut || r.Method == http.MethodPost
+		return err == nil && (n == 0 || (mayHaveBody && n <= maxBody))
 	case "Connection":
 		r.Close = strings.EqualFold(value, "close")
 		return r.Close || strings.EqualFold(value, "keep-alive")
