@@ -72,7 +72,7 @@ func Open(text string, verifiers ...string) (tlog.Checkpoint, error) {
 func checkSignatures(text, origin string, verifiers []string) error {
 	known := make([]note.Verifier, 0, len(verifiers))
 	for i, text := range verifiers {
-		v, err := note.NewVerifier(strings.TrimSpace(text))
+		v, err := newVerifier(strings.TrimSpace(text))
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrKey, err)
 		}
