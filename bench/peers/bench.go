@@ -34,7 +34,7 @@ type Options struct {
 	Before                       string    // a second scribe-node, measured as the system "before"
 	Follow                       bool      // a tileReader follows Scribe in the row put
 	Tenant                       bool      // Scribe's clients have a tenant's access key, if they need one
-	Profile                      string    // directory for a CPU profile of each node in each run
+	Profile                      string    // directory for a CPU profile of each node and of the clients in each run
 	Dir                          string    // for temporary data; default os.TempDir
 	Log                          io.Writer // receives one line per run
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"runtime/pprof"
 	"syscall"
 	"time"
 
@@ -55,8 +57,12 @@ func (b *bench) measure(ctx context.Context, round int, r row, name string, rate
 	}
 	c := b.clusters[systemOf(name)]
 	profiled := b.Profile != "" && c.name == "scribe"
+	var clientProfile bytes.Buffer
 	if profiled {
 		c.signal(syscall.SIGUSR1)
+		if err := pprof.StartCPUProfile(&clientProfile); err != nil {
+			return s, err
+		}
 	}
 	var edges []usage
 	l := r.load(b.Options)
@@ -66,8 +72,12 @@ func (b *bench) measure(ctx context.Context, round int, r row, name string, rate
 		d = &tileReader{driver: d, node: c.procs[0], log: b.Log}
 	}
 	s.outcome, err = d.run(l)
+	if profiled {
+		pprof.StopCPUProfile()
+	}
 	if err == nil && profiled {
-		err = c.collectProfiles(filepath.Join(b.Profile, fmt.Sprintf("%s-round%d", r.id(), round+1)))
+		prefix := filepath.Join(b.Profile, fmt.Sprintf("%s-round%d", r.id(), round+1))
+		err = c.collectProfiles(prefix, clientProfile.Bytes())
 	}
 	if err == nil {
 		err = c.awaitIdle(ctx)
@@ -129,8 +139,8 @@ func (b *bench) measureCore(s *sample) error {
 }
 
 // collectProfiles stops the nodes' CPU profiles and moves them to files whose names start with
-// prefix.
-func (c *cluster) collectProfiles(prefix string) error {
+// prefix. It stores the profile of the clients beside them.
+func (c *cluster) collectProfiles(prefix string, clients []byte) error {
 	c.signal(syscall.SIGUSR2)
 	deadline := time.Now().Add(5 * time.Second)
 	for i, p := range c.procs {
@@ -147,5 +157,5 @@ func (c *cluster) collectProfiles(prefix string) error {
 			return err
 		}
 	}
-	return nil
+	return os.WriteFile(prefix+"-clients.pprof", clients, 0o644)
 }
