@@ -13,6 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
@@ -151,6 +152,17 @@ func featureLevel(b StatusReporter) uint16 {
 		return node.FeatureLevel()
 	}
 	return b.Status().Level
+}
+
+// consistencyBetween returns the consistency proof between two sizes, which can be in either order.
+// On a node it does not compute the two roots, which a client has in its checkpoints.
+func consistencyBetween(b ProofReader, size, otherSize uint64) ([]merkle.Hash, error) {
+	from, to := min(size, otherSize), max(size, otherSize)
+	if node, ok := b.(capability.LedgerOwner); ok {
+		return node.Ledger().ConsistencyProof(from, to)
+	}
+	_, _, proof, err := b.Consistency(from, to)
+	return proof, err
 }
 
 // subjectKeys returns the subject keys of a backend, or nodeapi.ErrNoErasure.

@@ -285,8 +285,8 @@ func (h proofHandler) appendExtras(dst []byte, c *call, x latestExtras, p *ledge
 		dst = append(dst, '}')
 	}
 	if size := p.Checkpoint.Size; x.since > 0 && x.since != size {
-		var proof []merkle.Hash
-		if _, _, proof, err = h.backend.Consistency(min(x.since, size), max(x.since, size)); err != nil {
+		proof, err := consistencyBetween(h.backend, x.since, size)
+		if err != nil {
 			return dst, err
 		}
 		dst = jsonenc.AppendHashes(append(dst, `,"consistency":`...), proof)

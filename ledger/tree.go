@@ -53,21 +53,32 @@ func (l *Ledger) Origin() string {
 	return l.opts.Origin
 }
 
-// Consistency returns the roots at sizes from and to, and the proof that the first tree is a prefix
-// of the second (RFC 6962 §2.1.2). It returns merkle.ErrRange unless from <= to <= NextSeq.
+// Consistency returns the roots at sizes from and to, and their ConsistencyProof.
 func (l *Ledger) Consistency(from, to uint64) (fromRoot, toRoot merkle.Hash, proof []merkle.Hash, err error) {
+	proof, err = l.ConsistencyProof(from, to)
+	if err != nil {
+		return fromRoot, toRoot, nil, err
+	}
+	fromRoot, err = l.RootAt(from)
+	if err != nil {
+		return fromRoot, toRoot, nil, err
+	}
+	toRoot, err = l.RootAt(to)
+	if err != nil {
+		return fromRoot, toRoot, nil, err
+	}
+	return fromRoot, toRoot, proof, nil
+}
+
+// ConsistencyProof returns the proof that the tree of size from is a prefix of the tree of size to
+// (RFC 6962 §2.1.2). It returns merkle.ErrRange unless from <= to <= NextSeq.
+func (l *Ledger) ConsistencyProof(from, to uint64) ([]merkle.Hash, error) {
 	if next := l.NextSeq(); from > to || to > next {
-		return fromRoot, toRoot, nil, fmt.Errorf("%w: cannot prove consistency from %d to %d entries in a ledger of %d", merkle.ErrRange, from, to, next)
+		return nil, fmt.Errorf("%w: cannot prove consistency from %d to %d entries in a ledger of %d", merkle.ErrRange, from, to, next)
 	}
-	defer func() { l.corruption.report(err) }()
-	if fromRoot, err = l.tree.Load().RootAt(from, l); err != nil {
-		return
-	}
-	if toRoot, err = l.tree.Load().RootAt(to, l); err != nil {
-		return
-	}
-	proof, err = l.tree.Load().Consistency(from, to, l)
-	return
+	proof, err := l.tree.Load().Consistency(from, to, l)
+	l.corruption.report(err)
+	return proof, err
 }
 
 // ReadLeaves fills dst with the leaf hashes of the entries starting at first. The ledger tree calls

@@ -40,8 +40,7 @@ func (c *cosigning) proveConsistency(from, to uint64) ([]merkle.Hash, error) {
 	if l == nil {
 		return nil, errors.New("the ledger is not open yet")
 	}
-	_, _, proof, err := l.Consistency(from, to)
-	return proof, err
+	return l.ConsistencyProof(from, to)
 }
 
 func (c *cosigning) publishedCheckpoint() sign.Signed {
