@@ -225,6 +225,7 @@ func (h kvHandler) prepareWrite(c *call, op tlog.Op) (*singleWrite, error) {
 	}
 	if wait.isWanted || wait.prove != "" {
 		s.wait = new(wait)
+		s.cmd.IsProven = wait.isCertain()
 	}
 	return s, nil
 }

@@ -47,6 +47,7 @@ func (h kvHandler) writeBatch(c *call) error {
 	if err != nil {
 		return err
 	}
+	cmd.IsProven = wait.isCertain()
 	rc, err := h.commitCommand(c, cmd)
 	if len(cmd.Ops) == 0 {
 		// A batch with only checks bypasses the log, so authorize it again like a read.

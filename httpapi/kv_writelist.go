@@ -46,6 +46,7 @@ func (h kvHandler) writeList(c *call) error {
 	commands := make([]*ledger.Command, 0, len(writes))
 	for _, w := range writes {
 		if w.rejected == nil {
+			w.cmd.IsProven = wait.isCertain()
 			commands = append(commands, w.cmd)
 		}
 	}

@@ -25,6 +25,12 @@ type checkpointWait struct {
 	signed sign.Signed      // the checkpoint of the proofs so far
 }
 
+// isCertain reports whether the response to any successful write waits for a checkpoint. With only
+// prove=encrypted, that depends on the keys.
+func (w *checkpointWait) isCertain() bool {
+	return w.isWanted || (w.prove != "" && w.prove != "encrypted")
+}
+
 // cover keeps the proofs of one response under one checkpoint if it can, so that the client needs only
 // one consistency proof.
 func (w *checkpointWait) cover(c *call) ledger.Cover {
@@ -88,7 +94,7 @@ func (c *call) appendConsistency(dst []byte, since, size uint64) []byte {
 	if since == 0 || since > c.backend.NextSeq() {
 		return dst
 	}
-	_, _, proof, err := c.backend.Consistency(min(since, size), max(since, size))
+	proof, err := consistencyBetween(c.backend, since, size)
 	if err != nil {
 		return dst
 	}

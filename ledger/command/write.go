@@ -83,6 +83,9 @@ type Write struct {
 	// CommitsAdds makes the record of each add commit to its request. The node clears it below
 	// LevelPayments.
 	CommitsAdds bool
+	// IsProven indicates that the caller will wait for a signed checkpoint that covers the write, so the
+	// leader can delay the write until that checkpoint can begin. It is not stored.
+	IsProven bool
 	// RowMeter, if set, is charged for the index rows of the write while it is encoded.
 	RowMeter RowMeter
 }

@@ -21,6 +21,8 @@ import (
 //
 //	kind u8 = 1 · term u64 · incarnation u64 · id u64 · count u32 · commands
 //	command: remaining milliseconds u32 (0: no deadline) · length u32 · command.EncodeWrite output
+//
+// The length of a proven write also has provenBit.
 type forwardBatch struct {
 	term        uint64 // only the leader of this term may propose the batch
 	incarnation uint64 // distinguishes the sender's process from its predecessors
@@ -31,8 +33,16 @@ type forwardBatch struct {
 // A forwardCommand is one write and the time that its caller will still wait.
 type forwardCommand struct {
 	remainingMillis uint32
+	isProven        bool // see provenGrouper
 	data            []byte
 }
+
+const (
+	// provenBit marks the length of a proven write. No command is long enough to need that bit.
+	provenBit = 1 << 31
+	// levelProvenBit is the feature level that adds provenBit. An older leader would drop the batch.
+	levelProvenBit = 8
+)
 
 const batchHeaderBytes = 1 + 8 + 8 + 8 + 4
 
@@ -58,7 +68,11 @@ func (f *forwardBatch) append(b []byte) []byte {
 	for i := range f.commands {
 		c := &f.commands[i]
 		b = binary.BigEndian.AppendUint32(b, c.remainingMillis)
-		b = binary.BigEndian.AppendUint32(b, uint32(len(c.data)))
+		length := uint32(len(c.data))
+		if c.isProven {
+			length |= provenBit
+		}
+		b = binary.BigEndian.AppendUint32(b, length)
 		b = raft.AppendData(b, c.data)
 	}
 	return b
@@ -74,6 +88,8 @@ func parseForwardBatch(b []byte) (*forwardBatch, error) {
 		c := &f.commands[i]
 		c.remainingMillis = r.BE32()
 		n := r.BE32()
+		c.isProven = n&provenBit != 0
+		n &^= provenBit
 		r.FailIf(n > raft.MaxEntryBytes)
 		c.data = r.Take(uint64(n))
 	}

@@ -46,6 +46,7 @@ func (fr *forwardReceiver) handleBatch(from uint64, payload []byte) error {
 		origins[i] = forwardOrigin{responses: fr.responses, to: from, incarnation: f.incarnation,
 			id: f.id, ordinal: uint32(i)}
 		p.data, p.queuedAt, p.remote = c.data, fr.raft.ticks, &origins[i]
+		p.isProven = c.isProven
 		if c.remainingMillis != 0 {
 			p.deadline = now + instant(c.remainingMillis)*instant(time.Millisecond)
 		}

@@ -27,6 +27,7 @@ type proposal struct {
 	queuedAt       uint64         // the tick at which the raft loop received it
 	chained        bool           // it is part of a chain (see Node.WriteAll)
 	follows        bool           // it is part of a chain, and not the first
+	isProven       bool           // see provenGrouper
 	deadline       instant        // when the raft loop times it out; 0 means never
 	resolved       atomic.Bool    // the goroutine that sets it may send to done, once
 	done           chan outcome   // capacity 1; nil if there is no local waiter

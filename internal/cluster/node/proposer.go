@@ -23,6 +23,7 @@ type proposer struct {
 	queue         *proposalQueue
 	forwarder     *forwarder
 	signatures    *signatureQueue
+	grouper       *provenGrouper
 }
 
 // proposePending proposes the pending writes or forwards them to the leader. If no leader is known,
@@ -47,6 +48,9 @@ func (pr *proposer) proposePending() error {
 // capacity for them. Once the queue is full, new writes are rejected.
 func (pr *proposer) proposeAsLeader() error {
 	pr.rejectUnsupported()
+	if pr.grouper.hold(pr.queue.pending) {
+		return nil
+	}
 	for len(pr.queue.pending) > 0 {
 		ahead := pr.waiters.rowMemory.Load()
 		count, size, rows := pr.queue.nextBatch(pr.admission.ledger.RowCapacity() - ahead)
@@ -69,6 +73,7 @@ func (pr *proposer) proposeAsLeader() error {
 		case err != nil:
 			return err
 		}
+		pr.grouper.noteProposed(batch)
 		pr.metrics.batchSize.Observe(float64(len(batch)))
 		pr.queue.releaseFirst(count)
 	}
@@ -123,6 +128,7 @@ func (pr *proposer) proposeSignatures() error {
 				return err
 			}
 		}
+		pr.grouper.noteCheckpoint()
 		pr.signatures.commands = pr.signatures.commands[1:]
 	}
 	return nil

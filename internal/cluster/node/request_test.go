@@ -18,7 +18,7 @@ import (
 
 // exampleRequests returns encoded examples of the request kinds.
 func exampleRequests() [][]byte {
-	f := forwardBatch{term: 7, incarnation: 1 << 63, id: 3, commands: []forwardCommand{{remainingMillis: 0, data: []byte("a")}, {remainingMillis: 1500, data: nil}, {remainingMillis: 1, data: bytes.Repeat([]byte("x"), 300)}}}
+	f := forwardBatch{term: 7, incarnation: 1 << 63, id: 3, commands: []forwardCommand{{remainingMillis: 0, data: []byte("a")}, {remainingMillis: 1500, data: nil}, {remainingMillis: 1, isProven: true, data: bytes.Repeat([]byte("x"), 300)}}}
 	intro := introduction{instance: 9, raftAddr: "a:1", httpAddr: "a:2"}
 	join := membership.Change{Op: membership.Join, Keyed: true, Incarnation: 6, Number: 2,
 		JoinRequest: nodeapi.JoinRequest{NodeID: 4, RaftAddr: "d:1", HTTPAddr: "d:2", Learner: true}}

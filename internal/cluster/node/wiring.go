@@ -193,7 +193,7 @@ func (n *Node) newRaftLoop() *raftLoop {
 	l.proposer = &proposer{
 		metrics: n.metrics, waiters: &n.waiters, raft: n.raft, clockSurveyor: l.clockSurveyor,
 		disk: n.disk, admission: n.admission, queue: n.queue, forwarder: l.forwarder,
-		signatures: n.signatures,
+		signatures: n.signatures, grouper: &provenGrouper{raft: n.raft, signer: n.signer},
 	}
 	roots := &rootAgreement{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, rootsChanged: &n.rootsChanged,

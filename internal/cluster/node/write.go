@@ -312,7 +312,7 @@ func (s *submitter) encode(ctx context.Context, cmd *ledger.Command, indexes *in
 	if !ok {
 		done = make(chan outcome, 1)
 	}
-	return &proposal{data: data, rows: rows, done: done}, nil
+	return &proposal{data: data, rows: rows, isProven: cmd.IsProven, done: done}, nil
 }
 
 // admitAdds returns an error unless the cluster can apply an add.

@@ -69,6 +69,20 @@ func (w *waiters) roundInterval(unsigned uint64) time.Duration {
 // which can shorten the interval between rounds.
 func (d *Daemon) CountWaitingWrites(entries uint64) { d.waiters.arrived.Add(entries) }
 
+// SignSoon requests a checkpoint of all applied entries as if their writers were waiting for it, and
+// reports whether one is to be expected. None is if those entries are signed, or signing is stalled.
+func (d *Daemon) SignSoon() bool {
+	l, now := d.host.Ledger(), d.host.Now()
+	state, size := l.Signing(), l.NextSeq()
+	if state == nil || size <= state.Newest.Size || d.currentFault() != nil {
+		return false
+	}
+	d.CountWaitingWrites(size - state.Newest.Size)
+	d.waiters.addDemand(size, now.Add(d.opts.Timeout))
+	d.Wake()
+	return true
+}
+
 // demandedSize returns the largest tree size that a caller is waiting for, or 0.
 func (w *waiters) demandedSize(now time.Time) uint64 {
 	w.mu.Lock()

@@ -158,7 +158,10 @@ func (c *client) sendAttempt() {
 	if o.kind == opGet {
 		a.request = r.node.Driver().BeginBarrier(deadline)
 	} else {
-		a.request = r.node.Driver().Begin(w.history.buildCommand(a), deadline)
+		cmd := w.history.buildCommand(a)
+		// The leader holds proven writes only if there are no others, so a seed has one kind.
+		cmd.IsProven = w.cfg.Seed%4 == 3
+		a.request = r.node.Driver().Begin(cmd, deadline)
 		r.observed.writes = append(r.observed.writes, timedWrite{attempt: a, deadline: deadline})
 	}
 	c.open = a

@@ -1,0 +1,123 @@
+package node
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// groupingCluster is an idle cluster whose leader has proposed one command, and cannot commit it
+// until the test calls release. Its clock stands still unless the test ticks it.
+type groupingCluster struct {
+	*cluster
+	lead, other *Node
+	first       *Pending
+	firstIndex  uint64
+}
+
+func newGroupingCluster(t *testing.T, level uint16, first *ledger.Command) groupingCluster {
+	c := groupingCluster{cluster: newSigningCluster(t, 3, func(o *Options) { o.Signing.Unpaced = true })}
+	for id := range c.levels {
+		c.levels[id] = level
+	}
+	c.awaitSigning()
+	c.tick(20)
+	c.lead, c.other = c.leader(), c.follower()
+	c.hold = func(p packet) bool { return p.from == c.lead.opts.NodeID }
+	c.first = c.begin(c.lead, first)
+	c.firstIndex = c.lead.raft.core.Status().Last
+	return c
+}
+
+func (c groupingCluster) begin(n *Node, cmd *ledger.Command) *Pending {
+	p := n.Driver().Begin(cmd, time.Time{})
+	c.settle()
+	return p
+}
+
+func (c groupingCluster) release() {
+	c.hold = nil
+	c.settle()
+}
+
+// wantProposed checks the number of log entries after the first command.
+func (c groupingCluster) wantProposed(want uint64) {
+	c.t.Helper()
+	if got := c.lead.raft.core.Status().Last - c.firstIndex; got != want {
+		c.t.Fatalf("the leader has proposed %d more commands, want %d", got, want)
+	}
+}
+
+func (c groupingCluster) wantSeq(p *Pending, want uint64) {
+	c.t.Helper()
+	if receipt, err, done := p.Outcome(); !done || err != nil || receipt.FirstSeq != want {
+		c.t.Fatalf("done %v, seq %d, error %v; want seq %d", done, receipt.FirstSeq, err, want)
+	}
+}
+
+func provenPut(key string) *ledger.Command {
+	cmd := put(key, "v")
+	cmd.IsProven = true
+	return cmd
+}
+
+func TestProvenWritesAreProposedWithTheCheckpoint(t *testing.T) {
+	c := newGroupingCluster(t, levelProvenBit, provenPut("a"))
+	local := c.begin(c.lead, provenPut("b"))
+	forwarded := c.begin(c.other, provenPut("c"))
+	c.wantProposed(0)
+
+	c.release()
+	c.wantSeq(local, 1)
+	c.wantSeq(forwarded, 2)
+	c.wantProposed(3)
+	if signed := c.lead.ledger.Signing().Newest.Size; signed != 1 {
+		t.Errorf("the checkpoint covers %d entries, want only the first write", signed)
+	}
+}
+
+func TestPlainWriteIsNeverHeld(t *testing.T) {
+	c := newGroupingCluster(t, levelProvenBit, provenPut("a"))
+	held := c.begin(c.lead, provenPut("b"))
+	plain := c.begin(c.other, put("c", "v"))
+	c.wantProposed(2)
+
+	// The signer may now wait for more plain writes, so a proven one can still join that checkpoint.
+	c.begin(c.lead, provenPut("d"))
+	c.wantProposed(3)
+
+	c.release()
+	c.wantSeq(held, 1)
+	c.wantSeq(plain, 2)
+}
+
+func TestRejectedWriteReleasesHeldWrites(t *testing.T) {
+	deleteAbsent := &ledger.Command{IsProven: true, Ops: []ledger.WriteOp{{Op: tlog.OpDelete, Key: []byte("absent")}}}
+	c := newGroupingCluster(t, levelProvenBit, deleteAbsent)
+	held := c.begin(c.lead, provenPut("b"))
+	c.wantProposed(0)
+
+	c.release()
+	if _, err, _ := c.first.Outcome(); !errors.As(err, new(*ledger.NotFoundError)) {
+		t.Fatalf("the delete: %v", err)
+	}
+	c.wantSeq(held, 0)
+}
+
+func TestTickReleasesHeldWrites(t *testing.T) {
+	c := newGroupingCluster(t, levelProvenBit, provenPut("a"))
+	c.begin(c.lead, provenPut("b"))
+	c.wantProposed(0)
+	c.tick(1)
+	c.wantProposed(1)
+}
+
+// An older leader would not understand the mark, so a follower sends the write as a plain one.
+func TestForwardedWriteIsNotMarkedBeforeTheUpgrade(t *testing.T) {
+	c := newGroupingCluster(t, levelProvenBit-1, provenPut("a"))
+	c.begin(c.other, provenPut("b"))
+	c.wantProposed(1)
+}
