@@ -25,6 +25,9 @@ type growthJob struct {
 	key   string // the access key
 	pages int64  // determines the limit on its requests
 	run   func(*growthLedger, *reader)
+	// hasGrowingInput indicates that the node must examine ten times the keys for that answer. Only
+	// the entries read may then grow, and at most in proportion.
+	hasGrowingInput bool
 }
 
 // growthJobs run in order.
@@ -37,7 +40,7 @@ var growthJobs = []growthJob{
 	{name: "past period's page", key: unlimited, pages: 1, run: listPastPage},
 	{name: "watch during a foreign erasure", key: "shop", pages: 3, run: watchDuringForeignErasure},
 	{name: "erase a person", key: "shop", pages: 5, run: eraseRegular},
-	{name: "erase a person whose events grow", key: "shop", pages: 5, run: eraseHeavyUser},
+	{name: "erase a person whose events grow", key: "shop", pages: 5, run: eraseHeavyUser, hasGrowingInput: true},
 	{name: "list of subjects", key: "shop", pages: 1, run: listErasedSubjects},
 }
 
@@ -76,16 +79,20 @@ func measureJobs(t *testing.T, name string, tenths int) (costs []cost) {
 
 func (job growthJob) checkCosts(t *testing.T, small, large cost) {
 	what := job.name + ", as " + job.key
-	checkGrowth := func(unit string, from, to int64) {
+	checkGrowth := func(unit string, from, to, factor int64) {
 		if from == 0 || to == 0 {
 			t.Errorf("%s: the meter has counted no %s", what, unit)
-		} else if to > maxGrowth*from {
+		} else if to > factor*from {
 			t.Errorf("%s: the %s grow from %d to %d", what, unit, from, to)
 		}
 	}
-	checkGrowth("requests", small.requests, large.requests)
-	checkGrowth("bytes", small.bytes, large.bytes)
-	checkGrowth("entries read", small.entries, large.entries)
+	checkGrowth("requests", small.requests, large.requests, maxGrowth)
+	checkGrowth("bytes", small.bytes, large.bytes, maxGrowth)
+	entriesFactor := int64(maxGrowth)
+	if job.hasGrowingInput {
+		entriesFactor *= 10
+	}
+	checkGrowth("entries read", small.entries, large.entries, entriesFactor)
 
 	requests := max(small.requests, large.requests)
 	limit := setupRequests + job.pages*requestsPerPage
