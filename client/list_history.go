@@ -151,7 +151,11 @@ func (h *reverseHistory) yieldListed(ctx context.Context, yield func(*Entry) boo
 			rest := h.o
 			rest.Limit = 0
 			page, err := h.readBackward(ctx, rest)
-			slices.Values(page)(yield)
+			for _, version := range page {
+				if !yield(version) {
+					break
+				}
+			}
 			return err
 		}
 		if err != nil {
