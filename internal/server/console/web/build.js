@@ -36,8 +36,8 @@ const UNUSED_METHODS =
   "getStream #writeBatch #subjects transfer transferMany #transferLedger";
 // The console never reaches these methods of the SDK's other classes.
 const UNUSED_HELPERS = {
-  reader: "getStream openValue",
-  "proven.reader": "getStream watch", // The console watches only with its plain client.
+  reader: "getStream openValue oldestFirst",
+  "proven.reader": "getStream oldestFirst watch", // Only its plain client watches.
   "proven.feed": "verifyEvent verifyErasure isProvable rewind enterCluster",
   "proven.trust": "acceptLoss recordLoss replacePin awaitCosigned", // It has no witness policy.
   "proven.signers": "replaceGiven revives rememberSigners", // Its key is not in a file.
