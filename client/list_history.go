@@ -28,9 +28,28 @@ func (c *Client) filterHistory(ctx context.Context, via sender, key string, o Hi
 			return err
 		}
 		list.Values = f.needsValues()
-		return c.versions.history(ctx, via, key, list, yield)
+		hasSkipped := list.Before != o.Before
+		return c.versions.history(ctx, via, key, list, func(e *Entry) bool {
+			if hasSkipped {
+				e.Proven = withSkippedVersions(e.Proven, o.Before)
+			}
+			return yield(e)
+		})
 	})
 	return f.apply(via.closingTime(ctx, f.To, o.Consistency, unfiltered))
+}
+
+// withSkippedVersions extends what is proven about a period to the later entries, up to the seq before
+// if that is set. They were not read, but their times are proven to be after the period.
+func withSkippedVersions(p Proven, before *uint64) Proven {
+	if p.Guarantee != Current {
+		return p
+	}
+	p.AsOf = p.Checkpoint.Size
+	if before != nil {
+		p.AsOf = min(p.AsOf, *before)
+	}
+	return p
 }
 
 // withoutSelection returns the options that list all versions below o.Before without values.

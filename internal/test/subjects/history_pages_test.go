@@ -80,6 +80,24 @@ func TestHistoryInBothOrders(t *testing.T) {
 	root.as("other", "reader", `,"prefixes":["u/"]`).want(403, "GET /v1/history/t/h?reverse=1")
 }
 
+// The skipped versions are provably outside the period, so the result takes them into account.
+func TestPastPeriodIsProvenForTheWholeLedger(t *testing.T) {
+	root, versions, modes := startHistory(t)
+	root.want(200, "GET /checkpoint?current=1")
+	period := &client.Filter{To: versions[5].Time}
+	for _, mode := range []string{"proven", "signed"} {
+		c := root.connect(modes[mode], nil)
+		for _, reverse := range []bool{false, true} {
+			for e, err := range c.History(t.Context(), "t/h", client.HistoryOptions{Filter: period, Reverse: reverse}) {
+				testkit.NoError(t, err)
+				if e.Proven.AsOf <= versions[29].Seq {
+					t.Errorf("%s, reverse %t: proven as of only %d entries", mode, reverse, e.Proven.AsOf)
+				}
+			}
+		}
+	}
+}
+
 func TestFalseHintHidesNoVersion(t *testing.T) {
 	root, versions, modes := startHistory(t)
 	const early = "2001-01-01T00:00:00Z"

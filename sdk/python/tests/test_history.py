@@ -72,3 +72,14 @@ def test_false_hint_hides_no_version(
             for reverse in False, True:
                 found = client.history(versions[0].key, reverse=reverse, page_size=70, **options)
                 assert [entry.seq for entry in found] == sorted(want, reverse=not reverse)
+
+
+@pytest.mark.parametrize("reverse", [False, True])
+def test_past_period_is_proven_for_the_whole_ledger(
+    node: Node, versions: list[Entry], reverse: bool
+) -> None:
+    with Client(node.url, verify=node.verifier_key) as client:
+        client.get(versions[0].key)  # A checkpoint now covers all versions.
+        proven = next(client.history("old-pages", to_time=versions[5].time, reverse=reverse)).proven
+    assert proven
+    assert (proven.as_of or 0) > versions[-1].seq

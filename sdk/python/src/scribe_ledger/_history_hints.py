@@ -41,6 +41,20 @@ async def skip_later_versions(
     return as_of, replace(unfiltered, page_size=size + 1)
 
 
+def with_skipped_versions(entry: Entry, as_of: AsOf) -> Entry:
+    """Extend what is proven about a period to the later entries, up to as_of if that is a seq.
+
+    They were not read, but their times are proven to be after the period.
+    """
+    proven = entry.proven
+    if not proven or proven.guarantee != "current":
+        return entry
+    size = proven.checkpoint.size
+    if isinstance(as_of, int):
+        size = min(size, as_of + 1)
+    return replace(entry, proven=replace(proven, as_of=size))
+
+
 async def prove_oldest_first(
     reads: Reads,
     key: bytes,

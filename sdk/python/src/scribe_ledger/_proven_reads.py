@@ -16,7 +16,7 @@ from ._consistency import LINEARIZABLE, Consistency
 from ._encoding import AsOf, KeyRange, seq_after
 from ._errors import InconclusiveError, ScribeError, ServerError, UnprovableError, require
 from ._filter import apply_filter, compile_selector, without_filter
-from ._history_hints import prove_oldest_first, skip_later_versions
+from ._history_hints import prove_oldest_first, skip_later_versions, with_skipped_versions
 from ._inclusion_prover import InclusionProver
 from ._indexes import OnCoverage
 from ._key_prover import KeyProver
@@ -298,11 +298,11 @@ class ProvenReads(Reads):
         def list_run(run: list[Record], page: Listing) -> Entries:
             return Reads.history(self, key, run[0].seq, page, consistency)
 
-        as_of, listing = await skip_later_versions(self, key, as_of, listing, consistency)
+        start, listing = await skip_later_versions(self, key, as_of, listing, consistency)
         limit, values = listing.first_page_size, not listing.keys_only
-        async for page in self._keys.prove_history(key, as_of, limit, consistency, values=values):
+        async for page in self._keys.prove_history(key, start, limit, consistency, values=values):
             if page.records and not page.records[0].is_system:
                 async for entry in join_values(
                     self._subjects, page, list_run, listing, consistency
                 ):
-                    yield entry
+                    yield entry if start == as_of else with_skipped_versions(entry, as_of)
