@@ -2,9 +2,8 @@ package httpserver
 
 import (
 	"context"
-	"errors"
 	"net"
-	"os"
+	"sync/atomic"
 	"time"
 )
 
@@ -23,6 +22,8 @@ type disconnectWatcher struct {
 	timer   *time.Timer   // runs watch; nil before the first request
 	reading chan struct{} // watch has cleared the read deadline
 	result  chan []byte   // watch has ended, and has read these bytes
+
+	isInterrupted atomic.Bool // stop is ending the read, so an error does not mean a disconnect
 }
 
 // start begins to watch the connection. The caller must not read from it until it has called stop.
@@ -42,7 +43,7 @@ func (d *disconnectWatcher) watch() {
 	d.reading <- struct{}{}
 	next := make([]byte, 1)
 	n, err := d.stream.Read(next)
-	if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+	if err != nil && !d.isInterrupted.Load() {
 		d.cancel()
 	}
 	d.result <- next[:n]
@@ -55,6 +56,8 @@ func (d *disconnectWatcher) stop() (next []byte, hasChangedDeadline bool) {
 		return nil, false
 	}
 	<-d.reading // Otherwise watch could clear the deadline that is meant to interrupt it.
+	d.isInterrupted.Store(true)
+	defer d.isInterrupted.Store(false)
 	_ = d.stream.SetReadDeadline(time.Unix(1, 0))
 	return <-d.result, true
 }
