@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"math/big"
+	"slices"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -62,13 +64,61 @@ const maxAmountWindow = 1000
 // A changeFinder returns the change of each entry of a list, in the order of the list.
 type changeFinder func(*client.Entry) (balanceChange, error)
 
-// readChanges returns the changeFinder of a history. That list may be filtered and lack values, so
-// the finder reads windows of consecutive versions itself.
+// historyWithChanges returns the history of a key, and its changeFinder.
+func historyWithChanges(
+	ctx context.Context, c *client.Client, key string, o client.HistoryOptions,
+) (iter.Seq2[*client.Entry, error], changeFinder) {
+	history := c.History(ctx, key, o)
+	if !o.Reverse {
+		return history, readChanges(ctx, c, o)
+	}
+	// Windows run newest first, so the balances are collected in pages, and each page is examined backward.
+	var page []*client.Entry
+	changes := make(map[uint64]balanceChange) // of the page, by seq
+	yieldPage := func(yield func(*client.Entry, error) bool) (wantsMore bool) {
+		clear(changes)
+		changeOf := readChanges(ctx, c, client.HistoryOptions{Limit: uint64(len(page)), InclusionOnly: o.InclusionOnly})
+		for _, e := range slices.Backward(page) {
+			change, err := changeOf(e)
+			if err != nil {
+				yield(nil, err)
+				return false
+			}
+			changes[e.Seq] = change
+		}
+		for _, e := range page {
+			if !yield(e, nil) {
+				return false
+			}
+		}
+		page = page[:0]
+		return true
+	}
+	paged := func(yield func(*client.Entry, error) bool) {
+		for e, err := range history {
+			if err != nil {
+				if yieldPage(yield) {
+					yield(nil, err)
+				}
+				return
+			}
+			page = append(page, e)
+			// A version that is not a balance can have a large value, which should not be kept.
+			endsPage := len(page) == maxAmountWindow-1 || !integer.IsBalance(e.ContentType)
+			if endsPage && !yieldPage(yield) {
+				return
+			}
+		}
+		yieldPage(yield)
+	}
+	return paged, func(e *client.Entry) (balanceChange, error) { return changes[e.Seq], nil }
+}
+
+// readChanges returns the changeFinder of a history that is newest first. That list may be filtered and
+// lack values, so the finder reads windows of consecutive versions itself.
 func readChanges(ctx context.Context, c *client.Client, listed client.HistoryOptions) changeFinder {
 	o := client.HistoryOptions{Limit: maxAmountWindow, Values: true, InclusionOnly: listed.InclusionOnly}
-	if listed.Reverse { // A window serves only its newest version.
-		o.Limit = 2
-	} else if listed.Limit > 0 {
+	if listed.Limit > 0 {
 		o.Limit = min(listed.Limit, maxAmountWindow-1) + 1
 	}
 	var window []*client.Entry // ends with an empty delete if it has the key's first version
@@ -80,7 +130,7 @@ func readChanges(ctx context.Context, c *client.Client, listed client.HistoryOpt
 		for len(window) > 0 && window[0].Seq > e.Seq {
 			window = window[1:]
 		}
-		if len(window) < 2 || listed.Reverse {
+		if len(window) < 2 {
 			window, o.Before = nil, new(e.Seq+1)
 			for version, err := range c.History(ctx, e.Key, o) {
 				// An auditor's access key reads no values.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/big"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"slices"
 	"strings"
 	"testing"
@@ -77,6 +78,10 @@ func TestAmountsOfSeveralWindows(t *testing.T) {
 		if got := listChanges(cli, key, "--limit", fmt.Sprint(maxAmountWindow)); !slices.Equal(got, limited) {
 			t.Errorf("%s with a limit: got %v, want %v", key, got, limited)
 		}
+		slices.Reverse(want)
+		if got := listChanges(cli, key, "--reverse"); !slices.Equal(got, want) {
+			t.Errorf("%s in reverse: got %v, want %v", key, got, want)
+		}
 	}
 }
 
@@ -97,5 +102,27 @@ func TestAmountsOfAFilteredHistory(t *testing.T) {
 	got := listChanges(cli, "account", "--filter", "$ != 100")
 	if want := []string{"4=104", "3=103", "2=102", "1=1"}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestAmountsInReverseAreReadByPage(t *testing.T) {
+	c, _ := newNodeCLI(t)
+	add := client.BatchOp{Op: client.OpAdd, Key: "account", Amount: big.NewInt(3)}
+	_, err := c.Batch(t.Context(), slices.Repeat([]client.BatchOp{add}, 200), "")
+	testkit.NoError(t, err)
+
+	requests, lines := 0, 0
+	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{GetConn: func(string) { requests++ }})
+	history, changeOf := historyWithChanges(ctx, c, "account", client.HistoryOptions{Reverse: true})
+	for e, err := range history {
+		testkit.NoError(t, err)
+		change, err := changeOf(e)
+		if err != nil || change.amount.Int64() != 3 {
+			t.Fatalf("entry %d: amount %v, %v", e.Seq, change.amount, err)
+		}
+		lines++
+	}
+	if lines != 200 || requests != 3 {
+		t.Errorf("%d lines took %d requests, want 200 and 3", lines, requests)
 	}
 }

@@ -72,7 +72,7 @@ func (hc *historyCmd) run(ctx context.Context, c *client.Client, args []string) 
 	}
 	hc.opts.Paging = hc.paging.begin(hc.out, hc.opts.Limit)
 	defer hc.paging.report(hc.out, &err)
-	if err := hc.out.printEntries(c.History(ctx, args[0], hc.opts), readChanges(ctx, c, hc.opts)); err != nil {
+	if err := hc.out.printEntries(historyWithChanges(ctx, c, args[0], hc.opts)); err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
 	}
 	return nil
