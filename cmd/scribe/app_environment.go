@@ -74,7 +74,8 @@ func (env *environment) readValue(args []string) ([]byte, error) {
 	switch {
 	case len(args) == 0 && env.isTerminal(env.stdin):
 		return nil, &usageError{"put requires a value: VALUE, @FILE, or - for standard input"}
-	case len(args) == 0 || args[0] == "-":
+	case len(args) == 0 || args[0] == "-" || args[0] == "@/dev/stdin":
+		// Only a read of env.stdin keeps the status line away from what the user types.
 		return readAll(env.stdin, "standard input")
 	case strings.HasPrefix(args[0], "@"):
 		f, err := os.Open(args[0][1:])
