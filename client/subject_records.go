@@ -105,6 +105,10 @@ type recordsWalk struct {
 	// server lists them anyway.
 	wantsPlaintextKeys bool
 	next               uint64
+
+	// The number of plaintext versions under the keys of the current page, if the server states it.
+	plaintextCount    int
+	hasPlaintextCount bool
 }
 
 func (w *recordsWalk) nextTarget(limit uint64, cursor string) string {
@@ -123,6 +127,9 @@ func (w *recordsWalk) startPage(h http.Header) error {
 	if from, err := strconv.ParseUint(h.Get("X-Scribe-Searched-From"), 10, 64); err == nil && w.o.Skipped != nil {
 		w.o.Skipped(from)
 	}
+	count, err := strconv.ParseUint(h.Get("X-Scribe-Plaintext-Versions"), 10, 31)
+	w.plaintextCount = int(count)
+	w.hasPlaintextCount = err == nil
 	return nil
 }
 
@@ -132,37 +139,4 @@ func (w *recordsWalk) checkEntry(e *Entry) error {
 	}
 	w.next = e.Seq + 1
 	return nil
-}
-
-// PlaintextVersions iterates over the puts that no erasure of a subject affects, because they have
-// no subject, although another version of their key has this one. It omits their values. With
-// Options.Verifiers, the history of each key is proven, but the set of keys is the server's claim.
-func (c *Client) PlaintextVersions(ctx context.Context, subjectID string) iter.Seq2[*Entry, error] {
-	return c.SearchPlaintext(ctx, subjectID, nil)
-}
-
-// SearchPlaintext is like PlaintextVersions, with skipped as in [SubjectRecordsOptions].
-func (c *Client) SearchPlaintext(ctx context.Context, subjectID string, skipped func(from uint64)) iter.Seq2[*Entry, error] {
-	return listOf(func(yield func(*Entry) bool) error {
-		seen := make(map[string]bool)
-		w := &recordsWalk{o: SubjectRecordsOptions{KeysOnly: true, Skipped: skipped}, wantsPlaintextKeys: true}
-		return c.direct().walkRecords(ctx, Subject{ID: subjectID}, w, func(page []*Entry) (bool, error) {
-			for _, e := range page {
-				if seen[e.Key] {
-					continue
-				}
-				seen[e.Key] = true
-				for version, err := range c.History(ctx, e.Key, HistoryOptions{}) {
-					if err != nil {
-						return false, err
-					}
-					isPlaintext := version.Op == OpPut && version.SubjectID == ""
-					if isPlaintext && !yield(version) {
-						return false, nil
-					}
-				}
-			}
-			return true, nil
-		})
-	})
 }

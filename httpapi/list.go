@@ -27,6 +27,9 @@ type page struct {
 	// coverage is set on the first page of an index query, and on every page if the index has no supplement.
 	coverage *coverage
 	size     uint64 // the number of entries in the state of a range or a query; set on its first page
+
+	// addHeaders, if set, is called for a complete page that is still unsent, with the seq after its end.
+	addHeaders func(end uint64)
 }
 
 // A listSink consumes the walk of a list, and closes it.
@@ -179,6 +182,9 @@ func (w *listWriter) addPage(p *page) error {
 	if it.truncated {
 		e := it.Entry()
 		next, w.last = p.next(e.Key, e.Seq), position.After(e.Seq, e.Leaf)
+	}
+	if p.addHeaders != nil && !w.sent {
+		p.addHeaders(w.last.Size)
 	}
 	if w.binary {
 		w.buf = listwire.AppendTrailer(w.buf, p.binaryTrailer(next))

@@ -1284,6 +1284,7 @@ paths:
         '200':
           description: A page of entries in seq order, or one entry per line for NDJSON.
           headers:
+            X-Scribe-Plaintext-Versions: {schema: {type: integer, minimum: 0}, description: The number of puts without a subject under the keys of this page. It is omitted if it is unknown.}
             X-Scribe-Searched-From: {schema: {type: integer, format: int64, minimum: 1}, description: The entries before this seq were skipped.}
             X-Scribe-Position: {$ref: '#/components/headers/X-Scribe-Position'}
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}

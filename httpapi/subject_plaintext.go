@@ -20,6 +20,15 @@ type plaintextSearch struct {
 	isRecord  func(*ledger.Entry) bool // reports whether an entry is one of the person's records
 	from      uint64                   // the seq at which the first page starts
 	isOverdue func() bool              // reports whether the page should end
+
+	selected []plaintextKey // for a page, in the order of the list
+}
+
+// A plaintextKey is a key that a plaintextSearch has selected.
+type plaintextKey struct {
+	seq       uint64 // of the listed record
+	versions  uint64 // in plaintext
+	isCounted bool   // the whole history was searched
 }
 
 // isSelected reports whether e is the person's first record under a key that may have plaintext.
@@ -39,11 +48,40 @@ func (s *plaintextSearch) isSelected(e *ledger.Entry) (bool, error) {
 	if err != nil || earlier == versionFound {
 		return false, err
 	}
-	plaintext, err := s.searchHistory(e.Key, math.MaxUint64, isPlaintextPut)
+	key := plaintextKey{seq: e.Seq}
+	verdict, err := s.searchHistory(e.Key, math.MaxUint64, func(version *ledger.Entry) bool {
+		if isPlaintextPut(version) {
+			key.versions++
+		}
+		return false // The count needs every version.
+	})
 	if err != nil {
 		return false, err
 	}
-	return plaintext != versionAbsent, nil
+	key.isCounted = verdict != versionUnknown
+	if key.isCounted && key.versions == 0 {
+		return false, nil
+	}
+	if isPaged {
+		s.selected = append(s.selected, key)
+	}
+	return true, nil
+}
+
+// addCountHeader states the number of plaintext versions of the keys on a page that ends before the
+// seq end, if that number is known.
+func (s *plaintextSearch) addCountHeader(end uint64) {
+	var total uint64
+	for _, key := range s.selected {
+		if key.seq >= end {
+			break // The list has looked ahead, and the next page has this key.
+		}
+		if !key.isCounted {
+			return
+		}
+		total += key.versions
+	}
+	s.records.c.resp.head.addUint("X-Scribe-Plaintext-Versions", total)
 }
 
 func isPlaintextPut(e *ledger.Entry) bool {

@@ -79,6 +79,7 @@ func (h subjectHandler) listRecords(c *call) error {
 	if wantsPlaintextKeys {
 		search := plaintextSearch{records: records, isRecord: isRecord, from: searchedFrom, isOverdue: c.startPageTimer()}
 		f.isSelected = search.isSelected
+		p.addHeaders = search.addCountHeader
 	}
 	return sendList(c, records, p, func() error { return nil })
 }

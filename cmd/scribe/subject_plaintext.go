@@ -99,16 +99,11 @@ func findClearIndexes(ctx context.Context, c *client.Client) (ids []uint32, _ er
 }
 
 func (r *plaintextReport) addVersions(ctx context.Context, c *client.Client, subjectID string, scansOlder bool) error {
-	for e, err := range c.SearchPlaintext(ctx, subjectID, skipOlder(scansOlder, &r.SearchedFrom)) {
-		if err != nil {
-			return err
-		}
-		r.Count++
-		if len(r.Examples) < maxPlaintextExamples {
-			r.Examples = append(r.Examples, e)
-		}
-	}
-	return nil
+	wanted := maxPlaintextExamples - len(r.Examples)
+	count, examples, err := c.CountPlaintext(ctx, subjectID, wanted, skipOlder(scansOlder, &r.SearchedFrom))
+	r.Count += count
+	r.Examples = append(r.Examples, examples...)
+	return err
 }
 
 // skipOlder returns a client.SubjectRecordsOptions.Skipped that sets *from, or nil with --scan-older.

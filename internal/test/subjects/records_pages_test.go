@@ -196,6 +196,34 @@ func (c *caller) wantPlaintext(via http.RoundTripper, id, want string, wantCount
 	if got != want || !maps.Equal(counts, wantCounts) {
 		c.t.Errorf("got %q after the requests %v, want %q after %v", got, counts, want, wantCounts)
 	}
+
+	keys := strings.Fields(want)
+	count, examples, err := verifying.CountPlaintext(c.t.Context(), id, 1, nil)
+	if err != nil || count != len(keys) || len(examples) != min(1, len(keys)) {
+		c.t.Errorf("counted %d versions with %d examples, want those of %q: %v", count, len(examples), want, err)
+	}
+}
+
+// Every key of a migrated person has plaintext. A page has 1,000 keys.
+func TestPlaintextIsCountedByPage(t *testing.T) {
+	admin, shop := startShop(t, withoutPageTime())
+	id := putMixedVersions(admin, shop)
+	const migrated = 1001
+	for _, subject := range []string{"", "ann"} {
+		var ops []client.BatchOp
+		for i := range migrated {
+			ops = append(ops, putting("shop/"+orderKey(i), "a", subject))
+		}
+		shop.commit(ops...)
+	}
+	verifying, counts := shop.connectCounting(shop.http.Transport)
+	count, examples, err := verifying.CountPlaintext(t.Context(), id, 3, nil)
+	if want := migrated + len(strings.Fields(mixedPlaintext)); err != nil || count != want || len(examples) != 3 {
+		t.Errorf("counted %d versions with %d examples, want %d with 3: %v", count, len(examples), want, err)
+	}
+	if want := (routeCounts{"records": 2, "answer": 2}); !maps.Equal(counts, want) {
+		t.Errorf("the requests are %v, want %v", counts, want)
+	}
 }
 
 const mixedPlaintext = "shop/apap shop/apap shop/aabp shop/pbda "
