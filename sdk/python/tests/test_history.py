@@ -1,11 +1,12 @@
 """The old pages of a history."""
 
+from collections.abc import Iterator
 from typing import Any
 
 import pytest
 
 from proxy import Call, Proxy, Reply
-from scribe_ledger import Client, Entry
+from scribe_ledger import Client, Entry, StatementLine
 from scribe_ledger.testing import Node
 
 
@@ -33,11 +34,12 @@ def test_old_page_reads_no_later_versions(
     with Client(proxy.url, verify=node.verifier_key if verifies else None) as client:
         list(client.history(key))
         whole = max(sizes)
-        for page, first in (
+        pages: list[tuple[Iterator[Entry | StatementLine], int]] = [
             (client.history(key, reverse=True, limit=2), 0),
             (client.history(key, to_time=end, limit=2), 8),
             (client.statement(key, to_time=end, before=versions[-1].seq, limit=2), 8),
-        ):
+        ]
+        for page, first in pages:
             sizes.clear()
             assert next(page).seq == versions[first].seq
             assert sum(sizes) < whole / 2
