@@ -4,8 +4,18 @@ import type { ByteString } from "./base/bytes.js";
 import { type Listed, positionOf } from "./entry.js";
 import type { Context } from "./http/transport.js";
 import { timeParameter } from "./http/url.js";
-import type { Listing, Reader } from "./reader.js";
+import type { Listing } from "./listoptions.js";
 import type { Selector } from "./verify/record.js";
+
+/** Lists the versions of a key, newest first. */
+export interface HistoryReader {
+  history(
+    key: ByteString,
+    selector: Selector,
+    listing: Listing,
+    context: Context,
+  ): AsyncIterable<Listed>;
+}
 
 /** The versions of a key that a selector admits, from a seq on. */
 export interface Versions {
@@ -27,7 +37,7 @@ export interface Remainder extends Versions {
 
 /** Returns the newest version before `toTime`, without its value. */
 export async function readNewest(
-  reader: Reader,
+  reader: HistoryReader,
   key: ByteString,
   selector: Selector,
   context: Context,
@@ -44,7 +54,7 @@ export async function readNewest(
 
 /** Fixes the end of a list. It returns undefined if the listing's period has no version. */
 export async function beginReverse(
-  reader: Reader,
+  reader: HistoryReader,
   { key, from, selector, onNewest }: ReverseHistory,
   { fromTime, toTime }: Listing,
   context: Context,
@@ -60,7 +70,7 @@ export async function beginReverse(
 
 /** Reads versions down to `from` or the start of the period, and returns them oldest first. */
 export async function readBackward(
-  reader: Reader,
+  reader: HistoryReader,
   { key, from, selector, context }: Remainder,
   { keysOnly, query, unreadable, fromTime }: Listing,
   pageSize = 1000,

@@ -11,13 +11,19 @@ import {
   toVersion,
 } from "./entry.js";
 import { ErasedError, ProtocolError, hasCode, isNotFound } from "./errors.js";
-import type { UnreadableTimes } from "./filter/unreadable.js";
-import { type ReverseHistory, type Versions, beginReverse, readBackward } from "./history.js";
+import {
+  type HistoryReader,
+  type ReverseHistory,
+  type Versions,
+  beginReverse,
+  readBackward,
+} from "./history.js";
 import type { Exchange } from "./http/exchange.js";
 import { checkApplied } from "./http/problem.js";
 import type { Context, Transport } from "./http/transport.js";
 import { type Query, isDotSegment, keyPath, selectorQuery, withQuery } from "./http/url.js";
 import { type Search, parseCoverage, searchQuery } from "./indexes.js";
+import type { Listing } from "./listoptions.js";
 import { isSubjectId } from "./verify/envelope.js";
 import { type Selector, isSelected } from "./verify/record.js";
 import { streamOf } from "./base/async.js";
@@ -27,19 +33,7 @@ export interface Target extends Selector {
   isExact?: boolean;
 }
 
-/** How a list is read. `query` has the filters, which only an unverified list passes on. */
-export interface Listing {
-  pageSize: number;
-  keysOnly: boolean;
-  query?: Query;
-  /** The period that the client will select from a verified list, in nanoseconds. */
-  fromTime?: bigint;
-  toTime?: bigint;
-  /** A smaller page size, which suffices if the list starts within that period. */
-  needed?: number;
-  /** Adds up the unreadable times that a node reports for the filter in `query`. */
-  unreadable?: UnreadableTimes;
-}
+export type { Listing };
 
 /** Where a list in seq order starts, and which keys it has. */
 export interface Feed {
@@ -62,7 +56,7 @@ export function versionsOf({ listed }: Snapshot): (Version | null)[] {
 }
 
 /** The reads of a client, which either trusts the server or verifies. */
-export interface Reader {
+export interface Reader extends HistoryReader {
   get(key: ByteString, target: Target, context: Context): Promise<Version | null>;
   getStream(
     key: ByteString,
@@ -76,12 +70,6 @@ export interface Reader {
     context: Context,
     isOnlyRead?: boolean,
   ): Promise<Snapshot>;
-  history(
-    key: ByteString,
-    selector: Selector,
-    listing: Listing,
-    context: Context,
-  ): AsyncIterable<Listed>;
   oldestFirst(history: ReverseHistory, listing: Listing, context: Context): AsyncIterable<Listed>;
   range(
     range: KeyRange,

@@ -1,0 +1,18 @@
+// The options of a list, in the form that readers take.
+
+import type { UnreadableTimes } from "./filter/unreadable.js";
+import type { Query } from "./http/url.js";
+
+/** How a list is read. `query` has the filters, which only an unverified list passes on. */
+export interface Listing {
+  pageSize: number;
+  keysOnly: boolean;
+  query?: Query;
+  /** The period that the client will select from a verified list, in nanoseconds. */
+  fromTime?: bigint;
+  toTime?: bigint;
+  /** A smaller page size, which suffices if the list starts within that period. */
+  needed?: number;
+  /** Adds up the unreadable times that a node reports for the filter in `query`. */
+  unreadable?: UnreadableTimes;
+}
