@@ -38,6 +38,9 @@ type AccessKey struct {
 	AppendOnly bool `json:"append_only,omitempty"`
 	// AllowAdds lets an AppendOnly access key also add to balances. It requires feature level 7.
 	AllowAdds bool `json:"allow_adds,omitempty"`
+	// OpenTenants limits the writes of a writer without a Tenant to the prefixes of tenants that
+	// exist and are not closed. It requires feature level 8.
+	OpenTenants bool `json:"open_tenants,omitempty"`
 	// ManageSubjects allows the access key to list, describe, hold, release and erase Tenant's subjects.
 	ManageSubjects bool `json:"manage_subjects,omitempty"`
 	// NeedsRotation is set by Keys for an access key with Prefixes that is older than extracts. Until it

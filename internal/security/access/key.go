@@ -32,6 +32,9 @@ const LevelNeighborProofs = 5
 // LevelAllowAdds is the feature level that introduces Key.AllowAdds.
 const LevelAllowAdds = 7
 
+// LevelOpenTenants is the feature level that introduces Key.OpenTenants.
+const LevelOpenTenants = 8
+
 // Key is an access key, as stored in the value of its ledger entry.
 type Key struct {
 	Name string `json:"name"`
@@ -54,6 +57,8 @@ type Key struct {
 	AllowAdds bool `json:"allow_adds,omitempty"`
 	// ManageSubjects grants the permission of that name.
 	ManageSubjects bool `json:"manage_subjects,omitempty"`
+	// OpenTenants limits the writes of a writer without a tenant to the prefixes of open tenants.
+	OpenTenants bool `json:"open_tenants,omitempty"`
 	// Expires is the expiry time. Zero means never.
 	Expires time.Time `json:"expires,omitzero"`
 	// Certificate indicates that a client certificate whose common name is Name authenticates as
@@ -128,22 +133,34 @@ func hasExpired(expires, now time.Time) bool { return !expires.IsZero() && !now.
 // newPrincipal returns the principal that k authenticates.
 func (k *Key) newPrincipal() *Principal {
 	return &Principal{Name: k.Name, Role: k.Role, Prefixes: normalizePrefixes(k.Prefixes), NeighborProofs: k.NeighborProofs,
-		Tenant: k.Tenant, AppendOnly: k.AppendOnly, AllowAdds: k.AllowAdds, ManageSubjects: k.ManageSubjects}
+		Tenant: k.Tenant, AppendOnly: k.AppendOnly, AllowAdds: k.AllowAdds, ManageSubjects: k.ManageSubjects,
+		OpenTenants: k.OpenTenants}
 }
 
 // storedKey is the value of an access key's entry. If the key needs tenant support, Expires is in 1970
 // and ValidUntil has the expiry. An older member, which ignores unknown fields, thus rejects the key,
 // even after it has rotated it. An unknown role would also keep older clients from parsing the entry.
+//
+// A member that knows ValidUntil may still ignore OpenTenants. A key with that restriction therefore
+// has both times in 1970, and its expiry in OpenTenantsUntil.
 type storedKey struct {
 	Key
-	ValidUntil time.Time `json:"valid_until,omitzero"`
+	ValidUntil       time.Time `json:"valid_until,omitzero"`
+	OpenTenantsUntil time.Time `json:"open_tenants_until,omitzero"`
 }
 
 // encode returns the value of the ledger entry for k.
 func (k *Key) encode() ([]byte, error) {
 	stored := storedKey{Key: *k}
-	if k.NeedsTenantSupport() {
-		stored.Expires, stored.ValidUntil = time.Unix(0, 0).UTC(), k.Expires
+	longAgo := time.Unix(0, 0).UTC()
+	switch {
+	case k.OpenTenants:
+		stored.Expires = longAgo
+		stored.ValidUntil = longAgo
+		stored.OpenTenantsUntil = k.Expires
+	case k.NeedsTenantSupport():
+		stored.Expires = longAgo
+		stored.ValidUntil = k.Expires
 	}
 	return json.Marshal(stored)
 }
@@ -155,7 +172,10 @@ func parseKey(value []byte) (*Key, bool) {
 	if err := json.Unmarshal(value, &k); err != nil || k.Validate() != nil {
 		return nil, false
 	}
-	if k.NeedsTenantSupport() {
+	switch {
+	case k.OpenTenants:
+		k.Expires = k.OpenTenantsUntil
+	case k.NeedsTenantSupport():
 		k.Expires = k.ValidUntil
 	}
 	return &k.Key, true

@@ -19,6 +19,7 @@ type Principal struct {
 	// The remaining fields are those of the Key.
 	Tenant                                string
 	AppendOnly, AllowAdds, ManageSubjects bool
+	OpenTenants                           bool
 }
 
 // May reports whether the principal's role grants a permission. For a request on a specific key,
@@ -33,7 +34,8 @@ func (p *Principal) May(need Permission) bool {
 // HasSameRights reports whether p and other may do the same things.
 func (p *Principal) HasSameRights(other *Principal) bool {
 	return p.Role == other.Role && slices.Equal(p.Prefixes, other.Prefixes) && p.NeighborProofs == other.NeighborProofs &&
-		p.Tenant == other.Tenant && p.AppendOnly == other.AppendOnly && p.AllowAdds == other.AllowAdds && p.ManageSubjects == other.ManageSubjects
+		p.Tenant == other.Tenant && p.AppendOnly == other.AppendOnly && p.AllowAdds == other.AllowAdds &&
+		p.ManageSubjects == other.ManageSubjects && p.OpenTenants == other.OpenTenants
 }
 
 // Covers reports whether key matches one of the principal's prefixes.

@@ -39,6 +39,8 @@ func (k *Key) validateTenantOptions() error {
 		return errors.New("allowing adds is an option of append-only access keys: make the key append-only, or omit the option")
 	case k.ManageSubjects && (k.Tenant == "" || k.Role == Auditor):
 		return errors.New("only a tenant's reader or writer can be allowed to manage subjects")
+	case k.OpenTenants && (k.Role != Writer || k.Tenant != ""):
+		return errors.New("only an access key with the role writer and without a tenant can be limited to open tenants")
 	case k.Tenant == "":
 		return nil
 	case len(k.Prefixes) == 0 || !k.Role.CanHavePrefixes():

@@ -43,6 +43,31 @@ func TestOlderMembersRejectRestrictedKeys(t *testing.T) {
 	}
 }
 
+func TestOlderMembersRejectKeysForOpenTenants(t *testing.T) {
+	text, hash := newSecret(t)
+	for _, k := range []Key{{}, {AppendOnly: true}, {AppendOnly: true, Expires: now.Add(time.Hour)}} {
+		k.Name = "backend"
+		k.Role = Writer
+		k.OpenTenants = true
+		k.Secrets = []Secret{{SHA256: hash}}
+		l := newProtectedLedger(t)
+		c, err := l.table.Add(k, "", now)
+		l.apply(t, c, err)
+		who, err := l.table.Authenticate(text, now)
+		if err != nil || !who.OpenTenants || !l.table.Key("backend").Expires.Equal(k.Expires) {
+			t.Fatalf("got %+v, %+v, %v", l.table.Key("backend"), who, err)
+		}
+
+		// To an older member, the fields have names that it does not know.
+		c.Value = []byte(strings.ReplaceAll(string(c.Value), "open_tenants", "unknown"))
+		c.Basis = l.table.Revision()
+		l.apply(t, c, nil)
+		if _, err := l.table.Authenticate(text, now); err != ErrExpired {
+			t.Errorf("%s: got %v", c.Value, err)
+		}
+	}
+}
+
 func TestAddingATenantDoesNotCopyTheTable(t *testing.T) {
 	l := newProtectedLedger(t)
 	first := l.table
