@@ -2,9 +2,9 @@ package client
 
 import (
 	"context"
+	"crypto/rand"
 	"iter"
 	"net/http"
-	"slices"
 )
 
 const tenantsPath = "/v1/admin/tenants"
@@ -18,12 +18,44 @@ type Tenant struct {
 	Closed    bool     `json:"closed"`
 	CreatedBy string   `json:"created_by,omitempty"` // the access key that called CreateTenant, if any did
 	Keys      []string `json:"keys"`                 // the names of its access keys
+
+	Hold      bool       `json:"hold,omitempty"`      // see [Client.HoldTenant]
+	Retention *Retention `json:"retention,omitempty"` // nil if its values do not expire
+	Existed   bool       `json:"existed,omitempty"`   // set by [Client.CreateTenant] if it has created nothing
 }
 
 // CreateTenant records a tenant. The default prefix is its name and a slash. It is safe to retry. It fails
 // with CodeTenantConflict if the name or a prefix is taken, or for a provisioner if a prefix was ever written.
+//
+// If the same access key has already created this tenant, the call succeeds and sets Existed. A sign-up
+// must use [Client.CreateTenantIfAbsent], or a new customer could be given another's tenant.
 func (c *Client) CreateTenant(ctx context.Context, name string, prefixes ...string) (out Tenant, err error) {
 	err = c.changeJSON(ctx, http.MethodPost, tenantsPath, map[string]any{"name": name, "prefixes": prefixes}, &out)
+	return out, err
+}
+
+// CreateTenantIfAbsent is like CreateTenant, but fails with CodeTenantExists if the name is taken. From
+// feature level 8, the call's own retry after a lost response still succeeds.
+func (c *Client) CreateTenantIfAbsent(ctx context.Context, name string, prefixes ...string) (out Tenant, err error) {
+	request := map[string]any{"name": name, "prefixes": prefixes, "if_absent": true, "creation_id": rand.Text()}
+	err = c.changeJSON(ctx, http.MethodPost, tenantsPath, request, &out)
+	return out, err
+}
+
+// HoldTenant puts a whole tenant under a legal hold, including the subjects that it gets later. The hold
+// prevents erasure, expiry and the destruction of keys by closing. It requires the role admin and
+// feature level 8.
+func (c *Client) HoldTenant(ctx context.Context, name string) (Tenant, error) {
+	return c.changeTenant(ctx, name, "hold", nil)
+}
+
+// ReleaseTenant ends the hold of [Client.HoldTenant]. The holds of single subjects remain.
+func (c *Client) ReleaseTenant(ctx context.Context, name string) (Tenant, error) {
+	return c.changeTenant(ctx, name, "release", nil)
+}
+
+func (c *Client) changeTenant(ctx context.Context, name, action string, request any) (out Tenant, err error) {
+	err = c.changeJSON(ctx, http.MethodPost, keyPath(tenantsPath+"/", name)+"/"+action, request, &out)
 	return out, err
 }
 
@@ -67,6 +99,9 @@ type TenantClosure struct {
 	OtherSubjects []string `json:"other_subjects"`
 	Unencrypted   uint64   `json:"unencrypted"` // puts without a subject, which cannot be erased
 	Complete      bool     `json:"complete"`    // Held and OtherSubjects are empty
+
+	TenantHold bool     `json:"tenant_hold,omitempty"` // the whole tenant is under a legal hold
+	Remains    *Remains `json:"remains,omitempty"`     // what is readable even if the closing is complete
 }
 
 // CloseTenant revokes a tenant's access keys, rejects further puts under its prefixes, and erases its
@@ -87,15 +122,15 @@ func (c *Client) CloseTenantWithProgress(ctx context.Context, name string, progr
 		}
 		err := c.changeJSON(ctx, http.MethodPost, target, nil, &part)
 		out.Erased, out.Pending, out.Unencrypted = out.Erased+part.Erased, out.Pending+part.Pending, out.Unencrypted+part.Unencrypted
-		out.Held, out.OtherSubjects = append(out.Held, part.Held...), append(out.OtherSubjects, part.OtherSubjects...)
+		out.Held = uniteIDs(out.Held, part.Held)
+		out.OtherSubjects = uniteIDs(out.OtherSubjects, part.OtherSubjects)
+		out.TenantHold = out.TenantHold || part.TenantHold
+		out.Remains = part.Remains
 		if progress != nil {
 			progress(out.Erased)
 		}
 		return part.Next, err
 	})
-	slices.Sort(out.Held)
-	slices.Sort(out.OtherSubjects)
-	out.Held, out.OtherSubjects = slices.Compact(out.Held), slices.Compact(out.OtherSubjects)
 	out.Complete = err == nil && len(out.Held)+len(out.OtherSubjects) == 0
 	return out, err
 }

@@ -73,6 +73,9 @@ const (
 	codeKeyConflict       = "access_key_conflict"
 	codeTenantUnknown     = "tenant_not_found"
 	codeTenantConflict    = "tenant_conflict"
+	codeTenantExists      = "tenant_exists"
+	codeUnconfirmed       = "confirmation_required"
+	codeExpiryBlocked     = "expiry_blocked"
 	codeSigningConflict   = "signing_key_conflict"
 	codeNoSigner          = "no_signer"
 	codeRateLimited       = "rate_limited"
@@ -392,6 +395,12 @@ func (p *problem) title() string {
 		return "The change conflicts with the current access keys"
 	case codeTenantUnknown:
 		return "There is no such tenant"
+	case codeTenantExists:
+		return "Tenant exists"
+	case codeUnconfirmed:
+		return "Confirmation required"
+	case codeExpiryBlocked:
+		return "Expiry blocked"
 	case codeTenantConflict:
 		return "The change conflicts with a tenant"
 	case codeSigningConflict:

@@ -54,17 +54,6 @@ func (az *authorization) canManageKey(keys *access.Table, k *access.Key) bool {
 	return !az.isProvisioner() || (k != nil && az.managedTenant(keys, k.Tenant) != nil)
 }
 
-// checkOpen rejects a put under the prefixes of a closed tenant, by the newest access table.
-func (az *authorization) checkOpen(op *ledger.WriteOp) error {
-	if az.keys == nil || !op.IsPut() {
-		return nil
-	}
-	if keys, _ := az.backend.Access(); keys.IsClosed(op.Key) {
-		return forbidden("the key belongs to the tenant " + keys.TenantOf(op.Key) + ", which is closed")
-	}
-	return nil
-}
-
 // currentKeys returns the access table at the consistency that q asks for.
 func (h tenantHandler) currentKeys(c *call, q *query) (*access.Table, error) {
 	if err := c.read.awaitConsistency(q); err != nil {

@@ -115,6 +115,7 @@ func (a *applier) applyErasure(c *erasure.Change, now int64, res *Result) error 
 			ContentType: erasure.ContentType, Principal: system.ErasurePrincipal, ValueSize: uint64(len(value))}}, false)
 	}
 	res.Receipt = Receipt{FirstSeq: first, Count: a.next - first, Time: now}
+	next.Retention = next.Retention.With(c, first, now)
 	if err := a.publishErasure(next); err != nil {
 		return err
 	}
@@ -142,13 +143,14 @@ func (a *applier) publishErasure(next *erasure.State) error {
 // their encryption and their application, without reading a segment. Each seal resets it, so it
 // depends only on the log since the seal point.
 type recentErasures struct {
-	since    uint64                       // the revision at the seal point, or after the last loss
+	since    uint64                       // the revision at the seal point, or after the last loss or cut
 	erased   map[erasure.SubjectID]uint32 // last erased generation, for subjects changed since the seal
 	wasStale bool                         // admitGuarded rejected the last write
 }
 
 func (r *recentErasures) add(c *erasure.Change) {
-	if c.Loss != nil { // any write in flight may use a lost key
+	if c.Loss != nil || c.Subject == erasure.PeriodMarker {
+		// Any write in flight may use a lost key, or a key of the period that has just been closed.
 		r.since = c.Revision + 1
 		return
 	}

@@ -150,6 +150,10 @@ func (l *Ledger) deriveState(state *manifest.State, tables []*table) (*derivedSt
 	if err != nil {
 		return fail(&vfs.CorruptError{File: path.Join(l.dir.path, manifestName), Reason: err.Error()})
 	}
+	subjects.Retention, err = erasure.DecodeRetention(state.Setting(erasure.RetentionSetting))
+	if err != nil {
+		return fail(&vfs.CorruptError{File: path.Join(l.dir.path, manifestName), Reason: err.Error()})
+	}
 	steps, err := checklist.Decode(state.Setting(checklist.Setting))
 	if err != nil {
 		return fail(&vfs.CorruptError{File: path.Join(l.dir.path, manifestName), Reason: err.Error()})

@@ -215,6 +215,9 @@ func (s *sealed) stateAfter(before *manifest.State, g manifest.Segment) (*manife
 	if encoded := s.erasure.Encode(); err == nil && encoded != state.Setting(erasure.Setting) {
 		state, err = state.WithSetting(erasure.Setting, encoded)
 	}
+	if encoded := s.erasure.Retention.Encode(); err == nil && encoded != state.Setting(erasure.RetentionSetting) {
+		state, err = state.WithSetting(erasure.RetentionSetting, encoded)
+	}
 	if encoded := s.checklist.Encode(); err == nil && encoded != state.Setting(checklist.Setting) {
 		state, err = state.WithSetting(checklist.Setting, encoded)
 	}

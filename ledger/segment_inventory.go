@@ -37,7 +37,7 @@ func (l *Ledger) Manifest() ManifestInfo {
 	v := l.peekView()
 	out := ManifestInfo{Version: v.state.Version, AppliedIndex: v.state.AppliedIndex, TreeSize: v.state.TreeSize,
 		Settings: make(map[string]string, len(v.state.Settings))}
-	hidden := []string{signingSetting, index.Setting, index.SupplementSetting, erasure.Setting, checklist.Setting}
+	hidden := []string{signingSetting, index.Setting, index.SupplementSetting, erasure.Setting, erasure.RetentionSetting, checklist.Setting}
 	for _, s := range v.state.Settings {
 		if !slices.Contains(hidden, s.Name) {
 			out.Settings[s.Name] = s.Value

@@ -105,7 +105,8 @@ func detailedExitCode(err error) int {
 	case errors.Is(err, errNotTransferred), errors.Is(err, errHeld), errors.Is(err, errSeveralTenants), errors.Is(err, errTenantReadable), client.IsCode(err, client.CodeLegalHold, client.CodeSubjectRequired, client.CodeValueErased,
 		client.CodePreconditionFailed, client.CodeIdempotencyMismatch, client.CodeAttemptCancelled, client.CodeSubjectAmbiguous,
 		client.CodeBoundViolated, client.CodeIntegerOverflow, client.CodeNotAnInteger, client.CodeAddToSubject,
-		client.CodeAccessKeyConflict, client.CodeTenantConflict, client.CodeSigningKeyConflict, "membership_conflict", client.CodeIndexConflict):
+		client.CodeAccessKeyConflict, client.CodeTenantConflict, client.CodeTenantExists,
+		client.CodeSigningKeyConflict, "membership_conflict", client.CodeIndexConflict):
 		return exitConflict
 	case client.IsCode(err, client.CodeIndexBuilding):
 		return exitUnavailable

@@ -62,7 +62,12 @@ type Status struct {
 	BackupAge  time.Duration
 	// the steps after the latest restore or recovery, or nil
 	Checklist *Checklist
+	// nil unless a tenant has a retention
+	Expiry *ExpiryStatus
 }
+
+// ExpiryStatus describes whether values expire on time.
+type ExpiryStatus = client.ExpiryStatus
 
 // A Checklist describes the latest restore or recovery, and the steps that remain.
 type Checklist = client.Checklist

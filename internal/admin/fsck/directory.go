@@ -185,6 +185,9 @@ func (c *checker) checkOpaque(file string) {
 	if _, err := erasure.DecodeState(c.state.Setting(erasure.Setting)); err != nil {
 		c.addCorruption(KindManifest, file, 0, "the state of erasure", remedyManifest, "%v", err)
 	}
+	if _, err := erasure.DecodeRetention(c.state.Setting(erasure.RetentionSetting)); err != nil {
+		c.addCorruption(KindManifest, file, 0, "the state of expiry", remedyManifest, "%v", err)
+	}
 	if c.state.TreeSize == 0 {
 		return
 	}

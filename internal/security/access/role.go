@@ -18,21 +18,22 @@ const (
 	Operator    Role = "operator"    // a maintainer that also adds members, each of which receives all data
 	Admin       Role = "admin"       // manages access keys, and therefore has every permission
 	Provisioner Role = "provisioner" // creates tenants on new prefixes, and manages those tenants
+	Expirer     Role = "expirer"     // expires the values whose retention has ended
 )
 
 const (
 	// LevelMaintainer is the feature level that introduces Maintainer.
 	LevelMaintainer = 5
-	// LevelJobRoles is the feature level that introduces Confirmer and Backup.
+	// LevelJobRoles is the feature level that introduces Confirmer, Backup and Expirer.
 	LevelJobRoles = 8
 )
 
 // RoleNames lists all roles, for help texts and errors.
-const RoleNames = "reader, writer, auditor, confirmer, backup, maintainer, operator, provisioner or admin"
+const RoleNames = "reader, writer, auditor, confirmer, backup, expirer, maintainer, operator, provisioner or admin"
 
 // Roles returns all roles.
 func Roles() []Role {
-	return []Role{Reader, Writer, Auditor, Confirmer, Backup, Maintainer, Operator, Provisioner, Admin}
+	return []Role{Reader, Writer, Auditor, Confirmer, Backup, Expirer, Maintainer, Operator, Provisioner, Admin}
 }
 
 // Level returns the feature level that introduces the role, or 0 if the role is as old as access
@@ -43,7 +44,7 @@ func (r Role) Level() uint16 {
 		return LevelMaintainer
 	case Provisioner:
 		return LevelTenantRecords
-	case Confirmer, Backup:
+	case Confirmer, Backup, Expirer:
 		return LevelJobRoles
 	}
 	return 0
@@ -82,6 +83,7 @@ const (
 	Administer                             // access key management
 	ManageSubjects                         // list, hold and erase the subjects of one's tenant; no role grants it
 	Provision                              // create tenants, manage their access keys, close them
+	Expire                                 // run expiry, but not change a retention or a hold
 )
 
 // grants lists the permissions of each role.
@@ -91,8 +93,9 @@ var grants = map[Role][]Permission{
 	Auditor:     {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll},
 	Confirmer:   {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll, ReadStored},
 	Backup:      {Nothing, AnyKey, BackUp},
+	Expirer:     {Nothing, AnyKey, Expire},
 	Maintainer:  {Nothing, AnyKey, Operate},
 	Operator:    {Nothing, AnyKey, Operate, AddMembers},
-	Admin:       {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll, ReadStored, Read, Write, Operate, AddMembers, BackUp, Administer, Provision},
+	Admin:       {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll, ReadStored, Read, Write, Operate, AddMembers, BackUp, Administer, Provision, Expire},
 	Provisioner: {Nothing, AnyKey, Provision},
 }

@@ -35,6 +35,12 @@ type Tenant struct {
 	CreatedBy string   `json:"created_by,omitempty"` // the principal of CreateTenant, if there was one
 	IsClosed  bool     `json:"closed,omitempty"`
 	Keys      []string `json:"-"` // the names of its access keys, sorted
+
+	// The remaining fields require feature level 8, because an older member would drop them.
+
+	// CreationID lets the call that created the tenant recognize its own retry.
+	CreationID string    `json:"creation_id,omitempty"`
+	Retention  Retention `json:"retention,omitzero"`
 }
 
 // Covers reports whether the tenant owns every key with the given prefix.
@@ -49,7 +55,8 @@ func (t *Table) Tenant(name string) *Tenant {
 	}
 	out := Tenant{Name: name}
 	if r := t.record(name); r != nil {
-		out.CreatedBy, out.IsClosed = r.CreatedBy, r.IsClosed
+		out = *r
+		out.Prefixes = nil // The record is also one of the holders.
 	}
 	for _, k := range t.holders[shardOf(name)][name] {
 		out.Prefixes = append(out.Prefixes, k.Prefixes...)

@@ -7,7 +7,7 @@
 // neither the key nor the ciphertext.
 //
 // Each subject's keys have a generation. A system entry holds the subject's [Status], which states
-// the last generation that is erased.
+// the last generation that is erased. An expiry is an erasure through the end of an older [Period].
 //
 // # Invariants
 //

@@ -1,10 +1,5 @@
 package erasure
 
-import (
-	"crypto/sha256"
-	"slices"
-)
-
 // MaxLostKeys limits the keys of one Loss.
 const MaxLostKeys = 1024
 
@@ -18,23 +13,13 @@ type Loss struct {
 	Through uint32
 }
 
-// markerPrefix starts the ID of every loss marker. A marker is the zero Status of an ID that belongs
-// to no subject. Verifiers that predate losses accept such an entry, and would report an entry of
-// any new kind as tampering.
-const markerPrefix = "\xff\xff\xff\xff\xff\xff\xff"
-
-// IsLossMarker reports whether id has the form of a loss marker.
-func (id SubjectID) IsLossMarker() bool { return string(id[:len(markerPrefix)]) == markerPrefix }
-
-func newMarker(lost []byte) (id SubjectID) {
-	sum := sha256.Sum256(slices.Concat([]byte("scribe-loss-v1\n"), lost))
-	copy(id[:], markerPrefix)
-	copy(id[len(markerPrefix):], sum[:])
-	return id
+// newLossMarker returns the marker that has the zero Status once a loss is recorded.
+func newLossMarker(lost []byte) SubjectID {
+	return newMarker(lossMarker, "scribe-loss-v1\n"+string(lost))
 }
 
 // LossMarker returns the ID that has a status entry once the loss of the key is recorded.
-func (id KeyID) LossMarker() SubjectID { return newMarker(id.Append(nil)) }
+func (id KeyID) LossMarker() SubjectID { return newLossMarker(id.Append(nil)) }
 
 // LossMarker returns the ID that has a status entry once the loss of any single key of the subject is
 // recorded.
@@ -43,7 +28,7 @@ func (id SubjectID) LossMarker() SubjectID { return KeyID{Subject: id}.LossMarke
 // Markers returns the IDs whose status entries record l.
 func (l *Loss) Markers() []SubjectID {
 	if len(l.Keys) == 0 {
-		return []SubjectID{newMarker(l.Store[:])}
+		return []SubjectID{newLossMarker(l.Store[:])}
 	}
 	markers := make([]SubjectID, 0, 2*len(l.Keys))
 	for _, key := range l.Keys {

@@ -40,6 +40,9 @@ type State struct {
 
 	Losses      uint32 // the number of changes that were a Loss
 	LostThrough uint32 // the last generation of the key stores that Store has replaced
+
+	// Retention has a setting of its own. Apply leaves it as it is, because it depends on the entry.
+	Retention Retention
 }
 
 // HasStatuses reports whether any subject has a Status.

@@ -46,7 +46,7 @@ func (k *Keys) Describe(ctx context.Context, id erasure.SubjectID) (d Descriptio
 }
 
 // FindErased reports for each name whether its subject was ever erased. With orPlain, an erasure of the
-// same name without a tenant also counts.
+// same name without a tenant also counts. An expiry does not.
 func (k *Keys) FindErased(ctx context.Context, names []string, orPlain bool) ([]bool, error) {
 	erased := make([]bool, len(names))
 	if !k.ledger.Erasure().HasStatuses() { // the store may have no keyring yet
@@ -59,11 +59,11 @@ func (k *Keys) FindErased(ctx context.Context, names []string, orPlain bool) ([]
 	return checkEach(names, func(name string) (bool, error) {
 		id, _ := r.identify(name)
 		status, err := k.status(id) // It can be in a cold segment.
-		if plain := plainName(name); orPlain && plain != name && status.Erased == 0 && err == nil {
+		if plain := plainName(name); orPlain && plain != name && !status.WasErased() && err == nil {
 			id, _ = r.identify(plain)
 			status, err = k.status(id)
 		}
-		return status.Erased > 0, err
+		return status.WasErased(), err
 	})
 }
 

@@ -11,6 +11,8 @@ import (
 var (
 	// ErrErased indicates that the ledger records the erasure of a value's key.
 	ErrErased = errors.New("the value was erased")
+	// ErrExpired is the ErrErased of a value whose subject's latest erasure was an expiry.
+	ErrExpired = fmt.Errorf("%w when its retention ended", ErrErased)
 	// ErrCorrupt indicates that a value or a key fails authentication.
 	ErrCorrupt = errors.New("authentication failed")
 	// ErrUnknown indicates that a subject has neither a key nor a status.

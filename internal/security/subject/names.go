@@ -69,10 +69,11 @@ func parseObject(object string) (id erasure.KeyID, isTombstone, ok bool) {
 
 // An inventory is what a key store has of one subject.
 type inventory struct {
-	subject   erasure.SubjectID
-	keys      []erasure.KeyID // oldest generation first
-	destroyed uint32          // the generation of the newest tombstone
-	orders    []uint32        // their generations, oldest first
+	subject    erasure.SubjectID
+	keys       []erasure.KeyID // oldest generation first
+	destroyed  uint32          // the generation of the newest tombstone
+	superseded []uint32        // the generations of the other tombstones
+	orders     []uint32        // their generations, oldest first
 
 	failure   error // why keys has those of the ledger's values, and not those in the store
 	isPartial bool  // after a failure: some entries could not be read
@@ -84,6 +85,9 @@ func (v *inventory) add(id erasure.KeyID, isTombstone, isOrder bool) {
 	case isOrder:
 		v.orders = append(v.orders, id.Generation)
 	case isTombstone:
+		if v.destroyed > 0 {
+			v.superseded = append(v.superseded, v.destroyed)
+		}
 		v.destroyed = id.Generation
 	default:
 		v.keys = append(v.keys, id)
@@ -98,11 +102,12 @@ func (v *inventory) ordered() uint32 {
 	return v.orders[len(v.orders)-1]
 }
 
-// liveGeneration returns the generation under which the subject's values are now written.
+// liveGeneration returns the generation under which the subject's values are now written, unless a
+// retention demands a later one.
 func (v *inventory) liveGeneration(s erasure.Status, state *erasure.State) uint32 {
 	generation := max(s.Erased, v.destroyed, state.LostThrough) + 1
 	if len(v.keys) > 0 {
-		return max(generation, v.keys[len(v.keys)-1].Generation)
+		generation = max(generation, v.keys[len(v.keys)-1].Generation)
 	}
-	return generation
+	return erasure.SkipReserved(generation)
 }

@@ -118,8 +118,8 @@ func (r *Reader) Key(ctx context.Context, id erasure.KeyID) (*Key, error) {
 	}
 	// An erasure may have been ordered since the status was read.
 	isCurrent := r.keys.passBarrier(ctx)
-	if r.checkStatus(id) == ErrErased {
-		return nil, ErrErased
+	if err := r.checkStatus(id); errors.Is(err, ErrErased) {
+		return nil, err
 	}
 	if isCurrent && !missing.IsDestroyed {
 		r.keys.missing.add(id)
@@ -154,10 +154,13 @@ func (k *Keys) readForValue(ctx context.Context, id erasure.KeyID, isCurrent boo
 
 func (r *Reader) checkStatus(id erasure.KeyID) error {
 	status, err := r.keys.status(id.Subject)
-	if err == nil && status.IsErased(id) {
-		return ErrErased
+	if err != nil || !status.IsErased(id) {
+		return err
 	}
-	return err
+	if status.IsExpiry() {
+		return ErrExpired
+	}
+	return ErrErased
 }
 
 // confirm decides once whether r can use the cache.
