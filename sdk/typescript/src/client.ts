@@ -13,6 +13,7 @@ import { type Loss, checkArgument } from "./errors.js";
 import type { Evidence, EvidenceClaim, IndexClaim } from "./evidence/evidence.js";
 import { addKeyChain } from "./evidence/keychain.js";
 import { requestEvidence, requestIndexEvidence } from "./evidence/request.js";
+import { type Expiry, type ExpiryOptions, expire, resumeExpiry } from "./expiry.js";
 import { type Filtering, selectEntries, selectEvents } from "./filter/selection.js";
 import { parseAccessKey } from "./http/credentials.js";
 import { type Context, Transport } from "./http/transport.js";
@@ -75,9 +76,17 @@ import { type CheckedWrite, sendChecked } from "./proven/writes.js";
 import { PlainReader, type Reader, type Target, versionsOf } from "./reader.js";
 import { type SubjectRecordsOptions, type SubjectSearchOptions, readRecords } from "./records.js";
 import { type StatementLine, type StatementOptions, readStatement } from "./statement.js";
-import { type ErasureReceipt, type Subject, type SubjectStatus, Subjects } from "./subjects.js";
+import {
+  type ErasureReceipt,
+  type ListedSubject,
+  type Subject,
+  type SubjectListOptions,
+  type SubjectStatus,
+  Subjects,
+} from "./subjects.js";
 import {
   type AccessKeyOptions,
+  type RetentionOptions,
   type Tenant,
   type TenantClosure,
   type TenantOptions,
@@ -87,6 +96,8 @@ import {
   issueAccessKey,
   listTenants,
   revokeAccessKey,
+  setRetention,
+  setTenantHold,
 } from "./tenants.js";
 import { type TransactOptions, type TransactResult, transact } from "./transact.js";
 import type { Transaction } from "./transaction.js";
@@ -489,6 +500,7 @@ export class Client extends Closable {
    * Destroys the keys of a subject, so that nobody can read its values again. After a failure, call
    * it again. Without `verify`, the receipt is checked against the key that the server names.
    * If it is not `complete`, the values are erased, and the cluster destroys the keys later.
+   * The keys of entries and the index fields in clear stay readable, as `remains` reports.
    */
   async erase(subject: Subject, options: EraseOptions = {}): Promise<ErasureReceipt> {
     checkOptions(options, KNOWN.erase);
@@ -501,7 +513,7 @@ export class Client extends Closable {
     return repeatIfRetired(() => this.#subjects.fetchReceipt(subjectId, toContext(options)));
   }
 
-  /** Places a legal hold, which blocks erasure. The result is not verified. */
+  /** Places a legal hold, which blocks erasure and expiry. The result is not verified. */
   async hold(subject: Subject, options: CallOptions = {}): Promise<SubjectStatus> {
     return this.#subjects.setHold(subject, true, toContext(options));
   }
@@ -511,17 +523,26 @@ export class Client extends Closable {
     return this.#subjects.setHold(subject, false, toContext(options));
   }
 
-  /** Returns a subject's status, and its number of encryption keys. The result is not verified. */
+  /** Lists the subjects that were erased, have expired values or were held. It is not verified. */
+  subjects(options: SubjectListOptions = {}): AsyncGenerator<ListedSubject, void> {
+    return this.#subjects.list(options);
+  }
+
+  /**
+   * Returns a subject's status, and its number of encryption keys. Under its tenant's legal hold,
+   * both `hold` and `tenantHold` are set. The result is not verified.
+   */
   async describeSubject(
     subject: Subject,
     options: CallOptions = {},
-  ): Promise<SubjectStatus & { liveKeys: number }> {
+  ): Promise<SubjectStatus & { liveKeys: number; tenantHold: boolean }> {
     return this.#subjects.describe(subject, toContext(options));
   }
 
   /**
-   * Creates a tenant, which owns its prefixes permanently. Repeating the call is harmless. The calls
-   * about tenants need the role admin or provisioner, and their results are not verified.
+   * Creates a tenant, which owns its prefixes permanently. A repetition succeeds, with `existed`
+   * set, so a sign-up must pass `ifAbsent`. The calls about tenants need the role admin or
+   * provisioner, and their results are not verified.
    */
   createTenant(name: string, options: TenantOptions = {}): Promise<Tenant> {
     return createTenant(this.#transport, name, options);
@@ -545,9 +566,45 @@ export class Client extends Closable {
     return closeTenant(this.#transport, name, options);
   }
 
+  /** Places a legal hold on all present and future subjects of a tenant. It needs an admin. */
+  holdTenant(name: string, options: CallOptions = {}): Promise<Tenant> {
+    return setTenantHold(this.#transport, name, "hold", options);
+  }
+
+  /** Releases a tenant's legal hold, but not those of its subjects. It needs an admin. */
+  releaseTenant(name: string, options: CallOptions = {}): Promise<Tenant> {
+    return setTenantHold(this.#transport, name, "release", options);
+  }
+
   /**
-   * Creates an access key for a tenant, and returns its secret, of which the ledger receives only
-   * the hash. After an OutcomeUnknownError, revoke the access key and issue it again.
+   * Sets the months after which `expire` makes a tenant's values unreadable, including current
+   * versions. 0 removes the retention. Without `shorten`, fewer months than before throw a
+   * ServerError with `confirmation_required`. It needs an admin.
+   */
+  setRetention(name: string, months: number, options: RetentionOptions = {}): Promise<Tenant> {
+    return setRetention(this.#transport, name, months, options);
+  }
+
+  /**
+   * Destroys the keys of the values that have outlived their tenant's retention, and reports what
+   * remains readable. Call it daily, and again after a failure, as an admin or an expirer. It throws
+   * a ServerError with `expiry_blocked` if expiry cannot run, for example while it is paused.
+   */
+  expire(options: ExpiryOptions = {}): Promise<Expiry> {
+    return expire(this.#transport, options);
+  }
+
+  /**
+   * Resumes expiry after a restore, a recovery or a failover. First replay the legal holds and
+   * check each retention, because the latest changes may be lost. It needs an admin.
+   */
+  resumeExpiry(options: CallOptions = {}): Promise<void> {
+    return resumeExpiry(this.#transport, options);
+  }
+
+  /**
+   * Creates an access key, and returns its secret, of which the ledger receives only the hash.
+   * After an OutcomeUnknownError, revoke the access key and issue it again.
    */
   issueAccessKey(name: string, options: AccessKeyOptions): Promise<string> {
     return issueAccessKey(this.#transport, name, options);
@@ -666,7 +723,7 @@ export class Client extends Closable {
 
   async *#watch(options: WatchOptions, wholeBatches: boolean): AsyncGenerator<Entry[], void> {
     checkOptions(options, KNOWN.watch);
-    const { prefix = "", after, fromTime, onInterrupt, onErasure, signal } = options;
+    const { prefix = "", after, fromTime, onInterrupt, onErasure, onExpiry, signal } = options;
     const from = toFirstSeq(options) ?? (this.#verifies && fromTime !== undefined ? 0n : undefined);
     yield* selectEvents(options, this.#filtering, ({ query, keysOnly, unreadable }) => {
       const request = {
@@ -677,6 +734,7 @@ export class Client extends Closable {
         withSegments: options.op === "segment",
         onInterrupt,
         onErasure,
+        onExpiry,
         unreadable,
         query: { ...query, keys_only: keysOnly },
       };

@@ -1,5 +1,6 @@
 import { type ByteString, type Bytes, fromByteString, toExactText, toText } from "./base/bytes.js";
 import type { Fields } from "./base/fields.js";
+import { isSet } from "./base/omitted.js";
 import { isBytes } from "./base/runtime.js";
 import { parseExactly, serializable, toJsonFields } from "./base/serialize.js";
 import { formatNanos } from "./base/time.js";
@@ -61,8 +62,10 @@ export class Version<Value = Bytes> {
   readonly subject?: string;
   /** The ledger's id of the subject, if the value has one. */
   readonly subjectId?: string;
-  /** Whether the value was erased with its subject. */
+  /** Whether the value was erased with its subject, or has expired. */
   readonly erased: boolean;
+  /** Set with `erased` if the subject's latest erasure was an expiry, and not that of the person. */
+  readonly expired: boolean;
   /** Whether the value is absent because the server lacks its encryption key. It is not proven. */
   readonly keyMissing: boolean;
   /** Whether an operator has given up the missing key. It is not proven. */
@@ -91,6 +94,7 @@ export class Version<Value = Bytes> {
     this.subject = subject?.name && toText(subject.name);
     this.subjectId = subject?.id ?? envelope?.subjectId;
     this.erased = subject?.erased ?? false;
+    this.expired = subject?.expired ?? false;
     this.keyMissing = missing !== undefined;
     this.lost = missing?.lost ?? false;
     this.proven = proven;
@@ -187,7 +191,7 @@ export function toVersion(listed: Described & { value?: Bytes }): Version {
 }
 
 export function checkReadable(version: Version<unknown> | null): void {
-  if (version?.erased) throw new ErasedError(version.seq, version.subjectId ?? "");
+  if (version?.erased) throw new ErasedError(version.seq, version.subjectId ?? "", version.expired);
   if (!version?.keyMissing) return;
   const { seq, lost } = version;
   const code = lost ? "subject_key_lost" : "subject_key_missing";
@@ -218,15 +222,15 @@ export function parseListed(fields: Fields): Listed {
     throw new ProtocolError(`the value of entry ${record.seq} differs from its size`);
   }
   const batch = fields.has("batch") ? parseBatch(fields.object("batch"), record.seq) : undefined;
-  const isSet = (name: string) => fields.has(name) && fields.boolean(name);
-  if (isSet("key_missing")) {
-    if (value || isSet("erased"))
+  if (isSet(fields, "key_missing")) {
+    if (value || isSet(fields, "erased"))
       throw new ProtocolError(`entry ${record.seq} cannot lack its key`);
     const subject = { id: fields.string("subject_id"), erased: false };
-    return { record, batch, subject, missing: { lost: isSet("lost") } };
+    return { record, batch, subject, missing: { lost: isSet(fields, "lost") } };
   }
   const subject = parseSubjectClaim(fields);
   if (value && subject?.erased) throw new ProtocolError(`erased entry ${record.seq} has a value`);
+  if (subject?.erased) subject.expired = isSet(fields, "expired");
   return { record, batch, value, subject };
 }
 

@@ -98,7 +98,7 @@ export class ForbiddenError extends ServerError {
   override name = "ForbiddenError";
 }
 
-/** The version exists, but its subject was erased. A verifying client has checked the receipt. */
+/** The version exists, but its value is erased or expired. A verifying client has proven that. */
 export class ErasedError extends ServerError {
   override name = "ErasedError";
   declare seq: bigint;
@@ -106,8 +106,11 @@ export class ErasedError extends ServerError {
   constructor(
     seq: bigint,
     readonly subjectId: string,
+    /** Whether the subject's latest erasure was an expiry, and not that of the person. */
+    readonly expired = false,
   ) {
-    const message = `410 erased: the value of entry ${seq} was erased with subject ${subjectId}`;
+    const reason = expired ? "has expired for" : "was erased with";
+    const message = `410 erased: the value of entry ${seq} ${reason} subject ${subjectId}`;
     super(message, { status: 410, code: "erased", seq });
   }
 

@@ -50,6 +50,7 @@ export type { Batch, Entry, Guarantee, Version } from "./entry.js";
 export type { SubjectRecordsOptions, SubjectSearchOptions } from "./records.js";
 export type { StatementLine, StatementOptions } from "./statement.js";
 export type { Evidence, EvidenceClaim, IndexClaim } from "./evidence/evidence.js";
+export type { Expiry, ExpiryOptions, ExpiryPreview, TenantExpiry } from "./expiry.js";
 export type { AccessKeySource } from "./http/credentials.js";
 export type { Fetch } from "./http/fetch.js";
 export type { Source } from "./http/upload.js";
@@ -86,8 +87,23 @@ export type { Auditable, Audited } from "./proven/audits.js";
 export type { Inclusion } from "./proven/inclusion.js";
 export type { TrustStore } from "./proven/store.js";
 export type { Erasure } from "./options.js";
-export type { ErasureReceipt, Namesakes, Subject, SubjectStatus } from "./subjects.js";
-export type { AccessKeyOptions, Tenant, TenantClosure, TenantOptions } from "./tenants.js";
+export type { Remains } from "./remains.js";
+export type {
+  ErasureReceipt,
+  ListedSubject,
+  Namesakes,
+  Subject,
+  SubjectListOptions,
+  SubjectStatus,
+} from "./subjects.js";
+export type {
+  AccessKeyOptions,
+  Retention,
+  RetentionOptions,
+  Tenant,
+  TenantClosure,
+  TenantOptions,
+} from "./tenants.js";
 export type { Path, PathInput } from "./trace.js";
 export type { TransactOptions, TransactResult } from "./transact.js";
 export type { Transaction } from "./transaction.js";

@@ -167,12 +167,16 @@ export interface WatchOptions extends Omit<FilterOptions, "toTime">, FeedOptions
   onInterrupt?: (error: unknown) => void;
   /** Receives each erasure, in order with the entries. Its error ends the watch. */
   onErasure?: (erasure: Erasure) => void | Promise<void>;
+  /** Is like `onErasure`, but receives each expiry. */
+  onExpiry?: (expiry: Erasure) => void | Promise<void>;
 }
 
 /** Tells a watcher to drop the values with this `subjectId` that it has received so far. */
 export interface Erasure {
   subjectId: string;
   erasedThrough: number;
+  /** Set for an expiry, which covers only older values. Read them again to learn which remain. */
+  expired: boolean;
   /** The entry that records the erasure. */
   seq: bigint;
   /** A watch can resume after it. */
@@ -337,7 +341,7 @@ export const KNOWN = {
   query: [...LIST.filter((name) => name !== "op"), ...PAGED, ...TERMS, "onCoverage"],
   uncovered: ["signal", ...AS_OF, ...TERMS, "keysOnly", "limit", "pageSize"],
   entries: [...LIST, ...FEED],
-  watch: [...FILTER, ...FEED, "onInterrupt", "onErasure"],
+  watch: [...FILTER, ...FEED, "onInterrupt", "onErasure", "onExpiry"],
   put: [...WRITE, ...CONDITION, "contentType", "subject", "noSubject"],
   delete: [...WRITE, ...CONDITION],
   add: [...WRITE, ...CONDITION, "min", "max"],

@@ -1,6 +1,7 @@
 import { type ByteString, type Bytes, fromBase64, toBytes } from "./base/bytes.js";
 import { Fields, parseUint } from "./base/fields.js";
 import { type KeyRange, contains, isEmpty, rangeOfKey } from "./base/keyrange.js";
+import { isSet } from "./base/omitted.js";
 import { parseNanos } from "./base/time.js";
 import {
   type Described,
@@ -20,7 +21,7 @@ import {
 } from "./history.js";
 import type { Exchange } from "./http/exchange.js";
 import { checkApplied } from "./http/problem.js";
-import type { Context, Transport } from "./http/transport.js";
+import { type Context, MAX_PROBLEM_BYTES, type Transport } from "./http/transport.js";
 import { type Query, isDotSegment, keyPath, selectorQuery, withQuery } from "./http/url.js";
 import { type Search, parseCoverage, searchQuery } from "./indexes.js";
 import type { Listing } from "./listoptions.js";
@@ -115,16 +116,16 @@ export class PlainReader implements Reader {
         context,
       )) {
         if (target.isExact && record.seq !== target.seq) continue;
-        if (subject?.erased) throw new ErasedError(record.seq, subject.id);
+        if (subject?.erased) throw new ErasedError(record.seq, subject.id, subject.expired);
         if (missing) checkReadable(toVersion({ record, subject, missing }));
         if (value) return { record, value, subject };
       }
       return null;
     }
-    const read = async (exchange: Exchange) => ({
-      ...parseHeaders(key, exchange),
-      value: await exchange.bytes(),
-    });
+    const read = async (exchange: Exchange) => {
+      await checkNotErased(exchange);
+      return { ...parseHeaders(key, exchange), value: await exchange.bytes() };
+    };
     return this.transport
       .send({ path: valuePath(key, target), readsStatus: GONE }, context, read)
       .catch(nullIfNotFound);
@@ -151,7 +152,8 @@ export class PlainReader implements Reader {
     target: Target,
     context: Context,
   ): Promise<(Described & { exchange: Exchange }) | null> {
-    const read = (exchange: Exchange) => {
+    const read = async (exchange: Exchange) => {
+      await checkNotErased(exchange);
       exchange.pause();
       return { ...parseHeaders(key, exchange), exchange };
     };
@@ -387,14 +389,31 @@ function valuePath(key: ByteString, target: Target): string {
   );
 }
 
-/** Parses the headers of a value. It throws an ErasedError if they report an erasure. */
-function parseHeaders(key: ByteString, { response: { headers, status } }: Exchange): Described {
+/** Throws an ErasedError if the response to a read reports an erasure. */
+async function checkNotErased(exchange: Exchange): Promise<void> {
+  const { headers, status } = exchange.response;
+  if (status !== GONE) return;
   const seq = parseUint(headers.get("x-scribe-seq") ?? "");
   const id = headers.get("x-scribe-subject-id");
-  if (status === GONE) {
-    if (seq !== undefined && id && isSubjectId(id)) throw new ErasedError(seq, id);
+  if (seq === undefined || !id || !isSubjectId(id)) {
     throw new ProtocolError("a response with status 410 names no erased entry; check the proxy");
   }
+  throw new ErasedError(seq, id, claimsExpiry(await exchange.bytes(MAX_PROBLEM_BYTES)));
+}
+
+function claimsExpiry(problem: Bytes): boolean {
+  try {
+    return isSet(Fields.parse(problem), "expired");
+  } catch {
+    // A proxy has replaced the body, but the headers still report the erasure.
+    return false;
+  }
+}
+
+/** Parses the headers of a value. */
+function parseHeaders(key: ByteString, { response: { headers } }: Exchange): Described {
+  const seq = parseUint(headers.get("x-scribe-seq") ?? "");
+  const id = headers.get("x-scribe-subject-id");
   const time = parseNanos(headers.get("x-scribe-time") ?? "");
   if (seq === undefined || time === undefined) {
     throw new ProtocolError(

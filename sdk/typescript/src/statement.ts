@@ -17,6 +17,7 @@ import type { Using } from "./proven/prover.js";
 import type { Reader } from "./reader.js";
 import { envelopeOf } from "./verify/envelope.js";
 import { verifyStatus } from "./verify/erasure.js";
+import { isExpiry } from "./verify/expiry.js";
 import { isSystemRecord } from "./verify/record.js";
 import { encodeAnswerRequest } from "./verify/stateproof/answer.js";
 import { verifyShown } from "./verify/stateproof/view.js";
@@ -152,8 +153,9 @@ async function fetchIncluded({ transport, prover }: Source, seqs: bigint[], cont
   const found = new Map<bigint, Listed>();
   for (const record of records) {
     const [listed, envelope] = [await shown.state.withValue(record), envelopeOf(record)];
-    if (envelope && envelope.generation <= (erasedThrough.get(envelope.subjectId) ?? 0))
-      listed.subject ??= { id: envelope.subjectId, erased: true };
+    const through = erasedThrough.get(envelope?.subjectId ?? "") ?? 0;
+    if (envelope && envelope.generation <= through)
+      listed.subject ??= { id: envelope.subjectId, erased: true, expired: isExpiry(through) };
     const checkpoint = prover?.trust.pin;
     found.set(record.seq, { ...listed, ...(prover && GUARANTEES.inclusion), checkpoint });
   }

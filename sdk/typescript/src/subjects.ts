@@ -1,21 +1,29 @@
 // Erases subjects, places legal holds, and checks receipts of erasure.
 
-import { type Data, decodeFile, toBytes, toText } from "./base/bytes.js";
+import { fetchPages, newPost } from "./admin.js";
+import type { CallOptions } from "./base/async.js";
+import { type Data, decodeFile, toText } from "./base/bytes.js";
 import { Fields } from "./base/fields.js";
 import { formatJson } from "./base/json.js";
+import { isSet, textOf } from "./base/omitted.js";
 import { serializable } from "./base/serialize.js";
 import { formatNanos } from "./base/time.js";
 import { UnprovableError, check, checkArgument } from "./errors.js";
 import { addKeyChain } from "./evidence/keychain.js";
 import type { Context, Transport } from "./http/transport.js";
-import { JSON_TYPE, checkSubject } from "./operation.js";
+import { checkSubject } from "./operation.js";
+import { checkOptions } from "./options.js";
 import { MAX_PROOF_BYTES } from "./proven/lineage.js";
 import type { Using } from "./proven/prover.js";
+import { type Remains, parseRemains } from "./remains.js";
 import { isSubjectId } from "./verify/envelope.js";
 import { type Erasure, verifyErasure } from "./verify/erasure.js";
+import { isExpiry, wasErased } from "./verify/expiry.js";
 import { parseProof } from "./verify/inclusion.js";
 import { keysForFile } from "./verify/keychain.js";
 import { type Checkpoint, type VerifierKeys, parseVerifiers, verifySigned } from "./verify/note.js";
+
+const SUBJECTS = "/v1/admin/subjects";
 
 /** The name of a subject, or the id by which the ledger knows it. */
 export type Subject = string | { id: string };
@@ -27,8 +35,27 @@ export interface SubjectStatus {
   erasedThrough: number;
   /** The last generation whose keys were then destroyed, or 0. */
   destroyedThrough: number;
-  /** A legal hold blocks erasure. */
+  /** A legal hold blocks erasure and expiry. */
   hold: boolean;
+  /** Whether the latest erasure was an expiry, which leaves newer values readable. */
+  expired: boolean;
+  /** Whether the person was ever erased. An expiry does not count. */
+  wasErased: boolean;
+}
+
+/** A status in the list of `subjects`, with the seq and the time of its entry. */
+export interface ListedSubject extends SubjectStatus {
+  seq: bigint;
+  time: string;
+  /** The tenant of a hold, if the server knows it. */
+  tenant?: string;
+  /** Set if this is no person: "tenant" for a tenant's hold, or "periods" for the count of months. */
+  marker?: string;
+}
+
+export interface SubjectListOptions extends CallOptions {
+  /** Lists only the legal holds. */
+  held?: boolean;
 }
 
 /** The other subjects of one name that have readable values. */
@@ -51,6 +78,8 @@ export interface ErasureReceipt extends SubjectStatus {
   destroyAt?: string;
   /** Set if the erasure leaves, or may leave, readable values of the name. It is not proven. */
   left?: Namesakes;
+  /** What stays readable besides values. Only `erase` sets it, unless the server is too old. */
+  remains?: Remains;
   /** The seq of the entry that records the status. `time` is its time. */
   seq: bigint;
   time: string;
@@ -76,7 +105,21 @@ export class Subjects {
 
   async describe(subject: Subject, context: Context) {
     const fields = await this.post("describe", subject, context);
-    return { ...parseStatus(fields), liveKeys: Number(fields.uint("live_keys")) };
+    return {
+      ...parseStatus(fields),
+      liveKeys: Number(fields.uint("live_keys")),
+      tenantHold: isSet(fields, "tenant_hold"),
+    };
+  }
+
+  async *list(options: SubjectListOptions): AsyncGenerator<ListedSubject, void> {
+    checkOptions(options, ["signal", "held"]);
+    const { held } = options;
+    for await (const page of fetchPages(this.transport, SUBJECTS, { held }, options)) {
+      const subjects = page.objects("subjects").map(parseListedSubject);
+      // An older server ignores the parameter.
+      yield* held ? subjects.filter(({ hold }) => hold) : subjects;
+    }
   }
 
   async setHold(subject: Subject, hold: boolean, context: Context): Promise<SubjectStatus> {
@@ -100,13 +143,15 @@ export class Subjects {
     const isRequested =
       typeof subject === "string" ? receipt.subject === subject : receipt.subjectId === subject.id;
     check(isRequested, "the receipt is that of another subject");
-    // Every erasure adds a status, and an older one need not cover the newest values.
+    // Every erasure adds a status, and an older one need not cover the newest values. Nor does
+    // an expiry.
     check(
-      receipt.destroyedThrough >= destroyedThrough && receipt.seq >= known,
+      receipt.wasErased && receipt.destroyedThrough >= destroyedThrough && receipt.seq >= known,
       "the receipt is not that of this erasure",
     );
     if (fields.has("pending_reason")) receipt.pendingReason = fields.string("pending_reason");
     if (fields.has("destroy_at")) receipt.destroyAt = fields.string("destroy_at");
+    receipt.remains = parseRemains(fields);
     if (fields.has("left")) {
       receipt.left = parseNamesakes(fields.object("left"));
       const leaves = receipt.left.subjects.length ? "leaves" : "may leave";
@@ -142,12 +187,7 @@ export class Subjects {
       typeof subject === "object" && subject
         ? { subject_id: checkId(subject.id) }
         : { subject: checkSubject(subject) };
-    const request = {
-      method: "POST" as const,
-      path: `/v1/admin/subjects/${action}`,
-      headers: { "content-type": JSON_TYPE },
-      body: toBytes(JSON.stringify({ ...target, ...extra })),
-    };
+    const request = newPost(`${SUBJECTS}/${action}`, { ...target, ...extra });
     return Fields.parse(
       await this.transport.send(request, context, (exchange) => exchange.bytes(MAX_PROOF_BYTES)),
     );
@@ -160,23 +200,36 @@ function checkId(id: string): string {
 }
 
 function parseStatus(fields: Fields): SubjectStatus {
+  const erasedThrough = Number(fields.uint("erased_through"));
   return {
     subjectId: fields.string("subject_id"),
-    erasedThrough: Number(fields.uint("erased_through")),
+    erasedThrough,
     destroyedThrough: Number(fields.uint("destroyed_through")),
     hold: fields.boolean("hold"),
+    expired: isExpiry(erasedThrough),
+    wasErased: wasErased(erasedThrough),
   };
+}
+
+function parseListedSubject(fields: Fields): ListedSubject {
+  return serializable({
+    ...parseStatus(fields),
+    seq: fields.uint("seq"),
+    time: fields.string("time"),
+    tenant: textOf(fields, "tenant"),
+    marker: textOf(fields, "marker"),
+  });
 }
 
 function parseNamesakes(fields: Fields): Namesakes {
   const subjects = fields.objects("subjects").map((subject) => ({
     subjectId: subject.string("subject_id"),
-    tenant: subject.string("tenant", "") || undefined,
+    tenant: textOf(subject, "tenant"),
     count: Number(subject.uint("count")),
     seq: subject.uint("seq"),
     key: subject.string("key"),
   }));
-  return serializable({ subjects, incomplete: fields.string("incomplete", "") || undefined });
+  return serializable({ subjects, incomplete: textOf(fields, "incomplete") });
 }
 
 function toReceipt(erasure: Erasure, json: string): ErasureReceipt {
@@ -187,6 +240,8 @@ function toReceipt(erasure: Erasure, json: string): ErasureReceipt {
     erasedThrough,
     destroyedThrough,
     hold,
+    expired: isExpiry(erasedThrough),
+    wasErased: wasErased(erasedThrough),
     complete: destroyedThrough === erasedThrough,
     seq: record.seq,
     time: formatNanos(record.time),

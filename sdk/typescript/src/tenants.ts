@@ -1,15 +1,18 @@
-// Creates, lists and closes tenants, and issues and revokes their access keys.
+// Manages tenants, and issues and revokes their access keys.
 
+import { change, checkName, fetchPages, newPost } from "./admin.js";
 import type { CallOptions } from "./base/async.js";
-import { toByteString, toBytes } from "./base/bytes.js";
+import { toByteString } from "./base/bytes.js";
 import { Fields } from "./base/fields.js";
+import { countOf, isSet, textOf } from "./base/omitted.js";
 import { sha256 } from "./base/sha256.js";
 import { type Time, formatNanos, toNanos } from "./base/time.js";
 import { OutcomeUnknownError, checkArgument, hasCode } from "./errors.js";
-import type { Request, Transport } from "./http/transport.js";
+import type { Transport } from "./http/transport.js";
 import { keyPath, withQuery } from "./http/url.js";
-import { JSON_TYPE } from "./operation.js";
 import { checkArray, checkOptions } from "./options.js";
+import { type Sweep, mergeSweep, sumOf } from "./sweep.js";
+import { randomKey } from "./writes.js";
 
 const TENANTS = "/v1/admin/tenants";
 const KEYS = "/v1/admin/keys";
@@ -25,33 +28,57 @@ export interface Tenant {
   createdBy?: string;
   /** The names of its access keys. */
   keys: string[];
+  /** Set by `createTenant` if the tenant was there already. An older server never sets it. */
+  existed: boolean;
+  /** A legal hold blocks erasures, expiry, and the destruction of keys by closing. */
+  hold: boolean;
+  retention?: Retention;
+}
+
+/** How long a tenant's values stay readable. The times are in RFC 3339. */
+export interface Retention {
+  months: number;
+  /** When the tenant got a retention. Earlier values age from then. */
+  since: string;
+  /** A shorter retention, which takes effect at `nextAt`. */
+  nextMonths?: number;
+  nextAt?: string;
+  /** Expiry has finished with the values that were written before this time. */
+  expiredBefore?: string;
+  /** Whether expiry waits for `resumeExpiry`, after a restore, a recovery or a failover. */
+  paused: boolean;
+  overdue: boolean;
 }
 
 /** What `closeTenant` has erased, and what remains readable, as the server reports it. */
-export interface TenantClosure {
-  /** Set if no subject has readable values under the tenant's prefixes. */
+export interface TenantClosure extends Sweep {
+  /** Set if no subject has readable values under the tenant's prefixes. See also `remains`. */
   complete: boolean;
   /** The number of subjects that this call has erased. */
   erased: number;
   /** How many of those await the destruction of their keys. */
   pending: number;
-  /** The ids of the subjects that a legal hold keeps readable. */
-  held: string[];
-  /** The ids of subjects with readable values that are not the tenant's. */
-  otherSubjects: string[];
-  /** The number of puts without a subject, which no erasure affects. */
-  unencrypted: number;
 }
 
 export interface TenantOptions extends CallOptions {
   /** The default is the tenant's name and a slash. */
   prefixes?: readonly string[];
+  /** Throws a ServerError with `tenant_exists` if another call has taken the name. */
+  ifAbsent?: boolean;
+}
+
+export interface RetentionOptions extends CallOptions {
+  /** Confirms fewer months than the tenant has now. They take effect after seven days. */
+  shorten?: boolean;
 }
 
 export interface AccessKeyOptions extends CallOptions {
-  tenant: string;
-  /** The default is "writer". */
-  role?: "reader" | "writer" | "auditor";
+  /** It is required, except with `openTenants` or the role "expirer". */
+  tenant?: string;
+  /** The default is "writer". An "expirer" can only call `expire`. */
+  role?: "reader" | "writer" | "auditor" | "expirer";
+  /** Makes a writer for a backend, which can write only under the prefixes of open tenants. */
+  openTenants?: boolean;
   /** The default is all prefixes of the tenant. */
   prefixes?: readonly string[];
   expires?: Time;
@@ -64,10 +91,12 @@ export interface AccessKeyOptions extends CallOptions {
 }
 
 export async function createTenant(transport: Transport, name: string, options: TenantOptions) {
-  checkOptions(options, ["signal", "prefixes"]);
+  checkOptions(options, ["signal", "prefixes", "ifAbsent"]);
   const { prefixes } = options;
   if (prefixes !== undefined) checkArray("prefixes", prefixes);
-  const request = newPost(TENANTS, { name: checkName(name), prefixes });
+  // The id lets the server recognize a retry of this call. An older server rejects both fields.
+  const condition = options.ifAbsent ? { if_absent: true, creation_id: randomKey() } : {};
+  const request = newPost(TENANTS, { name: checkName(name), prefixes, ...condition });
   return parseTenant(await change(transport, request, options));
 }
 
@@ -78,12 +107,35 @@ export async function getTenant(transport: Transport, name: string, options: Cal
 
 export async function* listTenants(transport: Transport, options: CallOptions) {
   checkOptions(options, ["signal"]);
-  let cursor = "";
-  do {
-    const page = Fields.parse(await transport.get(withCursor(TENANTS, cursor), options));
+  for await (const page of fetchPages(transport, TENANTS, {}, options)) {
     yield* page.objects("tenants").map(parseTenant);
-    cursor = page.string("next", "");
-  } while (cursor);
+  }
+}
+
+export async function setTenantHold(
+  transport: Transport,
+  name: string,
+  action: "hold" | "release",
+  options: CallOptions,
+): Promise<Tenant> {
+  checkOptions(options, ["signal"]);
+  const path = `${pathOf(TENANTS, name)}/${action}`;
+  return parseTenant(await change(transport, { method: "POST", path }, options));
+}
+
+export async function setRetention(
+  transport: Transport,
+  name: string,
+  months: number,
+  options: RetentionOptions,
+): Promise<Tenant> {
+  checkOptions(options, ["signal", "shorten"]);
+  checkArgument(Number.isInteger(months), "months must be an integer");
+  const request = newPost(`${pathOf(TENANTS, name)}/retention`, {
+    months,
+    shorten: options.shorten,
+  });
+  return parseTenant(await change(transport, request, options));
 }
 
 export async function closeTenant(
@@ -95,21 +147,17 @@ export async function closeTenant(
   const parts: Fields[] = [];
   let cursor = "";
   do {
-    const path = withCursor(`${pathOf(TENANTS, name)}/close`, cursor);
+    const path = withQuery(`${pathOf(TENANTS, name)}/close`, { cursor: toByteString(cursor) });
     const part = await change(transport, { method: "POST", path }, options);
     parts.push(part);
     cursor = part.string("next", "");
   } while (cursor);
-  const sum = (name: string) => parts.reduce((n, part) => n + Number(part.uint(name)), 0);
-  const unite = (name: string) => [...new Set(parts.flatMap((part) => part.strings(name)))].sort();
-  const [held, otherSubjects] = [unite("held"), unite("other_subjects")];
+  const sweep = mergeSweep(parts);
   return {
-    complete: held.length + otherSubjects.length === 0,
-    erased: sum("erased"),
-    pending: sum("pending"),
-    held,
-    otherSubjects,
-    unencrypted: sum("unencrypted"),
+    complete: sweep.held.length + sweep.otherSubjects.length === 0,
+    erased: sumOf(parts, "erased"),
+    pending: sumOf(parts, "pending"),
+    ...sweep,
   };
 }
 
@@ -118,13 +166,16 @@ export async function issueAccessKey(
   name: string,
   options: AccessKeyOptions,
 ): Promise<string> {
-  checkOptions(options, ["signal", "tenant", ...RIGHTS]);
+  checkOptions(options, ["signal", "tenant", "openTenants", ...RIGHTS]);
   const { tenant, role = "writer", prefixes, expires, signal } = options;
   if (prefixes !== undefined) checkArray("prefixes", prefixes);
+  // An unset variable must not create an access key for the whole ledger.
+  const spansTenants = options.openTenants === true || role === "expirer";
   const secret = crypto.getRandomValues(new Uint8Array(32));
   const request = newPost(KEYS, {
     name: checkName(name),
-    tenant: checkName(tenant),
+    tenant: spansTenants ? tenant : checkName(tenant),
+    open_tenants: options.openTenants ? true : undefined,
     role,
     prefixes,
     expires: expires === undefined ? undefined : formatNanos(toNanos(expires)),
@@ -150,39 +201,8 @@ export async function revokeAccessKey(transport: Transport, name: string, option
   }
 }
 
-/** Sends a request that is safe to retry. */
-async function change(
-  transport: Transport,
-  request: Request,
-  { signal }: CallOptions,
-  remedy = "repeat the call",
-): Promise<Fields> {
-  try {
-    const write = { ...request, write: { isBrief: false } };
-    return Fields.parse(await transport.send(write, { signal }, (exchange) => exchange.bytes()));
-  } catch (error) {
-    if (!(error instanceof OutcomeUnknownError)) throw error;
-    throw new OutcomeUnknownError(undefined, error.cause, remedy);
-  }
-}
-
-function newPost(path: string, members: object): Request {
-  const headers = { "content-type": JSON_TYPE };
-  return { method: "POST", path, headers, body: toBytes(JSON.stringify(members)) };
-}
-
-function checkName(name: string): string {
-  const isValid = typeof name === "string" && name !== "";
-  checkArgument(isValid, "the name of a tenant or an access key must be text that is not empty");
-  return name;
-}
-
 function pathOf(route: string, name: string): string {
   return keyPath(`${route}/`, toByteString(checkName(name)));
-}
-
-function withCursor(path: string, cursor: string): string {
-  return withQuery(path, { cursor: toByteString(cursor) });
 }
 
 function parseTenant(fields: Fields): Tenant {
@@ -190,7 +210,22 @@ function parseTenant(fields: Fields): Tenant {
     name: fields.string("name"),
     prefixes: fields.strings("prefixes"),
     closed: fields.boolean("closed"),
-    createdBy: fields.string("created_by", "") || undefined,
+    createdBy: textOf(fields, "created_by"),
     keys: fields.strings("keys"),
+    existed: isSet(fields, "existed"),
+    hold: isSet(fields, "hold"),
+    retention: fields.has("retention") ? parseRetention(fields.object("retention")) : undefined,
+  };
+}
+
+function parseRetention(fields: Fields): Retention {
+  return {
+    months: Number(fields.uint("months")),
+    since: fields.string("since"),
+    nextMonths: countOf(fields, "next_months") || undefined,
+    nextAt: textOf(fields, "next_at"),
+    expiredBefore: textOf(fields, "expired_before"),
+    paused: isSet(fields, "paused"),
+    overdue: isSet(fields, "overdue"),
   };
 }

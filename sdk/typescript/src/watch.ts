@@ -12,6 +12,7 @@ import { type Query, withQuery } from "./http/url.js";
 import { type Erasure, type WatchOptions, seqAfter } from "./options.js";
 import type { FeedChecker } from "./proven/feed.js";
 import { checkOrder } from "./reader.js";
+import { isExpiry } from "./verify/expiry.js";
 
 /** How long a node may be silent before it is abandoned: three heartbeats. */
 const SILENCE_MS = 30_000;
@@ -26,6 +27,7 @@ export interface WatchRequest {
   checker?: FeedChecker;
   onInterrupt?: (error: unknown) => void;
   onErasure?: WatchOptions["onErasure"];
+  onExpiry?: WatchOptions["onExpiry"];
   unreadable?: UnreadableTimes;
 }
 
@@ -38,7 +40,7 @@ export async function* watch(
   request: WatchRequest,
   context: Context,
 ): AsyncGenerator<Listed[]> {
-  const { prefix, query, wholeBatches, checker, onInterrupt, onErasure } = request;
+  const { prefix, query, wholeBatches, checker, onInterrupt, onErasure, onExpiry } = request;
   let { from, after } = request;
   const adopt = (position: string | null) => {
     if (position && seqAfter(position) === from) after = position;
@@ -65,6 +67,7 @@ export async function* watch(
         from,
         cursor: after,
         erasures: !!onErasure,
+        expiries: !!onExpiry,
         whole_batches: wholeBatches,
       });
       const headers = { accept: "application/x-ndjson" };
@@ -72,6 +75,7 @@ export async function* watch(
       const received = exchange.response.headers;
       checkApplied("filter", received);
       checkApplied("erasures", received);
+      checkApplied("expiries", received);
       checkApplied("whole_batches", received);
       const start = parseUint(received.get("x-scribe-from") ?? "");
       from ??= start;
@@ -107,14 +111,16 @@ export async function* watch(
             failures = 0;
             continue;
           }
-          if (onErasure && fields.has("erasure")) {
+          if (fields.has("erasure")) {
             const event = fields.object("erasure");
             let erasure = parseErasure(event);
             checkOrder(erasure.seq >= from && seqAfter(erasure.position) === erasure.seq + 1n);
             if (checker) erasure = await checker.verifyErasure(erasure, event.string("status"));
             [from, after, isInCallback] = [erasure.seq + 1n, erasure.position, true];
             delivered = { from, after };
-            await onErasure(serializable(erasure));
+            // An expiry arrives unrequested if a replay has restored an erasure together with it.
+            const callback = erasure.expired ? (onExpiry ?? onErasure) : onErasure;
+            await callback?.(serializable(erasure));
             [isInCallback, failures] = [false, 0];
             continue;
           }
@@ -171,9 +177,11 @@ function parseBatchEvent(event: Fields): Listed[] {
 }
 
 function parseErasure(event: Fields): Erasure {
+  const erasedThrough = Number(event.uint("erased_through"));
   return {
     subjectId: event.string("subject_id"),
-    erasedThrough: Number(event.uint("erased_through")),
+    erasedThrough,
+    expired: isExpiry(erasedThrough),
     seq: event.uint("seq"),
     position: event.string("position"),
   };

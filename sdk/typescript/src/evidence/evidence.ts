@@ -16,6 +16,7 @@ import {
   verifySigned,
 } from "../verify/note.js";
 import type { QueryAnswer } from "../verify/query.js";
+import { markExpired } from "./expired.js";
 
 /** The keys and the period for which evidence is complete. A key is text if it is UTF-8. */
 export interface EvidenceClaim {
@@ -110,7 +111,9 @@ export async function toEvidence<Kind>(
   return {
     id,
     claim,
-    records: rows.map(({ record, value, subject }) => new ProvenEntry(record, value, subject)),
+    records: markExpired(json, rows).map(
+      (row) => new ProvenEntry(row.record, row.value, row.subject),
+    ),
     checkpoint,
     verifierKey,
     fingerprint: fingerprintOf(verifierKey),

@@ -60,6 +60,7 @@ const FORMS: [string, Form][] = [
   ["DELETE /v1/admin/", hasField("name")],
   ["/v1/admin/subjects", hasField("subject_id", "subjects")],
   ["/v1/admin/tenants", hasField("tenants", "prefixes", "erased")],
+  ["/v1/admin/expiry", hasField("tenants", "paused")],
   ["/v1/admin/keys", hasField("keys", "role")],
   ["/v1/admin/indexes", hasField("fields")],
   ["/v1/", hasField("entries")], // The remaining routes are lists.

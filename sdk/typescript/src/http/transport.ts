@@ -115,7 +115,7 @@ export const USER_AGENT = "scribe-ledger-typescript/0.1.0";
 const MAX_RENEWALS = 2;
 /** An endpoint that cannot sign may be a load balancer, so this many rounds are not counted. */
 const MAX_UNSIGNED_ROUNDS = 32;
-const MAX_PROBLEM_BYTES = 1 << 20;
+export const MAX_PROBLEM_BYTES = 1 << 20;
 const MIN_RETENTION_SECONDS = 600;
 
 /** Sends requests: it chooses the endpoint, retries, and abandons endpoints that hang. */

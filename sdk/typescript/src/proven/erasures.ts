@@ -3,6 +3,7 @@ import { ErasedError, VerificationError, check, hasCode } from "../errors.js";
 import type { Context, Transport } from "../http/transport.js";
 import { type SubjectClaim, isSubjectId, verifySubjectId } from "../verify/envelope.js";
 import { verifyErased, verifyErasure } from "../verify/erasure.js";
+import { isExpiry } from "../verify/expiry.js";
 import { parseProof } from "../verify/inclusion.js";
 import type { LedgerRecord } from "../verify/record.js";
 import { MAX_PROOF_BYTES } from "./lineage.js";
@@ -26,16 +27,28 @@ export class Erasures {
     private readonly trust: Trust,
   ) {}
 
-  /** Proves that the value of a proven record is erased. A server's claim must name its subject. */
-  async prove(record: LedgerRecord, subjectId: string, context: Context): Promise<SubjectClaim> {
-    const claim = { id: subjectId, erased: true };
-    const generation = verifySubjectId(record, claim)?.generation ?? Infinity;
+  /**
+   * Proves that the value of a proven record is erased. A server's claim must name its subject.
+   * The proven status decides whether the value has expired. A claim that differs is no violation,
+   * because the status can advance between two requests.
+   */
+  async prove(
+    record: LedgerRecord,
+    claim: { subjectId: string; expired?: boolean },
+    context: Context,
+  ): Promise<SubjectClaim> {
+    const { subjectId } = claim;
+    const generation = verifySubjectId(record, { id: subjectId })?.generation ?? Infinity;
     const name = (origin = "") => `${origin} ${subjectId}`;
-    if (generation <= (this.proven.get(name(this.trust.pin?.origin)) ?? 0)) return claim;
-    const erasure = await this.proveReceipt(subjectId, context);
-    verifyErased(record, erasure);
-    this.proven.set(name(erasure.checkpoint.origin), erasure.erasedThrough);
-    return claim;
+    let erasedThrough = this.proven.get(name(this.trust.pin?.origin)) ?? 0;
+    const isRemembered = generation <= erasedThrough && isExpiry(erasedThrough) === !!claim.expired;
+    if (!isRemembered) {
+      const erasure = await this.proveReceipt(subjectId, context);
+      verifyErased(record, erasure);
+      erasedThrough = erasure.erasedThrough;
+      this.proven.set(name(erasure.checkpoint.origin), erasedThrough);
+    }
+    return { id: subjectId, erased: true, expired: isExpiry(erasedThrough) };
   }
 
   /** Returns the proven status of an erased subject. */

@@ -4,6 +4,7 @@ import { check } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import type { Erasure } from "../options.js";
 import { verifyStatus } from "../verify/erasure.js";
+import { isExpiry, wasErased } from "../verify/expiry.js";
 import { type LedgerRecord, isClientRecord, isSystemRecord } from "../verify/record.js";
 import type { Changes } from "./changes.js";
 import type { ProofGuarantee } from "./choice.js";
@@ -80,11 +81,17 @@ export class FeedChecker {
       const receipt = await this.prover.erasures.proveReceipt(claimed.subjectId, this.context);
       const isCovered = claimed.erasedThrough > 0 && claimed.erasedThrough <= receipt.erasedThrough;
       check(isCovered && seq <= receipt.record.seq, "the receipt does not cover the erasure");
+      // The receipt may be that of a later expiry, which still shows that the person was erased.
+      check(
+        claimed.expired || wasErased(receipt.erasedThrough),
+        "the receipt shows only an expiry",
+      );
       return claimed;
     }
     const { subjectId, erasedThrough } = verifyStatus(record, status);
     check(erasedThrough > 0, "the status erases nothing");
-    return { subjectId, erasedThrough, seq, position: positionOf(seq, record.leaf) };
+    const expired = isExpiry(erasedThrough);
+    return { subjectId, erasedThrough, expired, seq, position: positionOf(seq, record.leaf) };
   }
 
   /**

@@ -39,11 +39,11 @@ export async function proveInclusion(
   let subject: SubjectClaim | undefined;
   if (expected.erased) {
     check(envelope, "the entry has no subject, so it cannot be erased");
-    subject = await prover.erasures.prove(record, envelope.subjectId, context).catch(failProof);
+    subject = await prover.erasures.prove(record, envelope, context).catch(failProof);
   } else if (value) {
     check(record.op === "put", "the entry is a delete, and has no value");
     subject = envelope && (await readBack(prover, record, context).catch(failProof)).subject;
-    if (subject?.erased) throw new ErasedError(seq, subject.id);
+    if (subject?.erased) throw new ErasedError(seq, subject.id, subject.expired);
     await verifyPlaintext(record, value, subject);
   }
   return {
@@ -100,7 +100,7 @@ export async function readBack(
   const found = await prover.plain.fetchValue(record.key, target, context).catch(returnIfErased);
   check(found, "the server withholds the value of a proven version");
   if (found instanceof ErasedError) {
-    return { subject: await prover.erasures.prove(record, found.subjectId, context) };
+    return { subject: await prover.erasures.prove(record, found, context) };
   }
   await verifyPlaintext(record, found.value, found.subject);
   return found;

@@ -36,7 +36,8 @@ export async function verifyListed(
     toText(claimed.contentType) === toText(plainTypeOf(record));
   check(isSame, "a listed entry differs from its proven record");
   if (subject?.erased) {
-    return { record, batch, subject: await prover.erasures.prove(record, subject.id, context) };
+    const claim = { subjectId: subject.id, expired: subject.expired };
+    return { record, batch, subject: await prover.erasures.prove(record, claim, context) };
   }
   const envelope = verifySubjectId(record, subject);
   if (missing) return { record, batch, subject, missing };

@@ -76,7 +76,7 @@ export class ProvenReader implements Reader {
       });
       if (!found) return null;
       const { record, subject, response, value = new Uint8Array() } = found;
-      if (subject?.erased) throw new ErasedError(record.seq, subject.id);
+      if (subject?.erased) throw new ErasedError(record.seq, subject.id, subject.expired);
       const hash = new Sha256().update(preambleOf(record, subject));
       const chunks = verifyChunks(response?.exchange.chunks() ?? [value], record, hash);
       return new Version(found, streamOf(chunks, close));
@@ -239,7 +239,7 @@ export class ProvenReader implements Reader {
       check(response, "the server withholds the value of a proven version");
     }
     if (response instanceof ErasedError) {
-      const subject = await erasures.prove(record, response.subjectId, context);
+      const subject = await erasures.prove(record, response, context);
       return { record, subject, checkpoint: trust.pin, ...guarantee };
     }
     verifyHeaders(response, record);

@@ -24,6 +24,8 @@ export interface Envelope {
 export interface SubjectClaim {
   id: string;
   erased: boolean;
+  /** Set with `erased` if the subject's latest erasure was an expiry. */
+  expired?: boolean;
   name?: ByteString;
   salt?: ByteString;
 }
