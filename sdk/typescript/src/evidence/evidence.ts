@@ -8,6 +8,7 @@ import type { Confirmation } from "../verify/audit.js";
 import type { Claim } from "../verify/claim.js";
 import type { IndexCoverage, IndexField } from "../verify/definition.js";
 import { type Signed, cosignersOf, fingerprintOf } from "../verify/document.js";
+import { markExpired } from "../verify/expiredrows.js";
 import {
   type Checkpoint,
   findSigners,
@@ -16,7 +17,6 @@ import {
   verifySigned,
 } from "../verify/note.js";
 import type { QueryAnswer } from "../verify/query.js";
-import { markExpired } from "./expired.js";
 
 /** The keys and the period for which evidence is complete. A key is text if it is UTF-8. */
 export interface EvidenceClaim {

@@ -8,6 +8,7 @@ import { type Query, withQuery } from "../http/url.js";
 import { type Search, searchQuery } from "../indexes.js";
 import { type IndexRow, type Span, definitionKey, toCoverage } from "../verify/definition.js";
 import { MAX_EVIDENCE_BYTES } from "../verify/document.js";
+import { markExpired } from "../verify/expiredrows.js";
 import { parseProof } from "../verify/inclusion.js";
 import { type QueryClaim, type QueryStatement, verifyQuery } from "../verify/query.js";
 import { type LedgerRecord, isClientRecord } from "../verify/record.js";
@@ -231,7 +232,7 @@ export async function fetchQuery(
   verifyRequested(query, request);
   check(query.size === min(proof.asOf, atMost), "the proof is for another state than requested");
   check(paging ?? !proof.page, "the proof covers only a part of the query");
-  return { ...proof, json };
+  return { ...proof, rows: markExpired(json, proof.rows), json };
 }
 
 export function verifyRequested(query: QueryClaim, request: QueryRequest): void {

@@ -1,8 +1,8 @@
 import { Fields } from "../base/fields.js";
-import type { Row } from "../verify/document.js";
-import { verifyStatus } from "../verify/erasure.js";
-import { isExpiry } from "../verify/expiry.js";
-import { parseRecord } from "../verify/record.js";
+import type { Row } from "./document.js";
+import { verifyStatus } from "./erasure.js";
+import { isExpiry } from "./expiry.js";
+import { parseRecord } from "./record.js";
 
 /**
  * Returns the rows of a verified file, with `expired` set from the file's statuses. It parses the
