@@ -35,6 +35,7 @@ from ._errors import (
     VerificationError,
 )
 from ._evidence import check_evidence, evidence_html, evidence_key, fingerprint
+from ._expiry import Expiry, ExpiryPreview, TenantExpiry
 from ._offline import (
     check_checkpoint,
     check_consistency,
@@ -66,13 +67,14 @@ from ._results import (
     Namesakes,
     Proven,
     Receipt,
+    Remains,
     SubjectStatus,
     TransactionResult,
     TransferResult,
 )
 from ._statement import StatementLine
 from ._streams import ValueStream
-from ._tenants import Tenant, TenantClosure
+from ._tenants import Retention, Tenant, TenantClosure
 from ._transaction import AsyncTransaction
 from ._transfer_records import Transfer
 from ._writer import AsyncWriter
@@ -101,6 +103,8 @@ __all__ = [
     "Evidence",
     "EvidenceClaim",
     "EvidenceFile",
+    "Expiry",
+    "ExpiryPreview",
     "ForbiddenError",
     "ForkError",
     "InconclusiveError",
@@ -118,6 +122,8 @@ __all__ = [
     "Proven",
     "Put",
     "Receipt",
+    "Remains",
+    "Retention",
     "RollbackError",
     "ScribeError",
     "ServerError",
@@ -127,6 +133,7 @@ __all__ = [
     "SubjectStatus",
     "Tenant",
     "TenantClosure",
+    "TenantExpiry",
     "Transaction",
     "TransactionResult",
     "Transfer",

@@ -28,6 +28,7 @@ from ._encoding import (
     to_seconds,
 )
 from ._evidence_request import Form, request_evidence, request_index_evidence
+from ._expiry import Expiry, expire, resume_expiry
 from ._given_keys import GivenKeys, Verify
 from ._indexes import (
     Equal,
@@ -72,14 +73,14 @@ from ._statement import StatementLine, read_statement
 from ._streams import Source, Spool, ValueStream
 from ._subject_records import OnSkip, read_plaintext_keys, read_records
 from ._subjects import Subjects, to_target
-from ._tenants import Tenant, TenantClosure, TenantRole, Tenants
+from ._tenants import KeyRole, Tenant, TenantClosure, Tenants
 from ._transaction import AsyncTransaction, transact
 from ._transfer_records import Transfer, TransferRequest
 from ._transfers import MAX_TRANSFERS, Transfers
 from ._transport import Transport
 from ._trust import Trust
 from ._verification import Verification
-from ._watch import OnErasure, flatten
+from ._watch import ErasureCallbacks, OnErasure, flatten
 from ._write_lists import WriteLists
 from ._writer import AsyncWriter, OnResult, flush_writers
 from ._writes import Writes
@@ -469,6 +470,7 @@ class AsyncClient:
         After a failure, call it again. Without `verify`, the receipt is checked against the key
         that the server names. An admin passes `tenant` for a subject of that tenant. If the
         receipt is not `complete`, the values are erased, and the cluster destroys the keys later.
+        The keys of entries and the index fields in clear stay readable, as `remains` reports.
 
         With `all_prefixes`, a name without a tenant reaches every tenant's subject that access keys
         without a tenant have written to. Otherwise the call fails if there are several.
@@ -489,7 +491,7 @@ class AsyncClient:
         subject_id: str | None = None,
         tenant: str | None = None,
     ) -> SubjectStatus:
-        """Place a legal hold, which blocks erasure. The result is not verified."""
+        """Place a legal hold, which blocks erasure and expiry. The result is not verified."""
         return await self._subjects.manage("hold", subject, subject_id, tenant)
 
     async def release(
@@ -512,13 +514,25 @@ class AsyncClient:
         """Return the status of a subject. The result is not verified."""
         return await self._subjects.manage("describe", subject, subject_id, tenant)
 
-    async def create_tenant(self, name: str, *, prefixes: Iterable[str] = ()) -> Tenant:
-        """Create a tenant, which owns its prefixes permanently. Repeating the call is harmless.
+    def subjects(self, *, held: bool = False) -> AsyncGenerator[SubjectStatus, None]:
+        """Iterate over the subjects that were erased, have expired values or were held.
+
+        `held` selects only the legal holds. The list is not verified.
+        """
+        return self._subjects.iterate(held)
+
+    async def create_tenant(
+        self, name: str, *, prefixes: Iterable[str] = (), if_absent: bool = False
+    ) -> Tenant:
+        """Create a tenant, which owns its prefixes permanently.
+
+        A repetition succeeds, with `existed` set, so a sign-up must pass `if_absent`. A name that
+        another call has taken then raises ServerError with the code tenant_exists.
 
         The default prefix is the name and a slash. This and the other calls about tenants need the
         role admin or provisioner, and their results are not verified.
         """
-        return await self._tenants.create(name, prefixes)
+        return await self._tenants.create(name, prefixes, if_absent)
 
     async def tenant(self, name: str) -> Tenant:
         """Return a tenant, or raise ServerError with the code tenant_not_found."""
@@ -535,19 +549,59 @@ class AsyncClient:
         """
         return await self._tenants.close(name)
 
+    async def hold_tenant(self, name: str) -> Tenant:
+        """Place a legal hold on all present and future subjects of a tenant. It needs an admin."""
+        return await self._tenants.manage("hold", name)
+
+    async def release_tenant(self, name: str) -> Tenant:
+        """Release a tenant's legal hold, but not those of its subjects. It needs an admin."""
+        return await self._tenants.manage("release", name)
+
+    async def set_retention(self, name: str, months: int, *, shorten: bool = False) -> Tenant:
+        """Set the months after which `expire` makes a tenant's values unreadable, or 0 for never.
+
+        Current versions expire too. Fewer months than before take effect after seven days. Without
+        `shorten`, they raise ServerError with the code confirmation_required. It needs an admin.
+        """
+        if type(months) is not int:
+            raise TypeError(f"months must be an int, not {type(months).__name__}")
+        return await self._tenants.manage("retention", name, {"months": months, "shorten": shorten})
+
+    async def expire(self, *, tenant: str | None = None, dry_run: bool = False) -> Expiry:
+        """Destroy the keys of the values that have outlived their tenant's retention.
+
+        Without `tenant`, it covers all tenants that have a retention. Call it daily, and again
+        after a failure, as an admin or an expirer. It raises ServerError with the code
+        expiry_blocked if expiry cannot run, for example while it is paused.
+
+        A dry run destroys nothing, and fills in `preview`. It reads all entries of each tenant.
+        """
+        return await expire(self._transport, tenant, dry_run)
+
+    async def resume_expiry(self) -> None:
+        """Resume expiry after a restore, a recovery or a failover. It needs an admin.
+
+        First replay the legal holds and check each retention, because changes may be lost.
+        """
+        await resume_expiry(self._transport)
+
     async def issue_access_key(
         self,
         name: str,
         *,
-        tenant: str,
-        role: TenantRole = "writer",
+        tenant: str | None = None,
+        role: KeyRole = "writer",
         prefixes: Iterable[str] = (),
         expires: datetime | None = None,
         append_only: bool = False,
         allow_adds: bool = False,
         manage_subjects: bool = False,
+        open_tenants: bool = False,
     ) -> str:
         """Create an access key for a tenant, by default for all its prefixes. Return the secret.
+
+        Two kinds have no tenant. A writer with `open_tenants` is for a backend, and can write only
+        under the prefixes of open tenants. The role "expirer" can only call `expire`.
 
         The ledger receives only the secret's hash, so the secret cannot be retrieved again. After
         an OutcomeUnknownError, revoke the access key and issue it again.
@@ -556,6 +610,7 @@ class AsyncClient:
             "append_only": append_only,
             "allow_adds": allow_adds,
             "manage_subjects": manage_subjects,
+            "open_tenants": open_tenants,
         }
         return await self._tenants.issue_key(
             name, tenant, prefixes, expires, {"role": role, **rights}
@@ -823,14 +878,17 @@ class AsyncClient:
         keys_only: bool = False,
         limit: int | None = None,
         on_erasure: OnErasure | None = None,
+        on_expiry: OnErasure | None = None,
     ) -> AsyncGenerator[Entry, None]:
         """Like `entries`, but wait for new entries, and resume on any endpoint after a failure.
 
         By default, the watch starts with the first entry that is written after iteration begins.
         `on_erasure` receives each `Erasure`, in order with the entries. Its error ends the watch.
+        `on_expiry` receives each expiry in the same way.
         """
         listing, first = Listing(filter, None, None, keys_only, limit), _first_seq(from_seq, after)
-        events = self._reads.watch(to_bytes(prefix, "prefix"), first, after, listing, on_erasure)
+        callbacks = ErasureCallbacks(on_erasure, on_expiry)
+        events = self._reads.watch(to_bytes(prefix, "prefix"), first, after, listing, callbacks)
         return take(flatten(events), limit)
 
     def watch_batches(
@@ -843,6 +901,7 @@ class AsyncClient:
         keys_only: bool = False,
         limit: int | None = None,
         on_erasure: OnErasure | None = None,
+        on_expiry: OnErasure | None = None,
     ) -> AsyncGenerator[list[Entry], None]:
         """Like `watch`, but yield the selected entries of a batch together, and others alone.
 
@@ -851,7 +910,8 @@ class AsyncClient:
         """
         listing, first = Listing(filter, None, None, keys_only, limit), _first_seq(from_seq, after)
         prefix = to_bytes(prefix, "prefix")
-        events = self._reads.watch(prefix, first, after, listing, on_erasure, whole_batches=True)
+        callbacks = ErasureCallbacks(on_erasure, on_expiry)
+        events = self._reads.watch(prefix, first, after, listing, callbacks, whole_batches=True)
         return take(events, limit)
 
     def subject_records(

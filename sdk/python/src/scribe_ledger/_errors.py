@@ -51,10 +51,14 @@ class NotFoundError(ServerError):
 
 
 class ErasedError(ServerError):
-    """Version `seq` exists, but its subject was erased. A verifying client has checked that."""
+    """Version `seq` exists, but its value is erased. A verifying client has checked that.
+
+    `expired` is set if the subject's latest erasure was an expiry, and not that of the person.
+    """
 
     seq: int
     subject_id: str = ""
+    expired: bool = False
 
     @property
     def etag(self) -> str:
@@ -235,12 +239,12 @@ def server_error(message: str, status: int, code: str) -> ServerError:
     return error
 
 
-def erased_error(seq: int, subject_id: str) -> ErasedError:
+def erased_error(seq: int, subject_id: str, expired: bool) -> ErasedError:
     """Return the error for an erased value. No response is converted to it implicitly."""
-    error = ErasedError(
-        f"410 erased: the value of entry {seq} was erased with subject {subject_id}"
-    )
+    reason = "has expired for" if expired else "was erased with"
+    error = ErasedError(f"410 erased: the value of entry {seq} {reason} subject {subject_id}")
     error.status, error.code, error.seq, error.subject_id = 410, "erased", seq, subject_id
+    error.expired = expired
     return error
 
 

@@ -13,6 +13,7 @@ from ._errors import (
 )
 from ._proof_choice import Choice
 from ._proofs.erasure import check_status
+from ._proofs.expiry import is_expiry
 from ._proofs.record import Record
 from ._reads import Listing
 from ._results import Checkpoint, Entry, Erasure
@@ -97,10 +98,13 @@ class Feed:
         seq = claimed.seq
         if record := await self._seek(seq):  # Signed answers omit statuses.
             proven = check_status(record, status)
-            claimed = Erasure(proven.subject_id, proven.erased_through, seq, record.position)
+            through = proven.erased_through
+            claimed = Erasure(proven.subject_id, through, seq, record.position, is_expiry(through))
         else:  # The receipt proves the erasure, but not its seq.
             receipt = await self._subjects.require_receipt(claimed.subject_id, self._consistency)
             require(receipt.erased_through >= claimed.erased_through, "no receipt has the erasure")
+            # The receipt may be that of a later expiry, which still shows an earlier erasure.
+            require(claimed.expired or receipt.was_erased, "the receipt shows only an expiry")
         require(claimed.erased_through > 0, "the status erases nothing")
         self._advance()
         return claimed

@@ -36,7 +36,7 @@ from ._subjects import Subjects
 from ._transport import Transport
 from ._unreadable_times import UnreadableTimes
 from ._values import check_read, join_values, read_value, to_value
-from ._watch import Events, OnErasure, watch
+from ._watch import ErasureCallbacks, Events, watch
 from ._wire import ANY_BYTES, Params
 
 Many = tuple[list[Entry | None], Snapshot]
@@ -192,7 +192,7 @@ class ProvenReads(Reads):
         from_seq: int | None,
         after: str | None,
         listing: Listing,
-        on_erasure: OnErasure | None,
+        callbacks: ErasureCallbacks,
         *,
         whole_batches: bool = False,
     ) -> Events:
@@ -205,7 +205,7 @@ class ProvenReads(Reads):
         feed = self._changes.open_feed(pin, prefix, from_seq, unfiltered, LINEARIZABLE)
         params: Params = {"prefix": prefix, "keys_only": unfiltered.keys_only}
         params |= {"whole_batches": whole_batches}
-        events = watch(self._transport, params, from_seq, after, on_erasure, feed)
+        events = watch(self._transport, params, from_seq, after, callbacks, feed)
         async with aclosing(events), unreadable:
             async for entries in events:
                 if selected := list(filter(None, map(select, entries))):

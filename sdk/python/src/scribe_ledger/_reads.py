@@ -20,7 +20,7 @@ from ._results import Entry
 from ._streams import MAX_VALUE_BYTES, Spool
 from ._transport import Transport
 from ._unreadable_times import UnreadableTimes
-from ._watch import Events, OnErasure, watch
+from ._watch import ErasureCallbacks, Events, watch
 from ._wire import (
     ANY_BYTES,
     MAX_RESPONSE_BYTES,
@@ -124,7 +124,8 @@ class Reads:
         with parsing("value"):
             seq = parse_uint(int(headers["X-Scribe-Seq"]))
             if response.status == _GONE:
-                return erased_error(seq, headers["X-Scribe-Subject-Id"])
+                expired = _claims_expiry(response.body)
+                return erased_error(seq, headers["X-Scribe-Subject-Id"], expired)
             # httpx guesses one encoding for all headers.
             subject = headers.get("X-Scribe-Subject", "").encode(headers.encoding).decode()
             self._check_digest(headers.get("Repr-Digest", ""), response.body, sink)
@@ -314,13 +315,13 @@ class Reads:
         from_seq: int | None,
         after: str | None,
         listing: Listing,
-        on_erasure: OnErasure | None,
+        callbacks: ErasureCallbacks,
         *,
         whole_batches: bool = False,
     ) -> Events:
         params: Params = {"prefix": prefix, "keys_only": listing.keys_only}
         params |= listing.conditions | {"whole_batches": whole_batches}
-        return watch(self._transport, params, from_seq, after, on_erasure)
+        return watch(self._transport, params, from_seq, after, callbacks)
 
     async def _list(
         self,
@@ -383,3 +384,12 @@ async def take(entries: AsyncGenerator[T, None], limit: int | None) -> AsyncGene
         while count != limit and (entry := await anext(entries, None)):
             count += 1
             yield entry
+
+
+def _claims_expiry(problem: bytes) -> bool:
+    try:
+        fields = json.loads(problem)
+    except ValueError:
+        # A proxy has replaced the body, but the headers still report the erasure.
+        return False
+    return isinstance(fields, dict) and fields.get("expired") is True

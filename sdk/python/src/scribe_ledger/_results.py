@@ -86,7 +86,8 @@ class Entry(Serializable):
     An encrypted value has a `subject_id`, and its `value_sha256` is that of the ciphertext. The
     name `subject` is known only together with the value. An `erased` entry has neither, and nor
     has one with `key_missing`, whose encryption key the server lacks. `lost` is also set once an
-    operator has given up that key. Neither flag is proven.
+    operator has given up that key. Neither flag is proven. `expired` is set with `erased` if the
+    subject's latest erasure was an expiry, and not that of the person.
     """
 
     key: str
@@ -108,6 +109,7 @@ class Entry(Serializable):
     lost: bool = False
     batch: Batch | None = field(default=None, repr=False, compare=False)
     _cursor: Cursor | None = field(default=None, repr=False, compare=False)
+    expired: bool = False
 
     @property
     def cursor(self) -> str | None:
@@ -138,7 +140,7 @@ class Entry(Serializable):
 
 def check_readable(entry: Entry | None) -> None:
     if entry and entry.erased:
-        raise erased_error(entry.seq, entry.subject_id or "")
+        raise erased_error(entry.seq, entry.subject_id or "", entry.expired)
     if entry and entry.key_missing:
         code = "subject_key_lost" if entry.lost else "subject_key_missing"
         message = f"500 {code}: the key store lacks the key of entry {entry.seq}"
@@ -234,6 +236,14 @@ class SubjectStatus(Serializable):
 
     `erased_through` is the last generation whose erasure was ordered, and `destroyed_through` the
     last whose keys were then destroyed. Only `describe_subject` counts the encryption keys.
+
+    Attributes:
+        expired: The latest erasure was an expiry, which leaves newer values readable.
+        was_erased: The person was erased at some time. An expiry does not count.
+        tenant_hold: The subject's tenant is on legal hold. `describe_subject` sets it with `hold`.
+        tenant: In the list of `subjects`, the tenant of a hold, if the server knows it.
+        marker: Set if a listed status is no person's: "tenant" for a tenant's hold, or "periods"
+            for the count of months.
     """
 
     subject_id: str
@@ -241,19 +251,43 @@ class SubjectStatus(Serializable):
     destroyed_through: int
     hold: bool
     live_keys: int | None
+    expired: bool = False
+    was_erased: bool = field(default=False, compare=False)
+    tenant_hold: bool = False
+    tenant: str | None = None
+    marker: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class Erasure(Serializable):
     """Tells a watcher to drop the values with this `subject_id` that it has received so far.
 
-    Entry `seq` records the erasure. A watch can resume after its `position`.
+    Entry `seq` records the erasure. A watch can resume after its `position`. With `expired`, it
+    covers only older values: read the subject's values again, and drop those that are erased.
     """
 
     subject_id: str
     erased_through: int
     seq: int
     position: str
+    expired: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Remains(Serializable):
+    """What stays readable after an erasure, a closing or an expiry. It is not proven.
+
+    Attributes:
+        summary: Full sentences for people.
+        clear_fields: The fields that indexes keep in clear, by the name of the index.
+        dropped_indexes: The ids of dropped indexes, whose rows remain in the ledger.
+        incomplete: Why more may remain.
+    """
+
+    summary: str
+    clear_fields: dict[str, tuple[str, ...]] = field(hash=False)
+    dropped_indexes: tuple[int, ...]
+    incomplete: str | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -282,7 +316,11 @@ class ErasureReceipt(Serializable):
     Only the receipt that `erase` returns for a name proves the name `subject`. `json` is the
     content of a receipt file. If that receipt is not `complete`, `pending_reason` states why, and
     `destroy_at` when the keys will be destroyed, if that is known. `left` is set if the erasure
-    leaves, or may leave, readable values under the same name. None of these three is proven.
+    leaves, or may leave, readable values under the same name. `erase` also reports what `remains`
+    readable besides values, unless the server is too old. None of these four is proven.
+
+    With `expired`, the subject's latest erasure was an expiry, which leaves newer values readable.
+    `was_erased` states whether the person was erased at some time. Both are proven.
     """
 
     subject_id: str
@@ -297,6 +335,9 @@ class ErasureReceipt(Serializable):
     pending_reason: str | None = field(default=None, compare=False)
     destroy_at: datetime | None = field(default=None, compare=False)
     left: Namesakes | None = field(default=None, compare=False)
+    remains: Remains | None = field(default=None, compare=False)
+    expired: bool = False
+    was_erased: bool = True
 
     @property
     def complete(self) -> bool:

@@ -37,6 +37,8 @@ def _convert(value: Any) -> Any:
         return value.to_dict()
     if isinstance(value, list | tuple):
         return [_convert(item) for item in value]
+    if isinstance(value, dict):
+        return {name: _convert(item) for name, item in value.items()}
     if isinstance(value, ScribeError):
         return str(value)
     if isinstance(value, bytes):

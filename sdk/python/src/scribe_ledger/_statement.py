@@ -18,6 +18,7 @@ from ._proof_fetcher import MAX_PROOF_BYTES
 from ._proofs.answer import MEDIA_TYPE, Included, encode_request, parse_response
 from ._proofs.envelope import SubjectClaim
 from ._proofs.erasure import check_status
+from ._proofs.expiry import is_expiry
 from ._proofs.stateproof import View
 from ._reads import Listing, Reads, take
 from ._results import Entry
@@ -163,7 +164,9 @@ async def _fetch_included(
     proven, entries = INCLUSION.to_proven(shown.checkpoint) if checks else None, {}
     for record in filter(None, map(shown.records.get, seqs)):
         envelope = record.envelope
-        is_erased = envelope and envelope.generation <= erased_through.get(envelope.subject_id, 0)
-        value, claim = shown.open(record) or (None, SubjectClaim(erased=bool(is_erased)))
+        through = erased_through.get(envelope.subject_id, 0) if envelope else 0
+        is_erased = envelope is not None and envelope.generation <= through
+        unopened = SubjectClaim(erased=is_erased, expired=is_erased and is_expiry(through))
+        value, claim = shown.open(record) or (None, unopened)
         entries[record.seq] = record.to_entry(value, proven, claim)
     return entries

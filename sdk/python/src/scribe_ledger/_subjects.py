@@ -2,22 +2,27 @@
 
 import json
 import re
-from collections.abc import Mapping
+from collections.abc import AsyncGenerator, Mapping
+from contextlib import aclosing
 from dataclasses import replace
 from typing import Any
 
+from ._admin import fetch_pages, parse_optional_time, parse_remains
 from ._consistency import LINEARIZABLE, Consistency
-from ._encoding import check_subject, parse_time
-from ._errors import ServerError, UnprovableError, VerificationError, require
+from ._encoding import check_subject
+from ._errors import ErasedError, ServerError, UnprovableError, VerificationError, require
 from ._proof_fetcher import ProofFetcher
+from ._proofs.envelope import SubjectClaim
 from ._proofs.erasure import check_erased, check_receipt
+from ._proofs.expiry import is_expiry, was_erased
 from ._proofs.record import Record
-from ._results import ErasureReceipt, Namesake, Namesakes, SubjectStatus
+from ._results import Entry, ErasureReceipt, Namesake, Namesakes, SubjectStatus
 from ._retired import repeat_if_retired
 from ._transport import LOG, Transport
 from ._trust import Trust
 from ._wire import Request, parse_uint, parsing
 
+_SUBJECTS = "/v1/admin/subjects"
 _MAX_RECEIPT_BYTES = 1 << 20
 _REMEMBERED = 1024
 _ID = re.compile("[0-9a-f]{32}")
@@ -37,6 +42,15 @@ class Subjects:
         self, action: str, name: str | None, subject_id: str | None, tenant: str | None
     ) -> SubjectStatus:
         return _parse_status(await self._post(action, to_target(name, subject_id, tenant)))
+
+    async def iterate(self, held: bool) -> AsyncGenerator[SubjectStatus, None]:
+        async with aclosing(fetch_pages(self._transport, _SUBJECTS, {"held": held})) as pages:
+            async for page in pages:
+                with parsing("list of subjects"):
+                    statuses = [_parse_status(fields) for fields in page["subjects"]]
+                for status in statuses:
+                    if status.hold or not held:  # An older server ignores the parameter.
+                        yield status
 
     @repeat_if_retired
     async def erase(
@@ -64,8 +78,10 @@ class Subjects:
         # Every erasure adds a status, and an older one need not cover the newest values.
         is_new = receipt.destroyed_through >= status.destroyed_through and receipt.seq >= known_size
         require(is_new, "the receipt is not that of this erasure")
+        require(receipt.was_erased, "the receipt shows only an expiry")
         with parsing("status of a subject"):
-            destroy_at = parse_time(fields["destroy_at"]) if "destroy_at" in fields else None
+            destroy_at = parse_optional_time(fields, "destroy_at")
+            remains = parse_remains(fields)
             left = _parse_namesakes(fields["left"]) if "left" in fields else None
         if left:
             LOG.warning(
@@ -74,7 +90,9 @@ class Subjects:
                 "leaves" if left.subjects else "may leave",
             )
         reason = fields.get("pending_reason")
-        return replace(receipt, pending_reason=reason, destroy_at=destroy_at, left=left)
+        return replace(
+            receipt, pending_reason=reason, destroy_at=destroy_at, left=left, remains=remains
+        )
 
     @repeat_if_retired
     async def fetch_receipt(self, subject_id: str, consistency: Consistency) -> ErasureReceipt:
@@ -100,19 +118,25 @@ class Subjects:
             raise VerificationError(f"invalid proof: {problem}") from error
 
     async def prove_erased(
-        self, record: Record, subject_id: str | None, consistency: Consistency
-    ) -> None:
-        """Prove that the value of a proven record is erased. The server must name its subject."""
-        if not (envelope := record.check_subject_id(subject_id)):
+        self, record: Record, claim: Entry | ErasedError, consistency: Consistency
+    ) -> SubjectClaim:
+        """Prove that the value of a proven record is erased. The server must name its subject.
+
+        The proven status decides whether the value has expired. A claim that differs is no
+        violation, because the status can advance between two requests.
+        """
+        if not (envelope := record.check_subject_id(claim.subject_id)):
             raise VerificationError("invalid proof: a value without a subject is called erased")
         subject_id, pin = envelope.subject_id, self._trust and self._trust.pin
-        if pin and envelope.generation <= self._proven.get((pin.origin, subject_id), 0):
-            return
+        remembered = self._proven.get((pin.origin, subject_id), 0) if pin else 0
+        if envelope.generation <= remembered and is_expiry(remembered) == claim.expired:
+            return SubjectClaim(erased=True, expired=claim.expired)
         receipt = await self.require_receipt(subject_id, consistency)
         check_erased(record, subject_id, receipt.erased_through)
         if len(self._proven) >= _REMEMBERED:
             self._proven.clear()
         self._proven[receipt.checkpoint.origin, subject_id] = receipt.erased_through
+        return SubjectClaim(erased=True, expired=receipt.expired)
 
     async def _accept(self, text: str, consistency: Consistency) -> ErasureReceipt:
         receipt = check_receipt(text)
@@ -122,7 +146,7 @@ class Subjects:
 
     async def _post(self, action: str, target: Mapping[str, object]) -> dict[str, Any]:
         headers, body = {"Content-Type": "application/json"}, json.dumps(target).encode()
-        request = Request("POST", f"/v1/admin/subjects/{action}", headers, body, _MAX_RECEIPT_BYTES)
+        request = Request("POST", f"{_SUBJECTS}/{action}", headers, body, _MAX_RECEIPT_BYTES)
         response = await self._transport.send(request)
         with parsing("status of a subject"):
             return dict(json.loads(response.body))
@@ -159,10 +183,16 @@ def _parse_namesakes(fields: Any) -> Namesakes:
 
 def _parse_status(fields: dict[str, Any]) -> SubjectStatus:
     with parsing("status of a subject"):
+        erased_through = parse_uint(fields["erased_through"])
         return SubjectStatus(
             fields["subject_id"],
-            parse_uint(fields["erased_through"]),
+            erased_through,
             parse_uint(fields["destroyed_through"]),
             fields["hold"],
             fields.get("live_keys"),
+            expired=is_expiry(erased_through),
+            was_erased=was_erased(erased_through),
+            tenant_hold=fields.get("tenant_hold") is True,
+            tenant=fields.get("tenant"),
+            marker=fields.get("marker"),
         )

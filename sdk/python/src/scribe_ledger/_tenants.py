@@ -1,34 +1,76 @@
-"""Creates, lists and closes tenants, and issues and revokes their access keys."""
+"""Manages tenants, and issues and revokes their access keys."""
 
-import json
 import secrets
 from base64 import b32encode
 from collections.abc import AsyncGenerator, Iterable
-from dataclasses import dataclass
+from contextlib import aclosing
+from dataclasses import dataclass, field
 from datetime import datetime
 from hashlib import sha256
-from typing import Any, Literal
+from typing import Literal
 
-from ._encoding import check_time, format_time
+from ._admin import (
+    Fields,
+    change,
+    check_name,
+    fetch_pages,
+    omit_empty,
+    parse_optional_time,
+    parse_remains,
+    send,
+    sum_counts,
+    unite_ids,
+)
+from ._encoding import check_time, format_time, parse_time
 from ._errors import OutcomeUnknownError, ServerError
+from ._results import Remains
 from ._serializable import Serializable
 from ._transport import Transport
 from ._wire import Request, build_target, parse_uint, parsing
 
-TenantRole = Literal["reader", "writer", "auditor"]
+KeyRole = Literal["reader", "writer", "auditor", "expirer"]
 
 _TENANTS, _KEYS = "/v1/admin/tenants", "/v1/admin/keys"
 
 
 @dataclass(frozen=True, slots=True)
+class Retention(Serializable):
+    """How long a tenant's values stay readable.
+
+    Attributes:
+        since: When the tenant got a retention. Earlier values age from then.
+        next_months: A shorter retention, which takes effect at `next_at`.
+        expired_before: Expiry has finished with the values that were written before this time.
+        paused: Expiry waits for `resume_expiry`, after a restore, a recovery or a failover.
+    """
+
+    months: int
+    since: datetime
+    next_months: int | None
+    next_at: datetime | None
+    expired_before: datetime | None
+    paused: bool
+    overdue: bool
+
+
+@dataclass(frozen=True, slots=True)
 class Tenant(Serializable):
-    """A tenant, as the server describes it. `keys` are the names of its access keys."""
+    """A tenant, as the server describes it.
+
+    Attributes:
+        keys: The names of its access keys.
+        existed: `create_tenant` found the tenant there already. An older server never reports it.
+        hold: A legal hold blocks erasures, expiry, and the destruction of keys by closing.
+    """
 
     name: str
     prefixes: tuple[str, ...]
     closed: bool
     created_by: str | None
     keys: tuple[str, ...]
+    existed: bool = field(default=False, compare=False)
+    hold: bool = False
+    retention: Retention | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,12 +78,14 @@ class TenantClosure(Serializable):
     """What `close_tenant` has erased, and what remains readable, as the server reports it.
 
     Attributes:
-        complete: No subject has readable values under the tenant's prefixes.
+        complete: No subject has readable values under the tenant's prefixes. See also `remains`.
         erased: The number of subjects that this call has erased.
         pending: How many of those await the destruction of their keys.
         held: The ids of the subjects that a legal hold keeps readable.
         other_subjects: The ids of subjects with readable values that are not the tenant's.
         unencrypted: The number of puts without a subject, which no erasure affects.
+        tenant_hold: The whole tenant is on legal hold.
+        remains: What stays readable besides values. An older server does not report it.
     """
 
     complete: bool
@@ -50,110 +94,86 @@ class TenantClosure(Serializable):
     held: tuple[str, ...]
     other_subjects: tuple[str, ...]
     unencrypted: int
+    tenant_hold: bool = False
+    remains: Remains | None = field(default=None, compare=False)
 
 
 class Tenants:
     def __init__(self, transport: Transport) -> None:
         self._transport = transport
 
-    async def create(self, name: str, prefixes: Iterable[str]) -> Tenant:
-        body = {"name": _check_name(name), "prefixes": _to_list(prefixes)}
-        return _parse_tenant(await self._change("POST", _TENANTS, body))
+    async def create(self, name: str, prefixes: Iterable[str], if_absent: bool) -> Tenant:
+        body = omit_empty({"name": check_name(name), "prefixes": _to_list(prefixes)})
+        if if_absent:
+            # The id lets the server recognize a retry of this call.
+            body |= {"if_absent": True, "creation_id": secrets.token_hex(16)}
+        return _parse_tenant(await change(self._transport, "POST", _TENANTS, body))
 
     async def get(self, name: str) -> Tenant:
-        return _parse_tenant(await self._send(Request("GET", _build_path(_TENANTS, name))))
+        request = Request("GET", _build_path(_TENANTS, name))
+        return _parse_tenant(await send(self._transport, request))
 
     async def iterate(self) -> AsyncGenerator[Tenant, None]:
-        cursor = None
-        while True:
-            page = await self._send(Request("GET", build_target(_TENANTS, b"", {"cursor": cursor})))
-            with parsing("list of tenants"):
-                tenants = [_parse_tenant(fields) for fields in page["tenants"]]
-            for tenant in tenants:
-                yield tenant
-            if not (cursor := page.get("next")):
-                return
+        async with aclosing(fetch_pages(self._transport, _TENANTS, {})) as pages:
+            async for page in pages:
+                with parsing("list of tenants"):
+                    tenants = [_parse_tenant(fields) for fields in page["tenants"]]
+                for tenant in tenants:
+                    yield tenant
+
+    async def manage(self, action: str, name: str, body: Fields | None = None) -> Tenant:
+        path = f"{_build_path(_TENANTS, name)}/{action}"
+        return _parse_tenant(await change(self._transport, "POST", path, body))
 
     async def close(self, name: str) -> TenantClosure:
-        path, cursor = _build_path(_TENANTS, name) + "/close", None
-        erased = pending = unencrypted = 0
-        held: set[str] = set()
-        others: set[str] = set()
+        path = _build_path(_TENANTS, name) + "/close"
+        parts = []
+        cursor = None
         while True:
-            part = await self._change("POST", build_target(path, b"", {"cursor": cursor}))
-            with parsing("report of a closure"):
-                erased += parse_uint(part["erased"])
-                pending += parse_uint(part["pending"])
-                unencrypted += parse_uint(part["unencrypted"])
-                held.update(part["held"])
-                others.update(part["other_subjects"])
-            if not (cursor := part.get("next")):
-                ids = tuple(sorted(held)), tuple(sorted(others))
-                return TenantClosure(not held and not others, erased, pending, *ids, unencrypted)
+            target = build_target(path, params={"cursor": cursor})
+            part = await change(self._transport, "POST", target)
+            parts.append(part)
+            cursor = part.get("next")
+            if not cursor:
+                return _merge_closure(parts)
 
     async def issue_key(
         self,
         name: str,
-        tenant: str,
+        tenant: str | None,
         prefixes: Iterable[str],
         expires: datetime | None,
         rights: dict[str, str | bool],
     ) -> str:
         check_time(expires, "expires")
+        spans_tenants = rights["open_tenants"] or rights["role"] == "expirer"
+        if tenant is None and not spans_tenants:
+            # An unset variable must not create an access key for the whole ledger.
+            raise TypeError('pass tenant=, open_tenants=True or role="expirer"')
         secret = secrets.token_bytes(32)
         body = {
-            "name": _check_name(name),
-            "tenant": _check_name(tenant),
+            "name": check_name(name),
+            "tenant": None if tenant is None else check_name(tenant),
             "prefixes": _to_list(prefixes),
             "expires": expires and format_time(expires),
             "secret_sha256": sha256(secret).hexdigest(),
         }
-        await self._change("POST", _KEYS, body | rights, "revoke the access key and issue it again")
+        remedy = "revoke the access key and issue it again"
+        await change(self._transport, "POST", _KEYS, omit_empty(body | rights), remedy)
         return "scribe_" + b32encode(secret).decode().rstrip("=").lower()
 
     async def revoke_key(self, name: str) -> None:
         try:
-            await self._change("DELETE", _build_path(_KEYS, name))
+            await change(self._transport, "DELETE", _build_path(_KEYS, name))
         except OutcomeUnknownError as error:
             # If the access key is gone, an earlier attempt has revoked it.
             cause = error.__cause__
             if not isinstance(cause, ServerError) or cause.code != "access_key_not_found":
                 raise
 
-    async def _change(
-        self,
-        method: str,
-        target: str,
-        body: dict[str, Any] | None = None,
-        remedy: str = "repeat the call",
-    ) -> dict[str, Any]:
-        """Send a request that is safe to retry. The empty members of its body are omitted."""
-        request = Request(method, target, is_write=True)
-        if body:
-            request.headers["Content-Type"] = "application/json"
-            request.body = json.dumps({name: item for name, item in body.items() if item}).encode()
-        try:
-            return await self._send(request)
-        except OutcomeUnknownError as error:
-            error.args = (f"the change may have been applied: {error.__cause__}; {remedy}",)
-            raise
-
-    async def _send(self, request: Request) -> dict[str, Any]:
-        response = await self._transport.send(request)
-        with parsing("response"):
-            return dict(json.loads(response.body))
-
-
-def _check_name(name: str) -> str:
-    if not isinstance(name, str):
-        raise TypeError(f"a name must be a str, not {type(name).__name__}")
-    if not name:
-        raise ValueError("the name of a tenant or an access key must not be empty")
-    return name
-
 
 def _build_path(route: str, name: str) -> str:
-    return build_target(route + "/", _check_name(name).encode())
+    return build_target(route + "/", check_name(name).encode())
 
 
 def _to_list(prefixes: Iterable[str]) -> list[str]:
@@ -162,7 +182,43 @@ def _to_list(prefixes: Iterable[str]) -> list[str]:
     return list(prefixes)
 
 
-def _parse_tenant(fields: dict[str, Any]) -> Tenant:
+def _parse_tenant(fields: Fields) -> Tenant:
     with parsing("tenant"):
-        prefixes, keys = tuple(fields["prefixes"]), tuple(fields["keys"])
-        return Tenant(fields["name"], prefixes, fields["closed"], fields.get("created_by"), keys)
+        return Tenant(
+            name=fields["name"],
+            prefixes=tuple(fields["prefixes"]),
+            closed=fields["closed"],
+            created_by=fields.get("created_by"),
+            keys=tuple(fields["keys"]),
+            existed=fields.get("existed") is True,
+            hold=fields.get("hold") is True,
+            retention=_parse_retention(fields["retention"]) if "retention" in fields else None,
+        )
+
+
+def _parse_retention(fields: Fields) -> Retention:
+    return Retention(
+        months=parse_uint(fields["months"]),
+        since=parse_time(fields["since"]),
+        next_months=fields.get("next_months"),
+        next_at=parse_optional_time(fields, "next_at"),
+        expired_before=parse_optional_time(fields, "expired_before"),
+        paused=fields.get("paused") is True,
+        overdue=fields.get("overdue") is True,
+    )
+
+
+def _merge_closure(parts: list[Fields]) -> TenantClosure:
+    with parsing("report of a closure"):
+        held = unite_ids(parts, "held")
+        other_subjects = unite_ids(parts, "other_subjects")
+        return TenantClosure(
+            complete=not held and not other_subjects,
+            erased=sum_counts(parts, "erased"),
+            pending=sum_counts(parts, "pending"),
+            held=held,
+            other_subjects=other_subjects,
+            unencrypted=sum_counts(parts, "unencrypted"),
+            tenant_hold=any(part.get("tenant_hold") for part in parts),
+            remains=parse_remains(parts[-1]),
+        )

@@ -341,8 +341,9 @@ class Transport:
                 await exchange.close()
                 raise
             return stream
+        is_success = 200 <= exchange.status < 300
         try:
-            if not 200 <= exchange.status < 300 and exchange.status != request.reads_status:
+            if not is_success and exchange.status != request.reads_status:
                 body = await self._read_body(exchange, _MAX_PROBLEM_BYTES, None)
                 text = self.credentials.redact(body.decode(errors="replace"))
                 problem = parse_problem(exchange.status, exchange.headers, text)
@@ -350,7 +351,11 @@ class Transport:
                 if exchange.status == 400 and "prove" in ignored:
                     problem.args = (f"{problem}: {too_old()}",)
                 raise reject_stray_statement(request.target, problem)
-            body = await self._read_body(exchange, request.limit, request.sink)
+            if is_success:
+                body = await self._read_body(exchange, request.limit, request.sink)
+            else:
+                # The caller parses this problem, so it must not go to the sink of a value.
+                body = await self._read_body(exchange, _MAX_PROBLEM_BYTES, None)
         finally:
             await exchange.close()
         response = Response(exchange.headers, body, status=exchange.status)

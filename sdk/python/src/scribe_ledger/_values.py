@@ -26,7 +26,7 @@ async def check_entry(
 ) -> Entry:
     """Return the entry of a record, with the value that the server listed for it."""
     claim = _claim_of(listed)
-    known = SubjectClaim(erased=claim.erased) if listed.value is None else claim
+    known = claim._replace(name=None) if listed.value is None else claim
     entry = record.to_entry(listed.value, proven, known, batch=listed.batch)
     if listed.key_missing:
         entry = replace(entry, key_missing=True, lost=listed.lost)
@@ -34,7 +34,8 @@ async def check_entry(
     if listed.value is not None:
         record.check_value(listed.value, claim)
     elif listed.erased:
-        await subjects.prove_erased(record, listed.subject_id, consistency)
+        erasure = await subjects.prove_erased(record, listed, consistency)
+        entry = replace(entry, expired=erasure.expired)
     elif record.op == PUT and not listing.keys_only and not listed.key_missing:
         raise UnprovableError(
             f"entry {record.seq} was listed without its value; pass keys_only=True if the access "
@@ -67,8 +68,8 @@ async def check_read(
 ) -> Entry:
     """Return the entry of a record, with the value or the erasure that a get has returned."""
     if isinstance(read, ErasedError):
-        await subjects.prove_erased(record, read.subject_id, consistency)
-        return to_value(record, None, proven, SubjectClaim(erased=True))
+        erasure = await subjects.prove_erased(record, read, consistency)
+        return to_value(record, None, proven, erasure)
     claim = _claim_of(read)
     entry, preamble = to_value(record, read.value, proven, claim), record.compute_preamble(claim)
     digest = sink.digest(preamble) if sink else sha256(preamble + (read.value or b"")).digest()
@@ -123,4 +124,4 @@ def to_value(
 
 
 def _claim_of(entry: Entry) -> SubjectClaim:
-    return SubjectClaim(entry.subject_id, entry.subject, entry._salt, entry.erased)
+    return SubjectClaim(entry.subject_id, entry.subject, entry._salt, entry.erased, entry.expired)

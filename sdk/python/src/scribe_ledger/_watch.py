@@ -4,7 +4,7 @@ import inspect
 import json
 from collections.abc import AsyncGenerator, Callable
 from contextlib import aclosing, suppress
-from typing import Any, Protocol
+from typing import Any, NamedTuple, Protocol
 
 from ._encoding import seq_after
 from ._errors import (
@@ -17,6 +17,7 @@ from ._errors import (
     UnavailableError,
 )
 from ._io import Exchange
+from ._proofs.expiry import is_expiry
 from ._results import Entry, Erasure
 from ._transport import LinkError, Transport, backoff, is_transient
 from ._unreadable_times import UnreadableTimes
@@ -36,6 +37,26 @@ OnErasure = Callable[[Erasure], object]
 Events = AsyncGenerator[list[Entry], None]  # Each has one entry, or those of a whole batch.
 
 
+class ErasureCallbacks(NamedTuple):
+    """The receivers of a watch's erasures and expiries. A kind without one is not requested."""
+
+    on_erasure: OnErasure | None
+    on_expiry: OnErasure | None
+
+    @property
+    def params(self) -> Params:
+        return {"erasures": self.on_erasure is not None, "expiries": self.on_expiry is not None}
+
+    async def deliver(self, erasure: Erasure) -> None:
+        # An expiry arrives unrequested if a replay has restored an erasure together with it.
+        callback = self.on_expiry if erasure.expired and self.on_expiry else self.on_erasure
+        if callback is None:
+            return
+        result = callback(erasure)
+        if inspect.isawaitable(result):
+            await result
+
+
 class Checker(Protocol):
     """Proves the events of a watch."""
 
@@ -51,7 +72,7 @@ async def watch(
     params: Params,
     from_seq: int | None,
     after: str | None,
-    on_erasure: OnErasure | None,
+    callbacks: ErasureCallbacks,
     checker: Checker | None = None,
 ) -> Events:
     """Yield each entry once. Once a node has accepted the watch, transient errors never end it.
@@ -61,7 +82,7 @@ async def watch(
     is_whole = bool(params.get("whole_batches"))
     cursor, endpoint = _Cursor(from_seq, after, is_whole), 0
     failures, has_begun, is_in_callback = 0, False, False
-    params = params | {"erasures": on_erasure is not None}
+    params = params | callbacks.params
     credentials = transport.credentials
     revision = credentials.refresh()  # with which the stream was opened
     unreadable = UnreadableTimes(is_endless=True)
@@ -78,8 +99,7 @@ async def watch(
             if exchange is None:
                 raise ProtocolError("the response is not a watch")
             try:
-                if "erasures" in exchange.headers.get("X-Scribe-Ignored", "").split(", "):
-                    raise ProtocolError("the node cannot report erasures; upgrade the node")
+                _check_applied(callbacks.params, exchange)
                 may_rewind = is_whole and not has_begun and not after
                 first = cursor.start(exchange, may_rewind=may_rewind)
                 if checker and may_rewind:
@@ -92,13 +112,12 @@ async def watch(
                     async for line in lines:
                         if credentials.refresh() != revision:
                             raise LinkError("the access key was replaced")
-                        if on_erasure and line.startswith(b'{"erasure":'):
+                        if line.startswith(b'{"erasure":'):
                             erasure, status = cursor.parse_erasure(line)
                             if checker:
                                 erasure = await checker.check_erasure(erasure, status)
                             is_in_callback = True
-                            if inspect.isawaitable(result := on_erasure(erasure)):
-                                await result
+                            await callbacks.deliver(erasure)
                             is_in_callback = False
                             cursor.mark_delivered(erasure.seq + 1, erasure.position)
                         elif line.startswith(b'{"unreadable_times":'):
@@ -127,6 +146,12 @@ async def watch(
         transport.leave(endpoint)
         await transport.io.sleep(backoff(failures))
         failures += 1
+
+
+def _check_applied(params: Params, exchange: Exchange) -> None:
+    for name in exchange.headers.get("X-Scribe-Ignored", "").split(", "):
+        if name in params:
+            raise ProtocolError(f"the node cannot report {name}; upgrade the node")
 
 
 class _Cursor:
@@ -192,7 +217,8 @@ class _Cursor:
             if seq < (self._seq or 0) or seq_after(position) != seq + 1:
                 raise ValueError(f"got entry {seq}, want {self._seq} or later")
             through = parse_uint(fields["erased_through"])
-            return Erasure(str(fields["subject_id"]), through, seq, position), str(fields["status"])
+            erasure = Erasure(str(fields["subject_id"]), through, seq, position, is_expiry(through))
+            return erasure, str(fields["status"])
 
     def parse_line(self, line: bytes) -> list[Entry]:
         """Return the entries on a line, or raise the error with which the node ends the watch."""

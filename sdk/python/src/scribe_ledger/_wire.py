@@ -130,6 +130,7 @@ def parse_entry(fields: dict[str, Any]) -> Entry | None:
         batch = Batch(parse_uint(claimed["first_seq"]), parse_uint(claimed["count"]))
         if not batch.first_seq <= seq < batch.end_seq:
             raise ValueError(f"entry {seq} is not part of its batch")
+    is_erased = fields.get("erased") is True
     return Entry(
         key,
         seq,
@@ -142,7 +143,8 @@ def parse_entry(fields: dict[str, Any]) -> Entry | None:
         f"{seq}-{fields['leaf_hash'][:16]}",
         subject=fields.get("subject"),
         subject_id=fields.get("subject_id"),
-        erased=fields.get("erased") is True,
+        erased=is_erased,
+        expired=is_erased and fields.get("expired") is True,
         _salt=b64decode(fields["salt"], validate=True) if "salt" in fields else None,
         key_missing=key_missing,
         lost=key_missing and fields.get("lost") is True,

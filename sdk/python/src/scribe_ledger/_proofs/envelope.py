@@ -27,6 +27,7 @@ class SubjectClaim(NamedTuple):
     name: str | None = None
     salt: bytes | None = None
     erased: bool = False
+    expired: bool = False
 
     def open(self) -> tuple[bytes, bytes]:
         """Return the salt and the name. Unchecked, bytes could move from one to the other."""

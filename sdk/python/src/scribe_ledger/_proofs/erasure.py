@@ -9,6 +9,7 @@ from .._results import Checkpoint, ErasureReceipt
 from . import merkle
 from .document import Document, parse_document
 from .envelope import SubjectClaim
+from .expiry import is_expiry, was_erased
 from .inclusion import check_portable
 from .note import check_signature
 from .record import ERASURE_PRINCIPAL, SYSTEM_ROOT, Record
@@ -62,14 +63,26 @@ def check_receipt(text: str) -> ErasureReceipt:
         require(is_named, "the name and salt do not give the subject's id")
     check_signature(checkpoint, [take_verifier(document)])
     document.finish()
-    return ErasureReceipt(*status, claim.name, record.seq, record.time, checkpoint, text)
+    return ErasureReceipt(
+        *status,
+        claim.name,
+        record.seq,
+        record.time,
+        checkpoint,
+        text,
+        expired=is_expiry(status.erased_through),
+        was_erased=was_erased(status.erased_through),
+    )
 
 
-def check_erasures(document: Document, rows: Rows, checkpoint: Checkpoint) -> None:
-    """Check one status for each subject that has an erased record, in the order of their ids."""
+def check_erasures(document: Document, rows: Rows, checkpoint: Checkpoint) -> Rows:
+    """Check one status for each subject that has an erased record, in the order of their ids.
+
+    Return the rows, with `expired` set from those statuses.
+    """
     erased = [(record, claim.id) for record, _, claim in rows if claim.erased and claim.id]
     if not erased:
-        return
+        return rows
     statuses = []
     for fields in document.take_list("erasures", Document):
         value = fields.take("status", str)
@@ -79,6 +92,11 @@ def check_erasures(document: Document, rows: Rows, checkpoint: Checkpoint) -> No
     erased_through = {status.subject_id: status.erased_through for status in statuses}
     for record, subject_id in erased:
         check_erased(record, subject_id, erased_through[subject_id])
+    expired = {status.subject_id for status in statuses if is_expiry(status.erased_through)}
+    return [
+        (record, value, claim._replace(expired=claim.erased and claim.id in expired))
+        for record, value, claim in rows
+    ]
 
 
 def take_included(fields: Document, checkpoint: Checkpoint) -> Record:

@@ -71,7 +71,7 @@ def check_document(text: str) -> RangeStatement | QueryStatement:
         leaves += records
     bounds = _take_bounds(document, chain, scope)
     rows = take_rows(document, scope.select(leaves), claim.values)
-    check_erasures(document, rows, chain.checkpoint)
+    rows = check_erasures(document, rows, chain.checkpoint)
     document.finish()
 
     revealed = [record for record in leaves + bounds if record.is_client]
@@ -90,7 +90,7 @@ def _check_extract(document: Document, head: Head, claim: EvidenceClaim) -> Rang
     is_result = leaves == sorted(set(selected), key=lambda record: (record.key, -record.seq))
     require(is_result, "the records of the extract are not a result in key order")
     rows = take_rows(document, selected, claim.values)
-    check_erasures(document, rows, head.checkpoint)
+    rows = check_erasures(document, rows, head.checkpoint)
     document.finish()
     return RangeStatement(head, rows, [], 0, claim, x.size, None)
 

@@ -124,7 +124,7 @@ def check_query(document: Document, head: Head) -> QueryStatement:
     answer = _derive_answer(shown, head.chain.as_of, search, size, page, lambda _: text, has_extra)
     definition, results, extra = answer.definition, answer.results, answer.supplement
     listed = take_rows(document, results, values)
-    check_erasures(document, listed, head.checkpoint)
+    listed = check_erasures(document, listed, head.checkpoint)
     document.finish()
 
     keys = {record.key for record in results}
@@ -184,7 +184,7 @@ def _check_extract_file(
     definition = check_documents(results, text, search)
     span = definition.compute_span(search.eq, search.from_, search.to)
     listed = take_rows(document, results, values)
-    check_erasures(document, listed, head.checkpoint)
+    listed = check_erasures(document, listed, head.checkpoint)
     document.finish()
     return QueryStatement(
         head=head,

@@ -135,6 +135,7 @@ class Record(NamedTuple):
             envelope.subject_id if envelope else None,
             claim.erased,
             batch=batch,
+            expired=claim.expired,
         )
 
 
