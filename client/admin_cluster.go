@@ -37,6 +37,8 @@ type Status struct {
 	Stores []StoreOwner `json:"stores,omitempty"`
 	// the steps after the latest restore or recovery; nil if the node knows of none
 	Checklist *Checklist `json:"checklist,omitempty"`
+	// whether values expire on time; nil if no tenant has a retention
+	Expiry *ExpiryStatus `json:"expiry,omitempty"`
 }
 
 // An AbsentMember was excluded by a failover. It may hold writes that the cluster lacks.

@@ -61,31 +61,32 @@ func (h clusterHandler) getStatus(c *call) error {
 	s := n.node
 	_, health := n.health()
 	return c.resp.encodeJSON(http.StatusOK, struct {
-		NodeID       uint64               `json:"node_id"`
-		ClusterID    string               `json:"cluster_id"`
-		Status       string               `json:"status"`
-		Detail       string               `json:"detail,omitempty"`
-		Code         nodeapi.Condition    `json:"code,omitempty"`
-		Role         string               `json:"role"`
-		Leader       uint64               `json:"leader"`
-		Term         uint64               `json:"term"`
-		CommitIndex  uint64               `json:"commit_index"`
-		AppliedIndex uint64               `json:"applied_index"`
-		FirstIndex   uint64               `json:"first_index"`
-		LastIndex    uint64               `json:"last_index"`
-		TreeSize     uint64               `json:"tree_size"`
-		Root         string               `json:"root"`
-		Level        uint16               `json:"level"`
-		Upgrade      upgradeJSON          `json:"upgrade,omitzero"`
-		Regions      *nodeapi.Regions     `json:"regions,omitempty"`
-		Members      []memberJSON         `json:"members"`
-		Absent       []absentJSON         `json:"absent,omitempty"`
-		Stores       []nodeapi.StoreOwner `json:"stores,omitempty"`
-		Checklist    *nodeapi.Checklist   `json:"checklist,omitempty"`
+		NodeID       uint64                `json:"node_id"`
+		ClusterID    string                `json:"cluster_id"`
+		Status       string                `json:"status"`
+		Detail       string                `json:"detail,omitempty"`
+		Code         nodeapi.Condition     `json:"code,omitempty"`
+		Role         string                `json:"role"`
+		Leader       uint64                `json:"leader"`
+		Term         uint64                `json:"term"`
+		CommitIndex  uint64                `json:"commit_index"`
+		AppliedIndex uint64                `json:"applied_index"`
+		FirstIndex   uint64                `json:"first_index"`
+		LastIndex    uint64                `json:"last_index"`
+		TreeSize     uint64                `json:"tree_size"`
+		Root         string                `json:"root"`
+		Level        uint16                `json:"level"`
+		Upgrade      upgradeJSON           `json:"upgrade,omitzero"`
+		Regions      *nodeapi.Regions      `json:"regions,omitempty"`
+		Members      []memberJSON          `json:"members"`
+		Absent       []absentJSON          `json:"absent,omitempty"`
+		Stores       []nodeapi.StoreOwner  `json:"stores,omitempty"`
+		Checklist    *nodeapi.Checklist    `json:"checklist,omitempty"`
+		Expiry       *nodeapi.ExpiryStatus `json:"expiry,omitempty"`
 	}{s.NodeID, s.ClusterID, health.Status, health.Detail, health.Code, s.Role, s.Leader, s.Term, s.CommitIndex,
 		s.AppliedIndex, s.FirstIndex, s.LastIndex,
 		s.TreeSize, s.Root.String(), s.Level, upgradeOf(s.Upgrade), s.Regions, membersJSON(s.Members), absentMembers(&s, time.Now()),
-		s.Stores, s.Checklist})
+		s.Stores, s.Checklist, s.Expiry})
 }
 
 // getMembers serves /cluster/members.

@@ -28,6 +28,7 @@ const (
 	DisksEmpty       Heading = "The disks are empty"
 	Restore          Heading = "A restore elsewhere"
 	StepsRemain      Heading = "Steps remain after a disaster"
+	ExpiryLate       Heading = "Values do not expire"
 	MemberDown       Heading = "A member is down"
 	DoesNotStart     Heading = "A node does not start"
 	NotReady         Heading = "A node is not ready"
