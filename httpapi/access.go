@@ -42,6 +42,7 @@ type authorization struct {
 	principal *access.Principal // nil if the ledger is unprotected or the route is public
 	rechecked bool              // no further check is needed before the response is sent
 	subject   string            // what the request changes, for the audit log
+	barrier   sharedBarrier     // for checkOpen, except in a stream
 }
 
 // authBackend is the part of Backend that authorization uses.

@@ -107,6 +107,7 @@ var permissionNames = []struct {
 	{access.BackUp, "back_up"},
 	{access.Administer, "administer"},
 	{access.Provision, "provision"},
+	{access.Expire, "expire"},
 }
 
 // callerJSON is the response of /v1/whoami.
@@ -120,6 +121,7 @@ type callerJSON struct {
 	AppendOnly     bool        `json:"append_only,omitempty"`
 	AllowAdds      bool        `json:"allow_adds,omitempty"`
 	ManageSubjects bool        `json:"manage_subjects,omitempty"`
+	OpenTenants    bool        `json:"open_tenants,omitempty"`
 	Expires        time.Time   `json:"expires,omitzero"`
 	Permissions    []string    `json:"permissions"`
 }
@@ -149,6 +151,7 @@ func (h keysHandler) describeCaller(c *call) error {
 		caller.NeighborProofs, caller.Expires = who.NeighborProofs, keys.Key(who.Name).Expires
 		caller.Tenant, caller.ManageSubjects = who.Tenant, who.ManageSubjects
 		caller.AppendOnly, caller.AllowAdds = who.AppendOnly, who.AllowAdds
+		caller.OpenTenants = who.OpenTenants
 	}
 	for _, p := range permissionNames {
 		if isArchive(h.backend) && p.permission == access.Write {

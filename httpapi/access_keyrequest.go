@@ -112,6 +112,8 @@ func (r *keyRequest) decodeField(s *request.Scanner, name string, create bool) (
 		r.key.AllowAdds, err = s.Boolean()
 	case name == "manage_subjects":
 		r.key.ManageSubjects, err = s.Boolean()
+	case name == "open_tenants":
+		r.key.OpenTenants, err = s.Boolean()
 	case name == "reserved_prefix":
 		r.reserved, err = s.Text()
 	default:

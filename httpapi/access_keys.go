@@ -26,6 +26,7 @@ type accessKeyJSON struct {
 	AppendOnly     bool   `json:"append_only,omitempty"`
 	AllowAdds      bool   `json:"allow_adds,omitempty"`
 	ManageSubjects bool   `json:"manage_subjects,omitempty"`
+	OpenTenants    bool   `json:"open_tenants,omitempty"`
 	NeedsRotation  bool   `json:"needs_rotation,omitempty"` // lists only
 
 	LastFrozenUse time.Time `json:"last_frozen_use,omitzero"` // lists only
@@ -37,7 +38,8 @@ type accessKeyJSON struct {
 func accessKeyOf(k *access.Key) accessKeyJSON {
 	return accessKeyJSON{Name: k.Name, Role: string(k.Role), Prefixes: emptyIfNil(k.Prefixes),
 		Expires: k.Expires, Certificate: k.Certificate, NeighborProofs: k.NeighborProofs,
-		Tenant: k.Tenant, AppendOnly: k.AppendOnly, AllowAdds: k.AllowAdds, ManageSubjects: k.ManageSubjects}
+		Tenant: k.Tenant, AppendOnly: k.AppendOnly, AllowAdds: k.AllowAdds, ManageSubjects: k.ManageSubjects,
+		OpenTenants: k.OpenTenants}
 }
 
 // listKeys serves GET /v1/admin/keys. The list includes access keys that were just created on
@@ -103,6 +105,11 @@ func (h keysHandler) addKey(c *call) error {
 	}
 	if k.AllowAdds {
 		if err := c.requireLevel(h.backend, access.LevelAllowAdds, "allow_adds"); err != nil {
+			return err
+		}
+	}
+	if k.OpenTenants {
+		if err := c.requireLevel(h.backend, access.LevelOpenTenants, "open_tenants"); err != nil {
 			return err
 		}
 	}
@@ -261,7 +268,7 @@ func isSameKey(existing, requested *access.Key) bool {
 	return existing.Name == requested.Name && existing.Role == requested.Role &&
 		existing.NeighborProofs == requested.NeighborProofs && existing.Tenant == requested.Tenant &&
 		existing.AppendOnly == requested.AppendOnly && existing.AllowAdds == requested.AllowAdds &&
-		existing.ManageSubjects == requested.ManageSubjects &&
+		existing.ManageSubjects == requested.ManageSubjects && existing.OpenTenants == requested.OpenTenants &&
 		existing.Certificate == requested.Certificate && existing.Expires.Equal(requested.Expires) &&
 		slices.Equal(existing.Prefixes, requested.Prefixes) && len(requested.Secrets) > 0 &&
 		hasCurrentSecret(existing, requested.Secrets[0].SHA256)

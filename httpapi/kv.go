@@ -280,7 +280,7 @@ func (h kvHandler) commitCommand(c *call, cmd *ledger.Command) (ledger.Receipt, 
 		return ledger.Receipt{}, err
 	}
 	if len(cmd.Ops) > maxKeysPerTimeout {
-		if err := prepareKeys(c.req.Context(), h.backend, c.auth.keys, h.opt.RequestTimeout, cmd); err != nil {
+		if err := prepareKeys(c.req.Context(), h.backend, c.auth.newestKeys(), h.opt.RequestTimeout, cmd); err != nil {
 			return ledger.Receipt{}, err
 		}
 	}
@@ -292,7 +292,7 @@ func (h kvHandler) commitCommand(c *call, cmd *ledger.Command) (ledger.Receipt, 
 // completeCommand sets the fields of cmd that depend on the caller and on the headers of ri.
 func (h kvHandler) completeCommand(c *call, ri *requestInfo, cmd *ledger.Command) (err error) {
 	for i := 0; i < len(cmd.Ops) && !cmd.IgnoresErasures; i++ { // A reconciled write predates the closing.
-		if err := c.auth.checkOpen(&cmd.Ops[i]); err != nil {
+		if err := c.auth.checkOpen(&cmd.Ops[i], &c.auth.barrier); err != nil {
 			return err
 		}
 	}

@@ -316,7 +316,7 @@ func (s *writeStream) writeAll(commands []*ledger.Command) ([]ledger.Result, err
 	for _, cmd := range commands {
 		c.req.setSubjectRules(cmd, c.auth.tenant())
 	}
-	if err := prepareKeys(s.intake, s.h.backend, c.auth.keys, s.h.opt.RequestTimeout, commands...); err != nil {
+	if err := prepareKeys(s.intake, s.h.backend, c.auth.newestKeys(), s.h.opt.RequestTimeout, commands...); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(s.intake, s.h.opt.RequestTimeout)

@@ -192,20 +192,26 @@ func (b *bodyBuffer) emitChunk(n, ops int) error {
 	b.buf, b.renewAt = append(b.buf[:0], rest...), 0
 	p.ops = s.splitter.Decode(make([]request.StreamOp, 0, ops), whole)
 	limits := b.s.h.opt.requestLimits()
+	var barrier sharedBarrier
 	for i := range p.ops {
 		if op := &p.ops[i]; op.Rejected == nil {
-			op.Rejected = s.admitOp(&op.Op, limits)
+			op.Rejected = s.admitOp(&op.Op, limits, &barrier)
+		}
+		if barrier.err != nil {
+			// The stream must end here, because later operations would overtake this one's retry.
+			p.ops = p.ops[:i]
+			break
 		}
 	}
 	s.chunks <- p
-	return nil
+	return barrier.err
 }
 
 // admitOp gives op the stream's default subject and validates it. It returns an error for an op
 // that would otherwise fail the command that it shares with its neighbors.
-func (s *writeStream) admitOp(op *ledger.WriteOp, limits request.Limits) error {
+func (s *writeStream) admitOp(op *ledger.WriteOp, limits request.Limits, barrier *sharedBarrier) error {
 	s.subject.applyTo(op)
-	err := cmp.Or(limits.Check(op), s.c.auth.checkWritable(op.Key), s.c.auth.checkOpen(op), s.c.auth.restrictOp(op, 0))
+	err := cmp.Or(limits.Check(op), s.c.auth.checkWritable(op.Key), s.c.auth.checkOpen(op, barrier), s.c.auth.restrictOp(op, 0))
 	if _, isMember := s.h.backend.(capability.LedgerOwner); err == nil && op.Subject != "" && isMember {
 		_, err = subjectKeys(s.h.backend)
 	}

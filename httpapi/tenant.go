@@ -170,7 +170,9 @@ func selectPrefixes(prefixes ...string) *ledger.Selection {
 // checkUnused keeps a provisioner from obtaining existing data, including that of deleted keys, and the
 // future data of a service that an admin has limited to one of the prefixes.
 func (h tenantHandler) checkUnused(keys *access.Table, t *access.Tenant) error {
-	if slices.ContainsFunc(keys.Keys(), func(k access.Key) bool { return slices.ContainsFunc(k.Prefixes, t.Covers) }) {
+	// Whatever an access key for open tenants writes is meant for a tenant.
+	claimsPrefix := func(k access.Key) bool { return !k.OpenTenants && slices.ContainsFunc(k.Prefixes, t.Covers) }
+	if slices.ContainsFunc(keys.Keys(), claimsPrefix) {
 		return fmt.Errorf("%w: another access key has a prefix, so only an admin can give it to a tenant", access.ErrTenantConflict)
 	}
 	walk := feed.Selected(h.subjects.backend, selectPrefixes(t.Prefixes...), 0, h.subjects.backend.NextSeq(), true)

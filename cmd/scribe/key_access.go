@@ -32,6 +32,7 @@ Roles:
   auditor      reads proofs and entries, but not values
   confirmer    runs and confirms audits, but cannot decrypt subjects' values
   backup       takes backups, and lists the erased and held subjects
+  expirer      runs scribe tenant expire, and can do nothing else
   maintainer   reads metrics and manages the members, but cannot read data
   operator     does the same, and adds members
   provisioner  creates tenants, and manages those and their access keys
@@ -118,11 +119,15 @@ role, no prefix and no expiry. It gets a secret even with --certificate.
 
 --tenant sets up a tenant, whose subjects are separate from those of all others.
 The role then defaults to writer, and the prefixes to those of scribe tenant
-create, or else to TENANT/.`,
+create, or else to TENANT/.
+
+--open-tenants is for a backend that writes for all tenants. It cannot write
+before a tenant is created, where closing that tenant would not erase the value.`,
 		Example: `  scribe key add alice --role admin --to alice.key
   scribe key add orders --role writer --prefix orders/ --prefix invoices/ --expires 90d
   scribe key add shop --tenant shop --append-only --manage-subjects
   scribe key add wallet --role writer --append-only --allow-adds
+  scribe key add backend --role writer --append-only --open-tenants
   scribe key add reports --role reader --certificate`,
 		Args: cobra.ExactArgs(1),
 	}
@@ -133,6 +138,8 @@ create, or else to TENANT/.`,
 	cmd.Flags().BoolVar(&kc.key.AppendOnly, "append-only", false, "allow creating keys, but not overwriting or deleting them")
 	cmd.Flags().BoolVar(&kc.key.AllowAdds, "allow-adds", false, "with --append-only, also allow adding to balances, and deleting a balance of 0")
 	cmd.Flags().BoolVar(&kc.key.ManageSubjects, "manage-subjects", false, "with --tenant, allow listing, holding and erasing its subjects")
+	cmd.Flags().BoolVar(&kc.key.OpenTenants, "open-tenants", false,
+		"without --tenant, allow writes only under the prefixes of tenants that exist and are not closed")
 	cmd.Flags().BoolVar(&kc.key.NeighborProofs, "neighbor-proofs", false,
 		"with --prefix, allow the proofs that older clients need, which reveal adjacent keys outside the prefixes")
 	cmd.Flags().StringVar(&kc.expires, "expires", "",
@@ -362,6 +369,9 @@ func formatTenantOptions(k client.AccessKey) string {
 	var options []string
 	if k.Tenant != "" {
 		options = append(options, "tenant "+humanize.Key(k.Tenant))
+	}
+	if k.OpenTenants {
+		options = append(options, "open tenants only")
 	}
 	if k.AppendOnly {
 		options = append(options, "append-only")
