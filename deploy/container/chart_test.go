@@ -37,6 +37,10 @@ func TestChartRejectsInvalidValues(t *testing.T) {
 		"backup.destination=s3://a,backup.secrets.accessKey=a": "requires secrets.tls",
 		"backup.destination=s3://a,secrets.s3=a":               "set backup.secrets.s3",
 
+		"expiry.secrets.accessKey=a":  "requires secrets.tls",
+		"expiry.serviceAccountName=a": "set expiry.secrets.accessKey",
+		"expiry.months=13":            "months",
+
 		"auditor.verifierKey=ledger.key":                      "verifierKey",
 		"auditor.verifierKey=PRIVATE+KEY+a+01234567+a":        "verifierKey",
 		"auditor.interval=0s":                                 "interval",
@@ -86,6 +90,7 @@ extraVolumeMounts: [{name: master-key, mountPath: /master}]
 	const added = `
 podLabels: {team: payments}
 backup: {destination: "s3://backup", secrets: {s3: backup}}
+expiry: {secrets: {accessKey: expiry}}
 auditor: {verifierKey: a+01234567+a}`
 	sh(t, `echo "$2" | helm install old "$1" -f -; helm upgrade old ../helm/scribe --reuse-values`, *olderChart, values)
 	if generation := sh(t, `kubectl get statefulset old-scribe -o 'jsonpath={.metadata.generation}'`); generation != "1" {

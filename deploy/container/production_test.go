@@ -32,7 +32,7 @@ func testProduction(t *testing.T) {
 	p.run(`mkdir backup-s3; printf scribe >access_key_id; printf %s "$1" >secret_access_key; cp *access_key* backup-s3
 		kubectl delete secret s3`, string(p.secret("s3")["secret_access_key"]))
 	p.run(keys + secrets)
-	t.Cleanup(func() { sh(t, "helm uninstall scribe; kubectl delete secret tls keys backup replay audit") })
+	t.Cleanup(func() { sh(t, "helm uninstall scribe; kubectl delete secret tls keys backup replay expiry audit") })
 	p.values = strings.NewReplacer("region: eu-central-1", `endpoint: "http://s3:7070", path_style: true`,
 		"auditor:\n", fmt.Sprintf("auditor:\n  verifierKey: %q\n  interval: 1s\n  answersClaim: answers\n", read(t, p.dir+"/ledger.key"))).Replace(values)
 	p.start(p.values)
@@ -52,6 +52,8 @@ func testProduction(t *testing.T) {
 	for _, name := range []string{"ann", "bob", "eve"} {
 		node.must(fmt.Sprintf("scribe put shop/customers/%s %[1]s --subject %[1]s", name) + asShop)
 	}
+	node.must("scribe tenant retention shop --months 13 --yes")
+	p.mustRunJob(p.e, "scribe-expiry", "shop")
 	node.must("scribe seal")
 	node.must("scribe tier")
 	for _, bucket := range []string{"acme-archive", "acme-keys"} {
@@ -108,7 +110,8 @@ func (p *production) checkSelectors() {
 		p.Fatalf("the selectors are %s", selectors)
 	}
 	for object, isNode := range map[string]bool{
-		"statefulset/scribe": true, "cronjob/scribe-backup": false, "cronjob/scribe-replay": false, "deployment/scribe-auditor": false,
+		"statefulset/scribe": true, "cronjob/scribe-backup": false, "cronjob/scribe-replay": false,
+		"cronjob/scribe-expiry": false, "deployment/scribe-auditor": false,
 	} {
 		labels := p.template(object).Metadata.Labels
 		if labels["team"] != "payments" {
@@ -157,6 +160,9 @@ func (p *production) restore() {
 	if _, err := p.runJob(p.e, "scribe-backup"); err == nil || !strings.Contains(err.Error(), "--take-over") {
 		p.Fatalf("the backup job of a restored ledger: %v", err)
 	}
+	if _, err := p.runJob(p.e, "scribe-expiry"); err == nil || !strings.Contains(err.Error(), "resume-expiry") {
+		p.Fatalf("the expiry job of a restored ledger: %v", err)
+	}
 	node := p.e.folders[0]
 	node.must("scribe get shop/customers/eve")
 	p.mustRunJob(p.e, "scribe-replay", "2 subjects replayed")
@@ -172,4 +178,6 @@ func (p *production) restore() {
 	node.must("scribe tier")
 	node.must("scribe backup s3://acme-backup/payments --take-over")
 	p.mustRunJob(p.e, "scribe-backup", "")
+	node.must("scribe tenant resume-expiry --yes")
+	p.mustRunJob(p.e, "scribe-expiry", "shop")
 }

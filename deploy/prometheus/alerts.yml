@@ -255,6 +255,15 @@ groups:
           summary: "The last backup of {{ or $labels.cluster $labels.job }} {{ if gt $value 1e18 }}precedes its restore or recovery{{ else }}was completed {{ $value | humanizeDuration }} ago{{ end }}."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribebackupoverdue
 
+      # The gauge already allows for three days of missed runs.
+      - alert: ScribeExpiryOverdue
+        expr: max by (job, namespace, cluster) (scribe_expiry_overdue_tenants) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Expiry is overdue for {{ $value }} of the tenants of {{ or $labels.cluster $labels.job }}."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribeexpiryoverdue
+
   - name: scribe-trust
     rules:
       - alert: ScribeHistoryDisputed

@@ -343,6 +343,20 @@ tests:
           - {labels: '{cluster="bad"}', value: 1}
           - {labels: '{cluster="restored"}', value: 1}
 
+  - name: ScribeExpiryOverdue
+    interval: 1m
+    input_series:
+      - {series: 'scribe_expiry_overdue_tenants{job="scribe", cluster="bad", instance="bad-1"}', values: 0x44 2x15}
+      - {series: 'scribe_expiry_overdue_tenants{job="scribe", cluster="bad", instance="bad-2"}', values: 0x44 2x15}
+      - {series: 'scribe_expiry_overdue_tenants{job="scribe", cluster="bad", instance="bad-3"}', values: 0x60}
+      - {series: 'scribe_expiry_overdue_tenants{job="scribe", cluster="brief", instance="brief-1"}', values: 0x45 2x14}
+      - {series: 'scribe_expiry_overdue_tenants{job="scribe", cluster="caught-up", instance="caught-up-1"}', values: 2x58 0x1}
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="ScribeExpiryOverdue", alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{cluster="bad"}', value: 1}
+
   - name: ScribeHistoryDisputed
     interval: 1m
     input_series:

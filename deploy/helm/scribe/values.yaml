@@ -83,10 +83,25 @@ backup:
     s3: ""
   # The volume for the list of erasures. existingClaim names a claim to use instead of a new one.
   storage: {size: 1Gi, className: "", existingClaim: ""}
-  # The job and the auditor share the nodes' image, podLabels, podSecurityContext, nodeSelector and
+  # The jobs and the auditor share the nodes' image, podLabels, podSecurityContext, nodeSelector and
   # tolerations. The following values are their own. If the nodes require client certificates,
   # add one to the accessKey and replayKey Secrets, which are mounted at /etc/scribe/access, and set
   # SCRIBE_CERT_FILE and SCRIBE_KEY_FILE in extraEnv.
+  resources: {}
+  serviceAccountName: ""
+  podAnnotations: {}
+  extraEnv: []
+
+# The daily expiry of docs/guides/expiry.md. It runs if secrets.accessKey is set, and affects only the
+# tenants that have a retention.
+expiry:
+  # In UTC. It precedes the backup, which then drops the destroyed keys on the same night.
+  schedule: "0 1 * * *"
+  # A job that takes longer is stopped, and the next one continues its work.
+  deadlineSeconds: 82800
+  secrets:
+    # Has expiry.key, an access key with the expirer role. Requires secrets.tls.
+    accessKey: ""
   resources: {}
   serviceAccountName: ""
   podAnnotations: {}

@@ -1,14 +1,15 @@
 {{/*
-Parts shared by the backup job and the auditor, which are clients of the ledger. Each template takes
-a table with:
+Parts shared by the jobs and the auditor, which are clients of the ledger. Each template takes a
+table with:
 
-  root     the chart's context
-  role     "backup" or "auditor"
-  values   the values of that role
-  keyFile  the name of the access key in its Secret
-  secrets  other Secrets to mount, by volume name
-  claims   claims to mount read-only, by volume name
-  env      other variables
+  root         the chart's context
+  role         "backup", "expiry" or "auditor"
+  values       the values of that role
+  keyFile      the name of the access key in its Secret
+  secrets      other Secrets to mount, by volume name
+  claims       claims to mount read-only, by volume name
+  env          other variables
+  isStateless  true if the client needs no claim of its own
 
 With --reuse-values, Helm ignores values.yaml, so a release may lack any value that was added after
 its installation. The templates therefore repeat the defaults of these values.
@@ -18,6 +19,15 @@ its installation. The templates therefore repeat the defaults of these values.
 {{- define "scribe.client.selector" -}}
 app.kubernetes.io/name: scribe-{{ .role }}
 app.kubernetes.io/instance: {{ quote .root.Release.Name }}
+{{- end }}
+
+{{/* The name of the client's CronJob. */}}
+{{- define "scribe.client.jobName" -}}
+{{- $name := print (include "scribe.name" .root) "-" .role }}
+{{- if gt (len $name) 52 }}
+  {{- fail (print $name " has more than the 52 characters of a CronJob's name; give the release a shorter name") }}
+{{- end }}
+{{- $name }}
 {{- end }}
 
 {{/* The members' own URLs, so that a client stays with one node and can move to the next. */}}
@@ -74,7 +84,11 @@ spec:
   volumes:
     - {name: tmp, emptyDir: {}}
     - name: state
+      {{- if .isStateless }}
+      emptyDir: {}
+      {{- else }}
       persistentVolumeClaim: {claimName: {{ default (print (include "scribe.name" .root) "-" .role) (.values.storage).existingClaim | quote }}}
+      {{- end }}
     {{- with $all.secrets.tls }}
     - name: tls # without the nodes' private key
       secret: {secretName: {{ quote . }}, defaultMode: 288, items: [{key: ca.crt, path: ca.crt}]}

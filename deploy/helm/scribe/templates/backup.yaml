@@ -2,9 +2,6 @@
 {{- $secrets := default dict $backup.secrets }}
 {{- if $backup.destination }}
 {{- $name := include "scribe.name" . }}
-{{- if gt (len $name) 45 }}
-  {{- fail (print $name "-backup has more than the 52 characters of a CronJob's name; give the release a shorter name") }}
-{{- end }}
 {{- $inherited := pick (dig "tier" "s3" dict (default dict .Values.settings)) "region" "endpoint" "path_style" "sse" "sse_kms_key_id" }}
 {{- if hasKey (default dict $backup.s3) "sse" }}
   {{- $inherited = omit $inherited "sse_kms_key_id" }}
@@ -28,7 +25,7 @@
 apiVersion: batch/v1
 kind: CronJob
 metadata:
-  name: {{ $name }}-backup
+  name: {{ include "scribe.client.jobName" $client }}
   {{- include "scribe.metadata" . | nindent 2 }}
 spec:
   schedule: {{ quote $schedule }}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 )
 
@@ -120,6 +121,25 @@ func (d *drill) step(line string, p *e2e.Peer) (code int, out string) {
 		return 0, ""
 	}
 	return d.shell.Try(strings.ReplaceAll(line, "/var/lib/scribe", "$DATA"))
+}
+
+// protect gives the ledger an admin key, which the monitor and the documented commands then use.
+func (d *drill) protect() {
+	secret := client.DrawSecret()
+	e2e.SaveText(d.t, d.monitor.keyFile, secret)
+	d.shell.Env = append(d.shell.Env, "SCRIBE_KEY="+secret)
+	admin, err := client.New(client.Options{Endpoints: addressesOf(d.c)})
+	d.check(err)
+	defer admin.Close()
+	_, err = admin.AddKey(d.t.Context(), client.NewAccessKey{AccessKey: client.AccessKey{Name: "admin", Role: "admin"}, Secret: secret})
+	d.check(err)
+}
+
+func (d *drill) mustRun(line string) {
+	d.t.Helper()
+	if code, out := d.shell.Try(line); code != 0 {
+		d.t.Fatalf("%s: exit status %d\n%s", line, code, out)
+	}
 }
 
 // addEnv adds variables to the environment of all nodes from their next start.

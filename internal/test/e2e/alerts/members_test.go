@@ -151,7 +151,7 @@ func TestDrillClock(t *testing.T) {
 	t.Parallel()
 	wrong := filepath.Join(t.TempDir(), "wrong")
 	c := e2e.NewCluster(t, e2e.ClusterOptions{Env: e2e.SmallFiles()})
-	c.Nodes[2].BinDir = buildWithClock(t, wrong)
+	c.Nodes[2].BinDir = buildWithClock(t, wrong, time.Hour)
 	c.StartAll()
 	d := newDrill(t, c)
 	e2e.SaveText(t, wrong, "")
@@ -159,18 +159,18 @@ func TestDrillClock(t *testing.T) {
 	d.respond("ScribeClockWrong", c.Nodes[2], "this node's clock shows", nil)
 }
 
-// buildWithClock builds a scribe-node whose wall clock is an hour ahead while file exists. A
+// buildWithClock builds a scribe-node whose wall clock is ahead while file exists. A
 // special build is needed because all Linux processes share one wall clock.
-func buildWithClock(t *testing.T, file string) (dir string) {
+func buildWithClock(t *testing.T, file string, ahead time.Duration) (dir string) {
 	dir = t.TempDir()
 	const wiring = "cmd/scribe-node/options.go"
 	wired := strings.Replace(repositoryFile(t, wiring), "node.Options{", "node.Options{Wall: wrongClock,", 1)
 	clock := fmt.Sprintf(`package main
 		import ("os"; "time")
 		func wrongClock() time.Time {
-			if _, err := os.Stat(%q); err == nil { return time.Now().Add(time.Hour) }
+			if _, err := os.Stat(%q); err == nil { return time.Now().Add(%d) }
 			return time.Now()
-		}`, file)
+		}`, file, ahead)
 	overlay := fmt.Sprintf(`{"Replace": {%q: %q, "cmd/scribe-node/wrongclock.go": %q}}`, wiring,
 		e2e.SaveText(t, filepath.Join(dir, "options.go"), wired), e2e.SaveText(t, filepath.Join(dir, "clock.go"), clock))
 	build := exec.Command("go", "build", "-C", e2e.Root, "-overlay", e2e.SaveText(t, filepath.Join(dir, "overlay"), overlay), "-o", dir, "./cmd/scribe-node")

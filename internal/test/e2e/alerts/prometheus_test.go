@@ -16,19 +16,24 @@ import (
 )
 
 // monitor is a running Prometheus.
-type monitor struct{ *e2e.Process }
+type monitor struct {
+	*e2e.Process
+	keyFile string // has the access key for scrapes, which an unprotected ledger ignores
+}
 
 // startMonitor runs Prometheus with the given rules. targets maps cluster names to addresses, which
 // all belong to one job.
 func startMonitor(t *testing.T, rules, interval string, targets map[string][]string) monitor {
 	dir, addr := t.TempDir(), e2e.FreePorts(t, 1)[0]
+	keyFile := e2e.SaveText(t, filepath.Join(dir, "access.key"), "none")
 	config := fmt.Sprintf("global: {scrape_interval: %s, evaluation_interval: %[1]s}\nrule_files: [%q]\n"+
-		"scrape_configs:\n- job_name: scribe\n  static_configs:\n", interval, e2e.SaveText(t, filepath.Join(dir, "alerts.yml"), rules))
+		"scrape_configs:\n- job_name: scribe\n  authorization: {credentials_file: %q}\n  static_configs:\n",
+		interval, e2e.SaveText(t, filepath.Join(dir, "alerts.yml"), rules), keyFile)
 	for name, addrs := range targets {
 		config += fmt.Sprintf("  - {targets: ['%s'], labels: {cluster: %s}}\n", strings.Join(addrs, "', '"), name)
 	}
 	m := monitor{startAuxiliary(t, addr, "prometheus", "--web.listen-address", addr, "--storage.tsdb.path", filepath.Join(dir, "data"),
-		"--config.file", e2e.SaveText(t, filepath.Join(dir, "prometheus.yml"), config))}
+		"--config.file", e2e.SaveText(t, filepath.Join(dir, "prometheus.yml"), config)), keyFile}
 	m.AwaitLine("Server is ready to receive web requests")
 	for name, addrs := range targets {
 		m.await("all targets are up", func() bool { return len(m.query(`up{cluster="`+name+`"} == 1`)) == len(addrs) })
