@@ -121,7 +121,7 @@ func TestWhoami(t *testing.T) {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
-	check(`{"protected":false,"permissions":["inspect","inspect_neighbors","inspect_all","read_stored","read","write","operate","add_members","back_up","administer","provision"]}`)
+	check(`{"protected":false,"permissions":["inspect","inspect_neighbors","inspect_all","read_stored","read","write","operate","add_members","back_up","administer","provision","expire"]}`)
 	ring := protectModel(t, m)
 	check(`{"protected":true,"permissions":[]}`)
 	check(`{"protected":true,"name":"maintainer","role":"maintainer","permissions":["operate"]}`, bearer(ring["maintainer"]))

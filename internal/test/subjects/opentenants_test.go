@@ -2,6 +2,7 @@ package subjects
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -21,6 +22,8 @@ const openTenants = `,"open_tenants":true`
 func (c *caller) writeOnEveryPath(prefix string, isAllowed bool, before func()) (replies []reply) {
 	c.t.Helper()
 	listOf := func(w listwire.Write) string { return "POST /v1/stream " + string(listwire.AppendWrite(nil, &w)) }
+	batch := listwire.Write{Kind: listwire.Batch, Value: []byte(`{"ops":[` + putOp(prefix+"g", "1", "") + `]}`)}
+	batch.Headers[slices.Index(listwire.WriteHeaders[:], "Content-Type")] = "application/json"
 	isList := []string{"Content-Type: " + listwire.WritesMediaType}
 	isStream := []string{"Content-Type: application/x-ndjson"}
 	for _, w := range []struct {
@@ -39,7 +42,7 @@ func (c *caller) writeOnEveryPath(prefix string, isAllowed bool, before func()) 
 		{200, 200, "POST /v1/stream " + deleteOp(prefix+"e", "") + "\n", isStream},
 		{200, 200, listOf(listwire.Write{Kind: listwire.Put, Key: []byte(prefix + "f")}), isList},
 		{200, 200, listOf(listwire.Write{Kind: listwire.Delete, Key: []byte(prefix + "f")}), isList},
-		{200, 200, listOf(listwire.Write{Kind: listwire.Batch, Value: []byte(`{"ops":[` + putOp(prefix+"g", "1", "") + `]}`)}), isList},
+		{200, 200, listOf(batch), isList},
 	} {
 		before()
 		if isAllowed {

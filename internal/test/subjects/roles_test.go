@@ -159,7 +159,7 @@ func TestJobRolesCoverTheWholeLedger(t *testing.T) {
 	root := startNode(t).as("root", "admin", "")
 	signup := root.as("signup", "provisioner", "")
 	signup.want(201, `POST /v1/admin/tenants {"name":"acme"}`)
-	for _, role := range []string{"confirmer", "backup"} {
+	for _, role := range []string{"confirmer", "backup", "expirer"} {
 		request := `POST /v1/admin/keys {"name":"job","role":"` + role + `"`
 		root.want(400, request+`,"prefixes":["a/"]}`).has("applies to the whole ledger")
 		for _, option := range []string{`"tenant":"acme"`, `"manage_subjects":true`, `"append_only":true`, `"neighbor_proofs":true`} {
@@ -174,7 +174,7 @@ func TestJobRolesNeedTheirLevel(t *testing.T) {
 	root := startNode(t, func(o *node.Options, _ *httpapi.Options) {
 		o.MembershipPolicy.InitialLevel = access.LevelJobRoles - 1
 	}).as("root", "admin", "")
-	roles := []string{"confirmer", "backup"}
+	roles := []string{"confirmer", "backup", "expirer"}
 	for _, role := range roles {
 		root.want(400, `POST /v1/admin/keys {"name":"job","role":"`+role+`"}`).has("the role " + role + " requires a cluster at feature level 8")
 	}

@@ -128,7 +128,7 @@ func (d *drill) protect() {
 	secret := client.DrawSecret()
 	e2e.SaveText(d.t, d.monitor.keyFile, secret)
 	d.shell.Env = append(d.shell.Env, "SCRIBE_KEY="+secret)
-	admin, err := client.New(client.Options{Endpoints: addressesOf(d.c)})
+	admin, err := client.New([]string{d.c.Leader().URL("")}, client.Options{})
 	d.check(err)
 	defer admin.Close()
 	_, err = admin.AddKey(d.t.Context(), client.NewAccessKey{AccessKey: client.AccessKey{Name: "admin", Role: "admin"}, Secret: secret})
