@@ -96,6 +96,7 @@ type Error struct {
 	// condition or an add fails.
 	Proven    Proven
 	SubjectID string // with CodeErased; Seq is then the erased version
+	Expired   bool   // with CodeErased; as in Entry
 
 	Key     string   // of a rejected add
 	Balance *big.Int // before that add, if its result violates a bound or overflows; otherwise nil
@@ -194,6 +195,7 @@ func problemOf(a *response) *Error {
 		Key       *string `json:"key"`
 		KeyB64    *string `json:"key_b64"`
 		Balance   string  `json:"balance"`
+		Expired   bool    `json:"expired"`
 		wireRejections
 	}
 	isProblem := strings.HasPrefix(a.header.Get("Content-Type"), "application/problem+json")
@@ -204,6 +206,7 @@ func problemOf(a *response) *Error {
 		}
 		e.Key, _, _ = verify.JoinBytes(p.Key, p.KeyB64)
 		e.Balance = parseBalance(p.Balance)
+		e.Expired = p.Expired && e.Code == CodeErased
 		p.addTo(e)
 		if p.OpIndex != nil {
 			e.OpIndex, e.HasOpIndex = *p.OpIndex, true

@@ -120,6 +120,7 @@ type EvidenceRecord struct {
 	SubjectID   string
 	Subject     string // set together with Value
 	Erased      bool   // proven; never set with NoValues
+	Expired     bool   // as in Entry; proven
 }
 
 // CheckEvidence verifies an evidence file offline, in the JSON or the HTML form. One of the verifier

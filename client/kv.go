@@ -240,12 +240,13 @@ type Value struct {
 	// Erased indicates that the key is live, but its value was erased: Data, Subject and Salt are
 	// empty. Only GetMany returns such a version; Get returns an error instead.
 	Erased bool
-	// KeyMissing and Lost are as in Entry, and like Erased are set only by GetMany.
-	KeyMissing, Lost bool
+	// Expired, KeyMissing and Lost are as in Entry, and like Erased are set only by GetMany.
+	Expired, KeyMissing, Lost bool
 }
 
 func (v *Value) toContent() content {
-	return content{Value: v.Data, HasValue: !v.Erased && !v.KeyMissing, SubjectID: v.SubjectID, Subject: v.Subject, Salt: v.Salt, Erased: v.Erased}
+	return content{Value: v.Data, HasValue: !v.Erased && !v.KeyMissing, SubjectID: v.SubjectID, Subject: v.Subject, Salt: v.Salt,
+		Erased: v.Erased, Expired: v.Expired}
 }
 
 // Get reads a version of a key. If there is none, it returns an *Error with CodeKeyNotFound or

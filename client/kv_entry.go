@@ -45,6 +45,9 @@ type Entry struct {
 	SubjectID, Subject string
 	Salt               []byte
 	Erased             bool
+	// Expired accompanies Erased if the value has outlived its tenant's retention. The subject's newer
+	// values may be readable. Expired follows the subject's latest status, so erasing the person clears it.
+	Expired bool
 	// KeyMissing indicates that the entry has no value, because the key store lacks the key that
 	// encrypts it. Lost is also set once an operator has given up that key. Neither is proven.
 	KeyMissing, Lost bool
@@ -74,6 +77,7 @@ type wireEntry struct {
 	Batch       Batch   `json:"batch,omitzero"`
 	LeafHash    string  `json:"leaf_hash"`
 	wireSubject
+	Expired    bool `json:"expired,omitempty"`
 	KeyMissing bool `json:"key_missing,omitempty"`
 	Lost       bool `json:"lost,omitempty"`
 }
@@ -82,7 +86,7 @@ type wireEntry struct {
 func (e *Entry) MarshalJSON() ([]byte, error) {
 	w := wireEntry{Seq: &e.Seq, Time: e.Time.UTC().Format(timeLayout), Op: e.Op, Size: &e.Size,
 		ContentType: e.ContentType, Principal: e.Principal, Batch: e.Batch, LeafHash: e.LeafHash.String(),
-		KeyMissing: e.KeyMissing, Lost: e.Lost}
+		Expired: e.Expired, KeyMissing: e.KeyMissing, Lost: e.Lost}
 	w.Key, w.KeyB64 = splitBytes(e.Key)
 	w.wireSubject = wireSubject{SubjectID: nilIfZero(e.SubjectID), Subject: nilIfZero(e.Subject),
 		Salt: nilIfZero(base64.StdEncoding.EncodeToString(e.Salt)), Erased: nilIfZero(e.Erased)}
@@ -139,7 +143,7 @@ func (e *Entry) UnmarshalJSON(data []byte) error {
 		return fmt.Errorf("client: entry %d: %w", out.Seq, err)
 	}
 	out.SubjectID, out.Subject, out.Salt, out.Erased = c.SubjectID, c.Subject, c.Salt, c.Erased
-	out.KeyMissing, out.Lost = w.KeyMissing, w.Lost
+	out.Expired, out.KeyMissing, out.Lost = w.Expired, w.KeyMissing, w.Lost
 	if err := out.checkFields(); err != nil {
 		return err
 	}
@@ -153,7 +157,8 @@ func decodedEntry(w *listwire.Entry) (*Entry, error) {
 		Value: bytes.Clone(w.Value), HasValue: w.Flags&listwire.HasValue != 0, Size: w.Size,
 		ContentType: string(w.ContentType), Principal: string(w.Principal), LeafHash: w.Leaf, Batch: Batch{w.BatchFirst, w.BatchCount},
 		SubjectID: hex.EncodeToString(w.SubjectID), Subject: string(w.Subject), Salt: append([]byte(nil), w.Salt...),
-		Erased: w.Flags&listwire.Erased != 0, KeyMissing: w.Flags&listwire.KeyMissing != 0, Lost: w.Flags&listwire.Lost != 0}
+		Erased: w.Flags&listwire.Erased != 0, Expired: w.Flags&listwire.Expired != 0,
+		KeyMissing: w.Flags&listwire.KeyMissing != 0, Lost: w.Flags&listwire.Lost != 0}
 	return e, e.checkFields()
 }
 
@@ -166,6 +171,8 @@ func (e *Entry) checkFields() error {
 		return fmt.Errorf("client: entry %d is not part of its batch", e.Seq)
 	case e.HasValue && e.Size != uint64(len(e.Value)):
 		return fmt.Errorf("client: entry %d has a value of %d bytes, but its size is %d", e.Seq, len(e.Value), e.Size)
+	case e.Expired && !e.Erased:
+		return fmt.Errorf("client: entry %d is expired, but not erased", e.Seq)
 	case (e.KeyMissing && (e.HasValue || e.Erased || e.SubjectID == "")) || (e.Lost && !e.KeyMissing):
 		return fmt.Errorf("client: entry %d cannot lack its key", e.Seq)
 	}
@@ -173,5 +180,6 @@ func (e *Entry) checkFields() error {
 }
 
 func (e *Entry) toContent() content {
-	return content{Value: e.Value, HasValue: e.HasValue, SubjectID: e.SubjectID, Subject: e.Subject, Salt: e.Salt, Erased: e.Erased}
+	return content{Value: e.Value, HasValue: e.HasValue, SubjectID: e.SubjectID, Subject: e.Subject, Salt: e.Salt,
+		Erased: e.Erased, Expired: e.Expired}
 }

@@ -166,5 +166,5 @@ func (p *listPage) checkKeys(keys []string, mayOmitValues bool) error {
 
 func (e *Entry) toValue() *Value {
 	return &Value{Data: e.Value, Seq: e.Seq, Time: e.Time, ContentType: cmp.Or(e.ContentType, anyBytes),
-		Subject: e.Subject, SubjectID: e.SubjectID, Salt: e.Salt, Erased: e.Erased, KeyMissing: e.KeyMissing, Lost: e.Lost}
+		Subject: e.Subject, SubjectID: e.SubjectID, Salt: e.Salt, Erased: e.Erased, Expired: e.Expired, KeyMissing: e.KeyMissing, Lost: e.Lost}
 }

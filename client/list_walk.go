@@ -229,7 +229,7 @@ var (
 	binaryKeyList = map[string]string{"Accept": listMediaTypes, "Content-Type": listwire.MediaType}
 )
 
-const listMediaTypes = listwire.MediaType + ", application/json"
+const listMediaTypes = listwire.MediaType + ";" + listwire.ExpiredParameter + ", application/json"
 
 // A listPage is a page of a list, or a response from /v1/get.
 type listPage struct {

@@ -30,6 +30,7 @@ type Evidence struct {
 	Subject      string // of an encrypted value; set with ValueChecked, like Salt
 	Salt         []byte
 	Erased       bool          // the value was erased, which Client.Verify has proven
+	Expired      bool          // as in Entry
 	Segment      *SegmentProof // nil if the entry is not sealed yet
 	Pinned       bool          // the checkpoint was checked against an earlier one
 	Signed       bool          // a trusted key (Options.Verifiers) signed the checkpoint

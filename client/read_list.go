@@ -82,12 +82,14 @@ func (vc *valueChecker) checkedList(
 }
 
 // checkEntry compares a listed entry with its proven record. wantValue indicates that values were
-// requested.
+// requested. It replaces e.Expired with what is proven.
 func (vc *valueChecker) checkEntry(ctx context.Context, via sender, e *Entry, r *tlog.Record, wantValue bool) error {
 	if err := e.matchFields(entryOf(r), wantValue && !e.Erased && !e.KeyMissing); err != nil {
 		return err
 	}
-	return vc.checkContent(ctx, via, e.toContent(), r)
+	isExpired, err := vc.checkContent(ctx, via, e.toContent(), r)
+	e.Expired = isExpired
+	return err
 }
 
 // checkStoredEntry is like checkEntry for an entry as it is stored.
@@ -97,7 +99,8 @@ func checkStoredEntry(e *Entry, r *tlog.Record, wantValue bool) error {
 	if err := e.matchFields(want, wantValue); err != nil {
 		return err
 	}
-	e.SubjectID, e.Subject, e.Salt, e.Erased, e.KeyMissing, e.Lost = want.SubjectID, "", nil, false, false, false
+	e.SubjectID, e.Subject, e.Salt = want.SubjectID, "", nil
+	e.Erased, e.Expired, e.KeyMissing, e.Lost = false, false, false, false
 	return convertError((&content{Value: e.Value, HasValue: e.HasValue}).Check(&opaque))
 }
 

@@ -140,6 +140,7 @@ func (p *queryProver) entryOf(ctx context.Context, r *tlog.Record, contents map[
 	if c, ok := contents[r.Seq]; ok || !needsList([]tlog.Record{*r}, p.want.Values) {
 		e := entryOf(r)
 		e.Value, e.HasValue, e.Subject, e.Salt, e.Erased = c.Value, p.want.Values && !c.Erased, c.Subject, c.Salt, c.Erased
+		e.Expired = c.Expired
 		return e, nil
 	}
 	for e, err := range p.via.listEntries(ctx, EntriesOptions{From: r.Seq, Limit: 1, KeysOnly: !p.want.Values}) {

@@ -71,7 +71,7 @@ func (via sender) readVersion(ctx context.Context, key string, sel Selector, o v
 		return v, err
 	}
 	if e.Code == CodeErased {
-		return &Value{Seq: e.Seq, SubjectID: e.SubjectID, Erased: true}, nil
+		return &Value{Seq: e.Seq, SubjectID: e.SubjectID, Erased: true, Expired: e.Expired}, nil
 	}
 	// CodeCorrupt comes with a subject id only if the encryption key is corrupt.
 	isKeyMissing := IsCode(err, CodeSubjectKeyMissing, CodeSubjectKeyLost, CodeCorrupt) && e.HasSeq && e.SubjectID != ""
@@ -81,11 +81,14 @@ func (via sender) readVersion(ctx context.Context, key string, sel Selector, o v
 	return v, err
 }
 
-// checkVersion compares the result of readVersion with the version's proven record.
+// checkVersion compares the result of readVersion with the version's proven record. It replaces
+// v.Expired with what is proven.
 func (vc *valueChecker) checkVersion(ctx context.Context, via sender, v *Value, r *tlog.Record) error {
-	if err := vc.checkContent(ctx, via, v.toContent(), r); err != nil {
+	isExpired, err := vc.checkContent(ctx, via, v.toContent(), r)
+	if err != nil {
 		return err
 	}
+	v.Expired = isExpired
 	if v.Erased || v.KeyMissing {
 		return nil // The response was an error, which has no metadata.
 	}
@@ -109,6 +112,7 @@ func valueOf(r *tlog.Record, c content, proven Proven) *Value {
 		SubjectID:   subjectID,
 		Salt:        c.Salt,
 		Erased:      c.Erased,
+		Expired:     c.Expired,
 	}
 }
 

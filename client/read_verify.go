@@ -102,13 +102,18 @@ func (c *Client) verifyIncluded(ctx context.Context, key string, o VerifyOptions
 		return e, err
 	}
 	if read.Erased || read.SubjectID != "" {
-		if err := c.values.checkContent(ctx, via, read.toContent(), &e.Record); err != nil {
+		if read.Expired, err = c.values.checkContent(ctx, via, read.toContent(), &e.Record); err != nil {
 			return e, err
 		}
 	}
 	if read.Erased {
-		e.addStep("erased", "the ledger records the erasure of subject %s", read.SubjectID)
+		recorded := "the erasure"
+		if read.Expired {
+			recorded = "the expiry of the older values"
+		}
+		e.addStep("erased", "the ledger records %s of subject %s", recorded, read.SubjectID)
 		e.Erased = true
+		e.Expired = read.Expired
 		if o.HasValue {
 			return e, c.erasedError(valueOf(&e.Record, read.toContent(), e.Proven))
 		}

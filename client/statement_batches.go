@@ -94,7 +94,9 @@ func (c *Client) fetchIncluded(ctx context.Context, seqs []uint64) (map[uint64]*
 			return nil, err
 		}
 		if envelope, ok := erasure.ParseEnvelope(record.ContentType); ok && !e.HasValue {
-			e.Erased = statuses[envelope.Key.Subject].IsErased(envelope.Key)
+			status := statuses[envelope.Key.Subject]
+			e.Erased = status.IsErased(envelope.Key)
+			e.Expired = e.Erased && status.IsExpiry()
 		}
 		entries[seq] = e
 		if c.verifiesReads() {

@@ -33,6 +33,14 @@ type SubjectStatus struct {
 	ErasedThrough    uint32 `json:"erased_through"`
 	DestroyedThrough uint32 `json:"destroyed_through"`
 	Hold             bool   `json:"hold"`
+	// Expired indicates that the latest erasure was an expiry, which leaves the subject's newer values.
+	// WasErased is set only with Expired, if the person was also erased at an earlier time.
+	Expired   bool `json:"expired,omitempty"`
+	WasErased bool `json:"was_erased,omitempty"`
+	// TenantHold indicates that the subject's whole tenant is held. DescribeSubject sets it with Hold.
+	TenantHold bool `json:"tenant_hold,omitempty"`
+	// Marker is MarkerTenant or MarkerPeriods for a listed status that belongs to no person.
+	Marker string `json:"marker,omitempty"`
 	// PendingReason and DestroyAt are as in an [ErasureReceipt]. DescribeSubject sets them only if the
 	// time is known, and Subjects never does.
 	PendingReason string    `json:"pending_reason,omitempty"`
@@ -40,11 +48,18 @@ type SubjectStatus struct {
 	// LiveKeys is the number of keys that are not erased. Only DescribeSubject sets it.
 	LiveKeys int `json:"live_keys,omitempty"`
 	// Tenant is set if DescribeSubject got a name without a tenant, and describes this tenant's subject.
+	// In a list, it is the tenant of a hold, if that is known.
 	Tenant string `json:"tenant,omitempty"`
 	// Seq and Time are those of the entry that holds the status. Only Subjects sets them.
 	Seq  uint64    `json:"seq,omitempty"`
 	Time time.Time `json:"time,omitzero"`
 }
+
+// The values of SubjectStatus.Marker. A replay needs these statuses too.
+const (
+	MarkerTenant  = "tenant"  // the legal hold of a whole tenant
+	MarkerPeriods = "periods" // the number of monthly periods that expiry has closed
+)
 
 // ErrNoReceipt indicates that the server reports an erasure, but cannot sign a receipt at
 // the moment. [Client.ErasureReceipt] returns one later.
@@ -90,6 +105,7 @@ func (c *Client) erase(ctx context.Context, s Subject, allPrefixes bool) (*Erasu
 		SubjectStatus
 		Receipt json.RawMessage `json:"receipt"`
 		Left    *Namesakes      `json:"left"`
+		Remains *Remains        `json:"remains"`
 	}
 	known := c.own.knownSize()
 	if err := c.postErasure(ctx, subjectsPath+"/erase", request, true, &w); err != nil {
@@ -105,6 +121,8 @@ func (c *Client) erase(ctx context.Context, s Subject, allPrefixes bool) (*Erasu
 		err = invalidProof("subject", "the receipt is for another subject")
 	case r.Record.Seq < min(known, c.own.knownSize()): // A failover voids what the client knew.
 		err = invalidProof("status", "the receipt is for an earlier erasure, in entry %d", r.Record.Seq)
+	case r.Expired && !r.WasErased:
+		err = invalidProof("status", "the receipt is for an expiry, which leaves the newer values")
 	case !r.Complete && r.ErasedThrough <= w.DestroyedThrough: // Otherwise this or a concurrent erasure is pending.
 		err = invalidProof("status", "the receipt does not state that the keys were destroyed")
 	}
@@ -115,6 +133,7 @@ func (c *Client) erase(ctx context.Context, s Subject, allPrefixes bool) (*Erasu
 		r.PendingReason, r.DestroyAt = sanitizeText(w.PendingReason), w.DestroyAt
 	}
 	r.Left, r.Tenant, r.Reached = w.Left, w.Tenant, w.Reached
+	r.Remains = w.Remains
 	c.embedKeyChain(ctx, &r.Checkpoint, &r.document)
 	return r, nil
 }
@@ -123,7 +142,7 @@ func (c *Client) erase(ctx context.Context, s Subject, allPrefixes bool) (*Erasu
 const MaxErasedSubjects = 256
 
 // FindErasedSubjects returns those of the named subjects that were ever erased, even if they have
-// had writes since. It requires the writer role. The result is not proven.
+// had writes since. An expiry does not count. It requires the writer role. The result is not proven.
 func (c *Client) FindErasedSubjects(ctx context.Context, names []string) (erased []string, err error) {
 	isErased, err := c.findErased(ctx, map[string][]string{"subjects": names})
 	for i := range isErased {
@@ -198,14 +217,26 @@ func (c *Client) callSubject(ctx context.Context, action string, s Subject, chan
 	return c.postErasure(ctx, subjectsPath+"/"+action, s, change, out)
 }
 
-// Subjects iterates over the subjects that were ever erased or held, in the order of their ids. Keep
-// the list for [Client.ReplaySubject]. It requires the admin or backup role, or
+// Subjects iterates over the subjects that were ever erased or held, or whose values have expired, and
+// over the markers (see SubjectStatus.Marker), in the order of their ids.
+//
+// Keep the list for [Client.ReplaySubject]. It requires the admin or backup role, or
 // [AccessKey.ManageSubjects]. A tenant gets the subjects with a value under its prefixes.
 func (c *Client) Subjects(ctx context.Context) iter.Seq2[SubjectStatus, error] {
+	return c.listSubjects(ctx, false)
+}
+
+// HeldSubjects is like [Client.Subjects], but lists only the legal holds that are in effect.
+func (c *Client) HeldSubjects(ctx context.Context) iter.Seq2[SubjectStatus, error] {
+	return c.listSubjects(ctx, true)
+}
+
+func (c *Client) listSubjects(ctx context.Context, onlyHeld bool) iter.Seq2[SubjectStatus, error] {
 	return func(yield func(SubjectStatus, error) bool) {
 		for cursor := ""; ; {
 			var q query
 			q.addUint("limit", defaultPageSize)
+			q.addFlag("held", onlyHeld)
 			if cursor != "" {
 				q.add("cursor", cursor)
 			}
@@ -222,6 +253,9 @@ func (c *Client) Subjects(ctx context.Context) iter.Seq2[SubjectStatus, error] {
 				return
 			}
 			for _, s := range page.Subjects {
+				if onlyHeld && !s.Hold {
+					continue // An older server ignores the parameter.
+				}
 				if !yield(s, nil) {
 					return
 				}

@@ -27,6 +27,8 @@ type ErasureReceipt struct {
 	ErasedThrough uint32
 	Complete      bool // the keys were destroyed; otherwise their destruction is still pending
 	Hold          bool // a legal hold prevents further erasure
+	// Expired and WasErased are as in SubjectStatus.
+	Expired, WasErased bool
 	// Record is the entry that states all of the above. It may be later than the erasure.
 	Record      tlog.Record
 	Checkpoint  SignedCheckpoint
@@ -42,6 +44,8 @@ type ErasureReceipt struct {
 	// Reached has the ID and Tenant of each tenant's subject that [Client.EraseAllPrefixes] has covered. It
 	// is a claim too.
 	Reached []Subject
+	// Remains describes what stays readable. Only an erasure sets it, and it is a claim too.
+	Remains *Remains
 
 	document string
 }
@@ -73,6 +77,7 @@ func checkErasureReceipt(data []byte) (*ErasureReceipt, error) {
 		return nil, err
 	}
 	return &ErasureReceipt{SubjectID: r.SubjectID, Subject: r.Subject, ErasedThrough: r.Status.Erased,
+		Expired: r.Status.IsExpiry(), WasErased: r.Status.IsExpiry() && r.Status.WasErased(),
 		Complete: !r.Status.IsPending(), Hold: r.Status.Hold, Record: r.Record, VerifierKey: r.VerifierKey,
 		Checkpoint: SignedCheckpoint{r.Checkpoint, r.Note}, document: document}, nil
 }
@@ -103,10 +108,12 @@ type provenErasures struct {
 	through map[erasure.SubjectID]uint32
 }
 
-func (p *provenErasures) covers(key erasure.KeyID, era uint64) bool {
+// covers reports whether a remembered receipt erases key, and agrees on whether that was an expiry.
+func (p *provenErasures) covers(key erasure.KeyID, isExpired bool, era uint64) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.era == era && key.Generation <= p.through[key.Subject]
+	status := erasure.Status{Erased: p.through[key.Subject]}
+	return p.era == era && status.IsErased(key) && status.IsExpiry() == isExpired
 }
 
 func (p *provenErasures) add(id erasure.SubjectID, through uint32, era uint64, thresholds *threshold.Set) {
@@ -119,31 +126,32 @@ func (p *provenErasures) add(id erasure.SubjectID, through uint32, era uint64, t
 	p.through[id] = through
 }
 
-// checkContent verifies what a response claims about the value of a proven record.
-func (vc *valueChecker) checkContent(ctx context.Context, via sender, claimed content, r *tlog.Record) error {
+// checkContent verifies what a response claims about the value of a proven record, and reports whether
+// the value has expired. A different claim about that is no error, because the subject's status can
+// advance between the response and the receipt.
+func (vc *valueChecker) checkContent(ctx context.Context, via sender, claimed content, r *tlog.Record) (isExpired bool, _ error) {
 	if err := convertError(claimed.Check(r)); err != nil || !claimed.Erased {
-		return err
+		return false, err
 	}
 	envelope, _, _ := verify.EnvelopeOf(r)
 	_, era := vc.checkpoints.history.currentPin()
-	if vc.erasures.covers(envelope.Key, era) {
-		return nil
+	if vc.erasures.covers(envelope.Key, claimed.Expired, era) {
+		return claimed.Expired, nil
 	}
 	// A node that serves stale reads may lag behind the node that reported the value as erased.
 	receipt, err := vc.fetchErasureReceipt(ctx, via.throughLeader(), claimed.SubjectID)
 	switch {
 	case IsCode(err, CodeSubjectNotFound, CodeNoRoute):
-		return invalidProof("status", "the server calls entry %d erased, but has no receipt: %v", r.Seq, err)
+		return false, invalidProof("status", "the server calls entry %d erased, but has no receipt: %v", r.Seq, err)
 	case err != nil:
-		return proofRequestError("proving the erasure", err)
+		return false, proofRequestError("proving the erasure", err)
 	}
 	vc.erasures.add(envelope.Key.Subject, receipt.ErasedThrough, era, vc.thresholds)
-	return receipt.checkCovers(r)
+	return receipt.Expired, receipt.checkCovers(r)
 }
 
-// ErasureReceipt returns a receipt for the newest erasure of the subject with the given id. If the
-// subject has never been erased, it returns an *Error with CodeSubjectNotFound, which is not
-// proven.
+// ErasureReceipt returns a receipt for the newest erasure or expiry of the subject with the given id.
+// If the subject has had neither, it returns an *Error with CodeSubjectNotFound, which is not proven.
 //
 // It verifies the receipt, and accepts its checkpoint as Verify does. Without Options.Verifiers, it
 // verifies the receipt with the key that the receipt names.
@@ -197,8 +205,12 @@ func (vc *valueChecker) acceptErasureReceipt(
 
 // erasedError returns the error for a read of an erased value.
 func (d *dispatcher) erasedError(v *Value) error {
+	outcome := "was erased"
+	if v.Expired {
+		outcome = "has expired"
+	}
 	return &Error{Endpoint: d.describe(), Status: http.StatusGone, Code: CodeErased, Seq: v.Seq, HasSeq: true,
-		SubjectID: v.SubjectID, Proven: v.Proven, Detail: fmt.Sprintf("the value of entry %d was erased", v.Seq)}
+		SubjectID: v.SubjectID, Expired: v.Expired, Proven: v.Proven, Detail: fmt.Sprintf("the value of entry %d %s", v.Seq, outcome)}
 }
 
 // missingKeyError returns the error for a read of a value whose key is missing.

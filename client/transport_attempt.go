@@ -121,6 +121,8 @@ func (o *Options) reportIgnored(list string) {
 		names = slices.Delete(names, i, i+1)
 		o.reportHint(olderNodeTimesHint)
 	}
+	// Nothing is lost with these: an older node has no expiries, and the client selects the holds itself.
+	names = slices.DeleteFunc(names, func(name string) bool { return name == "expiries" || name == "held" })
 	if len(names) > 0 && o.Ignored != nil {
 		o.Ignored(strings.Join(names, ", "))
 	}

@@ -45,6 +45,9 @@ type WatchOptions struct {
 	// watch. An access key with prefixes is told only of erasures that affect its keys under Prefix.
 	// With Options.Verifiers, each erasure is proven, but not that none is omitted.
 	Erased func(Erasure) error
+	// Expired is like Erased, for each expiry of a subject's older values. Read the values that you keep
+	// of that subject again, and drop those that are reported as erased.
+	Expired func(Erasure) error
 	// Until, if not 0, ends the watch once it has reported everything below that seq, and possibly more.
 	Until uint64
 }
@@ -80,7 +83,7 @@ type watch struct {
 	generation  uint64              // of the cluster that was watched last
 	restores    uint64              // routing.restores when generation was set
 	cluster     string
-	callbackErr error           // of o.Erased
+	callbackErr error           // of o.Erased or o.Expired
 	unreadable  unreadableTimes // as the nodes report them
 
 	credential credential // with which the stream was opened
@@ -194,6 +197,7 @@ func (w *watch) newCall() *call {
 	q.addFlag("keys_only", w.o.KeysOnly)
 	q.addFlag("index_rows", w.o.IndexRows)
 	q.addFlag("erasures", w.o.Erased != nil)
+	q.addFlag("expiries", w.o.Expired != nil)
 	q.addFlag("whole_batches", w.yieldBatch != nil)
 	w.o.Filter.addTo(&q)
 	return &call{method: http.MethodGet, target: watchPath + q.String(), header: map[string]string{"Accept": mediaNDJSON}, limit: 1 << 20}
@@ -363,7 +367,7 @@ func (w *watch) handleLine(ctx context.Context, line []byte, endpoint string, h 
 	if len(line) == 0 {
 		return true, nil
 	}
-	if w.o.Erased != nil && isErasureEvent(line) {
+	if (w.o.Erased != nil || w.o.Expired != nil) && isErasureEvent(line) {
 		err := w.handleErasure(ctx, line)
 		return err == nil, err
 	}

@@ -8,17 +8,22 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/position"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
 )
 
 // An Erasure tells a watcher to drop the values with this Entry.SubjectID that it has received so far.
+// One that is passed to WatchOptions.Expired covers only the older of those values.
 type Erasure struct {
 	SubjectID     string    `json:"subject_id"`
 	ErasedThrough uint32    `json:"erased_through"` // as in SubjectStatus
 	Seq           uint64    `json:"seq"`            // of the entry that records the erasure
 	Time          time.Time `json:"time"`
-	Position      string    `json:"position"` // for WatchOptions.After
+	Position      string    `json:"position"`          // for WatchOptions.After
+	Expired       bool      `json:"expired,omitempty"` // as in SubjectStatus
 }
+
+func (e Erasure) status() erasure.Status { return erasure.Status{Erased: e.ErasedThrough} }
 
 // isErasureEvent reports whether a line of a watch is an erasure.
 func isErasureEvent(line []byte) bool { return bytes.HasPrefix(line, []byte(`{"erasure":`)) }
@@ -42,7 +47,14 @@ func (w *watch) handleErasure(ctx context.Context, line []byte) error {
 		}
 	}
 	w.markDelivered(e.Seq, e.Position)
-	w.callbackErr = w.o.Erased(e)
+	e.Expired = e.status().IsExpiry()
+	switch {
+	case e.Expired && w.o.Expired != nil:
+		w.callbackErr = w.o.Expired(e)
+	case e.status().WasErased() && w.o.Erased != nil:
+		// This includes an expiry with which a replay has restored a lost erasure.
+		w.callbackErr = w.o.Erased(e)
+	}
 	return w.callbackErr
 }
 
@@ -62,7 +74,8 @@ func (f *feedChecker) checkErasure(ctx context.Context, claimed Erasure, status 
 		return Erasure{}, convertError(err)
 	}
 	f.advance()
-	return Erasure{id.String(), s.Erased, seq, time.UnixMicro(r.Time).UTC(), position.After(seq, r.LeafHash()).String()}, nil
+	return Erasure{SubjectID: id.String(), ErasedThrough: s.Erased, Seq: seq, Time: time.UnixMicro(r.Time).UTC(),
+		Position: position.After(seq, r.LeafHash()).String()}, nil
 }
 
 // checkErasureByReceipt is for a status that a signed answer has skipped. The receipt proves the erasure, but
@@ -72,6 +85,8 @@ func (f *feedChecker) checkErasureByReceipt(ctx context.Context, e Erasure) (Era
 	switch {
 	case IsCode(err, CodeSubjectNotFound), err == nil && (e.ErasedThrough == 0 || receipt.ErasedThrough < e.ErasedThrough):
 		return e, invalidProof("status", "no receipt covers the erasure in entry %d", e.Seq)
+	case err == nil && e.status().WasErased() && receipt.Expired && !receipt.WasErased:
+		return e, invalidProof("status", "the server calls entry %d an erasure, but the receipt shows only an expiry", e.Seq)
 	case err == nil:
 		f.advance()
 	}

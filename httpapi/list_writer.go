@@ -3,6 +3,8 @@ package httpapi
 import (
 	"encoding/base64"
 	"net/http"
+	"slices"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/base/listwire"
 	"github.com/scribe-ledger/scribe/internal/base/position"
@@ -93,6 +95,9 @@ func (w *listWriter) addJSONEntry(prefix, suffix string) error {
 	}
 	if v := w.walk.protected; v != nil {
 		w.buf, contentType = v.appendFields(w.buf, w.values), v.ContentType
+		if v.isExpired {
+			w.buf = append(w.buf, `,"expired":true`...)
+		}
 	}
 	w.buf = append(appendEntryTail(w.buf, e, contentType), suffix...)
 	return nil
@@ -165,6 +170,8 @@ func (w *listWriter) addBinaryEntry() error {
 	if v := f.protected; v != nil {
 		contentType, out.SubjectID = v.ContentType, v.Key.Subject[:]
 		switch {
+		case v.isExpired && acceptsExpiredFlag(w.c.req.Header):
+			out.Flags = listwire.Erased | listwire.Expired
 		case v.isErased:
 			out.Flags = listwire.Erased
 		case v.missing != nil && v.missing.IsLost:
@@ -184,6 +191,11 @@ func (w *listWriter) addBinaryEntry() error {
 		return f.chunked.ForEachChunk(4*valueChunkSize, w.addBytes)
 	}
 	return w.addBytes(f.value())
+}
+
+// acceptsExpiredFlag reports whether the client can decode listwire.Expired.
+func acceptsExpiredFlag(h http.Header) bool {
+	return slices.ContainsFunc(h["Accept"], func(line string) bool { return strings.Contains(line, listwire.ExpiredParameter) })
 }
 
 // binaryTrailer returns the end of a page whose cursor is next.

@@ -49,7 +49,7 @@ func paramsOf(method, path string) []string {
 		"GET /v1/index":                      fresh,
 		"GET /v1/index/:name":                "eq from to history uncovered reverse as_of_seq as_of_time" + filters + page + fresh,
 		"GET /v1/entries":                    "from stored index_rows" + filters + page + fresh,
-		"GET /v1/watch":                      "from until whole_batches erasures cursor stored index_rows" + filters + fresh,
+		"GET /v1/watch":                      "from until whole_batches erasures expiries cursor stored index_rows" + filters + fresh,
 		"GET /verify/*key":                   version + fresh,
 		"GET /v1/proof/consistency":          "from to" + fresh,
 		"GET /v1/proof/latest/*key":          "as_of since tail value" + version + fresh,

@@ -100,6 +100,7 @@ type problem struct {
 	hasSeq    bool
 	seq       uint64
 	subjectID string // X-Scribe-Subject-Id of an erased value, or of one whose key is missing
+	isExpired bool   // the erased value has expired
 	key       []byte // of a rejected add
 	balance   string // before a rejected add, if that is an integer
 	allow     string // Allow header of a 405
@@ -452,6 +453,9 @@ func appendProblem(dst []byte, p *problem, requestID []byte) []byte {
 	}
 	if p.key != nil {
 		dst = jsonenc.AppendBytesField(append(dst, ','), "key", p.key)
+	}
+	if p.isExpired {
+		dst = append(dst, `,"expired":true`...)
 	}
 	if p.balance != "" {
 		dst = jsonenc.AppendString(append(dst, `,"balance":`...), p.balance)

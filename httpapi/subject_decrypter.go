@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strconv"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
@@ -27,6 +26,7 @@ type protectedValue struct {
 	erasure.Envelope
 	subject.Plaintext // zero unless the value was decrypted
 	isErased          bool
+	isExpired         bool                     // implies isErased
 	missing           *subject.MissingKeyError // set if the value could not be decrypted for that reason
 }
 
@@ -40,8 +40,20 @@ func (v *protectedValue) missingKeyProblem(seq uint64) *problem {
 	return p
 }
 
+// erasedProblem returns the problem for a request that needs v, the erased value of entry seq.
+func (v *protectedValue) erasedProblem(seq uint64) *problem {
+	id := v.Key.Subject.String()
+	outcome := "was erased"
+	if v.isExpired {
+		outcome = "has expired"
+	}
+	return &problem{status: http.StatusGone, code: codeErased, hasSeq: true, seq: seq, subjectID: id, isExpired: v.isExpired,
+		detail: fmt.Sprintf("the value of entry %d %s; the receipt is at /v1/proof/erasure/%s", seq, outcome, id)}
+}
+
 // appendFields appends the JSON fields that describe v, each preceded by a comma. The name and the
 // salt accompany only the value, because they could be used to confirm a guess of the value.
+// The field "expired" is left to lists, because verifiers reject a proof with an unknown field.
 func (v *protectedValue) appendFields(dst []byte, withValue bool) []byte {
 	dst = append(hex.AppendEncode(append(dst, `,"subject_id":"`...), v.Key.Subject[:]), '"')
 	switch {
@@ -121,6 +133,7 @@ func (d *decrypter) describe(e *ledger.Entry) (*protectedValue, error) {
 	}
 	status, err := d.backend.SubjectStatus(v.Key.Subject)
 	v.isErased = status.IsErased(v.Key)
+	v.isExpired = v.isErased && status.IsExpiry()
 	return v, err
 }
 
@@ -145,6 +158,7 @@ func (d *decrypter) decrypt(e *ledger.Entry) (*protectedValue, error) {
 		return nil, err
 	}
 	if v.Plaintext, err = d.open(e, &v.Envelope); errors.Is(err, subject.ErrErased) {
+		v.isExpired = errors.Is(err, subject.ErrExpired)
 		v.isErased, err = true, nil
 	} else if missing, ok := errors.AsType[*subject.MissingKeyError](err); ok {
 		v.missing, err = missing, nil
@@ -208,9 +222,7 @@ func decryptVersion(c *call, e *ledger.Entry) (*ledger.Entry, error) {
 		return nil, v.missingKeyProblem(e.Seq)
 	}
 	if v.isErased {
-		id := v.Key.Subject.String()
-		return nil, &problem{status: http.StatusGone, code: codeErased, hasSeq: true, seq: e.Seq, subjectID: id,
-			detail: "the value of entry " + strconv.FormatUint(e.Seq, 10) + " was erased; the receipt is at /v1/proof/erasure/" + id}
+		return nil, v.erasedProblem(e.Seq)
 	}
 	head := &c.resp.head
 	head.add(subjectHeader, v.Subject)

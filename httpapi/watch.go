@@ -27,6 +27,7 @@ type watchStream struct {
 	start     resumePoint // where the watch began
 	beyondEnd bool        // the start is past the end of the ledger
 	erasures  bool        // erasures are sent as events
+	expiries  bool        // expiries are sent as events
 	positions bool        // entry events are followed by their positions
 
 	next           uint64 // all matching entries below this seq have been sent or are in out
@@ -103,14 +104,8 @@ func (h streamHandler) prepareWatch(c *call) (*watchStream, error) {
 	if err != nil {
 		return nil, err
 	}
-	if w.erasures, err = q.getBool("erasures"); err != nil {
+	if err := w.parseErasureOptions(&q); err != nil {
 		return nil, err
-	}
-	if w.erasures && w.filter.showsIndexEntries {
-		return nil, badRequest("erasures cannot be combined with index_rows, which sends the same records as entries")
-	}
-	if len(q.getAll("erasures")) == 0 { // a reader of Server-Sent Events ignores unknown types
-		w.erasures = w.sse && !w.filter.showsIndexEntries
 	}
 	if w.until, _, err = q.getUint("until"); err != nil {
 		return nil, err
@@ -186,7 +181,7 @@ func (w *watchStream) sendEnd(err error) {
 // nil at w.until.
 func (w *watchStream) followEntries() error {
 	var alsoWatched []string
-	if w.erasures {
+	if w.readsStatuses() {
 		alsoWatched = []string{system.StatusPrefix}
 	}
 	watcher := w.h.hub.Watch(string(w.filter.Prefix), w.next, alsoWatched...)

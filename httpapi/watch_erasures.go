@@ -19,7 +19,7 @@ import (
 // maxWatchedStatuses limits the status entries that a watch examines together.
 const maxWatchedStatuses = 1024
 
-// An erasureEvent reports the status entry that ordered an erasure.
+// An erasureEvent reports the status entry that ordered an erasure or an expiry.
 type erasureEvent struct {
 	SubjectID     erasure.SubjectID `json:"subject_id"`
 	ErasedThrough uint32            `json:"erased_through"`
@@ -27,15 +27,36 @@ type erasureEvent struct {
 	Time          string            `json:"time"`
 	Position      string            `json:"position"`
 	Status        string            `json:"status"` // the entry's value, which its record proves
+	Expired       bool              `json:"expired,omitempty"`
 
 	after     position.Position
-	previous  erasure.Status
-	isVisible bool // it erases a value that the caller is allowed to see
+	eventType string         // in Server-Sent Events
+	previous  erasure.Status // the event does not concern the values that this status erases
+	isVisible bool           // it erases a value that the caller is allowed to see
 }
+
+// parseErasureOptions determines whether the watch sends erasures and expiries.
+func (w *watchStream) parseErasureOptions(q *query) (err error) {
+	if w.erasures, err = q.getBool("erasures"); err != nil {
+		return err
+	}
+	if w.expiries, err = q.getBool("expiries"); err != nil {
+		return err
+	}
+	if w.readsStatuses() && w.filter.showsIndexEntries {
+		return badRequest("expiries and erasures cannot be combined with index_rows, which sends the same records as entries")
+	}
+	if len(q.getAll("erasures")) == 0 { // a reader of Server-Sent Events ignores unknown types
+		w.erasures = w.sse && !w.filter.showsIndexEntries
+	}
+	return nil
+}
+
+func (w *watchStream) readsStatuses() bool { return w.erasures || w.expiries }
 
 // sendSpans sends the matching entries of spans, and the erasures between them if those are requested.
 func (w *watchStream) sendSpans(spans []feed.Span) error {
-	if w.erasures && len(spans) > 0 && w.h.backend.Erasure().HasStatuses() {
+	if w.readsStatuses() && len(spans) > 0 && w.h.backend.Erasure().HasStatuses() {
 		return w.sendWithErasures(spans[0].First, spans[len(spans)-1].End)
 	}
 	for _, s := range spans {
@@ -77,24 +98,68 @@ func (w *watchStream) findErasures(from, end uint64) (events []*erasureEvent, th
 			return events, walk.Entry().Seq, nil
 		}
 		id, isStatus := erasure.ParseStatusKey(walk.Entry().Key)
-		if !isStatus {
+		if !isStatus || id.IsMarker() {
 			continue
 		}
 		if err := walk.Load(); err != nil {
 			return nil, 0, err
 		}
-		e := ledger.WithLeaf(walk.Entry())
-		status, err := erasure.ParseStatus(e.Value)
-		previous, previousErr := w.statusBefore(e)
-		if err := cmp.Or(err, previousErr); err != nil {
+		event, err := w.eventOf(id, walk.Entry())
+		if err != nil {
 			return nil, 0, err
 		}
-		if after := position.After(e.Seq, e.Leaf); status.Erased > previous.Erased {
-			events = append(events, &erasureEvent{SubjectID: id, ErasedThrough: status.Erased, Seq: e.Seq,
-				Time: string(jsonenc.AppendTime(nil, e.Time)), Position: after.String(), Status: string(e.Value), after: after, previous: previous})
+		if event != nil {
+			events = append(events, event)
 		}
 	}
 	return events, end, walk.Err()
+}
+
+// eventOf returns the event for a subject's status entry, or nil if the watch has none for it.
+func (w *watchStream) eventOf(id erasure.SubjectID, e *ledger.Entry) (*erasureEvent, error) {
+	status, err := erasure.ParseStatus(e.Value)
+	if err != nil {
+		return nil, err
+	}
+	wantsExpiry := w.expiries && status.IsExpiry()
+	wantsErasure := w.erasures && status.WasErased()
+	if !wantsExpiry && !wantsErasure {
+		// A month's expiry changes the status of every active person, so it must cost no lookups.
+		return nil, nil
+	}
+	previous, err := w.statusBefore(e)
+	if err != nil || status.Erased <= previous.Erased {
+		return nil, err
+	}
+	after := position.After(e.Seq, ledger.WithLeaf(e).Leaf)
+	event := &erasureEvent{SubjectID: id, ErasedThrough: status.Erased, Seq: e.Seq, Time: string(jsonenc.AppendTime(nil, e.Time)),
+		Position: after.String(), Status: string(e.Value), Expired: status.IsExpiry(), after: after, previous: previous}
+	switch {
+	case wantsExpiry:
+		event.eventType = "expiry"
+	case isErasureOfPerson(previous, status):
+		event.eventType = "erasure"
+		if previous.IsExpiry() {
+			// The consumer may not follow expiries, and then still has the expired values.
+			event.previous = erasure.Status{}
+		}
+	default:
+		return nil, nil
+	}
+	return event, nil
+}
+
+// isErasureOfPerson reports whether a status that erases more than the previous one obliges a
+// consumer to drop all values of the subject.
+func isErasureOfPerson(previous, status erasure.Status) bool {
+	if !status.IsExpiry() {
+		return true
+	}
+	// After a restore, a replay brings back a lost erasure and a later expiry as one status. If that
+	// expiry was not lost, the readable values are newer than the erasure.
+	restoresErasure := status.WasErased() && !previous.WasErased()
+	hadExpiry := previous.IsExpiry() && erasure.PeriodOf(previous.Erased) == erasure.PeriodOf(status.Erased)
+	return restoresErasure && !hadExpiry
 }
 
 // statusBefore returns the status that the status entry e has replaced.
@@ -139,7 +204,7 @@ func (w *watchStream) sendErasure(event *erasureEvent) error {
 	if err := cmp.Or(err, w.c.auth.reauthorize()); err != nil {
 		return err
 	}
-	w.addFraming("event: erasure\ndata: ")
+	w.addFraming("event: " + event.eventType + "\ndata: ")
 	w.out.buf = append(append(w.out.buf, line...), '\n')
 	w.addResumeID(resumePoint{Position: event.after, tagged: true}) // also ends a Server-Sent Event
 	w.next, w.unsent = event.Seq+1, true

@@ -15,6 +15,10 @@ const (
 	WritesMediaType = "application/vnd.scribe.writes"
 )
 
+// ExpiredParameter follows MediaType in an Accept header to ask for the flag Expired, which older
+// decoders reject.
+const ExpiredParameter = "expired=1"
+
 // A decoder reads the types of the format.
 type decoder struct{ wire.Decoder }
 

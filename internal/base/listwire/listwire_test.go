@@ -65,7 +65,7 @@ func TestMalformedListsAreRejected(t *testing.T) {
 	page := samples()["page"]
 	pageOf := func(e Entry) []byte { return AppendTrailer(AppendEntry(nil, &e), new(Trailer)) }
 	malformed := map[string][][]byte{
-		"page": {append(bytes.Clone(page), 0), pageOf(Entry{Op: 4}), pageOf(Entry{Op: 1, Flags: 16}), pageOf(Entry{Op: 1, Salt: []byte{1}}),
+		"page": {append(bytes.Clone(page), 0), pageOf(Entry{Op: 4}), pageOf(Entry{Op: 1, Flags: 32}), pageOf(Entry{Op: 1, Salt: []byte{1}}),
 			pageOf(Entry{Op: 1, SubjectID: []byte{1}}), pageOf(Entry{Op: 1, Flags: HasValue, Size: 1 << 63})},
 		"writes": {AppendWrite(nil, &Write{Kind: Delete, Value: []byte("v")}), AppendWrite(nil, &Write{Kind: Batch, Key: []byte("k")}),
 			AppendWrite(nil, &Write{Kind: Batch + 1})},

@@ -22,8 +22,9 @@ const (
 	Erased
 	KeyMissing
 	Lost
+	Expired // accompanies Erased, and only if the request has ExpiredParameter
 
-	allFlags = HasValue | Erased | KeyMissing | Lost
+	allFlags = HasValue | Erased | KeyMissing | Lost | Expired
 )
 
 // Sizes of the fields of an encrypted entry.

@@ -20,6 +20,7 @@ type Content struct {
 	Subject   string
 	Salt      []byte
 	Erased    bool
+	Expired   bool // Check ignores it, because only the status of the subject proves it
 }
 
 // Check verifies the claims in c against r. If c claims that the value is erased, Check verifies

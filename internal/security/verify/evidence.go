@@ -41,6 +41,7 @@ type EvidenceRecord struct {
 	SubjectID   string
 	Subject     string // set together with Value
 	Erased      bool   // proven; set only if the claim has values
+	Expired     bool   // the status that proves Erased is an expiry
 }
 
 // A Statement is what an evidence document proves to someone who trusts its checkpoint. The rules

@@ -13,7 +13,8 @@ type wireErasure struct {
 	Status *string `json:"status"`
 }
 
-// checkErasures verifies that statuses prove exactly the erasures that records claim.
+// checkErasures verifies that statuses prove exactly the erasures that records claim, and marks the
+// records that have expired.
 func checkErasures(statuses []wireErasure, records []EvidenceRecord, under *tlog.Checkpoint) error {
 	if statuses != nil && len(statuses) == 0 {
 		return invalidProof("document", "an empty list of erasures must be omitted")
@@ -46,6 +47,7 @@ func checkErasures(statuses []wireErasure, records []EvidenceRecord, under *tlog
 			if !proven[envelope.Key.Subject].IsErased(envelope.Key) {
 				return invalidProof("status", "the file does not prove that entry %d is erased", r.Seq)
 			}
+			r.Expired = proven[envelope.Key.Subject].IsExpiry()
 		}
 	}
 	if len(used) < len(proven) {

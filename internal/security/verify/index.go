@@ -62,13 +62,17 @@ func CheckIndexStatement(document string) (*IndexStatement, error) {
 	if s.Records, err = matchRecords(w.Records, s.Results(), s.Claim.Values); err != nil {
 		return nil, err
 	}
+	if err := s.checkErasuresAndAudit(&w.wireStatement, w.Erasures); err != nil {
+		return nil, err
+	}
 	s.Contents = make(map[uint64]Content, len(s.Records))
 	for i, r := range s.Records {
 		c, _ := w.Records[i].ToContent() // validated by matchRecords
 		c.Value = r.Value
+		c.Expired = r.Expired
 		s.Contents[r.Seq] = c
 	}
-	return s, s.checkErasuresAndAudit(&w.wireStatement, w.Erasures)
+	return s, nil
 }
 
 // checkSegmentFile verifies the segments and the rows of a document of version 1.
