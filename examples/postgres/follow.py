@@ -4,6 +4,7 @@ import argparse
 import hashlib
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -19,7 +20,7 @@ CREATE TABLE IF NOT EXISTS ledger (
     time timestamptz NOT NULL,
     writer text NOT NULL,
     subject_id text,
-    value bytea,  -- NULL if it is erased, or its subject's key is lost
+    value bytea,  -- NULL if it is erased or expired, or its subject's key is lost
     json jsonb
 );
 CREATE INDEX IF NOT EXISTS ledger_subject ON ledger (subject_id) WHERE subject_id IS NOT NULL;
@@ -43,6 +44,7 @@ ON CONFLICT (id) DO UPDATE SET (seq, time, writer, subject_id, value, json) = (
 )
 """
 ERASE = "UPDATE ledger SET value = NULL, json = NULL WHERE subject_id = %s"
+EXPIRE = ERASE + " AND seq = ANY(%s) AND value IS NOT NULL"
 ADVANCE = "UPDATE ledger_position SET position = %s WHERE position IS NOT DISTINCT FROM %s"
 
 
@@ -90,6 +92,13 @@ class Copy:
         with self.advance(erasure.position):
             self.db.execute(ERASE, [erasure.subject_id])
 
+    def expire(self, ledger: Client, expiry: Erasure) -> None:
+        """Drop the values that have expired. The subject's newer values remain."""
+        records = ledger.subject_records(subject_id=expiry.subject_id, keys_only=True)
+        unreadable = [e.seq for e in records if e.erased]
+        with self.advance(expiry.position):
+            self.db.execute(EXPIRE, [expiry.subject_id, unreadable])
+
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
@@ -112,7 +121,11 @@ def main() -> None:
         copy = Copy(db, args.prefix)
         first = None if copy.position else 0
         for batch in ledger.watch_batches(
-            args.prefix, from_seq=first, after=copy.position, on_erasure=copy.erase
+            args.prefix,
+            from_seq=first,
+            after=copy.position,
+            on_erasure=copy.erase,
+            on_expiry=partial(copy.expire, ledger),
         ):
             copy.apply(batch)
 

@@ -46,7 +46,8 @@ func (e *MissingKeysError) Error() string {
 // explicitly overrides this. It also skips erased and lost values. If it skips a value whose key is
 // missing otherwise, it returns a *MissingKeysError at the end.
 func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each func(*item) error) error {
-	step, own, erased, lost, missing := o.beginStage("reading", -1), 0, 0, 0, 0
+	step := o.beginStage("reading", -1)
+	var own, erased, expired, lost, missing int
 	isVerified := len(c.Verifiers()) > 0
 	o.Range.ReadAhead = true
 	for e, err := range c.Range(ctx, o.Range) {
@@ -57,6 +58,9 @@ func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each fun
 			return fmt.Errorf("%w: this access key cannot prove that the export is complete; rotate it with scribe key rotate", client.ErrUnprovable)
 		case strings.HasPrefix(e.Key, access.DefaultPrefix) && !strings.HasPrefix(o.Range.Prefix, access.DefaultPrefix):
 			own++
+			continue
+		case e.Expired:
+			expired++
 			continue
 		case e.Erased:
 			erased++
@@ -78,6 +82,9 @@ func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each fun
 	}
 	if erased > 0 {
 		o.notef("keys whose values were erased were skipped (%d)", erased)
+	}
+	if expired > 0 {
+		o.notef("keys whose values have expired were skipped (%d)", expired)
 	}
 	if lost > 0 {
 		o.notef("keys whose values are recorded as lost were skipped (%d)", lost)

@@ -98,6 +98,7 @@ type importer struct {
 	result  Result
 
 	hasSubjects bool // some record has one
+	renewed     int  // planned writes that replace an expired value
 	// The number of planned writes that replace an erased value, and the number that encrypt a
 	// value which was stored unencrypted.
 	revived, encrypted int

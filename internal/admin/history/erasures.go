@@ -52,14 +52,15 @@ func (f *erasureFeed) list(ctx context.Context, c *client.Client, from uint64) e
 			return err
 		}
 		id, isStatus := erasure.ParseStatusKey([]byte(e.Key))
-		if !isStatus || e.Principal != system.ErasurePrincipal {
+		if !isStatus || id.IsMarker() || e.Principal != system.ErasurePrincipal {
 			continue
 		}
 		s, err := erasure.ParseStatus(e.Value)
 		if err != nil {
 			return fmt.Errorf("entry %d: %w", e.Seq, err)
 		}
-		f.statuses <- &status{client.Erasure{SubjectID: id.String(), ErasedThrough: s.Erased, Seq: e.Seq, Time: e.Time}, !s.IsPending()}
+		event := client.Erasure{SubjectID: id.String(), ErasedThrough: s.Erased, Seq: e.Seq, Time: e.Time, Expired: s.IsExpiry()}
+		f.statuses <- &status{event, !s.IsPending()}
 	}
 	return nil
 }
@@ -71,6 +72,7 @@ func (f *erasureFeed) watch(ctx context.Context, c *client.Client, from, end uin
 		f.statuses <- &status{Erasure: e}
 		return nil
 	}
+	o.Expired = o.Erased
 	o.Interrupted = func(err error) {
 		failures++
 		if failures == maxInterruptions {

@@ -24,7 +24,7 @@ type Cursor struct {
 	Next uint64 `json:"next_seq"`
 	// HasSubjects indicates that an earlier row has a subject. Until then, no erasures are read.
 	HasSubjects bool `json:"has_subjects,omitempty"`
-	// HasErasures indicates that an earlier row is an erasure.
+	// HasErasures indicates that an earlier row is an erasure or an expiry.
 	HasErasures bool `json:"has_erasures,omitempty"`
 	// Pending has the last generation of each erasure that has its row but is not complete, by subject
 	// id. Until it is complete, a legal hold repeats its status.

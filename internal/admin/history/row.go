@@ -11,10 +11,13 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
-const opErasure = "erasure"
+const (
+	opErasure = "erasure"
+	opExpiry  = "expiry"
+)
 
-// A Row is a put, a delete or an erasure. A key or value that is not UTF-8 is in the field for its
-// bytes, and not in the one for its text.
+// A Row is a put, a delete, an erasure or an expiry. A key or value that is not UTF-8 is in the field
+// for its bytes, and not in the one for its text.
 type Row struct {
 	Seq         int64     `json:"seq" parquet:"seq"`
 	Time        time.Time `json:"time" parquet:"time,timestamp(microsecond)"`
@@ -53,6 +56,8 @@ func entryRow(e *client.Entry, isStored bool) (Row, error) {
 	case e.Op == client.OpDelete:
 	case isStored && isEncrypted:
 		r.ContentType, r.SubjectID, r.Omitted = envelope.ContentType, envelope.Key.Subject.String(), "subject"
+	case e.Expired:
+		r.Omitted = "expired"
 	case e.Erased:
 		r.Omitted = "erased"
 	case e.Lost:
@@ -72,5 +77,9 @@ func entryRow(e *client.Entry, isStored bool) (Row, error) {
 }
 
 func erasureRow(e client.Erasure) Row {
-	return Row{Seq: int64(e.Seq), Time: e.Time, Op: opErasure, Batch: int64(e.Seq), SubjectID: e.SubjectID}
+	op := opErasure
+	if e.Expired {
+		op = opExpiry
+	}
+	return Row{Seq: int64(e.Seq), Time: e.Time, Op: op, Batch: int64(e.Seq), SubjectID: e.SubjectID}
 }

@@ -22,7 +22,7 @@ func fingerprintOf(subjectID string) (uint64, error) {
 
 // AddRow adds the subject of a row with this op and subject id, if the row is a value that has one.
 func (s SubjectSet) AddRow(op, subjectID string) error {
-	if op == opErasure || subjectID == "" {
+	if op == opErasure || op == opExpiry || subjectID == "" {
 		return nil
 	}
 	fingerprint, err := fingerprintOf(subjectID)

@@ -37,8 +37,10 @@ const (
 	KeyChange State = "key_change" // an access key or signing key change; never appended
 	// an index was added or dropped; never appended
 	IndexChange State = "index_change"
-	// a subject was erased, or its legal hold was changed; never appended
+	// a subject was erased, or its legal hold or that of a tenant was changed; never appended
 	SubjectChange State = "subject_change"
+	// values have expired, or expiry has closed a period or was resumed; never appended
+	Expiry State = "expiry"
 	// an unencrypted put of a key that has since been given a subject; never appended
 	SubjectConflict State = "subject_conflict"
 	// its batch would replace a balance or a transfer's record that the lost region did not have; never appended
@@ -52,7 +54,7 @@ type Row struct {
 	Value   []byte             `json:"-"`
 	State   State              `json:"state"`
 	Index   string             `json:"index,omitempty"`      // the name of the index of an IndexChange
-	Subject *erasure.SubjectID `json:"subject_id,omitempty"` // of a SubjectChange, whose Value is the status
+	Subject *erasure.SubjectID `json:"subject_id,omitempty"` // of a SubjectChange or an Expiry, whose Value is the status
 	// the key's newest version, without its value, if a client wrote it after the histories diverged
 	Since *client.Entry `json:"since,omitempty"`
 
@@ -187,7 +189,7 @@ func (p *pass) refreshStates(ctx context.Context, window []*write) (map[string]*
 			envelope, isEncrypted := erasure.ParseEnvelope(r.ContentType)
 			key.isEncryptedInTail = key.isEncryptedInTail || isEncrypted
 			r.Since = key.since
-			if r.State != Missing || (isEncrypted && p.planner.reads.erased[envelope.Key.Subject.String()]) {
+			if r.State != Missing || (isEncrypted && p.planner.reads.isErased(envelope.Key)) {
 				p.planner.reads.markStale(r.Key(), w.position+1)
 			}
 		}

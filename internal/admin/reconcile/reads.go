@@ -28,14 +28,17 @@ type readSet struct {
 	// ledger has.
 	staleFrom map[span]uint64
 	ranges    []span
-	erased    map[string]bool // the ids of the subjects that were erased since the histories diverged
-	scanned   uint64          // the ledger size up to which staleFrom is current
+	scanned   uint64 // the ledger size up to which staleFrom is current
+
+	// By id, the status of each subject that has had an erasure or an expiry since the histories diverged.
+	erased         map[string]erasure.Status
+	hasNewErasures bool // staleFrom does not yet reflect all of erased
 }
 
 // newReadSet returns the reads of t. With ignoresUnknown, unknown reads count as none.
 func (t *Tail) newReadSet(ignoresUnknown bool) *readSet {
 	s := &readSet{known: t.Size, scanned: t.Common, transactions: map[int64][]recovery.Transaction{}, staleFrom: map[span]uint64{},
-		erased: map[string]bool{}}
+		erased: map[string]erasure.Status{}}
 	if t.Reads != nil {
 		s.known = t.Reads.From
 		for _, tx := range t.Reads.Transactions {
@@ -77,6 +80,13 @@ func (s *readSet) isStale(w *write) bool {
 	return slices.ContainsFunc(s.spansOf(w), func(sp span) bool { return s.staleFrom[sp] <= w.position })
 }
 
+// isErased reports whether the subject of key has been erased since the histories diverged, or the
+// key has expired.
+func (s *readSet) isErased(key erasure.KeyID) bool {
+	status, hasChanged := s.erased[key.Subject.String()]
+	return hasChanged && (status.IsErased(key) || !status.IsExpiry())
+}
+
 // findFresh returns the spans that contain key and are not yet stale at a position.
 func (s *readSet) findFresh(key string, position uint64) (spans []span) {
 	if s.staleFrom[span{start: key}] > position {
@@ -116,7 +126,6 @@ func (p *pass) scanReads(ctx context.Context) error {
 	if len(s.staleFrom) == 0 {
 		return nil
 	}
-	known := len(s.erased)
 	for e, err := range p.client.Entries(ctx, client.EntriesOptions{From: s.scanned, KeysOnly: true}) {
 		if err == nil {
 			err = p.noteErasure(ctx, e)
@@ -134,7 +143,7 @@ func (p *pass) scanReads(ctx context.Context) error {
 		}
 		s.scanned = e.Seq + 1
 	}
-	if len(s.erased) == known {
+	if !s.hasNewErasures {
 		return nil
 	}
 	return p.markErased(ctx)
@@ -143,7 +152,7 @@ func (p *pass) scanReads(ctx context.Context) error {
 // noteErasure records the subject of e, if e is a status entry of a subject that has been erased.
 func (p *pass) noteErasure(ctx context.Context, e *client.Entry) error {
 	id, isStatus := erasure.ParseStatusKey([]byte(e.Key))
-	if !isStatus || e.Principal != system.ErasurePrincipal {
+	if !isStatus || id.IsMarker() || e.Principal != system.ErasurePrincipal {
 		return nil
 	}
 	stored, err := firstEntry(p.client.Entries(ctx, client.EntriesOptions{From: e.Seq, Limit: 1}))
@@ -151,13 +160,15 @@ func (p *pass) noteErasure(ctx context.Context, e *client.Entry) error {
 		return err
 	}
 	status, err := erasure.ParseStatus(stored.Value)
-	if status.Erased > 0 {
-		p.planner.reads.erased[id.String()] = true
+	reads := p.planner.reads
+	if status.Erased > reads.erased[id.String()].Erased {
+		reads.erased[id.String()] = status
+		reads.hasNewErasures = true
 	}
 	return err
 }
 
-// markErased marks the spans that have a value of an erased subject.
+// markErased marks the spans that have a value of an erased subject, or an expired value.
 func (p *pass) markErased(ctx context.Context) error {
 	s := p.planner.reads
 	for sp, staleFrom := range s.staleFrom {
@@ -172,11 +183,13 @@ func (p *pass) markErased(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			if s.erased[e.SubjectID] {
+			status, hasChanged := s.erased[e.SubjectID]
+			if hasChanged && (e.Erased || !status.IsExpiry()) {
 				s.markStale(e.Key, 0)
 				break
 			}
 		}
 	}
+	s.hasNewErasures = false
 	return nil
 }

@@ -71,6 +71,8 @@ type writeReader struct {
 	ahead    *Row                            // the first row of the next write
 	// followsIndexRows indicates that ahead starts a request, because a request's index rows precede it.
 	followsIndexRows bool
+
+	expiring map[erasure.SubjectID]bool // the subjects whose last status was a pending expiry
 }
 
 func (t *Tail) newWriteReader() (*writeReader, error) {
@@ -78,7 +80,7 @@ func (t *Tail) newWriteReader() (*writeReader, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &writeReader{tail: t, entries: entries, requests: map[uint64]*manifest.KeyedWrite{}}
+	r := &writeReader{expiring: map[erasure.SubjectID]bool{}, tail: t, entries: entries, requests: map[uint64]*manifest.KeyedWrite{}}
 	for _, k := range entries.KeyedWrites { // a claim follows the key of the batch that contains it
 		r.requests[k.FirstSeq] = k
 	}
@@ -102,7 +104,8 @@ func (r *writeReader) nextRow() (*Row, error) {
 		case changedIndex(e) != "":
 			return &Row{Origin: originOf(r.tail.TailHeader, e), Value: e.Value, State: IndexChange, Index: changedIndex(e)}, nil
 		case changedSubject(e) != nil:
-			return &Row{Origin: originOf(r.tail.TailHeader, e), Value: e.Value, State: SubjectChange, Subject: changedSubject(e)}, nil
+			id := changedSubject(e)
+			return &Row{Origin: originOf(r.tail.TailHeader, e), Value: e.Value, State: r.classifyStatus(*id, e.Value), Subject: id}, nil
 		default:
 			r.followsIndexRows = true
 		}
@@ -127,6 +130,27 @@ func changedSubject(e *recovery.TailEntry) *erasure.SubjectID {
 		return &id
 	}
 	return nil
+}
+
+// classifyStatus separates the many statuses that expiry writes from those that an operator must
+// repeat. In doubt, it returns SubjectChange. It must see the statuses in order.
+func (r *writeReader) classifyStatus(id erasure.SubjectID, value []byte) State {
+	if id.IsMarker() && !id.IsHoldMarker() && !id.IsLossMarker() {
+		return Expiry
+	}
+	wasExpiring := r.expiring[id]
+	delete(r.expiring, id)
+	status, err := erasure.ParseStatus(value)
+	switch {
+	case err != nil || !status.IsExpiry() || status.WasErased() || status.Hold:
+		return SubjectChange
+	case status.IsPending():
+		r.expiring[id] = true
+		return Expiry
+	case wasExpiring:
+		return Expiry
+	}
+	return SubjectChange // The release of a hold repeats the subject's last expiry.
 }
 
 // next returns the next write, or nil at the end.

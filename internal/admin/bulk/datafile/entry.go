@@ -81,7 +81,7 @@ func (r *reader) entryFields(object gjson.Result) (map[string]gjson.Result, erro
 				return nil, fmt.Errorf("two fields are named %q", name)
 			}
 			fields[name] = value
-		case "seq", "time", "size", "principal", "leaf_hash", "subject_id", "salt", "erased", "batch", "completeness", "amount", "balance":
+		case "seq", "time", "size", "principal", "leaf_hash", "subject_id", "salt", "erased", "expired", "batch", "completeness", "amount", "balance":
 			// A user's own rows may well have a seq and an amount, but not a leaf hash.
 			isDerived := name == "batch" || name == "amount" || name == "balance"
 			if object.Get("seq").Type == gjson.Number && (!isDerived || object.Get("leaf_hash").Exists()) {

@@ -194,6 +194,8 @@ func (r *reader) emitObject(object, fields []byte, line int) error {
 	case r.Key == nil:
 		switch rec, wanted, err = r.parseEntry(object, line); {
 		case err != nil || wanted:
+		case gjson.GetBytes(object, "expired").Bool():
+			r.notef("line %d: skipped entries whose values have expired", line)
 		case gjson.GetBytes(object, "erased").Bool():
 			r.notef("line %d: skipped entries whose values were erased", line)
 		case gjson.GetBytes(object, "principal").Str == system.ErasurePrincipal:

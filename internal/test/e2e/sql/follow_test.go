@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 	"github.com/scribe-ledger/scribe/internal/test/postgres"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
@@ -97,4 +98,14 @@ func TestPostgresCopyBalancesThroughKills(t *testing.T) {
 	await("SELECT key, json, value IS NULL FROM ledger WHERE key ~ '^shop/(accounts/till|ann|gone)' ORDER BY key",
 		fmt.Sprintf("shop/accounts/till|%d|f\nshop/ann||t", 5*rounds*transfers))
 	await("SELECT count(*), max(abs(total)) FROM totals", fmt.Sprintf("%d|0", 2*rounds*transfers))
+
+	const bobsRows = "SELECT key, json FROM ledger WHERE key LIKE 'shop/bob/%' ORDER BY key"
+	write(client.BatchOp{Op: client.OpPut, Key: "shop/bob/1", Value: []byte("1"), Subject: "bob"})
+	await(bobsRows, "shop/bob/1|1")
+	old, err := shop.Get(ctx, "shop/bob/1", client.GetOptions{})
+	testkit.NoError(t, err)
+	expiry := fmt.Sprintf(`{"subject_id":%q,"erased_through":%d}`, old.SubjectID, erasure.Status{}.ExpiredThrough(0).Erased)
+	keys.MustRun("erase", "--yes", "--replay", e2e.SaveText(t, filepath.Join(dir, "expiry.json"), expiry))
+	write(client.BatchOp{Op: client.OpPut, Key: "shop/bob/2", Value: []byte("2"), Subject: "bob"})
+	await(bobsRows, "shop/bob/1|\nshop/bob/2|2")
 }
