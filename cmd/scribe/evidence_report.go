@@ -62,14 +62,21 @@ func (r *evidenceReport) printSummary(w io.Writer, conclusion string) error {
 	if c.NoValues {
 		values = "without values"
 	}
-	erased := 0
+	var erased, expired int
 	for i := range f.Records {
-		if f.Records[i].Erased {
+		if f.Records[i].Expired {
+			expired++
+		} else if f.Records[i].Erased {
 			erased++
 		}
 	}
-	if erased > 0 {
+	switch {
+	case erased > 0 && expired > 0:
+		values += fmt.Sprintf(" except for %d proven to be erased and %d to have expired", erased, expired)
+	case erased > 0:
 		values += fmt.Sprintf(" except for %d proven to be erased", erased)
+	case expired > 0:
+		values += fmt.Sprintf(" except for %d proven to have expired", expired)
 	}
 	witnesses := "no witness signatures"
 	if names := humanize.Line(strings.Join(f.Cosigners, ", ")); names != "" && r.policy {
@@ -108,7 +115,8 @@ func (r *evidenceReport) printRecords(w io.Writer) error {
 			}
 			newest[key] = balanceAfter(e.Op == tlog.OpDelete, e.Value)
 		}
-		row := fmt.Sprintf("%10d  %s  %-6s  %12d  %s\n", e.Seq, formatClaimTime(time.UnixMicro(e.Time)), describeOp(e.Op.String(), e.Erased),
+		op := describeOp(e.Op.String(), e.Erased, e.Expired)
+		row := fmt.Sprintf("%10d  %s  %-7s %12d  %s\n", e.Seq, formatClaimTime(time.UnixMicro(e.Time)), op,
 			e.ValueSize, humanize.Key(string(e.Key)))
 		out.WriteString(newBalanceChange(e.ContentType, e.Value, before).appendToRow(row))
 	}

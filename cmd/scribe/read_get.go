@@ -52,7 +52,7 @@ times.
 With --many, get takes any number of keys and reads them from one state of the
 ledger. It prints an object with that state's as_of_seq and one entry for each
 key, which is null if the key has no value. An entry whose value was erased has
-"erased":true.`,
+"erased":true, and also "expired":true if its retention has ended.`,
 		Example: `  scribe get greeting
   scribe get docs/plan.pdf --output plan.pdf
   scribe get greeting --seq 12
@@ -130,6 +130,7 @@ type valueJSON struct {
 	Subject     string      `json:"subject,omitempty"`
 	Salt        []byte      `json:"salt,omitempty"`
 	Erased      bool        `json:"erased,omitempty"`
+	Expired     bool        `json:"expired,omitempty"`
 	KeyMissing  bool        `json:"key_missing,omitempty"`
 	Lost        bool        `json:"lost,omitempty"`
 	NewestAt    time.Time   `json:"newest_at,omitzero"`
@@ -139,7 +140,7 @@ type valueJSON struct {
 // toValueJSON returns the JSON form of v without its value.
 func toValueJSON(key string, v *client.Value) *valueJSON {
 	return &valueJSON{Seq: v.Seq, Time: v.Time.Format(humanize.TimeLayout), JSONKey: humanize.KeyJSON(key), Size: len(v.Data),
-		ContentType: v.ContentType, SubjectID: v.SubjectID, Subject: v.Subject, Salt: v.Salt, Erased: v.Erased,
+		ContentType: v.ContentType, SubjectID: v.SubjectID, Subject: v.Subject, Salt: v.Salt, Erased: v.Erased, Expired: v.Expired,
 		KeyMissing: v.KeyMissing, Lost: v.Lost, NewestAt: v.NewestAt, Proven: toProvenJSON(v.Proven)}
 }
 

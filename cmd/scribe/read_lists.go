@@ -234,7 +234,7 @@ func (pr *printer) printEntriesTo(out io.Writer, entries iter.Seq2[*client.Entry
 
 // entryRow formats an entry as a line of a text list.
 func entryRow(e *client.Entry) string {
-	op := describeOp(string(e.Op), e.Erased)
+	op := describeOp(string(e.Op), e.Erased, e.Expired)
 	if e.Lost {
 		op = "lost"
 	} else if e.KeyMissing {
@@ -244,7 +244,10 @@ func entryRow(e *client.Entry) string {
 }
 
 // describeOp returns the OP column of a list.
-func describeOp(op string, isErased bool) string {
+func describeOp(op string, isErased, isExpired bool) string {
+	if isExpired {
+		return "expired"
+	}
 	if isErased {
 		return "erased"
 	}

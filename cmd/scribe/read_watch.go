@@ -28,6 +28,7 @@ type watchCmd struct {
 	limit      uint64
 	whole      bool
 	erasures   bool
+	expiries   bool
 	conditions filterFlags
 	trust      trustFlags
 }
@@ -49,7 +50,11 @@ With --whole-batches, a batch is printed only once all of it has arrived. A
 end of a batch. With --json, each line is {"entries":[…],"position":"…"}.
 
 With --erasures, it also prints the id of each subject that is erased, so that
-a follower can drop its values. With --json, that line is {"erasure":{…}}.`,
+a follower can drop its values. With --json, that line is {"erasure":{…}}.
+
+With --expiries, it prints the id of each subject whose older values expire. A
+follower reads that subject's values again, and drops those that have expired.
+With --json, the line is that of an erasure, with "expired":true.`,
 		Example: `  scribe watch --from 0 --limit 1
   scribe watch orders/ --json
   scribe watch --from-time 2026-03-01 --where user.id:42`,
@@ -62,8 +67,10 @@ a follower can drop its values. With --json, that line is {"erasure":{…}}.`,
 	cmd.Flags().BoolVar(&wc.opts.KeysOnly, "keys-only", false, "with --json, omit the values")
 	cmd.Flags().BoolVar(&wc.whole, "whole-batches", false, "print the entries of a batch together; with --json, on one line")
 	cmd.Flags().BoolVar(&wc.erasures, "erasures", false, "also print the erasures of subjects")
+	cmd.Flags().BoolVar(&wc.expiries, "expiries", false, "also print the subjects whose older values expire")
 	addIndexRowsFlag(cmd, &wc.opts.IndexRows)
 	cmd.MarkFlagsMutuallyExclusive("erasures", "index-rows")
+	cmd.MarkFlagsMutuallyExclusive("expiries", "index-rows")
 	wc.conditions.addFlags(cmd)
 	wc.trust.addFlags(cmd)
 	return run.withClient(cmd, wc.run)
@@ -119,7 +126,10 @@ func (wc *watchCmd) run(ctx context.Context, c *client.Client, args []string) (e
 	}
 	wc.opts.BeyondEnd = wc.env.warnBeyondEnd
 	if wc.erasures {
-		wc.opts.Erased = wc.printErasure
+		wc.opts.Erased = func(e client.Erasure) error { return wc.printErasure("erasure", e) }
+	}
+	if wc.expiries {
+		wc.opts.Expired = func(e client.Erasure) error { return wc.printErasure("expiry", e) }
 	}
 	if wc.whole {
 		err = wc.printBatches(c.WatchBatches(ctx, wc.opts))
@@ -132,11 +142,11 @@ func (wc *watchCmd) run(ctx context.Context, c *client.Client, args []string) (e
 	return nil // an interrupt is the normal way to end a watch
 }
 
-func (wc *watchCmd) printErasure(e client.Erasure) error {
+func (wc *watchCmd) printErasure(op string, e client.Erasure) error {
 	if wc.out.json {
 		return json.NewEncoder(wc.out.stdout).Encode(map[string]client.Erasure{"erasure": e})
 	}
-	_, err := fmt.Fprintf(wc.out.stdout, "%10d  %s  %-7s  %12s  subject %s\n", e.Seq, e.Time.Format(humanize.TimeLayout), "erasure", "-",
+	_, err := fmt.Fprintf(wc.out.stdout, "%10d  %s  %-7s  %12s  subject %s\n", e.Seq, e.Time.Format(humanize.TimeLayout), op, "-",
 		humanize.Line(e.SubjectID))
 	return err
 }

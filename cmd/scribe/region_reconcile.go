@@ -198,6 +198,28 @@ const (
 	alignedRows = 1000
 )
 
+// warnOfSubjectChange reports an erasure or a legal hold that the failover may have lost.
+func (r *reconcileCmd) warnOfSubjectChange(ctx context.Context, c *client.Client, row *reconcile.Row) {
+	at := row.Time.Format(time.RFC3339)
+	if row.Subject.IsHoldMarker() {
+		r.printWarning("a change of a tenant's legal hold in the lost region may NOT be in effect here: %s had the status %s at %s; "+
+			"repeat it with scribe tenant hold or release before you resume expiry", describeHeldTenant(ctx, c, *row.Subject), row.Value, at)
+		return
+	}
+	r.printWarning("an erasure or a legal hold in the lost region may NOT be in effect here: subject %s had the status %s at %s; "+
+		"compare it with scribe subject list", row.Subject, row.Value, at)
+}
+
+// describeHeldTenant names the tenant of a hold marker. The failover may have lost the tenant too.
+func describeHeldTenant(ctx context.Context, c *client.Client, marker erasure.SubjectID) string {
+	for t, err := range c.Tenants(ctx) {
+		if err == nil && erasure.HoldMarker(t.Name) == marker {
+			return "the tenant " + humanize.Line(t.Name)
+		}
+	}
+	return "the tenant with the marker " + marker.String()
+}
+
 // processTail prints a tail and, if choice is set, appends the chosen writes as it goes.
 func (r *reconcileCmd) processTail(ctx context.Context, c *client.Client, t *reconcile.Tail,
 	choice reconcile.Choice) (err error) {
@@ -213,8 +235,7 @@ func (r *reconcileCmd) processTail(ctx context.Context, c *client.Client, t *rec
 				describeIndexChange(row), row.Time.Format(time.RFC3339))
 		}
 		if row.State == reconcile.SubjectChange {
-			r.printWarning("an erasure or a legal hold in the lost region may NOT be in effect here: subject %s had the status %s at %s; "+
-				"compare it with scribe subject list", row.Subject, row.Value, row.Time.Format(time.RFC3339))
+			r.warnOfSubjectChange(ctx, c, row)
 		}
 		if r.out.json {
 			return json.NewEncoder(r.out.stdout).Encode(rowJSON(row))
@@ -286,8 +307,11 @@ func printRow(ctx context.Context, c *client.Client, w io.Writer, row *reconcile
 	if row.State == reconcile.IndexChange {
 		key, lost = "-", "index "+describeIndexChange(row)
 	}
-	if row.State == reconcile.SubjectChange {
+	if row.Subject != nil {
 		key, lost = "-", "status of subject "+row.Subject.String()
+		if row.Subject.IsHoldMarker() {
+			lost = "legal hold of a tenant"
+		}
 	}
 	_, err = fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\n", row.Seq, row.Time.Format(time.RFC3339), key, lost, state, since)
 	return err
@@ -339,6 +363,7 @@ func (r *reconcileCmd) printSummary(ctx context.Context, t *reconcile.Tail, coun
 		{reconcile.BalanceConflict, "BATCHES WITH A CHANGED BALANCE, which are never appended; --json shows the amounts and idempotency keys with which to send them again; " +
 			"submit a transfer again under its own key instead, as with scribe pay"},
 		{reconcile.SubjectChange, "ERASURES OR LEGAL HOLDS, which are never repeated"},
+		{reconcile.Expiry, "records of expiry, which are never appended; scribe tenant expire catches up once expiry is resumed"},
 		{reconcile.Reserved, "audit trail and reconcile entries, which are never appended"},
 	} {
 		n := counts[line.state]

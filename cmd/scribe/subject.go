@@ -1,12 +1,8 @@
 package main
 
 import (
-	"bufio"
-	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 
 	"github.com/spf13/cobra"
 
@@ -123,63 +119,34 @@ func newSubjectAction(run *runner, out *printer,
 	})
 }
 
+// describeErasure states whether the subject was erased, and how far its values have expired.
 func describeErasure(s client.SubjectStatus) string {
+	text := fmt.Sprintf("through generation %d", s.ErasedThrough)
 	switch {
 	case s.ErasedThrough == 0:
 		return "never"
-	case s.PendingReason != "":
-		return fmt.Sprintf("through generation %d; %s", s.ErasedThrough, describePending(s.PendingReason, s.DestroyAt))
-	case s.DestroyedThrough < s.ErasedThrough:
-		return fmt.Sprintf("through generation %d, but the keys are not destroyed yet", s.ErasedThrough)
+	case s.WasErased:
+		text = "earlier; values have since expired " + text
+	case s.Expired:
+		text = "never; older values have expired " + text
 	}
-	return fmt.Sprintf("through generation %d", s.ErasedThrough)
+	switch {
+	case s.PendingReason != "":
+		return text + "; " + describePending(s.PendingReason, s.DestroyAt)
+	case s.DestroyedThrough < s.ErasedThrough:
+		return text + ", but the keys are not destroyed yet"
+	}
+	return text
 }
 
 func describeHold(s client.SubjectStatus) string {
-	if s.Hold {
+	switch {
+	case s.TenantHold:
+		return "yes, on the whole tenant"
+	case s.Hold:
 		return "yes"
 	}
 	return "no"
-}
-
-func newSubjectListCommand(run *runner, out *printer) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:     "list",
-		Aliases: []string{"ls"},
-		Short:   "List the subjects that were erased or held",
-		Long: `List shows the id and the status of each subject that was ever erased or under a
-legal hold. The ledger does not store names. Keep the output of --json apart from
-your backups: scribe erase --replay repeats it in a restored ledger.`,
-		Example: subjectExample + "  scribe subject hold customer-7\n  scribe subject list",
-		Args:    cobra.NoArgs,
-	}
-	output := cmd.Flags().StringP("output", "o", "", "write the JSON to `FILE`, which is replaced only by a complete list")
-	return run.withClient(cmd, func(ctx context.Context, c *client.Client, _ []string) error {
-		if cmd.Flags().Changed("output") {
-			return replaceFile(*output, func(w io.Writer) error { return writeSubjects(ctx, c, w, true, false) })
-		}
-		return writeSubjects(ctx, c, out.stdout, out.json, !out.json && out.isTerminal(out.stdout))
-	})
-}
-
-// writeSubjects writes one line for each subject that was erased or held.
-func writeSubjects(ctx context.Context, c *client.Client, to io.Writer, asJSON, header bool) error {
-	w := bufio.NewWriter(to)
-	for s, err := range c.Subjects(ctx) {
-		if err == nil && header {
-			_, err = fmt.Fprintf(w, "%-32s  %-27s  %-4s  %s\n", "ID", "CHANGED", "HOLD", "ERASED")
-		}
-		header = false
-		if err == nil && asJSON {
-			err = json.NewEncoder(w).Encode(s)
-		} else if err == nil {
-			_, err = fmt.Fprintf(w, "%s  %s  %-4s  %s\n", humanize.Line(s.ID), s.Time.Format(humanize.TimeLayout), describeHold(s), describeErasure(s))
-		}
-		if err != nil {
-			return cmp.Or(err, w.Flush())
-		}
-	}
-	return w.Flush()
 }
 
 func newSubjectReceiptCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
@@ -188,9 +155,9 @@ func newSubjectReceiptCommand(run *runner, env *environment, out *printer, exit 
 	cmd := &cobra.Command{
 		Use:   "receipt SUBJECT",
 		Short: "Fetch the receipt of an earlier erasure",
-		Long: `Receipt fetches and checks the receipt for the newest erasure of SUBJECT. Unlike
-the receipt of scribe erase, it has only the subject's id. With --id, any role that
-can fetch proofs may run it.`,
+		Long: `Receipt fetches and checks the receipt for the newest erasure or expiry of SUBJECT.
+Unlike the receipt of scribe erase, it has only the subject's id. With --id, any
+role that can fetch proofs may run it.`,
 		Example: subjectExample + "  scribe erase customer-7 --yes\n  scribe subject receipt customer-7 --output receipt.json",
 		Args:    subject.checkArgs,
 	}
@@ -212,6 +179,10 @@ can fetch proofs may run it.`,
 		if err := saveReceipt(r, *output); err != nil {
 			return err
 		}
-		return out.printErasure(r, len(c.Verifiers()) > 0, "erased", nil, nil)
+		verdict := "erased"
+		if r.Expired {
+			verdict = "expired"
+		}
+		return out.printErasure(r, len(c.Verifiers()) > 0, verdict, nil, nil)
 	})
 }

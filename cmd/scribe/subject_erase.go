@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strings"
@@ -16,14 +15,13 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
 // maxCountTime limits the count of values that precedes the confirmation of an erasure.
 const maxCountTime = 10 * time.Second
 
 var (
-	errHeld           = errors.New("the subject is under a legal hold; release it with scribe subject release")
+	errHeld           = errors.New("the subject is under a legal hold")
 	errSeveralTenants = errors.New("nothing was erased: access keys without a tenant have written this name in several tenants")
 )
 
@@ -71,7 +69,8 @@ succeeds, and says when.
 --proof. With --verifier-key, the command succeeds only if that key has signed the receipt.
 
 --replay FILE repeats the erasures and legal holds that scribe subject list --json
-has listed. Run it after you restore a ledger to an earlier time.`,
+has listed. Run it after you restore a ledger to an earlier time. It restores the
+holds first, and ends with the expiries that the ledger lacks.`,
 		Example: `  scribe put customers/7/address '12 Main St' --subject customer-7
   scribe erase customer-7 --yes --output receipt.json
   scribe subject list --json > erasures.ndjson
@@ -135,6 +134,8 @@ func (ec *eraseCmd) eraseSubject(ctx context.Context, c *client.Client, subject 
 	if err := saveReceipt(r, ec.output); err != nil {
 		return fmt.Errorf("the subject was erased, but its receipt was not saved: %w; run the command again for another", err)
 	}
+	// The summary of r.Remains would repeat the indexes, which have lines of their own below.
+	fmt.Fprintln(ec.env.stderr, "scribe: erase: the keys, sizes, times and writers of the subject's entries remain readable")
 	fmt.Fprintln(ec.env.stderr, "scribe: erase: a backup keeps the subject's keys until the next scribe backup to its location")
 	erased := []string{r.SubjectID}
 	for _, reached := range r.Reached {
@@ -152,7 +153,8 @@ func (ec *eraseCmd) eraseSubject(ctx context.Context, c *client.Client, subject 
 	if ec.scansOlder && r.Left != nil && r.Left.Incomplete != "" && subject.Name != "" && (subject.Tenant != "" || whoAmI(ctx, c).Tenant != "") {
 		r.Left = cmp.Or(scanForNamesake(ctx, c, subject, r.SubjectID), r.Left)
 	}
-	return ec.out.printErasure(r, len(c.Verifiers()) > 0, "erased", findPlaintext(ctx, c, erased, ec.scansOlder), newNamesakeReport(r.Left, subject))
+	plaintext := findPlaintext(ctx, c, erased, r.Remains, ec.scansOlder)
+	return ec.out.printErasure(r, len(c.Verifiers()) > 0, "erased", plaintext, newNamesakeReport(r.Left, subject))
 }
 
 // sendErasure asks the server to erase the subject.
@@ -191,8 +193,11 @@ func (ec *eraseCmd) confirm(ctx context.Context, c *client.Client, subject clien
 	if err != nil {
 		return err
 	}
+	if reach.status.TenantHold {
+		return fmt.Errorf("%w on its whole tenant; an admin can release it with scribe tenant release", errHeld)
+	}
 	if reach.status.Hold {
-		return errHeld
+		return fmt.Errorf("%w; release it with scribe subject release", errHeld)
 	}
 	affected := "0 values"
 	if reach.status.ID != "" {
@@ -384,69 +389,4 @@ func (pr *printer) explainUnknownSubject(notFound error, r *namesakeReport) erro
 		return notFound
 	}
 	return fmt.Errorf("nothing was erased, and another subject of the same name has values: %w", notFound)
-}
-
-// replayList implements scribe erase --replay.
-func (ec *eraseCmd) replayList(ctx context.Context, c *client.Client) error {
-	list, err := readInterruptibly(ec.env.interrupted, func() (list []client.SubjectStatus, err error) {
-		err = ec.env.withTextStream(ec.replay, func(in io.Reader) (err error) {
-			list, err = readSubjectList(in)
-			return err
-		})
-		return list, err
-	})
-	if err != nil {
-		return fmt.Errorf("nothing was changed: %s: %w", ec.replay, err)
-	}
-	subjects := humanize.Count(len(list), "subject", "subjects")
-	if err := ec.prompt.confirmChange(ec.yes, "permanently repeats the erasures and legal holds of "+subjects); err != nil {
-		return err
-	}
-	held := 0
-	for i, s := range list {
-		switch _, err := c.ReplaySubject(ctx, s); {
-		case client.IsCode(err, client.CodeLegalHold):
-			fmt.Fprintf(ec.env.stderr, "scribe: subject %s was not erased, because it is under a legal hold\n", s.ID)
-			held++
-		case err != nil:
-			return fmt.Errorf("stopped after %d of %s: %w; it is safe to run the command again", i, subjects, err)
-		}
-	}
-	if held > 0 {
-		return fmt.Errorf("%d of %s were not erased; end their holds with scribe subject release --id, and run the command again", held, subjects)
-	}
-	return ec.out.printResult(map[string]int{"subjects": len(list)}, "%s replayed", subjects)
-}
-
-// readSubjectList reads the output of scribe subject list --json, or pages of the HTTP API's list.
-func readSubjectList(in io.Reader) (list []client.SubjectStatus, _ error) {
-	type item struct {
-		ID     *erasure.SubjectID `json:"subject_id"`
-		Erased *uint32            `json:"erased_through"`
-		Hold   bool               `json:"hold"`
-	}
-	for d := json.NewDecoder(in); ; {
-		var page struct {
-			item
-			Subjects []item `json:"subjects"`
-		}
-		err := d.Decode(&page)
-		if errors.Is(err, io.EOF) {
-			return list, nil
-		}
-		if page.Subjects == nil {
-			page.Subjects = []item{page.item}
-		}
-		for _, s := range page.Subjects {
-			if err == nil && (s.ID == nil || s.Erased == nil) {
-				err = errors.New("subject_id or erased_through is missing")
-			}
-			if err == nil {
-				list = append(list, client.SubjectStatus{ID: s.ID.String(), ErasedThrough: *s.Erased, Hold: s.Hold})
-			}
-		}
-		if err != nil {
-			return nil, fmt.Errorf("item %d: %w; expected the output of scribe subject list --json", len(list)+1, err)
-		}
-	}
 }

@@ -42,9 +42,16 @@ type plaintextReport struct {
 
 // findPlaintext searches for the data that an erasure leaves. The erasure has succeeded, so an error
 // or an interrupt only makes the report incomplete.
-func findPlaintext(ctx context.Context, c *client.Client, subjectIDs []string, scansOlder bool) *plaintextReport {
+func findPlaintext(ctx context.Context, c *client.Client, subjectIDs []string, remains *client.Remains, scansOlder bool) *plaintextReport {
 	r := &plaintextReport{Examples: []*client.Entry{}, ClearFields: make(map[string][]string)}
-	r.failure, r.subjectIDs = r.addClearFields(ctx, c), subjectIDs
+	r.subjectIDs = subjectIDs
+	if remains != nil && remains.Incomplete == "" {
+		r.ClearFields = remains.ClearFields
+		r.DroppedIndexes = remains.DroppedIndexes
+	} else {
+		// The server is older, or has failed to examine the indexes.
+		r.failure = r.addClearFields(ctx, c)
+	}
 	for _, id := range subjectIDs {
 		r.failure = cmp.Or(r.failure, r.addVersions(ctx, c, id, scansOlder))
 	}

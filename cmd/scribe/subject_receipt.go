@@ -71,6 +71,8 @@ func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict s
 			Tenant        string           `json:"tenant,omitempty"`
 			Reached       []client.Subject `json:"reached,omitempty"`
 			ErasedThrough uint32           `json:"erased_through"`
+			Expired       bool             `json:"expired,omitempty"`
+			WasErased     bool             `json:"was_erased,omitempty"`
 			Complete      bool             `json:"complete"`
 			PendingReason string           `json:"pending_reason,omitempty"`
 			DestroyAt     time.Time        `json:"destroy_at,omitzero"`
@@ -82,8 +84,10 @@ func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict s
 			Receipt       json.RawMessage  `json:"receipt"`
 			Plaintext     *plaintextReport `json:"plaintext,omitempty"`
 			Namesakes     *namesakeReport  `json:"namesakes,omitempty"`
-		}{true, signed, r.Subject, r.SubjectID, r.Tenant, r.Reached, r.ErasedThrough, r.Complete, r.PendingReason, r.DestroyAt, r.Hold, r.Record.Seq,
-			recordedAt, r.Checkpoint.Origin, fingerprint, bytes.TrimSpace(r.JSON()), plaintext, namesakes})
+			Remains       *client.Remains  `json:"remains,omitempty"`
+		}{true, signed, r.Subject, r.SubjectID, r.Tenant, r.Reached, r.ErasedThrough, r.Expired, r.WasErased,
+			r.Complete, r.PendingReason, r.DestroyAt, r.Hold, r.Record.Seq,
+			recordedAt, r.Checkpoint.Origin, fingerprint, bytes.TrimSpace(r.JSON()), plaintext, namesakes, r.Remains})
 	}
 	p := humanize.Printer{W: pr.stdout}
 	if r.Subject != "" {
@@ -107,6 +111,11 @@ func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict s
 		state = "are to be destroyed, but not yet that this is complete"
 	}
 	p.Printf("%s: the ledger records that the subject's keys through generation %d %s\n", verdict, r.ErasedThrough, state)
+	if r.WasErased {
+		p.Printf("this is an expiry, which leaves newer values readable; the subject was also erased before it\n")
+	} else if r.Expired {
+		p.Printf("this is an expiry, which leaves newer values readable; the subject was not erased\n")
+	}
 	if r.PendingReason != "" {
 		p.Printf("pending: the values can no longer be read, and %s\n", describePending(r.PendingReason, r.DestroyAt))
 	}
@@ -130,6 +139,9 @@ func describePending(reason string, at time.Time) string {
 
 // errEncryptedValue explains why a file cannot confirm an expected value.
 func errEncryptedValue(e *client.EvidenceRecord) error {
+	if e.Expired {
+		return fmt.Errorf("the value of entry %d has expired, so it cannot be checked or saved", e.Seq)
+	}
 	if e.Erased {
 		return fmt.Errorf("the value of entry %d was erased, so it cannot be checked or saved", e.Seq)
 	}

@@ -230,6 +230,9 @@ func (vc *verifyCmd) saveEvidence(ctx context.Context, c *client.Client, e *clie
 	if v.saveValue == "" {
 		return nil
 	}
+	if e.Expired {
+		return fmt.Errorf("cannot save the value: entry %d has expired", e.Record.Seq)
+	}
 	if e.Erased {
 		return fmt.Errorf("cannot save the value: entry %d was erased", e.Record.Seq)
 	}
@@ -383,11 +386,12 @@ func (vc *verifyCmd) printEvidenceJSON(key string, e *client.Evidence, ok bool) 
 		Root         string      `json:"root"`
 		ValueChecked bool        `json:"value_checked"`
 		Erased       bool        `json:"erased,omitempty"`
+		Expired      bool        `json:"expired,omitempty"`
 		Pinned       bool        `json:"pinned"`
 		Signed       bool        `json:"signed"`
 		Sealed       bool        `json:"sealed"`
 		Written      *recordJSON `json:"written,omitempty"`
 		Steps        []jsonStep  `json:"steps"`
-	}{humanize.KeyJSON(key), ok, e.Record.Seq, e.Checkpoint.Size, e.Checkpoint.Root.String(), e.ValueChecked, e.Erased, e.Pinned,
-		e.Signed, e.Segment != nil, newRecordJSON(&e.Record), steps})
+	}{humanize.KeyJSON(key), ok, e.Record.Seq, e.Checkpoint.Size, e.Checkpoint.Root.String(), e.ValueChecked, e.Erased, e.Expired,
+		e.Pinned, e.Signed, e.Segment != nil, newRecordJSON(&e.Record), steps})
 }

@@ -1,0 +1,90 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"iter"
+
+	"github.com/spf13/cobra"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+)
+
+func newSubjectListCommand(run *runner, out *printer) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "list",
+		Aliases: []string{"ls"},
+		Short:   "List the subjects that were erased or held",
+		Long: `List shows the id and the status of each subject that was ever erased or under a
+legal hold, or whose older values have expired. It also shows the holds of whole
+tenants. The ledger does not store names. Keep the output of --json apart from
+your backups: scribe erase --replay repeats it in a restored ledger.`,
+		Example: subjectExample + "  scribe subject hold customer-7\n  scribe subject list",
+		Args:    cobra.NoArgs,
+	}
+	output := cmd.Flags().StringP("output", "o", "", "write the JSON to `FILE`, which is replaced only by a complete list")
+	onlyHeld := cmd.Flags().Bool("held", false, "list only the legal holds that are in effect, with their tenants")
+	cmd.MarkFlagsMutuallyExclusive("output", "held")
+	return run.withClient(cmd, func(ctx context.Context, c *client.Client, _ []string) error {
+		list := c.Subjects(ctx)
+		if *onlyHeld {
+			list = c.HeldSubjects(ctx)
+		}
+		if cmd.Flags().Changed("output") {
+			return replaceFile(*output, func(w io.Writer) error { return subjectListFormat{isJSON: true}.write(w, list) })
+		}
+		isTable := !out.json && out.isTerminal(out.stdout)
+		format := subjectListFormat{isJSON: out.json, hasHeader: isTable, hasTenants: isTable || *onlyHeld}
+		return format.write(out.stdout, list)
+	})
+}
+
+// A subjectListFormat selects the output of scribe subject list.
+type subjectListFormat struct {
+	isJSON     bool
+	hasHeader  bool
+	hasTenants bool // not by default in a pipe, where scripts parse the last column
+}
+
+// write writes one line for each status.
+func (f subjectListFormat) write(to io.Writer, list iter.Seq2[client.SubjectStatus, error]) error {
+	w := bufio.NewWriter(to)
+	needsHeader := f.hasHeader
+	for s, err := range list {
+		if err != nil {
+			return cmp.Or(err, w.Flush())
+		}
+		if needsHeader {
+			fmt.Fprintf(w, "%-32s  %-27s  %-4s  %s\n", "ID", "CHANGED", "HOLD", "ERASED") // w keeps the error
+			needsHeader = false
+		}
+		if err := f.writeStatus(w, s); err != nil {
+			return err
+		}
+	}
+	return w.Flush()
+}
+
+func (f subjectListFormat) writeStatus(w io.Writer, s client.SubjectStatus) error {
+	if f.isJSON {
+		return json.NewEncoder(w).Encode(s)
+	}
+	erased := describeErasure(s)
+	switch {
+	case s.Marker == client.MarkerPeriods:
+		erased = "- (not a subject: counts the months for expiry)"
+	case s.Marker == client.MarkerTenant && s.Tenant == "":
+		erased = "- (a whole tenant)"
+	case s.Marker == client.MarkerTenant:
+		erased = "- (the whole tenant " + humanize.Line(s.Tenant) + ")"
+	case f.hasTenants && s.Tenant != "":
+		erased += " (in the tenant " + humanize.Line(s.Tenant) + ")"
+	}
+	_, err := fmt.Fprintf(w, "%s  %s  %-4s  %s\n", humanize.Line(s.ID), s.Time.Format(humanize.TimeLayout), describeHold(s), erased)
+	return err
+}

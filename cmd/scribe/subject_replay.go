@@ -1,0 +1,147 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync/atomic"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+)
+
+// replayList implements scribe erase --replay.
+func (ec *eraseCmd) replayList(ctx context.Context, c *client.Client) error {
+	list, err := readInterruptibly(ec.env.interrupted, func() (list []client.SubjectStatus, err error) {
+		err = ec.env.withTextStream(ec.replay, func(in io.Reader) (err error) {
+			list, err = readSubjectList(in)
+			return err
+		})
+		return list, err
+	})
+	if err != nil {
+		return fmt.Errorf("nothing was changed: %s: %w", ec.replay, err)
+	}
+	subjects := humanize.Count(len(list), "subject", "subjects")
+	if err := ec.prompt.confirmChange(ec.yes, "permanently repeats the erasures and legal holds of "+subjects); err != nil {
+		return err
+	}
+	r := &replayer{client: c, stderr: ec.env.stderr}
+	ec.out.status.describeWith(func(context.Context) string { return fmt.Sprintf("replayed %d of %s", r.done.Load(), subjects) })
+	if err := r.replayAll(ctx, list); err != nil {
+		return fmt.Errorf("stopped after %d of %s: %w; it is safe to run the command again", r.done.Load(), subjects, err)
+	}
+	if r.held > 0 {
+		return fmt.Errorf("%d of %s were not erased; end their holds with scribe subject release --id, and run the command again", r.held, subjects)
+	}
+	return ec.out.printResult(map[string]int{"subjects": len(list)}, "%s replayed", subjects)
+}
+
+// A replayer repeats a list of statuses in a ledger.
+type replayer struct {
+	client *client.Client
+	stderr io.Writer
+
+	done atomic.Int64 // statuses that were replayed or skipped; the status line reads it
+	held int          // statuses that a legal hold has rejected
+}
+
+// replayAll replays the urgent statuses first, because a list can have an expiry for every person.
+// The period marker must also precede the expiries, or they would cover values written meanwhile.
+func (r *replayer) replayAll(ctx context.Context, list []client.SubjectStatus) error {
+	var markers, holds, erasures, expiries []client.SubjectStatus
+	for _, s := range list {
+		id, _ := erasure.ParseSubjectID(s.ID) // validated by readSubjectList
+		status := erasure.Status{Erased: s.ErasedThrough}
+		switch {
+		case id.IsMarker():
+			markers = append(markers, s)
+		case s.Hold:
+			holds = append(holds, s)
+		case status.IsExpiry() && !status.WasErased():
+			expiries = append(expiries, s)
+		default:
+			erasures = append(erasures, s)
+		}
+	}
+	for _, s := range slices.Concat(markers, holds, erasures) {
+		if err := r.replay(ctx, s); err != nil {
+			return err
+		}
+	}
+	return r.replayExpiries(ctx, expiries)
+}
+
+// replayExpiries skips the expiries that are complete in the ledger. Each would cost several requests
+// to the key store, whereas one request lists a whole page of statuses.
+func (r *replayer) replayExpiries(ctx context.Context, expiries []client.SubjectStatus) error {
+	if len(expiries) == 0 {
+		return nil
+	}
+	destroyed := make(map[string]uint32)
+	for s, err := range r.client.Subjects(ctx) {
+		if err != nil {
+			return fmt.Errorf("listing the ledger's expiries: %w", err)
+		}
+		destroyed[s.ID] = s.DestroyedThrough
+	}
+	for _, s := range expiries {
+		if destroyed[s.ID] >= s.ErasedThrough {
+			r.done.Add(1)
+			continue
+		}
+		if err := r.replay(ctx, s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *replayer) replay(ctx context.Context, s client.SubjectStatus) error {
+	_, err := r.client.ReplaySubject(ctx, s)
+	if client.IsCode(err, client.CodeLegalHold) {
+		fmt.Fprintf(r.stderr, "scribe: subject %s was not erased, because it is under a legal hold\n", s.ID)
+		r.held++
+	} else if err != nil {
+		return err
+	}
+	r.done.Add(1)
+	return nil
+}
+
+// readSubjectList reads the output of scribe subject list --json, or pages of the HTTP API's list.
+func readSubjectList(in io.Reader) (list []client.SubjectStatus, _ error) {
+	type item struct {
+		ID     *erasure.SubjectID `json:"subject_id"`
+		Erased *uint32            `json:"erased_through"`
+		Hold   bool               `json:"hold"`
+	}
+	for d := json.NewDecoder(in); ; {
+		var page struct {
+			item
+			Subjects []item `json:"subjects"`
+		}
+		err := d.Decode(&page)
+		if errors.Is(err, io.EOF) {
+			return list, nil
+		}
+		if page.Subjects == nil {
+			page.Subjects = []item{page.item}
+		}
+		for _, s := range page.Subjects {
+			if err == nil && (s.ID == nil || s.Erased == nil) {
+				err = errors.New("subject_id or erased_through is missing")
+			}
+			if err == nil {
+				list = append(list, client.SubjectStatus{ID: s.ID.String(), ErasedThrough: *s.Erased, Hold: s.Hold})
+			}
+		}
+		if err != nil {
+			return nil, fmt.Errorf("item %d: %w; expected the output of scribe subject list --json", len(list)+1, err)
+		}
+	}
+}
