@@ -88,6 +88,12 @@ func routeAuditEvents() map[string]string {
 		"POST /v1/admin/keystore/sweep":    AuditAdmin,
 		"POST /v1/admin/keystore/loss":     AuditAdmin,
 
+		"POST /v1/admin/tenants/:name/hold":      AuditAdmin,
+		"POST /v1/admin/tenants/:name/release":   AuditAdmin,
+		"POST /v1/admin/tenants/:name/retention": AuditAdmin,
+		"POST /v1/admin/expiry":                  AuditAdmin,
+		"POST /v1/admin/expiry/resume":           AuditAdmin,
+
 		// the ledger itself records writes
 		"PUT /v1/erasable/*key": notAudited,
 		"PUT /v1/kv/*key":       notAudited,

@@ -114,6 +114,12 @@ func routePermissions() map[string][]access.Permission {
 		"POST /v1/admin/reconcile":           {access.Administer},
 		"POST /v1/admin/signing/rotate":      {access.Administer},
 
+		"POST /v1/admin/tenants/:name/hold":      {access.Administer},
+		"POST /v1/admin/tenants/:name/release":   {access.Administer},
+		"POST /v1/admin/tenants/:name/retention": {access.Administer},
+		"POST /v1/admin/expiry/resume":           {access.Administer},
+		"POST /v1/admin/expiry":                  {access.Expire},
+
 		"GET /v1/openapi.yaml":        {access.AnyKey},
 		"GET /checkpoint/key":         {access.Nothing},
 		"GET /checkpoint/key/changes": {access.Inspect},

@@ -243,9 +243,17 @@ func (a *API) registerRoutes() {
 		&route{class: classAdmin, method: http.MethodPost, handler: keys(keysHandler.rotateKey), writes: true})
 	get("/v1/admin/tenants", classAdmin, tenants(tenantHandler.listTenants))
 	get("/v1/admin/tenants/:name", classAdmin, tenants(tenantHandler.getTenant))
-	a.addRoute("/v1/admin/tenants", &route{class: classAdmin, method: http.MethodPost, handler: tenants(tenantHandler.createTenant), writes: true})
-	a.addRoute("/v1/admin/tenants/:name/close",
-		&route{class: classAdmin, method: http.MethodPost, handler: tenants(tenantHandler.closeTenant), writes: true})
+	for path, method := range map[string]func(tenantHandler, *call) error{
+		"/v1/admin/tenants":                 tenantHandler.createTenant,
+		"/v1/admin/tenants/:name/close":     tenantHandler.closeTenant,
+		"/v1/admin/tenants/:name/hold":      tenantHandler.holdTenant,
+		"/v1/admin/tenants/:name/release":   tenantHandler.releaseTenant,
+		"/v1/admin/tenants/:name/retention": tenantHandler.setRetention,
+		"/v1/admin/expiry":                  tenantHandler.expireValues,
+		"/v1/admin/expiry/resume":           tenantHandler.resumeExpiry,
+	} {
+		a.addRoute(path, &route{class: classAdmin, method: http.MethodPost, handler: tenants(method), writes: true})
+	}
 	monitor("/cluster/status", classCluster, cluster(clusterHandler.getStatus))
 	monitor("/cluster/members", classCluster, cluster(clusterHandler.getMembers))
 	monitor("/cluster/leader", classCluster, cluster(clusterHandler.getLeader))
@@ -296,7 +304,7 @@ func (a *API) prepareRoute(rt *route, needs []access.Permission) {
 // isAdministrative reports whether a permission concerns the ledger's operation, and not its data.
 func isAdministrative(need access.Permission) bool {
 	switch need {
-	case access.Operate, access.AddMembers, access.BackUp, access.Administer, access.Provision:
+	case access.Operate, access.AddMembers, access.BackUp, access.Administer, access.Provision, access.Expire:
 		return true
 	}
 	return false

@@ -23,6 +23,8 @@
 //	watch        watches
 //	index        indexes, their queries and their proofs
 //	subject      encryption, erasure and the key store
+//	tenant       tenants, their legal holds and their retentions
+//	expiry       the daily expiry of tenants' values
 //	proof        checkpoints, tiles and the other proofs
 //	evidence     evidence files
 //	admin        operator actions

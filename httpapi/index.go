@@ -67,9 +67,7 @@ func (h indexHandler) describeIndex(c *call, x *index.Index, withCounts bool) in
 	} else if x.Supplement.Exists {
 		out.Supplement = "ready"
 	}
-	for _, f := range x.Fields[:x.NewestSupplement().Clear] {
-		out.Clear = append(out.Clear, f.Path)
-	}
+	out.Clear = listClearPaths(x)
 	if withCounts {
 		out.indexCountsJSON = &indexCountsJSON{Documents: x.Outcomes[index.Indexed], Rows: x.Rows}
 		s := &out.Skipped

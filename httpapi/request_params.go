@@ -59,7 +59,7 @@ func paramsOf(method, path string) []string {
 		"GET /v1/proof/history/*key":         "as_of limit" + version + fresh,
 		"GET /v1/proof/erasure/:id":          fresh,
 		"POST /v1/subjects/records":          "keys_only json indexed_only plaintext_keys" + page + fresh,
-		"GET /v1/admin/subjects":             page + fresh,
+		"GET /v1/admin/subjects":             "held" + page + fresh,
 		"GET /v1/proof/access":               "if_limited" + fresh,
 		"GET /v1/audits":                     fresh,
 		"POST /v1/proof/answer":              fresh + " values ledger_tree",

@@ -397,11 +397,11 @@ func (p *problem) title() string {
 	case codeTenantUnknown:
 		return "There is no such tenant"
 	case codeTenantExists:
-		return "Tenant exists"
+		return "A tenant already has this name"
 	case codeUnconfirmed:
-		return "Confirmation required"
+		return "The change must be confirmed"
 	case codeExpiryBlocked:
-		return "Expiry blocked"
+		return "Values cannot expire now"
 	case codeTenantConflict:
 		return "The change conflicts with a tenant"
 	case codeSigningConflict:

@@ -22,6 +22,14 @@ import (
 type statusJSON struct {
 	SubjectID erasure.SubjectID `json:"subject_id"`
 	erasure.Status
+	Expired bool `json:"expired,omitempty"`
+	// AlsoErased indicates that the subject itself was erased before its latest expiry.
+	AlsoErased bool `json:"was_erased,omitempty"`
+}
+
+func newStatusJSON(id erasure.SubjectID, s erasure.Status) statusJSON {
+	hasExpired := s.IsExpiry() && !id.IsMarker()
+	return statusJSON{SubjectID: id, Status: s, Expired: hasExpired, AlsoErased: hasExpired && s.WasErased()}
 }
 
 // pendingJSON states why the keys of an erasure are not destroyed yet, and when they will be if that is known.
@@ -34,9 +42,10 @@ type pendingJSON struct {
 type descriptionJSON struct {
 	statusJSON
 	pendingJSON
-	Tenant    string          `json:"tenant,omitempty"` // if a name without a tenant stands for this tenant's subject
-	LiveKeys  int             `json:"live_keys"`
-	Namesakes *namesakeReport `json:"namesakes,omitempty"`
+	Tenant     string          `json:"tenant,omitempty"` // if a name without a tenant stands for this tenant's subject
+	TenantHold bool            `json:"tenant_hold,omitempty"`
+	LiveKeys   int             `json:"live_keys"`
+	Namesakes  *namesakeReport `json:"namesakes,omitempty"`
 }
 
 // An erasureJSON is the response to an erasure or a replay.
@@ -48,13 +57,14 @@ type erasureJSON struct {
 	Tenant         string          `json:"tenant,omitempty"`          // whose subject an erasure without a tenant has reached
 	Reached        []reachedJSON   `json:"reached,omitempty"`         // all of them, with all_prefixes
 	Left           *namesakeReport `json:"left,omitempty"`
+	Remains        *remainsJSON    `json:"remains,omitempty"`
 
 	salt erasure.Salt // of the subject's name
 }
 
 // newErasureJSON returns the response for the result of an erasure, or its error.
 func newErasureJSON(id erasure.SubjectID, status erasure.Status, err error) (erasureJSON, error) {
-	out := erasureJSON{statusJSON: statusJSON{id, status}}
+	out := erasureJSON{statusJSON: newStatusJSON(id, status)}
 	if pending, ok := errors.AsType[*subject.PendingError](err); ok {
 		out.pendingJSON, err = newPendingJSON(pending), nil
 	}
@@ -95,6 +105,10 @@ func (h subjectHandler) serveAction(c *call, isReplay bool, act subjectAction) e
 	r, err := readSubjectRequest(c, isReplay)
 	if err != nil {
 		return err
+	}
+	if r.id.IsMarker() && !isReplay {
+		return &problem{status: http.StatusNotFound, code: codeSubjectNotFound,
+			detail: "this id belongs to no subject; if it marks the legal hold of a tenant, use scribe tenant release"}
 	}
 	keys, err := h.writableKeys(c)
 	if err != nil {
@@ -168,8 +182,11 @@ func (h subjectHandler) describe(ctx context.Context, c *call, keys *subject.Key
 	if !d.KeptUntil.IsZero() {
 		out.pendingJSON = newPendingJSON(&subject.PendingError{Until: d.KeptUntil})
 	}
-	out.Status, out.LiveKeys = d.Status, d.LiveKeys
-	out.Hold = d.Hold || errors.Is(keys.CheckNameHold(ctx, out.SubjectID, r.name), subject.ErrHold)
+	out.statusJSON = newStatusJSON(out.SubjectID, d.Status)
+	out.LiveKeys = d.LiveKeys
+	widerHold := keys.CheckWiderHolds(ctx, out.SubjectID, cmp.Or(out.Tenant, r.tenant), r.name)
+	out.Hold = d.Hold || errors.Is(widerHold, subject.ErrHold)
+	out.TenantHold = errors.As(widerHold, new(*subject.TenantHoldError))
 	return out, err
 }
 
@@ -204,7 +221,7 @@ func (h subjectHandler) setHold(c *call, action string, hold bool) error {
 			d, _ := h.describe(ctx, c, keys, r)
 			status.Hold = d.Hold
 		}
-		return statusJSON{r.id, status}, err
+		return newStatusJSON(r.id, status), err
 	})
 }
 
@@ -260,6 +277,10 @@ func subjectProblem(err error) *problem {
 		return answer(http.StatusNotFound, codeSubjectNotFound)
 	case errors.Is(err, subject.ErrHold):
 		return answer(http.StatusConflict, codeLegalHold)
+	case errors.Is(err, subject.ErrTooManyHolds):
+		return answer(http.StatusConflict, codeTenantConflict)
+	case errors.As(err, new(*subject.BlockedError)):
+		return answer(http.StatusConflict, codeExpiryBlocked)
 	case errors.Is(err, erasure.ErrTooManyPending):
 		return answer(http.StatusServiceUnavailable, codeKeyStore)
 	}

@@ -22,7 +22,7 @@ type reachedJSON struct {
 // sign its receipt.
 func (h subjectHandler) eraseSubject(c *call) error {
 	return h.serveAction(c, false, func(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (any, error) {
-		if err := h.checkTenantHolds(ctx, c, keys, r); err != nil {
+		if err := h.checkHeldValues(ctx, c, keys, r); err != nil {
 			return nil, err
 		}
 		left := h.findNamesakes(ctx, c, keys, r, true) // before the erasure destroys the name
@@ -31,6 +31,11 @@ func (h subjectHandler) eraseSubject(c *call) error {
 			return nil, left.explainUnknown(err)
 		}
 		out.Left, c.auth.subject = left.orNil(), out.SubjectID.String()
+		var prefixes []string
+		if t := c.auth.keys.Tenant(r.tenant); t != nil {
+			prefixes = t.Prefixes
+		}
+		out.Remains = describeRemains(h.backend, prefixes)
 		receipt, err := h.buildReceipt(c, out.SubjectID)
 		if err != nil {
 			receipt = nil
@@ -100,7 +105,7 @@ func (r *namesakeReport) selectTargets(allPrefixes, hasOwnValues bool) []namesak
 	// out. It repeats the pending ones, because its response must not call them complete.
 	targets := slices.Clone(r.shared)
 	for _, n := range r.erased {
-		if n.isPending {
+		if n.needsErasure {
 			targets = append(targets, n)
 		}
 	}
@@ -119,11 +124,15 @@ func (h subjectHandler) checkHolds(ctx context.Context, c *call, targets []names
 		if err != nil {
 			return err
 		}
-		if !status.Hold {
+		isTenantHeld := h.backend.Erasure().Retention.IsHeld(n.Tenant)
+		if !status.Hold && !isTenantHeld {
 			continue
 		}
 		if err := h.recordRequest(ctx, c, subjectTrailName(n.ID), n.Tenant, "erase"); err != nil {
 			return err
+		}
+		if isTenantHeld {
+			return &subject.TenantHoldError{Tenant: n.Tenant}
 		}
 		return fmt.Errorf("%w in the tenant %s", subject.ErrHold, n.Tenant)
 	}
@@ -187,7 +196,7 @@ func (h subjectHandler) eraseOne(ctx context.Context, c *call, keys *subject.Key
 	if err := cmp.Or(r.unknown, h.recordRequest(ctx, c, subjectTrailName(r.id), r.tenant, "erase")); err != nil {
 		return out, err
 	}
-	status, err := keys.EraseNamed(ctx, r.id, r.name)
+	status, err := keys.EraseNamed(ctx, r.id, r.tenant, r.name)
 	if out, err = newErasureJSON(r.id, status, err); err != nil && !errors.Is(err, subject.ErrUnknown) {
 		err = h.explainIncomplete(r.id, err)
 	}

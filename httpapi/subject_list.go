@@ -27,12 +27,27 @@ const (
 type statusPage struct {
 	Subjects []listedStatus `json:"subjects"`
 	Next     string         `json:"next,omitempty"`
+
+	onlyHeld bool
 }
 
 type listedStatus struct {
 	statusJSON
-	Seq  uint64 `json:"seq"`
-	Time string `json:"time"`
+	Seq    uint64 `json:"seq"`
+	Time   string `json:"time"`
+	Tenant string `json:"tenant,omitempty"` // of a hold
+	Marker string `json:"marker,omitempty"` // the kind, if the status belongs to no subject
+}
+
+// markerName names the kinds of marker that a replay needs. It returns "" for a subject.
+func markerName(id erasure.SubjectID) string {
+	switch {
+	case id == erasure.PeriodMarker:
+		return "periods"
+	case id.IsHoldMarker():
+		return "tenant"
+	}
+	return ""
 }
 
 // listSubjects serves GET /v1/admin/subjects: the subjects that have a status, in the order of their
@@ -43,6 +58,10 @@ func (h subjectHandler) listSubjects(c *call) error {
 		return err
 	}
 	limit, err := q.parseLimit()
+	if err != nil {
+		return err
+	}
+	onlyHeld, err := q.getBool("held")
 	if err != nil {
 		return err
 	}
@@ -66,7 +85,7 @@ func (h subjectHandler) listSubjects(c *call) error {
 	if err := c.usage.reserveMemory(limit * listedStatusBytes); err != nil {
 		return err
 	}
-	page := statusPage{Subjects: []listedStatus{}}
+	page := statusPage{Subjects: []listedStatus{}, onlyHeld: onlyHeld}
 	if err = c.read.checkAvailable(); err == nil && h.backend.Erasure().HasStatuses() {
 		statuses := feed.Scan(h.backend, ledger.ScanOptions{AsOf: h.backend.NextSeq() - 1, Yield: c.turn.yield}, []access.Span{span})
 		if c.auth.tenant() != "" {
@@ -78,6 +97,8 @@ func (h subjectHandler) listSubjects(c *call) error {
 	if err != nil {
 		return err
 	}
+	c.turn.end()
+	h.nameHeldTenants(c, page.Subjects)
 	return c.resp.encodeJSON(http.StatusOK, page)
 }
 
@@ -104,7 +125,7 @@ func (p *statusPage) fillForTenant(statuses *feed.Walk, limit int, search *subje
 	c := search.c
 	reserved := 0 // subjects
 	for size := limit + 1; p.Next == ""; size = min(size*growth, maxSearchedSubjects) {
-		ids, err := readSubjectIDs(c, statuses, size)
+		ids, err := p.readSubjectIDs(c, statuses, size)
 		if err != nil || len(ids) == 0 {
 			return err
 		}
@@ -122,8 +143,17 @@ func (p *statusPage) fillForTenant(statuses *feed.Walk, limit int, search *subje
 }
 
 // readSubjectIDs returns the subjects of the next statuses, at most size of them.
-func readSubjectIDs(c *call, statuses *feed.Walk, size int) (ids []erasure.SubjectID, _ error) {
+func (p *statusPage) readSubjectIDs(c *call, statuses *feed.Walk, size int) (ids []erasure.SubjectID, _ error) {
 	for len(ids) < size && statuses.Next() {
+		if p.onlyHeld {
+			// Most statuses are those of expiries, which then need no search.
+			if err := statuses.Load(); err != nil {
+				return nil, err
+			}
+			if status, err := erasure.ParseStatus(statuses.Entry().Value); err == nil && !status.Hold {
+				continue
+			}
+		}
 		id, _ := erasure.ParseStatusKey(statuses.Entry().Key) // the span has no other keys
 		ids = append(ids, id)
 		if c.thresholds().IsReached("httpapi.maxSearchedSubjects", len(ids), maxSearchedSubjects) {
@@ -165,12 +195,14 @@ func (p *statusPage) add(e *ledger.Entry, limit int) error {
 		return err
 	}
 	switch {
-	case id.IsLossMarker() && status == (erasure.Status{}):
-		// The entry records a loss of keys, and belongs to no subject.
+	case id.IsMarker() && status == (erasure.Status{}):
+		// The entry belongs to no subject, and has nothing to replay.
+	case p.onlyHeld && !status.Hold:
 	case len(p.Subjects) == limit:
 		p.Next = p.Subjects[limit-1].SubjectID.String()
 	default:
-		p.Subjects = append(p.Subjects, listedStatus{statusJSON{id, status}, e.Seq, string(jsonenc.AppendTime(nil, e.Time))})
+		p.Subjects = append(p.Subjects, listedStatus{statusJSON: newStatusJSON(id, status), Seq: e.Seq,
+			Time: string(jsonenc.AppendTime(nil, e.Time)), Marker: markerName(id)})
 	}
 	return nil
 }

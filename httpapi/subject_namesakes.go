@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"strings"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
-	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -42,7 +40,9 @@ type namesake struct {
 	Key      string            `json:"key"`
 	IsShared bool              `json:"shared,omitempty"`
 
-	isPending bool // the keys of an earlier erasure are not destroyed yet
+	// needsErasure indicates that the subject's values have only expired, or that the keys of its
+	// erasure are not destroyed yet.
+	needsErasure bool
 }
 
 // findNamesakes searches the tenant's prefixes for the subject without a tenant if r is for a tenant's
@@ -140,38 +140,6 @@ func listNamesakes(ctx context.Context, table *access.Table, keys *subject.Keys,
 	return owner, all, err
 }
 
-// checkTenantHolds returns a subject.ErrHold if the subject of r has no tenant, and has a readable value under
-// the prefixes of a tenant whose subject of the same name is under a legal hold.
-func (h subjectHandler) checkTenantHolds(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) error {
-	if r.tenant != "" || !c.auth.keys.HasTenants() || !h.backend.Erasure().HasStatuses() {
-		return nil
-	}
-	owner, namesakes, err := listNamesakes(ctx, c.auth.keys, keys, r)
-	if owner != "" || errors.Is(err, subject.ErrUnknown) {
-		return nil
-	}
-	var held []string // prefixes
-	for i := 0; i < len(namesakes) && err == nil; i++ {
-		var status erasure.Status
-		status, err = h.backend.SubjectStatus(namesakes[i].ID)
-		if status.Hold {
-			held = append(held, c.auth.keys.Tenant(namesakes[i].Tenant).Prefixes...)
-		}
-	}
-	if held == nil || err != nil {
-		return err
-	}
-	status, err := h.backend.SubjectStatus(r.id)
-	walk := feed.OfSubjects(h.backend, [][16]byte{r.id}, selectPrefixes(held...), 0, h.backend.NextSeq(), true)
-	defer walk.Close()
-	for ; err == nil && walk.Next(); err = ctx.Err() {
-		if envelope, ok := erasure.ParseEnvelope(walk.Entry().ContentType); ok && envelope.Key.Subject == r.id && !status.IsErased(envelope.Key) {
-			return fmt.Errorf("%w in the tenant %s, whose prefixes have values of it", subject.ErrHold, c.auth.keys.TenantOf(walk.Entry().Key))
-		}
-	}
-	return cmp.Or(err, walk.Err())
-}
-
 // countValues completes n from its values that the caller may read and, unless owner is empty, that are
 // under that tenant's prefixes. wasShared is like n.IsShared, but includes erased values.
 func (h subjectHandler) countValues(ctx context.Context, c *call, n *namesake, owner string, mustBeExact bool) (isPartial, wasShared bool, err error) {
@@ -188,7 +156,7 @@ func (h subjectHandler) countValues(ctx context.Context, c *call, n *namesake, o
 			if err != nil {
 				return false, err
 			}
-			n.isPending = s.IsPending()
+			n.needsErasure = s.IsPending() || s.IsExpiry()
 		}
 		isByGuest := false
 		if n.Tenant != "" {

@@ -38,21 +38,24 @@ func (h subjectHandler) identify(ctx context.Context, c *call, keys *subject.Key
 			r.unknown, err = err, nil
 		}
 	case r.tenant != "":
-		if err = keys.CheckTenant(ctx, r.id, r.tenant); errors.Is(err, subject.ErrUnknown) && h.isRecordedFor(c, r.id, r.tenant) {
+		if err = keys.CheckTenant(ctx, r.id, r.tenant); errors.Is(err, subject.ErrUnknown) && h.findRecordedTenant(c, r.id) == r.tenant {
 			return nil // its keys are destroyed
 		}
 	}
 	return err
 }
 
-// isRecordedFor reports whether the audit trail shows that a subject is the tenant's.
-func (h subjectHandler) isRecordedFor(c *call, id erasure.SubjectID, tenant string) bool {
+// findRecordedTenant returns the tenant that the audit trail shows for a subject, or "".
+func (h subjectHandler) findRecordedTenant(c *call, id erasure.SubjectID) string {
 	if !c.auth.keys.Protected() {
-		return false
+		return ""
 	}
 	var asked trailRequest
 	e, err := h.backend.Get([]byte(c.auth.keys.Prefix()+subjectTrailName(id)), ledger.Selector{})
-	return err == nil && json.Unmarshal(e.Value, &asked) == nil && asked.Tenant == tenant
+	if err != nil || json.Unmarshal(e.Value, &asked) != nil {
+		return ""
+	}
+	return asked.Tenant
 }
 
 // checkNoAdminHold returns an error if the audit trail shows that an admin has placed or replayed a hold
@@ -80,7 +83,7 @@ func (h subjectHandler) checkNoAdminHold(c *call, id erasure.SubjectID) error {
 
 // canSeeSubject reports whether the caller may learn the status of a subject.
 func (h subjectHandler) canSeeSubject(c *call, id erasure.SubjectID) (isVisible bool, err error) {
-	if tenant := c.auth.tenant(); tenant == "" || h.isRecordedFor(c, id, tenant) {
+	if tenant := c.auth.tenant(); tenant == "" || h.findRecordedTenant(c, id) == tenant {
 		return true, nil
 	}
 	if err := c.admitScan(); err != nil {

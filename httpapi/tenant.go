@@ -10,12 +10,10 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/server/feed"
-	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// tenantHandler creates, lists and closes tenants.
+// tenantHandler manages tenants, and expires their values.
 type tenantHandler struct {
 	keys     keysHandler
 	subjects subjectHandler
@@ -31,10 +29,22 @@ type tenantJSON struct {
 	Closed    bool     `json:"closed"`
 	CreatedBy string   `json:"created_by,omitempty"`
 	Keys      []string `json:"keys"`
+
+	Hold      bool           `json:"hold,omitempty"`
+	Retention *retentionJSON `json:"retention,omitempty"`
+	Existed   bool           `json:"existed,omitempty"` // creation only
 }
 
-func tenantOf(t *access.Tenant) tenantJSON {
-	return tenantJSON{t.Name, t.Prefixes, t.IsClosed, t.CreatedBy, emptyIfNil(t.Keys)}
+func (h tenantHandler) describeTenant(t *access.Tenant) tenantJSON {
+	return tenantJSON{
+		Name:      t.Name,
+		Prefixes:  t.Prefixes,
+		Closed:    t.IsClosed,
+		CreatedBy: t.CreatedBy,
+		Keys:      emptyIfNil(t.Keys),
+		Hold:      h.subjects.backend.Erasure().Retention.IsHeld(t.Name),
+		Retention: h.describeRetention(t.Retention),
+	}
 }
 
 func (az *authorization) isProvisioner() bool {
@@ -89,7 +99,7 @@ func (h tenantHandler) listTenants(c *call) error {
 			page.Next = page.Tenants[n-1].Name
 			break
 		} else if t != nil {
-			page.Tenants = append(page.Tenants, tenantOf(t))
+			page.Tenants = append(page.Tenants, h.describeTenant(t))
 		}
 	}
 	return c.resp.encodeJSON(http.StatusOK, page)
@@ -97,63 +107,28 @@ func (h tenantHandler) listTenants(c *call) error {
 
 // getTenant serves GET /v1/admin/tenants/<name>.
 func (h tenantHandler) getTenant(c *call) error {
-	name, err := parseKeyName(c)
+	t, err := h.findNamedTenant(c)
 	if err != nil {
 		return err
+	}
+	return c.resp.encodeJSON(http.StatusOK, h.describeTenant(t))
+}
+
+// findNamedTenant returns the tenant in the request's path, if the caller may manage it.
+func (h tenantHandler) findNamedTenant(c *call) (*access.Tenant, error) {
+	name, err := parseKeyName(c)
+	if err != nil {
+		return nil, err
 	}
 	keys, err := h.currentKeys(c, &query{})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	t := c.auth.managedTenant(keys, name)
 	if t == nil {
-		return keyProblem(access.ErrNoTenant)
+		return nil, keyProblem(access.ErrNoTenant)
 	}
-	return c.resp.encodeJSON(http.StatusOK, tenantOf(t))
-}
-
-// createTenant serves POST /v1/admin/tenants. A repetition by the same principal changes nothing.
-func (h tenantHandler) createTenant(c *call) error {
-	body, err := readJSONBody(c, maxKeyBody)
-	if err != nil {
-		return err
-	}
-	var r keyRequest
-	if err := request.DecodeObject(body, func(s *request.Scanner, field string) (bool, error) {
-		if field != "name" && field != "prefixes" {
-			return false, nil
-		}
-		return r.decodeField(s, field, true)
-	}); err != nil {
-		return err
-	}
-	r.key.Tenant, c.auth.subject = r.key.Name, r.key.Name
-	r.key.SetTenantDefaults()
-	if err := c.requireLevel(h.keys.backend, access.LevelTenantRecords, "creating a tenant"); err != nil {
-		return err
-	}
-	t := &access.Tenant{Name: r.key.Name, Prefixes: r.key.Prefixes, CreatedBy: c.auth.principalName()}
-	err = h.keys.changeKeys(c, func(keys *access.Table) (access.Change, error) {
-		held := keys.Tenant(t.Name)
-		if held != nil && !held.IsClosed && held.CreatedBy == t.CreatedBy && hasSamePrefixes(held, t) {
-			t = held
-			return access.Change{}, errAlreadyApplied
-		}
-		change, err := keys.CreateTenant(t)
-		if err == nil && c.auth.isProvisioner() {
-			err = h.checkUnused(keys, t)
-		}
-		return change, err
-	})
-	if err != nil {
-		return err
-	}
-	return c.resp.encodeJSON(http.StatusCreated, tenantOf(t))
-}
-
-func hasSamePrefixes(a, b *access.Tenant) bool {
-	lacks := func(t *access.Tenant) func(string) bool { return func(p string) bool { return !t.Covers(p) } }
-	return !slices.ContainsFunc(a.Prefixes, lacks(b)) && !slices.ContainsFunc(b.Prefixes, lacks(a))
+	return t, nil
 }
 
 // selectPrefixes selects the keys with any of the prefixes.
@@ -165,24 +140,6 @@ func selectPrefixes(prefixes ...string) *ledger.Selection {
 		}
 	}
 	return only
-}
-
-// checkUnused keeps a provisioner from obtaining existing data, including that of deleted keys, and the
-// future data of a service that an admin has limited to one of the prefixes.
-func (h tenantHandler) checkUnused(keys *access.Table, t *access.Tenant) error {
-	// Whatever an access key for open tenants writes is meant for a tenant.
-	claimsPrefix := func(k access.Key) bool { return !k.OpenTenants && slices.ContainsFunc(k.Prefixes, t.Covers) }
-	if slices.ContainsFunc(keys.Keys(), claimsPrefix) {
-		return fmt.Errorf("%w: another access key has a prefix, so only an admin can give it to a tenant", access.ErrTenantConflict)
-	}
-	walk := feed.Selected(h.subjects.backend, selectPrefixes(t.Prefixes...), 0, h.subjects.backend.NextSeq(), true)
-	defer walk.Close()
-	if walk.Next() {
-		return fmt.Errorf("%w: a prefix has been written before, so only an admin can give it to a tenant", access.ErrTenantConflict)
-	} else if err := walk.Err(); err != nil {
-		return classifyError(err, false)
-	}
-	return nil
 }
 
 // checkProvisionedKey returns an error if the caller is a provisioner that may not create k.

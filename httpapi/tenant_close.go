@@ -26,6 +26,8 @@ type closingPart struct {
 	Held        []erasure.SubjectID `json:"held"`
 	Others      []erasure.SubjectID `json:"other_subjects"`
 	Unencrypted uint64              `json:"unencrypted"`
+	TenantHold  bool                `json:"tenant_hold,omitempty"`
+	Remains     *remainsJSON        `json:"remains"`
 	Next        string              `json:"next,omitempty"`
 }
 
@@ -64,6 +66,8 @@ func (h tenantHandler) closeTenant(c *call) error {
 	if err != nil {
 		return err
 	}
+	part.TenantHold = h.subjects.backend.Erasure().Retention.IsHeld(t.Name)
+	part.Remains = describeRemains(h.subjects.backend, t.Prefixes)
 	return c.resp.encodeJSON(http.StatusOK, part)
 }
 
@@ -138,11 +142,14 @@ func (h tenantHandler) eraseIfOwn(ctx context.Context, c *call, tenant, owner st
 	if err == nil {
 		err = keys.CheckTenant(ctx, id, tenant)
 	}
+	if err == nil && h.subjects.backend.Erasure().Retention.IsHeld(tenant) {
+		err = subject.ErrHold // The audit trail needs no refused erasure for each of the tenant's people.
+	}
 	if err == nil {
 		err = h.subjects.recordRequest(ctx, c, subjectTrailName(id), tenant, "erase")
 	}
 	if err == nil {
-		_, err = keys.Erase(ctx, id)
+		_, err = keys.EraseNamed(ctx, id, tenant, "")
 	}
 	switch {
 	case err == nil:

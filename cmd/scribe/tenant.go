@@ -13,7 +13,7 @@ import (
 )
 
 const tenantExample = `  scribe key add root --role admin --to root.key
-  scribe tenant create acme --access-key-file root.key`
+  scribe tenant create acme --if-absent --access-key-file root.key`
 
 // errTenantReadable ends scribe tenant close if encrypted values remain readable.
 var errTenantReadable = errors.New("the tenant is closed, but some of its encrypted values remain readable")
@@ -22,24 +22,15 @@ func newTenantCommand(run *runner, prompt *prompter, out *printer) *cobra.Comman
 	cmd := &cobra.Command{
 		Use:     "tenant",
 		Aliases: []string{"tenants"},
-		Short:   "Create, list and close tenants",
+		Short:   "Manage tenants, their legal holds and their retention",
 		Long: `A tenant owns its key prefixes permanently, and the subjects of the entries under
 them. scribe key add --tenant gives it access keys. These commands require the
-role admin, or the role provisioner for the tenants that it has created.`,
+role admin. A provisioner can create tenants, and list and close its own. An
+expirer can only run scribe tenant expire.`,
 		Example: tenantExample,
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	var prefixes []string
-	create := &cobra.Command{
-		Use:   "create NAME",
-		Short: "Record a tenant and its prefixes",
-		Long: `Create records a tenant. No other tenant can ever have its prefixes. A provisioner
-can choose only prefixes that were never written.`,
-		Example: tenantExample,
-		Args:    cobra.ExactArgs(1),
-	}
-	create.Flags().StringArrayVar(&prefixes, "prefix", nil, "a `PREFIX` of the tenant's keys (repeatable; default NAME/)")
 	show := &cobra.Command{
 		Use:     "show NAME",
 		Short:   "Show a tenant's prefixes and access keys",
@@ -54,10 +45,25 @@ can choose only prefixes that were never written.`,
 		Example: tenantExample + "\n  scribe tenant list --access-key-file root.key",
 		Args:    cobra.NoArgs,
 	}
+	hold := &cobra.Command{
+		Use:   "hold NAME",
+		Short: "Put a whole tenant under a legal hold",
+		Long: `Hold keeps all values of the tenant readable, including those of people who have
+not acted yet. It prevents erasure, expiry and the destruction of keys by closing.
+Save scribe subject list --json afterwards, so that a replay can restore the hold.`,
+		Example: tenantExample + "\n  scribe tenant hold acme --access-key-file root.key",
+		Args:    cobra.ExactArgs(1),
+	}
+	release := &cobra.Command{
+		Use:   "release NAME",
+		Short: "End the legal hold of a tenant",
+		Long: `Release ends the tenant's hold, but not the holds of single subjects. The next
+scribe tenant expire destroys the keys that have become due in the meantime.`,
+		Example: hold.Example + "\n  scribe tenant release acme --access-key-file root.key",
+		Args:    cobra.ExactArgs(1),
+	}
 	cmd.AddCommand(
-		run.withClient(create, func(ctx context.Context, c *client.Client, args []string) error {
-			return out.printTenant(c.CreateTenant(ctx, args[0], prefixes...))
-		}),
+		newTenantCreateCommand(run, out),
 		run.withClient(show, func(ctx context.Context, c *client.Client, args []string) error {
 			return out.printTenant(c.Tenant(ctx, args[0]))
 		}),
@@ -69,8 +75,45 @@ can choose only prefixes that were never written.`,
 			}
 			return nil
 		}),
+		run.withClient(hold, func(ctx context.Context, c *client.Client, args []string) error {
+			return out.printTenant(c.HoldTenant(ctx, args[0]))
+		}),
+		run.withClient(release, func(ctx context.Context, c *client.Client, args []string) error {
+			return out.printTenant(c.ReleaseTenant(ctx, args[0]))
+		}),
+		newTenantRetentionCommand(run, prompt, out),
+		newTenantExpireCommand(run, out),
+		newTenantResumeCommand(run, prompt, out),
 		newTenantCloseCommand(run, prompt, out))
 	return cmd
+}
+
+func newTenantCreateCommand(run *runner, out *printer) *cobra.Command {
+	var prefixes []string
+	var ifAbsent bool
+	cmd := &cobra.Command{
+		Use:   "create NAME",
+		Short: "Record a tenant and its prefixes",
+		Long: `Create records a tenant. No other tenant can ever have its prefixes. A provisioner
+can choose only prefixes that were never written.
+
+Repeating the command succeeds, and says that the tenant existed. A sign-up must
+use --if-absent, or a new customer could be given another customer's tenant.`,
+		Example: tenantExample,
+		Args:    cobra.ExactArgs(1),
+	}
+	cmd.Flags().StringArrayVar(&prefixes, "prefix", nil, "a `PREFIX` of the tenant's keys (repeatable; default NAME/)")
+	cmd.Flags().BoolVar(&ifAbsent, "if-absent", false, "fail if a tenant already has this name")
+	return run.withClient(cmd, func(ctx context.Context, c *client.Client, args []string) error {
+		if ifAbsent {
+			return out.printTenant(c.CreateTenantIfAbsent(ctx, args[0], prefixes...))
+		}
+		t, err := c.CreateTenant(ctx, args[0], prefixes...)
+		if t.Existed && !out.json {
+			fmt.Fprintln(out.stderr, "scribe: the tenant already existed; --if-absent refuses a name that is taken")
+		}
+		return out.printTenant(t, err)
+	})
 }
 
 // printTenant prints t, unless it returns err.
@@ -88,6 +131,12 @@ func (pr *printer) printTenant(t client.Tenant, err error) error {
 	text := fmt.Sprintf("%s  %s  prefixes %s", humanize.Line(t.Name), state, strings.Join(prefixes, " "))
 	if len(t.Keys) > 0 {
 		text += "  access keys " + humanize.Line(strings.Join(t.Keys, " "))
+	}
+	if t.Hold {
+		text += "  legal hold"
+	}
+	if t.Retention != nil {
+		text += "  " + describeRetention(t.Retention)
 	}
 	return pr.printResult(t, "%s", text)
 }
@@ -119,10 +168,17 @@ if that includes a subject, such as one under a legal hold. It is safe to run ag
 		if err != nil {
 			return fmt.Errorf("%w; it is safe to run the command again", err)
 		}
-		if err := out.printResult(r, "%s", describeClosure(r)); err != nil || r.Complete {
+		if err := out.printResult(r, "%s", describeClosure(r)); err != nil {
 			return err
 		}
-		return errTenantReadable
+		if r.Remains != nil && !out.json {
+			// Scripts read the lines on standard output, which therefore stay as they were released.
+			fmt.Fprintln(out.stderr, "scribe: "+humanize.Line(r.Remains.Summary))
+		}
+		if !r.Complete {
+			return errTenantReadable
+		}
+		return nil
 	})
 }
 
@@ -131,8 +187,13 @@ func describeClosure(r client.TenantClosure) string {
 	if r.Pending > 0 {
 		lines[0] += fmt.Sprintf(", of which %d await the destruction of their keys", r.Pending)
 	}
-	for _, id := range r.Held {
-		lines = append(lines, "not erased: subject "+humanize.Line(id)+" is under a legal hold")
+	if r.TenantHold {
+		lines = append(lines, "not erased: "+humanize.Count(len(r.Held), "subject", "subjects")+
+			", because the tenant is under a legal hold; close it again after scribe tenant release")
+	} else {
+		for _, id := range r.Held {
+			lines = append(lines, "not erased: subject "+humanize.Line(id)+" is under a legal hold")
+		}
 	}
 	for _, id := range r.OtherSubjects {
 		lines = append(lines, "not erased: subject "+humanize.Line(id)+" is not the tenant's, and may have others' values too; see scribe subject records --id")

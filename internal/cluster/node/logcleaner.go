@@ -136,7 +136,7 @@ func (c *logCleaner) trimLog() bool {
 // reclaimSpace frees the spare log files and the files retained for lagging members. It reports
 // whether it freed any files.
 func (c *logCleaner) reclaimSpace() bool {
-	dropped := c.removeFilesThrough(retention{}.trimIndex(c.compacted.Load(), c.log.Spans()))
+	dropped := c.removeFilesThrough(logRetention{}.trimIndex(c.compacted.Load(), c.log.Spans()))
 	return c.log.RemoveSurplus() > 0 || dropped
 }
 
@@ -156,8 +156,8 @@ func (c *logCleaner) removeFilesThrough(index uint64) bool {
 
 // currentRetention returns how much of the flushed log to retain. Nothing is retained if there is
 // no other member or the disk is nearly full.
-func (c *logCleaner) currentRetention(now time.Time) retention {
-	r := retention{bytes: max(c.opts.KeepLogBytes, 0), aged: c.flushes.expiredIndex(now, max(c.opts.KeepLogAge, 0))}
+func (c *logCleaner) currentRetention(now time.Time) logRetention {
+	r := logRetention{bytes: max(c.opts.KeepLogBytes, 0), aged: c.flushes.expiredIndex(now, max(c.opts.KeepLogAge, 0))}
 	st := c.status.Load()
 	switch {
 	case len(st.Members.Members) <= 1 || c.disk.logFull.Load() || c.space.low.Load() ||
@@ -174,8 +174,8 @@ func (c *logCleaner) currentRetention(now time.Time) retention {
 	return r
 }
 
-// A retention describes how much of the flushed log to keep.
-type retention struct {
+// A logRetention describes how much of the flushed log to keep.
+type logRetention struct {
 	bytes  int64
 	needed uint64 // no other member needs the entries up to this index
 	aged   uint64 // the entries up to this index exceed the age limit
@@ -184,7 +184,7 @@ type retention struct {
 // trimIndex returns the index up to which log files can be removed. A file must be flushed before
 // it can be removed. A flushed file is removable if it is unneeded, too old or over the size limit.
 // spans describes the log's files. The last file is never removed.
-func (r retention) trimIndex(flushed uint64, spans []wal.Span) (index uint64) {
+func (r logRetention) trimIndex(flushed uint64, spans []wal.Span) (index uint64) {
 	var kept int64
 	for i := len(spans) - 2; i >= 0; i-- {
 		s := spans[i]

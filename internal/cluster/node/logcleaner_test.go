@@ -17,29 +17,29 @@ func TestRetention(t *testing.T) {
 	spans := []wal.Span{{Last: 10, Bytes: 100}, {Last: 20, Bytes: 100}, {Last: 30, Bytes: 100}, {Last: 40, Bytes: 100},
 		{Last: 45, Bytes: 100}}
 	for name, c := range map[string]struct {
-		m       retention
+		m       logRetention
 		flushed uint64
 		want    uint64
 	}{
-		"no retention":                  {retention{}, 45, 40},
-		"no retention, less flushed":    {retention{}, 39, 30},
-		"nothing flushed":               {retention{}, 9, 0},
-		"all fit":                       {retention{bytes: 400}, 45, 0},
-		"too many":                      {retention{bytes: 399}, 45, 10},
-		"two files":                     {retention{bytes: 200}, 45, 20},
-		"two files, less flushed":       {retention{bytes: 200}, 35, 10},
-		"needed from 21 on":             {retention{bytes: 400, needed: 20}, 45, 20},
-		"needed within a file":          {retention{bytes: 400, needed: 19}, 45, 10},
-		"none needed":                   {retention{bytes: 400, needed: 1 << 60}, 45, 40},
-		"needed but too many":           {retention{bytes: 100, needed: 10}, 45, 30},
-		"aged":                          {retention{bytes: 400, aged: 35}, 45, 30},
-		"aged beyond the flushed index": {retention{bytes: 400, aged: 1 << 60}, 25, 20},
+		"no retention":                  {logRetention{}, 45, 40},
+		"no retention, less flushed":    {logRetention{}, 39, 30},
+		"nothing flushed":               {logRetention{}, 9, 0},
+		"all fit":                       {logRetention{bytes: 400}, 45, 0},
+		"too many":                      {logRetention{bytes: 399}, 45, 10},
+		"two files":                     {logRetention{bytes: 200}, 45, 20},
+		"two files, less flushed":       {logRetention{bytes: 200}, 35, 10},
+		"needed from 21 on":             {logRetention{bytes: 400, needed: 20}, 45, 20},
+		"needed within a file":          {logRetention{bytes: 400, needed: 19}, 45, 10},
+		"none needed":                   {logRetention{bytes: 400, needed: 1 << 60}, 45, 40},
+		"needed but too many":           {logRetention{bytes: 100, needed: 10}, 45, 30},
+		"aged":                          {logRetention{bytes: 400, aged: 35}, 45, 30},
+		"aged beyond the flushed index": {logRetention{bytes: 400, aged: 1 << 60}, 25, 20},
 	} {
 		if got := c.m.trimIndex(c.flushed, spans); got != c.want {
 			t.Errorf("%s: trimIndex = %d, want %d", name, got, c.want)
 		}
 	}
-	if got := (retention{}).trimIndex(100, nil); got != 0 {
+	if got := (logRetention{}).trimIndex(100, nil); got != 0 {
 		t.Errorf("trimIndex without files = %d, want 0", got)
 	}
 }
@@ -55,7 +55,7 @@ func TestRetentionKeepsUnflushedFiles(t *testing.T) {
 			spans = append(spans, wal.Span{Last: last, Bytes: rapid.Int64Range(1, 100).Draw(t, "bytes")})
 		}
 		n := func(label string) uint64 { return rapid.Uint64Range(0, 50).Draw(t, label) }
-		m, flushed := retention{bytes: int64(n("bytes kept")), needed: n("needed"), aged: n("aged")}, n("flushed")
+		m, flushed := logRetention{bytes: int64(n("bytes kept")), needed: n("needed"), aged: n("aged")}, n("flushed")
 		trimmed := m.trimIndex(flushed, spans)
 		var kept int64
 		for i, s := range spans {

@@ -149,5 +149,6 @@ func (n *Node) registerMetrics() {
 		func() float64 { return n.Clock().LedgerAhead().Seconds() })
 	gauge("scribe_clock_compared_members", "Number of other voters whose clocks this node compares with its own.",
 		func() float64 { return float64(n.Clock().Others) })
+	n.registerExpiryMetrics()
 	m.set.MustRegister(n.opts.Registerer)
 }

@@ -109,6 +109,8 @@ type Node struct {
 	backfiller *backfiller
 	backupTime backupTime
 	cleaner    *logCleaner
+
+	expiryCounts expiryCounts
 }
 
 // Ledger returns the applied state, for reading.

@@ -28,6 +28,7 @@ func (n *Node) Status() nodeapi.Status {
 	s.FreeBytes, s.ReserveBytes = uint64(max(n.space.free.Load(), 0)), uint64(n.space.reserve.Load())
 	s.LastBackup, s.BackupAge = n.lastBackup()
 	s.Checklist = n.checklistStatus()
+	s.Expiry = n.expiryStatus()
 	return s
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/keystore"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -42,8 +43,9 @@ func (n *Node) openSubjects(lo *ledger.Options) {
 	if o.Tier != nil {
 		host.Archive = o.Tier.Store
 	}
-	n.keyStore = keystore.New(host, subject.Options{Ledger: subjectLedger{n}, HasTenants: func() bool { return n.ledger.Access().HasTenants() },
-		Index: subject.IndexOptions{History: subjectLedger{n}, FS: o.FS, Dir: path.Join(o.Dir, "cache")}})
+	n.keyStore = keystore.New(host, subject.Options{Ledger: subjectLedger{n}, Level: n.FeatureLevel,
+		Access: func() *access.Table { return n.ledger.Access() },
+		Index:  subject.IndexOptions{History: subjectLedger{n}, FS: o.FS, Dir: path.Join(o.Dir, "cache")}})
 	n.subjects = n.keyStore.Keys
 	if n.subjects != nil {
 		lo.OnSubjectChange = n.subjects.Forget
@@ -92,6 +94,11 @@ func (l subjectLedger) ScanSubjectKeys(ctx context.Context, from uint64, visit f
 func (l subjectLedger) ChangeErasure(ctx context.Context, c erasure.Change) error {
 	if err := l.keyChanger.awaitLevel(ctx, command.LevelErasure, "subjects"); err != nil {
 		return err
+	}
+	if c.Subject.IsMarker() {
+		if err := l.keyChanger.awaitLevel(ctx, erasure.LevelRetention, "expiry and the legal holds of tenants"); err != nil {
+			return err
+		}
 	}
 	for {
 		next, err := l.ledger.CheckErasureChange(&c)

@@ -99,8 +99,8 @@ func (p *Plan) fetchKeys(ctx context.Context, names []string) ([]*subject.Key, u
 	}
 }
 
-// chooseKeys returns the key for each of names. A put that has inherited a stored subject gets the
-// key of its previous put, and any other put the current key of its subject.
+// chooseKeys returns the key for each of names. A put gets the current key of its subject, unless
+// chooseInherited gives it one.
 func (p *Plan) chooseKeys(ctx context.Context, names []string) ([]*subject.Key, error) {
 	keys := make([]*subject.Key, 0, len(names))
 	var rest []string // the names for the nil elements of keys
@@ -110,9 +110,12 @@ func (p *Plan) chooseKeys(ctx context.Context, names []string) ([]*subject.Key, 
 			if w.Err != nil || op.Subject == "" {
 				continue
 			}
-			key := p.inherited[op]
+			key, name, err := p.chooseInherited(ctx, op, names[len(keys)])
+			if err != nil {
+				return nil, err
+			}
 			if key == nil {
-				rest = append(rest, names[len(keys)])
+				rest = append(rest, name)
 			}
 			keys = append(keys, key)
 		}
@@ -131,6 +134,22 @@ func (p *Plan) chooseKeys(ctx context.Context, names []string) ([]*subject.Key, 
 		}
 	}
 	return keys, nil
+}
+
+// chooseInherited returns the key of the previous put, if op has inherited a stored subject. Otherwise,
+// and if that key would make the new value expire early, it returns the subject's qualified name.
+func (p *Plan) chooseInherited(ctx context.Context, op *ledger.WriteOp, name string) (*subject.Key, string, error) {
+	key := p.inherited[op]
+	if key == nil {
+		return nil, name, nil
+	}
+	name, err := p.Keys.NameIfOutdated(ctx, key, name)
+	if err != nil || name == "" {
+		return key, "", err
+	}
+	// After a concurrent erasure, the name would get a new key, and make a copy of the value readable.
+	p.checksErased = true
+	return nil, name, nil
 }
 
 // appendSubjects validates the ops that have a subject, and appends their qualified names in order.

@@ -169,6 +169,7 @@ func (p *Plan) readKeys(ctx context.Context, sources []subjectSource) error {
 				s.key = key
 			case errors.Is(err, subject.ErrErased):
 				s.isErased = true
+				s.hasExpired = errors.Is(err, subject.ErrExpired)
 				return nil
 			case errors.As(err, new(*subject.MissingKeyError)):
 				s.isMissing = true

@@ -35,7 +35,7 @@ type Plan struct {
 	chosen       map[string]bool                  // the keys whose subjects the planned writes choose
 	inherited    map[*ledger.WriteOp]*subject.Key // not by name, which tenants can have in common
 	tenants      subjectTenants
-	checksErased bool // a write requires that its subjects were never erased
+	checksErased bool // a write must not get the key that follows an erasure of its subject
 	hasEnded     bool // the remaining writes need another plan
 }
 

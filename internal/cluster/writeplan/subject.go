@@ -59,6 +59,8 @@ type subjectSource struct {
 	key       *subject.Key
 	isErased  bool
 	isMissing bool
+
+	hasExpired bool // the erasure was an expiry
 }
 
 // findSources returns the subjects that the puts of one command can inherit, in order.
@@ -149,8 +151,9 @@ type inheritanceFacts struct {
 	contentTypeBytes int
 	// isErased indicates that the previous put's value was erased, even if other keys have been
 	// written for the subject since.
-	isErased  bool
-	isMissing bool // the key store lacks the previous put's encryption key, without an erasure
+	isErased   bool
+	hasExpired bool // that erasure was an expiry
+	isMissing  bool // the key store lacks the previous put's encryption key, without an erasure
 }
 
 // An inheritance is what happens to a put whose key has a subject.
@@ -187,6 +190,9 @@ func decideInheritance(f inheritanceFacts) (_ inheritance, reason string) {
 		return rejectWrite, fmt.Sprintf(
 			"the content type of a value with a subject can have at most %d bytes",
 			erasure.MaxContentTypeBytes)
+	case f.hasExpired:
+		// The subject's name is destroyed with the encryption key.
+		return rejectWrite, "its previous value has expired"
 	case f.isErased:
 		// The value may be a copy of the erased one. The writer must name a subject or opt out.
 		return rejectWrite, "that subject was erased"
@@ -212,6 +218,7 @@ func (p *Plan) applyInheritance(cmd *ledger.Command, sources []subjectSource) Wr
 			hasKeyStore:      p.Keys != nil,
 			contentTypeBytes: len(op.ContentType),
 			isErased:         source.isErased,
+			hasExpired:       source.hasExpired,
 			isMissing:        source.isMissing,
 		}
 		if facts.isOldClient && p.access.HasTenants() {
@@ -241,6 +248,7 @@ func (p *Plan) inherit(op *ledger.WriteOp, source subjectSource) {
 	}
 	// The put is encrypted with the previous put's encryption key, which belongs to one subject of
 	// one tenant. Choosing a key by name could create one for a subject that was just erased.
+	// Plan.chooseInherited makes one exception, under a retention.
 	op.Subject = source.key.Name
 	if p.inherited == nil {
 		p.inherited = make(map[*ledger.WriteOp]*subject.Key)

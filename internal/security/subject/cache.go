@@ -1,6 +1,7 @@
 package subject
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -22,7 +23,7 @@ const (
 	keyOverhead     = 96
 )
 
-// A cachedSubject is immutable. It nearly always has one key. Each key is durable in the store, and
+// A cachedSubject is immutable. Its keys are sorted by generation. Each is durable in the store, and
 // either has encrypted a value or was cleared for writes by a barrier.
 type cachedSubject []*Key
 
@@ -52,7 +53,7 @@ func (c *cache) key(id erasure.KeyID) *Key {
 	return nil
 }
 
-// newest returns the subject's key that was cached last, or nil.
+// newest returns a cached key of the subject's newest generation, or nil.
 func (c *cache) newest(id erasure.SubjectID) *Key {
 	if s, ok := c.subjects.GetIfPresent(id); ok {
 		return s[len(s)-1].markUsed()
@@ -69,7 +70,10 @@ func (k *Key) markUsed() *Key {
 
 func (c *cache) add(k *Key) {
 	c.subjects.Compute(k.ID.Subject, func(s cachedSubject, _ bool) (cachedSubject, otter.ComputeOp) {
-		return append(slices.DeleteFunc(slices.Clone(s), func(old *Key) bool { return old.ID == k.ID }), k), otter.WriteOp
+		s = slices.DeleteFunc(slices.Clone(s), func(old *Key) bool { return old.ID == k.ID })
+		s = append(s, k)
+		slices.SortStableFunc(s, func(a, b *Key) int { return cmp.Compare(a.ID.Generation, b.ID.Generation) })
+		return s, otter.WriteOp
 	})
 }
 

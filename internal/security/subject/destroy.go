@@ -88,7 +88,25 @@ func (d destroyer) destroy(ctx context.Context, id erasure.SubjectID, through ui
 			return err
 		}
 	}
-	return d.putTombstone(ctx, id, through)
+	if err := d.putTombstone(ctx, id, through); err != nil {
+		return err
+	}
+	return d.deleteSuperseded(ctx, v, through)
+}
+
+// deleteSuperseded deletes the tombstones of expiries in v that the tombstone of a later generation has
+// replaced. A subject would otherwise gain an object every month.
+func (d destroyer) deleteSuperseded(ctx context.Context, v *inventory, through uint32) error {
+	for _, generation := range append(v.superseded, v.destroyed) {
+		isExpiry := erasure.Status{Erased: generation}.IsExpiry()
+		if !isExpiry || generation >= through {
+			continue
+		}
+		if err := d.delete(ctx, tombstoneObject(v.subject, generation)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // deleteHidden deletes a subject's hidden keys up to and including a generation.

@@ -11,13 +11,15 @@
 //
 // An erasure has three steps. The ledger records the order, the keys are deleted from the store, and
 // the ledger records the completion. [Keys.Resume] repeats the last two after a crash or an outage of
-// the store, and once the store no longer keeps the keys for a former [Owner].
+// the store, and once the store no longer keeps the keys for a former [Owner]. [Keys.Expire] takes the
+// same steps for the older keys of many subjects.
 //
 // # Invariants
 //
 //   - A key is durable in the store before it encrypts a value.
 //   - A key encrypts its first value only after a read barrier has shown that the key is not
 //     erased. An erasure that is ordered later therefore finds the key when it lists the store.
+//   - Under a retention, a value that follows a cut never has a key of the closed period.
 //   - Only keys of generations that the ledger has erased are deleted. A delayed deletion cannot
 //     reach a newer key.
 //   - A cached key decrypts only for a request that has passed a read barrier. Other requests read

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -144,11 +145,11 @@ func (k *Keys) tracedInventory(ctx context.Context, id erasure.SubjectID, s eras
 // Each call erases one more generation, even if that generation has no key. The store may have lost
 // the key, and a restore must not bring it back.
 func (k *Keys) Erase(ctx context.Context, id erasure.SubjectID) (erasure.Status, error) {
-	return k.EraseNamed(ctx, id, "")
+	return k.EraseNamed(ctx, id, "", "")
 }
 
-// EraseNamed is like Erase, but takes the subject's plain name for CheckNameHold, or "".
-func (k *Keys) EraseNamed(ctx context.Context, id erasure.SubjectID, name string) (erasure.Status, error) {
+// EraseNamed is like Erase, but takes what the caller knows of the subject for CheckWiderHolds.
+func (k *Keys) EraseNamed(ctx context.Context, id erasure.SubjectID, tenant, name string) (erasure.Status, error) {
 	limited, cancel := withHalfTime(ctx)
 	defer cancel()
 	denial := k.store.permitWrite(limited)
@@ -159,14 +160,17 @@ func (k *Keys) EraseNamed(ctx context.Context, id erasure.SubjectID, name string
 	status, err := k.update(ctx, id, func(s erasure.Status) (erasure.Status, error) {
 		v, err := k.knownInventory(ctx, id, s)
 		if err == nil {
-			err = k.CheckNameHold(ctx, id, name) // A later hold makes the change stale.
+			err = k.CheckWiderHolds(ctx, id, tenant, name) // A later hold makes the change stale.
 		}
 		if err != nil {
 			return s, err
 		}
-		s.Erased, failure = v.liveGeneration(s, k.ledger.Erasure()), v.failure
+		failure = v.failure
+		// A concurrent write may be creating the subject's first key of the open period.
+		state := k.ledger.Erasure()
+		s.Erased = max(v.liveGeneration(s, state), state.Retention.OpenPeriod().FirstGeneration())
 		if v.isPartial {
-			s.Erased += unseenGenerations
+			s.Erased = erasure.SkipReserved(s.Erased + unseenGenerations)
 		}
 		return s, nil
 	})
@@ -189,17 +193,37 @@ func (k *Keys) EraseNamed(ctx context.Context, id erasure.SubjectID, name string
 // returns ErrUnknown if neither the ledger nor the store has had a subject, and a *PendingError
 // if the store keeps the keys.
 func (k *Keys) Replay(ctx context.Context, id erasure.SubjectID, other erasure.Status) (erasure.Status, error) {
+	if id.IsMarker() {
+		return k.replayMarker(ctx, id, other)
+	}
 	if err := k.adoptSurvivingStore(ctx); err != nil {
 		return erasure.Status{}, err
 	}
+	return k.replayStatus(ctx, id, other)
+}
+
+// replayMarker replays a cut or a tenant's hold. It ignores whatever else a status says about a marker.
+func (k *Keys) replayMarker(ctx context.Context, marker erasure.SubjectID, other erasure.Status) (_ erasure.Status, err error) {
+	switch {
+	case marker == erasure.PeriodMarker && other.IsExpiry():
+		err = k.ClosePeriod(ctx, erasure.PeriodOf(other.Erased))
+	case marker.IsHoldMarker() && other.Hold:
+		err = k.setMarkerHold(ctx, marker, true)
+	}
+	if err != nil {
+		return erasure.Status{}, err
+	}
+	return k.status(marker)
+}
+
+func (k *Keys) replayStatus(ctx context.Context, id erasure.SubjectID, other erasure.Status) (erasure.Status, error) {
 	if _, err := k.update(ctx, id, func(s erasure.Status) (erasure.Status, error) {
 		if other.Erased > s.Erased {
 			if err := k.permitErasure(ctx, id, other.Erased); err != nil {
 				return s, err
 			}
 		}
-		s.Erased, s.Hold = max(s.Erased, other.Erased), s.Hold || other.Hold
-		return s, nil
+		return s.Merge(other), nil
 	}); err != nil {
 		return erasure.Status{}, err
 	}
@@ -226,21 +250,11 @@ func (k *Keys) permitErasure(ctx context.Context, id erasure.SubjectID, through 
 	return k.store.permitWrite(ctx)
 }
 
-// SetHold places or releases a legal hold. It can return ErrUnknown.
-func (k *Keys) SetHold(ctx context.Context, id erasure.SubjectID, hold bool) (erasure.Status, error) {
-	return k.update(ctx, id, func(s erasure.Status) (_ erasure.Status, err error) {
-		if s == (erasure.Status{}) {
-			_, err = k.knownInventory(ctx, id, s)
-		}
-		s.Hold = hold
-		return s, err
-	})
-}
-
 // Resume completes the erasures that are pending, except those whose keys the store keeps.
 func (k *Keys) Resume(ctx context.Context) error {
 	for _, id := range k.ledger.Erasure().Pending {
-		if k.isPostponed(id) {
+		// The request that ordered the erasure may have completed it since the loop began.
+		if k.isPostponed(id) || !slices.Contains(k.ledger.Erasure().Pending, id) {
 			continue
 		}
 		limited, cancel := context.WithTimeout(ctx, completeTimeout)
@@ -268,27 +282,43 @@ func (k *Keys) complete(ctx context.Context, id erasure.SubjectID) (erasure.Stat
 	if err != nil || ordered.Erased == 0 {
 		return ordered, err
 	}
+	if err := k.destroyErased(ctx, map[erasure.SubjectID]erasure.Status{id: ordered}); err != nil {
+		return ordered, err
+	}
+	return k.recordDestruction(ctx, id, ordered)
+}
+
+// destroyErased concurrently destroys the keys that the statuses erase. It can return a *PendingError.
+func (k *Keys) destroyErased(ctx context.Context, ordered map[erasure.SubjectID]erasure.Status) error {
 	// Deleting from an unmounted or foreign store would succeed, and destroy nothing.
 	if _, err := k.reloadKeyring(ctx, k.ring.Load()); err != nil {
-		return ordered, err
+		return err
 	}
 	if _, canVersion := k.store.objects.(objstore.Versioning); canVersion { // its versions must be deletable
 		if err := k.WithProbe(ctx, func(*Probe) error { return nil }); err != nil {
-			return ordered, k.store.wrapError(err)
-		}
-	}
-	d := k.store.newCheckedDestroyer(ctx, func() error {
-		if err := k.owner.Check(ctx); err != nil {
 			return k.store.wrapError(err)
 		}
-		return k.postponeIfKept(ctx, id, ordered)
-	})
-	if err := d.destroy(ctx, id, ordered.Erased); err != nil {
-		return ordered, err
 	}
-	if err := k.checkStore(ctx); err != nil { // other members may have copies of the store
-		return ordered, k.store.wrapError(err)
+	checkOwner := sync.OnceValue(func() error { return k.store.wrapError(k.owner.Check(ctx)) })
+	var group errgroup.Group
+	group.SetLimit(maxRequests)
+	for id, status := range ordered {
+		d := k.store.newCheckedDestroyer(ctx, func() error {
+			if err := checkOwner(); err != nil {
+				return err
+			}
+			return k.postponeIfKept(ctx, id, status)
+		})
+		group.Go(func() error { return d.destroy(ctx, id, status.Erased) })
 	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	return k.store.wrapError(k.checkStore(ctx)) // other members may have copies of the store
+}
+
+// recordDestruction records that the keys which a status erases are gone.
+func (k *Keys) recordDestruction(ctx context.Context, id erasure.SubjectID, ordered erasure.Status) (erasure.Status, error) {
 	return k.update(ctx, id, func(s erasure.Status) (erasure.Status, error) {
 		s.Destroyed = max(s.Destroyed, ordered.Erased)
 		return s, nil

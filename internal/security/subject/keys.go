@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -65,8 +66,10 @@ type Options struct {
 	Owner Owner
 	// CheckLoss returns an error unless a loss may be recorded now. It may be nil.
 	CheckLoss func(ctx context.Context, isWholeStore bool) error
-	// HasTenants reports whether the ledger has tenants. It may be nil.
-	HasTenants func() bool
+	// Access returns the table that has the ledger's tenants. It may be nil.
+	Access func() *access.Table
+	// Level returns the cluster's feature level. It may be nil if all features are available.
+	Level func() uint16
 	// Index is required by FindMissing and RecordLoss.
 	Index IndexOptions
 	// Retry is the policy for requests to the store. MaxDelay defaults to 5 s.
@@ -85,7 +88,8 @@ type Keys struct {
 	checkStore, checkRotation func(context.Context) error
 	checkLoss                 func(context.Context, bool) error
 
-	hasTenants func() bool // may be nil
+	access func() *access.Table
+	level  func() uint16
 
 	index   keyIndex
 	missing missingKeys
@@ -122,10 +126,16 @@ func New(o Options) *Keys {
 	if o.CheckLoss == nil {
 		o.CheckLoss = func(context.Context, bool) error { return nil }
 	}
+	if o.Access == nil {
+		o.Access = func() *access.Table { return nil }
+	}
+	if o.Level == nil {
+		o.Level = func() uint16 { return erasure.LevelRetention }
+	}
 	o.Retry.MaxDelay = cmp.Or(o.Retry.MaxDelay, maxRetryDelay)
 	k := &Keys{ledger: o.Ledger, owner: o.Owner, master: o.Master, service: o.KeyService, isArchive: o.IsArchive, cache: newCache(),
 		store:      store{objects: o.Objects, retry: o.Retry, breaker: objstore.NewBreaker(), checkWrite: o.CheckWrite, checkDestroy: o.CheckDestroy},
-		checkStore: o.CheckStore, checkRotation: o.CheckRotation, checkLoss: o.CheckLoss, hasTenants: o.HasTenants,
+		checkStore: o.CheckStore, checkRotation: o.CheckRotation, checkLoss: o.CheckLoss, access: o.Access, level: o.Level,
 		loading: make(semaphore, 1), index: keyIndex{o.Index, make(semaphore, 1)}}
 	if k.owner == nil {
 		k.owner = soleOwner{&k.store}

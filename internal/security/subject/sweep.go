@@ -55,6 +55,9 @@ func (k *Keys) Sweep(ctx context.Context) (result SweepResult, err error) {
 }
 
 func (k *Keys) sweepSubject(ctx context.Context, v *inventory, result *SweepResult) error {
+	if v.subject.IsMarker() && k.level() < erasure.LevelRetention {
+		return nil // The ledger was restored from before its upgrade. A later sweep records the cut.
+	}
 	s, err := k.status(v.subject)
 	if err == nil {
 		err = k.applyOrders(ctx, v, s)

@@ -3,7 +3,6 @@ package subject
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -13,9 +12,6 @@ import (
 // LevelTenantOfKey is the feature level from which an entry's key decides the tenant of its subject. The
 // erasures and holds of an older member would miss such values.
 const LevelTenantOfKey = 7
-
-// errNameHold is an ErrHold.
-var errNameHold = fmt.Errorf("%w, as an admin and without a tenant: the hold covers this name in all tenants", ErrHold)
 
 // tenantSeparator can be in neither a tenant's name nor a subject's.
 const tenantSeparator = "\x00"
@@ -32,6 +28,11 @@ func Qualify(tenant, name string) string {
 // plainName returns the name that was passed to Qualify.
 func plainName(qualified string) string {
 	return qualified[strings.Index(qualified, tenantSeparator)+1:]
+}
+
+// tenantName returns the tenant that was passed to Qualify.
+func tenantName(qualified string) string {
+	return qualified[:max(0, strings.Index(qualified, tenantSeparator))]
 }
 
 // ComputeID returns the ID for a qualified name, without a barrier. The ledger must have a key store.
@@ -55,28 +56,22 @@ func (k *Keys) CheckTenant(ctx context.Context, id erasure.SubjectID, tenant str
 	return ErrUnknown
 }
 
-// CheckNameHold returns an ErrHold if a subject is a tenant's, and the subject of the same name without a
-// tenant is under a legal hold. If the plain name is empty, it is read from the key store.
-func (k *Keys) CheckNameHold(ctx context.Context, id erasure.SubjectID, name string) (err error) {
-	if !k.ledger.Erasure().HasStatuses() || (name == "" && (k.hasTenants == nil || !k.hasTenants())) {
-		return nil
+// FindTenant returns the tenant of a subject with the given plain name, or "" if it has none. Only the
+// ID depends on the tenant, so it tries each tenant's name.
+func (k *Keys) FindTenant(ctx context.Context, id erasure.SubjectID, name string) (string, error) {
+	r, err := k.keyring(ctx)
+	if err != nil {
+		return "", err
 	}
-	if name == "" {
-		if name, err = k.ReadName(ctx, id); errors.Is(err, ErrUnknown) {
-			return nil // no value is readable
-		} else if err != nil {
-			return err
+	if plain, _ := r.identify(name); plain == id {
+		return "", nil
+	}
+	for _, tenant := range k.access().Tenants() {
+		if own, _ := r.identify(Qualify(tenant, name)); own == id {
+			return tenant, nil
 		}
 	}
-	plain, err := k.ComputeID(ctx, name)
-	if err != nil || plain == id {
-		return err
-	}
-	status, err := k.status(plain)
-	if status.Hold {
-		return errNameHold
-	}
-	return err
+	return "", nil
 }
 
 // ReadName returns the plain name of a subject, or ErrUnknown if the store has none of its keys.

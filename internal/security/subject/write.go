@@ -107,10 +107,18 @@ func (k *Keys) Placeholders(ctx context.Context, names []string) ([]*Key, error)
 	return keys, nil
 }
 
-// cachedForWrite returns the cached key for a subject's writes, or nil if there is none or it is erased.
+// cachedForWrite returns the cached key for a subject's writes, or nil if there is none that is usable.
 func (k *Keys) cachedForWrite(r *keyring, name string) (*Key, error) {
 	id, _ := r.identify(name)
-	return k.unlessErased(k.cache.newest(id))
+	return k.unlessOutdated(k.cache.newest(id), name)
+}
+
+// unlessOutdated returns key, or nil if it is nil, erased, or of a period that is closed for its subject.
+func (k *Keys) unlessOutdated(key *Key, name string) (*Key, error) {
+	if key == nil || key.ID.Generation < k.minGeneration(name) {
+		return nil, nil
+	}
+	return k.unlessErased(key)
 }
 
 // awaitForWrite returns a key for a subject's writes. Concurrent calls share one choice, so that
@@ -133,7 +141,7 @@ func (k *Keys) awaitForWrite(ctx context.Context, r *keyring, name string) (*Key
 				return nil, result.Err
 			}
 			// The shared choice may predate this write's revision, so check the status again.
-			if key, err := k.unlessErased(result.Val.(*Key)); key != nil || err != nil {
+			if key, err := k.unlessOutdated(result.Val.(*Key), name); key != nil || err != nil {
 				return key, err
 			}
 		}
@@ -188,10 +196,10 @@ func (k *Keys) readOrCreate(ctx context.Context, state *erasure.State, name stri
 	if err := k.applyOrders(ctx, v, status); err != nil {
 		return nil, err
 	}
-	generation := v.liveGeneration(status, state)
+	generation := max(v.liveGeneration(status, state), k.minGeneration(name))
 	i := slices.IndexFunc(v.keys, func(key erasure.KeyID) bool { return key.Generation == generation })
 	if i < 0 {
-		// The subject is new, or all of its keys are erased or lost.
+		// The subject is new, or all of its keys are erased, lost or of closed periods.
 		return k.createKey(ctx, erasure.KeyID{Subject: id, Generation: generation}, name)
 	}
 	if err := k.checkAdoption(ctx, v.keys[i]); err != nil {

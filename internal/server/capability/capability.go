@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/retention"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/sign"
@@ -13,6 +14,7 @@ import (
 type Member interface {
 	AdminChecker
 	AuditRecorder
+	ExpiryScheduler
 	FilterRecorder
 	GenerationReporter
 	KeyTableHolder
@@ -28,6 +30,7 @@ type Member interface {
 // The capabilities are separate, because archives and nodes that are not open have only some.
 type (
 	AdminChecker       interface{ CheckAdmins() error }
+	ExpiryScheduler    interface{ ExpirySchedule() retention.Schedule }
 	FilterRecorder     interface{ RecordFilters(context.Context) }
 	GenerationReporter interface{ Generation() uint64 }
 	KeyTableHolder     interface{ LastAccess() *access.Table }

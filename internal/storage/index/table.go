@@ -66,6 +66,16 @@ func (t *Table) Find(name string) *Index {
 // ByID returns the index with this ID, or nil.
 func (t *Table) ByID(id uint32) *Index { return t.find(func(x *Index) bool { return x.ID == id }) }
 
+// DroppedIDs returns the IDs of the indexes that were dropped.
+func (t *Table) DroppedIDs() (ids []uint32) {
+	for id := uint32(1); t != nil && id <= t.lastID; id++ {
+		if t.ByID(id) == nil {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
 // Building returns the oldest index that needs a backfill, or nil.
 func (t *Table) Building() *Index { return t.find((*Index).IsBuilding) }
 

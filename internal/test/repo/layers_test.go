@@ -95,7 +95,8 @@ var layers = []map[string]string{
 		"internal/storage/extractfile": "merkle tlog wire",
 		"internal/storage/keyfilter":   "merkle stateproof tlog",
 		"internal/cluster/clock":       "merkle sign wire",
-		"internal/security/subject":    "erasure merkle objstore plaintext vfs watchdog wire",
+		"internal/security/subject":    "access erasure merkle objstore plaintext vfs watchdog wire",
+		"internal/security/retention":  "access erasure",
 		"internal/server/config":       "bootstrap objstore plaintext sign",
 		"ledger/command":               "access checklist erasure index integer manifest merkle sign tlog wire",
 		"tier/archive":                 "manifest merkle objstore sign tlog vfs wire",
@@ -122,7 +123,7 @@ var layers = []map[string]string{
 		"internal/cluster/writeplan":  "access command erasure index ledger merkle nodeapi subject tlog wire",
 		"internal/security/signer": `clock command condition cosig identity ledger merkle metricset nodeapi
 			plaintext raft sign subject tlog vfs wire`,
-		"internal/server/capability": "access ledger sign subject",
+		"internal/server/capability": "access ledger retention sign subject",
 		"internal/server/feed":       "access index ledger",
 		"tier": `archive condition humanize ledger manifest merkle metricset nodeapi
 			objstore ownership quota raft segfile sstable tlog vfs wire`,
@@ -134,14 +135,14 @@ var layers = []map[string]string{
 	},
 	{
 		"internal/cluster/node": `access archive bootstrap catchup checklist clock command condition datadir
-			erasure failover identity index keystore ledger membership merkle metricset nodeapi objstore ownership raft regions sign
+			erasure failover identity index keystore ledger membership merkle metricset nodeapi objstore ownership raft regions retention sign
 			signer stateproof subject tier tlog vfs wal wire writeplan`,
 		"internal/cluster/recovery": `bootstrap command humanize identity ledger manifest merkle nodeapi
 			ownership raft segfile tlog vfs wal`,
 	},
 	{
 		"httpapi": `access admission capability checklist clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter listwire logflow
-			index integer ledger manifest merkle metricset nodeapi objstore percent position quota request runbook sign stateproof subject system threshold tlog trust vfs`,
+			index integer ledger manifest merkle metricset nodeapi objstore percent position quota request retention runbook sign stateproof subject system threshold tlog trust vfs`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
 			segfile sign sstable stateproof system tlog trust vfs`,
 		"internal/admin/auditfeed": "client merkle sstable tlog",

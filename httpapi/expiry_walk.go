@@ -1,0 +1,237 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/retention"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+const (
+	// A batch of keys doubles from minExpiryBatch to maxExpiryBatch, as long as it takes less than
+	// expiryBatchTime. On a slow cluster, a batch thus stays short, and delays others only briefly.
+	minExpiryBatch  = 4
+	maxExpiryBatch  = 64
+	expiryBatchTime = 500 * time.Millisecond
+	// maxExpiryKeys limits the keys that one request examines for one tenant.
+	maxExpiryKeys = 10_000
+)
+
+// A tenantExpiry is what one request has done and found in one tenant.
+type tenantExpiry struct {
+	Tenant      string              `json:"tenant"`
+	Months      int                 `json:"months"`
+	Expired     int                 `json:"expired"`
+	TenantHold  bool                `json:"tenant_hold,omitempty"`
+	Held        []erasure.SubjectID `json:"held"`
+	Others      []erasure.SubjectID `json:"other_subjects"`
+	Unencrypted uint64              `json:"unencrypted"`
+	Preview     *expiryPreview      `json:"preview,omitempty"`
+	Remains     *remainsJSON        `json:"remains"`
+}
+
+type expiryPreview struct {
+	DueValues    uint64 `json:"due_values"`
+	DueCurrent   uint64 `json:"due_current"`
+	LaterValues  uint64 `json:"later_values"`
+	LaterCurrent uint64 `json:"later_current"`
+}
+
+// An expiryWalk finds the keys to destroy in a tenant's entries. Listing the key store could not find
+// them, because its objects name no tenant.
+type expiryWalk struct {
+	*expiryRun
+	tenant *access.Tenant
+	due    retention.Due
+	cursor *expiryCursor
+	out    *tenantExpiry
+
+	seen      map[erasure.KeyID]*keyUse
+	batch     []erasure.KeyID // the keys of seen whose fate is not known yet
+	batchSize int
+}
+
+// A keyUse describes one encryption key. Only a dry run counts its values.
+type keyUse struct {
+	fate            subject.Fate
+	isErased        bool // before the walk
+	values, current uint64
+}
+
+// advance handles the entries from the cursor to the seq end, or at least one of them.
+func (w *expiryWalk) advance(ctx context.Context, end uint64) (isDone bool, _ error) {
+	if err := w.c.admitScan(); err != nil {
+		return false, err
+	}
+	defer w.c.turn.end()
+	prefixes, err := w.h.findAllPrefixes(w.c, w.tenant)
+	if err != nil {
+		return false, err
+	}
+	entries := feed.Selected(w.h.subjects.backend, selectPrefixes(prefixes...), w.cursor.Next, end, true)
+	defer entries.Close()
+	w.seen = make(map[erasure.KeyID]*keyUse)
+	w.batchSize = minExpiryBatch
+	isDone = true
+	for isFirst := true; entries.Next(); isFirst = false {
+		isFull := w.c.thresholds().IsReached("httpapi.maxExpiryKeys", len(w.seen), maxExpiryKeys)
+		if !isFirst && (isFull || w.isOutOfTime()) {
+			w.cursor.Next = entries.Entry().Seq
+			isDone = false
+			break
+		}
+		if err := w.visit(entries.Entry()); err != nil {
+			return false, err
+		}
+		if len(w.batch) == w.batchSize {
+			if err := w.flush(ctx); err != nil {
+				return false, err
+			}
+		}
+		if err := w.c.turn.yield(); err != nil {
+			return false, err
+		}
+	}
+	if err := entries.Err(); err != nil {
+		return false, err
+	}
+	if err := w.flush(ctx); err != nil {
+		return false, err
+	}
+	w.summarize()
+	return isDone, nil
+}
+
+// visit counts an entry, and adds its encryption key to the batch if the walk has not seen that key.
+func (w *expiryWalk) visit(e *ledger.Entry) error {
+	envelope, isEncrypted := erasure.ParseEnvelope(e.ContentType)
+	if !isEncrypted {
+		if e.Op == tlog.OpPut {
+			w.out.Unencrypted++
+		}
+		return nil
+	}
+	use := w.seen[envelope.Key]
+	if use == nil {
+		status, err := w.h.subjects.backend.SubjectStatus(envelope.Key.Subject)
+		if err != nil {
+			return err
+		}
+		use = &keyUse{isErased: status.IsErased(envelope.Key)}
+		w.seen[envelope.Key] = use
+		if !use.isErased {
+			w.batch = append(w.batch, envelope.Key)
+		}
+	}
+	if !w.isDryRun || use.isErased {
+		return nil
+	}
+	use.values++
+	newest, err := w.h.subjects.backend.Peek(e.Key, ledger.Selector{})
+	if errors.As(err, new(*ledger.NotFoundError)) {
+		return nil // The key was deleted.
+	}
+	if err == nil && newest.Seq == e.Seq {
+		use.current++
+	}
+	return err
+}
+
+// flush decides the fates of the batch, and destroys the keys that are due.
+func (w *expiryWalk) flush(ctx context.Context) error {
+	w.c.turn.end() // Other scans need not wait for the key store.
+	began := time.Now()
+	candidates, err := w.keys.ExamineKeys(ctx, w.tenant.Name, w.batch)
+	if err != nil {
+		return err
+	}
+	if !w.isDryRun {
+		expiry := subject.Expiry{Tenant: w.tenant.Name, Through: w.due.Cut.Period, CheckDue: w.checkDue}
+		for _, candidate := range candidates {
+			if candidate.Fate == subject.Expires && w.isDue(candidate.Key) {
+				expiry.Candidates = append(expiry.Candidates, candidate)
+			}
+		}
+		expired, err := w.keys.Expire(ctx, expiry)
+		if err != nil {
+			return err
+		}
+		w.out.Expired += expired
+	}
+	for _, candidate := range candidates {
+		w.seen[candidate.Key].fate = candidate.Fate
+	}
+	w.batch = w.batch[:0]
+	if time.Since(began) < expiryBatchTime {
+		w.batchSize = min(2*w.batchSize, maxExpiryBatch)
+	}
+	return nil
+}
+
+func (w *expiryWalk) isDue(key erasure.KeyID) bool {
+	return w.due.Covers(erasure.PeriodOf(key.Generation))
+}
+
+// checkDue stops the walk if an admin has lengthened or removed the retention since it began.
+func (w *expiryWalk) checkDue() error {
+	table, err := w.h.keys.backend.Access()
+	if err != nil {
+		return err
+	}
+	if !w.h.schedule().FindDue(table.Retention(w.tenant.Name)).Covers(w.due.Cut.Period) {
+		return &subject.BlockedError{Reason: "the retention of " + w.tenant.Name + " has changed during the run; run it again"}
+	}
+	return nil
+}
+
+// summarize reports the keys that the walk has seen.
+func (w *expiryWalk) summarize() {
+	for _, key := range slices.SortedFunc(maps.Keys(w.seen), erasure.KeyID.Compare) {
+		use := w.seen[key]
+		switch {
+		case use.fate == subject.Unreadable:
+		case use.fate == subject.Foreign:
+			w.out.Others = append(w.out.Others, key.Subject)
+		case use.fate == subject.Unknown:
+			// The key may come back from a backup, and must expire then.
+			w.out.Others = append(w.out.Others, key.Subject)
+			w.cursor.HasLeftKeys = true
+		case use.fate == subject.Expires && w.isDue(key):
+			w.out.Preview.addDue(use)
+		default:
+			// The key is held, or is of a later period. A due entry has such a key if a restored
+			// ledger found it in the key store, and no later period's walk would see that entry.
+			w.out.Preview.addLater(use)
+			w.cursor.HasLeftKeys = true
+			if w.isDue(key) && !w.out.TenantHold {
+				w.out.Held = append(w.out.Held, key.Subject)
+			}
+		}
+	}
+	w.out.Held = slices.Compact(w.out.Held)
+	w.out.Others = slices.Compact(w.out.Others)
+}
+
+// addDue and addLater count the values of a key. p is nil unless this is a dry run.
+func (p *expiryPreview) addDue(use *keyUse) {
+	if p != nil {
+		p.DueValues += use.values
+		p.DueCurrent += use.current
+	}
+}
+
+func (p *expiryPreview) addLater(use *keyUse) {
+	if p != nil {
+		p.LaterValues += use.values
+		p.LaterCurrent += use.current
+	}
+}

@@ -1,0 +1,110 @@
+package httpapi
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/internal/server/request"
+)
+
+// maxCreationIDBytes limits access.Tenant.CreationID.
+const maxCreationIDBytes = 64
+
+// createTenant serves POST /v1/admin/tenants. A repetition by the same principal changes nothing.
+func (h tenantHandler) createTenant(c *call) error {
+	asked, ifAbsent, err := readTenantRequest(c)
+	if err != nil {
+		return err
+	}
+	c.auth.subject = asked.Name
+	if err := c.requireLevel(h.keys.backend, access.LevelTenantRecords, "creating a tenant"); err != nil {
+		return err
+	}
+	var out tenantJSON
+	err = h.keys.changeKeys(c, func(keys *access.Table) (access.Change, error) {
+		if featureLevel(h.keys.backend) < erasure.LevelRetention {
+			// The record cannot have the id yet, so a retry finds the name taken. That is the safe error.
+			asked.CreationID = ""
+		}
+		existing := keys.Tenant(asked.Name)
+		isRepetition := existing != nil && !existing.IsClosed && existing.CreatedBy == asked.CreatedBy && hasSamePrefixes(existing, asked)
+		isOwnRetry := isRepetition && asked.CreationID != "" && asked.CreationID == existing.CreationID
+		if existing != nil && ifAbsent && !isOwnRetry {
+			return access.Change{}, &problem{status: http.StatusConflict, code: codeTenantExists,
+				detail: "the name " + asked.Name + " is taken; choose another"}
+		}
+		if isRepetition {
+			out = h.describeTenant(existing)
+			out.Existed = !isOwnRetry
+			return access.Change{}, errAlreadyApplied
+		}
+		change, err := keys.CreateTenant(asked)
+		if err == nil && c.auth.isProvisioner() {
+			err = h.checkUnused(keys, asked)
+		}
+		out = h.describeTenant(asked)
+		return change, err
+	})
+	if err != nil {
+		return err
+	}
+	return c.resp.encodeJSON(http.StatusCreated, out)
+}
+
+func readTenantRequest(c *call) (_ *access.Tenant, ifAbsent bool, _ error) {
+	body, err := readJSONBody(c, maxKeyBody)
+	if err != nil {
+		return nil, false, err
+	}
+	var r keyRequest
+	var creationID string
+	err = request.DecodeObject(body, func(s *request.Scanner, field string) (known bool, err error) {
+		switch field {
+		case "name", "prefixes":
+			return r.decodeField(s, field, true)
+		case "if_absent":
+			ifAbsent, err = s.Boolean()
+		case "creation_id":
+			creationID, err = s.Text()
+			if err == nil && (creationID == "" || len(creationID) > maxCreationIDBytes) {
+				err = s.Errorf("a creation id must have 1 to %d bytes", maxCreationIDBytes)
+			}
+		default:
+			return false, nil
+		}
+		return true, err
+	})
+	if err != nil {
+		return nil, false, err
+	}
+	r.key.Tenant = r.key.Name
+	r.key.SetTenantDefaults()
+	return &access.Tenant{Name: r.key.Name, Prefixes: r.key.Prefixes, CreatedBy: c.auth.principalName(), CreationID: creationID}, ifAbsent, nil
+}
+
+func hasSamePrefixes(a, b *access.Tenant) bool {
+	lacks := func(t *access.Tenant) func(string) bool { return func(p string) bool { return !t.Covers(p) } }
+	return !slices.ContainsFunc(a.Prefixes, lacks(b)) && !slices.ContainsFunc(b.Prefixes, lacks(a))
+}
+
+// checkUnused keeps a provisioner from obtaining existing data, including that of deleted keys, and the
+// future data of a service that an admin has limited to one of the prefixes.
+func (h tenantHandler) checkUnused(keys *access.Table, t *access.Tenant) error {
+	// Whatever an access key for open tenants writes is meant for a tenant.
+	claimsPrefix := func(k access.Key) bool { return !k.OpenTenants && slices.ContainsFunc(k.Prefixes, t.Covers) }
+	if slices.ContainsFunc(keys.Keys(), claimsPrefix) {
+		return fmt.Errorf("%w: another access key has a prefix, so only an admin can give it to a tenant", access.ErrTenantConflict)
+	}
+	walk := feed.Selected(h.subjects.backend, selectPrefixes(t.Prefixes...), 0, h.subjects.backend.NextSeq(), true)
+	defer walk.Close()
+	if walk.Next() {
+		return fmt.Errorf("%w: a prefix has been written before, so only an admin can give it to a tenant", access.ErrTenantConflict)
+	} else if err := walk.Err(); err != nil {
+		return classifyError(err, false)
+	}
+	return nil
+}

@@ -1,0 +1,57 @@
+package httpapi
+
+import (
+	"net/http"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+)
+
+// holdTenant serves POST /v1/admin/tenants/<name>/hold.
+func (h tenantHandler) holdTenant(c *call) error { return h.setHold(c, "hold", true) }
+
+// releaseTenant serves POST /v1/admin/tenants/<name>/release.
+func (h tenantHandler) releaseTenant(c *call) error { return h.setHold(c, "release", false) }
+
+func (h tenantHandler) setHold(c *call, action string, hold bool) error {
+	if _, err := c.req.parseQuery(); err != nil {
+		return err
+	}
+	t, err := h.findNamedTenant(c)
+	if err != nil {
+		return err
+	}
+	if err := c.requireLevel(h.keys.backend, erasure.LevelRetention, "the legal hold of a tenant"); err != nil {
+		return err
+	}
+	keys, err := h.subjects.writableKeys(c)
+	if err != nil {
+		return err
+	}
+	if err := c.auth.reauthorize(); err != nil {
+		return err
+	}
+	ctx, cancel := c.req.waitContext()
+	defer cancel()
+	if err := h.subjects.recordRequest(ctx, c, "tenants/"+t.Name, t.Name, action); err != nil {
+		return err
+	}
+	if err := keys.SetTenantHold(ctx, t.Name, hold); err != nil {
+		return err
+	}
+	return c.resp.encodeJSON(http.StatusOK, h.describeTenant(t))
+}
+
+// findHeldTenants returns the names of the tenants under a legal hold, by their markers.
+func findHeldTenants(table *access.Table, state *erasure.State) map[erasure.SubjectID]string {
+	if len(state.Retention.Holds) == 0 {
+		return nil
+	}
+	held := make(map[erasure.SubjectID]string)
+	for _, name := range table.Tenants() {
+		if marker := erasure.HoldMarker(name); state.Retention.Holds[marker] {
+			held[marker] = name
+		}
+	}
+	return held
+}

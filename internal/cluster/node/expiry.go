@@ -1,0 +1,89 @@
+package node
+
+import (
+	"sync"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/security/retention"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+)
+
+// ExpirySchedule returns the state of expiry as this node has applied it.
+func (n *Node) ExpirySchedule() retention.Schedule {
+	clock := n.Clock()
+	return retention.Schedule{
+		Retention:  n.ledger.Erasure().Retention,
+		Now:        clock.Now(),
+		LedgerTime: clock.Newest,
+		ClusterID:  n.ClusterID(),
+		LedgerID:   n.LedgerID(),
+	}
+}
+
+// expiryCounts remembers the numbers of tenants in the node's status, because counting visits them all.
+type expiryCounts struct {
+	mu               sync.Mutex
+	basis            expiryBasis
+	tenants, overdue int
+}
+
+// An expiryBasis identifies everything that expiryCounts depends on.
+type expiryBasis struct {
+	tableRevision uint64
+	cuts          int
+	minute        int64
+	isStalled     bool
+}
+
+// expiryStatus describes whether values expire on time. It returns nil if no tenant has a retention.
+func (n *Node) expiryStatus() *nodeapi.ExpiryStatus {
+	table := n.ledger.Access()
+	if !table.HasTenants() {
+		return nil
+	}
+	schedule := n.ExpirySchedule()
+	basis := expiryBasis{
+		tableRevision: table.Revision(),
+		cuts:          len(schedule.Cuts),
+		minute:        schedule.Now.Truncate(time.Minute).Unix(),
+		isStalled:     !schedule.StalledUntil().IsZero(),
+	}
+	counts := &n.expiryCounts
+	counts.mu.Lock()
+	defer counts.mu.Unlock()
+	if counts.basis != basis {
+		counts.basis = basis
+		counts.tenants, counts.overdue = 0, 0
+		for _, r := range table.Retentions() {
+			counts.tenants++
+			if schedule.IsOverdue(r) {
+				counts.overdue++
+			}
+		}
+	}
+	if counts.tenants == 0 {
+		return nil
+	}
+	return &nodeapi.ExpiryStatus{
+		Tenants:      counts.tenants,
+		Overdue:      counts.overdue,
+		IsPaused:     schedule.IsPaused(),
+		StalledUntil: schedule.StalledUntil(),
+	}
+}
+
+func (n *Node) registerExpiryMetrics() {
+	gauge := n.metrics.set.GaugeFunc
+	gauge("scribe_expiry_overdue_tenants", "Tenants whose expiry is more than three days late, or is stalled.", func() float64 {
+		if status := n.expiryStatus(); status != nil {
+			return float64(status.Overdue)
+		}
+		return 0
+	})
+	gauge("scribe_expiry_paused", "1 while expiry waits for an admin after a restore, a recovery or a failover.", func() float64 {
+		if status := n.expiryStatus(); status != nil && status.IsPaused {
+			return 1
+		}
+		return 0
+	})
+}

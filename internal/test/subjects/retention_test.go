@@ -1,0 +1,315 @@
+package subjects
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/base/threshold"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// A retentionTest has two tenants on a node whose calendar the test controls. From 2031-01-01, the shop
+// keeps its values for two months. The clinic has no retention.
+type retentionTest struct {
+	admin, shop, clinic, job *caller
+	offset                   atomic.Int64 // of the node's clock, in nanoseconds
+}
+
+func startRetention(t *testing.T, changes ...func(*node.Options, *httpapi.Options)) *retentionTest {
+	r := new(retentionTest)
+	withCalendar := func(o *node.Options, _ *httpapi.Options) {
+		o.Wall = func() time.Time { return time.Now().Add(time.Duration(r.offset.Load())).Round(0) }
+	}
+	r.admin, r.shop, r.clinic = startTenants(t, append(changes, withCalendar)...)
+	r.job = r.admin.as("job", "expirer", "")
+	r.setDate("2031-01-01")
+	r.admin.want(200, `POST /v1/admin/tenants/shop/retention {"months":2}`)
+	r.runOn("2031-01-01")
+	return r
+}
+
+func (r *retentionTest) setDate(date string) {
+	day, err := time.Parse(time.DateOnly, date)
+	testkit.NoError(r.admin.t, err)
+	r.offset.Store(int64(time.Until(day.Add(3 * time.Hour))))
+}
+
+// runOn runs the daily job on each date, and returns the last result for the shop.
+func (r *retentionTest) runOn(dates ...string) (shop client.TenantExpiry) {
+	t := r.admin.t
+	t.Helper()
+	for _, date := range dates {
+		r.setDate(date)
+		result, err := r.job.client().Expire(t.Context(), client.ExpiryOptions{})
+		testkit.NoError(t, err)
+		shop = result.Tenants[len(result.Tenants)-1]
+	}
+	return shop
+}
+
+// reachEndOfJanuary runs the job until the day before January's values are due, and moves to that day.
+func (r *retentionTest) reachEndOfJanuary() {
+	r.runOn("2031-02-01", "2031-03-01", "2031-04-01")
+	r.setDate("2031-04-02")
+}
+
+func TestOnlyOlderValuesOfATenantExpire(t *testing.T) {
+	r := startRetention(t)
+	ann := r.shop.put("shop/january", "1", "ann")
+	r.shop.put("shop/profile", "old", "ann")
+	r.shop.want(201, "PUT /v1/kv/shop/plain p")
+	r.clinic.put("clinic/january", "1", "ann")
+	r.runOn("2031-02-01")
+	r.shop.want(201, "PUT /v1/kv/shop/profile inherited")
+	r.admin.node.Subjects().ForgetAll()
+	r.shop.wantValue("shop/january", "1", "ann") // which caches only the older key
+	if id := r.admin.put("shop/february", "2", "ann"); id != ann {
+		t.Errorf("the person has become subject %s, and was %s", id, ann)
+	}
+	r.admin.want(200, "POST /v1/admin/seal")
+	r.admin.want(200, "POST /v1/admin/tier?evict=1")
+	r.runOn("2031-03-01", "2031-04-01")
+
+	r.setDate("2031-04-02")
+	r.job.want(200, `POST /v1/admin/expiry {"dry_run":true}`).
+		has(`"unencrypted":1,"preview":{"due_values":2,"due_current":1,"later_values":2,"later_current":2}`)
+	r.shop.wantValue("shop/january", "1", "ann")
+	if got := r.runOn("2031-04-02"); got.Expired != 1 || got.Unencrypted != 1 {
+		t.Errorf("got %+v", got)
+	}
+	r.shop.wantList("GET /v1/range?prefix=shop/", "shop/february=2@ann shop/january! shop/plain=p shop/profile=inherited@ann")
+	r.clinic.wantValue("clinic/january", "1", "ann")
+	r.admin.want(200, "GET /v1/admin/tenants/shop").has(`"expired_before":"2031-02-01T03:`)
+	r.shop.want(409, "PUT /v1/kv/shop/january again").has("has expired")
+	r.shop.admin(200, "describe", "ann").has(`"expired":true`, `"live_keys":1`).lacks("was_erased")
+	r.shop.want(200, `POST /v1/subjects/erased {"subjects":["ann"]}`).has("[false]")
+
+	r.runOn("2031-05-01", "2031-05-02")
+	if objects := r.admin.objects("subjects/" + ann[:1] + "/" + ann[1:3] + "/" + ann); len(objects) != 1 {
+		t.Errorf("after two expiries the store has %v, want one tombstone", objects)
+	}
+}
+
+func TestErasureCoversAllPeriodsAndOutlastsExpiry(t *testing.T) {
+	r := startRetention(t)
+	r.shop.put("shop/1", "v", "ann")
+	r.runOn("2031-02-01")
+	status := decode[erasure.Status](r.shop, r.shop.admin(200, "erase", "ann").body)
+	if want := erasure.Period(2).FirstGeneration(); status.Erased != want {
+		t.Errorf("erased through %d, want the open period's %d", status.Erased, want)
+	}
+	r.shop.put("shop/2", "v", "ann")
+	r.runOn("2031-03-01", "2031-04-01", "2031-05-01", "2031-05-02")
+	r.shop.wantList("GET /v1/range?prefix=shop/", "shop/1! shop/2!")
+	r.shop.want(200, `POST /v1/subjects/erased {"subjects":["ann"]}`).has("[true]")
+}
+
+func TestErasureInAllTenantsReachesAnExpiredPerson(t *testing.T) {
+	r := startRetention(t)
+	r.admin.put("shop/1", "v", "ann")
+	r.admin.put("clinic/1", "v", "ann")
+	r.reachEndOfJanuary()
+	r.runOn("2031-04-02")
+	r.admin.want(200, `POST /v1/admin/subjects/erase {"subject":"ann","all_prefixes":true}`)
+	r.shop.want(200, `POST /v1/subjects/erased {"subjects":["ann"]}`).has("[true]")
+}
+
+func TestExistingValuesAgeFromTheirRetention(t *testing.T) {
+	r := startRetention(t)
+	r.clinic.put("clinic/1", "v", "ann")
+	r.reachEndOfJanuary()
+	r.admin.want(200, `POST /v1/admin/tenants/clinic/retention {"months":1}`)
+	r.admin.want(200, "DELETE /v1/admin/keys/clinic")
+	r.runOn("2031-04-02", "2031-05-01", "2031-06-01")
+	r.admin.wantValue("clinic/1", "v", "ann")
+	r.runOn("2031-06-02")
+	r.admin.want(410, "GET /v1/kv/clinic/1")
+}
+
+func TestEveryKindOfHoldPostponesExpiry(t *testing.T) {
+	r := startRetention(t)
+	held := []string{r.shop.put("shop/ann", "v", "ann"), r.admin.put("shop/bob", "v", "bob")}
+	r.shop.put("shop/eve", "v", "eve")
+	r.shop.admin(200, "hold", "ann")
+	r.admin.admin(200, "hold", "bob")
+	r.admin.want(200, "POST /v1/admin/tenants/shop/hold")
+	r.reachEndOfJanuary()
+	if got := r.runOn("2031-04-02"); got.Expired != 0 || !got.TenantHold {
+		t.Errorf("under the tenant's hold: %+v", got)
+	}
+	r.setDate("2031-04-20")
+	r.admin.want(200, "POST /v1/admin/tenants/shop/release").lacks("overdue")
+	slices.Sort(held)
+	if got := r.runOn("2031-04-20"); got.Expired != 1 || !slices.Equal(got.Held, held) {
+		t.Errorf("got %+v, want %v held", got, held)
+	}
+	r.runOn("2031-05-01", "2031-05-02")
+	r.shop.wantList("GET /v1/range?prefix=shop/", "shop/ann=v@ann shop/bob=v@bob shop/eve!")
+	r.shop.admin(200, "release", "ann")
+	r.admin.admin(200, "release", "bob")
+	r.runOn("2031-05-03")
+	r.shop.wantList("GET /v1/range?prefix=shop/", "shop/ann! shop/bob! shop/eve!")
+}
+
+func TestShorteningNeedsConfirmationAndSevenDays(t *testing.T) {
+	r := startRetention(t)
+	const set = "POST /v1/admin/tenants/shop/retention "
+	r.shop.put("shop/1", "v", "ann")
+	r.runOn("2031-02-01", "2031-03-01")
+	for _, body := range []string{`{}`, `{"months":-1}`, `{"months":1.5}`, `{"months":1201}`, `{"days":30}`} {
+		r.admin.want(400, set+body)
+	}
+	r.admin.want(409, set+`{"months":1}`).has("confirmation_required")
+	r.admin.want(200, set+`{"months":1,"shorten":true}`).has(`"months":2`, `"next_at":"2031-03-08T`)
+	r.admin.want(200, set+`{"months":2}`).lacks("next_at")
+	r.runOn("2031-03-10")
+	r.admin.want(200, set+`{"months":1,"shorten":true}`)
+	r.runOn("2031-03-16")
+	r.shop.wantValue("shop/1", "v", "ann")
+	r.admin.want(200, set+`{"months":1,"shorten":true}`).has(`"next_at":"2031-03-17T`)
+	r.runOn("2031-03-18")
+	r.shop.want(410, "GET /v1/kv/shop/1")
+	r.admin.want(200, set+`{"months":0}`).lacks("retention")
+	r.job.want(409, `POST /v1/admin/expiry {"tenant":"shop"}`).has("no retention")
+	r.job.want(200, "POST /v1/admin/expiry").has(`{"tenants":[]}`)
+}
+
+func TestClockJumpStallsExpiry(t *testing.T) {
+	r := startRetention(t)
+	r.shop.put("shop/1", "v", "ann")
+	r.runOn("2031-02-01", "2041-01-31", "2041-02-01", "2041-02-02")
+	r.shop.wantValue("shop/1", "v", "ann")
+	r.job.want(200, "POST /v1/admin/expiry").has(`"delay_days":362`)
+	r.setDate("2031-02-05")
+	r.job.want(409, "POST /v1/admin/expiry").has("expiry_blocked", "stalled until 2041-")
+	r.job.want(200, `POST /v1/admin/expiry {"dry_run":true}`).has(`"blocked":"expiry is stalled`)
+	if status := r.admin.node.Status().Expiry; status.Overdue != 1 || status.StalledUntil.IsZero() {
+		t.Errorf("got %+v", status)
+	}
+}
+
+func TestExpiryContinuesAcrossRequests(t *testing.T) {
+	r := startRetention(t, func(_ *node.Options, api *httpapi.Options) {
+		testkit.SetThresholds(api, threshold.Lower(map[string]int{"httpapi.maxExpiryKeys": 150, "httpapi.maxExpiryTenants": 1}))
+	})
+	r.admin.want(200, `POST /v1/admin/tenants/clinic/retention {"months":12}`)
+	held := r.shop.put("shop/held", "v", "ann")
+	r.shop.admin(200, "hold", "ann")
+	const people = 200
+	var ops []client.BatchOp
+	for i := range 2 * people {
+		ops = append(ops, client.BatchOp{Op: client.OpPut, Key: fmt.Sprint("shop/", i), Subject: fmt.Sprint("user-", i%people)})
+	}
+	_, err := r.shop.client().Batch(t.Context(), ops, "")
+	testkit.NoError(t, err)
+	r.reachEndOfJanuary()
+
+	dry, err := r.job.client().Expire(t.Context(), client.ExpiryOptions{DryRun: true})
+	testkit.NoError(t, err)
+	want := client.ExpiryPreview{DueValues: 2 * people, DueCurrent: 2 * people, LaterValues: 1, LaterCurrent: 1}
+	if len(dry.Tenants) != 2 || *dry.Tenants[1].Preview != want {
+		t.Errorf("got %+v, want %+v", dry, want)
+	}
+	page := decode[struct{ Next string }](r.job, r.job.want(200, `POST /v1/admin/expiry {"dry_run":true}`).body)
+	r.job.want(400, `POST /v1/admin/expiry {"cursor":"`+page.Next+`"}`).has("different run")
+
+	if got := r.runOn("2031-04-02"); got.Expired != people || !reflect.DeepEqual(got.Held, []string{held}) {
+		t.Errorf("got %+v", got)
+	}
+	// Only the first request saw the hold, and the period must still count as unfinished.
+	r.shop.admin(200, "release", "ann")
+	if got := r.runOn("2031-04-03"); got.Expired != 1 {
+		t.Errorf("after the release: %+v", got)
+	}
+}
+
+func TestExpiryWaitsForAMissingKey(t *testing.T) {
+	r := startRetention(t)
+	ann := r.shop.put("shop/1", "v", "ann")
+	r.reachEndOfJanuary()
+	var backup []subject.Object
+	for object, err := range r.admin.node.Subjects().Backup(t.Context()) {
+		testkit.NoError(t, err)
+		backup = append(backup, object)
+	}
+	r.admin.loseObjects("subjects/" + ann[:1] + "/" + ann[1:3] + "/" + ann)
+	if got := r.runOn("2031-04-02"); got.Expired != 0 || !slices.Equal(got.OtherSubjects, []string{ann}) {
+		t.Errorf("got %+v", got)
+	}
+	_, err := r.admin.node.Subjects().Restore(t.Context(), backup...)
+	testkit.NoError(t, err)
+	r.runOn("2031-04-03")
+	r.shop.want(410, "GET /v1/kv/shop/1")
+}
+
+func TestNoValueAfterACutHasAKeyOfTheClosedPeriod(t *testing.T) {
+	r := startRetention(t)
+	var isDone atomic.Bool
+	var writers sync.WaitGroup
+	// The puts without a name inherit their subject.
+	for i, name := range []string{"ann", "", "ann", ""} {
+		key := fmt.Sprint("shop/", i)
+		r.shop.put(key, "v", "ann")
+		writers.Go(func() {
+			for !isDone.Load() {
+				op := ledger.WriteOp{Op: tlog.OpPut, Key: []byte(key), Subject: name}
+				if _, err := r.admin.node.Write(t.Context(), &ledger.Command{Principal: "shop", Tenant: "shop", Ops: []ledger.WriteOp{op}}); err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	for period := range erasure.Period(40) {
+		r.shop.put("shop/pace", "v", "ann")
+		if err := r.admin.node.Subjects().ClosePeriod(t.Context(), period); err != nil {
+			t.Error(err)
+		}
+	}
+	isDone.Store(true)
+	writers.Wait()
+
+	cuts := r.admin.node.Ledger().Erasure().Retention.Cuts
+	entries, err := r.admin.node.Ledger().Entries(ledger.EntriesOptions{KeysOnly: true})
+	testkit.NoError(t, err)
+	defer entries.Close()
+	open := 0
+	for entries.Next() {
+		e := entries.Entry()
+		if open < len(cuts) && e.Seq == cuts[open].Seq {
+			open++
+		}
+		if envelope, ok := erasure.ParseEnvelope(e.ContentType); ok && int(erasure.PeriodOf(envelope.Key.Generation)) != open {
+			t.Fatalf("entry %d of period %d has the generation %#x", e.Seq, open, envelope.Key.Generation)
+		}
+	}
+	if entries.Err() != nil || open != 40 {
+		t.Fatalf("read %d cuts: %v", open, entries.Err())
+	}
+}
+
+func TestOnlyAnAdminChangesRetentionsAndHolds(t *testing.T) {
+	r := startRetention(t)
+	signup := r.admin.as("signup", "provisioner", "")
+	signup.want(201, `POST /v1/admin/tenants {"name":"acme"}`)
+	for _, c := range []*caller{signup, r.shop, r.job} {
+		for _, path := range []string{"tenants/acme/hold", "tenants/acme/release", `tenants/acme/retention {"months":1}`, "expiry/resume"} {
+			c.want(403, "POST /v1/admin/"+path)
+		}
+	}
+	signup.want(403, "POST /v1/admin/expiry")
+	r.job.want(403, "GET /v1/range")
+	r.job.admin(403, "erase", "ann")
+}
