@@ -6,4 +6,6 @@
 // To add a feature, add its settings to configuration, and its actions to operations or checks. List
 // in situations whatever the default seeds must reach. An action may draw only from world.rand, and
 // its draws may depend on the oracle but not on seqs or timing, so that a seed repeats its actions.
+//
+// TestExpiryModel takes the same node through months of daily expiries, with an oracle of its own.
 package model

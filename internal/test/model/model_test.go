@@ -72,6 +72,15 @@ var situations = slices.Concat(documentKindNames(), []string{
 })
 
 func TestModel(t *testing.T) {
+	required := slices.Concat(situations, slices.Sorted(maps.Keys(crossedThresholds)))
+	for _, a := range slices.Concat(operations, checks) {
+		required = append(required, a.name)
+	}
+	runSeeds(t, required, runSeed)
+}
+
+// runSeeds runs the seeds that the flags select. The default seeds must reach all that is required.
+func runSeeds(t *testing.T, required []string, run func(t *testing.T, seed uint64, reached map[string]int)) {
 	first, count := *firstSeed, *seedCount
 	if *onlySeed != 0 {
 		first, count = *onlySeed, 1
@@ -80,17 +89,18 @@ func TestModel(t *testing.T) {
 	for seed := first; seed < first+count; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				runSeed(t, seed, reached)
+				t.Cleanup(func() {
+					if t.Failed() {
+						t.Logf("to reproduce: go test ./internal/test/model -v -run %s -seed %d", t.Name(), seed)
+					}
+				})
+				run(t, seed, reached)
 				finished++
 			})
 		})
 	}
 	if first != 1 || finished < defaultSeeds || t.Failed() {
 		return
-	}
-	required := slices.Concat(situations, slices.Sorted(maps.Keys(crossedThresholds)))
-	for _, a := range slices.Concat(operations, checks) {
-		required = append(required, a.name)
 	}
 	for _, name := range required {
 		if t.Logf("%6d %s", reached[name], name); reached[name] == 0 {
@@ -100,11 +110,6 @@ func TestModel(t *testing.T) {
 }
 
 func runSeed(t *testing.T, seed uint64, reached map[string]int) {
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Logf("to reproduce: go test ./internal/test/model -v -seed %d", seed)
-		}
-	})
 	w := newWorld(t, seed, reached)
 	run := func(a action) {
 		w.logf("%s", a.name)

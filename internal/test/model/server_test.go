@@ -83,6 +83,7 @@ func (w *world) start(s *server) {
 	opts.NodeID, opts.RaftAddr, opts.HTTPAddr, opts.Logger = 1, "", "", logger
 	opts.Seed, opts.BackfillEntries = w.rand.Uint64(), w.config.backfillEntries
 	opts.Location.Host = s.name
+	opts.Wall = func() time.Time { return time.Now().Add(time.Duration(w.wallOffset.Load())) }
 	opts.Signing, err = wiring.PrepareSigning(s.disk, c, nil, logger)
 	w.must(err)
 	if len(w.config.subjects) > 0 {

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -23,6 +24,7 @@ type world struct {
 	reached map[string]int
 
 	thresholds *threshold.Set // of the node and the clients; nil for the defaults
+	wallOffset atomic.Int64   // the nanoseconds by which the node's wall clock is ahead of the virtual time
 
 	oracle    oracle
 	indexes   []client.IndexDefinition
@@ -78,7 +80,7 @@ func (w *world) logf(format string, args ...any) {
 
 // reach counts a situation if it has occurred.
 func (w *world) reach(situation string, hasOccurred bool) {
-	if !slices.Contains(situations, situation) {
+	if !slices.Contains(situations, situation) && !slices.Contains(expirySituations, situation) {
 		panic(fmt.Sprintf("%q is not in situations", situation))
 	}
 	if hasOccurred {
