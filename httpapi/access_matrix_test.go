@@ -14,7 +14,7 @@ import (
 const everybody = "everybody"
 
 // anyKey lists all access keys in a keyring.
-const anyKey = inspectorsAndOperators + " backup provisioner"
+const anyKey = inspectorsAndOperators + " backup expirer provisioner"
 
 const inspectorsAndOperators = "reader reader-own writer writer-own auditor auditor-own confirmer maintainer operator admin"
 
@@ -125,6 +125,11 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"POST /v1/admin/tenants", "{}", "provisioner admin"},
 	{"GET /v1/admin/tenants/nobody", "", "provisioner admin"},
 	{"POST /v1/admin/tenants/nobody/close", "", "provisioner admin"},
+	{"POST /v1/admin/tenants/nobody/hold", "", "admin"},
+	{"POST /v1/admin/tenants/nobody/release", "", "admin"},
+	{"POST /v1/admin/tenants/nobody/retention", `{"months":1}`, "admin"},
+	{"POST /v1/admin/expiry", "{}", "expirer admin"},
+	{"POST /v1/admin/expiry/resume", "", "admin"},
 	{"GET /cluster/status", "", "maintainer operator admin"},
 	{"GET /cluster/members", "", "maintainer operator admin"},
 	{"GET /cluster/relay/1/health", "", "maintainer operator admin"},

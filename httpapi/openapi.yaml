@@ -478,6 +478,7 @@ paths:
         - $ref: '#/components/parameters/whole_batches'
         - {name: until, in: query, schema: {type: integer, format: int64, minimum: 0}, description: End the watch once it has sent all events below this seq.}
         - {name: erasures, in: query, schema: {$ref: '#/components/schemas/Flag'}, description: "Also send an `erasure` event when a subject is erased. The default is 1 for Server-Sent Events without index_rows."}
+        - {name: expiries, in: query, schema: {$ref: '#/components/schemas/Flag'}, description: "Also send an `erasure` event with `expired` when a subject's older values expire. As a Server-Sent Event, its type is `expiry`. Not with `index_rows`."}
         - $ref: '#/components/parameters/rejected_to_time'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/max_staleness'
@@ -1298,8 +1299,9 @@ paths:
   /v1/admin/subjects:
     get:
       operationId: listSubjects
-      summary: List the subjects that were erased or held
+      summary: List the subjects that were erased or held, or have expired values
       parameters:
+        - {name: held, in: query, schema: {$ref: '#/components/schemas/Flag'}, description: List only the legal holds.}
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor'
         - $ref: '#/components/parameters/consistency'
@@ -1485,9 +1487,11 @@ paths:
               properties:
                 name: {type: string}
                 prefixes: {type: array, items: {type: string}, nullable: true, description: The default is the name and a slash.}
+                if_absent: {type: boolean, description: Reject a name that is taken with 409 `tenant_exists`.}
+                creation_id: {type: string, minLength: 1, maxLength: 64, description: 'Random for each creation, so that its own retry passes `if_absent`.'}
       responses:
         '201':
-          description: The tenant is recorded. A repetition by the same access key gets the same response.
+          description: The tenant is recorded. A repetition by the same access key succeeds too, with `existed`.
           content:
             application/json: {schema: {$ref: '#/components/schemas/TenantRecord'}}
         default: {$ref: '#/components/responses/Problem'}
@@ -1524,7 +1528,92 @@ paths:
                   held: {type: array, items: {type: string}, description: The ids of the subjects that a legal hold keeps readable.}
                   other_subjects: {type: array, items: {type: string}, description: "The ids of readable subjects that are not the tenant's."}
                   unencrypted: {type: integer, format: int64, description: The puts without a subject.}
+                  tenant_hold: {type: boolean, description: 'Present if the whole tenant is held, so that nothing was erased.'}
+                  remains: {$ref: '#/components/schemas/Remains'}
                   next: {type: string, description: Repeat the request with this cursor.}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/tenants/{name}/hold:
+    post:
+      operationId: holdTenant
+      summary: Put a whole tenant under a legal hold
+      parameters:
+        - {name: name, in: path, required: true, schema: {type: string}}
+      responses:
+        '200':
+          description: The tenant.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/TenantRecord'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/tenants/{name}/release:
+    post:
+      operationId: releaseTenant
+      summary: Release a tenant's legal hold, but not those of its subjects
+      parameters:
+        - {name: name, in: path, required: true, schema: {type: string}}
+      responses:
+        '200':
+          description: The tenant.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/TenantRecord'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/tenants/{name}/retention:
+    post:
+      operationId: setRetention
+      summary: Set after how many months a tenant's values expire
+      parameters:
+        - {name: name, in: path, required: true, schema: {type: string}}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [months]
+              properties:
+                months: {type: integer, minimum: 0, maximum: 1200, description: 0 removes the retention.}
+                shorten: {type: boolean, description: 'Confirms fewer months, which take effect after seven days. Without it, they get 409 `confirmation_required`.'}
+      responses:
+        '200':
+          description: The tenant.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/TenantRecord'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/expiry:
+    post:
+      operationId: expire
+      summary: Expire some of the values whose retention has ended
+      description: Safe to retry. If expiry cannot run, the response is 409 `expiry_blocked`, except in a dry run.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              description: Without a tenant, the request covers all tenants that have a retention.
+              properties:
+                tenant: {$ref: '#/components/schemas/Tenant'}
+                dry_run: {type: boolean, description: "Change nothing, and read all of the tenants' entries for `preview`."}
+                cursor: {type: string, description: The `next` of the previous response.}
+      responses:
+        '200':
+          description: The result for one part of the work.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Expiry'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/expiry/resume:
+    post:
+      operationId: resumeExpiry
+      summary: End the pause of expiry that follows a restore, a recovery or a failover
+      responses:
+        '200':
+          description: Expiry is not paused.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [paused]
+                properties:
+                  paused: {type: boolean}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/keys:
     get:
@@ -2211,7 +2300,7 @@ components:
     Subject: {type: string, minLength: 1, maxLength: 255}
     Tenant: {type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$'}
     SubjectID: {type: string, pattern: '^[0-9a-f]{32}$'}
-    Role: {type: string, enum: [reader, writer, auditor, confirmer, backup, maintainer, operator, provisioner, admin]}
+    Role: {type: string, enum: [reader, writer, auditor, confirmer, backup, expirer, maintainer, operator, provisioner, admin]}
     Code:
       type: string
       enum: [bad_request, key_empty, key_too_long, unauthenticated, forbidden, key_not_found, version_not_found, no_route,
@@ -2222,7 +2311,7 @@ components:
         no_signer, history_changed, outcome_unknown, disk_full, idempotency_key_not_found, erased, key_store_unavailable,
         subject_key_missing, subject_key_lost, erasure_not_configured, legal_hold, subject_not_found, subject_required, value_erased,
         bound_violated, integer_overflow, not_an_integer, add_to_subject, attempt_cancelled,
-        subject_ambiguous, subject_erased]
+        subject_ambiguous, subject_erased, tenant_exists, confirmation_required, expiry_blocked]
     BinaryList:
       type: string
       format: binary
@@ -2248,6 +2337,7 @@ components:
           properties:
             subject_id: {$ref: '#/components/schemas/SubjectID'}
             erased_through: {type: integer, minimum: 1}
+            expired: {type: boolean, description: "Present for an expiry, which leaves the subject's newer values readable."}
             seq: {type: integer, format: int64, minimum: 0}
             time: {$ref: '#/components/schemas/Time'}
             position: {type: string}
@@ -2280,6 +2370,7 @@ components:
         balance: {type: string, description: The value before a rejected add.}
         rejections: {type: integer, format: int64, minimum: 0, description: 'Marks a final rejection, and counts those of the idempotency key.'}
         rejection_age_us: {type: integer, format: int64, minimum: 0, description: 'With attempt_cancelled, the microseconds since the last rejection.'}
+        expired: {type: boolean, description: Present with the code `erased` if the value has expired.}
     TenantRecord:
       type: object
       required: [name, prefixes, closed, keys]
@@ -2289,6 +2380,69 @@ components:
         closed: {type: boolean}
         created_by: {type: string}
         keys: {type: array, items: {type: string}, description: The names of its access keys.}
+        existed: {type: boolean, description: Present if a creation has found the tenant already there.}
+        hold: {type: boolean, description: Present if the whole tenant is under a legal hold.}
+        retention: {$ref: '#/components/schemas/Retention'}
+    Retention:
+      type: object
+      required: [months, since]
+      properties:
+        months: {type: integer, minimum: 1}
+        since: {type: string, format: date-time, description: Earlier values age from this time.}
+        next_months: {type: integer, minimum: 1, description: A shorter retention that takes effect at next_at.}
+        next_at: {type: string, format: date-time}
+        expired_before: {type: string, format: date-time, description: "All earlier values of the tenant's subjects have expired."}
+        paused: {type: boolean}
+        overdue: {type: boolean, description: 'Present if expiry is over three days late, or stalled.'}
+    Expiry:
+      type: object
+      required: [tenants]
+      properties:
+        tenants: {type: array, items: {$ref: '#/components/schemas/TenantExpiry'}}
+        blocked: {type: string, description: 'In a dry run, why a real run would be rejected.'}
+        delay_days: {type: integer, minimum: 0, description: How far expiry lags after a jump of the clock or missed runs.}
+        next: {type: string, description: Repeat the request with this cursor.}
+    TenantExpiry:
+      type: object
+      description: A tenant can span several responses. Add their counts, and unite their ids.
+      required: [tenant, months, expired, held, other_subjects, unencrypted]
+      properties:
+        tenant: {$ref: '#/components/schemas/Tenant'}
+        months: {type: integer, minimum: 1}
+        expired: {type: integer, minimum: 0, description: The subjects whose older values this request has made unreadable.}
+        tenant_hold: {type: boolean, description: 'Present if the whole tenant is held, so that nothing expires.'}
+        held: {type: array, items: {type: string}, description: The ids of the subjects whose legal holds keep due values readable.}
+        other_subjects: {type: array, items: {type: string}, description: "The ids of the subjects that are not known to be the tenant's."}
+        unencrypted: {type: integer, format: int64, minimum: 0, description: 'The examined puts without a subject, which never expire.'}
+        preview: {$ref: '#/components/schemas/ExpiryPreview'}
+        remains: {$ref: '#/components/schemas/Remains'}
+    ExpiryPreview:
+      type: object
+      description: The readable values that would expire now and later, and how many of each are the current version of their key.
+      required: [due_values, due_current, later_values, later_current]
+      properties:
+        due_values: {type: integer, format: int64, minimum: 0}
+        due_current: {type: integer, format: int64, minimum: 0}
+        later_values: {type: integer, format: int64, minimum: 0}
+        later_current: {type: integer, format: int64, minimum: 0}
+    ExpiryStatus:
+      type: object
+      description: Present if a tenant has a retention.
+      required: [tenants, overdue, paused]
+      properties:
+        tenants: {type: integer, minimum: 0, description: The tenants that have a retention.}
+        overdue: {type: integer, minimum: 0, description: 'Those of them whose expiry is over three days late, or stalled.'}
+        paused: {type: boolean}
+        stalled_until: {type: string, format: date-time, description: "Present while a wrong clock has left the ledger's time ahead."}
+    Remains:
+      type: object
+      description: What stays readable after an erasure, a closing or an expiry.
+      required: [summary]
+      properties:
+        summary: {type: string, description: Full sentences for people.}
+        clear_fields: {type: object, additionalProperties: {type: array, items: {type: string}}, description: 'The fields in clear, by the name of their index.'}
+        dropped_indexes: {type: array, items: {type: integer}, description: The ids of dropped indexes whose rows remain.}
+        incomplete: {type: string, description: Why these lists may be incomplete.}
     Failure:
       type: object
       required: [status, code, detail]
@@ -2422,6 +2576,7 @@ components:
           oneOf: [{$ref: '#/components/schemas/Subject'}, {type: boolean, enum: [false]}]
         salt: {type: string, format: byte, description: Opens the commitment to the value. Sent with the subject and the value.}
         erased: {type: boolean, description: Present if the value was erased.}
+        expired: {type: boolean, description: "Present with erased if the value has outlived its tenant's retention."}
         key_missing: {type: boolean, description: Present if the value is omitted because the key store lacks its key.}
         lost: {type: boolean, description: Present with key_missing if the loss of the key is recorded.}
         principal: {type: string}
@@ -2534,6 +2689,11 @@ components:
         erased_through: {type: integer, format: int64, minimum: 0, description: The last generation of keys whose erasure was ordered.}
         destroyed_through: {type: integer, format: int64, minimum: 0, description: The last generation whose keys were destroyed.}
         hold: {type: boolean}
+        tenant_hold: {type: boolean, description: "Present with hold if the subject's whole tenant is held."}
+        expired: {type: boolean, description: 'Present if the latest erasure was an expiry, which leaves newer values readable.'}
+        was_erased: {type: boolean, description: Present with expired if the person was also erased at an earlier time.}
+        marker: {type: string, enum: [tenant, periods], description: "Marks a status that a replay needs, but that is no person's: a tenant's hold, or the count of expiry periods."}
+        remains: {$ref: '#/components/schemas/Remains'}
         pending_reason: {type: string, description: Why the keys are not destroyed yet.}
         destroy_at: {type: string, format: date-time, description: 'When they will be destroyed, if that is known.'}
         live_keys: {type: integer, format: int64, minimum: 0}
@@ -3036,6 +3196,7 @@ components:
         tenant: {$ref: '#/components/schemas/Tenant'}
         append_only: {type: boolean}
         allow_adds: {type: boolean}
+        open_tenants: {type: boolean, description: Limits the writes of a writer without a tenant to open tenants.}
         manage_subjects: {type: boolean}
         reserved_prefix: {type: string}
         secret_sha256: {$ref: '#/components/schemas/Hash'}
@@ -3052,6 +3213,7 @@ components:
         tenant: {$ref: '#/components/schemas/Tenant'}
         append_only: {type: boolean}
         allow_adds: {type: boolean}
+        open_tenants: {type: boolean, description: Limits the writes of a writer without a tenant to open tenants.}
         manage_subjects: {type: boolean}
         needs_rotation: {type: boolean, description: Clients accept proofs of inclusion until the access key is rotated.}
         last_frozen_use: {type: string, format: date-time, description: When an older client last requested a live extract from any member.}
@@ -3095,11 +3257,12 @@ components:
         tenant: {$ref: '#/components/schemas/Tenant'}
         append_only: {type: boolean}
         allow_adds: {type: boolean}
+        open_tenants: {type: boolean, description: Limits the writes of a writer without a tenant to open tenants.}
         manage_subjects: {type: boolean}
         expires: {type: string, format: date-time}
         permissions:
           type: array
-          description: Any of inspect, inspect_neighbors, inspect_all, read_stored, read, write, operate, add_members, back_up, administer and provision. With read_stored but not read, the caller cannot decrypt values that have a subject.
+          description: Any of inspect, inspect_neighbors, inspect_all, read_stored, read, write, operate, add_members, back_up, administer, provision and expire. With read_stored but not read, the caller cannot decrypt values that have a subject.
           items: {type: string}
     AccessKeys:
       type: object
@@ -3200,6 +3363,7 @@ components:
         regions: {$ref: '#/components/schemas/Regions'}
         stores: {type: array, items: {$ref: '#/components/schemas/StoreOwner'}}
         checklist: {$ref: '#/components/schemas/Checklist'}
+        expiry: {$ref: '#/components/schemas/ExpiryStatus'}
         absent:
           type: array
           description: The members that recent failovers excluded and that have not returned.

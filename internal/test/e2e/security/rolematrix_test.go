@@ -17,106 +17,111 @@ import (
 // orders/1 and other/1 exist; orders/0, other/0 and the access key "nobody" do not. PAGE is an
 // unrestricted reader's cursor after the first key of a range.
 const roleMatrix = `
-                                     none revoked  reader reader/  writer writer/  auditor auditor/  confirmer backup operator admin
-GET    /v1/kv/orders/1               401  401      200    200      200    200      403     403       200       403    403      200 value of
-GET    /orders%2F1                   401  401      200    200      200    200      403     403       200       403    403      200
-GET    /v1/kv/orders/0               401  401      404    404      404    404      403     403       404       403    403      404
-GET    /v1/kv/orders/1?seq=0         401  401      404    404      404    404      403     403       404       403    403      404
-GET    /v1/kv/orders                 401  401      200    403      200    403      403     403       200       403    403      200
-GET    /v1/kv/orders0                401  401      200    403      200    403      403     403       200       403    403      200
-GET    /v1/kv/Orders/1               401  401      404    403      404    403      403     403       404       403    403      404
-GET    /v1/kv/other/1                401  401      200    403      200    403      403     403       200       403    403      200
-GET    /other%2F1                    401  401      200    403      200    403      403     403       200       403    403      200
-GET    /v1/kv/other/1?seq=x          401  401      400    403      400    403      403     403       400       403    403      400
-GET    /v1/kv/orders/../other/1      401  401      404    404      404    404      403     403       404       403    403      404
-GET    /v1/kv/scribe/audit/keys/reader 401 401     200    403      200    403      403     403       200       403    403      200
-PUT    /v1/kv/orders/1               401  401      403    403      201    201      403     403       403       403    403      201 value of orders/1
-PUT    /orders%2F1                   401  401      403    403      201    201      403     403       403       403    403      201 value of orders/1
-PUT    /v1/kv/other/1                401  401      403    403      201    403      403     403       403       403    403      201 value of other/1
-PUT    /other%2F1                    401  401      403    403      201    403      403     403       403       403    403      201 value of other/1
-PUT    /v1/kv/scribe/audit/keys/reader 401 401     403    403      403    403      403     403       403       403    403      403 {}
-PUT    /v1/kv/scribe%2Faudit/x       401  401      403    403      403    403      403     403       403       403    403      403 x
-PUT    /v1/kv/scribe/audit           401  401      403    403      201    403      403     403       403       403    403      201 x
-DELETE /v1/kv/orders/1               401  401      403    403      200    200      403     403       403       403    403      200
-DELETE /v1/kv/orders/0               401  401      403    403      404    404      403     403       403       403    403      404
-DELETE /v1/kv/other/1                401  401      403    403      200    403      403     403       403       403    403      200
-DELETE /v1/kv/scribe/audit/keys/reader 401 401     403    403      403    403      403     403       403       403    403      403
-POST   /v1/kv/orders/1               401  401      405    405      405    405      405     405       405       405    405      405
-PATCH  /v1/kv/other/1                401  401      405    405      405    405      405     405       405       405    405      405
-OPTIONS /v1/kv/other/1               401  401      204    204      204    204      204     204       204       204    204      204
-POST   /v1/batch                     401  401      403    403      201    201      403     403       403       403    403      201 {"ops":[{"op":"put","key":"orders/2","value":"x"}]}
-POST   /v1/batch                     401  401      403    403      201    403      403     403       403       403    403      201 {"ops":[{"op":"put","key":"orders/2","value":"x"},{"op":"put","key":"other/1","value":"x"}]}
-POST   /v1/batch                     401  401      403    403      412    403      403     403       403       403    403      412 {"ops":[{"op":"put","key":"orders/2","value":"x"},{"op":"put","key":"other/1","value":"x","if_match":0}]}
-POST   /v1/batch                     401  401      403    403      403    403      403     403       403       403    403      403 {"ops":[{"op":"put","key":"orders/2","value":"x"},{"op":"delete","key":"scribe/audit/keys/reader"}]}
-GET    /v1/idempotency/none          401  401      403    403      404    404      403     403       403       403    403      404
+                                     none revoked  reader reader/  writer writer/  auditor auditor/  confirmer backup expirer operator admin
+GET    /v1/kv/orders/1               401  401      200    200      200    200      403     403       200       403    403     403      200 value of
+GET    /orders%2F1                   401  401      200    200      200    200      403     403       200       403    403     403      200
+GET    /v1/kv/orders/0               401  401      404    404      404    404      403     403       404       403    403     403      404
+GET    /v1/kv/orders/1?seq=0         401  401      404    404      404    404      403     403       404       403    403     403      404
+GET    /v1/kv/orders                 401  401      200    403      200    403      403     403       200       403    403     403      200
+GET    /v1/kv/orders0                401  401      200    403      200    403      403     403       200       403    403     403      200
+GET    /v1/kv/Orders/1               401  401      404    403      404    403      403     403       404       403    403     403      404
+GET    /v1/kv/other/1                401  401      200    403      200    403      403     403       200       403    403     403      200
+GET    /other%2F1                    401  401      200    403      200    403      403     403       200       403    403     403      200
+GET    /v1/kv/other/1?seq=x          401  401      400    403      400    403      403     403       400       403    403     403      400
+GET    /v1/kv/orders/../other/1      401  401      404    404      404    404      403     403       404       403    403     403      404
+GET    /v1/kv/scribe/audit/keys/reader 401 401     200    403      200    403      403     403       200       403    403     403      200
+PUT    /v1/kv/orders/1               401  401      403    403      201    201      403     403       403       403    403     403      201 value of orders/1
+PUT    /orders%2F1                   401  401      403    403      201    201      403     403       403       403    403     403      201 value of orders/1
+PUT    /v1/kv/other/1                401  401      403    403      201    403      403     403       403       403    403     403      201 value of other/1
+PUT    /other%2F1                    401  401      403    403      201    403      403     403       403       403    403     403      201 value of other/1
+PUT    /v1/kv/scribe/audit/keys/reader 401 401     403    403      403    403      403     403       403       403    403     403      403 {}
+PUT    /v1/kv/scribe%2Faudit/x       401  401      403    403      403    403      403     403       403       403    403     403      403 x
+PUT    /v1/kv/scribe/audit           401  401      403    403      201    403      403     403       403       403    403     403      201 x
+DELETE /v1/kv/orders/1               401  401      403    403      200    200      403     403       403       403    403     403      200
+DELETE /v1/kv/orders/0               401  401      403    403      404    404      403     403       403       403    403     403      404
+DELETE /v1/kv/other/1                401  401      403    403      200    403      403     403       403       403    403     403      200
+DELETE /v1/kv/scribe/audit/keys/reader 401 401     403    403      403    403      403     403       403       403    403     403      403
+POST   /v1/kv/orders/1               401  401      405    405      405    405      405     405       405       405    405     405      405
+PATCH  /v1/kv/other/1                401  401      405    405      405    405      405     405       405       405    405     405      405
+OPTIONS /v1/kv/other/1               401  401      204    204      204    204      204     204       204       204    204     204      204
+POST   /v1/batch                     401  401      403    403      201    201      403     403       403       403    403     403      201 {"ops":[{"op":"put","key":"orders/2","value":"x"}]}
+POST   /v1/batch                     401  401      403    403      201    403      403     403       403       403    403     403      201 {"ops":[{"op":"put","key":"orders/2","value":"x"},{"op":"put","key":"other/1","value":"x"}]}
+POST   /v1/batch                     401  401      403    403      412    403      403     403       403       403    403     403      412 {"ops":[{"op":"put","key":"orders/2","value":"x"},{"op":"put","key":"other/1","value":"x","if_match":0}]}
+POST   /v1/batch                     401  401      403    403      403    403      403     403       403       403    403     403      403 {"ops":[{"op":"put","key":"orders/2","value":"x"},{"op":"delete","key":"scribe/audit/keys/reader"}]}
+GET    /v1/idempotency/none          401  401      403    403      404    404      403     403       403       403    403     403      404
 
-GET    /v1/history/orders/1?values=1 401  401      200    200      200    200      200     200       200       403    403      200 orders/1
-GET    /v1/history/other/1?values=1  401  401      200    403      200    403      200     403       200       403    403      200
-GET    /verify/orders/1              401  401      200    200      200    200      200     200       200       403    403      200
-GET    /verify/orders/0              401  401      404    404      404    404      404     404       404       403    403      404
-GET    /verify/other/1               401  401      200    403      200    403      200     403       200       403    403      200
-POST   /v1/get                       401  401      200    200      200    200      403     403       200       403    403      200 {"keys":["orders/1"]}
-POST   /v1/get                       401  401      200    403      200    403      403     403       200       403    403      200 {"keys":["orders/1","other/1"]}
-GET    /v1/range                     401  401      200    200      200    200      200     200       200       403    403      200 orders/1
-GET    /v1/range?reverse=1&end=p     401  401      200    200      200    200      200     200       200       403    403      200 orders/1
-GET    /v1/range?start=orders&ndjson 401  401      200    200      200    200      200     200       200       403    403      200 orders/1
-GET    /v1/range?prefix=other/       401  401      200    200      200    200      200     200       200       403    403      200
-GET    /v1/range?cursor=PAGE         401  401      200    200      200    200      200     200       200       403    403      200 orders/1
-GET    /v1/entries                   401  401      200    200      200    200      200     200       200       403    403      200 orders/1
-GET    /v1/entries?ndjson            401  401      200    200      200    200      200     200       200       403    403      200 orders/1
-GET    /v1/proof/consistency?from=1  401  401      200    200      200    200      200     200       200       403    403      200
-GET    /v1/proof/latest/orders/1     401  401      200    403      200    403      200     403       200       403    403      200 orders/1
-GET    /v1/proof/history/orders/1    401  401      200    403      200    403      200     403       200       403    403      200 orders/1
-POST   /v1/proof/answer              401  401      415    415      415    415      415     415       415       403    403      415
-POST   /v1/proof/extract             401  401      403    415      403    415      403     415       403       403    403      403
-GET    /v1/proof/changes?prefix=other/&at_least=1 401 401 200 403    200    403      200     403       200       403    403      200
-GET    /v1/proof/access              401  401      200    200      200    200      200     200       200       403    403      200
-GET    /v1/proof/range?prefix=orders 401  401      200    403      200    403      200     403       200       403    403      200 orders
-GET    /v1/proof/evidence?prefix=orders 401 401    200    403      200    403      200     403       200       403    403      200 orders
-GET    /v1/manifest                  401  401      200    403      200    403      200     403       200       403    200      200
-GET    /v1/segments                  401  401      200    403      200    403      200     403       200       403    200      200
+GET    /v1/history/orders/1?values=1 401  401      200    200      200    200      200     200       200       403    403     403      200 orders/1
+GET    /v1/history/other/1?values=1  401  401      200    403      200    403      200     403       200       403    403     403      200
+GET    /verify/orders/1              401  401      200    200      200    200      200     200       200       403    403     403      200
+GET    /verify/orders/0              401  401      404    404      404    404      404     404       404       403    403     403      404
+GET    /verify/other/1               401  401      200    403      200    403      200     403       200       403    403     403      200
+POST   /v1/get                       401  401      200    200      200    200      403     403       200       403    403     403      200 {"keys":["orders/1"]}
+POST   /v1/get                       401  401      200    403      200    403      403     403       200       403    403     403      200 {"keys":["orders/1","other/1"]}
+GET    /v1/range                     401  401      200    200      200    200      200     200       200       403    403     403      200 orders/1
+GET    /v1/range?reverse=1&end=p     401  401      200    200      200    200      200     200       200       403    403     403      200 orders/1
+GET    /v1/range?start=orders&ndjson 401  401      200    200      200    200      200     200       200       403    403     403      200 orders/1
+GET    /v1/range?prefix=other/       401  401      200    200      200    200      200     200       200       403    403     403      200
+GET    /v1/range?cursor=PAGE         401  401      200    200      200    200      200     200       200       403    403     403      200 orders/1
+GET    /v1/entries                   401  401      200    200      200    200      200     200       200       403    403     403      200 orders/1
+GET    /v1/entries?ndjson            401  401      200    200      200    200      200     200       200       403    403     403      200 orders/1
+GET    /v1/proof/consistency?from=1  401  401      200    200      200    200      200     200       200       403    403     403      200
+GET    /v1/proof/latest/orders/1     401  401      200    403      200    403      200     403       200       403    403     403      200 orders/1
+GET    /v1/proof/history/orders/1    401  401      200    403      200    403      200     403       200       403    403     403      200 orders/1
+POST   /v1/proof/answer              401  401      415    415      415    415      415     415       415       403    403     403      415
+POST   /v1/proof/extract             401  401      403    415      403    415      403     415       403       403    403     403      403
+GET    /v1/proof/changes?prefix=other/&at_least=1 401 401 200 403    200    403      200     403       200       403    403     403      200
+GET    /v1/proof/access              401  401      200    200      200    200      200     200       200       403    403     403      200
+GET    /v1/proof/range?prefix=orders 401  401      200    403      200    403      200     403       200       403    403     403      200 orders
+GET    /v1/proof/evidence?prefix=orders 401 401    200    403      200    403      200     403       200       403    403     403      200 orders
+GET    /v1/manifest                  401  401      200    403      200    403      200     403       200       403    403     200      200
+GET    /v1/segments                  401  401      200    403      200    403      200     403       200       403    403     200      200
 
-POST   /v1/admin/seal                401  401      403    403      403    403      403     403       403       403    200      200
-POST   /v1/admin/compact             401  401      403    403      403    403      403     403       403       403    200      200
-POST   /v1/admin/scrub               401  401      403    403      403    403      403     403       403       403    200      200
-POST   /v1/admin/tier                401  401      403    403      403    403      403     403       403       403    409      409
-GET    /v1/admin/tier                401  401      403    403      403    403      403     403       403       403    409      409
-GET    /v1/admin/keys                401  401      403    403      403    403      403     403       403       403    403      200
-POST   /v1/admin/keys                401  401      403    403      403    403      403     403       403       403    403      409 {"name":"reader","role":"admin"}
-DELETE /v1/admin/keys/nobody         401  401      403    403      403    403      403     403       403       403    403      404
-POST   /v1/admin/keys/nobody/rotate  401  401      403    403      403    403      403     403       403       403    403      404 {}
-GET    /v1/admin/subjects            401  401      403    403      403    403      403     403       403       200    403      200
-POST   /v1/admin/subjects/erase      401  401      403    403      403    403      403     403       403       403    403      400 {}
-POST   /v1/admin/subjects/hold       401  401      403    403      403    403      403     403       403       403    403      400 {}
-POST   /v1/admin/subjects/replay     401  401      403    403      403    403      403     403       403       403    403      400 {}
-POST   /v1/admin/backup              401  401      403    403      403    403      403     403       403       400    403      400 invalid
-POST   /v1/admin/backup/complete     401  401      403    403      403    403      403     403       403       204    403      204
-GET    /v1/audits                    401  401      200    200      200    200      200     200       200       403    200      200
-POST   /v1/audits                    401  401      400    403      400    403      403     403       400       403    403      400 {}
-GET    /cluster/status               401  401      403    403      403    403      403     403       403       403    200      200
-GET    /cluster/members              401  401      403    403      403    403      403     403       403       403    200      200
-GET    /cluster/leader               401  401      403    403      403    403      403     403       403       403    200      200
-POST   /cluster/join                 401  401      403    403      403    403      403     403       403       403    400      400 {"node_id":9}
-POST   /cluster/leave                401  401      403    403      403    403      403     403       403       403    200      200 {"node_id":9}
-POST   /cluster/promote              401  401      403    403      403    403      403     403       403       403    404      404 {"node_id":9}
-POST   /cluster/demote               401  401      403    403      403    403      403     403       403       403    404      404 {"node_id":9}
-GET    /v1/admin/failback            401  401      403    403      403    403      403     403       403       403    403      200
-POST   /v1/admin/failback            401  401      403    403      403    403      403     403       403       403    403      400
-GET    /v1/admin/reconcile           401  401      403    403      403    403      403     403       403       403    403      200
-POST   /v1/admin/reconcile           401  401      403    403      403    403      403     403       403       403    403      400
-POST   /cluster/transfer             401  401      403    403      403    403      403     403       403       403    404      404 {"node_id":9}
-POST   /cluster/upgrade/confirm      401  401      403    403      403    403      403     403       403       403    200      200
-POST   /cluster/failover             401  401      403    403      403    403      403     403       403       403    403      409
-GET    /metrics                      401  401      403    403      403    403      403     403       403       403    200      200
-GET    /v1/admin/debug/log           401  401      403    403      403    403      403     403       403       403    200      200
-GET    /metrics/prometheus           401  401      403    403      403    403      403     403       403       403    200      200
+POST   /v1/admin/seal                401  401      403    403      403    403      403     403       403       403    403     200      200
+POST   /v1/admin/compact             401  401      403    403      403    403      403     403       403       403    403     200      200
+POST   /v1/admin/scrub               401  401      403    403      403    403      403     403       403       403    403     200      200
+POST   /v1/admin/tier                401  401      403    403      403    403      403     403       403       403    403     409      409
+GET    /v1/admin/tier                401  401      403    403      403    403      403     403       403       403    403     409      409
+GET    /v1/admin/keys                401  401      403    403      403    403      403     403       403       403    403     403      200
+POST   /v1/admin/keys                401  401      403    403      403    403      403     403       403       403    403     403      409 {"name":"reader","role":"admin"}
+DELETE /v1/admin/keys/nobody         401  401      403    403      403    403      403     403       403       403    403     403      404
+POST   /v1/admin/keys/nobody/rotate  401  401      403    403      403    403      403     403       403       403    403     403      404 {}
+GET    /v1/admin/subjects            401  401      403    403      403    403      403     403       403       200    403     403      200
+POST   /v1/admin/subjects/erase      401  401      403    403      403    403      403     403       403       403    403     403      400 {}
+POST   /v1/admin/subjects/hold       401  401      403    403      403    403      403     403       403       403    403     403      400 {}
+POST   /v1/admin/subjects/replay     401  401      403    403      403    403      403     403       403       403    403     403      400 {}
+POST   /v1/admin/expiry              401  401      403    403      403    403      403     403       403       403    400     403      400 invalid
+POST   /v1/admin/expiry/resume       401  401      403    403      403    403      403     403       403       403    403     403      200
+POST   /v1/admin/tenants/x/hold      401  401      403    403      403    403      403     403       403       403    403     403      404
+POST   /v1/admin/tenants/x/release   401  401      403    403      403    403      403     403       403       403    403     403      404
+POST   /v1/admin/tenants/x/retention 401  401      403    403      403    403      403     403       403       403    403     403      400 {}
+POST   /v1/admin/backup              401  401      403    403      403    403      403     403       403       400    403     403      400 invalid
+POST   /v1/admin/backup/complete     401  401      403    403      403    403      403     403       403       204    403     403      204
+GET    /v1/audits                    401  401      200    200      200    200      200     200       200       403    403     200      200
+POST   /v1/audits                    401  401      400    403      400    403      403     403       400       403    403     403      400 {}
+GET    /cluster/status               401  401      403    403      403    403      403     403       403       403    403     200      200
+GET    /cluster/members              401  401      403    403      403    403      403     403       403       403    403     200      200
+GET    /cluster/leader               401  401      403    403      403    403      403     403       403       403    403     200      200
+POST   /cluster/join                 401  401      403    403      403    403      403     403       403       403    403     400      400 {"node_id":9}
+POST   /cluster/leave                401  401      403    403      403    403      403     403       403       403    403     200      200 {"node_id":9}
+POST   /cluster/promote              401  401      403    403      403    403      403     403       403       403    403     404      404 {"node_id":9}
+POST   /cluster/demote               401  401      403    403      403    403      403     403       403       403    403     404      404 {"node_id":9}
+GET    /v1/admin/failback            401  401      403    403      403    403      403     403       403       403    403     403      200
+POST   /v1/admin/failback            401  401      403    403      403    403      403     403       403       403    403     403      400
+GET    /v1/admin/reconcile           401  401      403    403      403    403      403     403       403       403    403     403      200
+POST   /v1/admin/reconcile           401  401      403    403      403    403      403     403       403       403    403     403      400
+POST   /cluster/transfer             401  401      403    403      403    403      403     403       403       403    403     404      404 {"node_id":9}
+POST   /cluster/upgrade/confirm      401  401      403    403      403    403      403     403       403       403    403     200      200
+POST   /cluster/failover             401  401      403    403      403    403      403     403       403       403    403     403      409
+GET    /metrics                      401  401      403    403      403    403      403     403       403       403    403     200      200
+GET    /v1/admin/debug/log           401  401      403    403      403    403      403     403       403       403    403     200      200
+GET    /metrics/prometheus           401  401      403    403      403    403      403     403       403       403    403     200      200
 
-GET    /health                       200  200      200    200      200    200      200     200       200       200    200      200
-GET    /readyz                       200  200      200    200      200    200      200     200       200       200    200      200
-GET    /livez                        200  200      200    200      200    200      200     200       200       200    200      200
-GET    /                             401  401      200    200      200    200      200     200       200       200    200      200
-GET    /v1/nothing                   401  401      404    404      404    404      404     404       404       404    404      404
-GET    /debug/pprof/                 401  401      404    404      404    404      404     404       404       404    404      404
+GET    /health                       200  200      200    200      200    200      200     200       200       200    200     200      200
+GET    /readyz                       200  200      200    200      200    200      200     200       200       200    200     200      200
+GET    /livez                        200  200      200    200      200    200      200     200       200       200    200     200      200
+GET    /                             401  401      200    200      200    200      200     200       200       200    200     200      200
+GET    /v1/nothing                   401  401      404    404      404    404      404     404       404       404    404     404      404
+GET    /debug/pprof/                 401  401      404    404      404    404      404     404       404       404    404     404      404
 `
 
 // roleRow is a line of the matrix.
@@ -264,7 +269,7 @@ func findLeak(k *e2e.Keyring, name string, a *e2e.Response) string {
 		return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(text, part) })
 	}
 	role, own := strings.CutSuffix(name, "/")
-	outside := own || role == "none" || role == "revoked" || role == "backup" || role == "operator"
+	outside := own || role == "none" || role == "revoked" || role == "backup" || role == "expirer" || role == "operator"
 	public := a.Status == 200 && (strings.HasSuffix(a.What, "/health") || strings.HasSuffix(a.What, "/readyz"))
 	switch {
 	case shows(k.Secrets...):

@@ -62,6 +62,7 @@ func TestContract(t *testing.T) {
 			c.walkRotation(members.Nodes)
 			c.walkFailback()
 			c.walkAccess()
+			c.walkExpiry(t)
 			c.checkCoverage()
 		})
 	}
