@@ -109,8 +109,9 @@ func (w *expiryWorld) drawPerson() person {
 func (w *expiryWorld) holdPerson() {
 	p := w.drawPerson()
 	w.logStep("hold %v", p)
-	_, err := w.plain.Hold(w.ctx, p.subject())
+	status, err := w.plain.Hold(w.ctx, p.subject())
 	w.must(err)
+	w.heldPeople[status.ID] = p
 	w.holds[p] = true
 }
 
@@ -127,7 +128,10 @@ func (w *expiryWorld) releaseHold() {
 		return
 	}
 	byName := func(a, b person) int { return cmp.Compare(a.tenant+"/"+a.name, b.tenant+"/"+b.name) }
-	p := pick(w.rand, slices.SortedFunc(maps.Keys(w.holds), byName))
+	w.release(pick(w.rand, slices.SortedFunc(maps.Keys(w.holds), byName)))
+}
+
+func (w *expiryWorld) release(p person) {
 	w.logStep("release %v", p)
 	var err error
 	if p.name == "" {
@@ -211,8 +215,7 @@ func (w *expiryWorld) restoreAndReplay() {
 		w.reach("replayed an expiry", e.isExpired && !entries[e.seq].Erased)
 	}
 	for _, status := range statuses {
-		_, err := w.plain.ReplaySubject(w.ctx, status)
-		w.must(err)
+		w.replay(status)
 	}
 	for p := range lostHolds { // A replay releases no hold.
 		w.reach("replayed a tenant's hold", p.name == "" && !w.holds[p])
@@ -221,6 +224,17 @@ func (w *expiryWorld) restoreAndReplay() {
 	w.checkEvents(w.verifying)
 	w.checkPeople()
 	w.checkTenants()
+}
+
+// replay repeats one status. A personal hold that was released after the backup is back, and blocks
+// that, so the admin releases it again as the manual says. A tenant's hold must not block a replay.
+func (w *expiryWorld) replay(status client.SubjectStatus) {
+	_, err := w.plain.ReplaySubject(w.ctx, status)
+	if p, isKnown := w.heldPeople[status.ID]; isKnown && w.holds[p] && client.IsCode(err, client.CodeLegalHold) {
+		w.release(p)
+		_, err = w.plain.ReplaySubject(w.ctx, status)
+	}
+	w.must(err)
 }
 
 func (w *expiryWorld) resumeExpiry() {

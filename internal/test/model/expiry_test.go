@@ -37,6 +37,7 @@ type expiryWorld struct {
 	nextRun    time.Time     // of the daily job
 	clockError time.Duration // by which the node's clock is ahead
 	wasErased  map[person]bool
+	heldPeople map[string]person // all who were ever held, by subject id
 	isPaused   bool
 
 	saved   expiryOracle // as of the latest backup
@@ -74,6 +75,7 @@ func newExpiryWorld(t *testing.T, seed uint64, reached map[string]int) *expiryWo
 	w := &expiryWorld{
 		world:        newWorld(t, seed, reached, func(w *world) { w.config.subjects = expiryNames }),
 		expiryOracle: expiryOracle{policies: map[string]policy{}, holds: map[person]bool{}},
+		heldPeople:   map[string]person{},
 		wasErased:    map[person]bool{},
 	}
 	if w.adminKey == "" {
