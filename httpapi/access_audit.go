@@ -50,6 +50,10 @@ func routeAuditEvents() map[string]string {
 		"GET /v1/admin/tenants/:name":        AuditKey,
 		"POST /v1/admin/tenants/:name/close": AuditKey,
 
+		"POST /v1/admin/tenants/:name/hold":      AuditKey,
+		"POST /v1/admin/tenants/:name/release":   AuditKey,
+		"POST /v1/admin/tenants/:name/retention": AuditKey,
+
 		"POST /cluster/join":      AuditMember,
 		"POST /cluster/leave":     AuditMember,
 		"POST /cluster/promote":   AuditMember,
@@ -88,11 +92,8 @@ func routeAuditEvents() map[string]string {
 		"POST /v1/admin/keystore/sweep":    AuditAdmin,
 		"POST /v1/admin/keystore/loss":     AuditAdmin,
 
-		"POST /v1/admin/tenants/:name/hold":      AuditAdmin,
-		"POST /v1/admin/tenants/:name/release":   AuditAdmin,
-		"POST /v1/admin/tenants/:name/retention": AuditAdmin,
-		"POST /v1/admin/expiry":                  AuditAdmin,
-		"POST /v1/admin/expiry/resume":           AuditAdmin,
+		"POST /v1/admin/expiry":        AuditAdmin,
+		"POST /v1/admin/expiry/resume": AuditAdmin,
 
 		// the ledger itself records writes
 		"PUT /v1/erasable/*key": notAudited,
