@@ -5,9 +5,6 @@ package alerts
 import (
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -149,33 +146,12 @@ func TestDrillUpgrade(t *testing.T) {
 
 func TestDrillClock(t *testing.T) {
 	t.Parallel()
-	wrong := filepath.Join(t.TempDir(), "wrong")
+	clock := e2e.BuildWithClock(t)
 	c := e2e.NewCluster(t, e2e.ClusterOptions{Env: e2e.SmallFiles()})
-	c.Nodes[2].BinDir = buildWithClock(t, wrong, time.Hour)
+	c.Nodes[2].BinDir = clock.BinDir
 	c.StartAll()
 	d := newDrill(t, c)
-	e2e.SaveText(t, wrong, "")
-	d.system["timedatectl set-ntp true"] = func() { d.check(os.Remove(wrong)) }
+	clock.SetOffset(time.Hour)
+	d.system["timedatectl set-ntp true"] = func() { clock.SetOffset(0) }
 	d.respond("ScribeClockWrong", c.Nodes[2], "this node's clock shows", nil)
-}
-
-// buildWithClock builds a scribe-node whose wall clock is ahead while file exists. A
-// special build is needed because all Linux processes share one wall clock.
-func buildWithClock(t *testing.T, file string, ahead time.Duration) (dir string) {
-	dir = t.TempDir()
-	const wiring = "cmd/scribe-node/options.go"
-	wired := strings.Replace(repositoryFile(t, wiring), "node.Options{", "node.Options{Wall: wrongClock,", 1)
-	clock := fmt.Sprintf(`package main
-		import ("os"; "time")
-		func wrongClock() time.Time {
-			if _, err := os.Stat(%q); err == nil { return time.Now().Add(%d) }
-			return time.Now()
-		}`, file, ahead)
-	overlay := fmt.Sprintf(`{"Replace": {%q: %q, "cmd/scribe-node/wrongclock.go": %q}}`, wiring,
-		e2e.SaveText(t, filepath.Join(dir, "options.go"), wired), e2e.SaveText(t, filepath.Join(dir, "clock.go"), clock))
-	build := exec.Command("go", "build", "-C", e2e.Root, "-overlay", e2e.SaveText(t, filepath.Join(dir, "overlay"), overlay), "-o", dir, "./cmd/scribe-node")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	return dir
 }

@@ -142,16 +142,16 @@ func TestDrillBackupOverdue(t *testing.T) {
 
 func TestDrillExpiryOverdue(t *testing.T) {
 	t.Parallel()
-	later := filepath.Join(t.TempDir(), "later")
+	clock := e2e.BuildWithClock(t)
 	c := e2e.NewCluster(t, e2e.ClusterOptions{Nodes: 1, Env: append(e2e.SmallFiles(), e2e.NewMasterKeyFile(t).Env())})
 	p := c.Nodes[0]
-	p.BinDir = buildWithClock(t, later, 40*24*time.Hour)
+	p.BinDir = clock.BinDir
 	c.StartAll()
 	d := newDrill(t, c)
 	d.protect()
 	d.mustRun("scribe tenant create acme")
 	d.mustRun("scribe put acme/events/1 login --subject ann")
 	d.mustRun("scribe tenant retention acme --months 1 --yes")
-	e2e.SaveText(t, later, "")
+	clock.SetOffset(40 * 24 * time.Hour)
 	d.respond("ScribeExpiryOverdue", p, "acme", nil)
 }

@@ -5,10 +5,9 @@ package docs
 import (
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 )
@@ -34,40 +33,17 @@ func TestRunbookFullDisk(t *testing.T) {
 	full.Get("/v1/kv/k0").WantStatus(200)
 }
 
-// buildWithWrongClock builds a scribe-node whose clock is an hour ahead while a file exists.
-// libfaketime has no effect on Go binaries.
-func buildWithWrongClock(t *testing.T) (programs, file string) {
-	dir := t.TempDir()
-	file = filepath.Join(dir, "wrong")
-	source := e2e.ReadFiles(t, "cmd/scribe-node/options.go")["cmd/scribe-node/options.go"]
-	e2e.WriteFiles(t, dir, map[string]string{
-		"wrong":      "",
-		"options.go": strings.Replace(source, "return opts", "opts.Wall = wrongClock; return opts", 1),
-		"clock.go": fmt.Sprintf(`package main; import ("os"; "time")
-			func wrongClock() time.Time { if _, err := os.Stat(%q); err == nil { return time.Now().Add(time.Hour) }; return time.Now() }`, file),
-		"overlay": fmt.Sprintf(`{"Replace":{"cmd/scribe-node/options.go":%q,"cmd/scribe-node/wrongclock.go":%q}}`, dir+"/options.go", dir+"/clock.go"),
-	})
-	build := exec.Command("go", "build", "-C", e2e.Root, "-overlay", dir+"/overlay", "-o", dir+"/", "./cmd/scribe-node")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	return dir, file
-}
-
 func TestRunbookWrongClock(t *testing.T) {
 	c := e2e.FormCluster(t, e2e.ClusterOptions{Env: e2e.SmallFiles()})
 	wrong := c.Nodes[2]
-	programs, file := buildWithWrongClock(t)
+	clock := e2e.BuildWithClock(t)
+	clock.SetOffset(time.Hour)
 	wrong.Stop()
 	c.Leader(c.Nodes[:2]...)
-	wrong.BinDir = programs
+	wrong.BinDir = clock.BinDir
 	wrong.Start()
 	r := c.Runbook("wrong-clock", "A wrong clock", 0, wrong)
-	r.SetClock = func() {
-		if err := os.Remove(file); err != nil {
-			t.Fatal(err)
-		}
-	}
+	r.SetClock = func() { clock.SetOffset(0) }
 	r.Run()
 }
 

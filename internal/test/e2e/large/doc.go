@@ -12,7 +12,8 @@
 // derives its expectation from the model, and never from another read of the ledger.
 //
 // TestGrowth (growth_test.go) builds two further ledgers, one with ten times the writes of the other,
-// and compares what the same jobs cost on both.
+// and compares what the same jobs cost on both. TestExpiry (expiry_test.go) builds an audit log of
+// -people people, and expires one month of it.
 //
 // # Add a job
 //

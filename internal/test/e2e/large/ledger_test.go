@@ -46,7 +46,10 @@ type ledger struct {
 
 func programs() string { return cmp.Or(*e2e.Older, e2e.BinDir()) }
 
-func startLedger(t *testing.T) *ledger {
+func startLedger(t *testing.T) *ledger { return startLedgerFrom(t, programs()) }
+
+// startLedgerFrom starts the scribe-node in the given directory.
+func startLedgerFrom(t *testing.T, binDir string) *ledger {
 	s3 := s3test.Start(t)
 	l := newLedger(t, e2e.NewProduction(t, s3, s3.Endpoint), &model{})
 	l.generator = newGenerator()
@@ -55,6 +58,7 @@ func startLedger(t *testing.T) *ledger {
 		o.Args = append(o.Args, l.InitialCluster()...)
 		// The ledger is minutes old, and its disks are meant to hold about a tenth of it.
 		o.Env = append(o.Env, "SCRIBE_TIER_POLICY_MIN_AGE=0s", fmt.Sprint("SCRIBE_TIER_POLICY_MAX_LOCAL_BYTES=", *entries*20))
+		o.BinDir = binDir
 		l.launch(id, o)
 	}
 	l.connect()
@@ -68,7 +72,7 @@ func newLedger(t *testing.T, p *e2e.Production, m *model) *ledger {
 
 func (l *ledger) launch(id int, o e2e.Options) {
 	l.IssueNodeCert(id)
-	o.BinDir = programs()
+	o.BinDir = cmp.Or(o.BinDir, programs())
 	l.endpoints = append(l.endpoints, l.URL(id))
 	l.nodes = append(l.nodes, e2e.Launch(l.t, o))
 }
