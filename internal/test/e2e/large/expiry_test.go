@@ -164,7 +164,7 @@ func (l *auditLog) wantEvents(age string, count int, haveExpired bool) {
 	}
 }
 
-// checkRehearsal restores the backup beside the original, where it must expire nothing.
+// checkRehearsal restores the backup beside the original, whose values it must not expire.
 func (l *auditLog) checkRehearsal() {
 	restored := l.restoreRehearsal()
 	l.wantText("the restored tenant", restored.scribe("admin", "tenant", "show", "shop"), "paused")
