@@ -105,6 +105,7 @@ func TestPostgresCopyBalancesThroughKills(t *testing.T) {
 	old, err := shop.Get(ctx, "shop/bob/1", client.GetOptions{})
 	testkit.NoError(t, err)
 	expiry := fmt.Sprintf(`{"subject_id":%q,"erased_through":%d}`, old.SubjectID, erasure.Status{}.ExpiredThrough(0).Erased)
+	keys.Nodes = e2e.ProcessesOf(c.Except(leader))
 	keys.MustRun("erase", "--yes", "--replay", e2e.SaveText(t, filepath.Join(dir, "expiry.json"), expiry))
 	write(client.BatchOp{Op: client.OpPut, Key: "shop/bob/2", Value: []byte("2"), Subject: "bob"})
 	await(bobsRows, "shop/bob/1|\nshop/bob/2|2")

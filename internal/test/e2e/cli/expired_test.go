@@ -1,0 +1,63 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/e2e"
+)
+
+// TestCLIShowsExpiriesAndHolds expires values by a replay, which needs no months to pass.
+func TestCLIShowsExpiriesAndHolds(t *testing.T) {
+	t.Parallel()
+	s := e2e.NewSample(t, e2e.ErasureFor(t, "subject")...)
+	s.Env = append(s.Env, "SCRIBE_DETAILED_EXIT_CODES=1")
+	check := func(line string, wantCode int, want string) {
+		t.Helper()
+		if code, out := s.Try(line); code != wantCode || !strings.Contains(out, want) {
+			t.Errorf("%s: exit status %d, want %d and %q\n%s", line, code, wantCode, want, out)
+		}
+	}
+	s.MustRun(`scribe checkpoint --key > ledger.key
+		scribe put p/1 old --subject ada; scribe put p/2 v --subject bob; scribe put q/1 v --subject cy
+		scribe subject show ada --json | sed 's/"erased_through":0/"erased_through":1048574/' > list.ndjson
+		scribe subject show bob --json | sed 's/"erased_through":0/"erased_through":1/' >> list.ndjson
+		scribe subject show cy --json | sed 's/"hold":false/"hold":true/' >> list.ndjson`)
+	for range 2 {
+		check(`scribe erase --replay list.ndjson --yes`, 0, "3 subjects replayed")
+	}
+	check(`scribe subject list | sort -k2 | cut -c64-`, 0,
+		"yes   never\nno    through generation 1\nno    never; older values have expired through generation 1048574")
+	s.MustRun(`scribe put p/3 new --subject ada`)
+
+	for _, trust := range []string{"", " --key ledger.key"} {
+		const ops = ` | awk '{printf "%s,", $3}'`
+		check(`scribe get p/1`+trust, 3, "has expired")
+		check(`scribe get --many p/1 --json`+trust, 0, `"expired":true`)
+		check(`scribe ls p/`+trust+ops, 0, "expired,erased,put,")
+		check(`scribe history p/1`+trust+ops, 0, "expired,")
+		check(`scribe watch p/ --from 0 --limit 3 --erasures`+trust+ops, 0, "erased,erasure,put,")
+		check(`scribe watch p/ --from 0 --limit 3 --expiries`+trust+ops, 0, "erased,expiry,put,")
+	}
+	check(`scribe verify p/1 --key ledger.key`, 0, "records the expiry")
+	check(`scribe evidence --prefix p/ -o p.json; scribe verify --proof p.json --key ledger.key`, 0, "1 proven to be erased and 1 to have expired")
+	check(`scribe subject show ada`, 0, "erased  never; older values have expired")
+	check(`scribe subject receipt ada -o receipt.json`, 0, "expired: ")
+	check(`scribe verify --proof receipt.json --key ledger.key`, 0, "the subject was not erased")
+	check(`scribe export p/`, 0, "have expired were skipped (1)")
+	check(`scribe erase ada --yes`, 0, "writers of the subject's entries remain readable")
+	check(`scribe erase ada --yes --json`, 0, `"remains":{"summary":"`)
+	check(`scribe erase cy`, 4, "scribe subject release")
+
+	s.MustRun(`scribe key add root --role admin --to root.key; scribe login --access-key-file root.key`)
+	s.MustRun(`scribe tenant create acme
+		scribe put acme/1 v --subject dan; scribe put acme/2 v --subject eve
+		scribe subject hold eve --tenant acme; scribe tenant hold acme`)
+	check(`scribe subject show dan --tenant acme`, 0, "yes, on the whole tenant")
+	check(`scribe erase dan --tenant acme`, 4, "scribe tenant release")
+	check(`scribe erase dan --tenant acme --yes`, 4, "scribe tenant release")
+	check(`scribe subject list --held`, 0, "never (in the tenant acme)")
+	check(`echo "$(scribe subject list --held | wc -l) holds"`, 0, "3 holds")
+	s.MustRun(`scribe subject list -o all.ndjson; scribe tenant release acme; scribe erase --replay all.ndjson --yes`)
+	check(`scribe subject list`, 0, "yes   - (the whole tenant acme)")
+}
