@@ -66,8 +66,14 @@ def check_name(name: str | None) -> str:
     return name
 
 
+def parse_trimmed_time(text: str) -> datetime:
+    """Parse a time in UTC whose fraction has any number of digits, or is absent."""
+    seconds, _, fraction = str(text).removesuffix("Z").partition(".")
+    return parse_time(f"{seconds}.{fraction[:6].ljust(6, '0')}Z")
+
+
 def parse_optional_time(fields: Fields, name: str) -> datetime | None:
-    return parse_time(fields[name]) if name in fields else None
+    return parse_trimmed_time(fields[name]) if name in fields else None
 
 
 def parse_remains(response: Fields) -> Remains | None:

@@ -17,11 +17,12 @@ from ._admin import (
     omit_empty,
     parse_optional_time,
     parse_remains,
+    parse_trimmed_time,
     send,
     sum_counts,
     unite_ids,
 )
-from ._encoding import check_time, format_time, parse_time
+from ._encoding import check_time, format_time
 from ._errors import OutcomeUnknownError, ServerError
 from ._results import Remains
 from ._serializable import Serializable
@@ -199,7 +200,7 @@ def _parse_tenant(fields: Fields) -> Tenant:
 def _parse_retention(fields: Fields) -> Retention:
     return Retention(
         months=parse_uint(fields["months"]),
-        since=parse_time(fields["since"]),
+        since=parse_trimmed_time(fields["since"]),
         next_months=fields.get("next_months"),
         next_at=parse_optional_time(fields, "next_at"),
         expired_before=parse_optional_time(fields, "expired_before"),
