@@ -32,7 +32,7 @@ test.each(["admin", "signup"])("%s creates and closes a tenant", async (role) =>
   const erased = async () => (await collect(admin.range({ prefix }))).map((e) => !!e.erased);
   const created = await manager.createTenant(tenant);
   expect(created).toMatchObject({ name: tenant, prefixes: [prefix], closed: false, keys: [] });
-  expect(await manager.createTenant(tenant)).toEqual(created);
+  expect(await manager.createTenant(tenant)).toEqual({ ...created, existed: true });
   expect(await collect(manager.tenants())).toContainEqual(created);
 
   const app = connect(await manager.issueAccessKey(tenant, { tenant, manageSubjects: true }));
@@ -40,7 +40,19 @@ test.each(["admin", "signup"])("%s creates and closes a tenant", async (role) =>
   for (const subject of ["ann", "bob"]) await app.put(prefix + subject, "a", { subject });
   await app.put(prefix + "plain", "b");
   const { subjectId } = await app.hold("bob");
-  const closure = { erased: 1, pending: 0, otherSubjects: [], unencrypted: 1 };
+  const remains = {
+    summary: expect.stringContaining("remain") as string,
+    clearFields: {},
+    droppedIndexes: [],
+  };
+  const closure = {
+    erased: 1,
+    pending: 0,
+    tenantHold: false,
+    otherSubjects: [],
+    unencrypted: 1,
+    remains,
+  };
   expect(await manager.closeTenant(tenant)).toEqual({
     ...closure,
     complete: false,
@@ -122,6 +134,7 @@ test("a closure adds up its parts", async () => {
     complete: false,
     erased: 4,
     pending: 2,
+    tenantHold: false,
     held: [],
     otherSubjects: ["a", "b"],
     unencrypted: 6,
