@@ -1,6 +1,13 @@
 // The audit trails of three tenants in one ledger. Usage: node audit-trail.js URL KEY_FILE
 import { readFileSync, writeFileSync } from "node:fs";
-import { Client, ConditionFailedError, type Entry, evidenceHtml } from "scribe-ledger";
+import {
+  type BatchOp,
+  Client,
+  ConditionFailedError,
+  type Entry,
+  ServerError,
+  evidenceHtml,
+} from "scribe-ledger";
 import { trustFile } from "scribe-ledger/node";
 
 interface AuditEvent {
@@ -8,6 +15,13 @@ interface AuditEvent {
   actor: string;
   action: string;
   amount: number;
+  targets?: string[];
+}
+
+/** Leads from one target of an event to the event's key. */
+interface TargetLink {
+  target: string;
+  event: string;
 }
 
 const [url = "http://127.0.0.1:8001", keyFile = "ledger.key"] = process.argv.slice(2);
@@ -20,27 +34,45 @@ function connect(name: string) {
     trust: trustFile(`${name}.trust`),
   });
 }
-const [backend, provisioner] = [connect("backend"), connect("signup")];
+const admin = connect("admin");
+const backend = connect("backend");
+const provisioner = connect("signup");
 
 /** Creates a tenant, and an access key with which it reads its trail and erases its people. */
 async function signUp(tenant: string) {
-  const { prefixes } = await provisioner.createTenant(tenant);
+  try {
+    // Without ifAbsent, a second customer of this name would get to read the first one's events.
+    await provisioner.createTenant(tenant, { ifAbsent: true });
+  } catch (error) {
+    const isTaken = error instanceof ServerError && error.code === "tenant_exists";
+    if (!isTaken) throw error;
+    console.log(`the name ${tenant} is taken`);
+    return;
+  }
   const rights = { tenant, role: "reader", manageSubjects: true } as const;
   writeFileSync(`${tenant}.key`, await provisioner.issueAccessKey(tenant, rights), { mode: 0o600 });
-  console.log(`signed up ${tenant} with the prefix ${prefixes.join()}`);
+  console.log(`signed up ${tenant}`);
 }
 
 /** Appends an event, encrypted for its actor. Recording the same id again has no effect. */
 async function record(tenant: string, id: number, event: AuditEvent) {
-  const options = { subject: event.actor, ifAbsent: true, prove: true };
+  const key = `${tenant}/events/${id}`;
+  const put = { op: "put", subject: event.actor, ifAbsent: true } as const;
+  const batch: BatchOp[] = [{ ...put, key, json: event }];
+  // An encrypted document has only one row in an index, so each target needs its own entry.
+  for (const [n, target] of (event.targets ?? []).entries()) {
+    const link: TargetLink = { target, event: key };
+    batch.push({ ...put, key: `${tenant}/targets/${id}/${n}`, json: link });
+  }
   try {
-    await backend.putJson(`${tenant}/events/${id}`, event, options);
+    await backend.batch(batch, { prove: true });
   } catch (error) {
     if (!(error instanceof ConditionFailedError)) throw error;
   }
 }
 
 function describe(entry: Entry) {
+  if (entry.expired) return `${entry.key} (expired)`;
   if (entry.erased) return `${entry.key} (erased)`;
   const { actor, action, amount } = entry.json<AuditEvent>();
   return `${entry.key} ${actor} ${action} ${amount}`;
@@ -55,6 +87,10 @@ async function search(tenant: string, from: string, to: string, after?: string) 
 }
 
 await signUp("initech");
+await signUp("acme");
+
+// The contract with acme says to keep events for 13 months.
+await admin.setRetention("acme", 13);
 
 // One backend writes for all tenants. An event's key decides whose subject its actor is.
 const at = "2026-03-01T10:00:00Z";
@@ -68,13 +104,22 @@ await record("initech", 1, { at, actor: "carol", action: "charged", amount: 7 })
 // The cursor separates events with equal times, and keeps later events out of the search.
 const day = ["2026-03-01", "2026-03-02"] as const;
 const first = await search("acme", ...day);
-await record("acme", 4, { at: "2026-03-01T09:00:00Z", actor: "bob", action: "paid", amount: 5 });
+const targets = ["invoice-7", "invoice-8"];
+const earlier = "2026-03-01T09:00:00Z";
+await record("acme", 4, { at: earlier, actor: "bob", action: "paid", amount: 5, targets });
 const second = await search("acme", ...day, first.next);
 for (const [n, { events, next }] of [first, second].entries())
   console.log(`page ${n + 1}: ${events.map(({ key }) => key).join(", ")}${next ? ", more" : ""}`);
 
-// Anyone who has the verifier key can check this file. It names nothing of another tenant.
+// Either of its targets finds the payment.
 const acme = connect("acme");
+for (const target of targets) {
+  for await (const link of acme.query("by-target", { eq: target })) {
+    if (!link.erased) console.log(`target ${target}: ${link.json<TargetLink>().event}`);
+  }
+}
+
+// Anyone who has the verifier key can check this file. It names nothing of another tenant.
 const statement = await acme.evidence({ prefix: "acme/events/", totals: ["amount"] });
 writeFileSync("statement.html", evidenceHtml(statement));
 console.log(`saved statement.html with ${statement.records.length} events`);
@@ -82,11 +127,22 @@ console.log(`saved statement.html with ${statement.records.length} events`);
 // Alice asks acme for her data, and then for its erasure. The alice of globex is another person.
 for await (const entry of acme.subjectRecords("alice"))
   console.log(`access request: ${describe(entry)}`);
-const { subject, complete, left } = await acme.erase("alice");
+const { subject, complete, left, remains } = await acme.erase("alice");
 console.log(`acme erased ${subject}: ${complete && !left ? "complete" : "incomplete"}`);
+console.log(`remains: ${remains?.summary}`);
+
+// A scheduler makes this call daily. Nothing is due yet, because the events were just written.
+const expiry = await connect("expiry").expire();
+for (const { tenant, months, expired, remains } of expiry.tenants) {
+  console.log(`${tenant} keeps ${months} months: expired the values of ${expired} people`);
+  console.log(`still in clear: ${JSON.stringify(remains?.clearFields)}`);
+}
 
 const closure = await provisioner.closeTenant("initech");
-console.log(`closed initech: ${JSON.stringify(closure)}`);
+console.log(
+  `closed initech: ${closure.complete ? "complete" : "incomplete"}, ${closure.erased} erased, ${closure.unencrypted} unencrypted`,
+);
+console.log(`still in clear: ${JSON.stringify(closure.remains?.clearFields)}`);
 
 for (const tenant of ["acme", "globex", "initech"]) {
   for await (const entry of backend.range({ prefix: `${tenant}/events/` }))

@@ -150,9 +150,9 @@ test("a git URL runs the quick start and the example", async () => {
   await runCommonJs();
 
   const readme = read("examples/audit-trail/README.md");
-  for (const [, args] of readme.matchAll(/^scribe ((?:key|index) add .*)/gm))
+  for (const [, args] of readme.matchAll(/^scribe ((?:key|index|tenant) .*)/gm))
     await ledger.scribe(...args.split(" "));
-  for (const name of ["signup.key", "backend.key", "acme.key"])
+  for (const name of ["admin.key", "signup.key", "expiry.key", "backend.key", "acme.key"])
     cpSync(join(ledger.dir, name), join(project, name));
   const output = await inProject("npm", "start", "--silent", "--", ledger.url, "ledger.key");
   expect(output).toBe(/```text\n([^]*?)```/.exec(readme)?.[1]);
