@@ -86,7 +86,10 @@ describe.each(["unverified", "verified"])("%s", (mode) => {
     const { subjectId } = receipt;
     expect(receipt).toMatchObject({ subject, complete: true, erasedThrough: 1 });
     const saved = Buffer.from("\ufeff" + receipt.json.replaceAll("\n", "\r\n"), "utf16le");
-    expect(await checkErasureReceipt(saved, ledger.key)).toEqual(receipt);
+    expect(await checkErasureReceipt(saved, ledger.key)).toEqual({
+      ...receipt,
+      remains: undefined,
+    });
     await expect(checkErasureReceipt(receipt.json, other.key)).rejects.toThrow(VerificationError);
     expect(await c.erasureReceipt(subjectId)).toMatchObject({ seq: receipt.seq });
 
