@@ -90,7 +90,7 @@ POST   /v1/admin/subjects/erase      401  401      403    403      403    403   
 POST   /v1/admin/subjects/hold       401  401      403    403      403    403      403     403       403       403    403     403      400 {}
 POST   /v1/admin/subjects/replay     401  401      403    403      403    403      403     403       403       403    403     403      400 {}
 POST   /v1/admin/expiry              401  401      403    403      403    403      403     403       403       403    400     403      400 invalid
-POST   /v1/admin/expiry/resume       401  401      403    403      403    403      403     403       403       403    403     403      200
+POST   /v1/admin/expiry/resume       401  401      403    403      403    403      403     403       403       403    403     403      409
 POST   /v1/admin/tenants/x/hold      401  401      403    403      403    403      403     403       403       403    403     403      404
 POST   /v1/admin/tenants/x/release   401  401      403    403      403    403      403     403       403       403    403     403      404
 POST   /v1/admin/tenants/x/retention 401  401      403    403      403    403      403     403       403       403    403     403      400 {}
