@@ -16,6 +16,15 @@ var (
 	expiryNames   = []string{"ann", "ben", "zoe"}
 )
 
+// A clockJump puts the node's clock ahead, for one run of the job or permanently.
+type clockJump struct {
+	days        int
+	isCorrected bool
+}
+
+// The even seeds take turns at clockJumps, so that the default seeds have each of them.
+var clockJumps = []clockJump{{3653, true}, {3653, false}, {45, true}, {45, false}, {5, true}}
+
 // expirySituations are like situations, for TestExpiryModel.
 var expirySituations = []string{
 	"lengthened a retention", "shortened a retention", "removed a retention", "update inherited its subject",
@@ -58,7 +67,7 @@ func runExpirySeed(t *testing.T, seed uint64, reached map[string]int) {
 		schedule = schedule.Add(day)
 		w.nextRun = schedule.Add(time.Duration(w.rand.IntN(60)) * time.Minute)
 		if today == jumpDay {
-			w.runJobAfterJump()
+			w.runJobAfterJump(clockJumps[seed/2%uint64(len(clockJumps))])
 		} else {
 			w.runJob()
 		}
@@ -111,11 +120,10 @@ func (w *expiryWorld) logStep(format string, args ...any) {
 	w.logf(w.now.Format(time.DateTime)+" "+format, args...)
 }
 
-// runJobAfterJump sets the clock ahead before the daily job. The clock then stays wrong, or is corrected.
-func (w *expiryWorld) runJobAfterJump() {
-	w.clockError = pick(w.rand, []time.Duration{5 * day, 20 * day, 45 * day, 3653 * day})
-	isCorrected := !w.oneIn(3)
-	w.logStep("the clock jumps by %d days; corrected: %t", w.clockError/day, isCorrected)
+// runJobAfterJump sets the clock ahead before the daily job.
+func (w *expiryWorld) runJobAfterJump(jump clockJump) {
+	w.clockError = time.Duration(jump.days) * day
+	w.logStep("the clock jumps by %d days; corrected: %t", jump.days, jump.isCorrected)
 	w.setTime(w.now)
 	for _, e := range w.events {
 		e.hasSeenJump = true
@@ -124,7 +132,7 @@ func (w *expiryWorld) runJobAfterJump() {
 	for range 3 { // A retried job must not multiply the cost.
 		w.runJob()
 	}
-	if isCorrected {
+	if jump.isCorrected {
 		w.aheadUntil = w.now.Add(w.clockError)
 		w.clockError = 0
 	}
