@@ -14,8 +14,7 @@ func (d *diagnosis) checkExpiry() {
 		return
 	}
 	expiry := d.best.Status.Expiry
-	evidence := fmt.Sprintf("%s: expiry is overdue for %d of the %d tenants with a retention",
-		d.best.name(), expiry.Overdue, expiry.Tenants)
+	evidence := fmt.Sprintf("%s: tenants with a retention: %d, overdue: %d", d.best.name(), expiry.Tenants, expiry.Overdue)
 	switch {
 	case expiry.IsPaused:
 		d.reportPausedExpiry(evidence)

@@ -20,7 +20,7 @@ func TestAdviceOnExpiry(t *testing.T) {
 		wantNot string
 	}{
 		"on time":   {client.ExpiryStatus{Tenants: 3}, nil, OK, nil, "expiry"},
-		"overdue":   {client.ExpiryStatus{Tenants: 3, Overdue: 2}, nil, Warning, []string{"2 of the 3", "tenant expire --all"}, "resume"},
+		"overdue":   {client.ExpiryStatus{Tenants: 3, Overdue: 2}, nil, Warning, []string{"3, overdue: 2", "tenant expire --all"}, "resume"},
 		"stalled":   {stalled, nil, Warning, []string{"stalled", "2037-01-02"}, "expire --all"},
 		"failover":  {paused, nil, Warning, resume, "expire --all"},
 		"restore":   {paused, &client.Checklist{OriginalLost: true}, Warning, resume, "rehearsal"},
