@@ -33,7 +33,8 @@ const UNUSED_METHODS =
   "statement plaintextVersions putStream add batch transact writer addIndex rebuildIndex " +
   "dropIndex erase hold release describeSubject audited createTenant tenant tenants closeTenant " +
   "issueAccessKey revokeAccessKey subjectRecords acceptLoss erasureReceipt putJson watchBatches " +
-  "getStream #writeBatch #subjects transfer transferMany #transferLedger";
+  "getStream #writeBatch #subjects transfer transferMany #transferLedger holdTenant " +
+  "releaseTenant setRetention expire resumeExpiry subjects";
 // The console never reaches these methods of the SDK's other classes.
 const UNUSED_HELPERS = {
   reader: "getStream openValue oldestFirst",

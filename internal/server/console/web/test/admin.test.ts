@@ -29,7 +29,7 @@ test("an open ledger is protected, and its keys are created, rotated and revoked
   await dialog.getByLabel("Name", { exact: true }).waitFor();
   await page.keyboard.type("bad name");
   await dialog.getByLabel("Role").selectOption("writer");
-  await dialog.getByLabel("Prefixes").fill("orders/\n<img src=x>/\n");
+  await dialog.getByLabel("Prefixes", { exact: true }).fill("orders/\n<img src=x>/\n");
   await dialog.getByLabel("Allow proofs of completeness").check();
   await dialog.getByLabel("Expires").selectOption("In 30 days");
   await confirm("Create key");

@@ -79,9 +79,12 @@ test("many folders are proven on request", async () => {
   await client.batch(keys.map((key) => ({ op: "put", key: `wide/${key}`, value: "v" })));
   const page = await browse("prefix=wide/");
   await seeText(page, "Not yet proven: that the folders exist");
+  const statuses = () => page.locator(".coverage .badge").allTextContents();
+  expect(await statuses()).toEqual(["Partly verified"]);
   await link(page, /is verified/).waitFor();
   await link(page, "Prove that too").click();
   await seeText(page, "no key is omitted");
+  expect(await statuses()).toEqual(["Verified: current, completeness proven"]);
   expect(await names(page)).toHaveLength(13);
 });
 
@@ -194,7 +197,7 @@ test("downloads have the whole list, and evidence names no other keys", async ()
   };
   const csv = await save("csv");
   expect(csv.name).toBe("customers-42-keys.csv");
-  expect(csv.text).toMatch(/^customers\/42\/note,.*,current,'=SUM\(A1\),,,,,,,,\r$/m);
+  expect(csv.text).toMatch(/^customers\/42\/note,.*,current,'=SUM\(A1\),,,,,,,,,\r$/m);
   const lines = (await save("ndjson")).text.trim().split("\n");
   expect(lines.map((line) => JSON.parse(line) as unknown)).toMatchObject([
     { key: "customers/42/avatar", value_b64: expect.stringMatching(/^iVBOR/) },

@@ -46,6 +46,7 @@ test("a subject is shown, kept by an edit, held, erased and proven erased", asyn
   await row(edited?.subjectId ?? "")
     .getByText("Erased", { exact: true })
     .waitFor();
+  await seeText(page, "What remains readable");
   const { name, text } = await download(button(page, "Download the receipt"));
   expect(await checkErasureReceipt(text, ledger.key)).toMatchObject({ subject: NAME });
   await checkView(page, "admin-subjects");
@@ -56,7 +57,7 @@ test("a subject is shown, kept by an edit, held, erased and proven erased", asyn
   await button(page, "Download").click();
   const csv = await download(dialog.getByRole("button", { name: "Download" }));
   expect(csv.text).toMatch(
-    /,kept,,,someone else,\w{32},,,,\r\nprofile,.*,current,,,,,\w{32},true,,,\r\n$/,
+    /,kept,,,someone else,\w{32},,,,,\r\nprofile,.*,current,,,,,\w{32},true,,,,\r\n$/,
   );
   await go(page, "browse?key=profile");
   await seeText(page, "The signed ledger records the erasure");
@@ -110,7 +111,7 @@ test("a missing subject key fails only its entry", async () => {
       expect(await names(page)).toEqual(list.includes("changes") ? keys.toReversed() : keys);
       await button(page, "Download").click();
       const csv = await download(dialog.getByRole("button", { name: "Download" }));
-      expect(csv.text).toMatch(new RegExp(`\nann,.*,,,,,\\w{32},,${columns},\r\nben,.*,ben,`));
+      expect(csv.text).toMatch(new RegExp(`\nann,.*,,,,,\\w{32},,${columns},,\r\nben,.*,ben,`));
     }
     await go(page, "browse?key=ann");
     await seeText(page, label);

@@ -12,7 +12,7 @@ export { Ledger, freePort, run, serve } from "../../../../../sdk/typescript/test
 export const INSECURE_HOST = "insecure.test";
 
 const DESKTOP = { width: 1440, height: 900 };
-const PHONE = { width: 360, height: 740 };
+export const PHONE = { width: 360, height: 740 };
 
 let browser: Promise<Browser> | undefined;
 

@@ -34,15 +34,16 @@ test("an index is added, queried, saved as evidence and dropped", async () => {
   await field(page, "date from").fill("2026-03-01");
   await field(page, "date before").fill("2026-04-01 00:00");
   await page.keyboard.press("Enter");
-  await expect.poll(() => names(page)).toEqual(["transfers/b", "transfers/a"]);
+  await expect.poll(() => names(page)).toEqual(["transfers/a", "transfers/b"]);
   await seeText(page, "no indexed match is omitted");
   await seeText(page, "does not cover 1 value");
+  expect(await page.locator(".coverage .badge").allTextContents()).toEqual(["Partly verified"]);
   await checkView(page, "browse-index");
 
   await button(page, "Download").click();
   const csv = await download(confirm("Download"));
   expect(csv.name).toBe("by-customer-results.csv");
-  expect(csv.text).toMatch(/\ntransfers\/b,.*,current,.*\r\ntransfers\/a,.*\r\n$/);
+  expect(csv.text).toMatch(/\ntransfers\/a,.*,current,.*\r\ntransfers\/b,.*\r\n$/);
   await button(page, "Evidence").click();
   await button(page, "Continue").click();
   await seeText(page, "The file names no other keys");

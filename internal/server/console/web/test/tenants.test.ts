@@ -1,9 +1,12 @@
 import { Client } from "scribe-ledger";
 import { expect, onTestFinished, test } from "vitest";
+import { call } from "./cluster.js";
 import { Ledger, addKey, checkView, open, signIn } from "./harness.js";
-import { button, field } from "./sample.js";
+import { button, download, field, go, seeText } from "./sample.js";
 
 const PREFIX = "<img src=x>/";
+/** An erasure through this generation is the expiry of the first period. */
+const FIRST_EXPIRY = 2 ** 20 - 2;
 
 /** Starts a protected ledger, and opens the Admin page as its admin. */
 async function start() {
@@ -24,7 +27,9 @@ async function start() {
     return secret;
   }
   const admin = new Client(ledger.url, { accessKey });
-  return { ledger, admin, page, dialog, confirm, row, createKey };
+  const post = (path: string, body: object) =>
+    call(ledger, `POST /v1/admin/${path}`, body, accessKey);
+  return { ledger, admin, post, page, dialog, confirm, row, createKey };
 }
 
 test("an admin creates a tenant, issues and revokes its keys, and closes it", async () => {
@@ -117,4 +122,169 @@ test("a provisioner pages through its own tenants, and closes one in parts", asy
   expect(await dialog.innerText()).toMatch(/erased now\s+7/);
   expect(await signup.tenant("t11")).toMatchObject({ closed: true });
   expect(rejected).toEqual([]);
+});
+
+test("a taken name is refused, except on the creation's own retry", async () => {
+  const { admin, page, dialog, confirm, row } = await start();
+  await admin.createTenant("acme");
+  await button(page, "Create tenant…").click();
+  await dialog.getByLabel("Name").fill("acme");
+  await confirm("Create tenant");
+  await dialog
+    .getByRole("alert")
+    .getByText(/exists|taken/)
+    .waitFor();
+
+  await page.route(
+    "**/v1/admin/tenants",
+    async (route) => {
+      await route.fetch();
+      await route.abort();
+    },
+    { times: 1 },
+  );
+  await dialog.getByLabel("Name").fill("globex");
+  await confirm("Create tenant");
+  await seeText(page, "may or may not have taken effect");
+  await confirm("Create tenant");
+  await row("Tenants", "globex").waitFor();
+});
+
+test("an access key is limited to open tenants, or to expiry", async () => {
+  const { ledger, admin, page, dialog, row, createKey } = await start();
+  await button(page, "Create key…").click();
+  await dialog.getByLabel("Role").selectOption("writer");
+  await dialog.getByLabel("open tenants").check();
+  const backend = new Client(ledger.url, { accessKey: await createKey("backend") });
+  await row("Access keys", "backend writer Open tenants only").waitFor();
+  await expect(backend.put("acme/1", "")).rejects.toMatchObject({ status: 403 });
+  await admin.createTenant("acme");
+  await backend.put("acme/1", "");
+
+  await button(page, "Create key…").click();
+  await dialog.getByLabel("Role").selectOption("expirer");
+  const daily = new Client(ledger.url, { accessKey: await createKey("daily") });
+  await row("Access keys", "daily expirer").waitFor();
+  expect(await daily.expire()).toMatchObject({ tenants: [] });
+});
+
+test("holds are listed with their tenants, and a closing says what remains", async () => {
+  const { admin, post, page, dialog, confirm, row } = await start();
+  const fields = [{ path: "action", type: "text" }];
+  await post("indexes", { name: "search", fields, clear: ["action"] });
+  for (const tenant of ["acme", "globex"]) {
+    await admin.createTenant(tenant);
+    await admin.putJson(`${tenant}/1`, { action: "viewed" }, { subject: "ann" });
+  }
+  const subjectId = (await admin.get("globex/1"))?.subjectId ?? "";
+  await admin.hold({ id: subjectId });
+  // These fill more than a page, and precede both holds.
+  for (let n = 1; n <= 25; n++) {
+    const id = String(n).padStart(32, "0");
+    await post("subjects/replay", { subject_id: id, erased_through: FIRST_EXPIRY });
+  }
+  await page.reload();
+  await button(page, "Hold acme").click();
+  await confirm("Place the hold");
+  await row("Tenants", "acme Legal hold").waitFor();
+  await row("Legal holds", "Whole tenant acme").waitFor();
+  await row("Legal holds", `${subjectId} globex`).getByRole("button").click();
+  await button(page, "Release the hold…").waitFor();
+  await checkView(page, "tenants-holds");
+
+  async function close(action: string): Promise<string> {
+    await button(page, `${action} acme`).click();
+    await field(page, "Type the tenant's name to confirm").fill("acme");
+    await confirm("Close the tenant");
+    await dialog.getByText("What remains readable").waitFor();
+    const report = await dialog.innerText();
+    await confirm("Done");
+    return report;
+  }
+  expect(await close("Close")).toContain("the whole tenant is under a legal hold");
+  expect((await admin.get("acme/1"))?.text()).toContain("viewed");
+  await button(page, "Release the hold on acme").click();
+  await confirm("Release");
+  await button(page, "Hold acme").waitFor();
+  const report = await close("Close again");
+  expect(report).toContain("search");
+  expect(report).not.toMatch(/legal hold|no value/i);
+  await expect(admin.get("acme/1")).rejects.toThrow("erased");
+});
+
+test("a retention is set, previewed, shortened with confirmation and removed", async () => {
+  const { admin, page, dialog, confirm, row } = await start();
+  const tenant = "contoso-pharmaceuticals";
+  await admin.createTenant(tenant);
+  await admin.issueAccessKey(`${tenant}-viewer`, { tenant, role: "reader" });
+  for (const key of ["a", "a", "b"]) await admin.put(`${tenant}/${key}`, "v", { subject: "ann" });
+  await admin.put(`${tenant}/plain`, "v");
+  await page.reload();
+  async function setMonths(months: number, action: string): Promise<void> {
+    await button(page, `Retention of ${tenant}`).click();
+    await field(page, "Months").fill(String(months));
+    await confirm(action);
+  }
+  await setMonths(13, "Set the retention");
+  await row("Tenants", "13 months").waitFor();
+
+  await button(page, `Dry run for ${tenant}`).click();
+  await dialog.getByText("What remains readable").waitFor();
+  expect(await dialog.innerText()).toMatch(
+    /now\s+No values[^]*3 values, including 2 current versions[^]*1 unencrypted value/,
+  );
+  await checkView(page, "tenants-dry-run");
+  await confirm("Done");
+
+  await setMonths(6, "Shorten the retention");
+  await checkView(page, "tenants-shorten");
+  expect((await admin.tenant(tenant)).retention?.nextMonths).toBeUndefined();
+  await field(page, "Type the tenant's name to confirm").fill(tenant);
+  await confirm("Shorten the retention");
+  await row("Tenants", "13 months 6 months from").waitFor();
+
+  // A real node is in these states only after several days, or after a restore.
+  for (const state of ["overdue", "paused"]) {
+    await page.route(
+      "**/v1/admin/tenants?*",
+      async (route) => {
+        const response = await route.fetch();
+        const body = (await response.text()).replace('"months"', `"${state}":true,"months"`);
+        await route.fulfill({ contentType: "application/json", body });
+      },
+      { times: 1 },
+    );
+    await page.reload();
+    await seeText(page, `Expiry is ${state}`);
+    await row("Tenants", `13 months ${state}`).waitFor();
+  }
+  await checkView(page, "tenants-paused");
+  await setMonths(0, "Set the retention");
+  await row("Tenants", "Unlimited").waitFor();
+});
+
+test("an expired value and its subject are not called erased", async () => {
+  const { admin, post, page, dialog, row } = await start();
+  await admin.put("old", "v", { subject: "ann" });
+  const { subjectId } = await admin.describeSubject("ann");
+  await post("subjects/replay", { subject_id: subjectId, erased_through: FIRST_EXPIRY });
+  await admin.put("new", "v", { subject: "ann" });
+  await page.reload();
+  await row("Erasures and expiries", "Older values expired").getByRole("button").click();
+  await seeText(page, "The newer ones are readable");
+  expect(await page.getByText("Erased", { exact: true }).count()).toBe(0);
+  const { name, text } = await download(button(page, "Download the receipt"));
+  await go(page, "verify");
+  await page.setInputFiles("input[type=file]", { name, mimeType: "", buffer: Buffer.from(text) });
+  await seeText(page, "The ledger has recorded this expiry");
+
+  await go(page, "browse?view=changes&op=put");
+  await row("Changes", "old Expired").waitFor();
+  await go(page, "browse?prefix=old");
+  await row("Keys", "old Expired").waitFor();
+  await button(page, "Download").click();
+  const csv = await download(dialog.getByRole("button", { name: "Download" }));
+  expect(csv.text).toMatch(/,expired\r\nold,.*,true,,,,true\r\n$/);
+  await go(page, "browse?key=old");
+  await seeText(page, "The value has expired");
 });

@@ -262,7 +262,7 @@ test.each([
     page.getByRole("dialog").getByRole("button", { name: "Download" }),
   );
   expect(text).toMatch(/order,.*,root,.*,current,/);
-  expect(text.endsWith(",true\r\n")).toBe(!!key.prefixes);
+  expect(text.endsWith(",true,\r\n")).toBe(!!key.prefixes);
 
   await link(page, "order").click();
   await seeText(page, key.role === "auditor" ? "This role cannot read values" : '"shipped"');

@@ -12,6 +12,7 @@ export interface AccessKey {
   append_only?: boolean;
   allow_adds?: boolean;
   manage_subjects?: boolean;
+  open_tenants?: boolean;
   /** The secret. Only the response to a creation or a rotation has it. */
   key?: string;
 }
@@ -25,6 +26,7 @@ export const ROLES: Record<string, { summary: string; hasPrefixes?: boolean }> =
   maintainer: { summary: "Monitors and maintains the cluster. It cannot read data." },
   operator: { summary: "A maintainer that also adds members, which receive all data." },
   provisioner: { summary: "Creates tenants on unused prefixes, and manages only those tenants." },
+  expirer: { summary: "Expires the values of tenants that have a retention, and nothing else." },
   admin: { summary: "Does everything, and manages access keys." },
 };
 

@@ -6,7 +6,7 @@ import { type AccessKey, KEYS_PATH, ROLES } from "./accesskey.js";
 const LIFETIME_DAYS = [1, 7, 30, 90, 365];
 const DAY_MS = 86_400_000;
 
-type Right = "append_only" | "allow_adds" | "manage_subjects";
+type Right = "append_only" | "allow_adds" | "manage_subjects" | "open_tenants";
 type Rights = Partial<Record<Right, boolean>>;
 
 interface TextProps {
@@ -76,6 +76,8 @@ export function CreateKey(props: {
   if (role === "writer") {
     offered.push(["append_only", "Append-only: it cannot overwrite or delete a key"]);
     if (rights.append_only) offered.push(["allow_adds", "Allow adds to balances"]);
+    if (!tenant && !needsTenant)
+      offered.push(["open_tenants", "Write only under the prefixes of open tenants"]);
   }
   if (tenant && role !== "auditor")
     offered.push(["manage_subjects", "Allow it to hold, release and erase the tenant's subjects"]);

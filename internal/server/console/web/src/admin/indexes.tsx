@@ -123,6 +123,7 @@ function IndexTable({
 }) {
   return (
     <Table
+      stacked
       label="Indexes"
       rows={indexes}
       rowKey={({ name }) => name}
@@ -131,10 +132,10 @@ function IndexTable({
           title: "Name",
           cell: ({ name }) => <a href={href("browse", { view: "index", index: name })}>{name}</a>,
         },
-        { title: "Prefix", optional: true, cell: (index) => <Prefix index={index} /> },
+        { title: "Prefix", cell: (index) => <Prefix index={index} /> },
         {
           title: "Fields",
-          optional: true,
+
           cell: ({ fields }) => (
             <div class="row">
               {fields.map(({ path, type }) => (
@@ -161,7 +162,7 @@ function IndexTable({
         {
           title: "Indexed versions",
           kind: "number",
-          optional: true,
+
           cell: ({ documents }) => formatCount(documents),
         },
         { title: "Skipped versions", cell: (index) => <Skipped index={index} /> },

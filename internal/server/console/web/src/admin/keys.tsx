@@ -17,6 +17,7 @@ import {
   usePaging,
 } from "../ui/index.js";
 import { type AccessKey, KEYS_PATH, pathOf } from "./accesskey.js";
+import { useChanges } from "./changes.js";
 import { CreateKey } from "./create.js";
 import { Prefixes } from "./prefixes.js";
 import { Protect, RotateKey } from "./secrets.js";
@@ -33,17 +34,12 @@ export function AccessKeys() {
   const { identity, request } = useSession();
   const [asking, ask] = useState<Asking>();
   const [issued, setIssued] = useState<AccessKey>();
-  // The list is not polled, because the audit trail records each request for it.
   const { value, error, reload } = useLoad(
     (signal) => request<{ keys: AccessKey[] }>(KEYS_PATH, { signal }),
     [],
   );
   const { rows, controls } = usePaging(value?.keys ?? []);
-  const [changes, setChanges] = useState(0);
-  const onChange = () => {
-    setChanges((n) => n + 1);
-    reload();
-  };
+  const onChange = useChanges(reload);
   const dialog = {
     onClose: () => ask(undefined),
     onIssue(key: AccessKey) {
@@ -117,8 +113,6 @@ export function AccessKeys() {
       {card}
       {identity.protected && (
         <Tenants
-          keyChanges={changes}
-          onKeyChange={onChange}
           onIssue={(tenant) => ask({ action: "create", tenant })}
           onRevoke={(name) => ask({ action: "revoke", key: { name } })}
         />
@@ -131,6 +125,7 @@ function KeyTable({ keys, ask }: { keys: AccessKey[]; ask(asking: Asking): void 
   const { identity } = useSession();
   return (
     <Table
+      stacked
       label="Access keys"
       rows={keys}
       rowKey={(key) => key.name}
@@ -152,7 +147,7 @@ function KeyTable({ keys, ask }: { keys: AccessKey[]; ask(asking: Asking): void 
         },
         keys.some((key) => key.tenant) && {
           title: "Tenant",
-          cell: (key) => <UserText text={key.tenant ?? ""} />,
+          cell: (key) => key.tenant && <UserText text={key.tenant} />,
         },
         {
           title: "Role",
@@ -160,6 +155,7 @@ function KeyTable({ keys, ask }: { keys: AccessKey[]; ask(asking: Asking): void 
             <div class="row">
               {key.role}
               {key.append_only && <Badge>Append-only</Badge>}
+              {key.open_tenants && <Badge>Open tenants only</Badge>}
               {key.allow_adds && <Badge>Adds</Badge>}
               {key.manage_subjects && <Badge>Manages subjects</Badge>}
             </div>
@@ -167,21 +163,17 @@ function KeyTable({ keys, ask }: { keys: AccessKey[]; ask(asking: Asking): void 
         },
         {
           title: "Prefixes",
-          optional: true,
+
           cell: (key) => (
             <Prefixes of={key.prefixes}>
-              {key.prefixes.length === 0 && (
-                <span class="muted">
-                  {key.role === "provisioner" ? "Its own tenants" : "Whole ledger"}
-                </span>
-              )}
+              {key.prefixes.length === 0 && <span class="muted">{describeScope(key)}</span>}
               {key.neighbor_proofs && <Badge>Neighbor proofs</Badge>}
             </Prefixes>
           ),
         },
         {
           title: "Expires",
-          optional: true,
+
           cell: (key) =>
             key.expires ? <Time value={key.expires} /> : <span class="muted">Never</span>,
         },
@@ -210,4 +202,10 @@ function KeyTable({ keys, ask }: { keys: AccessKey[]; ask(asking: Asking): void 
       ]}
     />
   );
+}
+
+/** Returns the scope of an access key that has no prefixes. */
+function describeScope({ role }: AccessKey): string {
+  if (role === "provisioner") return "Its own tenants";
+  return role === "expirer" ? "Tenants with a retention" : "Whole ledger";
 }

@@ -84,13 +84,14 @@ function Versions({ label, rows }: { label: string; rows?: Listed[] }) {
   if (!rows?.length) return null;
   return (
     <Table
+      stacked
       label={label}
       rows={rows.slice(0, SHOWN_ROWS)}
       rowKey={(row) => String(row.seq)}
       columns={[
         { title: "Seq", cell: (row) => row.seq },
         { title: "Key", cell: (row) => <UserText text={row.key ?? escapeKey(row)} /> },
-        { title: "Written", optional: true, cell: (row) => <Time value={row.time} /> },
+        { title: "Written", cell: (row) => <Time value={row.time} /> },
       ]}
     />
   );

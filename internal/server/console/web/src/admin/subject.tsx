@@ -16,7 +16,9 @@ import {
   formatCount,
   useAction,
 } from "../ui/index.js";
+import { useChanges } from "./changes.js";
 import { Records } from "./records.js";
+import { ALWAYS_REMAINS, type Remains, RemainsNotice } from "./remains.js";
 
 export const SUBJECTS_PATH = "/v1/admin/subjects";
 
@@ -29,6 +31,7 @@ interface Namesakes {
 
 interface Description extends Status {
   tenant?: string;
+  tenant_hold?: boolean;
   live_keys: number;
   destroy_at?: string;
   namesakes?: Namesakes;
@@ -39,21 +42,31 @@ export interface Status {
   erased_through: number;
   destroyed_through: number;
   hold: boolean;
+  /** Indicates that the last erasure was an expiry. */
+  expired?: boolean;
+  /** Indicates that the person was erased before that expiry. */
+  was_erased?: boolean;
+}
+
+/** The response to an erasure. Only its receipt proves the subject's name. */
+interface Erasure {
+  receipt?: object;
+  left?: Namesakes;
+  remains?: Remains;
 }
 
 /** Shows the status of one subject, and the actions that it allows. */
-export function Subject({ target, onChange }: { target: Target; onChange(): void }) {
+export function Subject({ target }: { target: Target }) {
   const { request } = useSession();
   const post = <T,>(action: string) =>
     request<T>(`${SUBJECTS_PATH}/${action}`, { method: "POST", body: target });
   const { value, error, reload } = useLoad(() => post<Description>("describe"), []);
   const [action, setAction] = useState<"erase" | "hold" | "release">();
-  // Only the response to an erasure has a receipt that proves the name.
-  const [named, setNamed] = useState<object>();
-  const [left, setLeft] = useState<Namesakes>();
+  const [erasure, setErasure] = useState<Erasure>();
+  const onChange = useChanges(reload);
   const download = useAction(async () => {
     const id = value?.subject_id;
-    const receipt = named ?? (await request<object>(`/v1/proof/erasure/${id}`));
+    const receipt = erasure?.receipt ?? (await request<object>(`/v1/proof/erasure/${id}`));
     saveFile(`erasure-${id}.json`, [JSON.stringify(receipt, null, 2), "\n"]);
   });
   if (error) return <ErrorState title="The subject was not loaded" error={error} retry={reload} />;
@@ -62,17 +75,14 @@ export function Subject({ target, onChange }: { target: Target; onChange(): void
   const label = <UserText text={"subject" in target ? target.subject : target.subject_id} />;
   const confirm = async (action: string) => {
     try {
-      const result = await post<{ receipt?: object; left?: Namesakes }>(action);
-      if (action !== "erase") return;
-      setNamed(result.receipt);
-      setLeft(result.left);
+      const result = await post<Erasure>(action);
+      if (action === "erase") setErasure(result);
     } finally {
-      reload();
       onChange();
     }
   };
   const dialog = { onConfirm: () => confirm(action ?? ""), onClose: () => setAction(undefined) };
-  const namesakes = left ?? value.namesakes;
+  const namesakes = erasure?.left ?? value.namesakes;
   const others = namesakes?.subjects.filter((other) => other.subject_id !== value.subject_id) ?? [];
   const reached = others.filter((other) => other.shared).map((other) => other.tenant);
   return (
@@ -105,7 +115,8 @@ export function Subject({ target, onChange }: { target: Target; onChange(): void
       )}
       {value.erased_through > value.destroyed_through && (
         <Notice tone="info">
-          The values are erased. Their keys will be destroyed{" "}
+          {value.expired ? "The older values have expired." : "The values are erased."} Their keys
+          will be destroyed{" "}
           {value.destroy_at ? (
             <>
               at <Time value={value.destroy_at} />
@@ -117,18 +128,34 @@ export function Subject({ target, onChange }: { target: Target; onChange(): void
         </Notice>
       )}
       {value.live_keys > 0 && value.erased_through > 0 && (
-        <Notice tone="info">Values that were written after the last erasure are readable.</Notice>
+        <Notice tone="info">
+          {value.expired
+            ? "Only older values have expired. The newer ones are readable."
+            : "Values that were written after the last erasure are readable."}
+        </Notice>
+      )}
+      {value.erased_through > 0 && <RemainsNotice remains={erasure?.remains} />}
+      {value.tenant_hold && (
+        <Notice tone="info">
+          The whole tenant is under a legal hold. A hold on this subject is separate, and outlasts
+          the tenant's.
+        </Notice>
       )}
       <div class="row">
         <Button icon="trash" disabled={value.hold} onClick={() => setAction("erase")}>
           Erase…
         </Button>
-        <Button
-          icon={value.hold ? "unlock" : "lock"}
-          onClick={() => setAction(value.hold ? "release" : "hold")}
-        >
-          {value.hold ? "Release the hold…" : "Place a hold…"}
-        </Button>
+        {/* Under a tenant's hold, the node does not say whether the subject has its own. */}
+        {(!value.hold || value.tenant_hold) && (
+          <Button icon="lock" onClick={() => setAction("hold")}>
+            Place a hold…
+          </Button>
+        )}
+        {value.hold && (
+          <Button icon="unlock" onClick={() => setAction("release")}>
+            Release the hold…
+          </Button>
+        )}
         {value.erased_through > 0 && (
           <Button icon="download" busy={download.isBusy} onClick={download.run}>
             Download the receipt
@@ -147,7 +174,7 @@ export function Subject({ target, onChange }: { target: Target; onChange(): void
             unreadable, also in archives and backups of the ledger. It cannot be undone.
           </p>
           {reached.length === 1 && <p>This includes its values in the tenant {reached[0]}.</p>}
-          <p>The entries' keys, sizes, times and writers remain, and all proofs stay valid.</p>
+          <p>{ALWAYS_REMAINS}</p>
           <Field label="Type erase to confirm">
             <input required pattern="erase" autocomplete="off" autocapitalize="off" />
           </Field>
@@ -155,12 +182,17 @@ export function Subject({ target, onChange }: { target: Target; onChange(): void
       )}
       {action === "hold" && (
         <ConfirmDialog title={<>Place a hold on {label}?</>} action="Place the hold" {...dialog}>
-          <p>The subject cannot be erased until an admin releases the hold.</p>
+          <p>
+            The subject cannot be erased, and its values do not expire, until an admin releases the
+            hold.
+          </p>
         </ConfirmDialog>
       )}
       {action === "release" && (
         <ConfirmDialog title={<>Release the hold on {label}?</>} action="Release" {...dialog}>
-          <p>The subject can then be erased.</p>
+          <p>
+            The subject can then be erased and its values can expire, unless its tenant is held.
+          </p>
         </ConfirmDialog>
       )}
     </div>
@@ -168,12 +200,17 @@ export function Subject({ target, onChange }: { target: Target; onChange(): void
 }
 
 export function State({ status }: { status: Status }) {
-  const { erased_through: erased, destroyed_through: destroyed, hold } = status;
+  const { erased_through: erased, destroyed_through: destroyed, hold, expired } = status;
+  const isComplete = erased > 0 && erased === destroyed;
+  const isErased = expired ? status.was_erased : isComplete;
   return (
     <span class="row">
       {erased === 0 && !hold && <Badge>Not erased</Badge>}
-      {erased > destroyed && <Badge tone="warning">Erasure in progress</Badge>}
-      {erased > 0 && erased === destroyed && <Badge tone="danger">Erased</Badge>}
+      {erased > destroyed && (
+        <Badge tone="warning">{expired ? "Expiry" : "Erasure"} in progress</Badge>
+      )}
+      {isErased && <Badge tone="danger">Erased</Badge>}
+      {expired && isComplete && <Badge>Older values expired</Badge>}
       {hold && <Badge tone="info">Legal hold</Badge>}
     </span>
   );

@@ -1,30 +1,17 @@
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { useLoad } from "../load.js";
 import { useSession } from "../session.js";
-import {
-  Badge,
-  Button,
-  Card,
-  ConfirmDialog,
-  ErrorState,
-  Field,
-  Loading,
-  Table,
-  UserText,
-} from "../ui/index.js";
-import { type Closure, CloseTenant, ClosureReport, TENANTS_PATH } from "./closure.js";
+import { Button, Card, ConfirmDialog, ErrorState, Field, Loading } from "../ui/index.js";
+import { useChanges } from "./changes.js";
+import { type Closure, CloseTenant, ClosureReport } from "./closure.js";
 import { NameField, PrefixesField, toPrefixes } from "./create.js";
-import { Prefixes } from "./prefixes.js";
+import { DryRun } from "./dryrun.js";
+import { HoldTenant } from "./hold.js";
+import { ExpiryNotice, SetRetention } from "./retention.js";
+import { TENANTS_PATH, type Tenant, tenantPath } from "./tenant.js";
+import { type TenantAction, TenantTable } from "./tenanttable.js";
 
 const PAGE_SIZE = 20;
-
-interface Tenant {
-  name: string;
-  prefixes: string[];
-  closed: boolean;
-  created_by?: string;
-  keys: string[];
-}
 
 interface Page {
   tenants: Tenant[];
@@ -32,28 +19,27 @@ interface Page {
 }
 
 interface Props {
-  /** Counts the changes of access keys, each of which can change a tenant. */
-  keyChanges: number;
-  onKeyChange(): void;
   onIssue(tenant: string): void;
   onRevoke(key: string): void;
 }
 
-/** Lists, creates and closes tenants. */
-export function Tenants({ keyChanges, onKeyChange, onIssue, onRevoke }: Props) {
+/** Lists and creates tenants, and opens the dialogs of their actions. */
+export function Tenants({ onIssue, onRevoke }: Props) {
   const { request } = useSession();
   const [text, setText] = useState("");
   const [{ name, cursor }, show] = useState<{ name?: string; cursor?: string }>({});
   const [isCreating, setIsCreating] = useState(false);
-  const [closing, setClosing] = useState<string>();
+  const [asking, ask] = useState<{ action: TenantAction; name: string }>();
   const [closure, setClosure] = useState<Closure>();
   async function load(signal: AbortSignal): Promise<Page> {
     const query = new URLSearchParams({ limit: String(PAGE_SIZE), ...(cursor && { cursor }) });
     if (!name) return request(`${TENANTS_PATH}?${query}`, { signal });
-    return { tenants: [await request(`${TENANTS_PATH}/${encodeURIComponent(name)}`, { signal })] };
+    return { tenants: [await request(tenantPath(name), { signal })] };
   }
   const { value, error, reload } = useLoad(load, [name, cursor]);
-  useEffect(() => void (keyChanges > 0 && reload()), [keyChanges]);
+  const onChange = useChanges(reload);
+  const asked = value?.tenants.find((tenant) => tenant.name === asking?.name);
+  const dialog = { onChange, onClose: () => ask(undefined) };
   const find = (event: Event) => {
     event.preventDefault();
     show({ name: text.trim() });
@@ -91,8 +77,13 @@ export function Tenants({ keyChanges, onKeyChange, onIssue, onRevoke }: Props) {
       ) : (
         !value && <Loading />
       )}
+      {value && <ExpiryNotice tenants={value.tenants} />}
       {!!value?.tenants.length && (
-        <TenantTable tenants={value.tenants} {...{ onIssue, onRevoke }} onClose={setClosing} />
+        <TenantTable
+          tenants={value.tenants}
+          {...{ onIssue, onRevoke }}
+          onAsk={(action, name) => ask({ action, name })}
+        />
       )}
       {(name || cursor || value?.next) && (
         <div class="row end">
@@ -103,89 +94,17 @@ export function Tenants({ keyChanges, onKeyChange, onIssue, onRevoke }: Props) {
         </div>
       )}
       {isCreating && <CreateTenant onCreate={onCreate} onClose={() => setIsCreating(false)} />}
-      {closing && (
-        <CloseTenant
-          name={closing}
-          onChange={onKeyChange}
-          onReport={setClosure}
-          onClose={() => setClosing(undefined)}
-        />
+      {asking?.action === "retention" && asked && <SetRetention tenant={asked} {...dialog} />}
+      {asking?.action === "dry run" && <DryRun name={asking.name} onClose={dialog.onClose} />}
+      {asking?.action === "hold" && <HoldTenant name={asking.name} isHeld={false} {...dialog} />}
+      {asking?.action === "release" && <HoldTenant name={asking.name} isHeld {...dialog} />}
+      {asking?.action === "close" && (
+        <CloseTenant name={asking.name} onReport={setClosure} {...dialog} />
       )}
-      {closure && !closing && (
+      {closure && !asking && (
         <ClosureReport closure={closure} onClose={() => setClosure(undefined)} />
       )}
     </Card>
-  );
-}
-
-function TenantTable(
-  props: Pick<Props, "onIssue" | "onRevoke"> & { tenants: Tenant[]; onClose(name: string): void },
-) {
-  return (
-    <Table
-      label="Tenants"
-      rows={props.tenants}
-      rowKey={({ name }) => name}
-      columns={[
-        {
-          title: "Name",
-          cell: ({ name, closed }) => (
-            <div class="row">
-              <strong>
-                <UserText text={name} />
-              </strong>
-              {closed && <Badge tone="danger">Closed</Badge>}
-            </div>
-          ),
-        },
-        { title: "Prefixes", optional: true, cell: ({ prefixes }) => <Prefixes of={prefixes} /> },
-        {
-          title: "Created by",
-          optional: true,
-          cell: (tenant) => <UserText text={tenant.created_by ?? ""} />,
-        },
-        {
-          title: "Access keys",
-          cell: ({ name, keys }) =>
-            keys.map((key) => (
-              <div key={key} class="row">
-                <UserText text={key} />
-                <Button
-                  variant="quiet"
-                  aria-label={`Revoke ${key} of ${name}`}
-                  onClick={() => props.onRevoke(key)}
-                >
-                  Revoke
-                </Button>
-              </div>
-            )),
-        },
-        {
-          title: "Actions",
-          kind: "actions",
-          cell: ({ name, closed }) => (
-            <>
-              {!closed && (
-                <Button
-                  variant="quiet"
-                  aria-label={`Issue key for ${name}`}
-                  onClick={() => props.onIssue(name)}
-                >
-                  Issue key
-                </Button>
-              )}
-              <Button
-                variant="quiet"
-                aria-label={`${closed ? "Close again" : "Close"} ${name}`}
-                onClick={() => props.onClose(name)}
-              >
-                {closed ? "Close again" : "Close"}
-              </Button>
-            </>
-          ),
-        },
-      ]}
-    />
   );
 }
 
@@ -193,8 +112,15 @@ function CreateTenant({ onCreate, onClose }: { onCreate(name: string): void; onC
   const { request } = useSession();
   const [name, setName] = useState("");
   const [lines, setLines] = useState("");
+  // The ID lets the user confirm again after a lost response, although the name is then taken.
+  const [creationId] = useState(() => crypto.getRandomValues(new Uint32Array(4)).join("-"));
   async function create(): Promise<void> {
-    const body = { name: name.trim(), prefixes: toPrefixes(lines) };
+    const body = {
+      name: name.trim(),
+      prefixes: toPrefixes(lines),
+      if_absent: true,
+      creation_id: creationId,
+    };
     onCreate((await request<Tenant>(TENANTS_PATH, { method: "POST", body })).name);
   }
   return (

@@ -1,12 +1,16 @@
+import type { ComponentType } from "preact";
 import { useRoute } from "../router.js";
 import { ErrorState, PageHeader } from "../ui/index.js";
 import { LedgerProvider } from "../verify/ledger.js";
-import { IndexView } from "./indexview.js";
-import { KeyView } from "./key.js";
-import { ListView } from "./list.js";
-import { type Query, parseQuery } from "./query.js";
+import { type KeyQuery, type Query, parseQuery } from "./query.js";
 
-export default function Browse() {
+interface Props {
+  Lists: ComponentType<{ query: Query }>;
+  KeyView: ComponentType<{ query: KeyQuery }>;
+}
+
+/** Parses the link, and keeps the clients and their caches while the user changes views. */
+export default function BrowseFrame({ Lists, KeyView }: Props) {
   const { params } = useRoute();
   let query: Query;
   try {
@@ -23,13 +27,7 @@ export default function Browse() {
     <>
       <PageHeader title="Browse" />
       <LedgerProvider>
-        {query.key ? (
-          <KeyView query={{ ...query, key: query.key }} />
-        ) : query.view === "index" ? (
-          <IndexView query={query} />
-        ) : (
-          <ListView query={query} />
-        )}
+        {query.key ? <KeyView query={{ ...query, key: query.key }} /> : <Lists query={query} />}
       </LedgerProvider>
     </>
   );

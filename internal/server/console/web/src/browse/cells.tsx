@@ -18,14 +18,18 @@ export function Name({ name }: { name: Uint8Array }) {
   );
 }
 
-/** Marks a value that is encrypted or erased. Its subject's name is known only with the value. */
-export function SubjectBadge({ row: { subject, subjectId, erased } }: { row: Row }) {
+/** Marks a value that is encrypted, erased or expired. Only the value has its subject's name. */
+export function SubjectBadge({ row: { subject, subjectId, erased, expired } }: { row: Row }) {
   if (!subjectId) return null;
   return (
     <span class="subject" title={`Subject ID ${subjectId}`}>
-      <Badge tone={erased ? "danger" : "neutral"} icon={erased ? undefined : "user"}>
-        {erased ? "Erased" : <UserText text={subject ?? `Subject ${subjectId.slice(0, 8)}…`} />}
-      </Badge>
+      {erased ? (
+        <Badge tone={expired ? "neutral" : "danger"}>{expired ? "Expired" : "Erased"}</Badge>
+      ) : (
+        <Badge icon="user">
+          <UserText text={subject ?? `Subject ${subjectId.slice(0, 8)}…`} />
+        </Badge>
+      )}
     </span>
   );
 }
@@ -90,26 +94,43 @@ export function Writer({ row: { principal } }: { row: Row }) {
   return principal ? <UserText text={principal} /> : <span class="muted">anonymous</span>;
 }
 
+export const VALUE_COLUMN: Column<Row> = { title: "Value", cell: (row) => <Content row={row} /> };
+
+export const WRITER_COLUMN: Column<Row> = {
+  title: "Writer",
+  optional: true,
+  cell: (row) => <Writer row={row} />,
+};
+
+export const WRITTEN_COLUMN: Column<Row> = {
+  title: "Written",
+  optional: true,
+  cell: (row) => <Time value={row.time} />,
+};
+
+export const PROOF_COLUMN: Column<Row> = {
+  title: "Proof",
+  kind: "actions",
+  cell: (row) => <ProofLink row={row} />,
+};
+
 export const DETAIL_COLUMNS: Column<Row>[] = [
-  { title: "Value", cell: (row) => <Content row={row} /> },
+  VALUE_COLUMN,
   { title: "Size", kind: "number", optional: true, cell: (row) => <Bytes value={row.size} /> },
-  { title: "Writer", optional: true, cell: (row) => <Writer row={row} /> },
-  { title: "Written", optional: true, cell: (row) => <Time value={row.time} /> },
+  WRITER_COLUMN,
+  WRITTEN_COLUMN,
   { title: "Seq", kind: "number", optional: true, cell: (row) => String(row.seq) },
-  { title: "Proof", kind: "actions", cell: (row) => <ProofLink row={row} /> },
+  PROOF_COLUMN,
 ];
 
-/** Returns the columns of a list in seq order. */
-export function changeColumns({ view, prefix }: Query): Column<Row>[] {
-  return [
-    {
-      title: "Key",
-      cell: ({ keyBytes: key, seq }) => (
-        <a class="entry-link" href={linkTo({ view, prefix, key, seq })}>
-          <Name name={key} />
-        </a>
-      ),
-    },
-    ...DETAIL_COLUMNS,
-  ];
+/** Returns the first column of a list in seq order. */
+export function changeColumn({ view, prefix }: Query): Column<Row> {
+  return {
+    title: "Key",
+    cell: ({ keyBytes: key, seq }) => (
+      <a class="entry-link" href={linkTo({ view, prefix, key, seq })}>
+        <Name name={key} />
+      </a>
+    ),
+  };
 }

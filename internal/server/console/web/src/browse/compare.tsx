@@ -52,6 +52,7 @@ async function compareVersions(ledger: Ledger, row: Row, seq: bigint, signal: Ab
   if (!other) throw new Error(`entry ${seq} is not a version of this key`);
   const pair = seq < row.seq ? [other, row] : [row, other];
   const erased = pair.find(({ erased }) => erased);
+  if (erased?.expired) throw new Error(`the value of version ${erased.seq} has expired`);
   if (erased) throw new Error(`the value of version ${erased.seq} was erased`);
   const notes = pair
     .filter(({ op }) => op === "delete")

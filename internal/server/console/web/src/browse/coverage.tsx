@@ -11,8 +11,9 @@ export function Coverage({ query, page }: { query: Query; page: Page }) {
   const { proven, rows, skipsFolders } = page;
   const { prefixes } = useSession().identity;
   const isSigned = useSignedAnswers();
-  const isPartial = prefixes?.every((own) => !decodeText(query.prefix)?.startsWith(own));
+  const isRestricted = prefixes?.every((own) => !decodeText(query.prefix)?.startsWith(own));
   const keys = rows.filter((row) => !row.folder);
+  const hasUnproven = keys.some((row) => !row.proven);
   return (
     <p class="coverage">
       {skipsFolders && keys.length === 0 ? (
@@ -20,11 +21,12 @@ export function Coverage({ query, page }: { query: Query; page: Page }) {
       ) : (
         <Verdict
           isSigned={isSigned}
+          isPartial={skipsFolders || hasUnproven}
           proven={rows.length > 0 || proven === "current" ? proven : undefined}
         />
       )}{" "}
-      {describe(query, page)} {isPartial && "This covers only the prefixes of your access key."}{" "}
-      {proven && keys.some((row) => !row.proven) && "Rows with a warning sign are not verified."}{" "}
+      {describe(query, page)} {isRestricted && "This covers only the prefixes of your access key."}{" "}
+      {proven && hasUnproven && "Rows with a warning sign are not verified."}{" "}
       {proven &&
         keys.some((row) => row.keyMissing) &&
         "That a subject key is missing is only the node's claim."}{" "}

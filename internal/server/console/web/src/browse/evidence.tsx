@@ -10,8 +10,7 @@ import { afterKey } from "./keys.js";
 import { optionsOf } from "./matches.js";
 import { type Query, type Search, includeShownSecond, parseTime } from "./query.js";
 import { fileName, saveFile } from "./save.js";
-
-const TIME_EXAMPLE = "2026-03-01 10:30";
+import { TimeInput } from "./timeinput.js";
 
 interface Made {
   evidence: Evidence;
@@ -69,18 +68,10 @@ export function EvidenceDialog({ query, onClose }: { query: Query; onClose(): vo
           )}
         </div>
         <Field label="From (UTC)" hint="If empty, from the start of the ledger.">
-          <input
-            placeholder={TIME_EXAMPLE}
-            value={from}
-            onInput={(e) => setFrom(e.currentTarget.value)}
-          />
+          <TimeInput value={from} onInput={(e) => setFrom(e.currentTarget.value)} />
         </Field>
         <Field label={isSnapshot ? "As of (UTC)" : "Before (UTC)"} hint="If empty, until now.">
-          <input
-            placeholder={TIME_EXAMPLE}
-            value={end}
-            onInput={(e) => setEnd(e.currentTarget.value)}
-          />
+          <TimeInput value={end} onInput={(e) => setEnd(e.currentTarget.value)} />
         </Field>
         {totalsField}
         {(query.filter ?? query.op ?? query.asOf) !== undefined && (

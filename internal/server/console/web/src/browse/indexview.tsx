@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import type { Index } from "scribe-ledger";
+import type { Index, IndexField } from "scribe-ledger";
 import { href } from "../router.js";
 import { useSession } from "../session.js";
 import {
@@ -9,19 +9,28 @@ import {
   EmptyState,
   Loading,
   Notice,
-  Table,
+  UserText,
   plural,
 } from "../ui/index.js";
 import { describeKeys } from "../verify/claim.js";
 import { useLedger, useRead, useSignedAnswers } from "../verify/ledger.js";
 import { Failure, Verdict } from "../verify/verdict.js";
-import { DETAIL_COLUMNS, Name } from "./cells.js";
+import { Name } from "./cells.js";
 import { DownloadDialog } from "./download.js";
 import { QueryEvidenceDialog } from "./evidence.js";
 import type { Page } from "./listing.js";
 import { listMatches } from "./matches.js";
 import { PastNotice, ViewTabs, useDialog } from "./place.js";
-import { type Query, type Search, linkTo, momentOf, newSearch } from "./query.js";
+import {
+  type Query,
+  type Search,
+  identifyRows,
+  isDescending,
+  linkTo,
+  momentOf,
+  newSearch,
+} from "./query.js";
+import { Results } from "./results.js";
 import type { Row } from "./rows.js";
 import { TermsForm } from "./terms.js";
 import { Uncovered } from "./uncovered.js";
@@ -29,7 +38,7 @@ import { Uncovered } from "./uncovered.js";
 /** The numbers of results that the page shows, one after the other. */
 const LIMITS = [50, 200, 1000];
 
-/** Queries an index. Without one in the link, it takes the first. */
+/** Queries an index. Without one in the link, it prefers an index that is ordered by time. */
 export function IndexView({ query: linked }: { query: Query }) {
   const { verified } = useLedger();
   const [dialog, setDialog] = useDialog<"download" | "evidence">();
@@ -39,9 +48,14 @@ export function IndexView({ query: linked }: { query: Query }) {
     error,
     reload,
   } = useRead(({ plain }, signal) => plain.indexes({ signal }), []);
-  const search = linked.search ?? newSearch(indexes?.at(0)?.name ?? "");
+  const byTime = indexes?.find(
+    ({ fields, state }) => state === "ready" && fields[0].type === "time",
+  );
+  const preferred = byTime ?? indexes?.at(0);
+  const search = linked.search ?? newSearch(preferred?.name ?? "");
   const query = { ...linked, search };
   const index = indexes?.find(({ name }) => name === search.index);
+  const ordered = { ...search, reverse: isDescending(search, index?.fields.at(search.eq.length)) };
   const close = () => setDialog(undefined);
   const refresh = () => {
     reload();
@@ -83,14 +97,21 @@ export function IndexView({ query: linked }: { query: Query }) {
           <>
             <TermsForm query={query} search={search} indexes={indexes} reload={refresh} />
             {index?.state === "ready" ? (
-              <Matches key={`${linkTo(query)} ${reloads}`} query={query} search={search} />
+              <Matches
+                key={`${identifyRows(query)} ${reloads}`}
+                query={query}
+                search={ordered}
+                fields={index.fields}
+              />
             ) : (
               <NotReady index={index} retry={refresh} />
             )}
           </>
         )}
       </Card>
-      {dialog === "download" && <DownloadDialog query={query} onClose={close} />}
+      {dialog === "download" && (
+        <DownloadDialog query={{ ...query, search: ordered }} onClose={close} />
+      )}
       {dialog === "evidence" && (
         <QueryEvidenceDialog query={query} search={search} onClose={close} />
       )}
@@ -98,7 +119,8 @@ export function IndexView({ query: linked }: { query: Query }) {
   );
 }
 
-function Matches({ query, search }: { query: Query; search: Search }) {
+function Matches(props: { query: Query; search: Search; fields: IndexField[] }) {
+  const { query, search, fields } = props;
   const [step, setStep] = useState(0);
   const {
     value: page,
@@ -126,6 +148,7 @@ function Matches({ query, search }: { query: Query; search: Search }) {
       <p class="coverage">
         <Verdict
           isSigned={isSigned}
+          isPartial={!isComplete}
           proven={rows.length > 0 || proven === "current" ? proven : undefined}
         />{" "}
         {describe(search, page, isComplete)}
@@ -136,12 +159,16 @@ function Matches({ query, search }: { query: Query; search: Search }) {
           <p>Text is case-sensitive.</p>
         </EmptyState>
       ) : (
-        <Table
-          label="Results"
-          columns={[key, ...DETAIL_COLUMNS]}
-          rows={rows}
-          rowKey={(row) => String(row.seq)}
-        />
+        <>
+          <OrderHint ordering={fields.slice(search.eq.length)} />
+          <Results
+            label="Results"
+            query={query}
+            rows={rows}
+            keyColumn={key}
+            indexed={fields.map(({ path }) => path)}
+          />
+        </>
       )}
       {hasMore && (
         <div class="row end">
@@ -155,13 +182,25 @@ function Matches({ query, search }: { query: Query; search: Search }) {
   );
 }
 
+/** Says which fields need a value before the index can order its results by time. */
+function OrderHint({ ordering }: { ordering: IndexField[] }) {
+  const at = ordering.findIndex(({ type }) => type === "time");
+  if (at <= 0) return null;
+  const paths = ordering.slice(0, at).map(({ path }) => path);
+  return (
+    <p class="muted small">
+      To list the newest first, enter a value for <UserText text={paths.join(" and ")} />.
+    </p>
+  );
+}
+
 function describe({ history }: Search, { proven, rows }: Page, isComplete: boolean): string {
   if (!proven) return "Nothing on this page is proven.";
   if (proven === "current") {
     const versions = history
       ? "Replaced versions are included"
       : "Each key is at its newest version";
-    return `${versions}, and no ${isComplete ? "" : "indexed "}match is omitted. Only evidence proves which fields the index has.`;
+    return `${versions}, and no ${isComplete ? "" : "indexed "}match is omitted.`;
   }
   if (rows.length === 0) return "Not proven: that nothing matches.";
   return "Each row is in the ledger. Not proven, because the node gives no proof of the query: that the list has exactly the matching versions.";

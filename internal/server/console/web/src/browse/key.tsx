@@ -16,7 +16,7 @@ import { Timeline } from "./timeline.js";
 import { Value, loadVersion } from "./value.js";
 
 /** Shows one version of a key beside the key's history. */
-export function KeyView({ query }: { query: KeyQuery }) {
+export default function KeyView({ query }: { query: KeyQuery }) {
   const { may } = useSession();
   const { verified } = useLedger();
   const [dialog, setDialog] = useDialog<"evidence" | "put" | "delete">();

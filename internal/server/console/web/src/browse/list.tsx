@@ -9,12 +9,11 @@ import {
   EmptyState,
   Icon,
   Loading,
-  Table,
   plural,
 } from "../ui/index.js";
 import { useLedger, useRead } from "../verify/ledger.js";
 import { Failure } from "../verify/verdict.js";
-import { DETAIL_COLUMNS, Name, changeColumns } from "./cells.js";
+import { Name, changeColumn } from "./cells.js";
 import { listChanges } from "./changes.js";
 import { Coverage } from "./coverage.js";
 import { DownloadDialog } from "./download.js";
@@ -24,7 +23,16 @@ import { parentOf } from "./keys.js";
 import { type KeyRow, listKeys } from "./listing.js";
 import { LiveTail } from "./live.js";
 import { Breadcrumbs, PastNotice, ViewTabs, useDialog } from "./place.js";
-import { type Query, countFilters, isPast, linkTo, linkToList, momentOf } from "./query.js";
+import {
+  type Query,
+  countFilters,
+  identifyRows,
+  isPast,
+  linkTo,
+  linkToList,
+  momentOf,
+} from "./query.js";
+import { Results } from "./results.js";
 import { HintNotice, SearchForm } from "./search.js";
 
 /** Shows the keys under a prefix, their changes, or their live tail. */
@@ -34,7 +42,7 @@ export function ListView({ query }: { query: Query }) {
   const [dialog, setDialog] = useDialog<"download" | "evidence" | "put">();
   const [reloads, setReloads] = useState(0);
   const close = () => setDialog(undefined);
-  const id = `${linkTo(query)} ${reloads}`;
+  const id = `${identifyRows(query)} ${reloads}`;
   return (
     <>
       <div class="heading">
@@ -83,14 +91,15 @@ function Rows({ id, query }: { id: string; query: Query }) {
     reload,
   } = useRead((ledger, signal) => (isKeys ? listKeys : listChanges)(ledger, query, signal), [id]);
   // Lists run in one direction, so the way back is remembered.
-  const earlier = useRef(new Map<string, string>()).current;
+  const earlier = useRef(new Map<string, Query>()).current;
   if (error) return <Failure title="The list could not be read" error={error} retry={reload} />;
   if (!page) return <Loading label="Reading and verifying" />;
 
   const next = page.next && linkToList(query, page.next);
-  const own = linkTo({ ...query, provesFolders: false });
-  if (next) earlier.set(next, own);
-  const previous = earlier.get(own);
+  const own = { ...query, provesFolders: false };
+  if (next) earlier.set(identifyRows({ ...own, ...page.next }), own);
+  const before = earlier.get(identifyRows(own));
+  const previous = before && linkTo({ ...before, columns: query.columns });
   const isFirst = (query.start ?? query.from) === undefined;
   return (
     <>
@@ -100,11 +109,11 @@ function Rows({ id, query }: { id: string; query: Query }) {
       ) : page.rows.length === 0 ? (
         <NoRows query={query} />
       ) : (
-        <Table
+        <Results
           label={isKeys ? "Keys" : "Changes"}
-          columns={isKeys ? keyColumns(query) : changeColumns(query)}
+          query={query}
+          keyColumn={isKeys ? keyColumn(query) : changeColumn(query)}
           rows={page.rows}
-          rowKey={(row) => String(row.seq)}
         />
       )}
       {(next || !isFirst) && (
@@ -126,29 +135,21 @@ function Rows({ id, query }: { id: string; query: Query }) {
   );
 }
 
-function keyColumns(query: Query): Column<KeyRow>[] {
+function keyColumn(query: Query): Column<KeyRow> {
   const shared = parentOf(query.prefix).length;
-  return [
-    {
-      title: "Key",
-      cell: ({ keyBytes: key, folder }) => (
-        <a
-          class="entry-link"
-          href={
-            folder ? linkToList(query, { prefix: folder }) : linkTo({ key, ...momentOf(query) })
-          }
-        >
-          <Icon name={folder ? "folder" : "file"} />
-          {/* A key can be equal to its folder. */}
-          <Name name={(folder ?? key).subarray(key.length > shared ? shared : 0)} />
-        </a>
-      ),
-    },
-    ...DETAIL_COLUMNS.map((column) => ({
-      ...column,
-      cell: (row: KeyRow) => !row.folder && column.cell(row),
-    })),
-  ];
+  return {
+    title: "Key",
+    cell: ({ keyBytes: key, folder }) => (
+      <a
+        class="entry-link"
+        href={folder ? linkToList(query, { prefix: folder }) : linkTo({ key, ...momentOf(query) })}
+      >
+        <Icon name={folder ? "folder" : "file"} />
+        {/* A key can be equal to its folder. */}
+        <Name name={(folder ?? key).subarray(key.length > shared ? shared : 0)} />
+      </a>
+    ),
+  };
 }
 
 function NoRows({ query }: { query: Query }) {

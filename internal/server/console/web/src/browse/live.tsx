@@ -11,7 +11,7 @@ import {
 } from "../ui/index.js";
 import { useLedger } from "../verify/ledger.js";
 import { Failure, Verdict } from "../verify/verdict.js";
-import { changeColumns } from "./cells.js";
+import { DETAIL_COLUMNS, changeColumn } from "./cells.js";
 import type { Query } from "./query.js";
 import type { Row } from "./rows.js";
 import { MAX_ROWS, Tail, type TailRow } from "./tail.js";
@@ -35,7 +35,7 @@ export function LiveTail({ query }: { query: Query }) {
 
   const { status, rows, received, skipped, jumps, error } = tail.state;
   const [tone, label] = STATUS[error ? "stopped" : isPaused ? "paused" : status];
-  const columns = changeColumns(query);
+  const columns = [changeColumn(query), ...DETAIL_COLUMNS];
   return (
     <>
       <div class="heading">

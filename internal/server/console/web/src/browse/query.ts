@@ -1,6 +1,6 @@
 // The state of the Browse page, which is kept in the URL.
 
-import type { Op } from "scribe-ledger";
+import type { IndexField, Op } from "scribe-ledger";
 import { type Params, href } from "../router.js";
 import { type Key, keyParam, parseKeyParam } from "./keys.js";
 
@@ -13,7 +13,8 @@ export interface Search {
   from: string;
   to: string;
   history: boolean;
-  reverse: boolean;
+  /** If unset, results that are ordered by a time are listed newest first. */
+  reverse?: boolean;
 }
 
 export interface Query {
@@ -33,6 +34,8 @@ export interface Query {
   fromTime?: string;
   toTime?: string;
   search?: Search;
+  /** The paths of the fields that the user has chosen as columns. */
+  columns?: string[];
   /** The key that is open, its version, and the version to compare that with. */
   key?: Key;
   seq?: bigint;
@@ -67,6 +70,7 @@ export function parseQuery(params: URLSearchParams): Query {
       toTime: optional("to_time", parseTime),
     }),
     search: view === "index" ? parseSearch(params) : undefined,
+    columns: params.has("column") ? params.getAll("column").filter(Boolean) : undefined,
     key: key.length > 0 ? key : undefined,
     seq: optional("seq", parseSeq),
     compare: optional("compare", parseSeq),
@@ -74,18 +78,24 @@ export function parseQuery(params: URLSearchParams): Query {
 }
 
 export function newSearch(index: string): Search {
-  return { index, eq: [], from: "", to: "", history: false, reverse: false };
+  return { index, eq: [], from: "", to: "", history: false };
+}
+
+/** Reports whether results are descending. `ordering` is the first field without a given value. */
+export function isDescending({ reverse }: Search, ordering?: IndexField): boolean {
+  return reverse ?? ordering?.type === "time";
 }
 
 function parseSearch(params: URLSearchParams): Search | undefined {
   const [index, from, to] = ["index", "min", "before"].map((name) => params.get(name) ?? "");
-  const [history, reverse] = [params.has("history"), params.has("reverse")];
+  const history = params.has("history");
+  const reverse = params.has("reverse") ? params.get("reverse") !== "0" : undefined;
   return index ? { index, eq: params.getAll("eq"), from, to, history, reverse } : undefined;
 }
 
 function searchParams({ index, eq, from, to, history, reverse }: Search): Params {
-  const flag = (isSet: boolean) => (isSet ? "1" : undefined);
-  return { index, eq, min: from, before: to, history: flag(history), reverse: flag(reverse) };
+  const order = reverse === undefined ? undefined : String(Number(reverse));
+  return { index, eq, min: from, before: to, history: history ? "1" : undefined, reverse: order };
 }
 
 /** Returns the link to a query. */
@@ -102,12 +112,18 @@ export function linkTo(query: Partial<Query>): string {
     op: query.op,
     from_time: query.fromTime,
     to_time: query.toTime,
+    column: query.columns?.length === 0 ? [""] : query.columns,
     ...keyParam("start", query.start),
     from: query.from?.toString(),
     seq: query.seq?.toString(),
     compare: query.compare?.toString(),
   };
   return href("browse", params);
+}
+
+/** Returns a text that changes with the rows that a query selects, but not with its columns. */
+export function identifyRows(query: Query): string {
+  return linkTo({ ...query, columns: undefined });
 }
 
 /** Returns the link to the first page of a list that differs from `query` in `changes`. */

@@ -28,6 +28,7 @@ export type Row = Pick<
   | "subject"
   | "subjectId"
   | "erased"
+  | "expired"
   | "keyMissing"
   | "lost"
   | "proven"
@@ -43,9 +44,20 @@ const MAX_RUN = 2048n;
 
 export function toRow(entry: Row, changes: Partial<Row> = {}): Row {
   const { keyBytes, seq, time, op, size, contentType, principal, value, proven } = entry;
-  const { subject, subjectId, erased, keyMissing, lost, signed } = entry;
+  const { subject, subjectId, erased, expired, keyMissing, lost, signed } = entry;
   const record = { keyBytes, seq, time, op, size, contentType, principal, signed };
-  return { ...record, value, subject, subjectId, erased, keyMissing, lost, proven, ...changes };
+  return {
+    ...record,
+    value,
+    subject,
+    subjectId,
+    erased,
+    expired,
+    keyMissing,
+    lost,
+    proven,
+    ...changes,
+  };
 }
 
 /** The node reports that it cannot decrypt a value, because it has no intact subject key. */
@@ -88,7 +100,7 @@ export async function proveRow(
     // A list without values does not report a missing key.
     if (error instanceof MissingKeyError) return proveAs({ keyMissing: true, lost: error.lost });
     // The subject was erased after the entry was listed.
-    if (error instanceof ErasedError) return proveAs({ erased: true });
+    if (error instanceof ErasedError) return proveAs({ erased: true, expired: error.expired });
     throw error;
   }
 }

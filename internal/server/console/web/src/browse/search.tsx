@@ -3,8 +3,7 @@ import { Button, Checkbox, ErrorState, Field, Notice, useAction } from "../ui/in
 import { useLedger } from "../verify/ledger.js";
 import { encodeText } from "./keys.js";
 import { type Query, countFilters, linkToList, parseMoment, parseTime } from "./query.js";
-
-const TIME_EXAMPLE = "2026-03-01 10:30";
+import { TimeInput } from "./timeinput.js";
 
 /** Edits the prefix, the moment and the filters of a list. `reload` runs if nothing has changed. */
 export function SearchForm({ query, reload }: { query: Query; reload(): void }) {
@@ -19,7 +18,7 @@ export function SearchForm({ query, reload }: { query: Query; reload(): void }) 
     fromTime: query.fromTime ?? "",
     toTime: query.toTime ?? "",
   };
-  const link = linkToList(query);
+  const link = linkToList(query, { columns: undefined });
   const [draft, setDraft] = useState({ link, values: initial });
   if (draft.link !== link) setDraft({ link, values: initial });
   const values = draft.link === link ? draft.values : initial;
@@ -56,7 +55,7 @@ export function SearchForm({ query, reload }: { query: Query; reload(): void }) 
         </Field>
         {view === "keys" && (
           <Field label="As of">
-            <input placeholder="Now, a seq or a UTC time" {...bind("asOf")} />
+            <TimeInput placeholder="Now, a seq or a UTC time" {...bind("asOf")} />
           </Field>
         )}
         <div class="row">
@@ -94,10 +93,10 @@ export function SearchForm({ query, reload }: { query: Query; reload(): void }) 
           {view !== "live" && (
             <>
               <Field label="Written from (UTC)">
-                <input placeholder={TIME_EXAMPLE} {...bind("fromTime")} />
+                <TimeInput {...bind("fromTime")} />
               </Field>
               <Field label="Written before (UTC)">
-                <input placeholder={TIME_EXAMPLE} {...bind("toTime")} />
+                <TimeInput {...bind("toTime")} />
               </Field>
             </>
           )}

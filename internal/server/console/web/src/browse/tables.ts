@@ -8,7 +8,7 @@ export type TableFormat = "csv" | "ndjson";
 const COLUMNS = [
   ...["key", "seq", "time", "op", "principal", "content_type", "size", "proven"],
   ...["value", "key_b64", "value_b64", "subject", "subject_id", "erased"],
-  ...["key_missing", "lost", "signed"],
+  ...["key_missing", "lost", "signed", "expired"],
 ];
 
 /** Matches -5, +1.5e3, -1.234,50, -1 234 and -5%. */
@@ -33,6 +33,7 @@ export function encodeEntry(format: TableFormat, entry: Row): string {
     subject: entry.subject,
     subject_id: entry.subjectId,
     erased: entry.erased || undefined,
+    expired: entry.expired || undefined,
     key_missing: entry.keyMissing || undefined,
     lost: entry.lost || undefined,
     signed: entry.signed ? true : undefined,

@@ -1,9 +1,17 @@
+import type { ComponentProps } from "preact";
 import { useState } from "preact/hooks";
 import type { Index, IndexField } from "scribe-ledger";
 import { Button, Checkbox, ErrorState, Field, useAction } from "../ui/index.js";
-import { type Query, type Search, linkToList, newSearch, parseMoment, parseTime } from "./query.js";
-
-const EXAMPLES = { text: "", number: "1234.5", time: "2026-03-01 10:30 (UTC)" };
+import {
+  type Query,
+  type Search,
+  isDescending,
+  linkToList,
+  newSearch,
+  parseMoment,
+  parseTime,
+} from "./query.js";
+import { TimeInput } from "./timeinput.js";
 
 interface Props {
   query: Query;
@@ -16,7 +24,7 @@ interface Props {
 /** Edits a query: a value for each leading field, and a range on the next. */
 export function TermsForm({ query, search, indexes, reload }: Props) {
   const fields = indexes.find(({ name }) => name === search.index)?.fields ?? [];
-  const link = linkToList(query);
+  const link = linkToList(query, { columns: undefined });
   const initial = { ...search, link, asOf: query.asOf?.toString() ?? query.asOfTime ?? "" };
   const [edited, setDraft] = useState(initial);
   if (edited.link !== link) setDraft(initial);
@@ -31,11 +39,11 @@ export function TermsForm({ query, search, indexes, reload }: Props) {
   });
   const setValue = (at: number, value: string) => {
     const eq = fields.map((_, i) => (i === at ? value : (draft.eq.at(i) ?? "")));
-    // A range must not move to another field.
+    // A range and an order must not move to another field.
     setDraft({
       ...draft,
       eq,
-      ...(countFilled(eq) !== countFilled(draft.eq) && { from: "", to: "" }),
+      ...(countFilled(eq) !== countFilled(draft.eq) && { from: "", to: "", reverse: undefined }),
     });
   };
 
@@ -57,7 +65,12 @@ export function TermsForm({ query, search, indexes, reload }: Props) {
           <select
             value={search.index}
             onChange={(event) =>
-              location.assign(linkToList(query, { search: newSearch(event.currentTarget.value) }))
+              location.assign(
+                linkToList(query, {
+                  search: newSearch(event.currentTarget.value),
+                  columns: undefined,
+                }),
+              )
             }
           >
             {indexes.map(({ name }) => (
@@ -66,10 +79,9 @@ export function TermsForm({ query, search, indexes, reload }: Props) {
           </select>
         </Field>
         {fields.map(({ path, type }, i) => (
-          <Field label={`${path} is`}>
-            <input
-              class="mono"
-              autocapitalize="off"
+          <Field label={type === "time" ? `${path} is exactly` : `${path} is`}>
+            <TermInput
+              type={type}
               disabled={i > filled}
               placeholder={i > filled ? `Needs ${fields[i - 1].path}` : `Any ${type}`}
               value={i > filled ? "" : (draft.eq.at(i) ?? "")}
@@ -82,15 +94,15 @@ export function TermsForm({ query, search, indexes, reload }: Props) {
         {next && (
           <>
             <Field label={`${next.path} from`}>
-              <input class="mono" placeholder={EXAMPLES[next.type]} {...bind("from")} />
+              <TermInput type={next.type} {...bind("from")} />
             </Field>
             <Field label={`${next.path} before`}>
-              <input class="mono" placeholder={EXAMPLES[next.type]} {...bind("to")} />
+              <TermInput type={next.type} {...bind("to")} />
             </Field>
           </>
         )}
         <Field label="As of">
-          <input placeholder="Now, a seq or a UTC time" {...bind("asOf")} />
+          <TimeInput placeholder="Now, a seq or a UTC time" {...bind("asOf")} />
         </Field>
       </div>
       <div class="row">
@@ -103,14 +115,20 @@ export function TermsForm({ query, search, indexes, reload }: Props) {
           onChange={(history) => setDraft({ ...draft, history })}
         />
         <Checkbox
-          label="Descending"
-          checked={draft.reverse}
+          label={next?.type === "time" ? "Newest first" : "Descending"}
+          checked={isDescending(draft, next)}
           onChange={(reverse) => setDraft({ ...draft, reverse })}
         />
       </div>
       {error !== undefined && <ErrorState title="Nothing was applied" error={error} />}
     </form>
   );
+}
+
+function TermInput({ type, ...rest }: Pick<IndexField, "type"> & ComponentProps<typeof TimeInput>) {
+  if (type === "time") return <TimeInput {...rest} />;
+  const example = type === "number" ? "1234.5" : "";
+  return <input class="mono" autocapitalize="off" placeholder={example} {...rest} />;
 }
 
 function toTerm(text: string, { type }: IndexField): string {

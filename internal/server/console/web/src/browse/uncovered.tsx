@@ -27,11 +27,13 @@ export function Uncovered({
   const unreadable = listed.filter(({ erased }) => !erased);
   const erased = listed.length - unreadable.length;
   const erasures = erased > 0 && (
-    <p>The node reports {plural(erased, "erased value")} that the index cannot evaluate.</p>
+    <p>
+      The node reports {plural(erased, "erased or expired value")} that the index cannot evaluate.
+    </p>
   );
   if (erasures && erased < READ && unreadable.length === 0)
     return (
-      <Notice tone="info" title="Erased values are not covered">
+      <Notice tone="info" title="Erased and expired values are not covered">
         {erasures}
       </Notice>
     );

@@ -49,6 +49,7 @@ export function Value({
     [isLoaded],
   );
   const isErased = row.erased || error instanceof ErasedError;
+  const isExpired = error instanceof ErasedError ? error.expired : row.expired;
   const missing = error instanceof MissingKeyError ? error : undefined;
   if (error && !isErased && !missing)
     return <Failure title="The value could not be read" error={error} retry={reload} />;
@@ -58,6 +59,13 @@ export function Value({
       {children(value?.subject)}
       {value ? (
         <Viewer name={row.keyBytes} bytes={value.value} />
+      ) : isExpired ? (
+        <EmptyState icon="calendar" title="The value has expired">
+          <p>
+            {row.proven ? "The signed ledger records" : "The node reports"} the expiry of its
+            subject's older values.
+          </p>
+        </EmptyState>
       ) : isErased ? (
         <EmptyState icon="trash" title="The value was erased">
           <p>

@@ -48,7 +48,11 @@ export function Field(props: { label: string; hint?: ComponentChildren; children
   );
 }
 
-export function Checkbox(props: { label: string; checked: boolean; onChange(on: boolean): void }) {
+export function Checkbox(props: {
+  label: ComponentChildren;
+  checked: boolean;
+  onChange(on: boolean): void;
+}) {
   return (
     <label class="checkbox">
       <input

@@ -3,6 +3,7 @@ const CIRCLE = "M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18z";
 /** Outlines on a grid of 24 by 24. */
 const PATHS = {
   alert: "M12 4 2.5 20h19zM12 10v4.5M12 17.3v.2",
+  calendar: "M4 6h16v14H4zM4 11h16M8 3v5M16 3v5",
   check: "m5 12.5 4.5 4.5L19 7.5",
   close: "M6 6l12 12M18 6 6 18",
   copy: "M9 9h11v11H9zM15 5V4H4v11h1",

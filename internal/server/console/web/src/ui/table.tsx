@@ -1,12 +1,15 @@
 import type { ComponentChildren, Key } from "preact";
+import { UserText } from "./text.js";
 
 export interface Column<Row> {
   title: string;
   cell(row: Row): ComponentChildren;
   /** "number" aligns right. "actions" also hides the title from sight. */
   kind?: "number" | "actions";
-  /** Hides the column on narrow screens. */
+  /** Hides the column on narrow screens, unless the table is stacked. */
   optional?: boolean;
+  /** Returns the number of columns that a row's cell replaces, if any. Zero omits the cell. */
+  span?(row: Row): number | undefined;
 }
 
 interface Props<Row> {
@@ -15,19 +18,23 @@ interface Props<Row> {
   columns: (Column<Row> | false)[];
   rows: readonly Row[];
   rowKey(row: Row): Key;
+  /** Shows each row as a list of labelled values on narrow screens. */
+  stacked?: boolean;
 }
 
 /** A table that scrolls sideways, also by keyboard, if it does not fit. */
-export function Table<Row>({ label, columns, rows, rowKey }: Props<Row>) {
+export function Table<Row>({ label, columns, rows, rowKey, stacked }: Props<Row>) {
   const shown = columns.filter((column) => column !== false);
   return (
-    <div class="table" role="group" aria-label={label} tabIndex={0}>
+    <div class={`table ${stacked ? "stacked" : ""}`} role="group" aria-label={label} tabIndex={0}>
       <table aria-label={label}>
         <thead>
           <tr>
             {shown.map((column) => (
               <th scope="col" class={classOf(column)}>
-                <span class={column.kind === "actions" ? "sr-only" : ""}>{column.title}</span>
+                <span class={column.kind === "actions" ? "sr-only" : ""}>
+                  <UserText text={column.title} />
+                </span>
               </th>
             ))}
           </tr>
@@ -36,13 +43,23 @@ export function Table<Row>({ label, columns, rows, rowKey }: Props<Row>) {
           {rows.map((row) => (
             <tr key={rowKey(row)}>
               {shown.map((column) => (
-                <td class={classOf(column)}>{column.cell(row)}</td>
+                <Cell column={column} row={row} />
               ))}
             </tr>
           ))}
         </tbody>
       </table>
     </div>
+  );
+}
+
+function Cell<Row>({ column, row }: { column: Column<Row>; row: Row }) {
+  const span = column.span?.(row);
+  if (span === 0) return null;
+  return (
+    <td class={classOf(column)} colSpan={span} data-title={span ? "Value" : column.title}>
+      {column.cell(row)}
+    </td>
   );
 }
 

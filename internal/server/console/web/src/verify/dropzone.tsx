@@ -148,7 +148,7 @@ function Result({ checked }: { checked: CheckedFile }) {
     : `, and complete for ${query ? "the query" : "the keys and the period"} below.`;
   const confirmed = evidence?.confirmed;
   const claim = receipt
-    ? "The ledger has recorded this erasure. The receipt does not prove that nobody kept a copy."
+    ? `The ledger has recorded this ${receipt.expired ? "expiry of older values" : "erasure"}. The receipt does not prove that nobody kept a copy.`
     : "The entry is in the ledger. The file does not prove that it is the newest version.";
   return (
     <>
@@ -206,11 +206,14 @@ function Result({ checked }: { checked: CheckedFile }) {
   );
 }
 
-function factsOf({ subject, subjectId, erasedThrough, complete, hold, seq, time }: ErasureReceipt) {
+function factsOf(receipt: ErasureReceipt) {
+  const { subject, subjectId, erasedThrough, expired, wasErased, complete, hold, seq, time } =
+    receipt;
   return {
     Subject: subject && <UserText text={subject} />,
     "Subject ID": <code>{subjectId}</code>,
-    Erasure: complete ? "Complete" : "Ordered, but not yet complete",
+    [expired ? "Expiry" : "Erasure"]: complete ? "Complete" : "Ordered, but not yet complete",
+    "Earlier erasure": expired && wasErased ? "The person was also erased" : undefined,
     "Through generation": String(erasedThrough),
     "Legal hold": hold ? "Blocks further erasure" : undefined,
     Recorded: (

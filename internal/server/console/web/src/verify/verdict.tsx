@@ -10,13 +10,33 @@ import {
 import { href } from "../router.js";
 import { Badge, Button, ErrorState, Notice, UserText, sentence } from "../ui/index.js";
 
-/** `isSigned` indicates that `current` rests on a member's signature. */
-export function Verdict({ proven, isSigned }: { proven?: Guarantee; isSigned?: boolean }) {
+interface VerdictProps {
+  proven?: Guarantee;
+  /** Indicates that `current` rests on a member's signature. */
+  isSigned?: boolean;
+  /** Indicates that `proven` does not cover the whole result. */
+  isPartial?: boolean;
+}
+
+/** Shows the one status of a result, which claims no more than is true of all its parts. */
+export function Verdict({ proven, isSigned, isPartial }: VerdictProps) {
   if (!proven) {
     return (
       <Badge tone="warning" icon="alert">
         Not verified
       </Badge>
+    );
+  }
+  if (isPartial) {
+    return (
+      <>
+        <Badge tone="info" icon="shield">
+          Partly verified
+        </Badge>
+        {isSigned &&
+          proven === "current" &&
+          " Beyond the rows themselves, this rests on a member's signature."}
+      </>
     );
   }
   return (

@@ -1,0 +1,126 @@
+import { useState } from "preact/hooks";
+import { useLoad } from "../load.js";
+import { useSession } from "../session.js";
+import { Button, ErrorState, Table, Time, UserText } from "../ui/index.js";
+import { useChanges } from "./changes.js";
+import { HoldTenant } from "./hold.js";
+import { SUBJECTS_PATH, State, type Status, type Target } from "./subject.js";
+
+const PAGE_SIZE = 20;
+
+interface Listed extends Status {
+  time: string;
+  tenant?: string;
+  /** Set if the status is not that of a person. */
+  marker?: string;
+}
+
+interface Page {
+  subjects: Listed[];
+  next?: string;
+}
+
+interface Props {
+  title: string;
+  /** The node selects the holds, which would otherwise be lost among the expired subjects. */
+  onlyHolds?: boolean;
+  onOpen(target: Target): void;
+}
+
+/** Lists either the holds of subjects and tenants, or the subjects that have lost values. */
+export function SubjectList({ title, onlyHolds = false, onOpen }: Props) {
+  const { request } = useSession();
+  const [start, setStart] = useState<string>();
+  const [releasing, setReleasing] = useState<string>();
+  const isShown = (row: Listed): boolean =>
+    onlyHolds ? row.hold : !row.marker && row.erased_through > 0;
+
+  async function load(signal: AbortSignal): Promise<Page> {
+    const subjects: Listed[] = [];
+    let cursor = start;
+    do {
+      const query = new URLSearchParams({ limit: String(PAGE_SIZE) });
+      if (onlyHolds) query.set("held", "1");
+      if (cursor) query.set("cursor", cursor);
+      const page = await request<Page>(`${SUBJECTS_PATH}?${query}`, { signal });
+      subjects.push(...page.subjects.filter(isShown));
+      cursor = page.next;
+    } while (cursor && subjects.length < PAGE_SIZE);
+    return { subjects, next: cursor };
+  }
+
+  function actionOf({ subject_id, tenant, marker }: Listed) {
+    if (!marker) {
+      return (
+        <Button
+          variant="quiet"
+          aria-label={`Open ${subject_id}`}
+          onClick={() => onOpen({ subject_id, tenant })}
+        >
+          Open
+        </Button>
+      );
+    }
+    return (
+      tenant && (
+        <Button
+          variant="quiet"
+          aria-label={`Release the hold on ${tenant}`}
+          onClick={() => setReleasing(tenant)}
+        >
+          Release
+        </Button>
+      )
+    );
+  }
+
+  const { value, error, reload } = useLoad(load, [start]);
+  const onChange = useChanges(reload);
+  return (
+    <>
+      {error !== undefined && (
+        <ErrorState title={`${title} were not loaded`} error={error} retry={reload} />
+      )}
+      {!!value?.subjects.length && (
+        <>
+          <h3>{title}</h3>
+          <Table
+            stacked
+            label={title}
+            rows={value.subjects}
+            rowKey={(row) => row.subject_id}
+            columns={[
+              {
+                title: "Subject ID",
+                cell: (row) =>
+                  row.marker ? <strong>Whole tenant</strong> : <code>{row.subject_id}</code>,
+              },
+              onlyHolds && {
+                title: "Tenant",
+                cell: ({ tenant }) =>
+                  tenant ? <UserText text={tenant} /> : <span class="muted">Any, or unknown</span>,
+              },
+              { title: "State", cell: (row) => <State status={row} /> },
+              { title: "Changed", cell: (row) => <Time value={row.time} /> },
+              { title: "Actions", kind: "actions", cell: actionOf },
+            ]}
+          />
+        </>
+      )}
+      {(start || value?.next) && (
+        <nav class="row end" aria-label={title}>
+          {start && <Button onClick={() => setStart(undefined)}>First page</Button>}
+          {value?.next && <Button onClick={() => setStart(value.next)}>Next page</Button>}
+        </nav>
+      )}
+      {releasing && (
+        <HoldTenant
+          name={releasing}
+          isHeld
+          onChange={onChange}
+          onClose={() => setReleasing(undefined)}
+        />
+      )}
+    </>
+  );
+}
