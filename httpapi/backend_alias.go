@@ -88,3 +88,17 @@ type (
 	StateProofValue        = stateproof.Value
 	StateProofResponse     = stateproof.Proof
 )
+
+// These types describe expiry. AccessTable and the state of erasure expose them.
+type (
+	// TenantRetention states how long a tenant's values stay readable.
+	TenantRetention = access.Retention
+	// RetentionRequest asks for another TenantRetention.
+	RetentionRequest = access.RetentionRequest
+	// RetentionState has the closed periods and the legal holds of tenants.
+	RetentionState = erasure.Retention
+	// RetentionPeriod numbers the months whose values expire together.
+	RetentionPeriod = erasure.Period
+	// RetentionCut is the entry that closed a RetentionPeriod.
+	RetentionCut = erasure.Cut
+)

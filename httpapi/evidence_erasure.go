@@ -24,7 +24,8 @@ func (s erasedSubjects) add(key erasure.KeyID) {
 
 // errErasureUncovered indicates that a document's checkpoint precedes an erasure that it must prove.
 var errErasureUncovered error = &problem{status: http.StatusServiceUnavailable, code: codeNoSigner,
-	detail: "cannot make evidence: no signed checkpoint covers the erasure of one of its values yet; retry"}
+	detail: "cannot make evidence: no signed checkpoint covers the erasure of one of its values yet; retry, " +
+		"or if these values are expiring now, wait until that has ended"}
 
 // appendProtected completes a record whose value is encrypted. rest holds that record and the later
 // ones.

@@ -135,18 +135,26 @@ func (h subjectHandler) serveAction(c *call, isReplay bool, act subjectAction) e
 
 // A trailRequest is the value of the entry that recordRequest appends.
 type trailRequest struct {
-	Asked     string `json:"asked"`
-	RequestID string `json:"request_id"`
-	Tenant    string `json:"tenant,omitempty"` // verified to own the subject
-	ByTenant  bool   `json:"by_tenant,omitempty"`
+	Asked       string `json:"asked"`
+	RequestID   string `json:"request_id"`
+	Tenant      string `json:"tenant,omitempty"` // verified to own the subject
+	ByTenant    bool   `json:"by_tenant,omitempty"`
+	WithoutHold bool   `json:"without_hold,omitempty"` // a replay has placed no hold
 }
 
 // recordRequest appends an audit trail entry, before an action that may still be rejected.
 func (h subjectHandler) recordRequest(ctx context.Context, c *call, name, tenant, action string) error {
+	return h.appendToTrail(ctx, c, name, trailRequest{Asked: action, Tenant: tenant})
+}
+
+// appendToTrail is like recordRequest. It completes asked with what it knows about the call.
+func (h subjectHandler) appendToTrail(ctx context.Context, c *call, name string, asked trailRequest) error {
 	if c.auth.principal == nil {
 		return nil
 	}
-	value, err := json.Marshal(trailRequest{action, access.Redact(string(c.req.id)), tenant, c.auth.tenant() != ""})
+	asked.RequestID = access.Redact(string(c.req.id))
+	asked.ByTenant = c.auth.tenant() != ""
+	value, err := json.Marshal(asked)
 	if err != nil {
 		return err
 	}
@@ -228,7 +236,7 @@ func (h subjectHandler) setHold(c *call, action string, hold bool) error {
 // replaySubject serves POST /v1/admin/subjects/replay.
 func (h subjectHandler) replaySubject(c *call) error {
 	return h.serveAction(c, true, func(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (any, error) {
-		if err := h.recordRequest(ctx, c, subjectTrailName(r.id), r.tenant, "replay"); err != nil {
+		if err := h.appendToTrail(ctx, c, subjectTrailName(r.id), trailRequest{Asked: "replay", WithoutHold: !r.status.Hold}); err != nil {
 			return nil, err
 		}
 		status, err := keys.Replay(ctx, r.id, r.status)

@@ -105,7 +105,7 @@ func (r *namesakeReport) selectTargets(allPrefixes, hasOwnValues bool) []namesak
 	// out. It repeats the pending ones, because its response must not call them complete.
 	targets := slices.Clone(r.shared)
 	for _, n := range r.erased {
-		if n.needsErasure {
+		if n.isPending {
 			targets = append(targets, n)
 		}
 	}
@@ -196,7 +196,8 @@ func (h subjectHandler) eraseOne(ctx context.Context, c *call, keys *subject.Key
 	if err := cmp.Or(r.unknown, h.recordRequest(ctx, c, subjectTrailName(r.id), r.tenant, "erase")); err != nil {
 		return out, err
 	}
-	status, err := keys.EraseNamed(ctx, r.id, r.tenant, r.name)
+	status, err := keys.EraseTarget(ctx, subject.Target{ID: r.id, Tenant: r.tenant, Name: r.name,
+		CheckHolds: func() error { return h.recheckHeldValues(ctx, c, keys, r) }})
 	if out, err = newErasureJSON(r.id, status, err); err != nil && !errors.Is(err, subject.ErrUnknown) {
 		err = h.explainIncomplete(r.id, err)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
@@ -23,6 +24,7 @@ func (h subjectHandler) checkHeldValues(ctx context.Context, c *call, keys *subj
 		return err
 	}
 	state := h.backend.Erasure()
+	r.checkedHolds = state.Retention.Holds
 	if !state.HasStatuses() {
 		return nil
 	}
@@ -51,7 +53,11 @@ func (h subjectHandler) checkHeldValues(ctx context.Context, c *call, keys *subj
 	if heldPrefixes == nil {
 		return nil
 	}
-	key, err := h.findReadableValue(ctx, r.id, heldPrefixes)
+	status, err := h.backend.SubjectStatus(r.id)
+	if err != nil {
+		return err
+	}
+	key, err := h.findValue(ctx, r.id, heldPrefixes, status)
 	if key == "" {
 		return err
 	}
@@ -62,12 +68,16 @@ func (h subjectHandler) checkHeldValues(ctx context.Context, c *call, keys *subj
 	return fmt.Errorf("%w in the tenant %s, whose prefixes have values of it", subject.ErrHold, tenant)
 }
 
-// findReadableValue returns the key of a subject's value under the prefixes that is not erased, or "".
-func (h subjectHandler) findReadableValue(ctx context.Context, id erasure.SubjectID, prefixes []string) (string, error) {
-	status, err := h.backend.SubjectStatus(id)
-	if err != nil {
-		return "", err
+// recheckHeldValues repeats checkHeldValues, which is slow, if the holds of tenants have changed since.
+func (h subjectHandler) recheckHeldValues(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) error {
+	if maps.Equal(r.checkedHolds, h.backend.Erasure().Retention.Holds) {
+		return nil
 	}
+	return h.checkHeldValues(ctx, c, keys, r)
+}
+
+// findValue returns the key of a subject's value under the prefixes that status does not erase, or "".
+func (h subjectHandler) findValue(ctx context.Context, id erasure.SubjectID, prefixes []string, status erasure.Status) (string, error) {
 	walk := feed.OfSubjects(h.backend, [][16]byte{id}, selectPrefixes(prefixes...), 0, h.backend.NextSeq(), true)
 	defer walk.Close()
 	for walk.Next() {

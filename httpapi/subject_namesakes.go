@@ -28,7 +28,7 @@ type namesakeReport struct {
 
 	failure error // that has ended the search
 	// The tenants' subjects that an access key without a tenant has written, by whether those values
-	// are readable, or all of the subject's values are erased.
+	// are readable or expired, or all of the subject's values are erased.
 	shared, erased []namesake
 }
 
@@ -40,9 +40,7 @@ type namesake struct {
 	Key      string            `json:"key"`
 	IsShared bool              `json:"shared,omitempty"`
 
-	// needsErasure indicates that the subject's values have only expired, or that the keys of its
-	// erasure are not destroyed yet.
-	needsErasure bool
+	isPending bool // the keys of an earlier erasure are not destroyed yet
 }
 
 // findNamesakes searches the tenant's prefixes for the subject without a tenant if r is for a tenant's
@@ -88,10 +86,11 @@ func (h subjectHandler) searchNamesakes(ctx context.Context, c *call, keys *subj
 		} else if wasShared && n.Count == 0 {
 			report.erased = append(report.erased, n)
 		}
+		isReached := n.IsShared && r.isBareName() // even if all of its values have expired
 		switch {
 		case n.Count == 0 && isPartial:
 			unsearched = append(unsearched, n)
-		case n.Count == 0:
+		case n.Count == 0 && !isReached:
 		case n.IsShared && r.allPrefixes:
 			// The erasure does not leave this subject, so it must not fill the report.
 		case !c.thresholds().IsReached("httpapi.maxNamesakes", len(report.Subjects), maxNamesakes):
@@ -156,22 +155,28 @@ func (h subjectHandler) countValues(ctx context.Context, c *call, n *namesake, o
 			if err != nil {
 				return false, err
 			}
-			n.needsErasure = s.IsPending() || s.IsExpiry()
+			n.isPending = s.IsPending()
 		}
 		isByGuest := false
 		if n.Tenant != "" {
 			isByGuest, err = writers.isByGuest(e)
 		}
 		wasShared = wasShared || isByGuest
+		if n.Count == 0 {
+			// The example is the first readable value, or else the last value.
+			n.Seq, n.Key = e.Seq, string(e.Key)
+		}
 		if envelope, _ := erasure.ParseEnvelope(e.ContentType); !status.IsErased(envelope.Key) {
 			n.Count++
-			if n.Count == 1 {
-				n.Seq, n.Key = e.Seq, string(e.Key)
-			}
 			n.IsShared = n.IsShared || isByGuest
 		}
 		return false, err
 	})
+	if wasShared && status.IsExpiry() {
+		// An expiry must not change whom a name stands for. Only an erasure of the person does.
+		mayBeNewPerson := status.WasErased() && n.Count > 0
+		n.IsShared = n.IsShared || !mayBeNewPerson
+	}
 	return isPartial, wasShared, err
 }
 

@@ -30,6 +30,8 @@ type subjectRequest struct {
 	wantsNamesakes bool
 	allPrefixes    bool  // an erasure may reach the subjects of several tenants
 	unknown        error // subject.ErrUnknown, if the key store that replaces a lost one does not know name
+
+	checkedHolds map[erasure.SubjectID]bool // the holds of tenants that checkHeldValues has seen
 }
 
 // isBareName reports whether r has a name without a tenant, and so concerns that name in all tenants.

@@ -38,9 +38,32 @@ func (h subjectHandler) identify(ctx context.Context, c *call, keys *subject.Key
 			r.unknown, err = err, nil
 		}
 	case r.tenant != "":
-		if err = keys.CheckTenant(ctx, r.id, r.tenant); errors.Is(err, subject.ErrUnknown) && h.findRecordedTenant(c, r.id) == r.tenant {
-			return nil // its keys are destroyed
+		err = keys.CheckTenant(ctx, r.id, r.tenant)
+		if errors.Is(err, subject.ErrUnknown) {
+			return h.checkTenantWithoutKeys(ctx, c, r.id, r.tenant)
 		}
+	}
+	return err
+}
+
+// checkTenantWithoutKeys returns subject.ErrUnknown unless the ledger shows that a subject is the
+// tenant's. The key store cannot show that once the subject's keys are destroyed.
+func (h subjectHandler) checkTenantWithoutKeys(ctx context.Context, c *call, id erasure.SubjectID, tenant string) error {
+	if h.findRecordedTenant(c, id) == tenant {
+		return nil
+	}
+	status, err := h.backend.SubjectStatus(id)
+	if err != nil {
+		return err
+	}
+	t := c.auth.keys.Tenant(tenant)
+	if t == nil || !status.IsExpiry() {
+		return subject.ErrUnknown
+	}
+	// An expiry is not in the audit trail, but only a tenant's own subjects expire under its prefixes.
+	key, err := h.findValue(ctx, id, t.Prefixes, erasure.Status{})
+	if err == nil && key == "" {
+		return subject.ErrUnknown
 	}
 	return err
 }
@@ -74,7 +97,7 @@ func (h subjectHandler) checkNoAdminHold(c *call, id erasure.SubjectID) error {
 		switch err := json.Unmarshal(e.Value, &r); {
 		case err != nil, !r.ByTenant && r.Asked == "release":
 			return err
-		case !r.ByTenant && r.Asked != "erase":
+		case !r.ByTenant && r.Asked != "erase" && !r.WithoutHold:
 			return forbidden("an admin has placed or replayed the hold on this subject, so only an admin can release it")
 		}
 		sel = ledger.Selector{Kind: ledger.AsOfSeq, Seq: e.Seq - 1}

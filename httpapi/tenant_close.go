@@ -134,12 +134,16 @@ func (h tenantHandler) findAllPrefixes(c *call, t *access.Tenant) ([]string, err
 func (h tenantHandler) eraseIfOwn(ctx context.Context, c *call, tenant, owner string, key erasure.KeyID, part *closingPart) error {
 	id := key.Subject
 	status, err := h.subjects.backend.SubjectStatus(id)
-	if err != nil || status.IsErased(key) || slices.Contains(part.Held, id) || slices.Contains(part.Others, id) {
+	// A person whose values have expired is erased too, so that watchers drop their copies. Only the
+	// tenant's own subjects expire, which matters because no key may be left to show the name.
+	hasExpiredHere := status.IsExpiry() && owner == tenant
+	isErased := status.IsErased(key) && !hasExpiredHere
+	if err != nil || isErased || slices.Contains(part.Held, id) || slices.Contains(part.Others, id) {
 		return err
 	}
 	c.turn.end() // Other scans need not wait for the key store.
 	keys, err := h.subjects.writableKeys(c)
-	if err == nil {
+	if err == nil && !hasExpiredHere {
 		err = keys.CheckTenant(ctx, id, tenant)
 	}
 	if err == nil && h.subjects.backend.Erasure().Retention.IsHeld(tenant) {
@@ -149,7 +153,7 @@ func (h tenantHandler) eraseIfOwn(ctx context.Context, c *call, tenant, owner st
 		err = h.subjects.recordRequest(ctx, c, subjectTrailName(id), tenant, "erase")
 	}
 	if err == nil {
-		_, err = keys.EraseNamed(ctx, id, tenant, "")
+		_, err = keys.EraseTarget(ctx, subject.Target{ID: id, Tenant: tenant})
 	}
 	switch {
 	case err == nil:

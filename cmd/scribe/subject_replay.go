@@ -68,12 +68,25 @@ func (r *replayer) replayAll(ctx context.Context, list []client.SubjectStatus) e
 			erasures = append(erasures, s)
 		}
 	}
-	for _, s := range slices.Concat(markers, holds, erasures) {
+	// A ledger that was restored from before its upgrade rejects markers. People's holds and erasures
+	// must not wait for that upgrade.
+	markerErr := r.replayEach(ctx, markers)
+	if err := r.replayEach(ctx, slices.Concat(holds, erasures)); err != nil {
+		return err
+	}
+	if markerErr != nil {
+		return markerErr
+	}
+	return r.replayExpiries(ctx, expiries)
+}
+
+func (r *replayer) replayEach(ctx context.Context, list []client.SubjectStatus) error {
+	for _, s := range list {
 		if err := r.replay(ctx, s); err != nil {
 			return err
 		}
 	}
-	return r.replayExpiries(ctx, expiries)
+	return nil
 }
 
 // replayExpiries skips the expiries that are complete in the ledger. Each would cost several requests

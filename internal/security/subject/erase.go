@@ -145,11 +145,20 @@ func (k *Keys) tracedInventory(ctx context.Context, id erasure.SubjectID, s eras
 // Each call erases one more generation, even if that generation has no key. The store may have lost
 // the key, and a restore must not bring it back.
 func (k *Keys) Erase(ctx context.Context, id erasure.SubjectID) (erasure.Status, error) {
-	return k.EraseNamed(ctx, id, "", "")
+	return k.EraseTarget(ctx, Target{ID: id})
 }
 
-// EraseNamed is like Erase, but takes what the caller knows of the subject for CheckWiderHolds.
-func (k *Keys) EraseNamed(ctx context.Context, id erasure.SubjectID, tenant, name string) (erasure.Status, error) {
+// A Target is a subject to erase, with what the caller knows about it.
+type Target struct {
+	ID           erasure.SubjectID
+	Tenant, Name string // as for CheckWiderHolds
+	// CheckHolds returns an error for a hold that only the caller can find. It may be nil.
+	CheckHolds func() error
+}
+
+// EraseTarget is like Erase.
+func (k *Keys) EraseTarget(ctx context.Context, target Target) (erasure.Status, error) {
+	id := target.ID
 	limited, cancel := withHalfTime(ctx)
 	defer cancel()
 	denial := k.store.permitWrite(limited)
@@ -159,11 +168,17 @@ func (k *Keys) EraseNamed(ctx context.Context, id erasure.SubjectID, tenant, nam
 	var failure error
 	status, err := k.update(ctx, id, func(s erasure.Status) (erasure.Status, error) {
 		v, err := k.knownInventory(ctx, id, s)
-		if err == nil {
-			err = k.CheckWiderHolds(ctx, id, tenant, name) // A later hold makes the change stale.
-		}
 		if err != nil {
 			return s, err
+		}
+		// A hold that follows these checks makes the change stale.
+		if err := k.CheckWiderHolds(ctx, id, target.Tenant, target.Name); err != nil {
+			return s, err
+		}
+		if target.CheckHolds != nil {
+			if err := target.CheckHolds(); err != nil {
+				return s, err
+			}
 		}
 		failure = v.failure
 		// A concurrent write may be creating the subject's first key of the open period.
@@ -286,6 +301,19 @@ func (k *Keys) complete(ctx context.Context, id erasure.SubjectID) (erasure.Stat
 		return ordered, err
 	}
 	return k.recordDestruction(ctx, id, ordered)
+}
+
+// completeAll is like complete for a batch of subjects, which share the checks of the store.
+func (k *Keys) completeAll(ctx context.Context, ordered map[erasure.SubjectID]erasure.Status) error {
+	if err := k.destroyErased(ctx, ordered); err != nil {
+		return err
+	}
+	for id, status := range ordered {
+		if _, err := k.recordDestruction(ctx, id, status); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // destroyErased concurrently destroys the keys that the statuses erase. It can return a *PendingError.

@@ -145,13 +145,8 @@ func (k *Keys) Expire(ctx context.Context, e Expiry) (int, error) {
 	}
 	timePerChange := time.Since(began) / time.Duration(len(e.Candidates))
 
-	if err := k.destroyErased(ctx, ordered); err != nil {
+	if err := k.completeAll(ctx, ordered); err != nil {
 		return 0, err
-	}
-	for id, status := range ordered {
-		if _, err := k.recordDestruction(ctx, id, status); err != nil {
-			return 0, err
-		}
 	}
 	select {
 	case <-time.After(pauseChanges * timePerChange):

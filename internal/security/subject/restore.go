@@ -79,6 +79,9 @@ func (k *Keys) restoreObject(ctx context.Context, d destroyer, o Object, revives
 			return true, err
 		}
 		if until, _ := k.owner.KeptUntil(time.Time{}); !until.IsZero() { // a tombstone would bind the former owner
+			if !k.canRecord(id.Subject) {
+				return false, nil
+			}
 			if _, err := k.Replay(ctx, id.Subject, erasure.Status{Erased: id.Generation}); !errors.Is(err, ErrHold) {
 				return true, unlessPending(err)
 			}

@@ -43,7 +43,8 @@ func (k *Keys) RestoreMissing(ctx context.Context, backup iter.Seq2[Object, erro
 	if _, err := k.keyring(ctx); err != nil || result.Restored == 0 { // the store may be another ledger's
 		return result, err
 	}
-	_, err = k.Sweep(ctx)
+	// The node's readiness waits for this call, so the expiries are left to the leader's sweep.
+	_, err = k.sweep(ctx, false)
 	return result, err
 }
 

@@ -3,10 +3,14 @@ package subject
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
+
+// sweptExpiryBatch is the number of expiries that a sweep records together.
+const sweptExpiryBatch = 64
 
 // A SweepResult counts subjects.
 type SweepResult struct {
@@ -20,7 +24,11 @@ type SweepResult struct {
 // Sweep makes the ledger and the key store agree, after either was restored or a failover has lost
 // entries. It destroys the keys that the ledger has erased, and records in the ledger each erasure
 // for which the store has a tombstone, or an order that binds this cluster. It lists the whole store.
-func (k *Keys) Sweep(ctx context.Context) (result SweepResult, err error) {
+func (k *Keys) Sweep(ctx context.Context) (SweepResult, error) { return k.sweep(ctx, true) }
+
+// sweep implements Sweep. A restored ledger can lack an expiry for every person, so it records the
+// expiries last, and only if recordsExpiries is set. Their keys are already gone.
+func (k *Keys) sweep(ctx context.Context, recordsExpiries bool) (result SweepResult, err error) {
 	if k.owner.Successor() != "" {
 		if err := k.adoptSurvivingStore(ctx); err != nil && !errors.Is(err, ErrUnknown) {
 			return result, err
@@ -38,13 +46,22 @@ func (k *Keys) Sweep(ctx context.Context) (result SweepResult, err error) {
 	_, notOwned := k.owner.KeptUntil(time.Time{})
 	isFinal := follows && notOwned == nil // no other cluster can add an order after the listing
 	var denied error                      // does not keep the ledger from recording the erasures of other subjects
+	var expiries []lostExpiry
 	for v, err := range k.store.inventories(ctx, keysPrefix) {
 		if err == nil {
-			err = unlessPending(k.sweepSubject(ctx, v, &result))
+			err = unlessPending(k.sweepSubject(ctx, v, &result, &expiries))
 		}
 		if errors.As(err, new(deniedError)) {
 			denied = err
 		} else if err != nil {
+			return result, err
+		}
+	}
+	if len(expiries) > 0 && !recordsExpiries {
+		return result, denied
+	}
+	for batch := range slices.Chunk(expiries, sweptExpiryBatch) {
+		if err := k.recordExpiries(ctx, batch, &result); err != nil {
 			return result, err
 		}
 	}
@@ -54,9 +71,39 @@ func (k *Keys) Sweep(ctx context.Context) (result SweepResult, err error) {
 	return result, denied
 }
 
-func (k *Keys) sweepSubject(ctx context.Context, v *inventory, result *SweepResult) error {
-	if v.subject.IsMarker() && k.level() < erasure.LevelRetention {
-		return nil // The ledger was restored from before its upgrade. A later sweep records the cut.
+// A lostExpiry is an expiry that is complete in the key store, and that the ledger lacks.
+type lostExpiry struct {
+	id     erasure.SubjectID
+	status erasure.Status
+}
+
+func (k *Keys) recordExpiries(ctx context.Context, batch []lostExpiry, result *SweepResult) error {
+	ordered := make(map[erasure.SubjectID]erasure.Status)
+	for _, lost := range batch {
+		status, err := k.update(ctx, lost.id, func(s erasure.Status) (erasure.Status, error) { return s.Merge(lost.status), nil })
+		switch {
+		case errors.Is(err, ErrHold):
+			result.Held++
+		case err != nil:
+			return err
+		default:
+			result.Recorded++
+			ordered[lost.id] = status
+		}
+	}
+	return unlessPending(k.completeAll(ctx, ordered))
+}
+
+// canRecord reports whether the ledger can store a status for id. A ledger that was restored from
+// before its upgrade cannot record a cut yet.
+func (k *Keys) canRecord(id erasure.SubjectID) bool {
+	return !id.IsMarker() || k.level() >= erasure.LevelRetention
+}
+
+// sweepSubject makes the ledger and the store agree about one subject, or adds that subject to expiries.
+func (k *Keys) sweepSubject(ctx context.Context, v *inventory, result *SweepResult, expiries *[]lostExpiry) error {
+	if !k.canRecord(v.subject) {
+		return nil
 	}
 	s, err := k.status(v.subject)
 	if err == nil {
@@ -68,9 +115,14 @@ func (k *Keys) sweepSubject(ctx context.Context, v *inventory, result *SweepResu
 	if n := len(v.keys); n > 0 && v.keys[n-1].Generation > max(s.Erased, v.destroyed, k.ledger.Erasure().LostThrough) {
 		result.Live++
 	}
+	tombstone := erasure.Status{Erased: v.destroyed}
+	hasOnlyExpired := tombstone.IsExpiry() && !tombstone.WasErased() && !v.subject.IsMarker()
+	hasKeysToDestroy := len(v.keys) > 0 && tombstone.IsErased(v.keys[0])
 	switch {
+	case v.destroyed > s.Erased && hasOnlyExpired && !hasKeysToDestroy:
+		*expiries = append(*expiries, lostExpiry{id: v.subject, status: tombstone})
 	case v.destroyed > s.Erased:
-		if _, err = k.Replay(ctx, v.subject, erasure.Status{Erased: v.destroyed}); errors.Is(err, ErrHold) {
+		if _, err = k.Replay(ctx, v.subject, tombstone); errors.Is(err, ErrHold) {
 			result.Held++
 			return nil
 		}

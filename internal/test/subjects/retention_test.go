@@ -313,3 +313,34 @@ func TestOnlyAnAdminChangesRetentionsAndHolds(t *testing.T) {
 	r.job.want(403, "GET /v1/range")
 	r.job.admin(403, "erase", "ann")
 }
+
+func TestNameOfAnExpiredPersonStaysAmbiguous(t *testing.T) {
+	r := startRetention(t)
+	r.admin.put("shop/ann", "v", "ann")
+	r.admin.put("clinic/ann", "v", "ann")
+	r.admin.put("shop/bob/1", "v", "bob")
+	r.reachEndOfJanuary()
+	r.runOn("2031-04-02")
+	r.admin.admin(409, "erase", "ann").has("subject_ambiguous")
+	r.clinic.wantValue("clinic/ann", "v", "ann")
+
+	r.shop.put("shop/bob/2", "v", "bob")
+	r.admin.admin(200, "erase", "bob")
+	r.shop.want(410, "GET /v1/kv/shop/bob/2")
+}
+
+func TestPersonWithoutKeysCanBeHeldAndErased(t *testing.T) {
+	r := startRetention(t)
+	ann := r.shop.put("shop/ann", "v", "ann")
+	r.shop.put("shop/bob", "v", "bob")
+	r.reachEndOfJanuary()
+	r.runOn("2031-04-02")
+	expired := erasure.Status{}.ExpiredThrough(1)
+	r.admin.want(200, fmt.Sprintf(`POST /v1/admin/subjects/replay {"subject_id":%q,"erased_through":%d}`, ann, expired.Erased))
+	r.clinic.adminByID(404, "hold", ann)
+	for _, action := range []string{"hold", "release", "erase"} {
+		r.shop.adminByID(200, action, ann)
+	}
+	r.admin.want(200, "POST /v1/admin/tenants/shop/close").has(`"erased":1`)
+	r.admin.want(200, "POST /v1/admin/tenants/shop/close").has(`"erased":0`)
+}
