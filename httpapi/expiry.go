@@ -113,6 +113,12 @@ func (r *expiryRun) serve(names []string, cursorText string) (err error) {
 			return r.setCursor(ctx, cursor)
 		}
 		isDone, err := r.expireTenant(ctx, &cursor)
+		if err != nil && i > 0 {
+			// No later run reports the earlier tenants again. The next request starts with this
+			// tenant, and returns the error if it lasts.
+			r.page.Tenants = r.page.Tenants[:i]
+			return r.setCursor(ctx, expiryCursor{Tenant: name})
+		}
 		if err != nil {
 			return err
 		}
@@ -185,6 +191,9 @@ func (r *expiryRun) expireTenant(ctx context.Context, cursor *expiryCursor) (isD
 		*cursor = expiryCursor{Tenant: t.Name, Next: from, End: due.Cut.Seq}
 	}
 	isDone, err = walk.advance(ctx, cursor.End)
+	if walk.isCalledOff {
+		return true, err
+	}
 	if err != nil || !isDone {
 		return false, err
 	}

@@ -58,6 +58,8 @@ type expiryWalk struct {
 	seen      map[erasure.KeyID]*keyUse
 	batch     []erasure.KeyID // the keys of seen whose fate is not known yet
 	batchSize int
+
+	isCalledOff bool // the period has stopped being due
 }
 
 // A keyUse describes one encryption key. Only a dry run counts its values.
@@ -82,7 +84,7 @@ func (w *expiryWalk) advance(ctx context.Context, end uint64) (isDone bool, _ er
 	w.seen = make(map[erasure.KeyID]*keyUse)
 	w.batchSize = minExpiryBatch
 	isDone = true
-	for isFirst := true; entries.Next(); isFirst = false {
+	for isFirst := true; !w.isCalledOff && entries.Next(); isFirst = false {
 		isFull := w.c.thresholds().IsReached("httpapi.maxExpiryKeys", len(w.seen), maxExpiryKeys)
 		if !isFirst && (isFull || w.isOutOfTime()) {
 			w.cursor.Next = entries.Entry().Seq
@@ -155,7 +157,7 @@ func (w *expiryWalk) flush(ctx context.Context) error {
 		return err
 	}
 	if !w.isDryRun {
-		expiry := subject.Expiry{Tenant: w.tenant.Name, Through: w.due.Cut.Period, CheckDue: w.checkDue}
+		expiry := subject.Expiry{Tenant: w.tenant.Name, Through: w.due.Cut.Period, IsDue: w.isStillDue}
 		for _, candidate := range candidates {
 			if candidate.Fate == subject.Expires && w.isDue(candidate.Key) {
 				expiry.Candidates = append(expiry.Candidates, candidate)
@@ -181,16 +183,18 @@ func (w *expiryWalk) isDue(key erasure.KeyID) bool {
 	return w.due.Covers(erasure.PeriodOf(key.Generation))
 }
 
-// checkDue stops the walk if an admin has lengthened or removed the retention since it began.
-func (w *expiryWalk) checkDue() error {
+// isStillDue reports whether the period remains due. An admin can lengthen or remove the retention
+// during the walk, which then expires nothing more.
+func (w *expiryWalk) isStillDue() (bool, error) {
 	table, err := w.h.keys.backend.Access()
 	if err != nil {
-		return err
+		return false, err
 	}
-	if !w.h.schedule().FindDue(table.Retention(w.tenant.Name)).Covers(w.due.Cut.Period) {
-		return &subject.BlockedError{Reason: "the retention of " + w.tenant.Name + " has changed during the run; run it again"}
+	isDue := w.h.schedule().FindDue(table.Retention(w.tenant.Name)).Covers(w.due.Cut.Period)
+	if !isDue {
+		w.isCalledOff = true
 	}
-	return nil
+	return isDue, nil
 }
 
 // summarize reports the keys that the walk has seen.

@@ -28,7 +28,7 @@ type statusJSON struct {
 }
 
 func newStatusJSON(id erasure.SubjectID, s erasure.Status) statusJSON {
-	hasExpired := s.IsExpiry() && !id.IsMarker()
+	hasExpired := s.IsExpiry() && !id.IsRetentionMarker()
 	return statusJSON{SubjectID: id, Status: s, Expired: hasExpired, AlsoErased: hasExpired && s.WasErased()}
 }
 
@@ -106,7 +106,7 @@ func (h subjectHandler) serveAction(c *call, isReplay bool, act subjectAction) e
 	if err != nil {
 		return err
 	}
-	if r.id.IsMarker() && !isReplay {
+	if r.id.IsRetentionMarker() && !isReplay {
 		return &problem{status: http.StatusNotFound, code: codeSubjectNotFound,
 			detail: "this id belongs to no subject; if it marks the legal hold of a tenant, use scribe tenant release"}
 	}

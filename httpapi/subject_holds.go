@@ -105,7 +105,7 @@ func (h subjectHandler) nameHeldTenants(c *call, page []listedStatus) {
 		item := &page[i]
 		switch {
 		case !item.Hold:
-		case item.SubjectID.IsMarker():
+		case item.SubjectID.IsRetentionMarker():
 			item.Tenant = heldTenants[item.SubjectID]
 		case ctx.Err() == nil:
 			tenant := h.findTenantOf(ctx, c, item.SubjectID)

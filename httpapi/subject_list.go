@@ -195,7 +195,7 @@ func (p *statusPage) add(e *ledger.Entry, limit int) error {
 		return err
 	}
 	switch {
-	case id.IsMarker() && status == (erasure.Status{}):
+	case (id.IsLossMarker() || id.IsRetentionMarker()) && status == (erasure.Status{}):
 		// The entry belongs to no subject, and has nothing to replay.
 	case p.onlyHeld && !status.Hold:
 	case len(p.Subjects) == limit:

@@ -98,7 +98,7 @@ func (w *watchStream) findErasures(from, end uint64) (events []*erasureEvent, th
 			return events, walk.Entry().Seq, nil
 		}
 		id, isStatus := erasure.ParseStatusKey(walk.Entry().Key)
-		if !isStatus || id.IsMarker() {
+		if !isStatus || id.IsRetentionMarker() {
 			continue
 		}
 		if err := walk.Load(); err != nil {

@@ -58,7 +58,7 @@ func (r *replayer) replayAll(ctx context.Context, list []client.SubjectStatus) e
 		id, _ := erasure.ParseSubjectID(s.ID) // validated by readSubjectList
 		status := erasure.Status{Erased: s.ErasedThrough}
 		switch {
-		case id.IsMarker():
+		case id.IsRetentionMarker():
 			markers = append(markers, s)
 		case s.Hold:
 			holds = append(holds, s)

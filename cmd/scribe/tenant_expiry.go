@@ -117,14 +117,14 @@ values that would remain.`,
 			}
 		}
 		result, err := c.Expire(ctx, opts)
-		if err != nil && len(result.Tenants) > 0 {
-			return fmt.Errorf("stopped at or after the tenant %s: %w; it is safe to run the command again",
-				humanize.Line(result.Tenants[len(result.Tenants)-1].Tenant), err)
-		}
-		if err != nil {
+		if err != nil && len(result.Tenants) == 0 {
 			return err
 		}
-		return out.printResult(result, "%s", describeExpiry(result))
+		printErr := out.printResult(result, "%s", describeExpiry(result))
+		if err != nil {
+			return fmt.Errorf("the run is incomplete: %w; it is safe to run the command again", err)
+		}
+		return printErr
 	})
 }
 

@@ -52,7 +52,7 @@ func (f *erasureFeed) list(ctx context.Context, c *client.Client, from uint64) e
 			return err
 		}
 		id, isStatus := erasure.ParseStatusKey([]byte(e.Key))
-		if !isStatus || id.IsMarker() || e.Principal != system.ErasurePrincipal {
+		if !isStatus || id.IsRetentionMarker() || e.Principal != system.ErasurePrincipal {
 			continue
 		}
 		s, err := erasure.ParseStatus(e.Value)

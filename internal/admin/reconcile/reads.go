@@ -152,7 +152,7 @@ func (p *pass) scanReads(ctx context.Context) error {
 // noteErasure records the subject of e, if e is a status entry of a subject that has been erased.
 func (p *pass) noteErasure(ctx context.Context, e *client.Entry) error {
 	id, isStatus := erasure.ParseStatusKey([]byte(e.Key))
-	if !isStatus || id.IsMarker() || e.Principal != system.ErasurePrincipal {
+	if !isStatus || id.IsRetentionMarker() || e.Principal != system.ErasurePrincipal {
 		return nil
 	}
 	stored, err := firstEntry(p.client.Entries(ctx, client.EntriesOptions{From: e.Seq, Limit: 1}))

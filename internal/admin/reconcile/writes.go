@@ -135,7 +135,7 @@ func changedSubject(e *recovery.TailEntry) *erasure.SubjectID {
 // classifyStatus separates the many statuses that expiry writes from those that an operator must
 // repeat. In doubt, it returns SubjectChange. It must see the statuses in order.
 func (r *writeReader) classifyStatus(id erasure.SubjectID, value []byte) State {
-	if id.IsMarker() && !id.IsHoldMarker() && !id.IsLossMarker() {
+	if id.IsRetentionMarker() && !id.IsHoldMarker() {
 		return Expiry
 	}
 	wasExpiring := r.expiring[id]

@@ -95,7 +95,7 @@ func (l subjectLedger) ChangeErasure(ctx context.Context, c erasure.Change) erro
 	if err := l.keyChanger.awaitLevel(ctx, command.LevelErasure, "subjects"); err != nil {
 		return err
 	}
-	if c.Subject.IsMarker() {
+	if c.Subject.IsRetentionMarker() {
 		if err := l.keyChanger.awaitLevel(ctx, erasure.LevelRetention, "expiry and the legal holds of tenants"); err != nil {
 			return err
 		}

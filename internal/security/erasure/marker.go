@@ -39,9 +39,9 @@ func newMarker(kind markerKind, text string) (id SubjectID) {
 	return id
 }
 
-// IsMarker reports whether id is a marker of any kind, and so no subject.
-func (id SubjectID) IsMarker() bool {
-	return strings.HasPrefix(string(id[:]), markerPrefix) && markerKind(id[len(markerPrefix)]) >= resumeMarker
+// IsRetentionMarker reports whether id is one of the markers that Retention summarizes.
+func (id SubjectID) IsRetentionMarker() bool {
+	return id.isMarkerOf(periodMarker) || id.isMarkerOf(holdMarker) || id.isMarkerOf(resumeMarker)
 }
 
 // IsLossMarker reports whether id has the form of a loss marker.
@@ -51,5 +51,5 @@ func (id SubjectID) IsLossMarker() bool { return id.isMarkerOf(lossMarker) }
 func (id SubjectID) IsHoldMarker() bool { return id.isMarkerOf(holdMarker) }
 
 func (id SubjectID) isMarkerOf(kind markerKind) bool {
-	return id.IsMarker() && markerKind(id[len(markerPrefix)]) == kind
+	return strings.HasPrefix(string(id[:]), markerPrefix) && markerKind(id[len(markerPrefix)]) == kind
 }

@@ -208,7 +208,7 @@ func (k *Keys) EraseTarget(ctx context.Context, target Target) (erasure.Status, 
 // returns ErrUnknown if neither the ledger nor the store has had a subject, and a *PendingError
 // if the store keeps the keys.
 func (k *Keys) Replay(ctx context.Context, id erasure.SubjectID, other erasure.Status) (erasure.Status, error) {
-	if id.IsMarker() {
+	if id.IsRetentionMarker() {
 		return k.replayMarker(ctx, id, other)
 	}
 	if err := k.adoptSurvivingStore(ctx); err != nil {

@@ -113,8 +113,8 @@ type Expiry struct {
 	Tenant     string
 	Through    erasure.Period
 	Candidates []*Candidate // with the fate Expires
-	// CheckDue returns an error if the period is no longer due. It is called before each change.
-	CheckDue func() error
+	// IsDue reports whether the period is still due. It is called before each change.
+	IsDue func() (bool, error)
 }
 
 // Expire erases the keys of a batch of subjects through a period, and returns the number of subjects
@@ -139,7 +139,7 @@ func (k *Keys) Expire(ctx context.Context, e Expiry) (int, error) {
 			c.Fate = Held
 		case err != nil:
 			return 0, err
-		default:
+		case status.IsErased(c.Key):
 			ordered[c.Key.Subject] = status
 		}
 	}
@@ -157,7 +157,7 @@ func (k *Keys) Expire(ctx context.Context, e Expiry) (int, error) {
 
 func (k *Keys) orderExpiry(ctx context.Context, e Expiry, c *Candidate) (erasure.Status, error) {
 	return k.update(ctx, c.Key.Subject, func(s erasure.Status) (erasure.Status, error) {
-		if err := e.CheckDue(); err != nil {
+		if isDue, err := e.IsDue(); !isDue {
 			return s, err
 		}
 		if err := k.CheckWiderHolds(ctx, c.Key.Subject, e.Tenant, c.name); err != nil {

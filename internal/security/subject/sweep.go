@@ -97,7 +97,7 @@ func (k *Keys) recordExpiries(ctx context.Context, batch []lostExpiry, result *S
 // canRecord reports whether the ledger can store a status for id. A ledger that was restored from
 // before its upgrade cannot record a cut yet.
 func (k *Keys) canRecord(id erasure.SubjectID) bool {
-	return !id.IsMarker() || k.level() >= erasure.LevelRetention
+	return !id.IsRetentionMarker() || k.level() >= erasure.LevelRetention
 }
 
 // sweepSubject makes the ledger and the store agree about one subject, or adds that subject to expiries.
@@ -116,7 +116,7 @@ func (k *Keys) sweepSubject(ctx context.Context, v *inventory, result *SweepResu
 		result.Live++
 	}
 	tombstone := erasure.Status{Erased: v.destroyed}
-	hasOnlyExpired := tombstone.IsExpiry() && !tombstone.WasErased() && !v.subject.IsMarker()
+	hasOnlyExpired := tombstone.IsExpiry() && !tombstone.WasErased() && !v.subject.IsRetentionMarker()
 	hasKeysToDestroy := len(v.keys) > 0 && tombstone.IsErased(v.keys[0])
 	switch {
 	case v.destroyed > s.Erased && hasOnlyExpired && !hasKeysToDestroy:

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -17,6 +18,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -343,4 +345,31 @@ func TestPersonWithoutKeysCanBeHeldAndErased(t *testing.T) {
 	}
 	r.admin.want(200, "POST /v1/admin/tenants/shop/close").has(`"erased":1`)
 	r.admin.want(200, "POST /v1/admin/tenants/shop/close").has(`"erased":0`)
+}
+
+func TestLongerRetentionStopsARunningExpiry(t *testing.T) {
+	var onTombstone atomic.Pointer[func()]
+	r := startRetention(t, func(o *node.Options, _ *httpapi.Options) {
+		o.KeyStore.Objects = objstore.NewMem(objstore.MemOptions{Faults: func(request objstore.Request) objstore.Fault {
+			if act := onTombstone.Load(); act != nil && strings.HasSuffix(request.Key, "-erased") {
+				(*act)()
+			}
+			return objstore.Fault{}
+		}})
+	})
+	const people = 20
+	for i := range people {
+		r.shop.put(fmt.Sprint("shop/", i), "v", fmt.Sprint("user-", i))
+	}
+	r.reachEndOfJanuary()
+	onTombstone.Store(new(sync.OnceFunc(func() {
+		if _, err := r.admin.client().SetRetention(t.Context(), "shop", 3); err != nil {
+			t.Error(err)
+		}
+	})))
+	first := r.runOn("2031-04-02").Expired
+	r.shop.wantValue("shop/19", "v", "user-19")
+	if rest := r.runOn("2031-05-01", "2031-05-02").Expired; first == 0 || first+rest != people {
+		t.Errorf("%d people expired before the change, and %d a month later", first, rest)
+	}
 }
