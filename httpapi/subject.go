@@ -233,17 +233,6 @@ func (h subjectHandler) setHold(c *call, action string, hold bool) error {
 	})
 }
 
-// replaySubject serves POST /v1/admin/subjects/replay.
-func (h subjectHandler) replaySubject(c *call) error {
-	return h.serveAction(c, true, func(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (any, error) {
-		if err := h.appendToTrail(ctx, c, subjectTrailName(r.id), trailRequest{Asked: "replay", WithoutHold: !r.status.Hold}); err != nil {
-			return nil, err
-		}
-		status, err := keys.Replay(ctx, r.id, r.status)
-		return newErasureJSON(r.id, status, explainUnused(err))
-	})
-}
-
 // subjectProblem converts an error about a subject or the key store to a problem, or returns nil.
 // None of these errors contains a subject's name.
 func subjectProblem(err error) *problem {

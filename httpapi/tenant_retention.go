@@ -107,7 +107,7 @@ func readRetentionRequest(c *call) (r access.RetentionRequest, _ error) {
 		switch field {
 		case "months":
 			hasMonths = true
-			months, err = s.Number("a whole number of months")
+			months, err = s.Number("the number of months")
 		case "shorten":
 			r.MayShorten, err = s.Boolean()
 		default:

@@ -115,12 +115,15 @@ func (r *replayer) replayExpiries(ctx context.Context, expiries []client.Subject
 }
 
 func (r *replayer) replay(ctx context.Context, s client.SubjectStatus) error {
-	_, err := r.client.ReplaySubject(ctx, s)
-	if client.IsCode(err, client.CodeLegalHold) {
+	result, err := r.client.ReplaySubject(ctx, s)
+	switch {
+	case client.IsCode(err, client.CodeLegalHold):
 		fmt.Fprintf(r.stderr, "scribe: subject %s was not erased, because it is under a legal hold\n", s.ID)
 		r.held++
-	} else if err != nil {
+	case err != nil:
 		return err
+	case result.ErasedThrough < s.ErasedThrough:
+		fmt.Fprintf(r.stderr, "scribe: the old values of subject %s expire later, because they share a key with a value from after the restore\n", s.ID)
 	}
 	r.done.Add(1)
 	return nil

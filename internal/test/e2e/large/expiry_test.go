@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
@@ -168,6 +169,17 @@ func (l *auditLog) wantEvents(age string, count int, haveExpired bool) {
 func (l *auditLog) checkRehearsal() {
 	restored := l.restoreRehearsal()
 	l.wantText("the restored tenant", restored.scribe("admin", "tenant", "show", "shop"), "paused")
+
+	// A list from months later must not expire what was written since the restore.
+	restored.scribe("shop", "put", "shop/fresh", "v", "--subject", personName(0))
+	admin := restored.reader("admin")
+	status, err := admin.DescribeSubject(l.ctx, client.Subject{Name: personName(0), Tenant: "shop"})
+	testkit.NoError(l.t, err)
+	status.ErasedThrough = erasure.Status{}.ExpiredThrough(5).Erased
+	_, err = admin.ReplaySubject(l.ctx, status)
+	testkit.NoError(l.t, err)
+	restored.scribe("shop", "get", "shop/fresh")
+
 	restored.scribe("admin", "tenant", "resume-expiry", "--yes")
 	// Its clock is correct, so the second month is due. The original must keep its own keys.
 	restored.scribe("expiry", "tenant", "expire", "--all")
