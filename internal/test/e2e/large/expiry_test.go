@@ -124,7 +124,7 @@ func auditEvent(age string, n int) client.BatchOp {
 	return client.BatchOp{
 		Op:      client.OpPut,
 		Key:     fmt.Sprintf("shop/%s/%08d", age, n),
-		Subject: personName(int64(n % *people)),
+		Subject: fmt.Sprint("user-", n%*people),
 		Value:   fmt.Appendf(nil, `{"action":"action-%d","document":%d}`, n%20, n),
 	}
 }
@@ -171,9 +171,9 @@ func (l *auditLog) checkRehearsal() {
 	l.wantText("the restored tenant", restored.scribe("admin", "tenant", "show", "shop"), "paused")
 
 	// A list from months later must not expire what was written since the restore.
-	restored.scribe("shop", "put", "shop/fresh", "v", "--subject", personName(0))
+	restored.scribe("shop", "put", "shop/fresh", "v", "--subject", "user-0")
 	admin := restored.reader("admin")
-	status, err := admin.DescribeSubject(l.ctx, client.Subject{Name: personName(0), Tenant: "shop"})
+	status, err := admin.DescribeSubject(l.ctx, client.Subject{Name: "user-0", Tenant: "shop"})
 	testkit.NoError(l.t, err)
 	status.ErasedThrough = erasure.Status{}.ExpiredThrough(5).Erased
 	_, err = admin.ReplaySubject(l.ctx, status)
