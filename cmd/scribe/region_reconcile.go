@@ -20,6 +20,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/admin/reconcile"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
@@ -220,15 +221,26 @@ func describeHeldTenant(ctx context.Context, c *client.Client, marker erasure.Su
 	return "the tenant with the marker " + marker.String()
 }
 
+// describeKeyRemedy names the commands that repeat a change of an access key, a signing key or a tenant.
+func describeKeyRemedy(row *reconcile.Row) string {
+	tenant := access.ParseTenantRecord(row.Key(), row.Value)
+	switch {
+	case tenant == nil:
+		return "scribe key or scribe signing"
+	case tenant.Retention.IsSet():
+		return "scribe tenant; there, the tenant's retention was " + describeMonths(tenant.Retention.Months)
+	}
+	return "scribe tenant; there, the tenant had no retention"
+}
+
 // processTail prints a tail and, if choice is set, appends the chosen writes as it goes.
 func (r *reconcileCmd) processTail(ctx context.Context, c *client.Client, t *reconcile.Tail,
 	choice reconcile.Choice) (err error) {
 	table, seen, rows := tabwriter.NewWriter(r.out.stdout, 0, 0, 2, ' ', 0), map[reconcile.State]uint{}, 0
 	visit := func(row *reconcile.Row) error {
 		if row.State == reconcile.KeyChange {
-			r.printWarning("a key change in the lost region is NOT in effect here: %s %s at %s; repeat it with "+
-				"scribe key or scribe signing",
-				row.Op, humanize.Key(row.Key()), row.Time.Format(time.RFC3339))
+			r.printWarning("a key change in the lost region is NOT in effect here: %s %s at %s; repeat it with %s",
+				row.Op, humanize.Key(row.Key()), row.Time.Format(time.RFC3339), describeKeyRemedy(row))
 		}
 		if row.State == reconcile.IndexChange {
 			r.printWarning("an index change in the lost region is NOT in effect here: %s at %s; repeat it with scribe index",

@@ -145,7 +145,7 @@ func describeExpiry(result client.Expiry) string {
 	}
 	if result.DelayDays > 0 {
 		lines = append(lines, "delayed: some values expire "+humanize.Count(result.DelayDays, "day", "days")+
-			" late, because the clock has jumped or the command did not run at the start of a month")
+			" late, because a period was closed late, as after missed runs, a jump of the clock or a restore")
 	}
 	if result.Blocked != "" {
 		lines = append(lines, "blocked: "+humanize.Line(result.Blocked))

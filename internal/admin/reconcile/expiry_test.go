@@ -3,6 +3,7 @@ package reconcile
 import (
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
@@ -51,6 +52,21 @@ func TestLostHoldsAreNotTakenForExpiries(t *testing.T) {
 	} {
 		if got := r.classifyStatus(step.id, step.status.Encode()); got != step.want {
 			t.Errorf("%s: got %s, want %s", step.name, got, step.want)
+		}
+	}
+}
+
+func TestLostRetentionIsNotTakenForProgress(t *testing.T) {
+	tail := new(Tail)
+	tail.Reserved = "scribe/audit/"
+	for value, want := range map[string]State{
+		`{"tenant":"acme","retention":{"months":12}}`:                     KeyChange,
+		`{"tenant":"acme","retention":{"months":2},"progress_only":true}`: Expiry,
+	} {
+		e := &recovery.TailEntry{Value: []byte(value)}
+		e.Key = []byte("scribe/audit/keys/tenants/acme")
+		if got := tail.initialState(e); got != want {
+			t.Errorf("%s: got %s, want %s", value, got, want)
 		}
 	}
 }

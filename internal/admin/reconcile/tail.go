@@ -117,6 +117,9 @@ func (t *Tail) initialState(e *recovery.TailEntry) State {
 	below := func(prefix string) bool { return prefix != "" && strings.HasPrefix(string(e.Key), prefix) }
 	switch {
 	case below(t.Reserved) && access.IsKeyEntry(t.Reserved, e.Key), t.changesSigners(e):
+		if tenant := access.ParseTenantRecord(string(e.Key), e.Value); tenant != nil && tenant.IsProgressOnly {
+			return Expiry
+		}
 		return KeyChange
 	case below(t.Reserved), below(t.reserved), below(Prefix):
 		return Reserved

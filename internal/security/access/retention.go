@@ -115,6 +115,9 @@ func (t *Table) SetRetention(name string, r Retention) (Change, error) {
 	if growsRecord && t.totalBytes > maxKeysBytes {
 		return Change{}, fmt.Errorf("%w: the tenants and access keys have reached their limit of %d MiB", ErrTenantConflict, maxKeysBytes>>20)
 	}
+	policy := tenant.Retention
+	policy.Visited, policy.Finished = r.Visited, r.Finished
+	tenant.IsProgressOnly = policy == r
 	tenant.Retention = r
 	return t.recordChange(tenant)
 }

@@ -41,6 +41,8 @@ type Tenant struct {
 	// CreationID lets the call that created the tenant recognize its own retry.
 	CreationID string    `json:"creation_id,omitempty"`
 	Retention  Retention `json:"retention,omitzero"`
+	// IsProgressOnly marks a version of the record that an operator need not repeat if it is lost.
+	IsProgressOnly bool `json:"progress_only,omitempty"`
 }
 
 // Covers reports whether the tenant owns every key with the given prefix.
@@ -57,6 +59,7 @@ func (t *Table) Tenant(name string) *Tenant {
 	if r := t.record(name); r != nil {
 		out = *r
 		out.Prefixes = nil // The record is also one of the holders.
+		out.IsProgressOnly = false
 	}
 	for _, k := range t.holders[shardOf(name)][name] {
 		out.Prefixes = append(out.Prefixes, k.Prefixes...)
@@ -140,6 +143,15 @@ func (t *Table) recordChange(tenant *Tenant) (Change, error) {
 	tenant.Prefixes = normalizePrefixes(tenant.Prefixes)
 	value, err := json.Marshal(tenant)
 	return Change{Prefix: t.prefix, Basis: t.revision, Key: entryKey(t.prefix, recordPrefix+tenant.Name), Value: value}, err
+}
+
+// ParseTenantRecord returns the record in an entry of the table, or nil if the entry is another's.
+func ParseTenantRecord(key string, value []byte) *Tenant {
+	r := new(Tenant)
+	if json.Unmarshal(value, r) != nil || !strings.HasSuffix(key, keysSubprefix+recordPrefix+r.Name) {
+		return nil
+	}
+	return r
 }
 
 func isRecord(name string) bool { return strings.HasPrefix(name, recordPrefix) }

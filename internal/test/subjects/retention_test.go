@@ -183,7 +183,10 @@ func TestShorteningNeedsConfirmationAndSevenDays(t *testing.T) {
 	r.admin.want(200, set+`{"months":1,"shorten":true}`).has(`"next_at":"2031-03-17T`)
 	r.runOn("2031-03-18")
 	r.shop.want(410, "GET /v1/kv/shop/1")
+	const record = "GET /v1/kv/scribe/audit/keys/tenants/shop"
+	r.admin.want(200, record).has("progress_only")
 	r.admin.want(200, set+`{"months":0}`).lacks("retention")
+	r.admin.want(200, record).lacks("progress_only")
 	r.job.want(409, `POST /v1/admin/expiry {"tenant":"shop"}`).has("no retention")
 	r.job.want(200, "POST /v1/admin/expiry").has(`{"tenants":[]}`)
 }
