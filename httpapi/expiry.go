@@ -149,7 +149,7 @@ func (r *expiryRun) prepare(ctx context.Context) error {
 		}
 	}
 	if schedule.IsPaused() {
-		return &subject.BlockedError{Reason: "expiry is paused after a restore, a recovery or a failover; " +
+		return &subject.BlockedError{Reason: "expiry is paused after a restore, a recovery, a failover or a takeover; " +
 			"an admin must replay the legal holds, check the retentions, and run scribe tenant resume-expiry"}
 	}
 	return r.keys.CheckDestruction()

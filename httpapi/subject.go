@@ -239,7 +239,9 @@ func subjectProblem(err error) *problem {
 	answer := func(status int, code string) *problem {
 		return &problem{status: status, code: code, detail: err.Error(), cause: err}
 	}
-	if e, ok := errors.AsType[*ledger.SubjectError](err); ok && e.NamesErased {
+	if e, ok := errors.AsType[*ledger.SubjectError](err); ok && e.IsTenantClosed {
+		return &problem{status: http.StatusForbidden, code: codeForbidden, detail: "the key belongs to a tenant that is closed"}
+	} else if ok && e.NamesErased {
 		return &problem{status: http.StatusConflict, code: codeSubjectErased,
 			detail: "the subject was erased, and the request has " + unlessErasedHeader}
 	} else if ok {

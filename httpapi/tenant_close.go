@@ -77,6 +77,12 @@ func (h tenantHandler) eraseSubjects(c *call, t *access.Tenant, from uint64) (*c
 	ctx, cancel := c.req.waitContext()
 	defer cancel()
 	deadline, _ := ctx.Deadline()
+	if keys, err := subjectKeys(h.subjects.backend); err == nil && from == 0 {
+		// A value that was admitted before the closing must not be appended after the walk.
+		if err := keys.RestartWrites(ctx); err != nil {
+			return nil, err
+		}
+	}
 	stop := time.Now().Add(time.Until(deadline) / 4)
 	if err := c.admitScan(); err != nil {
 		return nil, err

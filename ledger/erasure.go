@@ -151,6 +151,7 @@ type recentErasures struct {
 func (r *recentErasures) add(c *erasure.Change) {
 	if c.Loss != nil || c.Subject == erasure.PeriodMarker {
 		// Any write in flight may use a lost key, or a key of the period that has just been closed.
+		// The closing of a tenant repeats that marker for the same effect.
 		r.since = c.Revision + 1
 		return
 	}

@@ -92,14 +92,20 @@ func (e *PreconditionError) Error() string {
 }
 
 // A SubjectError indicates that a put has no subject, and cannot inherit the subject of its key,
-// or that it names an erased subject in a write with UnlessErased. Nothing was proposed.
+// or that it names an erased subject in a write with UnlessErased, or that it has a subject in a
+// closed tenant. Nothing was proposed.
 type SubjectError struct {
 	OpIndex     int
 	Reason      string // why the put cannot inherit
 	NamesErased bool
+
+	IsTenantClosed bool
 }
 
 func (e *SubjectError) Error() string {
+	if e.IsTenantClosed {
+		return fmt.Sprintf("ledger: the key of op %d belongs to a closed tenant", e.OpIndex)
+	}
 	if e.NamesErased {
 		return fmt.Sprintf("ledger: the subject of op %d was erased", e.OpIndex)
 	}

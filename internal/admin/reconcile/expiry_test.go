@@ -57,7 +57,7 @@ func TestLostHoldsAreNotTakenForExpiries(t *testing.T) {
 }
 
 func TestLostRetentionIsNotTakenForProgress(t *testing.T) {
-	tail := new(Tail)
+	tail := &Tail{TailHeader: new(recovery.TailHeader)}
 	tail.Reserved = "scribe/audit/"
 	for value, want := range map[string]State{
 		`{"tenant":"acme","retention":{"months":12}}`:                     KeyChange,

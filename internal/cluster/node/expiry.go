@@ -1,10 +1,13 @@
 package node
 
 import (
+	"context"
+	"errors"
 	"sync"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/retention"
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
@@ -18,6 +21,20 @@ func (n *Node) ExpirySchedule() retention.Schedule {
 		ClusterID:  n.ClusterID(),
 		LedgerID:   n.LedgerID(),
 	}
+}
+
+// pauseExpiryForTakeover pauses expiry if another copy of the ledger owns the key store. That copy may
+// have holds that this one lacks, even with the same cluster ID, as after a rollback of this node's disk.
+func (n *Node) pauseExpiryForTakeover(ctx context.Context) error {
+	status := n.expiryStatus()
+	if status == nil || status.IsPaused || n.owners.keys == nil {
+		return nil
+	}
+	err := n.owners.keys.Check(ctx)
+	if !errors.As(err, new(*ownership.Error)) {
+		return err
+	}
+	return n.subjects.PauseExpiry(ctx)
 }
 
 // expiryCounts remembers the numbers of tenants in the node's status, because counting visits them all.

@@ -66,6 +66,9 @@ func (n *Node) takeStores(ctx context.Context, discardFormer bool) error {
 			return err
 		}
 	}
+	if err := n.pauseExpiryForTakeover(ctx); err != nil {
+		return err
+	}
 	for _, k := range n.owners.all {
 		if err := k.Take(ctx, discardFormer); err != nil {
 			return err

@@ -32,7 +32,7 @@ func (p *Plan) CanAdd(cmd *ledger.Command) bool {
 // The plan ends after a rejected command with several ops. It ends before a rejected command whose
 // conditions must see the earlier commands, which it then does not add.
 func (p *Plan) Decide(cmd *ledger.Command, f Facts) {
-	w := p.decideWrite(cmd, f)
+	w := rejectIfClosed(p.decideWrite(cmd, f), p.access)
 	isRejected := w.IsRejected()
 	if isRejected && p.dependsOnPlannedWrites(cmd) {
 		// A failed condition takes precedence over the rejection (see ConfirmRejections).

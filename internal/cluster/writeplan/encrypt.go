@@ -36,6 +36,9 @@ func (p *Plan) Encrypt(ctx context.Context) error {
 		// covers the chosen key, and so makes the write stale or erases it.
 		return ledger.ErrStaleLookups
 	}
+	if p.hasMissedClosing() {
+		return ledger.ErrStaleLookups
+	}
 
 	encrypts := len(names) > 0
 	guard := decideGuard(guardFacts{

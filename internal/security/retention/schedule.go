@@ -28,10 +28,14 @@ type Schedule struct {
 	ClusterID, LedgerID string
 }
 
-// IsPaused reports whether a restore, a recovery or a failover has created the cluster, and no admin
-// has resumed expiry since. Such a ledger may have lost its latest holds and retentions.
+// IsPaused reports whether the ledger may have lost its latest holds and retentions, and no admin has
+// resumed expiry since. That follows a restore, a recovery or a failover, each of which creates a new
+// cluster, and an operator's takeover of the key store, which records the marker of no cluster.
 func (s Schedule) IsPaused() bool {
-	return s.ClusterID != s.LedgerID && s.Resumed != erasure.ResumeMarker(s.ClusterID)
+	if s.Resumed == (erasure.SubjectID{}) {
+		return s.ClusterID != s.LedgerID
+	}
+	return s.Resumed != erasure.ResumeMarker(s.ClusterID)
 }
 
 // StalledUntil returns the time until which nothing may expire, or zero. The ledger's time never

@@ -25,13 +25,32 @@ func (k *Keys) ResumeExpiry(ctx context.Context, clusterID string) error {
 	if err := k.adoptStore(ctx); err != nil {
 		return err
 	}
-	marker := erasure.ResumeMarker(clusterID)
+	return k.repeatStatus(ctx, erasure.ResumeMarker(clusterID))
+}
+
+// PauseExpiry stops expiry until the next ResumeExpiry. It resumes expiry for no cluster.
+func (k *Keys) PauseExpiry(ctx context.Context) error {
+	return k.repeatStatus(ctx, erasure.ResumeMarker(""))
+}
+
+// RestartWrites makes every encrypted write that is in flight stale, as a cut does, so that it is
+// planned again. It does nothing below erasure.LevelRetention.
+func (k *Keys) RestartWrites(ctx context.Context) error {
+	return k.repeatStatus(ctx, erasure.PeriodMarker)
+}
+
+// repeatStatus appends the unchanged status of a marker, if the ledger has subjects and can record it.
+func (k *Keys) repeatStatus(ctx context.Context, marker erasure.SubjectID) error {
 	for {
-		state := k.ledger.Erasure()
-		if state.Retention.Resumed == marker {
+		revision := k.ledger.Erasure().Revision
+		if revision == 0 || !k.canRecord(marker) {
 			return nil
 		}
-		err := k.ledger.ChangeErasure(ctx, erasure.Change{Revision: state.Revision, Subject: marker})
+		status, err := k.status(marker)
+		if err != nil {
+			return err
+		}
+		err = k.ledger.ChangeErasure(ctx, erasure.Change{Revision: revision, Subject: marker, Status: status})
 		if !errors.Is(err, erasure.ErrStale) {
 			return err
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -188,5 +189,38 @@ func TestEveryDestructionOfKeysNamesTheFieldsInClear(t *testing.T) {
 		r.admin.want(200, "POST /v1/admin/tenants/shop/close"),
 	} {
 		response.has(`"clear_fields":{"search":["actor"]},"dropped_indexes":[1]`, "keys, sizes, times").lacks("patients")
+	}
+}
+
+func TestClosingLeavesNoValueThatWasInFlight(t *testing.T) {
+	root := startNode(t).as("root", "admin", "")
+	for round := range 20 {
+		name := fmt.Sprint("tenant-", round)
+		root.want(201, `POST /v1/admin/tenants {"name":"`+name+`"}`)
+		var started, writers sync.WaitGroup
+		for writer := range 8 {
+			started.Add(1)
+			c := root.client()
+			writers.Go(func() {
+				var err error
+				for n := 0; err == nil; n++ {
+					key := fmt.Sprintf("%s/%d/%d", name, writer, n)
+					_, err = c.Put(t.Context(), key, []byte("v"), client.PutOptions{Subject: key})
+					if n == 0 {
+						started.Done()
+					}
+				}
+				if !client.IsCode(err, client.CodeForbidden) {
+					t.Error(err)
+				}
+			})
+		}
+		started.Wait()
+		closure, err := root.client().CloseTenant(t.Context(), name)
+		writers.Wait()
+		readable := slices.DeleteFunc(root.list("GET /v1/range?prefix="+name+"/"), func(e entry) bool { return e.Erased })
+		if err != nil || !closure.Complete || len(readable) > 0 {
+			t.Fatalf("got %+v, %v, and can read %v", closure, err, readable)
+		}
 	}
 }
