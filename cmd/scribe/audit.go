@@ -93,13 +93,13 @@ The catalog needs about 60 bytes per entry; without --state it is in $TMPDIR.
 
 Exit status: 0 if all checks pass, 5 for a violation, 1 if the audit could not
 be completed, 2 for a usage error.`,
-		Example: `  scribe checkpoint --verifier-key > ledger.key
-  scribe audit --verifier-key ledger.key --state ledger.audit
+		Example: `  scribe checkpoint --verifier-key > ledger.pub
+  scribe audit --verifier-key ledger.pub --state ledger.audit
   scribe audit --state ledger.audit --follow 1m --metrics 127.0.0.1:9101
-  scribe audit keygen example.com --to auditor.private > auditor.key
-  scribe audit --state ledger.audit --cosign auditor.private
-  scribe audit --bucket s3://archive/ledger --verifier-key ledger.key --json
-  scribe audit --data-dir /backup/scribe-data --verifier-key ledger.key`,
+  scribe audit keygen example.com --to auditor-signing.key > auditor.pub
+  scribe audit --state ledger.audit --cosign auditor-signing.key
+  scribe audit --bucket s3://archive/ledger --verifier-key ledger.pub --json
+  scribe audit --data-dir /backup/scribe-data --verifier-key ledger.pub`,
 		Args: cobra.NoArgs,
 	}
 	f := cmd.Flags()

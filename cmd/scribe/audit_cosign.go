@@ -25,7 +25,7 @@ func (ac *auditCmd) newKeygenCommand() *cobra.Command {
 		Short: "Make the key with which an auditor confirms what it has checked",
 		Long: `Keygen writes a private key for scribe audit --cosign to a new file, and prints
 the public key. Give the public key to those who rely on the audit.`,
-		Example: `  scribe audit keygen example.com --to auditor.private > auditor.key`,
+		Example: `  scribe audit keygen example.com --to auditor-signing.key > auditor.pub`,
 		Args:    cobra.ExactArgs(1),
 	}
 	cmd.Flags().StringVar(&to, "to", "", "write the private key to `FILE`, which must not exist")

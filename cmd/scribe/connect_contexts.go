@@ -48,7 +48,7 @@ Without a subcommand, this lists the contexts.`,
 		Long: `Add checks that the ledger is reachable and saves the same settings as scribe
 login under NAME, replacing any context with that name.`,
 		Example: `  scribe context add local 127.0.0.1:8001
-  scribe context add prod https://10.0.0.1:8001,https://10.0.0.2:8001 --ca-file certs/ca.pem --access-key-file alice.key`,
+  scribe context add prod https://10.0.0.1:8001,https://10.0.0.2:8001 --ca-file certs/ca.pem --access-key-file alice-access.key`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			file, err := contexts.contextFile(args[0])

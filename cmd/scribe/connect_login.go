@@ -134,7 +134,7 @@ credentials are sent only to the saved URLs, so list every node that you use.
 A client certificate that is renewed in the same files replaces the saved one.`,
 		Example: `  scribe login 127.0.0.1:8001
   scribe login https://10.0.0.1:8001,https://10.0.0.2:8001 --ca-file certs/ca.pem
-  scribe login https://ledger.example.com --access-key-file alice.key
+  scribe login https://ledger.example.com --access-key-file alice-access.key
   pass show ledger | scribe login https://ledger.example.com --access-key-file -`,
 		Args: cobra.MaximumNArgs(1),
 	}

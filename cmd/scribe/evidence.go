@@ -43,7 +43,7 @@ period count, and the period ends now unless a flag sets an earlier end.
 With --index, the file has the answer to a query, as scribe index query gives it,
 and --history selects every matching put.
 
-A file is the issuer's statement until an auditor confirms it; --auditor waits for that.
+A file is the issuer's claim until an auditor confirms it; --auditor waits for that.
 
 The ledger records the selection, so the file shows no other record. A file with
 --neighbors, from an archive or from an older node reveals adjacent keys, hashes
@@ -52,7 +52,7 @@ before it writes the file. It trusts and remembers the ledger as scribe verify d
 		Example: `  scribe evidence --prefix customers/42/ --total amount -o statement.html
   scribe evidence --prefix customers/42/ --history --from-time 2026-03-01 --to-time 2026-04-01 -o march.html
   scribe evidence --prefix orders/ --as-of-time 2026-03-31T23:59:59Z --no-values -o orders.json
-  scribe verify --proof statement.html --verifier-key ledger.key`,
+  scribe verify --proof statement.html --verifier-key ledger.pub`,
 		Args: cobra.NoArgs,
 	}
 	ec := &evidenceCmd{evidenceSaver: evidenceSaver{out, newLedgerTrust(cmd, run)}}

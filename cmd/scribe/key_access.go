@@ -41,7 +41,7 @@ The first three roles can be restricted to key prefixes.
 
 Commands get their access key from --access-key-file FILE, $` + keyFromEnv + `, $` + keyEnv + `
 or scribe login.`,
-		Example: `  scribe key add alice --role admin --to alice.key
+		Example: `  scribe key add alice --role admin --to alice-access.key
   scribe key add orders --role writer --prefix orders/ --expires 90d
   scribe key list`,
 		Args: cobra.NoArgs,
@@ -73,8 +73,8 @@ func newKeyNewCommand(env *environment, out *printer, exit *exitPolicy) *cobra.C
 does not contact a ledger. Pass the file to the nodes in access.admin_key_file
 or --admin-key-file, and it becomes their ledger's first access key, with the
 name and role admin.`,
-		Example: `  scribe key new admin.key
-  scribe-node --admin-key-file admin.key`,
+		Example: `  scribe key new admin-access.key
+  scribe-node --admin-key-file admin-access.key`,
 		Args: cobra.ExactArgs(1),
 	}
 	cmd.RunE = kc.run
@@ -123,7 +123,7 @@ create, or else to TENANT/.
 
 --open-tenants is for a backend that writes for all tenants. It cannot write
 before a tenant is created, where closing that tenant would not erase the value.`,
-		Example: `  scribe key add alice --role admin --to alice.key
+		Example: `  scribe key add alice --role admin --to alice-access.key
   scribe key add orders --role writer --prefix orders/ --prefix invoices/ --expires 90d
   scribe key add shop --tenant shop --append-only --manage-subjects
   scribe key add wallet --role writer --append-only --allow-adds
@@ -208,7 +208,7 @@ prefixes. The previous secret stays valid for the overlap period, so that its
 users can switch. If the file given with --to holds an admin key, the saved
 login and the contexts that use it get the new secret too.`,
 		Example: `  scribe key rotate orders
-  scribe key rotate orders --overlap 0s --to orders.key`,
+  scribe key rotate orders --overlap 0s --to orders-access.key`,
 		Args: cobra.ExactArgs(1),
 	}
 	cmd.Flags().StringVar(&kc.overlap, "overlap", "24h", overlapUsage)

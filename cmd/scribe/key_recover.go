@@ -34,7 +34,7 @@ admin key and leaves its hash in the data directory of one member. Start or
 restart that member: as soon as the cluster has a leader, the member adds the
 key to the ledger. The entry names the member as its writer, and the other
 access keys stay valid. Run it as the node's user or as root.`,
-		Example: `  scribe key recover /var/lib/scribe --to admin.key`,
+		Example: `  scribe key recover /var/lib/scribe --to admin-access.key`,
 		Args:    cobra.ExactArgs(1),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 			return nil, cobra.ShellCompDirectiveFilterDirs

@@ -47,7 +47,7 @@ existing ledger, it is the first line of scribe checkpoint.
 Keygen does not contact a ledger. A new ledger takes the key and its origin from
 --signing-key-file. A ledger that already has a key switches to it with scribe
 signing rotate --to.`,
-		Example: `  scribe signing keygen example.com/ledger signing.key > ledger.key
+		Example: `  scribe signing keygen example.com/ledger signing.key > ledger.pub
   scribe-node --signing-key-file signing.key`,
 		Args: cobra.ExactArgs(2),
 	}
@@ -101,7 +101,7 @@ anyone who has the old key can direct them to a different one.
 
 Use --lost if no copy of the old key remains. The ledger records this, and
 clients do not follow automatically.`,
-		Example: `  scribe signing rotate --overlap 30d > new.key
+		Example: `  scribe signing rotate --overlap 30d > new.pub
   scribe signing rotate --overlap 0s`,
 		Args: cobra.NoArgs,
 	}

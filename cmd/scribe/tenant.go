@@ -12,8 +12,8 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
-const tenantExample = `  scribe key add root --role admin --to root.key
-  scribe tenant create acme --if-absent --access-key-file root.key`
+const tenantExample = `  scribe key add root --role admin --to root-access.key
+  scribe tenant create acme --if-absent --access-key-file root-access.key`
 
 // errTenantReadable ends scribe tenant close if encrypted values remain readable.
 var errTenantReadable = errors.New("the tenant is closed, but some of its encrypted values remain readable")
@@ -35,14 +35,14 @@ expirer can only run scribe tenant expire.`,
 		Use:     "show NAME",
 		Short:   "Show a tenant's prefixes and access keys",
 		Long:    `Show prints one line of scribe tenant list.`,
-		Example: tenantExample + "\n  scribe tenant show acme --access-key-file root.key",
+		Example: tenantExample + "\n  scribe tenant show acme --access-key-file root-access.key",
 		Args:    cobra.ExactArgs(1),
 	}
 	list := &cobra.Command{
 		Use:     "list",
 		Short:   "List the tenants",
 		Long:    `List prints each tenant's state, prefixes and access keys, including closed ones.`,
-		Example: tenantExample + "\n  scribe tenant list --access-key-file root.key",
+		Example: tenantExample + "\n  scribe tenant list --access-key-file root-access.key",
 		Args:    cobra.NoArgs,
 	}
 	hold := &cobra.Command{
@@ -51,7 +51,7 @@ expirer can only run scribe tenant expire.`,
 		Long: `Hold keeps all values of the tenant readable, including those of people who have
 not acted yet. It prevents erasure, expiry and the destruction of keys by closing.
 Save scribe subject list --json afterwards, so that a replay can restore the hold.`,
-		Example: tenantExample + "\n  scribe tenant hold acme --access-key-file root.key",
+		Example: tenantExample + "\n  scribe tenant hold acme --access-key-file root-access.key",
 		Args:    cobra.ExactArgs(1),
 	}
 	release := &cobra.Command{
@@ -59,7 +59,7 @@ Save scribe subject list --json afterwards, so that a replay can restore the hol
 		Short: "End the legal hold of a tenant",
 		Long: `Release ends the tenant's hold, but not the holds of single subjects. The next
 scribe tenant expire destroys the keys that have become due in the meantime.`,
-		Example: hold.Example + "\n  scribe tenant release acme --access-key-file root.key",
+		Example: hold.Example + "\n  scribe tenant release acme --access-key-file root-access.key",
 		Args:    cobra.ExactArgs(1),
 	}
 	cmd.AddCommand(
@@ -149,7 +149,7 @@ func newTenantCloseCommand(run *runner, prompt *prompter, out *printer) *cobra.C
 		Long: `Close revokes the tenant's access keys, rejects further puts under its prefixes,
 and permanently erases its subjects. It reports what remains readable, and fails
 if that includes a subject, such as one under a legal hold. It is safe to run again.`,
-		Example: tenantExample + "\n  scribe tenant close acme --yes --access-key-file root.key",
+		Example: tenantExample + "\n  scribe tenant close acme --yes --access-key-file root-access.key",
 		Args:    cobra.ExactArgs(1),
 	}
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")

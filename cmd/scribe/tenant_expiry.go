@@ -14,7 +14,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
-const retentionExample = tenantExample + "\n  scribe tenant retention acme --months 13 --access-key-file root.key"
+const retentionExample = tenantExample + "\n  scribe tenant retention acme --months 13 --access-key-file root-access.key"
 
 func newTenantRetentionCommand(run *runner, prompt *prompter, out *printer) *cobra.Command {
 	var months int
@@ -95,8 +95,8 @@ fields in clear remain readable, and no space is freed.
 --dry-run reads all entries of a tenant, which need not have a retention yet. It
 counts the values that would expire, the current versions among them, and the
 values that would remain.`,
-		Example: retentionExample + "\n  scribe tenant expire acme --dry-run --access-key-file root.key" +
-			"\n  scribe tenant expire --all --access-key-file root.key",
+		Example: retentionExample + "\n  scribe tenant expire acme --dry-run --access-key-file root-access.key" +
+			"\n  scribe tenant expire --all --access-key-file root-access.key",
 		Args: func(_ *cobra.Command, args []string) error {
 			hasName := len(args) == 1 && args[0] != ""
 			if (all && len(args) == 0) || (!all && hasName) {
@@ -198,7 +198,7 @@ func newTenantResumeCommand(run *runner, prompt *prompter, out *printer) *cobra.
 may have lost its latest legal holds and retentions. Repeat the holds with scribe
 erase --replay, check the months with scribe tenant list, and then run this
 command. It requires the admin role.`,
-		Example: retentionExample + "\n  scribe tenant resume-expiry --yes --access-key-file root.key",
+		Example: retentionExample + "\n  scribe tenant resume-expiry --yes --access-key-file root-access.key",
 		Args:    cobra.NoArgs,
 	}
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")

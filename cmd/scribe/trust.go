@@ -209,7 +209,7 @@ With --state, it updates FILE, which can belong to any client or to an audit. Th
 next audit then starts at the first entry. Running clients and audits that use
 FILE continue without a restart, once their key file has the new key. --json also
 prints the former checkpoint, which is the evidence of the loss.`,
-		Example: "  scribe checkpoint --verifier-key > new.key\n  scribe trust accept-loss --verifier-key new.key --state ledger.trust",
+		Example: "  scribe checkpoint --verifier-key > new.pub\n  scribe trust accept-loss --verifier-key new.pub --state ledger.trust",
 		Args:    cobra.NoArgs,
 	}
 	t := newLedgerTrust(cmd, run)

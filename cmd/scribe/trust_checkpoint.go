@@ -35,9 +35,9 @@ ledger's operator has published before you trust it.
 With --fingerprint, it prints the SHA-256 of each key, which evidence files show.
 Give it to their recipients by another channel than the file.`,
 		Example: `  scribe checkpoint
-  scribe checkpoint --verifier-key > ledger.key
+  scribe checkpoint --verifier-key > ledger.pub
   scribe checkpoint --fingerprint
-  scribe verify greeting --verifier-key ledger.key
+  scribe verify greeting --verifier-key ledger.pub
   scribe checkpoint --json
   scribe checkpoint --bucket s3://archive/ledger`,
 		Args: cobra.NoArgs,

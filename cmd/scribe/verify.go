@@ -88,13 +88,13 @@ checks a receipt of scribe erase likewise; an argument is then the subject.
 With --verifier-key, --policy or --proof, the exit status is 5 if verification fails, and
 1 if it could not be completed, as when the server is behind.`,
 		Example: `  scribe verify greeting
-  scribe checkpoint --verifier-key > ledger.key
-  scribe verify greeting --verifier-key ledger.key --state ledger.trust
-  scribe verify greeting --verifier-key ledger.key --save greeting.tlog-proof --save-value greeting.txt
-  scribe verify --proof greeting.tlog-proof --verifier-key ledger.key --value @greeting.txt
-  scribe verify greeting --verifier-key ledger.key --latest
-  scribe verify --prefix orders/ --verifier-key ledger.key
-  scribe verify --proof statement.html --verifier-key ledger.key
+  scribe checkpoint --verifier-key > ledger.pub
+  scribe verify greeting --verifier-key ledger.pub --state ledger.trust
+  scribe verify greeting --verifier-key ledger.pub --save greeting.tlog-proof --save-value greeting.txt
+  scribe verify --proof greeting.tlog-proof --verifier-key ledger.pub --value @greeting.txt
+  scribe verify greeting --verifier-key ledger.pub --latest
+  scribe verify --prefix orders/ --verifier-key ledger.pub
+  scribe verify --proof statement.html --verifier-key ledger.pub
   scribe verify greeting --seq 0 --no-value --json
   scribe verify greeting --bucket s3://archive/ledger --state ledger.trust`,
 		Args: func(cmd *cobra.Command, args []string) error {

@@ -34,7 +34,7 @@ func testProduction(t *testing.T) {
 	p.run(keys + secrets)
 	t.Cleanup(func() { sh(t, "helm uninstall scribe; kubectl delete secret tls keys backup replay expiry audit") })
 	p.values = strings.NewReplacer("region: eu-central-1", `endpoint: "http://s3:7070", path_style: true`,
-		"auditor:\n", fmt.Sprintf("auditor:\n  verifierKey: %q\n  interval: 1s\n  answersClaim: answers\n", read(t, p.dir+"/ledger.key"))).Replace(values)
+		"auditor:\n", fmt.Sprintf("auditor:\n  verifierKey: %q\n  interval: 1s\n  answersClaim: answers\n", read(t, p.dir+"/ledger.pub"))).Replace(values)
 	p.start(p.values)
 	p.checkSelectors()
 	for line := range strings.Lines(clients) {
@@ -48,7 +48,7 @@ func testProduction(t *testing.T) {
 	node := p.e.folders[0]
 	const asShop = " --key-from /tmp/shop.key"
 	node.must("scribe key add shop --tenant shop --manage-subjects --to /tmp/shop.key")
-	node.must("scribe add shop/balances/ann 100 --answer-log /tmp/answers.log --key " + p.run("cat ledger.key") + asShop)
+	node.must("scribe add shop/balances/ann 100 --answer-log /tmp/answers.log --key " + p.run("cat ledger.pub") + asShop)
 	for _, name := range []string{"ann", "bob", "eve"} {
 		node.must(fmt.Sprintf("scribe put shop/customers/%s %[1]s --subject %[1]s", name) + asShop)
 	}
@@ -138,7 +138,7 @@ func (p *production) audit() string {
 	pod := p.template("deployment/scribe-auditor")
 	cmd := p.clientCommand(p.e, pod, pod.Spec.Containers[0])
 	stop := background(p.T, "auditor", cmd)
-	node, keys := p.e.folders[0], p.run(`echo --key $(cat ledger.key) --auditor $(cat auditor.key)`)
+	node, keys := p.e.folders[0], p.run(`echo --key $(cat ledger.pub) --auditor $(cat auditor.pub)`)
 	node.must("scribe evidence --prefix shop/balances/ann --history --key-from /tmp/shop.key -o /tmp/statement.html " + keys)
 	node.must("scribe verify --proof /tmp/statement.html " + keys)
 	testkit.NoError(p.T, stop(syscall.SIGTERM))

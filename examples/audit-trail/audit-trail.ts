@@ -24,12 +24,12 @@ interface TargetLink {
   event: string;
 }
 
-const [url = "http://127.0.0.1:8001", keyFile = "ledger.key"] = process.argv.slice(2);
+const [url = "http://127.0.0.1:8001", keyFile = "ledger.pub"] = process.argv.slice(2);
 
-/** Returns a new verifying client that uses the access key in NAME.key. */
+/** Returns a new verifying client that uses the access key in NAME-access.key. */
 function connect(name: string) {
   return new Client(url, {
-    accessKey: readFileSync(`${name}.key`),
+    accessKey: readFileSync(`${name}-access.key`),
     verify: readFileSync(keyFile),
     trust: trustFile(`${name}.trust`),
   });
@@ -50,7 +50,8 @@ async function signUp(tenant: string) {
     return;
   }
   const rights = { tenant, role: "reader", manageSubjects: true } as const;
-  writeFileSync(`${tenant}.key`, await provisioner.issueAccessKey(tenant, rights), { mode: 0o600 });
+  const secret = await provisioner.issueAccessKey(tenant, rights);
+  writeFileSync(`${tenant}-access.key`, secret, { mode: 0o600 });
   console.log(`signed up ${tenant}`);
 }
 
@@ -120,9 +121,9 @@ for (const target of targets) {
 }
 
 // Anyone who has the verifier key can check this file. It names nothing of another tenant.
-const statement = await acme.evidence({ prefix: "acme/events/", totals: ["amount"] });
-writeFileSync("statement.html", evidenceHtml(statement));
-console.log(`saved statement.html with ${statement.records.length} events`);
+const evidence = await acme.evidence({ prefix: "acme/events/", totals: ["amount"] });
+writeFileSync("evidence.html", evidenceHtml(evidence));
+console.log(`saved evidence.html with ${evidence.records.length} events`);
 
 // Alice asks acme for her data, and then for its erasure. The alice of globex is another person.
 for await (const entry of acme.subjectRecords("alice"))

@@ -55,6 +55,6 @@ func record(ctx context.Context, name, weightsFile, dataFile string) (err error)
 	return errors.Join(
 		os.WriteFile(weightsFile+".json", card, 0o644),
 		os.WriteFile(weightsFile+".tlog-proof", []byte(receipt.Proof), 0o644),
-		os.WriteFile("provenance.key", []byte(c.Verifiers()[0]+"\n"), 0o644),
+		os.WriteFile("provenance.pub", []byte(c.Verifiers()[0]+"\n"), 0o644),
 	)
 }

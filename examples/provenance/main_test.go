@@ -37,7 +37,7 @@ func TestTwoReleases(t *testing.T) {
 		t.Fatalf("output:\n%s", read("stdout"))
 	}
 
-	shown, err := client.CheckPortable(read("model.bin.tlog-proof")+"\n", read("provenance.key"))
+	shown, err := client.CheckPortable(read("model.bin.tlog-proof")+"\n", read("provenance.pub"))
 	testkit.NoError(t, err)
 	testkit.NoError(t, shown.CheckValue([]byte(read("model.bin.json"))))
 	if shown.CheckValue([]byte(cards[0])) == nil {

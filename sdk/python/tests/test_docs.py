@@ -31,7 +31,7 @@ def run(folder: Path, *command: object) -> str:
 
 def check_script(python: object, code: str, node: Node, folder: Path) -> None:
     """Run code, which must print what the comments after its print calls show."""
-    (folder / "ledger.key").write_text(node.verifier_key + "\n")
+    (folder / "ledger.pub").write_text(node.verifier_key + "\n")
     output = run(folder, python, "-c", code.replace("http://127.0.0.1:8001", node.url))
     assert output.splitlines() == re.findall(r"print\(.*\)  # (.*)", code)
 

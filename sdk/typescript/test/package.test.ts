@@ -24,7 +24,7 @@ beforeEach(async () => {
   ledger = await new Ledger().withErasure().start();
   project = join(ledger.dir, "project");
   mkdirSync(project);
-  writeFileSync(join(project, "ledger.key"), await ledger.scribe("checkpoint", "--key"));
+  writeFileSync(join(project, "ledger.pub"), await ledger.scribe("checkpoint", "--key"));
 });
 afterEach(() => ledger.remove());
 
@@ -84,8 +84,8 @@ test("the tarball runs the README and the guide", async () => {
   expect(await inProject("node", "guide.js")).toBe(want);
 
   // The guide needs a key that the README writes to be absent, so the README runs last.
-  expect(extract(read("README.md"), "readme.mjs")).toBe("one book\n");
-  expect(await inProject("node", "readme.mjs")).toBe("one book\n");
+  expect(extract(read("README.md"), "readme.mjs")).toBe("log/1 signed in\n");
+  expect(await inProject("node", "readme.mjs")).toBe("log/1 signed in\n");
 });
 
 /** Checks that `require` works, and gives the same classes as `import`. */
@@ -93,7 +93,7 @@ async function runCommonJs(): Promise<void> {
   const program = `
     const { Client, ScribeError } = require("scribe-ledger");
     const { trustFile } = require("scribe-ledger/node");
-    const verify = require("node:fs").readFileSync("ledger.key");
+    const verify = require("node:fs").readFileSync("ledger.pub");
     const client = new Client(${JSON.stringify(ledger.url)}, { verify, trust: trustFile("cjs.trust") });
     client.put("cjs", "loaded").then(async () => {
       const imported = await import("scribe-ledger");
@@ -152,13 +152,13 @@ test("a git URL runs the quick start and the example", async () => {
   const readme = read("examples/audit-trail/README.md");
   for (const [, args] of readme.matchAll(/^scribe ((?:key|index|tenant) .*)/gm))
     await ledger.scribe(...args.split(" "));
-  for (const name of ["admin.key", "signup.key", "expiry.key", "backend.key", "acme.key"])
-    cpSync(join(ledger.dir, name), join(project, name));
-  const output = await inProject("npm", "start", "--silent", "--", ledger.url, "ledger.key");
+  for (const name of ["admin", "signup", "expiry", "backend", "acme"])
+    cpSync(join(ledger.dir, `${name}-access.key`), join(project, `${name}-access.key`));
+  const output = await inProject("npm", "start", "--silent", "--", ledger.url, "ledger.pub");
   expect(output).toBe(/```text\n([^]*?)```/.exec(readme)?.[1]);
-  await inProject(SCRIBE, "verify", "--proof", "statement.html", "--key", "ledger.key");
+  await inProject(SCRIBE, "verify", "--proof", "evidence.html", "--key", "ledger.pub");
   const getFirst = (tenant: string, folder: string) =>
-    ledger.scribe("get", `${tenant}/events/1`, "--key-from", join(folder, `${tenant}.key`));
+    ledger.scribe("get", `${tenant}/events/1`, "--key-from", join(folder, `${tenant}-access.key`));
   expect(await getFirst("globex", ledger.dir)).toContain('"actor":"alice"');
   await expect(getFirst("initech", project)).rejects.toThrow(/access key/);
 }, 300_000);

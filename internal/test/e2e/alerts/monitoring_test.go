@@ -95,7 +95,7 @@ func TestMonitoringQueriesExistingMetrics(t *testing.T) {
 	for _, r := range alertRules(t) {
 		queries = append(queries, r.expr)
 	}
-	auditor := startAuditor(t, c.Leader(), filepath.Join(t.TempDir(), "ledger.key"))
+	auditor := startAuditor(t, c.Leader(), filepath.Join(t.TempDir(), "ledger.pub"))
 	e2e.Eventually(t, func() string {
 		exposed := ""
 		for _, url := range []string{c.Leader().URL("/metrics/prometheus"), "https://" + secure.Addr + "/metrics/prometheus", auditor.URL("/metrics")} {

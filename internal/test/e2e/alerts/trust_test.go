@@ -27,7 +27,7 @@ func TestDrillForgery(t *testing.T) {
 	var restore func()
 	restart(func() { restore = e2e.ForgeValue(t, p.Dir, "account") })
 	work := t.TempDir()
-	d := newDrill(t, c, startAuditor(t, p, filepath.Join(work, "ledger.key")).Addr)
+	d := newDrill(t, c, startAuditor(t, p, filepath.Join(work, "ledger.pub")).Addr)
 	d.shell.Work = work
 	d.respond("ScribeHistoryDisputed", p, "DOES NOT HOLD", func() { restart(restore) })
 }
@@ -40,7 +40,7 @@ func TestDrillAuditorFailing(t *testing.T) {
 	p.Put("account", "100 euros")
 	log := filepath.Join(work, "answers.log.gz")
 	e2e.SaveText(t, log, "\x1f\x8b")
-	d := newDrill(t, c, startAuditor(t, p, filepath.Join(work, "ledger.key"), "--answers", log).Addr)
+	d := newDrill(t, c, startAuditor(t, p, filepath.Join(work, "ledger.pub"), "--answers", log).Addr)
 	d.shell.Work = work
 	d.respond("ScribeAuditorFailing", p, "all holds", func() { e2e.SaveText(t, log, "") })
 }

@@ -1,6 +1,6 @@
 """A client for Scribe Ledger that verifies what it reads.
 
-    with Client("http://127.0.0.1:8001", verify=Path("ledger.key")) as ledger:
+    with Client("http://127.0.0.1:8001", verify=Path("ledger.pub")) as ledger:
         ledger.put("greeting", "hello")
         print(ledger.get("greeting").text)
 
