@@ -96,11 +96,11 @@ func (d *backupDrill) awaitReady(addrs ...string) {
 func TestBackupPage(t *testing.T) {
 	t.Parallel()
 	d, members := newBackupDrill(t), []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}
-	d.shell("", "scribe certs ca; cp certs/ca.pem .; scribe key new admin.key; umask 077; head -c 32 /dev/urandom | base64 > master.key")
+	d.shell("", "scribe certs ca; cp certs/ca.pem .; scribe key new admin-access.key; umask 077; head -c 32 /dev/urandom | base64 > master.key")
 	for i, addr := range members {
 		d.prepare(fmt.Sprint("old", i+1), addr, "payments", "payments", i+1)
 		d.launch(fmt.Sprint("old", i+1),
-			"scribe-node --config scribe.toml --node-id $n --listen 10.0.0.$n:8001 --raft-listen 10.0.0.$n:9001 --admin-key-file admin.key", i+1)
+			"scribe-node --config scribe.toml --node-id $n --listen 10.0.0.$n:8001 --raft-listen 10.0.0.$n:9001 --admin-key-file admin-access.key", i+1)
 	}
 	d.awaitReady(members...)
 	d.shell("", e2e.Commands(t, backupPage, "backup-setup")...)
@@ -115,7 +115,7 @@ func TestBackupPage(t *testing.T) {
 	d.shell("rehearsal", lines[:2]...)
 	rehearsal := d.launch("rehearsal", lines[2], 1)
 	d.awaitReady("10.1.0.1")
-	d.shell("rehearsal", append(lines[3:], "scribe get people/1", "test $(scribe index query city --eq Oslo --key restored.key | grep -c orders/) = 20",
+	d.shell("rehearsal", append(lines[3:], "scribe get people/1", "test $(scribe index query city --eq Oslo --key restored.pub | grep -c orders/) = 20",
 		"scribe erase person-1 --yes")...)
 	if out, err := d.command("rehearsal", nightly...).CombinedOutput(); err == nil || !strings.Contains(string(out), "--take-over") {
 		t.Fatalf("production's job against the rehearsal: %v\n%s", err, out)

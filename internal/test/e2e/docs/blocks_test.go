@@ -67,8 +67,8 @@ func TestSamplePages(t *testing.T) {
 		"docs/operations/tiering.md":         "mkdir -p /mnt/archive/scribe; scribe tier copy ./scribe-data/cold dir:/mnt/archive/scribe",
 		"docs/operations/security.md":        "scribe certs ca",
 		"docs/operations/erasure.md":         "scribe put a 1 --subject ann; scribe put b 2 --subject ben; scribe erase ann --yes",
-		"docs/guides/tenants.md":             "scribe key add admin --role admin --to admin.key",
-		"docs/guides/witnesses.md":           "scribe checkpoint --key > ledger.key; umask 077; echo 'quorum none' > witnesses.policy",
+		"docs/guides/tenants.md":             "scribe key add admin --role admin --to admin-access.key",
+		"docs/guides/witnesses.md":           "scribe checkpoint --key > ledger.pub; umask 077; echo 'quorum none' > witnesses.policy",
 	}
 	for page, blocks := range e2e.ShellBlocks(t) {
 		if blocks = slices.DeleteFunc(blocks, func(b e2e.ShellBlock) bool { return b.Test != "sample" }); len(blocks) == 0 {
@@ -101,7 +101,7 @@ func TestRecoverKeyPage(t *testing.T) {
 	prepare(s, "key recover")
 	s.MustRun(e2e.Commands(t, "docs/operations/security.md", "recover-key")[0])
 	s.Process = e2e.Start(t, e2e.Options{Cwd: s.Work, Dir: filepath.Join(s.Work, "var/lib/scribe")})
-	s.AwaitStatus(strings.TrimSpace(s.MustRun("cat admin.key")), 404)
+	s.AwaitStatus(strings.TrimSpace(s.MustRun("cat admin-access.key")), 404)
 }
 
 // TestLastCheckpointPage checks that a recovered ledger keeps its signing key when it is started

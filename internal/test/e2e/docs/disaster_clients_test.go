@@ -35,7 +35,7 @@ await_distrust() { await_more 'no endpoint presents a trusted checkpoint' 3; }
 offer_to_old_members() {
   until test -e $RESULTS/offered; do
     local status=0
-    scribe add ` + offeredKey + ` 1 --access-key-file shop.key --detailed-exit-codes \
+    scribe add ` + offeredKey + ` 1 --access-key-file shop-access.key --detailed-exit-codes \
       --endpoint https://${HOST[2]}:8001,https://${HOST[3]}:8001 || status=$?
     echo $status >> $RESULTS/offers
     sleep 0.1
@@ -55,7 +55,7 @@ take_step() {
   echo "doctor says: $1"
   case $1 in
     'scribe erase '*) eval "$1 --yes" ;;
-    'scribe checkpoint '*) eval "$1" > ledger.new; mv ledger.new ledger.key ;;
+    'scribe checkpoint '*) eval "$1" > ledger.new; mv ledger.new ledger.pub ;;
     *) eval "$1" ;;
   esac
 }
@@ -71,10 +71,10 @@ follow_doctor() {
 }
 `
 
-// startPayer starts the production page's program, which testdata/payer.py continues.
+// startPayer starts the customers page's program, which testdata/payer.py continues.
 func (d *disasterDrill) startPayer(results string) {
 	program := filepath.Join(results, "payment.py")
-	lines := e2e.Commands(d.t, productionPage, "payment")
+	lines := e2e.Commands(d.t, customersPage, "payment")
 	testkit.NoError(d.t, os.WriteFile(program, []byte(strings.Join(lines, "\n")), 0o600))
 	payer, err := filepath.Abs("testdata/payer.py")
 	testkit.NoError(d.t, err)
@@ -84,8 +84,8 @@ func (d *disasterDrill) startPayer(results string) {
 
 // awaitConfirmation waits until the auditor has confirmed a new entry.
 func (d *disasterDrill) awaitConfirmation() {
-	d.add("await scribe add shop/balances/ann 1 --access-key-file shop.key", "rm -f statement.html")
-	statement := e2e.Commands(d.t, productionPage, "statement")
+	d.add("await scribe add shop/balances/ann 1 --access-key-file shop-access.key", "rm -f statement.html")
+	statement := e2e.Commands(d.t, customersPage, "statement")
 	d.add("timeout 90 "+statement[0], statement[1]+" | grep 'confirmed by auditor acme'")
 }
 
@@ -103,7 +103,7 @@ func (d *disasterDrill) resumeClients() {
 }
 
 // TestDisasterUnderClients takes the production page's cluster through the loss of two nodes and of
-// all disks. Both lose entries that the page's auditor and a Python application have verified, and
+// all disks. Both lose entries that the auditor and a Python application have verified, and
 // neither of those programs is restarted.
 func TestDisasterUnderClients(t *testing.T) {
 	if *python == "" {

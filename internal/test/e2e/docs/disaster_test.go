@@ -13,7 +13,7 @@ const disasterPage = "docs/operations/disaster.md"
 const loseDisks = "crash 1 2 3; rm -r node?/scribe-data"
 
 // disasterTools are the shell functions with which the drill plays the machines and the waiting
-// operator. The production page has started the nodes 1 to 3, and then the auditor.
+// operator. The production page has started the nodes 1 to 3, and the customers page the auditor.
 const disasterTools = `
 PID=(none $(jobs -p))
 AUDITOR=${PID[4]}
@@ -23,7 +23,7 @@ await() { for try in $(seq 240); do "$@" > await.out 2>&1 && return; sleep 0.5; 
 owns_stores() { test "$(scribe store | grep -c 'owner   this cluster')" = 2; }
 has_steps() { scribe disaster | grep -x "remaining $1"; }
 is_erased() { (scribe get $1 2>&1 || true) | grep erased; }
-is_fenced() { curl -sS --cacert certs/ca.pem -H "Authorization: Bearer $(cat admin.key)" https://${HOST[$1]}:8001/health | grep fenced_by_recovery; }
+is_fenced() { curl -sS --cacert certs/ca.pem -H "Authorization: Bearer $(cat admin-access.key)" https://${HOST[$1]}:8001/health | grep fenced_by_recovery; }
 `
 
 // A disasterDrill builds a script that continues the production page with the disaster page's commands.
@@ -101,12 +101,12 @@ func TestDisasterPage(t *testing.T) {
 	t.Parallel()
 	const stepsAfterAll = "erasures, backup, verifier-key"
 	d := &disasterDrill{t: t}
-	d.add("kill $AUDITOR", "scribe put shop/customers/bob 'Bob Ray' --subject customer-2 --access-key-file shop.key", d.nightlyJob())
+	d.add("kill $AUDITOR", "scribe put shop/customers/bob 'Bob Ray' --subject customer-2 --access-key-file shop-access.key", d.nightlyJob())
 
 	d.add("await scribe doctor", "crash 1 2 3")
 	d.recoverSurvivor()
 	d.joinOthers()
-	d.add("scribe get shop/balances/ann --verifier-key ledger.key") // the old key has endorsed the new one
+	d.add("scribe get shop/balances/ann --verifier-key ledger.pub") // the old key has endorsed the new one
 	d.finish("erasures, backup")
 
 	d.add("scribe put shop/after-backup 1; scribe seal; scribe tier", loseDisks)
@@ -120,14 +120,14 @@ func TestDisasterPage(t *testing.T) {
 	d.serve("disaster-restore", "1", "2", "3")
 	d.finish(stepsAfterAll)
 
-	d.add("scribe erase customer-2 --yes --access-key-file shop.key", "scribe subject list --json > erasures.ndjson", loseDisks,
+	d.add("scribe erase customer-2 --yes --access-key-file shop-access.key", "scribe subject list --json > erasures.ndjson", loseDisks,
 		"sed -i 's,second/keys,third/keys,; s,payments/archive,third/archive,' node?/scribe.toml", "unset SCRIBE_ARCHIVE_RESTORE_KEYS_FROM")
 	d.add(d.block("disaster-from-backup")...)
 	d.serve("disaster-restore", "1", "2", "3")
 	d.add("scribe get shop/customers/bob") // only the replay knows of this erasure
 	d.finish(stepsAfterAll)
-	d.add("is_erased shop/customers/bob", "scribe get shop/after-backup --verifier-key ledger.key",
-		`test "$(scribe get shop/customers/ann --access-key-file shop.key --verifier-key ledger.key)" = 'Ann Lee'`)
+	d.add("is_erased shop/customers/bob", "scribe get shop/after-backup --verifier-key ledger.pub",
+		`test "$(scribe get shop/customers/ann --access-key-file shop-access.key --verifier-key ledger.pub)" = 'Ann Lee'`)
 	d.run()
 }
 
@@ -135,7 +135,7 @@ func TestDisasterPage(t *testing.T) {
 // lags, and brings the old members back.
 func TestDisasterPageFences(t *testing.T) {
 	t.Parallel()
-	const withState = " --verifier-key ledger.key --state ledger.trust"
+	const withState = " --verifier-key ledger.pub --state ledger.trust"
 	d := &disasterDrill{t: t}
 
 	// The rehearsal has a copy of node 1, which stays down, so production cannot tell it from a disaster.
@@ -145,7 +145,7 @@ func TestDisasterPageFences(t *testing.T) {
 		"boot 4", "await is_fenced 2", "await is_fenced 3", "crash 4 2")
 	d.runOn("disaster-unfence", "2")
 	d.add("boot 2", "await ready ${HOST[2]}", "await ready ${HOST[3]}",
-		"await scribe put shop/after-rehearsal kept", "scribe get shop/before-rehearsal --verifier-key ledger.key",
+		"await scribe put shop/after-rehearsal kept", "scribe get shop/before-rehearsal --verifier-key ledger.pub",
 		"boot 1", "await ready ${HOST[1]}")
 
 	d.add("crash 1", "await scribe put shop/only-old acknowledged", "scribe get shop/only-old"+withState, "crash 2 3")

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -13,25 +14,29 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 )
 
-var python = flag.String("python", "", "a Python with the client, for the production page's program")
+var python = flag.String("python", "", "a Python with the client, for the customers page's program")
 var verdict = flag.String("verdict", "", "the script that opens an evidence page in Chromium")
 
-const productionPage = "docs/getting-started/production.md"
+// The customers page continues the production page, in the same shell.
+const (
+	productionPage = "docs/getting-started/production.md"
+	customersPage  = "docs/getting-started/customers.md"
+)
 
 func TestProductionPage(t *testing.T) {
 	t.Parallel()
 	script := `
 before=$(scribe checkpoint | sed -n 2p)
-for read in 'get shop/balances/ann' 'history shop/customers/ann' 'range shop/'; do scribe $read --key-from shop.key --key ledger.key; done
+for read in 'get shop/balances/ann' 'history shop/customers/ann' 'range shop/'; do scribe $read --key-from shop-access.key --key ledger.pub; done
 echo "the tenant's reads appended $(($(scribe checkpoint | sed -n 2p) - $before)) entries"`
-	wanted := []string{"reads appended 0 entries", "balance 100", "Ann Lee", "Nodes that answered: 3 of 3"}
+	wanted := []string{"reads appended 0 entries", "balance 100", "Eve Park", "Ann Lee", "Nodes that answered: 3 of 3"}
 	if *python != "" {
-		program := strings.Join(e2e.Commands(t, productionPage, "payment"), "\n")
+		program := strings.Join(e2e.Commands(t, customersPage, "payment"), "\n")
 		script, wanted = script+"\n'"+*python+"' - <<'EOF'\n"+program+"\nEOF", append(wanted, "(30, 70)")
 	}
-	script, wanted = script+"\n"+strings.Join(e2e.Commands(t, productionPage, "statement"), "\n"), append(wanted, "confirmed by auditor acme")
+	script, wanted = script+"\n"+strings.Join(e2e.Commands(t, customersPage, "statement"), "\n"), append(wanted, "confirmed by auditor acme")
 	if *verdict != "" {
-		script, wanted = script+"\nnode '"+*verdict+"' statement.html auditor.key", append(wanted, "Confirmed by auditor acme")
+		script, wanted = script+"\nnode '"+*verdict+"' statement.html auditor.pub", append(wanted, "Confirmed by auditor acme")
 	}
 	out := runProduction(t, s3test.Start(t), script)
 	for _, want := range wanted {
@@ -41,16 +46,17 @@ echo "the tenant's reads appended $(($(scribe checkpoint | sed -n 2p) - $before)
 	}
 }
 
-// runProduction runs the page's commands and then more in one shell, as a reader does, and returns
+// runProduction runs both pages' commands and then more in one shell, as a reader does, and returns
 // the output. Only the ports differ, and the old and new texts in changes.
 func runProduction(t *testing.T, server *s3test.Server, more string, changes ...string) string {
 	ports := e2e.FreePorts(t, 2)
-	script := strings.Join(e2e.Commands(t, productionPage, "production"), "\n") + more
+	commands := slices.Concat(e2e.Commands(t, productionPage, "production"), e2e.Commands(t, customersPage, "production"))
+	script := strings.Join(commands, "\n") + more
 	changes = append(changes, "http://127.0.0.1:7070", server.Endpoint,
 		":8001", strings.TrimPrefix(ports[0], "127.0.0.1"), ":9001", strings.TrimPrefix(ports[1], "127.0.0.1"))
 	for i := 0; i < len(changes); i += 2 {
 		if !strings.Contains(script, changes[i]) {
-			t.Fatalf("the page lacks %q", changes[i])
+			t.Fatalf("the pages lack %q", changes[i])
 		}
 	}
 	script = strings.NewReplacer(changes...).Replace(script)

@@ -45,7 +45,7 @@ func TestProtectPage(t *testing.T) {
 			if nodes > 1 {
 				o.Cwd = filepath.Join(work, fmt.Sprint(n))
 				toml := here.Replace(strings.Join(e2e.Commands(t, page, "protect-toml"), "\n"))
-				shell(fmt.Sprintf("mkdir %[1]d; cp certs/ca.pem admin.key %[1]d; cp certs/node%[1]d.pem %[1]d/node.pem; "+
+				shell(fmt.Sprintf("mkdir %[1]d; cp certs/ca.pem admin-access.key %[1]d; cp certs/node%[1]d.pem %[1]d/node.pem; "+
 					"cp certs/node%[1]d-key.pem %[1]d/node-key.pem", n))
 				if err := os.WriteFile(filepath.Join(o.Cwd, "secure.toml"), []byte(toml), 0o600); err != nil {
 					t.Fatal(err)
@@ -78,7 +78,7 @@ func TestProtectQuickstart(t *testing.T) {
 	s := e2e.Start(t, e2e.Options{})
 	home := t.TempDir()
 	script := "set -e\nexport HOME=" + home + " XDG_CONFIG_HOME=" + home + "\ncurl() { command curl --silent --show-error --fail-with-body \"$@\"; }\n" +
-		strings.Join(e2e.Commands(t, "docs/getting-started/quickstart.md", "protect"), "\n") + "\nrm alice.key orders.key"
+		strings.Join(e2e.Commands(t, "docs/getting-started/quickstart.md", "protect"), "\n") + "\nrm alice-access.key orders-access.key"
 	if out, err := s.Shell(script); err != nil || !strings.Contains(out, "one book") {
 		t.Errorf("%v\n%s", err, out)
 	}

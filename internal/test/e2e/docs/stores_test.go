@@ -18,17 +18,18 @@ import (
 
 var stores = flag.String("stores", s3test.VersityGW, "the S3 servers for TestStores, separated by spaces")
 
-// afterProduction continues the production page. It erases a subject, archives and backs up a segment
+// afterProduction continues the customers page. It erases two subjects, archives and backs up a segment
 // that is larger than a part, restores that backup, and reads evicted segments.
 const afterProduction = `
-scribe put shop/customers/bob 'Bob Ray' --subject customer-2 --key-from shop.key
-scribe backup $BACKUP --key-from backup.key
+scribe put shop/customers/bob 'Bob Ray' --subject customer-2 --key-from shop-access.key
+scribe backup $BACKUP --key-from backup-access.key
 head -c 9000000 /dev/urandom > large
 scribe put shop/large < large
-scribe erase customer-1 --yes --key-from shop.key
+scribe erase employee-1 --yes
+scribe erase customer-1 --yes --key-from shop-access.key
 scribe seal
 scribe tier
-scribe backup $BACKUP --key-from backup.key --prune-after 1s
+scribe backup $BACKUP --key-from backup-access.key --prune-after 1s
 scribe fsck --bucket $BACKUP
 scribe fsck --bucket s3://$ARCHIVE/prod/payments/archive
 scribe tier copy s3://$ARCHIVE/prod/payments/archive s3://$KEYS/prod/copy
@@ -90,7 +91,7 @@ func runLifeCycle(t *testing.T, server *s3test.Server, archive, keys string) {
 	}
 	runProduction(t, server, afterProduction, changes...)
 
-	// Of the two subjects, only the second still has a key.
+	// Of the three subjects, only customer-2 still has a key.
 	for _, prefix := range []string{"prod/payments/keys/", "prod/backup/", "prod/second/keys/"} {
 		listed, err := server.Client().ListObjectsV2(t.Context(), &s3.ListObjectsV2Input{Bucket: &keys, Prefix: &prefix})
 		if err != nil {

@@ -1,6 +1,6 @@
 """The application of the disaster drill: python payer.py PROGRAM RESULTS.
 
-It continues PROGRAM, the production page's payment, with the same client. It makes transfers until
+It continues PROGRAM, the customers page's payment, with the same client. It makes transfers until
 the file RESULTS/phase says "end", and logs each attempt to RESULTS/attempts. Its last act is to
 read all accounts and payments into RESULTS/ledger.
 """
