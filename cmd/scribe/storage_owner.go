@@ -41,10 +41,12 @@ cluster. The former owner can then only read them, and its data stays intact.
 
 Its segments and subject keys are kept for seven days. --discard-former ends that
 wait, and drops the archive's entries that this ledger lacks, after it has said
-how many there are. Use it only once the former owner is permanently stopped.
-The command needs the admin role.`,
-		Example: `  scribe store take --yes
-  scribe store take --discard-former --yes`,
+how many there are. No routine procedure needs that flag. Use it only once the
+former owner is permanently stopped; docs/operations/ownership.md says when.
+
+Taking the key store withdraws the former owner's pending erasures, and pauses
+expiry. The command needs the admin role.`,
+		Example: `  scribe store take --yes`,
 		Args: cobra.NoArgs,
 	}
 	take.Flags().BoolVar(&sc.discardFormer, "discard-former", false, "give up the data that only the former owner needs")

@@ -197,7 +197,7 @@ func newTenantResumeCommand(run *runner, prompt *prompter, out *printer) *cobra.
 		Long: `After a restore, a recovery or a failover, expiry is paused, because the ledger
 may have lost its latest legal holds and retentions. Repeat the holds with scribe
 erase --replay, check the months with scribe tenant list, and then run this
-command. It requires the admin role.`,
+command. It requires the admin role. scribe store take can pause expiry too.`,
 		Example: retentionExample + "\n  scribe tenant resume-expiry --yes --access-key-file root-access.key",
 		Args:    cobra.NoArgs,
 	}

@@ -13,7 +13,7 @@ const provenWriteHelp = `With --verifier-key, the command succeeds only if a pro
 appended exactly this request.`
 
 func addInclusionFlag(cmd *cobra.Command, inclusionOnly *bool) {
-	cmd.Flags().BoolVar(inclusionOnly, "inclusion-only", false, "with --verifier-key, prove only that the result is in the ledger, not that it is current")
+	cmd.Flags().BoolVar(inclusionOnly, "inclusion-only", false, "when verifying, prove only that the result is in the ledger, not that it is current")
 }
 
 // applyToWrite is like apply, and reports whether the write must be proven. If so, it pins the

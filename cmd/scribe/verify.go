@@ -45,10 +45,10 @@ func newVerifyCommand(run *runner, env *environment, out *printer, exit *exitPol
 	cmd := &cobra.Command{
 		Use:   "verify KEY | --prefix PREFIX | --proof FILE",
 		Short: "Verify that a version is in the ledger",
-		Long: `Verify fetches the proof for the newest version of KEY, or for the version given
-by --seq, and checks it locally without trusting the server. It checks the
-record, the value's hash, the leaf, and the leaf's position in the ledger tree
-and, once sealed, in its segment tree.
+		Long: `Verify proves that an entry is in the ledger, that its value is unchanged, and
+that it is the newest version of KEY. It makes each check on this machine, and
+prints it. With --seq or --inclusion-only, it does not prove that the version is
+the newest. For an access key with prefixes, a member only signs that claim.
 
 Verify remembers each ledger's key and latest checkpoint, as SSH remembers host
 keys. It trusts them on first use, and fails if a known ledger's history is later
@@ -66,8 +66,8 @@ ledger's key. With --verifier-key, both must be satisfied.
 --state FILE keeps the keys and the checkpoint in FILE instead, and fails for any
 other ledger. Several commands can share it, using the lock file FILE.lock.
 
---latest proves which version of KEY is the newest, or that it has none.
---prefix, --start and --end prove the same for all keys in a range, and list the
+--latest prints only the conclusion, and also succeeds if KEY has no version.
+--prefix, --start and --end prove the newest versions in a range, and list the
 live ones; --prefix '' selects the whole ledger. The last line states how many
 entries the result covers. These proofs rely on the signed segment roots, which
 scribe audit checks. A proven absence has exit status 0.

@@ -19,7 +19,7 @@ import (
 // addLatestFlags adds the flags for proofs of newest versions, absence and ranges.
 func (v *verifyFlags) addLatestFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.BoolVar(&v.latest, "latest", false, "prove which version is the newest, or that there is none")
+	f.BoolVar(&v.latest, "latest", false, "print only which version is the newest, and succeed if there is none")
 	f.StringVar(&v.span.Prefix, "prefix", "", "prove all keys with this prefix")
 	f.StringVar(&v.span.Start, "start", "", "prove all keys starting at this one")
 	f.StringVar(&v.span.End, "end", "", "prove all keys before this one")

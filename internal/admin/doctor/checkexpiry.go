@@ -43,5 +43,5 @@ func (d *diagnosis) reportPausedExpiry(evidence string) {
 		urgency = Notice
 		steps = slices.Concat(d.declareLostSteps(), steps)
 	}
-	d.addFinding(urgency, runbook.ExpiryLate, "expiry is paused after a restore, a recovery or a failover", evidence, steps...)
+	d.addFinding(urgency, runbook.ExpiryLate, "expiry is paused after a restore, a recovery, a failover or a takeover", evidence, steps...)
 }

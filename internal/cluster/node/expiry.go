@@ -97,7 +97,7 @@ func (n *Node) registerExpiryMetrics() {
 		}
 		return 0
 	})
-	gauge("scribe_expiry_paused", "1 while expiry waits for an admin after a restore, a recovery or a failover.", func() float64 {
+	gauge("scribe_expiry_paused", "1 while expiry waits for an admin after a restore, a recovery, a failover or a takeover.", func() float64 {
 		if status := n.expiryStatus(); status != nil && status.IsPaused {
 			return 1
 		}
