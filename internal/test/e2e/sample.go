@@ -38,9 +38,11 @@ func NewSample(t testing.TB, nodeEnv ...string) *Sample {
 	return s
 }
 
-// ErasureFor returns the environment of a node on which commands can use subjects, if they do.
+// ErasureFor returns the environment of a node on which commands can use subjects, tenants' holds
+// and retentions, if they do.
 func ErasureFor(t testing.TB, commands any) []string {
-	if !strings.Contains(strings.ToLower(fmt.Sprint(commands)), "subject") {
+	needsKeyStore := regexp.MustCompile(`(?i)subject|tenant (hold|retention)`).MatchString(fmt.Sprint(commands))
+	if !needsKeyStore {
 		return nil
 	}
 	return []string{NewMasterKeyFile(t).Env()}

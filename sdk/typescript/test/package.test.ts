@@ -83,7 +83,6 @@ test("the tarball runs the README and the guide", async () => {
   );
   expect(await inProject("node", "guide.js")).toBe(want);
 
-  // The guide needs a key that the README writes to be absent, so the README runs last.
   expect(extract(read("README.md"), "readme.mjs")).toBe("log/1 signed in\n");
   expect(await inProject("node", "readme.mjs")).toBe("log/1 signed in\n");
 });

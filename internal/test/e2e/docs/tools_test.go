@@ -15,6 +15,8 @@ import (
 // repository.
 func toolMistakes(t *testing.T, line string) (wrong []string) {
 	line, _, _ = strings.Cut(line, " #")
+	// The quoted value of a variable is one word, although it may have spaces.
+	line = regexp.MustCompile(`( [A-Z_]+=)'[^']*'`).ReplaceAllString(line, "$1")
 	words := strings.Fields(strings.NewReplacer(e2e.ModulePath+"/", "./", "@latest", "", "'", "").Replace(line))
 	for len(words) > 1 && strings.Contains(words[0], "=") {
 		words = words[1:]
@@ -86,6 +88,7 @@ func selects(source, kind, pattern string) bool {
 func TestToolMistakes(t *testing.T) {
 	for line, want := range map[string]string{
 		"make sim SEEDS=1 simm SEED=1":                            "simm SEED=1",
+		"make large LARGE='-run X' nope":                          "nope",
 		"GOGC=off go run ./internal/test/sim/run -seed 1 -sead 1": "-sead",
 		"go test ./tlog ./tlogs -run Nope -bench .":               "./tlogs Nope",
 		"go test ./tlog -bench 'TreeInclusion|Nope'":              "TreeInclusion|Nope",
