@@ -16,6 +16,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -375,4 +376,31 @@ func TestLongerRetentionStopsARunningExpiry(t *testing.T) {
 	if rest := r.runOn("2031-05-01", "2031-05-02").Expired; first == 0 || first+rest != people {
 		t.Errorf("%d people expired before the change, and %d a month later", first, rest)
 	}
+}
+
+func TestOnlyTheOwnerExpiresAndATakeoverPauses(t *testing.T) {
+	r := startRetention(t)
+	r.shop.put("shop/1", "v", "ann")
+	r.reachEndOfJanuary()
+	testkit.Eventually(t, time.Minute, func() string {
+		ours, err := ownership.Read(t.Context(), r.admin.store)
+		testkit.NoError(t, err)
+		theirs := ours
+		theirs.Previous = ours.Cluster
+		theirs.Cluster = strings.Repeat("a", len(ours.Cluster))
+		if _, err := ownership.Write(t.Context(), r.admin.store, ours, theirs); err != nil {
+			return err.Error() // The node has renewed its record in between.
+		}
+		return ""
+	})
+	r.job.want(409, "POST /v1/admin/expiry").has("not the owner")
+	r.admin.want(200, "POST /v1/admin/stores/take")
+	r.job.want(409, "POST /v1/admin/expiry").has("paused")
+	r.admin.want(200, "POST /v1/admin/expiry/resume")
+	r.job.want(409, "POST /v1/admin/expiry").has("keeps its keys")
+	r.shop.wantValue("shop/1", "v", "ann")
+
+	r.admin.want(200, "POST /v1/admin/stores/take?discard_former=1")
+	r.runOn("2031-04-02")
+	r.shop.want(410, "GET /v1/kv/shop/1")
 }
