@@ -135,6 +135,10 @@ func (k *Keys) tracedInventory(ctx context.Context, id erasure.SubjectID, s eras
 	if hidden, err := k.store.hiddenKeys(ctx, id); err != nil || len(hidden) > 0 {
 		return v, err
 	}
+	// A store that was wiped, or is no longer mounted, has no trace of any subject.
+	if _, err := k.reloadKeyring(ctx, k.ring.Load()); err != nil {
+		return nil, err
+	}
 	return nil, ErrUnknown
 }
 

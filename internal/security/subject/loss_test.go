@@ -192,3 +192,24 @@ func TestRestoreEndsAfterLossOfMasterKey(t *testing.T) {
 		t.Errorf("restored %d objects, %v", restored.Restored, err)
 	}
 }
+
+func TestWipedStoreIsNotTakenForAnUnknownSubject(t *testing.T) {
+	objects := objstore.NewMem(objstore.MemOptions{})
+	m := newMember(t, newMemLedger(), objects)
+	ann := m.write("ann", "v").envelope.Key.Subject
+	m.write("bob", "v")
+	for name, err := range m.store.list(t.Context(), "") {
+		if err := errors.Join(err, objects.Delete(t.Context(), name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if status, err := m.Erase(t.Context(), ann); !errors.As(err, new(*PendingError)) || !status.IsPending() {
+		t.Errorf("the erasure got %+v, %v", status, err)
+	}
+	if _, _, err := m.tryWrite("bob", "v"); !errors.Is(err, errNoKeyring) {
+		t.Errorf("a write with a cached key got %v", err)
+	}
+	if err := m.CheckMaster(t.Context()); !errors.Is(err, errNoKeyring) {
+		t.Errorf("the check of the store got %v", err)
+	}
+}

@@ -78,5 +78,5 @@ func (k *Keys) CheckMaster(ctx context.Context) error {
 // IsOpen reports whether the current master keys have recently opened the ledger's key store.
 func (k *Keys) IsOpen() bool {
 	r := k.ring.Load()
-	return r != nil && r.master == k.master() && r.store == k.ledger.Erasure().Store && time.Now().Before(r.expires)
+	return r != nil && !k.isLost.Load() && r.master == k.master() && r.store == k.ledger.Erasure().Store && time.Now().Before(r.expires)
 }

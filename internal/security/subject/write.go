@@ -31,6 +31,12 @@ func (k *Keys) ForWrite(ctx context.Context, names []string) (keys []*Key, revis
 	if err := k.adoptStore(ctx); err != nil {
 		return nil, 0, err
 	}
+	if k.isLost.Load() {
+		// The cache may have the only copy of a key, on which no further value may depend.
+		if _, err := k.reloadKeyring(ctx, k.ring.Load()); err != nil {
+			return nil, 0, err
+		}
+	}
 	// The revision is read before the keyring and the statuses, which may then only be newer.
 	revision = k.ledger.Erasure().Revision
 	r, err := k.keyring(ctx)
