@@ -47,7 +47,7 @@ former owner is permanently stopped; docs/operations/ownership.md says when.
 Taking the key store withdraws the former owner's pending erasures, and pauses
 expiry. The command needs the admin role.`,
 		Example: `  scribe store take --yes`,
-		Args: cobra.NoArgs,
+		Args:    cobra.NoArgs,
 	}
 	take.Flags().BoolVar(&sc.discardFormer, "discard-former", false, "give up the data that only the former owner needs")
 	take.Flags().BoolVarP(&sc.yes, "yes", "y", false, "do not ask for confirmation")

@@ -24,7 +24,7 @@ type world struct {
 	reached map[string]int
 
 	thresholds *threshold.Set // of the node and the clients; nil for the defaults
-	wallOffset atomic.Int64   // the nanoseconds by which the node's wall clock is ahead of the virtual time
+	wallOffset *atomic.Int64  // the nanoseconds by which the node's wall clock is ahead of the virtual time
 
 	oracle    oracle
 	indexes   []client.IndexDefinition
@@ -49,6 +49,7 @@ type world struct {
 func newWorld(t *testing.T, seed uint64, reached map[string]int, adjustments ...func(*world)) *world {
 	w := &world{t: t, ctx: t.Context(), rand: rand.New(rand.NewPCG(seed, 0)), reached: reached,
 		oracle: oracle{}, backup: backupState{store: newStore("backup")}, audits: map[string]*audit.State{}}
+	w.wallOffset = new(atomic.Int64)
 	w.config = drawConfiguration(w.rand)
 	w.config.hasLowThresholds = hasLowThresholds(seed)
 	if w.config.hasLowThresholds {
