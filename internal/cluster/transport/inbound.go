@@ -84,6 +84,10 @@ func (in *inbound) serveSession() error {
 	if err := in.becomeCurrent(); err != nil {
 		return err
 	}
+	// If the member was replaced since its hello, recheckAdmission has missed this connection.
+	if err := t.checkAdmitted(h.from, h.instance); err != nil {
+		return err
+	}
 	a := t.newReply(h, accepted, "")
 	if _, err := conn.Write(a.append(nil, h.nonce)); err != nil {
 		return fmt.Errorf("reply to hello: %w", err)

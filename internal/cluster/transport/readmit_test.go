@@ -41,3 +41,30 @@ func TestReplacedMachineIsDisconnected(t *testing.T) {
 		t.Errorf("%+v arrives", g.message)
 	}
 }
+
+func TestMachineReplacedDuringAHandshakeIsDisconnected(t *testing.T) {
+	var replaced atomic.Bool
+	var waiting atomic.Int32
+	proceed := make(chan struct{})
+	a := start(t, 1, func(o *Options) {
+		o.Admit = func(_, instance uint64) error {
+			switch {
+			case instance != 102:
+				return nil
+			case replaced.Load():
+				return errors.New("node 2 was removed from the cluster")
+			}
+			waiting.Add(1)
+			<-proceed // The old machine is admitted, but its connection is not registered yet.
+			return nil
+		}
+	})
+	old := start(t, 2, nil)
+	fresh := start(t, 2, func(o *Options) { o.Instance = 202 })
+	a.SetPeers([]raft.Member{{ID: 2, RaftAddr: old.Addr().String()}})
+	testkit.Await(t, "both connections are being admitted", func() bool { return waiting.Load() >= 2 })
+	replaced.Store(true)
+	a.SetPeers([]raft.Member{{ID: 2, RaftAddr: fresh.Addr().String(), Role: raft.Joining}})
+	close(proceed)
+	testkit.Await(t, "the new machine is reached", func() bool { return fresh.inboundCount() == 2 })
+}

@@ -191,6 +191,11 @@ func (s *stream) dialAndSend(ctx context.Context, addr string) error {
 	default:
 	}
 	s.markConnected(l)
+	// If the member was replaced since the handshake, recheckAdmission has missed this connection.
+	if err := s.t.checkAdmitted(s.id, l.instance); err != nil {
+		_ = l.raw.Close() // err takes precedence
+		return err
+	}
 	return s.runConnection(ctx, l)
 }
 
