@@ -137,13 +137,17 @@ func (p *production) awaitHealth() {
 // awaitProblem waits until a member reports a problem with the given text.
 func (p *production) awaitProblem(text string) {
 	p.t.Helper()
-	e2e.Eventually(p.t, func() (all string) {
-		for _, m := range p.members {
-			status, body := p.Health(m.id)
-			if all += body; status == "degraded" && strings.Contains(body, text) {
-				return ""
-			}
+	e2e.Eventually(p.t, func() string { return p.checkProblem(text) })
+}
+
+// checkProblem returns "" if a member reports a problem with the given text, and otherwise all reports.
+func (p *production) checkProblem(text string) (all string) {
+	for _, m := range p.members {
+		status, body := p.Health(m.id)
+		if status == "degraded" && strings.Contains(body, text) {
+			return ""
 		}
-		return all
-	})
+		all += body
+	}
+	return all
 }

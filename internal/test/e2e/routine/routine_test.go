@@ -148,7 +148,10 @@ func loseS3(n *tenant) {
 }
 
 func fillDisk(n *tenant) {
-	n.disk.Fill(n.t)
-	n.awaitProblem("disk_full")
+	e2e.Eventually(n.t, func() string {
+		// The members may still be evicting the outage's segments, which frees more than their reserve.
+		n.disk.Fill(n.t)
+		return n.checkProblem("disk_full")
+	})
 	n.disk.Free(n.t)
 }
