@@ -98,7 +98,7 @@ func (t *Daemon) limitLag(now time.Time) {
 	} else if t.lag.dueSince.IsZero() {
 		t.lag.dueSince = now
 	}
-	if !t.isCatchingUp() {
+	if !t.isCatchingUp(now) {
 		return
 	}
 	t.uploadsDue = true
@@ -112,9 +112,16 @@ func (t *Daemon) limitLag(now time.Time) {
 	}
 }
 
-// isCatchingUp reports whether every segment is due because of the archive's lag. Without
-// Options.MinAge, each round uploads all segments anyway.
-func (t *Daemon) isCatchingUp() bool { return t.opts.MinAge > 0 && !t.lag.dueSince.IsZero() }
+// isCatchingUp reports whether every segment is due because of the archive's lag.
+func (t *Daemon) isCatchingUp(now time.Time) bool {
+	if t.lag.dueSince.IsZero() {
+		return false
+	}
+	// Without Options.MinAge, one round uploads all segments, and the next publishes them. Under steady
+	// writes, however, a compaction can replace them in between, round after round.
+	haveRoundsFailed := now.Sub(t.lag.dueSince) >= 2*t.opts.Interval+overdueAfter/2
+	return t.opts.MinAge > 0 || haveRoundsFailed
+}
 
 // lagProblem reports an archive that lags by more than Options.MinAge, and does not catch up.
 func (t *Daemon) lagProblem(now time.Time) condition.Report {

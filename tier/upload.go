@@ -39,7 +39,7 @@ type upload struct {
 // for it.
 func (t *Daemon) isDue(g *manifest.Segment, now time.Time) bool {
 	return t.host.Overdue(now, g.LastSeq, g.LastTime, t.opts.MinAge) >= 0 || g.LastSeq < t.requestedThrough() ||
-		t.isCatchingUp()
+		t.isCatchingUp(now)
 }
 
 // nextUpload returns the upload with the fewest failures, so that one that always fails does not
@@ -95,7 +95,7 @@ func (t *Daemon) overdueCompactions(now time.Time) (late []manifest.Segment) {
 			since = now
 		}
 		compacting[id] = since
-		if now.Sub(since) >= compactionWait || t.isCatchingUp() {
+		if now.Sub(since) >= compactionWait || t.isCatchingUp(now) {
 			late = append(late, g)
 		}
 	}

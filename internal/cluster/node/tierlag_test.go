@@ -74,3 +74,17 @@ func TestOverdueArchiveIsReportedBesideItsCause(t *testing.T) {
 		t.Errorf("after the outage: %+v", n.Status().Problems)
 	}
 }
+
+// TestArchiveAdvancesWithoutMinAge compacts the segments of each round before the next round.
+func TestArchiveAdvancesWithoutMinAge(t *testing.T) {
+	c := newTierCluster(t, 1, func(o *tier.Options) { o.MinAge, o.Interval = 0, 16*time.Second }, func(o *Options) {
+		o.Ledger.SealAge, o.Ledger.CompactFanIn = time.Second, 4
+	})
+	for range 200 {
+		c.writeSome(1)
+		c.tick(10)
+		if status := c.leader().TierStatus(); status.Lag > 70*time.Second || status.Problem != "" {
+			t.Fatalf("the archive lags by %v: %s", status.Lag, status.Problem)
+		}
+	}
+}
