@@ -2,6 +2,7 @@ import { abortable, chunksOf, onAbort } from "../base/async.js";
 import { type Bytes, concat } from "../base/bytes.js";
 import { ProtocolError, UnavailableError } from "../errors.js";
 import { describeFailure } from "./problem.js";
+import { isTruncated } from "./truncation.js";
 
 /** The part of `Watchdog` that an exchange uses. */
 interface Monitor {
@@ -55,6 +56,8 @@ export class Exchange {
     }
     this.isComplete = true;
     const body = chunks.length === 1 ? chunks[0] : concat(chunks);
+    // Like the errors of `fetch`, this one is retried.
+    if (isTruncated(this.response, body)) throw new Error("the response has ended early");
     this.checkBody?.(body);
     return body;
   }

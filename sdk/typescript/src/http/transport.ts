@@ -29,6 +29,7 @@ import {
 import { fetchWithoutRedirects } from "./redirect.js";
 import { type Staleness, sendStale } from "./stale.js";
 import { FailedCheck, type Guard, explainChecks, isFailedCheck, isFinalCheck } from "./suspects.js";
+import { isCompressible } from "./truncation.js";
 import { isPlain, parseEndpoint, toHeaderValue } from "./url.js";
 import { Watchdog } from "./watchdog.js";
 
@@ -304,6 +305,7 @@ export class Transport {
     if (isOutdated()) throw new ServerError(OUTDATED, { status: 503, code: "outdated" });
     const { method, path, write, upload } = request;
     const headers = { ...this.#headers, ...request.headers };
+    if (!isCompressible(path)) headers["accept-encoding"] = "identity";
     if (accessKey) headers.authorization = `Bearer ${accessKey}`;
     if (context.position) headers["x-scribe-if-position"] = context.position;
     if (write?.idempotencyKey) headers["idempotency-key"] = write.idempotencyKey;
