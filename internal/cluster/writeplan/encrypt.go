@@ -124,7 +124,7 @@ func (p *Plan) chooseKeys(ctx context.Context, names []string) ([]*subject.Key, 
 		}
 	}
 	if len(rest) == 0 {
-		return keys, nil
+		return keys, p.Keys.CheckNotLost(ctx)
 	}
 	named, _, err := p.Keys.ForWrite(ctx, rest)
 	if err != nil {

@@ -31,11 +31,8 @@ func (k *Keys) ForWrite(ctx context.Context, names []string) (keys []*Key, revis
 	if err := k.adoptStore(ctx); err != nil {
 		return nil, 0, err
 	}
-	if k.isLost.Load() {
-		// The cache may have the only copy of a key, on which no further value may depend.
-		if _, err := k.reloadKeyring(ctx, k.ring.Load()); err != nil {
-			return nil, 0, err
-		}
+	if err := k.CheckNotLost(ctx); err != nil {
+		return nil, 0, err
 	}
 	// The revision is read before the keyring and the statuses, which may then only be newer.
 	revision = k.ledger.Erasure().Revision
@@ -59,6 +56,17 @@ func (k *Keys) ForWrite(ctx context.Context, names []string) (keys []*Key, revis
 		return keys, revision, nil
 	}
 	return keys, revision, k.fetchMissing(ctx, r, names, missing, keys)
+}
+
+// CheckNotLost returns an error if the store was found without its keyring, and still lacks it. The
+// cache may then have the only copy of a key, on which no further value may depend. A write must pass
+// this check unless it gets a key from ForWrite.
+func (k *Keys) CheckNotLost(ctx context.Context) error {
+	if !k.isLost.Load() {
+		return nil
+	}
+	_, err := k.reloadKeyring(ctx, k.ring.Load())
+	return err
 }
 
 // findCached returns the cached key for each name, and the indexes of the names that have none.

@@ -329,3 +329,14 @@ func (s swapsValue) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	return s.RoundTripper.RoundTrip(r)
 }
+
+func TestInheritedKeyIsNotUsedAfterTheStoreIsFoundWiped(t *testing.T) {
+	c := startNode(t)
+	c.put("profile", "old", "ann")
+	for _, name := range c.objects("") {
+		testkit.NoError(t, c.store.Delete(t.Context(), name))
+	}
+	// Creating a key makes the node notice the loss. Its cache has the only copy of Ann's key.
+	c.want(503, "PUT /v1/erasable/other v", of("bob"))
+	c.want(503, "PUT /v1/kv/profile new").has("it is empty")
+}
