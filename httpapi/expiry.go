@@ -229,6 +229,10 @@ func (h tenantHandler) resumeExpiry(c *call) error {
 	if err != nil {
 		return err
 	}
+	// A follower may not have applied the pause yet.
+	if err := c.read.awaitConsistency(&query{}); err != nil {
+		return err
+	}
 	if schedule := h.schedule(); schedule.IsPaused() {
 		ctx, cancel := c.req.waitContext()
 		defer cancel()

@@ -203,6 +203,7 @@ func (w *expiryWalk) summarize() {
 		use := w.seen[key]
 		switch {
 		case use.fate == subject.Unreadable:
+			// Nothing remains to expire or to report.
 		case use.fate == subject.Foreign:
 			w.out.Others = append(w.out.Others, key.Subject)
 		case use.fate == subject.Unknown:

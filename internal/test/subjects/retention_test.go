@@ -1,6 +1,7 @@
 package subjects
 
 import (
+	"context"
 	"fmt"
 	"reflect"
 	"slices"
@@ -15,7 +16,9 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/threshold"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/retention"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -403,4 +406,33 @@ func TestOnlyTheOwnerExpiresAndATakeoverPauses(t *testing.T) {
 	r.admin.want(200, "POST /v1/admin/stores/take?discard_former=1")
 	r.runOn("2031-04-02")
 	r.shop.want(410, "GET /v1/kv/shop/1")
+}
+
+// A laggingScheduler shows an older schedule until it has passed a barrier, as a follower can.
+type laggingScheduler struct {
+	wiring.Backend
+	older       retention.Schedule
+	hasCaughtUp atomic.Bool
+}
+
+func (b *laggingScheduler) ExpirySchedule() retention.Schedule {
+	if b.hasCaughtUp.Load() {
+		return b.Backend.ExpirySchedule()
+	}
+	return b.older
+}
+
+func (b *laggingScheduler) Barrier(ctx context.Context) error {
+	b.hasCaughtUp.Store(true)
+	return b.Backend.Barrier(ctx)
+}
+
+func TestLaggingNodeResumesExpiry(t *testing.T) {
+	r := startRetention(t)
+	n := r.admin.node
+	follower := &laggingScheduler{Backend: wiring.NewBackend(n), older: n.ExpirySchedule()}
+	testkit.NoError(t, n.Subjects().PauseExpiry(t.Context()))
+	r.admin.serve(t, httpapi.New(httpapi.Options{Backend: httpapi.Always(follower)}))
+	r.admin.want(200, "POST /v1/admin/expiry/resume")
+	r.job.want(200, "POST /v1/admin/expiry")
 }
