@@ -9,6 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/ledger"
 )
 
 // Package subject enforces the holds that follow from a subject's name. This file adds those that follow
@@ -78,11 +79,19 @@ func (h subjectHandler) recheckHeldValues(ctx context.Context, c *call, keys *su
 
 // findValue returns the key of a subject's value under the prefixes that status does not erase, or "".
 func (h subjectHandler) findValue(ctx context.Context, id erasure.SubjectID, prefixes []string, status erasure.Status) (string, error) {
-	walk := feed.OfSubjects(h.backend, [][16]byte{id}, selectPrefixes(prefixes...), 0, h.backend.NextSeq(), true)
+	isLive := func(key erasure.KeyID) bool { return !status.IsErased(key) }
+	return h.findValueFrom(ctx, id, selectPrefixes(prefixes...), 0, isLive)
+}
+
+// findValueFrom returns the key of a subject's first value, from a seq on, whose encryption key matches,
+// or "". A nil selection stands for all keys.
+func (h subjectHandler) findValueFrom(ctx context.Context, id erasure.SubjectID, only *ledger.Selection, from uint64,
+	matches func(erasure.KeyID) bool) (string, error) {
+	walk := feed.OfSubjects(h.backend, [][16]byte{id}, only, from, h.backend.NextSeq(), true)
 	defer walk.Close()
 	for walk.Next() {
 		envelope, ok := erasure.ParseEnvelope(walk.Entry().ContentType)
-		if ok && envelope.Key.Subject == id && !status.IsErased(envelope.Key) {
+		if ok && envelope.Key.Subject == id && matches(envelope.Key) {
 			return string(walk.Entry().Key), nil
 		}
 		if err := ctx.Err(); err != nil {
@@ -105,6 +114,7 @@ func (h subjectHandler) nameHeldTenants(c *call, page []listedStatus) {
 		item := &page[i]
 		switch {
 		case !item.Hold:
+			// A lookup for every erased or expired person would make the list slow.
 		case item.SubjectID.IsRetentionMarker():
 			item.Tenant = heldTenants[item.SubjectID]
 		case ctx.Err() == nil:

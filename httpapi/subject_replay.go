@@ -5,7 +5,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
-	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/sign"
 )
 
 // replaySubject serves POST /v1/admin/subjects/replay.
@@ -15,7 +15,7 @@ func (h subjectHandler) replaySubject(c *call) error {
 		if err := h.appendToTrail(ctx, c, subjectTrailName(r.id), asked); err != nil {
 			return nil, err
 		}
-		isPremature, err := h.wouldExpireNewValue(c, r.id, r.status)
+		isPremature, err := h.wouldExpireNewValue(ctx, c, r.id, r.status)
 		if err != nil {
 			return nil, err
 		}
@@ -27,30 +27,49 @@ func (h subjectHandler) replaySubject(c *call) error {
 	})
 }
 
-// wouldExpireNewValue reports whether a status is a mere expiry, and covers a value that was written
+// wouldExpireNewValue reports whether a status adds only an expiry, and covers a value that was written
 // after the ledger's restore. An old backup continues in a period that the original has expired since.
-func (h subjectHandler) wouldExpireNewValue(c *call, id erasure.SubjectID, status erasure.Status) (bool, error) {
-	if !status.IsExpiry() || status.WasErased() {
-		return false, nil
-	}
-	restore := h.backend.Status().Checklist
-	if restore == nil {
+func (h subjectHandler) wouldExpireNewValue(ctx context.Context, c *call, id erasure.SubjectID, status erasure.Status) (bool, error) {
+	if !status.IsExpiry() {
 		return false, nil
 	}
 	if err := c.read.awaitConsistency(&query{}); err != nil {
 		return false, err
 	}
-	from, err := h.backend.SeqAtTime(restore.Time.UnixMicro() - 1)
+	current, err := h.backend.SubjectStatus(id)
 	if err != nil {
 		return false, err
 	}
-	walk := feed.OfSubjects(h.backend, [][16]byte{id}, nil, from, h.backend.NextSeq(), true)
-	defer walk.Close()
-	for walk.Next() {
-		envelope, ok := erasure.ParseEnvelope(walk.Entry().ContentType)
-		if ok && envelope.Key.Subject == id && status.IsErased(envelope.Key) {
-			return true, nil
+	// A status does not count its erasures. If the ledger has one, it is taken for the only one,
+	// because an admin can erase again, and cannot bring a value back.
+	addsErasure := status.WasErased() && !current.WasErased()
+	if addsErasure {
+		return false, nil
+	}
+	from, err := h.findFirstSeqAfterRestore(c)
+	if err != nil {
+		return false, err
+	}
+	wouldExpire := func(key erasure.KeyID) bool { return status.IsErased(key) && !current.IsErased(key) }
+	key, err := h.findValueFrom(ctx, id, nil, from, wouldExpire)
+	return key != "", err
+}
+
+// findFirstSeqAfterRestore returns the seq from which entries can have been written after the latest
+// restore or recovery. Without such an event, that is the ledger's end.
+func (h subjectHandler) findFirstSeqAfterRestore(c *call) (uint64, error) {
+	if restore := h.backend.Status().Checklist; restore != nil {
+		return h.backend.SeqAtTime(restore.Time.UnixMicro() - 1)
+	}
+	// An embedded ledger keeps no checklist, but its new signing key names the backup's last checkpoint.
+	if signing := c.backend.Signing(); signing != nil && signing.Restored != "" {
+		change, _, err := sign.ParseChange(signing.Restored)
+		if err != nil {
+			return 0, err
+		}
+		if change.Former.Origin != "" {
+			return change.Former.Size, nil
 		}
 	}
-	return false, walk.Err()
+	return h.backend.NextSeq(), nil
 }

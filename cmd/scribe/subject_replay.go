@@ -62,7 +62,7 @@ func (r *replayer) replayAll(ctx context.Context, list []client.SubjectStatus) e
 			markers = append(markers, s)
 		case s.Hold:
 			holds = append(holds, s)
-		case status.IsExpiry() && !status.WasErased():
+		case status.HasOnlyExpired():
 			expiries = append(expiries, s)
 		default:
 			erasures = append(erasures, s)
@@ -124,6 +124,9 @@ func (r *replayer) replay(ctx context.Context, s client.SubjectStatus) error {
 		return err
 	case result.ErasedThrough < s.ErasedThrough:
 		fmt.Fprintf(r.stderr, "scribe: the old values of subject %s expire later, because they share a key with a value from after the restore\n", s.ID)
+		if (erasure.Status{Erased: s.ErasedThrough}).WasErased() {
+			fmt.Fprintf(r.stderr, "scribe: the ledger has an erasure of that subject; if a second one followed the backup, run scribe erase --id %s\n", s.ID)
+		}
 	}
 	r.done.Add(1)
 	return nil

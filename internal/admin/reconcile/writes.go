@@ -142,7 +142,7 @@ func (r *writeReader) classifyStatus(id erasure.SubjectID, value []byte) State {
 	delete(r.expiring, id)
 	status, err := erasure.ParseStatus(value)
 	switch {
-	case err != nil || !status.IsExpiry() || status.WasErased() || status.Hold:
+	case err != nil || !status.HasOnlyExpired() || status.Hold:
 		return SubjectChange
 	case status.IsPending():
 		r.expiring[id] = true

@@ -51,6 +51,9 @@ func (s Status) WasErased() bool {
 	return s.Erased > 0
 }
 
+// HasOnlyExpired reports whether values of the subject have expired, and the subject was never erased.
+func (s Status) HasOnlyExpired() bool { return s.IsExpiry() && !s.WasErased() }
+
 // ExpiredThrough returns the status after the expiry of all periods up to and including p.
 func (s Status) ExpiredThrough(p Period) Status {
 	return s.Merge(Status{Erased: p.lastGeneration() - 1})

@@ -116,7 +116,7 @@ func (k *Keys) sweepSubject(ctx context.Context, v *inventory, result *SweepResu
 		result.Live++
 	}
 	tombstone := erasure.Status{Erased: v.destroyed}
-	hasOnlyExpired := tombstone.IsExpiry() && !tombstone.WasErased() && !v.subject.IsRetentionMarker()
+	hasOnlyExpired := tombstone.HasOnlyExpired() && !v.subject.IsRetentionMarker()
 	hasKeysToDestroy := len(v.keys) > 0 && tombstone.IsErased(v.keys[0])
 	switch {
 	case v.destroyed > s.Erased && hasOnlyExpired && !hasKeysToDestroy:

@@ -188,8 +188,8 @@ func (w *expiryWorld) saveBackup() {
 	w.savedAt = w.now
 }
 
-// restoreAndReplay loses everything since the latest backup, except the list of erasures and holds.
-func (w *expiryWorld) restoreAndReplay() {
+// restore loses everything since the latest backup, except the list of erasures and holds that it returns.
+func (w *expiryWorld) restore() []client.SubjectStatus {
 	w.logStep("restore")
 	var statuses []client.SubjectStatus
 	for status, err := range w.plain.Subjects(w.ctx) {
@@ -202,7 +202,11 @@ func (w *expiryWorld) restoreAndReplay() {
 	w.trust.originKey = w.fetchKey()
 	w.trust.missedRestores++
 	w.verifying = w.connect(w, w.trust.originKey)
+	return statuses
+}
 
+func (w *expiryWorld) restoreAndReplay() {
+	statuses := w.restore()
 	lostHolds := w.holds
 	w.expiryOracle = w.saved.clone()
 	w.isPaused = true

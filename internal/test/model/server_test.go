@@ -83,6 +83,9 @@ func (w *world) start(s *server) {
 	opts.NodeID, opts.RaftAddr, opts.HTTPAddr, opts.Logger = 1, "", "", logger
 	opts.Seed, opts.BackfillEntries = w.rand.Uint64(), w.config.backfillEntries
 	opts.Location.Host = s.name
+	if !w.isLikeEmbedded {
+		opts.Location.ClusterName = c.Cluster.Name
+	}
 	opts.Wall = func() time.Time { return time.Now().Add(time.Duration(w.wallOffset.Load())) }
 	opts.Signing, err = wiring.PrepareSigning(s.disk, c, nil, logger)
 	w.must(err)

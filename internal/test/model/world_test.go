@@ -43,6 +43,9 @@ type world struct {
 	adminKey   string // empty unless the ledger is protected
 	tenant     *tenant
 	tenantRand *rand.Rand
+
+	// isLikeEmbedded starts nodes without a cluster name, so that they keep no checklist after a restore.
+	isLikeEmbedded bool
 }
 
 // newWorld starts a ledger. The adjustments can change the configuration that the seed has drawn.
