@@ -124,7 +124,16 @@ func (k *Keys) namesToBackUp(ctx context.Context, has Digests) iter.Seq2[string,
 
 func (k *Keys) namesOfSubject(v *inventory, has Digests) (names []string, _ error) {
 	if name := tombstoneObject(v.subject, v.destroyed); v.destroyed > 0 && !has.Contains(name) {
-		names = append(names, name)
+		status, err := k.status(v.subject)
+		if err != nil {
+			return nil, err
+		}
+		// If another cluster has destroyed a key that this ledger holds, the backup has the last copy.
+		// The tombstone would delete that copy.
+		coversHeldKeys := status.Hold && v.destroyed > status.Erased
+		if !coversHeldKeys {
+			names = append(names, name)
+		}
 	}
 	for _, id := range v.keys {
 		if name := keyObject(id); id.Generation > v.destroyed && !has.Contains(name) {

@@ -94,3 +94,33 @@ func TestKeysBeyondTheDigestsAreSentAgain(t *testing.T) {
 	backUp(0, 6, 0, 5) // a tombstone takes effect among keys that are sent again
 	backUp(3, 3, 0, 5) // its digest takes the place of a key's
 }
+
+func TestBackupKeepsAHeldKeyThatAnotherClusterHasDestroyed(t *testing.T) {
+	l, objects := newMemLedger(), newMemStore()
+	m := newMember(t, l, objects)
+	v := m.write("alice", "1")
+	other := newMember(t, l.clone(), objects)
+	_, err := m.SetHold(t.Context(), v.envelope.Key.Subject, true)
+	testkit.NoError(t, err)
+	c, err := OpenCopy(t.Context(), newMemStore())
+	testkit.NoError(t, err)
+	update := func() {
+		_, err := c.Add(t.Context(), backUp(t, m))
+		testkit.NoError(t, err)
+		testkit.NoError(t, c.Commit(t.Context()))
+	}
+	update()
+
+	other.erase(v)
+	update()
+	if !c.Has(v.envelope.Key) {
+		t.Fatal("the backup has dropped the last copy of a held key")
+	}
+
+	_, err = m.SetHold(t.Context(), v.envelope.Key.Subject, false)
+	testkit.NoError(t, err)
+	update()
+	if c.Has(v.envelope.Key) {
+		t.Error("the backup keeps the key after the release")
+	}
+}
