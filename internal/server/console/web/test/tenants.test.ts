@@ -225,6 +225,7 @@ test("a retention is set, previewed, shortened with confirmation and removed", a
     await field(page, "Months").fill(String(months));
     await confirm(action);
   }
+  await button(page, `Dry run for ${tenant}`).waitFor();
   await setMonths(13, "Set the retention");
   await row("Tenants", "13 months").waitFor();
 

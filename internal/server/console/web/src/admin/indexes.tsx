@@ -135,7 +135,6 @@ function IndexTable({
         { title: "Prefix", cell: (index) => <Prefix index={index} /> },
         {
           title: "Fields",
-
           cell: ({ fields }) => (
             <div class="row">
               {fields.map(({ path, type }) => (
@@ -162,7 +161,6 @@ function IndexTable({
         {
           title: "Indexed versions",
           kind: "number",
-
           cell: ({ documents }) => formatCount(documents),
         },
         { title: "Skipped versions", cell: (index) => <Skipped index={index} /> },

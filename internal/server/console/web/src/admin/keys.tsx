@@ -163,7 +163,6 @@ function KeyTable({ keys, ask }: { keys: AccessKey[]; ask(asking: Asking): void 
         },
         {
           title: "Prefixes",
-
           cell: (key) => (
             <Prefixes of={key.prefixes}>
               {key.prefixes.length === 0 && <span class="muted">{describeScope(key)}</span>}
@@ -173,7 +172,6 @@ function KeyTable({ keys, ask }: { keys: AccessKey[]; ask(asking: Asking): void 
         },
         {
           title: "Expires",
-
           cell: (key) =>
             key.expires ? <Time value={key.expires} /> : <span class="muted">Never</span>,
         },

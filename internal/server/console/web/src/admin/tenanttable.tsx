@@ -76,7 +76,7 @@ export function TenantTable({ tenants, onIssue, onRevoke, onAsk }: Props) {
                   onClick={() => onAsk("retention", name)}
                 />
               )}
-              {isAdmin && retention && (
+              {isAdmin && (retention || !closed) && (
                 <Action
                   text="Dry run"
                   object={`for ${name}`}
