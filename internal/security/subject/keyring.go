@@ -58,7 +58,8 @@ func (r *keyring) wrap(m *MasterKeys) []byte {
 }
 
 var errWrongMaster = errors.New("no key in erasure.master_key_file opens its keyring; add the current master key to that file, " +
-	"or to the output of erasure.master_key_command; " + lossRemedy)
+	"or to the output of erasure.master_key_command; " +
+	"if the store was rolled back, see docs/operations/erasure.md#if-keys-are-missing; " + lossRemedy)
 
 func unwrapKeyring(m *MasterKeys, object string, content []byte) (*keyring, error) {
 	if len(content) == 0 || content[0] != objectVersion {
