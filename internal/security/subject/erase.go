@@ -139,6 +139,11 @@ func (k *Keys) tracedInventory(ctx context.Context, id erasure.SubjectID, s eras
 	if _, err := k.reloadKeyring(ctx, k.ring.Load()); err != nil {
 		return nil, err
 	}
+	// A key that the store has lost can come back from a backup, so its subject must be erasable. The
+	// index is not updated here, because every mistyped name would then read the newest entries.
+	if used, err := k.index.keysOf(id); err != nil || len(used) > 0 {
+		return v, err
+	}
 	return nil, ErrUnknown
 }
 

@@ -73,7 +73,8 @@ func (k *Keys) CheckWiderHolds(ctx context.Context, id erasure.SubjectID, tenant
 	if name == "" {
 		name, err = k.ReadName(ctx, id)
 		if errors.Is(err, ErrUnknown) {
-			return nil // no value is readable
+			// Without the name, the holds are unknown. That is harmless unless a key can be restored.
+			return k.checkNoKeyMissing(ctx, id)
 		}
 		if err != nil {
 			return err

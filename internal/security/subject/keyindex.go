@@ -13,6 +13,7 @@ import (
 	"iter"
 	"path"
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
@@ -51,7 +52,7 @@ type IndexOptions struct {
 //	sorted key IDs · number of entries covered u64 · the ledger's root at that size · CRC-32 u32
 type keyIndex struct {
 	IndexOptions
-	inUse semaphore // held by the callers of all methods
+	inUse semaphore // held by the callers of all methods but keysOf
 }
 
 func (x *keyIndex) path() string { return path.Join(x.Dir, indexName) }
@@ -168,6 +169,44 @@ func (x *keyIndex) keys() iter.Seq2[erasure.KeyID, error] {
 			yield(erasure.KeyID{}, fmt.Errorf("read %s: %w", x.path(), err))
 		}
 	}
+}
+
+// keysOf returns the IDs in the file that belong to one subject. It finds them with a binary search,
+// and may run during an update, which replaces the file atomically.
+func (x *keyIndex) keysOf(subject erasure.SubjectID) ([]erasure.KeyID, error) {
+	f, err := x.FS.Open(x.path())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil {
+		return nil, err
+	}
+	count := max(0, int(size)-indexTrailerBytes) / erasure.KeyIDBytes
+
+	var readErr error
+	readAt := func(i int) erasure.KeyID {
+		record := make([]byte, erasure.KeyIDBytes)
+		if _, err := f.ReadAt(record, int64(i*erasure.KeyIDBytes)); err != nil {
+			readErr = fmt.Errorf("read %s: %w", x.path(), err)
+		}
+		d := wire.NewDecoder(record)
+		return erasure.DecodeKeyID(&d)
+	}
+	first := sort.Search(count, func(i int) bool { return readAt(i).Compare(erasure.KeyID{Subject: subject}) >= 0 })
+	var ids []erasure.KeyID
+	for i := first; i < count; i++ {
+		id := readAt(i)
+		if id.Subject != subject {
+			break
+		}
+		ids = append(ids, id)
+	}
+	return ids, readErr
 }
 
 // merge replaces the file with one that also has the sorted IDs in added. It does not sync, because

@@ -137,6 +137,24 @@ func (k *Keys) FindMissing(ctx context.Context, depth Depth) (Missing, error) {
 	return k.KnownMissing(), err
 }
 
+// checkNoKeyMissing returns a *MissingKeyError if values need a key of a subject of which the store has
+// no usable key.
+func (k *Keys) checkNoKeyMissing(ctx context.Context, id erasure.SubjectID) error {
+	used, err := k.index.keysOf(id)
+	if err != nil {
+		return err
+	}
+	status, err := k.status(id)
+	if err != nil {
+		return err
+	}
+	missing, err := k.confirmMissing(ctx, slices.DeleteFunc(used, status.IsErased), Listing)
+	if err != nil || len(missing) == 0 {
+		return err
+	}
+	return missing[0]
+}
+
 // isNeeded applies erasure.State.IsNeeded to the ledger's current state.
 func (k *Keys) isNeeded(id erasure.KeyID) (bool, error) {
 	status, err := k.status(id.Subject)

@@ -40,13 +40,9 @@ func (k *Keys) UpdateIndex(ctx context.Context) error {
 func (k *Keys) inventoryFromLedger(ctx context.Context, id erasure.SubjectID, s erasure.Status, cause error) (*inventory, error) {
 	limited, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	v := &inventory{subject: id, failure: cause, isPartial: k.UpdateIndex(limited) != nil}
-	for key, err := range k.index.keys() {
-		v.isPartial = v.isPartial || err != nil
-		if key.Subject == id {
-			v.keys = append(v.keys, key)
-		}
-	}
+	updateErr := k.UpdateIndex(limited)
+	used, readErr := k.index.keysOf(id)
+	v := &inventory{subject: id, keys: used, failure: cause, isPartial: updateErr != nil || readErr != nil}
 	if key := k.cache.newest(id); key != nil {
 		v.keys = sortKeys(append(v.keys, key.ID))
 	}

@@ -73,7 +73,7 @@ func TestMissingKeyFailsOnlyItsEntry(t *testing.T) {
 	n.want(200, "POST /v1/admin/scrub").has("missing from the key store", ann)
 	n.want(200, "GET /health").has(`"degraded"`, `"subject_keys_missing"`)
 	n.want(200, "POST /v1/admin/keystore/sweep").has(`"missing":1`)
-	n.want(404, `POST /v1/admin/subjects/erase {"subject":"ann"}`)
+	n.admin(200, "describe", "ann").has(ann, `"erased_through":0`, `"live_keys":0`)
 	plain := n.connect(client.Options{}, nil)
 	clients := []*client.Client{plain, n.connect(client.Options{Verifiers: n.verifiers()}, nil),
 		n.connect(client.Options{Verifiers: n.verifiers(), InclusionOnly: true}, nil)}
@@ -159,4 +159,26 @@ func TestLedgerContinuesWithoutItsMasterKey(t *testing.T) {
 	n.want(500, "GET /v1/kv/u/1").has("subject_key_lost")
 	n.want(200, `POST /v1/admin/subjects/erase {"subject_id":"`+ann+`"}`)
 	n.wantList("GET /v1/range?prefix=u/", "u/1! u/2!")
+}
+
+func TestPersonWithAMissingKeyCanBeHeldAndErased(t *testing.T) {
+	admin, shop, _ := startTenants(t)
+	ids := make(map[string]string)
+	for _, name := range []string{"ann", "bob", "eve"} {
+		ids[name] = shop.put("shop/"+name, "v", name)
+	}
+	testkit.NoError(t, admin.node.Subjects().UpdateIndex(t.Context()))
+	admin.loseObjects("subjects/")
+
+	shop.admin(404, "erase", "nobody")
+	for name, id := range ids {
+		shop.admin(200, "hold", name)
+		shop.admin(409, "erase", name)
+		shop.admin(200, "release", name)
+		// Only the key shows the name, which may be under a hold of its own.
+		admin.adminByID(500, "erase", id).has("subject_key_missing")
+		shop.admin(200, "erase", name)
+		shop.want(410, "GET /v1/kv/shop/"+name)
+		admin.adminByID(200, "erase", id)
+	}
 }
