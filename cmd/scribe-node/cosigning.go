@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"strings"
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
@@ -74,10 +75,16 @@ func (c *cosigning) addStatus(s *nodeapi.SigningStatus) {
 	for _, w := range c.Status() {
 		s.Witnesses = append(s.Witnesses, nodeapi.WitnessStatus{Name: w.Name, Cosigned: w.Entries, CosignedAt: w.Signed, Problem: w.Problem})
 	}
-	s.Warning = c.Problem()
-	if s.Warning == "" && s.Problem != "" && c.required {
-		s.Warning = "no newer checkpoint is published: " + s.Problem
+
+	// A failing witness must not hide that publishing has stalled, which can also have other causes.
+	var warnings []string
+	if problem := c.Problem(); problem != "" {
+		warnings = append(warnings, problem)
 	}
+	if c.required && s.Problem != "" {
+		warnings = append(warnings, "no newer checkpoint is published: "+s.Problem)
+	}
+	s.Warning = strings.Join(warnings, "; ")
 }
 
 // SigningStatus returns the node's signing status, including the witnesses.

@@ -119,6 +119,10 @@ func TestRequiredWitness(t *testing.T) {
 			}
 		}
 	}
+	// A witness counts as silent only after several failures. The warning must outlast that change.
+	await("a silent witness", func(s nodeapi.SigningStatus) bool {
+		return strings.HasPrefix(s.Warning, "too few witnesses are cosigning")
+	})
 	await("a warning", func(s nodeapi.SigningStatus) bool {
 		return strings.Contains(s.Warning, "no newer checkpoint is published: too few witnesses have signed: w has not signed") &&
 			s.Shown == 0 && s.Signed == 1 && s.Witnesses[0].Cosigned == 0
