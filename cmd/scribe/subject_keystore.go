@@ -107,7 +107,8 @@ BACKUP is the directory or bucket of scribe backup, whose subject keys are used.
 				humanize.Count(r.Rejected, "key", "keys"))
 		}
 		if r.Held > 0 {
-			fmt.Fprintf(out.stderr, "scribe: legal holds prevent %s that the key store records; see scribe subject list\n",
+			fmt.Fprintf(out.stderr, "scribe: legal holds prevent %s that the key store records; see scribe subject list. "+
+				"Held keys cannot be restored in the seven days after a takeover, so in that case keep the backup and repeat this command later\n",
 				humanize.Count(r.Held, "erasure", "erasures"))
 		}
 		err = out.printResult(r, "%s restored, %d skipped as erased or outdated\nthe key store has %s; %d destroyed, %s added to the ledger",

@@ -119,8 +119,12 @@ func (k *Keys) restoreObject(ctx context.Context, d destroyer, o Object, revives
 }
 
 // reviveHeldKey restores a key that another cluster has destroyed although this ledger holds its
-// subject, and deletes the tombstones that cover it.
+// subject, and deletes the tombstones that cover it. It skips the key in the wait after a takeover.
 func (k *Keys) reviveHeldKey(ctx context.Context, d destroyer, id erasure.KeyID, o Object) (bool, error) {
+	if until, notOwned := k.owner.KeptUntil(time.Time{}); notOwned == nil && !until.IsZero() {
+		// No tombstone can be deleted yet, and an error would keep the backup's other keys missing.
+		return false, nil
+	}
 	if err := d.permit(); err != nil { // the erasure may be that of the store's owner
 		return false, err
 	}

@@ -206,3 +206,32 @@ func TestRestoredTombstoneDoesNotEndTheWait(t *testing.T) {
 		t.Errorf("the store has %v", m.objectNames())
 	}
 }
+
+func TestHeldKeyThatMustWaitDoesNotStopARestore(t *testing.T) {
+	l, s, ctx := newMemLedger(), newSite(), t.Context()
+	before := newMember(t, l, s)
+	held, deleted := before.commit("alice"), before.commit("bob")
+	rehearsal := newMember(t, l.clone(), s)
+	_, err := before.SetHold(ctx, held.envelope.Key.Subject, true)
+	testkit.NoError(t, err)
+	backup := backUp(t, before)
+	rehearsal.erase(held)
+	testkit.NoError(t, s.Delete(ctx, keyObject(deleted.envelope.Key)))
+
+	m, owner := s.takeOver(t, l, "")
+	restore := func() {
+		_, err := m.Restore(ctx, backup...)
+		testkit.NoError(t, err)
+	}
+	allow := m.store.checkDestroy
+	m.store.checkDestroy = deny
+	restore()
+	m.expect(deleted, "bob")
+	m.expectSweep(SweepResult{Live: 1, Held: 1})
+	m.expectMissing(Listing, 1)
+
+	owner.takenAt = time.Time{}
+	m.store.checkDestroy = allow
+	restore()
+	m.expect(held, "alice")
+}
