@@ -188,8 +188,8 @@ func (w *expiryWorld) saveBackup() {
 	w.savedAt = w.now
 }
 
-// restore loses everything since the latest backup, except the list of erasures and holds that it returns.
-func (w *expiryWorld) restore() []client.SubjectStatus {
+// restoreSaved loses everything since the latest backup, except the list of erasures and holds that it returns.
+func (w *expiryWorld) restoreSaved() []client.SubjectStatus {
 	w.logStep("restore")
 	var statuses []client.SubjectStatus
 	for status, err := range w.plain.Subjects(w.ctx) {
@@ -206,7 +206,7 @@ func (w *expiryWorld) restore() []client.SubjectStatus {
 }
 
 func (w *expiryWorld) restoreAndReplay() {
-	statuses := w.restore()
+	statuses := w.restoreSaved()
 	lostHolds := w.holds
 	w.expiryOracle = w.saved.clone()
 	w.isPaused = true

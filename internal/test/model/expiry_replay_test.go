@@ -43,7 +43,7 @@ func TestReplayAfterAWriteWithAnExpiredKey(t *testing.T) {
 			}
 
 			w.isLikeEmbedded = c.isLikeEmbedded
-			statuses := w.restore()
+			statuses := w.restoreSaved()
 			put("acme/new")
 			for _, status := range statuses {
 				w.replay(status)

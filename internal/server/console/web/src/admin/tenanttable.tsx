@@ -13,6 +13,11 @@ interface Props {
   onAsk(action: TenantAction, name: string): void;
 }
 
+/** Reports whether a tenant has a retention, or can still get one. */
+function canExpire({ closed, retention }: Pick<Tenant, "closed" | "retention">): boolean {
+  return Boolean(retention) || !closed;
+}
+
 export function TenantTable({ tenants, onIssue, onRevoke, onAsk }: Props) {
   const isAdmin = useSession().may("administer");
   return (
@@ -76,7 +81,7 @@ export function TenantTable({ tenants, onIssue, onRevoke, onAsk }: Props) {
                   onClick={() => onAsk("retention", name)}
                 />
               )}
-              {isAdmin && (retention || !closed) && (
+              {isAdmin && canExpire({ closed, retention }) && (
                 <Action
                   text="Dry run"
                   object={`for ${name}`}
