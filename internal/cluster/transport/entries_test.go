@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
@@ -70,27 +71,32 @@ func TestSmallMessagesPassLargeOnes(t *testing.T) {
 // TestSlowIsNotSilent checks that a frame on any connection may take arbitrarily long as long as
 // bytes keep arriving.
 func TestSlowIsNotSilent(t *testing.T) {
-	const idle = 700 * time.Millisecond
-	for _, level := range []uint16{0, levelEntries} {
-		l := &simLink{rate: 150 << 10}
-		edit := func(o *Options) { o.Level, o.IdleTimeout, o.Keepalive = level, idle, idle/5 }
-		b, a := start(t, 2, edit), start(t, 1, func(o *Options) { edit(o); o.Dial = l.dial })
-		introduce(a, b)
-		c := Messages
-		if level >= levelEntries {
-			c = Entries
+	synctest.Test(t, func(t *testing.T) {
+		const idle = 700 * time.Millisecond
+		for _, level := range []uint16{0, levelEntries} {
+			a, b := startOverPipes(t, func(o *Options) {
+				o.Level, o.IdleTimeout, o.Keepalive = level, idle, idle/5
+				if o.ID == 1 {
+					link := &simLink{rate: 150 << 10, connect: o.Dial}
+					o.Dial = link.dial
+				}
+			})
+			c := Messages
+			if level >= levelEntries {
+				c = Entries
+			}
+			testkit.Await(t, "they are connected", connected(a, 2, c))
+			const large = 300 << 10 // three idle timeouts
+			a.Send(appendOf(7, large))
+			if g := b.inbox.next(t); len(g.message.Entries) != 1 || len(g.message.Entries[0].Data) != large {
+				t.Fatalf("got %+v", g)
+			}
+			if got := a.peerTable()[2].stream(c).connects.Load(); got != 1 {
+				t.Errorf("level %d: it took %d connections", level, got)
+			}
+			closeAll(a, b)
 		}
-		testkit.Await(t, "they are connected", connected(a, 2, c))
-		const large = 300 << 10 // three idle timeouts
-		a.Send(appendOf(7, large))
-		if g := b.inbox.next(t); len(g.message.Entries) != 1 || len(g.message.Entries[0].Data) != large {
-			t.Fatalf("got %+v", g)
-		}
-		if got := a.peerTable()[2].stream(c).connects.Load(); got != 1 {
-			t.Errorf("level %d: it took %d connections", level, got)
-		}
-		closeAll(a, b)
-	}
+	})
 }
 
 // TestAppendsKeepTheirOrder checks that appends of any size stay in order over a lossy,

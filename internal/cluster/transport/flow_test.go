@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -234,24 +235,27 @@ func (c slowConn) Write(b []byte) (int, error) {
 // TestLargeFrameOnSlowLink checks that a frame that takes longer than the idle timeout arrives,
 // because the reader acknowledges progress.
 func TestLargeFrameOnSlowLink(t *testing.T) {
-	const idle = 600 * time.Millisecond
-	b := start(t, 2, nil)
-	a := start(t, 1, func(o *Options) {
-		o.IdleTimeout = idle
-		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-			var d net.Dialer
-			conn, err := d.DialContext(ctx, "tcp", addr)
-			return slowConn{conn, idle / 20}, err
+	synctest.Test(t, func(t *testing.T) {
+		const idle = 600 * time.Millisecond
+		a, b := startOverPipes(t, func(o *Options) {
+			if o.ID != 1 {
+				return
+			}
+			dial := o.Dial
+			o.IdleTimeout = idle
+			o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+				conn, err := dial(ctx, addr)
+				return slowConn{conn, idle / 20}, err
+			}
+		})
+		if !a.SendRequest(2, make([]byte, 40*writeChunkBytes)) { // two idle timeouts
+			t.Fatal("cannot send")
+		}
+		if g := b.inbox.next(t); len(g.payload) != 40*writeChunkBytes {
+			t.Fatalf("%d bytes arrived", len(g.payload))
+		}
+		if got := a.peerTable()[2].stream(Messages).connects.Load(); got != 1 {
+			t.Errorf("it took %d connections", got)
 		}
 	})
-	introduce(a, b)
-	if !a.SendRequest(2, make([]byte, 40*writeChunkBytes)) { // two idle timeouts
-		t.Fatal("cannot send")
-	}
-	if g := b.inbox.next(t); len(g.payload) != 40*writeChunkBytes {
-		t.Fatalf("%d bytes arrived", len(g.payload))
-	}
-	if got := a.peerTable()[2].stream(Messages).connects.Load(); got != 1 {
-		t.Errorf("it took %d connections", got)
-	}
 }

@@ -6,6 +6,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
@@ -53,22 +54,23 @@ func TestSilentSenderIsDropped(t *testing.T) {
 // TestIdleConnectionsStayOpen checks that keepalives hold idle connections open for many idle
 // timeouts.
 func TestIdleConnectionsStayOpen(t *testing.T) {
-	idle := func(o *Options) {
-		o.Level = levelEntries
-		o.Keepalive, o.IdleTimeout = 2*time.Millisecond, 400*time.Millisecond
-	}
-	a, b := start(t, 1, idle), start(t, 2, idle)
-	introduce(a, b)
-	up := func(n *testNode) bool { st := n.Peers()[0]; return st.Connected && st.Bulk && st.Inbound == 3 }
-	testkit.Await(t, "all six are up", func() bool { return up(a) && up(b) })
-	testkit.Await(t, "several idle timeouts have passed", func() bool { return a.Peers()[0].SentBytes > 2*500*frameHeader })
-	for _, n := range []*testNode{a, b} {
-		for _, s := range n.peerTable()[3-n.id].streams {
-			if got := s.connects.Load(); got != 1 {
-				t.Errorf("node %d connected %d times for %s", n.id, got, s.class)
+	synctest.Test(t, func(t *testing.T) {
+		idle := func(o *Options) {
+			o.Level = levelEntries
+			o.Keepalive, o.IdleTimeout = 2*time.Millisecond, 400*time.Millisecond
+		}
+		a, b := startOverPipes(t, idle)
+		up := func(n *testNode) bool { st := n.Peers()[0]; return st.Connected && st.Bulk && st.Inbound == 3 }
+		testkit.Await(t, "all six are up", func() bool { return up(a) && up(b) })
+		testkit.Await(t, "several idle timeouts have passed", func() bool { return a.Peers()[0].SentBytes > 2*500*frameHeader })
+		for _, n := range []*testNode{a, b} {
+			for _, s := range n.peerTable()[3-n.id].streams {
+				if got := s.connects.Load(); got != 1 {
+					t.Errorf("node %d connected %d times for %s", n.id, got, s.class)
+				}
 			}
 		}
-	}
+	})
 }
 
 // TestRestartedPeerIsReachedImmediately uses a one-hour backoff, so only the peer's own hello can

@@ -55,11 +55,23 @@ func (p *pipeNet) dial(ctx context.Context, _ string) (net.Conn, error) {
 	return nil, io.ErrClosedPipe
 }
 
-func TestOverPipes(t *testing.T) {
-	na, nb := newPipeNet(), newPipeNet()
-	a := start(t, 1, func(o *Options) { o.Listener, o.Dial = na, nb.dial })
-	b := start(t, 2, func(o *Options) { o.Listener, o.Dial = nb, na.dial })
+// startOverPipes starts and introduces the nodes 1 and 2. They use no socket, so they can run on the
+// clock of a synctest bubble, where a stalled machine causes no timeout.
+func startOverPipes(t *testing.T, change func(*Options)) (a, b *testNode) {
+	startNode := func(id uint64, own, other *pipeNet) *testNode {
+		return start(t, id, func(o *Options) {
+			o.Listener, o.Dial = own, other.dial
+			change(o)
+		})
+	}
+	netA, netB := newPipeNet(), newPipeNet()
+	a, b = startNode(1, netA, netB), startNode(2, netB, netA)
 	introduce(a, b)
+	return a, b
+}
+
+func TestOverPipes(t *testing.T) {
+	a, b := startOverPipes(t, func(*Options) {})
 	for i := range uint64(50) {
 		a.Send(heartbeat(1, 2, i))
 		b.Send(heartbeat(2, 1, i))

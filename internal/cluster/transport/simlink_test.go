@@ -16,6 +16,9 @@ type simLink struct {
 	loss  float64       // packet loss probability
 	again time.Duration // retransmission delay
 
+	// connect opens the underlying connection. The default is dialTCP.
+	connect func(context.Context, string) (net.Conn, error)
+
 	mu   sync.Mutex
 	free time.Time // when the next packet may leave
 	rng  *rand.Rand
@@ -28,7 +31,11 @@ const (
 
 // dial is an Options.Dial over the link. The reverse direction has no limit or delay.
 func (l *simLink) dial(ctx context.Context, addr string) (net.Conn, error) {
-	conn, err := dialTCP(ctx, addr)
+	connect := l.connect
+	if connect == nil {
+		connect = dialTCP
+	}
+	conn, err := connect(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +93,11 @@ func (c *simLinkConn) carry() {
 	for {
 		select {
 		case p := <-c.packets:
-			time.Sleep(time.Until(p.due)) // simulates latency
+			select {
+			case <-time.After(time.Until(p.due)): // simulates latency
+			case <-c.closed:
+				return
+			}
 			if _, err := c.Conn.Write(p.data); err != nil {
 				_ = c.Close()
 				return
