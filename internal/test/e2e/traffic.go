@@ -213,12 +213,17 @@ func (f *Traffic) AwaitAck(from time.Time) (first Ack) {
 	return first
 }
 
+// TimeBetween returns the time between from and to in which the machine was not stalled.
+func (f *Traffic) TimeBetween(from, to time.Time) time.Duration {
+	return to.Sub(from) - f.stalls.within(from, to)
+}
+
 // LongestGap returns the longest time without an acknowledgement between from and to, and its
 // offset from from. It does not count the time in which the whole machine was stalled.
 func (f *Traffic) LongestGap(from, to time.Time) (longest time.Duration, at time.Duration) {
 	last := from
 	look := func(next time.Time) {
-		if d := next.Sub(last) - f.stalls.within(last, next); d > longest {
+		if d := f.TimeBetween(last, next); d > longest {
 			longest, at = d, last.Sub(from)
 		}
 		last = next

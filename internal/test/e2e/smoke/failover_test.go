@@ -30,7 +30,7 @@ func TestFailover(t *testing.T) {
 		killed := time.Now()
 		leader.Kill()
 		first := awaitWrite(c, client, fmt.Sprintf("probe/%d", n), others...)
-		took = append(took, first.Sub(killed))
+		took = append(took, f.TimeBetween(killed, first))
 		f.AwaitAck(first)
 		gap, _ := f.LongestGap(killed, time.Now())
 		gaps = append(gaps, gap)

@@ -19,7 +19,7 @@ func TestClusterForms(t *testing.T) {
 		c.StartAll()
 		started := time.Now()
 		f := c.StartTraffic("form", 3, 100, c.Nodes...)
-		took := f.AwaitAck(started).Done.Sub(started)
+		took := f.TimeBetween(started, f.AwaitAck(started).Done)
 		t.Logf("written %v after the last start", took.Round(time.Millisecond))
 		e2e.WantWithin(t, "from the last start to the first write", took, 2*time.Second)
 		f.End()
