@@ -2,12 +2,10 @@ package httpapi
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httptrace"
 	"strings"
@@ -24,7 +22,7 @@ import (
 // newHTTP2Client returns a client with its own HTTP/2 connection.
 func newHTTP2Client(t *testing.T, pipes *servertest.Pipes) *http.Client {
 	transport := &http.Transport{Protocols: new(http.Protocols),
-		DialContext: func(context.Context, string, string) (net.Conn, error) { return pipes.Dial(), nil }}
+		DialContext: pipes.DialContext}
 	transport.Protocols.SetUnencryptedHTTP2(true)
 	t.Cleanup(transport.CloseIdleConnections)
 	return &http.Client{Transport: transport}

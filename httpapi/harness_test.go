@@ -3,6 +3,7 @@ package httpapi
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
+	"github.com/scribe-ledger/scribe/internal/server/httpserver/servertest"
 )
 
 // testServer is an API backed by a model and served by a real HTTP server.
@@ -24,11 +26,11 @@ type testServer struct {
 	model       *model
 	api         *API
 	addr        string
+	dialContext func(ctx context.Context, network, addr string) (net.Conn, error)
 	holdsBudget bool // the test itself holds part of the budget
 }
 
-func newTestServer(t testing.TB, change func(*Options)) *testServer {
-	t.Helper()
+func newUnstartedServer(t testing.TB, change func(*Options)) *testServer {
 	registry := prometheus.NewRegistry()
 	r := &testServer{t: t, model: newModel()}
 	opt := Options{Backend: Always(r.model), Registerer: registry, Gatherer: registry, Version: "test"}
@@ -36,6 +38,22 @@ func newTestServer(t testing.TB, change func(*Options)) *testServer {
 		change(&opt)
 	}
 	r.api = New(opt)
+	return r
+}
+
+// newBubbleServer is like newTestServer, for a synctest bubble. Tests of timeouts use it, because the
+// bubble's clock does not advance while the machine is stalled. Its connections are unbuffered.
+func newBubbleServer(t testing.TB, change func(*Options)) *testServer {
+	r := newUnstartedServer(t, change)
+	t.Cleanup(func() { time.Sleep(time.Hour) }) // Closed connections linger, and must end within the bubble.
+	r.dialContext = servertest.Serve(t, r.api.Port(httpserver.Options{})).DialContext
+	return r
+}
+
+func newTestServer(t testing.TB, change func(*Options)) *testServer {
+	t.Helper()
+	r := newUnstartedServer(t, change)
+	r.dialContext = new(net.Dialer).DialContext
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -84,7 +102,7 @@ func (r *testServer) do(method, target, body string, headers ...string) reply {
 
 func (r *testServer) dial() net.Conn {
 	r.t.Helper()
-	conn, err := net.Dial("tcp", r.addr)
+	conn, err := r.dialContext(context.Background(), "tcp", r.addr)
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -56,65 +56,70 @@ func TestLargeValueRoundTrip(t *testing.T) {
 
 // A stalled body gets 408 and releases its memory.
 func TestSlowBody(t *testing.T) {
-	r := newTestServer(t, func(o *Options) { o.BodyTimeout, o.HeaderTimeout = 50*time.Millisecond, 200*time.Millisecond })
-	piece := strings.Repeat("x", bodyChunkSize)
-	for _, request := range []string{
-		"PUT /v1/kv/a HTTP/1.1\r\nContent-Length: 100\r\n\r\nonly this",
-		"PUT /v1/kv/a HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nonly ",
-		fmt.Sprintf("PUT /v1/kv/a HTTP/1.1\r\nContent-Length: %d\r\n\r\n%s", 2*bodyChunkSize, piece),
-		fmt.Sprintf("PUT /v1/kv/a HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n", bodyChunkSize, piece),
-		"POST /v1/batch HTTP/1.1\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{",
-	} {
-		conn := r.dial()
-		line, rest, _ := strings.Cut(request, "\r\n")
-		fmt.Fprintf(conn, "%s\r\nHost: x\r\n%s", line, rest)
-		p := r.readReply(conn, "PUT")
-		p.wantProblem(t, 408, codeRequestTimeout)
-		if !p.close {
-			t.Error("the connection stayed open after an unread body")
+	synctest.Test(t, func(t *testing.T) {
+		r := newBubbleServer(t, func(o *Options) { o.BodyTimeout, o.HeaderTimeout = 50*time.Millisecond, 200*time.Millisecond })
+		piece := strings.Repeat("x", bodyChunkSize)
+		for _, request := range []string{
+			"PUT /v1/kv/a HTTP/1.1\r\nContent-Length: 100\r\n\r\nonly this",
+			"PUT /v1/kv/a HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nonly ",
+			fmt.Sprintf("PUT /v1/kv/a HTTP/1.1\r\nContent-Length: %d\r\n\r\n%s", 2*bodyChunkSize, piece),
+			fmt.Sprintf("PUT /v1/kv/a HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n", bodyChunkSize, piece),
+			"POST /v1/batch HTTP/1.1\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{",
+		} {
+			conn := r.dial()
+			line, rest, _ := strings.Cut(request, "\r\n")
+			fmt.Fprintf(conn, "%s\r\nHost: x\r\n%s", line, rest)
+			p := r.readReply(conn, "PUT")
+			p.wantProblem(t, 408, codeRequestTimeout)
+			if !p.close {
+				t.Error("the connection stayed open after an unread body")
+			}
+			conn.Close()
 		}
-		conn.Close()
-	}
-	r.waitIdle()
-	if len(r.model.log) != 0 {
-		t.Errorf("%d entries", len(r.model.log))
-	}
+		r.waitIdle()
+		if len(r.model.log) != 0 {
+			t.Errorf("%d entries", len(r.model.log))
+		}
+	})
 }
 
 // The timeout applies to each chunk, so a body that keeps arriving can take longer in total.
 func TestSteadyBody(t *testing.T) {
-	r := newTestServer(t, func(o *Options) { o.BodyTimeout = time.Second })
-	conn := r.dial()
-	defer conn.Close()
-	const pieces = 8
-	fmt.Fprintf(conn, "PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: %d\r\n\r\n",
-		pieces*bodyChunkSize)
-	ticker := time.NewTicker(200 * time.Millisecond)
-	defer ticker.Stop()
-	for range pieces {
-		<-ticker.C
-		if _, err := conn.Write(bytes.Repeat([]byte("x"), bodyChunkSize)); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		r := newBubbleServer(t, func(o *Options) { o.BodyTimeout = time.Second })
+		conn := r.dial()
+		defer conn.Close()
+		const pieces = 8
+		fmt.Fprintf(conn, "PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: %d\r\n\r\n",
+			pieces*bodyChunkSize)
+		ticker := time.NewTicker(200 * time.Millisecond)
+		defer ticker.Stop()
+		for range pieces {
+			<-ticker.C
+			if _, err := conn.Write(bytes.Repeat([]byte("x"), bodyChunkSize)); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	r.readReply(conn, "PUT").wantStatus(t, 201)
+		r.readReply(conn, "PUT").wantStatus(t, 201)
+	})
 }
 
 // A small body that arrives in parts gets the body timeout, not the remainder of the header
 // timeout.
 func TestSmallSteadyBody(t *testing.T) {
-	t.Parallel()
-	const headerTimeout = 2 * time.Second // enough for a busy machine to send the headers
-	r := newTestServer(t, func(o *Options) { o.BodyTimeout, o.HeaderTimeout = time.Minute, headerTimeout })
-	for _, pieces := range []string{"Content-Length: 6\r\n\r\nabc|def", "Transfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n|3\r\ndef\r\n0\r\n\r\n"} {
-		conn := r.dial()
-		first, rest, _ := strings.Cut(pieces, "|")
-		fmt.Fprintf(conn, "PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\n%s", first)
-		<-time.After(headerTimeout + 200*time.Millisecond)
-		fmt.Fprint(conn, rest)
-		r.readReply(conn, "PUT").wantStatus(t, 201)
-		conn.Close()
-	}
+	synctest.Test(t, func(t *testing.T) {
+		const headerTimeout = 2 * time.Second
+		r := newBubbleServer(t, func(o *Options) { o.BodyTimeout, o.HeaderTimeout = time.Minute, headerTimeout })
+		for _, pieces := range []string{"Content-Length: 6\r\n\r\nabc|def", "Transfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n|3\r\ndef\r\n0\r\n\r\n"} {
+			conn := r.dial()
+			first, rest, _ := strings.Cut(pieces, "|")
+			fmt.Fprintf(conn, "PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\n%s", first)
+			<-time.After(headerTimeout + 200*time.Millisecond)
+			fmt.Fprint(conn, rest)
+			r.readReply(conn, "PUT").wantStatus(t, 201)
+			conn.Close()
+		}
+	})
 }
 
 // Lowering the key limit affects new puts, but existing keys stay readable.
@@ -135,28 +140,32 @@ func TestKeyLimitLowered(t *testing.T) {
 
 // The body deadline applies neither to the wait for the commit nor to the next request.
 func TestDeadlineEndsWithBody(t *testing.T) {
-	r := newTestServer(t, func(o *Options) {
-		o.BodyTimeout, o.HeaderTimeout = 50*time.Millisecond, 50*time.Millisecond
-		o.RequestTimeout = 200 * time.Millisecond
+	synctest.Test(t, func(t *testing.T) {
+		r := newBubbleServer(t, func(o *Options) {
+			o.BodyTimeout, o.HeaderTimeout = 50*time.Millisecond, 50*time.Millisecond
+			o.RequestTimeout = 200 * time.Millisecond
+		})
+		conn := r.dial()
+		defer conn.Close()
+		r.model.block = true
+		fmt.Fprintf(conn, "PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\nx")
+		start := time.Now()
+		r.readReply(conn, "PUT").wantProblem(t, 504, codeOutcomeUnknown)
+		if took := time.Since(start); took < 150*time.Millisecond {
+			t.Errorf("the body deadline canceled the write after %v", took)
+		}
+		fmt.Fprintf(conn, "GET /livez HTTP/1.1\r\nHost: x\r\n\r\n")
+		r.readReply(conn, "GET").wantStatus(t, 200)
 	})
-	conn := r.dial()
-	defer conn.Close()
-	r.model.block = true
-	fmt.Fprintf(conn, "PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\nx")
-	start := time.Now()
-	r.readReply(conn, "PUT").wantProblem(t, 504, codeOutcomeUnknown)
-	if took := time.Since(start); took < 150*time.Millisecond {
-		t.Errorf("the body deadline canceled the write after %v", took)
-	}
-	fmt.Fprintf(conn, "GET /livez HTTP/1.1\r\nHost: x\r\n\r\n")
-	r.readReply(conn, "GET").wantStatus(t, 200)
 }
 
 func TestOutcomeUnknown(t *testing.T) {
-	r := newTestServer(t, func(o *Options) { o.RequestTimeout = 10 * time.Millisecond })
-	r.model.block = true
-	r.put("/v1/kv/a", "x").wantProblem(t, 504, codeOutcomeUnknown)
-	r.postBatch(`{"ops":[{"op":"put","key":"a","value":"b"}]}`).wantProblem(t, 504, codeOutcomeUnknown)
+	synctest.Test(t, func(t *testing.T) {
+		r := newBubbleServer(t, func(o *Options) { o.RequestTimeout = 10 * time.Millisecond })
+		r.model.block = true
+		r.put("/v1/kv/a", "x").wantProblem(t, 504, codeOutcomeUnknown)
+		r.postBatch(`{"ops":[{"op":"put","key":"a","value":"b"}]}`).wantProblem(t, 504, codeOutcomeUnknown)
+	})
 }
 
 func TestTruncatedBody(t *testing.T) {
@@ -229,35 +238,33 @@ func TestBudgetWaits(t *testing.T) {
 
 // A client that does not read its response is disconnected after WriteTimeout.
 func TestSlowReader(t *testing.T) {
-	r := newTestServer(t, func(o *Options) { o.WriteTimeout = 50 * time.Millisecond })
-	r.model.put("a", strings.Repeat("x", 30<<20))
-	conn := r.dial()
-	defer conn.Close()
-	if tcp, ok := conn.(*net.TCPConn); ok {
-		_ = tcp.SetReadBuffer(4 << 10)
-	}
-	fmt.Fprintf(conn, "GET /v1/kv/a HTTP/1.1\r\nHost: x\r\n\r\n")
-	r.eventually("the response starts", func() bool { return r.api.inFlight.Load() > 0 })
-	r.eventually("a client that reads nothing is disconnected", func() bool { return r.api.inFlight.Load() == 0 })
-	r.waitIdle()
+	synctest.Test(t, func(t *testing.T) {
+		r := newBubbleServer(t, func(o *Options) { o.WriteTimeout = 50 * time.Millisecond })
+		r.model.put("a", strings.Repeat("x", 30<<20))
+		conn := r.dial()
+		defer conn.Close()
+		fmt.Fprintf(conn, "GET /v1/kv/a HTTP/1.1\r\nHost: x\r\n\r\n")
+		r.eventually("the response starts", func() bool { return r.api.inFlight.Load() > 0 })
+		r.eventually("a client that reads nothing is disconnected", func() bool { return r.api.inFlight.Load() == 0 })
+		r.waitIdle()
+	})
 }
 
 // A response can take longer than WriteTimeout in total, as long as the client keeps reading.
 func TestLongStream(t *testing.T) {
-	r := newTestServer(t, func(o *Options) { o.WriteTimeout = time.Second })
-	for range 200 {
-		r.model.put("a", strings.Repeat("x", 100_000))
-	}
-	conn := r.dial()
-	defer conn.Close()
-	if tcp, ok := conn.(*net.TCPConn); ok {
-		_ = tcp.SetReadBuffer(64 << 10)
-	}
-	fmt.Fprintf(conn, "GET /v1/entries HTTP/1.1\r\nHost: x\r\nAccept: application/x-ndjson\r\nConnection: close\r\n\r\n")
-	p := r.readReply(&pacedReader{conn: conn, pause: 100 * time.Millisecond, every: 1 << 20}, "GET")
-	if p.readErr != nil || strings.Count(p.body, "\n") != 200 {
-		t.Errorf("%d lines, %v", strings.Count(p.body, "\n"), p.readErr)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := newBubbleServer(t, func(o *Options) { o.WriteTimeout = time.Second })
+		for range 200 {
+			r.model.put("a", strings.Repeat("x", 100_000))
+		}
+		conn := r.dial()
+		defer conn.Close()
+		fmt.Fprintf(conn, "GET /v1/entries HTTP/1.1\r\nHost: x\r\nAccept: application/x-ndjson\r\nConnection: close\r\n\r\n")
+		p := r.readReply(&pacedReader{conn: conn, pause: 100 * time.Millisecond, every: 1 << 20}, "GET")
+		if p.readErr != nil || strings.Count(p.body, "\n") != 200 {
+			t.Errorf("%d lines, %v", strings.Count(p.body, "\n"), p.readErr)
+		}
+	})
 }
 
 // pacedReader pauses after every fixed number of bytes that it reads.

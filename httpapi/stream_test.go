@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/scribe-ledger/scribe/ledger"
@@ -86,14 +87,16 @@ func TestStreamEnds(t *testing.T) {
 }
 
 func TestStreamRejected(t *testing.T) {
-	r := newTestServer(t, func(o *Options) { o.MaxStreams, o.BodyTimeout = 1, 10*time.Millisecond })
-	const lines = "Content-Type: " + mediaNDJSON
-	r.do("POST", "/v1/stream", "", "Content-Type: text/csv").wantProblem(t, 415, codeMediaType)
-	r.do("POST", "/v1/stream", "", lines, "Content-Encoding: gzip").wantProblem(t, 415, codeMediaType)
-	r.do("POST", "/v1/stream", "", lines, "Idempotency-Key: k").wantProblem(t, 400, codeBadRequest)
-	s := r.openStream("", mediaNDJSON)
-	r.do("POST", "/v1/stream", "", lines).wantProblem(t, 503, codeOverloaded)
-	s.sendChunks(`{"op":`).expectLines(`^{"status":408,.*"resume":0}`).expectEnd()
+	synctest.Test(t, func(t *testing.T) {
+		r := newBubbleServer(t, func(o *Options) { o.MaxStreams, o.BodyTimeout = 1, 10*time.Millisecond })
+		const lines = "Content-Type: " + mediaNDJSON
+		r.do("POST", "/v1/stream", "", "Content-Type: text/csv").wantProblem(t, 415, codeMediaType)
+		r.do("POST", "/v1/stream", "", lines, "Content-Encoding: gzip").wantProblem(t, 415, codeMediaType)
+		r.do("POST", "/v1/stream", "", lines, "Idempotency-Key: k").wantProblem(t, 400, codeBadRequest)
+		s := r.openStream("", mediaNDJSON)
+		r.do("POST", "/v1/stream", "", lines).wantProblem(t, 503, codeOverloaded)
+		s.sendChunks(`{"op":`).expectLines(`^{"status":408,.*"resume":0}`).expectEnd()
+	})
 }
 
 func TestStreamReauthorizes(t *testing.T) {

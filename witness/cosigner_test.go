@@ -2,7 +2,6 @@ package witness
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -10,11 +9,13 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/scribe-ledger/scribe/internal/server/httpserver/servertest"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
@@ -117,22 +118,25 @@ scribe_witness_cosigned_entries{witness="w5"} 0
 func TestWitnessThatStalls(t *testing.T) {
 	l := newLog(t, 0)
 	for _, required := range []bool{false, true} {
-		t.Run(fmt.Sprint("required ", required), func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			quick, slow := newFakeWitness(l, "w/1"), newFakeWitness(l, "w/2")
 			var stalls atomic.Bool
 			stalls.Store(true)
-			urls := []string{serve(t, quick).URL, serve(t, http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
+			urls := []string{"http://127.0.0.1", "http://127.0.0.2"}
+			hosts := http.NewServeMux()
+			hosts.Handle("127.0.0.1/", quick)
+			hosts.HandleFunc("127.0.0.2/", func(rw http.ResponseWriter, r *http.Request) {
 				if stalls.Load() {
 					_, _ = io.Copy(io.Discard, r.Body)
 					<-r.Context().Done()
 					return
 				}
 				slow.ServeHTTP(rw, r)
-			})).URL}
+			})
 			b := newTestCosigner(t, l, Options{Policy: policyOf(t, 2, func(i int) string { return urls[i] }, quick, slow), Required: required,
-				Timeout: 300 * time.Millisecond})
+				Timeout: 300 * time.Millisecond, Transport: servertest.NewTransport(t, hosts)})
 			if signed, enough := b.cosign(t, 3); signed != 1 || enough == required {
-				t.Errorf("%d have signed, enough %v", signed, enough)
+				t.Errorf("required %v: %d have signed, enough %v", required, signed, enough)
 			}
 			if want := "g has 1 of 2; w2: the request timed out"; required && b.err.Error() != want {
 				t.Errorf("%q, want %q", b.err, want)

@@ -15,8 +15,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/server/httpserver/servertest"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tier/objstore/s3store"
 )
@@ -339,26 +341,27 @@ func TestListSkipsFolderObjects(t *testing.T) {
 // TestSlowCompletion checks that the timeout for completing an upload scales with the object's
 // size.
 func TestSlowCompletion(t *testing.T) {
-	const timeout = 300 * time.Millisecond
-	mock := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_, _ = io.Copy(io.Discard, r.Body)
-		query := r.URL.Query()
-		switch {
-		case r.Method == http.MethodHead, r.Method == http.MethodGet:
-			s3Error(w, http.StatusNotFound, "NoSuchKey")
-		case r.Method == http.MethodPost && query.Has("uploads"):
-			fmt.Fprint(w, `<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>`)
-		case r.Method == http.MethodPost:
-			time.Sleep(2 * timeout) // the server assembles the parts
-			fmt.Fprint(w, `<CompleteMultipartUploadResult><ETag>"e"</ETag></CompleteMultipartUploadResult>`)
-		default:
-			w.Header().Set("ETag", `"part"`)
+	synctest.Test(t, func(t *testing.T) {
+		const timeout = 300 * time.Millisecond
+		mock := servertest.NewTransport(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			_, _ = io.Copy(io.Discard, r.Body)
+			query := r.URL.Query()
+			switch {
+			case r.Method == http.MethodHead, r.Method == http.MethodGet:
+				s3Error(w, http.StatusNotFound, "NoSuchKey")
+			case r.Method == http.MethodPost && query.Has("uploads"):
+				fmt.Fprint(w, `<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>`)
+			case r.Method == http.MethodPost:
+				time.Sleep(2 * timeout) // the server assembles the parts
+				fmt.Fprint(w, `<CompleteMultipartUploadResult><ETag>"e"</ETag></CompleteMultipartUploadResult>`)
+			default:
+				w.Header().Set("ETag", `"part"`)
+			}
+		}))
+		s := open(t, s3store.Options{Bucket: "b", Endpoint: "http://127.0.0.1", PathStyle: true, AccessKeyID: "a", SecretAccessKey: "b",
+			PartBytes: 5 << 20, Timeout: timeout, MinBytesPerSecond: 64 << 10, Transport: mock})
+		if _, err := s.PutInParts(t.Context(), "k", objstore.BytesBody(make([]byte, 6<<20)), objstore.PutOptions{}); err != nil {
+			t.Fatal(err)
 		}
-	}))
-	defer mock.Close()
-	s := open(t, s3store.Options{Bucket: "b", Endpoint: mock.URL, PathStyle: true, AccessKeyID: "a", SecretAccessKey: "b",
-		PartBytes: 5 << 20, Timeout: timeout, MinBytesPerSecond: 64 << 10})
-	if _, err := s.PutInParts(t.Context(), "k", objstore.BytesBody(make([]byte, 6<<20)), objstore.PutOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	})
 }

@@ -1,8 +1,10 @@
 package servertest
 
 import (
+	"context"
 	"io"
 	"net"
+	"net/http"
 	"regexp"
 	"slices"
 	"sync"
@@ -43,6 +45,21 @@ func (p *Pipes) Dial() net.Conn {
 	case <-p.closed:
 		return nil
 	}
+}
+
+// DialContext is like Dial, in the form of net.Dialer. It ignores its arguments.
+func (p *Pipes) DialContext(context.Context, string, string) (net.Conn, error) {
+	conn := p.Dial()
+	if conn == nil {
+		return nil, net.ErrClosed
+	}
+	return conn, nil
+}
+
+// NewTransport serves a handler until the test ends, and returns a transport that sends the requests
+// for all hosts to that handler.
+func NewTransport(t testing.TB, h http.Handler) *http.Transport {
+	return &http.Transport{DialContext: Serve(t, &http.Server{Handler: h}).DialContext}
 }
 
 // Exchange opens a connection and writes the given bytes to it, piece bytes at a time. It returns
