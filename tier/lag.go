@@ -118,7 +118,7 @@ func (t *Daemon) isCatchingUp(now time.Time) bool {
 		return false
 	}
 	// Without Options.MinAge, one round uploads all segments, and the next publishes them. Under steady
-	// writes, however, a compaction can replace them in between, round after round. Half of the grace
+	// writes, however, a compaction can replace them in between, round after round. Part of the grace
 	// of lagProblem is left for catching up, so that this causes no alert.
 	haveRoundsFailed := now.Sub(t.lag.dueSince) >= 2*t.opts.Interval+overdueAfter/2
 	return t.opts.MinAge > 0 || haveRoundsFailed
