@@ -261,6 +261,12 @@ def describe(error: Exception) -> Fields:
     }
 
 
+def send_line(text: str) -> None:
+    # With PYTHONUNBUFFERED, sys.stdout drops the rest of a write that a signal has interrupted.
+    with open(sys.stdout.fileno(), "w", encoding="utf-8", closefd=False) as buffered:
+        print(text, file=buffered)
+
+
 async def main() -> None:
     driver = Driver()
     while line := await asyncio.to_thread(sys.stdin.readline):
@@ -269,7 +275,7 @@ async def main() -> None:
             answer = {"ok": await driver.serve(fields.pop("op"), fields)}
         except Exception as error:
             answer = describe(error)
-        print(json.dumps(answer), flush=True)
+        send_line(json.dumps(answer))
 
 
 if __name__ == "__main__":
