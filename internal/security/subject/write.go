@@ -138,8 +138,10 @@ func (k *Keys) unlessOutdated(key *Key, name string) (*Key, error) {
 // awaitForWrite returns a key for a subject's writes. Concurrent calls share one choice, so that
 // they do not each create a key.
 func (k *Keys) awaitForWrite(ctx context.Context, r *keyring, name string) (*Key, error) {
-	for range maxChoices {
+	for i := range maxChoices {
+		var isOwnChoice bool
 		chosen := k.choosing.DoChan(name, func() (any, error) {
+			isOwnChoice = true
 			if key, err := k.cachedForWrite(r, name); key != nil || err != nil {
 				return key, err
 			}
@@ -151,6 +153,11 @@ func (k *Keys) awaitForWrite(ctx context.Context, r *keyring, name string) (*Key
 		case <-ctx.Done():
 			return nil, k.store.wrapError(context.Cause(ctx))
 		case result := <-chosen:
+			mayPredateWrite := i == 0 && !isOwnChoice
+			if result.Err != nil && mayPredateWrite {
+				// The store may have recovered between that failure and the start of this write.
+				continue
+			}
 			if result.Err != nil {
 				return nil, result.Err
 			}
@@ -169,7 +176,7 @@ func (k *Keys) choose(ctx context.Context, name string) (*Key, error) {
 	state := k.ledger.Erasure()
 	key, err := k.readOrCreate(ctx, state, name)
 	if missing, ok := errors.AsType[*MissingKeyError](err); ok && missing.Corruption == nil {
-		// The key has disappeared since the store listed it, as in an erasure.
+		// The key has disappeared since it was listed or created, as in an erasure.
 		return nil, nil
 	}
 	if err != nil {
@@ -243,7 +250,11 @@ func (k *Keys) createKey(ctx context.Context, id erasure.KeyID, name string) (*K
 		return nil, err
 	}
 	// Reading the key back verifies its only copy, before a value depends on it.
-	if _, err := k.store.get(ctx, keyObject(key.ID)); err != nil {
+	_, err = k.store.get(ctx, keyObject(key.ID))
+	if errors.Is(err, objstore.ErrNotFound) {
+		return nil, &MissingKeyError{Key: key.ID}
+	}
+	if err != nil {
 		return nil, err
 	}
 	return key, nil
