@@ -359,13 +359,16 @@ $(BIN)/release/%:
 
 # The commit of the newest release with a lower feature level than the checkout's. Only an upgrade
 # from such a release must be confirmed, and has a way back that the confirmation ends.
-OLDER ?= 835182a
+OLDER ?= 9cb518a
+
+# The commit of the last release that cannot read a wrapped signing key.
+BEFORE_WRAPPING := 3d4b01e
 
 .PHONY: upgrade
-upgrade: $(BIN)/older/$(OLDER)/scribe-node $(BIN)/older/$(RELEASE)/scribe-node ## upgrade RELEASE node by node under load, and OLDER also back; UPGRADE=-quiet also checks pauses
+upgrade: $(BIN)/older/$(OLDER)/scribe-node $(BIN)/older/$(RELEASE)/scribe-node $(BIN)/older/$(BEFORE_WRAPPING)/scribe-node ## upgrade RELEASE node by node under load, and OLDER also back; UPGRADE=-quiet also checks pauses
 	$(GO) test $(E2E)/cluster -tags upgrade -run '^TestRollingUpgrade$$' -count 1 -v -older $(abspath $(BIN))/older/$(RELEASE)
 	$(GO) test $(E2E)/cluster -tags upgrade -run '^TestUpgradeAndBack$$' -count 1 -v -older $(abspath $(<D)) $(UPGRADE)
-	$(GO) test $(E2E)/keys -tags upgrade -run '^TestWrappingWaitsForUpgrade$$' -count 1 -v -older $(abspath $(<D))
+	$(GO) test $(E2E)/keys -tags upgrade -run '^TestWrappingWaitsForUpgrade$$' -count 1 -v -older $(abspath $(BIN))/older/$(BEFORE_WRAPPING)
 
 TEST_CONTAINERS = PATH="$$PATH:/usr/sbin:$(abspath $(BIN))" $(GO) test ./deploy/container -tags containers -count 1 -timeout 30m -v \
   -older $(abspath $|)/deploy/helm/scribe

@@ -14,7 +14,11 @@ package identity
 //	7  auditors' confirmations, recoveries that endorse their new origin, and the time of the last backup
 //	8  recoveries that fence, the steps after a restore, roles for jobs, wrapped signing keys, and
 //	   canonical request hashes
-const Level = 8
+//	9  abandoned compactions
+const Level = 9
+
+// LevelAbandonment is the feature level that adds the command that abandons a stuck compaction.
+const LevelAbandonment = 9
 
 // LevelDisasters is the feature level that adds recoveries that fence the former members, and the
 // record of the steps that remain after a restore or a recovery.
