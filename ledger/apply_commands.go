@@ -42,6 +42,8 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 		if a.applyCompaction(c.Merge) {
 			res.Receipt.Count = 1
 		}
+	case command.KindAbandon:
+		a.applyAbandonment(c.Merge)
 	case command.KindTiered:
 		if a.applyTiered(&c.Tiered) {
 			res.Receipt.Count = 1

@@ -32,7 +32,16 @@ type mover struct {
 // already evicted, and ErrNoSegment, ErrNoObject or ErrNoCold if it cannot be evicted. If the store
 // does not return a valid metadata tail, Evict keeps the file and returns a *ColdError. It is safe
 // for concurrent use.
-func (l *Ledger) Evict(ctx context.Context, id string) error { return l.mover.evictSegment(ctx, id) }
+func (l *Ledger) Evict(ctx context.Context, id string) error {
+	if err := l.mover.evictSegment(ctx, id); err != nil {
+		return err
+	}
+	if !l.opts.Manual {
+		// A caller that measures the disk next must see the freed space, or it would evict too much.
+		l.compactor.removeAllObsolete()
+	}
+	return nil
+}
 
 // Fetch downloads the file of an evicted segment. It returns nil if the file is already local.
 // After an error or a restart, the next call resumes the download. It is safe for concurrent use.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/sstable"
@@ -27,16 +28,29 @@ type compactor struct {
 	l *Ledger
 	*worker
 
-	stepMu  sync.Mutex     // held for the duration of step
-	failed  manifest.Range // the last compaction that failed; guarded by stepMu
-	renamed []string       // renamed obsolete files awaiting removal; guarded by stepMu
+	stepMu  sync.Mutex                     // held for the duration of step
+	failed  manifest.Range                 // the last compaction that failed; guarded by stepMu
+	running atomic.Pointer[manifest.Range] // the compaction whose output is being written, or nil
+	stalls  compactionStalls
+
+	// remover calls removeObsolete too, so that a long or failing compaction does not keep the files
+	// of evicted segments on the disk.
+	remover  *worker
+	removeMu sync.Mutex // held for the duration of removeObsolete
+	renamed  []string   // renamed obsolete files awaiting removal; guarded by removeMu
 }
 
 // CompactStep performs one unit of compaction work and reports whether there was any. It removes an
 // obsolete file, installs a recorded compaction or builds a compaction. Call it only with
 // Options.Manual. The next call retries a failed step, and a failed compaction is retried after all
 // others. A *DivergedError is permanent. It returns ErrClosed if the ledger is closed.
-func (l *Ledger) CompactStep() (worked bool, err error) { return l.compactor.step() }
+func (l *Ledger) CompactStep() (worked bool, err error) {
+	worked, err = l.compactor.step()
+	if errors.Is(err, errAwaitingEviction) {
+		return false, nil
+	}
+	return worked, err
+}
 
 func (c *compactor) step() (worked bool, err error) {
 	c.stepMu.Lock()
@@ -93,17 +107,14 @@ func (c *compactor) installNextCompaction() (worked bool, err error) {
 	c.l.manifestMu.Lock()
 	defer c.l.manifestMu.Unlock()
 	p := c.l.partition.Load()
-	c.l.progress.mu.Lock()
-	built := slices.Clone(c.l.progress.compactions)
-	c.l.progress.mu.Unlock()
-	for _, m := range built {
+	for _, m := range c.builtCompactions() {
 		recorded, ok := p.findExact(m.span)
 		switch {
 		case ok && recorded.Root != m.info.Root:
 			return true, sameDescriptor(recordedDescriptor(recorded), descriptorOf(m.info))
 		case ok:
 			return true, c.installCompaction(m)
-		case !p.isCompactionPending(m.span): // superseded by a larger compaction
+		case !p.isCompactionPending(m.span): // abandoned, or superseded by a larger compaction
 			c.removeCompaction(m)
 			m.table.markObsolete()
 			m.table.release()
@@ -183,44 +194,70 @@ func (c *compactor) releaseCompactions() {
 	}
 }
 
-// nextCompaction returns the next compaction to build, with a reference to each input. It prefers
-// compactions that can be adopted from the store, then pending compactions that other members are
-// waiting for, then recorded compactions that this replica lacks. The last compaction that failed
-// comes after all others.
-func (c *compactor) nextCompaction() (span manifest.Range, inputs []*table, err error) {
-	v, err := c.l.acquire()
-	if err != nil {
-		return span, nil, err
-	}
-	defer v.release()
+// unbuiltCompactions returns the compactions that v lacks and that are not built. It lists those that
+// can be adopted from the store, then pending compactions that other members are waiting for, then
+// recorded compactions.
+func (c *compactor) unbuiltCompactions(v *view) (unbuilt []manifest.Range) {
 	p := c.l.partition.Load()
 	spans := append(v.adoptableCompactions(p), p.compactions...)
 	// A recorded segment that spans several local tables is a compaction that this replica lacks.
 	// Build it even if a pending compaction covers it, because that compaction may stall and the
 	// segment must still be uploaded.
 	for _, r := range p.recorded {
-		spans = append(spans, manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq})
+		if t := v.tableOf(r.FirstSeq); t != nil && t.last < r.LastSeq {
+			spans = append(spans, manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq})
+		}
 	}
+	for _, span := range spans {
+		if len(v.tablesCovering(span)) >= 2 && !c.isBuilt(span) && !slices.Contains(unbuilt, span) {
+			unbuilt = append(unbuilt, span)
+		}
+	}
+	return unbuilt
+}
+
+// nextCompactions returns the compactions to build, in the order in which to try them. The last
+// compaction that failed comes after all others.
+func (c *compactor) nextCompactions() ([]manifest.Range, error) {
+	v, err := c.l.acquire()
+	if err != nil {
+		return nil, err
+	}
+	defer v.release()
+	spans := c.unbuiltCompactions(v)
 	if i := slices.Index(spans, c.failed); i >= 0 {
 		spans = slices.Concat(spans[i+1:], spans[:i+1])
 	}
-	for _, span := range spans {
-		inputs := v.tablesCovering(span)
-		if len(inputs) < 2 || c.isBuilt(span) || c.l.files.isPinned(tlog.SegmentID(span.FirstSeq, span.LastSeq)) {
-			continue
-		}
-		for _, t := range inputs {
-			t.refs.Add(1)
-		}
-		return span, inputs, nil
+	return spans, nil
+}
+
+// acquireInputs returns a reference to each input of a compaction. It returns nil if the inputs have
+// been replaced, or if a staging is using the output's file.
+func (c *compactor) acquireInputs(span manifest.Range) []*table {
+	v, err := c.l.acquire()
+	if err != nil {
+		return nil
 	}
-	return span, nil, nil
+	defer v.release()
+	inputs := v.tablesCovering(span)
+	if len(inputs) < 2 || c.l.files.isPinned(tlog.SegmentID(span.FirstSeq, span.LastSeq)) {
+		return nil
+	}
+	for _, t := range inputs {
+		t.refs.Add(1)
+	}
+	return inputs
+}
+
+// builtCompactions returns the compactions that wait for their records or their installation.
+func (c *compactor) builtCompactions() []*builtCompaction {
+	c.l.progress.mu.Lock()
+	defer c.l.progress.mu.Unlock()
+	return slices.Clone(c.l.progress.compactions)
 }
 
 func (c *compactor) isBuilt(r manifest.Range) bool {
-	c.l.progress.mu.Lock()
-	defer c.l.progress.mu.Unlock()
-	return slices.ContainsFunc(c.l.progress.compactions, func(m *builtCompaction) bool { return m.span == r })
+	return slices.ContainsFunc(c.builtCompactions(), func(m *builtCompaction) bool { return m.span == r })
 }
 
 func recordedDescriptor(r manifest.Recorded) tlog.Descriptor {

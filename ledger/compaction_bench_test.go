@@ -15,6 +15,7 @@ func BenchmarkMerge(b *testing.B) {
 	b.SetBytes(entries * (16 + 256))
 	b.ReportAllocs()
 	for b.Loop() {
+		l.partition.Store(&partition{compactions: []manifest.Range{span}})
 		if _, err := l.compactor.writeCompaction(l.dir.segmentFile("merge")+temporarySuffix, span, inputs); err != nil {
 			b.Fatal(err)
 		}

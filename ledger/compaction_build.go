@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,36 +25,63 @@ const (
 	checkEvery = 1024
 )
 
-// buildNext builds the next compaction, or adopts an existing result.
+// buildNext builds the next compaction, or adopts an existing result. It passes over the compactions
+// that lack space, and returns the error of the first one if no other is left.
 func (c *compactor) buildNext() (worked bool, err error) {
-	span, inputs, err := c.nextCompaction()
-	if err != nil || inputs == nil {
+	spans, err := c.nextCompactions()
+	if err != nil {
 		return false, err
 	}
-	defer releaseAll(inputs)
-	id := tlog.SegmentID(span.FirstSeq, span.LastSeq)
-	if err := c.buildCompaction(span, id, inputs); err != nil {
-		if errors.Is(err, ErrClosed) {
-			return false, err
+	c.stalls.forget(func(span manifest.Range) bool { return !slices.Contains(spans, span) })
+	var shortage error
+	for _, span := range spans {
+		inputs := c.acquireInputs(span)
+		if inputs == nil {
+			continue
 		}
-		c.failed = span
-		return true, fmt.Errorf("compact %d segments into %s: %w", len(inputs), id, err)
+		err := c.attemptCompaction(span, inputs)
+		releaseAll(inputs)
+		if !isShortOfSpace(err) {
+			return !errors.Is(err, ErrClosed), err
+		}
+		shortage = cmp.Or(shortage, err)
 	}
-	return true, nil
+	return shortage != nil, shortage
+}
+
+// attemptCompaction builds a compaction, and records a failure.
+func (c *compactor) attemptCompaction(span manifest.Range, inputs []*table) error {
+	id := tlog.SegmentID(span.FirstSeq, span.LastSeq)
+	err := c.buildCompaction(span, id, inputs)
+	if err == nil || errors.Is(err, errUnwanted) {
+		return nil
+	}
+	if errors.Is(err, ErrClosed) {
+		return err
+	}
+	c.failed = span
+	c.stalls.recordFailure(span, err, c.l.opts.Now())
+	return fmt.Errorf("compact %d segments into %s: %w", len(inputs), id, err)
 }
 
 func (c *compactor) buildCompaction(span manifest.Range, id string, inputs []*table) error {
-	if recorded, ok := c.l.partition.Load().findExact(span); ok {
-		if done, err := c.adoptObject(recorded, inputs); done || err != nil {
-			return err
-		}
+	recorded, _ := c.l.partition.Load().findExact(span)
+	hasObject := recorded.Object.Exists()
+	if hasObject && slices.ContainsFunc(inputs, (*table).isCold) {
+		// Building the output would also read from the store, where the inputs may no longer exist.
+		return c.adoptObject(recorded, inputs)
 	}
 	if done, err := c.adoptFinished(span, id, inputs); done || err != nil {
 		return err
 	}
 	if err := c.checkSpace(inputs); err != nil {
+		if hasObject && c.canEvictAll(inputs) {
+			return c.adoptObject(recorded, inputs)
+		}
 		return err
 	}
+	c.running.Store(&span)
+	defer c.running.Store(nil)
 	began := c.l.opts.Now()
 	temporary := c.l.dir.segmentFile(id) + temporarySuffix
 	info, err := c.writeCompaction(temporary, span, inputs)
@@ -157,13 +185,14 @@ func (c *compactor) isStillNeeded(span manifest.Range, inputs []*table) bool {
 		return false
 	}
 	for i, t := range now {
-		if t != inputs[i] {
+		// An eviction or a fetch changes only where the same entries are read from. Any other
+		// replacement may be the repair of a corrupt input.
+		wasMoved := t.isCold() != inputs[i].isCold() && descriptorOf(t.Info()) == descriptorOf(inputs[i].Info())
+		if t != inputs[i] && !wasMoved {
 			return false
 		}
 	}
-	p := c.l.partition.Load()
-	_, recorded := p.findExact(span)
-	return recorded || p.isCompactionPending(span)
+	return c.l.partition.Load().wantsSegment(span)
 }
 
 // writeCompaction writes the segment of a range to a temporary file and syncs it.
@@ -181,7 +210,8 @@ func (c *compactor) writeCompaction(temporary string, span manifest.Range, input
 		return info, err
 	}
 	defer drop()
-	out := &pacedWriter{ledger: c.l, to: vfs.Appender{File: f}}
+	usage, _ := c.l.DiskUsage() // A disk that cannot be measured has no floor.
+	out := &yieldingWriter{l: c.l, span: span, floor: usage.floor, to: &pacedWriter{ledger: c.l, to: vfs.Appender{File: f}}}
 	w, err := sstable.NewWriter(out, span.FirstSeq, span.LastSeq, c.l.opts.writerOptions(flushBufferBytes, scratch))
 	if err != nil {
 		return info, err
@@ -249,28 +279,23 @@ func (v *view) adoptableCompactions(p *partition) (spans []manifest.Range) {
 	return spans
 }
 
-// adoptObject opens the output of a recorded compaction from its object instead of building it. It
-// does so only if the output has an object and one of the inputs is evicted. Building the output
-// would also read from the store, where the inputs may no longer exist.
-func (c *compactor) adoptObject(r manifest.Recorded, inputs []*table) (done bool, err error) {
-	if !r.Object.Exists() || !slices.ContainsFunc(inputs, (*table).isCold) {
-		return false, nil
-	}
+// adoptObject opens the output of a recorded compaction from its object instead of building it.
+func (c *compactor) adoptObject(r manifest.Recorded, inputs []*table) error {
 	id := tlog.SegmentID(r.FirstSeq, r.LastSeq)
 	g := manifest.Segment{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq, Entries: r.LastSeq - r.FirstSeq + 1, Root: r.Root,
 		Object: r.Object}
 	t, err := c.l.segments.fetchMeta(context.Background(), c.l.dir.metaFile(id), g)
 	if err != nil {
-		return true, err
+		return err
 	}
 	span := manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq}
 	c.l.manifestMu.Lock()
 	defer c.l.manifestMu.Unlock()
 	if !c.isStillNeeded(span, inputs) {
 		t.release()
-		return true, nil
+		return nil
 	}
 	c.addCompaction(&builtCompaction{span: span, table: t, info: t.Info()})
 	c.l.opts.Logger.Info("compacted segment adopted from the object store", "segment", id, "object", r.Object.Name)
-	return true, nil
+	return nil
 }

@@ -3,6 +3,8 @@ package ledger
 import (
 	"context"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
@@ -15,28 +17,66 @@ type compactionPlanner struct {
 	opts *Options
 	pace compactionPace
 
+	space         atomic.Uint64 // see SetCompactionLimit
+	isQuorumStuck atomic.Bool
+
+	mu sync.Mutex // guards the fields below
+	// postponed holds the abandoned compactions, and the time until which each is not planned again.
+	postponed map[manifest.Range]time.Time
 	// The last plan and its inputs are cached, because a plan is requested more often than the
 	// inputs change.
-	mu        sync.Mutex
-	state     *manifest.State
-	partition *partition
-	fanIn     int
-	ranges    []manifest.Range
+	state      *manifest.State
+	partition  *partition
+	lastLimits compactionLimits
+	ranges     []manifest.Range
+}
+
+// retryAbandonedAfter is how long the inputs of an abandoned compaction are left alone.
+const retryAbandonedAfter = 10 * time.Minute
+
+// SetCompactionLimit sets the disk space that the pending compactions may need together, which is the
+// smallest DiskUsage.CompactionBytes of the voters. By default there is no limit. isQuorumStuck
+// indicates that too many other voters have StuckCompactions for an output to be recorded.
+func (l *Ledger) SetCompactionLimit(bytes uint64, isQuorumStuck bool) {
+	l.planner.space.Store(bytes)
+	l.planner.isQuorumStuck.Store(isQuorumStuck)
 }
 
 // planDue returns the compactions that are due under the current write load.
 func (c *compactionPlanner) planDue(p *partition, state *manifest.State) []manifest.Range {
-	limits := c.limits()
-	if c.pace.shouldDefer(c.opts.Now()) {
+	now, limits := c.opts.Now(), c.limits(false)
+	if c.pace.shouldDefer(now) {
 		limits.FanIn = min(busyFanIn*limits.FanIn, limits.MaxFanIn)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.state != state || c.partition != p || c.fanIn != limits.FanIn {
-		c.state, c.partition, c.fanIn = state, p, limits.FanIn
-		c.ranges = planCompaction(p.planSegments(state), limits, manifest.MaxMerges-len(p.compactions))
+	for span, until := range c.postponed {
+		if !now.Before(until) {
+			delete(c.postponed, span)
+			c.state = nil // invalidates the plan
+		}
 	}
+	if c.state == state && c.partition == p && c.lastLimits == limits {
+		return c.ranges
+	}
+	c.state, c.partition, c.lastLimits = state, p, limits
+	parts := p.planSegments(state)
+	for span := range c.postponed {
+		excludeUnlessOversized(parts, span, limits)
+	}
+	planned := planCompaction(parts, limits, manifest.MaxMerges-len(p.compactions))
+	c.ranges = keepAffordable(parts, p.compactions, planned, limits)
 	return c.ranges
+}
+
+// postpone keeps a compaction that is about to be abandoned from being planned again immediately.
+func (c *compactionPlanner) postpone(span manifest.Range) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.postponed == nil {
+		c.postponed = make(map[manifest.Range]time.Time)
+	}
+	c.postponed[span] = c.opts.Now().Add(retryAbandonedAfter)
 }
 
 // planRemaining returns the compactions that remain regardless of write load. If all is set, it
@@ -46,10 +86,14 @@ func (c *compactionPlanner) planRemaining(p *partition, state *manifest.State, a
 	if all {
 		plan = planFullCompaction
 	}
-	return plan(p.planSegments(state), c.limits(), manifest.MaxMerges-len(p.compactions))
+	parts, limits := p.planSegments(state), c.limits(all)
+	planned := plan(parts, limits, manifest.MaxMerges-len(p.compactions))
+	return keepAffordable(parts, p.compactions, planned, limits)
 }
 
-func (c *compactionPlanner) limits() compactionLimits {
+// limits returns the limits of a plan. Only a full compaction, which an operator requests, may take all
+// the space. Any other leaves half of it to its inputs and to the recent segments.
+func (c *compactionPlanner) limits(isFull bool) compactionLimits {
 	fanIn := c.opts.CompactFanIn
 	if fanIn < 0 {
 		fanIn = DefaultFanIn // for MergesLeft
@@ -59,7 +103,12 @@ func (c *compactionPlanner) limits() compactionLimits {
 	if c.opts.MaxObjectBytes != nil {
 		maxBytes = min(maxBytes, c.opts.MaxObjectBytes()/5*4) // The output may compress less well than the inputs.
 	}
-	return compactionLimits{FanIn: fanIn, MaxFanIn: MaxFanIn, MaxBytes: uint64(maxBytes), MaxEntries: sstable.MaxEntries}
+	space := c.space.Load()
+	if !isFull {
+		space /= 2
+	}
+	return compactionLimits{FanIn: fanIn, MaxFanIn: MaxFanIn, MaxBytes: uint64(maxBytes), MaxEntries: sstable.MaxEntries,
+		Space: max(space, 1)}
 }
 
 // DueMerges returns the compaction commands to propose, most useful first. Under heavy write load a

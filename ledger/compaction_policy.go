@@ -28,7 +28,15 @@ type compactionLimits struct {
 	MaxFanIn   int    // maximum number of inputs
 	MaxBytes   uint64 // maximum size of the output
 	MaxEntries uint64
+	Space      uint64 // disk space that all pending compactions may need; 0 for no limit
 }
+
+// allows reports whether one compaction may have inputs of this total size.
+func (l compactionLimits) allows(bytes, entries uint64) bool {
+	return bytes <= l.MaxBytes && entries <= l.MaxEntries && l.fits(compactionNeed(bytes, entries))
+}
+
+func (l compactionLimits) fits(need uint64) bool { return l.Space == 0 || need <= l.Space }
 
 // planCompaction returns up to limit ranges of adjacent segments to compact, most useful first. It
 // is a pure function.
@@ -70,10 +78,15 @@ func bestWindow(parts []planSegment, limits compactionLimits) (from, n int) {
 			p := &parts[i+k-1]
 			total += p.bytes
 			largest = max(largest, p.bytes)
-			if !p.eligible || total > limits.MaxBytes || p.LastSeq-parts[i].FirstSeq >= limits.MaxEntries {
+			entries := p.LastSeq - parts[i].FirstSeq + 1
+			if !p.eligible || !limits.allows(total, entries) {
 				break
 			}
-			if k < limits.FanIn || (k < limits.MaxFanIn && 4*total < 3*uint64(limits.FanIn)*largest) {
+			isBalanced := k >= limits.FanIn && (k == limits.MaxFanIn || 4*total >= 3*uint64(limits.FanIn)*largest)
+			// If the disk limits the size of segments, FanIn of them may never fit. Fewer are then
+			// enough, or segments would stay at a small part of the size that the disk allows.
+			isLastThatFits := !limits.fits(2*compactionNeed(total, entries)) && 2*total >= 3*largest
+			if !isBalanced && !isLastThatFits {
 				continue
 			}
 			// Among windows of equal tier and length, keep the first, which is the oldest.
@@ -94,7 +107,7 @@ func planFullCompaction(parts []planSegment, limits compactionLimits, limit int)
 		for n < limits.MaxFanIn && i+n < len(parts) {
 			p := &parts[i+n]
 			total += p.bytes
-			if !p.eligible || total > limits.MaxBytes || p.LastSeq-parts[i].FirstSeq >= limits.MaxEntries {
+			if !p.eligible || !limits.allows(total, p.LastSeq-parts[i].FirstSeq+1) {
 				break
 			}
 			n++
@@ -105,6 +118,52 @@ func planFullCompaction(parts []planSegment, limits compactionLimits, limit int)
 		i += max(n, 1)
 	}
 	return out
+}
+
+// keepAffordable returns the planned compactions that fit on the disk together with the pending ones.
+func keepAffordable(parts []planSegment, pending, planned []manifest.Range, limits compactionLimits) (kept []manifest.Range) {
+	var total uint64
+	for _, span := range pending {
+		// One that does not fit by itself may never start, and must not block the others.
+		if need := needOfSpan(parts, span); limits.fits(need) {
+			total += need
+		}
+	}
+	for _, span := range planned {
+		if need := needOfSpan(parts, span); limits.fits(total + need) {
+			total += need
+			kept = append(kept, span)
+		}
+	}
+	return kept
+}
+
+// excludeUnlessOversized makes the inputs of an abandoned compaction ineligible. If its size explains
+// the failure, they stay eligible for smaller compactions.
+func excludeUnlessOversized(parts []planSegment, abandoned manifest.Range, limits compactionLimits) {
+	if !limits.fits(needOfSpan(parts, abandoned)) {
+		return
+	}
+	for i := range parts {
+		if parts[i].isWithin(abandoned) {
+			parts[i].eligible = false
+		}
+	}
+}
+
+// needOfSpan returns the disk space that the compaction of the parts within span needs.
+func needOfSpan(parts []planSegment, span manifest.Range) uint64 {
+	var bytes uint64
+	for _, p := range parts {
+		if p.isWithin(span) {
+			bytes += p.bytes
+		}
+	}
+	return compactionNeed(bytes, span.LastSeq-span.FirstSeq+1)
+}
+
+func (p planSegment) isWithin(span manifest.Range) bool {
+	return span.FirstSeq <= p.FirstSeq && p.LastSeq <= span.LastSeq
 }
 
 // planSegments returns the recorded segments with their local state. A segment is eligible for

@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"math"
+	"slices"
 	"testing"
 	"time"
 
@@ -201,6 +202,42 @@ func TestPaceWithOverwrites(t *testing.T) {
 		}
 		if got := p.shouldDefer(now); got != want {
 			t.Errorf("%d keys in 1,000 entries: shouldDefer is %v", keys, got)
+		}
+	}
+}
+
+func TestPlanFitsTheDisk(t *testing.T) {
+	const size = 1 << 20
+	need := func(segments uint64) uint64 { return compactionNeed(segments*size, segments*10) }
+	span := func(from, to uint64) manifest.Range { return manifest.Range{FirstSeq: 10 * from, LastSeq: 10*to - 1} }
+	for name, c := range map[string]struct {
+		space              uint64
+		pending, abandoned []manifest.Range
+		want               []manifest.Range
+	}{
+		"all fit":                 {space: need(8), want: []manifest.Range{span(0, 8)}},
+		"a byte is missing":       {space: need(8) - 1, want: []manifest.Range{span(0, 7)}},
+		"fewer than the fan-in":   {space: need(3), want: []manifest.Range{span(0, 3)}},
+		"no two fit":              {space: need(2) - 1},
+		"a pending one counts":    {space: need(7), pending: []manifest.Range{span(0, 4)}},
+		"unless it cannot start":  {space: need(3), pending: []manifest.Range{span(0, 4)}, want: []manifest.Range{span(4, 7)}},
+		"abandoned after a fault": {space: need(8), abandoned: []manifest.Range{span(0, 4)}, want: []manifest.Range{span(4, 8)}},
+		"abandoned for its size":  {space: need(3), abandoned: []manifest.Range{span(0, 8)}, want: []manifest.Range{span(0, 3)}},
+	} {
+		p, state := &partition{compactions: c.pending}, new(manifest.State)
+		for i := range uint64(8) {
+			r := span(i, i+1)
+			p.recorded = append(p.recorded, manifest.Recorded{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq})
+			state.Segments = append(state.Segments, manifest.Segment{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq, Bytes: size})
+		}
+		planner := compactionPlanner{opts: new(Options{}.withDefaults())}
+		planner.planDue(p, state) // A plan for another limit must not be reused.
+		for _, r := range c.abandoned {
+			planner.postpone(r)
+		}
+		planner.space.Store(2 * c.space)
+		if got := planner.planDue(p, state); !slices.Equal(got, c.want) {
+			t.Errorf("%s: planned %v, want %v", name, got, c.want)
 		}
 	}
 }

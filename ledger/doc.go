@@ -17,12 +17,12 @@
 //
 // A file's prefix names its subsystem:
 //
-//	ledger       opening, options, errors, and the state and workers that all subsystems share
+//	ledger       opening, options, errors, and the state, workers and disk that all subsystems share
 //	apply        applying committed commands
 //	write        what decides a write: lookups, conditions, adds, idempotency and backpressure
 //	read         point reads, scans, histories and entries
 //	segment      flushing, opening, listing and removing segment files
-//	compaction   planning, building and installing compactions
+//	compaction   planning, building, installing and abandoning compactions
 //	cold         segments in the object store: reading, eviction and fetching
 //	snapshot     sending, staging and installing the state, for catch-up and backups
 //	verify       checking and repairing copies of segments
@@ -81,8 +81,8 @@
 //
 //   - applier: runs on the node's apply loop, the only goroutine that may call ApplyBatch, Apply,
 //     SetMembers and Install.
-//   - flusher, compactor: each runs on its own goroutine. With Options.Manual the owner calls
-//     FlushStep and CompactStep instead.
+//   - flusher, compactor: each runs on its own goroutine, and so does the compactor's remover. With
+//     Options.Manual the owner calls FlushStep and CompactStep instead.
 //   - mover: runs in the caller of Evict, Fetch, FetchAll or RenewMeta, one call at a time. While
 //     it waits for the object store it holds no lock that a read, write or flush needs.
 //   - keyFilters: builds the key filter files on its own goroutine, or in FilterStep. That goroutine
@@ -93,7 +93,8 @@
 //
 // Locks are acquired in this order, and any of them may be skipped:
 //
-//  1. compactor.stepMu or mover.mu: serializes compaction steps or moves
+//  1. compactor.stepMu or mover.mu: serializes compaction steps or moves. Then
+//     compactor.removeMu: serializes the removal of files
 //  2. Ledger.manifestMu: guards the manifest on disk and the contents of the segments directory
 //  3. views.swapMu: guards replacement of the current view
 //  4. progress.mu: guards the built, recorded and installed state of segments

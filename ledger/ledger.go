@@ -3,6 +3,7 @@ package ledger
 import (
 	"context"
 	"fmt"
+	"math"
 	"sync"
 	"sync/atomic"
 
@@ -82,12 +83,14 @@ func Open(opts Options) (*Ledger, error) {
 	if opts.Manual {
 		close(l.flusher.done)
 		close(l.compactor.done)
+		close(l.compactor.remover.done)
 	} else {
 		go l.flusher.run(l.metrics.flushFailures)
 		// Do not use vfs.Background. Compaction runs whenever there are writes, and a low-priority
 		// thread that holds a Go processor blocks writers until the OS schedules it. Compaction
 		// yields instead (see compactionYield).
 		go l.compactor.run(l.metrics.compactFailures)
+		go l.compactor.remover.run(l.metrics.compactFailures)
 	}
 	if opts.buildsFilters() {
 		go l.filters.run()
@@ -104,10 +107,15 @@ func newLedger(opts Options) *Ledger {
 	l.progress.changed = make(chan struct{})
 	l.applier.l, l.mover.l = l, l
 	l.planner.opts = &l.opts
+	l.planner.space.Store(math.MaxInt64)
 	l.flusher = flusher{l: l, worker: newFlusher(l)}
 	l.compactor.l, l.compactor.worker = l, newCompactor(l)
 	l.dir = &directory{fs: opts.FS, path: opts.Dir, cluster: opts.ClusterID, logger: opts.Logger}
-	l.files = newFileRefs(l.compactor.wake)
+	l.compactor.remover = newRemover(l)
+	l.files = newFileRefs(func() {
+		l.compactor.remover.wake()
+		l.compactor.wake() // a compaction may have waited for a pinned file
+	})
 	l.corruption = &corruptionReporter{dir: l.dir, file: opts.OnCorruptFile, object: opts.OnCorruptObject}
 	l.filters, l.extracts = newKeyFilters(l), newExtracts(l)
 	l.segments = &segments{opts: &l.opts, dir: l.dir, files: l.files, corruption: l.corruption, cache: l.cache, closing: l.closing,
@@ -146,6 +154,7 @@ func (l *Ledger) Close() error {
 		l.interrupt()
 		<-l.flusher.done
 		<-l.compactor.done
+		<-l.compactor.remover.done
 		<-l.filters.done
 		l.filters.close()
 		l.extracts.close()

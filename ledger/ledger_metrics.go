@@ -19,6 +19,7 @@ type metrics struct {
 	delaySeconds  prometheus.Counter
 
 	compactions, compactRead, compactWritten, compactFailures prometheus.Counter
+	compactAbandoned                                          prometheus.Counter
 	compactSeconds                                            prometheus.Histogram
 
 	evictions, fetches, applyStalls           prometheus.Counter
@@ -41,6 +42,7 @@ func newMetrics(l *Ledger, r prometheus.Registerer) *metrics {
 	m.compactRead = m.Counter("scribe_ledger_compaction_read_bytes_total", "Bytes of segment files read by compaction.")
 	m.compactWritten = m.Counter("scribe_ledger_compaction_written_bytes_total", "Bytes of segment files written by compaction.")
 	m.compactFailures = m.Counter("scribe_ledger_compaction_failures_total", "Compaction steps that failed and were retried.")
+	m.compactAbandoned = m.Counter("scribe_ledger_compactions_abandoned_total", "Stuck compactions that the leader has abandoned.")
 	m.writeDelays = m.Counter("scribe_ledger_write_delays_total",
 		"Writes delayed because the flusher is behind.")
 	m.delaySeconds = m.Counter("scribe_ledger_write_delay_seconds_total",
@@ -82,6 +84,8 @@ func newMetrics(l *Ledger, r prometheus.Registerer) *metrics {
 func (m *metrics) addState(l *Ledger) {
 	m.GaugeFunc("scribe_ledger_compactions_pending", "Compactions that are decided but not yet recorded.",
 		func() float64 { return float64(len(l.partition.Load().compactions)) })
+	m.GaugeFunc("scribe_ledger_compactions_stuck", "Compactions that keep failing, or that do not fit on the disk.",
+		func() float64 { return float64(len(l.StuckCompactions())) })
 	m.GaugeFunc("scribe_ledger_entries", "Entries in the ledger.", func() float64 { return float64(l.NextSeq()) })
 	m.GaugeFunc("scribe_ledger_installed_entries", "Entries in segments that the manifest lists.", func() float64 {
 		through, _ := l.Installed()

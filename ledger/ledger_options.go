@@ -46,6 +46,9 @@ type Options struct {
 	// SpareBytes returns the free disk space that writes do not need. Reads in seq order use a part
 	// of it for scratch files. If it is nil, they use none. Key filters are built only if they fit.
 	SpareBytes func() uint64
+	// DiskPolicy returns the owner's policy for a file system of totalBytes. It may be called from any
+	// goroutine, and by DiskUsage. The default is the zero policy.
+	DiskPolicy func(totalBytes uint64) DiskPolicy
 
 	// CompactFanIn is the minimum number of adjacent segments in a compaction. It is quadrupled
 	// under heavy write load, and a compaction has at most 64 inputs. The default is 4. A negative

@@ -18,8 +18,8 @@ const (
 	retryMax = 5 * time.Second
 )
 
-// A worker is the background goroutine of the flusher or the compactor. When woken, it runs steps
-// until no work remains. After an error it backs off, ignoring wakeups, and retries. If it detects
+// A worker is the background goroutine of the flusher, the compactor or its remover. When woken, it
+// runs steps until no work remains. After an error it backs off, ignoring wakeups, and retries. If it detects
 // divergence, it stops working and waits for the ledger to close.
 type worker struct {
 	// step performs one unit of work and reports whether there was any. After an error, the next
@@ -53,6 +53,13 @@ func newCompactor(l *Ledger) *worker {
 	w := newWorker(l, l.compactor.step)
 	w.failedMsg = "compaction failed and will be retried; the segments are unchanged"
 	w.divergedMsg = "compaction found that this replica has diverged; compaction has stopped"
+	return w
+}
+
+// newRemover returns the worker that removes obsolete files.
+func newRemover(l *Ledger) *worker {
+	w := newWorker(l, l.compactor.removeObsolete)
+	w.failedMsg = "an obsolete segment file could not be removed; will retry"
 	return w
 }
 
@@ -120,6 +127,10 @@ func (w *worker) runSteps(lastPause time.Duration, failures prometheus.Counter) 
 		worked, err := w.step()
 		if errors.Is(err, ErrClosed) {
 			return 0
+		}
+		if errors.Is(err, errAwaitingEviction) {
+			w.setError(nil) // This is routine on a disk at its watermark.
+			return retryMin
 		}
 		w.setError(err)
 		if diverged := (*DivergedError)(nil); errors.As(err, &diverged) {

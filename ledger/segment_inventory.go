@@ -72,6 +72,11 @@ type Placed struct {
 	// Reads counts the successful lookups and the scans in the segment since its table was opened.
 	// It is 0 without Options.Cold.
 	Reads uint64
+	// DataBytes is the size of the segment without its metadata tail, which is what an eviction frees.
+	DataBytes uint64
+	// IsCompacting indicates that a running compaction holds the file, so that an eviction would free
+	// nothing before that compaction ends.
+	IsCompacting bool
 }
 
 // Placements returns the segments of the manifest in seq order. It returns nil while there is no
@@ -90,7 +95,8 @@ func (l *Ledger) Placements() []Placed {
 			!g.Object.Exists() {
 			g.Object = r.Object
 		}
-		out[i] = Placed{Segment: g, Cold: t.isCold(), Reads: t.reads.Load()}
+		out[i] = Placed{Segment: g, Cold: t.isCold(), Reads: t.reads.Load(), DataBytes: t.MetaOffset(),
+			IsCompacting: l.compactor.isReading(t)}
 	}
 	return out
 }

@@ -56,6 +56,12 @@ func (p *partition) isCompactionPending(r manifest.Range) bool {
 	return slices.Contains(p.compactions, r)
 }
 
+// wantsSegment reports whether r is a recorded segment or the output of a pending compaction.
+func (p *partition) wantsSegment(r manifest.Range) bool {
+	_, isRecorded := p.findExact(r)
+	return isRecorded || p.isCompactionPending(r)
+}
+
 // overlapsCompaction reports whether r overlaps a pending compaction.
 func (p *partition) overlapsCompaction(r manifest.Range) bool {
 	return slices.ContainsFunc(p.compactions, func(m manifest.Range) bool {
@@ -75,6 +81,12 @@ func (p *partition) canCompact(r manifest.Range) bool {
 func (p *partition) withCompaction(r manifest.Range) *partition {
 	compactions := append(slices.Clone(p.compactions), r)
 	slices.SortFunc(compactions, func(a, b manifest.Range) int { return cmp.Compare(a.FirstSeq, b.FirstSeq) })
+	return &partition{recorded: p.recorded, compactions: compactions}
+}
+
+// withoutCompaction returns p without the pending compaction r.
+func (p *partition) withoutCompaction(r manifest.Range) *partition {
+	compactions := slices.DeleteFunc(slices.Clone(p.compactions), func(m manifest.Range) bool { return m == r })
 	return &partition{recorded: p.recorded, compactions: compactions}
 }
 
@@ -102,7 +114,7 @@ func (p *partition) withRecorded(s manifest.Recorded) *partition {
 	from, to, _ := p.findRange(r)
 	return &partition{
 		recorded:    slices.Concat(p.recorded[:from], []manifest.Recorded{s}, p.recorded[to+1:]),
-		compactions: slices.DeleteFunc(slices.Clone(p.compactions), func(m manifest.Range) bool { return m == r }),
+		compactions: p.withoutCompaction(r).compactions,
 	}
 }
 

@@ -19,6 +19,11 @@ const removedSuffix = ".gone" + temporarySuffix
 // removeObsolete performs one step of file removal: it renames the removable files, or removes one
 // renamed file. A file that cannot be removed does not block the others.
 func (c *compactor) removeObsolete() (worked bool, err error) {
+	c.removeMu.Lock()
+	defer c.removeMu.Unlock()
+	if c.l.rebuilding.Load() {
+		return false, nil
+	}
 	worked, err = c.renameObsolete()
 	if worked {
 		return true, nil // the next call reports any error again
@@ -33,6 +38,14 @@ func (c *compactor) removeObsolete() (worked bool, err error) {
 		return false, errors.Join(err, rerr)
 	}
 	return true, nil
+}
+
+// removeAllObsolete removes the obsolete files that are not in use. The remover retries and reports
+// a failure.
+func (c *compactor) removeAllObsolete() {
+	for worked := true; worked; {
+		worked, _ = c.removeObsolete()
+	}
 }
 
 // renameObsolete renames the obsolete files that are not in use. Renaming is fast, so it runs while
@@ -133,10 +146,14 @@ func (d *directory) removeFile(name string, pause func(time.Duration) error) err
 	return d.fs.Remove(name)
 }
 
+func scratchName(temporary string) string {
+	return strings.TrimSuffix(temporary, temporarySuffix) + ".scratch" + temporarySuffix
+}
+
 // createScratch creates the scratch file to which a segment writer spills data that would otherwise
 // grow in memory. drop removes it.
 func (d *directory) createScratch(temporary string, pause func(time.Duration) error) (f vfs.File, drop func(), err error) {
-	name := strings.TrimSuffix(temporary, temporarySuffix) + ".scratch" + temporarySuffix
+	name := scratchName(temporary)
 	if err := d.fs.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, err
 	}

@@ -24,7 +24,8 @@ type StageOptions struct {
 	Adopt bool
 	// LocalBytes, if nonzero, limits the total size of local segment files. The oldest segments
 	// that have objects are adopted until the rest fit. If Keep is set, a segment for which it
-	// returns true is exempt. A file that is already local is still used.
+	// returns true is exempt. A file that is already local is still used. The headroom of
+	// Options.DiskPolicy sets a further limit.
 	LocalBytes uint64
 	Keep       func(*manifest.Segment) bool
 }
@@ -80,6 +81,7 @@ func (l *Ledger) Stage(encoded []byte, opts StageOptions) (*Staging, error) {
 		return nil, fmt.Errorf("ledger: %w", err)
 	}
 	state = withRecordedObjects(state)
+	opts.LocalBytes = l.limitToWatermark(opts.LocalBytes, state.Segments)
 	return &Staging{l: l, opts: opts, state: state, parts: l.planParts(state, opts.Suspect),
 		cold: partsForStore(state.Segments, opts)}, nil
 }

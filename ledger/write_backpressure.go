@@ -1,10 +1,7 @@
 package ledger
 
 import (
-	"fmt"
 	"time"
-
-	"github.com/scribe-ledger/scribe/vfs"
 )
 
 const (
@@ -56,14 +53,6 @@ func (s *views) memoryBytes() int64 {
 	return sum
 }
 
-const (
-	// compactionMarginBytes is the space that a compaction leaves free for the log and the
-	// manifest, in addition to the space needed to flush the memtables.
-	compactionMarginBytes = 16 << 20
-	// compactionScratchBytes is the size of a compaction's scratch file per entry, rounded up.
-	compactionScratchBytes = 64
-)
-
 // UnflushedBytes returns an upper bound on the disk space needed to flush the memtables. An entry
 // takes more space in a memtable than in a segment.
 func (l *Ledger) UnflushedBytes() int64 {
@@ -77,30 +66,6 @@ func (l *Ledger) UnflushedBytes() int64 {
 		}
 	}
 	return sum
-}
-
-// checkSpace returns an error that satisfies vfs.IsNoSpace if there is not enough space to compact
-// inputs. A compaction is useless until it completes, so it must not use the space that flushes
-// need. Unlike client writes, a compaction may use the node's disk space reserve. If the file
-// system does not report its free space, the compaction is attempted.
-func (c *compactor) checkSpace(inputs []*table) error {
-	var need int64
-	for _, t := range inputs {
-		info := t.Info()
-		// Head blocks can add an eighth of the input's size to the output, and another eighth to
-		// the scratch file.
-		need += int64(info.Bytes+info.Bytes/4) + compactionScratchBytes*int64(info.Entries)
-	}
-	space, err := c.l.opts.FS.Space(c.l.opts.Dir)
-	leave := compactionMarginBytes + c.l.UnflushedBytes()
-	if err != nil || space.Free >= uint64(need+leave) {
-		return nil
-	}
-	if c.l.DropScratch() {
-		return c.checkSpace(inputs)
-	}
-	return fmt.Errorf("%w: compaction needs %d bytes and must leave %d for memtable flushes, but only %d are free",
-		vfs.ErrReserved, need, leave, space.Free)
 }
 
 // Backlog reports whether writes must wait for the flusher. They must wait if there are too many

@@ -68,6 +68,8 @@ func NeedsLevel(data []byte) uint16 {
 		return LevelAudits
 	case KindChecklist:
 		return LevelChecklist
+	case KindAbandon:
+		return LevelAbandonment
 	case KindLoss:
 		return LevelLoss
 	case KindGuarded:
@@ -93,7 +95,8 @@ func Keys(data []byte) ([][]byte, error) {
 }
 
 // CheckForwarded validates a command that another member forwarded to the leader. It rejects a
-// malformed command, and KindRecord, KindCheck and KindTiered, which only the leader may propose.
+// malformed command, and KindRecord, KindCheck, KindTiered and KindAbandon, which only the leader
+// may propose.
 func CheckForwarded(data []byte) error {
 	_, err := ForwardedRows(data)
 	return err
@@ -105,7 +108,7 @@ func ForwardedRows(data []byte) (Rows, error) {
 	if err != nil {
 		return Rows{}, err
 	}
-	if c.Kind == KindRecord || c.Kind == KindCheck || c.Kind == KindTiered {
+	if c.Kind == KindRecord || c.Kind == KindCheck || c.Kind == KindTiered || c.Kind == KindAbandon {
 		return Rows{}, fmt.Errorf("%w: kind %d cannot be forwarded", ErrMalformed, c.Kind)
 	}
 	return c.Rows.Totals(), nil

@@ -62,7 +62,12 @@ const (
 	// KindChecklist changes the steps that remain after a restore or a recovery. It requires feature
 	// level 8.
 	KindChecklist Kind = 27
+	// KindAbandon cancels a pending compaction. It requires feature level 9.
+	KindAbandon Kind = 28
 )
+
+// LevelAbandonment is the feature level that adds KindAbandon.
+const LevelAbandonment = 9
 
 // A Command is a decoded command. Kind determines which fields other than Time are set. Slices
 // alias the encoded command.
@@ -74,7 +79,7 @@ type Command struct {
 	First    uint64          // KindSeal: first seq of the memtable, or SealAny
 	Record   tlog.Descriptor // KindRecord
 	Check    RootCheck       // KindCheck
-	Merge    manifest.Range  // KindMerge
+	Merge    manifest.Range  // KindMerge, KindAbandon
 	Tiered   Tiered          // KindTiered
 	Reserved Reserved        // KindReserved
 	Signed   Signed          // KindSigned

@@ -63,7 +63,7 @@ func (c *Command) Decode(data []byte) error {
 	case KindCheck:
 		c.Check.Size = d.BE64()
 		d.Copy(c.Check.Root[:])
-	case KindMerge:
+	case KindMerge, KindAbandon:
 		c.Merge = manifest.Range{FirstSeq: d.BE64(), LastSeq: d.BE64()}
 	case KindTiered:
 		c.Tiered = decodeTiered(&d)

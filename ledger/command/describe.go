@@ -49,6 +49,9 @@ func Describe(data []byte) (Info, error) {
 	case KindMerge:
 		out.Kind = "merge"
 		out.Summary = "into segment " + tlog.SegmentID(c.Merge.FirstSeq, c.Merge.LastSeq)
+	case KindAbandon:
+		out.Kind = "abandon"
+		out.Summary = "the compaction into segment " + tlog.SegmentID(c.Merge.FirstSeq, c.Merge.LastSeq)
 	case KindTiered:
 		t := &c.Tiered
 		out.Kind = "tiered"

@@ -192,9 +192,14 @@ func EncodeCheck(c RootCheck) []byte {
 }
 
 // EncodeMerge returns the command that schedules a compaction of the segments in r.
-func EncodeMerge(r manifest.Range) []byte {
+func EncodeMerge(r manifest.Range) []byte { return encodeRange(KindMerge, r) }
+
+// EncodeAbandon returns the command that cancels the pending compaction of the segments in r.
+func EncodeAbandon(r manifest.Range) []byte { return encodeRange(KindAbandon, r) }
+
+func encodeRange(kind Kind, r manifest.Range) []byte {
 	b := make([]byte, HeaderBytes, HeaderBytes+2*8)
-	b[0] = byte(KindMerge)
+	b[0] = byte(kind)
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, r.FirstSeq), r.LastSeq)
 }
 
