@@ -10,6 +10,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier/archive"
@@ -46,6 +47,8 @@ type Daemon struct {
 	fenced atomic.Bool
 	// checkedLatest is the newest publication verified to be a prefix of this ledger.
 	checkedLatest atomic.Pointer[archive.Latest]
+	// needsUploads is the result of NeedsUploads.
+	needsUploads atomic.Bool
 	// fetchProblem is the last problem that checkBackup has logged. Only checkBackup uses it.
 	fetchProblem string
 
@@ -64,6 +67,10 @@ type Daemon struct {
 	compactingSince map[string]time.Time // by segment ID, when its upload first waited for a compaction
 	uploadBackoff   backoff              // applies to all uploads while the store is failing
 	uploadFailures  uint64               // total count
+
+	disk           ledger.DiskUsage // zero without Options.Watermark
+	sharesDisk     bool             // the last result of Options.SharesDisk
+	nextEarlyRound time.Time        // the earliest start of a round for the watermark
 
 	heat             heat
 	evictions        []placement         // eviction candidates, in order
@@ -110,6 +117,7 @@ func New(host *Host, opts Options, seed1, seed2 uint64) *Daemon {
 	}
 	t.uploader = objstore.NewUploader(t.opts.Store, up)
 	t.heat = newHeat()
+	t.sharesDisk = opts.Private
 	t.fenced.Store(opts.Backup)
 	t.metrics = newMetrics(t)
 	return t

@@ -14,7 +14,7 @@
 //
 // The log is the only source of truth for what is in the store. The leader uploads, publishes,
 // sweeps and scrubs objects. Every member scrubs its own files and decides which to keep, by size
-// and read frequency or by its RegionRule.
+// and read frequency or by its RegionRule. It evicts before its disk is full (watermark.go).
 //
 // To learn whether a node may delete an object from the store, start with deletion.go.
 //

@@ -19,7 +19,7 @@ const recoveryTimeout = time.Minute
 
 // planEvictions chooses files to evict. over is the number of bytes to free. Files are ordered
 // least read first, and then oldest first. A file whose eviction failed is skipped during its
-// backoff and then ordered last.
+// backoff and then ordered last. The inputs of a running compaction are left for a later round.
 func (t *Daemon) planEvictions(placed []ledger.Placed, over uint64, minAge time.Duration, now time.Time) {
 	t.excessBytes = over
 	failures := make(map[string]*failure) // drops files that are no longer evictable
@@ -29,13 +29,21 @@ func (t *Daemon) planEvictions(placed []ledger.Placed, over uint64, minAge time.
 		if s != nil {
 			failures[e.id], e.failures = s, s.failures
 		}
-		if t.host.Overdue(now, p.LastSeq, p.LastTime, minAge) >= 0 && (s == nil || !now.Before(s.until)) {
+		isOldEnough := minAge == 0 || t.host.Overdue(now, p.LastSeq, p.LastTime, minAge) >= 0
+		isBackingOff := s != nil && now.Before(s.until)
+		if isOldEnough && !isBackingOff && !p.IsCompacting {
 			t.evictions = append(t.evictions, e)
 		}
 	}
 	t.evictionFailures = failures
 	slices.SortFunc(t.evictions, func(a, b placement) int {
 		return cmp.Or(cmp.Compare(a.failures, b.failures), cmp.Compare(a.reads, b.reads), cmp.Compare(a.firstSeq, b.firstSeq))
+	})
+	// An eviction writes a metadata tail before it frees anything. If the tail of a large file would
+	// cut into the reserve, smaller files must make space for it first.
+	spare := t.host.FreeBytes()
+	slices.SortStableFunc(t.evictions, func(a, b placement) int {
+		return cmp.Or(cmp.Compare(a.failures, b.failures), cmp.Compare(max(a.tailBytes, spare), max(b.tailBytes, spare)))
 	})
 }
 
@@ -46,7 +54,7 @@ func (t *Daemon) planRecovery(placed []ledger.Placed, missing uint64, now time.T
 	for _, e := range t.evictions {
 		missing = subClamped(missing, e.bytes)
 	}
-	canUpload := !t.opts.Private && slices.ContainsFunc(placed, func(p ledger.Placed) bool { return !p.Object.Exists() && !t.isPinned(&p) })
+	canUpload := !t.sharesDisk && slices.ContainsFunc(placed, func(p ledger.Placed) bool { return !p.Object.Exists() && !t.isPinned(&p) })
 	if missing > 0 && canUpload && len(t.requests) == 0 {
 		r := t.newRequest(false)
 		r.deadline = now.Add(recoveryTimeout)
@@ -154,6 +162,7 @@ func (t *Daemon) evictFile(ctx context.Context, p placement, r *request) {
 		t.streaks[jobEvict], t.excessBytes = nil, t.excessBytes-min(t.excessBytes, p.bytes)
 		delete(t.evictionFailures, p.id)
 		t.heat.resetCold(p.firstSeq)
+		t.nextEarlyRound = time.Time{}
 		if r != nil && r.stage != stageEnded {
 			r.result.Evicted = append(r.result.Evicted, p.id)
 			r.result.EvictedBytes += p.bytes

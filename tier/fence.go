@@ -15,8 +15,10 @@ import (
 func (t *Daemon) startRound(ctx context.Context) {
 	_, err := t.checkOwnerRetrying(ctx)
 	if err == nil {
+		t.locateStore()
 		t.classifySegments(ctx)
 	}
+	t.measureDisk()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.recordOwnerCheck(ctx, err) {

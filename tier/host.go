@@ -46,6 +46,9 @@ type Host struct {
 	// ReleaseSpace deletes the log's preallocated files, and reports whether there were any.
 	MissingBytes func() uint64
 	ReleaseSpace func() bool
+	// AreUploadsUrgent reports, on the leader, whether another member needs objects so that it can
+	// evict files (Daemon.NeedsUploads). It may be nil.
+	AreUploadsUrgent func() bool
 	// NumberedNames reports whether all members support numbered object names
 	// (objstore.SegmentNameN).
 	NumberedNames func() bool

@@ -14,16 +14,18 @@ import (
 
 // placement describes a segment to evict or fetch.
 type placement struct {
-	id       string
-	bytes    uint64 // file or object size
-	reads    uint64 // within heatWindow
-	firstSeq uint64
-	failures int // consecutive failed evictions
+	id        string
+	bytes     uint64 // file or object size
+	tailBytes uint64 // the part of bytes that stays on disk after an eviction
+	reads     uint64 // within heatWindow
+	firstSeq  uint64
+	failures  int // consecutive failed evictions
 }
 
 func (t *Daemon) newPlacement(p *ledger.Placed, now time.Time) placement {
 	reads, _ := t.heat.recentReads(p.FirstSeq, now)
-	return placement{id: tlog.SegmentID(p.FirstSeq, p.LastSeq), bytes: p.Bytes, reads: reads, firstSeq: p.FirstSeq}
+	return placement{id: tlog.SegmentID(p.FirstSeq, p.LastSeq), bytes: p.Bytes, tailBytes: p.Bytes - p.DataBytes,
+		reads: reads, firstSeq: p.FirstSeq}
 }
 
 // planMoves chooses the files to evict and the objects to fetch in this round. The caller must hold
@@ -44,6 +46,8 @@ func (t *Daemon) planMoves(now time.Time) {
 		t.planRecovery(placed, missing, now)
 	case t.opts.Region != nil:
 		t.planRegionMoves(placed, now)
+	case t.shortage() > 0:
+		t.planEvictions(placed, t.shortage(), 0, now)
 	case limit > 0 && local > limit:
 		t.planEvictions(placed, local-limit, t.opts.MinAge, now)
 	default:
@@ -51,7 +55,7 @@ func (t *Daemon) planMoves(now time.Time) {
 		if limit > 0 {
 			available = limit - local
 		}
-		t.planFetches(placed, min(available, t.host.FreeBytes()), now)
+		t.planFetches(placed, min(available, t.fetchableBytes()), now)
 	}
 	if t.excessBytes == 0 {
 		clear(t.evictionFailures)
@@ -80,8 +84,8 @@ func (t *Daemon) LocalPolicy() (localBytes uint64, keep func(*manifest.Segment) 
 // fetchTimeout limits the fetch of one object. A partial download is kept for the next attempt.
 const fetchTimeout = 10 * time.Minute
 
-// planFetches chooses the cold segments that are read often enough to fetch, most read first, up to
-// available bytes.
+// planFetches chooses the cold segments that are pinned or read often enough to fetch, most read
+// first, up to available bytes.
 func (t *Daemon) planFetches(placed []ledger.Placed, available uint64, now time.Time) {
 	if t.opts.FetchReads < 0 {
 		return
@@ -90,7 +94,8 @@ func (t *Daemon) planFetches(placed []ledger.Placed, available uint64, now time.
 		if p := &placed[i]; p.Cold {
 			f := t.newPlacement(p, now)
 			_, f.reads = t.heat.recentReads(p.FirstSeq, now)
-			if f.reads >= uint64(t.opts.FetchReads) {
+			// A pinned segment is cold if this node adopted a compaction that had an evicted input.
+			if f.reads >= uint64(t.opts.FetchReads) || t.isPinned(p) {
 				t.fetches = append(t.fetches, f)
 			}
 		}

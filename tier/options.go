@@ -34,6 +34,13 @@ type Options struct {
 	// MaxLocalBytes limits the size of local segment files. Above it, files that have objects are
 	// evicted, least read first. The default is no limit.
 	MaxLocalBytes int64
+	// Watermark evicts files of any age to keep a fifth of the disk free, at most 8 GiB, and the space
+	// for the next compaction. The ledger's Options.DiskPolicy must be based on Daemon.DiskPolicy.
+	// By default, files within MaxLocalBytes are evicted only from a full disk.
+	Watermark bool
+	// SharesDisk reports whether the store is a folder on the disk of the data directory. Uploads then
+	// take more space than evictions free, so Watermark has no effect. The default is Private.
+	SharesDisk func() bool
 	// Interval is the time between rounds. The default is 10 s.
 	Interval time.Duration
 	// DeleteAfter is the minimum age, by the store's clock, of anything a sweep deletes. The

@@ -139,7 +139,13 @@ var errNoSpaceToFetch = errors.New("they exceed the free disk space or tier.poli
 // object. Such a segment is fetched even beyond Options.MaxLocalBytes.
 func (t *Daemon) fetchFromBackup(ctx context.Context, p ledger.Placed, newest *manifest.State, isDropped bool) error {
 	l, local := t.host.Ledger(), p.Bytes
-	if p.Bytes > t.host.FreeBytes() {
+	available := t.host.FreeBytes()
+	if !isDropped {
+		t.mu.Lock()
+		available = t.fetchableBytes() // This node cannot evict, so new writes need the rest.
+		t.mu.Unlock()
+	}
+	if p.Bytes > available {
 		return errNoSpaceToFetch
 	}
 	if limit := t.opts.MaxLocalBytes; limit > 0 && !isDropped {

@@ -35,11 +35,11 @@ type upload struct {
 	failure
 }
 
-// isDue reports whether a segment is old enough to upload, or a request or the archive is waiting
-// for it.
+// isDue reports whether a segment is old enough to upload, or a request, the archive or a member's
+// disk is waiting for it.
 func (t *Daemon) isDue(g *manifest.Segment, now time.Time) bool {
 	return t.host.Overdue(now, g.LastSeq, g.LastTime, t.opts.MinAge) >= 0 || g.LastSeq < t.requestedThrough() ||
-		t.isCatchingUp(now)
+		t.isCatchingUp(now) || t.areUploadsUrgent()
 }
 
 // nextUpload returns the upload with the fewest failures, so that one that always fails does not
@@ -49,7 +49,8 @@ func (t *Daemon) nextUpload(now time.Time) *task {
 		t.cancelUploads()
 		return nil
 	}
-	if !t.uploadsDue || t.running[jobUpload] >= t.opts.Uploads || now.Before(t.uploadBackoff.until) {
+	mayBeDue := t.uploadsDue || t.areUploadsUrgent()
+	if !mayBeDue || t.running[jobUpload] >= t.opts.Uploads || now.Before(t.uploadBackoff.until) {
 		return nil
 	}
 	var next *upload // first upload with the fewest failures
@@ -79,14 +80,14 @@ func (t *Daemon) nextUpload(now time.Time) *task {
 	return &task{jobUpload, func(context.Context) { t.runUpload(ctx, next) }}
 }
 
-// compactionWait is how long the upload of a segment that is about to be compacted is deferred. A
-// compaction can stall on an unreadable input, in which case the other inputs are uploaded after
-// this delay.
+// compactionWait is how long the upload of a segment that is about to be compacted is deferred,
+// unless a compaction is known to be stuck.
 const compactionWait = time.Hour
 
 // overdueCompactions returns the segments that this node has seen waiting for a compaction for at
-// least compactionWait, or for which the archive cannot wait.
+// least compactionWait, or that cannot wait.
 func (t *Daemon) overdueCompactions(now time.Time) (late []manifest.Segment) {
+	cannotWait := t.isCatchingUp(now) || t.areUploadsUrgent() || len(t.host.Ledger().StuckCompactions()) > 0
 	compacting := make(map[string]time.Time)
 	for _, g := range t.host.Ledger().UntieredInMerges() {
 		id := tlog.SegmentID(g.FirstSeq, g.LastSeq)
@@ -95,7 +96,7 @@ func (t *Daemon) overdueCompactions(now time.Time) (late []manifest.Segment) {
 			since = now
 		}
 		compacting[id] = since
-		if now.Sub(since) >= compactionWait || t.isCatchingUp(now) {
+		if now.Sub(since) >= compactionWait || cannotWait {
 			late = append(late, g)
 		}
 	}

@@ -57,6 +57,7 @@ func (t *Daemon) Wait() time.Duration {
 // before Step returns.
 func (t *Daemon) Step() (worked bool) {
 	t.findUnpublishedWrite()
+	t.measureDisk()
 	t.mu.Lock()
 	w := t.nextTask(t.host.Now())
 	if w != nil {
@@ -102,7 +103,8 @@ func (t *Daemon) nextTask(now time.Time) *task {
 		}
 		return t.nextBackup(now) // the owner deletes objects without regard to this cluster
 	}
-	if !now.Before(t.nextRound) && t.running[jobCheckOwner] == 0 {
+	if t.running[jobCheckOwner] == 0 && (!now.Before(t.nextRound) || t.needsEarlyRound(now)) {
+		t.nextEarlyRound = now.Add(earlyRoundPause)
 		t.nextRound = now.Add(t.opts.Interval)
 		return &task{jobCheckOwner, t.startRound}
 	}
