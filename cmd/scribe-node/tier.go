@@ -63,13 +63,27 @@ func (t *coldTier) openCache(c config.Config, logger *slog.Logger, registry prom
 	if err != nil {
 		return err
 	}
-	cache, err := objstore.OpenRangeCache(objstore.RangeCacheOptions{FS: fsys, Dir: dir, MaxBytes: c.Tier.CacheBytes,
+	cache, err := objstore.OpenRangeCache(objstore.RangeCacheOptions{FS: fsys, Dir: dir, MaxBytes: cacheSize(c, fsys),
 		ReserveBytes: func() int64 { return cacheReserve(c, fsys) }, Logger: logger, Registerer: registry})
 	if err != nil {
 		return errors.Join(err, lock.Close())
 	}
 	t.cache, t.lock = cache, lock
 	return nil
+}
+
+// cacheSize returns the size of the range cache. On a member with a watermark, the default is at most
+// a twentieth of the disk, or the cache would take all the space that evictions free.
+func cacheSize(c config.Config, fsys vfs.FS) int64 {
+	isDefault := c.Tier.CacheBytes == config.Default().Tier.CacheBytes
+	if !isDefault || !c.Tier.Policy.Watermark || c.Archive.ReadOnly {
+		return c.Tier.CacheBytes
+	}
+	space, err := fsys.Space(c.Node.DataDir)
+	if err != nil {
+		return c.Tier.CacheBytes
+	}
+	return min(c.Tier.CacheBytes, int64(space.Total/20))
 }
 
 // cacheReserve returns the disk space that the cache leaves free: twice the node's own reserve plus

@@ -68,12 +68,12 @@ func (d *diagnosis) checkSections() {
 		} else if !h.hasSameCause(h.Tier.Code) && !isFenced(n) { // a fenced node does not use the store
 			tell(Warning, runbook.ForTier(h.Tier.Code), "", h.Tier.Problem)
 		}
-		for _, c := range h.Conditions { // the key store has no section, and another condition may hide it
+		for _, c := range h.Conditions { // these have no section, and another condition may hide them
 			heading := runbook.For(c.Code)
 			switch {
 			case c.Code == condition.SigningKeyNotWrapped:
 				tell(Notice, heading, "", c.Problem)
-			case h.Status == "degraded" && slices.Contains(keyHeadings, heading):
+			case h.Status == "degraded" && (slices.Contains(keyHeadings, heading) || heading == runbook.CompactionStuck):
 				tell(Warning, heading, "", c.Problem)
 			}
 		}
@@ -200,6 +200,10 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 		return "a member runs an older version", []Step{{"Install the newer version on that node, and restart it", "systemctl restart scribe"}}
 	case runbook.IndexStalled:
 		return "an index cannot be built", []Step{{"Remove the cause, and watch the progress", "scribe index list" + at}}
+	case runbook.CompactionStuck:
+		return "a compaction is stuck, so segments may accumulate and slow down reads", []Step{
+			{"If it lacks space, enlarge the disk or remove unrelated files", "df -h " + d.dirArg(id)},
+			{"If an upgrade is not confirmed yet, confirm it, so that the leader can abandon the compaction", "scribe upgrade" + at}}
 	case runbook.OpenFiles:
 		return "a node has no file descriptors left", []Step{{"Raise its limit now, and LimitNOFILE for later starts", "prlimit --pid PID --nofile=1048576"}}
 	case runbook.NotSigned:

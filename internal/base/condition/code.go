@@ -83,6 +83,9 @@ const (
 // IndexStalled indicates that the leader cannot index the documents that predate an index.
 const IndexStalled Code = "index_stalled"
 
+// CompactionStuck indicates that a compaction keeps failing, or does not fit on the disk.
+const CompactionStuck Code = "compaction_stuck"
+
 // Other is a problem that has no code of its own.
 const Other Code = "other"
 
@@ -97,7 +100,7 @@ var All = []Code{
 	ErasurePending, KeyStoreUnavailable, KeyStoreNotShared, KeyStoreAtRisk, SubjectKeysMissing,
 	MasterKeyUnavailable, SigningKeyLocked, SigningKeyNotWrapped,
 	NotSigned, FewKeyHolders, CertificateExpiring, CertificateExpired, AuditGap,
-	IndexStalled, Other,
+	IndexStalled, CompactionStuck, Other,
 }
 
 // IsInformational reports whether a node with this condition is still "ok": its data is readable,

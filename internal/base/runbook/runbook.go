@@ -41,6 +41,7 @@ const (
 	Failover         Heading = "A fail-over"
 	Recovered        Heading = "A node is fenced by a recovery"
 	IndexStalled     Heading = "An index is not built"
+	CompactionStuck  Heading = "A compaction is stuck"
 	OpenFiles        Heading = "Too many open files"
 	NotSigned        Heading = "Checkpoints are not signed"
 	FewKeyHolders    Heading = "Too few members hold the signing key"
@@ -109,6 +110,8 @@ func For(code condition.Code) Heading {
 		return Restore
 	case condition.IndexStalled:
 		return IndexStalled
+	case condition.CompactionStuck:
+		return CompactionStuck
 	case condition.NotSigned:
 		return NotSigned
 	case condition.FewKeyHolders:

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/vfs"
 	"github.com/scribe-ledger/scribe/wal"
 )
@@ -45,8 +46,9 @@ type diskSpace struct {
 	free    atomic.Int64
 	reserve atomic.Int64
 	low     atomic.Bool
-	missing atomic.Int64 // bytes to free before the disk is no longer low
-	written atomic.Int64 // bytes appended to the log since the last refresh
+	missing atomic.Int64                     // bytes to free before the disk is no longer low
+	written atomic.Int64                     // bytes appended to the log since the last refresh
+	usage   atomic.Pointer[ledger.DiskUsage] // nil before the first refresh
 
 	// Owned by the log cleaner, and by Open before that starts.
 	refreshedAt time.Time
@@ -74,6 +76,17 @@ func (s *diskSpace) spareBytes() uint64 {
 	return uint64(max(0, s.free.Load()-s.reserve.Load()))
 }
 
+// lastUsage returns the ledger's view of the disk as of the last refresh.
+func (s *diskSpace) lastUsage() ledger.DiskUsage {
+	if usage := s.usage.Load(); usage != nil {
+		return *usage
+	}
+	return ledger.DiskUsage{}
+}
+
+// compactionBytes returns the space that a compaction can have on this node.
+func (s *diskSpace) compactionBytes() uint64 { return s.lastUsage().CompactionBytes }
+
 // scratchBytes returns the space for the ledger's scratch files, or 0 if the free space is unknown.
 func (s *diskSpace) scratchBytes() uint64 {
 	if !s.known.Load() {
@@ -91,6 +104,7 @@ type diskMonitor struct {
 	space       *diskSpace
 	descriptors *descriptorMonitor
 	inbox       *inbox
+	tier        *tier.Daemon
 
 	logFull          atomic.Bool  // the last attempt to allocate log space failed
 	unpersistedBytes atomic.Int64 // commands that the log writer has not made durable yet
@@ -117,6 +131,7 @@ func (d *diskMonitor) refreshFreeSpace(reclaim func() bool) {
 	if err == nil && free < need+hysteresis && reclaim() {
 		free, need, hysteresis, err = d.measureSpace()
 	}
+	d.refreshUsage()
 	if err != nil {
 		return
 	}
@@ -138,6 +153,20 @@ func (d *diskMonitor) refreshFreeSpace(reclaim func() bool) {
 	}
 }
 
+// refreshUsage updates the ledger's view of the disk, and wakes the tier daemon near the watermark.
+func (d *diskMonitor) refreshUsage() {
+	usage, _ := d.ledger.DiskUsage() // A disk that cannot be measured sets no limits.
+	d.space.usage.Store(&usage)
+	if !usage.IsNearWatermark() {
+		return
+	}
+	// Spare log files only save allocations, which is not worth much of a small disk.
+	if uint64(d.log.Surplus()) > usage.HeadroomBytes/4 {
+		d.log.RemoveSurplus()
+	}
+	d.tier.Wake()
+}
+
 // measureSpace returns the free space and the space that must be free. If the disk is marked as low
 // on space, hysteresis is the additional free space needed to clear that mark.
 func (d *diskMonitor) measureSpace() (free, need, hysteresis int64, err error) {
@@ -145,7 +174,7 @@ func (d *diskMonitor) measureSpace() (free, need, hysteresis int64, err error) {
 	if err != nil {
 		return 0, 0, 0, err
 	}
-	reserve := d.baseReserve(usage.Total)
+	reserve := baseReserve(d.opts, d.log, usage.Total)
 	if d.space.low.Load() {
 		hysteresis = reserve / 8
 	}
@@ -154,11 +183,11 @@ func (d *diskMonitor) measureSpace() (free, need, hysteresis int64, err error) {
 
 // baseReserve returns the reserve for a file system of total bytes, excluding the space to flush
 // the memtables. The default includes one log file, which a node needs to get through an election.
-func (d *diskMonitor) baseReserve(total uint64) int64 {
-	if d.opts.DiskReserveBytes > 0 {
-		return d.opts.DiskReserveBytes
+func baseReserve(opts *Options, log *wal.Log, total uint64) int64 {
+	if opts.DiskReserveBytes > 0 {
+		return opts.DiskReserveBytes
 	}
-	return max(int64(min(total/defaultReserveDivisor, maxDefaultReserve)), minFreeBytes+d.log.FileBytes())
+	return max(int64(min(total/defaultReserveDivisor, maxDefaultReserve)), minFreeBytes+log.FileBytes())
 }
 
 // describeLowDisk describes this node's lack of space. It returns "" if the disk is not low.

@@ -159,7 +159,7 @@ func TestDefaultReserve(t *testing.T) {
 	for total, want := range map[uint64]int64{
 		0: minFreeBytes + 64<<10, 100 << 20: minFreeBytes + 64<<10, 10 << 30: (10 << 30) / 100, 1 << 50: 1 << 30,
 	} {
-		if got := n.disk.baseReserve(total); got != want {
+		if got := baseReserve(&n.opts, n.log, total); got != want {
 			t.Errorf("reserve for a disk of %d bytes is %d, want %d", total, got, want)
 		}
 	}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"encoding/binary"
+	"math"
 	"slices"
 	"sync/atomic"
 
@@ -17,6 +18,7 @@ import (
 //	kind u8 = 8 · term u64 · last index u64 · leader's disk is low u8
 //	count u32 · members (id u64 · match u64 · active u8 · disk is low u8)
 //	key table revision u64 (only to members that support access keys; 0 if unprotected)
+//	compaction limit u64 (only to members that support level 9)
 type leaderStatus struct {
 	from          uint64
 	term          uint64
@@ -25,6 +27,8 @@ type leaderStatus struct {
 	members       []raft.PeerStatus // only ID, Match and Active; a rolled-back member is not active
 	memberDiskLow []bool            // parallel to members
 	keyRevision   uint64            // the revision of the leader's access.Table
+	// compactionLimit is for the compactions that an operator requests from a follower.
+	compactionLimit uint64
 }
 
 const leaderStatusMemberBytes = 8 + 8 + 1 + 1
@@ -40,6 +44,9 @@ func (ls *leaderStatus) encode(level uint16) []byte {
 	}
 	if level >= identity.LevelKeys {
 		b = binary.BigEndian.AppendUint64(b, ls.keyRevision)
+	}
+	if level >= identity.LevelAbandonment {
+		b = binary.BigEndian.AppendUint64(b, ls.compactionLimit)
 	}
 	return b
 }
@@ -57,13 +64,17 @@ func parseLeaderStatus(b []byte) (*leaderStatus, error) {
 	if r.Left() > 0 {
 		ls.keyRevision = r.BE64()
 	}
+	ls.compactionLimit = math.MaxUint64
+	if r.Left() > 0 {
+		ls.compactionLimit = r.BE64()
+	}
 	r.FailIf(kind != requestLeaderStatus)
 	return ls, r.end(requestLeaderStatus)
 }
 
 // leaderStatusExchange shares the leader's view of the members with the followers, about once per
-// election timeout, so that any node can report it. The only decision that depends on it is whether
-// a node has the newest access keys (see authState). The status of a leader that is too old to send
+// election timeout, so that any node can report it. A follower also learns from it whether it has the
+// newest access keys (see authState), and how large a compaction may be. The status of a leader that is too old to send
 // liveness reports also serves as its report to the failure detector.
 //
 // broadcast and handleStatus run on the raft loop. Any goroutine may call the other methods.
@@ -89,7 +100,7 @@ func (e *leaderStatusExchange) broadcast() {
 		return
 	}
 	ls := leaderStatus{term: st.Term, last: st.Last, low: e.space.low.Load(), keyRevision: e.ledger.Access().Revision(),
-		members: st.Peers[:min(len(st.Peers), raft.MaxMembers)]}
+		members: st.Peers[:min(len(st.Peers), raft.MaxMembers)], compactionLimit: e.memberDisks.compactionLimit}
 	for _, m := range ls.members {
 		ls.memberDiskLow = append(ls.memberDiskLow, e.isDiskLow(m.ID))
 	}
@@ -108,6 +119,7 @@ func (e *leaderStatusExchange) handleStatus(from uint64, payload []byte) error {
 		ls.from = from
 		e.latest.Store(ls)
 		e.auth.recordLeaderRevision(ls.keyRevision)
+		e.ledger.SetCompactionLimit(min(ls.compactionLimit, e.space.compactionBytes()), false)
 		if members := e.status.Load().Members; e.net.effectiveLevel(from, members) < membership.Level {
 			e.detector.HandleReport(from, membership.ReportOf(ls.members, members))
 		}

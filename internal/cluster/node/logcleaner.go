@@ -158,6 +158,10 @@ func (c *logCleaner) removeFilesThrough(index uint64) bool {
 // no other member or the disk is nearly full.
 func (c *logCleaner) currentRetention(now time.Time) logRetention {
 	r := logRetention{bytes: max(c.opts.KeepLogBytes, 0), aged: c.flushes.expiredIndex(now, max(c.opts.KeepLogAge, 0))}
+	if usage := c.space.lastUsage(); usage.IsNearWatermark() {
+		// On a small disk, the log would otherwise displace every segment and every compaction.
+		r.bytes = min(r.bytes, int64(usage.HeadroomBytes/2))
+	}
 	st := c.status.Load()
 	switch {
 	case len(st.Members.Members) <= 1 || c.disk.logFull.Load() || c.space.low.Load() ||

@@ -8,6 +8,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier"
 )
@@ -31,6 +32,7 @@ type maintenanceProposer struct {
 	raft     *raftState
 	proposer *proposer
 	roots    *rootAgreement
+	disks    *memberDisks
 
 	// Owned by the raft loop.
 	inFlight map[ledger.MaintenanceKey]any // commands that are in the log and not applied yet
@@ -53,11 +55,16 @@ func (m *maintenanceProposer) proposeCommands() error {
 			return err
 		}
 		cmds = append(m.ledger.DueSeals(m.opts.Now()), agreed...)
-		cmds = append(cmds, m.ledger.DueMerges()...)
+		if m.disks.isLimitKnown {
+			cmds = append(cmds, m.ledger.DueMerges()...)
+		}
 	}
 	if m.applied.term.Load() == m.raft.core.SoftState().Term {
 		// All entries of earlier terms are applied.
 		cmds = append(cmds, m.ledger.RestoreCommands()...)
+		if m.status.Load().Members.Level >= command.LevelAbandonment {
+			cmds = append(cmds, m.ledger.DueAbandonments()...)
+		}
 	}
 	cmds = append(cmds, m.tier.Wants()...)
 	cmds = append(cmds, m.earlySeals()...)

@@ -3,32 +3,56 @@ package node
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/tier"
 )
 
-// A diskReport describes a member's disk. Encoding:
+// A diskReport describes a member's disk. Only a leader that supports level 9 gets the second line of
+// its encoding:
 //
 //	kind u8 = 9 · term u64 · low u8 · free bytes u64 · reserve bytes u64
+//	· bytes for compactions u64 · needs uploads u8 · has a stuck compaction u8
 type diskReport struct {
 	term          uint64
 	low           bool
 	free, reserve uint64
+
+	compactionBytes    uint64 // see ledger.DiskUsage
+	needsUploads       bool   // see tier.Daemon.NeedsUploads
+	hasStuckCompaction bool
 }
 
-func (r diskReport) encode() []byte {
+func (r diskReport) encode(level uint16) []byte {
 	b := binary.BigEndian.AppendUint64([]byte{byte(requestDiskReport)}, r.term)
 	b = binary.BigEndian.AppendUint64(wire.AppendBool(b, r.low), r.free)
-	return binary.BigEndian.AppendUint64(b, r.reserve)
+	b = binary.BigEndian.AppendUint64(b, r.reserve)
+	if level < identity.LevelAbandonment {
+		return b
+	}
+	b = binary.BigEndian.AppendUint64(b, r.compactionBytes)
+	b = wire.AppendBool(b, r.needsUploads)
+	return wire.AppendBool(b, r.hasStuckCompaction)
 }
 
 func parseDiskReport(b []byte) (diskReport, error) {
 	r := newRequestReader(b)
 	kind := requestKind(r.U8())
 	out := diskReport{term: r.BE64(), low: r.Bool(), free: r.BE64(), reserve: r.BE64()}
+	if r.Left() > 0 {
+		out.compactionBytes = r.BE64()
+		out.needsUploads = r.Bool()
+		out.hasStuckCompaction = r.Bool()
+	} else {
+		// An older member evicts nothing for a compaction.
+		out.compactionBytes = out.free - min(out.free, out.reserve)
+	}
 	r.FailIf(kind != requestDiskReport)
 	return out, r.end(requestDiskReport)
 }
@@ -49,15 +73,21 @@ type memberDisks struct {
 	net    *peerNetwork
 	raft   *raftState
 	disk   *diskMonitor
+	ledger *ledger.Ledger
+	tier   *tier.Daemon
 
 	// Owned by the raft loop.
-	lastSent   diskReport
-	lastSentTo raft.SoftState
-	reports    map[uint64]diskReport // from the other members, in the current term
+	lastSent        diskReport
+	lastSentTo      raft.SoftState
+	reports         map[uint64]diskReport // from the other members, in the current term
+	resetAt         uint64                // the tick at which the reports were forgotten
+	compactionLimit uint64                // set by limitCompactions
+	isLimitKnown    bool                  // the voters have had time to report
 
 	// Published by the raft loop for any goroutine.
-	fault atomic.Pointer[string]          // why this leader rejects writes; nil if it does not
-	low   atomic.Pointer[map[uint64]bool] // the members with a low disk; the map is immutable
+	fault            atomic.Pointer[string]          // why this leader rejects writes; nil if it does not
+	low              atomic.Pointer[map[uint64]bool] // the members with a low disk; the map is immutable
+	areUploadsUrgent atomic.Bool                     // see tier.Host
 }
 
 // reset forgets the reports of an earlier term.
@@ -65,6 +95,11 @@ func (d *memberDisks) reset() {
 	d.reports = nil
 	d.fault.Store(nil)
 	d.low.Store(nil)
+	d.areUploadsUrgent.Store(false)
+	d.resetAt = d.raft.ticks
+	d.isLimitKnown = false
+	d.compactionLimit = d.space.compactionBytes()
+	d.ledger.SetCompactionLimit(d.compactionLimit, false)
 }
 
 // sendReport reports the state of this node's disk to the leader, if a report is due.
@@ -73,11 +108,17 @@ func (d *memberDisks) sendReport() {
 	if known.Leader == 0 || known.Role == raft.Leader {
 		return
 	}
-	r := diskReport{known.Term, d.space.low.Load(), uint64(d.space.free.Load()), uint64(d.space.reserve.Load())}
-	if known == d.lastSentTo && r.low == d.lastSent.low && d.raft.ticks%uint64(d.opts.ElectionTicks) != 0 {
+	r := diskReport{
+		term: known.Term, low: d.space.low.Load(), free: uint64(d.space.free.Load()), reserve: uint64(d.space.reserve.Load()),
+		compactionBytes: d.space.compactionBytes(), needsUploads: d.tier.NeedsUploads(),
+		hasStuckCompaction: len(d.ledger.StuckCompactions()) > 0,
+	}
+	isUnchanged := known == d.lastSentTo && r.low == d.lastSent.low && r.needsUploads == d.lastSent.needsUploads
+	if isUnchanged && d.raft.ticks%uint64(d.opts.ElectionTicks) != 0 {
 		return
 	}
-	if d.net.SendRequest(known.Leader, r.encode()) {
+	level := d.net.effectiveLevel(known.Leader, d.status.Load().Members)
+	if d.net.SendRequest(known.Leader, r.encode(level)) {
 		d.lastSent, d.lastSentTo = r, known
 	}
 }
@@ -136,6 +177,19 @@ func (d *memberDisks) updateQuorum() {
 	}
 	fault := "too few of the running members have disk space: " + strings.Join(details, "; ") + "; free space and retry"
 	d.fault.Store(&fault)
+}
+
+// relayUploadNeeds tells the leader's tier daemon whether a running member needs uploads. A
+// member that cannot build a recorded compaction needs the object of its output.
+func (d *memberDisks) relayUploadNeeds() {
+	isUrgent := slices.ContainsFunc(d.status.Load().Peers, func(p raft.PeerStatus) bool {
+		r := d.reports[p.ID]
+		return p.Active && (r.needsUploads || r.low || r.hasStuckCompaction)
+	})
+	wasUrgent := d.areUploadsUrgent.Swap(isUrgent)
+	if isUrgent && !wasUrgent {
+		d.tier.Wake()
+	}
 }
 
 // pickTransferee returns the most up-to-date voter that is up and has space, or 0 if there is none.

@@ -75,6 +75,11 @@ func (n *Node) open() (err error) {
 	if !opts.Manual { // only a timer deletes idle scratch files
 		lo.SpareBytes = n.space.scratchBytes
 	}
+	lo.DiskPolicy = func(totalBytes uint64) ledger.DiskPolicy {
+		policy := n.tier.DiskPolicy(totalBytes)
+		policy.ReserveBytes = uint64(baseReserve(&n.opts, n.log, totalBytes))
+		return policy
+	}
 	if n.tier != nil {
 		lo.Cold = n.tier.Cold()
 		if store, ok := opts.Tier.Store.(interface{ MaxObjectBytes() int64 }); ok {

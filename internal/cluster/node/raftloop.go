@@ -138,12 +138,14 @@ func (l *raftLoop) tick() error {
 	l.peers.tick(now)
 	l.clockSurveyor.pollClocks()
 	l.clockSurveyor.logFaults(now)
+	l.memberDisks.limitCompactions()
 	l.leaderStatus.broadcast()
 	l.introducer.sendRollbackNotices()
 	l.tierMessenger.broadcastPublished()
 	l.sessions.broadcast()
 	l.memberDisks.sendReport()
 	l.memberDisks.updateQuorum()
+	l.memberDisks.relayUploadNeeds()
 	if l.installer.isStuck() {
 		l.copier.WakeFetch()
 	}

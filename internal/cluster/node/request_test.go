@@ -3,6 +3,7 @@ package node
 import (
 	"bytes"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
@@ -28,8 +29,8 @@ func exampleRequests() [][]byte {
 		checks: []ledger.RootCheck{{Size: 65536, Root: merkle.Hash{2}}}}
 	view := leaderStatus{term: 3, last: 9, low: true, members: []raft.PeerStatus{{ID: 2, Match: 8, Active: true}, {ID: 3}},
 		memberDiskLow: []bool{false, true}, keyRevision: 7}
-	disk := diskReport{term: 3, low: true, free: 1 << 40, reserve: 5}
-	all := [][]byte{view.encode(identity.LevelKeys), disk.encode(), f.append(nil), encodeForwardResponses(5, exampleResponses()), intro.encode(), join.Encode(identity.LevelKeys), transfer.Encode(identity.LevelKeys),
+	disk := diskReport{term: 3, low: true, free: 1 << 40, reserve: 5, compactionBytes: 1 << 30, needsUploads: true}
+	all := [][]byte{view.encode(identity.Level), disk.encode(identity.Level), f.append(nil), encodeForwardResponses(5, exampleResponses()), intro.encode(), join.Encode(identity.LevelKeys), transfer.Encode(identity.LevelKeys),
 		report.encode(), (&rootReport{}).encode(),
 		closeTimeMessage{isResponse: true, incarnation: 1, id: 2, micros: -3, term: 4, index: 5}.encode(),
 		encodePulse(identity.MemberPulse{Instance: 9, Pulse: identity.Pulse{Series: 3, Count: 41}})}
@@ -80,7 +81,7 @@ func reencode(b []byte) []byte {
 		}
 	case requestDiskReport:
 		if r, err := parseDiskReport(b); err == nil {
-			return r.encode()
+			return r.encode(identity.Level)
 		}
 	case requestIntroduce:
 		if i, err := parseIntroduction(b); err == nil {
@@ -104,7 +105,7 @@ func reencode(b []byte) []byte {
 		}
 	case requestLeaderStatus:
 		if o, err := parseLeaderStatus(b); err == nil {
-			return o.encode(identity.LevelKeys)
+			return o.encode(identity.Level)
 		}
 	case requestRoots:
 		if r, err := parseRootReport(b); err == nil {
@@ -114,9 +115,9 @@ func reencode(b []byte) []byte {
 	return nil
 }
 
-// optionalSuffix is the number of bytes that level 2 added to the end of some requests. These
-// requests are also valid without them.
-var optionalSuffix = map[requestKind]int{requestChange: 1, requestLeaderStatus: 8}
+// optionalSuffixes are the numbers of bytes that levels 2 and 9 added to the end of some requests.
+// These requests are also valid without them.
+var optionalSuffixes = map[requestKind][]int{requestChange: {1}, requestLeaderStatus: {8, 16}, requestDiskReport: {10}}
 
 // TestRequestsRoundTrip checks that parsing and encoding are inverses, and that truncated or
 // extended requests are rejected.
@@ -126,7 +127,7 @@ func TestRequestsRoundTrip(t *testing.T) {
 			t.Errorf("%x was re-encoded as %x", b, got)
 		}
 		for n := range b {
-			if reencode(b[:n]) != nil && len(b)-n != optionalSuffix[requestKind(b[0])] {
+			if reencode(b[:n]) != nil && !slices.Contains(optionalSuffixes[requestKind(b[0])], len(b)-n) {
 				t.Errorf("the first %d of %d bytes of a request of kind %d are accepted", n, len(b), b[0])
 			}
 		}

@@ -91,7 +91,8 @@ func (r *statusReporter) nodeStatus() nodeapi.Status {
 	fault, writesFault := r.health.fault(), r.admission.writesFault()
 	otherLedger, _ := r.failover.OtherLedger()
 	keyWarnings := []condition.Report{r.keyStore.KeyServiceWarning(), r.signer.WrappingWarning()}
-	lesser := []condition.Report{r.signer.PlaintextNotice()}
+	// A stuck compaction is often the effect of a failing store, so it follows the problems of the tier.
+	lesser := []condition.Report{compactionWarning(r.ledger.StuckCompactions(), st.Members.Level), r.signer.PlaintextNotice()}
 	if !out.Ready {
 		// A node is ready without its keys, so they must not be taken for the reason why it is not.
 		keyWarnings, lesser = nil, append(keyWarnings, lesser...)

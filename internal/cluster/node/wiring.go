@@ -48,10 +48,11 @@ func (n *Node) createComponents() {
 	}
 	n.disk = &diskMonitor{
 		opts: &n.opts, log: n.log, ledger: n.ledger, space: &n.space, descriptors: n.descriptors,
-		inbox: n.inbox,
+		inbox: n.inbox, tier: n.tier,
 	}
 	n.memberDisks = &memberDisks{
 		opts: &n.opts, status: &n.status, space: &n.space, net: n.net, raft: n.raft, disk: n.disk,
+		ledger: n.ledger, tier: n.tier,
 	}
 	n.admission = &admission{
 		log: n.log, ledger: n.ledger, status: &n.status, failover: n.failover,
@@ -201,7 +202,7 @@ func (n *Node) newRaftLoop() *raftLoop {
 	}
 	l.maintenance = &maintenanceProposer{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, applied: &n.applied, tier: n.tier,
-		raft: n.raft, proposer: l.proposer, roots: roots,
+		raft: n.raft, proposer: l.proposer, roots: roots, disks: n.memberDisks,
 		inFlight: make(map[ledger.MaintenanceKey]any),
 	}
 	l.introducer = &introducer{
@@ -285,6 +286,7 @@ func (n *Node) openTier() {
 		Failed:         n.Err,
 		Fail:           n.fail,
 	}
+	n.tierHost.AreUploadsUrgent = func() bool { return n.memberDisks.areUploadsUrgent.Load() }
 	scrub := tier.ScrubOptions{BytesPerSecond: o.ScrubBytesPerSecond, Interval: o.ScrubInterval,
 		ObjectsInterval: o.ScrubObjectsInterval}
 	if o.Tier != nil {

@@ -287,7 +287,8 @@ type S3 struct {
 // Policy configures when segments are uploaded and when their local files are evicted.
 type Policy struct {
 	MinAge        time.Duration // younger segments are not uploaded
-	MaxLocalBytes int64         // evict the least-read segments above this total; 0 never evicts
+	MaxLocalBytes int64         // evict the least-read segments above this total; 0 sets no limit
+	Watermark     bool          // evict before the disk is full
 	Interval      time.Duration // between passes of the tier daemon
 	DeleteAfter   time.Duration // age at which unreferenced objects are deleted
 	Pins          []string      // segments with keys under one of these prefixes stay local
@@ -345,7 +346,7 @@ func Default() Config {
 		Tier: Tier{Backend: "dir",
 			S3: S3{Region: "us-east-1", ObjectLockMode: "governance", ObjectLockRetention: 30 * 24 * time.Hour,
 				PartBytes: 8 << 20},
-			Policy:      Policy{MinAge: time.Hour, Interval: 30 * time.Second, DeleteAfter: time.Hour, FetchReads: 1000},
+			Policy:      Policy{MinAge: time.Hour, Watermark: true, Interval: 30 * time.Second, DeleteAfter: time.Hour, FetchReads: 1000},
 			ReadTimeout: 10 * time.Second, CacheBytes: 1 << 30, Uploads: 2, ScrubBytesPerSecond: 4 << 20,
 			ScrubInterval: 24 * time.Hour},
 		Discovery: Discovery{Port: 9001},

@@ -330,7 +330,10 @@ func policyFields(c *Policy) []field {
 			help: "age by which a sealed write is in the archive, and from which its segment may be evicted"},
 		{key: "tier.policy.max_local_bytes", to: sizeValue{&c.MaxLocalBytes, 0, unbounded},
 			help: "target for the total size of local segments; above it, the node evicts uploaded segments, " +
-				"starting with the least read; 0 evicts only on a full disk"},
+				"starting with the least read; 0 evicts only when the disk needs space"},
+		{key: "tier.policy.watermark", to: boolValue{&c.Watermark},
+			help: "evict segments of any age to keep a fifth of the disk free, at most 8 GiB, and the space for the " +
+				"next compaction; false waits until the disk is full"},
 		{key: "tier.policy.interval", to: durationValue{&c.Interval, 10 * time.Millisecond, 24 * time.Hour},
 			help: "interval between passes of the tier daemon"},
 		{key: "tier.policy.delete_after", unitHint: "h", to: durationValue{&c.DeleteAfter, time.Second, century},

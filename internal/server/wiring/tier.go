@@ -1,6 +1,7 @@
 package wiring
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 
@@ -42,6 +43,11 @@ func TierOptions(c config.Config, store objstore.Store, ranges *objstore.Ranges)
 		MaxLocalBytes: c.Tier.Policy.MaxLocalBytes, Interval: c.Tier.Policy.Interval, DeleteAfter: c.Tier.Policy.DeleteAfter,
 		UploadBytesPerSecond: c.Tier.UploadBytesPerSecond, Uploads: c.Tier.Uploads,
 		FetchReads: OrNone(c.Tier.Policy.FetchReads), LockWanted: c.Tier.Backend == "s3" && c.Tier.S3.ObjectLock}
+	o.Watermark = c.Tier.Policy.Watermark
+	if c.Tier.Backend == "dir" {
+		folder := cmp.Or(c.Tier.Dir, config.ColdDir(c.Node.DataDir))
+		o.SharesDisk = func() bool { return mayShareDevice(folder, c.Node.DataDir) }
+	}
 	if prefixes, named := c.Regions.Kept(c.Node.Region); named {
 		o.Region = &tier.RegionRule{Prefixes: prefixes}
 	}
@@ -49,4 +55,11 @@ func TierOptions(c config.Config, store objstore.Store, ranges *objstore.Ranges)
 		o.Pins = append(o.Pins, []byte(prefix))
 	}
 	return o
+}
+
+// mayShareDevice reports whether two directories are on the same device, or that is unknown.
+func mayShareDevice(a, b string) bool {
+	deviceA, _, isKnownA := fileID(a)
+	deviceB, _, isKnownB := fileID(b)
+	return !isKnownA || !isKnownB || deviceA == deviceB
 }
