@@ -156,7 +156,8 @@ func TestBlocksRespectTargetSize(t *testing.T) {
 		target := rapid.SampledFrom([]int{1, 1 << 10, DefaultBlockBytes, 16 << 10, MaxBlockBytes}).Draw(rt, "block")
 		file, info := m.build(t, WriterOptions{BlockBytes: target, LargeValueBytes: maxLargeValueBytes})
 		table := open(t, file, Options{Expect: &info})
-		for _, p := range table.parts {
+		for n := range table.top.parts {
+			p := table.parts.get(n)
 			for i := range p.count {
 				b, err := table.file.Block(p.blockHandle(i), nil)
 				if err != nil {

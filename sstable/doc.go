@@ -29,6 +29,8 @@
 // hashes and the seq index are stored in small checksummed tiles that are read through the cache on
 // demand. Large values are read in pieces ([Table.OpenValue]) and bypass the cache.
 //
+// Tables that share a [ResidentBudget] keep the indexes of only the newest segments in memory.
+//
 // [Table.BySeq] reads in seq order, optionally only a [Selection] of keys. If a segment exceeds the
 // cache, a [Transposer] gives those readers a disposable copy of it that is sorted by seq. A copy
 // never causes an error: a reader that cannot use it reads the segment.

@@ -54,5 +54,6 @@ func (t *Table) Through(wrap func(segfile.Source) segfile.Source) (*Table, error
 		return nil, err
 	}
 	return &Table{src: src, file: file, props: t.props, top: t.top, parts: t.parts, upper: t.upper, edge: t.edge,
-		leaves: t.leaves, seqs: t.seqs, batches: t.batches, cache: t.cache, number: t.number, visits: t.visits}, nil
+		leaves: t.leaves, seqs: t.seqs, batches: t.batches, cache: t.cache, number: t.number, visits: t.visits,
+		budget: t.budget, subjectFences: t.subjectFences}, nil
 }

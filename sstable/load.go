@@ -7,6 +7,9 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
+// partitionOverhead is the memory of a loaded partition in addition to its index and filter.
+const partitionOverhead = 200
+
 // A blockRef identifies data block i of a partition.
 type blockRef struct {
 	p *partition
@@ -20,8 +23,16 @@ func (at blockRef) firstOrdinal() uint64 { return at.p.firstOrdinal(at.i) }
 // getPartition returns partition n from memory if the partitions are resident, and otherwise from
 // the cache or the source.
 func (t *Table) getPartition(n int, fill bool) (*partition, error) {
-	if t.parts != nil {
-		return t.parts[n], nil
+	if p := t.parts.get(n); p != nil {
+		return p, nil
+	}
+	if slot := t.parts.slot(n); slot != nil {
+		p, err := t.loadPartition(n)
+		if err != nil {
+			return nil, err
+		}
+		slot.Store(p)
+		return p, nil
 	}
 	key := cacheKey{t.number, t.top.parts[n].index.Offset}
 	if c, ok := t.cache.get(key); ok {
@@ -41,7 +52,7 @@ func (t *Table) loadPartition(n int) (*partition, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &partition{number: n, ref: ref, memory: cap(b) + 200}
+	p := &partition{number: n, ref: ref, memory: cap(b) + partitionOverhead}
 	if p.blockIndex, err = parseIndex(b, &ref.indexBounds); err != nil {
 		return nil, t.corruptError(ref.index.Offset, err)
 	}
@@ -58,17 +69,18 @@ func (t *Table) loadPartition(n int) (*partition, error) {
 	return p, nil
 }
 
-// loadAllPartitions makes all partitions resident, which is cheap for all but the largest segments.
+// loadAllPartitions claims memory for all partitions, and loads them if the budget grants it. After
+// a later grant, getPartition loads them one at a time.
 func (t *Table) loadAllPartitions() error {
-	parts := make([]*partition, len(t.top.parts))
-	for n := range parts {
-		p, err := t.loadPartition(n)
-		if err != nil {
+	t.budget.file(&t.parts.claim)
+	for n := range t.top.parts {
+		if t.parts.slot(n) == nil {
+			return nil
+		}
+		if _, err := t.getPartition(n, false); err != nil {
 			return err
 		}
-		parts[n] = p
 	}
-	t.parts = parts
 	return nil
 }
 

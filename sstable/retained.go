@@ -152,7 +152,7 @@ func (s *retainedSummary) layout(base uint64) (records, fences, filter tileArray
 }
 
 // open reads the summary, if the segment has such records, and checks it against the size of the
-// blocks section. The filter stays in memory if it has at most residentBytes.
+// blocks section. The filter may stay in memory if it has at most residentBytes.
 func (r *retainedKeys) open(residentBytes int64) error {
 	t := r.t
 	at, hasSummary := t.file.SectionAt(r.summarySection)
@@ -178,7 +178,13 @@ func (r *retainedKeys) open(residentBytes int64) error {
 	if r.filter.endOffset() != blocks.Offset+blocks.Length {
 		return t.corruptError(at.Offset, fmt.Errorf("%d idempotency keys do not match a section of %d bytes", r.count, blocks.Length))
 	}
-	r.isFilterResident = int64(r.filter.count*bloomBlockBytes) <= residentBytes
+	indexBytes := r.fences.count * fenceBytes
+	filterBytes := r.filter.count * bloomBlockBytes
+	r.isFilterResident = int64(filterBytes) <= residentBytes
+	if r.isFilterResident {
+		indexBytes += filterBytes
+	}
+	r.index = newResident[retainedIndex](t, 1, indexBytes)
 	return nil
 }
 

@@ -7,9 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"sort"
 	"sync"
-	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/segfile"
 )
@@ -22,8 +20,9 @@ type retainedKeys struct {
 	records, fences, filter tileArray
 	isFilterResident        bool
 
-	loadMu sync.Mutex                    // held while loading index
-	index  atomic.Pointer[retainedIndex] // nil before the first lookup and after the keys have expired
+	loadMu sync.Mutex // held while loading index
+	// index is nil if there are no keys. Its claim lasts from the first lookup until the keys expire.
+	index *resident[retainedIndex]
 }
 
 // retainedSets returns the table's keys of each kind.
@@ -36,9 +35,12 @@ func (t *Table) initRetained() {
 
 // A retainedIndex is the part of the retained keys that lookups keep in memory.
 type retainedIndex struct {
-	fences []byte
+	fences []byte      // nil if they are read through the cache
 	filter bloomFilter // nil if it is read through the cache
 }
+
+// nonresidentIndex is the index of keys for which the budget has no capacity.
+var nonresidentIndex retainedIndex
 
 func newRetainedIndex(keys uint64) *retainedIndex {
 	return &retainedIndex{fences: make([]byte, 0, (keys/retainedTileWidth+1)*fenceBytes),
@@ -53,10 +55,6 @@ func (x *retainedIndex) add(d *Digest, beginsTile bool) {
 	}
 }
 
-func (x *retainedIndex) fence(tile int) uint64 {
-	return binary.BigEndian.Uint64(x.fences[tile*fenceBytes:])
-}
-
 // FindRetainedKey returns the key with this digest if it expires after now, or nil. It reads only
 // the meta tail. Corruption yields a *vfs.CorruptError, and is never reported as an absent key.
 func (t *Table) FindRetainedKey(d *Digest, now int64) (*RetainedKey, error) {
@@ -67,10 +65,10 @@ func (t *Table) FindRetainedKey(d *Digest, now int64) (*RetainedKey, error) {
 }
 
 func (r *retainedKeys) find(d *Digest, now int64) (*RetainedKey, error) {
-	if r.expires[d.scope()] <= now {
+	if r.expires[d.scope()] <= now || r.index == nil {
 		return nil, nil
 	}
-	x := r.index.Load()
+	x := r.index.get(0)
 	if x == nil {
 		var err error
 		if x, err = r.loadIndex(); err != nil {
@@ -80,11 +78,17 @@ func (r *retainedKeys) find(d *Digest, now int64) (*RetainedKey, error) {
 	if block, err := r.getBloomBlock(x, d); err != nil || !block.mayContain(d) {
 		return nil, err
 	}
+	first, err := r.searchFences(x, d.prefix())
+	if err != nil {
+		return nil, err
+	}
 	// Several tiles are candidates only if a fence equals the digest's prefix.
-	tiles := len(x.fences) / fenceBytes
-	first := max(0, sort.Search(tiles, func(i int) bool { return x.fence(i) >= d.prefix() })-1)
-	for i := first; i < tiles && x.fence(i) <= d.prefix(); i++ {
-		for c := (retainedCursor{r: r, at: uint64(i) * retainedTileWidth}); c.at < r.count; {
+	for i := first; i < r.fences.count; i++ {
+		fence, err := r.getFence(x, i)
+		if err != nil || fence > d.prefix() {
+			return nil, err
+		}
+		for c := (retainedCursor{r: r, at: i * retainedTileWidth}); c.at < r.count; {
 			if !c.next() {
 				return nil, c.err
 			}
@@ -99,29 +103,68 @@ func (r *retainedKeys) find(d *Digest, now int64) (*RetainedKey, error) {
 	return nil, nil
 }
 
+// searchFences returns the last tile of records whose fence is below prefix, or 0 if there is none.
+func (r *retainedKeys) searchFences(x *retainedIndex, prefix uint64) (uint64, error) {
+	lo, hi := uint64(1), r.fences.count
+	for lo < hi {
+		mid := (lo + hi) / 2
+		fence, err := r.getFence(x, mid)
+		if err != nil {
+			return 0, err
+		}
+		if fence < prefix {
+			lo = mid + 1
+		} else {
+			hi = mid
+		}
+	}
+	return lo - 1, nil
+}
+
+// getFence returns fence i, from memory, the cache or the source.
+func (r *retainedKeys) getFence(x *retainedIndex, i uint64) (uint64, error) {
+	if x.fences != nil {
+		return binary.BigEndian.Uint64(x.fences[i*fenceBytes:]), nil
+	}
+	tile, err := r.getTile(r.fences, i/r.fences.width)
+	if err != nil {
+		return 0, err
+	}
+	return binary.BigEndian.Uint64(tile[i%r.fences.width*fenceBytes:]), nil
+}
+
 // getBloomBlock returns the filter block for d, from memory, the cache or the source.
-func (r *retainedKeys) getBloomBlock(x *retainedIndex, d *Digest) (_ *bloomBlock, err error) {
+func (r *retainedKeys) getBloomBlock(x *retainedIndex, d *Digest) (*bloomBlock, error) {
 	if x.filter != nil {
 		return x.filter.blockOf(d), nil
 	}
-	t, a := r.t, r.filter
-	i := bloomBlockOf(d, a.count)
-	key := cacheKey{t.number, a.tileHandle(i / a.width).Offset}
-	c, ok := t.cache.get(key)
-	if !ok {
-		if c.tile, err = r.readTile(a, i/a.width, nil); err != nil {
-			return nil, err
-		}
-		t.cache.put(key, c)
+	i := bloomBlockOf(d, r.filter.count)
+	tile, err := r.getTile(r.filter, i/r.filter.width)
+	if err != nil {
+		return nil, err
 	}
-	return bloomFilter(c.tile).block(i % a.width), nil
+	return bloomFilter(tile).block(i % r.filter.width), nil
+}
+
+// getTile returns tile i of a, using the cache.
+func (r *retainedKeys) getTile(a tileArray, i uint64) ([]byte, error) {
+	key := cacheKey{r.t.number, a.tileHandle(i).Offset}
+	if c, ok := r.t.cache.get(key); ok {
+		return c.tile, nil
+	}
+	tile, err := r.readTile(a, i, nil)
+	if err != nil {
+		return nil, err
+	}
+	r.t.cache.put(key, cacheValue{tile: tile})
+	return tile, nil
 }
 
 // ReleaseExpiredKeys frees the memory for lookups if all of the segment's keys have expired at now.
 func (t *Table) ReleaseExpiredKeys(now int64) {
 	for _, r := range t.retainedSets() {
-		if r.latestExpiry() <= now {
-			r.index.Store(nil)
+		if r.index != nil && r.latestExpiry() <= now {
+			t.budget.withdraw(&r.index.claim)
 		}
 	}
 }
@@ -129,24 +172,34 @@ func (t *Table) ReleaseExpiredKeys(now int64) {
 // RetainedIndexBytes returns the memory that lookups of retained keys currently use.
 func (t *Table) RetainedIndexBytes() (n int) {
 	for _, r := range t.retainedSets() {
-		if x := r.index.Load(); x != nil {
+		if r.index == nil {
+			continue
+		}
+		if x := r.index.get(0); x != nil {
 			n += len(x.fences) + len(x.filter)
 		}
 	}
 	return n
 }
 
+// loadIndex claims memory for the index, and loads it if the budget grants the claim.
 func (r *retainedKeys) loadIndex() (*retainedIndex, error) {
+	r.t.budget.file(&r.index.claim)
+	slot := r.index.slot(0)
+	if slot == nil {
+		return &nonresidentIndex, nil
+	}
 	r.loadMu.Lock()
 	defer r.loadMu.Unlock()
-	if x := r.index.Load(); x != nil {
+	if x := slot.Load(); x != nil {
 		return x, nil
 	}
 	x, err := r.readIndex(r.isFilterResident)
-	if err == nil {
-		r.index.Store(x)
+	if err != nil {
+		return nil, err
 	}
-	return x, err
+	slot.Store(x)
+	return x, nil
 }
 
 func (r *retainedKeys) readIndex(withFilter bool) (x *retainedIndex, err error) {

@@ -150,9 +150,10 @@ func (t *Table) subjectTiles() tileArray {
 	return tileArray{at.Offset, itemBytes, subjectTileWidth, at.Length/stored*subjectTileWidth + at.Length%stored/itemBytes}
 }
 
-// getSubjectFences reads the fences on first use.
+// getSubjectFences returns the fences from memory, the cache or the source. It claims their memory
+// on first use.
 func (t *Table) getSubjectFences() ([]byte, error) {
-	if fences := t.subjectFences.Load(); fences != nil {
+	if fences := t.subjectFences.get(0); fences != nil {
 		return *fences, nil
 	}
 	at, ok := t.file.SectionAt(sectionSubjectFences)
@@ -162,11 +163,21 @@ func (t *Table) getSubjectFences() ([]byte, error) {
 	if at.Length != t.subjectTiles().tileCount()*uint64(subjectRecordBytes) {
 		return nil, t.corruptError(at.Offset, fmt.Errorf("fences of the subject index have an invalid length of %d bytes", at.Length))
 	}
-	fences, err := t.file.Section(sectionSubjectFences)
-	if err == nil {
-		t.subjectFences.Store(&fences)
+	t.budget.file(&t.subjectFences.claim)
+	key := cacheKey{t.number, at.Offset}
+	if c, _ := t.cache.get(key); c.tile != nil {
+		return c.tile, nil
 	}
-	return fences, err
+	fences, err := t.file.Section(sectionSubjectFences)
+	if err != nil {
+		return nil, err
+	}
+	if slot := t.subjectFences.slot(0); slot != nil {
+		slot.Store(&fences)
+	} else {
+		t.cache.put(key, cacheValue{tile: fences})
+	}
+	return fences, nil
 }
 
 // searchSubjectRecords returns the number of the sorted records that precede target.

@@ -1,6 +1,7 @@
 package sstable
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"sync/atomic"
@@ -20,7 +21,10 @@ type Options struct {
 	// lookups. A negative value keeps none in memory. The same limit applies separately to the
 	// filter of the retained idempotency keys.
 	ResidentBytes int64
-	Cache         *BlockCache // shared between tables; if nil, every read decodes its block
+	// Budget, if set, also limits the resident data of all tables that share it. The caller must then
+	// call Table.ReleaseResident when it no longer needs the table.
+	Budget *ResidentBudget
+	Cache  *BlockCache // shared between tables; if nil, every read decodes its block
 	// the manifest's record of the segment, or nil to skip the check; a zero Bytes is ignored
 	Expect *Info
 	// Abridged indicates that the table stores only a part of each entry, such as its key without its
@@ -46,7 +50,7 @@ type Table struct {
 	prefetcher segfile.Prefetcher // src, if it supports prefetching
 	props      properties
 	top        *topIndex
-	parts      []*partition // all partitions, or nil if they are not resident
+	parts      *resident[partition]
 	upper      *merkle.Upper
 	edge       *merkle.Edge
 	leaves     tileArray
@@ -57,11 +61,12 @@ type Table struct {
 	summaries  atomic.Pointer[[]summaryRef]   // see getSummaryIndex
 	encrypted  atomic.Pointer[encryptedIndex] // see getEncryptedIndex
 	cache      *BlockCache
+	budget     *ResidentBudget
 	number     uint64         // identifies the table in cache keys
 	isAbridged bool           // see Options.Abridged
 	visits     *atomic.Uint64 // see Options.Visits
 
-	subjectFences atomic.Pointer[[]byte] // see getSubjectFences
+	subjectFences *resident[[]byte] // see getSubjectFences
 }
 
 // Open validates the footer, the section table and the sections needed for lookups, and checks them
@@ -97,18 +102,11 @@ func Open(src segfile.Source, opts Options) (*Table, error) {
 	if err := t.openBatches(); err != nil {
 		return nil, err
 	}
-	resident := opts.ResidentBytes
-	if resident == 0 {
-		resident = defaultResidentBytes
-	}
+	residentBytes := cmp.Or(opts.ResidentBytes, defaultResidentBytes)
+	t.initResident(opts.Budget)
 	t.initRetained()
 	for _, r := range t.retainedSets() {
-		if err := r.open(resident); err != nil {
-			return nil, err
-		}
-	}
-	if resident > 0 && t.top.bytes <= uint64(resident) {
-		if err := t.loadAllPartitions(); err != nil {
+		if err := r.open(residentBytes); err != nil {
 			return nil, err
 		}
 	}
@@ -119,7 +117,25 @@ func Open(src segfile.Source, opts Options) (*Table, error) {
 	if root := t.edge.Root(); root != t.props.Root {
 		return nil, t.corruptError(0, fmt.Errorf("stored root is %s, but the computed root is %s", t.props.Root, root))
 	}
+	if residentBytes > 0 && t.top.bytes <= uint64(residentBytes) {
+		if err := t.loadAllPartitions(); err != nil {
+			t.ReleaseResident()
+			return nil, err
+		}
+	}
 	return t, nil
+}
+
+// initResident prepares the table's claims on budget, which is nil if there is no shared limit.
+func (t *Table) initResident(budget *ResidentBudget) {
+	t.budget = budget
+	if budget == nil {
+		t.budget = NewResidentBudget(math.MaxInt64)
+	}
+	count := len(t.top.parts)
+	t.parts = newResident[partition](t, count, t.top.bytes+uint64(count)*partitionOverhead)
+	fences, _ := t.file.SectionAt(sectionSubjectFences)
+	t.subjectFences = newResident[[]byte](t, 1, fences.Length)
 }
 
 func (t *Table) parseProperties(b []byte) (err error) {
