@@ -99,8 +99,7 @@ func (t *table) openCold(name string, g manifest.Segment) error {
 	}
 	expect := infoOf(g)
 	expect.Bytes = g.Object.Bytes
-	t.Table, err = sstable.Open(coldSource{forwardingSource{src}, t}, sstable.Options{Cache: t.owner.cache, Visits: t.owner.visits,
-		ResidentBytes: t.owner.opts.ResidentBytes, Expect: &expect})
+	t.Table, err = sstable.Open(coldSource{forwardingSource{src}, t}, t.owner.tableOptions(&expect))
 	if corrupt := (*vfs.CorruptError)(nil); errors.As(err, &corrupt) { // only the metadata tail was read
 		return &vfs.CorruptError{File: name, Offset: max(0, corrupt.Offset-int64(g.Object.MetaOffset)),
 			Reason: "metadata tail: " + corrupt.Reason}

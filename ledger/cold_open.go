@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
@@ -38,7 +39,7 @@ func (s *segments) openRemotes(state *manifest.State) ([]*table, error) {
 	budget := semaphore.NewWeighted(remoteBytes)
 	group, ctx := errgroup.WithContext(s.closing)
 	group.SetLimit(remoteOpens)
-	for i, g := range state.Segments {
+	for i, g := range slices.Backward(state.Segments) { // newest first, as in openAll
 		group.Go(func() error {
 			n := int64(min(g.Object.Bytes-residentOffset(g), maxResidentBuffer))
 			if err := budget.Acquire(ctx, n); err != nil {
@@ -94,6 +95,8 @@ func (s *segments) openRemote(g manifest.Segment) (*table, error) {
 	if s.shareEarlier(t) {
 		return t, nil
 	}
+	t.sharers = new(atomic.Int64)
+	t.sharers.Store(1)
 	err := t.openRemote(g, false)
 	// a cache or the transfer may be at fault
 	if corrupt := (*vfs.CorruptError)(nil); errors.As(err, &corrupt) {
@@ -102,7 +105,7 @@ func (s *segments) openRemote(g manifest.Segment) (*table, error) {
 	return t, t.wrapError(err)
 }
 
-func (t *table) openRemote(g manifest.Segment, fresh bool) error {
+func (t *table) openRemote(g manifest.Segment, fresh bool) (err error) {
 	src, err := t.owner.opts.Cold.Open(g.Object, nil)
 	if err != nil {
 		return err
@@ -119,9 +122,15 @@ func (t *table) openRemote(g manifest.Segment, fresh bool) error {
 	defer held.freeBuffer()
 	expect := infoOf(g)
 	expect.Bytes = g.Object.Bytes
-	if t.Table, err = sstable.Open(held, sstable.Options{Cache: t.owner.cache, Visits: t.owner.visits, Expect: &expect}); err != nil {
+	t.Table, err = sstable.Open(held, t.owner.tableOptions(&expect))
+	if err != nil {
 		return err
 	}
+	defer func() {
+		if err != nil {
+			t.ReleaseResident() // a retry replaces t.Table
+		}
+	}()
 	if t.MetaOffset() != g.Object.MetaOffset {
 		return &vfs.CorruptError{File: src.Name(), Reason: fmt.Sprintf("metadata tail starts at %d, but the manifest lists %d",
 			t.MetaOffset(), g.Object.MetaOffset)}
@@ -145,6 +154,8 @@ func (s *segments) shareEarlier(t *table) bool {
 		return false
 	}
 	t.Table = from.Table
+	t.sharers = from.sharers
+	t.sharers.Add(1)
 	t.nodes = s.opts.Earlier.tree.Load().Level8(t.first, t.last+1)
 	return true
 }

@@ -120,7 +120,7 @@ func newLedger(opts Options) *Ledger {
 	l.filters, l.extracts = newKeyFilters(l), newExtracts(l)
 	l.segments = &segments{opts: &l.opts, dir: l.dir, files: l.files, corruption: l.corruption, cache: l.cache, closing: l.closing,
 		visits: l.visits, partition: &l.partition, copies: copiesFor(opts, l.dir), views: &l.views, rebuilder: derivedRebuilder{tree: &l.tree},
-		filters: l.filters, workers: make(workerPool, maxColdWorkers)}
+		budget: budgetFor(opts), filters: l.filters, workers: make(workerPool, maxColdWorkers)}
 	l.prover = prover{ledger: l, tree: &l.tree, segments: l.segments}
 	return l
 }

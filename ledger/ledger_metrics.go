@@ -75,6 +75,7 @@ func newMetrics(l *Ledger, r prometheus.Registerer) *metrics {
 		func() float64 { return float64(l.visits.Load()) }))
 	m.addState(l)
 	m.addBlockCache(l.cache)
+	m.addResidentBudget(l.segments.budget)
 	m.addSeqCopies(l.segments.copies)
 	m.MustRegister(r)
 	return m
@@ -111,6 +112,16 @@ func (m *metrics) addState(l *Ledger) {
 		m.Add(tierGauge("segments", "Segments", tier, func() float64 { n, _ := l.tierUsage(tier); return n }),
 			tierGauge("bytes", "Bytes of segments", tier, func() float64 { _, n := l.tierUsage(tier); return n }))
 	}
+}
+
+func (m *metrics) addResidentBudget(budget *sstable.ResidentBudget) {
+	m.GaugeFunc("scribe_ledger_segment_index_bytes", "Memory reserved for the indexes and filters of segments.",
+		func() float64 { return float64(budget.Stats().Bytes) })
+	m.GaugeFunc("scribe_ledger_segment_index_max_bytes", "Memory budget for the indexes and filters of all segments.",
+		func() float64 { return float64(budget.Stats().MaxBytes) })
+	m.GaugeFunc("scribe_ledger_segment_index_overflow_bytes",
+		"Indexes and filters that are read through the block cache because their budget is full.",
+		func() float64 { return float64(budget.Stats().OverflowBytes) })
 }
 
 func (m *metrics) addBlockCache(cache *sstable.BlockCache) {

@@ -27,7 +27,12 @@ type Options struct {
 	// none
 	MemtableBytes int64
 	// index and filter bytes kept in memory per segment; default as in package sstable
-	ResidentBytes   int64
+	ResidentBytes int64
+	// TotalResidentBytes limits the index and filter bytes that all segments keep in memory together.
+	// The newest segments have priority, and the others use the block cache. The default is 256 MiB,
+	// or no limit if ResidentBytes is set. A negative value keeps none in memory.
+	TotalResidentBytes int64
+
 	AwaitDescriptor vfs.Wait // lets an installation wait for file descriptors; by default it fails
 	SealBytes       int64    // memtable size that triggers a seal; default 64 MiB
 	// age of the oldest put or delete that triggers a seal; default 5 min, negative disables
@@ -74,7 +79,7 @@ type Options struct {
 	// from Cold, and nothing is written to Dir.
 	RemoteMeta bool
 	// Earlier is a RemoteMeta ledger for an earlier state of the same archive. Open shares its open
-	// segments and its cache, and does not close it.
+	// segments, its cache and its TotalResidentBytes, and does not close it.
 	Earlier *Ledger
 	// Leaves optionally supplies the leaf hashes of entries first, first+1, and so on. It is an
 	// alternative to reading them from the segments, which may take one request per leaf. first is

@@ -20,6 +20,7 @@ type segments struct {
 	files      *fileRefs
 	corruption *corruptionReporter
 	cache      *sstable.BlockCache
+	budget     *sstable.ResidentBudget
 	visits     *atomic.Uint64
 	copies     *seqCopies
 	closing    context.Context // canceled by Interrupt or Close
@@ -49,7 +50,9 @@ func (s *segments) openAll(state *manifest.State) ([]*table, error) {
 	if s.opts.Cold != nil {
 		segments = withRecordedObjects(state).Segments
 	}
-	open := func(i int) error {
+	open := func(task int) error {
+		// Newest first, so that no index is loaded only to be displaced from the budget.
+		i := len(tables) - 1 - task
 		t, err := s.openAvailable(segments[i], state.TreeSize-state.TreeSize%merkle.TileWidth)
 		if err == nil {
 			tables[i] = t
@@ -101,6 +104,7 @@ type table struct {
 	file     vfs.File
 	nodes    []merkle.Hash // preloaded ledger tree nodes; if nil, they are read on demand
 	refs     atomic.Int64
+	sharers  *atomic.Int64 // number of tables with this Table; nil without Options.RemoteMeta
 	reads    atomic.Uint64 // successful lookups and scans; see Placed.Reads
 	obsolete atomic.Bool   // the segment was compacted or is now read from another file
 
@@ -180,7 +184,11 @@ func (t *table) markObsolete() {
 }
 
 func (t *table) release() {
-	if t.refs.Add(-1) == 0 && t.file != nil {
+	if t.refs.Add(-1) != 0 {
+		return
+	}
+	t.returnBudget()
+	if t.file != nil {
 		t.owner.copies.Forget(t.Table)
 		t.file.Close()
 		t.owner.files.release(t.owner.fileOf(t))

@@ -74,8 +74,7 @@ func (t *table) open(name string, info sstable.Info, expect *sstable.Info) error
 	if expect != nil && name == src.Name() { // a corrupt download is rejected instead
 		rebuilding.info = info
 	}
-	t.Table, err = sstable.Open(rebuilding, sstable.Options{Cache: t.owner.cache, Visits: t.owner.visits,
-		ResidentBytes: t.owner.opts.ResidentBytes, Expect: expect})
+	t.Table, err = sstable.Open(rebuilding, t.owner.tableOptions(expect))
 	if err == nil && t.Info().ID != info.ID {
 		err = &vfs.CorruptError{File: name, Reason: fmt.Sprintf("the file contains segment %s, not %s", t.Info().ID, info.ID)}
 	}

@@ -106,7 +106,8 @@ func (p *process) openArchive(ctx context.Context) (*readonly.Archive, error) {
 	for {
 		a, err := readonly.Open(ctx, p.tier.store, readonly.Options{Interval: p.config.Archive.Refresh, Ranges: p.tier.ranges,
 			OfflineGrace: p.config.Access.OfflineGrace, KeyStore: p.keyStore.Options(),
-			BlockCacheBytes: wiring.OrNone(p.config.Storage.BlockCacheBytes), Logger: p.logs.Logger, Registerer: p.registry})
+			TotalResidentBytes: p.config.Memory.SegmentIndexBytes(),
+			BlockCacheBytes:    wiring.OrNone(p.config.Storage.BlockCacheBytes), Logger: p.logs.Logger, Registerer: p.registry})
 		if err == nil || ctx.Err() != nil {
 			return a, errors.Join(err, context.Cause(ctx))
 		}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 )
 
@@ -36,6 +37,10 @@ func (m Memory) Scale(size int64) int64 {
 	}
 	return max(size*m.Bytes/fullMemory>>20, 1) << 20
 }
+
+// SegmentIndexBytes returns the memory that all segments share for their indexes and filters. Unlike
+// the sizes that Scale reduces, it also grows with the memory, because the need grows with the ledger.
+func (m Memory) SegmentIndexBytes() int64 { return cmp.Or(m.Bytes, fullMemory) / 8 }
 
 // fitMemory determines the available memory and scales down the sizes that were not set explicitly.
 func (l *loader) fitMemory() {

@@ -39,6 +39,7 @@ func NodeOptions(fsys vfs.FS, c config.Config) node.Options {
 		StrictInheritance:      c.Erasure.StrictInheritance,
 		Failover:               failover.Options{FenceAfter: c.Regions.FenceAfter},
 	}
+	opts.Ledger.TotalResidentBytes = c.Memory.SegmentIndexBytes()
 	scaleNodeLimits(&opts, c.Memory)
 	opts.ElectionTicks, opts.ElectionMaxTicks = electionTicks(c.Raft)
 	for _, p := range c.Cluster.InitialMembers() {
@@ -67,7 +68,7 @@ func scaleNodeLimits(o *node.Options, m config.Memory) {
 	}
 	o.MaxQueueBytes, o.MaxInboxBytes, o.MaxPendingBytes = m.Scale(256<<20), m.Scale(256<<20), uint64(m.Scale(64<<20))
 	o.Ledger.MemtableBytes = 5 * o.Ledger.SealBytes
-	o.Ledger.ResidentBytes = m.Scale(8 << 20) // per segment, for a few dozen segments
+	o.Ledger.ResidentBytes = m.Scale(8 << 20) // per segment, so that the total holds a few dozen
 }
 
 // electionTicks converts the election timeouts to heartbeats, rounding up. The range always has at

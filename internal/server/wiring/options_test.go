@@ -38,6 +38,16 @@ func TestZeroDisablesInsteadOfDefault(t *testing.T) {
 	}
 }
 
+func TestSegmentIndexBudgetFollowsMemory(t *testing.T) {
+	for memory, want := range map[int64]int64{0: 256 << 20, 256 << 20: 32 << 20, 2 << 30: 256 << 20, 64 << 30: 8 << 30} {
+		c := config.Default()
+		c.Memory.Bytes = memory
+		if got := NodeOptions(nil, c).Ledger.TotalResidentBytes; got != want {
+			t.Errorf("with %d bytes of memory, the budget is %d, want %d", memory, got, want)
+		}
+	}
+}
+
 func TestScrubInterval(t *testing.T) {
 	c, err := config.Load(nil, []string{"SCRIBE_TIER_SCRUB_INTERVAL=36h"}, nil)
 	if err != nil {

@@ -30,6 +30,8 @@ type Options struct {
 	// BlockCacheBytes limits the decoded blocks in memory. Default 64 MiB; negative disables the
 	// cache.
 	BlockCacheBytes int64
+	// TotalResidentBytes limits the indexes and filters of all segments in memory. Default 256 MiB.
+	TotalResidentBytes int64
 	// Open ignores the archive's access keys, for callers that can read the bucket anyway.
 	Open bool
 	// OfflineGrace is how long the access keys stay in use after a poll was due and did not

@@ -87,7 +87,7 @@ func (a *Archive) openLedger(p *archive.Published, before *publication) (*ledger
 	}
 	opts := ledger.Options{FS: fs, Dir: ledgerDir, ClusterID: p.State.ClusterID, Origin: p.Identity.Origin,
 		BlockCacheBytes: a.opts.BlockCacheBytes, Cold: tier.NewCold(a.store, a.ranges), RemoteMeta: true,
-		Leaves: a.readTile, Manual: true, Logger: a.opts.Logger}
+		TotalResidentBytes: a.opts.TotalResidentBytes, Leaves: a.readTile, Manual: true, Logger: a.opts.Logger}
 	if before != nil {
 		opts.Earlier = before.ledger
 	}
