@@ -31,13 +31,11 @@ func compactionNeed(bytes, entries uint64) uint64 {
 	return bytes + bytes/4 + compactionScratchBytes*entries
 }
 
-func needOfTables(inputs []*table) uint64 {
-	var bytes, entries uint64
+func needOfTables(inputs []*table) (need uint64) {
 	for _, t := range inputs {
-		bytes += t.Info().Bytes
-		entries += t.Info().Entries
+		need += compactionNeed(t.Info().Bytes, t.Info().Entries)
 	}
-	return compactionNeed(bytes, entries)
+	return need
 }
 
 // checkSpace returns errAwaitingEviction, or an error that satisfies vfs.IsNoSpace, if there is not
