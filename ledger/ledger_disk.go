@@ -25,6 +25,8 @@ type DiskPolicy struct {
 
 // DiskUsage describes the ledger's file system at one moment.
 type DiskUsage struct {
+	// TotalBytes is the size of the file system.
+	TotalBytes uint64
 	// SpareBytes is the free space that writes can use before they are rejected.
 	SpareBytes uint64
 	// HeadroomBytes is that of the DiskPolicy.
@@ -57,7 +59,7 @@ func (l *Ledger) DiskUsage() (DiskUsage, error) {
 	if err != nil {
 		return DiskUsage{SpareBytes: math.MaxInt64, CompactionBytes: math.MaxInt64, free: math.MaxInt64}, err
 	}
-	u := DiskUsage{free: space.Free}
+	u := DiskUsage{TotalBytes: space.Total, free: space.Free}
 	if l.opts.DiskPolicy != nil {
 		u.policy = l.opts.DiskPolicy(space.Total)
 	}

@@ -142,6 +142,8 @@ func (n *Node) registerMetrics() {
 		func() float64 { return float64(n.space.free.Load()) })
 	gauge("scribe_node_disk_reserve_bytes", "Bytes that must be free for client writes to be accepted.",
 		func() float64 { return float64(n.space.reserve.Load()) })
+	gauge("scribe_disk_size_bytes", "Size of the data directory's file system.",
+		func() float64 { return float64(n.space.lastUsage().TotalBytes) })
 	gauge("scribe_disk_unevictable_bytes", "Used bytes of the data directory's file system that eviction at the watermark cannot free.",
 		func() float64 { return float64(n.space.lastUsage().UnevictableBytes) })
 	gauge("scribe_clock_offset_seconds",
