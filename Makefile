@@ -333,8 +333,8 @@ migration: ## import 100,000 revisions from etcd, kill the import halfway and co
 
 # The commit of the last release, and those of all releases whose clients must keep working.
 # CONTRIBUTING.md says when to change them.
-RELEASE ?= 3d4b01e
-CLIENT_RELEASES ?= c9f35d4 835182a $(RELEASE)
+RELEASE ?= 9cb518a
+CLIENT_RELEASES ?= c9f35d4 835182a 3d4b01e $(RELEASE)
 COMPAT := internal/test/compat
 
 .PHONY: compat

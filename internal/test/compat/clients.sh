@@ -75,6 +75,11 @@ c9f35d4)
   run_python tests/test_{audits,cursor,erasure,payments,statement,tenant_lifecycle,tenants}.py
   run_typescript test/{audit,cursor,erasure,payments,statement,tenant,tenantlifecycle}.test.ts
   ;;
+9cb518a)
+  run_go ./internal/test/e2e/sdk
+  run_python tests/test_{expiry,history,proof_choice,transfers}.py
+  run_typescript test/{expiry,history,proofchoice,transfer}.test.ts
+  ;;
 *)
   echo "clients.sh selects no tests for release ${release##*/}" >&2
   status=1
