@@ -4,12 +4,6 @@ package routine
 
 import (
 	"fmt"
-	"io"
-	"log"
-	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -30,12 +24,11 @@ type production struct {
 	*e2e.Production
 	t       *testing.T
 	disk    *e2e.SmallDisk
+	s3      *e2e.StoreProxy
 	members []*member
 
 	endpoints  atomic.Pointer[[]string] // of the members
 	isUpgraded atomic.Bool              // until then, scribe is the previous release's too
-	isS3Down   atomic.Bool
-	s3Requests atomic.Int64
 }
 
 type member struct {
@@ -48,27 +41,13 @@ type member struct {
 func startProduction(t *testing.T) *production {
 	p := &production{t: t, disk: e2e.MountSmallDisk(t, "400m")}
 	s3 := s3test.Start(t)
-	p.Production = e2e.NewProduction(t, s3, p.startProxy(s3.Endpoint))
+	p.s3 = e2e.StartStoreProxy(t, s3.Endpoint)
+	p.Production = e2e.NewProduction(t, s3, p.s3.URL)
 	for id := 1; id <= 3; id++ {
 		p.addMember(id, *e2e.Older, p.InitialCluster()...)
 	}
 	p.awaitHealth()
 	return p
-}
-
-func (p *production) startProxy(endpoint string) string {
-	target, err := url.Parse(endpoint)
-	testkit.NoError(p.t, err)
-	proxy := httputil.NewSingleHostReverseProxy(target)
-	proxy.ErrorLog = log.New(io.Discard, "", 0)
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if p.s3Requests.Add(1); p.isS3Down.Load() {
-			panic(http.ErrAbortHandler)
-		}
-		proxy.ServeHTTP(w, r)
-	}))
-	p.t.Cleanup(server.Close)
-	return server.URL
 }
 
 func (p *production) addMember(id int, binDir string, entry ...string) {

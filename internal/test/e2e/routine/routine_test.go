@@ -67,9 +67,9 @@ func TestRoutineEvents(t *testing.T) {
 	shop.mustRun("admin", "doctor")
 	if *idle > 0 {
 		time.Sleep(time.Minute) // the last uploads
-		before := shop.s3Requests.Load()
+		before := shop.s3.Requests.Load()
 		time.Sleep(*idle)
-		t.Logf("the idle cluster makes %.0f requests a day", float64(shop.s3Requests.Load()-before)*24/idle.Hours())
+		t.Logf("the idle cluster makes %.0f requests a day", float64(shop.s3.Requests.Load()-before)*24/idle.Hours())
 	}
 }
 
@@ -137,14 +137,14 @@ func replaceMember(n *tenant) {
 // loseS3 checks that the outage is reported, and stops neither the streams nor an erasure.
 func loseS3(n *tenant) {
 	n.addPerson("leaver")
-	n.isS3Down.Store(true)
+	n.s3.IsDown.Store(true)
 	end := time.Now().Add(*outage)
 	n.awaitProblem("store_unavailable")
 	n.erase("leaver")
 	for n.awaitWrites(); time.Now().Before(end); {
 		n.awaitWrites()
 	}
-	n.isS3Down.Store(false)
+	n.s3.IsDown.Store(false)
 }
 
 func fillDisk(n *tenant) {
