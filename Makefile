@@ -12,7 +12,7 @@ QUIET ?= 1h
 # Extra flags for `make bench-peers` and `make load`.
 PEERS ?=
 # Build tags of the tests that need root, other programs or a long time.
-TAGS := alerts,containers,disaster,etcd,keyservices,large,netns,proxies,regions,runbook,sdk,sql,upgrade
+TAGS := alerts,containers,disaster,etcd,keyservices,large,netns,proxies,regions,runbook,sdk,sql,upgrade,years
 # With -trimpath, all checkouts and the test of `go install` share one build cache.
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 # By default, a program built with -race waits a second before it exits, and the tests run thousands.
@@ -185,7 +185,7 @@ race: $(BIN)/versitygw ## run all tests under the race detector
 check: lint portable test-dist race ## run the linters, the cross builds, the packaging tests and all tests under the race detector
 
 .PHONY: release-check
-release-check: ## run the checks that are too slow for .ci/run, with large, routine, disaster and race-concurrent (needs gcc, Python, Node.js, micromamba and user namespaces)
+release-check: ## run the checks that are too slow for .ci/run, with large, years, routine, disaster and race-concurrent (needs gcc, Python, Node.js, micromamba and user namespaces)
 	.ci/release-check
 
 # The two halves of the first stage of .ci/run and .ci/release-check. One mostly downloads, and the other compiles.
@@ -398,6 +398,11 @@ ENTRIES ?= 300000
 .PHONY: large
 large: $(BIN)/versitygw ## build a ledger of ENTRIES (300000) entries as production has it, and run the guides' jobs on it; LARGE takes flags
 	$(GO) test $(E2E)/large -tags large -count 1 -timeout 0 -v -entries $(ENTRIES) $(LARGE)
+
+# 9cb518a is the last release that plans compactions that do not fit, so it does not follow OLDER.
+.PHONY: years
+years: $(BIN)/older/9cb518a/scribe-node $(BIN)/versitygw ## outgrow three small disks, fill them without S3, and upgrade stuck compactions; YEARS takes flags
+	$(GO) test $(E2E)/years -tags years -count 1 -timeout 40m -v -older $(abspath $(<D)) $(YEARS)
 
 $(BIN)/older/%/scribe-node:
 	set -e -o pipefail; src=$$(mktemp -d); trap 'rm -rf "$$src"' EXIT; \

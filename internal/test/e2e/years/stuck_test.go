@@ -1,0 +1,112 @@
+//go:build years
+
+package years
+
+import (
+	"encoding/json"
+	"fmt"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+)
+
+const (
+	maxPending = 4  // compactions; this many block all others
+	maxFanIn   = 32 // inputs of one compaction
+	inputMiB   = 4
+	inputCount = maxPending * maxFanIn
+)
+
+// tightDisks are all smaller than the 176 MiB that a compaction of maxFanIn inputs needs.
+var tightDisks = [3]int{160, 166, 172}
+
+// TestUpgradeClearsStuckCompactions upgrades a cluster in which release 9cb518a has planned four
+// compactions that fit on no disk. The only command is the confirmation of the upgrade.
+func TestUpgradeClearsStuckCompactions(t *testing.T) {
+	if *e2e.Older == "" {
+		t.Fatal("set -older to the directory with the binaries of release 9cb518a")
+	}
+	c := startCluster(t, *e2e.Older, tightDisks, noCompaction)
+	shop := openShop(c)
+	writeInputs(c, shop)
+	c.env = nil
+	c.restart()
+	c.awaitMetric(pendingCompactions, maxPending)
+	newestInput := c.listSegments(c.members[0])[inputCount-1]
+	if newestInput.Tier != "local" {
+		t.Fatalf("the release has already uploaded the newest input: %+v", newestInput)
+	}
+
+	// Before the confirmation, the compactions must stay, but block no upload, eviction or write.
+	c.binDir = programs()
+	c.restart()
+	monitor := newMonitor(c)
+	shop.startWriting(tightDisks[2])
+	monitor.sampleUntil(shop.isIdle)
+	monitor.logMembers()
+	c.awaitEach(func(m *member) string {
+		for _, input := range c.listSegments(m)[:inputCount] {
+			if input.Tier != "cold" {
+				return fmt.Sprintf("an input is not evicted: %+v", input)
+			}
+		}
+		return ""
+	})
+	c.awaitMetric(stuckCompactions, maxPending)
+	c.awaitCondition("compaction_stuck")
+	monitor.wantAlwaysZero(abandonedCompactions)
+	segmentsBefore := c.sumMetric(segmentCount)
+
+	c.scribe("admin", "upgrade", "confirm")
+	shop.startWriting(tightDisks[2])
+	monitor.sampleUntil(shop.isIdle)
+	c.awaitCompactions()
+	monitor.logMembers()
+	if abandoned := c.sumMetric(abandonedCompactions); abandoned < maxPending {
+		t.Errorf("%v compactions were abandoned, want %d", abandoned, maxPending)
+	}
+	testkit.Eventually(t, patience, func() string {
+		if segments := c.sumMetric(segmentCount); segments >= segmentsBefore {
+			return fmt.Sprintf("the members have %v segments, and had %v before the confirmation", segments, segmentsBefore)
+		}
+		return ""
+	})
+	c.wantNoRejectedWrite()
+	monitor.wantMemoryWithinLimit()
+	shop.wantNothingLost(c)
+}
+
+// writeInputs seals inputCount segments of equal size. It evicts all but the newest eight, which are
+// not uploaded either.
+func writeInputs(c *cluster, shop *shop) {
+	var admins []*client.Client
+	for _, m := range c.members {
+		admins = append(admins, c.newClient(m, client.Options{Key: c.adminKey}))
+	}
+	for sealed := range inputCount {
+		if sealed%8 == 0 {
+			for _, admin := range admins {
+				_, err := admin.Tier(c.t.Context(), true)
+				testkit.NoError(c.t, err)
+			}
+		}
+		shop.payments.writeNext()
+		for range inputMiB {
+			shop.files.writeNext()
+		}
+		_, err := admins[0].Seal(c.t.Context())
+		testkit.NoError(c.t, err)
+	}
+}
+
+// listSegments returns a member's segments, oldest first.
+func (c *cluster) listSegments(m *member) []e2e.Segment {
+	c.t.Helper()
+	body, err := c.get(m, "/v1/segments")
+	testkit.NoError(c.t, err)
+	var list struct{ Segments []e2e.Segment }
+	testkit.NoError(c.t, json.Unmarshal(body, &list))
+	return list.Segments
+}
