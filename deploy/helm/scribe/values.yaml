@@ -15,6 +15,8 @@ spread: required
 quorumWaitSeconds: 3600
 
 # Each pod's volume. Kubernetes does not allow changing these values after installation.
+# With S3, 20Gi hold about 130 million payments: four years at one per second, or two weeks at 100.
+# See docs/operations/sizing.md.
 storage:
   size: 20Gi
   className: ""
