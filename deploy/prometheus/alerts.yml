@@ -184,17 +184,32 @@ groups:
           summary: "The disk of {{ $labels.instance }} is full."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribediskfull
 
-      # The long range ignores temporary space used by compactions. The short range resolves the alert
-      # once growth stops.
+      # Each forecast has two ranges. The long range ignores temporary space used by compactions. The
+      # short range resolves the alert once growth stops.
       - alert: ScribeDiskFillingUp
         expr: |
-          predict_linear(scribe_node_disk_free_bytes[6h], 24 * 3600) < scribe_node_disk_reserve_bytes
-            and predict_linear(scribe_node_disk_free_bytes[30m], 24 * 3600) < scribe_node_disk_reserve_bytes
-          or scribe_node_disk_free_bytes < 2 * scribe_node_disk_reserve_bytes
+          # Unevictable data fills the disk within four weeks. A node's first day is not typical.
+          predict_linear(scribe_disk_unevictable_bytes[168h], 28 * 24 * 3600) > scribe_disk_size_bytes - scribe_node_disk_reserve_bytes
+            and predict_linear(scribe_disk_unevictable_bytes[24h], 28 * 24 * 3600) > scribe_disk_size_bytes - scribe_node_disk_reserve_bytes
+            and scribe_disk_unevictable_bytes offset 24h
+          # Unevictable data fills the disk within a day, or has nearly filled it.
+          or predict_linear(scribe_disk_unevictable_bytes[6h], 24 * 3600) > scribe_disk_size_bytes - scribe_node_disk_reserve_bytes
+            and predict_linear(scribe_disk_unevictable_bytes[30m], 24 * 3600) > scribe_disk_size_bytes - scribe_node_disk_reserve_bytes
+          or scribe_disk_size_bytes - scribe_disk_unevictable_bytes < 2 * scribe_node_disk_reserve_bytes
+          # Free space runs out. Only this part applies to nodes that lack the gauges above.
+          or (
+            predict_linear(scribe_node_disk_free_bytes[6h], 24 * 3600) < scribe_node_disk_reserve_bytes
+              and predict_linear(scribe_node_disk_free_bytes[30m], 24 * 3600) < scribe_node_disk_reserve_bytes
+            or scribe_node_disk_free_bytes < 2 * scribe_node_disk_reserve_bytes
+          ) unless (
+            # Eviction keeps up: most of the watermark's space is free, and the store works.
+            scribe_node_disk_free_bytes - scribe_node_disk_reserve_bytes > 0.75 * clamp_max(scribe_disk_size_bytes / 5, 8 * 2^30)
+              unless on (job, namespace, cluster) scribe_health_condition{code="store_unavailable"} == 1
+          )
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "The disk of {{ $labels.instance }} is nearly full, or will be within a day."
+          summary: "The disk of {{ $labels.instance }} is nearly full, or will be within four weeks."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribediskfillingup
 
       - alert: ScribeFlushesFailing

@@ -232,7 +232,7 @@ tests:
         exp_samples:
           - {labels: '{cluster="bad"}', value: 1}
 
-  - name: ScribeDiskFillingUp
+  - name: ScribeDiskFillingUp on older nodes
     interval: 1m
     input_series:
       - {series: 'scribe_node_disk_free_bytes{job="scribe", cluster="bad", instance="bad-1"}', values: 15000-10x60}
@@ -253,6 +253,72 @@ tests:
         exp_samples:
           - {labels: '{cluster="bad"}', value: 1}
           - {labels: '{cluster="bad-low"}', value: 1}
+
+  - name: ScribeDiskFillingUp within a day
+    interval: 1m
+    input_series:
+      - {series: 'scribe_node_disk_free_bytes{job="scribe", cluster="watermark", instance="watermark-1"}', values: 5700-20x60}
+      - {series: 'scribe_node_disk_reserve_bytes{job="scribe", cluster="watermark", instance="watermark-1"}', values: 500x60}
+      - {series: 'scribe_disk_unevictable_bytes{job="scribe", cluster="watermark", instance="watermark-1"}', values: 2000x60}
+      - {series: 'scribe_disk_size_bytes{job="scribe", cluster="watermark", instance="watermark-1"}', values: 20000x60}
+      - {series: 'scribe_node_disk_free_bytes{job="scribe", cluster="large-reserve", instance="large-reserve-1"}', values: 9000x60}
+      - {series: 'scribe_node_disk_reserve_bytes{job="scribe", cluster="large-reserve", instance="large-reserve-1"}', values: 5000x60}
+      - {series: 'scribe_disk_unevictable_bytes{job="scribe", cluster="large-reserve", instance="large-reserve-1"}', values: 2000x60}
+      - {series: 'scribe_disk_size_bytes{job="scribe", cluster="large-reserve", instance="large-reserve-1"}', values: 20000x60}
+      - {series: 'scribe_node_disk_free_bytes{job="scribe", cluster="large-disk", instance="large-disk-1"}', values: 10600000000-10000000x60}
+      - {series: 'scribe_node_disk_reserve_bytes{job="scribe", cluster="large-disk", instance="large-disk-1"}', values: 500x60}
+      - {series: 'scribe_disk_unevictable_bytes{job="scribe", cluster="large-disk", instance="large-disk-1"}', values: 2000x60}
+      - {series: 'scribe_disk_size_bytes{job="scribe", cluster="large-disk", instance="large-disk-1"}', values: 1000000000000x60}
+      - {series: 'scribe_node_disk_free_bytes{job="scribe", cluster="bad-store-down", instance="bad-store-down-1"}', values: 5700-20x60}
+      - {series: 'scribe_node_disk_reserve_bytes{job="scribe", cluster="bad-store-down", instance="bad-store-down-1"}', values: 500x60}
+      - {series: 'scribe_disk_unevictable_bytes{job="scribe", cluster="bad-store-down", instance="bad-store-down-1"}', values: 2000x60}
+      - {series: 'scribe_disk_size_bytes{job="scribe", cluster="bad-store-down", instance="bad-store-down-1"}', values: 20000x60}
+      - {series: 'scribe_health_condition{job="scribe", cluster="bad-store-down", instance="bad-store-down-2", code="store_unavailable"}', values: 1x60}
+      - {series: 'scribe_node_disk_free_bytes{job="scribe", cluster="bad-slow-uploads", instance="bad-slow-uploads-1"}', values: 3600-20x60}
+      - {series: 'scribe_node_disk_reserve_bytes{job="scribe", cluster="bad-slow-uploads", instance="bad-slow-uploads-1"}', values: 500x60}
+      - {series: 'scribe_disk_unevictable_bytes{job="scribe", cluster="bad-slow-uploads", instance="bad-slow-uploads-1"}', values: 2000x60}
+      - {series: 'scribe_disk_size_bytes{job="scribe", cluster="bad-slow-uploads", instance="bad-slow-uploads-1"}', values: 20000x60}
+      - {series: 'scribe_node_disk_free_bytes{job="scribe", cluster="bad-no-tier", instance="bad-no-tier-1"}', values: 15000-20x60}
+      - {series: 'scribe_node_disk_reserve_bytes{job="scribe", cluster="bad-no-tier", instance="bad-no-tier-1"}', values: 500x60}
+      - {series: 'scribe_disk_unevictable_bytes{job="scribe", cluster="bad-no-tier", instance="bad-no-tier-1"}', values: 5000+20x60}
+      - {series: 'scribe_disk_size_bytes{job="scribe", cluster="bad-no-tier", instance="bad-no-tier-1"}', values: 20000x60}
+      - {series: 'scribe_node_disk_free_bytes{job="scribe", cluster="bad-low", instance="bad-low-1"}', values: 9000x60}
+      - {series: 'scribe_node_disk_reserve_bytes{job="scribe", cluster="bad-low", instance="bad-low-1"}', values: 5000x60}
+      - {series: 'scribe_disk_unevictable_bytes{job="scribe", cluster="bad-low", instance="bad-low-1"}', values: 11000x60}
+      - {series: 'scribe_disk_size_bytes{job="scribe", cluster="bad-low", instance="bad-low-1"}', values: 20000x60}
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="ScribeDiskFillingUp", alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{cluster="bad-store-down"}', value: 1}
+          - {labels: '{cluster="bad-slow-uploads"}', value: 1}
+          - {labels: '{cluster="bad-no-tier"}', value: 1}
+          - {labels: '{cluster="bad-low"}', value: 1}
+
+  - name: ScribeDiskFillingUp within weeks
+    interval: 5m
+    input_series:
+      - {series: 'scribe_node_disk_free_bytes{job="scribe", cluster="bad", instance="bad-1"}', values: 4500x576}
+      - {series: 'scribe_node_disk_reserve_bytes{job="scribe", cluster="bad", instance="bad-1"}', values: 500x576}
+      - {series: 'scribe_disk_unevictable_bytes{job="scribe", cluster="bad", instance="bad-1"}', values: 3000+2x576}
+      - {series: 'scribe_disk_size_bytes{job="scribe", cluster="bad", instance="bad-1"}', values: 20000x576}
+      - {series: 'scribe_node_disk_free_bytes{job="scribe", cluster="five-weeks", instance="five-weeks-1"}', values: 4500x576}
+      - {series: 'scribe_node_disk_reserve_bytes{job="scribe", cluster="five-weeks", instance="five-weeks-1"}', values: 500x576}
+      - {series: 'scribe_disk_unevictable_bytes{job="scribe", cluster="five-weeks", instance="five-weeks-1"}', values: 3000+1.5x576}
+      - {series: 'scribe_disk_size_bytes{job="scribe", cluster="five-weeks", instance="five-weeks-1"}', values: 20000x576}
+      - {series: 'scribe_node_disk_free_bytes{job="scribe", cluster="import-over", instance="import-over-1"}', values: 4500x576}
+      - {series: 'scribe_node_disk_reserve_bytes{job="scribe", cluster="import-over", instance="import-over-1"}', values: 500x576}
+      - {series: 'scribe_disk_unevictable_bytes{job="scribe", cluster="import-over", instance="import-over-1"}', values: 3000+50x100 8000x475}
+      - {series: 'scribe_disk_size_bytes{job="scribe", cluster="import-over", instance="import-over-1"}', values: 20000x576}
+      - {series: 'scribe_node_disk_free_bytes{job="scribe", cluster="first-day", instance="first-day-1"}', values: 4500x576}
+      - {series: 'scribe_node_disk_reserve_bytes{job="scribe", cluster="first-day", instance="first-day-1"}', values: 500x576}
+      - {series: 'scribe_disk_unevictable_bytes{job="scribe", cluster="first-day", instance="first-day-1"}', values: _x400 3000+5x176}
+      - {series: 'scribe_disk_size_bytes{job="scribe", cluster="first-day", instance="first-day-1"}', values: 20000x576}
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="ScribeDiskFillingUp", alertstate="firing"})
+        eval_time: 48h
+        exp_samples:
+          - {labels: '{cluster="bad"}', value: 1}
 
   - name: ScribeFlushesFailing
     interval: 1m

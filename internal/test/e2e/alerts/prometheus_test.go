@@ -54,6 +54,7 @@ func shortenDurations(rules string) string {
 		return m[1] + min(max(d/30, 10*time.Second), 30*time.Second).String()
 	})
 	rules = strings.ReplaceAll(rules, "26 * 3600", "10")
+	rules = strings.ReplaceAll(rules, "28 * 24 * 3600", "120")
 	return strings.ReplaceAll(rules, "24 * 3600", "120") // a forecast extends four times as far as its range
 }
 

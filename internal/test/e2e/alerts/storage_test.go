@@ -14,9 +14,9 @@ import (
 )
 
 // drillOnDisk monitors a single node on a small disk, with its object store on another disk.
-func drillOnDisk(t *testing.T) (*drill, *e2e.Peer, *e2e.SmallDisk) {
+func drillOnDisk(t *testing.T, env ...string) (*drill, *e2e.Peer, *e2e.SmallDisk) {
 	disk := e2e.MountSmallDisk(t, "96m")
-	c := e2e.NewCluster(t, e2e.ClusterOptions{Nodes: 1, Env: e2e.SharedDirStore(t)})
+	c := e2e.NewCluster(t, e2e.ClusterOptions{Nodes: 1, Env: append(e2e.SharedDirStore(t), env...)})
 	c.Nodes[0].Dir = disk.Outside("data")
 	c.StartAll()
 	return newDrill(t, c), c.Nodes[0], disk
@@ -31,13 +31,34 @@ func TestDrillDiskFull(t *testing.T) {
 
 func TestDrillDiskFills(t *testing.T) {
 	t.Parallel()
-	d, p, _ := drillOnDisk(t)
+	d, p, _ := drillOnDisk(t, "SCRIBE_TIER_POLICY_WATERMARK=false")
 	d.provoke = func() { p.Put("k", string(e2e.Noise(800<<10, time.Now().String()))) }
 	d.respond("ScribeDiskFillingUp", p, "evicted", func() {
 		if p.MustMetric("scribe_node_disk_free_bytes") < 2*p.MustMetric("scribe_node_disk_reserve_bytes") {
 			t.Error("the forecast gave no warning before the disk was nearly full")
 		}
 	})
+}
+
+// TestDrillDiskAtWatermark writes more than the disk holds. Free space falls steadily until eviction
+// starts, which must raise no alert.
+func TestDrillDiskAtWatermark(t *testing.T) {
+	t.Parallel()
+	disk := e2e.MountSmallDisk(t, "256m")
+	c := e2e.NewCluster(t, e2e.ClusterOptions{Nodes: 1, Env: append(e2e.SharedDirStore(t), "SCRIBE_STORAGE_KEEP_LOG_BYTES=0")})
+	p := c.Nodes[0]
+	p.Dir = disk.Outside("data")
+	c.StartAll()
+	d := newDrill(t, c)
+	tick := time.Tick(100 * time.Millisecond)
+	for range 600 {
+		key := (<-tick).Format("150405.000")
+		p.Put(key, string(e2e.Noise(512<<10, key)))
+	}
+	fired := d.monitor.alertsEverIn("firing", "drill")
+	if fired["ScribeDiskFillingUp"] != nil || fired["ScribeDiskFull"] != nil {
+		t.Errorf("alerts fired for a disk at its watermark: %v", fired)
+	}
 }
 
 func TestDrillFlushes(t *testing.T) {
