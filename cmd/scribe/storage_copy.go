@@ -58,7 +58,7 @@ copied.`,
 		Args: cobra.ExactArgs(2),
 	}
 	cmd.Flags().BoolVar(&tc.segmentsOnly, "segments-only", false,
-		"copy only the segments, for a cluster that will publish again at TO")
+		"copy only the segments, for a cluster that publishes at TO; TO may be newer")
 	cmd.RunE = tc.run
 	return cmd
 }

@@ -20,7 +20,7 @@ type CopyOptions struct {
 	Retry    objstore.Retry // per object; the zero value makes 3 attempts
 	Parallel int            // concurrent objects; default 8
 	// SegmentsOnly omits the published state. Use it if a cluster will publish its own state to the
-	// copy, since the source may now belong to another cluster.
+	// copy, since the source may now belong to another cluster. The target may already have a newer state.
 	SegmentsOnly bool
 	// Scratch creates temporary storage for one object, which is verified before it is uploaded.
 	Scratch func() (Scratch, error)
@@ -99,6 +99,9 @@ func Copy(ctx context.Context, from, to objstore.Store, opts CopyOptions) (*Copi
 	if err != nil {
 		return nil, err
 	}
+	if c.SegmentsOnly {
+		c.result.Published = now
+	}
 	if err := c.copyObjects(ctx); err != nil {
 		return nil, err
 	}
@@ -154,6 +157,9 @@ func (c *copier) readTarget(ctx context.Context, latest *Latest) (now Latest, et
 	now, etag, err = readLatest(ctx, c.to)
 	if errors.Is(err, ErrNothingPublished) {
 		return Latest{}, "", nil
+	}
+	if c.SegmentsOnly { // no pointer is written, and the segments may fill gaps in the target's state
+		return now, etag, err
 	}
 	if err == nil && now != *latest && now.Version >= latest.Version {
 		err = fmt.Errorf("%w: %s is at published version %d and %s is at %d; check that source and target are not swapped", ErrBehind,

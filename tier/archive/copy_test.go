@@ -277,3 +277,18 @@ func TestCopyRejected(t *testing.T) {
 		t.Error("it was changed")
 	}
 }
+
+func TestCopySegmentsIntoPublishedArchive(t *testing.T) {
+	from, _ := newArchive(t, objstore.MemOptions{})
+	to := newDirStore(t)
+	_, err := runCopy(t, from, to)
+	testkit.NoError(t, err)
+	for name := range contents(t, to) {
+		if strings.HasPrefix(name, objstore.SegmentPrefix) {
+			testkit.NoError(t, to.Delete(t.Context(), name))
+		}
+	}
+	_, err = runCopyWith(t, from, to, archive.CopyOptions{SegmentsOnly: true})
+	testkit.NoError(t, err)
+	sameObjects(t, from, to)
+}

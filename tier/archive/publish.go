@@ -133,7 +133,7 @@ func (w *publisher) tryPublish(ctx context.Context) error {
 		return err
 	}
 	fresh := now.Manifest != w.latest.Manifest
-	if fresh || w.lacksManifest(ctx) {
+	if fresh || w.isMissing(ctx, w.latest.Manifest) || w.isMissing(ctx, objstore.CheckpointNameAt(w.treeSize())) {
 		if err := w.putObjects(ctx, now.TreeSize); err != nil {
 			return err
 		}
@@ -146,9 +146,9 @@ func (w *publisher) tryPublish(ctx context.Context) error {
 	return w.updateCheckpoint(ctx)
 }
 
-// lacksManifest reports whether the state's manifest is known to be missing from the store.
-func (w *publisher) lacksManifest(ctx context.Context) bool {
-	_, err := w.store.Head(ctx, w.latest.Manifest)
+// isMissing reports whether an object is known to be missing from the store.
+func (w *publisher) isMissing(ctx context.Context, name string) bool {
+	_, err := w.store.Head(ctx, name)
 	return errors.Is(err, objstore.ErrNotFound)
 }
 

@@ -50,14 +50,23 @@ func (w *publisher) putTiles(ctx context.Context, from uint64) error {
 	return group.Wait()
 }
 
-func (w *publisher) putTile(ctx context.Context, t merkle.Tile) error {
+// encodeTile returns the content of a tile's object.
+func (w *publisher) encodeTile(t merkle.Tile) ([]byte, error) {
 	hashes, err := w.p.Tree.TileHashes(t)
 	if err != nil {
-		return storeError(w.store, "read tile "+t.Path(), err)
+		return nil, storeError(w.store, "read tile "+t.Path(), err)
 	}
 	b := make([]byte, 0, len(hashes)*merkle.HashSize)
 	for i := range hashes {
 		b = append(b, hashes[i][:]...)
+	}
+	return b, nil
+}
+
+func (w *publisher) putTile(ctx context.Context, t merkle.Tile) error {
+	b, err := w.encodeTile(t)
+	if err != nil {
+		return err
 	}
 	name := objstore.TileName(t)
 	err = w.putOnce(ctx, name, b)
