@@ -261,7 +261,9 @@ func (n *nodeConditions) problems() []condition.Report {
 	add(condition.NotSigned, n.signing.Warning)
 	add(condition.ClockSkew, n.clock.Warning())
 	add(condition.FewKeyHolders, n.signing.Holders.Problem)
-	add(cmp.Or(n.tier.Code, condition.StoreUnavailable), n.tier.Problem)
+	if n.tier.Code != condition.ArchiveIncomplete { // an effect of lost objects, which s.Problems has too
+		add(cmp.Or(n.tier.Code, condition.StoreUnavailable), n.tier.Problem)
+	}
 	for _, d := range s.Damaged {
 		add(cmp.Or(d.Code, condition.Corrupt), d.What+" of segment "+d.Segment+": "+d.Problem)
 	}

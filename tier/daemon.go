@@ -82,6 +82,7 @@ type Daemon struct {
 	verdicts map[manifest.Range]verdict
 
 	archive     archiveState
+	gaps        gapState
 	lag         lagState
 	revocations revocations
 	sweep       sweepState

@@ -8,11 +8,14 @@
 //
 // The daemon schedules work in this order (work.go):
 //
-//	Daemon.Step → open the store → check archive ownership → upload → evict → fetch → publish → sweep
+//	Daemon.Step → open the store → check archive ownership → upload → evict → fetch → publish → refill → sweep
 //
 // Revocations of access keys are published without waiting for the policy (revocation.go).
 //
-// The log is the only source of truth for what is in the store. The leader uploads, publishes,
+// The log decides what belongs in the store. Every member refills the store with the recorded objects
+// that it lacks, as after a change of store (gaps.go).
+//
+// The leader uploads, publishes,
 // sweeps and scrubs objects. Every member scrubs its own files and decides which to keep, by size
 // and read frequency or by its RegionRule. It evicts before its disk is full (watermark.go).
 //
@@ -38,7 +41,10 @@
 //   - Nothing is uploaded, published, swept or evicted before the store is known to be usable
 //     (storeaccess.go), or while another cluster owns the archive (ownership.go, guard.go).
 //   - A file is evicted only after its object has been uploaded, read back, recorded in the log and
-//     listed in the on-disk manifest (ledger.Evict).
+//     listed in the on-disk manifest, and the current store has just returned the object's meta tail
+//     (ledger.Evict).
+//   - A state is published only if the store has all of its segments' objects. A revocation does not
+//     wait for objects that the published state already lacks (publishcheck.go).
 //   - A segment's object is deleted only when every member's log records its replacement, and every
 //     member that a failover left behind has returned. An object that predates a takeover is
 //     kept for ownership.FormerRetention (deletion.go).

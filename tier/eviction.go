@@ -102,7 +102,8 @@ func (t *Daemon) evictableSegments(placed []ledger.Placed) (out []*ledger.Placed
 }
 
 func (t *Daemon) canEvict(p *ledger.Placed) bool {
-	return !p.Cold && p.Object.Exists() && !t.isPinned(p) && !t.scrubber.HasCorruptObject(tlog.SegmentID(p.FirstSeq, p.LastSeq))
+	return !p.Cold && p.Object.Exists() && !t.hasGap(p.Object) && !t.isPinned(p) &&
+		!t.scrubber.HasCorruptObject(tlog.SegmentID(p.FirstSeq, p.LastSeq))
 }
 
 // isPinned reports whether a segment may contain keys with a pinned prefix.

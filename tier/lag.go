@@ -102,7 +102,7 @@ func (t *Daemon) limitLag(now time.Time) {
 		return
 	}
 	t.uploadsDue = true
-	if t.running[jobPublish] == 0 {
+	if t.running[jobPublish] == 0 && len(t.gaps.byName) == 0 { // with a gap, each step would retry
 		state, next, _ := t.selectState(a.published, a.candidate) // the next round reports an error
 		if state == nil {
 			a.candidate = next

@@ -21,6 +21,9 @@ type Options struct {
 	// Moved means that the store may have been replaced since the last start. A node fails to open
 	// if the store lacks its evicted segments.
 	Moved bool
+	// Former, if set, is a store that this node used before. It is only read, for objects that Store
+	// lacks. Ranges must fall back to it (objstore.Fallback).
+	Former objstore.Store
 	// Claim returns how to treat a directory without this ledger's claim. The default is ClaimNew.
 	// Claimed, if set, is called once the store has the claim and before it is used. From then on
 	// Claim must return ClaimMade, even after a restart.

@@ -16,12 +16,14 @@ import (
 
 // archiveState is the leader's view of the published archive.
 type archiveState struct {
-	due       bool            // a publication may be needed
-	attempts  uint64          // publication attempts, successful or not
-	term      uint64          // term in which known applies
-	known     bool            // published was read from the store or written by this leader
-	published published       // newest published state known to this node
-	candidate *manifest.State // to publish once all its segments have objects; used only by the publish job
+	due        bool            // a publication may be needed
+	attempts   uint64          // publication attempts, successful or not
+	term       uint64          // term in which known applies
+	known      bool            // published was read from the store or written by this leader
+	published  published       // newest published state known to this node
+	candidate  *manifest.State // to publish once all its segments have objects; used only by the publish job
+	checkAt    time.Time       // when the archive is next checked for lost objects
+	tileCursor int             // for archive.TileRepair; used only by the publish job
 	backoff
 }
 
@@ -33,6 +35,8 @@ type published struct {
 	manifest string          // manifest object name; empty if nothing is published
 	objects  map[string]bool // segment object names
 	keys     []byte          // the encoded access keys
+	// windowParts holds the object names of a split idempotency window, which only a backup has.
+	windowParts []string
 }
 
 func (t *Daemon) nextPublication(now time.Time) *task {
@@ -70,6 +74,7 @@ func (t *Daemon) runPublication(ctx context.Context, was published, known bool, 
 	t.recordResult(jobPublish, err)
 	if err != nil {
 		a.due = true
+		a.checkAt = time.Time{} // the check may be what failed, or may repair the cause
 		d := a.recordFailure(t.host.Now(), err, t.rand.Float64())
 		if isForeign(err) {
 			t.fence(jobPublish, err)
@@ -114,14 +119,22 @@ func (t *Daemon) publishNewest(ctx context.Context, was published, known bool, c
 	if err != nil {
 		return was, candidate, err
 	}
-	if !known || latest.Manifest != was.manifest {
+	hasChanged := !known || latest.Manifest != was.manifest
+	if hasChanged {
 		now, err := t.readPublished(ctx, latest)
 		if err != nil {
 			return was, candidate, err
 		}
 		was = now
 	}
-	state, candidate, err := t.selectState(was, candidate)
+	isCheckDue := t.beginArchiveCheck(hasChanged)
+	if isCheckDue {
+		was, err = t.repairPublished(ctx, latest, was)
+		if err != nil {
+			return was, candidate, err
+		}
+	}
+	state, candidate, err := t.selectStoredState(ctx, was, candidate, isCheckDue)
 	if state == nil || err != nil {
 		return was, candidate, err
 	}
@@ -190,7 +203,11 @@ func (t *Daemon) readPublished(ctx context.Context, latest archive.Latest) (publ
 	if err != nil {
 		return published{}, err
 	}
-	return newPublished(p.State, p.Name), nil
+	out := newPublished(p.State, p.Name)
+	for _, part := range p.Window.Parts {
+		out.windowParts = append(out.windowParts, part.Name())
+	}
+	return out, nil
 }
 
 // selectState returns the state to publish and the next candidate. The state to publish is the

@@ -163,6 +163,7 @@ func (t *Daemon) endRequest(r *request) {
 			r.result.Waiting++
 		}
 	}
+	r.result.Waiting += len(t.confirmedGaps())
 	r.result.Published = t.archive.published.size
 	if r.err == nil && r.problem != "" {
 		r.err = &nodeapi.TierError{Problem: r.problem}

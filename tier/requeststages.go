@@ -38,6 +38,10 @@ func (t *Daemon) advanceRequest(r *request, now time.Time) (moved bool) {
 	case stageUpload:
 		return t.awaitUploads(r, now)
 	case stagePublish:
+		if t.IsLeader() && t.isRefilling() { // only a publication after the refills counts
+			r.attemptsBefore = t.archive.attempts + uint64(t.running[jobPublish])
+			return false
+		}
 		if t.IsLeader() && t.access.usable && t.archive.attempts <= r.attemptsBefore {
 			if t.running[jobPublish] == 0 { // retry a failed publication immediately
 				t.archive.due, t.archive.until = true, time.Time{}
@@ -47,6 +51,7 @@ func (t *Daemon) advanceRequest(r *request, now time.Time) (moved bool) {
 		if p := t.problems[jobPublish].Message; r.problem == "" && t.IsLeader() && p != "" {
 			r.problem = jobPublish.String() + ": " + p
 		}
+		r.problem = cmp.Or(r.problem, t.gapProblem().Message)
 		t.beginEvictions(r)
 		return true
 	case stageApply:
@@ -142,6 +147,7 @@ func (t *Daemon) awaitUploads(r *request, now time.Time) (moved bool) {
 		}
 		r.problem = jobUpload.String() + ": " + cmp.Or(t.problemOf(jobUpload).Message, "not all segments have objects")
 	}
+	t.recheckArchive()
 	// Ignore a running publication, which may have started before the last object was recorded.
 	r.stage, r.attemptsBefore = stagePublish, t.archive.attempts+uint64(t.running[jobPublish])
 	return true

@@ -42,16 +42,19 @@ func (s *Scrubber) presenceStep(now time.Time) bool {
 	if len(evicted) == 0 {
 		return false
 	}
-	versions, pages, err := listSegmentObjects(s.ctx, s.store)
+	listed, pages, err := listSegmentObjects(s.ctx, s.store, objstore.Retry{Tries: 1})
 	if err != nil {
 		return true // the daemon reports an unavailable store
 	}
 	s.listAt = now.Add(time.Duration(pages) * pause)
 	for _, r := range evicted {
-		version, isPresent := versions[r.Object.Name]
+		o, isPresent := listed[r.Object.Name]
+		if !isPresent && s.daemon.isInFormerStore(s.ctx, r.Object) {
+			continue // the segment is readable, and the daemon uploads it
+		}
 		if !isPresent {
 			s.addSuspect(objectID(r))
-		} else if s.noteVersion(objectID(r), version) {
+		} else if s.noteVersion(objectID(r), o.ETag) {
 			if corruption, err := s.readObject(s.ctx, r.Object, s.throttleRead); corruption == nil && err == nil {
 				s.MarkGood(objectID(r))
 			} else if err != nil {
@@ -75,17 +78,36 @@ func (s *Scrubber) noteVersion(id string, etag string) bool {
 	return true
 }
 
-// listSegmentObjects returns the ETag of each segment object, by name.
-func listSegmentObjects(ctx context.Context, store objstore.Store) (etags map[string]string, pages int, err error) {
-	etags = make(map[string]string)
-	for page, err := range objstore.Pages(ctx, store, objstore.SegmentPrefix, "") {
-		pages++
+// recheckRefilled rereads an object that has reappeared, if the object is known as corrupt.
+func (s *Scrubber) recheckRefilled(ctx context.Context, r manifest.Recorded) {
+	if !s.HasCorruptObject(objectID(r)) {
+		return
+	}
+	unpaced := func(ctx context.Context, _ int) error { return ctx.Err() }
+	corruption, err := s.readObject(ctx, r.Object, unpaced)
+	if corruption == nil && err == nil {
+		s.MarkGood(objectID(r))
+	}
+}
+
+// listSegmentObjects returns the segment objects by name. retry applies to each page.
+func listSegmentObjects(ctx context.Context, store objstore.Store, retry objstore.Retry,
+) (objects map[string]objstore.Object, pages int, err error) {
+	objects = make(map[string]objstore.Object)
+	var page objstore.Page
+	for pages == 0 || page.Next != "" {
+		after := page.Next
+		err := retry.Do(ctx, func(ctx context.Context) (err error) {
+			page, err = store.List(ctx, objstore.SegmentPrefix, after, 0)
+			return err
+		})
 		if err != nil {
 			return nil, pages, err
 		}
+		pages++
 		for _, o := range page.Objects {
-			etags[o.Key] = o.ETag
+			objects[o.Key] = o
 		}
 	}
-	return etags, pages, nil
+	return objects, pages, nil
 }

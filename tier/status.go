@@ -20,6 +20,7 @@ func (t *Daemon) Status(rebuilding bool) nodeapi.TierStatus {
 	out.Report, out.Usable = t.access.report, t.access.usable
 	out.Published, out.PublishedAt = t.archive.published.size, t.archive.published.at
 	out.Lag = t.archiveLag(now)
+	t.addGaps(&out, now)
 	t.mu.Unlock()
 	problem := cmp.Or(t.Problems()...)
 	out.Code, out.Problem = problem.Code, problem.Message
@@ -97,7 +98,7 @@ func (t *Daemon) workProblems() (out []condition.Report) {
 			out = append(out, p)
 		}
 	}
-	return out
+	return condition.Present(append(out, t.gapProblem())...)
 }
 
 // problemOf returns why a job is failing, or the zero Report. For per-segment failures it returns

@@ -97,8 +97,8 @@ func (t *Daemon) runPreflight(ctx context.Context, token string) (objstore.Repor
 const checkStoreTimeout = 750 * time.Millisecond
 
 // CheckStore returns a problem if the store lacks this node's evicted segments, and otherwise "".
-// Reads of those segments would look like corruption, and the archive would be published without
-// them. It checks only a store that may have been replaced since the last start (Options.Moved).
+// Reads of those segments would look like corruption, unless Options.Former has them.
+// It checks only a store that may have been replaced since the last start (Options.Moved).
 // Call it before the first Step. t may be nil.
 func (t *Daemon) CheckStore() (problem string) {
 	if t == nil || !t.opts.Moved {
@@ -107,11 +107,16 @@ func (t *Daemon) CheckStore() (problem string) {
 	store := t.opts.Store
 	ctx, cancel := context.WithTimeout(context.Background(), checkStoreTimeout)
 	defer cancel()
+	needsFormer := false
 	for _, g := range t.host.Ledger().Placements() {
-		if !g.Cold {
+		if !g.Cold || (needsFormer && t.isInFormerStore(ctx, g.Object)) {
 			continue
 		}
 		o, err := store.Head(ctx, g.Object.Name)
+		if errors.Is(err, objstore.ErrNotFound) && t.isInFormerStore(ctx, g.Object) {
+			needsFormer = true // only a segment that the former store lacks needs another request
+			continue
+		}
 		if errors.Is(err, objstore.ErrNotFound) || errors.Is(err, objstore.ErrNoBucket) {
 			return fmt.Sprintf("entries %d to %d were evicted to an object store, but are not in %s; "+
 				"set tier.dir or tier.s3.bucket to the store that has them, or copy them to this store first", g.FirstSeq, g.LastSeq, store.Name())

@@ -223,6 +223,9 @@ func (t *Daemon) Uploading(name string) bool {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.gaps.uploading == name {
+		return true
+	}
 	u := t.uploads[p.First()]
 	return u != nil && u.cancel != nil
 }

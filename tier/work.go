@@ -16,11 +16,12 @@ const (
 	jobPublish
 	jobSweep
 	jobCheckOwner
+	jobRefill
 	numJobs
 )
 
 // jobNames holds the names used in metrics and status. It is read-only.
-var jobNames = [numJobs]string{"open", "upload", "evict", "fetch", "publish", "sweep", "look"}
+var jobNames = [numJobs]string{"open", "upload", "evict", "fetch", "publish", "sweep", "look", "refill"}
 
 func (j job) String() string { return jobNames[j] }
 
@@ -109,7 +110,7 @@ func (t *Daemon) nextTask(now time.Time) *task {
 		return &task{jobCheckOwner, t.startRound}
 	}
 	for _, find := range [...]func(time.Time) *task{t.nextUpload, t.nextEviction, t.nextFetch, t.nextPublication,
-		t.nextSweep} {
+		t.nextRefill, t.nextSweep} {
 		if w := find(now); w != nil {
 			return w
 		}

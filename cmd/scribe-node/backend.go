@@ -21,6 +21,8 @@ type nodeBackend struct {
 	witnesses *cosigning        // nil without witnesses
 	finder    *discovery.Finder // nil without discovery
 	rejoin    *recovery.RejoinService
+
+	bucketWarning string // see config.Tier.BucketWarning
 }
 
 // Package httpapi finds these interfaces by type assertion. See package capability.

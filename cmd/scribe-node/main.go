@@ -68,6 +68,9 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 		if warning := c.MemoryWarning(); warning != "" {
 			fmt.Fprintln(stderr, "scribe-node: warning:", warning)
 		}
+		if warning := c.Tier.BucketWarning(); warning != "" {
+			fmt.Fprintln(stderr, "scribe-node: warning:", warning)
+		}
 		fmt.Fprintln(stdout, "configuration is good")
 		return 0
 	}

@@ -49,6 +49,8 @@ type process struct {
 	joiner   *joiner           // nil unless a new directory joins through cluster.join
 	finder   *discovery.Finder // nil without discovery
 	tier     *coldTier         // nil without a cold tier
+	// bucketWarning describes the configured store, which a recorded one may replace in config.
+	bucketWarning string
 	// restoreSource is the store of archive.restore_from, or nil if that is the cold tier.
 	restoreSource objstore.Store
 	keyStore      *wiring.KeyStore // nil without a master key
@@ -73,6 +75,10 @@ func (p *process) setUp() (undo func()) {
 	p.registry, p.served, p.signals = prometheus.NewRegistry(), make(chan error, 1), signals
 	p.registry.MustRegister(buildMetric(), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	p.reportMemory()
+	p.bucketWarning = p.config.Tier.BucketWarning()
+	if p.bucketWarning != "" {
+		p.logs.Warn(p.bucketWarning)
+	}
 	stopTuning := tuneCollector(p.config, os.Getenv)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
 	return func() { signal.Stop(signals); stopTuning() }
@@ -211,7 +217,7 @@ func (p *process) run(life *lifecycle.Process) error {
 
 // newBackend returns the HTTP backend for the open node.
 func (p *process) newBackend() nodeBackend {
-	return nodeBackend{wiring.NewBackend(p.node.Node), p.required, p.witnesses, p.finder, p.node.rejoin}
+	return nodeBackend{wiring.NewBackend(p.node.Node), p.required, p.witnesses, p.finder, p.node.rejoin, p.bucketWarning}
 }
 
 // failoverWait is how long a survivor waits for a leader after a failover. After that it serves

@@ -20,6 +20,7 @@ import (
 // reopened, and closed last.
 type coldTier struct {
 	store  objstore.Store
+	former objstore.Store // the private store that store has replaced; may be nil
 	ranges *objstore.Ranges
 	cache  *objstore.RangeCache // may be nil
 	lock   io.Closer            // locks the cache directory; nil without a cache
@@ -42,14 +43,30 @@ func openTier(c config.Config, logger *slog.Logger, registry prometheus.Register
 	if store == nil {
 		return nil, nil
 	}
-	t := &coldTier{store: store}
+	t := &coldTier{store: store, former: openFormerStore(c)}
 	if c.Tier.CacheBytes > 0 {
 		if err := t.openCache(c, logger, registry); err != nil {
 			logger.Warn("cannot open range cache; object store reads are not cached on disk", "error", err)
 		}
 	}
+	if t.former != nil {
+		store = objstore.Fallback{Store: store, Former: t.former}
+	}
 	t.ranges = wiring.NewRanges(c, store, t.cache, registry)
 	return t, nil
+}
+
+// openFormerStore returns the store in the data directory if another store has replaced it, or nil.
+// It may have the only copy of the segments that the node has evicted.
+func openFormerStore(c config.Config) objstore.Store {
+	if c.Tier.Private() || c.Archive.ReadOnly {
+		return nil
+	}
+	former, err := objstore.NewDir(vfs.NewOS(), config.ColdDir(c.Node.DataDir), objstore.DirOptions{Existing: true})
+	if err != nil {
+		return nil // the node reports any segments that it then lacks
+	}
+	return former
 }
 
 // openCache opens the range cache. The cache has its own lock because it is opened before the node
@@ -104,7 +121,9 @@ func (t *coldTier) options(c config.Config) *tier.Options {
 	if t == nil {
 		return nil
 	}
-	return wiring.TierOptions(c, t.store, t.ranges)
+	o := wiring.TierOptions(c, t.store, t.ranges)
+	o.Former = t.former
+	return o
 }
 
 // close cancels outstanding reads and closes the cache and the store. The node must be closed
@@ -117,5 +136,5 @@ func (t *coldTier) close() error {
 	if t.lock != nil {
 		err = errors.Join(err, t.lock.Close())
 	}
-	return errors.Join(err, objopen.Close(t.store))
+	return errors.Join(err, objopen.Close(t.store), objopen.Close(t.former))
 }

@@ -263,3 +263,52 @@ func TestReadArchiveRetries(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 }
+
+// A node that is given a store can still read the objects in its default folder, but the new store
+// does not appear to have them.
+func TestDefaultFolderBecomesFormerStore(t *testing.T) {
+	c := tierConfig(t)
+	c.Tier.CacheBytes = 0
+	open := func() *tier.Options {
+		cold, err := openTier(c, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = cold.close() })
+		return cold.options(c)
+	}
+	body := objstore.BytesBody([]byte("old"))
+	if _, err := open().Store.Put(t.Context(), "segments/a", body, objstore.PutOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	c.Tier.Dir = t.TempDir()
+	o := open()
+	if o.Former == nil {
+		t.Fatal("the default folder is not the former store")
+	}
+	source, err := o.Ranges.Open(objstore.SealedObject{Name: "segments/a", Bytes: 3, SHA256: body.SHA256}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := source.ReadAt(make([]byte, 3), 0); err != nil {
+		t.Error(err)
+	}
+	if _, _, err := objstore.ReadAll(t.Context(), o.Store, "segments/a", 3); !errors.Is(err, objstore.ErrNotFound) {
+		t.Errorf("the new store returns %v", err)
+	}
+}
+
+func TestCheckConfigWarnsOfIgnoredBucket(t *testing.T) {
+	for environ, isIgnored := range map[string]bool{
+		"SCRIBE_TIER_S3_BUCKET=b":                          true,
+		"SCRIBE_TIER_S3_BUCKET=b SCRIBE_TIER_BACKEND=none": true,
+		"SCRIBE_TIER_S3_BUCKET=b SCRIBE_TIER_BACKEND=s3 SCRIBE_TIER_S3_ENDPOINT=http://127.0.0.1:1": false,
+		"SCRIBE_TIER_S3_ENDPOINT=http://127.0.0.1:1":                                                false,
+	} {
+		var stdout, stderr bytes.Buffer
+		status := run([]string{"--check-config", "--data-dir", t.TempDir()}, strings.Fields(environ), &stdout, &stderr)
+		if status != 0 || strings.Contains(stderr.String(), "tier.backend") != isIgnored {
+			t.Errorf("%s: status %d: %s", environ, status, &stderr)
+		}
+	}
+}

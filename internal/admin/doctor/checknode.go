@@ -73,6 +73,8 @@ func (d *diagnosis) checkSections() {
 			switch {
 			case c.Code == condition.SigningKeyNotWrapped:
 				tell(Notice, heading, "", c.Problem)
+			case c.Code == condition.BucketIgnored:
+				tell(Warning, heading, "", c.Problem)
 			case h.Status == "degraded" && (slices.Contains(keyHeadings, heading) || heading == runbook.CompactionStuck):
 				tell(Warning, heading, "", c.Problem)
 			}
@@ -168,6 +170,13 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 		}
 		return "the object store is not working properly", []Step{{"Check the store's response and the upload backlog", "scribe tier status" + at},
 			{"Once the store is back or its settings are fixed, upload the backlog", "scribe tier" + at}}
+	case runbook.ArchiveGaps:
+		return "the archive lacks segments, so it may not be restorable", []Step{
+			{"Keep the previous store, start all members, and upload the segments that they have", "scribe tier" + at},
+			{"Copy any others from the previous store or a backup", "scribe tier copy OLD_STORE NEW_STORE --segments-only"}}
+	case runbook.BucketIgnored:
+		return "a bucket is configured, but ignored", []Step{
+			{`Set tier.backend = "s3", or remove the bucket and prefix from tier.s3, and restart the node`, "systemctl restart scribe"}}
 	case runbook.SweepHeld:
 		return "the object store keeps growing, because absent members may need its old objects",
 			[]Step{{"See which members are absent, and bring them back; never delete objects by hand", "scribe status" + at}}

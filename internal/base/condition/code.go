@@ -53,6 +53,9 @@ const (
 	StoreIsPrivate   Code = "store_is_private" // the other members cannot reach it
 	SweepHeld        Code = "sweep_held"       // unreferenced objects are kept for absent members
 	ArchiveOverdue   Code = "archive_overdue"  // it lacks a write that is older than tier.policy.min_age
+
+	ArchiveIncomplete Code = "archive_incomplete" // it lacks objects that the log has recorded
+	BucketIgnored     Code = "bucket_ignored"     // tier.s3 names a bucket, but tier.backend is not "s3"
 )
 
 // Conditions of the key store, which holds the keys of subjects.
@@ -96,7 +99,7 @@ var All = []Code{
 	DiskFull, DiskError, Corrupt, TooManyOpenFiles, ClockSkew,
 	Fenced, FailoverPending, FailoverSwitch, FailoverVoid, LeaseExpired,
 	FencedByRecovery, RecoveryVoid,
-	StoreUnavailable, StoreIsBackup, StoreIsPrivate, SweepHeld, ArchiveOverdue,
+	StoreUnavailable, StoreIsBackup, StoreIsPrivate, SweepHeld, ArchiveOverdue, ArchiveIncomplete, BucketIgnored,
 	ErasurePending, KeyStoreUnavailable, KeyStoreNotShared, KeyStoreAtRisk, SubjectKeysMissing,
 	MasterKeyUnavailable, SigningKeyLocked, SigningKeyNotWrapped,
 	NotSigned, FewKeyHolders, CertificateExpiring, CertificateExpired, AuditGap,
@@ -109,7 +112,7 @@ func (c Code) IsInformational() bool {
 	switch c {
 	case StoreIsPrivate, StoreIsBackup: // no store is configured for the node to write to
 		return true
-	case SweepHeld, CertificateExpiring, SigningKeyNotWrapped:
+	case SweepHeld, CertificateExpiring, SigningKeyNotWrapped, BucketIgnored:
 		return true
 	}
 	return false

@@ -18,6 +18,8 @@ const (
 	WrongClock       Heading = "A wrong clock"
 	DamagedDisk      Heading = "A damaged disk"
 	StoreAway        Heading = "The store is away"
+	ArchiveGaps      Heading = "The archive is incomplete"
+	BucketIgnored    Heading = "The bucket is ignored"
 	SweepHeld        Heading = "The sweep is held"
 	OtherOwner       Heading = "Another cluster owns a store"
 	KeyStore         Heading = "The key store cannot be used"
@@ -94,6 +96,10 @@ func For(code condition.Code) Heading {
 		return Recovered
 	case condition.StoreUnavailable, condition.StoreIsPrivate, condition.ArchiveOverdue:
 		return StoreAway
+	case condition.ArchiveIncomplete:
+		return ArchiveGaps
+	case condition.BucketIgnored:
+		return BucketIgnored
 	case condition.SweepHeld:
 		return SweepHeld
 	case condition.ErasurePending, condition.KeyStoreUnavailable:
@@ -127,7 +133,8 @@ func For(code condition.Code) Heading {
 // ForTier returns the section for a problem of the cold tier. Most causes are covered by the section
 // on the object store.
 func ForTier(code condition.Code) Heading {
-	if code == condition.StoreIsBackup || code == condition.SweepHeld || code == condition.Corrupt {
+	switch code {
+	case condition.StoreIsBackup, condition.SweepHeld, condition.Corrupt, condition.ArchiveIncomplete:
 		return For(code)
 	}
 	return StoreAway

@@ -95,3 +95,14 @@ func (v bucketValue) setText(s string) bool {
 func (v bucketValue) formatText() string     { return *v.p }
 func (v bucketValue) describeValid() string  { return bucketForm }
 func (v bucketValue) acceptsType(t any) bool { return isString(t) }
+
+// BucketWarning reports a bucket or prefix that the backend ignores, or returns "". The other tier.s3
+// settings get no warning, because s3:// URLs use them with any backend.
+func (t Tier) BucketWarning() string {
+	hasLocation := t.S3.Bucket != "" || t.S3.Prefix != ""
+	if t.Backend == "s3" || !hasLocation {
+		return ""
+	}
+	return fmt.Sprintf(`the bucket in tier.s3 is ignored, because tier.backend is %q; to use the bucket, set tier.backend = "s3" `+
+		"(SCRIBE_TIER_BACKEND=s3)", t.Backend)
+}
