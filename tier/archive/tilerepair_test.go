@@ -1,6 +1,8 @@
 package archive_test
 
 import (
+	"context"
+	"slices"
 	"strings"
 	"testing"
 
@@ -37,8 +39,35 @@ type stubTiles struct{ archive.HashReader }
 
 func (stubTiles) TileHashes(merkle.Tile) ([]merkle.Hash, error) { return make([]merkle.Hash, 1), nil }
 
+// nameStore keeps only the names of its objects, because objstore.Mem is slow with thousands.
+type nameStore struct {
+	objstore.Store
+	names map[string]bool
+	lists int
+}
+
+func (s *nameStore) Put(_ context.Context, key string, _ objstore.Body, _ objstore.PutOptions) (objstore.Object, error) {
+	s.names[key] = true
+	return objstore.Object{Key: key}, nil
+}
+
+func (s *nameStore) List(_ context.Context, prefix, after string, _ int) (page objstore.Page, _ error) {
+	s.lists++
+	for name := range s.names {
+		if strings.HasPrefix(name, prefix) && name > after {
+			page.Objects = append(page.Objects, objstore.Object{Key: name})
+		}
+	}
+	slices.SortFunc(page.Objects, func(a, b objstore.Object) int { return strings.Compare(a.Key, b.Key) })
+	if len(page.Objects) > objstore.MaxListed {
+		page.Objects = page.Objects[:objstore.MaxListed]
+		page.Next = page.Objects[objstore.MaxListed-1].Key
+	}
+	return page, nil
+}
+
 func TestTileRepairResumesInLargeTree(t *testing.T) {
-	s := newClaimedStore(t, objstore.MemOptions{})
+	s := &nameStore{names: make(map[string]bool)}
 	repair := archive.TileRepair{Tree: stubTiles{}, Size: 17_000 * merkle.TileWidth}
 	cursor := 0
 	expect := func(want int) {
@@ -49,13 +78,11 @@ func TestTileRepairResumesInLargeTree(t *testing.T) {
 		}
 	}
 	expect(17_000 + 67 + 1)
-	if err := s.Delete(t.Context(), objstore.TileName(merkle.Tile{Index: 16_999, Width: merkle.TileWidth})); err != nil {
-		t.Fatal(err)
-	}
-	before := s.Count(objstore.OpList)
+	delete(s.names, objstore.TileName(merkle.Tile{Index: 16_999, Width: merkle.TileWidth}))
+	s.lists = 0
 	expect(0)
-	if lists := s.Count(objstore.OpList) - before; lists > 17 {
-		t.Errorf("%d listings in one run", lists)
+	if s.lists > 17 {
+		t.Errorf("%d listings in one run", s.lists)
 	}
 	expect(1)
 }
