@@ -14,12 +14,12 @@ import (
 
 const (
 	maxPending = 4  // compactions; this many block all others
-	maxFanIn   = 32 // inputs of one compaction
+	fanIn      = 32 // inputs of one compaction
 	inputMiB   = 4
-	inputCount = maxPending * maxFanIn
+	inputCount = maxPending * fanIn
 )
 
-// tightDisks are all smaller than the 176 MiB that a compaction of maxFanIn inputs needs.
+// tightDisks are all smaller than the 176 MiB that a compaction of fanIn inputs needs.
 var tightDisks = [3]int{160, 166, 172}
 
 // TestUpgradeClearsStuckCompactions upgrades a cluster in which release 9cb518a has planned four
@@ -31,7 +31,7 @@ func TestUpgradeClearsStuckCompactions(t *testing.T) {
 	c := startCluster(t, *e2e.Older, tightDisks, noCompaction)
 	shop := openShop(c)
 	writeInputs(c, shop)
-	c.env = nil
+	c.env = []string{fmt.Sprint("SCRIBE_STORAGE_COMPACT_MAX_BYTES=", (fanIn*inputMiB+1)*mib)}
 	c.restart()
 	c.awaitMetric(pendingCompactions, maxPending)
 	newestInput := c.listSegments(c.members[0])[inputCount-1]
@@ -41,6 +41,7 @@ func TestUpgradeClearsStuckCompactions(t *testing.T) {
 
 	// Before the confirmation, the compactions must stay, but block no upload, eviction or write.
 	c.binDir = programs()
+	c.env = nil
 	c.restart()
 	monitor := newMonitor(c)
 	shop.startWriting(tightDisks[2])
