@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -65,7 +66,7 @@ func provenPut(key string) *ledger.Command {
 }
 
 func TestProvenWritesAreProposedWithTheCheckpoint(t *testing.T) {
-	c := newGroupingCluster(t, levelProvenBit, provenPut("a"))
+	c := newGroupingCluster(t, identity.Level, provenPut("a"))
 	local := c.begin(c.lead, provenPut("b"))
 	forwarded := c.begin(c.other, provenPut("c"))
 	c.wantProposed(0)
@@ -80,7 +81,7 @@ func TestProvenWritesAreProposedWithTheCheckpoint(t *testing.T) {
 }
 
 func TestPlainWriteIsNeverHeld(t *testing.T) {
-	c := newGroupingCluster(t, levelProvenBit, provenPut("a"))
+	c := newGroupingCluster(t, identity.Level, provenPut("a"))
 	held := c.begin(c.lead, provenPut("b"))
 	plain := c.begin(c.other, put("c", "v"))
 	c.wantProposed(2)
@@ -96,7 +97,7 @@ func TestPlainWriteIsNeverHeld(t *testing.T) {
 
 func TestRejectedWriteReleasesHeldWrites(t *testing.T) {
 	deleteAbsent := &ledger.Command{IsProven: true, Ops: []ledger.WriteOp{{Op: tlog.OpDelete, Key: []byte("absent")}}}
-	c := newGroupingCluster(t, levelProvenBit, deleteAbsent)
+	c := newGroupingCluster(t, identity.Level, deleteAbsent)
 	held := c.begin(c.lead, provenPut("b"))
 	c.wantProposed(0)
 
@@ -108,7 +109,7 @@ func TestRejectedWriteReleasesHeldWrites(t *testing.T) {
 }
 
 func TestTickReleasesHeldWrites(t *testing.T) {
-	c := newGroupingCluster(t, levelProvenBit, provenPut("a"))
+	c := newGroupingCluster(t, identity.Level, provenPut("a"))
 	c.begin(c.lead, provenPut("b"))
 	c.wantProposed(0)
 	c.tick(1)
