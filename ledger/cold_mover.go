@@ -67,6 +67,31 @@ func (l *Ledger) ListObject(id string) error {
 	return err
 }
 
+// ListPublishedObjects adds the objects of a state that this cluster has published to the manifest on
+// disk. Their segments can then be evicted before this member has applied the objects' records.
+func (l *Ledger) ListPublishedObjects(published *manifest.State) error {
+	var recorded []manifest.Recorded
+	for _, g := range published.Segments {
+		recorded = append(recorded, manifest.Recorded{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq, Root: g.Root, Object: g.Object})
+	}
+	l.manifestMu.Lock()
+	defer l.manifestMu.Unlock()
+	v, err := l.acquire()
+	if err != nil {
+		return err
+	}
+	defer v.release()
+	state, err := withObjects(v.state, recorded)
+	if err != nil || state == v.state {
+		return err
+	}
+	if err := l.dir.writeManifest(state); err != nil {
+		return fmt.Errorf("list the published objects: write the manifest: %w", err)
+	}
+	l.updateView(func(v *view) { v.state = state })
+	return nil
+}
+
 // beginMove waits for other moves and pins the segment, so that files not yet used by readers are
 // not removed. The caller must call done.
 func (m *mover) beginMove(id string) (done func()) {
@@ -178,14 +203,9 @@ func (m *mover) listObject(id string, verified manifest.Object) (manifest.Segmen
 	if err != nil || g.Object.Exists() {
 		return g, t, err
 	}
-	state := m.l.peekView().state
-	for _, r := range m.l.Objects() {
-		if s, ok := state.Segment(r.FirstSeq); !ok || s.FirstSeq != r.FirstSeq || s.LastSeq != r.LastSeq ||
-			s.Root != r.Root || s.Object.Exists() {
-			continue
-		} else if state, err = state.WithObject(s.FirstSeq, s.LastSeq, r.Root, r.Object, manifest.Both, s.Bytes); err != nil {
-			return g, nil, err
-		}
+	state, err := withObjects(m.l.peekView().state, m.l.Objects())
+	if err != nil {
+		return g, nil, err
 	}
 	if g, _ = state.Segment(g.FirstSeq); !g.Object.Exists() && verified.Exists() {
 		if state, err = state.WithObject(g.FirstSeq, g.LastSeq, g.Root, verified, manifest.Both, g.Bytes); err != nil {
@@ -201,6 +221,22 @@ func (m *mover) listObject(id string, verified manifest.Object) (manifest.Segmen
 	}
 	m.l.updateView(func(v *view) { v.state = state })
 	return g, t, nil
+}
+
+// withObjects returns state with those of the recorded objects that its segments lack.
+func withObjects(state *manifest.State, recorded []manifest.Recorded) (_ *manifest.State, err error) {
+	for _, r := range recorded {
+		g, ok := state.Segment(r.FirstSeq)
+		isSame := ok && g.FirstSeq == r.FirstSeq && g.LastSeq == r.LastSeq && g.Root == r.Root
+		if !isSame || g.Object.Exists() {
+			continue
+		}
+		state, err = state.WithObject(g.FirstSeq, g.LastSeq, r.Root, r.Object, manifest.Both, g.Bytes)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return state, nil
 }
 
 // switchTable redirects reads to another table for the same segment. The old table's file is

@@ -46,7 +46,12 @@ func (l *Ledger) Hold() (*Held, error) {
 
 // Snapshot is like Ledger.Snapshot, for the held state.
 func (h *Held) Snapshot() (encoded []byte, index uint64) {
-	return h.state.Encode(), h.state.AppliedIndex
+	// A receiver with a smaller disk needs the objects that were recorded after the seal point too.
+	state, err := withObjects(h.state, h.l.Objects())
+	if err != nil {
+		state = h.state
+	}
+	return state.Encode(), state.AppliedIndex
 }
 
 // OpenSegment is like Ledger.OpenSegment, for the held state.

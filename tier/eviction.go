@@ -36,14 +36,12 @@ func (t *Daemon) planEvictions(placed []ledger.Placed, over uint64, minAge time.
 		}
 	}
 	t.evictionFailures = failures
-	slices.SortFunc(t.evictions, func(a, b placement) int {
-		return cmp.Or(cmp.Compare(a.failures, b.failures), cmp.Compare(a.reads, b.reads), cmp.Compare(a.firstSeq, b.firstSeq))
-	})
 	// An eviction writes a metadata tail before it frees anything. If the tail of a large file would
 	// cut into the reserve, smaller files must make space for it first.
 	spare := t.host.FreeBytes()
-	slices.SortStableFunc(t.evictions, func(a, b placement) int {
-		return cmp.Or(cmp.Compare(a.failures, b.failures), cmp.Compare(max(a.tailBytes, spare), max(b.tailBytes, spare)))
+	slices.SortFunc(t.evictions, func(a, b placement) int {
+		return cmp.Or(cmp.Compare(a.failures, b.failures), cmp.Compare(max(a.tailBytes, spare), max(b.tailBytes, spare)),
+			cmp.Compare(a.reads, b.reads), cmp.Compare(a.firstSeq, b.firstSeq))
 	})
 }
 
@@ -137,6 +135,16 @@ func (t *Daemon) nextEviction(time.Time) *task {
 	return &task{jobEvict, func(ctx context.Context) { t.evictFile(ctx, p, nil) }}
 }
 
+// withLogSpace calls write, and calls it again with the space of the log's preallocated files if the
+// disk is full. An eviction writes the manifest and a metadata tail before it frees anything.
+func (t *Daemon) withLogSpace(write func() error) error {
+	err := write()
+	if vfs.IsNoSpace(err) && t.host.ReleaseSpace() {
+		return write()
+	}
+	return err
+}
+
 // evictFile removes a segment's file. r is the request that asked for the eviction, or nil. A
 // failure normally delays only this file. A store failure delays all evictions, because each one
 // checks the store first.
@@ -146,11 +154,7 @@ func (t *Daemon) evictFile(ctx context.Context, p placement, r *request) {
 		return
 	}
 	defer done()
-	err := t.host.Ledger().Evict(ctx, p.id)
-	// An eviction writes the manifest and a metadata tail before it frees anything.
-	if vfs.IsNoSpace(err) && t.host.ReleaseSpace() {
-		err = t.host.Ledger().Evict(ctx, p.id)
-	}
+	err := t.withLogSpace(func() error { return t.host.Ledger().Evict(ctx, p.id) })
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if errors.Is(err, ledger.ErrNoSegment) || errors.Is(err, ledger.ErrNoObject) { // compacted concurrently

@@ -13,9 +13,10 @@ import (
 // startRound checks archive ownership and plans a round. If the check fails, the round evicts
 // nothing.
 func (t *Daemon) startRound(ctx context.Context) {
-	_, err := t.checkOwnerRetrying(ctx)
+	latest, err := t.checkOwnerRetrying(ctx)
 	if err == nil {
 		t.locateStore()
+		t.learnObjects(ctx, latest)
 		t.classifySegments(ctx)
 	}
 	t.measureDisk()

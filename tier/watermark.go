@@ -22,6 +22,8 @@ const (
 	headroomDivisor, maxHeadroom = 5, 8 << 30
 	// earlyRoundPause is the time between two early rounds, unless the first has evicted a file.
 	earlyRoundPause = time.Second
+	// fullDiskPause is the further time between the rounds of a full disk that has nothing to evict.
+	fullDiskPause = 2 * time.Second
 )
 
 // DiskPolicy returns this node's policy for a file system of totalBytes, without its reserve. t may
@@ -39,7 +41,7 @@ func (t *Daemon) DiskPolicy(totalBytes uint64) ledger.DiskPolicy {
 	if t.opts.Watermark && !t.sharesDisk {
 		policy.HeadroomBytes = min(totalBytes/headroomDivisor, maxHeadroom)
 	}
-	if t.fenced.Load() || t.access.readOnly {
+	if t.mustKeepFiles() {
 		return policy
 	}
 	verdicts := t.verdicts
@@ -49,6 +51,9 @@ func (t *Daemon) DiskPolicy(totalBytes uint64) ledger.DiskPolicy {
 	}
 	return policy
 }
+
+// mustKeepFiles reports whether the store is not this cluster's to rely on. The caller must hold mu.
+func (t *Daemon) mustKeepFiles() bool { return t.fenced.Load() || t.access.readOnly }
 
 // locateStore finds out whether the store is on the node's own disk. A mount can change that, and a
 // hung mount blocks the call, so it follows a successful request. The caller must not hold mu.
@@ -68,10 +73,11 @@ func (t *Daemon) measureDisk() {
 		return
 	}
 	disk, _ := t.host.Ledger().DiskUsage() // A disk that cannot be measured has no watermark.
-	t.needsUploads.Store(disk.SpareBytes+disk.UploadedBytes < disk.WatermarkBytes+disk.HeadroomBytes/2)
+	isShort := disk.SpareBytes+disk.UploadedBytes < disk.WatermarkBytes+disk.HeadroomBytes/2
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.disk = disk
+	t.needsUploads.Store(isShort && !t.mustKeepFiles())
 }
 
 // NeedsUploads reports whether this node will soon have to evict files that have no object yet. The
@@ -104,6 +110,9 @@ func (t *Daemon) needsEarlyRound(now time.Time) bool {
 	isEvicting := t.running[jobEvict] > 0 || (len(t.evictions) > 0 && t.excessBytes > 0)
 	if t.shortage() == 0 || isEvicting || now.Before(t.nextEarlyRound) {
 		return false
+	}
+	if t.host.MissingBytes() > 0 && now.Sub(t.nextEarlyRound) >= fullDiskPause {
+		return true // The round asks for uploads, and finds out when a failing store is back.
 	}
 	isRuleSuspended := t.host.FreeBytes() < spareBytes
 	return slices.ContainsFunc(t.evictableSegments(t.host.Ledger().Placements()), func(p *ledger.Placed) bool {

@@ -1,12 +1,18 @@
 package catchup
 
-import "time"
+import (
+	"time"
+
+	"github.com/scribe-ledger/scribe/vfs"
+)
 
 const (
 	// fetchTimeout is the timeout for a response. fetchPause is the backoff after a source or the
 	// disk fails.
 	fetchTimeout = 2 * time.Second
 	fetchPause   = time.Second
+	// evictionPause is the time that a fetch leaves for evictions after it has filled the disk.
+	evictionPause = 5 * time.Second
 	// fetchPoll is the interval at which the fetcher checks for timed-out requests.
 	fetchPoll = 20 * time.Millisecond
 )
@@ -96,12 +102,17 @@ func (s *Copier) FetchStep() (worked bool) {
 }
 
 // pauseAfter backs off after an error, which is usually a failed or full disk. Received data stays
-// on disk for the next attempt.
+// on disk for the next attempt, unless evictions can make space.
 func (s *Copier) pauseAfter(err error) {
-	s.opts.Logger.Warn("snapshot fetch failed; retrying", "error", err, "retry_in", fetchPause)
+	pause := fetchPause
+	if vfs.IsNoSpace(err) && s.staging != nil && s.staging.GiveWay() {
+		pause = evictionPause
+		s.startOver()
+	}
+	s.opts.Logger.Warn("snapshot fetch failed; retrying", "error", err, "retry_in", pause)
 	s.cancelRequests()
 	s.updateShare(func(sh *share) { sh.until = time.Time{} })
-	s.retryAt = s.opts.Now().Add(fetchPause)
+	s.retryAt = s.opts.Now().Add(pause)
 }
 
 // beginGoal starts the newest goal if that goal is still needed. If there is no goal, beginGoal

@@ -2,10 +2,12 @@ package node
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -42,6 +44,26 @@ func (d *memberDisks) limitCompactions() {
 	d.ledger.SetCompactionLimit(limit, isQuorumStuck)
 	d.compactionLimit = limit
 	d.isLimitKnown = !isAnySilent || d.raft.ticks-d.resetAt > uint64(reportTimeouts*d.opts.ElectionTicks)
+}
+
+// mustEvictFirst reports whether new compactions must wait for a member that is short of space. That
+// member cannot evict a compaction's inputs until the output is uploaded too, so compactions only get
+// the time that the uploads of new segments leave.
+func (d *memberDisks) mustEvictFirst() bool {
+	needsUploads := d.tier.NeedsUploads()
+	for _, p := range d.status.Load().Peers {
+		r := d.reports[p.ID]
+		if !p.Active || !r.needsUploads {
+			continue
+		}
+		if r.low {
+			// Its log may be full. It can then evict only the segments that the archive lists unchanged.
+			return true
+		}
+		needsUploads = true
+	}
+	lacksObject := func(r manifest.Recorded) bool { return !r.Object.Exists() }
+	return needsUploads && slices.ContainsFunc(d.ledger.Recorded(), lacksObject)
 }
 
 // compactionWarning describes the first of the stuck compactions, or returns the zero Report.

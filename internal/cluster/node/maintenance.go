@@ -59,6 +59,9 @@ func (m *maintenanceProposer) proposeCommands() error {
 			cmds = append(cmds, m.ledger.DueMerges()...)
 		}
 	}
+	if slices.ContainsFunc(cmds, isCompaction) && m.disks.mustEvictFirst() {
+		cmds = slices.DeleteFunc(cmds, isCompaction)
+	}
 	if m.applied.term.Load() == m.raft.core.SoftState().Term {
 		// All entries of earlier terms are applied.
 		cmds = append(cmds, m.ledger.RestoreCommands()...)
@@ -127,8 +130,10 @@ func (m *maintenanceProposer) dropHeldCompactions(cmds []ledger.MaintenanceComma
 	if !m.hold.isHolding(m.raft.ticks, m.ticksIn) {
 		return cmds
 	}
-	return slices.DeleteFunc(cmds, func(cmd ledger.MaintenanceCommand) bool { return cmd.Key.IsMerge() })
+	return slices.DeleteFunc(cmds, isCompaction)
 }
+
+func isCompaction(cmd ledger.MaintenanceCommand) bool { return cmd.Key.IsMerge() }
 
 // ticksIn converts d to ticks.
 func (m *maintenanceProposer) ticksIn(d time.Duration) uint64 { return uint64(d / m.opts.Heartbeat) }

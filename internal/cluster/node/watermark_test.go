@@ -10,6 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tier"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -41,21 +42,28 @@ func newWatermarkCluster(t *testing.T, fanIn int, tune func(*tier.Options), disk
 func (c *tierCluster) writeLarge(totalBytes int) {
 	c.t.Helper()
 	for range totalBytes / largeValueBytes {
-		c.serial++
-		key, value := fmt.Sprintf("key-%05d", c.serial), make([]byte, largeValueBytes)
-		rand.NewChaCha8([32]byte{byte(c.serial), byte(c.serial >> 8)}).Read(value)
-		cmd := ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte(key), Value: value}}}
-		if _, err := c.awaitOutcome(c.leader().Driver().Begin(&cmd, c.now.Add(10*time.Second))); err != nil {
-			c.t.Fatalf("write %s: %v", key, err)
-		}
-		c.wrote[key] = string(value)
-		c.tick(2)
+		key := c.writeLargeValue()
 		for _, m := range c.nodes {
 			if m.node != nil && m.node.space.low.Load() {
 				c.t.Fatalf("the disk of node %d is full after %s: %+v", m.id, key, m.node.space.lastUsage())
 			}
 		}
 	}
+}
+
+// writeLargeValue writes one such value, and returns its key.
+func (c *tierCluster) writeLargeValue() string {
+	c.t.Helper()
+	c.serial++
+	key, value := fmt.Sprintf("key-%05d", c.serial), make([]byte, largeValueBytes)
+	rand.NewChaCha8([32]byte{byte(c.serial), byte(c.serial >> 8)}).Read(value)
+	cmd := ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte(key), Value: value}}}
+	if _, err := c.awaitOutcome(c.leader().Driver().Begin(&cmd, c.now.Add(10*time.Second))); err != nil {
+		c.t.Fatalf("write %s: %v", key, err)
+	}
+	c.wrote[key] = string(value)
+	c.tick(2)
+	return key
 }
 
 // leaveSpare shrinks a disk until the given space is free beyond the reserve.
@@ -156,5 +164,31 @@ func TestSnapshotFitsSmallerDisk(t *testing.T) {
 	c.checkAll()
 	if c.coldCount(behind.node) == 0 {
 		t.Error("the member has every file")
+	}
+}
+
+// The larger members keep accepting writes during an outage, until the smallest one cannot even append
+// the records of the uploads that follow it.
+func TestFullMemberRecoversAfterOutage(t *testing.T) {
+	for name, keepLogBytes := range map[string]int64{"from the log": 1 << 30, "from a snapshot": -1} {
+		t.Run(name, func(t *testing.T) {
+			c := newWatermarkCluster(t, 4, nil, 0, 0, 0)
+			for _, m := range c.nodes {
+				m.node.opts.KeepLogBytes = keepLogBytes
+			}
+			small := c.member(c.follower().opts.NodeID)
+			small.fsys.SetLimit(28 << 20)
+			c.faults = func(objstore.Request) objstore.Fault { return objstore.Fault{Kind: objstore.Overloaded} }
+			for range 32 << 20 / largeValueBytes {
+				c.writeLargeValue()
+			}
+			if !small.node.space.low.Load() && small.node.ledger.NextSeq() == c.leader().ledger.NextSeq() {
+				t.Fatal("the small disk did not fill")
+			}
+			c.faults = nil
+			c.tick(300) // the uploads have backed off
+			c.until("the member has space", func() bool { return !small.node.space.low.Load() })
+			c.checkAll()
+		})
 	}
 }
