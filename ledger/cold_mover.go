@@ -118,6 +118,9 @@ func (m *mover) evictSegment(ctx context.Context, id string) error {
 	if err := m.switchTable(t, meta, ""); err != nil {
 		return fmt.Errorf("evict segment %s: %w", id, err)
 	}
+	if usage, _ := m.l.DiskUsage(); usage.HeadroomBytes > 0 {
+		m.l.holds.yield(t)
+	}
 	if b := meta.proofBlocks(); b != nil {
 		_ = b.store(ctx) // on failure, storeProofBlocks tries again
 	}

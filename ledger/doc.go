@@ -97,7 +97,7 @@
 //     compactor.removeMu: serializes the removal of files
 //  2. Ledger.manifestMu: guards the manifest on disk and the contents of the segments directory
 //  3. views.swapMu: guards replacement of the current view
-//  4. progress.mu: guards the built, recorded and installed state of segments
+//  4. progress.mu: guards the built, recorded and installed state of segments, or holds.mu
 //  5. fileRefs.mu: guards the file reference counts
 //
 // Every other lock is a leaf lock that guards a few fields.

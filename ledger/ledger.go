@@ -51,6 +51,7 @@ type Ledger struct {
 	missing   missingCache
 	prover    prover
 	captures  captures
+	holds     holds
 	filters   *keyFilters
 	extracts  *extracts
 	recorded  recentStatements

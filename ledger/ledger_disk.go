@@ -107,7 +107,7 @@ func (l *Ledger) evictableBytes(policy DiskPolicy) (evictable, uploaded uint64) 
 			continue
 		}
 		evictable += p.DataBytes
-		if p.Object.Exists() && !p.IsCompacting {
+		if p.Object.Exists() && !p.IsHeld {
 			uploaded += p.DataBytes
 		}
 	}

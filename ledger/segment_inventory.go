@@ -74,9 +74,9 @@ type Placed struct {
 	Reads uint64
 	// DataBytes is the size of the segment without its metadata tail, which is what an eviction frees.
 	DataBytes uint64
-	// IsCompacting indicates that a running compaction holds the file, so that an eviction would free
-	// nothing before that compaction ends.
-	IsCompacting bool
+	// IsHeld indicates that a running compaction or a backup holds the file, so that an eviction
+	// would free nothing yet.
+	IsHeld bool
 }
 
 // Placements returns the segments of the manifest in seq order. It returns nil while there is no
@@ -96,7 +96,7 @@ func (l *Ledger) Placements() []Placed {
 			g.Object = r.Object
 		}
 		out[i] = Placed{Segment: g, Cold: t.isCold(), Reads: t.reads.Load(), DataBytes: t.MetaOffset(),
-			IsCompacting: l.compactor.isReading(t)}
+			IsHeld: l.compactor.isReading(t) || l.holds.isKeeping(t)}
 	}
 	return out
 }

@@ -29,6 +29,7 @@ type Held struct {
 	refs  []*table
 	// captured holds the files of the segments after those in refs; see Capture.
 	captured [][]byte
+	yields   bool // see YieldToEviction
 }
 
 // Hold retains the state in the manifest on disk. It returns ErrRebuilding if there is no state.
@@ -41,7 +42,9 @@ func (l *Ledger) Hold() (*Held, error) {
 	for _, t := range v.tables {
 		t.refs.Add(1)
 	}
-	return &Held{l: l, state: v.state, refs: v.tables}, nil
+	h := &Held{l: l, state: v.state, refs: v.tables}
+	l.holds.add(h)
+	return h, nil
 }
 
 // Snapshot is like Ledger.Snapshot, for the held state.
@@ -82,7 +85,10 @@ func (h *Held) ReadSegment(ctx context.Context, i int) (r io.ReadCloser, size ui
 }
 
 // Release releases the files. It must be called exactly once.
-func (h *Held) Release() { releaseAll(h.refs) }
+func (h *Held) Release() {
+	h.l.holds.remove(h)
+	releaseAll(h.refs)
+}
 
 // readObject streams the object of an evicted segment. It takes the metadata tail from the local
 // copy if that is intact, so that corruption in either copy alone does no harm.

@@ -19,7 +19,7 @@ const recoveryTimeout = time.Minute
 
 // planEvictions chooses files to evict. over is the number of bytes to free. Files are ordered
 // least read first, and then oldest first. A file whose eviction failed is skipped during its
-// backoff and then ordered last. The inputs of a running compaction are left for a later round.
+// backoff and then ordered last. Files that are held are left for a later round.
 func (t *Daemon) planEvictions(placed []ledger.Placed, over uint64, minAge time.Duration, now time.Time) {
 	t.excessBytes = over
 	failures := make(map[string]*failure) // drops files that are no longer evictable
@@ -31,7 +31,7 @@ func (t *Daemon) planEvictions(placed []ledger.Placed, over uint64, minAge time.
 		}
 		isOldEnough := minAge == 0 || t.host.Overdue(now, p.LastSeq, p.LastTime, minAge) >= 0
 		isBackingOff := s != nil && now.Before(s.until)
-		if isOldEnough && !isBackingOff && !p.IsCompacting {
+		if isOldEnough && !isBackingOff && !p.IsHeld {
 			t.evictions = append(t.evictions, e)
 		}
 	}

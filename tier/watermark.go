@@ -116,6 +116,6 @@ func (t *Daemon) needsEarlyRound(now time.Time) bool {
 	}
 	isRuleSuspended := t.host.FreeBytes() < spareBytes
 	return slices.ContainsFunc(t.evictableSegments(t.host.Ledger().Placements()), func(p *ledger.Placed) bool {
-		return !p.IsCompacting && (t.verdictOn(p) != kept || isRuleSuspended)
+		return !p.IsHeld && (t.verdictOn(p) != kept || isRuleSuspended)
 	})
 }

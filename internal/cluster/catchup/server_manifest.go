@@ -35,6 +35,7 @@ func (s *server) manifestChunk(f bulkFrame, now time.Time) (bulkFrame, error) {
 		if err != nil {
 			return bulkFrame{}, err
 		}
+		held.YieldToEviction()
 		encoded, index := held.Snapshot()
 		sum := xxhash.Sum64(encoded)
 		if k = s.keptManifest(sum); k != nil {
