@@ -8,9 +8,9 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-const largestDiskMiB = 320
+const largestDiskMiB = 224
 
-var unequalDisks = [3]int{192, 256, largestDiskMiB}
+var unequalDisks = [3]int{160, 192, largestDiskMiB}
 
 // TestLedgerOutgrowsDisks writes four times the largest disk while the store is healthy.
 func TestLedgerOutgrowsDisks(t *testing.T) {
@@ -41,7 +41,8 @@ func TestOutageFillsDisks(t *testing.T) {
 	shop.startWriting(largestDiskMiB)
 	monitor.sampleUntil(shop.isIdle)
 
-	shop.tolerate(client.CodeDiskFull, client.CodeColdUnavailable)
+	// A member whose disk was full is not ready until it has caught up. Other clients would leave it.
+	shop.tolerate(client.CodeDiskFull, client.CodeColdUnavailable, client.CodeNotReady)
 	c.s3.IsDown.Store(true)
 	shop.startWriting(largestDiskMiB)
 	// A few rejections can pass when the members truncate their logs.

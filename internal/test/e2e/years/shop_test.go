@@ -19,7 +19,7 @@ import (
 const (
 	accounts          = 50
 	paymentsPerSecond = 100
-	paymentsPerFile   = 10 // a file has 1 MiB
+	paymentsPerFile   = 25 // a file has 1 MiB; the store must keep up with them on two slow cores
 )
 
 // A shop is a tenant that writes verified payments, and files that fill the disks. Each write is a
