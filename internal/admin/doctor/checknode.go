@@ -155,7 +155,7 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 	case runbook.FullDisk:
 		steps = []Step{{"Enlarge the disk or remove unrelated files; never delete from wal/ or segments/", "df -h " + d.dirArg(id)}}
 		if n := d.nodeByID(id); n != nil && n.Health.Tier.Usable {
-			steps = append(steps, Step{"If the object store is on another disk, move the segments of " + n.name() + " there",
+			steps = append(steps, Step{"If the object store is on another disk, move the segments of " + n.name() + " there, unless tier.policy.pins keeps them",
 				"scribe tier evict --endpoint " + shellQuote(n.URL)})
 		}
 		return "a disk is short of space", steps
