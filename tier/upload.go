@@ -53,8 +53,11 @@ func (t *Daemon) nextUpload(now time.Time) *task {
 	if !mayBeDue || t.running[jobUpload] >= t.opts.Uploads || now.Before(t.uploadBackoff.until) {
 		return nil
 	}
+	// The oldest go first, so that new segments cannot starve the inputs of a stuck compaction.
+	waiting := append(t.host.Ledger().Untiered(), t.overdueCompactions(now)...)
+	slices.SortFunc(waiting, func(a, b manifest.Segment) int { return cmp.Compare(a.FirstSeq, b.FirstSeq) })
 	var next *upload // first upload with the fewest failures
-	for _, g := range append(t.host.Ledger().Untiered(), t.overdueCompactions(now)...) {
+	for _, g := range waiting {
 		if !t.isDue(&g, now) {
 			continue
 		}
