@@ -102,6 +102,15 @@ func (l *Ledger) StuckCompactions() []StuckCompaction {
 	return stuck
 }
 
+// LacksFileToUpload reports whether a stuck compaction is recorded and has no object. It can no longer be
+// abandoned, and only a member that has built its output can upload that.
+func (l *Ledger) LacksFileToUpload() bool {
+	return slices.ContainsFunc(l.compactor.stalls.listStuck(), func(stuck StuckCompaction) bool {
+		recorded, ok := l.partition.Load().findExact(stuck.Range)
+		return ok && !recorded.Object.Exists()
+	})
+}
+
 // DueAbandonments returns the commands that abandon the stuck compactions that are pending. They
 // need command.LevelAbandonment. The compactions of RestoreCommands are never stuck, because their
 // outputs exist already.

@@ -103,7 +103,9 @@ func (l *Ledger) evictableBytes(policy DiskPolicy) (evictable, uploaded uint64) 
 		return 0, 0
 	}
 	for _, p := range l.Placements() {
-		if p.Cold || !policy.CanEvict(&p.Segment) {
+		// The input of a recorded compaction is no longer uploaded.
+		canGetObject := p.Object.Exists() || l.LacksObject(&p.Segment)
+		if p.Cold || !canGetObject || !policy.CanEvict(&p.Segment) {
 			continue
 		}
 		evictable += p.DataBytes

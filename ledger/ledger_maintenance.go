@@ -65,6 +65,16 @@ func (l *Ledger) DueEarlySeals(now time.Time, entries uint64, age time.Duration)
 	return sealCommands(active.First())
 }
 
+// DueSealsAbove returns a seal command if the active memtable exceeds the given size, and a sixteenth of
+// Options.SealBytes. The second limit keeps a nearly full disk from causing tiny segments.
+func (l *Ledger) DueSealsAbove(bytes int64) []MaintenanceCommand {
+	active := l.peekView().active
+	if active.Bytes() <= max(bytes, l.opts.SealBytes/16) || l.NextSeq() == active.First() {
+		return nil
+	}
+	return sealCommands(active.First())
+}
+
 // DueSealsThrough returns a seal command if any of the first size entries is in the active
 // memtable.
 func (l *Ledger) DueSealsThrough(size uint64) []MaintenanceCommand {

@@ -72,3 +72,22 @@ func TestMemberWithoutSpaceAdoptsCompaction(t *testing.T) {
 	}
 	c.checkAll()
 }
+
+// Only the leader uploads, so a member that cannot build a recorded output must not stay the leader.
+func TestLeaderWithoutOutputHandsOver(t *testing.T) {
+	c := newWatermarkCluster(t, -1, func(o *tier.Options) { o.Watermark = false }, 0, 0, 0)
+	small := c.member(c.follower().opts.NodeID)
+	small.node.opts.KeepLogBytes = -1 // As the leader, it would make space by trimming its log.
+	c.writeLarge(8 << 20)
+	leaveSpare(small, 4<<20)
+	c.forceCompaction()
+	if err := c.leader().raft.core.Transfer(small.id); err != nil {
+		t.Fatal(err)
+	}
+	c.until("the small member leads", func() bool { return small.node.Status().Leader == small.id })
+	if len(small.node.ledger.Recorded()) != 1 || c.allUploaded() {
+		t.Fatal("the output is not recorded, or has its object already")
+	}
+	c.until("the output is uploaded", c.allUploaded)
+	c.checkAll()
+}

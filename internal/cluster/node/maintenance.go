@@ -71,6 +71,7 @@ func (m *maintenanceProposer) proposeCommands() error {
 	}
 	cmds = append(cmds, m.tier.Wants()...)
 	cmds = append(cmds, m.earlySeals()...)
+	cmds = append(cmds, m.ledger.DueSealsAbove(m.disks.sealThreshold())...)
 	for _, cmd := range m.dropHeldCompactions(cmds) {
 		if _, ok := m.inFlight[cmd.Key]; ok {
 			continue

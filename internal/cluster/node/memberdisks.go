@@ -3,6 +3,7 @@ package node
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -192,14 +193,39 @@ func (d *memberDisks) relayUploadNeeds() {
 	}
 }
 
+// sealThreshold returns the size above which the active memtable must be sealed for a member's disk. A
+// reserve includes the memtables, which only a seal makes evictable. The seal is due once the memtable
+// exceeds a member's spare space, or the space that a full disk lacks.
+func (d *memberDisks) sealThreshold() int64 {
+	threshold := int64(math.MaxInt64)
+	consider := func(free, reserve int64) { threshold = min(threshold, max(free-reserve, reserve-free)) }
+	if d.tier.NeedsUploads() {
+		consider(d.space.free.Load(), d.space.reserve.Load())
+	}
+	if !d.areUploadsUrgent.Load() {
+		return threshold
+	}
+	for _, p := range d.status.Load().Peers {
+		// The others outvote a follower that is full, unless writes are rejected.
+		if r := d.reports[p.ID]; p.Active && r.needsUploads && (!r.low || d.fault.Load() != nil) {
+			consider(int64(r.free), int64(r.reserve))
+		}
+	}
+	return threshold
+}
+
+// blocksUploads reports whether the archive would stall while this node is the leader.
+func (d *memberDisks) blocksUploads() bool { return d.tier != nil && d.ledger.LacksFileToUpload() }
+
 // pickTransferee returns the most up-to-date voter that is up and has space, or 0 if there is none.
-func (d *memberDisks) pickTransferee(st *raft.Status) (id uint64) {
+// If mustUpload is set, that voter must have no stuck compaction.
+func (d *memberDisks) pickTransferee(st *raft.Status, mustUpload bool) (id uint64) {
 	var match uint64
 	for _, p := range st.Peers {
 		m, ok := st.Members.Get(p.ID)
 		r, reported := d.reports[p.ID]
 		if !ok || m.Role.IsNonVoting() || m.Role == raft.LeavingVoter || m.Role == raft.DemotedVoter ||
-			!p.Active || !reported || r.low {
+			!p.Active || !reported || r.low || (mustUpload && r.hasStuckCompaction) {
 			continue
 		}
 		if id == 0 || p.Match > match {

@@ -41,7 +41,7 @@ func (p *leaderPlacement) tickRegions(now instant) {
 	if st.Removed || !st.Members.HasRegions() {
 		return
 	}
-	healthy := p.lifecycle.caughtUp.Load() &&
+	healthy := p.lifecycle.caughtUp.Load() && !p.memberDisks.blocksUploads() &&
 		p.health.fault().Code+p.admission.writesFault().Code == "" && len(p.admission.warnings()) == 0
 	self := regions.Self{Healthy: healthy, Heard: p.detector.Contacts()}
 	if size, at := p.signer.LastSigned(); !at.IsZero() {
@@ -65,24 +65,32 @@ func (p *leaderPlacement) tickRegions(now instant) {
 const diskTransferTimeouts = 10
 
 // transferLeadershipIfDiskLow transfers leadership to a voter with free space. It does so if this
-// node is rejecting writes, or is about to, for lack of disk space or file descriptors.
+// node is rejecting writes, or is about to, for lack of disk space or file descriptors. It also does so
+// if this node cannot build a segment that the archive needs.
 func (p *leaderPlacement) transferLeadershipIfDiskLow() {
 	st := p.status.Load()
-	if st.Role != raft.Leader || st.Members.SoleVoter(st.ID) || p.raft.ticks < p.nextDiskTransferAt ||
-		(!p.space.low.Load() && !p.disk.logFull.Load() && !p.descriptors.exhausted.Load() &&
-			p.admission.spaceFault().Message == "") {
+	if st.Role != raft.Leader || st.Members.SoleVoter(st.ID) || p.raft.ticks < p.nextDiskTransferAt {
 		return
 	}
-	to := p.memberDisks.pickTransferee(st)
+	var reason string
+	mustUpload := false
+	switch {
+	case p.descriptors.exhausted.Load():
+		reason = "this node has too many open files"
+	case p.space.low.Load() || p.disk.logFull.Load() || p.admission.spaceFault().Message != "":
+		reason = "this node's disk is full"
+	case p.memberDisks.blocksUploads():
+		reason = "this node cannot build a compacted segment that the leader must upload"
+		mustUpload = true
+	default:
+		return
+	}
+	to := p.memberDisks.pickTransferee(st, mustUpload)
 	if to == 0 {
 		return
 	}
 	p.nextDiskTransferAt = p.raft.ticks + uint64(diskTransferTimeouts*p.opts.ElectionMaxTicks)
 	if err := p.raft.core.Transfer(to); err == nil {
-		reason := "this node's disk is full"
-		if p.descriptors.exhausted.Load() {
-			reason = "this node has too many open files"
-		}
 		p.opts.Logger.Warn(reason+"; transferring leadership", "node_id", to)
 	}
 }

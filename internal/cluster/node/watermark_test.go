@@ -192,3 +192,15 @@ func TestFullMemberRecoversAfterOutage(t *testing.T) {
 		})
 	}
 }
+
+// The space that is left takes less than one memtable, which no eviction can free before its seal.
+func TestShortDiskSealsEarly(t *testing.T) {
+	c := newTierCluster(t, 1, func(o *tier.Options) { o.Watermark = true }, func(o *Options) {
+		o.Ledger.SealBytes, o.WAL.FileBytes = 16<<20, 1<<20
+	})
+	c.leader()
+	leaveSpare(c.nodes[0], 12<<20)
+	c.tick(25)
+	c.writeLarge(16 << 20)
+	c.checkAll()
+}
