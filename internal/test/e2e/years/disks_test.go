@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 const largestDiskMiB = 224
@@ -89,7 +90,16 @@ func (c *cluster) awaitCompactions() {
 		}
 		return ""
 	})
-	c.awaitMetric(pendingCompactions, 0)
+	// A slow machine has a backlog, so the timeout applies to each compaction.
+	for c.sumMetric(pendingCompactions) > 0 {
+		installed := c.sumMetric(compactions)
+		testkit.Eventually(c.t, patience, func() string {
+			if c.sumMetric(compactions) == installed && c.sumMetric(pendingCompactions) > 0 {
+				return "no pending compaction finishes"
+			}
+			return ""
+		})
+	}
 	c.awaitMetric(stuckCompactions, 0)
 	c.awaitHealth()
 }
