@@ -137,6 +137,10 @@ func (o *RestoreOptions) stageFiles(ctx context.Context, store objstore.Store, r
 	err = eachSegment(r.State.Segments, o.Progress, func(g *manifest.Segment) error {
 		return new(objstore.Retry).Do(ctx, func(ctx context.Context) error { return o.stageSegment(ctx, store, g) })
 	})
+	if vfs.IsNoSpace(err) {
+		err = fmt.Errorf("%w; this restore downloads every segment. To leave them in the store, start scribe-node with "+
+			"--restore-from, and with the source or no store as its cold tier", err)
+	}
 	if err != nil { // no erasure would reach the keys in an abandoned directory
 		return errors.Join(err, keybackup.RemoveStaged(o.FS, o.Dir))
 	}
