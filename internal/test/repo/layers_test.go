@@ -135,7 +135,7 @@ var layers = []map[string]string{
 	},
 	{
 		"internal/cluster/node": `access archive bootstrap catchup checklist clock command condition datadir
-			erasure failover identity index keystore ledger membership merkle metricset nodeapi objstore ownership raft regions retention sign
+			erasure failover identity index keystore ledger manifest membership merkle metricset nodeapi objstore ownership raft regions retention sign
 			signer stateproof subject tier tlog vfs wal wire writeplan`,
 		"internal/cluster/recovery": `bootstrap command humanize identity ledger manifest merkle nodeapi
 			ownership raft segfile tlog vfs wal`,
