@@ -198,7 +198,7 @@ func (b *proofBlocks) store(ctx context.Context) error {
 	if !b.isMissing() {
 		return nil
 	}
-	if s.opts.SpareBytes != nil && s.opts.SpareBytes() < b.size {
+	if s.filters.spareBytes() < b.size {
 		return fmt.Errorf("the disk cannot spare %d bytes", b.size)
 	}
 	ctx, cancel := s.coldContext(ctx)

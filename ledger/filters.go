@@ -13,7 +13,7 @@ import (
 
 // A segment's key filter proves that a key is absent without a read of the segment. Each member
 // derives a file from the segment (filters_build.go). A proof can use the filter once a filter record
-// commits the ledger to its root (filters_record.go).
+// commits the ledger to its root (filters_record.go). Lookups use it immediately (filters_search.go).
 
 // minFilterEntries is the size of the smallest segment that has a key filter.
 const minFilterEntries = 1000
@@ -38,6 +38,7 @@ type keyFilters struct {
 	done   chan struct{} // closed when run returns
 
 	isWanted      atomic.Bool // a proof has asked for filters
+	wasMissed     atomic.Bool // a lookup has lacked the filter of an evicted segment
 	hasUnrecorded atomic.Bool // see WantFilters; set under mu
 	temporaries   atomic.Uint64
 
@@ -79,6 +80,27 @@ func (v *view) filterOf(i int) *keyFilter {
 	t.filter.Store(f)
 	return f
 }
+
+// trustedFilter returns the open filter of a segment, or nil if it is missing, dropped or disputed.
+func (s *keyFilters) trustedFilter(segment tlog.Descriptor) *keyFilter {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f := s.open[segment]
+	if f == nil || f.isDropped.Load() || s.disputed[f.commitment()] {
+		return nil
+	}
+	return f
+}
+
+// noteMissedFilter has the filters of evicted segments built.
+func (s *keyFilters) noteMissedFilter() {
+	if !s.wasMissed.Swap(true) {
+		s.wake()
+	}
+}
+
+// canScanEvicted reports whether filters are in enough demand to scan evicted segments for them.
+func (s *keyFilters) canScanEvicted() bool { return s.isWanted.Load() || s.wasMissed.Load() }
 
 func (t *table) needsFilter() bool {
 	return t.owner.opts.thresholds.IsReached("ledger.minFilterEntries", int(t.last-t.first+1), minFilterEntries)

@@ -1,15 +1,18 @@
 package ledger
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
+	"math"
 	"path"
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
@@ -77,7 +80,7 @@ func (s *keyFilters) step() (worked, isWaiting bool, err error) {
 	}
 	defer t.release()
 	segment := descriptorOf(t.Info())
-	err = s.build(s.l.closing, t, s.paceOf(t))
+	err = s.build(t, s.scanOf(s.l.closing, t, s.paceOf(t)))
 	if err == nil || s.l.closing.Err() != nil || !s.l.isCurrent(t) {
 		delete(s.retries, segment)
 		return true, false, nil
@@ -85,7 +88,7 @@ func (s *keyFilters) step() (worked, isWaiting bool, err error) {
 	pause := min(max(2*s.retries[segment].pause, time.Second), maxFilterRetry)
 	s.retries[segment] = filterRetry{s.l.opts.Now().Add(pause), pause}
 	s.l.metrics.filterFailures.Inc()
-	s.l.opts.Logger.Warn("cannot build the key filter of a segment; proofs read the segment instead",
+	s.l.opts.Logger.Warn("cannot build the key filter of a segment; proofs and lookups read the segment instead",
 		"segment", segment.ID(), "error", err, "retry_in", pause)
 	return true, false, err
 }
@@ -99,10 +102,11 @@ func (s *keyFilters) nextTable() (next *table, isWaiting bool, err error) {
 	}
 	defer v.release()
 	maps.DeleteFunc(s.retries, func(d tlog.Descriptor, _ filterRetry) bool { return !v.hasSegment(d) })
+	spareBytes := sync.OnceValue(s.spareBytes)
 	for _, t := range missing {
 		switch {
-		case t.isCold() && !s.isWanted.Load():
-		case !s.hasSpaceFor(t) || s.l.opts.Now().Before(s.retries[descriptorOf(t.Info())].at):
+		case t.isCold() && !s.canScanEvicted():
+		case spareBytes() < keyfilter.FileBytes(t.Info().Entries) || s.l.opts.Now().Before(s.retries[descriptorOf(t.Info())].at):
 			isWaiting = true
 		case next == nil || next.isCold() || !t.isCold():
 			next = t
@@ -119,8 +123,17 @@ func (v *view) hasSegment(d tlog.Descriptor) bool {
 	return t != nil && descriptorOf(t.Info()) == d
 }
 
-func (s *keyFilters) hasSpaceFor(t *table) bool {
-	return s.l.opts.SpareBytes == nil || s.l.opts.SpareBytes() >= keyfilter.FileBytes(t.Info().Entries)
+// spareBytes returns the disk space for new files in the folder. Unlike scratch files, they may use
+// all the space that writes may use, because a small disk at its watermark has no more.
+func (s *keyFilters) spareBytes() uint64 {
+	switch opts := &s.l.opts; {
+	case opts.DiskPolicy != nil:
+		usage, _ := s.l.DiskUsage() // A disk that cannot be measured sets no limit.
+		return usage.SpareBytes
+	case opts.SpareBytes != nil:
+		return opts.SpareBytes()
+	}
+	return math.MaxUint64
 }
 
 // syncFiles makes the open filters and the folder match the current view. It returns the tables that
@@ -225,10 +238,10 @@ func (s *keyFilters) close() {
 	s.closeFilters(func(*keyFilter) bool { return true })
 }
 
-// buildBeforeEviction builds t's filter while that needs no read from the object store. A failure
-// does not prevent the eviction.
+// buildBeforeEviction verifies or builds t's filter while that needs no read from the object store.
+// A failure does not prevent the eviction.
 func (s *keyFilters) buildBeforeEviction(ctx context.Context, t *table) {
-	if !s.l.opts.buildsFilters() || !t.needsFilter() || s.isOpen(descriptorOf(t.Info())) || !s.hasSpaceFor(t) {
+	if !s.l.opts.buildsFilters() || !t.needsFilter() {
 		return
 	}
 	held, err := s.l.acquireCopy(s.l.segments.copyOfTable(t))
@@ -236,11 +249,18 @@ func (s *keyFilters) buildBeforeEviction(ctx context.Context, t *table) {
 		return
 	}
 	defer held.release()
-	_ = s.build(ctx, held, func(time.Duration) time.Duration { return 0 }) // step retries and reports
+	scan := s.scanOf(ctx, held, unpaced)
+	s.verifyFilter(held, scan)
+	s.closeDropped()
+	if !s.isOpen(descriptorOf(t.Info())) && s.spareBytes() >= keyfilter.FileBytes(t.Info().Entries) {
+		_ = s.build(held, scan) // step retries and reports
+	}
 }
 
 // A filterPace returns the pause after a part of a scan that took the given time.
 type filterPace func(took time.Duration) time.Duration
+
+func unpaced(time.Duration) time.Duration { return 0 }
 
 func (s *keyFilters) paceOf(t *table) filterPace {
 	info := t.Info()
@@ -257,7 +277,7 @@ func (s *keyFilters) paceOf(t *table) filterPace {
 }
 
 // build writes and opens the filter of t, to which the caller holds a reference.
-func (s *keyFilters) build(ctx context.Context, t *table, pace filterPace) error {
+func (s *keyFilters) build(t *table, scan keyfilter.Scan) error {
 	fsys, segment := s.l.opts.FS, descriptorOf(t.Info())
 	name := s.l.dir.filterFile(segment.ID())
 	temporary := fmt.Sprintf("%s.%d%s", name, s.temporaries.Add(1), temporarySuffix)
@@ -269,9 +289,7 @@ func (s *keyFilters) build(ctx context.Context, t *table, pace filterPace) error
 	if err != nil {
 		return err
 	}
-	err = keyfilter.Write(&vfs.Appender{File: file}, segment, func(add func([]byte)) error {
-		return s.scanKeys(ctx, t, pace, add)
-	})
+	err = keyfilter.Write(&vfs.Appender{File: file}, segment, scan)
 	if err == nil {
 		err = file.Sync()
 	}
@@ -290,13 +308,22 @@ func (s *keyFilters) build(ctx context.Context, t *table, pace filterPace) error
 	return s.openFile(segment, s.l.peekView())
 }
 
-// scanKeys calls add for each key of t. It gives up once t is replaced, to release its file.
-func (s *keyFilters) scanKeys(ctx context.Context, t *table, pace filterPace, add func([]byte)) error {
+// scanOf returns a scan that reads the keys from the segment.
+func (s *keyFilters) scanOf(ctx context.Context, t *table, pace filterPace) keyfilter.Scan {
+	return func(add func(stateproof.KeyDigest)) error { return s.scanKeys(ctx, t, pace, add) }
+}
+
+// scanKeys calls add once for each key of t. It gives up once t is replaced, to release its file.
+func (s *keyFilters) scanKeys(ctx context.Context, t *table, pace filterPace, add func(stateproof.KeyDigest)) error {
 	it := t.ByOrdinal(sstable.ScanOptions{KeysOnly: true, NoFill: true, Reuse: true, Background: true})
 	began := s.l.opts.Now()
+	var lastKey []byte
+	var keys uint64
 	for n := 1; it.Next(); n++ {
-		if e := it.Entry(); e.Op != tlog.OpSegment {
-			add(e.Key)
+		if e := it.Entry(); e.Op != tlog.OpSegment && !bytes.Equal(e.Key, lastKey) {
+			add(stateproof.DigestOf(e.Key))
+			lastKey = append(lastKey[:0], e.Key...)
+			keys++
 		}
 		if n%filterScanEntries != 0 {
 			continue
@@ -310,5 +337,11 @@ func (s *keyFilters) scanKeys(ctx context.Context, t *table, pace filterPace, ad
 		}
 		began = s.l.opts.Now()
 	}
-	return t.wrapError(it.Err())
+	if err := it.Err(); err != nil {
+		return t.wrapError(err)
+	}
+	if keys != t.Keys() {
+		return fmt.Errorf("a scan found %d of the segment's %d keys", keys, t.Keys())
+	}
+	return nil
 }

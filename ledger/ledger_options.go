@@ -49,7 +49,8 @@ type Options struct {
 	FeatureLevel func() uint16
 
 	// SpareBytes returns the free disk space that writes do not need. Reads in seq order use a part
-	// of it for scratch files. If it is nil, they use none. Key filters are built only if they fit.
+	// of it for scratch files. If it is nil, they use none. Without a DiskPolicy, key filters are built
+	// only if they fit into it.
 	SpareBytes func() uint64
 	// DiskPolicy returns the owner's policy for a file system of totalBytes. It may be called from any
 	// goroutine, and by DiskUsage. The default is the zero policy.

@@ -88,12 +88,10 @@ func (v *view) newestTypedVersion(key []byte, from, maxSeq uint64) (typedVersion
 	if n := len(v.tables); n == 0 || v.tables[n-1].last < from {
 		return typedVersion{}, nil
 	}
-	hash := sstable.HashKey(key)
-	for i := len(v.tables) - 1; i >= 0 && v.tables[i].last >= from; i-- {
-		if t := v.tables[i]; t.first <= maxSeq {
-			if x, err := t.newestVersion(key, hash, from, maxSeq); err != nil || x.Exists {
-				return ifAtLeast(x, from), t.wrapError(err)
-			}
+	search := v.searchKey(key, from, maxSeq)
+	for t := search.next(); t != nil; t = search.next() {
+		if x, err := t.newestVersion(key, search.hash, from, maxSeq); err != nil || x.Exists {
+			return ifAtLeast(x, from), t.wrapError(err)
 		}
 	}
 	return typedVersion{}, nil
@@ -111,16 +109,15 @@ func (v *view) getFromTables(key []byte, maxSeq uint64, opts sstable.GetOptions)
 	if len(v.tables) == 0 {
 		return nil, nil
 	}
-	opts.Hash = sstable.HashKey(key)
+	search := v.searchKey(key, 0, maxSeq)
+	opts.Hash = search.hash
 	avoidsStore := opts.CachedOnly
-	for i := len(v.tables) - 1; i >= 0; i-- {
-		if t := v.tables[i]; t.first <= maxSeq {
-			opts.CachedOnly = avoidsStore && t.isCold()
-			if e, err := t.getWith(key, maxSeq, opts); err == sstable.ErrNotCached {
-				return nil, err
-			} else if err != nil || e != nil {
-				return e, t.wrapError(err)
-			}
+	for t := search.next(); t != nil; t = search.next() {
+		opts.CachedOnly = avoidsStore && t.isCold()
+		if e, err := t.getWith(key, maxSeq, opts); err == sstable.ErrNotCached {
+			return nil, err
+		} else if err != nil || e != nil {
+			return e, t.wrapError(err)
 		}
 	}
 	return nil, nil

@@ -112,6 +112,8 @@ type table struct {
 	filter   atomic.Pointer[keyFilter]     // cached by view.filterOf
 	blocks   atomic.Pointer[proofBlocks]   // cached by proofBlocks
 	searched atomic.Bool                   // the segment records that it stores are in view.records
+
+	lookupFilter atomic.Pointer[keyFilter] // cached by filterForLookups
 }
 
 // get looks up a key with a precomputed hash and returns nil if it is not found. If peek is set, it

@@ -63,7 +63,11 @@ func (l *Ledger) VerifyCopy(ctx context.Context, c Copy, pace func(context.Conte
 		return err
 	}
 	defer t.release()
-	return l.verifyTable(c, t, &verifySource{ctx: ctx, table: t, file: t.file, name: c.File, pace: pace})
+	err = l.verifyTable(c, t, &verifySource{ctx: ctx, table: t, file: t.file, name: c.File, pace: pace})
+	if err == nil {
+		l.filters.scrubFilter(ctx, t)
+	}
+	return err
 }
 
 func (l *Ledger) verifyTable(c Copy, t *table, src *verifySource) error {

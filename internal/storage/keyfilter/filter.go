@@ -3,7 +3,6 @@ package keyfilter
 import (
 	"errors"
 	"io"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -20,7 +19,8 @@ var ErrCorrupt = errors.New("the key filter file is corrupt")
 type Filter struct {
 	file    io.ReaderAt
 	blocks  uint64
-	upper   [][]merkle.Hash // the levels from pageLevel to the root
+	upper   tree            // the levels that stay in memory
+	base    uint            // height of upper[0] above the pages' roots: groupHeight, or 0 for a single group
 	checked []atomic.Uint32 // the checksum with which each page has led to its root, or 0
 }
 
@@ -36,31 +36,37 @@ func Open(file io.ReaderAt, segment tlog.Descriptor) (*Filter, error) {
 	if merkle.Hash(trailer[pages*merkle.HashSize:]) != segment.Root {
 		return nil, ErrCorrupt
 	}
-	level := make([]merkle.Hash, pages)
 	f.checked = make([]atomic.Uint32, pages)
-	for i := range level {
-		level[i] = merkle.Hash(trailer[i*merkle.HashSize:])
+	level := decodeHashes(trailer[:pages*merkle.HashSize])
+	if pages > 1<<groupHeight {
+		f.base = groupHeight
+		level = rootsOf(level, 1<<groupHeight)
 	}
-	for f.upper = append(f.upper, level); len(level) > 1; f.upper = append(f.upper, level) {
-		parents := make([]merkle.Hash, 0, (len(level)+1)/2)
-		for children := range slices.Chunk(level, 2) {
-			parents = append(parents, merkle.RootOf(children))
-		}
-		level = parents
-	}
+	f.upper = newTree(level, 0)
 	return f, nil
 }
 
 // Root returns the root of the filter's tree.
-func (f *Filter) Root() merkle.Hash { return f.upper[len(f.upper)-1][0] }
+func (f *Filter) Root() merkle.Hash { return f.upper.root() }
 
-// readChecked fills b, which ends with its checksum.
-func (f *Filter) readChecked(b []byte, offset uint64) error {
-	n, err := f.file.ReadAt(b, int64(offset))
+// readFull fills b. A file that is too short is corrupt.
+func readFull(file io.ReaderAt, b []byte, offset uint64) error {
+	n, err := file.ReadAt(b, int64(offset))
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
-	if n < len(b) || !hasValidChecksum(b) {
+	if n < len(b) {
+		return ErrCorrupt
+	}
+	return nil
+}
+
+// readChecked fills b, which ends with its checksum.
+func (f *Filter) readChecked(b []byte, offset uint64) error {
+	if err := readFull(f.file, b, offset); err != nil {
+		return err
+	}
+	if !hasValidChecksum(b) {
 		return ErrCorrupt
 	}
 	return nil
@@ -68,22 +74,26 @@ func (f *Filter) readChecked(b []byte, offset uint64) error {
 
 var pagePool = sync.Pool{New: func() any { return new(page) }}
 
+// readPage reads a page, and verifies that it leads to the filter's root, because a misplaced page
+// has a valid checksum too. It hashes each page only once.
 func (f *Filter) readPage(p *page, number uint64) error {
 	p.blocks = min(f.blocks-number*pageBlocks, pageBlocks)
-	return f.readChecked(p.data[:], number*pageBytes)
-}
-
-// isGenuine reports whether a page leads to the filter's root. It hashes each page only once.
-func (f *Filter) isGenuine(p *page, number uint64) bool {
+	if err := f.readChecked(p.data[:], number*pageBytes); err != nil {
+		return err
+	}
 	sum := p.checksum()
 	if sum != 0 && f.checked[number].Load() == sum {
-		return true
+		return nil
 	}
-	if p.finish() != f.upper[0][number] || p.checksum() != sum {
-		return false
+	root, err := f.pageRoot(number)
+	if err != nil {
+		return err
+	}
+	if p.finish() != root || p.checksum() != sum {
+		return ErrCorrupt
 	}
 	f.checked[number].Store(sum)
-	return true
+	return nil
 }
 
 // Excludes reports whether the filter shows that the segment has no version of the key.
@@ -108,9 +118,9 @@ func (f *Filter) Prove(indexes []uint64) ([]stateproof.Block, []merkle.Hash, err
 		}
 	}
 	w := proofWalk{filter: f, page: pagePool.Get().(*page), indexes: indexes,
-		blocks: make([]stateproof.Block, 0, len(indexes)), hashes: make([]merkle.Hash, 0, pageLevel+len(f.upper))}
+		blocks: make([]stateproof.Block, 0, len(indexes)), hashes: make([]merkle.Hash, 0, pageLevel+groupHeight+len(f.upper))}
 	defer pagePool.Put(w.page)
-	if err := w.visitUpper(uint(len(f.upper)-1), 0); err != nil {
+	if err := w.visitUpper(f.base+uint(len(f.upper)-1), 0); err != nil {
 		return nil, nil, err
 	}
 	return w.blocks, w.hashes, nil
@@ -120,6 +130,7 @@ func (f *Filter) Prove(indexes []uint64) ([]stateproof.Block, []merkle.Hash, err
 type proofWalk struct {
 	filter  *Filter
 	indexes []uint64 // the blocks that are still to be visited
+	group   tree     // the current group
 	page    *page
 	first   uint64 // index of the page's first block
 	blocks  []stateproof.Block
@@ -130,26 +141,41 @@ func (w *proofWalk) hasIndexBelow(end uint64) bool { return len(w.indexes) > 0 &
 
 // visitUpper visits node i of the level that is height above the pages' roots.
 func (w *proofWalk) visitUpper(height uint, i uint64) error {
-	switch level := w.filter.upper[height]; {
-	case i >= uint64(len(level)):
-	case !w.hasIndexBelow((i + 1) << (pageLevel + height)):
-		w.hashes = append(w.hashes, level[i])
-	case height > 0:
-		if err := w.visitUpper(height-1, 2*i); err != nil {
+	f := w.filter
+	if i<<height >= pageCount(f.blocks) {
+		return nil
+	}
+	if !w.hasIndexBelow((i + 1) << (pageLevel + height)) {
+		w.hashes = append(w.hashes, w.upperNode(height, i))
+		return nil
+	}
+	if height == 0 {
+		if err := f.readPage(w.page, i); err != nil {
 			return err
-		}
-		return w.visitUpper(height-1, 2*i+1)
-	default:
-		if err := w.filter.readPage(w.page, i); err != nil {
-			return err
-		}
-		if !w.filter.isGenuine(w.page, i) {
-			return ErrCorrupt
 		}
 		w.first = i * pageBlocks
 		w.visitPage(pageLevel, 0)
+		return nil
 	}
-	return nil
+	if height == f.base {
+		group, err := f.cachedGroup(i)
+		if err != nil {
+			return err
+		}
+		w.group = group
+	}
+	if err := w.visitUpper(height-1, 2*i); err != nil {
+		return err
+	}
+	return w.visitUpper(height-1, 2*i+1)
+}
+
+// upperNode returns a node that is in memory or in the current group.
+func (w *proofWalk) upperNode(height uint, i uint64) merkle.Hash {
+	if base := w.filter.base; height >= base {
+		return w.filter.upper[height-base][i]
+	}
+	return w.group[height][i%(1<<(groupHeight-height))]
 }
 
 // visitPage visits a node of the current page.

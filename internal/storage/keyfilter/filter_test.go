@@ -19,9 +19,9 @@ func writeFile(t *testing.T, entries, passBlocks uint64) ([]byte, tlog.Descripto
 	t.Helper()
 	segment := tlog.Descriptor{LastSeq: entries - 1, Entries: entries, Root: merkle.Hash{1}}
 	var out bytes.Buffer
-	err := writeInPasses(&out, segment, func(add func([]byte)) error {
+	err := writeInPasses(&out, segment, func(add func(stateproof.KeyDigest)) error {
 		for i := range entries {
-			add(keyOf(i))
+			add(stateproof.DigestOf(keyOf(i)))
 		}
 		return nil
 	}, passBlocks)
@@ -120,5 +120,56 @@ func TestCorruptionIsDetected(t *testing.T) {
 			t.Fatalf("byte %d: %v", i, err)
 		}
 		data[i] ^= 1
+	}
+}
+
+func TestProofsAcrossGroups(t *testing.T) {
+	for _, entries := range []uint64{8*1024 + 1, 16 * 1024, 43*1024 + 70} {
+		data, segment := writeFile(t, entries, maxPassBlocks)
+		size := stateproof.FilterBlocks(entries)
+		var leaves []merkle.Hash
+		for i := range size {
+			offset := i/pageBlocks*pageBytes + i%pageBlocks*stateproof.BlockBytes
+			leaves = append(leaves, merkle.LeafHash(data[offset:][:stateproof.BlockBytes]))
+		}
+		f, err := Open(bytes.NewReader(data), segment)
+		if err != nil || f.Root() != merkle.RootOf(leaves) {
+			t.Fatalf("%d entries: wrong root, or %v", entries, err)
+		}
+		for first := range size {
+			var indexes []uint64
+			var shown []merkle.Hash
+			for i := first; i < size; i += 200 {
+				indexes = append(indexes, i)
+				shown = append(shown, leaves[i])
+			}
+			_, proof, err := f.Prove(indexes)
+			if err := errors.Join(err, merkle.VerifyMulti(shown, indexes, size, proof, f.Root())); err != nil {
+				t.Fatalf("%d entries: blocks %v: %v", entries, indexes, err)
+			}
+		}
+	}
+}
+
+func TestMisplacedPageHidesNoKey(t *testing.T) {
+	for _, pages := range []uint64{2, 10} {
+		for _, movesRoot := range []bool{false, true} {
+			data, segment := writeFile(t, pages*1024, maxPassBlocks)
+			f, err := Open(bytes.NewReader(data), segment)
+			if err != nil {
+				t.Fatal(err)
+			}
+			copy(data, data[pageBytes:2*pageBytes])
+			if movesRoot {
+				roots := data[pages*pageBytes:]
+				copy(roots, roots[merkle.HashSize:2*merkle.HashSize])
+			}
+			for i := range segment.Entries {
+				d := stateproof.DigestOf(keyOf(i))
+				if isExcluded, _ := f.Excludes(&d); isExcluded {
+					t.Fatalf("%d pages: key %d is hidden", pages, i)
+				}
+			}
+		}
 	}
 }

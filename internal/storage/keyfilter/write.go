@@ -2,6 +2,8 @@ package keyfilter
 
 import (
 	"bufio"
+	"bytes"
+	"errors"
 	"hash/crc32"
 	"io"
 	"slices"
@@ -14,8 +16,8 @@ import (
 // maxPassBlocks limits the memory of Write to 128 MiB. It is a multiple of pageBlocks.
 const maxPassBlocks = 2 << 20
 
-// A Scan calls add with the key of each put and delete of a segment.
-type Scan func(add func(key []byte)) error
+// A Scan calls add with the digest of each key of a segment, including the deleted keys.
+type Scan func(add func(stateproof.KeyDigest)) error
 
 // FileBytes returns the size of the filter file of a segment with that many entries.
 func FileBytes(entries uint64) uint64 {
@@ -36,8 +38,7 @@ func writeInPasses(out io.Writer, segment tlog.Descriptor, scan Scan, passBlocks
 	for first := uint64(0); first < total; first += passBlocks {
 		blocks := buffer[:min(total-first, passBlocks)]
 		clear(blocks)
-		err := scan(func(key []byte) {
-			d := stateproof.DigestOf(key)
+		err := scan(func(d stateproof.KeyDigest) {
 			if i := d.BlockIndex(total); i >= first && i-first < passBlocks {
 				blocks[i-first].Add(&d)
 			}
@@ -59,4 +60,28 @@ func writeInPasses(out io.Writer, segment tlog.Descriptor, scan Scan, passBlocks
 	setChecksum(trailer)
 	w.Write(trailer)
 	return w.Flush()
+}
+
+// Verify returns ErrCorrupt unless the file is readable and is the one that Write produces from
+// scan. It also returns the errors of scan.
+func (f *Filter) Verify(segment tlog.Descriptor, scan Scan) error {
+	return Write(&comparer{file: f.file}, segment, scan)
+}
+
+// A comparer is a writer that fails unless a file already has the written bytes.
+type comparer struct {
+	file   io.ReaderAt
+	offset uint64
+}
+
+func (c *comparer) Write(want []byte) (int, error) {
+	got := make([]byte, len(want))
+	if err := readFull(c.file, got, c.offset); err != nil {
+		return 0, errors.Join(ErrCorrupt, err)
+	}
+	if !bytes.Equal(got, want) {
+		return 0, ErrCorrupt
+	}
+	c.offset += uint64(len(want))
+	return len(want), nil
 }
