@@ -243,7 +243,7 @@ func (s *keyFilters) storeProofBlocks() (worked, wasMissing bool) {
 	if err := next.store(s.l.closing); err != nil {
 		next.failures++
 		pause := min(max(2*s.blockRetry.pause, time.Second), maxProofBlockRetry)
-		s.blockRetry = filterRetry{s.l.opts.Now().Add(pause), pause}
+		s.blockRetry = filterRetry{at: s.l.opts.Now().Add(pause), pause: pause}
 		s.l.opts.Logger.Debug("cannot store the proof blocks of a segment yet", "file", next.name, "error", err)
 		return false, true
 	}

@@ -28,7 +28,7 @@
 //	verify       checking and repairing copies of segments
 //	tree         the ledger's Merkle tree, and the trees within a memtable
 //	prove        proofs
-//	filters      key filters, which shorten proofs of absence
+//	filters      key filters and the key index, which shorten lookups and proofs of absence
 //	index        secondary indexes
 //	erasure      subjects and their status
 //	frozen       live extracts, which only clients without signed answers request
@@ -55,6 +55,8 @@
 //     needs an evicted segment, Apply waits for the object store.
 //   - An idempotency key is stored with its write's entries until it expires (see write_idempotency.go).
 //     A segment omits only keys that have expired by the time of its last entry.
+//   - A lookup skips a segment only on the word of a verified page that was derived from a segment
+//     with the same seqs and root (see keySearch).
 //   - A snapshot replaces the whole state. A Staging derives and verifies it, Install commits it
 //     with one durable marker file, and Open completes the installation after a crash.
 //   - A reader loads the published size and then acquires an immutable view, which covers at least
@@ -86,7 +88,7 @@
 //   - mover: runs in the caller of Evict, Fetch, FetchAll or RenewMeta, one call at a time. While
 //     it waits for the object store it holds no lock that a read, write or flush needs.
 //   - keyFilters: builds the key filter files on its own goroutine, or in FilterStep. That goroutine
-//     also downloads the missing proof blocks of evicted segments.
+//     also updates the key index, and downloads the missing proof blocks of evicted segments.
 //   - Staging: may be used by any goroutine, but by only one at a time.
 //
 // All other methods are safe for concurrent use.

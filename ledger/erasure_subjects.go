@@ -61,13 +61,15 @@ func (l *Ledger) FindSubjects(ctx context.Context, keys [][]byte, size uint64) (
 // firstEncrypted returns a seq below which key has no encrypted version. It reads no entries.
 func (v *view) firstEncrypted(key []byte) (seq uint64, _ error) {
 	hash := sstable.HashKey(key)
-	for _, t := range v.tables {
+	for _, t := range v.candidatesFor(key) {
 		if may, err := t.MayHaveEncrypted(key, hash); may || err != nil {
-			return seq, t.wrapError(err)
+			return t.first, t.wrapError(err)
 		}
-		seq = t.last + 1
 	}
-	return seq, nil
+	if len(v.tables) == 0 {
+		return 0, nil
+	}
+	return v.tables[len(v.tables)-1].last + 1, nil
 }
 
 // findSubject returns the subject of key according to its versions with from <= seq <= maxSeq.

@@ -34,6 +34,7 @@ type keyFilter struct {
 // keyFilters holds the filters of the current view's segments. It is safe for concurrent use.
 type keyFilters struct {
 	l      *Ledger
+	index  keyIndex
 	wakeup chan struct{} // capacity 1
 	done   chan struct{} // closed when run returns
 
@@ -55,9 +56,11 @@ type keyFilters struct {
 }
 
 func newKeyFilters(l *Ledger) *keyFilters {
-	return &keyFilters{l: l, wakeup: make(chan struct{}, 1), done: make(chan struct{}),
+	s := &keyFilters{l: l, wakeup: make(chan struct{}, 1), done: make(chan struct{}),
 		open: make(map[tlog.Descriptor]*keyFilter), disputed: make(map[stateproof.FilterRecord]bool),
 		retries: make(map[tlog.Descriptor]filterRetry)}
+	s.index = keyIndex{owner: s, hasList: make(map[tlog.Descriptor]bool), listRetries: make(map[tlog.Descriptor]filterRetry)}
+	return s
 }
 
 // filterOf returns the filter of segment i, or nil unless its file is ready and UnrecordedFilters has
@@ -90,6 +93,18 @@ func (s *keyFilters) trustedFilter(segment tlog.Descriptor) *keyFilter {
 		return nil
 	}
 	return f
+}
+
+// isDisputed reports whether the majority has rejected a filter that this member had for a segment.
+func (s *keyFilters) isDisputed(segment tlog.Descriptor) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for r := range s.disputed {
+		if r.Segment == segment {
+			return true
+		}
+	}
+	return false
 }
 
 // noteMissedFilter has the filters of evicted segments built.

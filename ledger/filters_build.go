@@ -39,11 +39,19 @@ const (
 type filterRetry struct {
 	at    time.Time
 	pause time.Duration
+	// needsScan indicates that the object store has no digest list for the segment.
+	needsScan bool
+}
+
+// next returns the backoff after another failure.
+func (r filterRetry) next(now time.Time) filterRetry {
+	pause := min(max(2*r.pause, time.Second), maxFilterRetry)
+	return filterRetry{at: now.Add(pause), pause: pause}
 }
 
 // FilterStep opens the existing key filter files, deletes the obsolete ones, and builds at most one
-// missing file. It reports whether it tried to build one. It is for ledgers without a background
-// builder (see Options.KeyFilters), and calls must not be concurrent.
+// missing file or updates the key index. It reports whether it tried to do either. It is for ledgers
+// without a background builder (see Options.KeyFilters), and calls must not be concurrent.
 func (l *Ledger) FilterStep() (worked bool, err error) {
 	worked, _, err = l.filters.step()
 	return worked, err
@@ -75,21 +83,28 @@ func (s *keyFilters) run() {
 // step implements FilterStep. isWaiting reports that a filter waits for disk space or a backoff.
 func (s *keyFilters) step() (worked, isWaiting bool, err error) {
 	t, isWaiting, err := s.nextTable()
+	if err != nil {
+		return false, false, err
+	}
 	if t == nil {
-		return false, isWaiting, err
+		worked, isIndexWaiting, err := s.index.step()
+		return worked, isWaiting || isIndexWaiting, err
 	}
 	defer t.release()
 	segment := descriptorOf(t.Info())
-	err = s.build(t, s.scanOf(s.l.closing, t, s.paceOf(t)))
+	err = s.buildMissing(t)
 	if err == nil || s.l.closing.Err() != nil || !s.l.isCurrent(t) {
 		delete(s.retries, segment)
 		return true, false, nil
 	}
-	pause := min(max(2*s.retries[segment].pause, time.Second), maxFilterRetry)
-	s.retries[segment] = filterRetry{s.l.opts.Now().Add(pause), pause}
+	if errors.Is(err, errListMissing) {
+		s.retries[segment] = filterRetry{needsScan: true}
+		return true, false, nil
+	}
+	s.retries[segment] = s.retries[segment].next(s.l.opts.Now())
 	s.l.metrics.filterFailures.Inc()
 	s.l.opts.Logger.Warn("cannot build the key filter of a segment; proofs and lookups read the segment instead",
-		"segment", segment.ID(), "error", err, "retry_in", pause)
+		"segment", segment.ID(), "error", err, "retry_in", s.retries[segment].pause)
 	return true, false, err
 }
 
@@ -104,9 +119,12 @@ func (s *keyFilters) nextTable() (next *table, isWaiting bool, err error) {
 	maps.DeleteFunc(s.retries, func(d tlog.Descriptor, _ filterRetry) bool { return !v.hasSegment(d) })
 	spareBytes := sync.OnceValue(s.spareBytes)
 	for _, t := range missing {
+		segment := descriptorOf(t.Info())
+		lacksList := s.retries[segment].needsScan && !s.index.hasList[segment]
+		needsScan := lacksList || !s.canBuildFromList(t)
 		switch {
-		case t.isCold() && !s.canScanEvicted():
-		case spareBytes() < keyfilter.FileBytes(t.Info().Entries) || s.l.opts.Now().Before(s.retries[descriptorOf(t.Info())].at):
+		case t.isCold() && needsScan && !s.canScanEvicted():
+		case spareBytes() < keyfilter.FileBytes(t.Info().Entries) || s.l.opts.Now().Before(s.retries[segment].at):
 			isWaiting = true
 		case next == nil || next.isCold() || !t.isCold():
 			next = t
@@ -159,6 +177,10 @@ func (s *keyFilters) syncFiles() (missing []*table, v *view, err error) {
 		if !strings.HasSuffix(name, temporarySuffix) || s.temporaries.Load() == 0 {
 			unused[path.Join(s.l.dir.filterDir(), name)] = true
 		}
+	}
+	if err := s.index.syncFiles(v, unused); err != nil {
+		v.release()
+		return nil, nil, err
 	}
 	for _, t := range v.tables {
 		if b := t.proofBlocks(); b != nil {
@@ -235,10 +257,11 @@ func (s *keyFilters) close() {
 	s.filesMu.Lock()
 	defer s.filesMu.Unlock()
 	s.isClosed = true
+	s.index.close()
 	s.closeFilters(func(*keyFilter) bool { return true })
 }
 
-// buildBeforeEviction verifies or builds t's filter while that needs no read from the object store.
+// buildBeforeEviction builds and verifies t's filter while that needs no read from the object store.
 // A failure does not prevent the eviction.
 func (s *keyFilters) buildBeforeEviction(ctx context.Context, t *table) {
 	if !s.l.opts.buildsFilters() || !t.needsFilter() {
@@ -250,10 +273,17 @@ func (s *keyFilters) buildBeforeEviction(ctx context.Context, t *table) {
 	}
 	defer held.release()
 	scan := s.scanOf(ctx, held, unpaced)
-	s.verifyFilter(held, scan)
+	s.buildUnlessOpen(held, scan)
+	if !s.keepListBeforeEviction(ctx, held) {
+		s.verifyFilter(held, scan)
+	}
+	s.buildUnlessOpen(held, scan) // if the filter was wrong
+}
+
+func (s *keyFilters) buildUnlessOpen(t *table, scan keyfilter.Scan) {
 	s.closeDropped()
 	if !s.isOpen(descriptorOf(t.Info())) && s.spareBytes() >= keyfilter.FileBytes(t.Info().Entries) {
-		_ = s.build(held, scan) // step retries and reports
+		_ = s.build(t, scan) // step retries and reports
 	}
 }
 
@@ -276,19 +306,29 @@ func (s *keyFilters) paceOf(t *table) filterPace {
 	}
 }
 
+// createTemporary creates a file that is to be renamed to name, and returns its own name.
+func (s *keyFilters) createTemporary(name string) (_ vfs.File, temporary string, _ error) {
+	fsys := s.l.opts.FS
+	temporary = fmt.Sprintf("%s.%d%s", name, s.temporaries.Add(1), temporarySuffix)
+	if err := fsys.MkdirAll(s.l.dir.filterDir()); err != nil {
+		return nil, "", err
+	}
+	file, err := fsys.Create(temporary)
+	if err != nil {
+		_ = fsys.Remove(temporary) // The failed call may have created it.
+	}
+	return file, temporary, err
+}
+
 // build writes and opens the filter of t, to which the caller holds a reference.
 func (s *keyFilters) build(t *table, scan keyfilter.Scan) error {
 	fsys, segment := s.l.opts.FS, descriptorOf(t.Info())
 	name := s.l.dir.filterFile(segment.ID())
-	temporary := fmt.Sprintf("%s.%d%s", name, s.temporaries.Add(1), temporarySuffix)
-	if err := fsys.MkdirAll(s.l.dir.filterDir()); err != nil {
-		return err
-	}
-	defer fsys.Remove(temporary)
-	file, err := fsys.Create(temporary)
+	file, temporary, err := s.createTemporary(name)
 	if err != nil {
 		return err
 	}
+	defer fsys.Remove(temporary)
 	err = keyfilter.Write(&vfs.Appender{File: file}, segment, scan)
 	if err == nil {
 		err = file.Sync()

@@ -117,6 +117,7 @@ func (l *Ledger) DisputeFilter(own stateproof.FilterRecord) {
 	s.update(func() {
 		if f := s.open[own.Segment]; f != nil && f.commitment() == own {
 			s.disputed[own] = true
+			s.index.isDisputed.Store(true)
 			f.isDropped.Store(true)
 		}
 	})

@@ -1,7 +1,11 @@
 package ledger
 
 import (
+	"math"
+	"slices"
+
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/storage/keyindex"
 	"github.com/scribe-ledger/scribe/sstable"
 )
 
@@ -18,6 +22,10 @@ type keySearch struct {
 
 	digest    stateproof.KeyDigest // see keyDigest
 	hasDigest bool
+
+	wasIndexAsked bool
+	coverage      *coverage // of the shard that has answered, or nil
+	hits          []int     // that shard's remaining segments with the digest, ascending
 }
 
 // searchKey starts a search of the segments that have seqs in [from, maxSeq].
@@ -27,14 +35,90 @@ func (v *view) searchKey(key []byte, from, maxSeq uint64) keySearch {
 
 // next returns the next segment, or nil at the end.
 func (s *keySearch) next() *table {
-	for s.position >= 0 && s.view.tables[s.position].last >= s.from {
-		t := s.view.tables[s.position]
-		s.position--
-		if t.first <= s.maxSeq && s.mayBeIn(t) {
+	for {
+		t, isHit := s.nextCandidate()
+		if t == nil || isHit || s.mayBeIn(t) {
 			return t
 		}
 	}
-	return nil
+}
+
+// nextCandidate returns the next segment that the key index does not rule out, or nil at the end. isHit
+// indicates that the index has the key's digest for that segment.
+func (s *keySearch) nextCandidate() (_ *table, isHit bool) {
+	for s.hasSegmentsLeft() {
+		if !s.wasIndexAsked {
+			s.askIndex()
+		}
+		if s.coverage != nil {
+			hit := s.nextHit()
+			s.position = max(hit, int(s.coverage.uncovered[s.position]))
+			isHit = s.position == hit
+			if !s.hasSegmentsLeft() {
+				break
+			}
+		}
+		t := s.view.tables[s.position]
+		s.position--
+		if t.first <= s.maxSeq {
+			return t, isHit
+		}
+	}
+	return nil, false
+}
+
+func (s *keySearch) hasSegmentsLeft() bool {
+	return s.position >= 0 && s.view.tables[s.position].last >= s.from
+}
+
+// askIndex looks the key up in the key index, once the search has reached a segment that it covers.
+func (s *keySearch) askIndex() {
+	filters := s.view.tables[s.position].owner.filters
+	var c *coverage
+	if filters.index.wasOpened.Load() {
+		c = filters.index.coverageOf(s.view, keyindex.ShardOf(s.keyDigest()))
+	}
+	if c == nil {
+		s.wasIndexAsked = true
+		return
+	}
+	if int(c.uncovered[s.position]) == s.position {
+		return // A recent key is found without the read.
+	}
+	s.wasIndexAsked = true
+	hits, pages, err := c.shard.Find(s.keyDigest())
+	filters.l.metrics.lookupPages.Add(float64(pages))
+	if err != nil {
+		filters.wake() // to rebuild the shard
+		return
+	}
+	s.coverage, s.hits = c, hits
+}
+
+// nextHit returns the position in view.tables of the newest hit that the search has not passed, or -1.
+func (s *keySearch) nextHit() int {
+	for len(s.hits) > 0 {
+		last := len(s.hits) - 1
+		position := int(s.coverage.tables[s.hits[last]])
+		if position >= 0 && position <= s.position {
+			return position
+		}
+		s.hits = s.hits[:last]
+	}
+	return -1
+}
+
+// candidatesFor returns the segments that the key index does not rule out for a key, in seq order.
+func (v *view) candidatesFor(key []byte) (tables []*table) {
+	if len(v.tables) == 0 || !v.tables[0].owner.filters.index.wasOpened.Load() {
+		return v.tables
+	}
+	search := v.searchKey(key, 0, math.MaxUint64)
+	for t, _ := search.nextCandidate(); t != nil; t, _ = search.nextCandidate() {
+		tables = append(tables, t)
+	}
+	slices.Reverse(tables)
+	return tables
 }
 
 // mayBeIn reports whether t may have the key. It reads a page of the key filter only if that can

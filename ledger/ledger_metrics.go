@@ -24,6 +24,7 @@ type metrics struct {
 
 	evictions, fetches, applyStalls           prometheus.Counter
 	filtersBuilt, filterFailures, lookupPages prometheus.Counter
+	keyIndexFailures                          prometheus.Counter
 	extracts, extractEntries, extractFailures prometheus.Counter
 	trees, treeEntries                        prometheus.Counter
 }
@@ -69,6 +70,8 @@ func newMetrics(l *Ledger, r prometheus.Registerer) *metrics {
 	m.filtersBuilt = m.Counter("scribe_ledger_filters_built_total", "Key filter files built.")
 	m.filterFailures = m.Counter("scribe_ledger_filter_failures_total", "Key filter files that could not be built or read, and are built again.")
 	m.lookupPages = m.Counter("scribe_ledger_lookup_pages_total", "Pages of key filters and of the key index that lookups have read.")
+	m.keyIndexFailures = m.Counter("scribe_ledger_key_index_failures_total", "Files of the key index and digest lists that could not be built or read.")
+	m.GaugeFunc("scribe_ledger_key_index_segments", "Segments that the key index covers.", func() float64 { return float64(l.IndexedSegments()) })
 	m.GaugeFunc("scribe_ledger_filters", "Segments whose key filter file is ready.", func() float64 { return float64(len(l.FilterRoots())) })
 	m.Add(m.flushSeconds, m.compactSeconds)
 	m.Add(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "scribe_ledger_read_entries_total",

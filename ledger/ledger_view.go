@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/internal/storage/keyindex"
 	"github.com/scribe-ledger/scribe/internal/storage/memtable"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -21,6 +22,8 @@ type view struct {
 	retained *retainedSet // the idempotency keys of active
 	refs     atomic.Int64 // one while it is the current view, plus one per reader
 	chain    atomic.Pointer[cachedChain]
+	coverage [keyindex.Shards]atomic.Pointer[coverage] // cached by keyIndex.coverageOf
+	expiries atomic.Pointer[[]int64]                   // cached by firstRetaining
 
 	// shared by the views of one state
 	records *recordSeqs

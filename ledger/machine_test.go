@@ -352,6 +352,7 @@ func (x *machine) check(t *rapid.T) {
 		t.Fatalf("%+v, want %+v and merges %+v", p, x.m.parts, x.m.merges)
 	}
 	x.checkFiles(t)
+	x.checkSearch(t)
 	if got, want := x.l.Access().Encode(), x.m.keys.encode(); !bytes.Equal(got, want) {
 		t.Fatalf("the keys are %q, want %q", got, want)
 	}

@@ -26,6 +26,7 @@ func TestModel(t *testing.T) {
 		x.opts.Compression = rapid.SampledFrom([]segfile.Compression{segfile.Zstd, segfile.S2}).Draw(t, "compression")
 		x.opts.CompactFanIn = rapid.SampledFrom([]int{2, 2, 3, -1}).Draw(t, "fan-in")
 		x.opts.CompactMaxBytes = rapid.SampledFrom([]int64{1 << 30, 20_000}).Draw(t, "largest segment")
+		x.drawFilters(t)
 		x.reopen(t, mem)
 		t.Repeat(map[string]func(*rapid.T){
 			"":           x.check,
@@ -56,6 +57,9 @@ func TestModel(t *testing.T) {
 			"evict more": x.evict,
 			"fetch":      x.fetch,
 			"keys":       x.changeKeys,
+			"filters":    x.stepFilters,
+			"key index":  x.stepFilters,
+			"misplace":   x.misplacePage,
 		})
 		x.finish(t)
 	})

@@ -4,6 +4,7 @@ import (
 	"hash/maphash"
 	"iter"
 	"math"
+	"sort"
 	"sync"
 	"time"
 
@@ -271,12 +272,30 @@ func (v *view) findRetainedInMemory(d *sstable.Digest, now int64, from uint64) *
 
 // findRetainedInTables is like findRetainedInMemory, for the segments.
 func (v *view) findRetainedInTables(d *sstable.Digest, now int64, from uint64) (*sstable.RetainedKey, error) {
-	for i := len(v.tables) - 1; i >= 0 && v.tables[i].last >= from; i-- {
+	oldest := v.firstRetaining(now)
+	for i := len(v.tables) - 1; i >= oldest && v.tables[i].last >= from; i-- {
 		if k, err := v.tables[i].FindRetainedKey(d, now); k != nil || err != nil {
 			return k, v.tables[i].wrapError(err)
 		}
 	}
 	return nil, nil
+}
+
+// firstRetaining returns the position of the oldest segment with a key that expires after now, or the
+// number of segments.
+func (v *view) firstRetaining(now int64) int {
+	expiries := v.expiries.Load() // for each segment, the latest expiry in it or before it
+	if expiries == nil {
+		expiries = new(make([]int64, len(v.tables)))
+		var latest int64
+		for i, t := range v.tables {
+			_, expires := t.RetainedKeys()
+			latest = max(latest, expires)
+			(*expiries)[i] = latest
+		}
+		v.expiries.Store(expiries)
+	}
+	return sort.Search(len(*expiries), func(i int) bool { return (*expiries)[i] > now })
 }
 
 // leafAt returns the leaf hash of a published entry. It does not need the object store.

@@ -86,6 +86,7 @@ type Daemon struct {
 	lag         lagState
 	revocations revocations
 	sweep       sweepState
+	digests     digestState
 
 	requests    []*request // local and forwarded requests
 	lastRequest uint64     // number of the most recent local request

@@ -31,6 +31,8 @@ import "time"
 //     intact file. Only condition 6 applies, so a follower's scrubber can do so too, and so can a
 //     cluster that keeps a former owner's objects. A node that is fenced (fence.go), or whose store
 //     is a backup, does not.
+//   - The leader deletes the digest lists of segments that are no longer recorded, on conditions 1,
+//     2 and 6, except a former owner's (digests.go).
 //   - Every member's preflight deletes its own scratch objects, and so does the scrubber's trial
 //     upload. The preflight does not run on a read-only store or on another cluster's archive.
 //   - scribe store take --discard-former makes the cluster the owner, and then deletes the

@@ -10,6 +10,8 @@
 //
 //	Daemon.Step → open the store → check archive ownership → upload → evict → fetch → publish → refill → sweep
 //
+// Last, it reconciles the digest lists that accompany large segments (digests.go).
+//
 // Revocations of access keys are published without waiting for the policy (revocation.go).
 //
 // The log decides what belongs in the store. Every member refills the store with the recorded objects

@@ -42,6 +42,7 @@ func (t *Daemon) uploadFile(ctx context.Context, g *manifest.Segment) (o objstor
 	if o, made, err = t.uploader.Upload(ctx, SegmentFile(g, file, uint64(src.Size()), sum, metaOffset)); err != nil {
 		return o, made, err
 	}
+	t.addDigestList(ctx, g)
 	return o, made, t.checkMounted(ctx)
 }
 

@@ -17,11 +17,12 @@ const (
 	jobSweep
 	jobCheckOwner
 	jobRefill
+	jobDigests
 	numJobs
 )
 
 // jobNames holds the names used in metrics and status. It is read-only.
-var jobNames = [numJobs]string{"open", "upload", "evict", "fetch", "publish", "sweep", "look", "refill"}
+var jobNames = [numJobs]string{"open", "upload", "evict", "fetch", "publish", "sweep", "look", "refill", "digests"}
 
 func (j job) String() string { return jobNames[j] }
 
@@ -110,7 +111,7 @@ func (t *Daemon) nextTask(now time.Time) *task {
 		return &task{jobCheckOwner, t.startRound}
 	}
 	for _, find := range [...]func(time.Time) *task{t.nextUpload, t.nextEviction, t.nextFetch, t.nextPublication,
-		t.nextRefill, t.nextSweep} {
+		t.nextRefill, t.nextSweep, t.nextDigestLists} {
 		if w := find(now); w != nil {
 			return w
 		}

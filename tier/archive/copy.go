@@ -283,5 +283,5 @@ func isImmutable(name string) bool {
 	_, err2 := objstore.ParseTileName(name)
 	_, err3 := objstore.ParseManifestName(name)
 	_, err4 := objstore.ParseCheckpointName(name)
-	return err1 == nil || err2 == nil || err3 == nil || err4 == nil || IsWindowName(name)
+	return err1 == nil || err2 == nil || err3 == nil || err4 == nil || IsWindowName(name) || objstore.IsDigestListName(name)
 }

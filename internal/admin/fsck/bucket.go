@@ -174,6 +174,8 @@ func (b *bucketChecker) classifyObject(o *objstore.Object) {
 		b.classifyTile(o.Key)
 	case o.Key == keybackup.RecordName:
 		s.names[o.Key] = o.Size
+	case objstore.IsDigestListName(o.Key):
+		s.objects-- // A list is not part of the archive, and the members that use it verify it.
 	case archive.IsWindowName(o.Key), strings.HasPrefix(o.Key, keybackup.Prefix):
 	case strings.HasPrefix(o.Key, objstore.ScratchPrefix), strings.HasPrefix(o.Key, objstore.RecoveryPrefix):
 	default:

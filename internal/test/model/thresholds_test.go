@@ -18,6 +18,7 @@ func hasLowThresholds(seed uint64) bool { return seed%5 == 3 }
 var crossedThresholds = map[string]int{
 	"sstable.MaxEntriesInMemory": 8,
 	"ledger.minFilterEntries":    8,
+	"ledger.minIndexedSegments":  1,
 	"ledger.maxProofValueBytes":  500,
 	"ledger.maxPrefetch":         2,
 	"ledger.maxRecentStatements": 2,
@@ -35,6 +36,7 @@ var otherThresholds = map[string]int{
 	"ledger.backfillRowBytes":     60,
 	"ledger.backfillReadBytes":    1 << 10,
 	"ledger.maxExaminedChanges":   1,
+	"ledger.maxIndexBatch":        1,
 	"ledger.maxProofBlockBytes":   1 << 10,
 	"ledger.maxTailBytes":         2000,
 	"ledger.maxWholeSegmentBytes": 300,

@@ -94,6 +94,7 @@ var layers = []map[string]string{
 		"client":                       "access backoff certs cosig erasure evidence integer jsonfilter listwire merkle percent plaintext position reload route sign stateproof system threshold tlog trust verify",
 		"internal/storage/extractfile": "merkle tlog wire",
 		"internal/storage/keyfilter":   "merkle stateproof tlog",
+		"internal/storage/keyindex":    "merkle stateproof tlog",
 		"internal/cluster/clock":       "merkle sign wire",
 		"internal/security/subject":    "access erasure merkle objstore plaintext vfs watchdog wire",
 		"internal/security/retention":  "access erasure",
@@ -109,7 +110,7 @@ var layers = []map[string]string{
 		"internal/server/request":      "access command erasure integer jsonfilter listwire tlog",
 		"internal/storage/keybackup":   "archive erasure manifest objstore subject vfs",
 		"internal/storage/objopen":     "config folder objstore reload s3store vfs",
-		"ledger": `access checklist command condition erasure extractfile hashindex index integer keyfilter manifest memtable merkle
+		"ledger": `access checklist command condition erasure extractfile hashindex index integer keyfilter keyindex manifest memtable merkle
 			metricset quota segfile sign sstable stateproof system tally threshold tlog vfs`,
 		"ledger/nodeapi": "client condition identity merkle objstore",
 	},

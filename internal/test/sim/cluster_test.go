@@ -63,6 +63,9 @@ func TestCluster(t *testing.T) {
 		if seeds == fixedSeeds && duration >= 100*time.Second && total.KeyChanges == 0 {
 			t.Error("no cluster was protected")
 		}
+		if seeds == fixedSeeds && duration >= 100*time.Second && total.Indexed == 0 {
+			t.Error("no key index was built")
+		}
 		if total.Signed == 0 {
 			t.Error("nothing was signed")
 		}

@@ -107,6 +107,7 @@ func (r *replica) options() node.Options {
 	if r.id%3 == 0 {
 		o.Ledger.BlockCacheBytes = -1
 	}
+	r.configureFilters(&o.Ledger)
 	o.Location = datadir.LocationOptions{Host: fmt.Sprint("host-", r.index)}
 	o.Region = p.regionOf(r.id)
 	o.AwaitDescriptor = r.disk.awaitDescriptor
@@ -268,6 +269,9 @@ func (r *replica) step(kind eventKind) {
 		}
 	case evMaintain:
 		worked, err = maintenanceSteps.Run(r.node)
+		if !worked && err == nil {
+			worked = r.stepFilters()
+		}
 	case evFetch:
 		worked, err = r.node.Driver().FetchStep()
 	case evServe:

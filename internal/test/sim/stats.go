@@ -27,6 +27,7 @@ type Stats struct {
 	Segments    uint64                  // segments on one node at the end
 	Compactions uint64                  // recorded compactions
 	Absorbed    uint64                  // records that replace in-memory trees
+	Indexed     uint64                  // segments added to key indexes
 	Checked     uint64                  // operations checked by porcupine
 	KeyChanges  uint64                  // acknowledged access key changes
 	Signed      uint64                  // distinct checkpoints served
@@ -57,7 +58,7 @@ func (s *Stats) Add(o Stats) {
 		add uint64
 	}{
 		{&s.Events, o.Events}, {&s.Frames, o.Frames}, {&s.Unknown, o.Unknown}, {&s.Rejected, o.Rejected},
-		{&s.NoSpace, o.NoSpace}, {&s.Waits, o.Waits},
+		{&s.NoSpace, o.NoSpace}, {&s.Waits, o.Waits}, {&s.Indexed, o.Indexed},
 		{&s.Elections, o.Elections}, {&s.Terms, o.Terms}, {&s.Entries, o.Entries}, {&s.Starts, o.Starts},
 		{&s.Failures, o.Failures}, {&s.Rebuilds, o.Rebuilds}, {&s.Installs, o.Installs}, {&s.Segments, o.Segments}, {&s.Compactions, o.Compactions}, {&s.Absorbed, o.Absorbed}, {&s.Checked, o.Checked}, {&s.QuorumLost, o.QuorumLost}, {&s.KeyChanges, o.KeyChanges}, {&s.Signed, o.Signed},
 		{&s.Requests, o.Requests}, {&s.Evictions, o.Evictions}, {&s.ColdReads, o.ColdReads}, {&s.Unavailable, o.Unavailable},
@@ -100,6 +101,9 @@ func (s *Stats) String() string {
 		s.Failures, s.Installs, s.Rebuilds, s.Segments, s.Compactions, s.Checked)
 	if s.Signed > 0 {
 		fmt.Fprintf(&b, ", %d signed checkpoints", s.Signed)
+	}
+	if s.Indexed > 0 {
+		fmt.Fprintf(&b, ", %d segments added to key indexes", s.Indexed)
 	}
 	if s.KeyChanges > 0 {
 		fmt.Fprintf(&b, ", %d access key changes", s.KeyChanges)

@@ -144,5 +144,6 @@ func Bugs() []Bug {
 		{Number: 127, What: "an incomplete answer called complete"},
 		{Number: 128, What: "personal data that outlives its erasure"},
 		{Number: 129, What: "an honest ledger accused of tampering"},
+		{Number: 130, What: "a key that derived data wrongly calls absent"},
 	}
 }

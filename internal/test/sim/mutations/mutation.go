@@ -85,6 +85,7 @@ func All() []Mutation {
 		boundsMutations(),
 		walMutations(),
 		proofMutations(),
+		lookupMutations(),
 		segmentMutations(),
 		objectStoreMutations(),
 		restartMutations(),
