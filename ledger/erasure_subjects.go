@@ -5,8 +5,6 @@ import (
 	"context"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/sstable"
 )
@@ -41,21 +39,15 @@ func (l *Ledger) FindSubjects(ctx context.Context, keys [][]byte, size uint64) (
 		}
 		return err
 	}
-	if !l.opts.Manual && len(keys) > 1 && slices.ContainsFunc(v.tables, (*table).isCold) {
-		var group *errgroup.Group
-		group, ctx = errgroup.WithContext(ctx)
-		group.SetLimit(maxColdLookups)
-		for i := range keys {
-			group.Go(func() error { return find(i) })
-		}
-		err = group.Wait()
-	} else {
-		for i := 0; i < len(keys) && err == nil; i++ {
-			err = find(i)
-		}
-	}
+	overlaps := len(keys) > 1 && slices.ContainsFunc(v.tables, (*table).isCold)
+	err = l.segments.unlessClosed(l.segments.forEach(len(keys), overlaps, find))
 	l.corruption.report(err)
 	return found, err
+}
+
+// HasEvictedSegments reports whether a read can need the object store.
+func (l *Ledger) HasEvictedSegments() bool {
+	return slices.ContainsFunc(l.peekView().tables, (*table).isCold)
 }
 
 // firstEncrypted returns a seq below which key has no encrypted version. It reads no entries.

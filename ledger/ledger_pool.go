@@ -7,8 +7,9 @@ import (
 )
 
 const (
-	// maxOverlap limits the concurrent reads of one call.
-	maxOverlap = 40
+	// maxOverlap limits the concurrent reads of one call. A page of 100 entries, with the few
+	// that it looks ahead, takes two round trips.
+	maxOverlap = 52
 	// maxColdWorkers limits the goroutines that all calls together add for reads from the object
 	// store. It is below the store's own limit on requests, which leaves capacity for single reads.
 	maxColdWorkers = 56
@@ -43,6 +44,16 @@ func (s *segments) forEach(n int, concurrent bool, do func(i int) error) error {
 		return s.runTasks(n, 1, nil, do)
 	}
 	return s.runTasks(n, maxOverlap, s.workers, do)
+}
+
+// nextSearchWidth returns the number of segments to search together for the wanted versions of a key,
+// after a search of width segments has found some. The width at least doubles.
+func nextSearchWidth(width int, found, wanted uint64) int {
+	if found == 0 {
+		return max(1, 2*width)
+	}
+	expected := min(wanted/found, maxOverlap) * uint64(width)
+	return max(1, 2*width, int(min(expected, maxOverlap)))
 }
 
 // forShares divides n random reads into shares, and calls do for each concurrently. Local reads get

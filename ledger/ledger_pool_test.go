@@ -24,6 +24,9 @@ type roundStore struct {
 	gateMu  sync.Mutex
 	gate    chan struct{} // nil outside measure
 	waiting int
+	// gatesTails counts the reads of metadata tails too, as if their tiles were only in the store.
+	gatesTails bool
+	localBytes uint64 // at the start of each tail, which gatesTails exempts
 }
 
 func (s *roundStore) await() {
@@ -51,7 +54,8 @@ type roundSource struct {
 }
 
 func (s roundSource) ReadAt(p []byte, off int64) (int, error) {
-	if off < int64(s.o.MetaOffset) {
+	isGatedTail := s.rounds.gatesTails && uint64(off) >= s.o.MetaOffset+s.rounds.localBytes
+	if off < int64(s.o.MetaOffset) || isGatedTail {
 		s.rounds.await()
 	}
 	return s.objectSource.ReadAt(p, off)

@@ -163,22 +163,14 @@ func (b *answerProver) sizeWithVersions(keys []stateproof.KeyAt, size, next uint
 // otherwise in the ledger tree, whose leaves take more reads. InLedgerTree selects the latter for all.
 func (b *answerProver) prove(signed *sign.Signed) error {
 	slices.SortFunc(b.records, func(x, y []byte) int { return cmp.Compare(seqOfRecord(x), seqOfRecord(y)) })
-	rest := slices.CompactFunc(b.records, bytes.Equal)
-	for len(rest) > 0 && !b.InLedgerTree {
-		i := sort.Search(len(b.view.tables), func(i int) bool { return b.view.tables[i].last >= seqOfRecord(rest[0]) })
-		if i == len(b.view.tables) {
-			break
-		}
-		t := b.view.tables[i]
-		n := sort.Search(len(rest), func(i int) bool { return seqOfRecord(rest[i]) > t.last })
-		if r, err := b.view.recordOf(i); err != nil {
-			return err
-		} else if r == nil || r.seq >= signed.Size {
-			b.addEntries(rest[:n])
-		} else if err := b.addPart(t, r, rest[:n]); err != nil {
+	parts, rest := b.splitBySegment(slices.CompactFunc(b.records, bytes.Equal))
+	if err := b.proveColdParts(parts); err != nil {
+		return err
+	}
+	for i := range parts {
+		if err := b.addPart(&parts[i]); err != nil {
 			return err
 		}
-		rest = rest[n:]
 	}
 	b.addEntries(rest)
 	return cmp.Or(b.ledger.prover.completeProof(&b.Proof, &b.Held, signed), b.report())
@@ -191,20 +183,91 @@ func (b *answerProver) addEntries(records [][]byte) {
 	}
 }
 
-func (b *answerProver) addPart(t *table, r *segmentRecord, records [][]byte) error {
-	x := &excerpt{link: &link{t, descriptorOf(t.Info()), r, nil}, records: make(map[uint64][]byte, len(records))}
-	for _, record := range records {
-		ordinal, err := t.Ordinal(seqOfRecord(record))
-		if err != nil {
-			return t.wrapError(err)
+// An answerPart holds the records of an answer that are in one segment.
+type answerPart struct {
+	table   int // index in the view
+	records [][]byte
+	excerpt *excerpt // set by provePart, unless the checkpoint does not cover the segment's record
+	proof   stateproof.Part
+}
+
+// splitBySegment divides sorted records into those of each segment, and the rest for the ledger tree.
+func (b *answerProver) splitBySegment(records [][]byte) (parts []answerPart, rest [][]byte) {
+	tables := b.view.tables
+	for len(records) > 0 && !b.InLedgerTree {
+		i := sort.Search(len(tables), func(i int) bool { return tables[i].last >= seqOfRecord(records[0]) })
+		if i == len(tables) {
+			break
 		}
-		x.records[ordinal] = record
+		n := sort.Search(len(records), func(n int) bool { return seqOfRecord(records[n]) > tables[i].last })
+		parts = append(parts, answerPart{table: i, records: records[:n]})
+		records = records[n:]
 	}
-	part, err := x.provePart()
-	b.Proof.addRecords(x, &b.Held)
-	b.Proof.Parts = append(b.Proof.Parts, part)
-	b.size.LeafBytes += len(part.Hashes) * merkle.HashSize
-	return cmp.Or(err, b.report())
+	return parts, records
+}
+
+// proveColdParts concurrently proves the parts of evicted segments.
+func (b *answerProver) proveColdParts(parts []answerPart) error {
+	var cold []*answerPart
+	for i := range parts {
+		if b.view.tables[parts[i].table].isCold() {
+			cold = append(cold, &parts[i])
+		}
+	}
+	if len(cold) == 0 {
+		return nil
+	}
+	return b.ledger.segments.forEach(len(cold), len(cold) > 1, func(i int) error { return b.provePart(cold[i]) })
+}
+
+// provePart sets the excerpt and the proof of p. It is safe for concurrent use with different parts.
+func (b *answerProver) provePart(p *answerPart) error {
+	r, err := b.view.recordOf(p.table)
+	if err != nil || r == nil || r.seq >= b.Statement.Checkpoint.Size {
+		return err
+	}
+	t := b.view.tables[p.table]
+	byOrdinal, err := t.mapByOrdinal(p.records)
+	if err != nil {
+		return t.wrapError(err)
+	}
+	p.excerpt = &excerpt{link: &link{t, descriptorOf(t.Info()), r, nil}, records: byOrdinal}
+	p.proof, err = p.excerpt.provePart()
+	return err
+}
+
+// mapByOrdinal returns records of t by their ordinals. Each ordinal can take a read from the store.
+func (t *table) mapByOrdinal(records [][]byte) (map[uint64][]byte, error) {
+	ordinals := make([]uint64, len(records))
+	err := t.owner.forEach(len(records), t.isCold(), func(i int) (err error) {
+		ordinals[i], err = t.Ordinal(seqOfRecord(records[i]))
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	byOrdinal := make(map[uint64][]byte, len(records))
+	for i, ordinal := range ordinals {
+		byOrdinal[ordinal] = records[i]
+	}
+	return byOrdinal, nil
+}
+
+// addPart adds p to the proof. It must follow proveColdParts.
+func (b *answerProver) addPart(p *answerPart) error {
+	if !b.view.tables[p.table].isCold() {
+		if err := b.provePart(p); err != nil {
+			return err
+		}
+	}
+	if p.excerpt == nil {
+		b.addEntries(p.records)
+		return nil
+	}
+	b.Proof.addRecords(p.excerpt, &b.Held)
+	b.Proof.Parts = append(b.Proof.Parts, p.proof)
+	b.size.LeafBytes += len(p.proof.Hashes) * merkle.HashSize
+	return b.report()
 }
 
 func (b *answerProver) report() error {

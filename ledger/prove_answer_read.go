@@ -34,7 +34,7 @@ func (b *answerProver) read() error {
 	case size <= q.First:
 		return nil
 	case q.Kind == stateproof.AskHistory:
-		return b.readList(l.History(q.Key, size, true))
+		return b.readHistory()
 	case q.Kind == stateproof.AskChanges:
 		return b.readList(l.Entries(EntriesOptions{From: q.First, End: size, Only: selectionOf(b.Scope, q.Span)}))
 	}
@@ -54,34 +54,98 @@ func (b *answerProver) timeOfEntry(seq uint64) int64 {
 	return 0
 }
 
-func (b *answerProver) readIncluded() error {
-	for _, run := range b.Included {
-		for seq := run.First; seq < min(run.End, b.Statement.Checkpoint.Size); seq++ {
-			if err := b.include(seq); err != nil {
+// maxIncludedAhead limits the included entries that are read from evicted segments between two
+// reports of progress.
+const maxIncludedAhead = 8 * maxOverlap
+
+// readIncluded adds the included entries in order, and overlaps the reads of evicted segments.
+func (b *answerProver) readIncluded() (err error) {
+	cold := b.listColdIncluded()
+	var ahead []*Entry // the entries of the leading seqs of cold
+	for seq := range b.includedSeqs {
+		isCold := len(cold) > 0 && cold[0] == seq
+		if isCold && len(ahead) == 0 {
+			ahead, err = b.readAhead(cold)
+			if err != nil {
 				return err
 			}
-			if b.InLedgerTree && b.IsOverdue != nil && b.IsOverdue() {
-				return nil
-			}
+		}
+		var e *Entry
+		if isCold {
+			e = ahead[0]
+			ahead, cold = ahead[1:], cold[1:]
+		} else {
+			e, err = b.view.entryAt(seq, true)
+		}
+		if err != nil {
+			return err
+		}
+		if err := b.include(e); err != nil {
+			return err
+		}
+		if b.InLedgerTree && b.IsOverdue != nil && b.IsOverdue() {
+			return nil
 		}
 	}
 	return nil
 }
 
-// include adds an entry to the proof, if it is a put or a delete that the caller can see.
-func (b *answerProver) include(seq uint64) error {
-	e, err := b.view.entryAt(seq, true)
-	if err != nil {
-		return err
+// includedSeqs yields the included seqs that the checkpoint covers.
+func (b *answerProver) includedSeqs(yield func(uint64) bool) {
+	for _, run := range b.Included {
+		for seq := run.First; seq < min(run.End, b.Statement.Checkpoint.Size); seq++ {
+			if !yield(seq) {
+				return
+			}
+		}
 	}
-	isVisible := e != nil && e.Op != tlog.OpSegment && !system.IsRecord(&e.Record) && b.Scope.HasKey(e.Key)
-	if !isVisible {
+}
+
+// listColdIncluded returns the included seqs that are in evicted segments.
+func (b *answerProver) listColdIncluded() (cold []uint64) {
+	for seq := range b.includedSeqs {
+		if seq >= b.view.active.First() {
+			continue
+		}
+		if t := b.view.tableOf(seq); t != nil && t.isCold() {
+			cold = append(cold, seq)
+		}
+	}
+	return cold
+}
+
+// readAhead concurrently reads the entries of one or more leading seqs.
+func (b *answerProver) readAhead(seqs []uint64) ([]*Entry, error) {
+	n := min(len(seqs), maxIncludedAhead)
+	if b.InLedgerTree {
+		n = min(n, maxOverlap) // The response can end after any entry.
+	}
+	entries := make([]*Entry, n)
+	err := b.ledger.segments.forEach(n, n > 1, func(i int) (err error) {
+		entries[i], err = b.view.entryAt(seqs[i], true)
+		if err != nil || !b.IncludedValues || !b.isVisible(entries[i]) {
+			return err
+		}
+		_, err = b.findErasure(entries[i]) // fills the cache for addErasure
+		return err
+	})
+	return entries, err
+}
+
+// isVisible reports whether e, which may be nil, is a put or a delete that the caller can see.
+func (b *answerProver) isVisible(e *Entry) bool {
+	return e != nil && e.Op != tlog.OpSegment && !system.IsRecord(&e.Record) && b.Scope.HasKey(e.Key)
+}
+
+// include adds an entry to the proof, if it is visible.
+func (b *answerProver) include(e *Entry) error {
+	if !b.isVisible(e) {
 		return b.report()
 	}
 	if b.InLedgerTree {
 		return b.includeInLedgerTree(e)
 	}
-	_, err = b.add(*e, b.IncludedValues || erasure.IsEnvelope(e.ContentType))
+	_, err := b.add(*e, b.IncludedValues || erasure.IsEnvelope(e.ContentType))
 	if err != nil || !b.IncludedValues {
 		return err
 	}
@@ -105,19 +169,29 @@ func (b *answerProver) includeInLedgerTree(e *Entry) error {
 
 // addErasure adds the status of the subject of e, if the checkpoint covers the erasure of its value.
 func (b *answerProver) addErasure(e *Entry) error {
+	status, err := b.findErasure(e)
+	if err != nil || status == nil {
+		return err
+	}
+	_, err = b.add(*status, true)
+	return err
+}
+
+// findErasure returns the entry that addErasure adds, or nil. It is safe for concurrent use.
+func (b *answerProver) findErasure(e *Entry) (*Entry, error) {
 	envelope, isEncrypted := erasure.ParseEnvelope(e.ContentType)
 	if !isEncrypted || !b.Values {
-		return nil
+		return nil, nil
 	}
 	found, err := b.view.getWith(erasure.StatusKey(envelope.Key.Subject), b.Statement.Checkpoint.Size-1, sstable.GetOptions{LeaveLarge: true})
 	if err != nil || found == nil || !system.IsRecord(&found.Record) {
-		return err
+		return nil, err
 	}
 	status, err := erasure.ParseStatus(found.Value)
-	if err == nil && status.IsErased(envelope.Key) {
-		_, err = b.add(*found, true)
+	if err != nil || !status.IsErased(envelope.Key) {
+		return nil, err
 	}
-	return err
+	return found, nil
 }
 
 // readKeys looks the keys up, and overlaps the lookups that need the object store.
@@ -152,6 +226,16 @@ func (b *answerProver) readKeys() error {
 		}
 	}
 	return nil
+}
+
+func (b *answerProver) readHistory() error {
+	it, err := b.ledger.openHistory(b.Question.Key, b.Proof.Size, true)
+	if err != nil {
+		return err
+	}
+	it.skipsLeaves = true
+	it.wanted = b.Question.Limit + 1 // One more version shows whether the page is the last.
+	return b.readList(it, nil)
 }
 
 func (b *answerProver) readRange() error {

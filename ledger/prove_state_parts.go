@@ -113,7 +113,7 @@ func (b *stateProver) locateKeys() error {
 	return err
 }
 
-// showHistory shows the newest versions of a key. It searches the links in groups of doubling size, so
+// showHistory shows the newest versions of a key. It searches the links in groups of growing size, so
 // that it reads cold segments concurrently but rarely reads one that the proof does not need.
 func (b *stateProver) showHistory(h stateproof.History) error {
 	left, digest := h.Limit, stateproof.DigestOf(h.Key)
@@ -124,7 +124,8 @@ func (b *stateProver) showHistory(h stateproof.History) error {
 			left--
 		}
 	}
-	for depth, width := 0, 1; depth < len(b.chain) && !isDone(); depth, width = depth+width, 2*width {
+	for depth, width := 0, 1; depth < len(b.chain) && !isDone(); {
+		leftBefore := left
 		end := len(b.chain) - depth
 		group := b.chain[max(0, end-width):end]
 		ordinals, isExcluded := make([]uint64, len(group)), make([]bool, len(group)) // newest link first
@@ -156,6 +157,8 @@ func (b *stateProver) showHistory(h stateproof.History) error {
 				left--
 			}
 		}
+		depth += width
+		width = nextSearchWidth(width, leftBefore-left, left)
 	}
 	return nil
 }

@@ -8,6 +8,14 @@ import (
 // History iterates over the versions of key with seq < before, newest first, including tombstones.
 // If values is false, it does not read the blocks of large values.
 func (l *Ledger) History(key []byte, before uint64, values bool) (Iterator, error) {
+	it, err := l.openHistory(key, before, values)
+	if err != nil {
+		return nil, err
+	}
+	return it, nil
+}
+
+func (l *Ledger) openHistory(key []byte, before uint64, values bool) (*historyIterator, error) {
 	next := l.published.Load()
 	v, err := l.acquire()
 	if err != nil {
@@ -28,6 +36,10 @@ type historyIterator struct {
 	key    []byte
 	before uint64 // versions at or above this seq have been returned
 	values bool
+
+	skipsLeaves bool   // the caller does not need Entry.Leaf
+	wanted      uint64 // further versions that the caller expects to read; 0 if unknown
+	sinceBatch  uint64 // versions returned since the last batch
 
 	mems      []*memtable.Table // remaining memtables, newest first
 	ref       memtable.Ref      // next version in mems[0]; valid if found is set
@@ -65,13 +77,17 @@ func (it *historyIterator) Next() bool {
 			return false
 		case len(it.mems) > 0:
 			if it.nextInMemory() {
+				it.countVersion()
 				return true
 			}
 		case it.tableIter != nil:
 			if it.tableIter.Next() {
 				it.entry = it.tableIter.Entry()
 				it.before = it.entry.Seq
-				it.entry.Leaf, it.err = it.tableIter.Leaf()
+				it.countVersion()
+				if !it.skipsLeaves {
+					it.entry.Leaf, it.err = it.tableIter.Leaf()
+				}
 				if it.err != nil {
 					break
 				}
@@ -94,6 +110,13 @@ func (it *historyIterator) Next() bool {
 	it.ledger.corruption.report(it.err)
 	it.entry = nil
 	return false
+}
+
+func (it *historyIterator) countVersion() {
+	it.sinceBatch++
+	if it.wanted > 0 {
+		it.wanted--
+	}
 }
 
 // openTable returns the iterator over t, the segment that follows it.tables.
@@ -126,8 +149,10 @@ func (it *historyIterator) needsStore(t *table) bool {
 
 // readAhead concurrently finds the key in t and in the next segments that need the object store.
 // Each batch doubles in size, so a caller that stops early causes at most twice the reads it needs.
+// Batches grow faster if the caller is known to want more.
 func (it *historyIterator) readAhead(t *table) {
-	it.aheadSize = min(max(1, 2*it.aheadSize), maxOverlap)
+	it.aheadSize = min(nextSearchWidth(it.aheadSize, it.sinceBatch, it.wanted), maxOverlap)
+	it.sinceBatch = 0
 	batch := []*tableVersions{it.newVersions(t)}
 	for i := len(it.tables) - 1; i >= 0 && len(batch) < it.aheadSize; i-- {
 		if it.needsStore(it.tables[i]) {
@@ -138,7 +163,11 @@ func (it *historyIterator) readAhead(t *table) {
 	_ = t.owner.forEach(len(batch), true, func(i int) error {
 		v := batch[i]
 		v.isAhead, v.hasNext = true, v.VersionIter.Next()
-		return v.Err()
+		if !v.hasNext || it.skipsLeaves {
+			return v.Err()
+		}
+		_, err := v.Leaf() // The iterator keeps the leaf's tile, which can also be in the store.
+		return err
 	})
 	it.ahead = batch
 }

@@ -5,14 +5,10 @@ import (
 	"iter"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/sstable"
+	"github.com/scribe-ledger/scribe/tlog"
 )
-
-// maxColdLookups limits the concurrent key lookups for one command when lookups may go to the
-// object store.
-const maxColdLookups = 16
 
 // Check looks up the keys and idempotency keys that a command's outcome depends on, for
 // command.EncodeIndexed.
@@ -24,50 +20,165 @@ const maxColdLookups = 16
 // It returns a *vfs.CorruptError, a *ColdError if the object store cannot be read, the context's
 // error, ErrCheckBeyondEnd, ErrClosed, ErrRebuilding or an I/O error.
 func (l *Ledger) Check(ctx context.Context, w *Command) (found Lookups, err error) {
-	if len(w.Checks) > 0 || command.Dependent(w.Ops) > 0 {
-		found, err = l.lookUpVersions(ctx, w)
-	}
-	if err == nil {
-		found.KeysUnusedBelow, err = l.checkKeys(w)
-	}
-	return found, err
+	var all [1]Lookups
+	_, err = l.CheckAll(ctx, []*Command{w}, all[:])
+	return all[0], err
 }
+
+// CheckAll is like Check for several commands, and overlaps their reads from the object store. It
+// stores the lookups of the first n commands in found, which must be as long as cmds. It returns an
+// error if n is less than len(cmds).
+func (l *Ledger) CheckAll(ctx context.Context, cmds []*Command, found []Lookups) (n int, err error) {
+	clear(found)
+	n = len(cmds)
+	if slices.ContainsFunc(cmds, hasLookups) {
+		n, err = l.lookUpAll(ctx, cmds, found)
+	}
+	for i, w := range cmds[:n] {
+		unusedBelow, err := l.checkKeys(w)
+		if err != nil {
+			return i, err
+		}
+		found[i].KeysUnusedBelow = unusedBelow
+	}
+	return n, err
+}
+
+func hasLookups(w *Command) bool { return len(w.Checks) > 0 || command.Dependent(w.Ops) > 0 }
 
 // lookUpVersions performs the lookups for the conditions, deletes and checks of w.
 func (l *Ledger) lookUpVersions(ctx context.Context, w *Command) (Lookups, error) {
-	n := command.Dependent(w.Ops) + len(w.Checks)
-	size := l.published.Load() // load the size before the view; see findVersion
+	var found [1]Lookups
+	_, err := l.lookUpAll(ctx, []*Command{w}, found[:])
+	return found[0], err
+}
+
+// lookUpAll is like lookUpVersions for several commands. Its results are as for CheckAll.
+func (l *Ledger) lookUpAll(ctx context.Context, cmds []*Command, found []Lookups) (n int, err error) {
+	b := lookupBatch{ledger: l, size: l.published.Load()} // load the size before the view; see findVersion
+	defer b.release()
+	for ; n < len(cmds); n++ {
+		found[n], err = b.start(ctx, cmds[n], n)
+		if err != nil {
+			l.corruption.report(err)
+			break
+		}
+	}
+	if incomplete, coldErr := b.finish(ctx); coldErr != nil {
+		l.corruption.report(coldErr)
+		n, err = incomplete, coldErr
+	}
+	clear(found[n:])
+	return n, err
+}
+
+// A lookupBatch performs the lookups of several commands among the first size entries. It postpones
+// the lookups that need the object store, and then overlaps them. All others start no goroutine.
+type lookupBatch struct {
+	ledger    *Ledger
+	size      uint64
+	view      *view // nil before the first lookup
+	hasCold   bool  // the view has an evicted segment
+	postponed []postponedLookup
+}
+
+type postponedLookup struct {
+	lookupTask
+	command int // index in the batch
+	isDone  bool
+}
+
+func (b *lookupBatch) acquireView() (err error) {
+	if b.view != nil {
+		return nil
+	}
+	b.view, err = b.ledger.acquire()
+	if err != nil {
+		return err
+	}
+	b.hasCold = slices.ContainsFunc(b.view.tables, (*table).isCold)
+	return nil
+}
+
+func (b *lookupBatch) release() {
+	if b.view != nil {
+		b.view.release()
+	}
+}
+
+// start returns the lookups of the command with this index. They are complete only after finish.
+func (b *lookupBatch) start(ctx context.Context, w *Command, index int) (Lookups, error) {
 	if err := w.ValidateChecks(); err != nil {
 		return Lookups{}, err
 	}
-	if FindCheckBeyond(w.Checks, size) >= 0 {
+	if FindCheckBeyond(w.Checks, b.size) >= 0 {
 		return Lookups{}, ErrCheckBeyondEnd
 	}
-	if n == 0 || size == 0 {
+	n := command.Dependent(w.Ops) + len(w.Checks)
+	if n == 0 || b.size == 0 {
 		return Lookups{}, nil
 	}
-	v, err := l.acquire()
-	if err != nil {
+	if err := b.acquireView(); err != nil {
 		return Lookups{}, err
 	}
-	defer v.release()
-	if l.Indexes() != nil && len(w.Checks) > 0 {
+	if b.ledger.Indexes() != nil && len(w.Checks) > 0 {
 		w = &Command{Ops: w.Ops, Checks: withoutIndexEntries(w.Checks)}
 	}
-	found := Lookups{Size: size, Newest: make([]Lookup, n)}
+	found := Lookups{Size: b.size, Newest: make([]Lookup, n)}
 	for range command.CountBalances(w.Ops) {
 		found.Balances = append(found.Balances, command.Balance{})
 	}
-	if !l.opts.Manual && n > 1 && slices.ContainsFunc(v.tables, (*table).isCold) {
-		err = v.findConcurrently(ctx, w, found)
-	} else {
-		err = v.findEach(ctx, w, found)
-	}
-	if err != nil {
-		l.corruption.report(err)
-		return Lookups{}, err
+	for task := range tasksOf(w, found) {
+		isDone, err := b.findLocally(ctx, &task)
+		if err != nil {
+			return Lookups{}, err
+		}
+		if !isDone {
+			b.postponed = append(b.postponed, postponedLookup{lookupTask: task, command: index})
+		}
 	}
 	return found, nil
+}
+
+// findLocally performs a lookup, unless it may need the object store.
+func (b *lookupBatch) findLocally(ctx context.Context, task *lookupTask) (isDone bool, _ error) {
+	c := &task.subject
+	isRecentRange := c.IsRange && c.Condition.Seqs[0] >= b.view.active.First()
+	if !b.hasCold || isRecentRange {
+		return true, b.view.findOne(ctx, task, b.size)
+	}
+	if err := ctx.Err(); err != nil || c.IsRange {
+		return false, err
+	}
+	e, err := b.view.getWith(c.Key, b.size-1, sstable.GetOptions{LeaveLarge: true, CachedOnly: true})
+	if err == sstable.ErrNotCached {
+		return false, nil
+	}
+	if err != nil || e == nil {
+		return true, err
+	}
+	task.setResult(typedVersion{Lookup{Exists: true, Live: e.Op == tlog.OpPut, Seq: e.Seq}, e.ContentType, e.Value})
+	return true, nil
+}
+
+// finish performs the postponed lookups. With an error, it returns the first command that lacks one.
+// That command must not be proposed, because a missing result looks like an absent key.
+func (b *lookupBatch) finish(ctx context.Context) (incomplete int, _ error) {
+	if len(b.postponed) == 0 {
+		return 0, nil
+	}
+	tasks, v, size := b.postponed, b.view, b.size // keeps b off the heap
+	err := b.ledger.segments.forEach(len(tasks), len(tasks) > 1, func(i int) error {
+		err := v.findOne(ctx, &tasks[i].lookupTask, size)
+		tasks[i].isDone = err == nil
+		return err
+	})
+	for i := range tasks {
+		if !tasks[i].isDone {
+			return tasks[i].command, b.ledger.segments.unlessClosed(err)
+		}
+	}
+	return 0, nil
 }
 
 // FindCheckBeyond returns the index of the first check that requires a key or range to be unchanged
@@ -83,6 +194,13 @@ type lookupTask struct {
 	subject Check
 	newest  *Lookup
 	balance *command.Balance // only for an op that reads a balance
+}
+
+func (task *lookupTask) setResult(x typedVersion) {
+	*task.newest = x.Lookup
+	if task.balance != nil {
+		*task.balance = x.balance()
+	}
 }
 
 // tasksOf yields the lookups that fill found for w.
@@ -112,27 +230,6 @@ func tasksOf(w *Command, found Lookups) iter.Seq[lookupTask] {
 	}
 }
 
-// findEach performs the lookups for w sequentially.
-func (v *view) findEach(ctx context.Context, w *Command, found Lookups) error {
-	for task := range tasksOf(w, found) {
-		if err := v.findOne(ctx, &task, found.Size); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// findConcurrently is like findEach but runs several lookups concurrently, because each may need an
-// object store request.
-func (v *view) findConcurrently(ctx context.Context, w *Command, found Lookups) error {
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(maxColdLookups)
-	for task := range tasksOf(w, found) {
-		group.Go(func() error { return v.findOne(ctx, &task, found.Size) })
-	}
-	return group.Wait()
-}
-
 func (v *view) findOne(ctx context.Context, task *lookupTask, size uint64) (err error) {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -142,9 +239,6 @@ func (v *view) findOne(ctx context.Context, task *lookupTask, size uint64) (err 
 		return err
 	}
 	x, err := v.newestTypedVersion(task.subject.Key, 0, size-1)
-	*task.newest = x.Lookup
-	if task.balance != nil {
-		*task.balance = x.balance()
-	}
+	task.setResult(x)
 	return err
 }

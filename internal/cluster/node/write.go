@@ -79,6 +79,9 @@ type writeAttempt struct {
 	plan      writeplan.Plan
 	proposals []*proposal // for the first of the plan's writes that have no error
 	failure   error       // why the next of those writes was not proposed
+
+	prepared []*ledger.Command // the writes that are ready to be encoded
+	lookups  []ledger.Lookups  // for each of prepared
 }
 
 var attemptPool = sync.Pool{New: func() any { return new(writeAttempt) }}
@@ -87,6 +90,8 @@ var attemptPool = sync.Pool{New: func() any { return new(writeAttempt) }}
 func (a *writeAttempt) release() {
 	clear(a.plan.Writes)
 	clear(a.proposals)
+	clear(a.prepared)
+	clear(a.lookups)
 	a.plan = writeplan.Plan{Writes: a.plan.Writes}
 	attemptPool.Put(a)
 }
@@ -184,6 +189,7 @@ func (s *submitter) propose(ctx context.Context, a *writeAttempt, cmds []*ledger
 
 	// 1. Read the ledger's size, its erasure revision and its tenants.
 	plan.Read(s.planner, s.level(), len(cmds))
+	plan.LookUpAhead(ctx, cmds)
 	for i := 0; i < len(cmds) && plan.CanAdd(cmds[i]); i++ {
 		// 2. Look up the earlier outcome, the stored subjects and the erasures.
 		if err := plan.ChooseRequestHash(cmds[i]); err != nil {
@@ -233,12 +239,13 @@ func (s *submitter) encodeChain(ctx context.Context, a *writeAttempt) error {
 	indexes := s.ledger.Indexes()
 	isChain := a.plan.CountProposals() > 1
 	limitsRows := isChain && indexes.Revision() != 0
+	n := s.prepareChain(ctx, a, indexes)
+	if errors.Is(a.failure, command.ErrTooManyRows) {
+		return a.failure
+	}
 	var size chainSize
-	for _, w := range a.plan.Writes {
-		if w.Err != nil {
-			continue
-		}
-		p, err := s.encode(ctx, w.Cmd, indexes)
+	for i, cmd := range a.prepared[:n] {
+		p, err := s.newProposal(cmd, a.lookups[i], indexes)
 		if errors.Is(err, command.ErrTooManyRows) {
 			// The caller regroups the whole chain, so no part of it may be applied.
 			return err
@@ -260,6 +267,33 @@ func (s *submitter) encodeChain(ctx context.Context, a *writeAttempt) error {
 	return nil
 }
 
+// prepareChain stores the plan's accepted writes and their precondition lookups in a. It returns the
+// number of writes before the first failure, which it stores in a.failure.
+//
+// Each node does this for its own clients. The results remain valid wherever a command is proposed,
+// however often it is forwarded.
+func (s *submitter) prepareChain(ctx context.Context, a *writeAttempt, indexes *index.Table) int {
+	a.prepared = a.prepared[:0]
+	a.lookups = a.lookups[:0]
+	for _, w := range a.plan.Writes {
+		if w.Err != nil {
+			continue
+		}
+		cmd, err := s.prepareCommand(ctx, w.Cmd, indexes)
+		if err != nil {
+			a.failure = err
+			break
+		}
+		a.prepared = append(a.prepared, cmd)
+		a.lookups = append(a.lookups, ledger.Lookups{})
+	}
+	n, err := s.ledger.CheckAll(ctx, a.prepared, a.lookups)
+	if err != nil {
+		a.failure = writeplan.LookupError(ctx, err)
+	}
+	return n
+}
+
 func (s *submitter) level() uint16 { return s.status.Load().Members.Level }
 
 // adaptToLevel waits until a new cluster has its feature level, if the encoding of any of the
@@ -276,10 +310,8 @@ func (s *submitter) adaptToLevel(ctx context.Context, cmds []*ledger.Command) {
 	}
 }
 
-// encode performs the precondition lookups for cmd and encodes it with its index rows. Each
-// node does this for its own clients. The results remain valid wherever the command is proposed,
-// however often it is forwarded.
-func (s *submitter) encode(ctx context.Context, cmd *ledger.Command, indexes *index.Table) (*proposal, error) {
+// prepareCommand returns cmd in the form in which the cluster's feature level and indexes need it.
+func (s *submitter) prepareCommand(ctx context.Context, cmd *ledger.Command, indexes *index.Table) (*ledger.Command, error) {
 	if s.rebuilding.Load() {
 		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady,
 			Detail: "this node is being rebuilt from the other members"}
@@ -296,14 +328,11 @@ func (s *submitter) encode(ctx context.Context, cmd *ledger.Command, indexes *in
 			cmd = cmd.WithCommitments()
 		}
 	}
-	cmd, err = s.planner.DecryptForIndexes(ctx, cmd, indexes)
-	if err != nil {
-		return nil, err
-	}
-	found, err := s.ledger.Check(ctx, cmd)
-	if err != nil {
-		return nil, writeplan.LookupError(ctx, err)
-	}
+	return s.planner.DecryptForIndexes(ctx, cmd, indexes)
+}
+
+// newProposal encodes a prepared command with its lookups and its index rows.
+func (s *submitter) newProposal(cmd *ledger.Command, found ledger.Lookups, indexes *index.Table) (*proposal, error) {
 	data, rows, err := command.EncodeWithTotals(cmd, found, indexes)
 	if err != nil {
 		return nil, err

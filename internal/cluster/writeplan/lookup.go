@@ -14,6 +14,28 @@ import (
 // prefetchedKeys is the number of keys that are read from the key store together.
 const prefetchedKeys = 256
 
+// LookUpAhead finds the stored subjects for a chain in one call, so that the reads of evicted segments
+// overlap. It ignores errors, because LookUp then reports them for the command that they concern.
+func (p *Plan) LookUpAhead(ctx context.Context, cmds []*ledger.Command) {
+	if len(cmds) < 2 || p.revision == 0 || !p.Ledger.HasEvictedSegments() {
+		return
+	}
+	var keys [][]byte
+	starts := []int{0} // of each command's keys
+	for _, cmd := range cmds {
+		keys = appendInheritingKeys(keys, cmd.Ops)
+		starts = append(starts, len(keys))
+	}
+	found, err := p.Ledger.FindSubjects(ctx, keys, p.size)
+	if err != nil {
+		return
+	}
+	p.stored = make(map[*ledger.Command][]ledger.KeySubject, len(cmds))
+	for i, cmd := range cmds {
+		p.stored[cmd] = found[starts[i]:starts[i+1]]
+	}
+}
+
 // LookUp returns the facts about the next command of the chain, and adds what they assume to the
 // plan's guard. It stops at the first fact that decides about the whole command.
 func (p *Plan) LookUp(ctx context.Context, cmd *ledger.Command) (Facts, error) {
@@ -116,7 +138,7 @@ func (p *Plan) lookUpSources(ctx context.Context, cmd *ledger.Command) ([]subjec
 	}
 	// Finding no subject is also an assumption, which a concurrent put can invalidate.
 	p.guard.HasSubjects = true
-	stored, err := p.lookUpStoredSubjects(ctx, cmd.Ops)
+	stored, err := p.lookUpStoredSubjects(ctx, cmd)
 	if err != nil {
 		return nil, err
 	}
@@ -137,17 +159,23 @@ func (p *Plan) lookUpSources(ctx context.Context, cmd *ledger.Command) ([]subjec
 // lookUpStoredSubjects returns the subject in the ledger of each op that can inherit, or nothing if
 // the ledger has never had a subject.
 func (p *Plan) lookUpStoredSubjects(ctx context.Context,
-	ops []ledger.WriteOp) ([]ledger.KeySubject, error) {
+	cmd *ledger.Command) ([]ledger.KeySubject, error) {
 	if p.revision == 0 {
 		return nil, nil
 	}
-	var keys [][]byte
+	if found, ok := p.stored[cmd]; ok {
+		return found, nil
+	}
+	return p.Ledger.FindSubjects(ctx, appendInheritingKeys(nil, cmd.Ops), p.size)
+}
+
+func appendInheritingKeys(keys [][]byte, ops []ledger.WriteOp) [][]byte {
 	for i := range ops {
 		if ops[i].CanInherit() {
 			keys = append(keys, ops[i].Key)
 		}
 	}
-	return p.Ledger.FindSubjects(ctx, keys, p.size)
+	return keys
 }
 
 // readKeys reads the encryption keys of the stored values among sources. It stops at the first one

@@ -31,9 +31,10 @@ type Plan struct {
 	access         *access.Table
 
 	chainLength  int
-	guard        command.Guard                    // for the whole chain
-	chosen       map[string]bool                  // the keys whose subjects the planned writes choose
-	inherited    map[*ledger.WriteOp]*subject.Key // not by name, which tenants can have in common
+	guard        command.Guard                           // for the whole chain
+	chosen       map[string]bool                         // the keys whose subjects the planned writes choose
+	inherited    map[*ledger.WriteOp]*subject.Key        // not by name, which tenants can have in common
+	stored       map[*ledger.Command][]ledger.KeySubject // the results of LookUpAhead
 	tenants      subjectTenants
 	checksErased bool // a write must not get the key that follows an erasure of its subject
 	hasEnded     bool // the remaining writes need another plan
