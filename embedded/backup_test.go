@@ -123,6 +123,32 @@ func (s *backupSite) wantKeyFiles(dir string, n int) {
 	}
 }
 
+// The segment that needs a key is not read again, so the state must remember the need.
+func TestIncrementalCheckFollowsSubjectKeys(t *testing.T) {
+	s, state := newBackupSite(t), new(fsck.State)
+	wantClean := func(want bool) {
+		t.Helper()
+		store, err := openFolder(t.Context(), s.dest, true)
+		testkit.NoError(t, err)
+		opts := fsck.BucketOptions{Store: store, Keys: keybackup.Source{Open: folderOpener(t.Context(), true)}}
+		var r *fsck.Report
+		r, state, err = fsck.CheckIncrementally(t.Context(), opts, state)
+		testkit.NoError(t, err)
+		if r.Clean != want {
+			t.Fatalf("clean is %v: %+v", r.Clean, r.Findings)
+		}
+	}
+	s.write("ada", "bob")
+	s.backUp(BackupOptions{})
+	wantClean(true)
+	s.erase("ada")
+	s.backUp(BackupOptions{})
+	wantClean(true)
+	wantClean(true)
+	testkit.NoError(t, os.Remove(keyFiles(t, s.keysDir())[0]))
+	wantClean(false)
+}
+
 func TestBackupFollowsSubjectKeys(t *testing.T) {
 	s := newBackupSite(t)
 	s.write("ada", "bob")

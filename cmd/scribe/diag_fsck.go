@@ -35,8 +35,9 @@ type fsckCmd struct {
 	out  *printer
 	exit *exitPolicy
 
-	bucket string
-	keys   keyPlaces
+	bucket    string
+	stateFile string
+	keys      keyPlaces
 }
 
 func newFsckCommand(env *environment, out *printer, exit *exitPolicy) *cobra.Command {
@@ -64,6 +65,11 @@ objects. A cluster can keep publishing during the check. Objects that were
 compacted but not yet deleted are not corruption. A backup must also have the
 subject keys that its values need, unless they were declined.
 
+With --incremental FILE, it checks the archive's new objects, that the archive
+continues the last checked checkpoint, and a ninetieth of the older data. FILE
+records what clean runs have checked, so that any 90 of them cover everything.
+The first run creates FILE, and reads the whole archive.
+
 The endpoint and credentials of the object store are configured as for a node:
 by SCRIBE_TIER_S3_ENDPOINT and related variables, by the file named in
 SCRIBE_CONFIG, or by the AWS SDK's default chain.
@@ -74,6 +80,7 @@ for a usage error.`,
   scribe fsck /var/lib/scribe --json | jq '.findings[] | .file, .lost'
   scribe fsck /snapshots/scribe-2026-11-22
   scribe fsck --bucket s3://archive/ledger
+  scribe fsck --bucket s3://archive/ledger --incremental fsck.state
   scribe fsck --bucket ./scribe-data/cold --json`,
 		Args: cobra.MaximumNArgs(1),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
@@ -81,6 +88,7 @@ for a usage error.`,
 		},
 	}
 	cmd.Flags().StringVar(&fc.bucket, "bucket", "", "check the archive at `URL`: s3://bucket/prefix, dir:/path or a directory")
+	cmd.Flags().StringVar(&fc.stateFile, "incremental", "", "check new objects and a rotating share of the rest; keep the state in `FILE`")
 	fc.keys.addSourceFlags(cmd)
 	cmd.RunE = fc.run
 	return cmd
@@ -89,6 +97,9 @@ for a usage error.`,
 func (fc *fsckCmd) run(cmd *cobra.Command, args []string) error {
 	if (fc.bucket == "") != (len(args) == 1) {
 		return &usageError{"specify either a data directory or --bucket with the URL of an archive"}
+	}
+	if cmd.Flags().Changed("incremental") && (fc.bucket == "" || fc.stateFile == "") {
+		return &usageError{"--incremental needs the path of a state file, and --bucket"}
 	}
 	if fc.bucket != "" {
 		return fc.checkBucket(cmd.Context(), fc.bucket)
@@ -127,7 +138,7 @@ func (fc *fsckCmd) checkBucket(ctx context.Context, url string) error {
 		return err
 	}
 	progress, done := fc.out.startProgress("checking")
-	report, err := fsck.CheckBucket(ctx, fsck.BucketOptions{Store: store, Keys: fc.keys.source(), Progress: progress})
+	report, err := fc.checkArchive(ctx, fsck.BucketOptions{Store: store, Keys: fc.keys.source(), Progress: progress})
 	done()
 	if err = errors.Join(err, objopen.Close(store), fc.keys.close()); errors.Is(err, fsck.ErrNoArchive) {
 		return fmt.Errorf("%s does not contain a ledger archive; specify another bucket, or a data directory without --bucket", store.Name())
@@ -136,6 +147,29 @@ func (fc *fsckCmd) checkBucket(ctx context.Context, url string) error {
 		return err
 	}
 	return fc.reportResult(report, store.Name())
+}
+
+// checkArchive runs the complete or the incremental check.
+func (fc *fsckCmd) checkArchive(ctx context.Context, opts fsck.BucketOptions) (*fsck.Report, error) {
+	if fc.stateFile == "" {
+		return fsck.CheckBucket(ctx, opts)
+	}
+	file := filepath.ToSlash(fc.stateFile)
+	last, err := fsck.LoadState(fc.env.fs, file)
+	if err != nil {
+		return nil, err
+	}
+	if last.Runs == 0 {
+		// The first run can take hours, so an unwritable file must fail now.
+		if err := last.Save(fc.env.fs, file); err != nil {
+			return nil, err
+		}
+	}
+	report, next, err := fsck.CheckIncrementally(ctx, opts, last)
+	if next == nil {
+		return report, err
+	}
+	return report, next.Save(fc.env.fs, file)
 }
 
 // reportResult prints the report and returns the error that determines the exit status.
@@ -167,6 +201,14 @@ func printArchive(out *humanize.Printer, r *fsck.Report) {
 	out.Printf("checkpoint %d entries, root %s\n", r.Archive.CheckpointSize, humanize.OrDash(r.Archive.CheckpointRoot))
 	out.Printf("beside     %s, %s, %s\n", humanize.Count(r.Archive.Manifests, "manifest", "manifests"),
 		humanize.Count(r.Archive.Checkpoints, "checkpoint", "checkpoints"), humanize.Count(r.Checked.Tiles, "tile", "tiles"))
+}
+
+// printRotation prints what an incremental check has read.
+func printRotation(out *humanize.Printer, c *fsck.Coverage) {
+	out.Printf("new        %s, %d bytes, since the checkpoint of %d entries\n",
+		humanize.Count(c.NewSegments, "segment", "segments"), c.NewBytes, c.SinceSize)
+	percent := 100 * float64(c.OldBytesRead) / float64(max(1, c.OldBytes))
+	out.Printf("old        share %d of %d, %d of %d bytes read (%.1f%%)\n", c.Share, c.Shares, c.OldBytesRead, c.OldBytes, percent)
 }
 
 func printReport(w io.Writer, r *fsck.Report) error {
@@ -201,6 +243,9 @@ func printReport(w io.Writer, r *fsck.Report) error {
 	if r.Archive == nil {
 		out.Printf("log        %s, %s, term %d, committed %d, tail %s\n", humanize.Count(r.Checked.LogFiles, "file", "files"),
 			humanize.Indexes(r.Log.First, r.Log.Last), r.Log.Term, r.Log.Commit, humanize.OrDash(r.Log.Tail))
+	}
+	if r.Incremental != nil {
+		printRotation(out, r.Incremental)
 	}
 	verdict := "clean"
 	if !r.Clean {

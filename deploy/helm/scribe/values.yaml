@@ -83,7 +83,8 @@ backup:
     replayKey: ""
     # Like secrets.s3, but for the destination.
     s3: ""
-  # The volume for the list of erasures. existingClaim names a claim to use instead of a new one.
+  # The volume for the list of erasures and the state of fsck.
+  # existingClaim names a claim to use instead of a new one.
   storage: {size: 1Gi, className: "", existingClaim: ""}
   # The jobs and the auditor share the nodes' image, podLabels, podSecurityContext, nodeSelector and
   # tolerations. The following values are their own. If the nodes require client certificates,

@@ -45,6 +45,7 @@ const (
 	remedyIdentity = "restore the original object, or delete it: reads and restores work without it, and the next backup or node start writes it again"
 	remedyMissing  = remedyPointer + "; if a copy was interrupted, run scribe tier copy again"
 	remedyTile     = "restore it from a copy of the bucket, or delete it and publish again from a cluster (scribe tier); for a backup, back up to a new location"
+	remedyWindow   = "run scribe backup --recheck, or restore the object from a copy"
 	remedyForeign  = "find out where it came from and delete it if it is not needed, but not between a failover and its failback"
 	remedyArchive  = "compare with another copy of the archive: these objects were not all written by the same ledger"
 )
@@ -63,13 +64,17 @@ type bucketChecker struct {
 	latest   archive.Latest // zero if missing or unreadable
 	streams  *tileReader
 	walk     *tileWalk
+
+	// These are nil unless the check is incremental.
+	rotation *rotation
+	shares   *shareHasher // for the current segment
 }
 
 // listing summarizes the objects in the store. Full tiles are only counted; the required ones are
 // requested by name.
 type listing struct {
 	objects     int
-	names       map[string]int64 // sizes of segments and singleton objects, by name
+	names       map[string]int64 // sizes of segments, window parts and singleton objects, by name
 	manifests   []string         // names, ordered by tree size
 	checkpoints []uint64         // sizes, ascending
 	partial     []merkle.Tile
@@ -82,6 +87,16 @@ type listing struct {
 // CheckBucket reads and checks the whole archive in a bucket. It returns an error only if the check
 // could not start or ctx is done; all other problems are in the report.
 func CheckBucket(ctx context.Context, opts BucketOptions) (*Report, error) {
+	b := newBucketChecker(ctx, opts)
+	defer b.streams.wait()
+	if err := b.listObjects(""); err != nil {
+		return nil, fmt.Errorf("fsck: list %s: %w", opts.Store.Name(), err)
+	}
+	return b.runSteps(b.checkIdentity, b.checkPointers, b.checkManifests, b.checkCheckpoints,
+		b.collectKeyUses, b.checkObjects, b.checkSubjectKeys, b.checkTiles, b.checkOrphans, b.checkConcurrentPublication)
+}
+
+func newBucketChecker(ctx context.Context, opts BucketOptions) *bucketChecker {
 	b := &bucketChecker{store: opts.Store, keys: opts.Keys, retry: opts.Retry}
 	b.checker = newChecker(ctx, Options{Dir: opts.Store.Name(), Progress: opts.Progress,
 		WindowEntries: opts.WindowEntries, CacheBytes: opts.CacheBytes})
@@ -90,19 +105,20 @@ func CheckBucket(ctx context.Context, opts BucketOptions) (*Report, error) {
 	b.places = places{manifest: objstore.LatestName, segments: objstore.SegmentPrefix, log: objstore.SegmentPrefix}
 	b.report.Archive = &ArchiveState{}
 	b.streams = newTileReader(b)
-	defer b.streams.wait()
-	if err := b.listObjects(); err != nil {
-		return nil, fmt.Errorf("fsck: list %s: %w", opts.Store.Name(), err)
-	}
+	b.seen.names = make(map[string]int64)
+	return b
+}
+
+// runSteps checks the listed archive, and completes the report.
+func (b *bucketChecker) runSteps(steps ...func() error) (*Report, error) {
 	if !b.holdsArchive() {
-		return nil, fmt.Errorf("%w: %s", ErrNoArchive, opts.Store.Name())
+		return nil, fmt.Errorf("%w: %s", ErrNoArchive, b.store.Name())
 	}
-	for _, step := range []func() error{b.checkIdentity, b.checkPointers, b.checkManifests, b.checkCheckpoints,
-		b.collectKeyUses, b.checkObjects, b.checkSubjectKeys, b.checkTiles, b.checkOrphans, b.checkConcurrentPublication} {
+	for _, step := range steps {
 		if err := step(); err != nil {
 			return nil, err
 		}
-		if err := ctx.Err(); err != nil {
+		if err := b.ctx.Err(); err != nil {
 			return nil, err
 		}
 	}
@@ -118,13 +134,12 @@ func (b *bucketChecker) holdsArchive() bool {
 	return id || latest || len(b.seen.manifests) > 0
 }
 
-// listObjects lists all objects in the store.
-func (b *bucketChecker) listObjects() error {
-	b.seen.names = make(map[string]int64)
+// listObjects lists the objects whose names have the prefix.
+func (b *bucketChecker) listObjects(prefix string) error {
 	for after := ""; ; {
 		var page objstore.Page
 		err := b.retry.Do(b.ctx, func(ctx context.Context) (err error) {
-			page, err = b.store.List(ctx, "", after, 0)
+			page, err = b.store.List(ctx, prefix, after, 0)
 			return err
 		})
 		if err != nil {
@@ -172,11 +187,11 @@ func (b *bucketChecker) classifyObject(o *objstore.Object) {
 		s.bytes += o.Size
 	case strings.HasPrefix(o.Key, objstore.TilePrefix):
 		b.classifyTile(o.Key)
-	case o.Key == keybackup.RecordName:
+	case o.Key == keybackup.RecordName, archive.IsWindowName(o.Key):
 		s.names[o.Key] = o.Size
 	case objstore.IsDigestListName(o.Key):
 		s.objects-- // A list is not part of the archive, and the members that use it verify it.
-	case archive.IsWindowName(o.Key), strings.HasPrefix(o.Key, keybackup.Prefix):
+	case strings.HasPrefix(o.Key, keybackup.Prefix):
 	case strings.HasPrefix(o.Key, objstore.ScratchPrefix), strings.HasPrefix(o.Key, objstore.RecoveryPrefix):
 	default:
 		b.addNotice(KindForeign, o.Key, "move it elsewhere unless you put it here on purpose", "it is not part of the archive")

@@ -31,4 +31,7 @@
 // is not reported as either. CheckBucket reads chunks and tiles concurrently and waits for its
 // goroutines before returning. It additionally uses 40 MiB for chunks, and holds the names of all
 // segments, manifests and checkpoints.
+//
+// [CheckIncrementally] checks what is new in an archive, and a rotating share of the rest. See
+// incremental.go for its design.
 package fsck

@@ -100,6 +100,7 @@ func (b *bucketChecker) sizeOf(name string) (int64, error) {
 func (b *bucketChecker) checkObjectAs(s *manifest.Segment, name string, size int64, sum merkle.Hash) error {
 	src := newStream(b.ctx, b.store, name, size, b.advanceProgress)
 	defer src.close()
+	src.hashShares(b.shares)
 	b.report.Checked.Segments++
 	b.part = func(offset int64) string { return sstable.Part(src, s.Entries, uint64(offset)) }
 	defer func() { b.part = nil }()

@@ -24,6 +24,9 @@ func (b *bucketChecker) checkOrphans() error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(b.seen.names)) {
 		if p, err := objstore.ParseSegmentName(name); err == nil && !named[name] {
+			if isOld := b.rotation.remember(name); isOld {
+				continue
+			}
 			if err := b.checkOrphan(name, p); err != nil {
 				return err
 			}

@@ -94,7 +94,9 @@ func (b *bucketChecker) checkManifests() error {
 		if err := b.ctx.Err(); err != nil {
 			return err
 		}
-		if name == named {
+		parsed, _ := objstore.ParseManifestName(name) // the name has been validated already
+		isNeeded := b.state == nil || b.rotation.includesPublished(name, parsed.TreeSize)
+		if name == named || !isNeeded {
 			continue
 		}
 		s := b.readManifest(name)
@@ -212,12 +214,16 @@ func (b *bucketChecker) checkWindow(lost string) error {
 	if err != nil {
 		return err
 	}
+	if b.rotation != nil && len(w.Parts) > 0 {
+		b.checkWindowShare(w, lost)
+		return nil
+	}
 	whole, err := w.Read(b.ctx, b.store)
 	name := archive.WindowPrefix
 	if corrupt, ok := errors.AsType[*vfs.CorruptError](err); ok {
 		name = strings.TrimPrefix(corrupt.File, b.store.Name()+"/")
 	}
-	if b.reportReadError(KindManifest, name, lost, "run scribe backup --recheck, or restore the object from a copy", err) {
+	if b.reportReadError(KindManifest, name, lost, remedyWindow, err) {
 		return nil
 	}
 	_, err = manifest.CountKeyedWrites(whole)
@@ -276,7 +282,10 @@ func (b *bucketChecker) checkpointSizes() []uint64 {
 		}
 	}
 	slices.Sort(sizes)
-	return slices.Compact(sizes)
+	return slices.DeleteFunc(slices.Compact(sizes), func(size uint64) bool {
+		isNewest := b.state != nil && size == b.state.TreeSize
+		return !isNewest && !b.rotation.includesPublished(objstore.CheckpointNameAt(size), size)
+	})
 }
 
 // checkNewest checks the checkpoint object that each publication overwrites as its last step.

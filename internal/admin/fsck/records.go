@@ -18,6 +18,7 @@ import (
 // A ledger with verified reads can have a tree's record for every write. The check therefore replays
 // the records after each segment, and keeps only those that it will compare.
 type recordCheck struct {
+	from    uint64          // an earlier check has replayed the records below this seq
 	pending []segmentRecord // those of the current segment, in key order
 	line    []segmentRecord // the partition so far
 	// known has a key for each segment that the manifest or the log names. The value is the segment's
@@ -39,6 +40,9 @@ type segmentRecord struct {
 
 // add collects an op 3 entry.
 func (r *recordCheck) add(e *sstable.Entry) {
+	if e.Seq < r.from {
+		return
+	}
 	d, err := tlog.ParseDescriptor(e.Value)
 	if err != nil || !bytes.Equal(e.Key, []byte(d.ID())) {
 		if len(r.bad) < maxHoles {

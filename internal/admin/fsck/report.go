@@ -45,6 +45,8 @@ const (
 	// a checkpoint is missing, corrupt, or does not match the entries
 	KindCheckpoint = "checkpoint"
 	KindTile       = "tile" // a tile is missing or does not match the entries
+	// the archive does not continue the checkpoint of the last incremental check
+	KindHistory = "history"
 	// a backup lacks subject keys that its values need
 	KindSubjectKeys = "subject_keys"
 	maxFindings     = 1000
@@ -86,6 +88,8 @@ type Report struct {
 	Log      LogState      `json:"log"`
 	Archive  *ArchiveState `json:"archive,omitempty"` // set by CheckBucket
 	Findings []Finding     `json:"findings"`
+
+	Incremental *Coverage `json:"incremental,omitempty"` // set by CheckIncrementally
 }
 
 // ArchiveState summarizes a bucket's contents.

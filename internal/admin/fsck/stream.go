@@ -31,7 +31,8 @@ type stream struct {
 	path     string // name, prefixed with the store's name
 	size     int64
 	sum      hash.Hash
-	next     int64 // next chunk to hash
+	shares   *shareHasher // receives the same bytes as sum; may be nil
+	next     int64        // next chunk to hash
 	chunks   map[int64]*chunk
 	clock    int64 // logical clock for LRU eviction
 	advance  func(int64)
@@ -51,6 +52,12 @@ func newStream(ctx context.Context, store objstore.Store, name string, size int6
 		chunks: make(map[int64]*chunk), advance: advance}
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	return s
+}
+
+// hashShares makes h, which may be nil, hash the object. It must precede the first read.
+func (s *stream) hashShares(h *shareHasher) {
+	h.reset(s.size)
+	s.shares = h
 }
 
 // Size implements segfile.Source.
@@ -116,6 +123,7 @@ func (s *stream) hashUpTo(i int64) error {
 			return err
 		}
 		s.sum.Write(b)
+		s.shares.add(b)
 		s.next++
 		s.reportProgress(int64(len(b)))
 	}
@@ -176,6 +184,7 @@ func (s *stream) finishHash() (sum merkle.Hash, err error) {
 func (s *stream) rehash() (merkle.Hash, error) {
 	fresh := newStream(s.ctx, s.store, s.name, s.size, func(int64) {})
 	defer fresh.close()
+	fresh.hashShares(s.shares)
 	return fresh.finishHash()
 }
 

@@ -19,7 +19,7 @@ const remedyKeys = "run scribe backup --recheck while the ledger's key store has
 // keyUses collects the subject keys that a backup's values use, and the statuses that excuse a key.
 // It takes about 60 bytes per key.
 type keyUses struct {
-	keys   map[erasure.KeyID]struct{}
+	keys   map[erasure.KeyID]bool
 	erased map[erasure.SubjectID]uint32 // has every ID with a status entry, including loss markers
 }
 
@@ -29,7 +29,7 @@ func (u *keyUses) add(e *sstable.Entry) {
 		return
 	}
 	if envelope, ok := erasure.ParseEnvelope(e.ContentType); ok {
-		u.keys[envelope.Key] = struct{}{}
+		u.keys[envelope.Key] = true
 	} else if id, ok := erasure.ParseStatusKey(e.Key); ok {
 		status, _ := erasure.ParseStatus(e.Value) // a malformed status excuses no key
 		u.erased[id] = max(u.erased[id], status.Erased)
@@ -53,7 +53,7 @@ func (u *keyUses) hasMarker(marker erasure.SubjectID) (bool, error) {
 // subjects. A cold tier, which has an owning cluster, holds no keys.
 func (b *bucketChecker) collectKeyUses() error {
 	if b.state != nil && keybackup.HasSubjects(b.state) && b.latest.Version > 0 && b.latest.Owner.Cluster == "" {
-		b.keyUses = &keyUses{make(map[erasure.KeyID]struct{}), make(map[erasure.SubjectID]uint32)}
+		b.keyUses = &keyUses{make(map[erasure.KeyID]bool), make(map[erasure.SubjectID]uint32)}
 	}
 	return nil
 }
@@ -102,7 +102,7 @@ func (b *bucketChecker) checkKeyCopy(place string, needed []erasure.KeyID) error
 		}
 		return nil
 	}
-	for o, err := range keys.Objects(b.ctx) {
+	for o, err := range keys.SelectObjects(b.ctx, b.rotation.includesKey) {
 		switch {
 		case errors.Is(err, objstore.ErrNotFound): // removed by a backup, or reported below
 		case subject.IsLost(err):

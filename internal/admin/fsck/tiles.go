@@ -75,13 +75,18 @@ func (r *tileReader) wait() { r.group.Wait() }
 // compareAsync starts comparing a tile with its expected contents. It blocks only until a slot is
 // free.
 func (r *tileReader) compareAsync(t merkle.Tile, want []byte) {
+	r.start(func() { r.compareTile(t, want) })
+}
+
+// start runs check concurrently as soon as a slot is free, unless the context is done.
+func (r *tileReader) start(check func()) {
 	if r.b.ctx.Err() != nil {
 		return
 	}
 	r.slots <- struct{}{}
 	r.group.Go(func() {
 		defer func() { <-r.slots }()
-		r.compareTile(t, want)
+		check()
 	})
 }
 

@@ -261,11 +261,16 @@ func (c *Copy) DropTombstones(ctx context.Context) error {
 // keyring. An object that is missing or corrupt is yielded with an error for which IsLost holds, and
 // then no longer counts as a part of c.
 func (c *Copy) Objects(ctx context.Context) iter.Seq2[Object, error] {
+	return c.SelectObjects(ctx, func(erasure.KeyID) bool { return true })
+}
+
+// SelectObjects is like Objects, but reads only the selected keys.
+func (c *Copy) SelectObjects(ctx context.Context, isSelected func(erasure.KeyID) bool) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
 		names := func(yield func(string, error) bool) {
 			more := yield(slices.Max(c.keyrings), nil)
 			for id := range c.keys {
-				more = more && (c.IsErased(id) || yield(keyObject(id), nil))
+				more = more && (c.IsErased(id) || !isSelected(id) || yield(keyObject(id), nil))
 			}
 		}
 		for o, err := range c.store.readAll(ctx, names) {

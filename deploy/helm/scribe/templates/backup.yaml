@@ -58,7 +58,7 @@ spec:
               {{- include "scribe.client.container" $client | nindent 14 }}
           containers:
             - name: fsck
-              command: [scribe, fsck, --bucket, {{ quote $backup.destination }}]
+              command: [scribe, fsck, --bucket, {{ quote $backup.destination }}, --incremental, /var/lib/scribe/fsck.state]
               {{- include "scribe.client.container" $client | nindent 14 }}
 ---
 # This job is never scheduled. After a restore, `kubectl create job --from` runs it.
