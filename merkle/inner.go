@@ -59,7 +59,10 @@ type TileReader interface {
 
 // NodesBy is like Nodes for a reader that caches inner nodes. size is the size of the tree being
 // proved.
-func (u *Upper) NodesBy(tiles TileReader, size uint64) NodeFunc {
+func (u *Upper) NodesBy(tiles TileReader, size uint64) NodeFunc { return NodesBy(u, tiles, size) }
+
+// NodesBy is like [Upper.NodesBy] for any source of upper nodes.
+func NodesBy(u UpperReader, tiles TileReader, size uint64) NodeFunc {
 	p := lowerNodes{tiles: tiles, size: size}
 	return func(level uint, index uint64) (Hash, error) {
 		if level >= TileHeight {

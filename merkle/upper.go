@@ -84,7 +84,10 @@ type TileFunc func(tile uint64) ([]Hash, error)
 // Nodes returns a NodeFunc for all levels of the tree, to be used for one proof or root. It caches
 // the last tile read, because a proof needs a tile's levels consecutively. It is cheap to create
 // and is not safe for concurrent use.
-func (u *Upper) Nodes(leaves TileFunc) NodeFunc {
+func (u *Upper) Nodes(leaves TileFunc) NodeFunc { return Nodes(u, leaves) }
+
+// Nodes is like [Upper.Nodes] for any source of upper nodes.
+func Nodes(u UpperReader, leaves TileFunc) NodeFunc {
 	var (
 		tile []Hash
 		at   uint64

@@ -11,6 +11,8 @@
 //     prefix of the latest, and a Tree can serve any size up to its own.
 //   - A Tree stores only the nodes at level 8 and above and those of its newest tiles. Older
 //     leaf tiles come from a LeafReader, because segments and memtables already store them.
+//   - A Tree with a PageStore also drops the levels 8 to 15 of old entries. It uses a page from the
+//     store only if that page has the level-16 node that the Tree has kept.
 //   - When a Tree is opened from stored nodes, their root is checked against a separately stored
 //     frontier.
 //

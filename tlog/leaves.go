@@ -27,8 +27,12 @@ func (s *treeState) peekTile(tile uint64, dst []merkle.Hash, leaves LeafReader) 
 	if !ok || len(dst) < minPeekedLeaves {
 		return false
 	}
+	want, err := s.upper.Node(merkle.TileHeight, tile)
+	if err != nil {
+		return false
+	}
 	all := make([]merkle.Hash, merkle.TileWidth)
-	if !p.PeekLeaves(tile*merkle.TileWidth, all) || merkle.RootOf(all) != s.upper.Level8()[tile] {
+	if !p.PeekLeaves(tile*merkle.TileWidth, all) || merkle.RootOf(all) != want {
 		return false
 	}
 	copy(dst, all)

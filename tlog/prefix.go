@@ -13,7 +13,7 @@ import (
 type prefixTree struct {
 	size   uint64
 	edge   *merkle.Edge
-	upper  merkle.Upper // includes all tiles that are complete at that size
+	upper  pagedUpper // includes all tiles that are complete at that size
 	recent recentTiles
 	tail   []merkle.Hash        // the leaves after those tiles; nil if recent has them
 	inner  func() *merkle.Inner // inner nodes of the tail, computed once
@@ -55,7 +55,7 @@ func (p *prefixTree) inclusionProof(t *Tree, index uint64, leaves LeafReader) ([
 
 // nodes returns the nodes of the prefix, for one proof.
 func (p *prefixTree) nodes(t *Tree, leaves LeafReader) merkle.NodeFunc {
-	stored := p.upper.NodesBy(&tileReader{p, p.size / merkle.TileWidth, t, leaves}, p.size)
+	stored := merkle.NodesBy(&p.upper, &tileReader{p, p.size / merkle.TileWidth, t, leaves}, p.size)
 	return p.recent.orElse(stored)
 }
 

@@ -32,12 +32,14 @@ type LeafPeeker interface {
 
 // A Tree is the ledger's Merkle tree. It stores the complete nodes at levels >= 8, about 0.17 bytes
 // per entry, and all nodes of its newest tiles. A LeafReader supplies the leaves of the other tiles.
+// With a PageStore (see TreeBuilder), it stores only the levels >= 16 of old entries.
 // Readers work on a snapshot and do not block the writer.
 //
 // Up to 20 MiB of intermediate results are cached between proofs. A proof at the same size as the
 // previous one, in a recently read tile, reads 8 leaves and computes about 10 hashes.
 type Tree struct {
-	next treeState // owned by the writer
+	next  treeState // owned by the writer
+	store PageStore // nil if all pages stay in memory
 
 	cachedPrefix atomic.Pointer[prefixTree] // data shared by proofs at one size; nil before the first proof
 	inner        innerCache
@@ -46,10 +48,10 @@ type Tree struct {
 	head treeState // the readers' copy of next, as of the last append; guarded by mu
 }
 
-// A copy of a treeState is a snapshot, because nodes are only ever added.
+// A copy of a treeState is a snapshot, because stored nodes are never modified.
 type treeState struct {
 	frontier Frontier
-	upper    merkle.Upper
+	upper    pagedUpper
 	recent   recentTiles // always has the incomplete tile, even if that is empty
 }
 
@@ -59,29 +61,9 @@ type treeState struct {
 // of hashes does not match the frontier's size, or if they do not produce its root. For a new
 // ledger, use NewTree(&Frontier{}, nil, nil).
 func NewTree(sealed *Frontier, level8, tail []merkle.Hash) (*Tree, error) {
-	size := sealed.Size()
-	if n := size / merkle.TileWidth; uint64(len(level8)) != n {
-		return nil, fmt.Errorf("%w: %d tiles for %d leaves, want %d", ErrTreeMismatch, len(level8), size, n)
-	}
-	if n := size % merkle.TileWidth; uint64(len(tail)) != n {
-		return nil, fmt.Errorf("%w: %d leaves after the last tile, want %d of %d", ErrTreeMismatch, len(tail), n, size)
-	}
-	t := &Tree{next: treeState{frontier: *sealed, upper: *merkle.NewUpper(level8)}}
-	t.next.recent.begin(size / merkle.TileWidth)
-	// A node's place in a tile does not depend on the tiles before it, so an empty frontier suffices.
-	var withinTile Frontier
-	for _, leaf := range tail {
-		withinTile.appendNode(0, leaf, t.next.incompleteTile())
-	}
-	root, err := merkle.RootAt(size, t.next.nodeFunc(size, nil))
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrTreeMismatch, err)
-	}
-	if want := sealed.Root(); root != want {
-		return nil, fmt.Errorf("%w: nodes of %d leaves give root %s, want %s", ErrTreeMismatch, size, root, want)
-	}
-	t.head = t.next
-	return t, nil
+	b := NewTreeBuilder(nil, 0)
+	b.Add(level8)
+	return b.Finish(sealed, tail)
 }
 
 // incompleteTile returns the tile that receives the next leaf.
@@ -94,7 +76,10 @@ func (t *Tree) Append(leaves ...merkle.Hash) {
 	for _, leaf := range leaves {
 		tile := s.frontier.appendNode(0, leaf, s.incompleteTile())
 		if s.frontier.Size()%merkle.TileWidth == 0 {
-			s.upper.Append(tile)
+			completesPage := s.upper.appendTile(tile)
+			if completesPage && t.store != nil {
+				s.upper.dropPages(t.store.OldPages())
+			}
 			s.recent.begin(s.upper.Tiles())
 		}
 	}
@@ -182,11 +167,18 @@ func (t *Tree) Consistency(from, to uint64, leaves LeafReader) ([]merkle.Hash, e
 // Level8 returns the hashes of the tiles completed by the entries with seqs in [first, end), for
 // their segment to store. Consecutive segments yield consecutive hashes without overlap. Seqs
 // beyond the tree are ignored. The caller must not modify the slice.
+//
+// If the tree has a PageStore that cannot supply a page, Level8 returns nil.
 func (t *Tree) Level8(first, end uint64) []merkle.Hash {
-	s := t.snapshot()
-	to := min(end/merkle.TileWidth, s.upper.Tiles())
-	from := min(first/merkle.TileWidth, to)
-	return s.upper.Level8()[from:to:to]
+	nodes, _ := t.ReadLevel8(first, end, t.store)
+	return nodes
+}
+
+// ReadLevel8 is like Level8, but reads dropped pages from pages, and passes on its errors.
+func (t *Tree) ReadLevel8(first, end uint64, pages PageReader) ([]merkle.Hash, error) {
+	upper := t.snapshot().upper
+	upper.reader = pages
+	return upper.readLevel8(first/merkle.TileWidth, end/merkle.TileWidth)
 }
 
 // TileHashes returns the hashes in a tile, which are leaves or complete subtrees. A complete leaf
@@ -200,6 +192,9 @@ func (t *Tree) TileHashes(tile merkle.Tile, leaves LeafReader) ([]merkle.Hash, e
 		return nil, fmt.Errorf("%w: tile %s does not exist in a tree of %d leaves", merkle.ErrRange, tile.Path(), s.frontier.Size())
 	}
 	first := tile.Index * merkle.TileWidth
+	if tile.Level == 1 {
+		return s.upper.readLevel8(first, first+uint64(tile.Width))
+	}
 	dst := make([]merkle.Hash, tile.Width)
 	for i := range dst {
 		if tile.Level == 0 {
@@ -246,7 +241,7 @@ func (s *treeState) checkSize(size uint64) error {
 // nodeFunc returns the nodes of the tree of the first size leaves, for one proof. It never calls
 // ReadLeaves for leaves at or beyond size, so a reader pinned at that size suffices.
 func (s *treeState) nodeFunc(size uint64, leaves LeafReader) merkle.NodeFunc {
-	stored := s.upper.Nodes(func(tile uint64) ([]merkle.Hash, error) {
+	stored := merkle.Nodes(&s.upper, func(tile uint64) ([]merkle.Hash, error) {
 		return s.readTile(tile, int(min(merkle.TileWidth, size-tile*merkle.TileWidth)), leaves)
 	})
 	return s.recent.orElse(stored)
