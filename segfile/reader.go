@@ -99,28 +99,38 @@ func (r *Reader) Section(kind uint32) ([]byte, error) {
 	return nil, corruptError(r.Name(), int64(r.foot.tableOffset), "section %d is missing", kind)
 }
 
-func (r *Reader) readSection(s *section) (_ []byte, err error) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer recoverFault(r.Name(), s.offset, &err)
-	b, err := r.readRange(s.offset, s.length)
+func (r *Reader) readSection(s *section) ([]byte, error) {
+	b, got, err := r.readSummed(Handle{s.offset, s.length}, r.foot.salt^uint64(s.kind), s.checksum)
 	if err != nil {
 		return nil, err
-	}
-	if r.slicer != nil {
-		b = bytes.Clone(b) // verify the copy that is returned
-	}
-	got := seededSum(r.foot.salt^uint64(s.kind), b)
-	if src, ok := r.src.(Refresher); ok && got != s.checksum {
-		if n, err := src.ReadFresh(b, int64(s.offset)); n != len(b) {
-			return nil, r.readError(s.offset, err)
-		}
-		got = seededSum(r.foot.salt^uint64(s.kind), b)
 	}
 	if got != s.checksum {
 		return nil, corruptError(r.Name(), int64(s.offset), "section %d (%d bytes): checksum is %016x, computed %016x",
 			s.kind, s.length, s.checksum, got)
 	}
 	return b, nil
+}
+
+// readSummed returns the bytes at h and their checksum, which the caller must compare with want. If the
+// two differ, it first lets the source replace a bad copy.
+func (r *Reader) readSummed(h Handle, seed, want uint64) (_ []byte, got uint64, err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer recoverFault(r.Name(), h.Offset, &err)
+	b, err := r.readRange(h.Offset, h.Length)
+	if err != nil {
+		return nil, 0, err
+	}
+	if r.slicer != nil {
+		b = bytes.Clone(b) // verify the copy that is returned
+	}
+	got = seededSum(seed, b)
+	if src, ok := r.src.(Refresher); ok && got != want {
+		if n, err := src.ReadFresh(b, int64(h.Offset)); n != len(b) {
+			return nil, 0, r.readError(h.Offset, err)
+		}
+		got = seededSum(seed, b)
+	}
+	return b, got, nil
 }
 
 // Block reads, verifies and decompresses the block at h. It reuses dst if it is large enough.

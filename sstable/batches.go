@@ -58,7 +58,7 @@ func (m *batchMap) find(first, seq uint64) Batch {
 	w := i / 64
 	starts := ^m.continues[w] << (63 - i%64) >> (63 - i%64)
 	for ; starts == 0; starts = ^m.continues[w] {
-		w-- // validate ensures that bit 0 is clear
+		w-- // validate and findBatch ensure that the batch starts within m
 	}
 	start := w*64 + uint64(bits.Len64(starts)) - 1
 	w = i / 64
@@ -89,28 +89,17 @@ func parseBatches(b []byte, entries uint64) (batchMap, error) {
 	if uint64(len(b)) != 2*8*n {
 		return batchMap{}, fmt.Errorf("batch section of %d bytes has the wrong size for %d entries", len(b), entries)
 	}
-	words := make([]uint64, 2*n)
-	for i := range words {
-		words[i] = binary.LittleEndian.Uint64(b[8*i:])
-	}
+	words := decodeWords(b)
 	m := batchMap{members: words[:n], continues: words[n:]}
 	return m, m.validate(entries)
 }
 
-// openBatches reads the segment's batches, if it has any.
-func (t *Table) openBatches() error {
-	at, ok := t.file.SectionAt(sectionBatches)
-	if !ok {
-		return nil
+func decodeWords(b []byte) []uint64 {
+	words := make([]uint64, len(b)/8)
+	for i := range words {
+		words[i] = binary.LittleEndian.Uint64(b[8*i:])
 	}
-	b, err := t.file.Section(sectionBatches)
-	if err != nil {
-		return err
-	}
-	if t.batches, err = parseBatches(b, t.props.Entries); err != nil {
-		return t.corruptError(at.Offset, err)
-	}
-	return nil
+	return words
 }
 
 // writeBatches writes the section of the batches, if there are any.

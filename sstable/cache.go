@@ -42,13 +42,14 @@ const (
 
 type cacheKey struct{ table, offset uint64 }
 
-// A cacheValue is a decoded data block or its extract, a tile, or an index partition or its summary.
+// A cacheValue is a decoded data block or its extract, a tile, a page, or an index partition or its summary.
 type cacheValue struct {
 	block   *dataBlock
 	tile    []byte
 	part    *partition
 	summary *partitionSummary
 	extract *extract
+	page    *page
 }
 
 // memoryBytes returns the weight of c in the cache.
@@ -61,6 +62,9 @@ func (c cacheValue) memoryBytes() int {
 	}
 	if c.extract != nil {
 		return cacheOverhead + c.extract.heads.memoryBytes()
+	}
+	if c.page != nil {
+		return cacheOverhead + c.page.memoryBytes()
 	}
 	if c.summary != nil {
 		return cacheOverhead + c.summary.memoryBytes()

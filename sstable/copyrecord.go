@@ -45,7 +45,7 @@ func (r copyRecord) storedValue() []byte { return r[r.valueAt():r.size():r.size(
 // fillFromRecord sets e to the entry in r, with its leaf hash and without a large value. e must be
 // zero or an entry of t: its strings and batch are kept if they still apply. It counts the entry in
 // visits.
-func (t *Table) fillFromRecord(e *Entry, seq uint64, r copyRecord, visits *tally.Tally) {
+func (t *Table) fillFromRecord(e *Entry, seq uint64, r copyRecord, visits *tally.Tally) (err error) {
 	visits.Add(1)
 	e.Op, e.Seq, e.Time = tlog.Op(r[2]&opMask), seq, int64(le.Uint64(r[11:]))
 	e.Leaf, e.Key = merkle.Hash(r[19:]), r[r.keyAt():r.valueAt():r.valueAt()]
@@ -56,15 +56,16 @@ func (t *Table) fillFromRecord(e *Entry, seq uint64, r copyRecord, visits *tally
 	if principal := names[r[3]:]; e.Principal != string(principal) {
 		e.Principal = string(principal)
 	}
-	if seq < e.Batch.FirstSeq || seq >= e.Batch.End() {
-		e.Batch = t.batches.find(t.props.FirstSeq, seq)
-	}
 	if stored := r.storedValue(); r.isLarge() {
 		large, _ := parseLarge(stored) // validated with its block
 		e.Value, e.ValueSize, e.ValueHash = nil, large.size, large.hash
 	} else {
 		e.Value, e.ValueSize, e.ValueHash = stored, uint64(len(stored)), merkle.Hash{}
 	}
+	if !e.Batch.contains(seq) {
+		e.Batch, err = t.findBatch(seq)
+	}
+	return err
 }
 
 // A loadedBucket is a bucket in memory, indexed by seq. It is immutable.

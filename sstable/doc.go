@@ -29,7 +29,8 @@
 // hashes and the seq index are stored in small checksummed tiles that are read through the cache on
 // demand. Large values are read in pieces ([Table.OpenValue]) and bypass the cache.
 //
-// Tables that share a [ResidentBudget] keep the indexes of only the newest segments in memory.
+// Tables that share a [ResidentBudget] keep the indexes, upper trees and batch maps of only the
+// newest segments in memory. The others read them through the cache (see paged.go).
 //
 // [Table.BySeq] reads in seq order, optionally only a [Selection] of keys. If a segment exceeds the
 // cache, a [Transposer] gives those readers a disposable copy of it that is sorted by seq. A copy

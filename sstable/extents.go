@@ -53,7 +53,12 @@ func (t *Table) Through(wrap func(segfile.Source) segfile.Source) (*Table, error
 	if err != nil {
 		return nil, err
 	}
+	return t.cloneFor(src, file), nil
+}
+
+// cloneFor returns a table that reads file, and shares t's index and cached blocks.
+func (t *Table) cloneFor(src segfile.Source, file *segfile.Reader) *Table {
 	return &Table{src: src, file: file, props: t.props, top: t.top, parts: t.parts, upper: t.upper, edge: t.edge,
 		leaves: t.leaves, seqs: t.seqs, batches: t.batches, cache: t.cache, number: t.number, visits: t.visits,
-		budget: t.budget, subjectFences: t.subjectFences}, nil
+		budget: t.budget, subjectFences: t.subjectFences}
 }

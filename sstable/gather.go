@@ -22,7 +22,9 @@ func (t *Table) Gather(first uint64, n int, copies *Transposer, visit func(*Entr
 	copied := newCopyReader(copies, t.selectAll())
 	for seq := first; seq < first+uint64(n); seq++ {
 		if r := copied.find(seq, true); r != nil {
-			t.fillFromRecord(&e, seq, r, visits)
+			if err := t.fillFromRecord(&e, seq, r, visits); err != nil {
+				return err
+			}
 			e.Sum()
 			e.Value = nil
 			if err := visit(&e); err != nil {

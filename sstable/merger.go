@@ -30,7 +30,8 @@ type mergeInput struct {
 func NewMerger(inputs []*Table, file func(id string) string) *Merger {
 	m := &Merger{file: file}
 	for _, t := range inputs {
-		it := mergeInput{t.ByOrdinal(ScanOptions{Leaves: true, NoFill: true, Reuse: true, LeaveLarge: true, Background: true}), t}
+		opts := ScanOptions{Leaves: true, NoFill: true, Reuse: true, LeaveLarge: true, Background: true}
+		it := mergeInput{t.withOwnBatches().ByOrdinal(opts), t}
 		if m.advanceInput(it) {
 			m.heap = append(m.heap, it)
 		}

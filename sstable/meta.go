@@ -56,7 +56,14 @@ func (t *Table) VerifyMeta(ctx context.Context) error {
 			return err
 		}
 		// Open has verified the root against the upper tree and the last partial tile.
-		if level8 := fresh.upper.Level8(); i < uint64(len(level8)) && merkle.RootOf(splitHashes(b)) != level8[i] {
+		if !fresh.isCompleteTile(i) {
+			continue
+		}
+		node, err := fresh.tileNode(i)
+		if err != nil {
+			return err
+		}
+		if merkle.RootOf(splitHashes(b)) != node {
 			return fresh.corruptError(fresh.leaves.tileHandle(i).Offset, fmt.Errorf("leaf tile %d does not match its tree node", i))
 		}
 	}

@@ -2,10 +2,13 @@ package sstable
 
 import (
 	"cmp"
+	"errors"
+	"io"
 	"slices"
 
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/segfile"
+	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // peekGap is the largest distance between two leaves that PeekLeaves reads with one call.
@@ -62,6 +65,39 @@ func (t *Table) peekRun(ordinal, n uint64, buf *[]byte) ([]byte, error) {
 	*buf = slices.Grow((*buf)[:0], size)[:size]
 	_, err := t.src.ReadAt(*buf, int64(tile+segfile.BlockOverhead+from))
 	return *buf, err
+}
+
+// PeekLedgerNodes fills dst with the LedgerNodes from index first on. It reads them from file, or from the
+// table's source if file is nil. The caller must check the result against a trusted hash.
+func (t *Table) PeekLedgerNodes(file io.ReaderAt, first uint64, dst []merkle.Hash) error {
+	at, _ := t.file.SectionAt(sectionLedgerNodes)
+	if first+uint64(len(dst)) > at.Length/merkle.HashSize {
+		return t.corruptError(at.Offset, errors.New("the segment has too few ledger nodes"))
+	}
+	if file == nil {
+		file = t.src
+	}
+	b := make([]byte, len(dst)*merkle.HashSize)
+	offset := at.Offset + first*merkle.HashSize
+	n, err := file.ReadAt(b, int64(offset))
+	if n < len(b) && errors.Is(err, io.EOF) {
+		return t.corruptError(offset, errors.New("the file ends early; it was truncated after it was opened"))
+	}
+	if n < len(b) {
+		return vfs.ClassifyReadError(t.file.Name(), int64(offset), err)
+	}
+	appendSplitHashes(dst[:0], b)
+	return nil
+}
+
+// IsInLedgerNodes reports whether the segment in src stores its LedgerNodes at offset.
+func IsInLedgerNodes(src segfile.Source, offset uint64) bool {
+	file, err := segfile.Open(src)
+	if err != nil {
+		return false
+	}
+	at, _ := file.SectionAt(sectionLedgerNodes)
+	return at.Offset <= offset && offset < at.Offset+at.Length
 }
 
 // CanCacheLeaves reports whether all leaf tiles fit in the cache.

@@ -40,6 +40,8 @@ type GetOptions struct {
 	LeaveLarge bool
 	// CachedOnly makes Get return ErrNotCached instead of reading a data block.
 	CachedOnly bool
+	// LeaveBatch omits Entry.Batch, which can take a read of the batch map.
+	LeaveBatch bool
 }
 
 // ErrNotCached means that a lookup with GetOptions.CachedOnly needs a block that is not cached.
@@ -73,7 +75,15 @@ func (t *Table) Get(key []byte, maxSeq uint64, opts GetOptions) (e Entry, found 
 	if i == b.count || b.compareKey(i, key) != 0 {
 		return e, false, nil
 	}
-	err = t.fillEntry(&e, b, i, opts.LeaveLarge && b.isLarge(i), &keyArena{}, t.newTally())
+	t.newTally().Add(1)
+	e.Op, e.Seq, e.Key = b.op(i), b.seq(i), new(keyArena).key(b, i)
+	if !opts.LeaveBatch {
+		e.Batch, err = t.findBatch(e.Seq)
+		if err != nil {
+			return e, false, err
+		}
+	}
+	err = t.fillContent(&e, b, i, opts.LeaveLarge && b.isLarge(i))
 	return e, err == nil, err
 }
 
@@ -171,11 +181,19 @@ func (t *Table) fillEntry(e *Entry, b *dataBlock, i int, keysOnly bool, keys *ke
 }
 
 // completeEntry is like fillEntry, for an entry that already has its op, seq and key.
-func (t *Table) completeEntry(e *Entry, b *dataBlock, i int, keysOnly bool) error {
+func (t *Table) completeEntry(e *Entry, b *dataBlock, i int, keysOnly bool) (err error) {
+	e.Batch, err = t.findBatch(e.Seq)
+	if err != nil {
+		return err
+	}
+	return t.fillContent(e, b, i, keysOnly)
+}
+
+// fillContent is like completeEntry, but does not set the batch.
+func (t *Table) fillContent(e *Entry, b *dataBlock, i int, keysOnly bool) error {
 	k := b.kindAt(i)
 	e.Time, e.ContentType, e.Principal = b.time(i), k.contentType, k.principal
 	e.ValueHash, e.Value, e.Leaf = merkle.Hash{}, nil, merkle.Hash{}
-	e.Batch = t.batches.find(t.props.FirstSeq, e.Seq)
 	stored := b.storedValue(i)
 	if k.flags&flagLarge == 0 {
 		e.ValueSize = uint64(len(stored))

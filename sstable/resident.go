@@ -8,7 +8,8 @@ import (
 )
 
 // A ResidentBudget limits the memory that many tables use together for their index partitions, key
-// filters, indexes of retained idempotency keys and subject fences. It is safe for concurrent use.
+// filters, upper trees, batch maps, indexes of retained idempotency keys and subject fences. It is
+// safe for concurrent use.
 //
 // A table files a claim for each of those structures. Whenever the claims change, the budget grants
 // them in order of the segments' last seqs, newest first, and skips those that do not fit. A new
@@ -149,6 +150,9 @@ func (r *resident[T]) get(i int) *T {
 func (t *Table) ReleaseResident() {
 	t.budget.close(&t.parts.claim)
 	t.budget.close(&t.subjectFences.claim)
+	for _, c := range t.pageClaims() {
+		t.budget.close(c)
+	}
 	for _, r := range t.retainedSets() {
 		if r.index != nil {
 			t.budget.close(&r.index.claim)

@@ -117,13 +117,13 @@ func (it *SeqIter) Next() bool {
 	it.yielded++
 	e := &it.entry
 	if r := it.copied.find(seq, it.yielded > lookupEntries); r != nil {
-		it.t.fillFromRecord(e, seq, r, &it.visits)
+		it.err = it.t.fillFromRecord(e, seq, r, &it.visits)
 		it.stored, it.isLarge = r.storedValue(), r.isLarge()
 	} else {
 		it.err = it.readEntry(seq, ordinal)
-		if it.err != nil {
-			return false
-		}
+	}
+	if it.err != nil {
+		return false
 	}
 	if it.opts.KeysOnly {
 		e.Value = nil

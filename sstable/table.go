@@ -51,11 +51,11 @@ type Table struct {
 	props      properties
 	top        *topIndex
 	parts      *resident[partition]
-	upper      *merkle.Upper
+	upper      *upperTree
 	edge       *merkle.Edge
 	leaves     tileArray
 	seqs       tileArray
-	batches    batchMap
+	batches    pagedBatches
 	retained   retainedKeys
 	rejected   retainedKeys
 	summaries  atomic.Pointer[[]summaryRef]   // see getSummaryIndex
@@ -117,6 +117,9 @@ func Open(src segfile.Source, opts Options) (*Table, error) {
 	if root := t.edge.Root(); root != t.props.Root {
 		return nil, t.corruptError(0, fmt.Errorf("stored root is %s, but the computed root is %s", t.props.Root, root))
 	}
+	for _, c := range t.pageClaims() {
+		t.budget.file(c)
+	}
 	if residentBytes > 0 && t.top.bytes <= uint64(residentBytes) {
 		if err := t.loadAllPartitions(); err != nil {
 			t.ReleaseResident()
@@ -162,7 +165,7 @@ func (t *Table) parseUpper(b []byte) error {
 	if uint64(len(b)) != t.props.Entries/merkle.TileWidth*merkle.HashSize {
 		return fmt.Errorf("upper tree of %d bytes has the wrong size for %d entries", len(b), t.props.Entries)
 	}
-	t.upper = merkle.NewUpper(splitHashes(b))
+	t.upper = t.newUpperTree(b)
 	return nil
 }
 

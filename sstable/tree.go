@@ -29,7 +29,9 @@ func appendHashes(dst []byte, hashes []merkle.Hash) []byte {
 }
 
 // treeNodes returns a source of segment tree nodes for one proof.
-func (t *Table) treeNodes() merkle.NodeFunc { return t.upper.NodesBy(treeTiles{t}, t.props.Entries) }
+func (t *Table) treeNodes() merkle.NodeFunc {
+	return merkle.NodesBy(treeTiles{t}, treeTiles{t}, t.props.Entries)
+}
 
 // treeTiles supplies a table's leaf tiles to proofs and caches their inner nodes.
 type treeTiles struct{ t *Table }
@@ -47,8 +49,12 @@ func (r treeTiles) Inner(tile uint64) (*merkle.Inner, []merkle.Hash, error) {
 		return nil, nil, err
 	}
 	in := merkle.InnerOf(leaves)
-	if tile < t.upper.Tiles() {
-		if got, want := in.Root(), t.upper.Level8()[tile]; got != want {
+	if t.isCompleteTile(tile) {
+		want, err := t.tileNode(tile)
+		if err != nil {
+			return nil, nil, err
+		}
+		if got := in.Root(); got != want {
 			return nil, nil, t.corruptError(at, fmt.Errorf("leaf tile %d hashes to %s, but the upper tree has %s", tile, got, want))
 		}
 	}

@@ -141,7 +141,11 @@ func (w *verifier) verifyLeafTile() error {
 		return nil
 	}
 	w.hashes = appendSplitHashes(w.hashes[:0], b)
-	if got, want := w.hasher.Root(w.hashes), t.upper.Level8()[i]; got != want {
+	want, err := t.tileNode(i)
+	if err != nil {
+		return err
+	}
+	if got := w.hasher.Root(w.hashes); got != want {
 		at, _ := t.file.SectionAt(sectionUpper)
 		return t.corruptError(at.Offset+i*merkle.HashSize, fmt.Errorf("node %d of level 8 is %s, computed %s", i, want, got))
 	}
