@@ -38,7 +38,7 @@ type Options struct {
 	TakeOver bool
 	// PruneAfter, if positive, deletes the objects that have been superseded for that long.
 	PruneAfter time.Duration
-	// Scratch creates a temporary file, for the new leaf hashes and for each segment in turn. The
+	// Scratch creates a temporary file, for the tree's hashes and for each segment in turn. The
 	// default is NewScratch.
 	Scratch func() (archive.Scratch, error)
 	// Recheck re-reads the objects of earlier backups and replaces corrupt ones. By default, only

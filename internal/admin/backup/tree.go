@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bufio"
 	"fmt"
 	"io"
 
@@ -8,18 +9,17 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// maxEntries is the size of the largest ledger that can be backed up. Its upper tiles take 8 GiB of
-// memory.
-const maxEntries = 1 << 36
+// maxEntries is the size of the largest ledger that can be backed up. The offsets of its hashes fit in
+// an int64.
+const maxEntries = 1 << 56
 
-// tree holds the parts of the ledger tree that a publication needs: the new leaves in a file and
-// all higher tiles in memory. Every hash it returns is covered by its root. It implements
-// archive.HashReader.
+// tree holds the parts of the ledger tree that a publication needs in a file: the new leaves and all
+// higher tiles. Every hash it returns is covered by its root. It implements archive.HashReader.
 type tree struct {
 	size   uint64
-	from   uint64 // index of the first tile in leaves
-	leaves io.ReaderAt
-	levels [][]merkle.Hash // the hashes of the tiles of level 1, 2 and so on
+	from   uint64 // index of the first leaf tile in file
+	file   io.ReaderAt
+	starts []uint64 // for each tile level, the offset of its first hash in file
 }
 
 // readTree reads the nodes and leaves files for a ledger of size entries, of which the backup
@@ -28,20 +28,65 @@ func (r receiver) readTree(to spoolFile, known, size uint64) (*tree, error) {
 	if size > maxEntries {
 		return nil, fmt.Errorf("the ledger has %d entries, but a backup supports at most %d", size, uint64(maxEntries))
 	}
-	t := &tree{size: size, from: known / merkle.TileWidth, leaves: to}
-	n := size / merkle.TileWidth * merkle.HashSize
-	b, err := r.readFile(nodesFile, n, n)
-	if err != nil {
+	t := &tree{size: size, from: known / merkle.TileWidth, file: to}
+	nodeBytes := t.countHashes(1) * merkle.HashSize
+	if err := r.spoolNext(to, nodesFile, nodeBytes); err != nil {
 		return nil, err
 	}
-	for level := hashesOf(b); len(level) > 0; level = tileRoots(level) {
-		t.levels = append(t.levels, level)
+	leafBytes := (size - t.from*merkle.TileWidth) * merkle.HashSize
+	if err := r.spoolNext(to, leavesFile, leafBytes); err != nil {
+		return nil, err
 	}
-	n = (size - t.from*merkle.TileWidth) * merkle.HashSize
-	if _, err = r.nextFile(leavesFile, n, n); err == nil {
-		_, err = io.Copy(to, r)
+	t.starts = []uint64{nodeBytes, 0}
+	end := nodeBytes + leafBytes
+	for level := 2; t.countHashes(level) > 0; level++ {
+		if err := t.writeLevel(to, level); err != nil {
+			return nil, err
+		}
+		t.starts = append(t.starts, end)
+		end += t.countHashes(level) * merkle.HashSize
 	}
-	return t, err
+	return t, nil
+}
+
+// spoolNext copies the next file, which must have the given name and size.
+func (r receiver) spoolNext(to io.Writer, name string, size uint64) error {
+	if _, err := r.nextFile(name, size, size); err != nil {
+		return err
+	}
+	_, err := io.Copy(to, r)
+	return err
+}
+
+// countHashes returns the number of hashes in all tiles of a level.
+func (t *tree) countHashes(level int) uint64 { return t.size >> (level * merkle.TileHeight) }
+
+// writeLevel computes the hashes of a tile level from the level below it.
+func (t *tree) writeLevel(to io.Writer, level int) error {
+	out := bufio.NewWriter(to)
+	for i := range t.countHashes(level) {
+		children, err := t.readHashes(level-1, i*merkle.TileWidth, merkle.TileWidth)
+		if err != nil {
+			return err
+		}
+		root := merkle.RootOf(children)
+		if _, err := out.Write(root[:]); err != nil {
+			return err
+		}
+	}
+	return out.Flush()
+}
+
+// readHashes reads count hashes of a tile level, starting at the index first.
+func (t *tree) readHashes(level int, first uint64, count int) ([]merkle.Hash, error) {
+	if level == 0 {
+		first -= t.from * merkle.TileWidth
+	}
+	b := make([]byte, count*merkle.HashSize)
+	if n, err := t.file.ReadAt(b, int64(t.starts[level]+first*merkle.HashSize)); n < len(b) {
+		return nil, err
+	}
+	return hashesOf(b), nil
 }
 
 func hashesOf(b []byte) []merkle.Hash {
@@ -52,32 +97,27 @@ func hashesOf(b []byte) []merkle.Hash {
 	return out
 }
 
-// tileRoots returns the roots of a level's full tiles.
-func tileRoots(level []merkle.Hash) (out []merkle.Hash) {
-	for ; len(level) >= merkle.TileWidth; level = level[merkle.TileWidth:] {
-		out = append(out, merkle.RootOf(level[:merkle.TileWidth]))
-	}
-	return out
-}
-
 // TileHashes implements archive.HashReader.
 func (t *tree) TileHashes(tile merkle.Tile) ([]merkle.Hash, error) {
 	width := merkle.TileWidthAt(tile.Level, tile.Index, t.size)
-	if width < tile.Width || (tile.Level == 0 && tile.Index < t.from) {
+	if tile.Level < 0 || width < tile.Width || (tile.Level == 0 && tile.Index < t.from) {
 		return nil, fmt.Errorf("%w: %s", merkle.ErrRange, tile.Path())
 	}
-	if tile.Level > 0 {
-		return t.levels[tile.Level-1][tile.Index*merkle.TileWidth:][:tile.Width], nil
-	}
-	b := make([]byte, width*merkle.HashSize)
-	if n, err := t.leaves.ReadAt(b, int64(tile.Index-t.from)*merkle.TileWidth*merkle.HashSize); n < len(b) {
+	hashes, err := t.readHashes(tile.Level, tile.Index*merkle.TileWidth, width)
+	if err != nil {
 		return nil, err
 	}
-	leaves := hashesOf(b)
-	if width == merkle.TileWidth && merkle.RootOf(leaves) != t.levels[0][tile.Index] {
+	if width < merkle.TileWidth {
+		return hashes[:tile.Width], nil // the root is computed from the partial tiles
+	}
+	parent, err := t.readHashes(tile.Level+1, tile.Index, 1)
+	if err != nil {
+		return nil, err
+	}
+	if merkle.RootOf(hashes) != parent[0] {
 		return nil, retryf("the node's %s does not match its parent hash", tile.Path())
 	}
-	return leaves[:tile.Width], nil
+	return hashes[:tile.Width], nil
 }
 
 // RootAt implements archive.HashReader.

@@ -4,8 +4,10 @@ import (
 	"archive/tar"
 	"bytes"
 	"cmp"
+	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"testing"
@@ -46,6 +48,14 @@ func receiveTree(t *testing.T, leaves []merkle.Hash, known, flip int) *tree {
 	return got
 }
 
+// tileRoots returns the roots of a level's full tiles.
+func tileRoots(level []merkle.Hash) (out []merkle.Hash) {
+	for ; len(level) >= merkle.TileWidth; level = level[merkle.TileWidth:] {
+		out = append(out, merkle.RootOf(level[:merkle.TileWidth]))
+	}
+	return out
+}
+
 func someLeaves(n int) (out []merkle.Hash) {
 	for i := range n {
 		out = append(out, merkle.LeafHash([]byte(strconv.Itoa(i))))
@@ -79,6 +89,56 @@ func TestTreeRejectsCorruptLeaves(t *testing.T) {
 		_, err := got.TileHashes(merkle.Tile{Width: merkle.TileWidth})
 		if err = cmp.Or(err, got.verifyCheckpoint([]byte(note))); (err == nil) != (flip < 0) {
 			t.Errorf("leaf %d corrupted: %v", flip, err)
+		}
+	}
+}
+
+func liveHeap() int64 {
+	runtime.GC()
+	runtime.GC() // empties the pools
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return int64(stats.HeapAlloc)
+}
+
+func TestTreeKeepsNodesInItsFile(t *testing.T) {
+	const tiles = 1<<17 + 300 // 4 MiB of nodes, and four levels of tiles
+	const size = tiles * merkle.TileWidth
+	nodes := someLeaves(tiles)
+	var content, stream bytes.Buffer
+	for _, node := range nodes {
+		content.Write(node[:])
+	}
+	out := newSender(&stream)
+	f, err := os.Create(filepath.Join(t.TempDir(), "hashes"))
+	if err := cmp.Or(err, out.writeFile(nodesFile, content.Bytes()), out.writeFile(leavesFile, nil)); err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	before := liveHeap()
+	got, err := receiver{tar.NewReader(&stream)}.readTree(f, size, size)
+	if held := liveHeap() - before; err != nil || held > 1<<20 {
+		t.Fatalf("the tree holds %d bytes: %v", held, err)
+	}
+	runtime.KeepAlive(&stream)
+	for _, n := range []uint64{1, 1<<16 - 1, tiles} {
+		if root, err := got.RootAt(n * merkle.TileWidth); err != nil || root != merkle.RootOf(nodes[:n]) {
+			t.Errorf("the root of %d tiles is %s, %v", n, root, err)
+		}
+	}
+	if _, err := f.WriteAt([]byte("corrupt"), 0); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := got.TileHashes(merkle.Tile{Level: 1, Width: 1}); err == nil {
+		t.Error("a node that changed in the file was returned")
+	}
+}
+
+func TestTreeSizeLimit(t *testing.T) {
+	for size, want := range map[uint64]bool{1<<36 + 1: true, maxEntries: true, maxEntries + 1: false} {
+		_, err := receiver{tar.NewReader(new(bytes.Buffer))}.readTree(nil, 0, size)
+		if awaitsNodes := errors.As(err, new(retryError)); awaitsNodes != want {
+			t.Errorf("%d entries: %v", size, err)
 		}
 	}
 }
