@@ -48,7 +48,11 @@ func (s *segments) openRemotes(state *manifest.State) ([]*table, error) {
 			defer budget.Release(n)
 			var err error
 			tables[i], err = s.openRemote(g)
-			return err
+			if err != nil {
+				return err
+			}
+			tables[i].dropOldNodes(state.TreeSize)
+			return nil
 		})
 	}
 	if err := group.Wait(); err != nil {
@@ -156,7 +160,7 @@ func (s *segments) shareEarlier(t *table) bool {
 	t.Table = from.Table
 	t.sharers = from.sharers
 	t.sharers.Add(1)
-	t.nodes = s.opts.Earlier.tree.Load().Level8(t.first, t.last+1)
+	t.earlier = s.opts.Earlier.tree.Load()
 	return true
 }
 

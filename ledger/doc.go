@@ -26,7 +26,7 @@
 //	cold         segments in the object store: reading, eviction and fetching
 //	snapshot     sending, staging and installing the state, for catch-up and backups
 //	verify       checking and repairing copies of segments
-//	tree         the ledger's Merkle tree, and the trees within a memtable
+//	tree         the ledger's Merkle tree, its old pages, and the trees within a memtable
 //	prove        proofs
 //	filters      key filters and the key index, which shorten lookups and proofs of absence
 //	index        secondary indexes

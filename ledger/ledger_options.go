@@ -31,6 +31,7 @@ type Options struct {
 	// TotalResidentBytes limits the index and filter bytes that all segments keep in memory together.
 	// The newest segments have priority, and the others use the block cache. The default is 256 MiB,
 	// or no limit if ResidentBytes is set. A negative value keeps none in memory.
+	// The limit includes upper trees and batch maps. The ledger tree takes up to a sixteenth more.
 	TotalResidentBytes int64
 
 	AwaitDescriptor vfs.Wait // lets an installation wait for file descriptors; by default it fails

@@ -88,16 +88,9 @@ func (l *Ledger) deriveState(state *manifest.State, tables []*table) (*derivedSt
 		v.release()
 		return nil, err
 	}
-	var level8 []merkle.Hash
-	for _, t := range tables {
-		nodes, err := t.ledgerNodes()
-		if vfs.IsCorrupt(err) && !t.isCold() { // NewTree verifies the result
-			nodes, err = v.computeLedgerNodes(t)
-		}
-		if err != nil {
-			return fail(err)
-		}
-		level8 = append(level8, nodes...)
+	builder, err := l.segments.loadTreeNodes(v)
+	if err != nil {
+		return fail(err)
 	}
 	frontier := new(tlog.Frontier)
 	if state.TreeSize > 0 {
@@ -113,15 +106,15 @@ func (l *Ledger) deriveState(state *manifest.State, tables []*table) (*derivedSt
 	tail := make([]merkle.Hash, state.TreeSize%merkle.TileWidth)
 	first := state.TreeSize - uint64(len(tail))
 	var tree *tlog.Tree
-	err := tlog.ErrTreeMismatch
-	if l.treeLeaves(nil, first, tail) { // NewTree detects wrong leaves by the root
-		tree, err = tlog.NewTree(frontier, level8, tail)
+	err = tlog.ErrTreeMismatch
+	if l.treeLeaves(nil, first, tail) { // Finish detects wrong leaves by the root
+		tree, err = builder.Finish(frontier, tail)
 	}
 	if err != nil {
 		if err := v.readLeaves(first, tail); err != nil {
 			return fail(err)
 		}
-		tree, err = tlog.NewTree(frontier, level8, tail)
+		tree, err = builder.Finish(frontier, tail)
 	}
 	if err != nil {
 		return fail(&vfs.CorruptError{File: l.dir.segmentDir(), Reason: err.Error() +

@@ -55,6 +55,7 @@ func (s *segments) openAll(state *manifest.State) ([]*table, error) {
 		i := len(tables) - 1 - task
 		t, err := s.openAvailable(segments[i], state.TreeSize-state.TreeSize%merkle.TileWidth)
 		if err == nil {
+			t.dropOldNodes(state.TreeSize)
 			tables[i] = t
 		}
 		return err
@@ -103,6 +104,7 @@ type table struct {
 	// the segment file or metadata tail; nil if the tail is also read from the store
 	file     vfs.File
 	nodes    []merkle.Hash // preloaded ledger tree nodes; if nil, they are read on demand
+	earlier  *tlog.Tree    // supplies the nodes while the ledger opens, if Options.Earlier shares this Table
 	refs     atomic.Int64
 	sharers  *atomic.Int64 // number of tables with this Table; nil without Options.RemoteMeta
 	reads    atomic.Uint64 // successful lookups and scans; see Placed.Reads
@@ -136,7 +138,7 @@ func (t *table) getWith(key []byte, maxSeq uint64, opts sstable.GetOptions) (*En
 // newestVersion returns the newest version of key with seq <= maxSeq. It may report no version if
 // that version's seq is below from.
 func (t *table) newestVersion(key []byte, hash, from, maxSeq uint64) (typedVersion, error) {
-	found, ok, err := t.keyReader(key).Get(key, maxSeq, sstable.GetOptions{Hash: hash, From: from, LeaveLarge: true})
+	found, ok, err := t.keyReader(key).Get(key, maxSeq, sstable.GetOptions{Hash: hash, From: from, LeaveLarge: true, LeaveBatch: true})
 	if err != nil || !ok {
 		return typedVersion{}, err
 	}

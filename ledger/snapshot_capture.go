@@ -149,7 +149,11 @@ func (c *Capture) buildSegment(first uint64, refs []memtable.Ref) (manifest.Segm
 	w.SetRetainedKeys(sstable.SortRetainedKeys(slices.DeleteFunc(slices.Clone(c.keys), func(k sstable.RetainedKey) bool {
 		return k.FirstSeq < first || k.FirstSeq >= end
 	})))
-	w.SetLedgerNodes(c.l.tree.Load().Level8(first, end))
+	nodes, err := c.l.readLevel8(first, end)
+	if err != nil {
+		return manifest.Segment{}, err
+	}
+	w.SetLedgerNodes(nodes)
 	info, err := w.Finish()
 	c.held.captured = append(c.held.captured, file.Bytes())
 	return segmentOf(info), err

@@ -238,7 +238,11 @@ func (m *mover) writeExtract(ctx context.Context, name string, t *table, from ma
 		return err
 	}
 	w.SetRetainedKeys(sstable.MergeRetainedKeys([]*sstable.Table{t.Table}))
-	w.SetLedgerNodes(m.l.tree.Load().Level8(t.first, t.last+1))
+	nodes, err := m.l.readLevel8(t.first, t.last+1)
+	if err != nil {
+		return err
+	}
+	w.SetLedgerNodes(nodes)
 	if _, err := w.Finish(); err != nil {
 		return err
 	}

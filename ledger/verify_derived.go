@@ -53,10 +53,15 @@ func (s *rebuildingSource) ReadAt(p []byte, off int64) (int, error) {
 // ReadFresh implements segfile.Refresher.
 func (s *rebuildingSource) ReadFresh(p []byte, off int64) (int, error) {
 	if seen := s.attempts.Load(); s.info.ID != "" && isInMetaTail(s.FileSource, off) {
+		// Reading the nodes can repair leaf tiles, so it precedes the lock, and those repairs omit it.
+		var nodes []merkle.Hash
+		if sstable.IsInLedgerNodes(s.FileSource, uint64(off)) {
+			nodes = s.owner.findLedgerNodes(s.info)
+		}
 		s.mu.Lock()
 		if now := s.owner.opts.Now; s.attempts.Load() == seen && !now().Before(s.retryAt) {
 			// The ledger nodes can be rebuilt only once the ledger is open.
-			if !s.owner.rebuildDerived(s.Name(), s.info, off) && s.owner.rebuilder.tree.Load() != nil {
+			if !s.owner.rebuildDerived(s.Name(), s.info, off, nodes) && s.owner.rebuilder.tree.Load() != nil {
 				s.retryAt = now().Add(rebuildPause)
 			}
 			s.attempts.Add(1)
@@ -82,12 +87,23 @@ func (l *Ledger) RebuildDerived(part SegmentPart, err error) bool {
 // rebuildAfter calls rebuildDerived if err reports corruption.
 func (s *segments) rebuildAfter(err error, name string, info sstable.Info) bool {
 	corrupt, ok := errors.AsType[*vfs.CorruptError](err)
-	return ok && s.rebuildDerived(name, info, corrupt.Offset)
+	return ok && s.rebuildDerived(name, info, corrupt.Offset, s.findLedgerNodes(info))
+}
+
+// findLedgerNodes returns the ledger nodes that a segment must store, or nil if they are unavailable.
+func (s *segments) findLedgerNodes(info sstable.Info) []merkle.Hash {
+	tree := s.rebuilder.tree.Load()
+	if tree == nil {
+		return nil
+	}
+	// Without the nodes, a rebuild still restores the other derived data.
+	nodes, _ := tree.ReadLevel8(info.FirstSeq, info.LastSeq+1, treePages{segments: s, isForRebuild: true})
+	return nodes
 }
 
 // rebuildDerived rebuilds the derived data of the named segment file, which is corrupt at off. It
-// reports whether it changed the file.
-func (s *segments) rebuildDerived(name string, info sstable.Info, off int64) bool {
+// reports whether it changed the file. nodes is nil or the result of findLedgerNodes.
+func (s *segments) rebuildDerived(name string, info sstable.Info, off int64, nodes []merkle.Hash) bool {
 	// The name may refer to a new file at any time, so the same handle is read and written.
 	f, err := s.opts.FS.OpenRW(name)
 	if err != nil {
@@ -98,7 +114,7 @@ func (s *segments) rebuildDerived(name string, info sstable.Info, off int64) boo
 	if err != nil || !isInMetaTail(src, off) {
 		return false
 	}
-	changed, err := s.writeDerived(src, f, &info)
+	changed, err := s.writeDerived(src, f, &info, nodes)
 	if err == nil && changed {
 		err = f.Sync()
 	}
@@ -110,7 +126,7 @@ func (s *segments) rebuildDerived(name string, info sstable.Info, off int64) boo
 	return changed && err == nil
 }
 
-func (s *segments) writeDerived(src segfile.Source, out vfs.File, info *sstable.Info) (changed bool, err error) {
+func (s *segments) writeDerived(src segfile.Source, out vfs.File, info *sstable.Info, known []merkle.Hash) (changed bool, err error) {
 	s.rebuilder.mu.Lock()
 	defer s.rebuilder.mu.Unlock()
 	var files [2]vfs.File
@@ -123,9 +139,7 @@ func (s *segments) writeDerived(src segfile.Source, out vfs.File, info *sstable.
 		defer drop()
 	}
 	nodes := make([]merkle.Hash, (info.LastSeq+1)/merkle.TileWidth-info.FirstSeq/merkle.TileWidth)
-	if tree := s.rebuilder.tree.Load(); tree != nil {
-		copy(nodes, tree.Level8(info.FirstSeq, info.LastSeq+1))
-	}
+	copy(nodes, known)
 	return sstable.Rebuild(s.closing, src, out, info, sstable.RebuildOptions{Tail: files[0], LedgerNodes: nodes,
 		Writer: sstable.WriterOptions{Compression: s.opts.Compression, BlockBytes: s.opts.BlockBytes, Scratch: files[1]}})
 }
