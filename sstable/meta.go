@@ -36,50 +36,75 @@ func (t *Table) VerifyMeta(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for n := range fresh.top.parts {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		if _, err := fresh.loadPartition(n); err != nil {
-			return err
-		}
-		if _, err := fresh.getEncryptedKeys(n); err != nil {
-			return err
-		}
-	}
-	for i := range fresh.leaves.tileCount() {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		b, err := fresh.leafTile(i, false)
-		if err != nil {
-			return err
-		}
-		// Open has verified the root against the upper tree and the last partial tile.
-		if !fresh.isCompleteTile(i) {
-			continue
-		}
-		node, err := fresh.tileNode(i)
-		if err != nil {
-			return err
-		}
-		if merkle.RootOf(splitHashes(b)) != node {
-			return fresh.corruptError(fresh.leaves.tileHandle(i).Offset, fmt.Errorf("leaf tile %d does not match its tree node", i))
-		}
-	}
-	for i := range fresh.seqs.tileCount() {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		if _, err := fresh.getTile(fresh.seqs, i, false); err != nil {
-			return err
-		}
+	if err := fresh.verifyLookupData(ctx, func(segfile.Handle) bool { return true }); err != nil {
+		return err
 	}
 	if err := fresh.verifySummaryBlocks(ctx); err != nil {
 		return err
 	}
-	if _, err := fresh.sumSubjectIndex(func(subjectRecord) uint64 { return 0 }); err != nil {
+	return fresh.verifyRetained(ctx)
+}
+
+// VerifyThinMeta is like VerifyMeta for the ThinRanges, and for the tiles that hasTile selects.
+func (t *Table) VerifyThinMeta(ctx context.Context, hasTile func(segfile.Handle) bool) error {
+	fresh, err := t.reopenUncached()
+	if err != nil {
 		return err
 	}
-	return fresh.verifyRetained(ctx)
+	if _, err := fresh.getSummaryIndex(); err != nil {
+		return err
+	}
+	return fresh.verifyLookupData(ctx, hasTile)
+}
+
+// verifyLookupData verifies the index, the filters, the subject index and the selected tiles of a table
+// that has no cache.
+func (t *Table) verifyLookupData(ctx context.Context, hasTile func(segfile.Handle) bool) error {
+	for n := range t.top.parts {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if _, err := t.loadPartition(n); err != nil {
+			return err
+		}
+		if _, err := t.getEncryptedKeys(n); err != nil {
+			return err
+		}
+	}
+	for i := range t.leaves.tileCount() {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if !hasTile(t.leaves.tileHandle(i)) {
+			continue
+		}
+		b, err := t.leafTile(i, false)
+		if err != nil {
+			return err
+		}
+		// Open has verified the root against the upper tree and the last partial tile.
+		if !t.isCompleteTile(i) {
+			continue
+		}
+		node, err := t.tileNode(i)
+		if err != nil {
+			return err
+		}
+		if merkle.RootOf(splitHashes(b)) != node {
+			return t.corruptError(t.leaves.tileHandle(i).Offset, fmt.Errorf("leaf tile %d does not match its tree node", i))
+		}
+	}
+	for i := range t.seqs.tileCount() {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if !hasTile(t.seqs.tileHandle(i)) {
+			continue
+		}
+		if _, err := t.getTile(t.seqs, i, false); err != nil {
+			return err
+		}
+	}
+	_, err := t.sumSubjectIndex(func(subjectRecord) uint64 { return 0 })
+	return err
 }
