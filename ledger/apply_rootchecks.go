@@ -3,6 +3,8 @@ package ledger
 import (
 	"fmt"
 	"sync"
+
+	"github.com/scribe-ledger/scribe/merkle"
 )
 
 // maxPendingChecks limits the roots awaiting agreement. The oldest are dropped, because a later
@@ -51,7 +53,11 @@ func (a *applier) applyCheck(agreed RootCheck) error {
 	if agreed.Size > a.next {
 		return &DivergedError{What: what, Detail: fmt.Sprintf("this replica has only %d entries", a.next)}
 	}
-	own, err := a.l.tree.Load().RootAt(agreed.Size, a.l)
+	var own merkle.Hash
+	err := a.retryColdReads(func() (err error) { // the leaves may be those of a thin segment
+		own, err = a.l.tree.Load().RootAt(agreed.Size, a.l)
+		return err
+	})
 	if err != nil {
 		return err
 	}

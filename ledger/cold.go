@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/scribe-ledger/scribe/internal/storage/thintail"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/sstable"
@@ -18,7 +19,8 @@ import (
 type Cold interface {
 	// Open returns a source for an object without sending a request. meta supplies the object's
 	// bytes [MetaOffset, Bytes), starting at its own offset 0, and stays open while the source is
-	// in use. meta is nil with Options.RemoteMeta, and those bytes then come from the store too.
+	// in use. meta is nil with Options.RemoteMeta or a thin tail, and those bytes then come from
+	// the store too.
 	// The source's Name identifies the store and the object, and is not a path in Options.Dir. An
 	// error from ReadAt means that the store is currently unreadable, and does not wrap io.EOF. A
 	// corrupt object results in a *vfs.CorruptError. If the store denies this member access, the
@@ -85,15 +87,7 @@ func (s *segments) openCold(name string, g manifest.Segment) (*table, error) {
 }
 
 func (t *table) openCold(name string, g manifest.Segment) error {
-	size, err := t.file.Size()
-	if err != nil {
-		return err
-	}
-	if want := g.Object.Bytes - g.Object.MetaOffset; uint64(size) != want {
-		return &vfs.CorruptError{File: name, Offset: size,
-			Reason: fmt.Sprintf("metadata tail has %d bytes, but that of %s should have %d", size, g.Object.Name, want)}
-	}
-	src, err := t.owner.opts.Cold.Open(g.Object, tailReader{t.file, int64(g.Object.MetaOffset)})
+	src, err := t.openTailSource(name)
 	if err != nil {
 		return err
 	}
@@ -101,13 +95,77 @@ func (t *table) openCold(name string, g manifest.Segment) error {
 	expect.Bytes = g.Object.Bytes
 	t.Table, err = sstable.Open(coldSource{forwardingSource{src}, t}, t.owner.tableOptions(&expect))
 	if corrupt := (*vfs.CorruptError)(nil); errors.As(err, &corrupt) { // only the metadata tail was read
-		return &vfs.CorruptError{File: name, Offset: max(0, corrupt.Offset-int64(g.Object.MetaOffset)),
+		return &vfs.CorruptError{File: name, Offset: t.offsetInTail(corrupt.Offset),
 			Reason: "metadata tail: " + corrupt.Reason}
 	}
 	if err == nil && t.MetaOffset() != g.Object.MetaOffset {
 		err = &vfs.CorruptError{File: name, Reason: fmt.Sprintf("metadata tail is from a file with metadata offset %d, but %s has metadata offset %d", t.MetaOffset(), g.Object.Name, g.Object.MetaOffset)}
 	}
 	return err
+}
+
+// openTailSource returns the source that reads t's object and its whole or thin metadata tail.
+func (t *table) openTailSource(name string) (_ segfile.Source, err error) {
+	o, store := t.object, t.owner.opts.Cold
+	if t.thin, err = thintail.Open(t.file); err != nil {
+		return nil, err
+	}
+	if t.thin != nil {
+		if !t.thin.IsOf(o.Bytes, o.SHA256) {
+			return nil, &vfs.CorruptError{File: name, Reason: "the thin metadata tail does not belong to " + o.Name}
+		}
+		object, err := store.Open(o, nil)
+		return newThinSource(t.thin, object, o), err
+	}
+	size, err := t.file.Size()
+	if err != nil {
+		return nil, err
+	}
+	if err := t.checkTailSize(name, size); err != nil {
+		return nil, err
+	}
+	return store.Open(o, tailReader{t.file, int64(o.MetaOffset)})
+}
+
+// tailBytes returns the size of a cold table's metadata tail.
+func (t *table) tailBytes() uint64 {
+	if t.thin != nil {
+		return t.thin.FileBytes()
+	}
+	return t.object.Bytes - t.object.MetaOffset
+}
+
+func (t *table) checkTailSize(name string, size int64) error {
+	if want := int64(t.tailBytes()); size != want {
+		return &vfs.CorruptError{File: name, Offset: min(size, want),
+			Reason: fmt.Sprintf("metadata tail has %d bytes, but that of %s should have %d", size, t.object.Name, want)}
+	}
+	return nil
+}
+
+// offsetInTail converts an offset in a cold table's object to one in its metadata tail, or to 0.
+func (t *table) offsetInTail(off int64) int64 {
+	if t.thin != nil {
+		at, _ := t.thin.Locate(segfile.Handle{Offset: uint64(off)})
+		return int64(at)
+	}
+	return max(0, off-int64(t.object.MetaOffset))
+}
+
+// wholeTail returns the file of a cold table's metadata tail, or nil if that is thin or remote.
+func (t *table) wholeTail() vfs.File {
+	if t.thin != nil {
+		return nil
+	}
+	return t.file
+}
+
+// verifyTail verifies a cold table's metadata tail, without reading the object.
+func (t *table) verifyTail(ctx context.Context) error {
+	if t.thin != nil {
+		return t.thin.Verify(ctx, t.Table)
+	}
+	return t.VerifyMeta(ctx)
 }
 
 // A tailReader reads an object's metadata tail from a local file. It reports corruption at the

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -116,11 +117,23 @@ func (s *segments) fetchChunk(ctx context.Context, g manifest.Segment, f *incomi
 // durably stores it in the file name, replacing any existing file. It returns a table that reads
 // the tail and the object.
 func (s *segments) fetchMeta(ctx context.Context, name string, g manifest.Segment) (*table, error) {
+	return s.storeTail(ctx, name, g, func(ctx context.Context, f vfs.File) error {
+		ctx, cancel := s.coldContext(ctx)
+		defer cancel()
+		return s.copyObject(ctx, g, g.Object.MetaOffset, (&vfs.Appender{File: f}).Write)
+	})
+}
+
+// A tailWriter writes a whole or a thin metadata tail to an empty file.
+type tailWriter func(context.Context, vfs.File) error
+
+// storeTail implements fetchMeta and fetchThin.
+func (s *segments) storeTail(ctx context.Context, name string, g manifest.Segment, write tailWriter) (*table, error) {
 	if s.opts.Cold == nil {
 		return nil, fmt.Errorf("cannot read segment %s from %s in the object store: %w", infoOf(g).ID, g.Object.Name, ErrNoCold)
 	}
 	temporary := name + temporarySuffix
-	t, err := s.writeMeta(ctx, temporary, g)
+	t, err := s.writeMeta(ctx, temporary, g, write)
 	if err != nil {
 		_ = s.opts.FS.Remove(temporary) // on failure, the next Open removes it
 		return nil, err
@@ -135,9 +148,10 @@ func (s *segments) fetchMeta(ctx context.Context, name string, g manifest.Segmen
 	return t, nil
 }
 
-func (s *segments) writeMeta(ctx context.Context, name string, g manifest.Segment) (*table, error) {
-	ctx, cancel := s.coldContext(ctx)
+func (s *segments) writeMeta(ctx context.Context, name string, g manifest.Segment, write tailWriter) (*table, error) {
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	defer context.AfterFunc(s.closing, cancel)()
 	if err := s.opts.FS.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
@@ -146,7 +160,7 @@ func (s *segments) writeMeta(ctx context.Context, name string, g manifest.Segmen
 		return nil, err
 	}
 	defer f.Close()
-	err = s.copyObject(ctx, g, g.Object.MetaOffset, (&vfs.Appender{File: f}).Write)
+	err = write(ctx, f)
 	if err == nil {
 		err = f.Sync()
 	}
@@ -155,7 +169,7 @@ func (s *segments) writeMeta(ctx context.Context, name string, g manifest.Segmen
 	}
 	t, err := s.openCold(name, g)
 	if err == nil {
-		if err = t.VerifyMeta(ctx); err == nil {
+		if err = t.verifyTail(ctx); err == nil {
 			return t, nil
 		}
 		t.release()
@@ -179,11 +193,16 @@ func (s *segments) asObjectCorruption(err error, name string, g manifest.Segment
 
 // copyObject passes a segment's object, starting at off, to write in chunks.
 func (s *segments) copyObject(ctx context.Context, g manifest.Segment, off uint64, write func([]byte) (int, error)) error {
+	return s.copyRange(ctx, g, segfile.Handle{Offset: off, Length: g.Object.Bytes - off}, write)
+}
+
+// copyRange passes a range of a segment's object to write in chunks.
+func (s *segments) copyRange(ctx context.Context, g manifest.Segment, h segfile.Handle, write func([]byte) (int, error)) error {
 	failed := func(err error) error {
 		return &ColdError{Segment: infoOf(g).ID, Object: g.Object.Name, Err: err}
 	}
-	left := g.Object.Bytes - off
-	r, err := s.opts.Cold.Fetch(ctx, g.Object, off, left)
+	left := h.Length
+	r, err := s.opts.Cold.Fetch(ctx, g.Object, h.Offset, left)
 	if err != nil {
 		return failed(err)
 	}

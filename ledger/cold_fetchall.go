@@ -81,7 +81,7 @@ func (f *fetchAll) fetchSegment(ctx context.Context, c coldTable) error {
 	f.l.files.pin(id)
 	defer f.l.files.unpin(id)
 	onBytes := func(n int) { f.updateProgress(func(p *FetchProgress) { p.BytesDone += uint64(n) }) }
-	whole, name, err := f.l.segments.fetchWhole(ctx, c.Segment, c.table.file, onBytes)
+	whole, name, err := f.l.segments.fetchWhole(ctx, c.Segment, c.table.wholeTail(), onBytes)
 	if err == nil {
 		err = f.l.mover.switchTable(c.table, whole, name)
 		whole.release()

@@ -154,9 +154,23 @@ func (m *mover) renewMeta(ctx context.Context, id string) error {
 	if t == nil {
 		return err
 	}
-	meta, err := m.l.segments.fetchMeta(ctx, m.l.dir.metaFile(id), g)
-	if err != nil {
+	if err := m.replaceTail(ctx, g, t, t.thin != nil); err != nil {
 		return fmt.Errorf("renew the metadata tail of segment %s: %w", id, err)
+	}
+	return nil
+}
+
+// replaceTail downloads a whole or a thin metadata tail for the evicted segment g, which t reads.
+func (m *mover) replaceTail(ctx context.Context, g manifest.Segment, t *table, isThin bool) (err error) {
+	name := m.l.segments.fileOf(t)
+	var meta *table
+	if isThin {
+		meta, err = m.l.segments.fetchThin(ctx, name, g, m.l.peekView().state, m.l.readOwnTile)
+	} else {
+		meta, err = m.l.segments.fetchMeta(ctx, name, g)
+	}
+	if err != nil {
+		return err
 	}
 	defer meta.release()
 	return m.switchTable(t, meta, "")

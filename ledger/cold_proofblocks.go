@@ -62,9 +62,7 @@ func (t *table) proofBlocks() *proofBlocks {
 	if old != nil && old.reserved == reserved {
 		return old
 	}
-	accessKeys := reserved + string(keys.EntryKey("")[len(keys.Prefix()):]) // also before protection
-	b := &proofBlocks{t: t, reserved: reserved, prefixes: slices.Compact([]string{accessKeys,
-		string(command.SignersKey(reserved)), string(command.SignersKey("")), stateproof.FilterPrefix})}
+	b := &proofBlocks{t: t, reserved: reserved, prefixes: proofPrefixes(keys)}
 	err := b.selectExtents()
 	if err == nil {
 		b.reader, err = t.Through(func(src segfile.Source) segfile.Source { b.Source = src; return b })
@@ -78,6 +76,14 @@ func (t *table) proofBlocks() *proofBlocks {
 	t.blocks.CompareAndSwap(old, b)
 	t.owner.filters.wake()
 	return t.blocks.Load()
+}
+
+// proofPrefixes returns the prefixes of the keys in proof blocks.
+func proofPrefixes(keys *access.Table) []string {
+	reserved := cmp.Or(keys.Prefix(), access.DefaultPrefix)
+	accessKeys := reserved + string(keys.EntryKey("")[len(keys.Prefix()):]) // also before protection
+	return slices.Compact([]string{accessKeys, string(command.SignersKey(reserved)), string(command.SignersKey("")),
+		stateproof.FilterPrefix})
 }
 
 func (b *proofBlocks) selectExtents() error {

@@ -31,7 +31,7 @@ func (s coldSource) ReadAt(p []byte, off int64) (int, error) {
 
 // ReadFresh implements segfile.Refresher.
 func (s coldSource) ReadFresh(p []byte, off int64) (n int, err error) {
-	if t := s.t; uint64(off) >= t.object.MetaOffset && t.file != nil && t.owner.views.isCurrent(t) {
+	if t := s.t; t.hasLocally(off) && t.file != nil && t.owner.views.isCurrent(t) {
 		return t.fetchFromTail(p, off)
 	}
 	n, err = s.forwardingSource.ReadFresh(p, off)
@@ -42,7 +42,7 @@ func (s coldSource) ReadFresh(p []byte, off int64) (n int, err error) {
 // corruption so that the tail is renewed.
 func (t *table) fetchFromTail(p []byte, off int64) (int, error) {
 	s := t.owner
-	s.corruption.report(t.wrapError(&vfs.CorruptError{File: s.fileOf(t), Offset: off - int64(t.object.MetaOffset),
+	s.corruption.report(t.wrapError(&vfs.CorruptError{File: s.fileOf(t), Offset: t.offsetInTail(off),
 		Reason: "metadata tail: checksum mismatch"}))
 	ctx, cancel := s.coldContext(context.Background())
 	defer cancel()
@@ -58,7 +58,7 @@ func (t *table) fetchFromTail(p []byte, off int64) (int, error) {
 // has been compacted, it reports the corruption to the node. The store may also lack the object of
 // the compaction's output, and another member must then supply that object.
 func (s coldSource) translateError(off int64, err error) error {
-	if err == nil || uint64(off) >= s.t.object.MetaOffset || !errors.As(err, new(*vfs.CorruptError)) || !s.t.isCompacted() {
+	if err == nil || s.t.hasLocally(off) || !errors.As(err, new(*vfs.CorruptError)) || !s.t.isCompacted() {
 		return err
 	}
 	s.t.owner.corruption.report(err)

@@ -284,7 +284,10 @@ func (c *compactor) adoptObject(r manifest.Recorded, inputs []*table) error {
 	id := tlog.SegmentID(r.FirstSeq, r.LastSeq)
 	g := manifest.Segment{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq, Entries: r.LastSeq - r.FirstSeq + 1, Root: r.Root,
 		Object: r.Object}
-	t, err := c.l.segments.fetchMeta(context.Background(), c.l.dir.metaFile(id), g)
+	// The disk may have no space for the whole tail of an output whose inputs all had thin ones.
+	isThin := !slices.ContainsFunc(inputs, func(t *table) bool { return t.thin == nil })
+	plan := tailPlan{state: c.l.peekView().state, isThin: map[uint64]bool{g.FirstSeq: isThin}}
+	t, err := c.l.segments.fetchPlanned(context.Background(), c.l.dir.metaFile(id), g, plan)
 	if err != nil {
 		return err
 	}

@@ -24,6 +24,7 @@
 //	segment      flushing, opening, listing and removing segment files
 //	compaction   planning, building, installing and abandoning compactions
 //	cold         segments in the object store: reading, eviction and fetching
+//	thin         the smaller metadata tails of old segments on a crowded disk
 //	snapshot     sending, staging and installing the state, for catch-up and backups
 //	verify       checking and repairing copies of segments
 //	tree         the ledger's Merkle tree, its old pages, and the trees within a memtable
@@ -85,7 +86,7 @@
 //     SetMembers and Install.
 //   - flusher, compactor: each runs on its own goroutine, and so does the compactor's remover. With
 //     Options.Manual the owner calls FlushStep and CompactStep instead.
-//   - mover: runs in the caller of Evict, Fetch, FetchAll or RenewMeta, one call at a time. While
+//   - mover: runs in the caller of Evict, Fetch, FetchAll, Thin or RenewMeta, one call at a time. While
 //     it waits for the object store it holds no lock that a read, write or flush needs.
 //   - keyFilters: builds the key filter files on its own goroutine, or in FilterStep. That goroutine
 //     also updates the key index, and downloads the missing proof blocks of evicted segments.

@@ -6,6 +6,10 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
+// A disk is crowded if evicting every segment would leave less than uncrowdedHeadrooms times the
+// headroom: one to stay free, and one for compactions and the newest segments.
+const uncrowdedHeadrooms = 2
+
 // A DiskPolicy describes how the ledger's owner manages the free space of the disk. The zero value
 // reserves and evicts nothing.
 type DiskPolicy struct {
@@ -17,6 +21,9 @@ type DiskPolicy struct {
 	// CanEvict reports whether a segment needs no local file once it has an object. If CanEvict is
 	// nil, every segment needs one.
 	CanEvict func(*manifest.Segment) bool
+	// CanThin reports whether a state with this encoded membership may have thin metadata tails, which
+	// need feature level 9. If CanThin is nil or there is no headroom, all tails stay whole.
+	CanThin func(members []byte) bool
 	// IsStoreFailing indicates that nothing can be evicted at present.
 	IsStoreFailing bool
 	// StoreSharesDisk indicates that each upload puts a second copy of a segment on this disk.
@@ -36,11 +43,13 @@ type DiskUsage struct {
 	WatermarkBytes uint64
 	// UploadedBytes is the space that evictions at the watermark can free without a further upload.
 	UploadedBytes uint64
-	// UnevictableBytes is the used space that neither evictions at the watermark nor the end of a
-	// compaction would free. It includes the files of other programs.
+	// UnevictableBytes is the used space that neither evictions at the watermark, thin tails nor the
+	// end of a compaction would free. It includes the files of other programs.
 	UnevictableBytes uint64
 	// CompactionBytes is the space that a compaction can have, after evictions if necessary.
 	CompactionBytes uint64
+	// CrowdedBytes is the space that thin metadata tails should free, because evictions are not enough.
+	CrowdedBytes uint64
 
 	policy DiskPolicy
 	free   uint64
@@ -71,7 +80,9 @@ func (l *Ledger) DiskUsage() (DiskUsage, error) {
 	evictable, uploaded := l.evictableBytes(u.policy)
 	running, built := l.compactor.outputBytes()
 	u.UploadedBytes = uploaded
-	u.UnevictableBytes = subClamped(space.Total, space.Free+evictable+running+built)
+	afterEvictions := space.Free + evictable + running + built
+	u.UnevictableBytes = subClamped(space.Total, afterEvictions+l.thinnableBytes(u.policy))
+	u.CrowdedBytes = subClamped(uncrowdedHeadrooms*u.HeadroomBytes, subClamped(afterEvictions, reserve))
 
 	reachable := space.Free + running + built
 	if !u.policy.IsStoreFailing {
@@ -114,6 +125,25 @@ func (l *Ledger) evictableBytes(policy DiskPolicy) (evictable, uploaded uint64) 
 		}
 	}
 	return evictable, uploaded
+}
+
+// thinnableBytes returns the space that thin metadata tails can free, after evictions if necessary.
+func (l *Ledger) thinnableBytes(policy DiskPolicy) (bytes uint64) {
+	if policy.CanEvict == nil {
+		return 0
+	}
+	v, err := l.acquire()
+	if err != nil {
+		return 0
+	}
+	defer v.release()
+	x := l.segments.newThinning(v.state, policy)
+	for i, t := range v.tables {
+		if g := &v.state.Segments[i]; t.isCold() || policy.CanEvict(g) {
+			bytes += x.savings(g, t)
+		}
+	}
+	return bytes
 }
 
 // limitToWatermark returns the StageOptions.LocalBytes with which the segments of a snapshot leave

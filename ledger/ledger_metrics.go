@@ -91,6 +91,14 @@ func (m *metrics) addState(l *Ledger) {
 		func() float64 { return float64(len(l.partition.Load().compactions)) })
 	m.GaugeFunc("scribe_ledger_compactions_stuck", "Compactions that keep failing, or that do not fit on the disk.",
 		func() float64 { return float64(len(l.StuckCompactions())) })
+	m.GaugeFunc("scribe_ledger_thin_segments", "Evicted segments whose meta tail is thin.", func() (n float64) {
+		for _, t := range l.peekView().tables {
+			if t.thin != nil {
+				n++
+			}
+		}
+		return n
+	})
 	m.GaugeFunc("scribe_ledger_entries", "Entries in the ledger.", func() float64 { return float64(l.NextSeq()) })
 	m.GaugeFunc("scribe_ledger_installed_entries", "Entries in segments that the manifest lists.", func() float64 {
 		through, _ := l.Installed()

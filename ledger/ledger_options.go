@@ -77,6 +77,9 @@ type Options struct {
 	// ColdTimeout limits the time to download a segment's metadata tail, or one chunk for
 	// Staging.FetchObject or ReadEvicted. The default is 2 minutes.
 	ColdTimeout time.Duration
+	// RecentAge is the age, by entry times, below which a segment keeps its whole metadata tail on a
+	// crowded disk (see DiskPolicy.CanThin). Proofs from checkpoints of that age need no store.
+	RecentAge time.Duration
 	// RemoteMeta opens an archive for reading with only a manifest. Metadata tails are also read
 	// from Cold, and nothing is written to Dir.
 	RemoteMeta bool

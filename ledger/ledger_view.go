@@ -180,7 +180,7 @@ func (v *view) readLeaves(first uint64, dst []merkle.Hash) error {
 		n := 0
 		if t := v.tableOf(first); t != nil {
 			n = int(min(uint64(len(dst)), t.last-first+1))
-			if err := t.Leaves(first, dst[:n]); err != nil {
+			if err := t.readLeaves(first, dst[:n]); err != nil {
 				return t.wrapError(err)
 			}
 		} else if m := v.memtableOf(first); m != nil {

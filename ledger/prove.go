@@ -132,6 +132,7 @@ type prover struct {
 
 // provenLedger is the part of a Ledger that a prover reads.
 type provenLedger interface {
+	loadThinTiles(seqs []uint64) error
 	NextSeq() uint64
 	Origin() string
 	Signing() *sign.State

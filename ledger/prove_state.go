@@ -365,6 +365,9 @@ func (pr *prover) proveEntries(tree *tlog.Tree, p *stateproof.Proof, signed *sig
 	for i, e := range p.Entries {
 		seqs[i], leaves[i] = seqOfRecord(e.Record), merkle.LeafHash(e.Record)
 	}
+	if err := pr.ledger.loadThinTiles(seqs); err != nil {
+		return err
+	}
 	if p.Hashes, err = tree.MultiProof(seqs, signed.Size, pr.ledger); err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/internal/storage/thintail"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sstable"
@@ -28,7 +29,9 @@ type segments struct {
 	views      *views
 	rebuilder  derivedRebuilder
 	filters    *keyFilters
-	workers    workerPool // shared by all concurrent reads from the object store
+	workers    workerPool                              // shared by all concurrent reads from the object store
+	tiles      [cachedTiles]atomic.Pointer[cachedTile] // of thin segments, by index modulo cachedTiles
+	keptTiles  keptTiles
 }
 
 // openListed opens the segments of the manifest on disk.
@@ -50,10 +53,11 @@ func (s *segments) openAll(state *manifest.State) ([]*table, error) {
 	if s.opts.Cold != nil {
 		segments = withRecordedObjects(state).Segments
 	}
+	plan := s.planTails(state)
 	open := func(task int) error {
 		// Newest first, so that no index is loaded only to be displaced from the budget.
 		i := len(tables) - 1 - task
-		t, err := s.openAvailable(segments[i], state.TreeSize-state.TreeSize%merkle.TileWidth)
+		t, err := s.openAvailable(segments[i], state.TreeSize-state.TreeSize%merkle.TileWidth, plan)
 		if err == nil {
 			t.dropOldNodes(state.TreeSize)
 			tables[i] = t
@@ -103,8 +107,9 @@ type table struct {
 	object      manifest.Object // the object being read; zero if the segment file is local
 	// the segment file or metadata tail; nil if the tail is also read from the store
 	file     vfs.File
-	nodes    []merkle.Hash // preloaded ledger tree nodes; if nil, they are read on demand
-	earlier  *tlog.Tree    // supplies the nodes while the ledger opens, if Options.Earlier shares this Table
+	thin     *thintail.Tail // reads file if that is a thin tail; otherwise nil
+	nodes    []merkle.Hash  // preloaded ledger tree nodes; if nil, they are read on demand
+	earlier  *tlog.Tree     // supplies the nodes while the ledger opens, if Options.Earlier shares this Table
 	refs     atomic.Int64
 	sharers  *atomic.Int64 // number of tables with this Table; nil without Options.RemoteMeta
 	reads    atomic.Uint64 // successful lookups and scans; see Placed.Reads

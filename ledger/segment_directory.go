@@ -90,3 +90,13 @@ func (d *directory) readManifest() (*manifest.State, error) {
 func (d *directory) writeManifest(state *manifest.State) error {
 	return vfs.WriteFileAtomic(d.fs, d.path, manifestName, state.Encode())
 }
+
+// hasFileOf reports whether the segment with this ID has a file or a metadata tail.
+func (d *directory) hasFileOf(id string) bool {
+	for _, name := range []string{d.metaFile(id), d.segmentFile(id)} {
+		if _, err := d.fs.Stat(name); err == nil {
+			return true
+		}
+	}
+	return false
+}

@@ -122,14 +122,14 @@ func sameInfo(name string, own, want sstable.Info) error {
 //
 // A corrupt file is quarantined and its object is used instead. If the manifest does not list the
 // object yet, the caller supplies the object recorded in the log.
-func (s *segments) openAvailable(g manifest.Segment, tail uint64) (*table, error) {
+func (s *segments) openAvailable(g manifest.Segment, tail uint64, plan tailPlan) (*table, error) {
 	info := infoOf(g)
 	name := s.dir.segmentFile(info.ID)
 	if !g.Object.Exists() {
 		return s.openTable(name, info)
 	}
 	if _, err := s.opts.FS.Stat(name); errors.Is(err, fs.ErrNotExist) {
-		return s.openTail(g, tail)
+		return s.openTail(g, tail, plan)
 	} else if err != nil {
 		return nil, err
 	}
@@ -143,7 +143,7 @@ func (s *segments) openAvailable(g manifest.Segment, tail uint64) (*table, error
 	if !errors.As(fileErr, new(*vfs.CorruptError)) {
 		return t, fileErr
 	}
-	t, err := s.openTail(g, tail)
+	t, err := s.openTail(g, tail, plan)
 	if err != nil {
 		s.opts.Logger.Warn("cannot replace corrupt segment file with its object", "segment", info.ID, "error", err)
 		return nil, fileErr
@@ -172,12 +172,12 @@ func (s *segments) listObjects(state *manifest.State, tables []*table) (*manifes
 }
 
 // openTail opens a segment from its object, using the local metadata tail or downloading it.
-func (s *segments) openTail(g manifest.Segment, tail uint64) (*table, error) {
+func (s *segments) openTail(g manifest.Segment, tail uint64, plan tailPlan) (*table, error) {
 	info := infoOf(g)
 	t, err := s.openCold(s.dir.metaFile(info.ID), g)
 	if err == nil {
 		if _, err = t.LedgerNodes(); err == nil && g.LastSeq >= tail {
-			err = t.VerifyMeta(s.closing)
+			err = t.verifyTail(s.closing)
 		}
 		if err != nil {
 			t.release()
@@ -193,5 +193,5 @@ func (s *segments) openTail(g manifest.Segment, tail uint64) (*table, error) {
 		s.opts.Logger.Warn("metadata tail of cold segment is corrupt; fetching it again", "segment", info.ID, "object",
 			g.Object.Name, "error", err)
 	}
-	return s.fetchMeta(context.Background(), s.dir.metaFile(info.ID), g)
+	return s.fetchPlanned(context.Background(), s.dir.metaFile(info.ID), g, plan)
 }

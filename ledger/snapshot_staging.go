@@ -45,8 +45,9 @@ type Staging struct {
 	state *manifest.State // as received from the other member
 	parts []*stagedPart
 	cold  map[uint64]bool // first seqs of the parts that LocalBytes leaves in the store
-	next  int             // number of parts examined
-	read  atomic.Uint64   // bytes read by Examine to verify whole files
+	tails tailPlan
+	next  int           // number of parts examined
+	read  atomic.Uint64 // bytes read by Examine to verify whole files
 	ready *derivedState
 
 	encoded []byte // the encoded manifest of ready
@@ -85,7 +86,7 @@ func (l *Ledger) Stage(encoded []byte, opts StageOptions) (*Staging, error) {
 	state = withRecordedObjects(state)
 	opts.LocalBytes = l.limitToWatermark(opts.LocalBytes, state.Segments)
 	return &Staging{l: l, opts: opts, state: state, parts: l.planParts(state, opts.Suspect),
-		cold: partsForStore(state.Segments, opts)}, nil
+		cold: partsForStore(state.Segments, opts), tails: l.segments.planTails(state)}, nil
 }
 
 // SealPoint returns the Raft position and membership of the staged state.

@@ -119,7 +119,7 @@ func (s *Staging) adoptPart(p *stagedPart, id string) (done bool, err error) {
 	for i, name := range places {
 		t, err := s.l.segments.openCold(name, p.want)
 		if err == nil {
-			if err = t.VerifyMeta(context.Background()); err == nil {
+			if err = t.verifyTail(context.Background()); err == nil {
 				p.table, p.incoming = t, i > 0
 				break
 			}
@@ -130,7 +130,7 @@ func (s *Staging) adoptPart(p *stagedPart, id string) (done bool, err error) {
 		}
 	}
 	if p.table == nil {
-		t, err := s.l.segments.fetchMeta(context.Background(), s.l.dir.incomingMeta(id), p.want)
+		t, err := s.l.segments.fetchPlanned(context.Background(), s.l.dir.incomingMeta(id), p.want, s.tails)
 		if cold := (*ColdError)(nil); errors.As(err, &cold) {
 			s.l.opts.Logger.Warn("failed to fetch metadata tail from the object store; fetching the segment file instead", "error",
 				err)

@@ -42,7 +42,7 @@ func (s *segments) copyOfTable(t *table) Copy {
 	c := Copy{ID: tlog.SegmentID(t.first, t.last), FirstSeq: t.first, File: s.fileOf(t),
 		Bytes: t.Info().Bytes, Meta: t.isCold()}
 	if c.Meta {
-		c.Bytes = t.object.Bytes - t.object.MetaOffset
+		c.Bytes = t.tailBytes()
 	}
 	return c
 }
@@ -156,9 +156,8 @@ func (s *verifySource) open(l *Ledger) error {
 	s.size = size
 	if s.table.isCold() {
 		s.base, s.size = int64(s.table.object.MetaOffset), int64(s.table.object.Bytes)
-		if size != s.size-s.base {
-			return &vfs.CorruptError{File: s.name, Offset: min(size, s.size-s.base), Reason: fmt.Sprintf(
-				"metadata tail has %d bytes, but that of %s should have %d", size, s.table.object.Name, s.size-s.base)}
+		if err := s.table.checkTailSize(s.name, size); err != nil {
+			return err
 		}
 	}
 	// The table has the file open, so reads would succeed even if it had been unlinked.
@@ -179,13 +178,15 @@ func (s *verifySource) verify() error {
 	fresh, err := sstable.Open(s, sstable.Options{Expect: &info, ResidentBytes: -1})
 	switch {
 	case err != nil:
+	case s.table.thin != nil:
+		err = s.table.thin.Verify(s.ctx, fresh)
 	case s.table.isCold():
 		err = fresh.VerifyMeta(s.ctx)
 	default:
 		err = fresh.Verify(s.ctx, nil)
 	}
 	if corrupt, ok := errors.AsType[*vfs.CorruptError](err); ok && s.table.isCold() {
-		return &vfs.CorruptError{File: s.name, Offset: max(0, corrupt.Offset-s.base),
+		return &vfs.CorruptError{File: s.name, Offset: s.table.offsetInTail(corrupt.Offset),
 			Reason: "metadata tail: " + corrupt.Reason}
 	}
 	return err
@@ -208,6 +209,10 @@ func (s *verifySource) ReadAt(p []byte, off int64) (int, error) {
 	}
 	if s.stopped != nil {
 		return 0, s.stopped
+	}
+	if thin := s.table.thin; thin != nil {
+		s.unpaced += len(p)
+		return thin.ReadAt(p, off)
 	}
 	if off < s.base {
 		return 0, &vfs.CorruptError{File: s.name,

@@ -298,7 +298,8 @@ func (v *view) firstRetaining(now int64) int {
 	return sort.Search(len(*expiries), func(i int) bool { return (*expiries)[i] > now })
 }
 
-// leafAt returns the leaf hash of a published entry. It does not need the object store.
+// leafAt returns the leaf hash of a published entry. It needs the object store only for a segment
+// with a thin tail, which retains no key.
 func (v *view) leafAt(seq uint64) (merkle.Hash, error) {
 	var leaf [1]merkle.Hash
 	err := v.readLeaves(seq, leaf[:])

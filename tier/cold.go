@@ -6,6 +6,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -17,7 +18,10 @@ type Cold struct {
 	ranges *objstore.Ranges
 }
 
-var _ ledger.Cold = (*Cold)(nil)
+var (
+	_ ledger.Cold      = (*Cold)(nil)
+	_ ledger.TileStore = (*Cold)(nil)
+)
 
 // NewCold returns a Cold for store. The caller must close the store and ranges after the ledger.
 func NewCold(store objstore.Store, ranges *objstore.Ranges) *Cold { return &Cold{store, ranges} }
@@ -43,6 +47,25 @@ func (c *Cold) Fetch(ctx context.Context, o manifest.Object, off, n uint64) (io.
 		return nil, err
 	}
 	return &coldBody{r, o.Name}, nil
+}
+
+// ReadTile implements ledger.TileStore. It shares the deadline, the retries and the circuit breaker of
+// the other cold reads.
+func (c *Cold) ReadTile(index uint64, dst []merkle.Hash) error {
+	name := objstore.TileName(merkle.Tile{Index: index, Width: len(dst)})
+	b := make([]byte, len(dst)*merkle.HashSize)
+	src, err := c.ranges.Open(objstore.SealedObject{Name: name, Bytes: int64(len(b))}, nil)
+	if err != nil {
+		return err
+	}
+	// The range cache would keep a tile that a repair or a failover has replaced.
+	if _, err := src.Uncached().ReadAt(b, 0); err != nil {
+		return err
+	}
+	for i := range dst {
+		dst[i] = merkle.Hash(b[i*merkle.HashSize:])
+	}
+	return nil
 }
 
 // coldBody is a response body. Read errors are store failures and imply nothing about the object.

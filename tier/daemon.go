@@ -77,6 +77,7 @@ type Daemon struct {
 	excessBytes      uint64              // local bytes in excess of Options.MaxLocalBytes
 	evictionFailures map[string]*failure // by segment ID, if the last eviction failed
 	fetches          []placement         // objects to fetch, in order
+	thinnings        []string            // IDs of the segments whose metadata tails to thin, in order
 	// verdicts holds the decisions of Options.Region so far. classifySegments replaces the map,
 	// which is otherwise immutable.
 	verdicts map[manifest.Range]verdict

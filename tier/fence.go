@@ -27,7 +27,7 @@ func (t *Daemon) startRound(ctx context.Context) {
 	}
 	t.planRound(t.host.Now())
 	if err != nil {
-		t.evictions = nil
+		t.evictions, t.thinnings = nil, nil
 	}
 }
 

@@ -105,7 +105,7 @@ func (t *Daemon) fetchableBytes() uint64 {
 	return subClamped(t.host.FreeBytes(), t.disk.WatermarkBytes+t.disk.HeadroomBytes)
 }
 
-// needsEarlyRound reports whether the disk is below its watermark, and a round could evict a file.
+// needsEarlyRound reports whether the disk is below its watermark, and a round could free space.
 func (t *Daemon) needsEarlyRound(now time.Time) bool {
 	isEvicting := t.running[jobEvict] > 0 || (len(t.evictions) > 0 && t.excessBytes > 0)
 	if t.shortage() == 0 || isEvicting || now.Before(t.nextEarlyRound) {
@@ -113,6 +113,9 @@ func (t *Daemon) needsEarlyRound(now time.Time) bool {
 	}
 	if t.host.MissingBytes() > 0 && now.Sub(t.nextEarlyRound) >= fullDiskPause {
 		return true // The round asks for uploads, and finds out when a failing store is back.
+	}
+	if len(t.thinnings) == 0 && len(t.host.Ledger().DueThinnings(t.disk, t.archive.published.size)) > 0 {
+		return true
 	}
 	isRuleSuspended := t.host.FreeBytes() < spareBytes
 	return slices.ContainsFunc(t.evictableSegments(t.host.Ledger().Placements()), func(p *ledger.Placed) bool {

@@ -110,8 +110,8 @@ func (t *Daemon) nextTask(now time.Time) *task {
 		t.nextRound = now.Add(t.opts.Interval)
 		return &task{jobCheckOwner, t.startRound}
 	}
-	for _, find := range [...]func(time.Time) *task{t.nextUpload, t.nextEviction, t.nextFetch, t.nextPublication,
-		t.nextRefill, t.nextSweep, t.nextDigestLists} {
+	for _, find := range [...]func(time.Time) *task{t.nextUpload, t.nextEviction, t.nextThinning, t.nextFetch,
+		t.nextPublication, t.nextRefill, t.nextSweep, t.nextDigestLists} {
 		if w := find(now); w != nil {
 			return w
 		}
@@ -124,4 +124,5 @@ func (t *Daemon) nextTask(now time.Time) *task {
 func (t *Daemon) planRound(now time.Time) {
 	t.uploadsDue, t.archive.due = true, true
 	t.planMoves(now)
+	t.planThinnings()
 }

@@ -14,8 +14,8 @@ import (
 type SealedObject struct {
 	Name       string // relative to the store's prefix; see SegmentName
 	Bytes      int64
-	SHA256     [sha256.Size]byte
-	MetaOffset int64 // start of the segment's meta tail
+	SHA256     [sha256.Size]byte // zero for an object that its reader verifies in another way
+	MetaOffset int64             // start of the segment's meta tail
 }
 
 // checkAttributes compares the attributes reported by the store with the record. If the store has
@@ -25,7 +25,8 @@ func (o *SealedObject) checkAttributes(store string, got Object) error {
 	if got.Size != o.Bytes {
 		return o.corruptError(store, min(got.Size, o.Bytes), "the object has %d bytes, expected %d", got.Size, o.Bytes)
 	}
-	if got.SHA256 != nil && !bytes.Equal(got.SHA256, o.SHA256[:]) {
+	isSumKnown := o.SHA256 != [sha256.Size]byte{}
+	if isSumKnown && got.SHA256 != nil && !bytes.Equal(got.SHA256, o.SHA256[:]) {
 		return o.corruptError(store, 0, "the object has SHA-256 %x, expected %x", got.SHA256, o.SHA256)
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/storage/thintail"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -63,6 +64,17 @@ func (c *checker) checkCold(s *manifest.Segment) {
 	}
 	defer src.close()
 	c.report.Checked.Segments++
+	thin, err := thintail.Open(src.file)
+	if thin != nil {
+		err = c.checkThin(thin, s)
+	}
+	if err != nil && c.ctx.Err() == nil {
+		c.reportError(KindSegmentDamaged, name, lost, remedyMeta, err)
+		c.tree.skipSegment(s)
+	}
+	if thin != nil || err != nil {
+		return
+	}
 	if want := int64(s.Object.Bytes - s.Object.MetaOffset); src.size != want {
 		c.addCorruption(KindSegmentSize, name, min(src.size, want), lost, remedyMeta,
 			"the meta tail has %d bytes, the manifest says %d", src.size, want)
@@ -91,6 +103,30 @@ func (c *checker) checkCold(s *manifest.Segment) {
 	}
 	c.window.startSegment(s.FirstSeq, s.Entries, c.opts.WindowEntries)
 	c.tree.addSegment(t, s, name, &c.window, false)
+}
+
+// checkThin checks a thin meta tail. It has few leaf hashes, so the roots are computed from the stored
+// nodes above them.
+func (c *checker) checkThin(thin *thintail.Tail, s *manifest.Segment) error {
+	c.addNotice(KindNotChecked, thin.Name(), "", "not checked: the leaf hashes of segment %s, which its thin meta tail omits", idOf(s))
+	if !thin.IsOf(s.Object.Bytes, s.Object.SHA256) {
+		return &vfs.CorruptError{File: thin.Name(), Reason: "the thin meta tail does not belong to " + s.Object.Name}
+	}
+	t, err := sstable.Open(thin, sstable.Options{Cache: c.cache, ResidentBytes: -1})
+	if err != nil {
+		return err
+	}
+	if why := describeMismatch(t.Info(), s); why != "" {
+		return &vfs.CorruptError{File: thin.Name(), Reason: why}
+	}
+	if err := thin.Verify(c.ctx, t); err != nil {
+		return err
+	}
+	nodes, err := t.LedgerNodes()
+	if err != nil {
+		return err
+	}
+	return c.tree.addThinSegment(thin, nodes, s)
 }
 
 // isMeta reports whether name is the file name of a meta tail.

@@ -3,10 +3,12 @@ package fsck
 import (
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/storage/thintail"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // window holds the leaf hashes of a range of seqs. It is reused for all segments.
@@ -124,6 +126,34 @@ func (t *treeCheck) addSegment(table *sstable.Table, s *manifest.Segment, name s
 			return
 		}
 	}
+}
+
+// addThinSegment adds the leaves of a segment's first and last tiles, and its nodes for the tiles
+// between them.
+func (t *treeCheck) addThinSegment(thin *thintail.Tail, nodes []merkle.Hash, s *manifest.Segment) error {
+	if t.broken != "" {
+		return nil
+	}
+	firstTile, lastTile := s.FirstSeq/merkle.TileWidth, s.LastSeq/merkle.TileWidth
+	if uint64(len(nodes)) < lastTile-firstTile {
+		return &vfs.CorruptError{File: thin.Name(), Reason: "the segment stores too few ledger tree nodes"}
+	}
+	for index := firstTile; index <= lastTile; index++ {
+		if firstTile < index && index < lastTile {
+			t.frontier.AppendSubtree(merkle.TileHeight, nodes[index-firstTile])
+			continue
+		}
+		leaves, err := thin.ReadTile(index)
+		if err != nil {
+			return err
+		}
+		for i, leaf := range leaves {
+			if seq := index*merkle.TileWidth + uint64(i); s.FirstSeq <= seq && seq <= s.LastSeq {
+				t.addLeaf(leaf)
+			}
+		}
+	}
+	return nil
 }
 
 func (t *treeCheck) addLeaf(leaf merkle.Hash) {

@@ -5,6 +5,8 @@ import (
 	"io"
 	"path"
 
+	"github.com/scribe-ledger/scribe/internal/storage/thintail"
+	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -39,15 +41,32 @@ func openSegment(fsys vfs.FS, name string) (*sstable.Table, io.Closer, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	src := &fileSource{File: f}
-	if src.size, err = f.Size(); err == nil {
-		if whole := sstable.WholeBytes(src); isMetaTail(name) && whole > src.size {
-			src.size, src.from = whole, whole-src.size
-		}
-		var t *sstable.Table
-		if t, err = sstable.Open(src, sstable.Options{Cache: sstable.NewBlockCache(segmentCache), ResidentBytes: -1}); err == nil {
-			return t, f, nil
-		}
+	src, err := openSource(f, isMetaTail(name))
+	if err != nil {
+		return nil, nil, errors.Join(err, f.Close())
 	}
-	return nil, nil, errors.Join(err, f.Close())
+	t, err := sstable.Open(src, sstable.Options{Cache: sstable.NewBlockCache(segmentCache), ResidentBytes: -1})
+	if err != nil {
+		return nil, nil, errors.Join(err, f.Close())
+	}
+	return t, f, nil
+}
+
+// openSource returns the source for a segment's file, or for its whole or thin meta tail.
+func openSource(f vfs.File, isTail bool) (segfile.Source, error) {
+	size, err := f.Size()
+	if err != nil {
+		return nil, err
+	}
+	src := &fileSource{File: f, size: size}
+	if !isTail {
+		return src, nil
+	}
+	if thin, err := thintail.Open(f); thin != nil || err != nil {
+		return thin, err
+	}
+	if whole := sstable.WholeBytes(src); whole > size {
+		src.size, src.from = whole, whole-size
+	}
+	return src, nil
 }

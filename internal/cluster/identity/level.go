@@ -20,6 +20,9 @@ const Level = 9
 // LevelAbandonment is the feature level that adds the command that abandons a stuck compaction.
 const LevelAbandonment = 9
 
+// LevelThinTails is the feature level that adds the thin meta tails of evicted segments.
+const LevelThinTails = 9
+
 // LevelDisasters is the feature level that adds recoveries that fence the former members, and the
 // record of the steps that remain after a restore or a recovery.
 const LevelDisasters = 8

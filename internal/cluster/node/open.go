@@ -78,6 +78,7 @@ func (n *Node) open() (err error) {
 	lo.DiskPolicy = func(totalBytes uint64) ledger.DiskPolicy {
 		policy := n.tier.DiskPolicy(totalBytes)
 		policy.ReserveBytes = uint64(baseReserve(&n.opts, n.log, totalBytes))
+		policy.CanThin = n.canThin
 		return policy
 	}
 	if n.tier != nil {
@@ -114,6 +115,16 @@ func (n *Node) open() (err error) {
 		return nil
 	}
 	return n.openCore()
+}
+
+// canThin implements ledger.DiskPolicy.CanThin. A new member's directory gets its level only when its
+// first snapshot is installed, so the level of that snapshot's membership counts too.
+func (n *Node) canThin(encodedMembers []byte) bool {
+	if n.identity.Level() >= identity.LevelThinTails {
+		return true
+	}
+	members, err := raft.ParseMembership(encodedMembers)
+	return err == nil && members.Level >= identity.LevelThinTails
 }
 
 // openLedger opens the ledger. If the state cannot be trusted and other members have a copy, it

@@ -50,7 +50,7 @@ func (n *Node) openOwners() {
 			return instances
 		},
 		Root:   func() (uint64, merkle.Hash) { return n.ledger.Root() },
-		RootAt: func(size uint64) (merkle.Hash, error) { return n.ledger.RootAt(size) },
+		RootAt: func(size uint64) (merkle.Hash, error) { return n.ledger.KeepRootAt(size) },
 		HasReplaced: func(cluster string) bool {
 			f := n.identity.Record.Failover
 			return f != nil && f.Cluster == n.ClusterID() && n.identity.DescendsFrom(cluster)

@@ -85,7 +85,7 @@ func (l subjectLedger) HasLossMarker(marker erasure.SubjectID) (bool, error) {
 
 func (l subjectLedger) NextSeq() uint64 { return l.ledger.NextSeq() }
 
-func (l subjectLedger) RootAt(size uint64) (merkle.Hash, error) { return l.ledger.RootAt(size) }
+func (l subjectLedger) RootAt(size uint64) (merkle.Hash, error) { return l.ledger.KeepRootAt(size) }
 
 func (l subjectLedger) ScanSubjectKeys(ctx context.Context, from uint64, visit func(erasure.KeyID) error) (uint64, error) {
 	return l.ledger.ScanSubjectKeys(ctx, from, visit)

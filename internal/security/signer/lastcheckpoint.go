@@ -91,7 +91,7 @@ func (d *Daemon) compareExternal(last sign.Signed) (problem string, err error) {
 
 // checkPrefix returns "" if c is a prefix of this ledger. Otherwise it returns the reason.
 func (d *Daemon) checkPrefix(whose string, c tlog.Checkpoint) (string, error) {
-	root, err := d.host.Ledger().RootAt(c.Size)
+	root, err := d.host.Ledger().KeepRootAt(c.Size)
 	switch {
 	case errors.Is(err, merkle.ErrRange):
 		return fmt.Sprintf("%s covers %d entries, but the ledger has %d", whose, c.Size, d.host.Ledger().NextSeq()), nil

@@ -46,6 +46,7 @@ func NodeOptions(fsys vfs.FS, c config.Config) node.Options {
 		opts.Initial = append(opts.Initial, node.Founder{NodeID: p.ID, RaftAddr: p.RaftAddr})
 	}
 	opts.Ledger.SealAge = OrNone(opts.Ledger.SealAge)
+	opts.Ledger.RecentAge = min(c.Idempotency.Retention, 24*time.Hour)
 	opts.Ledger.CompactFanIn = OrNone(opts.Ledger.CompactFanIn)
 	if c.Storage.WALAppend == "stores" {
 		opts.WAL.Method = wal.ByStores

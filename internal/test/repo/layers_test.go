@@ -93,6 +93,7 @@ var layers = []map[string]string{
 	{
 		"client":                       "access backoff certs cosig erasure evidence integer jsonfilter listwire merkle percent plaintext position reload route sign stateproof system threshold tlog trust verify",
 		"internal/storage/extractfile": "merkle tlog wire",
+		"internal/storage/thintail":    "merkle segfile sstable vfs wire",
 		"internal/storage/keyfilter":   "merkle stateproof tlog",
 		"internal/storage/keyindex":    "merkle stateproof tlog",
 		"internal/cluster/clock":       "merkle sign wire",
@@ -111,7 +112,7 @@ var layers = []map[string]string{
 		"internal/storage/keybackup":   "archive erasure manifest objstore subject vfs",
 		"internal/storage/objopen":     "config folder objstore reload s3store vfs",
 		"ledger": `access checklist command condition erasure extractfile hashindex index integer keyfilter keyindex manifest memtable merkle
-			metricset quota segfile sign sstable stateproof system tally threshold tlog vfs`,
+			metricset quota segfile sign sstable stateproof system tally thintail threshold tlog vfs`,
 		"ledger/nodeapi": "client condition identity merkle objstore",
 	},
 	{
@@ -150,9 +151,9 @@ var layers = []map[string]string{
 		"internal/admin/bulk":      "access client datafile erasure history integer tlog vfs",
 		"internal/admin/failback":  "client identity merkle raft recovery",
 		"internal/admin/fsck": `access archive bootstrap command discovery erasure humanize identity index keybackup ledger
-			manifest merkle objstore ownership raft signer sstable subject tlog vfs wal`,
+			manifest merkle objstore ownership raft signer sstable subject thintail tlog vfs wal`,
 		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger
-			manifest objstore raft sstable tlog vfs wal`,
+			manifest objstore raft segfile sstable thintail tlog vfs wal`,
 		"internal/admin/lake":      "client history objstore spool tlog vfs",
 		"internal/admin/migrate":   "access client humanize spool system tlog",
 		"internal/admin/reconcile": "access client command erasure index integer manifest merkle percent recovery system tlog",

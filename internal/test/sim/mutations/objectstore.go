@@ -10,7 +10,7 @@ func objectStoreMutations() []Mutation {
 		{Bug: 54, Name: "meta-unverified",
 			What: "a segment file is evicted although its meta tail belongs to another segment",
 			Edits: []Edit{{File: "ledger/cold_fetch.go", In: "func (s *segments) writeMeta(",
-				Old: "if err = t.VerifyMeta(ctx); err == nil {", New: "if err = ctx.Err(); err == nil {"}},
+				Old: "if err = t.verifyTail(ctx); err == nil {", New: "if err = ctx.Err(); err == nil {"}},
 			Tests: []string{"./ledger"}, SkipSim: "its store never returns foreign bytes with valid checksums"},
 		{Bug: 56, Name: "put-overwrites", What: "a second put of a name overwrites the first",
 			Edits: []Edit{{File: "tier/objstore/s3store/put.go", In: "func (s *Store) Put(",

@@ -1,0 +1,47 @@
+package tier
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// planThinnings chooses the metadata tails to thin in this round. The caller must hold mu.
+func (t *Daemon) planThinnings() {
+	t.thinnings = t.host.Ledger().DueThinnings(t.disk, t.archive.published.size)
+}
+
+// nextThinning returns the next thinning. It counts as an eviction, of a part of the tail.
+func (t *Daemon) nextThinning(time.Time) *task {
+	if t.running[jobEvict]+t.running[jobCheckOwner] > 0 || len(t.thinnings) == 0 {
+		return nil
+	}
+	id := t.thinnings[0]
+	t.thinnings = t.thinnings[1:]
+	return &task{jobEvict, func(ctx context.Context) { t.thinTail(ctx, id) }}
+}
+
+// thinTail thins a segment's metadata tail. The next round retries a failure.
+func (t *Daemon) thinTail(ctx context.Context, id string) {
+	done, ok := t.scrubber.lockEviction(id)
+	if !ok {
+		return // The object is corrupt, so the tail may be the only intact copy of its part.
+	}
+	defer done()
+	err := t.host.Ledger().Thin(ctx, id)
+	if err == nil || errors.Is(err, ledger.ErrNoSegment) || ctx.Err() != nil {
+		return
+	}
+	t.metrics.errors[jobEvict].Inc()
+	t.host.Logger.Warn("failed to thin a metadata tail; will retry", "segment", id, "error", err)
+	if vfs.IsCorrupt(err) {
+		t.scrubber.ReportCorruptObject(err)
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.thinnings = nil // The others would fail in the same way.
+}
