@@ -49,12 +49,18 @@ type member struct {
 	options e2e.Options
 }
 
-// startCluster forms a cluster of the binaries in binDir, on disks of the given sizes.
-func startCluster(t *testing.T, binDir string, diskMiB [3]int, env ...string) *cluster {
+// newCluster prepares a cluster of the binaries in binDir, which has no member yet.
+func newCluster(t *testing.T, binDir string, env ...string) *cluster {
 	s3 := s3test.Start(t)
 	c := &cluster{t: t, s3: e2e.StartStoreProxy(t, s3.Endpoint), binDir: binDir, env: env}
 	c.Production = e2e.NewProduction(t, s3, c.s3.URL)
 	c.adminKey = c.Secret("admin")
+	return c
+}
+
+// startCluster forms a cluster on disks of the given sizes.
+func startCluster(t *testing.T, binDir string, diskMiB [3]int, env ...string) *cluster {
+	c := newCluster(t, binDir, env...)
 	for _, size := range diskMiB {
 		disk := e2e.MountSmallDisk(t, fmt.Sprint(size, "m"))
 		c.addMember(disk.Inside("data"), disk.Enter, c.InitialCluster()...)
@@ -243,7 +249,7 @@ func (c *cluster) scrape(m *member) (map[string]float64, error) {
 	}
 	all := map[string]float64{}
 	for line := range strings.Lines(string(body)) {
-		if !strings.HasPrefix(line, "scribe_") {
+		if strings.HasPrefix(line, "#") {
 			continue
 		}
 		end := strings.LastIndexByte(line, ' ')
