@@ -119,6 +119,9 @@ func (b *answerProver) readAhead(seqs []uint64) ([]*Entry, error) {
 	n := min(len(seqs), maxIncludedAhead)
 	if b.InLedgerTree {
 		n = min(n, maxOverlap) // The response can end after any entry.
+		if err := b.ledger.loadThinTiles(seqs[:n]); err != nil {
+			return nil, err
+		}
 	}
 	entries := make([]*Entry, n)
 	err := b.ledger.segments.forEach(n, n > 1, func(i int) (err error) {

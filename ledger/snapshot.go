@@ -94,7 +94,7 @@ func (h *Held) Release() {
 // copy if that is intact, so that corruption in either copy alone does no harm.
 func (l *Ledger) readObject(ctx context.Context, t *table) (io.ReadCloser, error) {
 	o, local := t.object, &verifySource{ctx: ctx, table: t, file: t.file, name: l.segments.fileOf(t)}
-	if t.wholeTail() == nil || local.open(l) != nil || local.verify() != nil {
+	if !t.hasLocalLeaves() || local.open(l) != nil || local.verify() != nil {
 		return l.opts.Cold.Fetch(ctx, o, 0, o.Bytes)
 	}
 	data, err := l.opts.Cold.Fetch(ctx, o, 0, o.MetaOffset)

@@ -116,7 +116,7 @@ func (l *Ledger) PeekLeaves(first uint64, dst []merkle.Hash) bool {
 			return v.readLeaves(first, dst) == nil // the rest is in memtables
 		}
 		n := min(uint64(len(dst)), t.last-first+1)
-		if t.file == nil || t.thin != nil || t.PeekLeaves(first, dst[:n]) != nil {
+		if !t.hasLocalLeaves() || t.PeekLeaves(first, dst[:n]) != nil {
 			return false
 		}
 		first, dst = first+n, dst[n:]

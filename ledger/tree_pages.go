@@ -129,16 +129,7 @@ func (p treePages) recoverPage(v *view, stored []nodeRun, root merkle.Hash) (*me
 }
 
 // hasLocalLeaves reports whether t's file has all of the segment's leaf hashes.
-func (t *table) hasLocalLeaves() bool {
-	if t.file == nil {
-		return false
-	}
-	if !t.isCold() {
-		return true
-	}
-	size, err := t.file.Size()
-	return err == nil && uint64(size) == t.object.Bytes-t.object.MetaOffset
-}
+func (t *table) hasLocalLeaves() bool { return t.file != nil && t.thin == nil }
 
 // recoverRun computes the nodes of a run from local leaves. Without those, it reads all of the segment's
 // nodes, which come from the object if their checksum fails.

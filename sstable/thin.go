@@ -53,5 +53,6 @@ func (t *Table) SeqTileOf(seq uint64) segfile.Handle {
 
 // HasUnexpiredKeys reports whether FindRetainedKey can find a key, or a count of rejections, at now.
 func (t *Table) HasUnexpiredKeys(now int64) bool {
-	return max(t.retained.latestExpiry(), t.rejected.latestExpiry()) > now
+	_, expires := t.RetainedKeys()
+	return expires > now
 }
