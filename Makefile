@@ -401,8 +401,9 @@ large: $(BIN)/versitygw ## build a ledger of ENTRIES (300000) entries as product
 
 # 9cb518a is the last release that plans compactions that do not fit, so it does not follow OLDER.
 .PHONY: years
-years: $(BIN)/older/9cb518a/scribe-node $(BIN)/versitygw ## outgrow three small disks, fill them without S3, and upgrade stuck compactions; YEARS takes flags
-	$(GO) test $(E2E)/years -tags years -count 1 -timeout 40m -v -older $(abspath $(<D)) $(YEARS)
+years: $(BIN)/older/9cb518a/scribe-node $(BIN)/versitygw ## outgrow three small disks, fill them without S3, upgrade stuck compactions, and count an old ledger's costs; YEARS takes flags
+	$(GO) test ./ledger -tags years -count 1 -v -run '^TestHeapPerOldPayment$$'
+	$(GO) test $(E2E)/years -tags years -count 1 -timeout 90m -v -older $(abspath $(<D)) $(YEARS)
 
 $(BIN)/older/%/scribe-node:
 	set -e -o pipefail; src=$$(mktemp -d); trap 'rm -rf "$$src"' EXIT; \

@@ -35,6 +35,7 @@ func TestPaymentsInAnOldLedger(t *testing.T) {
 		cpuTimes = append(cpuTimes, h.countNewPayments(h.first))
 		h.countColdRequests()
 		h.repeatOldPayments(h.first)
+		h.countNightlyCheck()
 	}
 	t.Logf("the node's CPU time for a new payment: %v, and then %v", cpuTimes[0], cpuTimes[1])
 
@@ -46,7 +47,7 @@ func TestPaymentsInAnOldLedger(t *testing.T) {
 
 // countNewPayments checks the reads for new ids, and returns the member's CPU time for each.
 func (h *history) countNewPayments(m *member) time.Duration {
-	const cpuSeconds = "process_cpu_seconds_total"
+	const cpuSeconds, lookupPages = "process_cpu_seconds_total", "scribe_ledger_lookup_pages_total"
 	tenant := h.newTenant(m)
 	pay := func(n int) {
 		for range n {
@@ -55,11 +56,12 @@ func (h *history) countNewPayments(m *member) time.Duration {
 		}
 	}
 	pay(100) // makes the accounts active
-	storeReads, cpu := h.s3.DataReads.Load(), h.metric(m, cpuSeconds)
+	storeReads, pages, cpu := h.s3.DataReads.Load(), h.metric(m, lookupPages), h.metric(m, cpuSeconds)
 	pay(measuredPayments)
 	cpu = h.metric(m, cpuSeconds) - cpu
 	storeReads = h.s3.DataReads.Load() - storeReads
 	h.wantAtMost(fmt.Sprint("store reads for a new id at node ", m.id), float64(storeReads)/measuredPayments, 0.01)
+	h.wantAtMost("local reads for it", (h.metric(m, lookupPages)-pages)/measuredPayments, 3)
 	return time.Duration(cpu / measuredPayments * float64(time.Second))
 }
 
@@ -86,6 +88,18 @@ func (h *history) countColdRequests() {
 		h.t.Errorf("the statement has %d lines", lines)
 	}
 	h.wantAtMost("round trips for a statement of 100 lines", float64(trips), 20)
+}
+
+// countNightlyCheck compares what the first and the second incremental check read from the archive.
+func (h *history) countNightlyCheck() {
+	state := filepath.Join(h.t.TempDir(), "fsck.state")
+	var bytes [2]int64
+	for night := range bytes {
+		before := h.s3.DataBytes.Load()
+		h.scribe("", "fsck", "--bucket", h.Archive(), "--incremental", state)
+		bytes[night] = h.s3.DataBytes.Load() - before
+	}
+	h.wantAtMost("share of the old data that a nightly check reads", float64(bytes[1])/float64(bytes[0]), 0.02)
 }
 
 // repeatOldPayments sends a payment of every segment again.
@@ -164,7 +178,7 @@ func (h *history) sumKeptBytes() (sum int64) {
 }
 
 // checkThinLedger runs the operator's jobs on members with thin tails, and restores the ledger onto a
-// crowded disk. It ends the cluster.
+// crowded disk, which gets thin tails too. It ends the cluster.
 func (h *history) checkThinLedger() {
 	h.audit()
 	h.scribe("admin", "scrub")
@@ -179,8 +193,9 @@ func (h *history) checkThinLedger() {
 	restored := *h
 	restored.cluster = &cluster{Production: h.Rehearsal(), t: h.t, s3: h.s3, adminKey: h.adminKey, binDir: h.binDir, env: h.env}
 	disk := e2e.MountSmallDisk(h.t, agedDisk)
-	restored.scribe("", "restore", h.Archive(), disk.Outside("data"))
-	restored.addMember(disk.Inside("data"), disk.Enter)
+	restored.scribe("", "tier", "copy", backup, restored.Archive())
+	restored.addMember(disk.Inside("data"), disk.Enter, "--restore-from", restored.Archive())
+	restored.awaitSettled()
 	restored.awaitHealth()
 	restored.repeatOldPayments(restored.members[0])
 }

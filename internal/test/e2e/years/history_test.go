@@ -118,7 +118,7 @@ func (h *history) awaitSettled() {
 		if err != nil {
 			return err.Error()
 		}
-		for _, series := range []string{"scribe_ledger_thin_segments", "scribe_ledger_filters"} {
+		for _, series := range []string{"scribe_ledger_thin_segments", "scribe_ledger_filters", "scribe_ledger_key_index_segments"} {
 			if all[series] < float64(h.segments) {
 				return fmt.Sprintf("%s is %v of %d", series, all[series], h.segments)
 			}
