@@ -26,6 +26,7 @@ func startFilterCluster(t *testing.T, disks [3]vfs.FS) *hub {
 	for i, f := range initial {
 		h.openWith(t, f.NodeID, disks[i], initial, func(o *Options) {
 			o.Ledger.SealBytes, o.Ledger.CompactFanIn, o.ElectionTicks = 1<<20, -1, 60_000
+			o.ScrubBytesPerSecond = -1 // A scrub would find a false filter before the voters do.
 			o.Network, o.Registerer = currentLink{link{h, o.NodeID}}, prometheus.NewRegistry()
 			if o.NodeID == 1 {
 				o.ElectionTicks = 20
