@@ -145,5 +145,6 @@ func Bugs() []Bug {
 		{Number: 128, What: "personal data that outlives its erasure"},
 		{Number: 129, What: "an honest ledger accused of tampering"},
 		{Number: 130, What: "a key that derived data wrongly calls absent"},
+		{Number: 131, What: "metadata thinned too early, or read back unverified"},
 	}
 }
