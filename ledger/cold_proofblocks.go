@@ -22,8 +22,9 @@ import (
 
 // The proof blocks of an evicted segment are the data blocks that proofs of other data read: those
 // with segment records, filter records, access keys and signing key changes. A segment that is too
-// small for a key filter proves absence by neighbors, so all its blocks count. A file beside the key
-// filters has a copy of them, which is not state. Other reads, and so the scrubber, use the object.
+// small for a key filter proves absence by neighbors, so all its blocks count, and they rule out new
+// keys too. A file beside the key filters has a copy of them, which is not state. Other reads, and
+// so the scrubber, use the object.
 
 const (
 	maxProofBlockBytes   = 32 << 20  // per segment; a kind of entry that does not fit is omitted

@@ -189,6 +189,9 @@ func (s *keyFilters) syncFiles() (missing []*table, v *view, err error) {
 		}
 		segment := descriptorOf(t.Info())
 		name := s.l.dir.filterFile(segment.ID())
+		if f := s.trustedFilter(segment); f != nil && !unused[name] {
+			f.dropAfter(fs.ErrNotExist) // The open file would work only until a restart.
+		}
 		if t.needsFilter() && !s.isOpen(segment) {
 			if !unused[name] {
 				missing = append(missing, t)

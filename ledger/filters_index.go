@@ -115,8 +115,8 @@ func (x *keyIndex) syncFiles(v *view, unused map[string]bool) error {
 		}
 		switch shard := x.shards[number].Load(); {
 		case shard == nil:
-		case shard.HasFailed():
-			x.reportFailure("a file of the key index is corrupt or unreadable; rebuilding it", "file", name)
+		case shard.HasFailed() || !unused[name]:
+			x.reportFailure("a file of the key index is missing, corrupt or unreadable; rebuilding it", "file", name)
 			x.setShard(number, nil)
 			x.updatedAt = time.Time{}
 		case isDisputed || !slices.ContainsFunc(shard.Segments(), v.hasSegment):

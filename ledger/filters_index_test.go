@@ -197,6 +197,20 @@ func TestKeyIndexIsRebuiltAfterCorruption(t *testing.T) {
 	}
 }
 
+func TestDeletedFiltersAreRebuiltWhileOpen(t *testing.T) {
+	a := newAgedLedger(t, 4, "a")
+	a.build(4)
+	for _, name := range []string{a.l.dir.shardFile(3), a.l.dir.filterFile(ids(a.l)[1])} {
+		intact := a.readFile(name)
+		a.must(a.mem.Remove(name))
+		a.build(4) // notices the loss
+		a.build(4)
+		if !bytes.Equal(a.readFile(name), intact) {
+			t.Fatalf("%s was not rebuilt", name)
+		}
+	}
+}
+
 func TestKeyIndexRejectsListThatContradictsFilter(t *testing.T) {
 	a := newAgedLedger(t, 4, "a")
 	a.level = levelKeyIndex - 1

@@ -129,6 +129,9 @@ func (s *keySearch) mayBeIn(t *table) bool {
 	if !mayContain || !isCostly {
 		return mayContain
 	}
+	if !t.needsFilter() {
+		return s.mayBeInProofBlocks(t)
+	}
 	f := t.filterForLookups()
 	if f == nil {
 		return true
@@ -136,6 +139,17 @@ func (s *keySearch) mayBeIn(t *table) bool {
 	f.owner.l.metrics.lookupPages.Inc()
 	isExcluded, err := f.excludes(s.keyDigest())
 	return err != nil || !isExcluded
+}
+
+// mayBeInProofBlocks is mayBeIn for a segment that is too small for a key filter. If it is evicted, its
+// proof blocks are usually all of its blocks.
+func (s *keySearch) mayBeInProofBlocks(t *table) bool {
+	local := t.leafReader()
+	if local == t.Table {
+		return true
+	}
+	mayHave, err := local.HasPrefix(s.key) // Unlike Get, it leaves the cache to the object's blocks.
+	return mayHave || err != nil
 }
 
 // keyDigest computes the digest on first use, because lookups in a young ledger do not need it.
@@ -151,9 +165,6 @@ func (s *keySearch) keyDigest() *stateproof.KeyDigest {
 func (t *table) filterForLookups() *keyFilter {
 	if f := t.lookupFilter.Load(); f != nil && !f.isDropped.Load() {
 		return f
-	}
-	if !t.needsFilter() {
-		return nil
 	}
 	s := t.owner.filters
 	f := s.trustedFilter(descriptorOf(t.Info()))

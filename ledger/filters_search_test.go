@@ -49,6 +49,42 @@ func writeEmptyFilter(t *testing.T, r *replica) {
 	}
 }
 
+func TestSmallSegmentRulesOutKeysLocally(t *testing.T) {
+	store := newMemStore()
+	c, r := &cluster{t: t}, newReplica(t, func(o *Options) { o.Cold, o.BlockBytes = store, 0 })
+	var cmd Command
+	for i := range minFilterEntries - 1 {
+		cmd.Ops = append(cmd.Ops, op(fmt.Sprint("0/", i)))
+	}
+	c.add(mustEncode(t, &cmd))
+	c.seal(r.l)
+	c.tier(store, r)
+	evictAll(t, r.l)
+	store.setUnavailable(true)
+	if failed := len(failedLookups(r.l)); failed < 10 {
+		t.Fatalf("only %d lookups need the store without proof blocks", failed)
+	}
+
+	// A manual ledger keeps no proof blocks.
+	opts := r.l.segments.opts
+	opts.KeyFilters, opts.Manual = true, false
+	defer func() { opts.Manual = true }()
+	store.setUnavailable(false)
+	if err := r.l.peekView().tables[0].proofBlocks().store(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	store.setUnavailable(true)
+	if failed := failedLookups(r.l); len(failed) > 0 {
+		t.Errorf("%d lookups need the store", len(failed))
+	}
+	store.setUnavailable(false)
+	for _, written := range cmd.Ops {
+		if exists, err := r.l.Exists(written.Key); err != nil || !exists {
+			t.Fatalf("key %s is not found: %v", written.Key, err)
+		}
+	}
+}
+
 func TestLookupsAskTheFilter(t *testing.T) {
 	c, store, r := newFilterLedger(t)
 	c.tier(store, r)

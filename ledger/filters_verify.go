@@ -22,6 +22,7 @@ func (s *keyFilters) verifyFilter(t *table, scan keyfilter.Scan) {
 
 // scrubFilter verifies the filter of a segment whose local file has just been verified.
 func (s *keyFilters) scrubFilter(ctx context.Context, t *table) {
+	s.wake() // to look for deleted files
 	if !t.isCold() {
 		s.verifyFilter(t, s.scanOf(ctx, t, unpaced))
 	}
