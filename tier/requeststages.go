@@ -85,7 +85,7 @@ func (t *Daemon) findLeader(r *request, now time.Time) (moved bool) {
 			r.throughSeq = g.LastSeq + 1
 		}
 		t.uploadsDue, t.uploadBackoff = true, backoff{}
-		t.access.until = time.Time{}
+		t.access.until, t.digests.until = time.Time{}, time.Time{}
 		for _, u := range t.uploads {
 			u.until = time.Time{}
 		}

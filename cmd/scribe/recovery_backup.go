@@ -73,7 +73,7 @@ other cluster, such as a restored one, needs one run with --take-over.` + backup
 	bc.cmd = cmd
 	warn := func(text string) { fmt.Fprintf(env.stderr, "scribe: backup: %s\n", oneLine(text)) }
 	bc.opts = backup.Options{Warn: warn, Retrying: func(err error) { warn(err.Error() + "; retrying") }}
-	cmd.Flags().BoolVar(&bc.opts.Recheck, "recheck", false, "also verify what is already in DEST, and replace corrupt objects")
+	cmd.Flags().BoolVar(&bc.opts.Recheck, "recheck", false, "also verify what is already in DEST, and replace corrupt objects other than tiles")
 	cmd.Flags().DurationVar(&bc.opts.PruneAfter, "prune-after", 0,
 		"delete segments and manifests in DEST that were superseded this long ago (default never)")
 	cmd.Flags().BoolVar(&bc.opts.TakeOver, "take-over", false,
