@@ -185,7 +185,7 @@ race: $(BIN)/versitygw ## run all tests under the race detector
 check: lint portable test-dist race ## run the linters, the cross builds, the packaging tests and all tests under the race detector
 
 .PHONY: release-check
-release-check: ## run the checks that are too slow for .ci/run, with large, years, routine, disaster and race-concurrent (needs gcc, Python, Node.js, micromamba and user namespaces)
+release-check: ## run the checks that are too slow for .ci/run, with large, years, routine, disaster and race-concurrent (needs gcc, Python, Node.js, strace, micromamba and user namespaces)
 	.ci/release-check
 
 # The two halves of the first stage of .ci/run and .ci/release-check. One mostly downloads, and the other compiles.
@@ -389,8 +389,8 @@ routine: $(BIN)/older/$(OLDER)/scribe-node $(BIN)/versitygw ## upgrade, cut the 
 	$(GO) test $(E2E)/routine -tags upgrade -count 1 -timeout 30m -v -older $(abspath $(<D)) -outage $(OUTAGE) $(ROUTINE)
 
 .PHONY: disaster
-disaster: $(BIN)/versitygw ## lose two nodes and then all disks under a running Python client and auditor, and follow the disaster page and doctor
-	$(MAKE) -C sdk/python tools
+disaster: sdk-tools $(BIN)/versitygw ## freeze disks, and lose two nodes and then all disks, under running clients; follow the disaster page and doctor (needs strace)
+	$(GO) test $(E2E)/sdk -tags sdk,disaster -count 1 -v -run '^TestDisk'
 	$(GO) test $(E2E)/docs -tags disaster -count 1 -v -run '^TestDisasterUnderClients$$' -python $(abspath sdk/python/.venv/bin/python)
 
 ENTRIES ?= 300000

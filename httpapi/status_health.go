@@ -222,6 +222,9 @@ func (n *nodeConditions) health() (status int, body healthJSON) {
 	switch {
 	case s.Fault != "":
 		status, body.Status, first = http.StatusServiceUnavailable, "failed", 0
+	case !s.Ready && s.Leader != 0 && s.WarningCode == condition.DiskStalled:
+		// The node sends its clients to the other members, and serves again when the disk responds.
+		status, body.Status, first = http.StatusServiceUnavailable, "degraded", 0
 	case !s.Ready:
 		status, body.Status, first = http.StatusServiceUnavailable, "not_ready", 0
 	case first >= 0:

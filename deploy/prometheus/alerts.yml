@@ -37,13 +37,16 @@ groups:
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scriberequestsfailing
 
       # The threshold is higher outside the leader's region, where writes cross regions.
+      # Lists of transfers share the route "stream" with streams that stay open, which are not slow.
       - alert: ScribeWritesSlow
         expr: |
-          histogram_quantile(0.5, rate(scribe_http_request_duration_seconds_bucket{route=~"kv_put|kv_delete"}[5m])) > 0.5
-            unless on (job, namespace, cluster, instance) (
-              label_replace(scribe_region_info, "peer_region", "$1", "node_region", "(.*)")
-                and ignoring (node_region) scribe_region_leads == 0)
-          or histogram_quantile(0.5, rate(scribe_http_request_duration_seconds_bucket{route=~"kv_put|kv_delete"}[5m])) > 2
+          (
+            histogram_quantile(0.5, rate(scribe_http_request_duration_seconds_bucket{route=~"kv_put|kv_delete|batch|stream"}[5m])) > 0.5
+              unless on (job, namespace, cluster, instance) (
+                label_replace(scribe_region_info, "peer_region", "$1", "node_region", "(.*)")
+                  and ignoring (node_region) scribe_region_leads == 0)
+            or histogram_quantile(0.5, rate(scribe_http_request_duration_seconds_bucket{route=~"kv_put|kv_delete|batch|stream"}[5m])) > 2
+          ) unless histogram_quantile(0.5, rate(scribe_http_request_duration_seconds_bucket{route="stream"}[5m])) > 15
         for: 10m
         labels: {severity: warning}
         annotations:

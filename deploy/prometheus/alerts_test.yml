@@ -573,6 +573,22 @@ tests:
         exp_samples:
           - {labels: '{cluster="bad"}', value: 1}
 
+  - name: ScribeWritesSlow for payments
+    interval: 1m
+    input_series:
+      - {series: 'scribe_http_request_duration_seconds_bucket{job="scribe", cluster="bad", instance="bad-1", route="batch", le="1.073741824"}', values: 0+100x60}
+      - {series: 'scribe_http_request_duration_seconds_bucket{job="scribe", cluster="bad", instance="bad-1", route="batch", le="+Inf"}', values: 0+100x60}
+      - {series: 'scribe_http_request_duration_seconds_bucket{job="scribe", cluster="bad-lists", instance="bad-lists-1", route="stream", le="1.073741824"}', values: 0+100x60}
+      - {series: 'scribe_http_request_duration_seconds_bucket{job="scribe", cluster="bad-lists", instance="bad-lists-1", route="stream", le="+Inf"}', values: 0+100x60}
+      - {series: 'scribe_http_request_duration_seconds_bucket{job="scribe", cluster="open", instance="open-1", route="stream", le="17.179869184"}', values: 0+0x60}
+      - {series: 'scribe_http_request_duration_seconds_bucket{job="scribe", cluster="open", instance="open-1", route="stream", le="+Inf"}', values: 0+1x60}
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="ScribeWritesSlow", alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{cluster="bad"}', value: 1}
+          - {labels: '{cluster="bad-lists"}', value: 1}
+
   - name: ScribeWritesSlow with regions
     interval: 1m
     input_series:

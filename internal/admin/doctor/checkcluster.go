@@ -210,7 +210,7 @@ func (d *diagnosis) checkMembers() {
 		missed := !m.Healthy && d.best.Health.NodeID == d.leader // only the leader knows
 		switch heading := runbook.For(condition.Code(m.Code)); {
 		case d.explained[m.NodeID]:
-		case missed && (heading == runbook.FullDisk || heading == runbook.Upgrade || heading == runbook.Refused):
+		case missed && slices.Contains([]runbook.Heading{runbook.FullDisk, runbook.StalledDisk, runbook.Upgrade, runbook.Refused}, heading):
 			problem, steps := d.adviceFor(heading, m.NodeID, d.best.URL)
 			d.addFinding(Warning, heading, problem, name+": "+m.Detail, steps...)
 		case n == nil && d.local.Stopped && d.local.NodeID == m.NodeID && d.isLocalInCluster():

@@ -34,7 +34,7 @@ func (d *diagnosis) checkDetails() {
 			urgency = Critical
 		case h.Status != "degraded":
 			urgency = d.outageUrgency()
-		case h.WritesRejected:
+		case h.WritesRejected, heading == runbook.StalledDisk && d.areWritesStalled():
 			urgency = Critical
 		}
 		d.explained[h.NodeID] = true
@@ -49,7 +49,7 @@ func (d *diagnosis) checkDetails() {
 
 // checkSections reports the rest of /health, except for the effects of earlier findings.
 func (d *diagnosis) checkSections() {
-	writable := d.leader != 0 && !d.hasFinding(Critical, runbook.FullDisk)
+	writable := d.leader != 0 && !d.hasFinding(Critical, runbook.FullDisk) && !d.hasFinding(Critical, runbook.StalledDisk)
 	for _, n := range d.nodes {
 		h := n.Health
 		tell := func(u Urgency, heading runbook.Heading, prefix, problem string) {
@@ -99,6 +99,24 @@ func (d *diagnosis) checkSections() {
 		}
 		tell(Notice, runbook.OpenPort, "", h.Open)
 	}
+}
+
+// areWritesStalled reports whether the leader's disk has stalled, or too few other disks work.
+func (d *diagnosis) areWritesStalled() bool {
+	leader := d.nodeByID(d.leader)
+	if leader == nil || leader.Health.condition() == condition.DiskStalled {
+		return true
+	}
+	voters, healthy := 0, 0
+	for _, m := range d.members {
+		if m.Voter {
+			voters++
+		}
+		if m.Voter && m.Healthy {
+			healthy++
+		}
+	}
+	return 2*healthy <= voters
 }
 
 // keyHeadings are the headings of the conditions that concern the key store and the keys at rest.
@@ -159,6 +177,9 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 				"scribe tier evict --endpoint " + shellQuote(n.URL)})
 		}
 		return "a disk is short of space", steps
+	case runbook.StalledDisk:
+		return "a disk does not complete writes", []Step{{"Find the device, on its machine", "findmnt --target " + d.dirArg(id)},
+			{"Check the device and its connection. The node continues by itself once the disk responds", "dmesg --level=err,warn"}}
 	case runbook.WrongClock:
 		return "a clock is or was wrong", []Step{{"Check the clocks of these machines", "date -u"}, {"Set those that are wrong", "timedatectl set-ntp true"}}
 	case runbook.DamagedDisk:

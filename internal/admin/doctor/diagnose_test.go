@@ -158,6 +158,11 @@ func TestDiagnose(t *testing.T) {
 			f.setStatus(2, "degraded", "disk_full", "no space for the next log file").Tier.Section = Section{"fetch: no space left on device", "disk_full"}
 			f.Nodes[2].Health.Signing.Problem, f.Nodes[2].Health.Open = "nobody signs", "open"
 		}, "critical A full disk;warning A wrong clock;notice A port is open;"},
+		{"a follower's disk stalls", func(f *Facts) { f.setStatus(2, "degraded", "disk_stalled", "stalled") }, "warning A stalled disk;"},
+		{"the leader's disk stalls, with its effect", func(f *Facts) {
+			f.setStatus(1, "degraded", "disk_stalled", "stalled")
+			f.Nodes[2].Health.Signing.Problem = "nobody signs"
+		}, "critical A stalled disk;"},
 		{"a section that degrades a node is reported once", func(f *Facts) {
 			h := f.setStatus(1, "degraded", "disk_error", "upload: no space in the bucket")
 			h.Tier.Code, h.Tier.Problem, h.Signing.Problem = "disk_error", h.Detail, "nobody signs"

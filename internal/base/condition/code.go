@@ -25,8 +25,9 @@ const (
 // Conditions of the machine.
 const (
 	DiskFull         Code = "disk_full"
-	DiskError        Code = "disk_error" // the disk fails, or files cannot be written
-	Corrupt          Code = "corrupt"    // data is corrupt or has diverged, or is being rebuilt
+	DiskError        Code = "disk_error"   // the disk fails, or files cannot be written
+	DiskStalled      Code = "disk_stalled" // a write to the log takes seconds
+	Corrupt          Code = "corrupt"      // data is corrupt or has diverged, or is being rebuilt
 	TooManyOpenFiles Code = "too_many_open_files"
 	ClockSkew        Code = "clock_skew"
 )
@@ -96,7 +97,7 @@ const Other Code = "other"
 // that an alert rule selects it.
 var All = []Code{
 	Starting, CatchingUp, NoLeader, Rejected, RestoreNeeded, Outdated, OtherLedger, NameConflict,
-	DiskFull, DiskError, Corrupt, TooManyOpenFiles, ClockSkew,
+	DiskFull, DiskError, DiskStalled, Corrupt, TooManyOpenFiles, ClockSkew,
 	Fenced, FailoverPending, FailoverSwitch, FailoverVoid, LeaseExpired,
 	FencedByRecovery, RecoveryVoid,
 	StoreUnavailable, StoreIsBackup, StoreIsPrivate, SweepHeld, ArchiveOverdue, ArchiveIncomplete, BucketIgnored,

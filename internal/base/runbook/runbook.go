@@ -15,6 +15,7 @@ const (
 	MajorityLost     Heading = "A majority is lost"
 	AddressesChanged Heading = "All addresses changed"
 	FullDisk         Heading = "A full disk"
+	StalledDisk      Heading = "A stalled disk"
 	WrongClock       Heading = "A wrong clock"
 	DamagedDisk      Heading = "A damaged disk"
 	StoreAway        Heading = "The store is away"
@@ -84,6 +85,8 @@ func For(code condition.Code) Heading {
 		return TwoClusters
 	case condition.DiskFull:
 		return FullDisk
+	case condition.DiskStalled:
+		return StalledDisk
 	case condition.DiskError, condition.Corrupt:
 		return DamagedDisk
 	case condition.TooManyOpenFiles:

@@ -33,8 +33,8 @@
 //     leader's view with the followers.
 //   - Segments: maintenanceProposer proposes seals and compactions, and rootAgreement collects a
 //     quorum for each Merkle root. manualMaintenance runs seals and compactions on request.
-//   - Disk: logCleaner trims the log. diskMonitor,
-//     memberDisks and descriptorMonitor track free space and file descriptors.
+//   - Disk: logCleaner trims the log. diskMonitor, memberDisks and descriptorMonitor track free
+//     space and file descriptors. syncTimer measures the disk's speed, and slowDiskGuard acts on it.
 //   - Recovery: snapshotInstaller installs another member's state on a member that lags behind the
 //     log. rebuilder does the same at startup if the local state is corrupt or has diverged.
 //     segmentRepairer replaces single corrupt files.
@@ -96,6 +96,7 @@
 //     true.
 //   - A full disk is not fatal. New writes are rejected before they enter the log, entries already
 //     in the log wait for space, and a leader transfers leadership to a member that has space.
+//   - The raft loop never waits for a sync, so it can hand over while the disk is stalled.
 //   - Only the tier daemon, the scrubber, the fetcher, the signer and readers of the ledger,
 //     including the apply loop, access the object store. The raft loop and the log writer never do,
 //     and no lock that they use is held during an access. Other members rely on an object only once

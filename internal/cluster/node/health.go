@@ -30,8 +30,9 @@ type health struct {
 	lifecycle  *lifecycle
 	clock      *clusterClock
 
-	removed   atomic.Bool            // this node is no longer a member
-	rejection atomic.Pointer[string] // why the cluster rejects this node; nil if it does not
+	removed    atomic.Bool            // this node is no longer a member
+	rejection  atomic.Pointer[string] // why the cluster rejects this node; nil if it does not
+	isBypassed atomic.Bool            // its disk has stalled, and a healthy majority serves without it
 
 	localReadsMu sync.Mutex  // held while localReads is computed
 	localReads   atomic.Bool // reads of the applied state are linearizable without ReadIndex
@@ -60,8 +61,16 @@ func (h *health) fault() condition.Report {
 	return condition.Report{}
 }
 
+// obstacle returns the reason why this node rejects writes and linearizable reads, or "".
+func (h *health) obstacle() string {
+	if fault := h.fault().Message; fault != "" || !h.isBypassed.Load() {
+		return fault
+	}
+	return bypassedReason
+}
+
 // checkDaemonsAvailable returns a *nodeapi.Unavailable if the signer and the tier daemon are not
-// running because the node is halted, is rebuilding or has failed.
+// running because the node is halted, is rebuilding, is bypassed or has failed.
 func (h *health) checkDaemonsAvailable() error {
 	switch {
 	case h.failover.Halted():
@@ -70,6 +79,8 @@ func (h *health) checkDaemonsAvailable() error {
 		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node is rebuilding its state"}
 	case h.lifecycle.err() != nil:
 		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node has failed"}
+	case h.isBypassed.Load():
+		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node is behind: " + bypassedReason}
 	}
 	return nil
 }
@@ -97,7 +108,7 @@ func (h *health) isReady() bool {
 	}
 	st := h.status.Load()
 	applied := h.applied.index.Load()
-	return h.lifecycle.caughtUp.Load() && st.Leader != 0 && st.Commit <= applied+readyLag && h.fault().Code == ""
+	return h.lifecycle.caughtUp.Load() && st.Leader != 0 && st.Commit <= applied+readyLag && h.obstacle() == ""
 }
 
 // awaitReady gives a newly started node up to startGrace to find its leader. It does not report

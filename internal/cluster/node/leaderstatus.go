@@ -18,15 +18,15 @@ import (
 //	kind u8 = 8 · term u64 · last index u64 · leader's disk is low u8
 //	count u32 · members (id u64 · match u64 · active u8 · disk is low u8)
 //	key table revision u64 (only to members that support access keys; 0 if unprotected)
-//	compaction limit u64 (only to members that support level 9)
+//	compaction limit u64 · diskSpeed of the leader and of each member (only to members that support level 9)
 type leaderStatus struct {
-	from          uint64
-	term          uint64
-	last          uint64
-	low           bool              // the leader's disk is low
-	members       []raft.PeerStatus // only ID, Match and Active; a rolled-back member is not active
-	memberDiskLow []bool            // parallel to members
-	keyRevision   uint64            // the revision of the leader's access.Table
+	from        uint64
+	term        uint64
+	last        uint64
+	disk        memberDisk        // the leader's
+	members     []raft.PeerStatus // only ID, Match and Active; a rolled-back member is not active
+	memberDisks []memberDisk      // parallel to members
+	keyRevision uint64            // the revision of the leader's access.Table
 	// compactionLimit is for the compactions that an operator requests from a follower.
 	compactionLimit uint64
 }
@@ -35,18 +35,22 @@ const leaderStatusMemberBytes = 8 + 8 + 1 + 1
 
 func (ls *leaderStatus) encode(level uint16) []byte {
 	b := binary.BigEndian.AppendUint64([]byte{byte(requestLeaderStatus)}, ls.term)
-	b = wire.AppendBool(binary.BigEndian.AppendUint64(b, ls.last), ls.low)
+	b = wire.AppendBool(binary.BigEndian.AppendUint64(b, ls.last), ls.disk.isLow)
 	b = binary.BigEndian.AppendUint32(b, uint32(len(ls.members)))
 	for i, m := range ls.members {
 		b = binary.BigEndian.AppendUint64(b, m.ID)
 		b = wire.AppendBool(binary.BigEndian.AppendUint64(b, m.Match), m.Active && !m.Lost)
-		b = wire.AppendBool(b, i < len(ls.memberDiskLow) && ls.memberDiskLow[i])
+		b = wire.AppendBool(b, ls.memberDisks[i].isLow)
 	}
 	if level >= identity.LevelKeys {
 		b = binary.BigEndian.AppendUint64(b, ls.keyRevision)
 	}
 	if level >= identity.LevelAbandonment {
 		b = binary.BigEndian.AppendUint64(b, ls.compactionLimit)
+		b = ls.disk.append(b)
+		for _, disk := range ls.memberDisks {
+			b = disk.append(b)
+		}
 	}
 	return b
 }
@@ -54,12 +58,12 @@ func (ls *leaderStatus) encode(level uint16) []byte {
 func parseLeaderStatus(b []byte) (*leaderStatus, error) {
 	r := newRequestReader(b)
 	kind := requestKind(r.U8())
-	ls := &leaderStatus{term: r.BE64(), last: r.BE64(), low: r.Bool()}
+	ls := &leaderStatus{term: r.BE64(), last: r.BE64(), disk: memberDisk{isLow: r.Bool()}}
 	ls.members = make([]raft.PeerStatus, r.Items(leaderStatusMemberBytes, raft.MaxMembers))
-	ls.memberDiskLow = make([]bool, len(ls.members))
+	ls.memberDisks = make([]memberDisk, len(ls.members))
 	for i := range ls.members {
 		ls.members[i] = raft.PeerStatus{ID: r.BE64(), Match: r.BE64(), Active: r.Bool()}
-		ls.memberDiskLow[i] = r.Bool()
+		ls.memberDisks[i].isLow = r.Bool()
 	}
 	if r.Left() > 0 {
 		ls.keyRevision = r.BE64()
@@ -67,6 +71,10 @@ func parseLeaderStatus(b []byte) (*leaderStatus, error) {
 	ls.compactionLimit = math.MaxUint64
 	if r.Left() > 0 {
 		ls.compactionLimit = r.BE64()
+		ls.disk.diskSpeed = readDiskSpeed(&r)
+		for i := range ls.memberDisks {
+			ls.memberDisks[i].diskSpeed = readDiskSpeed(&r)
+		}
 	}
 	r.FailIf(kind != requestLeaderStatus)
 	return ls, r.end(requestLeaderStatus)
@@ -83,6 +91,7 @@ type leaderStatusExchange struct {
 	ledger      *ledger.Ledger
 	status      *atomic.Pointer[raft.Status]
 	space       *diskSpace
+	syncs       *syncTimer
 	detector    *membership.Detector
 	net         *peerNetwork
 	raft        *raftState
@@ -99,10 +108,10 @@ func (e *leaderStatusExchange) broadcast() {
 	if st.Role != raft.Leader || len(st.Peers) == 0 || e.raft.ticks%uint64(e.opts.ElectionTicks) != 0 {
 		return
 	}
-	ls := leaderStatus{term: st.Term, last: st.Last, low: e.space.low.Load(), keyRevision: e.ledger.Access().Revision(),
+	ls := leaderStatus{term: st.Term, last: st.Last, disk: e.diskOf(st.ID), keyRevision: e.ledger.Access().Revision(),
 		members: st.Peers[:min(len(st.Peers), raft.MaxMembers)], compactionLimit: e.memberDisks.compactionLimit}
 	for _, m := range ls.members {
-		ls.memberDiskLow = append(ls.memberDiskLow, e.isDiskLow(m.ID))
+		ls.memberDisks = append(ls.memberDisks, e.diskOf(m.ID))
 	}
 	for _, p := range ls.members {
 		e.net.SendRequest(p.ID, ls.encode(e.net.effectiveLevel(p.ID, st.Members)))
@@ -142,20 +151,25 @@ func (e *leaderStatusExchange) peerStatus(st *raft.Status) (peers []raft.PeerSta
 	return peers, st.Commit
 }
 
-// isDiskLow reports whether a member is known to be low on disk space.
-func (e *leaderStatusExchange) isDiskLow(id uint64) bool {
+// diskOf returns what is known about a member's disk, or the zero value.
+func (e *leaderStatusExchange) diskOf(id uint64) memberDisk {
 	if id == e.opts.NodeID {
-		return e.space.low.Load()
+		return memberDisk{e.space.low.Load(), e.syncs.speed()}
 	}
 	st := e.status.Load()
-	if st.Role == raft.Leader {
-		low := e.memberDisks.low.Load()
-		return low != nil && (*low)[id]
+	if others := e.memberDisks.others.Load(); st.Role == raft.Leader && others != nil {
+		return (*others)[id]
 	}
 	ls := e.latest.Load()
 	if ls == nil || ls.from != st.Leader || ls.term != st.Term {
-		return false
+		return memberDisk{}
+	}
+	if id == ls.from {
+		return ls.disk
 	}
 	i := slices.IndexFunc(ls.members, func(p raft.PeerStatus) bool { return p.ID == id })
-	return (i >= 0 && ls.memberDiskLow[i]) || (id == ls.from && ls.low)
+	if i < 0 {
+		return memberDisk{}
+	}
+	return ls.memberDisks[i]
 }

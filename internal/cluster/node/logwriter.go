@@ -23,6 +23,8 @@ const (
 	logOverheadBytes = 128
 	// maxWriteBytes limits the queued data that one sync covers.
 	maxWriteBytes = 16 << 20
+	// maxQueuedReplies is the length of the queue from which Readys with only messages are dropped.
+	maxQueuedReplies = 4096
 	// spaceRetry is how often a step that is blocked on disk space retries.
 	spaceRetry = 250 * time.Millisecond
 )
@@ -37,6 +39,7 @@ type logWriter struct {
 	applied    *appliedPosition
 	space      *diskSpace
 	steps      *stepCounters
+	syncs      *syncTimer
 	copier     *catchup.Copier
 	lifecycle  *lifecycle
 	net        *peerNetwork
@@ -75,8 +78,22 @@ func (w *logWriter) wake() { signal(w.wakeup) }
 // push queues rd. The raft loop calls it.
 func (w *logWriter) push(rd raft.Ready) {
 	w.mu.Lock()
+	defer w.mu.Unlock()
+	hasOnlyMessages := rd.HardState == nil && len(rd.Entries) == 0 && rd.Install == nil
+	if hasOnlyMessages && len(w.queue) >= maxQueuedReplies {
+		return // While the disk is stalled, every heartbeat adds a reply. Raft tolerates their loss.
+	}
 	w.queue = append(w.queue, rd)
-	w.mu.Unlock()
+	w.syncs.begin()
+}
+
+// stopTimerIfIdle ends the wait for the disk, unless more work is queued.
+func (w *logWriter) stopTimerIfIdle() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.queue) == 0 {
+		w.syncs.stop()
+	}
 }
 
 // pop combines queued Readys with consecutive entries into one group of about maxWriteBytes at
@@ -163,6 +180,7 @@ func (w *logWriter) step() (worked bool, err error) {
 	}
 	w.updateCommitHint()
 	if !w.blocked && w.isAwaitingInstall() {
+		w.syncs.stop()
 		return false, nil
 	}
 	if !w.blocked {
@@ -171,9 +189,12 @@ func (w *logWriter) step() (worked bool, err error) {
 			return false, nil
 		}
 	}
+	w.syncs.begin() // after a wait for space or for a snapshot
 	if err := w.persist(&w.current); err != nil {
+		w.syncs.stop()
 		return false, err
 	}
+	w.stopTimerIfIdle()
 	if w.blocked { // otherwise the log cleaner knows whether the next file fits
 		w.blocked = false
 		w.disk.recordAllocation(nil)
@@ -213,6 +234,7 @@ func (w *logWriter) persist(g *writeGroup) error {
 	switch {
 	case err == nil:
 		w.metrics.commitSeconds.Observe(w.opts.Now().Sub(began).Seconds())
+		w.syncs.recordSync(g.bytes)
 	case vfs.IsShortage(err) && w.log.Err() == nil:
 		// Nothing was written. The entries are in the core's log, so they wait here for space.
 		w.blocked = true

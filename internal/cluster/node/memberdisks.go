@@ -19,7 +19,7 @@ import (
 // its encoding:
 //
 //	kind u8 = 9 · term u64 · low u8 · free bytes u64 · reserve bytes u64
-//	· bytes for compactions u64 · needs uploads u8 · has a stuck compaction u8
+//	· bytes for compactions u64 · needs uploads u8 · has a stuck compaction u8 · diskSpeed
 type diskReport struct {
 	term          uint64
 	low           bool
@@ -28,6 +28,13 @@ type diskReport struct {
 	compactionBytes    uint64 // see ledger.DiskUsage
 	needsUploads       bool   // see tier.Daemon.NeedsUploads
 	hasStuckCompaction bool
+	speed              diskSpeed
+}
+
+// A memberDisk is what all members know about the disk of each.
+type memberDisk struct {
+	isLow bool
+	diskSpeed
 }
 
 func (r diskReport) encode(level uint16) []byte {
@@ -39,7 +46,8 @@ func (r diskReport) encode(level uint16) []byte {
 	}
 	b = binary.BigEndian.AppendUint64(b, r.compactionBytes)
 	b = wire.AppendBool(b, r.needsUploads)
-	return wire.AppendBool(b, r.hasStuckCompaction)
+	b = wire.AppendBool(b, r.hasStuckCompaction)
+	return r.speed.append(b)
 }
 
 func parseDiskReport(b []byte) (diskReport, error) {
@@ -50,6 +58,7 @@ func parseDiskReport(b []byte) (diskReport, error) {
 		out.compactionBytes = r.BE64()
 		out.needsUploads = r.Bool()
 		out.hasStuckCompaction = r.Bool()
+		out.speed = readDiskSpeed(&r)
 	} else {
 		// An older member evicts nothing for a compaction.
 		out.compactionBytes = out.free - min(out.free, out.reserve)
@@ -71,6 +80,7 @@ type memberDisks struct {
 	opts   *Options
 	status *atomic.Pointer[raft.Status]
 	space  *diskSpace
+	syncs  *syncTimer
 	net    *peerNetwork
 	raft   *raftState
 	disk   *diskMonitor
@@ -86,16 +96,16 @@ type memberDisks struct {
 	isLimitKnown    bool                  // the voters have had time to report
 
 	// Published by the raft loop for any goroutine.
-	fault            atomic.Pointer[string]          // why this leader rejects writes; nil if it does not
-	low              atomic.Pointer[map[uint64]bool] // the members with a low disk; the map is immutable
-	areUploadsUrgent atomic.Bool                     // see tier.Host
+	fault            atomic.Pointer[string]                // why this leader rejects writes; nil if it does not
+	others           atomic.Pointer[map[uint64]memberDisk] // the map is immutable
+	areUploadsUrgent atomic.Bool                           // see tier.Host
 }
 
 // reset forgets the reports of an earlier term.
 func (d *memberDisks) reset() {
 	d.reports = nil
 	d.fault.Store(nil)
-	d.low.Store(nil)
+	d.others.Store(nil)
 	d.areUploadsUrgent.Store(false)
 	d.resetAt = d.raft.ticks
 	d.isLimitKnown = false
@@ -112,7 +122,7 @@ func (d *memberDisks) sendReport() {
 	r := diskReport{
 		term: known.Term, low: d.space.low.Load(), free: uint64(d.space.free.Load()), reserve: uint64(d.space.reserve.Load()),
 		compactionBytes: d.space.compactionBytes(), needsUploads: d.tier.NeedsUploads(),
-		hasStuckCompaction: len(d.ledger.StuckCompactions()) > 0,
+		hasStuckCompaction: len(d.ledger.StuckCompactions()) > 0, speed: d.syncs.speed(),
 	}
 	isUnchanged := known == d.lastSentTo && r.low == d.lastSent.low && r.needsUploads == d.lastSent.needsUploads
 	if isUnchanged && d.raft.ticks%uint64(d.opts.ElectionTicks) != 0 {
@@ -156,7 +166,7 @@ func (d *memberDisks) updateQuorum() {
 	if st.Role != raft.Leader {
 		return
 	}
-	low := map[uint64]bool{st.ID: d.space.low.Load()}
+	others := make(map[uint64]memberDisk)
 	votes := map[uint64]bool{st.ID: !d.space.low.Load()}
 	var details []string
 	if detail := d.disk.describeLowDisk(); detail != "" {
@@ -164,14 +174,14 @@ func (d *memberDisks) updateQuorum() {
 	}
 	for _, p := range st.Peers {
 		r := d.reports[p.ID]
-		low[p.ID] = r.low
+		others[p.ID] = memberDisk{r.low, r.speed}
 		votes[p.ID] = p.Active && !r.low
 		if m, ok := st.Members.Get(p.ID); r.low && ok && !m.Role.IsNonVoting() {
 			details = append(details,
 				fmt.Sprintf("%d bytes are free on the disk of node %d, which reserves %d for segments and its log", r.free, p.ID, r.reserve))
 		}
 	}
-	d.low.Store(&low)
+	d.others.Store(&others)
 	if len(details) == 0 || st.Members.Tally(votes) == raft.VoteWon {
 		d.fault.Store(nil)
 		return
@@ -217,15 +227,15 @@ func (d *memberDisks) sealThreshold() int64 {
 // blocksUploads reports whether the archive would stall while this node is the leader.
 func (d *memberDisks) blocksUploads() bool { return d.tier != nil && d.ledger.LacksFileToUpload() }
 
-// pickTransferee returns the most up-to-date voter that is up and has space, or 0 if there is none.
-// If mustUpload is set, that voter must have no stuck compaction.
-func (d *memberDisks) pickTransferee(st *raft.Status, mustUpload bool) (id uint64) {
+// pickTransferee returns the most up-to-date voter that is up, has a working disk with space, and is
+// suitable. It returns 0 if there is none.
+func (d *memberDisks) pickTransferee(st *raft.Status, isSuitable func(diskReport) bool) (id uint64) {
 	var match uint64
 	for _, p := range st.Peers {
 		m, ok := st.Members.Get(p.ID)
 		r, reported := d.reports[p.ID]
 		if !ok || m.Role.IsNonVoting() || m.Role == raft.LeavingVoter || m.Role == raft.DemotedVoter ||
-			!p.Active || !reported || r.low || (mustUpload && r.hasStuckCompaction) {
+			!p.Active || !reported || r.low || r.speed.isStalled || !isSuitable(r) {
 			continue
 		}
 		if id == 0 || p.Match > match {

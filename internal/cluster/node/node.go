@@ -44,6 +44,7 @@ type Node struct {
 	rootsChanged atomic.Bool
 	space        diskSpace
 	steps        stepCounters
+	syncs        syncTimer
 	waiters      waiters
 	applyQueue   applyQueue
 	detector     membership.Detector

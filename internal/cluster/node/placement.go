@@ -17,6 +17,7 @@ type leaderPlacement struct {
 	metrics     *metrics
 	status      *atomic.Pointer[raft.Status]
 	space       *diskSpace
+	syncs       *syncTimer
 	detector    *membership.Detector
 	signer      *signer.Daemon
 	regions     *regions.Monitor
@@ -41,7 +42,8 @@ func (p *leaderPlacement) tickRegions(now instant) {
 	if st.Removed || !st.Members.HasRegions() {
 		return
 	}
-	healthy := p.lifecycle.caughtUp.Load() && !p.memberDisks.blocksUploads() &&
+	speed := p.syncs.speed()
+	healthy := p.lifecycle.caughtUp.Load() && !speed.isStalled && !speed.isSuspect && !p.memberDisks.blocksUploads() &&
 		p.health.fault().Code+p.admission.writesFault().Code == "" && len(p.admission.warnings()) == 0
 	self := regions.Self{Healthy: healthy, Heard: p.detector.Contacts()}
 	if size, at := p.signer.LastSigned(); !at.IsZero() {
@@ -85,7 +87,7 @@ func (p *leaderPlacement) transferLeadershipIfDiskLow() {
 	default:
 		return
 	}
-	to := p.memberDisks.pickTransferee(st, mustUpload)
+	to := p.memberDisks.pickTransferee(st, func(r diskReport) bool { return !mustUpload || !r.hasStuckCompaction })
 	if to == 0 {
 		return
 	}

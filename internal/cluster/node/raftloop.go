@@ -82,6 +82,7 @@ type raftLoop struct {
 	tierMessenger *tierMessenger
 	sessions      *sessionExchange
 	placement     *leaderPlacement
+	slowDisk      *slowDiskGuard
 	router        *frameRouter
 	dispatcher    *readyDispatcher
 	publisher     *statusPublisher
@@ -149,6 +150,7 @@ func (l *raftLoop) tick() error {
 	if l.installer.isStuck() {
 		l.copier.WakeFetch()
 	}
+	l.slowDisk.tick()
 	l.placement.transferLeadershipIfDiskLow()
 	l.placement.tickRegions(now)
 	l.confChanger.expire()

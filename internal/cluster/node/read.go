@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -131,8 +132,8 @@ func (ri *readIndexer) beginPolled(deadline time.Time, notify func()) func() (er
 // enqueue passes r to the raft loop, unless too many reads are waiting. Any error is a
 // *nodeapi.Unavailable.
 func (ri *readIndexer) enqueue(r *readRequest) error {
-	if fault := ri.health.fault().Message; fault != "" {
-		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node cannot serve reads: " + fault}
+	if obstacle := ri.health.obstacle(); obstacle != "" {
+		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node cannot serve reads: " + obstacle}
 	}
 	if ri.count.Add(1) > int64(ri.opts.MaxQueue) {
 		ri.count.Add(-1)
@@ -231,6 +232,11 @@ func (ri *readIndexer) handleReadState(s raft.ReadState) {
 // releaseThrough resolves the confirmed reads whose index is at most applied. The apply loop calls
 // it.
 func (ri *readIndexer) releaseThrough(applied uint64) { ri.resolve(ri.waiting.release(applied), nil) }
+
+// rejectConfirmed rejects the reads that wait for the apply loop.
+func (ri *readIndexer) rejectConfirmed(rejection *nodeapi.Unavailable) {
+	ri.resolve(ri.waiting.release(math.MaxUint64), rejection)
+}
 
 // resolve completes a group of reads with err.
 func (ri *readIndexer) resolve(group []*readRequest, err error) {

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
@@ -27,9 +28,10 @@ func exampleRequests() [][]byte {
 	members, _ := raft.NewMembership(raft.Member{ID: 1, Role: raft.Voter, RaftAddr: "a:1"}, raft.Member{ID: 2, Role: raft.Joining})
 	report := rootReport{term: 4, segments: []tlog.Descriptor{{FirstSeq: 0, LastSeq: 9, Entries: 10, Root: merkle.Hash{1}}},
 		checks: []ledger.RootCheck{{Size: 65536, Root: merkle.Hash{2}}}}
-	view := leaderStatus{term: 3, last: 9, low: true, members: []raft.PeerStatus{{ID: 2, Match: 8, Active: true}, {ID: 3}},
-		memberDiskLow: []bool{false, true}, keyRevision: 7}
-	disk := diskReport{term: 3, low: true, free: 1 << 40, reserve: 5, compactionBytes: 1 << 30, needsUploads: true}
+	speed := diskSpeed{isStalled: true, typical: 70 * time.Microsecond, peak: 3 * time.Second}
+	view := leaderStatus{term: 3, last: 9, disk: memberDisk{isLow: true}, members: []raft.PeerStatus{{ID: 2, Match: 8, Active: true}, {ID: 3}},
+		memberDisks: []memberDisk{{}, {true, speed}}, keyRevision: 7}
+	disk := diskReport{term: 3, low: true, free: 1 << 40, reserve: 5, compactionBytes: 1 << 30, needsUploads: true, speed: speed}
 	all := [][]byte{view.encode(identity.Level), disk.encode(identity.Level), f.append(nil), encodeForwardResponses(5, exampleResponses()), intro.encode(), join.Encode(identity.LevelKeys), transfer.Encode(identity.LevelKeys),
 		report.encode(), (&rootReport{}).encode(),
 		closeTimeMessage{isResponse: true, incarnation: 1, id: 2, micros: -3, term: 4, index: 5}.encode(),
@@ -115,9 +117,9 @@ func reencode(b []byte) []byte {
 	return nil
 }
 
-// optionalSuffixes are the numbers of bytes that levels 2 and 9 added to the end of some requests.
+// optionalSuffixes are the numbers of bytes that levels 2 and 9 added to the end of some example requests.
 // These requests are also valid without them.
-var optionalSuffixes = map[requestKind][]int{requestChange: {1}, requestLeaderStatus: {8, 16}, requestDiskReport: {10}}
+var optionalSuffixes = map[requestKind][]int{requestChange: {1}, requestLeaderStatus: {38, 46}, requestDiskReport: {20}}
 
 // TestRequestsRoundTrip checks that parsing and encoding are inverses, and that truncated or
 // extended requests are rejected.

@@ -97,7 +97,8 @@ func (r *statusReporter) nodeStatus() nodeapi.Status {
 		// A node is ready without its keys, so they must not be taken for the reason why it is not.
 		keyWarnings, lesser = nil, append(keyWarnings, lesser...)
 	}
-	warnings := slices.Concat([]condition.Report{otherLedger, r.failover.VoidRecovery()}, r.admission.warnings(),
+	stall := stallWarning(r.opts.Dir, r.leaderStatus.diskOf(r.opts.NodeID).diskSpeed)
+	warnings := slices.Concat([]condition.Report{otherLedger, r.failover.VoidRecovery(), stall}, r.admission.warnings(),
 		keyWarnings, r.keyStore.Warnings(out.Ready), []condition.Report{r.backfiller.warning()})
 	warning := cmp.Or(warnings...)
 	out.Problems = condition.Present(slices.Concat(warnings, r.tier.Problems(), r.owners.failures(), lesser)...)
@@ -153,7 +154,10 @@ func (r *statusReporter) memberStatus(st *raft.Status, m raft.Member, own nodeap
 	if i := slices.IndexFunc(peers, func(p raft.PeerStatus) bool { return p.ID == m.ID }); i >= 0 && peers[i].Lost {
 		out.Healthy, out.Code, out.Detail = false, condition.Rejected, rollbackReason(m.ID)
 	}
-	if r.leaderStatus.isDiskLow(m.ID) {
+	switch disk := r.leaderStatus.diskOf(m.ID); {
+	case disk.isStalled && out.Liveness.State != nodeapi.Silent: // A silent member's last report is outdated.
+		out.Healthy, out.Code, out.Detail = false, condition.DiskStalled, "its disk has stalled"
+	case disk.isLow:
 		out.Healthy, out.Code = false, condition.DiskFull
 		out.Detail = "its disk is full: free space is below the reserve"
 	}

@@ -111,8 +111,8 @@ func (s *submitter) applyBackpressure(ctx context.Context, bytes int) {
 // enqueue passes the proposals to the raft loop. If the queue is full, it rejects all of them. Any
 // error is a *nodeapi.Unavailable.
 func (s *submitter) enqueue(proposals ...*proposal) error {
-	if fault := s.health.fault().Message; fault != "" {
-		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node cannot accept writes: " + fault}
+	if obstacle := s.health.obstacle(); obstacle != "" {
+		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node cannot accept writes: " + obstacle}
 	}
 	for i, p := range proposals {
 		if rejection := s.queue.reserve(p); rejection != nil {

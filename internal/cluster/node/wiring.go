@@ -29,6 +29,7 @@ func newNode(opts Options) *Node {
 	n.net = &peerNetwork{opts: &n.opts}
 	n.net.network.Store(&opts.Network)
 	n.inbox = &inbox{wakeup: make(chan struct{}, 1)}
+	n.syncs.opts = &n.opts
 	n.raft = &raftState{opts: &n.opts}
 	n.descriptors = &descriptorMonitor{opts: &n.opts, lifecycle: n.lifecycle}
 	n.repairer = &segmentRepairer{opts: &n.opts}
@@ -52,7 +53,7 @@ func (n *Node) createComponents() {
 	}
 	n.memberDisks = &memberDisks{
 		opts: &n.opts, status: &n.status, space: &n.space, net: n.net, raft: n.raft, disk: n.disk,
-		ledger: n.ledger, tier: n.tier,
+		ledger: n.ledger, tier: n.tier, syncs: &n.syncs,
 	}
 	n.admission = &admission{
 		log: n.log, ledger: n.ledger, status: &n.status, failover: n.failover,
@@ -118,7 +119,7 @@ func (n *Node) createComponents() {
 	}
 	n.leaderStatus = &leaderStatusExchange{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, space: &n.space, detector: &n.detector,
-		net: n.net, raft: n.raft, memberDisks: n.memberDisks, auth: n.auth,
+		net: n.net, raft: n.raft, memberDisks: n.memberDisks, auth: n.auth, syncs: &n.syncs,
 	}
 	n.backfiller = &backfiller{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, metrics: n.metrics, submitter: n.submitter,
@@ -148,7 +149,7 @@ func (n *Node) createComponents() {
 	}
 	n.writer = &logWriter{
 		opts: &n.opts, log: n.log, ledger: n.ledger, metrics: n.metrics, status: &n.status,
-		applied: &n.applied, space: &n.space, steps: &n.steps, copier: n.copier,
+		applied: &n.applied, space: &n.space, steps: &n.steps, syncs: &n.syncs, copier: n.copier,
 		lifecycle: n.lifecycle, net: n.net, identity: n.identity, disk: n.disk,
 		commitHint: n.commitHint, cleaner: n.cleaner, inbox: n.inbox, fail: n.fail,
 		wakeup: make(chan struct{}, 1),
@@ -225,7 +226,11 @@ func (n *Node) newRaftLoop() *raftLoop {
 		opts: &n.opts, metrics: n.metrics, status: &n.status, space: &n.space,
 		detector: &n.detector, signer: n.signer, regions: n.regions, lifecycle: n.lifecycle,
 		net: n.net, raft: n.raft, descriptors: n.descriptors, health: n.health, disk: n.disk,
-		memberDisks: n.memberDisks, admission: n.admission,
+		memberDisks: n.memberDisks, admission: n.admission, syncs: &n.syncs,
+	}
+	l.slowDisk = &slowDiskGuard{
+		opts: &n.opts, status: &n.status, syncs: &n.syncs, raft: n.raft, health: n.health, memberDisks: n.memberDisks,
+		leaderStatus: n.leaderStatus, waiters: &n.waiters, queue: n.queue, reads: n.reads,
 	}
 	l.router = &frameRouter{
 		opts: &n.opts, metrics: n.metrics, status: &n.status, detector: &n.detector, tier: n.tier,

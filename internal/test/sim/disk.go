@@ -17,6 +17,7 @@ type disk struct {
 	afterCrash *vfs.Mem // surviving contents after a power cut in the middle of a step
 	bad        sector   // unreadable sector
 	shortage   shortage // of file descriptors
+	slow       slowness
 	// installs is set when a snapshot installation begins.
 	installs bool
 }

@@ -79,6 +79,8 @@ func (w *World) injectFault(c Class) {
 		w.runAfter(w.drawExp(2*time.Second), func() { r.disk.clearLimit() })
 	case NoFiles:
 		r.disk.exhaustDescriptors()
+	case SlowDisk:
+		w.slowDownDisks(r)
 	case Rot:
 		w.injectBitRot(r)
 	case BadSector:

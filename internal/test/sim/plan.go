@@ -33,6 +33,7 @@ const (
 	Transfer               // the operator transfers leadership
 	BadSector              // a sector is unreadable until its file is replaced
 	NoFiles                // a process temporarily runs out of file descriptors
+	SlowDisk               // the log's writes stall, or are all slow, for a while
 
 	// Object store faults.
 	Tiering            // the operator requests a tiering round
@@ -59,7 +60,7 @@ const endOfNemesisClasses = StoreCorruptUpload
 func (c Class) String() string {
 	return [...]string{"lost", "duplicated", "reordered", "delayed", "cut off", "slow syncs", "late applies", "partitions",
 		"slow links", "pauses", "crashes", "restarts", "disk errors", "full disks", "bit flips", "wipes", "disk rollbacks", "clock jumps",
-		"member changes", "transfers", "bad sectors", "descriptor shortages",
+		"member changes", "transfers", "bad sectors", "descriptor shortages", "slow disks",
 		"tiering rounds", "store outages", "store partitions", "objects corrupted at rest",
 		"bad objects", "corrupt uploads", "requests overloaded", "stalled", "unanswered", "slow", "cut", "flipped", "forbidden"}[min(c, classes-1)]
 }

@@ -200,7 +200,7 @@ func (r *replica) scheduleStep(kind eventKind) {
 	case evTurn, evServe, evFetch, evSign:
 		after = w.upTo(100 * time.Microsecond)
 	case evPersist:
-		after = p.SyncTime/2 + w.upTo(p.SyncTime)
+		after = p.SyncTime/2 + w.upTo(p.SyncTime) + r.disk.drawSyncDelay()
 		if w.faults && w.chance(p.Rate[SlowSync]) {
 			w.countFault(SlowSync)
 			after += w.drawExp(pickMillis(w.rand, 20, 100, 500))

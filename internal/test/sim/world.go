@@ -65,6 +65,13 @@ func Run(cfg Config) (Result, error) {
 	if cfg.Duration == 0 {
 		cfg.Duration = 100 * time.Second
 	}
+	w := newWorld(cfg)
+	w.run(func() bool { return w.now >= cfg.Duration })
+	return w.finish()
+}
+
+// newWorld draws the plan of a seed, and starts its cluster.
+func newWorld(cfg Config) *World {
 	w := &World{cfg: cfg, rand: rand.New(rand.NewPCG(cfg.Seed, 0x5c71be)), faults: true}
 	w.plan = drawPlan(w.rand)
 	drawStore(rand.New(rand.NewPCG(cfg.Seed, 0x0b1ec7)), &w.plan)
@@ -79,18 +86,23 @@ func Run(cfg Config) (Result, error) {
 		cfg.Alter(&w.plan)
 	} else { // a scenario defines its own machines
 		drawRelays(rand.New(rand.NewPCG(cfg.Seed, 0x4e1a7)), &w.plan)
+		drawSlowDisks(rand.New(rand.NewPCG(cfg.Seed, 0x510d15)), &w.plan)
 	}
 	w.start()
-	w.run(func() bool { return w.now >= cfg.Duration })
+	return w
+}
+
+// finish heals the cluster, checks it and stops it.
+func (w *World) finish() (Result, error) {
 	w.heal()
 	for _, r := range w.nodes {
 		r.stop()
 	}
 	w.stats.Simulated = w.now
 	w.raft.report(&w.stats)
-	out := Result{Seed: cfg.Seed, Plan: w.plan, Stats: w.stats, Hash: w.hash}
+	out := Result{Seed: w.cfg.Seed, Plan: w.plan, Stats: w.stats, Hash: w.hash}
 	if w.failed != nil {
-		return out, fmt.Errorf("seed %d at %v: %w", cfg.Seed, w.now, w.failed)
+		return out, fmt.Errorf("seed %d at %v: %w", w.cfg.Seed, w.now, w.failed)
 	}
 	return out, nil
 }

@@ -1,0 +1,144 @@
+package node
+
+import (
+	"encoding/binary"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/wire"
+)
+
+const (
+	// A disk is stalled once the log has waited for it for minStallTime, and for two of the longest
+	// election timeouts.
+	minStallTime = 2 * time.Second
+	// peakWindow is the shortest time for which a long wait is remembered.
+	peakWindow = 5 * time.Second
+	// typicalSamples is the number of recent syncs whose median is the typical sync.
+	typicalSamples = 9
+	// A sync of more than sampleBytes counts with its time per sampleBytes, because a leader often
+	// writes larger groups than its followers do.
+	sampleBytes = 1 << 20
+)
+
+// A diskSpeed describes how long a member's log waits for its disk. Members below level 9 report none,
+// which gives the zero value. Encoding:
+//
+//	is stalled u8 · is suspect u8 · typical sync in µs u32 · peak in ms u32
+type diskSpeed struct {
+	isStalled bool
+	isSuspect bool          // the member has given up leadership because of its disk
+	typical   time.Duration // 0 until there are enough samples
+	peak      time.Duration // the longest recent wait, including the current one
+}
+
+func (s diskSpeed) append(b []byte) []byte {
+	b = wire.AppendBool(b, s.isStalled)
+	b = wire.AppendBool(b, s.isSuspect)
+	b = binary.BigEndian.AppendUint32(b, uint32(min(s.typical.Microseconds(), math.MaxUint32)))
+	return binary.BigEndian.AppendUint32(b, uint32(min(s.peak.Milliseconds(), math.MaxUint32)))
+}
+
+func readDiskSpeed(r *requestReader) diskSpeed {
+	return diskSpeed{isStalled: r.Bool(), isSuspect: r.Bool(),
+		typical: time.Duration(r.BE32()) * time.Microsecond, peak: time.Duration(r.BE32()) * time.Millisecond}
+}
+
+// syncTimer measures how long the log waits for the disk. Waits are counted in ticks, so that a paused
+// process does not blame its disk. It is safe for concurrent use.
+type syncTimer struct {
+	opts *Options
+
+	mu       sync.Mutex
+	began    time.Time     // when the log began to wait for the next sync; zero while it waits for none
+	wait     time.Duration // the ticks since then
+	lastWait time.Duration // of the previous sync, if the log has been busy ever since
+
+	peak, lastPeak time.Duration // the longest waits of this peakWindow and of the previous one
+	peakAge        time.Duration
+
+	samples [typicalSamples]time.Duration // a ring
+	syncs   uint64
+
+	suspectFor time.Duration // see suspect
+}
+
+// begin notes that the log has work for the disk.
+func (t *syncTimer) begin() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.began.IsZero() {
+		t.began = t.opts.Now()
+	}
+}
+
+// recordSync notes that bytes have become durable. The next wait begins, unless the caller calls stop.
+func (t *syncTimer) recordSync(bytes int64) {
+	now := t.opts.Now()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.began.IsZero() {
+		perSample := now.Sub(t.began) / time.Duration(max(1, bytes/sampleBytes))
+		t.samples[t.syncs%typicalSamples] = max(perSample, time.Microsecond)
+		t.syncs++
+	}
+	t.began = now
+	t.lastWait = t.wait
+	t.wait = 0
+}
+
+// stop notes that the log is idle, or waits for something other than a sync.
+func (t *syncTimer) stop() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.began, t.wait, t.lastWait = time.Time{}, 0, 0
+}
+
+// suspect marks the disk as suspect until its typical sync has been fast for the given time.
+func (t *syncTimer) suspect(d time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.suspectFor = d
+}
+
+func (t *syncTimer) tick() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.began.IsZero() {
+		t.wait += t.opts.Heartbeat
+	}
+	t.peakAge += t.opts.Heartbeat
+	if t.peakAge >= peakWindow {
+		t.lastPeak = t.peak
+		t.peak, t.peakAge = 0, 0
+	}
+	t.peak = max(t.peak, t.wait, t.lastWait)
+	if t.suspectFor > 0 && t.typicalSync() < minSlowSync {
+		t.suspectFor -= t.opts.Heartbeat
+	}
+}
+
+// typicalSync returns diskSpeed.typical. The caller must hold mu.
+func (t *syncTimer) typicalSync() time.Duration {
+	sorted := t.samples
+	slices.Sort(sorted[:])
+	return sorted[typicalSamples/2]
+}
+
+// speed returns the current measurements. A busy disk stays stalled until one of its syncs is quick.
+func (t *syncTimer) speed() diskSpeed {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	stallTime := max(minStallTime, time.Duration(2*t.opts.ElectionMaxTicks)*t.opts.Heartbeat)
+	return diskSpeed{isStalled: max(t.wait, t.lastWait) >= stallTime, isSuspect: t.suspectFor > 0,
+		typical: t.typicalSync(), peak: max(t.peak, t.lastPeak)}
+}
+
+// countSyncs returns the number of syncs that were measured.
+func (t *syncTimer) countSyncs() uint64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.syncs
+}

@@ -1,0 +1,68 @@
+package node
+
+import (
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+func TestSyncTimer(t *testing.T) {
+	now := time.Unix(1, 0)
+	timer := &syncTimer{opts: &Options{Now: func() time.Time { return now }, Heartbeat: 100 * time.Millisecond, ElectionMaxTicks: 10}}
+	wait := func(d time.Duration) {
+		for range d / timer.opts.Heartbeat {
+			now = now.Add(timer.opts.Heartbeat)
+			timer.tick()
+		}
+	}
+	wantStalled := func(situation string, want bool) {
+		t.Helper()
+		if got := timer.speed(); got.isStalled != want {
+			t.Errorf("%s: %+v", situation, got)
+		}
+	}
+	wait(time.Minute)
+	wantStalled("an idle log", false)
+	timer.begin()
+	now = now.Add(time.Minute)
+	wait(minStallTime - timer.opts.Heartbeat)
+	wantStalled("a paused process", false)
+	wait(timer.opts.Heartbeat)
+	wantStalled("a long sync", true)
+	timer.recordSync(1)
+	wantStalled("the start of the next sync", true)
+	timer.recordSync(1)
+	wantStalled("a quick sync", false)
+
+	timer.suspect(time.Second)
+	for _, c := range []struct {
+		bytes int64
+		want  diskSpeed
+	}{
+		{100, diskSpeed{isSuspect: true, typical: 400 * time.Millisecond}},
+		{16 * sampleBytes, diskSpeed{typical: 25 * time.Millisecond}},
+	} {
+		timer.begin()
+		for range typicalSamples {
+			now = now.Add(400 * time.Millisecond)
+			timer.recordSync(c.bytes)
+		}
+		timer.stop()
+		wait(2 * peakWindow)
+		if got := timer.speed(); got != c.want {
+			t.Errorf("syncs of %d bytes give %+v, want %+v", c.bytes, got, c.want)
+		}
+	}
+}
+
+func TestStalledLogWriterQueuesFewReplies(t *testing.T) {
+	w := &logWriter{syncs: &syncTimer{opts: &Options{Now: time.Now}}}
+	for range 2 * maxQueuedReplies {
+		w.push(raft.Ready{AfterSync: make([]raft.Message, 1)})
+	}
+	w.push(raft.Ready{Entries: make([]raft.Entry, 1), HardState: new(raft.HardState)})
+	if group, _ := w.pop(); len(group.afterSync) != maxQueuedReplies || len(group.entries) != 1 {
+		t.Errorf("the group has %d replies and %d entries", len(group.afterSync), len(group.entries))
+	}
+}
