@@ -239,7 +239,7 @@ func (b *answerProver) provePart(p *answerPart) error {
 // mapByOrdinal returns records of t by their ordinals. Each ordinal can take a read from the store.
 func (t *table) mapByOrdinal(records [][]byte) (map[uint64][]byte, error) {
 	ordinals := make([]uint64, len(records))
-	err := t.owner.forEach(len(records), !t.hasLocalLeaves(), func(i int) (err error) {
+	err := t.owner.forEach(len(records), t.isCold(), func(i int) (err error) {
 		ordinals[i], err = t.Ordinal(seqOfRecord(records[i]))
 		return err
 	})
