@@ -135,8 +135,9 @@ func (env *environment) openKeyStore(ctx context.Context, url string, archive ob
 	if err != nil {
 		return nil, err
 	}
-	// The key service is called only if the command reads a value that has a subject.
-	return wiring.NewKeyStore(c.Erasure, objects, masterkey.Options{DecryptKMS: awskms.Decrypt, Wait: masterkey.Timeout})
+	// The key service is called only if the command reads a value that has a subject. The wait outlasts
+	// the first attempt, which yields the other lines if one hangs.
+	return wiring.NewKeyStore(c.Erasure, objects, masterkey.Options{DecryptKMS: awskms.Decrypt, Wait: 2 * masterkey.Timeout})
 }
 
 // loadOwnStores loads the settings of a node's archive and key store.

@@ -37,7 +37,13 @@ type Options struct {
 	DecryptKMS func(ctx context.Context, ciphertext []byte) ([]byte, error)
 	// Wait is how long the key service may take before it counts as unavailable. Until then, Await
 	// waits for it and Problem reports nothing. Default 2 s.
-	Wait   time.Duration
+	Wait time.Duration
+	// MayProbe allows calls to the key service after the keys are loaded.
+	MayProbe bool
+	// ProbeInterval is the time between probes. The default is a minute for File. By default, Command
+	// runs only for Probe, and again while it fails.
+	ProbeInterval time.Duration
+
 	Logger *slog.Logger // nil discards the log
 }
 
@@ -52,12 +58,22 @@ type Source struct {
 	pending atomic.Pointer[load] // the newest load; nil if the keys need no service, or before Start
 }
 
-// A load is a series of attempts to get the keys from the key service.
+// A load is a series of attempts to get the keys from the key service, and the probes that follow.
 type load struct {
 	cancel  context.CancelFunc
-	ended   chan struct{}         // closed when the goroutine returns
-	settled chan struct{}         // closed when the first attempt ends, or after Options.Wait
-	failure atomic.Pointer[error] // of the last attempt; nil once the keys are loaded
+	ended   chan struct{} // closed when the goroutine returns
+	settled chan struct{} // closed when the first attempt ends, or after Options.Wait
+	// probeRequests is unbuffered. The goroutine closes each request once a recent probe has ended.
+	probeRequests chan chan struct{}
+
+	isComplete atomic.Bool             // every key has arrived
+	failure    atomic.Pointer[failure] // of the last attempt or probe, or nil
+}
+
+// A failure describes an attempt or a probe that has not yielded every key.
+type failure struct {
+	err      error // states the consequence, and then the cause
+	hasFirst bool  // the first key has arrived nevertheless
 }
 
 var errNoResponse = errors.New("the key service has not responded yet")
@@ -177,57 +193,90 @@ func (s *Source) stopLoad() {
 
 func (s *Source) startLoad() {
 	ctx, cancel := context.WithCancel(context.Background())
-	l := &load{cancel: cancel, ended: make(chan struct{}), settled: make(chan struct{})}
-	l.failure.Store(&errNoResponse)
+	l := &load{cancel: cancel, ended: make(chan struct{}), settled: make(chan struct{}),
+		probeRequests: make(chan chan struct{})}
+	l.failure.Store(s.explainFailedAttempt(delivery{err: errNoResponse}))
 	s.pending.Store(l)
-	go s.retryUntilLoaded(ctx, l, s.text)
+	text := s.text
+	go func() {
+		defer close(l.ended)
+		s.retryUntilLoaded(ctx, l, text)
+		if s.opts.MayProbe && l.isComplete.Load() {
+			s.serveProbes(ctx, l, text)
+		}
+	}()
 }
 
 func (s *Source) retryUntilLoaded(ctx context.Context, l *load, text string) {
-	defer close(l.ended)
 	settle := sync.OnceFunc(func() { close(l.settled) })
 	defer settle()
 	slow := time.AfterFunc(s.opts.Wait, settle)
 	defer slow.Stop()
 	for failures := 1; ; failures++ {
-		keys, err := s.fetch(ctx, text)
+		d := s.fetch(ctx, text)
 		if ctx.Err() != nil {
 			return
 		}
-		if err == nil {
-			s.publish(keys)
+		if d.err == nil {
+			s.publish(d.keys)
 			l.failure.Store(nil)
+			l.isComplete.Store(true)
 			s.logLoaded()
 			return
 		}
-		l.failure.Store(&err)
+		s.publishPartial(d)
+		l.failure.Store(s.explainFailedAttempt(d))
 		settle()
 		pause := backoff.Delay(minPause, maxPause, failures, rand.Float64())
-		s.opts.Logger.Warn("cannot get the master keys from the key service; retrying",
-			"error", err, "keeps_previous_keys", s.Keys() != nil, "retry_in", pause.Round(time.Millisecond))
+		s.opts.Logger.Warn("cannot get the master keys from the key service; retrying", "error", d.err,
+			"keeps_previous_keys", s.Keys() != nil, "uses_other_lines", d.keys != nil, "retry_in", pause.Round(time.Millisecond))
 		if backoff.Sleep(ctx, pause) != nil {
 			return
 		}
 	}
 }
 
+// publishPartial adds the keys that a failed attempt has yielded to the current ones.
+func (s *Source) publishPartial(d delivery) {
+	if d.keys == nil {
+		return
+	}
+	// New keys make the node read its key files and its key store again, which a retry should not.
+	if keys := d.keys.AsPartial(s.Keys(), d.hasFirst); !keys.Equal(s.Keys()) {
+		s.publish(keys)
+	}
+}
+
+func (s *Source) explainFailedAttempt(d delivery) *failure {
+	consequence := "cannot get the master key"
+	switch {
+	case d.hasFirst:
+		consequence = "cannot get every master key, so only the others are in use"
+	case d.keys != nil:
+		consequence = "cannot get the first master key, so the others are in use, but nothing is wrapped or rotated"
+	case s.Keys() != nil:
+		consequence = "cannot reload the master keys, so the previous ones stay in use"
+	}
+	return &failure{fmt.Errorf("%s: %w", consequence, d.err), d.hasFirst}
+}
+
 // fetch makes one attempt to get the keys. text is the content of the file, if there is one.
-func (s *Source) fetch(ctx context.Context, text string) (*subject.MasterKeys, error) {
+func (s *Source) fetch(ctx context.Context, text string) delivery {
 	ctx, cancel := context.WithTimeoutCause(ctx, Timeout, fmt.Errorf("no response within %v", Timeout))
 	defer cancel()
 	origin := s.opts.File
 	if origin == "" {
 		output, err := runCommand(ctx, s.opts.Command)
 		if err != nil {
-			return nil, err
+			return delivery{err: err}
 		}
 		text, origin = output, "the output of "+s.opts.Command[0]
 	}
-	keys, err := parseKeys(ctx, text, s.opts.DecryptKMS)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", origin, err)
+	d := decryptKeys(ctx, text, s.opts.DecryptKMS)
+	if d.err != nil {
+		d.err = fmt.Errorf("%s: %w", origin, d.err)
 	}
-	return keys, nil
+	return d
 }
 
 func (s *Source) logLoaded() {
@@ -250,23 +299,29 @@ func (s *Source) Await(ctx context.Context) {
 	}
 }
 
-// Problem returns the reason why the key service has not delivered the keys, or nil.
+// Problem returns the reason why the last attempt or probe has not yielded every key, or nil.
 func (s *Source) Problem() error {
+	if f := s.lastFailure(); f != nil {
+		return f.err
+	}
+	return nil
+}
+
+// IsFirstKeyFailing reports whether Problem concerns the first key.
+func (s *Source) IsFirstKeyFailing() bool {
+	f := s.lastFailure()
+	return f != nil && !f.hasFirst
+}
+
+func (s *Source) lastFailure() *failure {
 	l := s.pending.Load()
 	if l == nil {
 		return nil
 	}
 	select {
 	case <-l.settled:
+		return l.failure.Load()
 	default:
 		return nil
 	}
-	cause := l.failure.Load()
-	switch {
-	case cause == nil:
-		return nil
-	case s.Keys() != nil:
-		return fmt.Errorf("cannot reload the master keys, so the previous ones stay in use: %w", *cause)
-	}
-	return fmt.Errorf("cannot get the master key: %w", *cause)
 }

@@ -55,8 +55,7 @@ func TestOpenRejectsInvalidSource(t *testing.T) {
 	wantError(t, err, "does not include the AWS SDK")
 	_, err = Open(Options{Command: []string{file + ".absent"}})
 	wantError(t, err, "cannot be run")
-	_, err = parseKeys(t.Context(), "aws-kms:AAAA", identity)
-	wantError(t, err, "has returned 3 bytes")
+	wantError(t, decryptKeys(t.Context(), "aws-kms:AAAA", identity).err, "has returned 3 bytes")
 }
 
 // TestOutage runs on a fake clock. A wrapped line holds the key itself.
@@ -125,7 +124,7 @@ func TestCommandErrorsHaveNoKey(t *testing.T) {
 	} {
 		s, err := Open(Options{Command: []string{"sh", "-c", script, key}})
 		testkit.NoError(t, err)
-		_, err = s.fetch(t.Context(), "")
+		err = s.fetch(t.Context(), "").err
 		wantError(t, err, want)
 		if err != nil && strings.Contains(err.Error(), key[:8]) {
 			t.Errorf("%s: %v", script, err)

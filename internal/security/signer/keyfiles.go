@@ -46,8 +46,8 @@ type KeyFiles struct {
 
 	// supplied and own are the lines of the files when they were last read or written.
 	supplied, own atomic.Pointer[[]keyLine]
-	// hadMaster indicates that the last Load had master keys.
-	hadMaster atomic.Bool
+	// loadedWith holds the master keys of the last Load, or nil.
+	loadedWith atomic.Pointer[subject.MasterKeys]
 }
 
 // NewKeyFiles returns KeyFiles that have read nothing yet.
@@ -77,7 +77,7 @@ func (f *KeyFiles) Load() ([]*sign.Key, error) {
 	}
 	f.supplied.Store(&supplied)
 	f.own.Store(&own)
-	f.hadMaster.Store(master != nil)
+	f.loadedWith.Store(master)
 	return f.keysOf(slices.Concat(supplied, own)), nil
 }
 
@@ -171,10 +171,15 @@ func (f *KeyFiles) wrappedVerifiers() (verifiers []string) {
 // wraps reports whether the node is configured to wrap its keys. f may be nil.
 func (f *KeyFiles) wraps() bool { return f != nil && f.opts.Wrap }
 
-// awaitsMaster reports whether the node has a key service that had not responded at the last Load. f
-// may be nil.
+// awaitsMaster reports whether the node has a key service that had not delivered every master key
+// at the last Load. f may be nil.
 func (f *KeyFiles) awaitsMaster() bool {
-	return f != nil && f.opts.Master != nil && !f.hadMaster.Load()
+	return f != nil && f.opts.Master != nil && !f.loadedWith.Load().IsComplete()
+}
+
+// awaitsFirstMaster is like awaitsMaster for the master key that wraps.
+func (f *KeyFiles) awaitsFirstMaster() bool {
+	return f.awaitsMaster() && !f.loadedWith.Load().CanWrap()
 }
 
 // hasPlaintext reports whether the node's own file holds a key in plaintext.
@@ -185,13 +190,16 @@ func (f *KeyFiles) hasPlaintext() bool {
 // hasOutdatedSupplied reports whether the operator's file, which is never written, has a key that only
 // a master key other than the first one opens. f may be nil.
 func (f *KeyFiles) hasOutdatedSupplied() bool {
-	return f != nil && slices.ContainsFunc(*f.supplied.Load(), func(line keyLine) bool {
+	if f == nil || f.awaitsFirstMaster() {
+		return false
+	}
+	return slices.ContainsFunc(*f.supplied.Load(), func(line keyLine) bool {
 		return line.isWrapped && !line.isLocked() && !line.isCurrent
 	})
 }
 
-// Add durably adds a key to the node's own file. If keys must be wrapped and the master key has not
-// arrived, it fails unless the file has that key already. Errors are of type *KeyFileError.
+// Add durably adds a key to the node's own file. If keys must be wrapped and the first master key
+// has not arrived, it fails unless the file has that key already. Errors are of type *KeyFileError.
 func (f *KeyFiles) Add(key *sign.Key) error { return f.rewrite(key) }
 
 // rewrite brings the node's own file into the configured form, and adds a key unless that is nil. The
@@ -208,7 +216,7 @@ func (f *KeyFiles) rewrite(added *sign.Key) error {
 	if err != nil {
 		return err
 	}
-	if mustWrap && master == nil {
+	if mustWrap && !master.CanWrap() {
 		return f.addWithoutMaster(old, added)
 	}
 	keys := f.keysOf(old)
@@ -225,7 +233,7 @@ func (f *KeyFiles) rewrite(added *sign.Key) error {
 			lines = append(lines, plainLine(key))
 		}
 	}
-	if locked > 0 && master != nil {
+	if locked > 0 && master.IsComplete() {
 		f.opts.Logger.Warn("no master key opens some lines of the signing key file; keeping them", "file", f.ownName(), "lines", locked)
 	}
 	if !hasSameLines(lines, old) {

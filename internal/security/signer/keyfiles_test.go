@@ -111,3 +111,22 @@ func TestWrappedKeyIsBoundToItsVerifier(t *testing.T) {
 	o.Dir, o.Supplied = "absent", "d/supplied"
 	wantKeys(t, signer.NewKeyFiles(o), a)
 }
+
+func TestNothingIsWrappedWithoutFirstMasterKey(t *testing.T) {
+	mem, a, b := dirAtLevel(t, identity.LevelWrappedKeys), newKey(t, 1), newKey(t, 2)
+	testkit.NoError(t, wrappingFiles(t, mem, "A").Add(a))
+	before := fileText(mem, "d/signing-key")
+	o := wrappingOptions(t, mem, "EA")
+	master := o.Master().AsPartial(nil, false)
+	o.Master = func() *subject.MasterKeys { return master }
+	files := signer.NewKeyFiles(o)
+	wantKeys(t, files, a)
+	testkit.NoError(t, files.Add(a))
+	if files.Add(b) == nil || fileText(mem, "d/signing-key") != before {
+		t.Error("a key was wrapped with a later master key")
+	}
+
+	master = master.AsPartial(nil, true)
+	testkit.NoError(t, files.Add(b))
+	wantKeys(t, wrappingFiles(t, mem, "E"), a, b)
+}

@@ -95,7 +95,7 @@ func (d *Daemon) canStore(verifier string) bool {
 		// A member that replays an old part of the log has yet to learn the cluster's level.
 		return d.host.IsReady()
 	default:
-		return !files.awaitsMaster()
+		return !files.awaitsFirstMaster()
 	}
 }
 
@@ -151,7 +151,7 @@ func (d *Daemon) whyNotGenerate(state *sign.State, now time.Time) string {
 	case files.wraps() && !canWrap && state == nil:
 		return fmt.Sprintf("signing.wrap_key keeps the first signing key from being created before feature level %d; run scribe upgrade confirm",
 			identity.LevelWrappedKeys)
-	case files.wraps() && canWrap && files.awaitsMaster():
+	case files.wraps() && canWrap && files.awaitsFirstMaster():
 		return "the new signing key waits for the master key, which has not arrived from the key service yet"
 	}
 	return ""

@@ -29,7 +29,9 @@
 //   - Only a Status in the ledger makes a value erased. A key that is merely absent is an error.
 //     [Keys.FindMissing] searches for such keys, and [Keys.RecordLoss] gives them up.
 //   - A node whose master key has not arrived returns [ErrNoMaster] wherever it needs the keyring. It
-//     concludes nothing about the store.
+//     concludes nothing about the store. The same holds if only some master keys have arrived, and
+//     none of them opens the keyring.
+//   - Only the key on the first line of the master key file wraps a keyring.
 //   - Every request to the store has a deadline.
 //   - No error contains a subject's name, a value or a key.
 //

@@ -82,6 +82,10 @@ func unwrapKeyring(m *MasterKeys, object string, content []byte) (*keyring, erro
 		}
 		return r, nil
 	}
+	if !m.IsComplete() {
+		// A missing line may hold the right key, so the keyring must not count as lost.
+		return nil, ErrNoMaster
+	}
 	return nil, errWrongMaster
 }
 

@@ -220,6 +220,14 @@ func (k *Keys) readKeyring(ctx context.Context) (*keyring, error) {
 	return r, k.store.wrapError(err)
 }
 
+// putKeyring stores a new keyring, wrapped with the first master key.
+func (k *Keys) putKeyring(ctx context.Context, r *keyring, master *MasterKeys) error {
+	if !master.CanWrap() {
+		return k.store.wrapError(errNoFirstMaster)
+	}
+	return k.store.put(ctx, r.object(), r.wrap(master))
+}
+
 // newestKeyring returns the name and the content of the newest keyring's object.
 func (s *store) newestKeyring(ctx context.Context) (newest string, content []byte, err error) {
 	for object, err := range s.list(ctx, keyringPrefix) {
@@ -264,7 +272,7 @@ func (k *Keys) adoptStore(ctx context.Context) error {
 	r, err := k.readKeyring(ctx)
 	if errors.Is(err, errNoKeyring) {
 		r = newKeyring()
-		if err = k.store.put(ctx, r.object(), r.wrap(k.master())); errors.Is(err, objstore.ErrChanged) {
+		if err = k.putKeyring(ctx, r, k.master()); errors.Is(err, objstore.ErrChanged) {
 			r, err = k.readKeyring(ctx) // another request came first
 		}
 	}

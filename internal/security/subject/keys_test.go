@@ -214,3 +214,41 @@ func BenchmarkValue(b *testing.B) {
 		}
 	})
 }
+
+// newPartialMember returns a member that has got only one line of its master key file.
+func newPartialMember(t *testing.T, l Ledger, objects objstore.Store, seed byte, isFirst bool) member {
+	m, master := newMember(t, l, objects), masterKeys(t, seed).AsPartial(nil, isFirst)
+	m.master = func() *MasterKeys { return master }
+	return m
+}
+
+func TestOnlyFirstMasterKeyWraps(t *testing.T) {
+	l, objects := newMemLedger(), newMemStore()
+	m := newPartialMember(t, l, objects, 1, false)
+	if _, _, err := m.tryWrite("alice", "1"); !errors.Is(err, errNoFirstMaster) {
+		t.Errorf("the first write: %v", err)
+	}
+	m.expect(newPartialMember(t, l, objects, 1, true).write("alice", "1"), "1")
+	m.erase(m.write("bob", "2"))
+	if _, err := m.RotateMaster(t.Context()); !errors.Is(err, errNoFirstMaster) {
+		t.Errorf("a rotation: %v", err)
+	}
+}
+
+func TestMissingMasterKeyIsNoLoss(t *testing.T) {
+	l, objects := newMemLedger(), newMemStore()
+	complete := newMember(t, l, objects, 1)
+	v := complete.write("alice", "1")
+	m := newPartialMember(t, l, objects, 2, true)
+	_, readErr := m.read(v)
+	_, lossErr := m.RecordLoss(t.Context(), LossOptions{MayReplaceStore: true})
+	probeErr := complete.WithProbe(t.Context(), func(p *Probe) error {
+		_, err := m.ReadProbe(t.Context(), p.Name)
+		return err
+	})
+	for i, err := range []error{readErr, lossErr, probeErr, m.CheckOpens(t.Context(), l.Erasure().Store)} {
+		if !errors.Is(err, ErrNoMaster) {
+			t.Errorf("call %d: %v", i, err)
+		}
+	}
+}

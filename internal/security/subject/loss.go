@@ -164,7 +164,7 @@ func (k *Keys) putSuccessor(ctx context.Context, lost erasure.StoreID, through u
 		}
 	}
 	r.store = newSuccessorID(lost, through)
-	return r, k.store.put(ctx, r.object(), r.wrap(k.master()))
+	return r, k.putKeyring(ctx, r, k.master())
 }
 
 // lineageBytes is the size of the part of a store's ID that identifies the store that it replaces.

@@ -110,6 +110,9 @@ func (k *Keys) ReadProbe(ctx context.Context, name string) ([]byte, error) {
 			}
 		}
 	}
+	if !masters.IsComplete() {
+		return nil, k.store.wrapError(ErrNoMaster)
+	}
 	return nil, &MismatchError{"it has another master key"}
 }
 

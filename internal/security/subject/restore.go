@@ -163,6 +163,8 @@ func (k *Keys) restoreKeyring(ctx context.Context, d destroyer, o Object) (bool,
 	if isNeeded {
 		r, err := unwrapKeyring(k.master(), o.Name, o.Content)
 		switch state := k.ledger.Erasure(); {
+		case errors.Is(err, ErrNoMaster):
+			return false, k.store.wrapError(err)
 		case err != nil:
 			return false, fmt.Errorf("%w: %w", ErrInvalidBackup, err)
 		case state.Revision > 0 && state.Store != r.store:

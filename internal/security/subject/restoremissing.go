@@ -2,6 +2,7 @@ package subject
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"slices"
 )
@@ -59,6 +60,9 @@ func (k *Keys) isKeyringOfLostStore(ctx context.Context, o Object) bool {
 		return false
 	}
 	r, err := unwrapKeyring(k.master(), o.Name, o.Content)
+	if errors.Is(err, ErrNoMaster) {
+		return false
+	}
 	return err != nil || r.store != current.store
 }
 

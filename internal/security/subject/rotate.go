@@ -25,6 +25,11 @@ func (k *Keys) RotateMaster(ctx context.Context) (version int, err error) {
 	if err != nil {
 		return 0, err
 	}
+	// A key that is only in memory would not open the new keyring after a restart.
+	isFirstFailing := k.service != nil && k.service.IsFirstKeyFailing()
+	if isFirstFailing || !master.CanWrap() {
+		return 0, k.store.wrapError(errNoFirstMaster)
+	}
 	object, content, err := k.store.newestKeyring(ctx)
 	if err != nil {
 		return 0, err
@@ -33,12 +38,12 @@ func (k *Keys) RotateMaster(ctx context.Context) (version int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	if _, err := unwrapKeyring(&MasterKeys{master.keys[:1]}, object, content); err != nil {
+	if _, err := unwrapKeyring(&MasterKeys{keys: master.keys[:1]}, object, content); err != nil {
 		if err := k.checkRotation(ctx); err != nil {
 			return 0, k.store.wrapError(err)
 		}
 		r = r.rotated()
-		if err := k.store.put(ctx, r.object(), r.wrap(master)); err != nil {
+		if err := k.putKeyring(ctx, r, master); err != nil {
 			return 0, fmt.Errorf("write the new keyring: %w", err)
 		}
 		k.ring.Store(&loadedKeyring{r, master, time.Now().Add(cacheTTL)})
