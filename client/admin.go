@@ -88,7 +88,7 @@ func (c *Client) Document(ctx context.Context, target string) ([]byte, error) {
 		return nil, fmt.Errorf("client: path %q does not start with /", target)
 	}
 	r := &call{method: http.MethodGet, target: target}
-	if target == "/health" {
+	if path, _, _ := strings.Cut(target, "?"); path == "/health" {
 		r.status = http.StatusServiceUnavailable
 	}
 	a, err := c.do(ctx, r)

@@ -71,7 +71,10 @@ func (a *API) relayRequest(c *call) error {
 	if err != nil {
 		return err
 	}
-	if given {
+	switch {
+	case path == "/health" && isKeyProbeRequested(c):
+		path += "?probe_keys=1"
+	case given:
 		path += "?seconds=" + strconv.FormatUint(seconds, 10)
 	}
 	ctx, cancel := context.WithTimeout(c.req.Context(), relayTimeout+time.Duration(min(seconds, diag.MaxCPUSeconds))*time.Second)
@@ -117,7 +120,8 @@ func (a *API) queryMember(ctx context.Context, b Backend, id uint64, target stri
 	if len(result) >= 2 {
 		status = int(binary.BigEndian.Uint16(result))
 	}
-	if status != http.StatusOK && (status != http.StatusServiceUnavailable || target != "/health") {
+	path, _, _ := strings.Cut(target, "?")
+	if status != http.StatusOK && (status != http.StatusServiceUnavailable || path != "/health") {
 		return 0, nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady,
 			Detail: "node " + strconv.FormatUint(id, 10) + " did not serve the relayed request"}
 	}

@@ -44,6 +44,8 @@ type Options struct {
 	// Diagnose returns the body of /cluster/diagnosis for the node self. It reads the status routes
 	// of that node and of the other members through relay. By default, the route responds with 404.
 	Diagnose func(ctx context.Context, relay Relay, self uint64) any
+	// KeyService serves /health?probe_keys=1. By default, that parameter has no effect.
+	KeyService KeyService
 
 	// MaxKeyBytes is the maximum key length. The default and upper limit are ledger.MaxKeyBytes.
 	MaxKeyBytes int

@@ -1716,6 +1716,7 @@ paths:
           description: A node id followed by /health, /cluster/status, /metrics, /metrics/prometheus or /v1/admin/debug/{part}, with unencoded slashes.
           schema: {type: string}
         - {name: seconds, in: query, description: The duration of a CPU profile., schema: {type: integer, minimum: 1, maximum: 30, default: 1}}
+        - {$ref: '#/components/parameters/probe_keys'}
       responses:
         '200':
           description: The member's response.
@@ -1854,6 +1855,8 @@ paths:
       operationId: health
       summary: Check whether this node can serve requests
       security: []
+      parameters:
+        - {$ref: '#/components/parameters/probe_keys'}
       responses:
         '200':
           description: The check passed.
@@ -2234,6 +2237,9 @@ components:
     evict:
       {name: evict, in: query, schema: {$ref: '#/components/schemas/Flag'},
        description: Also remove every local file that is eligible for eviction.}
+    probe_keys:
+      {name: probe_keys, in: query, schema: {$ref: '#/components/schemas/Flag'},
+       description: 'Before /health responds, probe the key service and wait up to 2 seconds for the result, which is reused for 10 seconds. It has no effect for a caller who sees only the public fields.'}
     rejected_seq:
       {name: seq, in: query, schema: {type: integer, format: int64, minimum: 0},
        description: Not supported on this route; rejected with 400.}
@@ -3520,6 +3526,10 @@ components:
         code: {$ref: '#/components/schemas/Condition'}
         writes_rejected: {type: boolean}
         runbook: {type: string}
+        key_probe:
+          type: string
+          enum: [available, running, finished]
+          description: Present if the node has a key service that may be probed. With probe_keys, it is running, or finished once conditions has the result.
         conditions:
           type: array
           description: One entry for each code that applies

@@ -44,6 +44,8 @@ type healthJSON struct {
 
 	// Conditions has one entry for each code that applies. Detail repeats the most urgent one.
 	Conditions []conditionJSON `json:"conditions,omitempty"`
+	// KeyProbe is set if the node has a key service that may be probed. See probeKeys.
+	KeyProbe string `json:"key_probe,omitempty"`
 
 	Tier    *tierHealthJSON   `json:"tier,omitempty"`
 	Signing *signingJSON      `json:"signing,omitempty"`
@@ -123,6 +125,11 @@ func certificateOf(c Certificate) *certificateJSON {
 // getHealth serves /health. It responds with 503 if the node cannot serve requests. A node that
 // serves despite a fault is reported as degraded with status 200.
 func (h healthHandler) getHealth(c *call) error {
+	isOperator := c.req.route.relayed || c.auth.isOperator()
+	var keyProbe string
+	if isOperator {
+		keyProbe = h.probeKeys(c) // first, so that the conditions include its result
+	}
 	n := readConditions(h.backend, h.opt)
 	s, access, now := &n.node, n.access, n.clock
 	status, body := n.health()
@@ -141,9 +148,10 @@ func (h healthHandler) getHealth(c *call) error {
 	if status != http.StatusOK {
 		c.resp.head.add("Retry-After", "1")
 	}
-	if !c.req.route.relayed && !c.auth.isOperator() {
+	if !isOperator {
 		return c.resp.encodeJSON(status, body.publicHealthJSON)
 	}
+	body.KeyProbe = keyProbe
 	body.Runbook = runbook.For(body.Code).LinkFor(body.Detail)
 	for _, p := range n.problems() {
 		if !slices.ContainsFunc(body.Conditions, func(c conditionJSON) bool { return c.Code == p.Code }) {

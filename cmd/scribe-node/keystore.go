@@ -24,7 +24,8 @@ func openKeyStore(c config.Config, logger *slog.Logger) (*wiring.KeyStore, error
 	if err != nil {
 		return nil, &config.Error{Source: "configuration", Key: "erasure." + c.Erasure.Backend, Problem: err.Error()}
 	}
-	return wiring.NewKeyStore(c.Erasure, objects, masterkey.Options{DecryptKMS: awskms.Decrypt, Logger: logger})
+	return wiring.NewKeyStore(c.Erasure, objects, masterkey.Options{DecryptKMS: awskms.Decrypt, Logger: logger,
+		MayProbe: c.Erasure.MasterKeyProbe != config.ProbeOff, ProbeInterval: c.Erasure.MasterKeyProbe})
 }
 
 // checkKeyStore validates the erasure settings. It does not consume a master key from a pipe, and does

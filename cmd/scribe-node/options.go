@@ -30,6 +30,9 @@ func (p *process) apiOptions() httpapi.Options {
 	opts.Backend, opts.Access = p.slot.backend, p.access.healthReport
 	opts.Logger, opts.Registerer, opts.Gatherer = p.logs.Logger, p.registry, p.registry
 	opts.Console, opts.Diagnose = console.Lookup, p.diagnose
+	if p.keyStore != nil {
+		opts.KeyService = p.keyStore.Source
+	}
 	if p.access.audit != nil {
 		opts.Audit = p.access.audit.recordEvent
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestCommandValue(t *testing.T) {
@@ -35,6 +36,22 @@ func TestMasterKeyConflicts(t *testing.T) {
 	} {
 		if _, err := Load(nil, environ, os.ReadFile); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", environ, err)
+		}
+	}
+}
+
+func TestMasterKeyProbe(t *testing.T) {
+	load := func(text string) (Config, error) {
+		return Load([]string{"--config", "s.toml"}, nil, fileOf("erasure.master_key_probe = "+text))
+	}
+	for text, want := range map[string]time.Duration{`"auto"`: ProbeAuto, `"Off"`: ProbeOff, "false": ProbeOff, `"5m"`: 5 * time.Minute} {
+		if c, err := load(text); err != nil || c.Erasure.MasterKeyProbe != want {
+			t.Errorf("%s: %v, %v", text, c.Erasure.MasterKeyProbe, err)
+		}
+	}
+	for _, text := range []string{"0", "true", `"-1ns"`, `"10ms"`} {
+		if _, err := load(text); err == nil {
+			t.Errorf("%s is accepted", text)
 		}
 	}
 }

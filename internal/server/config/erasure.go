@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -14,6 +15,8 @@ type Erasure struct {
 	// At most one of these two is set. Without either, the node has no key store.
 	MasterKeyFile    string
 	MasterKeyCommand []string // the program and its arguments
+	// MasterKeyProbe is the time between probes of the key service, or ProbeAuto or ProbeOff.
+	MasterKeyProbe time.Duration
 
 	Backend string // "dir" or "s3"
 	Dir     string // for backend "dir"; empty means KeyStoreName in the data directory
@@ -21,6 +24,12 @@ type Erasure struct {
 
 	StrictInheritance bool
 }
+
+// The values of Erasure.MasterKeyProbe that are not intervals.
+const (
+	ProbeAuto time.Duration = 0
+	ProbeOff  time.Duration = -1
+)
 
 // KeyStoreName is the folder in a data directory that is the default key store.
 const KeyStoreName = "subject-keys"
@@ -44,7 +53,11 @@ func erasureFields(c *Erasure) []field {
 				"ciphertext; setting it allows writes with a subject; must be the same on every member"},
 		{key: "erasure.master_key_command", flag: "master-key-command", to: commandValue{&c.MasterKeyCommand}, private: true,
 			help: "command that prints what master_key_file would hold, and replaces that setting; runs without a " +
-				"shell, at startup and on SIGHUP"},
+				"shell, at startup, on SIGHUP and for a probe"},
+		{key: "erasure.master_key_probe", to: probeValue{durationValue{&c.MasterKeyProbe, time.Second, 7 * 24 * time.Hour}},
+			help: "when a running node checks that the key service still delivers the master keys; auto checks for " +
+				"scribe doctor, and the aws-kms: lines of a file also every minute; a duration checks either source at " +
+				"that interval; use off for a command that prompts or works only once"},
 		{key: "erasure.backend", to: choiceValue{&c.Backend, []string{"dir", "s3"}}, help: "storage backend of the key store"},
 		{key: "erasure.dir", to: pathValue(&c.Dir, "a directory"),
 			help: "directory for the dir backend, shared by all members; a single node defaults to the " +
@@ -65,6 +78,34 @@ func erasureFields(c *Erasure) []field {
 	}
 	return fields
 }
+
+// probeValue is auto, off or an interval.
+type probeValue struct{ durationValue }
+
+func (v probeValue) setText(s string) bool {
+	switch strings.ToLower(s) {
+	case "auto":
+		*v.p = ProbeAuto
+	case "off", "false": // YAML, as in Helm's values, turns an unquoted off into false
+		*v.p = ProbeOff
+	default:
+		return v.durationValue.setText(s)
+	}
+	return true
+}
+
+func (v probeValue) formatText() string {
+	switch *v.p {
+	case ProbeAuto:
+		return "auto"
+	case ProbeOff:
+		return "off"
+	}
+	return v.durationValue.formatText()
+}
+
+func (v probeValue) acceptsType(t any) bool { return isBoolean(t) || v.durationValue.acceptsType(t) }
+func (v probeValue) describeValid() string  { return "auto, off or " + v.durationValue.describeValid() }
 
 const needsMasterKey = "requires erasure.master_key_file or erasure.master_key_command"
 

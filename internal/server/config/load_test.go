@@ -83,7 +83,7 @@ func sampleValues() map[string][2]string {
 			m[f.key] = [2]string{fmt.Sprint(n), fmt.Sprint(n)}
 		case cappedSizeValue:
 			m[f.key] = [2]string{fmt.Sprint(v.legacyMax), fmt.Sprint(v.legacyMax)}
-		case durationValue, optionalDuration:
+		case durationValue, optionalDuration, probeValue:
 			m[f.key] = [2]string{`"1501ms"`, "1501ms"}
 		case choiceValue:
 			m[f.key] = [2]string{`"` + v.choices[len(v.choices)-1] + `"`, v.choices[len(v.choices)-1]}

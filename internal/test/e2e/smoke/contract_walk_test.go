@@ -319,6 +319,8 @@ func (c *contract) walkOperations(self uint64) {
 	c.send(200, "GET /v1/admin/debug/heap?seconds=1")
 	c.send(400, "GET /v1/admin/debug/cpu?seconds=31")
 	c.send(200, "GET /cluster/relay/1/v1/admin/debug/heap?seconds=1")
+	c.send(200, "GET /health?probe_keys=1")
+	c.send(200, "GET /cluster/relay/1/health?probe_keys=1")
 	c.send(400, "GET /cluster/relay/1/v1/kv/a")
 	c.send(200, "GET /metrics", "Accept", "text/plain")
 	c.send(200, "GET /", "Accept", "text/html")
