@@ -128,6 +128,9 @@ prints the problems that it finds, most urgent first, each with a remedy and its
 section in docs/runbook.md. It changes nothing. A protected ledger requires an
 access key with the maintainer role or higher.
 
+Each member also checks that its key service still delivers the master key. That
+runs erasure.master_key_command, unless erasure.master_key_probe is off.
+
 Exit status: 0 if there are only notices, 1 for a warning or a critical finding,
 2 for a usage error. With --detailed-exit-codes, a critical finding is 6.`,
 		Example: `  scribe doctor
@@ -142,6 +145,10 @@ Exit status: 0 if there are only notices, 1 for a warning or a critical finding,
 func (dc *doctorCmd) run(ctx context.Context, _ *client.Client, _ []string) error {
 	facts, err := dc.collector.collectFacts(ctx)
 	if err != nil {
+		return err
+	}
+	doctor.ProbeKeys(ctx, facts.Nodes, dc.collector.options)
+	if err := ctx.Err(); err != nil {
 		return err
 	}
 	report := doctor.Diagnose(facts)

@@ -8,6 +8,9 @@
 //
 // Inside a node, AskMembers takes the place of Ask, and needs no credentials.
 //
+// ProbeKeys may follow Ask. It makes the nodes call their key service, so it is only for a diagnosis
+// that an operator has asked for, and not for the console, which polls.
+//
 // # Invariants
 //
 //   - A finding states only what the Facts show. A node that does not respond here is reported as

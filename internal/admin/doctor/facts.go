@@ -30,6 +30,10 @@ type Node struct {
 	// requests, so that Health has only its public part.
 	Withheld bool
 	relay    string // the base URL through which the node was queried, if not URL
+	// probeFailure explains why ProbeKeys has no result for the node's key service.
+	probeFailure string
+	// isProbeIgnored indicates that an older member has relayed the probe as a plain request.
+	isProbeIgnored bool
 
 	FreeBytes, ReserveBytes uint64 // disk space; 0 if unknown
 }
@@ -37,7 +41,8 @@ type Node struct {
 // Health is the part of the /health response that a diagnosis uses.
 type Health struct {
 	client.Health
-	WritesRejected bool `json:"writes_rejected"`
+	WritesRejected bool   `json:"writes_rejected"`
+	KeyProbe       string `json:"key_probe"`
 	Tier           struct {
 		Usable bool
 		Section
