@@ -36,7 +36,7 @@ type scriptService struct {
 func newScriptService(t *testing.T, masters ...string) *scriptService {
 	s := &scriptService{t, t.TempDir()}
 	// The trace puts the keys on standard error, as an operator's script might.
-	e2e.SaveText(t, filepath.Join(s.dir, "script"), `set -x; cd "$(dirname "$0")"; keys=$(cat keys)
+	e2e.SaveText(t, filepath.Join(s.dir, "script"), `set -x; cd "$(dirname "$0")"; keys=$(cat keys); echo >> runs
 		if [ -e down ]; then echo the vault is sealed >&2; exit 1; fi
 		echo "$keys"`)
 	s.setKeys(masters...)
@@ -58,6 +58,13 @@ func (s *scriptService) setKeys(masters ...string) {
 
 func (s *scriptService) stop()  { e2e.SaveText(s.t, filepath.Join(s.dir, "down"), "") }
 func (s *scriptService) start() { testkit.NoError(s.t, os.Remove(filepath.Join(s.dir, "down"))) }
+
+// countRuns returns how often the script has run.
+func (s *scriptService) countRuns() int {
+	runs, err := os.ReadFile(filepath.Join(s.dir, "runs"))
+	testkit.NoError(s.t, err)
+	return len(runs)
+}
 
 func newMasterKey() string {
 	key := make([]byte, 32)

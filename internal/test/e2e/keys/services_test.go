@@ -149,8 +149,82 @@ func TestAWSKMSWrapsKeyInUse(t *testing.T) {
 	s.Get("/v1/kv/ann").WantBody("Ann")
 }
 
-func TestVault(t *testing.T) {
+// TestAWSKMSLineFails adds a line that KMS rejects, before and after the line that is in use.
+func TestAWSKMSLineFails(t *testing.T) {
 	t.Parallel()
+	k := startMoto(t)
+	k.env = append(k.env, probeOften)
+	k.run(e2e.Commands(t, page, "aws")...)
+	k.run("cp master.key good", "echo aws-kms:"+newMasterKey()+" > bad")
+	s := k.startNode("aws-settings")
+	s.AwaitLine("loaded the master keys")
+	s.AwaitSigned()
+	putWithSubject(s, "ann", "Ann").WantStatus(201)
+	verifier, keyFile := s.VerifierKeys()[0], keyFileOf(s)
+
+	check := func(line string) {
+		awaitHealth(s, "others are in use", line+": AWS KMS has not decrypted the key")
+		s.Get("/v1/kv/ann").WantBody("Ann")
+		putWithSubject(s, "ben", "Ben").WantStatus(201)
+		writeAndVerify(s, "plain", verifier)
+	}
+	for _, c := range []struct{ files, line string }{{"good bad", "line 2"}, {"bad good", "line 1"}} {
+		k.run("cat " + c.files + " > master.key")
+		s.Signal(syscall.SIGHUP)
+		check(c.line)
+		s.Stop()
+		s = k.startNode("aws-settings")
+		check(c.line)
+	}
+	for _, command := range []string{"subject rotate-master", "signing rotate"} {
+		if out := s.CLI(1, strings.Fields(command)...); !strings.Contains(out, "has not arrived from the key service") {
+			t.Errorf("scribe %s: %s", command, out)
+		}
+	}
+	if keyFileOf(s) != keyFile {
+		t.Error("the signing key was wrapped again")
+	}
+
+	k.run("cp good master.key")
+	s.Signal(syscall.SIGHUP)
+	s.AwaitLine("loaded the master keys")
+	awaitHealth(s, healthy)
+	testkit.NoError(t, k.server.Process.Kill())
+	awaitHealth(s, failedProbe)
+	s.Get("/v1/kv/ann").WantBody("Ann")
+}
+
+// TestAWSKMSOtherRegion restores a backup with the page's file for another region. That file comes
+// second, after the line of the lost region.
+func TestAWSKMSOtherRegion(t *testing.T) {
+	t.Parallel()
+	k := startMoto(t)
+	k.run(e2e.Commands(t, page, "aws")...)
+	k.run(e2e.Commands(t, page, "aws-region")...)
+	s := k.startNode("aws-settings")
+	s.AwaitLine("loaded the master keys")
+	s.AwaitSigned()
+	putWithSubject(s, "ann", "Ann").WantStatus(201)
+	s.CLI(0, "backup", filepath.Join(k.dir, "backup"))
+	s.Stop()
+
+	k.env = append(k.env, "AWS_REGION=eu-west-1")
+	k.run("rm -r data archive store", "cat master.key.eu-west-1 >> master.key",
+		"SCRIBE_CONFIG=scribe.toml "+filepath.Join(e2e.BinDir(), "scribe")+" restore ./backup ./data")
+	s = k.startNode("aws-settings")
+	awaitHealth(s, "cannot get the first master key")
+	e2e.Eventually(t, func() string {
+		if body := string(s.Get("/v1/kv/ann").Body); body != "Ann" {
+			return "the restored value: " + body
+		}
+		return ""
+	})
+	k.run("cp master.key.eu-west-1 master.key")
+	s.Signal(syscall.SIGHUP)
+	s.AwaitSigned()
+}
+
+func startVault(t *testing.T) *keyService {
 	addr := e2e.FreePorts(t, 1)[0]
 	k := startKeyService(t, addr, []string{"VAULT_ADDR=http://" + addr, "VAULT_TOKEN=test-token"},
 		"vault", "server", "-dev", "-dev-no-store-token", "-dev-root-token-id=test-token", "-dev-listen-address="+addr)
@@ -160,7 +234,28 @@ func TestVault(t *testing.T) {
 		}
 		return ""
 	})
-	commands := e2e.Commands(t, page, "vault")
+	return k
+}
+
+func TestVaultTokenIsRevoked(t *testing.T) {
+	t.Parallel()
+	k := startVault(t)
+	k.run(e2e.Commands(t, page, "vault")...)
+	const login = "VAULT_TOKEN=test-token vault token create -field=token > token; mv token .vault-token"
+	k.env = append(k.env, "VAULT_TOKEN=")
+	k.run(login)
+	s := k.startNode("vault-settings")
+	s.AwaitLine("loaded the master keys")
+	k.run("vault token revoke -self")
+	e2e.WantOutput(t, nil, 1, "doctor --timeout 30s --endpoint "+s.URL(""), failedProbe, "permission denied")
+	putWithSubject(s, "ann", "Ann").WantStatus(201)
+	k.run(login)
+	e2e.AwaitDiagnosis(t, "", "--timeout", "30s", "--endpoint", s.URL(""))
+}
+
+func TestVault(t *testing.T) {
+	t.Parallel()
+	k, commands := startVault(t), e2e.Commands(t, page, "vault")
 	k.run(commands...)
 	k.checkLifeCycle("vault-settings", "master.vault", commands[len(commands)-1:],
 		"vault write -field=plaintext transit/decrypt/scribe ciphertext=$(cat master.vault)")
