@@ -9,6 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -139,9 +140,14 @@ func (t *Daemon) publishNewest(ctx context.Context, was published, known bool, c
 		return was, candidate, err
 	}
 	note, err := t.host.Checkpoint(ctx, state.TreeSize)
-	if err == nil {
-		state, err = t.withKeyChanges(state)
+	if err != nil {
+		return was, candidate, err
 	}
+	state, err = t.withKeyChanges(state)
+	if err != nil {
+		return was, candidate, err
+	}
+	state, err = WithLevel(state)
 	if err != nil {
 		return was, candidate, err
 	}
@@ -188,6 +194,12 @@ func WithKeyChanges(l *ledger.Ledger, state *manifest.State) (*manifest.State, e
 		return nil, err
 	}
 	return archive.WithKeyChanges(state, notes)
+}
+
+// WithLevel returns the state to publish, including the feature level at its seal point.
+func WithLevel(state *manifest.State) (*manifest.State, error) {
+	members, _ := raft.ParseMembership(state.Members) // a state without members has level 0
+	return archive.WithLevel(state, members.Level)
 }
 
 // readPublished reads the state that `latest` references. A corrupt state is treated as empty, so

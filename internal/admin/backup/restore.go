@@ -90,6 +90,9 @@ func Restore(ctx context.Context, store objstore.Store, opts RestoreOptions) (*R
 // the part that scribe restore and scribe-node --restore-from share, so that both keep the same keys
 // and erasures. If it downloads the segments, it makes p describe them as local.
 func Stage(ctx context.Context, store objstore.Store, p *archive.Published, opts RestoreOptions) (*Restored, error) {
+	if err := p.CheckLevel(identity.Level); err != nil {
+		return nil, fmt.Errorf("the ledger cannot be restored: %w", err)
+	}
 	r := &Restored{Published: p}
 	if p.Owner.Cluster == "" { // only an archive names its publisher
 		r.Backup = absoluteName(store.Name())

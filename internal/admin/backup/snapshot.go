@@ -69,17 +69,27 @@ func Open(ctx context.Context, n *node.Node) (*Snapshot, error) {
 	s.info = sourceInfo{Identity: archive.Identity{LedgerID: s.state.ClusterID, Origin: s.ledger.Origin()}, Cluster: n.ClusterID(),
 		Archive: absoluteName(stores.Archive), KeyStore: absoluteName(stores.KeyStore), NotOwner: stores.NotOwner,
 		IsReader: stores.IsReader, KeptUntil: stores.KeptUntil, Marks: marksOf(n.ClusterID(), stores), Replaced: n.ReplacedClusters()}
-	if s.state.TreeSize > 0 {
-		s.checkpoint, err = n.ArchiveCheckpoint(ctx, s.state.TreeSize)
-	}
-	if err == nil {
-		s.state, err = tier.WithKeyChanges(s.ledger, s.state)
-	}
-	if err != nil {
+	if err := s.preparePublication(ctx, n); err != nil {
 		s.Close()
 		return nil, err
 	}
 	return s, nil
+}
+
+// preparePublication adds the checkpoint, and the settings that only a published state has.
+func (s *Snapshot) preparePublication(ctx context.Context, n *node.Node) (err error) {
+	if s.state.TreeSize > 0 {
+		s.checkpoint, err = n.ArchiveCheckpoint(ctx, s.state.TreeSize)
+		if err != nil {
+			return err
+		}
+	}
+	s.state, err = tier.WithKeyChanges(s.ledger, s.state)
+	if err != nil {
+		return err
+	}
+	s.state, err = tier.WithLevel(s.state)
+	return err
 }
 
 // marksOf returns digests that identify a cluster. The scribe backup of release 835182a removes erased

@@ -57,10 +57,14 @@ func (d *dirOpener) writeRestoredState(id *identity.Record) error {
 	// lower level would also make the members store a new signing key in plaintext.
 	if p.State.Setting(index.Setting) != "" || published.Level >= identity.LevelDisasters {
 		// No leader raises such a level by itself, so the ledger keeps the one that it had.
-		members.Level = min(max(published.Level, command.LevelIndexes), identity.Level)
+		members.Level = max(published.Level, command.LevelIndexes)
 		id.Format = max(id.Format, identity.FormatOf(members.Level))
 	}
-	if err := ledger.PutRestored(d.opts.FS, d.opts.Dir, p.State, raft.AppendMembership(nil, members)); err != nil {
+	state, err := archive.WithLevel(p.State, 0) // only a published state records its level
+	if err != nil {
+		return err
+	}
+	if err := ledger.PutRestored(d.opts.FS, d.opts.Dir, state, raft.AppendMembership(nil, members)); err != nil {
 		return err
 	}
 	d.opts.Logger.Info("the ledger is restored from its archive", "ledger", id.LedgerID(), "entries", p.State.TreeSize,
@@ -74,7 +78,14 @@ func CheckRestore(opts *Options, p *archive.Published, id *identity.Record) erro
 	reject := func(format string, args ...any) error {
 		return &identity.RefusedError{Dir: opts.Dir, Reason: "the ledger cannot be restored: " + fmt.Sprintf(format, args...)}
 	}
+	if err := p.CheckLevel(identity.Level); err != nil {
+		return reject("%v", err)
+	}
+	published, _ := raft.ParseMembership(p.State.Members)
 	switch {
+	case published.Level > identity.Level:
+		return reject("its cluster had feature level %d, but this binary supports levels up to %d; use a newer version",
+			published.Level, identity.Level)
 	case opts.Join != nil:
 		return reject("a joining node gets its state from the cluster")
 	case !opts.HasStore && p.State.Segments[0].Object.Exists():
