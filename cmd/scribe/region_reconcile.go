@@ -34,6 +34,10 @@ type reconcileCmd struct {
 	limit               uint
 	yes, incomplete     bool
 	ignoresUnknownReads bool
+	transfersDir        string
+
+	transfers   *reconcile.TransferFiles // nil without --transfers
+	lostRegions []string                 // the former clusters that a failover has ended
 }
 
 func newReconcileCommand(run *runner, env *environment, conn *connector, prompt *prompter, out *printer) *cobra.Command {
@@ -55,9 +59,15 @@ appended atomically or not at all. No write is appended twice, so the command is
 safe to repeat, and a write that its client has retried is skipped. After several
 failovers, their tails are processed oldest first. Access key changes are
 reported but never appended. The command requires an access key with the admin
-role.`,
+role.
+
+A transfer whose balances have changed is never appended. --transfers writes the
+applied ones to files for scribe pay, in their order and with their keys, bounds
+and data. Declines and transfers with a subject go to separate files, which
+scribe pay rejects.`,
 		Example: `  scribe reconcile
   scribe reconcile --append unchanged
+  scribe reconcile --transfers lost
   scribe reconcile --from /mnt/node-1 --from node-2.tail --append all --yes`,
 		Args: cobra.NoArgs,
 	}
@@ -68,6 +78,7 @@ role.`,
 		"URL of a fenced member, data directory of a stopped member, or tail file (repeatable; "+
 			"default all lost members)")
 	flags.StringVar((*string)(&r.choice), "append", "", "`CHOICE` of writes to append: all, unchanged or none")
+	flags.StringVar(&r.transfersDir, "transfers", "", "write the lost transfers to files for scribe pay in the new directory `DIR`")
 	flags.UintVar(&r.limit, "limit", 50, "show at most `N` writes per state; 0 and --json show all")
 	flags.BoolVar(&r.incomplete, "incomplete", false, "append even if too few members were read to have every acknowledged write")
 	flags.BoolVar(&r.ignoresUnknownReads, "ignore-unknown-reads", false,
@@ -86,7 +97,8 @@ func (r *reconcileCmd) run(ctx context.Context, c *client.Client, _ []string) er
 	}
 	survey.IncludeRecoveries()
 	if survey.Failover == nil && len(r.from) == 0 {
-		return r.reportNoTail("no responding member knows of a failover; after scribe recover, specify the other members' directories with --from")
+		return r.reportNoTail("no responding member knows of a failover; after scribe recover or a restore, " +
+			"specify the other members' directories with --from")
 	}
 	var tails []recovery.FoundTail
 	for _, name := range r.from {
@@ -116,16 +128,63 @@ func (r *reconcileCmd) run(ctx context.Context, c *client.Client, _ []string) er
 		}
 		return errors.New(text)
 	}
-	return reconcile.ForEach(ctx, survey.Client(), failback.NewestTails(clusters), survey.Reserved, func(t *reconcile.Tail) error {
+	return r.reconcileClusters(ctx, survey, clusters)
+}
+
+// reconcileClusters processes the newest tail of each cluster, and writes the files of --transfers.
+func (r *reconcileCmd) reconcileClusters(ctx context.Context, survey *failback.Survey, clusters []*failback.FormerCluster) (err error) {
+	for _, former := range clusters {
+		if former.Failover != nil && !former.IsRecovered() {
+			r.lostRegions = append(r.lostRegions, former.ID)
+		}
+	}
+	if r.transfersDir != "" {
+		r.transfers, err = reconcile.NewTransferFiles(r.transfersDir)
+		if err != nil {
+			return err
+		}
+	}
+	err = reconcile.ForEach(ctx, survey.Client(), failback.NewestTails(clusters), survey.Reserved, func(t *reconcile.Tail) error {
 		t.IgnoresUnknownReads = r.ignoresUnknownReads
 		return r.reconcileTail(ctx, survey, t)
 	})
+	if err != nil || r.transfers == nil {
+		return err
+	}
+	if err := r.transfers.Flush(); err != nil {
+		return err
+	}
+	return r.printTransferFiles()
+}
+
+func (r *reconcileCmd) printTransferFiles() error {
+	if len(r.transfers.Counts) == 0 {
+		return r.out.printResult(r.transfers, "No transfer is left to submit.")
+	}
+	text := "The lost transfers are in these files:"
+	for _, line := range []struct {
+		group reconcile.TransferGroup
+		says  string
+	}{
+		{reconcile.GroupDeclined, "declined: never submit them; --append unchanged keeps them declined"},
+		{reconcile.GroupReview, "to review: submitting them could pay twice, or pay what was never paid"},
+		{reconcile.GroupSubject, "with a subject: submit them from their source, before any transfer that spends their money"},
+		{reconcile.GroupPay, "applied: run scribe pay on each file, in this order"},
+	} {
+		if n := r.transfers.Counts[line.group]; n > 0 {
+			text += fmt.Sprintf("\n%8d %s", n, line.says)
+		}
+		for _, name := range r.transfers.Names[line.group] {
+			text += "\n         " + name
+		}
+	}
+	return r.out.printResult(r.transfers, "%s", text)
 }
 
 // reportNoTail explains why there is nothing to show. That is an error only if writes were to be
-// appended.
+// appended or saved.
 func (r *reconcileCmd) reportNoTail(reason string) error {
-	if r.choice != "" {
+	if r.choice != "" || r.transfersDir != "" {
 		return errors.New(reason)
 	}
 	return r.out.printResult(struct{}{}, "There is no tail: %s.", reason)
@@ -203,11 +262,11 @@ const (
 func (r *reconcileCmd) warnOfSubjectChange(ctx context.Context, c *client.Client, row *reconcile.Row) {
 	at := row.Time.Format(time.RFC3339)
 	if row.Subject.IsHoldMarker() {
-		r.printWarning("a change of a tenant's legal hold in the lost region may NOT be in effect here: %s had the status %s at %s; "+
+		r.printWarning("a change of a tenant's legal hold on the old members may NOT be in effect here: %s had the status %s at %s; "+
 			"repeat it with scribe tenant hold or release before you resume expiry", describeHeldTenant(ctx, c, *row.Subject), row.Value, at)
 		return
 	}
-	r.printWarning("an erasure or a legal hold in the lost region may NOT be in effect here: subject %s had the status %s at %s; "+
+	r.printWarning("an erasure or a legal hold on the old members may NOT be in effect here: subject %s had the status %s at %s; "+
 		"compare it with scribe subject list", row.Subject, row.Value, at)
 }
 
@@ -237,13 +296,23 @@ func describeKeyRemedy(row *reconcile.Row) string {
 func (r *reconcileCmd) processTail(ctx context.Context, c *client.Client, t *reconcile.Tail,
 	choice reconcile.Choice) (err error) {
 	table, seen, rows := tabwriter.NewWriter(r.out.stdout, 0, 0, 2, ' ', 0), map[reconcile.State]uint{}, 0
+	source := "OLD MEMBERS"
+	if slices.Contains(r.lostRegions, t.ClusterID) {
+		source = "LOST REGION"
+	}
+	isPreview := choice != r.choice
 	visit := func(row *reconcile.Row) error {
+		if row.Transfer != nil && r.transfers != nil && !isPreview {
+			if err := r.transfers.Add(row.Transfer); err != nil {
+				return err
+			}
+		}
 		if row.State == reconcile.KeyChange {
-			r.printWarning("a key change in the lost region is NOT in effect here: %s %s at %s; repeat it with %s",
+			r.printWarning("a key change on the old members is NOT in effect here: %s %s at %s; repeat it with %s",
 				row.Op, humanize.Key(row.Key()), row.Time.Format(time.RFC3339), describeKeyRemedy(row))
 		}
 		if row.State == reconcile.IndexChange {
-			r.printWarning("an index change in the lost region is NOT in effect here: %s at %s; repeat it with scribe index",
+			r.printWarning("an index change on the old members is NOT in effect here: %s at %s; repeat it with scribe index",
 				describeIndexChange(row), row.Time.Format(time.RFC3339))
 		}
 		if row.State == reconcile.SubjectChange {
@@ -259,7 +328,7 @@ func (r *reconcileCmd) processTail(ctx context.Context, c *client.Client, t *rec
 		rows++
 		if rows%alignedRows == 1 {
 			_ = table.Flush() // the final Flush reports any error
-			fmt.Fprintln(table, "SEQ\tTIME\tKEY\tLOST REGION\tSTATE\tWRITTEN SINCE")
+			fmt.Fprintln(table, "SEQ\tTIME\tKEY\t"+source+"\tSTATE\tWRITTEN SINCE")
 		}
 		return printRow(ctx, c, table, row)
 	}
@@ -373,7 +442,7 @@ func (r *reconcileCmd) printSummary(ctx context.Context, t *reconcile.Tail, coun
 		{reconcile.IndexChange, "indexes that were added or dropped, which is never repeated"},
 		{reconcile.SubjectConflict, "UNENCRYPTED VALUES of keys that have since been given a subject, which are never appended"},
 		{reconcile.BalanceConflict, "BATCHES WITH A CHANGED BALANCE, which are never appended; --json shows the amounts and idempotency keys with which to send them again; " +
-			"submit a transfer again under its own key instead, as with scribe pay"},
+			"submit a transfer again under its own key instead, as with scribe pay, for which --transfers DIR writes files"},
 		{reconcile.SubjectChange, "ERASURES OR LEGAL HOLDS, which are never repeated"},
 		{reconcile.Expiry, "records of expiry, which are never appended; scribe tenant expire catches up once expiry is resumed"},
 		{reconcile.Reserved, "audit trail and reconcile entries, which are never appended"},

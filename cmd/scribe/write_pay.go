@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/reconcile"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 )
@@ -56,6 +58,10 @@ one after another. Their fields are key, adds, data and subject. Each add has a
 key and an amount, and optionally a min, a max and if_exists (true). The amounts
 of a transfer sum to 0. The command prints one line for each transfer, in order.
 
+The transfers run concurrently. If any has in_order (true), they run one after
+another, and stop at an unknown outcome. FILE can also be the output of scribe
+reconcile --json, whose applied transfers are then submitted in their order.
+
 With --verifier-key, each outcome is proven.`,
 		Example: `  scribe pay transfers/1 accounts/bank accounts/ann 100
   scribe pay transfers/2 accounts/ann accounts/shop 70 --min 0 --data '{"order":7}'
@@ -94,40 +100,73 @@ func checkPayArguments(cmd *cobra.Command, args []string) error {
 
 func (pc *payCmd) run(ctx context.Context, c *client.Client, args []string) error {
 	pc.exit.writes = true
-	transfers, err := pc.readTransfers(args)
+	list, err := pc.readTransfers(args)
 	if err != nil {
 		return err
 	}
 	if _, err := pc.trust.applyToWrite(ctx, pc.env, pc.exit, c); err != nil {
 		return err
 	}
-	results, err := c.SubmitTransfers(ctx, transfers)
+	results, err := list.submit(ctx, c)
 	if err != nil {
 		return fmt.Errorf("%w; nothing was written", err)
 	}
 	for i := range results {
-		if err := pc.out.printTransfer(transfers[i].Key, &results[i]); err != nil {
+		if err := pc.out.printTransfer(list.transfers[i].Key, &results[i]); err != nil {
 			return err
 		}
 	}
 	return summarizeTransfers(results)
 }
 
+// A transferList is the input of scribe pay.
+type transferList struct {
+	transfers []client.Transfer
+	isOrdered bool
+	withheld  int // the transfers in the output of scribe reconcile that must not be submitted
+}
+
+// submit returns one result for each transfer. After an error, it has sent nothing.
+func (l *transferList) submit(ctx context.Context, c *client.Client) ([]client.TransferResult, error) {
+	if !l.isOrdered {
+		return c.SubmitTransfers(ctx, l.transfers)
+	}
+	results := make([]client.TransferResult, len(l.transfers))
+	notSent := errors.New("the transfer was not sent, because an earlier one has no outcome")
+	var failure error
+	for i, transfer := range l.transfers {
+		if failure != nil {
+			// Without the earlier transfer's money, this one could be declined permanently.
+			results[i] = client.TransferResult{Outcome: client.TransferUnknown, Err: notSent}
+			continue
+		}
+		results[i], failure = c.SubmitTransfer(ctx, transfer)
+	}
+	return results, nil
+}
+
 // readTransfers returns the transfer that the arguments describe, or those of the file that they name.
-func (pc *payCmd) readTransfers(args []string) ([]client.Transfer, error) {
+func (pc *payCmd) readTransfers(args []string) (*transferList, error) {
 	if len(args) > 1 {
 		transfer, err := pc.parseArguments(args[0], args[1], args[2], args[3])
-		return []client.Transfer{transfer}, err
+		return &transferList{transfers: []client.Transfer{transfer}}, err
 	}
 	data, err := pc.env.awaitFile(args)
 	if err != nil {
 		return nil, err
 	}
-	transfers, err := parseTransfers(plaintext.Decode(data))
+	list, err := parseTransfers(plaintext.Decode(data))
 	if err != nil {
 		return nil, fmt.Errorf("%w; nothing was written", err)
 	}
-	return transfers, nil
+	if list.withheld > 0 {
+		fmt.Fprintf(pc.env.stderr, "scribe: warning: skipping %s (declined, with a subject, or to review); "+
+			"scribe reconcile --transfers DIR lists them\n", humanize.Count(list.withheld, "transfer", "transfers"))
+	}
+	if len(list.transfers) == 0 {
+		return nil, errors.New("the input has no transfers; nothing was written")
+	}
+	return list, nil
 }
 
 func (pc *payCmd) parseArguments(key, from, to, amountText string) (client.Transfer, error) {
@@ -152,30 +191,55 @@ func (pc *payCmd) parseArguments(key, from, to, amountText string) (client.Trans
 	return transfer, nil
 }
 
-// parseTransfers parses a sequence of JSON objects. It rejects unknown fields, which could be
-// mistyped bounds.
-func parseTransfers(text string) (transfers []client.Transfer, _ error) {
+// parseTransfers parses a sequence of JSON objects, which are transfers or lines of scribe reconcile.
+func parseTransfers(text string) (*transferList, error) {
 	if !utf8.ValidString(text) {
 		return nil, errors.New("the transfers are not valid UTF-8")
 	}
+	list := new(transferList)
 	decoder := json.NewDecoder(strings.NewReader(text))
-	decoder.DisallowUnknownFields()
 	for {
-		transfer, err := decodeTransfer(decoder)
-		if err == io.EOF && len(transfers) == 0 {
-			return nil, errors.New("the input has no transfers")
-		}
+		err := list.decodeNext(decoder)
 		if err == io.EOF {
-			return transfers, nil
+			return list, nil
 		}
 		if err != nil {
-			return nil, fmt.Errorf("transfer %d: %w", len(transfers), err)
+			return nil, fmt.Errorf("transfer %d: %w", len(list.transfers), err)
 		}
-		transfers = append(transfers, transfer)
 	}
 }
 
-func decodeTransfer(decoder *json.Decoder) (client.Transfer, error) {
+// decodeNext adds the transfer of the next object, if that object has one to submit.
+func (l *transferList) decodeNext(decoder *json.Decoder) error {
+	var object json.RawMessage
+	if err := decoder.Decode(&object); err != nil {
+		return err
+	}
+	var fields map[string]json.RawMessage
+	_ = json.Unmarshal(object, &fields) // addTransfer rejects anything but an object
+	isRow := fields["leaf_hash"] != nil && fields["state"] != nil
+	isSummary := fields["former_cluster"] != nil || (fields["dir"] != nil && fields["files"] != nil)
+	if !isRow && !isSummary {
+		return l.addTransfer(object)
+	}
+	if fields["transfer"] == nil {
+		return nil
+	}
+	var lost reconcile.Transfer
+	if err := json.Unmarshal(fields["transfer"], &lost); err != nil {
+		return err
+	}
+	if lost.Withheld != "" {
+		l.withheld++
+		return nil
+	}
+	return l.addTransfer(fields["transfer"])
+}
+
+// addTransfer parses a transfer. It rejects unknown fields, which could be mistyped bounds.
+func (l *transferList) addTransfer(object []byte) error {
+	decoder := json.NewDecoder(bytes.NewReader(object))
+	decoder.DisallowUnknownFields()
 	var fields struct {
 		Key  exactText `json:"key"`
 		Adds []struct {
@@ -183,20 +247,25 @@ func decodeTransfer(decoder *json.Decoder) (client.Transfer, error) {
 			IfExists bool      `json:"if_exists"`
 			addFields
 		} `json:"adds"`
-		Data    json.RawMessage     `json:"data"`
-		Subject nullable[exactText] `json:"subject"`
+		Data     json.RawMessage     `json:"data"`
+		Subject  nullable[exactText] `json:"subject"`
+		InOrder  bool                `json:"in_order"`
+		Withheld string              `json:"withheld"`
 	}
 	err := decoder.Decode(&fields)
 	if mistyped, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return client.Transfer{}, fmt.Errorf("unexpected JSON %s: give one object after another, as scribe pay --help shows", mistyped.Value)
+		return fmt.Errorf("unexpected JSON %s: give one object after another, as scribe pay --help shows", mistyped.Value)
 	}
 	if err != nil {
-		return client.Transfer{}, err
+		return err
+	}
+	if fields.Withheld != "" {
+		return fmt.Errorf("scribe reconcile has withheld it as %.20q; submit only the files named pay-*", fields.Withheld)
 	}
 	transfer := client.Transfer{Key: string(fields.Key), Data: fields.Data}
 	if fields.Subject.present {
 		if fields.Subject.value == nil || *fields.Subject.value == "" {
-			return client.Transfer{}, errors.New("the subject is empty or null; omit it to store data that cannot be erased")
+			return errors.New("the subject is empty or null; omit it to store data that cannot be erased")
 		}
 		transfer.Subject = string(*fields.Subject.value)
 	}
@@ -204,7 +273,9 @@ func decodeTransfer(decoder *json.Decoder) (client.Transfer, error) {
 		transfer.Adds = append(transfer.Adds,
 			client.TransferAdd{Key: string(add.Key), Amount: add.Amount.n, Min: add.Min.n, Max: add.Max.n, IfExists: add.IfExists})
 	}
-	return transfer, nil
+	l.transfers = append(l.transfers, transfer)
+	l.isOrdered = l.isOrdered || fields.InOrder
+	return nil
 }
 
 // transferJSON is the JSON form of a transfer's result.

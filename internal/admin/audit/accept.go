@@ -188,7 +188,7 @@ func (a *Auditor) checkNewOrigin(ctx context.Context, s Source, p *treeCursor, w
 			return fmt.Sprintf("it does not continue the %d entries with root %s at which a failover ended %s", end.Size, end.Root, end.Origin), nil
 		case problem != "" && was.Size > end.Size:
 			return "", fmt.Errorf("%w: the ledger has failed over and has lost the entries %d to %d of %s: run scribe reconcile "+
-				"to recover the lost region's writes, then run scribe trust accept-loss", ErrEntriesLost, end.Size, was.Size-1, was.Origin)
+				"to recover the old members' writes, then run scribe trust accept-loss", ErrEntriesLost, end.Size, was.Size-1, was.Origin)
 		}
 		*keys = keys.Follow(text)
 	}

@@ -57,6 +57,8 @@ type Row struct {
 	Subject *erasure.SubjectID `json:"subject_id,omitempty"` // of a SubjectChange or an Expiry, whose Value is the status
 	// the key's newest version, without its value, if a client wrote it after the histories diverged
 	Since *client.Entry `json:"since,omitempty"`
+	// the content of a transfer's record, unless its write has been appended or retried
+	Transfer *Transfer `json:"transfer,omitempty"`
 
 	// The remaining fields are set only for a BalanceConflict.
 	Batch          *uint64 `json:"batch,omitempty"`           // the seq of the write's first row
@@ -138,6 +140,7 @@ func (t *Tail) walkRows(ctx context.Context, visit func(*Row) error, work func([
 			if err := amounts.describe(ctx, w); err != nil {
 				return err
 			}
+			describeTransfers(w)
 			for _, r := range w.rows {
 				counts[r.State]++
 				if err := visit(r); err != nil {
