@@ -89,6 +89,9 @@ func (d directory) checkNew(s settings) error {
 // checkExisting returns the ledger's only member, or an error if it cannot run on its own.
 func (d directory) checkExisting(id *identity.Record, s settings) (self raft.Member, err error) {
 	switch {
+	case id.Fenced != nil && id.Fenced.IsRecovery:
+		return self, d.reject("the directory is fenced, because the ledger was recovered or restored as cluster %s; "+
+			"if that was a mistake, run scribe recover --unfence", id.Fenced.Cluster)
 	case id.Fenced != nil || d.has(identity.FailbackName):
 		return self, d.reject("the directory belongs to a member of a region that has failed over" + useNode)
 	case d.has(identity.RebuildName):

@@ -40,7 +40,10 @@ whole procedure.`,
 restored or recovered. Only then does scribe doctor offer to take over the
 original's stores and backup, and exit with 1 until every step is done.
 
-Never run it in a rehearsal, where those takeovers would damage production. The
+From feature level 9, a restored cluster also records the declaration in the
+archive, once it owns that. The original's members stop serving when they read it.
+
+Never run it in a rehearsal, where all of this would damage production. The
 command itself takes nothing over. It needs the admin role.`,
 		Example: `  scribe disaster declare-lost --yes`,
 		Args:    cobra.NoArgs,

@@ -30,7 +30,11 @@ func (f *fencedDialer) openSource(ctx context.Context, name, present string) (*r
 	if err != nil {
 		return nil, err
 	}
-	return &recovery.StoredLedger{Source: contact.Source(left.Former), From: &left.Size, Close: func() error { return nil }}, nil
+	stored := &recovery.StoredLedger{Source: contact.Source(left.Former), Close: func() error { return nil }}
+	if !left.IsRestore() {
+		stored.From = &left.Size
+	}
+	return stored, nil
 }
 
 // regionTailCmd implements scribe region tail.
@@ -77,7 +81,8 @@ func (rc *regionTailCmd) run(ctx context.Context, _ *client.Client, args []strin
 	defer stored.Close()
 	if !rc.cmd.Flags().Changed("from-seq") {
 		if stored.From == nil {
-			return errors.New("the member is not fenced; set --from-seq to at most the size of the ledger at the failover")
+			return errors.New("the member is not fenced, or only by a restore; set --from-seq to at most the size of the ledger " +
+				"at the failover or the restore")
 		}
 		rc.from = *stored.From
 	}

@@ -112,8 +112,9 @@ func (d *diagnosis) reportFailover(n *Node) bool {
 			Step{"Once the link is stable, bring its region back", "scribe region failback" + at})
 	case condition.FencedByRecovery:
 		d.addFinding(Warning, runbook.Recovered, "the ledger was recovered without a node", n.name()+": "+detail,
-			Step{"Keep the node's data, and list the writes that exist only there", "scribe reconcile" + d.survivorFlag(n)},
-			Step{"Only if the recovery was a rehearsal, and the member that was copied cannot be started: stop one fenced " +
+			Step{"Keep the node's data, and list the writes that exist only there; after a restore, stop the node and add --from " +
+				"with its directory", "scribe reconcile" + d.survivorFlag(n)},
+			Step{"Only if the recovery or the restore was a rehearsal, and no member that was copied can be started: stop one fenced " +
 				"node, run this on its machine, and start it", "scribe recover --unfence " + d.dirArg(n.Health.NodeID)})
 	case condition.FailoverVoid:
 		add(Warning, "a node failed over after it was removed from the cluster",

@@ -178,6 +178,8 @@ func (s *Survey) addFailovers(c *Contact) {
 		case f == nil:
 		case f.IsReversal():
 			// A void failover has changed no role.
+		case f.IsRestore():
+			// A restore lists no members that could be asked for their tails.
 		case f.IsRecovery:
 			s.recoveries = append(s.recoveries, f)
 		default:
@@ -249,7 +251,7 @@ func findSurvivor(ctx context.Context, dial Dial, fenced *Contact) (*Contact, er
 		f = next
 	}
 	where := ""
-	if region := fenced.Fenced.Region; region != "" {
+	if region := fenced.Fenced.Region; region != "" && !fenced.Fenced.IsRecovery {
 		where = " in region " + region
 	}
 	return nil, fmt.Errorf("node %d is fenced; use --endpoint to name a member of the surviving cluster%s", fenced.NodeID, where)

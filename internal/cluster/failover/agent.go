@@ -51,6 +51,8 @@ type Host struct {
 	// HasReadNotices reports whether this process has looked for recoveries in the archive, or
 	// cannot do so.
 	HasReadNotices func() bool
+	// HasSharedArchive indicates that the node calls HandleOwnerRecord.
+	HasSharedArchive bool
 	// Amend durably modifies IDENTITY.
 	Amend func(edit func(*identity.Record)) error
 	// Fail stops the node.
@@ -87,6 +89,8 @@ type Agent struct {
 	mayBeRecovered atomic.Bool // heardRecoveries is not empty
 	isStarting     atomic.Bool // startCheck has not ended
 
+	isOwnerUnread atomic.Bool // see isAwaitingOwnerRecord
+
 	// Owned by the raft loop.
 	heardCommit uint64
 	heard       bool // a leader's message arrived since the last tick
@@ -118,6 +122,7 @@ func New(host Host, opts Options) *Agent {
 	a.granted = a.gate.opened.Add(opts.FenceAfter) // the previous incarnation may have granted a lease
 	a.gate.leased.Store(-1)                        // there is no lease before the first tick
 	a.isStarting.Store(host.Identity.Level() >= identity.LevelDisasters)
+	a.isOwnerUnread.Store(host.HasSharedArchive && host.Identity.Level() >= identity.LevelRestoreFence)
 	if f := host.Identity.Fenced; f != nil && f.IsRecovery {
 		a.heardRecoveries = []*heardRecovery{{Failover: f}}
 	}
@@ -282,6 +287,9 @@ func (a *Agent) amendIdentity(edit func(*identity.Record)) error {
 		}
 		if id.Recoveries != nil || id.VoidRecoveries != nil || (id.Fenced != nil && id.Fenced.IsRecovery) {
 			id.Format = max(id.Format, identity.FormatOf(identity.LevelDisasters))
+		}
+		if id.Fenced != nil && id.Fenced.IsRestore() {
+			id.Format = max(id.Format, identity.FormatOf(identity.LevelRestoreFence))
 		}
 	})
 	if err == nil {

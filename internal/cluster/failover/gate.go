@@ -97,6 +97,9 @@ func (a *Agent) Admit() (wait bool, refusal *nodeapi.Unavailable) {
 	if a.mayBeRecovered.Load() || (a.isStarting.Load() && canBeFenced(st.Members)) {
 		return true, nil
 	}
+	if a.isAwaitingOwnerRecord() {
+		return true, nil
+	}
 	if !spansRegions(st.Members) {
 		return false, nil
 	}

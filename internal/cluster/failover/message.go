@@ -139,7 +139,10 @@ func isMalformedRecovery(r *identity.Failover) bool {
 	if r == nil || !r.IsRecovery || hasTooManyMembers(r) {
 		return true
 	}
-	hasOneSurvivor := r.Head != 0 && len(r.Members) == 1 && r.Members[0].NodeID == r.Head
+	if r.IsRestore() {
+		return len(r.Members) > 0
+	}
+	hasOneSurvivor := len(r.Members) == 1 && r.Members[0].NodeID == r.Head
 	return !hasOneSurvivor
 }
 

@@ -20,6 +20,9 @@ import (
 // asking, so a mistaken fence ends when the original of the copy returns, or when an operator lifts
 // the fence on one member. Such a member must be able to continue in its cluster, and therefore
 // never treats its whole log as committed, as one that a failover has fenced does.
+//
+// A restored cluster that has declared this one lost counts as a recovery without a survivor. Only
+// an operator can make it void.
 
 // maxHeardRecoveries limits Agent.heardRecoveries. One recovery is enough to stop the member.
 const maxHeardRecoveries = 8
@@ -35,6 +38,21 @@ func (a *Agent) HandleRecovery(r *identity.Failover) {
 	a.mu.Lock()
 	defer a.unlock()
 	a.handleRecovery(r)
+}
+
+// HandleOwnerRecord acts on an attempt to read the archive's owner record. restore is nil unless the
+// owner has declared this cluster lost.
+func (a *Agent) HandleOwnerRecord(restore *identity.Failover) {
+	if restore != nil {
+		a.HandleRecovery(restore)
+	}
+	a.isOwnerUnread.Store(false)
+}
+
+// isAwaitingOwnerRecord reports whether writes must wait for this process's first read of the
+// archive's owner record. An archive that hangs delays them only briefly.
+func (a *Agent) isAwaitingOwnerRecord() bool {
+	return a.isOwnerUnread.Load() && a.host.Now().Sub(a.gate.opened) < wakeCheckTimeout
 }
 
 // handleRecoveryNews acts on the recoveries in a call or a reply.
@@ -65,7 +83,7 @@ func (a *Agent) handleRecovery(r *identity.Failover) {
 		return
 	}
 	st := a.host.Status()
-	if isNewcomer(id, st, r) {
+	if !r.IsRestore() && isNewcomer(id, st, r) {
 		// This member may be the replacement of the survivor. It hears of r again after it has
 		// caught up, unless r is void.
 		return
@@ -113,6 +131,8 @@ func (a *Agent) dismissIfVoid(r *identity.Failover) bool {
 	switch {
 	case slices.Contains(id.VoidRecoveries, r.Cluster):
 		return true
+	case r.IsRestore():
+		return false
 	case a.host.Pulses.hasSurvivorRunSince(r):
 		a.noteVoidRecovery(r.Cluster)
 		return true
@@ -195,6 +215,12 @@ func (a *Agent) spreadRecovery(r *identity.Failover, st *raft.Status) {
 
 // recoveryFault describes the fence of recovery r.
 func recoveryFault(r *identity.Failover) condition.Report {
+	if r.IsRestore() {
+		return condition.Report{Code: condition.FencedByRecovery, Message: fmt.Sprintf("this node is fenced: the ledger was "+
+			"restored at %s as cluster %s, which has taken the archive and declared this cluster lost; stop this node, and "+
+			"run scribe reconcile --from with its directory there; if that was a mistake, run scribe recover --unfence",
+			r.Time.Format(time.RFC3339), r.Cluster)}
+	}
 	return condition.Report{Code: condition.FencedByRecovery, Message: fmt.Sprintf("this node is fenced: node %d was recovered "+
 		"without it at %s, and the ledger continued as cluster %s; run scribe reconcile there, and then join again with an "+
 		"empty directory; if that was a rehearsal, start the original node %d, or run scribe recover --unfence",

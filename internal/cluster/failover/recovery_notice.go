@@ -126,7 +126,7 @@ func (b *NoticeBoard) read(ctx context.Context, name string) (*identity.Failover
 		return nil, "", err
 	}
 	r := new(identity.Failover)
-	if json.Unmarshal(content, r) != nil || isMalformedRecovery(r) {
+	if json.Unmarshal(content, r) != nil || isMalformedRecovery(r) || r.IsRestore() {
 		return nil, object.ETag, nil
 	}
 	return r, object.ETag, nil

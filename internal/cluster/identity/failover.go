@@ -28,14 +28,14 @@ type Failover struct {
 	// Index is the last raft entry that the new cluster took over.
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"` // term of the next entry; higher than any survivor's
-	Head  uint64 `json:"head"` // the member whose log was taken over; 0 in a reversal
+	Head  uint64 `json:"head"` // the member whose log was taken over; 0 in a reversal or a restore
 
 	Members []RegionMember `json:"members"` // the new cluster's members, with their new roles
 	Lost    []RegionMember `json:"lost"`    // the former cluster's other members, with their old roles
 	// Instances holds the instances of Members and Lost by node ID, from LevelElectorates.
 	Instances map[uint64]uint64 `json:"instances,omitempty"`
 
-	// IsRecovery indicates that scribe recover made the new cluster. From LevelDisasters.
+	// IsRecovery indicates that scribe recover or a restore made the new cluster. From LevelDisasters.
 	IsRecovery bool `json:"recovery,omitempty"`
 	// Pulse is the survivor's at the recovery, or zero if that is unknown.
 	Pulse Pulse `json:"pulse,omitzero"`
@@ -44,7 +44,12 @@ type Failover struct {
 // IsReversal reports whether f fences a cluster that was created by a void failover, which is a
 // failover of removed members. f.Cluster is then the cluster that removed those members, and
 // f.Former is the cluster that they created.
-func (f *Failover) IsReversal() bool { return f.Head == 0 }
+func (f *Failover) IsReversal() bool { return f.Head == 0 && !f.IsRecovery }
+
+// IsRestore reports whether f.Cluster was restored at f.Time, and has declared f.Former lost. That
+// is a recovery without a survivor, so f has no members, and does not say where the histories
+// diverge. From LevelRestoreFence.
+func (f *Failover) IsRestore() bool { return f.Head == 0 && f.IsRecovery }
 
 // Overrules reports whether f and other are competing failovers of one cluster, and f wins.
 func (f *Failover) Overrules(other *Failover) bool {

@@ -14,7 +14,7 @@ package identity
 //	7  auditors' confirmations, recoveries that endorse their new origin, and the time of the last backup
 //	8  recoveries that fence, the steps after a restore, roles for jobs, wrapped signing keys, and
 //	   canonical request hashes
-//	9  abandoned compactions
+//	9  abandoned compactions, and restores that fence
 const Level = 9
 
 // LevelAbandonment is the feature level that adds the command that abandons a stuck compaction.
@@ -22,6 +22,10 @@ const LevelAbandonment = 9
 
 // LevelThinTails is the feature level that adds the thin meta tails of evicted segments.
 const LevelThinTails = 9
+
+// LevelRestoreFence is the feature level from which a restored cluster fences the original that it
+// has declared lost.
+const LevelRestoreFence = 9
 
 // LevelDisasters is the feature level that adds recoveries that fence the former members, and the
 // record of the steps that remain after a restore or a recovery.

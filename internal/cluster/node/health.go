@@ -104,7 +104,7 @@ func (h *health) setReady() {
 // isReady reports whether the node has caught up since it started and can still serve requests.
 func (h *health) isReady() bool {
 	if h.localReads.Load() {
-		return true
+		return !h.failover.Halted()
 	}
 	st := h.status.Load()
 	applied := h.applied.index.Load()

@@ -63,7 +63,8 @@ func (n *Node) openOwners() {
 	}
 	if t := o.Tier; t != nil && !t.Private && !t.Backup {
 		s.archive = ownership.NewKeeper(s.host, ownership.Options{Store: t.Store, Kind: ownership.Archive, Period: period,
-			Admit: n.tier.Admit, OnAcquired: n.tier.Reopen})
+			Admit: n.tier.Admit, OnAcquired: n.tier.Reopen, Declaration: n.ownDeclaration,
+			OnRead: func(r *ownership.Record) { n.failover.HandleOwnerRecord(n.findFencingRestore(r)) }})
 		s.all, n.tierHost.Ownership = append(s.all, s.archive), s.archive
 	}
 	if k := o.KeyStore; k != nil && !k.IsPrivate {

@@ -280,7 +280,7 @@ func (l *raftLoop) withdrawIfHalted() {
 	l.queue.rejectAll(&nodeapi.Unavailable{Reason: nodeapi.NotReady,
 		Detail: "this node cannot accept writes: " + l.failover.Fault().Message})
 	l.waiters.rejectAll(&nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
-		Detail: "a failover started before the write was confirmed"})
+		Detail: "a failover or a recovery started before the write was confirmed"})
 }
 
 // advanceCore reports the progress of the log writer and the apply loop to the core. It reports

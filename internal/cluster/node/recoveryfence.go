@@ -5,14 +5,17 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/checklist"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/raft"
 )
 
-// This file connects the two parts of package failover that need the disk or the archive, and that
-// therefore do not run on the raft loop: the members' pulses, and the notices of recoveries.
+// This file connects the parts of package failover that need the disk or the archive, and that
+// therefore do not run on the raft loop: the members' pulses, the notices of recoveries, and the
+// declarations of restored clusters.
 
 // noticePause is the time between two runs of NoticeStep. Most of them make no request.
 const noticePause = 250 * time.Millisecond
@@ -39,6 +42,37 @@ func (n *Node) newNoticeBoard() *failover.NoticeBoard {
 			return owner.Kind == ownership.Archive && owner.Ledger == n.LedgerID()
 		},
 	})
+}
+
+// ownDeclaration implements ownership.Options.Declaration.
+func (n *Node) ownDeclaration() (_ ownership.Declaration, isSupported bool) {
+	if n.FeatureLevel() < identity.LevelRestoreFence {
+		return ownership.Declaration{}, false
+	}
+	list := n.ledger.Checklist()
+	// A restored ledger starts with the list of its original, whose declaration does not count.
+	isOwnRestore := list != nil && list.Cause == checklist.Restore && list.Cluster == n.ClusterID()
+	if !isOwnRestore || !list.HasMark(checklist.OriginalLost) {
+		return ownership.Declaration{}, true
+	}
+	return ownership.Declaration{Restored: list.Time()}, true
+}
+
+// findFencingRestore returns the restore by which the archive's owner fences this member, or nil.
+func (n *Node) findFencingRestore(owner *ownership.Record) *identity.Failover {
+	if !owner.HasDeclaredLost(n.LedgerID(), n.ClusterID()) || n.FeatureLevel() < identity.LevelRestoreFence {
+		return nil
+	}
+	restored := owner.Declaration.Restored
+	if n.predatesDisaster(restored.UnixMicro()) {
+		// This cluster is younger than the owner, so it is not the owner's original.
+		return nil
+	}
+	if _, err := raft.ParseClusterID(owner.Cluster); err != nil {
+		// IDENTITY could not be read again with this fence.
+		return nil
+	}
+	return &identity.Failover{IsRecovery: true, Former: n.ClusterID(), Cluster: owner.Cluster, Time: restored}
 }
 
 func encodePulse(p identity.MemberPulse) []byte {

@@ -318,7 +318,7 @@ func (n *Node) openFailover() {
 		Ledger:     n.ledger, Status: n.status.Load, Signing: n.SigningStatus, AppliedTerm: n.applied.term.Load,
 		Ready: func() bool { return n.health.isReady() }, Access: n.Access,
 		LogTerm: n.raft.durableTerm, Amend: n.identity.Update, Fail: n.fail,
-		Pulses: n.pulses, HasReadNotices: func() bool { return n.notices.HasRead() },
+		Pulses: n.pulses, HasReadNotices: func() bool { return n.notices.HasRead() }, HasSharedArchive: n.owners.archive != nil,
 		Call: func(to uint64, addr string, payload []byte, done func([]byte)) {
 			n.net.call(to, addr, payload, done, n.inbox.wake)
 		},

@@ -64,7 +64,7 @@ func openStopped(fsys vfs.FS, dir string, id *identity.Record) (*StoredLedger, e
 		return nil, errors.Join(err, lock.Close())
 	}
 	s := &StoredLedger{Source: h.openTail, Close: func() error { return errors.Join(h.ledger.Close(), lock.Close()) }}
-	if id.Fenced != nil {
+	if id.Fenced != nil && !id.Fenced.IsRestore() {
 		s.From = &id.Fenced.Size
 	}
 	return s, nil

@@ -9,7 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// Unfence declares void the recovery that has fenced a stopped member, and returns that recovery.
+// Unfence declares void the recovery or restore that has fenced a stopped member, and returns it.
 // The member continues in its cluster when it starts, and the other members then do so too. confirm
 // runs before anything is changed, and its error cancels the operation.
 //

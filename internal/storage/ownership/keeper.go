@@ -22,6 +22,12 @@ type Options struct {
 	Admit func(ctx context.Context) (hasFormer bool, err error)
 	// OnAcquired, if set, is called when this member may change the store again. It must not block.
 	OnAcquired func()
+	// OnRead, if set, is called after each attempt to read the record, with an empty record if the
+	// attempt has failed. It must not start a check.
+	OnRead func(*Record)
+	// Declaration, if set, returns this cluster's own declaration. It returns the zero value and
+	// false while the feature level allows none in the record.
+	Declaration func() (_ Declaration, isSupported bool)
 }
 
 // The limits of Options.Period.
@@ -86,7 +92,10 @@ func (k *Keeper) isOwn(r *Record) bool {
 }
 
 func (k *Keeper) isRenewalDue(s *State) bool {
-	return k.host.Role() == Leading && k.host.Now().Sub(s.wroteAt) >= k.opts.Period
+	if k.host.Role() != Leading {
+		return false
+	}
+	return k.host.Now().Sub(s.wroteAt) >= k.opts.Period || k.lacksDeclaration(&s.Record)
 }
 
 // Wait returns the time until Step has work, unless this member's role changes.
@@ -100,6 +109,8 @@ func (k *Keeper) Wait() time.Duration {
 		return wait(s.at, MinPeriod)
 	case s.Err != nil:
 		return wait(s.at, k.opts.Period)
+	case k.isRenewalDue(s):
+		return wait(s.at, RetryPause)
 	case k.host.Role() == Leading:
 		return max(wait(s.wroteAt, k.opts.Period), wait(s.at, RetryPause))
 	}
@@ -181,6 +192,9 @@ func (k *Keeper) readAndAct(ctx context.Context, act action) (r Record, err erro
 	for attempt := range maxAttempts {
 		k.watch.readAt = k.host.Now()
 		r, err = Read(ctx, k.opts.Store)
+		if k.opts.OnRead != nil {
+			k.opts.OnRead(&r)
+		}
 		if err == nil || errors.Is(err, ErrNoRecord) || vfs.IsCorrupt(err) {
 			r, err = act(ctx, r, err)
 		}
@@ -236,6 +250,9 @@ func (k *Keeper) stamped(r Record) Record {
 	r.Node, r.Place, r.Stopped = k.host.NodeID, k.host.Place, false
 	r.Members = k.host.Members()
 	r.LeaseMillis, r.Size, r.Root = k.lease().Milliseconds(), size, root.String()
+	if k.lacksDeclaration(&r) {
+		r.Declaration, _ = k.declaration()
+	}
 	r.advanceRetention()
 	return r
 }

@@ -145,6 +145,9 @@ func (k *Keeper) takenFrom(r *Record, keepsFormer bool) Record {
 	if !keepsFormer {
 		next.KeepsFormer, next.Since = r.KeepsFormer, r.Since
 	}
+	if _, isSupported := k.declaration(); isSupported {
+		next.Predecessors = r.predecessorsOf(k.host.ClusterID)
+	}
 	return next
 }
 

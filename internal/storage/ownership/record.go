@@ -56,6 +56,11 @@ type Record struct {
 	KeepsFormer bool      `json:"keeps_former,omitempty"`
 	Since       time.Time `json:"since,omitzero"`
 
+	// Predecessors are the clusters that owned an archive before Cluster first did, newest first.
+	// Like Declaration, they are written from feature level 9.
+	Predecessors []string    `json:"predecessors,omitzero"`
+	Declaration  Declaration `json:"original_lost,omitzero"`
+
 	// IsReader indicates that the owner of a backup location did not own its archive or key store at
 	// its last backup.
 	IsReader bool `json:"reader,omitempty"`
@@ -78,6 +83,11 @@ type Record struct {
 
 	etag     string    // of the object that was read; empty if there was none
 	modified time.Time // of that object, by the store's clock
+}
+
+// A Declaration records scribe disaster declare-lost on a restored cluster. It is zero until then.
+type Declaration struct {
+	Restored time.Time `json:"restored"` // the cluster's first start
 }
 
 // ErrNoRecord indicates that a store has no owner.
