@@ -1,10 +1,8 @@
 package httpapi
 
 import (
-	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
-	"encoding/hex"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -112,14 +110,4 @@ func boundsHash(start, end []byte) uint64 {
 		b = append(b, end...)
 	}
 	return xxhash.Sum64(b)
-}
-
-// clusterTagHeader is the header of /health that has the clusterTag of the node's cluster.
-const clusterTagHeader = "Scribe-Cluster-Tag"
-
-// clusterTag returns a value by which a caller without credentials recognizes a cluster whose ID it
-// already knows.
-func clusterTag(clusterID string) string {
-	sum := sha256.Sum256([]byte("scribe-cluster-tag-v1\n" + clusterID))
-	return hex.EncodeToString(sum[:8])
 }

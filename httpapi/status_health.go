@@ -9,6 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
@@ -135,7 +136,7 @@ func (h healthHandler) getHealth(c *call) error {
 	status, body := n.health()
 	body.Region = h.opt.Region
 	if s.ClusterID != "" {
-		c.resp.head.add(clusterTagHeader, clusterTag(s.ClusterID))
+		c.resp.head.add(identity.ClusterTagHeader, identity.ClusterTag(s.ClusterID))
 	}
 	for _, m := range s.Members {
 		if m.NodeID == s.Leader {

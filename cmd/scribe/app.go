@@ -183,7 +183,7 @@ func (a *app) addCommands(root *cobra.Command) {
 	addGroup("Recovery",
 		newBackupCommand(run, env, out),
 		newRestoreCommand(env, out, exit),
-		newRecoverCommand(env, prompt, out, exit),
+		newRecoverCommand(env, conn, prompt, out, exit),
 		newDisasterCommand(run, prompt, out),
 		newReconcileCommand(run, env, conn, prompt, out))
 	addGroup("Diagnostic",

@@ -2,14 +2,19 @@ package main
 
 import (
 	"cmp"
+	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/failback"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
@@ -21,6 +26,7 @@ import (
 // recoverCmd implements scribe recover.
 type recoverCmd struct {
 	env    *environment
+	conn   *connector
 	prompt *prompter
 	out    *printer
 	exit   *exitPolicy
@@ -28,11 +34,12 @@ type recoverCmd struct {
 	members  string
 	fromCopy bool
 	unfence  bool
+	force    bool
 	yes      bool
 }
 
-func newRecoverCommand(env *environment, prompt *prompter, out *printer, exit *exitPolicy) *cobra.Command {
-	rc := &recoverCmd{env: env, prompt: prompt, out: out, exit: exit}
+func newRecoverCommand(env *environment, conn *connector, prompt *prompter, out *printer, exit *exitPolicy) *cobra.Command {
+	rc := &recoverCmd{env: env, conn: conn, prompt: prompt, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "recover DATA_DIR",
 		Short: "Rebuild a cluster from a surviving data directory, offline",
@@ -45,6 +52,10 @@ of the member with the highest last term and, among those, the highest last
 index. The other nodes then join the new cluster with empty directories. Old
 members that come back are fenced once they reach the new cluster or the
 archive, and scribe reconcile shows the writes that only they have.
+
+Recover is not the repair for one failed member. It first asks the members that
+it would leave out, and refuses while they have a leader. That needs no access
+key. --force skips the question.
 
 With --members, it recovers from all addresses changing at the same time. The
 members stay the same, at the listed addresses, and elect a leader as usual. Run
@@ -60,8 +71,9 @@ that contradict those it signed after the copy was made. Nothing is endorsed or
 fenced then, and clients need the new key. Do not add it to a real recovery
 merely because the old members may come back.
 
-With --unfence, it lifts the fence of a recovery that was a mistake, such as a
-rehearsal without --from-copy. Run it on one fenced member; the others follow.
+With --unfence, it lifts the fence of a recovery or a declare-lost that was a
+mistake, as in a rehearsal. Run it on one fenced member; the others follow. It
+prints the steps that bring the clients back.
 
 The ledger keeps its entries, root and archive, and the cluster gets a new ID.
 Recover shows its plan and what may be missing, and asks for confirmation. If it
@@ -77,7 +89,8 @@ root.`,
 	}
 	cmd.Flags().StringVar(&rc.members, "members", "", "keep the members, at these Raft addresses: `ID=HOST:PORT,...`")
 	cmd.Flags().BoolVar(&rc.fromCopy, "from-copy", false, "the directory is a copy; do not endorse the new origin, and fence no member")
-	cmd.Flags().BoolVar(&rc.unfence, "unfence", false, "let a member continue in its cluster after a mistaken recovery has fenced it")
+	cmd.Flags().BoolVar(&rc.unfence, "unfence", false, "let a member continue in its cluster after a mistaken recovery or restore has fenced it")
+	cmd.Flags().BoolVar(&rc.force, "force", false, "recover even if the members that are left out have a leader")
 	cmd.Flags().BoolVar(&rc.yes, "yes", false, "do not ask for confirmation")
 	cmd.RunE = rc.run
 	return cmd
@@ -102,7 +115,7 @@ func (rc *recoverCmd) run(cmd *cobra.Command, args []string) error {
 	if rc.unfence {
 		err = rc.unfenceDirectory(opts.Dir)
 	} else {
-		err = rc.recoverDirectory(opts, rc.yes)
+		err = rc.recoverDirectory(cmd.Context(), opts)
 	}
 	if errors.Is(err, vfs.ErrLocked) {
 		err = fmt.Errorf("%w: a node is using this directory; stop it first", err)
@@ -115,27 +128,47 @@ func (rc *recoverCmd) unfenceDirectory(dir string) error {
 		if rc.yes {
 			return nil
 		}
-		fmt.Fprintf(rc.env.stderr, "Node %d was recovered as cluster %s at %s.\nIf clients use that cluster, lifting the fence "+
-			"splits the ledger in two.\n", f.Head, f.Cluster, f.Time.Format(time.RFC3339))
+		event := fmt.Sprintf("Node %d was recovered", f.Head)
+		if f.IsRestore() {
+			event = "The ledger was restored"
+		}
+		fmt.Fprintf(rc.env.stderr, "%s as cluster %s at %s.\nIf clients use that cluster, lifting the fence "+
+			"splits the ledger in two.\n", event, f.Cluster, f.Time.Format(time.RFC3339))
 		return rc.prompt.askConfirmation("Lift the fence?")
 	})
 	if err != nil {
 		return err
 	}
 	result := struct {
-		Kind        string `json:"kind"`
-		Dir         string `json:"dir"`
-		VoidCluster string `json:"void_cluster_id,omitempty"`
-		Nothing     bool   `json:"nothing_to_do"`
+		Kind        string   `json:"kind"`
+		Dir         string   `json:"dir"`
+		VoidCluster string   `json:"void_cluster_id,omitempty"`
+		Nothing     bool     `json:"nothing_to_do"`
+		Steps       []string `json:"steps,omitempty"`
 	}{Kind: "unfenced", Dir: dir, Nothing: fence == nil}
 	if fence == nil {
 		return rc.out.printResult(result, "Nothing to do: the node is not fenced.")
 	}
 	result.VoidCluster = fence.Cluster
-	return rc.out.printResult(result, "unfenced: start the node; the other members continue once they reach it")
+	result.Steps = stepsAfterUnfence(fence.Cluster)
+	return rc.out.printResult(result, "unfenced: start the node; the other members continue once they reach it\n\n"+
+		"Clients that have seen the other cluster reject this one, and accept-loss does not help. To get them back:\n  - %s\n"+
+		"See docs/operations/disaster.md#get-the-clients-back", strings.Join(result.Steps, "\n  - "))
 }
 
-func (rc *recoverCmd) recoverDirectory(opts recovery.Options, yes bool) (err error) {
+// stepsAfterUnfence returns the operator's tasks once the given cluster is void. Clients never
+// return by themselves, because after a real disaster they would pay on the old members.
+func stepsAfterUnfence(cluster string) []string {
+	return []string{
+		"stop cluster " + cluster + " permanently, and keep its data directories",
+		"if that cluster has taken the stores, run scribe store take",
+		"bring back its writes with scribe reconcile --from DIR",
+		"stop each such client or auditor, move its state file away, and restart it with this cluster's verifier key (the old ledger.pub)",
+		"where scribe trust lists the other cluster's origin, run scribe trust forget ORIGIN",
+	}
+}
+
+func (rc *recoverCmd) recoverDirectory(ctx context.Context, opts recovery.Options) (err error) {
 	r, err := recovery.Prepare(opts)
 	if err != nil {
 		return err
@@ -145,8 +178,15 @@ func (rc *recoverCmd) recoverDirectory(opts recovery.Options, yes bool) (err err
 	if err := out.printPlan(r.Survivor, r.Plan); err != nil || (r.Plan.Nothing && !r.Survivor.Identity.Unfinished()) {
 		return err
 	}
-	if !yes {
+	if err := rc.checkLeftOut(ctx, r); err != nil {
+		return err
+	}
+	if !rc.yes {
 		if err := rc.prompt.askConfirmation("Proceed with the recovery?"); err != nil {
+			return err
+		}
+		// The members may have come back while the prompt waited.
+		if err := rc.checkLeftOut(ctx, r); err != nil {
 			return err
 		}
 	}
@@ -154,6 +194,45 @@ func (rc *recoverCmd) recoverDirectory(opts recovery.Options, yes bool) (err err
 		return fmt.Errorf("%w; run the command again", err)
 	}
 	return out.printDone(r.Plan)
+}
+
+// checkLeftOut returns an error if the members that r leaves out may still serve the ledger.
+func (rc *recoverCmd) checkLeftOut(ctx context.Context, r *recovery.Recovery) error {
+	if rc.force || rc.fromCopy || len(r.Plan.Lost) == 0 {
+		return nil
+	}
+	id := &r.Survivor.Identity
+	certificate, certificateErr := rc.loadCertificate()
+	search := failback.LeaderSearch{ClusterID: id.ClusterID, Members: r.Survivor.Members, LeftOut: r.Plan.Lost, Certificate: certificate}
+	objection, err := search.Run(ctx)
+	if err != nil || objection == nil {
+		return err
+	}
+	member := fmt.Sprintf("node %d at %s", objection.Member.ID, humanize.Address(cmp.Or(objection.Member.HTTPAddr, objection.Member.RaftAddr)))
+	remedy := fmt.Sprintf("to repair node %d alone, start it, or replace it: run scribe leave %[1]d, and start it with an empty directory "+
+		"and --join (docs/runbook.md#a-damaged-disk); add --from-copy in a rehearsal, or --force to abandon the other members", id.NodeID)
+	if objection.Leader != 0 {
+		return fmt.Errorf("the cluster still has a leader (node %d, according to %s), so nothing was changed; %s", objection.Leader, member, remedy)
+	}
+	cause := "if it requires a client certificate, pass --cert-file and --cert-key-file"
+	if certificateErr != nil {
+		cause = certificateErr.Error()
+	}
+	return fmt.Errorf("%s is running and may have a leader, but its /health cannot be read (%s), so nothing was changed; %s", member, cause, remedy)
+}
+
+// loadCertificate returns the user's client certificate, which is empty if there is none. Most
+// clusters require none, so an error must not prevent a recovery.
+func (rc *recoverCmd) loadCertificate() (tls.Certificate, error) {
+	target, err := rc.conn.resolveTarget()
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	opts, err := target.clientOptions(client.Options{})
+	if err != nil || opts.TLS == nil || len(opts.TLS.Certificates) == 0 {
+		return tls.Certificate{}, err
+	}
+	return opts.TLS.Certificates[0], nil
 }
 
 // recoveryJSON describes a recovery, both before and after it is performed.

@@ -208,7 +208,10 @@ pass the ledger's new key with --verifier-key.
 With --state, it updates FILE, which can belong to any client or to an audit. The
 next audit then starts at the first entry. Running clients and audits that use
 FILE continue without a restart, once their key file has the new key. --json also
-prints the former checkpoint, which is the evidence of the loss.`,
+prints the former checkpoint, which is the evidence of the loss.
+
+It never returns to a cluster that was replaced. After scribe recover --unfence,
+follow docs/operations/disaster.md#get-the-clients-back instead.`,
 		Example: "  scribe checkpoint --verifier-key > new.pub\n  scribe trust accept-loss --verifier-key new.pub --state ledger.trust",
 		Args:    cobra.NoArgs,
 	}

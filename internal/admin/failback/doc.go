@@ -14,6 +14,8 @@
 // The survey covers every failover that led to the cluster. [FormerRole] decides the role of each
 // member, and [Survey.FindTails] lists the tails of all of those failovers for package reconcile.
 //
+// [LeaderSearch] asks the members that scribe recover would leave out whether they are really lost.
+//
 // # Invariants
 //
 //   - Roles change through ordinary membership changes, so the cluster keeps its identity and no

@@ -144,12 +144,12 @@ var layers = []map[string]string{
 	},
 	{
 		"httpapi": `access admission capability checklist clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter listwire logflow
-			index integer ledger manifest merkle metricset nodeapi objstore percent position quota request retention runbook sign stateproof subject system threshold tlog trust vfs`,
+			identity index integer ledger manifest merkle metricset nodeapi objstore percent position quota request retention runbook sign stateproof subject system threshold tlog trust vfs`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
 			segfile sign sstable stateproof system tlog trust vfs`,
 		"internal/admin/auditfeed": "client merkle sstable tlog",
 		"internal/admin/bulk":      "access client datafile erasure history integer tlog vfs",
-		"internal/admin/failback":  "client identity merkle raft recovery",
+		"internal/admin/failback":  "client identity merkle raft recovery transport",
 		"internal/admin/fsck": `access archive bootstrap command discovery erasure humanize identity index keybackup ledger
 			manifest merkle objstore ownership raft signer sstable subject thintail tlog vfs wal`,
 		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger

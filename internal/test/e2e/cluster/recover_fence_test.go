@@ -165,7 +165,7 @@ func TestRecoveryFencesRunningMembers(t *testing.T) {
 	c.Links.SetBetween([]*e2e.Peer{survivor}, old, e2e.Condition{Cut: true})
 	c.Leader(old...).Put("only-old", "acknowledged")
 	survivor.Stop()
-	c.Recover(survivor, "--yes")
+	c.Recover(survivor, "--yes", "--force") // only the Raft links are cut
 	survivor.Start()
 	awaitCondition(t, "fenced_by_recovery", old...)
 	wantFenced(t, old[0], "/readyz", "/v1/kv/only-old", "/v1/kv/only-old?consistency=stale")
@@ -179,7 +179,7 @@ func rehearse(c *e2e.Cluster, original *e2e.Peer, copied string) *e2e.Peer {
 	rehearsal := &e2e.Peer{C: c, ID: original.ID, Raft: ports[1],
 		Process: &e2e.Process{T: c.T, Dir: copied, Addr: ports[0], Log: &e2e.Output{}, Member: true},
 		Args:    []string{"--node-id", fmt.Sprint(original.ID), "--listen", ports[0], "--raft-listen", ports[1]}}
-	c.Recover(rehearsal, "--yes", "--members", fmt.Sprintf("%d=%s", original.ID, rehearsal.Raft))
+	c.Recover(rehearsal, "--yes", "--force", "--members", fmt.Sprintf("%d=%s", original.ID, rehearsal.Raft))
 	rehearsal.Start()
 	c.AwaitReady(rehearsal)
 	return rehearsal
