@@ -136,23 +136,36 @@ func TestDisasterPage(t *testing.T) {
 func TestDisasterPageFences(t *testing.T) {
 	t.Parallel()
 	const withState = " --verifier-key ledger.pub --state ledger.trust"
+	const atRehearsal = " --endpoint https://${HOST[4]}:8001"
 	d := &disasterDrill{t: t}
 
 	// The rehearsal has a copy of node 1, which stays down, so production cannot tell it from a disaster.
 	d.add("crash 1", "await scribe put shop/before-rehearsal kept",
 		"configure node4 ${HOST[4]} payments 1", "cp -a node1/scribe-data node4",
-		"scribe recover node4/scribe-data --yes --members 1=${HOST[4]}:9001",
-		"boot 4", "await is_fenced 2", "await is_fenced 3", "crash 4 2")
+		"if env -u SCRIBE_CA_FILE -u SCRIBE_KEY_FROM scribe recover node4/scribe-data --yes 2> refusal; then exit 1; fi",
+		"grep 'still has a leader' refusal", "scribe verify shop/balances/ann --verifier-key ledger.pub",
+		"scribe recover node4/scribe-data --yes --force --members 1=${HOST[4]}:9001",
+		"boot 4", "await is_fenced 2", "await is_fenced 3",
+		"await scribe get shop/balances/ann"+withState+atRehearsal,
+		"scribe trust accept-loss --verifier-key ledger.pub"+atRehearsal,
+		"REHEARSAL=$(scribe checkpoint --verifier-key"+atRehearsal+" | cut -d+ -f1)", "crash 4 2")
 	d.runOn("disaster-unfence", "2")
 	d.add("boot 2", "await ready ${HOST[2]}", "await ready ${HOST[3]}",
-		"await scribe put shop/after-rehearsal kept", "scribe get shop/before-rehearsal --verifier-key ledger.pub",
+		"await scribe put shop/after-rehearsal kept", "if scribe get shop/after-rehearsal"+withState+"; then exit 1; fi",
+		"if scribe trust accept-loss"+withState+"; then exit 1; fi")
+	d.add(d.block("disaster-clients-back")...)
+	d.add("scribe get shop/before-rehearsal"+withState, "scribe verify shop/after-rehearsal --verifier-key ledger.pub",
 		"boot 1", "await ready ${HOST[1]}")
 
-	d.add("crash 1", "await scribe put shop/only-old acknowledged", "scribe get shop/only-old"+withState, "crash 2 3")
+	d.add("crash 1", "await scribe put shop/only-old acknowledged", "scribe get shop/only-old"+withState,
+		"scribe pay shop/transfers/lost shop/balances/source shop/balances/till 7 --access-key-file shop-access.key", "crash 2 3")
 	d.recoverSurvivor()
 	d.add("boot 2 3", "await is_fenced 2", "await is_fenced 3", "if scribe get shop/only-old; then exit 1; fi")
-	d.add(d.block("disaster-reconcile")...)
-	d.add("crash 2 3")
+	d.add("scribe pay shop/transfers/later shop/balances/source shop/balances/till 1 --access-key-file shop-access.key")
+	for _, name := range []string{"disaster-reconcile", "disaster-transfers", "disaster-pay", "disaster-pay"} {
+		d.add(d.block(name)...)
+	}
+	d.add(`test "$(scribe get shop/balances/till)" = 8`, "crash 2 3")
 	d.joinOthers()
 	d.add("if scribe get shop/only-old" + withState + "; then exit 1; fi")
 	d.add(d.block("disaster-accept")...)
