@@ -36,8 +36,7 @@ type reconcileCmd struct {
 	ignoresUnknownReads bool
 	transfersDir        string
 
-	transfers   *reconcile.TransferFiles // nil without --transfers
-	lostRegions []string                 // the former clusters that a failover has ended
+	transfers *reconcile.TransferFiles // nil without --transfers
 }
 
 func newReconcileCommand(run *runner, env *environment, conn *connector, prompt *prompter, out *printer) *cobra.Command {
@@ -133,11 +132,6 @@ func (r *reconcileCmd) run(ctx context.Context, c *client.Client, _ []string) er
 
 // reconcileClusters processes the newest tail of each cluster, and writes the files of --transfers.
 func (r *reconcileCmd) reconcileClusters(ctx context.Context, survey *failback.Survey, clusters []*failback.FormerCluster) (err error) {
-	for _, former := range clusters {
-		if former.Failover != nil && !former.IsRecovered() {
-			r.lostRegions = append(r.lostRegions, former.ID)
-		}
-	}
 	if r.transfersDir != "" {
 		r.transfers, err = reconcile.NewTransferFiles(r.transfersDir)
 		if err != nil {
@@ -296,9 +290,9 @@ func describeKeyRemedy(row *reconcile.Row) string {
 func (r *reconcileCmd) processTail(ctx context.Context, c *client.Client, t *reconcile.Tail,
 	choice reconcile.Choice) (err error) {
 	table, seen, rows := tabwriter.NewWriter(r.out.stdout, 0, 0, 2, ' ', 0), map[reconcile.State]uint{}, 0
-	source := "OLD MEMBERS"
-	if slices.Contains(r.lostRegions, t.ClusterID) {
-		source = "LOST REGION"
+	source := "LOST REGION" // Scripts may parse this heading.
+	if r.out.isTerminal(r.out.stdout) {
+		source = "OLD MEMBERS"
 	}
 	isPreview := choice != r.choice
 	visit := func(row *reconcile.Row) error {

@@ -79,7 +79,7 @@ func TestDeclarationFencesOriginal(t *testing.T) {
 			wantFenced(t, first, "/readyz", "/v1/kv/only-old", "/v1/kv/only-old?consistency=stale")
 
 			first.Stop()
-			e2e.WantOutput(t, nil, 0, "reconcile --endpoint "+restored.Addr+" --from "+first.Dir, "only-old", "OLD MEMBERS")
+			e2e.WantOutput(t, nil, 0, "reconcile --endpoint "+restored.Addr+" --from "+first.Dir, "only-old", "LOST REGION")
 			e2e.WantOutput(t, nil, 0, "recover --unfence --yes "+first.Dir, "state file")
 			first.Start()
 			c.AwaitReady(c.Nodes...)
