@@ -31,13 +31,19 @@ func tierConfig(t *testing.T) config.Config {
 func TestTierOptions(t *testing.T) {
 	c := tierConfig(t)
 	c.Tier.Policy = config.Policy{MinAge: time.Minute, MaxLocalBytes: 5, Interval: time.Second, DeleteAfter: 2 * time.Minute,
-		Pins: []string{"a/", "b"}, FetchReads: 7}
+		Pins: []string{"a/", "b"}, FetchReads: 7, Watermark: true}
 	c.Tier.Uploads, c.Tier.UploadBytesPerSecond = 3, 9
 	store := objstore.NewMem(objstore.MemOptions{})
 	cold := &coldTier{store: store}
 	want := &tier.Options{Store: store, Private: true, MinAge: time.Minute, MaxLocalBytes: 5, Interval: time.Second,
-		DeleteAfter: 2 * time.Minute, Pins: [][]byte{[]byte("a/"), []byte("b")}, FetchReads: 7, Uploads: 3, UploadBytesPerSecond: 9}
-	if got := cold.options(c); !reflect.DeepEqual(got, want) {
+		DeleteAfter: 2 * time.Minute, Pins: [][]byte{[]byte("a/"), []byte("b")}, FetchReads: 7, Uploads: 3, UploadBytesPerSecond: 9,
+		Watermark: true}
+	got := cold.options(c)
+	if !got.SharesDisk() {
+		t.Error("the default folder does not share the node's disk")
+	}
+	got.SharesDisk = nil // Functions are never deeply equal.
+	if !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v", got)
 	}
 	// A configured 0 disables instead of selecting the default. Object Lock applies only to S3.

@@ -50,7 +50,7 @@ func TestLongTailIsAlignedInParts(t *testing.T) {
 		testkit.NoError(t, err)
 		t.Cleanup(tail.Close)
 		var out bytes.Buffer
-		cmd := &reconcileCmd{out: &printer{stdout: &out}}
+		cmd := &reconcileCmd{out: &printer{stdout: &out, isTerminal: func(any) bool { return false }}}
 		testkit.NoError(t, cmd.processTail(t.Context(), c, tail, ""))
 
 		table, _, _ := strings.Cut(out.String(), "\n\n")
