@@ -162,8 +162,8 @@ func (r *reconcileCmd) printTransferFiles() error {
 	}{
 		{reconcile.GroupDeclined, "declined: never submit them; --append unchanged keeps them declined"},
 		{reconcile.GroupReview, "to review: submitting them could pay twice, or pay what was never paid"},
-		{reconcile.GroupSubject, "with a subject: submit them from their source, before any transfer that spends their money"},
 		{reconcile.GroupPay, "applied: run scribe pay on each file, in this order"},
+		{reconcile.GroupSubject, "with a subject, or dependent on those: add the subjects and data from their source, and pay them last"},
 	} {
 		if n := r.transfers.Counts[line.group]; n > 0 {
 			text += fmt.Sprintf("\n%8d %s", n, line.says)

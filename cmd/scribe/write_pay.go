@@ -160,7 +160,7 @@ func (pc *payCmd) readTransfers(args []string) (*transferList, error) {
 		return nil, fmt.Errorf("%w; nothing was written", err)
 	}
 	if list.withheld > 0 {
-		fmt.Fprintf(pc.env.stderr, "scribe: warning: skipping %s (declined, with a subject, or to review); "+
+		fmt.Fprintf(pc.env.stderr, "scribe: warning: skipping %s (declined, with or after a subject, or to review); "+
 			"scribe reconcile --transfers DIR lists them\n", humanize.Count(list.withheld, "transfer", "transfers"))
 	}
 	if len(list.transfers) == 0 {

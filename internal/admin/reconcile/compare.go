@@ -132,6 +132,7 @@ func (t *Tail) Show(ctx context.Context, visit func(*Row) error) (Counts, error)
 // walkRows calls work to determine the states of each window's rows, then visits and counts them.
 func (t *Tail) walkRows(ctx context.Context, visit func(*Row) error, work func([]*write) error) (Counts, error) {
 	counts, amounts := Counts{}, amountFinder{t, map[string]*big.Int{}}
+	deferred := deferredAccounts{}
 	return counts, t.forEachWindow(func(window []*write) error {
 		if err := work(window); err != nil {
 			return err
@@ -140,7 +141,7 @@ func (t *Tail) walkRows(ctx context.Context, visit func(*Row) error, work func([
 			if err := amounts.describe(ctx, w); err != nil {
 				return err
 			}
-			describeTransfers(w)
+			describeTransfers(w, deferred)
 			for _, r := range w.rows {
 				counts[r.State]++
 				if err := visit(r); err != nil {

@@ -47,6 +47,9 @@ func NewTransferFiles(dir string) (*TransferFiles, error) {
 // Add appends a transfer to its group.
 func (f *TransferFiles) Add(t *Transfer) error {
 	group := cmp.Or(t.Withheld, GroupPay)
+	if group == GroupAfterSubject {
+		group = GroupSubject
+	}
 	line := append(encode(t), '\n')
 	isFull := f.pending[group].count == maxFileTransfers || len(f.pending[group].text)+len(line) > maxFileBytes
 	if isFull {

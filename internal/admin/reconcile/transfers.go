@@ -17,6 +17,9 @@ const (
 	GroupDeclined TransferGroup = "declined"     // its payer was told that no money has moved
 	GroupSubject  TransferGroup = "with-subject" // it was applied, but its record lacks the subject and the data
 	GroupReview   TransferGroup = "review"       // submitting it could pay twice, or pay what was never paid
+
+	// GroupAfterSubject must not overtake an earlier transfer of GroupSubject, so it shares that group's files.
+	GroupAfterSubject TransferGroup = "after-subject"
 )
 
 // A Transfer is the content of a lost transfer, in the form that scribe pay reads.
@@ -47,7 +50,7 @@ type transferRecord struct {
 }
 
 // describeTransfers sets Row.Transfer for each record of w whose write has not reached the ledger.
-func describeTransfers(w *write) {
+func describeTransfers(w *write, deferred deferredAccounts) {
 	for i, r := range w.rows {
 		isRecord := r.Op == client.OpPut && r.ContentType == integer.TransferContentType
 		isInLedger := r.State == Appended || r.State == Reconciled || r.State == Retried
@@ -57,7 +60,7 @@ func describeTransfers(w *write) {
 		var record transferRecord
 		group := GroupReview
 		if err := json.Unmarshal(r.Value, &record); err == nil {
-			group = record.classify(r, w.rows[i+1:])
+			group = deferred.place(record.Adds, record.classify(r, w.rows[i+1:]))
 		}
 		r.Transfer = &Transfer{Key: r.Key(), Adds: record.Adds, Data: record.Data, InOrder: true}
 		if group != GroupPay {

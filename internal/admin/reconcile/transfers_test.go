@@ -3,7 +3,11 @@ package reconcile
 import (
 	"bytes"
 	"cmp"
+	"maps"
+	"math/rand/v2"
 	"os"
+	"slices"
+	"strconv"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -38,7 +42,7 @@ func TestTransferGroups(t *testing.T) {
 		for _, key := range tc.following {
 			w.rows = append(w.rows, &Row{Origin: Origin{KeyText: key, ContentType: integer.ContentType}})
 		}
-		describeTransfers(w)
+		describeTransfers(w, deferredAccounts{})
 		var got TransferGroup
 		if row.Transfer != nil {
 			got = cmp.Or(row.Transfer.Withheld, GroupPay)
@@ -46,6 +50,59 @@ func TestTransferGroups(t *testing.T) {
 		if got != tc.want {
 			t.Errorf("%s: got %q, want %q", name, got, tc.want)
 		}
+	}
+}
+
+// applyAdds returns the balances after a transfer between two accounts, and whether its conditions hold.
+func applyAdds(balances map[string]int, adds []transferAdd) (map[string]int, bool) {
+	number := func(text string) int {
+		n, _ := strconv.Atoi(text)
+		return n
+	}
+	after := maps.Clone(balances)
+	for _, add := range adds {
+		_, exists := after[add.Key]
+		after[add.Key] += number(add.Amount)
+		if (add.IfExists && !exists) || after[add.Key] < number(cmp.Or(add.Min, "-999")) || after[add.Key] > number(cmp.Or(add.Max, "999")) {
+			return balances, false
+		}
+	}
+	return after, true
+}
+
+func TestDeferringSubjectsDeclinesNothing(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
+	overtakes := 0
+	for range 5000 {
+		var first, later [][]transferAdd
+		balances, deferred := map[string]int{}, deferredAccounts{}
+		for range 12 {
+			amount, accounts := pick("1", "2", "5"), random.Perm(4)
+			adds := []transferAdd{{Key: strconv.Itoa(accounts[0]), Amount: "-" + amount, Min: pick("", "0", "0", "-2")},
+				{Key: strconv.Itoa(accounts[1]), Amount: amount, Max: pick("", "", "4", "6"), IfExists: random.IntN(4) == 0}}
+			var isApplied bool
+			balances, isApplied = applyAdds(balances, adds)
+			switch {
+			case !isApplied:
+			case deferred.place(adds, TransferGroup(pick("pay", "pay", "with-subject"))) == GroupPay:
+				first = append(first, adds)
+				overtakes += len(later)
+			default:
+				later = append(later, adds)
+			}
+		}
+		balances = map[string]int{}
+		for _, adds := range slices.Concat(first, later) {
+			var isApplied bool
+			balances, isApplied = applyAdds(balances, adds)
+			if !isApplied {
+				t.Fatalf("%v is declined in the order %v, %v", adds, first, later)
+			}
+		}
+	}
+	if overtakes == 0 {
+		t.Error("every transfer after a subject is deferred")
 	}
 }
 

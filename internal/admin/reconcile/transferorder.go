@@ -1,0 +1,65 @@
+package reconcile
+
+import (
+	"slices"
+	"strings"
+)
+
+// An operator submits the transfers with a subject after the others. A transfer must not overtake one of
+// them if that can break a bound of either, because a decline is permanent.
+
+// deferredAccounts describes, by account, the adds of the transfers that are submitted later.
+type deferredAccounts map[string]*deferredAdds
+
+type deferredAdds struct {
+	hasDebit, hasCredit bool
+	mayCreate           bool            // the first add does not require that the account exists
+	mins, maxes         map[string]bool // the bounds that occur
+}
+
+func (a transferAdd) isDebit() bool { return strings.HasPrefix(a.Amount, "-") }
+
+// place returns the final group of the next transfer, given the group of its record alone.
+func (d deferredAccounts) place(adds []transferAdd, group TransferGroup) TransferGroup {
+	if group == GroupPay && slices.ContainsFunc(adds, d.mustWait) {
+		group = GroupAfterSubject
+	}
+	if group == GroupSubject || group == GroupAfterSubject {
+		for _, add := range adds {
+			d.record(add)
+		}
+	}
+	return group
+}
+
+func (d deferredAccounts) record(add transferAdd) {
+	earlier := d[add.Key]
+	if earlier == nil {
+		earlier = &deferredAdds{mayCreate: !add.IfExists, mins: map[string]bool{}, maxes: map[string]bool{}}
+		d[add.Key] = earlier
+	}
+	earlier.hasDebit = earlier.hasDebit || add.isDebit()
+	earlier.hasCredit = earlier.hasCredit || !add.isDebit()
+	if add.Min != "" {
+		earlier.mins[add.Min] = true
+	}
+	if add.Max != "" {
+		earlier.maxes[add.Max] = true
+	}
+}
+
+// mustWait reports whether add cannot safely overtake the deferred adds of its account.
+func (d deferredAccounts) mustWait(add transferAdd) bool {
+	earlier := d[add.Key]
+	if earlier == nil {
+		return false
+	}
+	needsEarlier := (add.Min != "" && earlier.hasCredit) || (add.Max != "" && earlier.hasDebit) || (add.IfExists && earlier.mayCreate)
+	bounds, own := earlier.maxes, add.Max
+	if add.isDebit() {
+		bounds, own = earlier.mins, add.Min
+	}
+	// If add has kept the same bound after the earlier adds, they keep it in the other order too.
+	keepsTheirBounds := len(bounds) == 0 || (len(bounds) == 1 && bounds[own])
+	return needsEarlier || !keepsTheirBounds
+}
