@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"io"
 	"net"
 	"net/http"
@@ -41,13 +42,13 @@ type Objection struct {
 	Leader uint64 // 0 if the member runs, but could not be asked
 }
 
-// A sighting is the result of asking one member. It is zero for a member that is down, and for a
-// node of another cluster.
+// A sighting is the result of asking one member. It is zero for a member that is down.
 type sighting struct {
 	Status    string `json:"status"`
 	Role      string `json:"role"`
 	Leader    uint64 `json:"leader"`
 	isUnasked bool   // the member seems to run, but its health could not be read
+	isForeign bool   // a node of another cluster has responded
 }
 
 // Run returns nil if no member that can be reached has a leader. It fails only if ctx ends.
@@ -102,20 +103,27 @@ func (s *LeaderSearch) askMember(ctx context.Context, m raft.Member) sighting {
 	defer cancel()
 	var plain, secure sighting
 	var cluster string
+	var hasSecureRaft bool
 	var asked sync.WaitGroup
 	if m.HTTPAddr != "" {
 		asked.Go(func() { plain = s.readHealth(ctx, "http://"+m.HTTPAddr) })
 		asked.Go(func() { secure = s.readHealth(ctx, "https://"+m.HTTPAddr) })
 	}
 	asked.Go(func() { cluster = readClusterID(ctx, m.RaftAddr) })
+	asked.Go(func() { hasSecureRaft = speaksTLS(ctx, m.RaftAddr) })
 	asked.Wait()
 	switch {
 	case plain.Status != "":
 		return plain
-	case secure.Status != "", cluster == "":
+	case secure.Status != "":
 		return secure
+	case cluster != "":
+		return sighting{isUnasked: cluster == s.ClusterID}
+	case plain.isForeign, secure.isForeign:
+		return sighting{}
 	}
-	return sighting{isUnasked: cluster == s.ClusterID}
+	// With TLS, a Raft port names its cluster only to a member.
+	return sighting{isUnasked: secure.isUnasked || hasSecureRaft}
 }
 
 func (s *LeaderSearch) readHealth(ctx context.Context, url string) sighting {
@@ -138,8 +146,11 @@ func (s *LeaderSearch) readHealth(ctx context.Context, url string) sighting {
 		return sighting{isUnasked: wantsCertificate.Load()}
 	}
 	defer response.Body.Close()
-	if response.Header.Get(identity.ClusterTagHeader) != identity.ClusterTag(s.ClusterID) {
-		return sighting{}
+	if tag := response.Header.Get(identity.ClusterTagHeader); tag != identity.ClusterTag(s.ClusterID) {
+		// A node that has no cluster yet sends no tag, but unlike a proxy's error page it has a role.
+		var other sighting
+		_ = json.NewDecoder(io.LimitReader(response.Body, maxHealthBytes)).Decode(&other)
+		return sighting{isForeign: tag != "" || other.Role != ""}
 	}
 	var seen sighting
 	if err := json.NewDecoder(io.LimitReader(response.Body, maxHealthBytes)).Decode(&seen); err != nil {
@@ -162,4 +173,13 @@ func readClusterID(ctx context.Context, addr string) string {
 		return ""
 	}
 	return host.Cluster.String()
+}
+
+// speaksTLS reports whether a server presents a certificate at addr. Nothing is sent to it.
+func speaksTLS(ctx context.Context, addr string) bool {
+	errPresented := errors.New("the server has presented a certificate")
+	dialer := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true,
+		VerifyConnection: func(tls.ConnectionState) error { return errPresented }}}
+	_, err := dialer.DialContext(ctx, "tcp", addr)
+	return errors.Is(err, errPresented)
 }

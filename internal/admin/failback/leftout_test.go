@@ -53,3 +53,18 @@ func TestLeaderSearch(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlySecureRaftPortResponds(t *testing.T) {
+	raftPort := httptest.NewTLSServer(nil)
+	defer raftPort.Close()
+	for health, wantsObjection := range map[string]bool{"Bad Gateway": true, `{"status":"not_ready","role":"none"}`: false} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, health) }))
+		defer server.Close()
+		members := []raft.Member{{ID: 1, Role: raft.Voter},
+			{ID: 2, Role: raft.Voter, HTTPAddr: server.Listener.Addr().String(), RaftAddr: raftPort.Listener.Addr().String()}}
+		search := LeaderSearch{ClusterID: "ours", Members: raft.Membership{Members: members}, LeftOut: members[1:]}
+		if got, err := search.Run(t.Context()); err != nil || (got != nil) != wantsObjection {
+			t.Errorf("with the response %q: got %+v, %v", health, got, err)
+		}
+	}
+}
