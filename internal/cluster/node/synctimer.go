@@ -14,6 +14,9 @@ const (
 	// A disk is stalled once the log has waited for it for minStallTime, and for two of the longest
 	// election timeouts.
 	minStallTime = 2 * time.Second
+	// It is also stalled while its last longSyncs syncs of half that time have ended within
+	// longSyncWindow, as when it freezes again and again.
+	longSyncs, longSyncWindow = 3, 7 * time.Second
 	// peakWindow is the shortest time for which a long wait is remembered.
 	peakWindow = 5 * time.Second
 	// typicalSamples is the number of recent syncs whose median is the typical sync.
@@ -62,6 +65,9 @@ type syncTimer struct {
 	samples [typicalSamples]time.Duration // a ring
 	syncs   uint64
 
+	longSyncExpiries [longSyncs]time.Duration // for how much longer the last long syncs count, oldest first
+	quickSyncs       int                      // since the last long one
+
 	suspectFor time.Duration // see suspect
 }
 
@@ -84,9 +90,30 @@ func (t *syncTimer) recordSync(bytes int64) {
 		t.samples[t.syncs%typicalSamples] = max(perSample, time.Microsecond)
 		t.syncs++
 	}
+	t.classifySync()
 	t.began = now
 	t.lastWait = t.wait
 	t.wait = 0
+}
+
+// classifySync counts the sync that has just ended as long or quick. The caller must hold mu.
+func (t *syncTimer) classifySync() {
+	longTime := t.stallTime() / 2
+	if t.wait >= longTime {
+		copy(t.longSyncExpiries[:], t.longSyncExpiries[1:])
+		t.longSyncExpiries[longSyncs-1] = longSyncWindow
+		t.quickSyncs = 0
+		return
+	}
+	t.quickSyncs++
+	if t.quickSyncs == typicalSamples {
+		// A disk that has recovered must soon be able to take over from another that stalls.
+		t.peak, t.lastPeak = min(t.peak, longTime), min(t.lastPeak, longTime)
+	}
+}
+
+func (t *syncTimer) stallTime() time.Duration {
+	return max(minStallTime, time.Duration(2*t.opts.ElectionMaxTicks)*t.opts.Heartbeat)
 }
 
 // stop notes that the log is idle, or waits for something other than a sync.
@@ -115,6 +142,9 @@ func (t *syncTimer) tick() {
 		t.peak, t.peakAge = 0, 0
 	}
 	t.peak = max(t.peak, t.wait, t.lastWait)
+	for i, left := range t.longSyncExpiries {
+		t.longSyncExpiries[i] = max(0, left-t.opts.Heartbeat)
+	}
 	if t.suspectFor > 0 && t.typicalSync() < minSlowSync {
 		t.suspectFor -= t.opts.Heartbeat
 	}
@@ -131,9 +161,8 @@ func (t *syncTimer) typicalSync() time.Duration {
 func (t *syncTimer) speed() diskSpeed {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	stallTime := max(minStallTime, time.Duration(2*t.opts.ElectionMaxTicks)*t.opts.Heartbeat)
-	return diskSpeed{isStalled: max(t.wait, t.lastWait) >= stallTime, isSuspect: t.suspectFor > 0,
-		typical: t.typicalSync(), peak: max(t.peak, t.lastPeak)}
+	isStalled := max(t.wait, t.lastWait) >= t.stallTime() || t.longSyncExpiries[0] > 0
+	return diskSpeed{isStalled: isStalled, isSuspect: t.suspectFor > 0, typical: t.typicalSync(), peak: max(t.peak, t.lastPeak)}
 }
 
 // countSyncs returns the number of syncs that were measured.

@@ -34,6 +34,16 @@ func TestSyncTimer(t *testing.T) {
 	wantStalled("the start of the next sync", true)
 	timer.recordSync(1)
 	wantStalled("a quick sync", false)
+	for i := 2; i <= longSyncs; i++ {
+		wait(minStallTime * 9 / 10)
+		for range 1 + typicalSamples {
+			timer.recordSync(1)
+		}
+		wantStalled("short freezes between quick syncs", i == longSyncs)
+	}
+	if got := timer.speed().peak; got != minStallTime/2 {
+		t.Errorf("a disk that has recovered reports a peak of %v", got)
+	}
 
 	timer.suspect(time.Second)
 	for _, c := range []struct {
