@@ -14,6 +14,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/admin/inspect"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly/buckettest"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -255,5 +256,22 @@ func TestInspectBucketRejects(t *testing.T) {
 			!strings.Contains(stderr, c.wantErr) {
 			t.Errorf("%s: exit %d, %s, %s", what, code, out, stderr)
 		}
+	}
+}
+
+// A backup stores the middle of its idempotency window in other objects.
+func TestInspectManifestWithSplitWindow(t *testing.T) {
+	s := newArchiveFixture(t)
+	window := manifest.EncodeKeyedWrites([]manifest.KeyedWrite{{Key: "a", Count: 1}, {Key: "b", FirstSeq: 1, Count: 1}})
+	split, parts, err := archive.SplitWindow(window)
+	if err != nil || len(parts) == 0 {
+		t.Fatal(len(parts), err)
+	}
+	s.State.Idempotency = split
+	name := filepath.Join(t.TempDir(), "backup.manifest")
+	testkit.NoError(t, os.WriteFile(name, s.State.Encode(), 0o600))
+	s.fs = vfs.NewOS()
+	if out := s.mustRun("inspect", name); !strings.Contains(out, "in 3 segments") {
+		t.Error(out)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -123,7 +124,7 @@ func (in *inspection) manifestDoc(name string, s *manifest.State) (*ManifestJSON
 			doc.Members = append(doc.Members, memberJSON{mb.ID, mb.Role.String(), mb.RaftAddr, mb.HTTPAddr})
 		}
 	}
-	n, err := manifest.CountKeyedWrites(s.Idempotency)
+	n, err := countIdempotencyKeys(s)
 	if err != nil {
 		return doc, in.reportCorruption(name, 0, "the idempotency window", err.Error())
 	}
@@ -134,6 +135,15 @@ func (in *inspection) manifestDoc(name string, s *manifest.State) (*ManifestJSON
 	}
 	doc.Access = accessOf(keys)
 	return doc, nil
+}
+
+// countIdempotencyKeys returns 0 for a published manifest whose window is stored in other objects.
+func countIdempotencyKeys(s *manifest.State) (int, error) {
+	window, err := archive.ParseWindow(s.Idempotency)
+	if err != nil || len(window.Parts) > 0 {
+		return 0, err
+	}
+	return manifest.CountKeyedWrites(s.Idempotency)
 }
 
 func (in *inspection) printManifest(d *ManifestJSON) {
