@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"sync/atomic"
 
@@ -31,6 +32,8 @@ type stateFile struct {
 	// the same era, the client's state includes that content and may overwrite it.
 	known trust.State
 	era   uint64
+	// checked identifies the last version of the file that was found to hold known.
+	checked os.FileInfo
 }
 
 func newStateFile(name string) *stateFile {
@@ -91,7 +94,7 @@ func (ca *checkpointAcceptor) saveState(ctx context.Context, via sender, f *stat
 		losses := ca.history.lineage().Accepted
 		pin, era := ca.history.pinnedNote()
 		mine := trust.State{Keys: ca.currentKeys(), Pin: pin, Accepted: losses}
-		if pin.Origin == "" || isSameState(mine, f.known) {
+		if pin.Origin == "" || (isSameState(mine, f.known) && !f.hasChanged()) {
 			return nil
 		}
 		if f.era != era {
@@ -112,6 +115,25 @@ func (ca *checkpointAcceptor) saveState(ctx context.Context, via sender, f *stat
 		ca.history.addLosses(found.Accepted...)
 		f.remember(found, era)
 	}
+}
+
+// hasChanged reports whether another process has stored a state other than f.known. A server that was
+// rolled back repeats the client's own pin, so only that state reveals it. A file that cannot be read
+// is reported by the next save.
+func (f *stateFile) hasChanged() bool {
+	info, err := os.Stat(f.name)
+	if err != nil {
+		return false
+	}
+	if f.checked != nil && os.SameFile(info, f.checked) && info.ModTime().Equal(f.checked.ModTime()) {
+		return false
+	}
+	found, err := trust.Load(f.name)
+	if err == nil && found.Pin.Origin != "" && !isSameState(found, f.known) {
+		return true
+	}
+	f.checked = info
+	return false
 }
 
 // remember records the file's content, which the client's state includes during an era.

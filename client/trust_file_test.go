@@ -62,6 +62,21 @@ func TestStateFileBindsLaterClients(t *testing.T) {
 	}
 }
 
+func TestSharedStateFileRevealsRollback(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "state")
+	current, writer, _ := signedFake(t, Options{StateFile: file})
+	rolledBack, reader, _ := signedFake(t, Options{StateFile: file})
+	rolledBack.mustAccept(reader)
+	rolledBack.mustAccept(reader)
+	current.grow("later", 2)
+	current.mustAccept(writer)
+	for range 2 {
+		if err := rolledBack.acceptNewest(reader); !errors.As(err, new(*RollbackError)) {
+			t.Errorf("the reader's own pin gives %v", err)
+		}
+	}
+}
+
 func TestStateFileNeverMovesBack(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "state")
 	f, _, key := signedFake(t, Options{})
