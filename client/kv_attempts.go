@@ -45,6 +45,7 @@ type writeCall struct {
 	began         time.Time
 	isTransaction bool
 	position      string // that of the transaction's reads, which the write requires
+	lastsLong     Code   // as in call, for a batch
 }
 
 // beginWriteCall starts a call. The caller must pass its result to end.

@@ -159,7 +159,14 @@ func (wc *writeChecker) writeBatch(ctx context.Context, attempts *writeCall, ops
 		out, _, err = attempts.sendBatchInAnyForm(ctx, ops, proveNothing)
 		return out, err
 	}
-	w, requested := wc.own.beginWrite(attempts.key, !attempts.isGenerated), newRequestedBatch(ops)
+	return wc.writePendingBatch(ctx, attempts, wc.own.beginWrite(attempts.key, !attempts.isGenerated), ops, prove)
+}
+
+// writePendingBatch is writeBatch for a client with verifier keys, and a write that may have been sent before.
+func (wc *writeChecker) writePendingBatch(
+	ctx context.Context, attempts *writeCall, w pendingWrite, ops []BatchOp, prove bool,
+) (out BatchReceipt, _ error) {
+	requested := newRequestedBatch(ops)
 	mode := wc.modeFor(ctx, requested, prove)
 	var proofs batchProofs
 	if err := wc.sendChecked(ctx, w, requested, true, func() (err error) {
@@ -168,6 +175,13 @@ func (wc *writeChecker) writeBatch(ctx context.Context, attempts *writeCall, ops
 	}); err != nil {
 		return BatchReceipt{}, err
 	}
+	return wc.acceptBatch(ctx, w, requested, out, proofs, prove)
+}
+
+// acceptBatch checks the receipt of a batch, and returns it with what was proven.
+func (wc *writeChecker) acceptBatch(
+	ctx context.Context, w pendingWrite, requested []requestedOp, out BatchReceipt, proofs batchProofs, prove bool,
+) (_ BatchReceipt, err error) {
 	if out.Count == 0 {
 		if err := wc.confirmChecks(ctx, w, requested, &out, prove); err != nil {
 			return BatchReceipt{}, err
@@ -217,11 +231,19 @@ func isShortened(o BatchOp) bool {
 	return (w.KeyB64 != nil && utf8.ValidString(o.Key)) || (w.ValueB64 != nil && utf8.Valid(o.Value))
 }
 
-func (w *writeCall) sendBatch(ctx context.Context, ops []BatchOp, mode proofMode, form byteForm) (out BatchReceipt, proofs batchProofs, _ error) {
+func (w *writeCall) sendBatch(ctx context.Context, ops []BatchOp, mode proofMode, form byteForm) (BatchReceipt, batchProofs, error) {
+	r, err := w.newBatchCall(ops, mode, form)
+	if err != nil {
+		return BatchReceipt{}, batchProofs{}, err
+	}
+	return r.parseBatchResult(ops, w.send(ctx, r, "", len(ops) <= maxSharedOps && countOps(ops, OpCheck) == 0))
+}
+
+func (w *writeCall) newBatchCall(ops []BatchOp, mode proofMode, form byteForm) (call, error) {
 	wire := make([]wireOp, len(ops))
 	for i := range ops {
 		if err := cmp.Or(checkSubject(ops[i].Subject), ops[i].checkAdd()); err != nil {
-			return out, proofs, fmt.Errorf("%w (operation %d)", err, i)
+			return call{}, fmt.Errorf("%w (operation %d)", err, i)
 		}
 		wire[i] = ops[i].toWireAs(form)
 	}
@@ -229,16 +251,20 @@ func (w *writeCall) sendBatch(ctx context.Context, ops []BatchOp, mode proofMode
 		Ops []wireOp `json:"ops"`
 	}{wire})
 	if err != nil {
-		return out, proofs, err
+		return call{}, err
 	}
 	r := call{method: http.MethodPost, target: batchPath, body: body, limit: maxProofPageBytes, key: w.key, hasGeneratedKeys: w.isGenerated,
 		proofs: mode, header: w.c.addCommitHeader(map[string]string{"Content-Type": "application/json", inheritHeader: "1"})}
-	r.position = w.position
+	r.position, r.lastsLong = w.position, w.lastsLong
 	r.isProven = mode > proveEncrypted || slices.ContainsFunc(ops, func(op BatchOp) bool { return op.Subject != "" })
 	if w.isTransaction {
 		r.header["X-Scribe-Rerun"] = "1" // A list drops it, but a transaction that has read is not listed.
 	}
-	result := w.send(ctx, r, "", len(ops) <= maxSharedOps && countOps(ops, OpCheck) == 0)
+	return r, nil
+}
+
+// parseBatchResult returns the receipt or the error of r, which has sent ops.
+func (r *call) parseBatchResult(ops []BatchOp, result writeResult) (out BatchReceipt, proofs batchProofs, _ error) {
 	if result.err != nil {
 		return out, proofs, result.err
 	}

@@ -33,6 +33,9 @@ type StatementLine struct {
 	// server is an archive reader, or that one of them lacks a value that is not erased, such as one
 	// of 32 KiB or more. [Client.Entries] lists the whole batch.
 	Incomplete bool
+	// TransferKey is the key of the batch's first entry, if that is a transfer's record that the caller may
+	// read. It is set for a batch of any size.
+	TransferKey string
 }
 
 // A page of statement lines needs at most stateproof.MaxLimit other entries, which is one request.

@@ -4,25 +4,45 @@ import (
 	"context"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// otherSeqs returns the seqs of the line's other entries, or none if its batch is too large.
+// isInLargeBatch reports whether the line's batch is too large for Others.
+func (l *StatementLine) isInLargeBatch() bool { return l.Entry.Batch.Count > maxStatementBatch }
+
+// otherSeqs returns the seqs of the line's other entries. Of a large batch it has only the first, which
+// may be a transfer's record.
 func (l *StatementLine) otherSeqs() (seqs []uint64) {
-	if b := l.Entry.Batch; b.Count <= maxStatementBatch {
-		for seq := b.FirstSeq; seq < b.FirstSeq+b.Count; seq++ {
-			if seq != l.Seq {
-				seqs = append(seqs, seq)
-			}
+	b := l.Entry.Batch
+	if l.isInLargeBatch() {
+		b.Count = 1
+	}
+	for seq := b.FirstSeq; seq < b.FirstSeq+b.Count; seq++ {
+		if seq != l.Seq {
+			seqs = append(seqs, seq)
 		}
 	}
 	return seqs
 }
 
-// addOthers sets Others and Incomplete of a page of lines, with at most one request.
+// addOther adds a verified entry of the line's batch.
+func (l *StatementLine) addOther(e *Entry) {
+	if e.Seq == l.Entry.Batch.FirstSeq && e.ContentType == integer.TransferContentType {
+		l.TransferKey = e.Key
+	}
+	if l.isInLargeBatch() {
+		return
+	}
+	e.Batch = l.Entry.Batch
+	l.Others = append(l.Others, e)
+	l.Incomplete = l.Incomplete || (e.Op == OpPut && !e.HasValue && !e.Erased)
+}
+
+// addOthers sets Others, Incomplete and TransferKey of a page of lines, with at most one request.
 func (c *Client) addOthers(ctx context.Context, lines []*StatementLine) error {
 	var seqs []uint64
 	for _, l := range lines {
@@ -32,7 +52,7 @@ func (c *Client) addOthers(ctx context.Context, lines []*StatementLine) error {
 		return nil
 	}
 	slices.Sort(seqs)
-	entries, err := c.fetchIncluded(ctx, slices.Compact(seqs))
+	entries, err := c.fetchIncluded(ctx, c.direct(), slices.Compact(seqs))
 	if IsCode(err, CodeProofUnavailable) {
 		return nil
 	} else if err != nil {
@@ -43,7 +63,7 @@ func (c *Client) addOthers(ctx context.Context, lines []*StatementLine) error {
 		return err
 	}
 	for _, l := range lines {
-		l.Incomplete = l.Entry.Batch.Count > maxStatementBatch
+		l.Incomplete = l.isInLargeBatch()
 		for _, seq := range l.otherSeqs() {
 			switch e := entries[seq]; {
 			case e == nil && c.verifiesReads() && own.prefixes == nil:
@@ -52,8 +72,7 @@ func (c *Client) addOthers(ctx context.Context, lines []*StatementLine) error {
 			case !e.Time.Equal(l.Time) || e.Principal != l.Entry.Principal:
 				return invalidProof("record", "entry %d cannot be in the batch of entry %d", seq, l.Seq)
 			default:
-				e.Batch, l.Others = l.Entry.Batch, append(l.Others, e)
-				l.Incomplete = l.Incomplete || (e.Op == OpPut && !e.HasValue && !e.Erased)
+				l.addOther(e)
 			}
 		}
 	}
@@ -62,7 +81,7 @@ func (c *Client) addOthers(ctx context.Context, lines []*StatementLine) error {
 
 // fetchIncluded returns the entries that the server shows for some ascending seqs, with the values and
 // the erasures that it proves.
-func (c *Client) fetchIncluded(ctx context.Context, seqs []uint64) (map[uint64]*Entry, error) {
+func (c *Client) fetchIncluded(ctx context.Context, via sender, seqs []uint64) (map[uint64]*Entry, error) {
 	r := stateproof.AnswerRequest{IncludedValues: true}
 	for _, seq := range seqs {
 		r.Included = stateproof.AppendSeq(r.Included, seq)
@@ -71,7 +90,7 @@ func (c *Client) fetchIncluded(ctx context.Context, seqs []uint64) (map[uint64]*
 	if c.verifiesReads() {
 		fetch = c.answers.proveEntries
 	}
-	s, err := fetch(ctx, c.direct(), r)
+	s, err := fetch(ctx, via, r)
 	if err != nil {
 		return nil, err
 	}

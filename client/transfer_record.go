@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -82,7 +83,21 @@ func newTransferRequest(t *Transfer) (*transferRequest, error) {
 	if !utf8.Valid(data) {
 		return nil, errors.New("its data is not valid UTF-8")
 	}
-	return &transferRequest{key: t.Key, subject: t.Subject, adds: adds, data: data}, nil
+	return &transferRequest{key: t.Key, subject: t.Subject, adds: adds, data: replaceLoneSurrogates(data)}, nil
+}
+
+// surrogateEscapes matches an escaped backslash, a surrogate pair or half of one, in that order of preference.
+var surrogateEscapes = regexp.MustCompile(`(?i)\\(\\|ud[89ab]..\\ud[c-f]..|ud[89a-f]..)`)
+
+// replaceLoneSurrogates replaces each half of a surrogate pair in a JSON text, which SQL engines reject.
+func replaceLoneSurrogates(text []byte) []byte {
+	const replacement = `\ufffd`
+	return surrogateEscapes.ReplaceAllFunc(text, func(escape []byte) []byte {
+		if len(escape) == len(replacement) {
+			return []byte(replacement)
+		}
+		return escape
+	})
 }
 
 // toAdds validates the debits and credits, and returns them as operations.
@@ -121,6 +136,14 @@ func (t *Transfer) toAdds() ([]BatchOp, error) {
 }
 
 func (t *transferRequest) dataKey() string { return t.key + transferDataSuffix }
+
+// recordKeys returns the key of the record, and that of the data if the transfer has a subject.
+func (t *transferRequest) recordKeys() []string {
+	if t.subject == "" {
+		return []string{t.key}
+	}
+	return []string{t.key, t.dataKey()}
+}
 
 // wrappedData returns the value under dataKey. The wrapper keeps a field of the data from being taken
 // for a field of a record, such as its outcome.

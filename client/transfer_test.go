@@ -1,14 +1,18 @@
 package client
 
 import (
+	"cmp"
 	"encoding/json"
 	"math"
 	"math/big"
 	"os"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 )
 
 func TestTransferVectors(t *testing.T) {
@@ -45,6 +49,62 @@ func TestTransferVectors(t *testing.T) {
 		if err != nil || got.Outcome != v.Want || reason != v.Reason {
 			t.Errorf("%s: got %s with %+v and %v, want %s with %+v", v.Name, got.Outcome, reason, err, v.Want, v.Reason)
 		}
+	}
+}
+
+func TestAmountVectors(t *testing.T) {
+	text, err := os.ReadFile("../sdk/testdata/transfer_amounts.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var vectors []struct {
+		Name, Principal, Want string
+		Time                  int64
+		Adds                  []recordedAdd
+		Entries               []*struct {
+			Key, Principal, Value, Previous string
+			ContentType                     string `json:"content_type"`
+			Time                            int64
+		}
+	}
+	if err := json.Unmarshal(text, &vectors); err != nil {
+		t.Fatal(err)
+	}
+	for _, v := range vectors {
+		entries, preceding := make(map[uint64]*Entry), make(map[string]*big.Int)
+		for i, e := range slices.Backward(v.Entries) {
+			if e != nil {
+				entries[uint64(i)] = &Entry{Key: e.Key, Value: []byte(e.Value), HasValue: true, ContentType: e.ContentType,
+					Time: time.UnixMicro(e.Time), Principal: e.Principal}
+				preceding[e.Key] = parseOperand([]byte(cmp.Or(e.Previous, "0")), false).balance
+			}
+		}
+		k := &amountCheck{stored: &Value{Time: time.UnixMicro(v.Time), Principal: v.Principal}, adds: v.Adds}
+		k.bind(entries)
+		err := k.compare(func(key string, _ *big.Int) (*big.Int, error) { return preceding[key], nil })
+		if Refused(err) != (v.Want == "contradicted") || k.isProven != (v.Want == "proven") {
+			t.Errorf("%s: proven %v with %v, want %s", v.Name, k.isProven, err, v.Want)
+		}
+	}
+}
+
+func TestTransferDataHasNoLoneSurrogates(t *testing.T) {
+	adds := []TransferAdd{{Key: "a", Amount: big.NewInt(-1)}, {Key: "b", Amount: big.NewInt(1)}}
+	const data = `{"\uD83C":"\udf55\ud83c\ud83c\udf55 \\ud83c \ud7ff"}`
+	const want = `{"\ufffd":"\ufffd\ufffd\ud83c\udf55 \\ud83c \ud7ff"}`
+	request, err := newTransferRequest(&Transfer{Key: "t", Adds: adds, Data: json.RawMessage(data)})
+	if err != nil || string(request.data) != want {
+		t.Errorf("got %+v, %v", request, err)
+	}
+}
+
+func TestGroupPlaces(t *testing.T) {
+	places := []stateproof.KeyAt{{}, {}, {Before: 1}, {Before: 1 + maxPlaceGap}}
+	for offset := uint64(0); offset <= stateproof.MaxFollowing+1; offset++ {
+		places = append(places, stateproof.KeyAt{Before: 2 + 2*maxPlaceGap + offset})
+	}
+	if got, want := groupPlaces(places), []int{0, 2, 4, len(places) - 1, len(places)}; !slices.Equal(got, want) {
+		t.Errorf("the groups start at %v, want %v", got, want)
 	}
 }
 

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 	"strings"
@@ -28,6 +29,8 @@ type sender struct {
 	isAfterWrite bool
 	// only, if set, is the index of the only endpoint to ask. It gets one attempt.
 	only *uint32
+	// lastsLong, if set, is that of each call without its own.
+	lastsLong Code
 }
 
 // A localRead is a read that one replica serves without the leader.
@@ -84,6 +87,7 @@ func (via sender) isConfined() bool { return via.only != nil }
 func (via sender) do(ctx context.Context, r *call) (*response, error) {
 	r.position = via.position
 	r.trail = via.trail
+	r.lastsLong = cmp.Or(r.lastsLong, via.lastsLong)
 	if via.isConfined() {
 		return via.d.doAt(ctx, *via.only, r)
 	}

@@ -246,3 +246,30 @@ func TestLiesInStatements(t *testing.T) {
 		wantStatement(t, connect(withheld), client.StatementOptions{}, "2=3 t/memo/2 ...", "1=1 t/memo/1 ...")
 	}
 }
+
+func TestStatementNamesTransfers(t *testing.T) {
+	withEachPayer(t, func(t *testing.T, n *caller, o, _ client.Options) {
+		c := n.connect(o, nil)
+		for _, sellers := range []int64{97, 98} { // batches of 100 and of 101 entries
+			payout := client.Transfer{Key: fmt.Sprint("t/payout-", sellers), Subject: "ann",
+				Adds: []client.TransferAdd{{Key: "t/acct", Amount: big.NewInt(-sellers)}}}
+			for i := range sellers {
+				payout.Adds = append(payout.Adds, client.TransferAdd{Key: fmt.Sprint("t/seller-", i%50), Amount: big.NewInt(1)})
+			}
+			wantOutcome(t, c, payout, client.TransferApplied)
+			if wantOutcome(t, c, payout, client.TransferAppliedBefore).AmountsUnproven {
+				t.Errorf("the amounts of %s are unproven", payout.Key)
+			}
+		}
+		n.commit(putting("t/note", "no transfer", ""), adding("t/acct", 1))
+		lines, err := readStatement(t, c, client.StatementOptions{})
+		testkit.NoError(t, err)
+		var got []string
+		for _, l := range lines {
+			got = append(got, fmt.Sprint(l.TransferKey, " ", len(l.Others), l.Incomplete))
+		}
+		if want := []string{" 1 false", "t/payout-98 0 true", "t/payout-97 99 false"}; !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
