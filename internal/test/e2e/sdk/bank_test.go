@@ -31,6 +31,10 @@ type sdkTransfer struct {
 	To     string `json:"to"`
 	Amount int64  `json:"amount"`
 	Data   string `json:"data"` // JSON, which each driver decodes, so that its client encodes it again
+
+	Subject   string `json:"subject,omitempty"`
+	Unbounded bool   `json:"unbounded,omitempty"` // From has no minimum
+	IfExists  bool   `json:"if_exists,omitempty"` // To must exist
 }
 
 // A delivery is the result that one call has reported for a transfer.

@@ -41,7 +41,7 @@ import (
 //	add       key, amount, min, max, idempotency_key, prove             {"seq", "balances"}
 //	transact  ops, idempotency_key                                      {"balances", "reads"}
 //	transfer  from, to, amount                                          {}
-//	pay       transfers                                                 their outcomes
+//	pay       transfers, details                                        their outcomes
 //	bulk      prefix, count, value_size                                 {"seqs"}
 //	writer_open  flush_ms                                               {}; it has no callback
 //	writer_put   key, value, if_absent                                  {}
@@ -61,6 +61,7 @@ import (
 // open closes the previous client. value_size pads each value with dots.
 //
 // pay makes a transfer call for each sdkTransfer. If there are several, it uses the form for many.
+// With details, each outcome is an sdkOutcome.
 //
 // An add can also be one of ops. Its numbers, and the result of get_integer, are decimal strings.
 // The ops of transact are adds, puts and gets, and reads has the value of each get. cancel_ms cancels
@@ -80,6 +81,7 @@ func TestSDK(t *testing.T) {
 		"failover": sdkFailover, "restore": sdkRestore, "conventions": sdkConventions, "nginx": sdkNginx, "answers": sdkAnswers,
 		"gateway-pages": sdkGatewayPages, "gateway-key": sdkGatewayKey, "replaced-key": sdkReplacedKey,
 		"resume":        sdkResume,
+		"lists":         sdkLists,
 		"bank":          sdkBank,
 		"past-time":     sdkPastTime,
 		"forged":        func(t *testing.T) { sdkForged(t, false) },

@@ -141,7 +141,8 @@ func (g *goDriver) dispatch(ctx context.Context, r sdkRequest) (any, error) {
 			return cmp.Or(addAmount(tx, r.text("from"), -amount), addAmount(tx, r.text("to"), amount))
 		})
 	case "pay":
-		return g.pay(ctx, fieldOf[[]sdkTransfer](r, "transfers"))
+		results, err := g.pay(ctx, fieldOf[[]sdkTransfer](r, "transfers"))
+		return describeOutcomes(results, fieldOf[bool](r, "details")), err
 	case "bulk":
 		return g.bulk(ctx, prefix, fieldOf[int](r, "count"), fieldOf[int](r, "value_size"))
 	case "writer_open":
@@ -371,13 +372,16 @@ func collectEntries(list iter.Seq2[*client.Entry, error], limit int) (out []*sdk
 	return out, nil
 }
 
-func (g *goDriver) pay(ctx context.Context, requested []sdkTransfer) (outcomes []client.TransferOutcome, _ error) {
+func (g *goDriver) pay(ctx context.Context, requested []sdkTransfer) ([]client.TransferResult, error) {
 	var transfers []client.Transfer
 	for _, r := range requested {
-		transfer := client.Transfer{Key: r.Key, Adds: []client.TransferAdd{
+		transfer := client.Transfer{Key: r.Key, Subject: r.Subject, Adds: []client.TransferAdd{
 			{Key: r.From, Amount: big.NewInt(-r.Amount), Min: new(big.Int)},
-			{Key: r.To, Amount: big.NewInt(r.Amount)},
+			{Key: r.To, Amount: big.NewInt(r.Amount), IfExists: r.IfExists},
 		}}
+		if r.Unbounded {
+			transfer.Adds[0].Min = nil
+		}
 		if err := json.Unmarshal([]byte(r.Data), &transfer.Data); err != nil {
 			return nil, err
 		}
@@ -385,11 +389,22 @@ func (g *goDriver) pay(ctx context.Context, requested []sdkTransfer) (outcomes [
 	}
 	if len(transfers) == 1 {
 		result, err := g.c.SubmitTransfer(ctx, transfers[0])
-		return []client.TransferOutcome{result.Outcome}, err
+		return []client.TransferResult{result}, err
 	}
-	results, err := g.c.SubmitTransfers(ctx, transfers)
-	for _, result := range results {
-		outcomes = append(outcomes, result.Outcome)
+	return g.c.SubmitTransfers(ctx, transfers)
+}
+
+func describeOutcomes(results []client.TransferResult, wantsDetails bool) (outcomes []any) {
+	for _, r := range results {
+		if !wantsDetails {
+			outcomes = append(outcomes, r.Outcome)
+			continue
+		}
+		outcome := sdkOutcome{Outcome: r.Outcome, ReasonCode: r.Reason.Code, ReasonKey: r.Reason.Key, AmountsUnproven: r.AmountsUnproven}
+		if r.Reason.Balance != nil {
+			outcome.ReasonBalance = r.Reason.Balance.String()
+		}
+		outcomes = append(outcomes, outcome)
 	}
-	return outcomes, err
+	return outcomes
 }
