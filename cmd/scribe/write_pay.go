@@ -58,9 +58,9 @@ one after another. Their fields are key, adds, data and subject. Each add has a
 key and an amount, and optionally a min, a max and if_exists (true). The amounts
 of a transfer sum to 0. The command prints one line for each transfer, in order.
 
-The transfers run concurrently. If any has in_order (true), they run one after
-another, and stop at an unknown outcome. FILE can also be the output of scribe
-reconcile --json, whose applied transfers are then submitted in their order.
+The transfers are decided in their order. Later ones may overtake one whose outcome
+is unknown, but none is declined for an account that the unknown one uses. FILE
+can also be the output of scribe reconcile --json.
 
 With --verifier-key, each outcome is proven.`,
 		Example: `  scribe pay transfers/1 accounts/bank accounts/ann 100
@@ -107,7 +107,7 @@ func (pc *payCmd) run(ctx context.Context, c *client.Client, args []string) erro
 	if _, err := pc.trust.applyToWrite(ctx, pc.env, pc.exit, c); err != nil {
 		return err
 	}
-	results, err := list.submit(ctx, c)
+	results, err := c.SubmitTransfers(ctx, list.transfers)
 	if err != nil {
 		return fmt.Errorf("%w; nothing was written", err)
 	}
@@ -122,27 +122,7 @@ func (pc *payCmd) run(ctx context.Context, c *client.Client, args []string) erro
 // A transferList is the input of scribe pay.
 type transferList struct {
 	transfers []client.Transfer
-	isOrdered bool
 	withheld  int // the transfers in the output of scribe reconcile that must not be submitted
-}
-
-// submit returns one result for each transfer. After an error, it has sent nothing.
-func (l *transferList) submit(ctx context.Context, c *client.Client) ([]client.TransferResult, error) {
-	if !l.isOrdered {
-		return c.SubmitTransfers(ctx, l.transfers)
-	}
-	results := make([]client.TransferResult, len(l.transfers))
-	notSent := errors.New("the transfer was not sent, because an earlier one has no outcome")
-	var failure error
-	for i, transfer := range l.transfers {
-		if failure != nil {
-			// Without the earlier transfer's money, this one could be declined permanently.
-			results[i] = client.TransferResult{Outcome: client.TransferUnknown, Err: notSent}
-			continue
-		}
-		results[i], failure = c.SubmitTransfer(ctx, transfer)
-	}
-	return results, nil
 }
 
 // readTransfers returns the transfer that the arguments describe, or those of the file that they name.
@@ -249,7 +229,6 @@ func (l *transferList) addTransfer(object []byte) error {
 		} `json:"adds"`
 		Data     json.RawMessage     `json:"data"`
 		Subject  nullable[exactText] `json:"subject"`
-		InOrder  bool                `json:"in_order"`
 		Withheld string              `json:"withheld"`
 	}
 	err := decoder.Decode(&fields)
@@ -274,7 +253,6 @@ func (l *transferList) addTransfer(object []byte) error {
 			client.TransferAdd{Key: string(add.Key), Amount: add.Amount.n, Min: add.Min.n, Max: add.Max.n, IfExists: add.IfExists})
 	}
 	l.transfers = append(l.transfers, transfer)
-	l.isOrdered = l.isOrdered || fields.InOrder
 	return nil
 }
 
@@ -288,6 +266,8 @@ type transferJSON struct {
 	Proven    *provenJSON            `json:"proven,omitempty"`
 	Committed bool                   `json:"committed,omitempty"`
 	Error     string                 `json:"error,omitempty"`
+
+	AmountsUnproven bool `json:"amounts_unproven,omitempty"`
 }
 
 type declineJSON struct {
@@ -305,6 +285,11 @@ func (pr *printer) printTransfer(key string, r *client.TransferResult) error {
 		doc.Balances = strings.Fields(string(r.Receipt.Balances))
 		doc.Committed = r.Receipt.Committed
 		detail = describeBalances(r.Receipt.Balances)
+	case client.TransferAppliedBefore:
+		doc.AmountsUnproven = r.AmountsUnproven
+		if r.AmountsUnproven && !pr.json { // The line itself is for scripts.
+			fmt.Fprintf(pr.stderr, "scribe: %s: the record is proven, but the amounts are unproven\n", humanize.Key(key))
+		}
 	case client.TransferDeclined:
 		balance := integerValue{r.Reason.Balance}
 		doc.Reason = &declineJSON{Code: r.Reason.Code, Key: r.Reason.Key, Balance: balance.String()}

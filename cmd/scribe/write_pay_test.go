@@ -30,8 +30,9 @@ func TestPayCommand(t *testing.T) {
 		{"-", `{"key":"t/7","adds":[{"key":"ann","amount":-1},{"key":"bob","amount":2}]}`, exitFailure, ""},
 		{"-", `{"key":"t/7\ud800","adds":[{"key":"ann","amount":-1},{"key":"bob","amount":1}]}`, exitFailure, ""},
 		{"-", `{"key":"t/\ud83d\ude00\\ud800","adds":[{"key":"bank","amount":-1},{"key":"bob","amount":1}]}`, exitOK, "applied"},
-		{"-", `{"key":"t/6","adds":[{"key":"ann","amount":-1},{"key":"text","amount":1}],"in_order":true}
-			{"key":"t/not-sent","adds":[{"key":"ann","amount":-1},{"key":"bob","amount":1}]}`, exitOutcomeUnknown, "unknown  t/6"},
+		{"-", `{"key":"t/6","adds":[{"key":"ann","amount":-1},{"key":"text","amount":1}]}
+			{"key":"t/8","adds":[{"key":"ann","amount":-31,"min":0},{"key":"bob","amount":31}]}`, exitOutcomeUnknown, "unknown  t/6"},
+		{"t/8 bank bob 1", "", exitOK, "applied"}, // It was not declined after the unknown transfer.
 		{"- --min 0", two, exitUsage, ""},
 		{"t/7 ann shop -1", "", exitUsage, ""},
 		{"t/7 ann shop 1.50", "", exitUsage, ""},

@@ -27,8 +27,6 @@ type Transfer struct {
 	Key  string          `json:"key"`
 	Adds []transferAdd   `json:"adds"`
 	Data json.RawMessage `json:"data,omitempty"`
-	// InOrder is always set. A debit that overtook its credit would be declined permanently.
-	InOrder bool `json:"in_order"`
 	// Withheld is the group, unless that is GroupPay. The field makes scribe pay reject the transfer.
 	Withheld TransferGroup `json:"withheld,omitempty"`
 }
@@ -62,7 +60,7 @@ func describeTransfers(w *write, deferred deferredAccounts) {
 		if err := json.Unmarshal(r.Value, &record); err == nil {
 			group = deferred.place(record.Adds, record.classify(r, w.rows[i+1:]))
 		}
-		r.Transfer = &Transfer{Key: r.Key(), Adds: record.Adds, Data: record.Data, InOrder: true}
+		r.Transfer = &Transfer{Key: r.Key(), Adds: record.Adds, Data: record.Data}
 		if group != GroupPay {
 			r.Transfer.Withheld = group
 		}
