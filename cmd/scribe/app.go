@@ -160,6 +160,8 @@ func (a *app) addCommands(root *cobra.Command) {
 	addGroup("Verification",
 		newVerifyCommand(run, env, out, exit),
 		newEvidenceCommand(run, out),
+		newStatementCommand(run, out),
+		newBooksCommand(run, out),
 		newTrustCommand(run, out, env.known),
 		newCheckpointCommand(run, out),
 		newAuditCommand(env, conn, out, exit),

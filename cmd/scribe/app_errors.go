@@ -98,15 +98,16 @@ func detailedExitCode(err error) int {
 		return exitClientTooOld
 	case client.Refused(err), tlsHint(err) != "", errors.Is(err, context.Canceled):
 		return exitFailure
-	case errors.Is(err, errNoKeys), errors.Is(err, errNoIndex),
+	case errors.Is(err, errNoKeys), errors.Is(err, errNoIndex), errors.Is(err, errNoAccounts),
 		client.IsCode(err, client.CodeKeyNotFound, client.CodeVersionNotFound, client.CodeAccessKeyNotFound, client.CodeTenantNotFound, "member_not_found",
 			client.CodeIdempotencyKeyNotFound, client.CodeIndexNotFound, client.CodeErased, client.CodeSubjectNotFound):
 		return exitNotFound
-	case errors.Is(err, errNotTransferred), errors.Is(err, errHeld), errors.Is(err, errSeveralTenants), errors.Is(err, errTenantReadable), client.IsCode(err, client.CodeLegalHold, client.CodeSubjectRequired, client.CodeValueErased,
-		client.CodePreconditionFailed, client.CodeIdempotencyMismatch, client.CodeAttemptCancelled, client.CodeSubjectAmbiguous,
-		client.CodeBoundViolated, client.CodeIntegerOverflow, client.CodeNotAnInteger, client.CodeAddToSubject,
-		client.CodeAccessKeyConflict, client.CodeTenantConflict, client.CodeTenantExists,
-		client.CodeSigningKeyConflict, "membership_conflict", client.CodeIndexConflict):
+	case errors.Is(err, errNotTransferred), errors.Is(err, errUnbalanced),
+		errors.Is(err, errHeld), errors.Is(err, errSeveralTenants), errors.Is(err, errTenantReadable), client.IsCode(err, client.CodeLegalHold, client.CodeSubjectRequired, client.CodeValueErased,
+			client.CodePreconditionFailed, client.CodeIdempotencyMismatch, client.CodeAttemptCancelled, client.CodeSubjectAmbiguous,
+			client.CodeBoundViolated, client.CodeIntegerOverflow, client.CodeNotAnInteger, client.CodeAddToSubject,
+			client.CodeAccessKeyConflict, client.CodeTenantConflict, client.CodeTenantExists,
+			client.CodeSigningKeyConflict, "membership_conflict", client.CodeIndexConflict):
 		return exitConflict
 	case client.IsCode(err, client.CodeIndexBuilding):
 		return exitUnavailable

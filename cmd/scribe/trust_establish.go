@@ -17,8 +17,8 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// ledgerTrust is what one run of scribe verify or scribe evidence knows about the ledger before it
-// starts.
+// ledgerTrust is what one run of a command that always verifies, such as scribe verify, knows about
+// the ledger before it starts.
 type ledgerTrust struct {
 	env   *environment
 	exit  *exitPolicy

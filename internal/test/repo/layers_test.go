@@ -148,6 +148,7 @@ var layers = []map[string]string{
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
 			segfile sign sstable stateproof system tlog trust vfs`,
 		"internal/admin/auditfeed": "client merkle sstable tlog",
+		"internal/admin/books":     "client humanize integer",
 		"internal/admin/bulk":      "access client datafile erasure history integer tlog vfs",
 		"internal/admin/failback":  "client identity merkle raft recovery transport",
 		"internal/admin/fsck": `access archive bootstrap command discovery erasure humanize identity index keybackup ledger
@@ -178,7 +179,7 @@ var layers = []map[string]string{
 	},
 	{
 		"embedded/embeddedtest": "client embedded",
-		"cmd/scribe": `access archive audit auditfeed awskms backoff backup bootstrap bulk certs checklist client
+		"cmd/scribe": `access archive audit auditfeed awskms backoff backup books bootstrap bulk certs checklist client
 			config cosig datafile diag doctor erasure evidence failback fsck history httpapi httpserver humanize identity index inspect integer jsonfilter keybackup lake masterkey migrate objopen
 			objstore plaintext position readonly reconcile recovery reload segfile sign sstable subject system tlog trust vfs
 			wiring witness xlsx`,

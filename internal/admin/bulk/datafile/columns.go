@@ -3,6 +3,7 @@ package datafile
 import (
 	"errors"
 	"fmt"
+	"io"
 	"regexp"
 	"strings"
 	"unicode/utf8"
@@ -117,3 +118,9 @@ func isFormula(cell string) bool {
 // needsEscape reports whether an export prefixes cell with an apostrophe. That includes a formula
 // that already has apostrophes, so that removing one apostrophe always restores the cell.
 func needsEscape(cell string) bool { return isFormula(strings.TrimLeft(cell, "'")) }
+
+// NewCSVRows returns functions that write rows of cells as CSV, with formulas escaped as in an export.
+func NewCSVRows(out io.Writer) (write func(cells []string) error, flush func() error) {
+	w := NewWriter(out, WriteOptions{Format: CSV})
+	return w.writeRow, w.out.Flush
+}

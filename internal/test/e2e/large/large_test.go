@@ -68,6 +68,7 @@ var jobs = []struct {
 	{"export the history", exportHistory},
 	{"second backup", backUp},
 	{"restore", rehearseRestore},
+	{"check the books", checkBooks},
 	{"last audit", auditIncrementally},
 }
 

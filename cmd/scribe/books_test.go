@@ -1,0 +1,69 @@
+package main
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+)
+
+func TestBooksAndStatement(t *testing.T) {
+	c, cli := newNodeCLI(t)
+	cli.env[detailedExitEnv] = "1"
+	// write runs a command, and returns the time at which it has changed Ann's balance.
+	write := func(command string) string {
+		cli.mustRun(strings.Fields(command)...)
+		v, err := c.Get(t.Context(), "s/a/ann", client.GetOptions{})
+		testkit.NoError(t, err)
+		return v.Time.Format(time.RFC3339Nano)
+	}
+	funded := write("pay s/t/1 s/a/bank s/a/ann 100")
+	paid := write("pay s/t/2 s/a/ann s/a/shop 70")
+	cli.mustRun("seal")
+	cli.mustRun("pay", "=SUM(1)", "other/x", "other/y", "1")
+	planted := write("add s/a/ann 1000")
+	verifier := strings.TrimSpace(cli.mustRun("checkpoint", "--verifier-key"))
+	admin, tenant := filepath.Join(t.TempDir(), "admin.key"), filepath.Join(t.TempDir(), "tenant.key")
+	cli.mustRun("key", "add", "root", "--role", "admin", "--to", admin)
+	cli.env[keyFromEnv] = admin
+	cli.mustRun("key", "add", "worker", "--prefix", "s/", "--to", tenant)
+	cli.env[keyFromEnv] = tenant
+	cli.mustRun("add", "s/a/shop", "5")
+
+	check := func(command string, status int, texts ...string) {
+		t.Helper()
+		code, out, stderr := cli.run(append(strings.Fields(command), "--verifier-key", verifier)...)
+		all := strings.Join(strings.Fields(out+stderr), " ")
+		for _, text := range texts {
+			if code != status || !strings.Contains(all, text) {
+				t.Errorf("%s: want status %d and %q, got %d and\n%s%s", command, status, text, code, out, stderr)
+			}
+		}
+	}
+	const books = "books --accounts s/a/ --records s/t/"
+	for key, completeness := range map[string]string{admin: `"completeness":"proven"`, tenant: `"completeness":"signed"`} {
+		cli.env[keyFromEnv] = key
+		period := " --from-time " + paid + " --to-time " + planted
+		check(books+period, exitOK, "100 -70 0 0 30 s/a/ann", "0 -70 70 0 0 total of 3 accounts and 1 transfer OK")
+		check("books --accounts s/ --accounts s/a/ --records s/t/ --json --to-time "+planted, exitOK, `"transfers":2,"findings":0`, completeness)
+		check(books, exitConflict, "s/a/ann: it changes by +1000", "writer worker", "0 -170 170 1005 1005 total", "2 findings")
+		check(books+" --from-time 2999-01-01", exitOK, "1005 0 0 0 1005 total")
+		check(books+" --to-time 2999-01-01", exitConflict, "2 findings")
+		check("books --accounts s/a/ann --records s/t/"+period, exitFailure, "unreadable s/a/shop", "incomplete")
+		check("books --accounts s/typo/ --records s/t/", exitNotFound, "check --accounts")
+		check(books+" --from-time "+paid+" --to-time "+paid, exitUsage, "must be later")
+
+		check("statement s/a/ann", exitOK, "opening - - - 0", "100 100 - s/t/1 change", "-70 30 - s/t/2 change", "1000 1030 - - closing - - - 1030")
+		check("statement s/a/ann --csv"+period, exitOK, "Z,,,100,, change", ",-70,30,s/t/2, closing", "Z,,,30,,")
+		check("statement s/a/ann --json --from-time 2001-01-01 --to-time "+funded, exitOK, `"balance":"0"} {"kind":"closing"`, completeness)
+		check("statement s/a/ann --csv --from-time 2999-01-01", exitOK, ",1030,, closing,,,,1030")
+		check("statement s/a/nobody", exitNotFound, "s/a/nobody")
+	}
+	cli.env[keyFromEnv] = tenant
+	check(books+" --accounts other/ --to-time "+planted, exitFailure, "unreadable other/", "incomplete")
+	cli.env[keyFromEnv] = admin
+	check("statement other/x --csv", exitOK, ",-1,-1,'=SUM(1),")
+}

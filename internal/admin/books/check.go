@@ -1,0 +1,217 @@
+package books
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scribe-ledger/scribe/client"
+)
+
+// A Period has the entries that were written at or after From, and before To. A zero time is unbounded.
+type Period struct{ From, To time.Time }
+
+// Options select the books to check.
+type Options struct {
+	Period
+	Accounts, Records []string      // prefixes
+	Report            func(Finding) // called for each finding, as it is found
+}
+
+// A TrialBalance is the result of Check.
+type TrialBalance struct {
+	Accounts         []*Account // in key order
+	Transfers        uint64     // those that count
+	Findings         uint64     // other than Unreadable ones
+	IsComplete       bool       // nothing was Unreadable
+	FirstSeq, EndSeq uint64     // the period has the entries [FirstSeq, EndSeq)
+	IsSigned         bool       // see client.Proven.Signed
+}
+
+// Total returns the sums of all accounts.
+func (b *TrialBalance) Total() *Account {
+	total := new(Account)
+	for _, a := range b.Accounts {
+		total.Opening.Add(&total.Opening, &a.Opening)
+		total.Debits.Add(&total.Debits, &a.Debits)
+		total.Credits.Add(&total.Credits, &a.Credits)
+		total.Other.Add(&total.Other, &a.Other)
+		total.Closing.Add(&total.Closing, &a.Closing)
+	}
+	return total
+}
+
+// A checker is one run of Check.
+type checker struct {
+	journal
+	client *client.Client
+	result TrialBalance
+}
+
+// Check computes the trial balance of a period with a verifying client. A finding is not an error.
+func Check(ctx context.Context, c *client.Client, o Options) (*TrialBalance, error) {
+	k := &checker{client: c, journal: journal{accounts: make(map[string]*Account), unreadable: make(map[string]bool)}}
+	k.report = func(f Finding) {
+		if f.Kind != Unreadable {
+			k.result.Findings++
+		}
+		o.Report(f)
+	}
+	allowed, err := c.KeyPrefixes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	k.accountPrefixes = k.selectReadable(o.Accounts, allowed)
+	k.recordPrefixes = k.selectReadable(o.Records, allowed)
+	k.result.IsSigned = len(allowed) > 0
+	if err := k.locatePeriod(ctx, o.Period); err != nil {
+		return nil, fmt.Errorf("find the entries of the period: %w", err)
+	}
+	if err := k.readBalances(ctx, k.result.FirstSeq, k.setOpening); err != nil {
+		return nil, fmt.Errorf("read the opening balances: %w", err)
+	}
+	if err := k.postEntries(ctx); err != nil {
+		return nil, fmt.Errorf("read the entries of the period: %w", err)
+	}
+	if err := k.compareClosing(ctx); err != nil {
+		return nil, fmt.Errorf("read the closing balances: %w", err)
+	}
+	k.result.Accounts = slices.SortedFunc(maps.Values(k.accounts), func(a, b *Account) int { return strings.Compare(a.Key, b.Key) })
+	k.result.Transfers = k.transfers
+	k.result.IsComplete = len(k.unreadable) == 0
+	return &k.result, nil
+}
+
+// selectReadable returns the part of wanted that an access key with the allowed prefixes can read, and
+// reports the rest. An access key without prefixes reads everything.
+func (k *checker) selectReadable(wanted, allowed prefixSet) (readable prefixSet) {
+	for _, prefix := range wanted {
+		if len(allowed) == 0 || allowed.covers(prefix) {
+			readable = append(readable, prefix)
+		} else {
+			k.reportUnreadable(prefix, nil, "the access key cannot read all keys with this prefix")
+		}
+	}
+	for _, prefix := range allowed {
+		if wanted.covers(prefix) {
+			readable = append(readable, prefix)
+		}
+	}
+	return readable.withoutOverlaps()
+}
+
+// withoutOverlaps returns a set that covers the same keys, each with only one prefix.
+func (s prefixSet) withoutOverlaps() (distinct prefixSet) {
+	for _, prefix := range slices.Sorted(slices.Values(s)) {
+		if !distinct.covers(prefix) {
+			distinct = append(distinct, prefix)
+		}
+	}
+	return distinct
+}
+
+func (k *checker) locatePeriod(ctx context.Context, p Period) (err error) {
+	if !p.From.IsZero() {
+		k.result.FirstSeq, err = k.client.SizeBefore(ctx, p.From)
+		if err != nil {
+			return err
+		}
+	}
+	k.result.EndSeq, err = k.client.SizeBefore(ctx, p.To)
+	return err
+}
+
+// readBalances visits the live versions of the accounts among the ledger's first size entries.
+func (k *checker) readBalances(ctx context.Context, size uint64, visit func(*client.Entry)) error {
+	if size == 0 {
+		return nil
+	}
+	for _, prefix := range k.accountPrefixes {
+		for e, err := range k.client.Range(ctx, client.RangeOptions{Prefix: prefix, AsOfSeq: new(size - 1), ReadAhead: true}) {
+			if err != nil {
+				return err
+			}
+			k.result.IsSigned = k.result.IsSigned || e.Proven.Signed
+			visit(e)
+		}
+	}
+	return nil
+}
+
+// A feed lists the period's entries with one prefix.
+type feed struct {
+	next func() (*client.Entry, error, bool)
+	head *client.Entry // nil at the end
+}
+
+func (f *feed) advance(endSeq uint64) (err error) {
+	f.head, err, _ = f.next()
+	if f.head != nil && f.head.Seq >= endSeq {
+		f.head = nil
+	}
+	return err
+}
+
+// postEntries merges the entries of all prefixes by seq, and posts them.
+func (k *checker) postEntries(ctx context.Context) error {
+	var feeds []*feed
+	for _, prefix := range slices.Concat(k.accountPrefixes, k.recordPrefixes).withoutOverlaps() {
+		next, stop := iter.Pull2(k.client.Entries(ctx, client.EntriesOptions{Prefix: prefix, From: k.result.FirstSeq, ReadAhead: true}))
+		defer stop()
+		f := &feed{next: next}
+		if err := f.advance(k.result.EndSeq); err != nil {
+			return err
+		}
+		feeds = append(feeds, f)
+	}
+	for {
+		var oldest *feed
+		for _, f := range feeds {
+			if f.head != nil && (oldest == nil || f.head.Seq < oldest.head.Seq) {
+				oldest = f
+			}
+		}
+		if oldest == nil {
+			k.closeTransfer()
+			return nil
+		}
+		k.result.IsSigned = k.result.IsSigned || oldest.head.Proven.Signed
+		k.post(oldest.head)
+		if err := oldest.advance(k.result.EndSeq); err != nil {
+			return err
+		}
+	}
+}
+
+// compareClosing checks that the computed balances are those that a read at the period's end gives. Only
+// a false signed answer can make them differ.
+func (k *checker) compareClosing(ctx context.Context) error {
+	differs := make(map[string]bool)
+	for key, account := range k.accounts {
+		differs[key] = account.Closing.Sign() != 0 // until the key turns out to be live
+	}
+	err := k.readBalances(ctx, k.result.EndSeq, func(e *client.Entry) {
+		balance, isInteger := balanceOf(e)
+		switch account := k.accounts[e.Key]; {
+		case e.SubjectID != "":
+			delete(differs, e.Key) // Its key may have been erased or restored between the reads.
+		case account != nil:
+			differs[e.Key] = account.Closing.Cmp(balance) != 0
+		case isInteger:
+			differs[e.Key] = true
+		}
+	})
+	if err != nil {
+		return err
+	}
+	for key, isDifferent := range differs {
+		if isDifferent {
+			return &client.ProofError{Step: "record", Err: fmt.Errorf("the balance of %q is not the result of its listed changes", key)}
+		}
+	}
+	return nil
+}

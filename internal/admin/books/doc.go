@@ -1,0 +1,13 @@
+// Package books implements scribe books and scribe statement. It verifies nothing itself: its results
+// are as strong as the reads of the client that it is given.
+//
+// [Check] reads the opening balances, and then the period's records and balances in seq order
+// (check.go). It passes them to a journal, which does the accounting without I/O (journal.go).
+// [ReadStatement] lists the changes of one account.
+//
+// # Invariants
+//
+//   - Every change of a balance belongs to a counted transfer or is reported, so an account's opening
+//     balance, debits, credits and other changes add up to its closing balance.
+//   - Memory grows with the number of accounts, but not with that of transfers, findings or lines.
+package books
