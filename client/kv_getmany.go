@@ -38,10 +38,14 @@ func (c *Client) GetMany(ctx context.Context, keys []string, o GetOptions) (*Val
 	if o.Version.isExact() {
 		return nil, errors.New("client: GetMany cannot use AtSeq, which selects a version of one key; use AsOfSeq")
 	}
+	return c.getManyVia(ctx, c.direct(), keys, o)
+}
+
+func (c *Client) getManyVia(ctx context.Context, via sender, keys []string, o GetOptions) (*Values, error) {
 	if c.verifiesReads() {
-		return c.versions.getMany(ctx, c.direct(), keys, o)
+		return c.versions.getMany(ctx, via, keys, o)
 	}
-	return c.direct().getManyUnverified(ctx, keys, o)
+	return via.getManyUnverified(ctx, keys, o)
 }
 
 // getManyUnverified lets the first response select the state, and reads the other keys from it.

@@ -21,6 +21,10 @@ type listedTransfer struct {
 	batch     *listedBatch   // the one to send next
 	isTaken   bool           // another call has written the record
 	rejection *DeclineReason // proven, but not recorded yet
+
+	first *listedTransfer // the list's first transfer with this key, which may be this one
+	// trailing has the repetitions, of any key, between this transfer and the next that is no repetition.
+	trailing []*listedTransfer
 }
 
 func (t *listedTransfer) isOpen() bool    { return t.result.Outcome == "" }
@@ -37,6 +41,18 @@ func (t *listedTransfer) addsToAny(keys map[string]bool) bool {
 func (t *listedTransfer) markAccounts(accounts map[string]bool) {
 	for _, add := range t.adds {
 		accounts[add.Key] = true
+	}
+}
+
+// markUncertain marks the accounts that t and its trailing repetitions may change when they are repeated.
+func (t *listedTransfer) markUncertain(accounts map[string]bool) {
+	if t.isUnknown() {
+		t.markAccounts(accounts)
+	}
+	for _, repetition := range t.trailing {
+		if repetition.first.isUnknown() {
+			repetition.markAccounts(accounts)
+		}
 	}
 }
 
@@ -58,7 +74,9 @@ type transferList struct {
 
 	// The failures that later requests would only repeat.
 	outage, keyStoreOutage error
-	isArchiveDown          bool
+	// lastsLong is the code of a failure on which the list has already spent its retries. Thousands of
+	// transfers must not each wait for it.
+	lastsLong Code
 }
 
 // decideTransfers returns one result for each request.
@@ -70,7 +88,10 @@ func (c *Client) decideTransfers(ctx context.Context, requests []*transferReques
 	for i, request := range requests {
 		t := &all[i]
 		t.transferRequest = request
-		if firstByKey[t.key] != nil {
+		t.first = cmp.Or(firstByKey[t.key], t)
+		if t.first != t {
+			previous := firsts[len(firsts)-1]
+			previous.trailing = append(previous.trailing, t)
 			repetitions = append(repetitions, t)
 			continue
 		}
@@ -84,8 +105,8 @@ func (c *Client) decideTransfers(ctx context.Context, requests []*transferReques
 	}
 	for _, t := range repetitions {
 		t.isTaken = true
-		if first := firstByKey[t.key]; first.isUnknown() {
-			t.fail(unknownTransfer(first.result.Err))
+		if t.first.isUnknown() {
+			t.fail(unknownTransfer(t.first.result.Err))
 		}
 	}
 	for part := range slices.Chunk(repetitions, listwire.MaxWrites) {
@@ -127,9 +148,7 @@ func (l *transferList) runRound(ctx context.Context, round []*listedTransfer) {
 	l.readTaken(ctx, round)
 	for _, t := range round {
 		t.batch = nil
-		if t.isUnknown() {
-			t.markAccounts(l.uncertain)
-		}
+		t.markUncertain(l.uncertain)
 	}
 }
 
@@ -181,7 +200,9 @@ func (l *transferList) getRecords(ctx context.Context, transfers []*listedTransf
 	for _, t := range transfers {
 		keys = append(keys, t.recordKeys()...)
 	}
-	read, err := l.c.GetMany(ctx, keys, GetOptions{})
+	via := l.c.direct()
+	via.lastsLong = l.lastsLong
+	read, err := l.c.getManyVia(ctx, via, keys, GetOptions{})
 	if err != nil {
 		l.noteFailure(err)
 		return nil, err
@@ -226,8 +247,9 @@ func (l *transferList) noteFailure(err error) {
 	switch {
 	case IsCode(err, CodeKeyStoreUnavailable):
 		l.keyStoreOutage = cmp.Or(l.keyStoreOutage, err)
+		l.lastsLong = CodeKeyStoreUnavailable
 	case IsCode(err, CodeColdUnavailable):
-		l.isArchiveDown = true
+		l.lastsLong = CodeColdUnavailable
 	case isOutage(err):
 		l.outage = cmp.Or(l.outage, err)
 	}

@@ -67,9 +67,7 @@ func (l *transferList) sendAlone(ctx context.Context, t *listedTransfer) (BatchR
 	case cause != nil:
 		return BatchReceipt{}, stoppedError(cause)
 	}
-	if l.isArchiveDown {
-		t.batch.attempts.lastsLong = CodeColdUnavailable // Thousands of transfers must not each wait for it.
-	}
+	t.batch.attempts.lastsLong = l.lastsLong
 	return l.c.sendAlone(ctx, t.batch)
 }
 
@@ -210,9 +208,7 @@ func (l *transferList) forEachDecline(round []*listedTransfer, visit func(*liste
 		default:
 			visit(t)
 		}
-		if t.isUnknown() {
-			t.markAccounts(uncertain)
-		}
+		t.markUncertain(uncertain)
 	}
 }
 

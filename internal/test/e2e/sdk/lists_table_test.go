@@ -74,6 +74,8 @@ var listTable = map[string][]listCall{
 		want: "applied unknown applied applied unknown conflict"}},
 	"forbidden": {{list: dependentList, fault: listFault{failingID: "3", code: client.CodeForbidden},
 		want: "applied applied unknown unknown declined:1 conflict"}},
+	"unknown-repetition": {{list: "1 bank ann 5; 2 bob shop 1; 1 bank bob 5; 3 bob shop 1", fault: listFault{failingID: "1", code: client.CodeForbidden},
+		want: "unknown declined:0 unknown unknown"}},
 	"no-leader": {{list: repeatList(300, "%d bank ann 1"), fault: listFault{failingID: "*", code: client.CodeNoLeader},
 		want: strings.Repeat("unknown ", 300), maxRequests: 10}},
 	"lost-response": {{list: "1 bank ann 5; 2 ann shop 5; 3 ann shop 5", fault: listFault{losesList: true}, want: "applied applied declined:0"}},
