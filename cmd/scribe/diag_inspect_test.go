@@ -262,7 +262,7 @@ func TestInspectBucketRejects(t *testing.T) {
 // A backup stores the middle of its idempotency window in other objects.
 func TestInspectManifestWithSplitWindow(t *testing.T) {
 	s := newArchiveFixture(t)
-	window := manifest.EncodeKeyedWrites([]manifest.KeyedWrite{{Key: "a", Count: 1}, {Key: "b", FirstSeq: 1, Count: 1}})
+	window := manifest.EncodeKeyedWrites([]*manifest.KeyedWrite{{Key: "a", Count: 1}, {Key: "b", FirstSeq: 1, Count: 1}})
 	split, parts, err := archive.SplitWindow(window)
 	if err != nil || len(parts) == 0 {
 		t.Fatal(len(parts), err)
