@@ -6,7 +6,7 @@ from ._access import Access
 from ._age import AgeCheck
 from ._answers import Answers
 from ._consistency import Consistency
-from ._errors import UnsignedError, require
+from ._errors import ServerError, UnsignedError, require
 from ._own_writes import OwnWrites
 from ._proof_choice import Choice
 from ._proof_driver import Declined
@@ -73,6 +73,10 @@ class Questions:
             await self._trust.fetch_current(consistency)
             return await self._prove_state(choice, question, consistency)
         if isinstance(state, Declined):
+            may_be_behind = isinstance(state.cause, ServerError) and state.cause.status == 400
+            if may_be_behind and pinned:
+                # For a segment proof the node appends a record, which makes a rollback a fork.
+                await self._trust.fetch_current(consistency)
             return state
         under = state.checkpoint
         require(under.size >= at_least, "the proof covers too few entries")

@@ -3,6 +3,7 @@
 import os
 import sys
 from dataclasses import replace
+from functools import lru_cache
 from io import FileIO
 from pathlib import Path
 
@@ -54,11 +55,12 @@ else:
 class StateFile:
     def __init__(self, name: FileName) -> None:
         self.path = Path(name).absolute()
+        self._parse = lru_cache(maxsize=1)(parse_state)  # Most reads find the file unchanged.
 
     def load(self) -> State | None:
         """Return the state, or None if the file does not exist. An invalid file is an error."""
         try:
-            return parse_state(read_text(self.path, _MAX_BYTES))
+            return self._parse(read_text(self.path, _MAX_BYTES))
         except FileNotFoundError:
             return None
         except OSError as error:

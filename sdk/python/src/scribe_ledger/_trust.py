@@ -144,6 +144,7 @@ class Trust:
             keys = await self._trusted.check_checkpoint(seen, consistency)
             await self._await_witnesses(seen, consistency)
             pin = await self._advance(seen, consistency, paths)
+            await self._check_stored_pin(consistency)
             await self._save(consistency)
             # The pin may now be from the state file.
             await self._await_witnesses(self.pin or pin, consistency)
@@ -290,7 +291,9 @@ class Trust:
                 # For a read, only a request reveals that the server has been rolled back.
                 must_ask = is_server_behind and not consistency.is_receipt
                 known = paths if must_ask else self._find_paths(pin, seen, paths)
-                await check_same_tree(self._fetcher, pin, seen, consistency, known)
+                # The server must have the entries of a stored pin, like those of the client's own.
+                pinned, served = (seen, pin) if is_stored and is_server_behind else (pin, seen)
+                await check_same_tree(self._fetcher, pinned, served, consistency, known)
             elif pin:
                 await self._check_across_origins(pin, seen, consistency)
             with STATE_LOCK:
@@ -324,6 +327,25 @@ class Trust:
         listed = [] if knows_failover else (await self._trusted.follow_changes(consistency)).changes
         await check_across_origins(self._fetcher, self.keys, listed, pin, seen, consistency)
 
+    async def _check_stored_pin(self, consistency: Consistency) -> None:
+        """Merge another process's pin if the client's has not moved, so that `_save` reads nothing.
+
+        The server may have been rolled back to exactly the client's pin. A write would move it.
+        """
+        saved = self._saved
+        if not self._file or not saved or saved.pin != self.pin or consistency.is_receipt:
+            return
+        found = self._file.load()
+        if not found or found.pin == saved.pin:
+            return
+        await self._merge(found, consistency)
+        self._note_saved(found)
+
+    def _note_saved(self, found: State) -> None:
+        with STATE_LOCK:
+            self._accepted |= found.accepted
+            self._saved = found
+
     async def _save(self, consistency: Consistency) -> None:
         """Bring the state file up to date, after merging what other processes have stored."""
         while self._file:
@@ -337,9 +359,7 @@ class Trust:
             if found != state:
                 self._hashes = self._hashes or SharedHashes(self._file.path)
                 await self._merge(found, consistency)
-            with STATE_LOCK:
-                self._accepted |= found.accepted
-                self._saved = found
+            self._note_saved(found)
 
     async def _merge(self, found: State, consistency: Consistency) -> None:
         """Take over the keys and the pin that another process has stored."""
