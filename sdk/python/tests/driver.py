@@ -196,17 +196,33 @@ class Driver:
         await result_of(self.client.transact(suspending if IS_ASYNC else blocking))
         return {}
 
-    async def pay(self, fields: Fields) -> list[str]:
-        def adds_of(transfer: Fields) -> list[scribe.Add]:
-            debit = scribe.Add(transfer["from"], -transfer["amount"], min=0)
-            return [debit, scribe.Add(transfer["to"], transfer["amount"])]
+    async def pay(self, fields: Fields) -> list[str] | list[Fields]:
+        def to_transfer(t: Fields) -> scribe.Transfer:
+            debit = scribe.Add(t["from"], -t["amount"], min=None if t.get("unbounded") else 0)
+            credit = scribe.Add(t["to"], t["amount"], if_exists=t.get("if_exists", False))
+            data, subject = json.loads(t.get("data") or "null"), t.get("subject") or None
+            return scribe.Transfer(t["key"], [debit, credit], data=data, subject=subject)
 
-        requested = [(t["key"], adds_of(t), json.loads(t["data"])) for t in fields["transfers"]]
-        if len(requested) == 1:
-            [(key, adds, data)] = requested
-            return [(await result_of(self.client.transfer(key, adds, data=data))).outcome]
-        transfers = [scribe.Transfer(key, adds, data=data) for key, adds, data in requested]
-        return [result.outcome for result in await result_of(self.client.transfer_many(transfers))]
+        def describe(result: scribe.TransferResult) -> Fields:
+            details: Fields = {"outcome": result.outcome}
+            if result.reason:
+                details |= {"reason_code": result.reason.code, "reason_key": result.reason.key}
+            if result.reason and result.reason.balance is not None:
+                details["reason_balance"] = str(result.reason.balance)
+            if result.amounts_unproven:
+                details["amounts_unproven"] = True
+            return details
+
+        transfers = [to_transfer(t) for t in fields["transfers"]]
+        if len(transfers) == 1:
+            [only] = transfers
+            call = self.client.transfer(only.key, only.adds, data=only.data, subject=only.subject)
+            results = [await result_of(call)]
+        else:
+            results = await result_of(self.client.transfer_many(transfers))
+        if fields.get("details"):
+            return [describe(result) for result in results]
+        return [result.outcome for result in results]
 
     async def bulk(self, fields: Fields) -> Fields:
         prefix, seqs = b64decode(fields.get("prefix", "")), []

@@ -76,6 +76,12 @@ finish(*fork_during(_own_writes.OwnWrites, "_forget_former_ledger", write, write
 reread = client._core._trust.reread
 finish(*fork_during(_given_keys.GivenKeys, "reread", reread, reread))
 """,
+    "a transfer is in flight": """
+from scribe_ledger import Add, _combiner, _writes
+_combiner._MAX_QUEUE_WAIT = 120
+def pay(): client.transfer(os.urandom(8).hex(), [Add("forks/a", -1), Add("forks/b", 1)])
+finish(*fork_during(_writes, "parse_batch_receipt", pay, pay))
+""",
     "a stream is being filled": """
 def chunks():
     yield b"first "
@@ -204,8 +210,40 @@ def test_shared_hashes_hide_no_rollback(scribe_node: Node, tmp_path: Path) -> No
         assert reader.get("a")
         writer.add("a", 1, prove=True)
         proxy.handle = roll_back
-        with pytest.raises(scribe.ScribeError, match="bad_request"):
+        with pytest.raises(scribe.RollbackError):
             reader.get("a")
+
+
+@pytest.mark.parametrize("is_rolled_back", [False, True])
+def test_unmoved_pin_meets_the_file(
+    scribe_node: Node, tmp_path: Path, is_rolled_back: bool
+) -> None:
+    """A read returns the reader's own pin, while another worker has stored a later one."""
+
+    def overtake(call: Call) -> Reply:
+        if not call.target.startswith("/v1/proof/state"):
+            return problem(400, "bad_request") if is_rolled_back else call.forward()
+        earlier = call.forward()
+        writer.add("a", 1, prove=True)
+        return earlier
+
+    state, key = tmp_path / "trust", scribe_node.verifier_key
+    with (
+        Proxy(scribe_node.url) as proxy,
+        Client(proxy.url, verify=key, state_file=state) as reader,
+        Client(scribe_node.url, verify=key, state_file=state) as writer,
+    ):
+        proxy.has_state_proofs = True
+        reader.add("a", 1, prove=True)
+        assert reader.get("a")
+        assert count_links(proxy) == 0
+        proxy.handle = overtake
+        if is_rolled_back:
+            with pytest.raises(scribe.RollbackError):
+                reader.get("a")
+        else:
+            assert reader.get("a")
+            assert reader.pin == writer.pin
 
 
 def test_shared_hashes_hide_no_fork(scribe_node: Node, tmp_path: Path) -> None:

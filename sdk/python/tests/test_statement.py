@@ -140,3 +140,19 @@ def test_lies(admin: Client, verified: Client, proxy: Proxy, prefix: str, secret
     assert describe(verified.statement(key)) == ["1234567=1234567 memo:None ..."]
     on_batches(lambda _: problem(409, "proof_unavailable"))
     assert describe(verified.statement(key)) == ["1234567=1234567 ..."]
+
+
+def test_lines_name_their_transfer(
+    admin: Client, verified: Client, prefix: str, secret: str
+) -> None:
+    key, outside = prefix + "acct", f"x{prefix}payout"
+    payout = [Add(key, 100), *[Add(prefix + "bank", -1)] * 100]
+    admin.transfer(outside, payout)
+    admin.batch([Put(prefix + "memo", "x"), Add(key, 1)])
+    admin.transfer(prefix + "sale", [Add(prefix + "bank", -1), Add(key, 1)], subject="ann")
+    admin.transfer(prefix + "payout", payout, data="x" * (32 << 10))
+    want = [prefix + "payout", prefix + "sale", None]
+    assert [line.transfer_key for line in admin.statement(key)] == [*want, outside]
+    lines = list(verified.statement(key))
+    assert [line.transfer_key for line in lines] == [*want, outside if secret == ADMIN else None]
+    assert (lines[0].others, lines[0].incomplete) == ((), True)

@@ -53,6 +53,11 @@ class Wallet:
     prefix: str
     kind: str
 
+    @property
+    def reads_per_redelivery(self) -> int:
+        """The records, and for a verifying client their balances and the preceding versions."""
+        return 1 if self.kind == "unverified" else 3
+
     def adds(self, cents: int, payee: str = "shop") -> list[Add]:
         debit = Add(f"{self.prefix}ann", -cents, min=0, if_exists=True)
         return [debit, Add(self.prefix + payee, cents, if_exists=True)]
@@ -153,7 +158,8 @@ def test_each_key_has_one_outcome(wallet: Wallet) -> None:
     assert wallet.take_paths() == [BATCH]
     again = wallet.pay(1, 70, data={"order": 7.0})
     assert (again.outcome, again.seq, again.receipt) == ("applied_before", applied.seq, None)
-    assert len(wallet.take_paths()) == 2
+    assert not again.amounts_unproven
+    assert len(wallet.take_paths()) == 1 + wallet.reads_per_redelivery
 
     declined = wallet.pay(2, 70)
     reason = DeclineReason("bound_violated", f"{wallet.prefix}ann", 30)
@@ -238,7 +244,7 @@ def test_a_list_needs_one_request(wallet: Wallet, count: int, paths: list[str]) 
     balances = [result.receipt.balances[1] for result in results if result.receipt]
     assert balances == list(range(1, count + 1))
     assert outcomes(wallet.client.transfer_many(orders)) == ["applied_before"] * count
-    assert len(wallet.take_paths()) == len(paths) + bool(count)
+    assert len(wallet.take_paths()) == len(paths) * (1 + wallet.reads_per_redelivery)
 
 
 @verified
@@ -518,3 +524,16 @@ def test_asyncio(wallet: Wallet, node: Node) -> None:
             return [first, *await client.transfer_many(wallet.order(i, 40) for i in range(3))]
 
     assert outcomes(asyncio.run(main())) == ["applied", "applied_before", "applied", "declined"]
+
+
+@one_kind
+def test_half_a_surrogate_pair_is_replaced(wallet: Wallet) -> None:
+    data = {"\udc00": ["pizza\ud83c", "\ud83c\udf55", "\\ud83c"]}
+    assert outcomes([wallet.pay(1, 1, data=data) for _ in range(2)]) == [
+        "applied",
+        "applied_before",
+    ]
+    wallet.client.put(f"{wallet.prefix}t/other", json="\ud83c")
+    record, other = wallet.admin.range(f"{wallet.prefix}t/")
+    assert record.json()["data"] == {"\ufffd": ["pizza\ufffd", "\U0001f355", "\\ud83c"]}
+    assert other.value == b'"\\ud83c"'

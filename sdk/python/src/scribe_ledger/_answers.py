@@ -34,6 +34,7 @@ from ._trust import Trust
 from ._wire import Request, position_header
 
 _ROUTE = "/v1/proof/answer"
+WITH_VALUES = _ROUTE + "?values=1"  # a target of `fetch`
 
 
 class Answers:
@@ -82,7 +83,7 @@ class Answers:
         except ProofDeniedError as error:
             is_outside = not all(has_key(prefixes, key) for key in question.named_keys)
             raise (is_outside and error.__cause__) or error from None
-        answer = SignedAnswer(shown, question, asked)
+        answer = SignedAnswer(shown, question, asked, question.befores)
         if not await self.accept(choice, answer, consistency):
             return Declined(UnprovableError("the access key has lost its prefixes during the read"))
         if (size := shown.checkpoint.size) < min(known, self._own.known_size):
@@ -115,9 +116,11 @@ class Answers:
         return True
 
     @repeat_if_retired
-    async def fetch(self, included: list[int], target: str = _ROUTE) -> Included:
+    async def fetch(
+        self, included: list[int], target: str = _ROUTE, consistency: Consistency = LINEARIZABLE
+    ) -> Included:
         """Prove the entries with some ascending seqs. This needs no member that signs."""
-        return await self._exchange(included, b"", None, LINEARIZABLE, target)
+        return await self._exchange(included, b"", None, consistency, target)
 
     async def _exchange(
         self,

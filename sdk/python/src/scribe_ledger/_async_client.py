@@ -75,6 +75,7 @@ from ._subject_records import OnSkip, read_plaintext_keys, read_records
 from ._subjects import Subjects, to_target
 from ._tenants import KeyRole, Tenant, TenantClosure, Tenants
 from ._transaction import AsyncTransaction, transact
+from ._transfer_outcomes import Outcomes
 from ._transfer_records import Transfer, TransferRequest
 from ._transfers import MAX_TRANSFERS, Transfers
 from ._transport import Transport
@@ -176,6 +177,8 @@ class AsyncClient:
         self._stale = StaleReads(verified.signed_times if verified else None)
         self._tenants = Tenants(transport)
         self._writes = Writes(transport, verified.writes if verified else None, commit_adds)
+        self._lists = WriteLists(self._writes, verified.rejections if verified else None)
+        self._outcomes = Outcomes(layer, self._reads, verified.amounts if verified else None)
 
     async def __aenter__(self) -> "AsyncClient":
         return self
@@ -335,23 +338,25 @@ class AsyncClient:
 
         A decline and a conflict are results. After an OutcomeUnknownError, repeat the call. At most
         one call is told "applied", and after a crash or an unknown outcome possibly none.
-        A verifying client proves the result.
+        A verifying client proves the result. Concurrent calls share requests, and have no order.
         """
-        [result] = await self.transfer_many([Transfer(key, adds, data=data, subject=subject)])
+        request = TransferRequest(Transfer(key, adds, data=data, subject=subject))
+        [result] = await Transfers(self._outcomes, self._lists, [request]).run()
         if result.error:
             raise result.error
         return result
 
     async def transfer_many(self, transfers: Iterable[Transfer]) -> list[TransferResult]:
-        """Run up to 10,000 independent transfers in few requests, and return the result of each.
+        """Decide up to 10,000 transfers in order, in few requests, and return the result of each.
 
         An invalid transfer fails the call before anything is sent. Any other failure is the outcome
-        "unknown" of the transfers that it affects.
+        "unknown" of the transfers that it affects. Later transfers may overtake an unknown one, but
+        none is declined for an account of that transfer: it is unknown too.
         """
         requests = [TransferRequest(transfer) for transfer in islice(transfers, MAX_TRANSFERS + 1)]
         if len(requests) > MAX_TRANSFERS:
             raise ValueError(f"a call can have at most {MAX_TRANSFERS} transfers")
-        return await Transfers(self._reads, WriteLists(self._writes)).run(requests)
+        return await Transfers(self._outcomes, self._lists, requests).run()
 
     async def evidence(
         self,

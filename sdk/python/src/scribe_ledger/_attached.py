@@ -1,11 +1,9 @@
 """Requests proofs together with a write, and verifies those that its receipt has."""
 
 from base64 import b64decode
-from bisect import bisect_left
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
-from operator import attrgetter
 from typing import Any
 
 from ._answers import Answers
@@ -22,34 +20,12 @@ from ._proofs.answer import (
     parse_response,
     parse_write_question,
 )
-from ._proofs.record import SEGMENT, Record
-from ._proofs.stateproof import ShownState, View
+from ._proofs.record import Record
+from ._proofs.stateproof import StateBeforeWrites, View
 from ._results import Checkpoint, Proven
 from ._retired import RetiredSignerError
-from ._selected import Newest
 from ._state_prover import StateProver
 from ._wire import Params, parsing
-
-_SEQ = attrgetter("seq")
-
-
-class _StateBeforeWrites:
-    """The state before the first write of a request, with the proven entries that follow it."""
-
-    def __init__(self, state: ShownState) -> None:
-        self._state = state
-        following = state.find_following()
-        self.sizes = range(state.size, state.size + len(following) + 1)  # those that it decides
-        self._versions: dict[bytes, list[Record]] = {}
-        for record in following:
-            if record.op != SEGMENT:
-                self._versions.setdefault(record.key, []).append(record)
-
-    def find_before(self, key: bytes, size: int) -> Record | None:
-        """Return the newest version of a key among the first size entries."""
-        versions = self._versions.get(key, [])
-        count = bisect_left(versions, size, key=_SEQ)
-        return versions[count - 1] if count else self._state.find_newest(key)
 
 
 class Attached:
@@ -65,7 +41,7 @@ class Attached:
         self.sent = states.view.get()
         self.shown: Included | None = None
         self._is_list = False
-        self._state: _StateBeforeWrites | None = None
+        self._state: StateBeforeWrites | None = None
         self._answer: SignedAnswer | None = None
         self._answer_choice: Choice | None = None  # set once the answer has been accepted
 
@@ -88,6 +64,9 @@ class Attached:
         """Verify the proofs that the writes of a list share."""
         self._is_list = True
         await self._open(answer, state)
+        if self.shown and not self._state:
+            # Concurrent calls share the list, and must not each accept and log its signed answer.
+            await self._find_answered([], 0, self.shown.checkpoint)
 
     async def _open(self, answer: bytes, state: bytes) -> None:
         with suppress(RetiredSignerError):  # The caller asks for what is missing.
@@ -97,7 +76,7 @@ class Attached:
                 self.shown = Included(response, View())
             if state:
                 opened = await self._states.open(state, self.sent, RECEIPT)
-                self._state = None if isinstance(opened, Declined) else _StateBeforeWrites(opened)
+                self._state = None if isinstance(opened, Declined) else StateBeforeWrites(opened)
 
     async def prove_before(
         self, keys: list[bytes], first: int, under: Checkpoint
@@ -113,7 +92,7 @@ class Attached:
                 return found, STATE.to_proven(under, first)
         elif answered := await self._find_answered(keys, first, under):
             return answered
-        versions = await self._fetch_versions(keys, first - 1)
+        versions = await self._keys.prove_versions(keys, first - 1, LINEARIZABLE)
         weakest = max((version.proven for version in versions), key=lambda proven: proven.signed)
         proven = replace(weakest, checkpoint=under, as_of=first)
         return [version.record for version in versions], proven
@@ -147,14 +126,3 @@ class Attached:
     async def _choose_attached(self) -> Choice:
         """Return the proof of the conditions that the receipt should have."""
         return await self._driver.choose_first("key", "seq", LINEARIZABLE)
-
-    async def _fetch_versions(self, keys: list[bytes], as_of: int) -> list[Newest]:
-        """Prove the versions that the receipt has not proven."""
-
-        async def attempt(choice: Choice) -> list[Newest] | Declined:
-            if choice.proof == "segments":  # Such a proof has only one key.
-                return [await self._keys.prove_version(key, as_of, LINEARIZABLE) for key in keys]
-            found = await self._keys.attempt_keys(choice, keys, as_of, LINEARIZABLE)
-            return found if isinstance(found, Declined) else found.versions
-
-        return await self._driver.obtain("key", "seq", LINEARIZABLE, attempt)

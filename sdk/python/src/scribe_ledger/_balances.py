@@ -17,6 +17,11 @@ def parse_balance(value: bytes) -> int | None:
     return int(value) if len(value) <= MAX_BALANCE_BYTES and _INTEGER.fullmatch(value) else None
 
 
+def has_commitment(content_type: bytes) -> bool:
+    """Report whether a content type is that of a balance which only an add can have written."""
+    return bool(_COMMITTED.fullmatch(content_type))
+
+
 def balance_after(write: Operation) -> int | None:
     """Return the balance that a put or delete leaves."""
     return 0 if write.kind == "delete" else parse_balance(write.value)

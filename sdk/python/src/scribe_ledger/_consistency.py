@@ -16,6 +16,8 @@ class Consistency(NamedTuple):
     endpoint: int | None = None
     # The checkpoint came with a write. A server that was rolled back would have forked the ledger.
     is_receipt: bool = False
+    # The request is repeated if the node cannot reach the archive or the key store.
+    retries_stores: bool = True
 
     def add_to(self, target: str) -> str:
         """Return the target of a stale request."""
@@ -24,5 +26,6 @@ class Consistency(NamedTuple):
 
 
 LINEARIZABLE = Consistency()
+NO_STORE_RETRIES = Consistency(retries_stores=False)
 RECEIPT = Consistency(is_receipt=True)
 STALE = Consistency(is_stale=True)

@@ -43,6 +43,13 @@ class Timer(Protocol):
     def cancel(self) -> None: ...
 
 
+class Event(Protocol):
+    def set(self) -> None: ...
+
+    async def wait(self, seconds: float) -> bool:
+        """Report whether the event was set in time."""
+
+
 class IO(Protocol):
     def __init__(self, route: Route) -> None: ...
 
@@ -56,7 +63,14 @@ class IO(Protocol):
 
     def call_later(self, seconds: float, job: Job) -> Timer: ...
 
+    def spawn(self, job: Job) -> None: ...
+
     def create_lock(self) -> Lock: ...
+
+    def create_event(self) -> Event: ...
+
+    def get_owner(self) -> object:
+        """Return the caller's event loop or process, outside of which events and jobs are void."""
 
     async def close(self) -> None: ...
 
@@ -93,6 +107,48 @@ class _ThreadLock:
 
     async def __aexit__(self, *_: object) -> None:
         self._lock.release()
+
+
+class _ThreadEvent:
+    def __init__(self) -> None:
+        self._event = threading.Event()
+
+    def set(self) -> None:
+        self._event.set()
+
+    async def wait(self, seconds: float) -> bool:
+        return self._event.wait(seconds)
+
+
+class _TaskEvent:
+    """Unlike `asyncio.wait_for`, a wait needs no task, and ends in the loop's next iteration."""
+
+    def __init__(self) -> None:
+        self._is_set = False
+        self._waiters: list[asyncio.Future[None]] = []
+
+    def set(self) -> None:
+        self._is_set = True
+        for waiter in self._waiters:
+            _wake(waiter)
+
+    async def wait(self, seconds: float) -> bool:
+        if self._is_set:
+            return True
+        loop = asyncio.get_running_loop()
+        waiter = loop.create_future()
+        self._waiters.append(waiter)
+        timer = loop.call_later(seconds, _wake, waiter)
+        try:
+            await waiter
+        finally:
+            timer.cancel()
+        return self._is_set
+
+
+def _wake(waiter: asyncio.Future[None]) -> None:
+    if not waiter.done():
+        waiter.set_result(None)
 
 
 class _Pool(Generic[T]):
@@ -189,14 +245,21 @@ class AsyncIO:
         return await asyncio.to_thread(function)
 
     def call_later(self, seconds: float, job: Job) -> Timer:
-        def start() -> None:
-            self._jobs.add(task := asyncio.create_task(job()))
-            task.add_done_callback(self._jobs.discard)
+        return asyncio.get_running_loop().call_later(seconds, self.spawn, job)
 
-        return asyncio.get_running_loop().call_later(seconds, start)
+    def spawn(self, job: Job) -> None:
+        task = asyncio.create_task(job())
+        self._jobs.add(task)
+        task.add_done_callback(self._jobs.discard)
 
     def create_lock(self) -> Lock:
         return asyncio.Lock()
+
+    def create_event(self) -> Event:
+        return _TaskEvent()
+
+    def get_owner(self) -> object:
+        return asyncio.get_running_loop()
 
     async def close(self) -> None:
         for link in self._pool.drain():
@@ -261,8 +324,17 @@ class BlockingIO:
             timer.start()
         return timer
 
+    def spawn(self, job: Job) -> None:
+        self.call_later(0, job)
+
     def create_lock(self) -> Lock:
         return _ThreadLock()
+
+    def create_event(self) -> Event:
+        return _ThreadEvent()
+
+    def get_owner(self) -> object:
+        return os.getpid()
 
     async def close(self) -> None:
         for link in self._pool.drain():

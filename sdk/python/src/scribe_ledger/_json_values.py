@@ -36,8 +36,12 @@ def parse_json(value: bytes, duplicate: Literal["first", "last"] = "first") -> A
     duplicate selects which of an object's fields with the same name counts.
     """
     text = value.decode(errors="surrogateescape").removeprefix("\ufeff").strip()
-    text = _ESCAPE.sub(lambda match: "\ufffd" if match[1] else match[0], text)
-    return _DECODERS[duplicate].decode(text)
+    return _DECODERS[duplicate].decode(replace_lone_surrogates(text))
+
+
+def replace_lone_surrogates(text: str) -> str:
+    """Return JSON with U+FFFD in place of each escape that is half of a surrogate pair."""
+    return _ESCAPE.sub(lambda match: "\ufffd" if match[1] else match[0], text)
 
 
 def to_number(value: Any) -> Any:

@@ -22,7 +22,7 @@ from ._segment_prover import SegmentProver
 from ._selected import Newest, Pages, Selected, Versions
 from ._trust import Trust
 
-_MAX_KEYS = 1000  # of one state proof
+MAX_KEYS = 1000  # of one state proof
 _MAX_BYTES_OF_KEYS = 1 << 20
 
 
@@ -53,6 +53,19 @@ class KeyProver:
 
         async def attempt(choice: Choice) -> Newest | Declined:
             return await self.attempt_version(choice, key, as_of, consistency, with_value=False)
+
+        return await self._driver.obtain("key", point_of(as_of), consistency, attempt)
+
+    async def prove_versions(
+        self, keys: list[bytes], as_of: int | None, consistency: Consistency
+    ) -> list[Newest]:
+        """Like `prove_version` for each key, in as few requests as possible."""
+
+        async def attempt(choice: Choice) -> list[Newest] | Declined:
+            if choice.proof == "segments":  # Such a proof has only one key.
+                return [await self.prove_version(key, as_of, consistency) for key in keys]
+            found = await self.attempt_keys(choice, keys, as_of, consistency)
+            return found if isinstance(found, Declined) else found.versions
 
         return await self._driver.obtain("key", point_of(as_of), consistency, attempt)
 
@@ -99,7 +112,7 @@ class KeyProver:
         versions: list[Newest] = []
         first, until = None, as_of
         while True:
-            wanted = _take_keys(keys[len(versions) : len(versions) + _MAX_KEYS])
+            wanted = take_keys(keys[len(versions) : len(versions) + MAX_KEYS])
             question = Question(until, wanted, values=values, whole_ledger=whole)
             decided = await self._questions.decide(choice, question, consistency)
             if isinstance(decided, Declined):
@@ -202,6 +215,6 @@ def _check_not_lost(own_seq: int | None, selected: Record | None, as_of: AsOf) -
         require(selected and selected.seq >= own_seq, "the response omits this client's write")
 
 
-def _take_keys(keys: Sequence[bytes]) -> Sequence[bytes]:
+def take_keys(keys: Sequence[bytes]) -> Sequence[bytes]:
     """Return the first keys, as many as fit a request."""
     return keys[: bisect_right(list(accumulate(map(len, keys))), _MAX_BYTES_OF_KEYS)]

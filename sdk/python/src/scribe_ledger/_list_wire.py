@@ -9,11 +9,32 @@ from ._wire import Response, parse_problem
 MEDIA_TYPE = "application/vnd.scribe.writes"
 MAX_WRITES = 256
 MAX_BYTES = 1 << 20
+MAX_OPERATIONS = 1000  # A node attaches no state proof for more keys.
 
 _BATCH_WITHOUT_KEY = b"\x02\x00"
 # Of the headers after the retention, a batch has only Content-Type and X-Scribe-Inherit-Subject.
 _OTHER_HEADERS = encode("application/json", "", "", "", "", "", "1")
 _CREATED = 201
+
+
+class ListSize:
+    """How much of its limits a list has used."""
+
+    writes = 0
+    _bytes = 0
+    _operations = 0
+
+    def can_add(self, size: int, operations: int) -> bool:
+        return (
+            self.writes < MAX_WRITES
+            and self._bytes + size <= MAX_BYTES
+            and self._operations + operations <= MAX_OPERATIONS
+        )
+
+    def add(self, size: int, operations: int) -> None:
+        self.writes += 1
+        self._bytes += size
+        self._operations += operations
 
 
 class Results(NamedTuple):

@@ -219,6 +219,8 @@ class TransferResult(Serializable):
         reason: Only for a decline.
         existing: Only for a conflict: the stored entry, unless it is erased or unreadable.
         error: Only if the outcome is unknown: what `transfer` would have raised.
+        amounts_unproven: Only for "applied_before" in a verifying client: the record is proven,
+            but not that the balances have changed by its amounts.
     """
 
     outcome: Literal["applied", "applied_before", "declined", "conflict", "unknown"]
@@ -228,6 +230,7 @@ class TransferResult(Serializable):
     reason: DeclineReason | None = None
     existing: Entry | None = None
     error: ScribeError | None = None
+    amounts_unproven: bool = False
 
 
 @dataclass(frozen=True, slots=True)

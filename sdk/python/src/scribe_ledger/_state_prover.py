@@ -84,7 +84,8 @@ class StateProver:
     ) -> ShownState | Declined:
         def build(held: Held) -> Request:
             headers, body = {"Content-Type": MEDIA_TYPE}, question.encode(at_least, held.encoded)
-            return Request("POST", "/v1/proof/state", headers, body, MAX_PROOF_BYTES)
+            target = build_target("/v1/proof/state", b"", {"following": question.following or None})
+            return Request("POST", target, headers, body, MAX_PROOF_BYTES)
 
         return await self._exchange(build, consistency)
 

@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from ._access import Access
-from ._answers import Answers
+from ._answers import WITH_VALUES, Answers
 from ._balances import parse_balance
 from ._consistency import LINEARIZABLE
 from ._encoding import AsOf
@@ -23,12 +23,12 @@ from ._proofs.stateproof import View
 from ._reads import Listing, Reads, take
 from ._results import Entry
 from ._serializable import Serializable
+from ._transfer_records import has_record_type
 from ._transport import Transport
 from ._wire import Request
 
 # A page of lines needs at most MAX_INCLUDED other entries, which is one request.
 _PAGE_LINES = _MAX_BATCH = 100
-_TARGET = "/v1/proof/answer?values=1"
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +42,9 @@ class StatementLine(Serializable):
     `incomplete` indicates that `others` is empty because the batch has more than 100 entries or the
     server is an archive reader, or that one of them lacks a value that is not erased, such as one
     of 32 KiB or more. `entries` lists the whole batch.
+
+    `transfer_key` is the key of the transfer's record with which the batch starts, whatever its
+    size. It is None for any other batch, and if the caller cannot read that record.
     """
 
     seq: int
@@ -51,6 +54,7 @@ class StatementLine(Serializable):
     entry: Entry
     others: tuple[Entry, ...] = ()
     incomplete: bool = False
+    transfer_key: str | None = None
 
 
 Lines = AsyncGenerator[StatementLine, None]
@@ -112,10 +116,11 @@ def _balance_of(entry: Entry | None) -> int | None:
 
 
 def _other_seqs(entry: Entry) -> list[int]:
-    """Return the seqs of the other entries of a batch, or none if it is too large."""
-    if not (batch := entry.batch) or batch.count > _MAX_BATCH:
+    """Return the seqs of the other entries of a batch, or only its first if it is too large."""
+    if not (batch := entry.batch):
         return []
-    return [seq for seq in range(batch.first_seq, batch.end_seq) if seq != entry.seq]
+    end = batch.first_seq + 1 if batch.count > _MAX_BATCH else batch.end_seq
+    return [seq for seq in range(batch.first_seq, end) if seq != entry.seq]
 
 
 async def _add_others(
@@ -127,14 +132,19 @@ async def _add_others(
 
     def complete(line: StatementLine) -> StatementLine:
         own, batch = line.entry, line.entry.batch
-        if not batch or found is None or batch.count > _MAX_BATCH:
+        if not batch or found is None:
             return replace(line, incomplete=bool(batch and batch.count > 1))
-        others = tuple(replace(found[seq], batch=batch) for seq in _other_seqs(own) if seq in found)
-        require(not sees_all or len(others) == batch.count - 1, "a batch lacks an entry")
+        wanted = _other_seqs(own)
+        others = tuple(replace(found[seq], batch=batch) for seq in wanted if seq in found)
+        require(not sees_all or len(others) == len(wanted), "a batch lacks an entry")
         fits = all((e.time, e.principal) == (own.time, own.principal) for e in others)
         require(fits, "an entry cannot be in the batch of its line")
+        first = own if own.seq == batch.first_seq else found.get(batch.first_seq)
+        transfer_key = first.key if first and has_record_type(first) else None
+        if batch.count > _MAX_BATCH:
+            return replace(line, incomplete=True, transfer_key=transfer_key)
         lacks_value = any(e.value is None and not e.deleted and not e.erased for e in others)
-        return replace(line, others=others, incomplete=lacks_value)
+        return replace(line, others=others, incomplete=lacks_value, transfer_key=transfer_key)
 
     return list(map(complete, lines))
 
@@ -145,11 +155,11 @@ async def _fetch_included(
     """Return the entries that the server shows, or None if it has no such proofs."""
     try:
         if checks:
-            shown = await checks.answers.fetch(seqs, _TARGET)
+            shown = await checks.answers.fetch(seqs, WITH_VALUES)
         else:
             headers, body = {"Content-Type": MEDIA_TYPE}, encode_request(0, View(), seqs, b"")
             response = await transport.send(
-                Request("POST", _TARGET, headers, body, MAX_PROOF_BYTES)
+                Request("POST", WITH_VALUES, headers, body, MAX_PROOF_BYTES)
             )
             shown = Included(parse_response(response.body), View())
     except ServerError as error:

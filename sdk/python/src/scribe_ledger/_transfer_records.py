@@ -8,7 +8,7 @@ from typing import Any, Literal, NamedTuple
 
 from ._encoding import Key, check_subject, encode_key
 from ._errors import ProtocolError
-from ._json_values import is_same_json, parse_json
+from ._json_values import is_same_json, parse_json, replace_lone_surrogates
 from ._operations import INT128, Add, Operation, Put, PutOrRead, encode_json
 from ._results import DeclineReason, Entry, check_readable
 
@@ -70,7 +70,7 @@ class TransferRequest:
         self.adds = list(transfer.adds)
         _check_adds(self.key, self.adds)
         try:
-            self._data = encode_json(transfer.data)
+            self._data = _encode_data(transfer.data)
         except RecursionError:
             raise ValueError("the data of a transfer is nested too deeply") from None
         self.subject = transfer.subject
@@ -82,6 +82,10 @@ class TransferRequest:
     def keys(self) -> list[bytes]:
         """The key of the record, and that of the data if it has an entry."""
         return [self.key, self.key + _DATA_SUFFIX] if self.subject else [self.key]
+
+    @property
+    def accounts(self) -> list[bytes]:
+        return [add.key for add in self.adds]
 
     def build_batch(self, decline: DeclineReason | None) -> list[Operation]:
         """Return the batch that applies the transfer, or the one that records its decline."""
@@ -151,6 +155,27 @@ class TransferRequest:
         return data.subject == self.subject and is_same_json(value, _parse(self._wrap_data()))
 
 
+def has_record_type(entry: Entry) -> bool:
+    """Report whether an entry has the content type of a record, which is never encrypted."""
+    return entry.content_type == _CONTENT_TYPE and not entry.subject_id
+
+
+def parse_amounts(record: Entry) -> tuple[range, list[tuple[bytes, int]]]:
+    """Return the seqs at which a valid record's adds belong, and their keys and amounts."""
+    stored = _parse_record(record)
+    assert stored
+    first = record.seq + (2 if stored.has_subject else 1)
+    adds = [(add.key.encode(), add.amount) for add in stored.adds]
+    return range(first, first + len(adds)), adds
+
+
+def _encode_data(data: Any) -> bytes:
+    if data is None:
+        return b"null"
+    # SQL engines reject a whole export if one value has half of a surrogate pair.
+    return replace_lone_surrogates(encode_json(data).decode()).encode()
+
+
 def _check_adds(key: bytes, adds: list[Add]) -> None:
     total = 0
     for add in adds:
@@ -198,7 +223,7 @@ def _drop_nulls(fields: Any) -> dict[str, Any]:
 
 def _parse_record(entry: Entry) -> _Stored | None:
     """Return None for a foreign value."""
-    if entry.content_type != _CONTENT_TYPE or entry.subject_id:
+    if not has_record_type(entry):
         return None
     try:
         fields = _drop_nulls(_parse(entry.value))

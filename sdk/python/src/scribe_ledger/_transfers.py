@@ -1,9 +1,11 @@
-"""Runs the steps of transfers: see "The call" in docs/reference/format/transfer.md."""
+"""Decides transfers in their order: see "Lists" in docs/reference/format/transfer.md.
 
-from collections.abc import Sequence
+A single call is a list of one. The numbers of the steps are those of that section.
+"""
 
-from ._consistency import LINEARIZABLE
-from ._encoding import decode_key
+from collections.abc import Iterator, Sequence
+
+from ._encoding import decode_key, encode_key
 from ._errors import (
     AddRejectedError,
     ConditionFailedError,
@@ -11,73 +13,124 @@ from ._errors import (
     OutcomeUnknownError,
     ScribeError,
     ServerError,
+    UnavailableError,
     VerificationError,
     transfer_unknown,
 )
+from ._list_wire import ListSize
 from ._operations import Add, Operation
 from ._outage import Outage
-from ._reads import Reads
-from ._results import DeclineReason, Entry, Receipt, TransferResult
+from ._results import DeclineReason, Receipt, TransferResult
+from ._transfer_outcomes import Outcomes
 from ._transfer_records import TransferRequest
-from ._write_lists import WriteLists
+from ._write_lists import ListedBatch, WriteLists
 
 MAX_TRANSFERS = 10_000
 
+_Round = dict[TransferRequest, ListedBatch]
+_Declines = dict[TransferRequest, DeclineReason]
+
 
 class Transfers:
-    """The transfers of one call. Each step handles all transfers that have reached it."""
+    """The transfers of one call. Each step handles all transfers of a round that reach it."""
 
-    def __init__(self, reads: Reads, lists: WriteLists) -> None:
-        self._reads = reads
+    def __init__(
+        self, outcomes: Outcomes, lists: WriteLists, requests: Sequence[TransferRequest]
+    ) -> None:
+        self._outcomes = outcomes
         self._lists = lists
         self._outage = Outage()
         self._results: dict[TransferRequest, TransferResult] = {}
+        self._indexes: dict[TransferRequest, int] = {}  # in the list
+        self._by_key: dict[bytes, list[TransferRequest]] = {}  # a transfer and its repetitions
+        self._first_unknown: dict[bytes, int] = {}  # the index of such a transfer, by account
+        for index, request in enumerate(requests):
+            self._indexes[request] = index
+            self._by_key.setdefault(request.key, []).append(request)
 
-    async def run(self, requests: Sequence[TransferRequest]) -> list[TransferResult]:
+    async def run(self) -> list[TransferResult]:
         """Return the result of each request. A failure is the result "unknown"."""
-        firsts: dict[bytes, TransferRequest] = {}
-        repeats = []
-        for request in requests:
-            if firsts.setdefault(request.key, request) is not request:
-                repeats.append(request)
-        await self._run_steps(list(firsts.values()))
-        if repeats:
-            # In the same list, a repeat could take the key before the first decline is recorded.
-            await self._run_steps(repeats)
-        return [self._results[request] for request in requests]
+        for batches in self._split():
+            await self._run_round(batches)
+        if len(self._results) < len(self._indexes):
+            repetitions = [request for request in self._indexes if request not in self._results]
+            await self._read_outcomes(repetitions)
+        return [self._results[request] for request in self._indexes]
 
-    async def _run_steps(self, requests: list[TransferRequest]) -> None:
-        await self._skip_recorded([request for request in requests if request.subject])
-        declines = await self._apply(self._select_open(requests))
-        await self._record_declines(declines)
-        await self._read_outcomes(self._select_open(requests))
+    def _split(self) -> Iterator[_Round]:
+        """Yield the rounds. A transfer that exceeds the limits of a list has its own."""
+        batches: _Round = {}
+        size = ListSize()
+        records: set[bytes] = set()
+        for request, *_ in self._by_key.values():
+            batch = self._lists.begin(request.build_batch(None))
+            fits = size.can_add(len(batch.item), len(batch.ops))
+            # An add must not take the key under which a decline is yet to be recorded.
+            if batches and not (fits and records.isdisjoint(request.accounts)):
+                yield batches
+                batches, size, records = {}, ListSize(), set()
+            batches[request] = batch
+            size.add(len(batch.item), len(batch.ops))
+            records.update(request.keys)
+        if batches:
+            yield batches
 
-    def _select_open(self, requests: list[TransferRequest]) -> list[TransferRequest]:
-        return [request for request in requests if request not in self._results]
+    async def _run_round(self, batches: _Round) -> None:
+        if with_subject := [request for request in batches if request.subject]:
+            await self._skip_recorded(with_subject)
+            batches = {r: batch for r, batch in batches.items() if r not in self._results}
+        await self._lists.send_once(list(batches.values()), self._outage)
+        if any(batch.rejection for batch in batches.values()):
+            await self._settle_rejections(batches)
+        recorded, declines = await self._finish_batches(batches)
+        if recorded:
+            await self._read_outcomes(recorded)
+        if declines:
+            await self._record_declines(declines)
 
     async def _skip_recorded(self, requests: list[TransferRequest]) -> None:
         """Step 1. A redelivery must not send erased data again."""
-        for request, found in await self._read(requests):
+        outcomes = await self._outcomes.read(requests, self._outage)
+        for request, found in outcomes.items():
             if isinstance(found, ScribeError):
                 self._fail(request, found)
-            else:
-                self._compare(request, found)
+            elif found:
+                self._set_result(request, found)
 
-    async def _apply(self, requests: list[TransferRequest]) -> dict[TransferRequest, DeclineReason]:
-        """Step 2. Return the transfers to decline."""
-        batches = [request.build_batch(None) for request in requests]
-        results = await self._lists.send(batches, self._outage)
+    async def _settle_rejections(self, batches: _Round) -> None:
+        """Step 3. A rejection that does not settle its transfer leaves a new batch to send."""
+        justified = await self._lists.select_justified(list(batches.values()), self._outage)
+        unsettled: set[bytes] = set()  # accounts
+        for request, batch in batches.items():
+            rejection = batch.rejection
+            if rejection and batch in justified and rejection.account not in unsettled:
+                batch.result = rejection.error
+            if batch.result:
+                continue
+            unsettled.update(request.accounts)
+            if rejection:
+                batches[request] = self._lists.begin(batch.ops)
+
+    async def _finish_batches(self, batches: _Round) -> tuple[list[TransferRequest], _Declines]:
+        """Step 4. Return the transfers whose record exists, and those to decline."""
+        recorded = []
         declines = {}
-        for request, ops, result in zip(requests, batches, results, strict=True):
+        for request, batch in batches.items():
+            if not batch.result:
+                await self._lists.send_alone(batch, self._outage)
+            result = batch.result
+            assert result
             if isinstance(result, Receipt):
                 self._accept_receipt(request, result)
-            elif reason := _find_decline(result, ops):
+            elif _is_record_taken(result):
+                recorded.append(request)
+            elif reason := _find_decline(result, batch.ops):
                 declines[request] = reason
             elif _may_be_applied(result):
                 self._fail(request, transfer_unknown(result))
-            elif not _is_record_taken(result):
+            else:
                 self._fail(request, result)
-        return declines
+        return recorded, declines
 
     def _accept_receipt(self, request: TransferRequest, receipt: Receipt) -> None:
         if receipt.repeated:
@@ -87,66 +140,69 @@ class Transfers:
             return
         self._results[request] = TransferResult("applied", receipt.seq, receipt.proven, receipt)
 
-    async def _record_declines(self, declines: dict[TransferRequest, DeclineReason]) -> None:
-        """Step 3."""
-        batches = [request.build_batch(reason) for request, reason in declines.items()]
-        results = await self._lists.send(batches, self._outage)
-        for (request, reason), result in zip(declines.items(), results, strict=True):
-            if isinstance(result, Receipt):
-                declined = TransferResult("declined", result.seq, result.proven, reason=reason)
-                self._results[request] = declined
-            elif not _is_record_taken(result):
-                self._fail(request, transfer_unknown(result))
-
     async def _read_outcomes(self, requests: list[TransferRequest]) -> None:
-        """Step 4."""
-        for request, found in await self._read(requests):
+        """Step 5."""
+        outcomes = await self._outcomes.read(requests, self._outage)
+        for request, found in outcomes.items():
             if isinstance(found, ScribeError):
                 self._fail(request, transfer_unknown(found))
-            elif found[0]:
-                self._compare(request, found)
+            elif found:
+                self._set_result(request, found)
             else:
                 # The record was deleted meanwhile, or the rejection was forged.
                 cause = InconclusiveError("the server has reported a record that does not exist")
                 self._fail(request, transfer_unknown(cause))
 
-    def _compare(self, request: TransferRequest, found: list[Entry | None]) -> None:
-        """Set the result of a transfer from the versions of its keys, if it has a record."""
-        record, *data = found
-        if not record:
-            return
-        try:
-            outcome, reason = request.compare(record, *data)
-        except ScribeError as error:
-            self._fail(request, transfer_unknown(error))
-            return
-        existing = record if outcome == "conflict" and record.value is not None else None
-        self._results[request] = TransferResult(
-            outcome, record.seq, record.proven, reason=reason, existing=existing
-        )
+    async def _record_declines(self, declines: _Declines) -> None:
+        """Step 6."""
+        batches: _Round = {}
+        for request, reason in declines.items():
+            if self._follows_unknown(request, reason):
+                self._fail(request, _premature_decline(reason))
+            else:
+                batches[request] = self._lists.begin(request.build_batch(reason))
+        await self._lists.send_once(list(batches.values()), self._outage)
+        recorded = []
+        for request, batch in batches.items():
+            reason = declines[request]
+            if not batch.result and not self._follows_unknown(request, reason):
+                await self._lists.send_alone(batch, self._outage)
+            result = batch.result
+            if not result:
+                self._fail(request, _premature_decline(reason))
+            elif isinstance(result, Receipt):
+                declined = TransferResult("declined", result.seq, result.proven, reason=reason)
+                self._results[request] = declined
+            elif _is_record_taken(result):
+                recorded.append(request)
+            else:
+                self._fail(request, transfer_unknown(result))
+        await self._read_outcomes(recorded)
 
-    async def _read(
-        self, requests: list[TransferRequest]
-    ) -> list[tuple[TransferRequest, list[Entry | None] | ScribeError]]:
-        """Return each request with the versions of its keys, or with the reason for their lack."""
-        if not requests:
-            return []
-        keys = list(dict.fromkeys(key for request in requests for key in request.keys))
-        try:
-            self._outage.check()
-            entries, _ = await self._reads.get_many(keys, None, LINEARIZABLE)
-        except ScribeError as error:
-            self._outage.observe(error)
-            if self._outage.cause or len(requests) == 1:
-                return [(request, error) for request in requests]
-            # One key, such as a forbidden one, must not fail the other transfers.
-            half = len(requests) // 2
-            return await self._read(requests[:half]) + await self._read(requests[half:])
-        found = dict(zip(keys, entries, strict=True))
-        return [(request, [found[key] for key in request.keys]) for request in requests]
+    def _follows_unknown(self, request: TransferRequest, reason: DeclineReason) -> bool:
+        """Report whether an earlier transfer with an add to the rejected account is unknown."""
+        index = self._indexes[request]
+        return self._first_unknown.get(encode_key(reason.key), index) < index
 
     def _fail(self, request: TransferRequest, error: ScribeError) -> None:
-        self._results[request] = TransferResult("unknown", error=error)
+        self._set_result(request, TransferResult("unknown", error=error))
+
+    def _set_result(self, request: TransferRequest, result: TransferResult) -> None:
+        """Set a result. If the first transfer of a key is unknown, so are its repetitions."""
+        self._results[request] = result
+        with_key = self._by_key[request.key]
+        if result.outcome != "unknown" or request is not with_key[0]:
+            return
+        for unknown in with_key:
+            self._results[unknown] = result
+            index = self._indexes[unknown]
+            for account in unknown.accounts:
+                self._first_unknown[account] = min(index, self._first_unknown.get(account, index))
+
+
+def _premature_decline(reason: DeclineReason) -> OutcomeUnknownError:
+    problem = f"an earlier transfer of the list may still change {reason.key!r:.200}"
+    return transfer_unknown(UnavailableError(problem))
 
 
 def _is_record_taken(error: ScribeError) -> bool:

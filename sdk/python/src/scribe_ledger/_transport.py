@@ -52,6 +52,7 @@ _OLDER_NODE_TIMES = (
     "upgrade it"
 )
 _REPLACED = "the node belongs to a cluster that a failover has replaced"
+_STORE_CODES = "cold_unavailable", "key_store_unavailable"
 _LAG_CODES = "bad_request", "no_route", "key_not_found", "version_not_found"
 
 LOG = logging.getLogger("scribe_ledger")
@@ -92,6 +93,11 @@ def backoff(attempt: int, least: float = _MIN_BACKOFF, most: float = _MAX_BACKOF
 
 def is_transient(error: Exception) -> bool:
     return not isinstance(error, ServerError) or error.status in (429, 502, 503, 504)
+
+
+def is_store_failure(error: Exception) -> bool:
+    """Report whether a working node cannot reach the archive or the key store."""
+    return isinstance(error, ServerError) and error.code in _STORE_CODES
 
 
 class Transport:
@@ -161,7 +167,7 @@ class Transport:
             return await self._send_once(consistency.endpoint, request)
         if consistency.is_stale and (response := await self._send_stale(request, consistency)):
             return response
-        return await self._send(request)
+        return await self._send(request, retries_stores=consistency.retries_stores)
 
     async def send_write_once(self, request: Request) -> Response:
         """Make one attempt at the preferred endpoint. It sets `request.may_be_applied`."""
@@ -201,7 +207,7 @@ class Transport:
         applied = parse_digits(response.headers.get("X-Scribe-Applied", ""))
         return None if applied is not None and applied + 1 < size else response
 
-    async def _send(self, request: Request) -> Response:
+    async def _send(self, request: Request, *, retries_stores: bool = True) -> Response:
         """Try the endpoints in rounds, until one gives a final response."""
         failures: dict[httpx.URL, Exception] = {}
         failure: Exception
@@ -221,6 +227,8 @@ class Transport:
                     return response
                 request.may_be_applied |= request.is_write and may_be_applied(failure)
                 if isinstance(failure, ProtocolError) and not request.is_write:
+                    raise failure
+                if not retries_stores and is_store_failure(failure):
                     raise failure
                 if not is_transient(failure) and (request.is_write or not _cannot_sign(failure)):
                     is_final = isinstance(failure, ServerError) and failure.final
@@ -251,6 +259,8 @@ class Transport:
         causes = "; ".join(f"{url}: {cause}" for url, cause in failures.items())
         if keyless:
             raise CannotSignError(f"the read needs a member with the signing key: {causes}")
+        # A member that is down must not hide that the others lack only a store.
+        failure = next(filter(is_store_failure, failures.values()), failure)
         unavailable = UnavailableError(f"no endpoint served the request: {causes}")
         if request.may_be_applied:
             raise outcome_unknown(unavailable, request.headers.get("Idempotency-Key")) from failure

@@ -13,8 +13,10 @@ from ._evidence_read import Comparison
 from ._evidence_request import EvidenceChecks
 from ._inclusion_prover import InclusionProver
 from ._key_prover import KeyProver
+from ._list_rejections import RejectionChecks
 from ._own_writes import OwnWrites
 from ._page_prover import PageProver
+from ._place_prover import PlaceProver
 from ._proof_choice import ProofOptions
 from ._proof_driver import ProofDriver
 from ._proof_fetcher import ProofFetcher
@@ -32,6 +34,7 @@ from ._stale_reads import SignedTimes
 from ._state_prover import StateProver
 from ._statement import StatementChecks
 from ._subjects import Subjects
+from ._transfer_amounts import AmountChecks
 from ._transport import Transport
 from ._trust import Trust
 from ._write_checks import WriteChecks
@@ -68,6 +71,7 @@ class Verification:
 
         # One component for each kind of read.
         keys = KeyProver(driver, questions, segments, trust, own)
+        places = PlaceProver(driver, questions, keys)
         sizes = SizeProver(transport, driver, answers, trust, own, records, age)
         ranges = ProvenRanges(driver, questions, segments, sizes, plain, subjects)
         pages = QueryPages(driver, fetcher, trust, states, coverage)
@@ -82,6 +86,8 @@ class Verification:
             transport, driver, inclusions, keys, sizes, ranges, queries, changes, subjects
         )
         self.statements = StatementChecks(answers, access)
+        self.amounts = AmountChecks(transport.io, answers, places)
+        self.rejections = RejectionChecks(transport.io, places, keys, plain)
         comparison = Comparison(driver, answers)
         self.evidence = EvidenceChecks(trust, own, access, sizes, pages, comparison, max_age)
         appended = AppendedChecks(answers, plain, subjects)

@@ -4,22 +4,25 @@ The ledger identifies a listed batch like the request that it stands for. A list
 only once: a batch without a final result is sent again alone, with the same idempotency key.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
+from functools import partial
+from typing import NamedTuple
 
 from . import _list_wire
 from ._attached import Attached
 from ._calls import REJECTIONS_HEADER, Call
+from ._combiner import Combiner
 from ._errors import (
     AddRejectedError,
     ConditionFailedError,
-    InconclusiveError,
     OutcomeUnknownError,
     ScribeError,
     ServerError,
-    VerificationError,
+    is_distrust,
     outcome_unknown,
 )
-from ._operations import Operation, encode_batch
+from ._list_rejections import Rejection, RejectionChecks
+from ._operations import Add, Operation, PutOrRead, encode_batch
 from ._outage import Outage
 from ._own_writes import Pending
 from ._proof_fetcher import MAX_PROOF_BYTES
@@ -28,20 +31,19 @@ from ._transport import may_be_applied
 from ._wire import Request, build_target
 from ._writes import Writes, generate_idempotency_key, name_rejected_add, parse_batch_receipt
 
-# A node attaches no state proof for more keys.
-_MAX_OPERATIONS = 1000
 
-
-class _Batch:
+class ListedBatch:
     """A batch with a generated idempotency key. It has no result until that is final."""
 
-    __slots__ = ("call", "item", "ops", "result", "write")
+    __slots__ = ("call", "has_subject", "item", "ops", "rejection", "result", "write")
 
-    def __init__(self, ops: Sequence[Operation], write: Pending) -> None:
+    def __init__(self, ops: Sequence[Operation], write: Pending, item: bytes) -> None:
         self.ops = ops
+        self.has_subject = any(op.subject for op in ops)
         self.write = write
         self.call = Call(write.idempotency_key, is_new_key=True, rejections=0)
-        self.item = b""  # its encoding in a list
+        self.item = item  # its encoding in a list
+        self.rejection: Rejection | None = None  # of an add in a list, not proven yet
         self.result: Receipt | ScribeError | None = None
 
     def fail(self, error: ScribeError, outage: Outage) -> None:
@@ -55,96 +57,128 @@ class _Batch:
         self.result = error
 
 
+class _Reply(NamedTuple):
+    """What the request of a list has yielded for one batch, which may be nothing."""
+
+    may_be_applied: bool
+    item: bytes | ServerError | None = None  # its receipt or its problem
+    attached: Attached | None = None
+    error: ScribeError | None = None  # of the shared proofs, or of preparing to request them
+
+
 class WriteLists:
     """A verifying client proves every batch. Safe for concurrent use."""
 
-    def __init__(self, writes: Writes) -> None:
+    def __init__(self, writes: Writes, rejections: RejectionChecks | None) -> None:
         self._writes = writes
         self._checks = writes.checks
+        self._rejections = rejections
         self._transport = writes.transport
+        [self._retention] = self._transport.retention_header().values()
+        # A slow key store delays a whole list, so calls that do not need it have their own lists.
+        self._plain = Combiner(self._transport.io, self._exchange)
+        self._encrypted = Combiner(self._transport.io, self._exchange)
 
-    async def send(
-        self, batches: Sequence[Sequence[Operation]], outage: Outage
-    ) -> list[Receipt | ScribeError]:
-        """Return the receipt or the error of each batch. No batch may have a check."""
-        results: list[Receipt | ScribeError] = []
-        if not batches:
-            return results
-        for listed in self._split(batches):
-            if len(listed) > 1 and not outage.cause:
-                await self._send_list(listed, outage)
-            for batch in listed:
-                if not batch.result:
-                    await self._send_alone(batch, outage)
-                assert batch.result
-                results.append(batch.result)
-        return results
+    def begin(self, ops: Sequence[Operation]) -> ListedBatch:
+        """Return a batch with a new idempotency key. It must not have a check."""
+        key = generate_idempotency_key()
+        item = _list_wire.encode_batch(encode_batch(ops), key, self._retention)
+        return ListedBatch(ops, self._writes.begin_write(key, may_repeat=False), item)
 
-    def _split(self, batches: Sequence[Sequence[Operation]]) -> Iterator[list[_Batch]]:
-        """Yield lists within the limits. A batch that exceeds them has a list of its own."""
-        [retention] = self._transport.retention_header().values()
-        listed: list[_Batch] = []
-        size = count = 0
-        for ops in batches:
-            key = generate_idempotency_key()
-            batch = _Batch(ops, self._writes.begin_write(key, may_repeat=False))
-            if len(batches) > 1:
-                batch.item = _list_wire.encode_batch(encode_batch(ops), key, retention)
-            size += len(batch.item)
-            count += len(ops)
-            is_too_large = size > _list_wire.MAX_BYTES or count > _MAX_OPERATIONS
-            if listed and (is_too_large or len(listed) == _list_wire.MAX_WRITES):
-                yield listed
-                listed, size, count = [], len(batch.item), len(ops)
-            listed.append(batch)
-        if listed:
-            yield listed
+    async def send_once(self, batches: list[ListedBatch], outage: Outage) -> None:
+        """Send batches that fit a list, and set their rejections and the results that are final.
 
-    async def _send_alone(self, batch: _Batch, outage: Outage) -> None:
+        A single batch shares the request of concurrent calls, or else is sent alone.
+        """
+        listed = []
+        for batch in batches:
+            try:
+                outage.check(needs_key_store=batch.has_subject)
+                listed.append(batch)
+            except ScribeError as error:
+                batch.fail(error, outage)
+        if len(listed) == 1:
+            await self._send_combined(listed[0], outage)
+        elif listed:
+            replies = await self._exchange(listed)
+            for batch, reply in zip(listed, replies, strict=True):
+                await self._accept_reply(batch, reply, outage)
+
+    async def send_alone(self, batch: ListedBatch, outage: Outage) -> None:
+        """Send a batch with the client's retries, and set its result."""
         try:
-            outage.check()
+            outage.check(needs_key_store=batch.has_subject)
             batch.result = await self._writes.send_batch(
                 batch.call, batch.write, batch.ops, prove=bool(self._checks)
             )
         except ScribeError as error:
             batch.fail(error, outage)
 
-    async def _send_list(self, listed: list[_Batch], outage: Outage) -> None:
-        """Send a list, and set the results that are final."""
+    async def select_justified(self, listed: list[ListedBatch], outage: Outage) -> set[ListedBatch]:
+        """Return the batches of a list whose rejection the state at their place explains."""
+        rejections = _place_rejections(listed)
+        if not self._rejections:
+            return set(rejections)
+        verdicts = await self._rejections.verdicts.run(list(rejections.values()), outage)
+        justified = set()
+        for batch, verdict in zip(rejections, verdicts, strict=True):
+            if verdict is True:
+                justified.add(batch)
+            elif isinstance(verdict, ScribeError) and (outage.cause or is_distrust(verdict)):
+                batch.call.may_be_applied = True  # A server that lies may have applied the batch.
+                batch.fail(verdict, outage)
+        return justified
+
+    async def _send_combined(self, batch: ListedBatch, outage: Outage) -> None:
+        size, operations = len(batch.item), len(batch.ops)
+        alone = partial(self.send_alone, batch, outage)
+        if not _list_wire.ListSize().can_add(size, operations):
+            await alone()
+            return
+        combiner = self._encrypted if batch.has_subject else self._plain
+        reply = await combiner.run(batch, alone, size, operations)
+        if reply:
+            await self._accept_reply(batch, reply, outage)
+        elif not batch.result:
+            # The shared request may still be in flight.
+            batch.call.may_be_applied = True
+
+    async def _exchange(self, listed: list[ListedBatch]) -> list[_Reply]:
+        """Send a list. This changes no batch, because its caller may have continued alone."""
         attached = self._checks.attach() if self._checks else None
         try:
             request = await self._build_request(listed, attached)
         except ScribeError as error:
-            outage.observe(error)
-            return
+            return [_Reply(may_be_applied=False, error=error)] * len(listed)
         try:
             response = await self._transport.send_write_once(request)
             results = _list_wire.parse_results(response, len(listed), has_proofs=bool(attached))
         except ScribeError:
-            for batch in listed:
-                batch.call.may_be_applied = request.may_be_applied
-            return
-        receipts, problems = [], []
-        for batch, item in zip(listed, results.items, strict=True):
-            if isinstance(item, ServerError):
-                batch.call.may_be_applied = may_be_applied(item)
-                problems.append((batch, item))
-            else:
-                batch.call.may_be_applied = True
-                receipts.append((batch, item))
+            return [_Reply(request.may_be_applied)] * len(listed)
+        failure = None
         try:
             if attached:
                 await attached.receive_list(results.answer, results.state)
         except ScribeError as error:
-            for batch, _ in receipts:
-                batch.fail(error, outage)
-        else:
-            for batch, document in receipts:
-                await self._accept_receipt(batch, document, attached, outage)
-        for batch, problem in problems:
-            await self._accept_problem(batch, problem, outage)
+            failure = error
+        return [
+            _Reply(isinstance(item, bytes) or may_be_applied(item), item, attached, failure)
+            for item in results.items
+        ]
 
-    async def _build_request(self, listed: list[_Batch], attached: Attached | None) -> Request:
+    async def _accept_reply(self, batch: ListedBatch, reply: _Reply, outage: Outage) -> None:
+        batch.call.may_be_applied = reply.may_be_applied
+        if isinstance(reply.item, ServerError):
+            _accept_problem(batch, reply.item)
+        elif reply.item is None:
+            if reply.error:
+                outage.observe(reply.error)
+        elif reply.error:
+            batch.fail(reply.error, outage)
+        else:
+            await self._accept_receipt(batch, reply.item, reply.attached, outage)
+
+    async def _build_request(self, listed: list[ListedBatch], attached: Attached | None) -> Request:
         ops = [op for batch in listed for op in batch.ops]
         params = await attached.request(ops, True, "entries") if attached else None
         headers = {"Content-Type": _list_wire.MEDIA_TYPE, REJECTIONS_HEADER: "0"}
@@ -159,7 +193,7 @@ class WriteLists:
         )
 
     async def _accept_receipt(
-        self, batch: _Batch, document: bytes, attached: Attached | None, outage: Outage
+        self, batch: ListedBatch, document: bytes, attached: Attached | None, outage: Outage
     ) -> None:
         try:
             outage.check()
@@ -173,18 +207,29 @@ class WriteLists:
         except ScribeError as error:
             batch.fail(error, outage)
 
-    async def _accept_problem(self, batch: _Batch, problem: ServerError, outage: Outage) -> None:
-        """Set a rejection as the result, if it is about a key whose proven state explains it."""
-        if not isinstance(problem, AddRejectedError | ConditionFailedError) or outage.cause:
-            # The problem may be temporary, or caused by another write of the list.
-            return
-        batch.call.count_rejection(problem)
-        name_rejected_add(problem, batch.ops)
-        try:
-            if not self._checks or await self._checks.is_justified(problem, batch.ops, None):
-                batch.result = problem
-        except (VerificationError, InconclusiveError) as error:
-            batch.call.may_be_applied = True  # A server that lies may have applied the batch.
-            batch.fail(error, outage)
-        except ScribeError as error:
-            batch.fail(error, outage)
+
+def _accept_problem(batch: ListedBatch, problem: ServerError) -> None:
+    if not isinstance(problem, AddRejectedError | ConditionFailedError):
+        # The problem may be temporary, or caused by another write of the list.
+        return
+    batch.call.count_rejection(problem)
+    name_rejected_add(problem, batch.ops)
+    index = problem.op_index or 0
+    op = batch.ops[index] if 0 <= index < len(batch.ops) else None
+    if isinstance(op, Add):
+        batch.rejection = Rejection(problem, batch.ops[: index + 1])
+    elif isinstance(op, PutOrRead) and isinstance(problem, ConditionFailedError):
+        batch.result = problem
+
+
+def _place_rejections(listed: list[ListedBatch]) -> dict[ListedBatch, Rejection]:
+    """Place each rejection before the next receipt, or else after the last one."""
+    receipts = [batch.result for batch in listed if isinstance(batch.result, Receipt)]
+    size = receipts[-1].seq + receipts[-1].count if receipts else None
+    rejections = {}
+    for batch in reversed(listed):
+        if isinstance(batch.result, Receipt):
+            size = batch.result.seq
+        elif batch.rejection:
+            rejections[batch] = batch.rejection._replace(size=size)
+    return rejections

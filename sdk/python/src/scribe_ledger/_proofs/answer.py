@@ -50,7 +50,8 @@ def encode_question(q: Question, at_least: int, is_stale: bool) -> bytes:
         kind, fields = _QUERY, encode(s.index, len(s.eq), *s.eq, s.from_, s.to, q.cursor, q.limit)
         flags |= s.history << 5
     else:
-        kind, fields = _KEYS, encode(len(q.keys)) + b"".join(encode(key, 0) for key in q.keys)
+        items = zip(q.keys, q.befores or [0] * len(q.keys), strict=True)
+        kind, fields = _KEYS, encode(len(q.keys)) + b"".join(encode(*item) for item in items)
     time = to_micros(q.time).to_bytes(8, "big", signed=True) if q.time else b""
     head = bytes([kind, flags]) + secrets.token_bytes(16)
     return head + encode(at_least, q.size or 0) + time + fields

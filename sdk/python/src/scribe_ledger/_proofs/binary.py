@@ -49,6 +49,8 @@ class Question:
     reverse: bool = False
     values: bool = False
     whole_ledger: bool = False
+    befores: Sequence[int] = ()  # for a signed answer: the seq that each key's version must precede
+    following: int = 0  # for a state proof: how many entries to show after the state
 
     @property
     def size(self) -> int | None:

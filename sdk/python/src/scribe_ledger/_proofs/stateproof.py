@@ -1,8 +1,10 @@
 """State proofs, as defined in docs/reference/format/state-proof.md."""
 
+from bisect import bisect_left
 from collections.abc import Iterator
 from functools import cached_property
 from itertools import takewhile
+from operator import attrgetter
 from typing import NamedTuple
 
 from .._encoding import KeyRange
@@ -18,6 +20,7 @@ from .shown import Run, ShownLeaves
 
 Opened = tuple[bytes, SubjectClaim]  # a checked value with its subject
 
+_SEQ = attrgetter("seq")
 _MAX_VIEW_ENTRIES = 4096  # which also bounds its runs
 
 
@@ -164,6 +167,25 @@ class ShownState(ShownEntries):
 
         seqs = sorted(seq for seq, entry in self._known.items() if is_useful(entry))
         return View({seq: self._known[seq] for seq in seqs[-_MAX_VIEW_ENTRIES:]})
+
+
+class StateBeforeWrites:
+    """The state before a run of writes, with the proven entries that follow it."""
+
+    def __init__(self, state: ShownState) -> None:
+        self._state = state
+        following = state.find_following()
+        self.sizes = range(state.size, state.size + len(following) + 1)  # those that it decides
+        self._versions: dict[bytes, list[Record]] = {}
+        for record in following:
+            if record.op != SEGMENT:
+                self._versions.setdefault(record.key, []).append(record)
+
+    def find_before(self, key: bytes, size: int) -> Record | None:
+        """Return the newest version of a key among the first size entries."""
+        versions = self._versions.get(key, [])
+        count = bisect_left(versions, size, key=_SEQ)
+        return versions[count - 1] if count else self._state.find_newest(key)
 
 
 def _parse_entry(record: Record, descriptor: bytes) -> _Known:

@@ -1,0 +1,144 @@
+"""Lets the concurrent calls of one client share a request.
+
+A call that finds no request in flight sends its own immediately. Calls that arrive meanwhile form a
+group, whose request follows. Overlapping requests would be slower: each response links its
+checkpoint only to the pin of its request, so the later one would need a consistency proof.
+
+A group's request runs in a task or thread of its own, so any member can be cancelled or interrupted
+without affecting the others. Every wait is bounded. A group overtakes a slow request, and members
+whose shared request is slow continue alone.
+"""
+
+import time
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from functools import partial
+from typing import Generic, TypeVar
+
+from ._errors import ScribeError
+from ._fork import STATE_LOCK
+from ._io import IO
+from ._list_wire import ListSize
+
+T = TypeVar("T")
+R = TypeVar("R")
+
+_MAX_QUEUE_WAIT = 0.05  # seconds for which a group waits for the preceding request
+_MAX_SHARED_WAIT = 1.0  # seconds for which a member waits for its group's request
+_WAIT_PER_ITEM = 0.004  # extends both, because a large request is not a stalled one
+
+
+class _Group(Generic[T, R]):
+    """The calls of one request. STATE_LOCK guards `is_open`, `items` and `size`."""
+
+    def __init__(self, layer: IO, start: float) -> None:
+        self.owner = layer.get_owner()
+        self.start = start  # when the request was sent, or will be at the latest
+        self.is_open = False  # Further calls can join.
+        self.is_active = True  # A new call is not a lone one.
+        self.items: dict[object, T] = {}  # by ticket
+        self.size = ListSize()
+        self.results: dict[object, R] = {}
+        self.done = layer.create_event()
+
+    @property
+    def extra_wait(self) -> float:
+        return self.size.writes * _WAIT_PER_ITEM
+
+    def close(self) -> dict[object, T]:
+        """Admit no further call, and return the items of the calls that are still waiting."""
+        with STATE_LOCK:
+            self.is_open = False
+            return self.items.copy()
+
+
+class Combiner(Generic[T, R]):
+    """`send` returns one result for each item. Safe for concurrent use."""
+
+    def __init__(self, layer: IO, send: Callable[[list[T]], Awaitable[list[R]]]) -> None:
+        self._io = layer
+        self._send = send
+        self._last: _Group[T, R] | None = None  # guarded by STATE_LOCK
+
+    async def run(
+        self, item: T, alone: Callable[[], Awaitable[R | None]], size: int = 0, operations: int = 0
+    ) -> R | None:
+        """Return the item's result from a shared request, or in a lone call that of `alone`.
+
+        Return None if the shared request has failed or is slow. It may still take effect.
+        """
+        ticket = object()
+        with STATE_LOCK:
+            last = self._get_active_group()
+            if last and last.is_open and last.size.can_add(size, operations):
+                group = last
+            else:
+                group = self._add_group(last)
+            group.items[ticket] = item
+            group.size.add(size, operations)
+        if not last:
+            return await self._run_alone(group, alone)
+        try:
+            if group is not last:
+                self._io.spawn(partial(self._dispatch, group, last))
+            await self._await_results(group)
+            return group.results.pop(ticket, None)
+        finally:
+            # A call that is cancelled before its group's request must not be sent.
+            with STATE_LOCK:
+                del group.items[ticket]
+
+    def _get_active_group(self) -> _Group[T, R] | None:
+        """Return the newest group, unless it has ended or is another process's or event loop's."""
+        last = self._last
+        if last and last.is_active and last.owner == self._io.get_owner():
+            return last
+        return None
+
+    def _add_group(self, previous: _Group[T, R] | None) -> _Group[T, R]:
+        group: _Group[T, R] = _Group(self._io, time.monotonic())
+        if previous:
+            group.start = max(group.start, previous.start) + _MAX_QUEUE_WAIT + previous.extra_wait
+            group.is_open = True
+        self._last = group
+        return group
+
+    async def _run_alone(
+        self, group: _Group[T, R], alone: Callable[[], Awaitable[R | None]]
+    ) -> R | None:
+        try:
+            return await alone()
+        finally:
+            group.is_active = False
+            group.items.clear()
+            group.done.set()
+
+    async def _await_results(self, group: _Group[T, R]) -> None:
+        remaining = _MAX_SHARED_WAIT
+        while remaining > 0:
+            if await group.done.wait(min(remaining, _MAX_SHARED_WAIT)):
+                return
+            remaining = group.start + _MAX_SHARED_WAIT + group.extra_wait - time.monotonic()
+        # The request has stalled, or its task or thread has never started.
+        group.close()
+        group.is_active = False
+
+    async def _dispatch(self, group: _Group[T, R], previous: _Group[T, R]) -> None:
+        try:
+            await previous.done.wait(group.start - time.monotonic())
+            await self._io.sleep(0)  # The callers of that request may have further calls.
+            items = group.close()
+            group.start = time.monotonic()
+            await self._send_group(group, items)
+            if len(items) > 1:
+                # Otherwise the first member to call again would be taken for a lone caller.
+                await self._io.sleep(0)
+        finally:
+            group.is_active = False
+
+    async def _send_group(self, group: _Group[T, R], items: dict[object, T]) -> None:
+        # After a failure, or if the client was closed, each member gets its own error alone.
+        with suppress(ScribeError, RuntimeError):
+            results = await self._send(list(items.values())) if items else []
+            group.results = dict(zip(items, results, strict=True))
+        group.done.set()

@@ -1,0 +1,173 @@
+"""Checks that an earlier call has moved the amounts that its record claims.
+
+See "The amounts of an earlier call" in docs/reference/format/transfer.md.
+"""
+
+from collections.abc import Mapping
+from hashlib import sha256
+from itertools import chain
+from typing import NamedTuple
+
+from ._answers import WITH_VALUES, Answers
+from ._balances import has_commitment, parse_balance
+from ._consistency import NO_STORE_RETRIES, Consistency
+from ._encoding import to_micros
+from ._errors import ScribeError, ServerError, VerificationError, is_distrust
+from ._io import IO
+from ._outage import Outage
+from ._place_prover import Place, PlaceProver
+from ._proofs.answer import MAX_INCLUDED
+from ._proofs.record import PUT, Record
+from ._results import Entry
+from ._shared_read import SharedRead
+from ._transfer_records import parse_amounts
+
+
+class Balance(NamedTuple):
+    """A proven entry. `value` is None unless the server has shown that it is an integer."""
+
+    record: Record
+    value: int | None
+
+
+class Amounts:
+    """Compares one applied record with the entries that are read for it. It performs no I/O."""
+
+    def __init__(self, record: Entry) -> None:
+        self._record = record
+        self.seqs, self._adds = parse_amounts(record)
+        self._bound: list[Balance] = []
+        self.opening: dict[bytes, int | None] = {}  # the balances before `seqs`, as far as known
+        self.error: ScribeError | None = None
+
+    def bind(self, entries: Mapping[int, Balance]) -> None:
+        """Select the entries that are bound to the record."""
+        written = to_micros(self._record.time), self._record.principal.encode()
+        for seq in self.seqs:
+            entry = entries.get(seq)
+            if not entry or entry.record.op != PUT or not has_commitment(entry.record.content_type):
+                return
+            if (entry.record.micros, entry.record.principal) != written:
+                return
+            self._bound.append(entry)
+
+    @property
+    def places(self) -> list[Place]:
+        """The places of the versions that precede the bound entries."""
+        return [Place(self.seqs.start, entry.record.key) for entry in self._bound]
+
+    def infer_opening(self, versions: Mapping[Place, Record | None]) -> list[int]:
+        """Set the opening balances that hashes confirm, and return the seqs of the others."""
+        unread = []
+        for (record, value), (_, amount) in zip(self._bound, self._adds, strict=False):
+            if record.key in self.opening:
+                continue
+            version = versions[Place(self.seqs.start, record.key)]
+            expected = (value or 0) - amount
+            if not version or version.op != PUT:
+                self.opening[record.key] = 0
+            elif version.digest == sha256(b"%d" % expected).digest():
+                self.opening[record.key] = expected
+            else:
+                self.opening[record.key] = None
+                unread.append(version.seq)
+        return unread
+
+    def note_failure(self, error: ScribeError) -> None:
+        """Keep the error of an invalid proof. Any other only leaves the amounts unproven."""
+        if is_distrust(error):
+            self.error = error
+
+    def compare(self) -> bool | ScribeError:
+        """Report whether all amounts are proven, or return the error of a failed verification."""
+        if self.error:
+            return self.error
+        balances = self.opening.copy()
+        matches = 0
+        for (record, value), (key, amount) in zip(self._bound, self._adds, strict=False):
+            before = balances.get(record.key)
+            change = None if value is None or before is None else value - before
+            if record.key != key or change not in (None, amount):
+                return VerificationError(
+                    f"the balance in entry {record.seq} contradicts the transfer's record in entry "
+                    f"{self._record.seq}"
+                )
+            matches += change is not None
+            balances[key] = value
+        return matches == len(self._adds)
+
+
+class AmountChecks:
+    """Safe for concurrent use."""
+
+    def __init__(self, layer: IO, answers: Answers, places: PlaceProver) -> None:
+        self._answers = answers
+        self._places = places
+        self._entries = SharedRead(layer, self._read_entries)
+        self._versions = SharedRead(layer, self._read_versions)
+
+    async def check(self, records: list[Entry], outage: Outage) -> list[bool | ScribeError]:
+        """Return the result of `Amounts.compare` for each applied record."""
+        checks = [Amounts(record) for record in records]
+        following = await self._fetch({check: list(check.seqs) for check in checks}, outage)
+        for check, entries in following.items():
+            check.bind(entries)
+        unread = await self._infer_opening([check for check in checks if check.places], outage)
+        preceding = await self._fetch(unread, outage)
+        for check, entries in preceding.items():
+            check.opening |= {record.key: value for record, value in entries.values()}
+        return [check.compare() for check in checks]
+
+    async def _infer_opening(
+        self, checks: list[Amounts], outage: Outage
+    ) -> dict[Amounts, list[int]]:
+        places = [check.places for check in checks]
+        results = await self._versions.run(places, outage, NO_STORE_RETRIES)
+        unread = {}
+        for check, versions in zip(checks, results, strict=True):
+            if isinstance(versions, ScribeError):
+                check.note_failure(versions)
+            elif seqs := check.infer_opening(versions):
+                unread[check] = seqs
+        return unread
+
+    async def _fetch(
+        self, seqs: dict[Amounts, list[int]], outage: Outage
+    ) -> dict[Amounts, dict[int, Balance]]:
+        results = await self._entries.run(list(seqs.values()), outage, NO_STORE_RETRIES)
+        found = {}
+        for check, entries in zip(seqs, results, strict=True):
+            if isinstance(entries, ScribeError):
+                check.note_failure(entries)
+            else:
+                found[check] = entries
+        return found
+
+    async def _read_entries(
+        self, wanted: list[list[int]], consistency: Consistency
+    ) -> list[dict[int, Balance]]:
+        ordered = sorted(set(chain.from_iterable(wanted)))
+        found: dict[int, Balance] = {}
+        for start in range(0, len(ordered), MAX_INCLUDED):
+            found |= await self._read_page(ordered[start : start + MAX_INCLUDED], consistency)
+        return [{seq: found[seq] for seq in seqs if seq in found} for seqs in wanted]
+
+    async def _read_page(self, seqs: list[int], consistency: Consistency) -> dict[int, Balance]:
+        try:
+            shown = await self._answers.fetch(seqs, WITH_VALUES, consistency)
+        except ServerError as error:
+            if error.code not in ("proof_unavailable", "bad_request"):
+                raise
+            # An archive reader or an older node would also decline each half of the read.
+            return {}
+        found = {}
+        for seq, record in shown.records.items():
+            opened = shown.open(record)
+            found[seq] = Balance(record, parse_balance(opened[0]) if opened else None)
+        return found
+
+    async def _read_versions(
+        self, wanted: list[list[Place]], consistency: Consistency
+    ) -> list[dict[Place, Record | None]]:
+        versions = await self._places.prove(chain.from_iterable(wanted), consistency)
+        return [versions] * len(wanted)

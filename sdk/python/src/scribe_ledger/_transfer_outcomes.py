@@ -1,0 +1,70 @@
+"""Reads the outcomes that earlier calls have recorded: step 4 of a transfer."""
+
+from dataclasses import replace
+
+from ._consistency import Consistency
+from ._errors import ScribeError, transfer_unknown
+from ._io import IO
+from ._outage import Outage
+from ._reads import Reads
+from ._results import Entry, TransferResult
+from ._shared_read import SharedRead
+from ._transfer_amounts import AmountChecks
+from ._transfer_records import TransferRequest
+
+# The result of a transfer, the error of reading its record, or None if it has no record.
+Recorded = TransferResult | ScribeError | None
+
+
+class Outcomes:
+    """Safe for concurrent use."""
+
+    def __init__(self, layer: IO, reads: Reads, amounts: AmountChecks | None) -> None:
+        self._reads = reads
+        self._amounts = amounts
+        self._records = SharedRead(layer, self._read_records)
+
+    async def read(
+        self, requests: list[TransferRequest], outage: Outage
+    ) -> dict[TransferRequest, Recorded]:
+        results: dict[TransferRequest, Recorded] = {}
+        applied: list[tuple[TransferRequest, Entry, TransferResult]] = []
+        versions = await self._records.run(requests, outage)
+        for request, found in zip(requests, versions, strict=True):
+            if isinstance(found, ScribeError):
+                results[request] = found
+                continue
+            record, *data = found
+            if not record:
+                results[request] = None
+                continue
+            result = _compare(request, record, *data)
+            results[request] = result
+            if result.outcome == "applied_before":
+                applied.append((request, record, result))
+        if not self._amounts:
+            return results
+        verdicts = await self._amounts.check([record for _, record, _ in applied], outage)
+        for (request, _, result), verdict in zip(applied, verdicts, strict=True):
+            if isinstance(verdict, ScribeError):
+                results[request] = TransferResult("unknown", error=transfer_unknown(verdict))
+            elif not verdict:
+                results[request] = replace(result, amounts_unproven=True)
+        return results
+
+    async def _read_records(
+        self, requests: list[TransferRequest], consistency: Consistency
+    ) -> list[list[Entry | None]]:
+        keys = list(dict.fromkeys(key for request in requests for key in request.keys))
+        entries, _ = await self._reads.get_many(keys, None, consistency)
+        found = dict(zip(keys, entries, strict=True))
+        return [[found[key] for key in request.keys] for request in requests]
+
+
+def _compare(request: TransferRequest, record: Entry, data: Entry | None = None) -> TransferResult:
+    try:
+        outcome, reason = request.compare(record, data)
+    except ScribeError as error:
+        return TransferResult("unknown", error=transfer_unknown(error))
+    existing = record if outcome == "conflict" and record.value is not None else None
+    return TransferResult(outcome, record.seq, record.proven, reason=reason, existing=existing)
