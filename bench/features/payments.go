@@ -109,8 +109,8 @@ func (b *bank) open(ctx context.Context, l *lab, members int) (err error) {
 func (b *bank) rows(name string) []paymentRow {
 	hot := func() int { return 0 }
 	rows := []paymentRow{b.newRow(name+", hot", hot, false), b.newRow(name+", spread", randomAccount, false), b.newRow(name+", hot, proven", hot, true)}
-	for _, perCall := range []int{1, transfersPerCall} {
-		rows = append(rows, pythonRows(name+", hot, proven", b.URL(), perCall, func(cents int64) { b.paidToHot.Add(cents) },
+	for _, load := range []pythonLoad{inProcesses(1), inProcesses(transfersPerCall), inTasks()} {
+		rows = append(rows, pythonRows(name+", hot, proven", b.URL(), load, func(cents int64) { b.paidToHot.Add(cents) },
 			"BENCH_ACCESS_KEY="+b.secret, "BENCH_VERIFIERS="+strings.Join(b.verifiers, " "))...)
 	}
 	return rows

@@ -55,7 +55,10 @@ func (p *postgresBank) rows() []paymentRow {
 		rows = append(rows, p.newRow(fmt.Sprint("hot, pool of ", n), "0", n))
 	}
 	rows = append(rows, p.newRow("spread", "random(1, :accounts)", *payers))
-	return append(rows, pythonRows("PostgreSQL, hot", p.URL, 1, func(int64) {})...)
+	for _, load := range []pythonLoad{inProcesses(1), inTasks()} {
+		rows = append(rows, pythonRows("PostgreSQL, hot", p.URL, load, func(int64) {})...)
+	}
+	return rows
 }
 
 func (p *postgresBank) newRow(name, payee string, connections int) paymentRow {
