@@ -70,6 +70,10 @@ class Appended(NamedTuple):
         return has_type and record.digest == self.digest
 
 
+def _find_records(writes: list[Appended], shown: Included) -> list[Record]:
+    return [shown.records[write.seq] for write in writes if write.seq in shown.records]
+
+
 class AppendedChecks:
     """`reads` reads encrypted values back, and does not verify them."""
 
@@ -83,11 +87,11 @@ class AppendedChecks:
         records: list[Record] = []
         for start in range(0, len(writes), MAX_INCLUDED):
             some = writes[start : start + MAX_INCLUDED]
-            seqs = {write.seq for write in some}
-            if not shown or not seqs <= shown.records.keys():
-                shown = await self._answers.fetch(sorted(seqs))
-            require(seqs <= shown.records.keys(), "the ledger lacks an entry of the receipt")
-            found = [shown.records[write.seq] for write in some]
+            found = _find_records(some, shown) if shown else []
+            if not shown or len(found) < len(some):
+                shown = await self._answers.fetch(sorted({write.seq for write in some}))
+                found = _find_records(some, shown)
+                require(len(found) == len(some), "the ledger lacks an entry of the receipt")
             await self.check(some, found, shown.checkpoint, shown)
             records += found
         return records

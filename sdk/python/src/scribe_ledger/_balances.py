@@ -1,7 +1,7 @@
 """The arithmetic of adds, as the ledger performs it."""
 
 import re
-from base64 import urlsafe_b64decode, urlsafe_b64encode
+from binascii import a2b_base64, b2a_base64
 from hashlib import sha256
 
 from ._operations import BALANCE_TYPE, COMMITTED_PREFIX, INT128, Add, Operation, Put
@@ -9,6 +9,7 @@ from ._operations import BALANCE_TYPE, COMMITTED_PREFIX, INT128, Add, Operation,
 MAX_BALANCE_BYTES = 64
 
 _COMMITTED = re.compile(COMMITTED_PREFIX.encode() + rb"([\w-]{43})")
+_TO_STANDARD_BASE64 = bytes.maketrans(b"-_", b"+/")
 _INTEGER = re.compile(rb"[ \t\r\n]*[+-]?[0-9]+[ \t\r\n]*")
 
 
@@ -55,9 +56,11 @@ class Sum(Put):
         """Report whether a content type commits to the request of the add."""
         if not (match := _COMMITTED.fullmatch(content_type)):
             return False
-        salt = urlsafe_b64decode(match[1] + b"=")[:16]
+        # The wrappers in base64 would take longer than the hash.
+        commitment = match[1].translate(_TO_STANDARD_BASE64) + b"="
+        salt = a2b_base64(commitment)[:16]
         digest = sha256(b"scribe add v1\n" + salt + self.request).digest()
-        return urlsafe_b64encode(salt + digest[:16]) == match[1] + b"="
+        return b2a_base64(salt + digest[:16], newline=False) == commitment
 
 
 def encode_request(add: Add, index: int, count: int, idempotency_key: str) -> bytes:

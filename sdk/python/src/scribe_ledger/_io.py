@@ -124,31 +124,41 @@ class _TaskEvent:
     """Unlike `asyncio.wait_for`, a wait needs no task, and ends in the loop's next iteration."""
 
     def __init__(self) -> None:
+        self._loop = asyncio.get_running_loop()
         self._is_set = False
         self._waiters: list[asyncio.Future[None]] = []
+        self._timer: Timer | None = None
+        self._timer_end = 0.0  # the earliest timeout of all waiters
 
     def set(self) -> None:
         self._is_set = True
-        for waiter in self._waiters:
-            _wake(waiter)
+        self._wake_all()
 
     async def wait(self, seconds: float) -> bool:
-        if self._is_set:
-            return True
-        loop = asyncio.get_running_loop()
-        waiter = loop.create_future()
-        self._waiters.append(waiter)
-        timer = loop.call_later(seconds, _wake, waiter)
-        try:
+        now = self._loop.time()
+        end = now + seconds
+        while not self._is_set and now < end:
+            if not self._timer or end < self._timer_end:
+                self._cancel_timer()
+                self._timer = self._loop.call_at(end, self._wake_all)
+                self._timer_end = end
+            waiter = self._loop.create_future()
+            self._waiters.append(waiter)
             await waiter
-        finally:
-            timer.cancel()
+            now = self._loop.time()
         return self._is_set
 
+    def _wake_all(self) -> None:
+        self._cancel_timer()
+        for waiter in self._waiters:
+            if not waiter.cancelled():
+                waiter.set_result(None)
+        self._waiters.clear()
 
-def _wake(waiter: asyncio.Future[None]) -> None:
-    if not waiter.done():
-        waiter.set_result(None)
+    def _cancel_timer(self) -> None:
+        if self._timer:
+            self._timer.cancel()
+            self._timer = None
 
 
 class _Pool(Generic[T]):

@@ -4,6 +4,7 @@ import json as jsonlib
 import re
 from base64 import b64encode
 from collections.abc import Sequence
+from functools import lru_cache
 from typing import Any
 
 from ._encoding import (
@@ -221,7 +222,7 @@ def encode_fields(op: Operation) -> bytes:
         return b'"op":"check","start_b64":"%b","end_b64":"%b","if_unchanged_since":%d' % bounds
     fields = b'"op":"%b","key%b"' % (op.kind.encode(), _encode_data(op.key))
     if op.content_type:
-        fields += b',"content_type":' + encode_json(op.content_type)
+        fields += b',"content_type":' + _encode_content_type(op.content_type)
     if op.subject:
         fields += b',"subject":' + encode_json(op.subject)
     if op.no_subject:
@@ -249,6 +250,11 @@ def _check_int128(number: int, name: str) -> int:
     if int(number) not in INT128:
         raise ValueError(f"{name} must be from -2**127 to 2**127 - 1")
     return int(number)
+
+
+@lru_cache(maxsize=16)
+def _encode_content_type(content_type: str) -> bytes:
+    return encode_json(content_type)
 
 
 def _encode_data(data: bytes) -> bytes:

@@ -1,7 +1,7 @@
 """The requests and records of transfers, as defined in docs/reference/format/transfer.md."""
 
+import os
 import re
-import secrets
 from collections.abc import Sequence
 from dataclasses import KW_ONLY, dataclass
 from typing import Any, Literal, NamedTuple
@@ -59,7 +59,7 @@ class _Stored(NamedTuple):
 class TransferRequest:
     """A valid transfer. The constructor raises ValueError or TypeError for any other."""
 
-    __slots__ = ("_data", "adds", "key", "subject")
+    __slots__ = ("_data", "accounts", "adds", "key", "subject")
 
     def __init__(self, transfer: Transfer) -> None:
         if not isinstance(transfer, Transfer):
@@ -69,6 +69,7 @@ class TransferRequest:
             raise ValueError("the key of a transfer must not end in /data")
         self.adds = list(transfer.adds)
         _check_adds(self.key, self.adds)
+        self.accounts = [add.key for add in self.adds]
         try:
             self._data = _encode_data(transfer.data)
         except RecursionError:
@@ -82,10 +83,6 @@ class TransferRequest:
     def keys(self) -> list[bytes]:
         """The key of the record, and that of the data if it has an entry."""
         return [self.key, self.key + _DATA_SUFFIX] if self.subject else [self.key]
-
-    @property
-    def accounts(self) -> list[bytes]:
-        return [add.key for add in self.adds]
 
     def build_batch(self, decline: DeclineReason | None) -> list[Operation]:
         """Return the batch that applies the transfer, or the one that records its decline."""
@@ -132,7 +129,7 @@ class TransferRequest:
             record += b',"has_subject":true'
         elif self._data != b"null":
             record += b',"data":' + self._data
-        return b'%b,"salt":"%b"}' % (record, secrets.token_hex(16).encode())
+        return b'%b,"salt":"%b"}' % (record, os.urandom(16).hex().encode())
 
     def _has_same_content(self, stored: _Stored, data: Entry | None) -> bool:
         adds = [

@@ -176,8 +176,7 @@ class WriteChecks:
         appended = [Appended(op, seq, time) for seq, op in enumerate(writes, first)] if time else []
         if prove:
             records = await self._appended.prove(appended, attached.shown)
-            pairs = zip(writes, records, strict=True)
-            if any(isinstance(op, Sum) and r.content_type == _UNCOMMITTED for op, r in pairs):
+            if _has_uncommitted_add(writes, records):
                 # This request asked for commitments, so an earlier one has appended the records.
                 is_repeated |= can_commit
             else:
@@ -286,13 +285,13 @@ class WriteChecks:
     ) -> Proven:
         """A record does not contain its condition or amount, so a proxy could alter them."""
         conditional = [op for op in ops if has_condition(op)]
-        keys = list(dict.fromkeys([*(op.key for op in conditional), *opening]))
+        keys = list(dict.fromkeys([op.key for op in conditional] + list(opening)))
         if not keys:
             return INCLUSION.to_proven(under)
         versions, proven = await attached.prove_before(keys, first, under)
         states = dict(zip(keys, versions, strict=True))
-        is_met = all(_holds(op, states[op.key]) for op in conditional)
-        require(is_met, "the write was applied although a condition failed")
+        for op in conditional:
+            require(_holds(op, states[op.key]), "the write was applied although a condition failed")
         await check_opening(self._reads, opening, states)
         return proven
 
@@ -312,6 +311,13 @@ class WriteChecks:
             return False
         record = (await self.answers.fetch([seq])).records.get(seq)
         return bool(record and record.is_client and record.key in check.keys)
+
+
+def _has_uncommitted_add(writes: list[Operation], records: list[Record]) -> bool:
+    for op, record in zip(writes, records, strict=True):
+        if record.content_type == _UNCOMMITTED and isinstance(op, Sum):
+            return True
+    return False
 
 
 def _holds(op: Operation, state: Record | None) -> bool:

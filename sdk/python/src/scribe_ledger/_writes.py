@@ -1,7 +1,7 @@
 """Puts, deletes and batches."""
 
 import json
-import secrets
+import os
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
@@ -34,7 +34,7 @@ INHERIT_HEADER = {"X-Scribe-Inherit-Subject": "1"}
 
 
 def generate_idempotency_key() -> str:
-    return secrets.token_hex(16)
+    return os.urandom(16).hex()
 
 
 def clean_idempotency_key(key: str) -> str:

@@ -85,6 +85,8 @@ def check_multi(
             return unused.pop()
         if width == 1:
             return leaves[i]
+        if j - i == width:  # The entries of a list of writes fill whole subtrees.
+            return root_of(leaves[i:j])
         k = 1 << (width - 1).bit_length() - 1  # `split` and `node_hash` are inlined for speed.
         middle = bisect_left(ordinals, low + k, i, j)
         left = subtree(low, k, i, middle)
