@@ -33,6 +33,7 @@ TESTDATA = Path(__file__).parents[2] / "testdata"
 PROOF_CHOICES = TESTDATA / "proof_choice.json"  # see test_proof_choice.py
 REREAD = TESTDATA / "reread.json"  # see test_trust_rules.py
 TRANSFERS = TESTDATA / "transfers.json"  # see test_transfers.py
+AMOUNTS = TESTDATA / "transfer_amounts.json"  # see test_transfer_amounts.py
 SPANS = TESTDATA / "index_spans.json"
 CURSORS = TESTDATA / "cursor.json"
 HINTS = TESTDATA / "hints.json"
@@ -278,7 +279,7 @@ RUNNERS: dict[str, Callable[[str, list[str], Fields], Result]] = {
 VECTORS = [
     pytest.param(path.stem, vector, id=f"{path.stem}: {vector['name']}")
     for path in sorted(TESTDATA.glob("*.json"))
-    if path not in (SPANS, HINTS, CURSORS, PROOF_CHOICES, REREAD, TRANSFERS, TIMES)
+    if path not in (SPANS, HINTS, CURSORS, PROOF_CHOICES, REREAD, TRANSFERS, AMOUNTS, TIMES)
     for vector in json.loads(path.read_bytes())
 ]
 
