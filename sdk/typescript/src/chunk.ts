@@ -81,7 +81,7 @@ export class ChunkSender {
   /** Returns the outcomes of as many of a chunk's first operations as fit into a request. */
   async send(chunk: Chunk, context: CallOptions): Promise<(Outcome | OutcomeUnknownError)[]> {
     const { prover, transport } = this;
-    await prover?.trust.load(context);
+    await prover?.trust.loadOnce(context);
     chunk.known ??= prover?.known.size ?? 0n;
     chunk.era ??= prover?.trust.era;
     let length = 0;

@@ -27,6 +27,28 @@ const path = (name: string) => join(ledger.dir, name);
 const connect = () =>
   new Client(ledger.url, { verify: ledger.key, trust: trustFile(path("trust")) });
 
+test("running clients notice a rollback behind the checkpoint of their shared file", async () => {
+  await ledger.start();
+  const [writer, idle, busy] = [connect(), connect(), connect()];
+  await writer.put("stock", "1", { prove: true });
+  await idle.get("stock");
+  await writer.put("stock", "2", { prove: true });
+  await busy.get("stock");
+  await ledger.kill();
+  cpSync(path("data"), path("old"), { recursive: true });
+  await ledger.start();
+  await writer.put("stock", "3", { prove: true });
+  await ledger.kill();
+  rmSync(path("data"), { recursive: true });
+  renameSync(path("old"), path("data"));
+  await ledger.start();
+  for (const client of [busy, idle, writer]) {
+    await expect(client.get("stock")).rejects.toThrow(RollbackError);
+    await expect(client.getMany(["stock"])).rejects.toThrow(RollbackError);
+    await expect(collect(client.range())).rejects.toThrow(RollbackError);
+  }
+});
+
 test("the trust file is shared with scribe, and exposes a rollback and a fork", async () => {
   await ledger.start();
   await connect().put("a", "1", { prove: true });

@@ -25,7 +25,7 @@ export async function requestProofs(
   hasDependentKeys: boolean,
   context: Context,
 ): Promise<AttachedProofs> {
-  await prover.trust.load(context);
+  await prover.trust.loadOnce(context);
   if (hasDependentKeys) await prover.access.load(context);
   // The receipt can bring the proof of the versions that the write depends on.
   const kind = hasDependentKeys ? chooseForConditions(prover.access)?.proof : undefined;

@@ -183,7 +183,7 @@ export class ProvenReader implements Reader {
     context: Context,
     known?: Obtained<Selection>,
   ): Promise<Listed | null> {
-    return this.run(context, async () => {
+    const read = async () => {
       const fetch = (at: Target) => this.prover.plain.fetchValue(key, at, context);
       const selected = known ?? (await this.select(key, target, { values: true }, fetch, context));
       const found = await this.locate(selected, target, fetch, context);
@@ -191,7 +191,9 @@ export class ProvenReader implements Reader {
       const { value } = found.response;
       await verifyPlaintext(found.record, value, found.subject);
       return { ...found, value };
-    });
+    };
+    // The read that has proven the selection has loaded the trust state, and converts the errors.
+    return known ? read() : this.run(context, read);
   }
 
   /** Proves the version that a target selects, with the proof that `chooseProof` picks. */

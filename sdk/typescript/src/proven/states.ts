@@ -38,13 +38,13 @@ export class StateProver {
   constructor(
     private readonly transport: Transport,
     private readonly trust: Trust,
-    private readonly known: Pick<KnownEntries, "size">,
+    private readonly known: Pick<KnownEntries, "size" | "currentCheckpoint">,
     private readonly access: Pick<Access, "markUnlimited">,
     private readonly freshness: Pick<Freshness, "maxAgeMs" | "checkAge" | "rememberTime">,
   ) {}
 
-  /** Returns a state that satisfies a request and is current. */
-  async prove(request: StateRequest, context: Context): Promise<State | Declined> {
+  /** Returns a state that satisfies a request and is current. It asks for `following` more entries. */
+  async prove(request: StateRequest, context: Context, following = 0n): Promise<State | Declined> {
     const { asOf } = request;
     const offer = this.offer();
     const atLeast = min(this.known.size, asOf);
@@ -52,9 +52,15 @@ export class StateProver {
     if (this.freshness.maxAgeMs !== undefined && atLeast !== asOf)
       request = { ...request, wholeLedger: true };
     const body = encodeRequest(request, atLeast, offer.encoded);
-    const post = { path: "/v1/proof/state", headers: { "content-type": MEDIA_TYPE }, body };
+    const path = "/v1/proof/state" + (following > 0n ? `?following=${following}` : "");
+    const post = { path, headers: { "content-type": MEDIA_TYPE }, body };
     const state = await this.send({ ...post, method: "POST" }, offer, context, MAX_PAGE_BYTES);
-    if (state instanceof Declined) return state;
+    if (state instanceof Declined) {
+      // The ledger may lack known entries. A segment proof would make it append others in their
+      // place, and so turn a rollback into a fork.
+      if (hasCode(state.cause, "bad_request")) await this.known.currentCheckpoint(context);
+      return state;
+    }
     const { size, checkpoint } = state.proof;
     check(size >= atLeast, "the proof covers fewer entries than are known to exist");
     check(size === min(checkpoint.size, asOf), "the proof is for another state than requested");

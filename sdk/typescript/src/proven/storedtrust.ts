@@ -49,6 +49,18 @@ export class StoredTrust {
     }
   }
 
+  /** Reports whether another client has saved a later checkpoint with the origin of `pin`. */
+  async isAheadOf(pin: Checkpoint | undefined): Promise<boolean> {
+    try {
+      const text = textOf(await this.store.load());
+      if (text === undefined || text === this.merged?.text) return false;
+      const saved = (await parseState(text)).pin;
+      return !pin || (saved.origin === pin.origin && saved.size > pin.size);
+    } catch {
+      return false; // The next merge reports an unusable store.
+    }
+  }
+
   /** Lets the next `save` overwrite the content. The audit progress of a lost pin is dropped. */
   markMerged({ text, state }: StoreContent, hasLostPin = false): void {
     this.merged = { text, audit: hasLostPin ? undefined : state?.audit };

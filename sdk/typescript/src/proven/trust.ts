@@ -14,6 +14,7 @@ import {
   InconclusiveError,
   type Loss,
   LostTailError,
+  RollbackError,
   TrustStoreError,
   UnwitnessedError,
   check,
@@ -97,8 +98,21 @@ export class Trust {
     return isSameHistory && origin === this.pin?.origin;
   }
 
-  /** Reads the store, if that has not happened yet. Every call must begin with it. */
+  /**
+   * Takes over the store's pin if that is ahead. Every read must begin with it, because a server that
+   * was rolled back can respond with a checkpoint that this client has already accepted.
+   */
   async load(context: Context): Promise<void> {
+    if (!this.stored?.hasMerged) return this.loadOnce(context);
+    if (!(await this.stored.isAheadOf(this.pin))) return;
+    await this.mutex.run(() => this.merge(context), context.signal);
+  }
+
+  /**
+   * Reads the store, if that has not happened yet. That suffices for a write, whose checkpoint is new
+   * and is therefore compared with the store.
+   */
+  async loadOnce(context: Context): Promise<void> {
     if (!this.stored || this.stored.hasMerged) return;
     await this.mutex.run(() => this.merge(context), context.signal);
   }
@@ -413,7 +427,14 @@ export class Trust {
       return;
     }
     const [older, newer] = inOrder(stored, pin);
-    await this.verifyConsistent(older, newer, context);
+    try {
+      await this.verifyConsistent(older, newer, context);
+    } catch (cause) {
+      // A server rejects the request if it has fewer entries than the newer pin.
+      if (!hasCode(cause, "bad_request")) throw cause;
+      const sizes = `it lacks some of the ${newer.size} entries of the pinned checkpoint`;
+      throw new RollbackError(`the server is behind, or was rolled back: ${sizes}`, { cause });
+    }
     this.pin = newer;
   }
 }

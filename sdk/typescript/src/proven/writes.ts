@@ -61,6 +61,8 @@ export async function sendChecked(
   const digests =
     writes.length === 1 ? [await digestOfOne(writes[0])] : isProven ? writes.map(digestOf) : [];
   const keys = prove ? dependentKeys(ops) : [];
+  // A batch of only checks is a read.
+  if (writes.length === 0) await prover.trust.load(context);
   const proofs = write.proofs ?? (await requestProofs(prover, prove, keys.length > 0, context));
   const pending = write.pending ?? beginWrite(prover, key);
   const unknown = (cause: unknown) => {
@@ -83,6 +85,7 @@ export async function sendChecked(
       if (write.isProvenByCaller?.(error)) throw error;
       if (upload && !upload.canRepeat()) since ??= pending.known;
       try {
+        await prover.trust.load(context);
         if (!(await isJustified(prover, error, ops, since, context))) {
           if (since === undefined) continue;
           throw unjustified();
