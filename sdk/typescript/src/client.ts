@@ -101,7 +101,7 @@ import {
 } from "./tenants.js";
 import { type TransactOptions, type TransactResult, transact } from "./transact.js";
 import type { Transaction } from "./transaction.js";
-import { type TransferLedger, transferMany, transferOne } from "./transfer/call.js";
+import { Transfers } from "./transfer/call.js";
 import type { Transfer, TransferAdd, TransferOptions } from "./transfer/request.js";
 import type { TransferResult } from "./transfer/result.js";
 import { flushWriters } from "./unflushed.js";
@@ -132,6 +132,7 @@ export class Client extends Closable {
   readonly #reader: Reader;
   readonly #calls = new Calls();
   readonly #commitAdds: boolean;
+  #lazyTransfers?: Transfers;
 
   /** Takes the URLs of one or more nodes, and sends nothing yet. */
   constructor(endpoints: string | URL | readonly (string | URL)[], options: ClientOptions = {}) {
@@ -419,24 +420,25 @@ export class Client extends Closable {
    * Moves amounts that sum to 0 between balances, and records the outcome under `key`. Every call
    * with that key gets the same outcome, and at most one is told "applied". A decline and a conflict
    * are results. After an error, repeat the call. A verifying client proves the result.
+   * Concurrent calls share their requests, but have no order.
    */
   transfer(
     key: Data,
     adds: readonly TransferAdd[],
     options: TransferOptions = {},
   ): Promise<TransferResult> {
-    return transferOne(this.#transferLedger, key, adds, options);
+    return this.#transfers.runOne(key, adds, options);
   }
 
   /**
-   * Sends up to 10,000 independent transfers in few requests, and returns one result for each. It
+   * Decides up to 10,000 transfers in order, in few requests, and returns one result for each. It
    * throws only if one is invalid, and then sends none. Repeat those whose outcome is "unknown".
    */
   transferMany(
     transfers: readonly Transfer[],
     options: CallOptions = {},
   ): Promise<TransferResult[]> {
-    return transferMany(this.#transferLedger, transfers, options);
+    return this.#transfers.runMany(transfers, options);
   }
 
   /**
@@ -693,13 +695,14 @@ export class Client extends Closable {
     return this.#prover !== undefined;
   }
 
-  get #transferLedger(): TransferLedger {
-    return {
+  get #transfers(): Transfers {
+    this.#lazyTransfers ??= new Transfers({
       transport: this.#transport,
       reader: this.#reader,
       prover: this.#prover,
       commitAdds: this.#commitAdds,
-    };
+    });
+    return this.#lazyTransfers;
   }
 
   get #subjects(): Subjects {

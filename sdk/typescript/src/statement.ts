@@ -15,6 +15,7 @@ import { GUARANTEES } from "./proven/choice.js";
 import { failProof } from "./proven/failure.js";
 import type { Using } from "./proven/prover.js";
 import type { Reader } from "./reader.js";
+import { RECORD_TYPE } from "./transfer/record.js";
 import { envelopeOf } from "./verify/envelope.js";
 import { verifyStatus } from "./verify/erasure.js";
 import { isExpiry } from "./verify/expiry.js";
@@ -42,6 +43,8 @@ export interface StatementLine {
   balance?: bigint;
   /** The version of the account. */
   entry: Entry;
+  /** The key of the transfer's record, if the batch begins with one that the caller may read. */
+  transferKey?: string;
   /** The other entries of `entry.batch` that the caller may read, with their values. */
   others: Entry[];
   /**
@@ -96,10 +99,11 @@ function toBalance(listed: Listed | undefined): bigint | undefined {
   return typeof balance === "bigint" ? balance : undefined;
 }
 
-/** Returns the seqs of the other entries of a batch, or none if it is too large. */
+/** Returns the seqs of the other entries of a batch. Of one that is too large, only the first counts. */
 function otherSeqs({ batch, record }: Listed): bigint[] {
-  if (!batch || batch.count > MAX_BATCH) return [];
-  const seqs = Array.from({ length: batch.count }, (_, i) => batch.firstSeq + BigInt(i));
+  if (!batch) return [];
+  const length = batch.count > MAX_BATCH ? 1 : batch.count;
+  const seqs = Array.from({ length }, (_, i) => batch.firstSeq + BigInt(i));
   return seqs.filter((seq) => seq !== record.seq);
 }
 
@@ -109,12 +113,15 @@ async function toLines(source: Source, page: Change[], context: Context): Promis
   const seesAll = found && source.prover && !source.prover.access.scope.hasPrefixes;
   return page.map(([own, older]) => {
     const [wanted, { record, batch }, entry] = [otherSeqs(own), own, new Entry(own)];
-    const others = wanted.flatMap((seq) => found?.get(seq) ?? []);
-    check(!seesAll || others.length === wanted.length, "a batch lacks an entry");
+    const shown = wanted.flatMap((seq) => found?.get(seq) ?? []);
+    check(!seesAll || shown.length === wanted.length, "a batch lacks an entry");
     check(
-      others.every(({ record: r }) => r.time === record.time && r.principal === record.principal),
+      shown.every(({ record: r }) => r.time === record.time && r.principal === record.principal),
       "an entry cannot be in the batch of its line",
     );
+    const others = batch && batch.count <= MAX_BATCH ? shown : [];
+    const first = [own, ...shown].find((listed) => listed.record.seq === batch?.firstSeq)?.record;
+    const isTransfer = first?.contentType === RECORD_TYPE;
     const [balance, preceding] = [toBalance(own), toBalance(older)];
     return serializable({
       seq: entry.seq,
@@ -122,6 +129,7 @@ async function toLines(source: Source, page: Change[], context: Context): Promis
       amount: balance === undefined || preceding === undefined ? undefined : balance - preceding,
       balance,
       entry,
+      ...(isTransfer && { transferKey: toText(first.key) }),
       others: others.map((other) => new Entry({ ...other, batch })),
       incomplete:
         (batch?.count ?? 0) > (found ? MAX_BATCH : 1) ||

@@ -56,6 +56,16 @@ function entryOf(entry) {
   };
 }
 
+function detailsOf({ outcome, reason, amountsUnproven }) {
+  return {
+    outcome,
+    reason_code: reason?.code,
+    reason_key: reason?.key,
+    reason_balance: reason?.balance?.toString(),
+    amounts_unproven: amountsUnproven,
+  };
+}
+
 async function collect(entries, convert = entryOf) {
   const list = [];
   for await (const entry of entries) list.push(convert(entry));
@@ -183,17 +193,19 @@ const operations = {
     return {};
   },
   async pay(r) {
-    const transfers = r.transfers.map(({ key, from, to, amount, data }) => ({
-      key,
+    const transfers = r.transfers.map((t) => ({
+      key: t.key,
       adds: [
-        { key: from, amount: -amount, min: 0 },
-        { key: to, amount },
+        { key: t.from, amount: -t.amount, ...(!t.unbounded && { min: 0 }) },
+        { key: t.to, amount: t.amount, ifExists: t.if_exists },
       ],
-      data: JSON.parse(data),
+      data: JSON.parse(t.data || "null"),
+      ...(t.subject && { subject: t.subject }),
     }));
-    if (transfers.length > 1) return (await client.transferMany(transfers)).map((t) => t.outcome);
-    const [{ key, adds, data }] = transfers;
-    return [(await client.transfer(key, adds, { data })).outcome];
+    const describe = r.details ? detailsOf : (result) => result.outcome;
+    if (transfers.length !== 1) return (await client.transferMany(transfers)).map(describe);
+    const [{ key, adds, ...options }] = transfers;
+    return [describe(await client.transfer(key, adds, options))];
   },
   async bulk(r) {
     const seqs = [];

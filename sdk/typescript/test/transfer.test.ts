@@ -1,5 +1,6 @@
 // A transfer's key has one outcome, for every call and every kind of access key.
 
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import {
@@ -17,7 +18,7 @@ import {
   VerificationError,
 } from "scribe-ledger";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { Ledger, loadVectors } from "./harness.js";
+import { Ledger, collect, jsonOnly, loadVectors } from "./harness.js";
 
 const ledger = new Ledger().withErasure();
 const keyOf = (name: string) => readFileSync(join(ledger.dir, name), "utf8").trim();
@@ -97,6 +98,14 @@ const pay = (amount: number): TransferAdd[] => [
 ];
 const payments = (count: number, more?: Partial<Transfer>): Transfer[] =>
   Array.from({ length: count }, (_, i) => ({ key: `${id}/${i}`, adds: pay(1), ...more }));
+const topUp = (amount: number, more?: Partial<Transfer>): Transfer => ({
+  key: `${id}/top-up`,
+  adds: [
+    { key: "t/bank", amount: -amount },
+    { key: ann, amount },
+  ],
+  ...more,
+});
 const balance = async (key: string) => (await admin.get(key))?.json<number>();
 
 interface RecordVector {
@@ -159,9 +168,49 @@ test("an invalid transfer is rejected before anything is sent", async () => {
   expect(await client.transferMany([])).toEqual([]);
 });
 
+test("half of a surrogate pair is stored as U+FFFD, but only in a transfer", async () => {
+  const data = { "\udc00": ["cut \ud83d", "😀", "\\ud83d", "\\\ud83d"] };
+  await admin.transfer(id, pay(0), { data });
+  const stored = { "\ufffd": ["cut \ufffd", "😀", "\\ud83d", "\\\ufffd"] };
+  expect((await admin.get(id))?.json()).toMatchObject({ data: stored });
+  expect((await admin.transfer(id, pay(0), { data })).outcome).toBe("applied_before");
+  await admin.putJson(ann, data);
+  expect((await admin.get(ann))?.json()).toEqual(data);
+});
+
+test.each([
+  [2048, 2],
+  [2049, 3],
+])("redeliveries %i entries apart take %i state proofs", async (distance, want) => {
+  const transfers = payments(2, { adds: pay(0) });
+  const [{ seq: first = 0n }] = await admin.transferMany([transfers[0]]);
+  const filler = { op: "put", key: "t/filler", value: "" } as const;
+  for (const count of [1000, 1000, distance - 2003]) await admin.batch(repeat(count, filler));
+  const [{ seq: second = 0n }] = await admin.transferMany([transfers[1]]);
+  let proofs = 0;
+  const count: Fetch = (url, init) => {
+    if (url.includes("/v1/proof/state")) proofs++;
+    return fetch(url, init);
+  };
+  const client = new Client(ledger.url, {
+    accessKey: keyOf("admin"),
+    verify: ledger.key,
+    fetch: count,
+  });
+  const again = await client.transferMany(transfers);
+  expect(again).toEqual(
+    [first, second].map((seq) => ({ outcome: "applied_before", seq, proven: "current" })),
+  );
+  // The ledger may have appended records of its own in between.
+  expect(proofs).toBe(second - first > 2048n ? 3 : want);
+});
+
 describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
   const verifies = kind !== "unverified";
   const proven = verifies ? "current" : undefined;
+  const signed = kind === "tenant" || undefined;
+  /** The reads of a redelivery: its record, the entries after it, and their preceding versions. */
+  const reads = verifies ? 3 : 1;
   const notABalance = kind === "wallet" ? "forbidden" : "not_an_integer";
   const connect = (fetch?: Fetch, options?: ClientOptions) =>
     new Client(ledger.url, {
@@ -189,7 +238,7 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
     const first = await client.transfer(id, pay(70), { data: { order: 7n } });
     expect(requests()).toEqual([BATCH]);
     const { seq } = first;
-    expect(first).toEqual({ outcome: "applied", seq, proven, receipt: expect.anything() });
+    expect(first).toEqual({ outcome: "applied", seq, proven, signed, receipt: expect.anything() });
     expect(first.receipt).toMatchObject({ firstSeq: seq, count: 3, balances: [30n, 70n] });
     expect(first.receipt?.committed).toBe(verifies || undefined);
     expect(JSON.parse(JSON.stringify(first))).toMatchObject({
@@ -197,8 +246,8 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
     });
 
     const again = await client.transfer(id, pay(70), { data: { order: 7 } });
-    expect(again).toEqual({ outcome: "applied_before", seq, proven });
-    expect(requests()).toHaveLength(2);
+    expect(again).toEqual({ outcome: "applied_before", seq, proven, signed });
+    expect(requests()).toHaveLength(1 + reads);
     const other = await client.transfer(id, pay(7), { data: { order: 7 } });
     expect(other).toMatchObject({ outcome: "conflict", seq, existing: { op: "put", proven } });
     expect(other.existing?.json()).toEqual({
@@ -217,7 +266,13 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
     await admin.add(ann, 30);
     const first = await connect().transfer(id, pay(70));
     const reason = { code: "bound_violated", key: ann, balance: 30n };
-    expect(first).toEqual({ outcome: "declined", seq: (await admin.get(id))?.seq, proven, reason });
+    expect(first).toEqual({
+      outcome: "declined",
+      seq: (await admin.get(id))?.seq,
+      proven,
+      signed,
+      reason,
+    });
     await admin.add(ann, 100);
     expect(await connect().transfer(id, pay(70))).toEqual(first);
     expect(await balance(shop)).toBeUndefined();
@@ -293,7 +348,12 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
     const subject = `person-${serial}`;
     const { seq } = await admin.put(id, "secret", { subject });
     await admin.erase(subject);
-    expect(await connect().transfer(id, pay(0))).toEqual({ outcome: "conflict", seq, proven });
+    expect(await connect().transfer(id, pay(0))).toEqual({
+      outcome: "conflict",
+      seq,
+      proven,
+      signed,
+    });
   });
 
   test("a lost response is retried, or leaves an unknown outcome without a key", async () => {
@@ -339,8 +399,10 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
     expect(requests()).toEqual(expected);
     expect(results.at(-1)?.receipt?.balances).toEqual([0n, BigInt(count)]);
     const again = await client.transferMany(payments(count));
-    expect(again).toEqual(results.map(({ seq }) => ({ outcome: "applied_before", seq, proven })));
-    expect(requests()).toHaveLength(expected.length + 1);
+    expect(again).toEqual(
+      results.map(({ seq }) => ({ outcome: "applied_before", seq, proven, signed })),
+    );
+    expect(requests()).toHaveLength(expected.length * (1 + reads));
   });
 
   test("large transfers are divided among lists, or sent alone", async () => {
@@ -423,6 +485,112 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
     await expect(connect().transfer(id, pay(0), { signal })).rejects.toBe("enough");
   });
 
+  test.each([{}, { subject: "ann" }])("a list is decided in its order: %o", async (more) => {
+    const [early, paid, late] = payments(3, { adds: pay(7) });
+    const results = await connect().transferMany([
+      early,
+      topUp(10, more),
+      paid,
+      late,
+      { ...early, adds: pay(1) },
+    ]);
+    expect(outcomesOf(results)).toEqual(["declined", "applied", "applied", "declined", "conflict"]);
+    expect([results[0].reason?.balance, results[3].reason?.balance]).toEqual([0n, 3n]);
+  });
+
+  test.each([0, 100])("declines share their requests, with a balance of %i", async (funds) => {
+    await admin.add(ann, funds);
+    const [client, requests] = await counting();
+    const bills = payments(200).map(({ key }, i) => ({ key, adds: pay(i % 2 ? 500 : 1) }));
+    const results = await client.transferMany(bills);
+    expect(outcomesOf(results)).toEqual(
+      repeat(100, [funds ? "applied" : "declined", "declined"]).flat(),
+    );
+    expect(results[1].reason?.balance).toBe(funds ? 99n : 0n);
+    expect(requests()).toHaveLength(verifies ? 3 : 2);
+  });
+
+  test("a round has at most 1,000 operations, and ends before an add to one of its records", async () => {
+    const [client, requests] = await counting();
+    await client.transferMany(payments(201, { adds: [...pay(0), ...pay(0)] }));
+    expect(requests()).toEqual([LIST, BATCH]);
+    const [declined, onRecord] = await client.transferMany([
+      { key: id, adds: pay(1) },
+      { key: `${id}/next`, adds: [...pay(0), { key: id, amount: 0 }] },
+    ]);
+    expect([declined.outcome, onRecord.error]).toMatchObject(["declined", { code: notABalance }]);
+  });
+
+  test("without the key store, only subjects and the declines that depend on them are unknown", async () => {
+    const down = respond(503, { code: "key_store_unavailable" });
+    const [client, requests] = await counting(scripted(down, down), { attempts: 1 });
+    const results = await client.transferMany([
+      topUp(10, { subject: "ann" }),
+      { key: `${id}/erasable`, adds: pay(0), subject: "ann" },
+      { key: `${id}/dependent`, adds: pay(7) },
+      { key: `${id}/free`, adds: pay(0) },
+      topUp(10),
+    ]);
+    expect(outcomesOf(results)).toEqual(["unknown", "unknown", "unknown", "applied", "unknown"]);
+    expect(requests().filter((path) => path === BATCH)).toHaveLength(3);
+    expect(await admin.getMany([`${id}/dependent`, `${id}/top-up`])).toEqual([null, null]);
+  });
+
+  test("concurrent calls share a list, and each has its own result", async () => {
+    await admin.add(ann, 1);
+    await admin.put("t/text", "text");
+    const [client, requests] = await counting();
+    const [invalid, ...results] = await Promise.all([
+      failure(client.transfer(`${id}/text`, [...pay(0), { key: "t/text", amount: 0 }])),
+      client.transfer(id, pay(1)),
+      client.transfer(id, pay(1)),
+      client.transfer(`${id}/large`, pay(2)),
+    ]);
+    expect(invalid).toMatchObject({ code: notABalance });
+    expect(outcomesOf(results).sort()).toEqual(["applied", "applied_before", "declined"]);
+    expect(requests()[0]).toBe(LIST);
+  });
+
+  test("a combined call outlasts another's cancellation, and a response that hangs", async () => {
+    await admin.add(ann, 2);
+    const controller = new AbortController();
+    const hang: Step = async (send, { signal }) => {
+      controller.abort("enough");
+      await send();
+      if (signal && !signal.aborted) await once(signal, "abort");
+      throw new Error("aborted");
+    };
+    const [client] = await counting(scripted(hang));
+    const canceled = failure(
+      client.transfer(`${id}/canceled`, pay(0), { signal: controller.signal }),
+    );
+    expect((await client.transfer(id, pay(1))).outcome).toBe("applied");
+    expect(await canceled).toMatchObject({ name: "OutcomeUnknownError", cause: "enough" });
+    expect(await balance(ann)).toBe(1);
+  });
+
+  test.each([1, 300])(
+    "a payout to %i sellers is named in statements, and can be redelivered",
+    async (count) => {
+      const adds = Array.from({ length: count }, (_, i) => [
+        { key: ann, amount: -i },
+        { key: `${shop}/${i}`, amount: i },
+      ]).flat();
+      const client = connect();
+      await admin.batch([
+        { op: "put", key: `${id}/memo`, value: "" },
+        { op: "add", key: `${shop}/0`, amount: 5 },
+      ]);
+      const { seq } = await client.transfer(id, adds, { subject: "ann" });
+      const [line, plain] = await collect(client.statement(`${shop}/0`));
+      expect([line.transferKey, plain.transferKey]).toEqual([id, undefined]);
+      expect([line.others.length, line.incomplete]).toEqual(count > 1 ? [0, true] : [3, false]);
+      const reordered = [adds[1], adds[0], ...adds.slice(2)];
+      const again = await client.transfer(id, reordered, { subject: "ann" });
+      expect(again).toEqual({ outcome: "applied_before", seq, proven, signed });
+    },
+  );
+
   if (kind === "tenant") {
     test.each([{}, { subject: "ann" }])(
       "a foreign key fails only its transfer: %o",
@@ -442,6 +610,37 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
     headers.delete("x-scribe-commit");
     return send({ headers });
   };
+
+  test("a redelivery notices altered amounts, and marks those without commitments", async () => {
+    await admin.add(ann, 9);
+    const [altered, uncommitted, honest] = payments(3);
+    await connect(scripted(alterRequest('"amount":"-1"', '"amount":"-2"'))).transferMany([altered]);
+    await connect(scripted(withoutCommitments)).transferMany([uncommitted]);
+    await connect().transferMany([honest]);
+    for (const client of [connect(), connect(jsonOnly())]) {
+      const results = await client.transferMany([altered, uncommitted, honest]);
+      expect(outcomesOf(results)).toEqual(["unknown", "applied_before", "applied_before"]);
+      expect(results[0].error?.cause).toBeInstanceOf(VerificationError);
+      expect(results.map((result) => result.amountsUnproven)).toEqual([undefined, true, undefined]);
+    }
+  });
+
+  test.each([
+    [502, "cold_unavailable", 3],
+    [409, "proof_unavailable", 1],
+  ])("after %i %s, the amounts are unproven without a retry", async (status, code, want) => {
+    const transfers = payments(2, { adds: pay(0) });
+    await admin.transferMany(transfers);
+    let failed = 0;
+    const client = connect((url, init) => {
+      if (!url.endsWith("?values=1")) return fetch(url, init);
+      failed++;
+      return respond(status, { code })(() => fetch(url, init), init);
+    });
+    const marked = { outcome: "applied_before", amountsUnproven: true };
+    expect(await client.transferMany(transfers)).toMatchObject([marked, marked]);
+    expect(failed).toBe(want);
+  });
 
   describe.each([1, 3])("a proxy cannot alter one of %i transfers", (count) => {
     test.each([

@@ -33,7 +33,7 @@ const UNUSED_METHODS =
   "statement plaintextVersions putStream add batch transact writer addIndex rebuildIndex " +
   "dropIndex erase hold release describeSubject audited createTenant tenant tenants closeTenant " +
   "issueAccessKey revokeAccessKey subjectRecords acceptLoss erasureReceipt putJson watchBatches " +
-  "getStream #writeBatch #subjects transfer transferMany #transferLedger holdTenant " +
+  "getStream #writeBatch #subjects transfer transferMany #transfers holdTenant " +
   "releaseTenant setRetention expire resumeExpiry subjects";
 // The console never reaches these methods of the SDK's other classes.
 const UNUSED_HELPERS = {
@@ -42,7 +42,7 @@ const UNUSED_HELPERS = {
   "proven.feed": "verifyEvent verifyErasure isProvable rewind enterCluster",
   "proven.trust": "acceptLoss recordLoss replacePin awaitCosigned", // It has no witness policy.
   "proven.signers": "replaceGiven revives rememberSigners", // Its key is not in a file.
-  "http.transport": "clearSuspect",
+  "http.transport": "clearSuspect suspectsAll",
   "proven.storedtrust": "discardPin",
   "proven.ownwrites": "begin markUnsettled hasReceipt canClaim record", // Its plain client writes.
   "proven.answers": "acceptAttached verifyDependents",

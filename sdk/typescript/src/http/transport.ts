@@ -70,6 +70,8 @@ export interface Context extends CallOptions {
   stale?: Staleness;
   /** The index of the only endpoint to ask. It gets one attempt. */
   endpoint?: number;
+  /** The codes of temporary errors that are not retried. */
+  finalCodes?: readonly string[];
 }
 
 /** A request body that is produced for each attempt. */
@@ -224,6 +226,7 @@ export class Transport {
             continue;
           }
           if (error instanceof ServerError ? !isTemporary(error) : isInvalid) throw error;
+          if (error instanceof ServerError && context.finalCodes?.includes(error.code)) throw error;
           // Also after a cancellation: the caller may never wait long enough for the watchdog.
           this.avoid(exchange.endpoint);
           signal?.throwIfAborted();
@@ -270,6 +273,11 @@ export class Transport {
   /** Makes each endpoint present a trusted checkpoint before it gets its next proven write. */
   suspectEndpoints(): void {
     this.suspects = new Set(this.endpoints.keys());
+  }
+
+  /** Whether no endpoint has been cleared since the last untrusted checkpoint. */
+  get suspectsAll(): boolean {
+    return this.suspects.size === this.endpoints.length;
   }
 
   /** Checks a suspect endpoint, and returns why it must not get a proven write. */

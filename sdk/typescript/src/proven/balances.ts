@@ -78,19 +78,41 @@ export async function isAddJustified(
     addition && toByteString(rejection.keyBytes) === key,
     "the rejection names an add that was not sent",
   );
-  const earlier = ops.slice(0, -1).filter((op) => op.key === key && op.op !== "check");
+  const earlier = selectEarlierWrites(ops);
   if (rejection.code === "add_to_subject")
     return earlier.some((op) => op.subject) || hasSubject(prover, key, since, context);
 
   // A busy key changes faster than its versions could be searched, so the rejection names one.
   const seq = since === undefined ? since : max(since - 1n, rejection.seq ?? -1n);
   const record = await selectRecord(prover, key, { seq }, context);
-  let before = await readBalance(prover, record, rejection.balance, context);
+  return isAddJustifiedBy(prover, rejection, ops, record, context);
+}
+
+/** Is like `isAddJustified`, given the proven version of the add's key before the batch. */
+export async function isAddJustifiedBy(
+  prover: Using<"plain" | "erasures">,
+  rejection: AddRejectedError,
+  ops: readonly Operation[],
+  record: LedgerRecord | undefined,
+  context: Context,
+): Promise<boolean> {
+  const { addition } = ops[ops.length - 1];
+  if (!addition) return false;
+  const earlier = selectEarlierWrites(ops);
+  const added = earlier.reduce((sum, op) => sum + (op.addition?.amount ?? 0n), 0n);
+  const expected = rejection.balance === undefined ? undefined : rejection.balance - added;
+  let before = await readBalance(prover, record, expected, context);
   for (const op of earlier)
     before = op.addition ? applyAddition(before, op.addition) : balanceWrittenBy(op);
   rejection.seq = record?.seq;
   rejection.balance = typeof before === "bigint" ? before : undefined;
   return applyAddition(before, addition) === rejection.code;
+}
+
+/** Returns the earlier writes to the key of the last of `ops`. */
+function selectEarlierWrites(ops: readonly Operation[]): Operation[] {
+  const { key } = ops[ops.length - 1];
+  return ops.slice(0, -1).filter((op) => op.key === key && op.op !== "check");
 }
 
 /** Reports whether the newest put of a key has a subject now, or had one from `since` on. */
@@ -113,7 +135,7 @@ function balanceWrittenBy({ op, value }: Operation): Balance {
 }
 
 /** Returns the balance of a proven version. It fetches the value unless that is `expected`. */
-async function readBalance(
+export async function readBalance(
   prover: Using<"plain" | "erasures">,
   record: LedgerRecord | undefined,
   expected: bigint | undefined,

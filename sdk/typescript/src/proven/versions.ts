@@ -156,7 +156,7 @@ async function selectPages(
 }
 
 /** Returns the keys from the index `start` on that fit into one request. */
-function takePage(keys: ByteString[], start: number): ByteString[] {
+export function takePage(keys: ByteString[], start: number): ByteString[] {
   const page: ByteString[] = [];
   let bytes = 0;
   for (const key of keys.slice(start, start + MAX_KEYS)) {

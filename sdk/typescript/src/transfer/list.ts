@@ -2,13 +2,7 @@
 
 import { type ByteString, concat, fromByteString, toText } from "../base/bytes.js";
 import { Fields } from "../base/fields.js";
-import {
-  OutcomeUnknownError,
-  ProtocolError,
-  type ServerError,
-  hasCode,
-  isRejection,
-} from "../errors.js";
+import { OutcomeUnknownError, ProtocolError, type ServerError, isRejection } from "../errors.js";
 import type { Exchange } from "../http/exchange.js";
 import { errorOfProblem, mayHaveApplied } from "../http/problem.js";
 import type { Context, Request, Transport } from "../http/transport.js";
@@ -19,7 +13,8 @@ import { Decoder, bytes, uint } from "../verify/stateproof/codec.js";
 import { type Claim, type WriteKey, encodeBatch, parseBatchClaim } from "../writes.js";
 
 const MEDIA_TYPE = "application/vnd.scribe.writes";
-const MAX_WRITES = 256;
+export const MAX_WRITES = 256;
+const MAX_OPS = 1000;
 const MAX_BYTES = 1 << 20;
 const BATCH_KIND = "\x02";
 const CREATED = 201;
@@ -27,13 +22,8 @@ const CREATED = 201;
 /** A batch without checks. */
 export interface Batch {
   ops: readonly Operation[];
-  key: WriteKey;
-}
-
-/** Batches, and their encodings in the same order. */
-export interface List<B extends Batch> {
-  batches: B[];
-  encoded: Uint8Array[];
+  /** The result of `encodeWrite`. */
+  encoded: Uint8Array;
 }
 
 /** What a list has done with a batch. Without `result`, the batch must be sent alone. */
@@ -42,27 +32,48 @@ export interface ListedOutcome {
   mayBeApplied: boolean;
 }
 
-/** Divides batches into lists, in order. A batch that exceeds a list is alone in its own. */
-export function* toLists<B extends Batch>(transport: Transport, batches: B[]): Generator<List<B>> {
-  const retention = transport.retention();
-  let list: List<B> = { batches: [], encoded: [] };
-  let size = 0;
-  for (const batch of batches) {
-    const encoded = encodeWrite(batch, retention);
-    const isFull = list.batches.length === MAX_WRITES || size + encoded.length > MAX_BYTES;
-    if (isFull && list.batches.length > 0) {
-      yield list;
-      list = { batches: [], encoded: [] };
-      size = 0;
-    }
-    list.batches.push(batch);
-    list.encoded.push(encoded);
-    size += encoded.length;
+/**
+ * Divides batches into lists, in order. A batch that exceeds a list is alone in its own. A list also
+ * ends before an add to a key that the list puts, because a declined transfer writes that key later.
+ */
+export function* toLists<B extends Batch>(batches: B[]): Generator<B[]> {
+  if (batches.length === 1) {
+    yield batches; // It is sent alone, so it need not be encoded for a list.
+    return;
   }
-  if (list.batches.length > 0) yield list;
+  let list: B[] = [];
+  let size = 0;
+  let opCount = 0;
+  const putKeys = new Set<ByteString>();
+  for (const batch of batches) {
+    const { ops, encoded } = batch;
+    const isFull =
+      list.length === MAX_WRITES ||
+      size + encoded.length > MAX_BYTES ||
+      opCount + ops.length > MAX_OPS;
+    const addsToPut = ops.some((op) => op.addition && putKeys.has(op.key));
+    if ((isFull || addsToPut) && list.length > 0) {
+      yield list;
+      list = [];
+      size = 0;
+      opCount = 0;
+      putKeys.clear();
+    }
+    list.push(batch);
+    size += encoded.length;
+    opCount += ops.length;
+    for (const op of ops) {
+      if (op.op === "put") putKeys.add(op.key);
+    }
+  }
+  if (list.length > 0) yield list;
 }
 
-function encodeWrite({ ops, key }: Batch, retention: string): Uint8Array {
+export function encodeWrite(
+  ops: readonly Operation[],
+  key: WriteKey,
+  retention: string,
+): Uint8Array {
   const body = encodeBatch(ops);
   const inheritsSubject = "1";
   const headers = [key.idempotencyKey, retention, JSON_TYPE, "", "", "", "", "", inheritsSubject];
@@ -76,7 +87,7 @@ function encodeWrite({ ops, key }: Batch, retention: string): Uint8Array {
 /** Sends a list once, and returns an outcome for each batch. It does not throw. */
 export async function sendList(
   transport: Transport,
-  { batches, encoded }: List<Batch>,
+  batches: Batch[],
   { proofs, commitAdds }: { proofs?: Query; commitAdds: boolean },
   { signal }: Context,
 ): Promise<ListedOutcome[]> {
@@ -84,7 +95,7 @@ export async function sendList(
     method: "POST",
     path: withQuery("/v1/stream", proofs ?? {}),
     headers: { "content-type": MEDIA_TYPE, ...(commitAdds && { "x-scribe-commit": "1" }) },
-    body: concat(encoded),
+    body: concat(batches.map(({ encoded }) => encoded)),
     write: { isBrief: false, rejections: 0 },
     isProven: !!proofs || batches.some(({ ops }) => ops.some((op) => op.subject)),
   };
@@ -115,8 +126,7 @@ async function readOutcomes(
       return { result: { ...parseBatchClaim(document, ops), ...proofs }, mayBeApplied: true };
     const error = errorOfProblem(document, { status, seq });
     // Any other problem may be temporary, or caused by another write of the list.
-    const isFinal = isRejection(error) || hasCode(error, "attempt_cancelled");
-    return { result: isFinal ? error : undefined, mayBeApplied: mayHaveApplied(error) };
+    return { result: isRejection(error) ? error : undefined, mayBeApplied: mayHaveApplied(error) };
   });
   if (decoder.remaining > 0) throw new ProtocolError("the list has more results than writes");
   return outcomes;

@@ -4,12 +4,13 @@ import { balanceOf } from "../balance.js";
 import { toExactText } from "../base/bytes.js";
 import { type Json, type JsonObject, isSameJson, parseJson } from "../base/json.js";
 import { compare, toKey } from "../base/keyrange.js";
-import { type Entry, checkReadable } from "../entry.js";
+import { type Entry, type Listed, checkReadable } from "../entry.js";
 import { JSON_TYPE, type Operation, newOperation } from "../operation.js";
 import { randomKey } from "../writes.js";
+import type { Claimed } from "./amounts.js";
 import type { RequestedAdd, TransferRequest } from "./request.js";
 
-const RECORD_TYPE = "application/json;kind=transfer";
+export const RECORD_TYPE = "application/json;kind=transfer";
 const DECLINE_CODES = ["bound_violated", "integer_overflow", "key_not_found"] as const;
 
 /** Why a transfer was declined. */
@@ -96,8 +97,17 @@ export function evaluateRecord(
   return isSame ? verdict : CONFLICT;
 }
 
+/** Returns the adds of a record that matches a request, whose own order may differ. */
+export function parseAdds(stored: Listed): Claimed["adds"] {
+  const adds = (parseValue(stored) as JsonObject).get("adds") as JsonObject[];
+  return adds.map((add) => ({
+    key: toKey(keyOf(add)),
+    amount: BigInt(add.get("amount") as string),
+  }));
+}
+
 /** Returns undefined if the value is not JSON. */
-function parseValue({ value }: Entry): Json | undefined {
+function parseValue({ value }: Pick<Listed, "value">): Json | undefined {
   try {
     return parseJson((value && toExactText(value)) ?? "", "last");
   } catch {

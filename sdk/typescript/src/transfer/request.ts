@@ -10,6 +10,8 @@ import { checkSubject, stringify } from "../operation.js";
 import { checkArray, checkOptions } from "../options.js";
 
 const DATA_SUFFIX = "/data";
+/** Matches a JSON escape of a backslash, of a surrogate pair or, in its group, of half a pair. */
+const ESCAPE = /\\\\|\\ud[89ab]..\\ud[c-f]..|(\\ud[89a-f]..)/gi;
 
 /** A debit, which has a negative amount, or a credit. */
 export interface TransferAdd extends BalanceBounds {
@@ -68,11 +70,19 @@ export function parseTransfer(transfer: Transfer): TransferRequest {
   return { key, adds, data, erasable: { subject, key: dataKey } };
 }
 
+/** Returns the key of a transfer's record and, if it has a subject, that of its data. */
+export function keysOf({ key, erasable }: TransferRequest): ByteString[] {
+  return erasable ? [key, erasable.key] : [key];
+}
+
 function encodeData(data: unknown): string {
-  const text = stringify(data ?? null);
+  // SQL engines reject JSON that has half of a surrogate pair.
+  const text = stringify(data ?? null).replace(ESCAPE, (escape, half) =>
+    half ? "\ufffd" : escape,
+  );
   try {
     // A redelivery must be able to parse the record, in which the data is one level deeper.
-    parseJson(`[${text}]`);
+    parseJson(`[${text}]`, "last");
   } catch {
     throw new InvalidArgumentError("a transfer's data is nested too deeply");
   }

@@ -1,6 +1,6 @@
 import { serializable } from "../base/serialize.js";
 import type { Entry, Guarantee } from "../entry.js";
-import { ScribeError, ServerError, messageOf } from "../errors.js";
+import { OutcomeUnknownError, ScribeError, ServerError, messageOf } from "../errors.js";
 import type { BatchReceipt } from "../writes.js";
 import type { DeclineReason } from "./record.js";
 
@@ -9,13 +9,18 @@ interface Recorded {
   seq: bigint;
   /** Undefined if the client does not verify. */
   proven?: Guarantee;
+  /** Set if the result rests on a signed answer, as for an access key with prefixes. */
+  signed?: boolean;
 }
 
 type Outcomes =
   /** This call has moved the money. */
   | ({ outcome: "applied"; receipt: BatchReceipt } & Recorded)
-  /** An earlier call with the same content has moved it. */
-  | ({ outcome: "applied_before" } & Recorded)
+  /**
+   * An earlier call with the same content has moved it. With `amountsUnproven`, a verifying client
+   * has proven the record, but could not match it with changes of the balances.
+   */
+  | ({ outcome: "applied_before"; amountsUnproven?: boolean } & Recorded)
   /** No call with this key moves money, not even after a top-up. */
   | ({ outcome: "declined"; reason: DeclineReason } & Recorded)
   /** The key has other content. `existing` is undefined if that is erased or unreadable. */
@@ -27,10 +32,19 @@ type Outcomes =
 type WithAllFields<T> = T extends unknown
   ? T & { [Name in Exclude<keyof Recorded | Details, keyof T>]?: undefined }
   : never;
-type Details = "receipt" | "reason" | "existing" | "error";
+type Details = "receipt" | "amountsUnproven" | "reason" | "existing" | "error";
 
 /** The result of a transfer. Its `outcome` says which other fields are set. */
 export type TransferResult = WithAllFields<Outcomes>;
+
+/** The outcome of a transfer that has a record. */
+export type Decided = Exclude<Outcomes, { outcome: "unknown" }>;
+
+/** Wraps a failure. The error has no idempotency key, because the record's key identifies the transfer. */
+export function toOutcomeUnknown(failure: unknown): { error: OutcomeUnknownError } {
+  const cause = failure instanceof OutcomeUnknownError ? failure.cause : failure;
+  return { error: new OutcomeUnknownError(undefined, cause, "repeat the transfer") };
+}
 
 /** Returns the result of a transfer that has failed. */
 export function toUnknown(cause: unknown): TransferResult {
@@ -45,6 +59,6 @@ export function toUnknown(cause: unknown): TransferResult {
 }
 
 /** Returns the result of a transfer that has a record. */
-export function toResult(result: Exclude<Outcomes, { outcome: "unknown" }>): TransferResult {
+export function toResult(result: Decided): TransferResult {
   return serializable(result);
 }

@@ -1,0 +1,17 @@
+import type { Context, Transport } from "../http/transport.js";
+import type { Prover } from "../proven/prover.js";
+import type { Reader } from "../reader.js";
+
+/** The parts of a client that transfers use. */
+export interface TransferLedger {
+  transport: Transport;
+  reader: Reader;
+  prover?: Prover;
+  commitAdds: boolean;
+}
+
+/** The result of one batch or read, which fails independently of the others. */
+export type Settled<T> = { value: T } | { error: unknown };
+
+/** Reads something for several transfers from a client's `source`, and returns a result for each. */
+export type SharedRead<S, T, R> = (source: S, items: T[], context: Context) => Promise<R[]>;

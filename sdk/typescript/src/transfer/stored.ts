@@ -1,0 +1,107 @@
+// Takes the results of transfers from their records: steps 1 and 4 of
+// docs/reference/format/transfer.md#the-call.
+
+import { Entry, type Listed } from "../entry.js";
+import { VerificationError } from "../errors.js";
+import type { Context } from "../http/transport.js";
+import type { Reader } from "../reader.js";
+import type { Finding } from "./amounts.js";
+import type { Settled } from "./ledger.js";
+import { type AppliedRecord, checkAmounts } from "./moved.js";
+import { evaluateRecord, parseAdds } from "./record.js";
+import { type TransferRequest, keysOf } from "./request.js";
+import { type Decided, toOutcomeUnknown } from "./result.js";
+import type { Sender } from "./sender.js";
+
+/** The live versions of a transfer's record and data, from one state. */
+interface Stored {
+  record?: Listed;
+  data?: Listed;
+}
+
+/** Returns the result of each transfer, or undefined for one that has no record. */
+export async function readResults(
+  sender: Sender,
+  requests: TransferRequest[],
+): Promise<(Settled<Decided> | undefined)[]> {
+  const { reader, prover } = sender.ledger;
+  const reads = await sender.read(readStored, reader, requests);
+  const applied: { index: number; result: Decided; record: AppliedRecord }[] = [];
+  const results: (Settled<Decided> | undefined)[] = [];
+  for (const [index, read] of reads.entries()) {
+    if ("error" in read) {
+      results.push(read);
+      continue;
+    }
+    const { record, data } = read.value;
+    const settled = record && evaluate(requests[index], record, data);
+    results.push(settled);
+    const result = settled && "value" in settled ? settled.value : undefined;
+    if (prover && record && result?.outcome === "applied_before") {
+      applied.push({ index, result, record: toApplied(requests[index], record) });
+    }
+  }
+  if (!prover) return results;
+
+  const findings = await sender.read(
+    checkAmounts,
+    prover,
+    applied.map(({ record }) => record),
+  );
+  for (const [i, { index, result }] of applied.entries()) {
+    results[index] = applyFinding(result, findings[i]);
+  }
+  return results;
+}
+
+async function readStored(
+  reader: Reader,
+  requests: TransferRequest[],
+  context: Context,
+): Promise<Stored[]> {
+  const keys = [...new Set(requests.flatMap(keysOf))];
+  const { listed } = await reader.getMany(keys, {}, context, true);
+  const found = new Map(keys.map((key, i) => [key, listed[i] ?? undefined]));
+  return requests.map(({ key, erasable }) => ({
+    record: found.get(key),
+    data: erasable && found.get(erasable.key),
+  }));
+}
+
+function evaluate(
+  request: TransferRequest,
+  listed: Listed,
+  data: Listed | undefined,
+): Settled<Decided> {
+  const record = new Entry(listed);
+  let verdict;
+  try {
+    verdict = evaluateRecord(request, record, data && new Entry(data));
+  } catch (error) {
+    return toOutcomeUnknown(error);
+  }
+  const { seq, proven, signed } = record;
+  const hasExisting = verdict.outcome === "conflict" && record.value !== undefined;
+  const guarantee = { ...(proven && { proven }), ...(signed && { signed }) };
+  return { value: { ...verdict, seq, ...guarantee, ...(hasExisting && { existing: record }) } };
+}
+
+function toApplied(request: TransferRequest, listed: Listed): AppliedRecord {
+  const { seq, time, principal } = listed.record;
+  const firstSeq = seq + BigInt(keysOf(request).length);
+  return { time, principal, firstSeq, adds: parseAdds(listed) };
+}
+
+function applyFinding(result: Decided, finding: Settled<Finding>): Settled<Decided> {
+  if ("error" in finding) return toOutcomeUnknown(finding.error);
+  switch (finding.value) {
+    case "proven":
+      return { value: result };
+    case "unproven":
+      return { value: { ...result, outcome: "applied_before", amountsUnproven: true } };
+    case "contradicted": {
+      const violation = `the balances after entry ${result.seq} contradict the transfer's record`;
+      return toOutcomeUnknown(new VerificationError(`verification failed: ${violation}`));
+    }
+  }
+}
