@@ -29,7 +29,7 @@ func TestBooksAndStatement(t *testing.T) {
 	admin, tenant := filepath.Join(t.TempDir(), "admin.key"), filepath.Join(t.TempDir(), "tenant.key")
 	cli.mustRun("key", "add", "root", "--role", "admin", "--to", admin)
 	cli.env[keyFromEnv] = admin
-	cli.mustRun("key", "add", "worker", "--prefix", "s/", "--to", tenant)
+	cli.mustRun("key", "add", "worker", "--role", "writer", "--prefix", "s/", "--to", tenant)
 	cli.env[keyFromEnv] = tenant
 	cli.mustRun("add", "s/a/shop", "5")
 
@@ -50,16 +50,16 @@ func TestBooksAndStatement(t *testing.T) {
 		check(books+period, exitOK, "100 -70 0 0 30 s/a/ann", "0 -70 70 0 0 total of 3 accounts and 1 transfer OK")
 		check("books --accounts s/ --accounts s/a/ --records s/t/ --json --to-time "+planted, exitOK, `"transfers":2,"findings":0`, completeness)
 		check(books, exitConflict, "s/a/ann: it changes by +1000", "writer worker", "0 -170 170 1005 1005 total", "2 findings")
-		check(books+" --from-time 2999-01-01", exitOK, "1005 0 0 0 1005 total")
-		check(books+" --to-time 2999-01-01", exitConflict, "2 findings")
+		check(books+" --from-time 2999-01-01T00:00:00Z", exitOK, "1005 0 0 0 1005 total")
+		check(books+" --to-time 2999-01-01T00:00:00Z", exitConflict, "2 findings")
 		check("books --accounts s/a/ann --records s/t/"+period, exitFailure, "unreadable s/a/shop", "incomplete")
 		check("books --accounts s/typo/ --records s/t/", exitNotFound, "check --accounts")
 		check(books+" --from-time "+paid+" --to-time "+paid, exitUsage, "must be later")
 
 		check("statement s/a/ann", exitOK, "opening - - - 0", "100 100 - s/t/1 change", "-70 30 - s/t/2 change", "1000 1030 - - closing - - - 1030")
 		check("statement s/a/ann --csv"+period, exitOK, "Z,,,100,, change", ",-70,30,s/t/2, closing", "Z,,,30,,")
-		check("statement s/a/ann --json --from-time 2001-01-01 --to-time "+funded, exitOK, `"balance":"0"} {"kind":"closing"`, completeness)
-		check("statement s/a/ann --csv --from-time 2999-01-01", exitOK, ",1030,, closing,,,,1030")
+		check("statement s/a/ann --json --from-time 2001-01-01T00:00:00Z --to-time "+funded, exitOK, `"balance":"0"} {"kind":"closing"`, completeness)
+		check("statement s/a/ann --csv --from-time 2999-01-01T00:00:00Z", exitOK, ",1030,, closing,,,,1030")
 		check("statement s/a/nobody", exitNotFound, "s/a/nobody")
 	}
 	cli.env[keyFromEnv] = tenant

@@ -3,9 +3,11 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"math/big"
 	"net/http/httptest"
 	"net/http/httptrace"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +15,8 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/vfs"
 	"github.com/scribe-ledger/scribe/wal"
@@ -21,17 +25,18 @@ import (
 // newNodeCLI starts a node with an empty ledger in memory, and returns a client and a CLI for it.
 func newNodeCLI(t *testing.T) (*client.Client, *testCLI) {
 	t.Helper()
-	n, err := node.Open(node.Options{FS: vfs.NewMem(), Dir: "data", NodeID: 1, RaftAddr: "127.0.0.1:9001",
+	settings, err := config.Load(nil, nil, os.ReadFile)
+	testkit.NoError(t, err)
+	fsys := vfs.NewMem()
+	signing, err := wiring.PrepareSigning(fsys, settings, nil, slog.New(slog.DiscardHandler))
+	testkit.NoError(t, err)
+	n, err := node.Open(node.Options{FS: fsys, Dir: settings.Node.DataDir, NodeID: 1, RaftAddr: "127.0.0.1:9001", Signing: signing,
 		WAL: wal.Options{FileBytes: 1 << 20}})
 	testkit.NoError(t, err)
 	t.Cleanup(func() { testkit.NoError(t, n.Close()) })
 	<-n.Ready()
 	testkit.NoError(t, n.ConfirmUpgrade(t.Context()))
-	backend := struct {
-		httpapi.Reader
-		*node.Node
-	}{n.Ledger(), n}
-	server := httptest.NewServer(httpapi.New(httpapi.Options{Backend: func() httpapi.Backend { return backend }}))
+	server := httptest.NewServer(httpapi.New(httpapi.Options{Backend: httpapi.Always(wiring.NewBackend(n))}))
 	t.Cleanup(server.Close)
 	c, err := client.New([]string{server.URL}, client.Options{})
 	testkit.NoError(t, err)
