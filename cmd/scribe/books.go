@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -80,7 +81,20 @@ func (bc *booksCmd) run(ctx context.Context, c *client.Client, _ []string) (err 
 		return err
 	}
 	bc.out.noteSigned(client.Proven{Signed: result.IsSigned})
+	bc.noteEmptyPrefixes(result)
 	return verdictOfBooks(result)
+}
+
+// noteEmptyPrefixes warns about prefixes that may be mistyped, unless the command fails anyway.
+func (bc *booksCmd) noteEmptyPrefixes(b *books.TrialBalance) {
+	if verdictOfBooks(b) != nil {
+		return
+	}
+	for _, prefix := range bc.opts.Accounts {
+		if !slices.ContainsFunc(b.Accounts, func(a *books.Account) bool { return strings.HasPrefix(a.Key, prefix) }) {
+			bc.reader.trust.warn("no account has the prefix %s in the period", humanize.Key(prefix))
+		}
+	}
 }
 
 // verdictOfBooks returns nil if the books are proven.

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -38,6 +39,9 @@ func (r *periodReader) begin(ctx context.Context, c *client.Client) (p books.Per
 	}
 	if !p.To.IsZero() && !p.From.Before(p.To) {
 		return p, &usageError{"--to-time must be later than --from-time, because the period ends just before it"}
+	}
+	if now := time.Now(); p.From.After(now) || p.To.After(now) {
+		r.trust.warn("the period has not ended, so the closing balances are the current ones")
 	}
 	if err := r.trust.establish(ctx, c); err != nil {
 		return p, err

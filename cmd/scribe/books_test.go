@@ -13,6 +13,7 @@ import (
 func TestBooksAndStatement(t *testing.T) {
 	c, cli := newNodeCLI(t)
 	cli.env[detailedExitEnv] = "1"
+	cli.warns = true
 	// write runs a command, and returns the time at which it has changed Ann's balance.
 	write := func(command string) string {
 		cli.mustRun(strings.Fields(command)...)
@@ -50,7 +51,7 @@ func TestBooksAndStatement(t *testing.T) {
 		check(books+period, exitOK, "100 -70 0 0 30 s/a/ann", "0 -70 70 0 0 total of 3 accounts and 1 transfer OK")
 		check("books --accounts s/ --accounts s/a/ --records s/t/ --json --to-time "+planted, exitOK, `"transfers":2,"findings":0`, completeness)
 		check(books, exitConflict, "s/a/ann: it changes by +1000", "writer worker", "0 -170 170 1005 1005 total", "2 findings")
-		check(books+" --from-time 2999-01-01T00:00:00Z", exitOK, "1005 0 0 0 1005 total")
+		check(books+" --from-time 2999-01-01T00:00:00Z", exitOK, "1005 0 0 0 1005 total", "has not ended")
 		check(books+" --to-time 2999-01-01T00:00:00Z", exitConflict, "2 findings")
 		check("books --accounts s/a/ann --records s/t/"+period, exitFailure, "unreadable s/a/shop", "incomplete")
 		check("books --accounts s/typo/ --records s/t/", exitNotFound, "check --accounts")
@@ -64,6 +65,8 @@ func TestBooksAndStatement(t *testing.T) {
 	}
 	cli.env[keyFromEnv] = tenant
 	check(books+" --accounts other/ --to-time "+planted, exitFailure, "unreadable other/", "incomplete")
+	check("books --accounts s/a/ --records other/", exitFailure, "unreadable other/", "incomplete")
+	check(books+" --accounts s/typo/ --to-time "+planted, exitOK, "no account has the prefix s/typo/")
 	cli.env[keyFromEnv] = admin
 	check("statement other/x --csv", exitOK, ",-1,-1,'=SUM(1),")
 }

@@ -55,15 +55,20 @@ type checker struct {
 // Check computes the trial balance of a period with a verifying client. A finding is not an error.
 func Check(ctx context.Context, c *client.Client, o Options) (*TrialBalance, error) {
 	k := &checker{client: c, journal: journal{accounts: make(map[string]*Account), unreadable: make(map[string]bool)}}
+	allowed, err := c.KeyPrefixes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	isForbidden := func(prefix string) bool { return len(allowed) > 0 && !prefixSet(allowed).covers(prefix) }
+	lacksRecords := slices.ContainsFunc(o.Records, isForbidden)
 	k.report = func(f Finding) {
+		if f.Kind == OtherChange && lacksRecords {
+			return // A forbidden record may explain it, and the result is incomplete anyway.
+		}
 		if f.Kind != Unreadable {
 			k.result.Findings++
 		}
 		o.Report(f)
-	}
-	allowed, err := c.KeyPrefixes(ctx)
-	if err != nil {
-		return nil, err
 	}
 	k.accountPrefixes = k.selectReadable(o.Accounts, allowed)
 	k.recordPrefixes = k.selectReadable(o.Records, allowed)

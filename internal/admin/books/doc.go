@@ -7,7 +7,7 @@
 //
 // # Invariants
 //
-//   - Every change of a balance belongs to a counted transfer or is reported, so an account's opening
-//     balance, debits, credits and other changes add up to its closing balance.
+//   - In a complete result, every change of a balance belongs to a counted transfer or is reported.
+//   - An account's opening balance, debits, credits and other changes add up to its closing balance.
 //   - Memory grows with the number of accounts, but not with that of transfers, findings or lines.
 package books
