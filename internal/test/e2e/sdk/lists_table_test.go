@@ -76,6 +76,8 @@ var listTable = map[string][]listCall{
 		want: "applied applied unknown unknown declined:1 conflict"}},
 	"unknown-repetition": {{list: "1 bank ann 5; 2 bob shop 1; 1 bank bob 5; 3 bob shop 1", fault: listFault{failingID: "1", code: client.CodeForbidden},
 		want: "unknown declined:0 unknown unknown"}},
+	"all-cold": {{list: repeatList(12, "%d bank ann 1"), fault: listFault{failingID: "*", code: client.CodeColdUnavailable},
+		want: strings.Repeat("unknown ", 12), maxRequests: 18}},
 	"no-leader": {{list: repeatList(300, "%d bank ann 1"), fault: listFault{failingID: "*", code: client.CodeNoLeader},
 		want: strings.Repeat("unknown ", 300), maxRequests: 10}},
 	"lost-response": {{list: "1 bank ann 5; 2 ann shop 5; 3 ann shop 5", fault: listFault{losesList: true}, want: "applied applied declined:0"}},

@@ -167,7 +167,9 @@ class Transport:
             return await self._send_once(consistency.endpoint, request)
         if consistency.is_stale and (response := await self._send_stale(request, consistency)):
             return response
-        return await self._send(request, retries_stores=consistency.retries_stores)
+        if not consistency.retries_stores:
+            request.retries_stores = False
+        return await self._send(request)
 
     async def send_write_once(self, request: Request) -> Response:
         """Make one attempt at the preferred endpoint. It sets `request.may_be_applied`."""
@@ -207,7 +209,7 @@ class Transport:
         applied = parse_digits(response.headers.get("X-Scribe-Applied", ""))
         return None if applied is not None and applied + 1 < size else response
 
-    async def _send(self, request: Request, *, retries_stores: bool = True) -> Response:
+    async def _send(self, request: Request) -> Response:
         """Try the endpoints in rounds, until one gives a final response."""
         failures: dict[httpx.URL, Exception] = {}
         failure: Exception
@@ -228,9 +230,9 @@ class Transport:
                 request.may_be_applied |= request.is_write and may_be_applied(failure)
                 if isinstance(failure, ProtocolError) and not request.is_write:
                     raise failure
-                if not retries_stores and is_store_failure(failure):
-                    raise failure
-                if not is_transient(failure) and (request.is_write or not _cannot_sign(failure)):
+                is_futile = not request.retries_stores and is_store_failure(failure)
+                is_lasting = is_futile or not is_transient(failure)
+                if is_lasting and (request.is_write or not _cannot_sign(failure)):
                     is_final = isinstance(failure, ServerError) and failure.final
                     if request.may_be_applied and not is_final and not is_mismatch(failure):
                         key = request.headers.get("Idempotency-Key")

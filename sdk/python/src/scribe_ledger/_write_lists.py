@@ -109,7 +109,11 @@ class WriteLists:
         try:
             outage.check(needs_key_store=batch.has_subject)
             batch.result = await self._writes.send_batch(
-                batch.call, batch.write, batch.ops, prove=bool(self._checks)
+                batch.call,
+                batch.write,
+                batch.ops,
+                prove=bool(self._checks),
+                retries_stores=not outage.has_store_failed,
             )
         except ScribeError as error:
             batch.fail(error, outage)

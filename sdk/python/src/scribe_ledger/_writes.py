@@ -128,6 +128,7 @@ class Writes:
         *,
         prove: bool,
         position: str | None = None,
+        retries_stores: bool = True,
     ) -> Receipt:
         """Like `batch`, but the caller accounts for the earlier attempts of the write."""
         headers = (
@@ -136,7 +137,7 @@ class Writes:
         attached = self.checks and self.checks.attach()
         params = await attached.request(ops, prove, "entries") if attached else None
         target = build_target("/v1/batch", params=params)
-        request = Request("POST", target, headers, encode_batch(ops))
+        request = Request("POST", target, headers, encode_batch(ops), retries_stores=retries_stores)
         self._identify(request, call)
         request.is_write = any(op.kind != "check" for op in ops)
         request.is_proven = prove or any(op.subject for op in ops)

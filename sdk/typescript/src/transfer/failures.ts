@@ -54,21 +54,20 @@ export class Failures {
   async readInHalves<T, R>(
     items: T[],
     read: (items: T[], context: Context) => Promise<R[]>,
-    context = this.context,
   ): Promise<Settled<R>[]> {
     if (items.length === 0) return [];
-    const all = await this.settle(() => read(items, context));
+    const all = await this.settle(() => read(items, this.context));
     if ("value" in all) return all.value.map((value) => ({ value }));
     if (items.length === 1 || this.isStopped) return items.map(() => all);
-    // An outage has had its retries, which would otherwise be multiplied by the number of items.
-    const next = isStoreOutage(all.error) ? { ...context, finalCodes: STORE_OUTAGES } : context;
     const middle = Math.ceil(items.length / 2);
-    const first = await this.readInHalves(items.slice(0, middle), read, next);
-    const second = await this.readInHalves(items.slice(middle), read, next);
+    const first = await this.readInHalves(items.slice(0, middle), read);
+    const second = await this.readInHalves(items.slice(middle), read);
     return [...first, ...second];
   }
 
   private remember(cause: unknown): void {
+    // The outage has had its retries, which would otherwise be multiplied by the number of transfers.
+    if (isStoreOutage(cause)) this.context.finalCodes = STORE_OUTAGES;
     if (hasCode(responseOf(cause), "key_store_unavailable")) {
       this.keyStoreError ??= causedByAnother(cause);
     }
