@@ -52,5 +52,27 @@ func (r *periodReader) begin(ctx context.Context, c *client.Client) (p books.Per
 	if !r.trust.keyed {
 		r.trust.warn("trusting the verifier key that the server presents; get it from the ledger's operator for --verifier-key")
 	}
-	return p, nil
+	return p, checkArchiveCovers(ctx, c, p)
+}
+
+// checkArchiveCovers fails if the client reads an archive that may lack the period's last entries. The
+// next period would otherwise take their changes into its opening balances, unchecked.
+func checkArchiveCovers(ctx context.Context, c *client.Client, p books.Period) error {
+	if p.To.IsZero() {
+		return nil
+	}
+	all, err := c.SizeBefore(ctx, time.Time{})
+	if err != nil {
+		return err
+	}
+	end, err := c.SizeBefore(ctx, p.To)
+	if err != nil || end < all {
+		return err
+	}
+	server, err := c.Health(ctx)
+	if err != nil || server.Role != "reader" {
+		return err
+	}
+	return errors.New("the archive has no entry after the period, so it may lack the period's end; " +
+		"wait for the next upload, choose an earlier --to-time, or ask a node")
 }
