@@ -151,14 +151,16 @@ type IndexCoverage struct {
 	// Exact is false if there may be more. That is always so for an index without a supplement, which
 	// also omits every document that lacks one of its fields; see [Client.RebuildIndex].
 	Exact bool
-	// Erased counts the uncovered documents that are erased. OnlyErased indicates that all are, so that
-	// no readable document is omitted. Neither is proven, and evidence has neither.
-	Erased     uint64
+	// Erased counts the uncovered documents that are erased or expired. It is the server's claim, and
+	// evidence lacks it.
+	Erased uint64
+	// OnlyErased indicates that all are, so that no readable document is omitted. A verifying client
+	// requires a member's signature for that, and evidence a record in the ledger. An audit checks both.
 	OnlyErased bool
 }
 
 func coverageOf(v verify.Coverage) IndexCoverage {
-	return IndexCoverage{Uncovered: v.Uncovered, Exact: v.Exact}
+	return IndexCoverage{Uncovered: v.Uncovered, Exact: v.Exact, OnlyErased: v.OnlyErased}
 }
 
 // IsComplete reports whether the answer has every matching document.

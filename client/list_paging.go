@@ -166,7 +166,10 @@ func (c *Client) pageQuery(ctx context.Context, name string, o QueryOptions, yie
 	read := func(t *trail, part QueryOptions) iter.Seq2[*Entry, error] {
 		part.OnCoverage = func(v IndexCoverage) {
 			if v.Uncovered > 0 {
-				v.Erased, v.OnlyErased = t.count("erased"), t.fact("only_erased") != ""
+				v.Erased = t.count("erased")
+			}
+			if v.Uncovered > 0 && !c.verifiesReads() {
+				v.OnlyErased = t.fact("only_erased") != ""
 			}
 			if t.restart == "" {
 				o.OnCoverage(v)

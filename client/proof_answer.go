@@ -33,6 +33,7 @@ type answer struct {
 	stateproof.Statement                // has no Question unless the response is signed
 	results              []*tlog.Record // nil for a key without a version
 	byKey                map[stateproof.KeyAt]*tlog.Record
+	isOnlyErased         bool // a trusted key has signed that all uncovered documents are erased
 }
 
 // A scopeError is a 403 for a question outside the access key's prefixes, which no other proof can answer.
@@ -202,6 +203,10 @@ func (ap *answerProver) checkClaim(
 	}
 	if err := ap.checkSignature(ctx, via, &a.Statement, w.Signatures); err != nil {
 		return err
+	}
+	if lines := a.SelectOnlyErased(w.Signatures); lines != "" && a.Uncovered > 0 {
+		origin := a.Checkpoint.Origin
+		a.isOnlyErased = sign.CheckAnswer(a.AppendOnlyErased(nil), lines, origin, ap.checkpoints.verifiersOf(origin)...) == nil
 	}
 	a.results = results
 	a.byKey = make(map[stateproof.KeyAt]*tlog.Record, len(a.Question.Keys))

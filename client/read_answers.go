@@ -197,7 +197,7 @@ func (ar answerReader) query(ctx context.Context, name string, o *QueryOptions, 
 	return ar.pages(ctx, q, o.Consistency, func(s *provenState, records []tlog.Record) (bool, error) {
 		if a := s.answer; first == nil {
 			first = a
-			o.OnCoverage(IndexCoverage{Uncovered: a.Uncovered, Exact: a.Exact})
+			o.OnCoverage(IndexCoverage{Uncovered: a.Uncovered, Exact: a.Exact, OnlyErased: a.isOnlyErased})
 		} else if !bytes.Equal(a.Definition, first.Definition) || a.Supplement != first.Supplement {
 			return false, redefinedError(name)
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -87,7 +88,11 @@ func (p *queryProver) listPages(ctx context.Context, o *QueryOptions, yield func
 			}
 		}
 		if isFirst {
-			o.OnCoverage(coverageOf(s.CoverageAsOf(x.unsealed, p.want.Size)))
+			coverage := coverageOf(s.CoverageAsOf(x.unsealed, p.want.Size))
+			if err := p.confirmOnlyErased(ctx, &coverage); err != nil {
+				return err
+			}
+			o.OnCoverage(coverage)
 		}
 		results := s.ResultsAsOf(x.unsealed, p.want.Size, o.Reverse, seen)
 		p.via.trail.beginPage(placeRow, string(p.want.PageStart)+string(p.want.PageEnd), len(seen) > 0)
@@ -110,6 +115,26 @@ func (p *queryProver) listPages(ctx context.Context, o *QueryOptions, yield func
 			return err
 		}
 	}
+}
+
+// confirmOnlyErased has a member sign the server's hint that all uncovered documents are erased. A proof
+// of that would be as long as their list. If no member can sign, the hint is ignored.
+func (p *queryProver) confirmOnlyErased(ctx context.Context, v *IndexCoverage) error {
+	if v.Uncovered == 0 || p.via.trail.fact("only_erased") == "" {
+		return nil
+	}
+	reader := answerReader{answerProver: p.answers, via: p.via, hasConsent: true}
+	reader.via.trail = nil
+	reader.via.lastsLong = CodeCannotSign
+	w := &p.want
+	q := stateproof.Question{Kind: stateproof.AskQuery, Index: w.Index, Eq: w.Eq, From: w.From, To: w.To,
+		Superseded: w.History, AsOf: w.Size, Limit: 1}
+	s, err := reader.ask(ctx, q, p.consistency)
+	if Refused(err) {
+		return err
+	}
+	v.OnlyErased = err == nil && s.answer.isOnlyErased && len(s.answer.Scope) == 0
+	return nil
 }
 
 // fetchCurrent is like fetchFirst, and also covers the client's own writes.

@@ -25,6 +25,8 @@ type API struct {
 	fixed    fixedHeaders
 	ids      requestIDs
 
+	erasedRuns erasedRuns
+
 	// keyRoutes serves single keys, and fallbackRoutes serves paths that match no route. Both are
 	// indexed by method, with "" for unknown methods. They are read-only after New returns.
 	keyRoutes      map[string]*route

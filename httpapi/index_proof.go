@@ -89,8 +89,8 @@ func (r *indexProofRequest) countErased() (err error) {
 	if o.Limit == 0 || o.Reach == nil || len(o.Reach.Uncovered) == 0 || !r.backend.Erasure().HasStatuses() {
 		return nil
 	}
-	r.facts.coverage, err = countUncovered(r.c, r.backend, ledger.IndexQuery{Index: o.Definition, Supplement: r.supplement,
-		Size: size, AsOf: cmp.Or(o.AtMost, size) - 1, History: o.History, Yield: r.c.turn.yield}, o.Reach.Uncovered)
+	r.facts.coverage, err = countUncovered(r.c, ledger.IndexQuery{Index: o.Definition, Supplement: r.supplement,
+		Size: size, AsOf: cmp.Or(o.AtMost, size) - 1, History: o.History, Yield: r.c.turn.yield}, o.Reach.Uncovered, false)
 	return err
 }
 
@@ -314,11 +314,13 @@ func (r *indexProofRequest) extractOptions() (ledger.QueryExtractOptions, error)
 	if !r.supplement.Exists || !r.isWhole(o.Span) {
 		return opts, nil
 	}
-	count, err := countUncovered(r.c, r.backend, opts.Query, reach.Uncovered)
-	if err == nil {
-		opts.Uncovered, opts.IsExact = uint64(count.uncovered), count.isExact
+	count, err := countUncovered(r.c, opts.Query, reach.Uncovered, false)
+	if err != nil {
+		return opts, err
 	}
-	return opts, err
+	opts.Uncovered, opts.IsExact = uint64(count.uncovered), count.isExact
+	opts.IsOnlyErased = count.isOnlyErased() && featureLevel(r.c.backend) >= stateproof.LevelOnlyErased
+	return opts, nil
 }
 
 // isWhole reports whether s has all rows of the claim.

@@ -3,11 +3,9 @@ package httpapi
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -93,7 +91,7 @@ func (h listHandler) queryIndex(c *call, q *query, send listSink) error {
 	if !x.Supplement.Exists {
 		p.coverage = new(coverage)
 	} else if start.from == nil {
-		if p.coverage, err = countUncovered(c, h.backend, iq, reach.Uncovered); err != nil {
+		if p.coverage, err = countUncovered(c, iq, reach.Uncovered, false); err != nil {
 			return err
 		}
 	}
@@ -176,67 +174,4 @@ func queryHash(iq *ledger.IndexQuery) uint64 {
 		return ^hash
 	}
 	return hash
-}
-
-// coverage counts the documents that may match an index query, but that the index cannot evaluate.
-// Unless isExact is set, there may be more.
-type coverage struct {
-	uncovered int
-	isExact   bool
-	erased    int  // the uncovered documents that are erased; it can exceed uncovered
-	hasOthers bool // an uncovered document is not erased, or was not examined
-}
-
-// header returns the value of X-Scribe-Uncovered.
-func (v *coverage) header() string {
-	if v.isExact {
-		return strconv.Itoa(v.uncovered)
-	}
-	return strconv.Itoa(v.uncovered) + "+"
-}
-
-// appendFields appends a comma and the members of a JSON page.
-func (v *coverage) appendFields(dst []byte) []byte {
-	dst = strconv.AppendBool(append(dst, `,"complete":`...), v.isExact && v.uncovered == 0)
-	dst = strconv.AppendInt(append(dst, `,"uncovered":`...), int64(v.uncovered), 10)
-	return strconv.AppendBool(append(dst, `,"uncovered_exact":`...), v.isExact)
-}
-
-// countUncovered counts the documents that iq can see and that have a row in one of the spans. It
-// continues past the limit of the count while all of them are erased.
-func countUncovered(c *call, r EntryReader, iq ledger.IndexQuery, spans []index.Span) (*coverage, error) {
-	if err := c.admitScan(); err != nil {
-		return nil, err
-	}
-	v := &coverage{isExact: true}
-	iq.KeysOnly, iq.Reverse, iq.OnSiblings, iq.MaxWork = true, false, nil, ledger.MaxUncoveredWork/len(spans)
-	for _, span := range spans {
-		iq.Span, iq.Reach = span, span
-		walk, at := feed.Query(r, iq)
-		for (v.uncovered < ledger.MaxUncovered || !v.hasOthers) && walk.Next() {
-			v.uncovered = min(v.uncovered+1, ledger.MaxUncovered)
-			if c.subjects.isErased(walk.Entry()) {
-				v.erased++
-			} else {
-				v.hasOthers = true
-			}
-		}
-		err := walk.Err()
-		walk.Close()
-		if err != nil {
-			return nil, err
-		}
-		v.isExact = v.isExact && v.uncovered < ledger.MaxUncovered && !at.IsTruncated
-		v.hasOthers = v.hasOthers || at.IsTruncated
-	}
-	return v, nil
-}
-
-// isErased reports whether the value of e is known to be erased.
-func (d *decrypter) isErased(e *ledger.Entry) bool {
-	if !erasure.IsEnvelope(e.ContentType) {
-		return false
-	}
-	v, err := d.describe(e)
-	return err == nil && v.isErased
 }

@@ -23,7 +23,7 @@ func (f *listFacts) addTo(c *call) {
 	}
 	if v := f.coverage; v != nil && v.erased > 0 {
 		b = strconv.AppendInt(append(b, "&erased="...), int64(v.erased), 10)
-		if !v.hasOthers {
+		if v.isOnlyErased() {
 			b = append(b, "&only_erased=1"...)
 		}
 	}

@@ -62,14 +62,14 @@ func (h proofHandler) proveAnswer(c *call) error {
 	if r.InLedgerTree {
 		opts.IsOverdue = c.startPageTimer()
 	}
-	return h.sendAnswer(c, opts, began)
+	return h.sendAnswer(c, opts, began, 0)
 }
 
 // errIndexChanged indicates that an answer would name an index that its checkpoint no longer has.
 var errIndexChanged = errors.New("the index changed during the query")
 
-// sendAnswer builds and sends the answer to an accepted request.
-func (h proofHandler) sendAnswer(c *call, opts ledger.AnswerOptions, began time.Time) error {
+// sendAnswer builds and sends the answer to an accepted request. Its checkpoint covers the entry covered.
+func (h proofHandler) sendAnswer(c *call, opts ledger.AnswerOptions, began time.Time, covered uint64) error {
 	q := cmp.Or(opts.Question, new(stateproof.Question))
 	var facts listFacts
 	if q.Kind == stateproof.AskQuery {
@@ -80,8 +80,8 @@ func (h proofHandler) sendAnswer(c *call, opts ledger.AnswerOptions, began time.
 	isScan := q.Kind > stateproof.AskKeys || len(q.Keys)+int(stateproof.CountSeqs(opts.Included)) > maxPointKeys
 	opts.Progress = c.proofProgress(isScan)
 	defer c.usage.expansion.release()
-	a, err := c.buildAnswer(opts, began, func(seq uint64) (sign.Signed, error) {
-		signed, err := c.read.awaitCheckpoint(seq)
+	a, statement, err := c.buildAnswer(opts, began, func(seq uint64) (sign.Signed, error) {
+		signed, err := c.read.awaitCheckpoint(max(seq, covered))
 		if err == nil && isScan { // a turn must not include the wait for a signature
 			err = c.admitScan()
 		}
@@ -89,9 +89,20 @@ func (h proofHandler) sendAnswer(c *call, opts ledger.AnswerOptions, began time.
 	})
 	if errors.Is(err, errIndexChanged) {
 		c.turn.end()
-		return h.sendAnswer(c, opts, began)
+		return h.sendAnswer(c, opts, began, covered)
 	} else if err != nil {
 		return err
+	}
+	switch v := facts.coverage; {
+	case !v.isOnlyErased():
+	case v.statusesEnd <= statement.Checkpoint.Size:
+		if err := c.signOnlyErased(a, statement); err != nil {
+			return err
+		}
+	case covered == 0 && !opts.Lagging:
+		// An audit accepts only the erasures that the answer's checkpoint has.
+		c.turn.end()
+		return h.sendAnswer(c, opts, began, h.backend.NextSeq()-1)
 	}
 	if q.Kind == stateproof.AskQuery || q.Kind == stateproof.AskRange {
 		facts.addTo(c)
@@ -148,7 +159,7 @@ func (h proofHandler) prepareQuery(c *call, opts *ledger.AnswerOptions, facts *l
 		if !x.Supplement.Exists || len(q.Cursor) > 0 {
 			return page, nil
 		}
-		count, err := countUncovered(c, h.backend, page.Query, reach.Uncovered)
+		count, err := countUncovered(c, page.Query, reach.Uncovered, q.AsOf == 0 && !q.ByTime)
 		if err == nil {
 			page.Uncovered, page.IsExact, facts.coverage = uint64(count.uncovered), count.isExact, count
 		}
@@ -159,24 +170,24 @@ func (h proofHandler) prepareQuery(c *call, opts *ledger.AnswerOptions, facts *l
 
 // buildAnswer answers a request within the caller's rights. Unless it is lagging, this node must have
 // every relevant write that was acknowledged before began.
-func (c *call) buildAnswer(opts ledger.AnswerOptions, began time.Time, cover ledger.Cover) (*stateproof.Answer, error) {
+func (c *call) buildAnswer(opts ledger.AnswerOptions, began time.Time, cover ledger.Cover) (*stateproof.Answer, *stateproof.Statement, error) {
 	node, ok := c.backend.(AnswerProver)
 	if !ok {
-		return nil, cannotSign()
+		return nil, nil, cannotSign()
 	}
 	keys := node.SigningKeys()
 	if len(keys) == 0 && opts.Question != nil {
 		wait, cancel := c.req.waitContext()
 		defer cancel()
 		if _, err := c.backend.Covering(wait, 0); err != nil { // A new or restored ledger is about to get its key.
-			return nil, err
+			return nil, nil, err
 		}
 		if keys = node.SigningKeys(); len(keys) == 0 {
-			return nil, cannotSign()
+			return nil, nil, cannotSign()
 		}
 	}
 	if err := c.read.awaitSignedIfEmpty(); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	opts.Scope, opts.Values = c.auth.scope(), c.auth.canReadValues()
 	found, err := node.ProveAnswer(opts, cover)
@@ -184,20 +195,27 @@ func (c *call) buildAnswer(opts ledger.AnswerOptions, began time.Time, cover led
 		err = c.completeProof(&found.Proof)
 	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	a, s := &stateproof.Answer{Proof: &found.Proof.Proof}, &found.Statement
 	if s.Question == nil {
-		return a, nil
+		return a, s, nil
 	}
 	// The keys can have changed during the wait for the checkpoint.
 	if keys = node.SigningKeys(); len(keys) == 0 || keys[0].Origin() != s.Checkpoint.Origin {
-		return nil, cannotSign()
+		return nil, nil, cannotSign()
 	}
 	if !opts.Lagging {
 		s.Time = began.UnixMicro()
 	}
 	a.Claim = s.Claim.Append(nil, s.Question.Kind)
 	a.Signatures, err = sign.Answer(s.Append(nil), keys...)
-	return a, err
+	return a, s, err
+}
+
+// signOnlyErased adds the claim that every uncovered document is erased to a result of buildAnswer.
+func (c *call) signOnlyErased(a *stateproof.Answer, s *stateproof.Statement) error {
+	lines, err := sign.Answer(s.AppendOnlyErased(nil), c.backend.(AnswerProver).SigningKeys()...)
+	a.Signatures += s.MarkOnlyErased(lines)
+	return err
 }

@@ -81,7 +81,7 @@ func (p *writeProof) build(c *call) (answer, state []byte) {
 	case p.prove == "signed" && n <= stateproof.MaxLimit && len(node.SigningKeys()) > 0:
 		opts.Question = &stateproof.Question{Kind: stateproof.AskKeys, Keys: p.dependent}
 	}
-	a, err := c.buildAnswer(opts, c.auth.clusterTime(), cover)
+	a, _, err := c.buildAnswer(opts, c.auth.clusterTime(), cover)
 	if err != nil {
 		return nil, state
 	}

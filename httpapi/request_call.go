@@ -30,9 +30,10 @@ const (
 // A call holds the state of one request. It is owned by the request's goroutine and is pooled. A
 // handler either sends a response through resp, or returns an error, which is sent as a problem.
 type call struct {
-	backend Backend // fixed for the duration of the request
-	logs    *requestLogs
-	frozen  *frozenUse
+	backend    Backend // fixed for the duration of the request
+	logs       *requestLogs
+	frozen     *frozenUse
+	erasedRuns *erasedRuns
 
 	rejected bool // the request was not admitted, and its handler did not run
 	yielded  bool // the connection was marked as evictable
@@ -55,6 +56,7 @@ func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.R
 		c.lease = &lease{auth: &c.auth}
 	}
 	c.backend, c.logs, c.frozen = a.opt.Backend(), &a.logs, a.metrics.frozen
+	c.erasedRuns = &a.erasedRuns
 	c.req = requestInfo{Request: r, conn: w, lease: c.lease, opt: &a.opt, route: rt, rawKey: rawKey,
 		start: time.Now(), id: a.ids.appendFor(c.req.id[:0], r), key: c.req.key}
 	c.auth = authorization{req: &c.req, backend: c.backend, synced: &a.synced}

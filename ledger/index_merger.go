@@ -17,7 +17,7 @@ type rowMerger struct {
 // open prepares m for the rows of q whose positions are in rest.
 func (m *rowMerger) open(v *view, q *IndexQuery, rest index.Span) {
 	open := func(part *keyMerger, s index.Span) {
-		part.open(v, &ScanOptions{Start: s.Start, End: s.End, Reverse: q.Reverse, AsOf: q.Size - 1, KeysOnly: true})
+		part.open(v, &ScanOptions{Start: s.Start, End: s.End, Reverse: q.Reverse, AsOf: q.Size - 1, Since: q.Since, KeysOnly: true})
 	}
 	m.q = q
 	open(&m.ordinary, rest)

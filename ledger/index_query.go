@@ -29,6 +29,8 @@ type IndexQuery struct {
 	Rest *index.Span
 	// Size is the ledger size at which rows are read. The index must be ready at that size.
 	Size uint64
+	// Since restricts the query to the rows that have at least this seq.
+	Since uint64
 	// AsOf is the last seq at which documents are read. It may precede the entry that added the
 	// index.
 	AsOf     uint64

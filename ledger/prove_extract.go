@@ -40,7 +40,7 @@ func (l *Ledger) recordExtract(ctx context.Context, x *stateproof.Extract, pads 
 	}
 	l.metrics.extracts.Inc()
 	stored, err := l.extractAt(seq)
-	if err == nil && stored.Nonce != x.Nonce {
+	if err == nil && string(stored.Key()) != string(x.Key()) {
 		err = fmt.Errorf("%w: entry %d records another one", ErrNoExtract, seq)
 	}
 	return stored, err

@@ -20,6 +20,8 @@ type QueryExtractOptions struct {
 	// Uncovered is the number of documents that the query does not cover, or a lower bound unless IsExact is set.
 	Uncovered uint64
 	IsExact   bool
+	// IsOnlyErased states that all of those documents are erased. It requires feature level 9.
+	IsOnlyErased bool
 
 	AtLeast uint64 // the least seq of the extract record
 	Values  bool
@@ -51,7 +53,7 @@ func (l *Ledger) selectAnswer(opts *QueryExtractOptions) (*stateproof.Extract, *
 	}
 	x := &stateproof.Extract{Kind: stateproof.ExtractQuery, History: q.History, Reverse: q.Reverse, Scope: opts.Scope,
 		Size: q.AsOf + 1, Until: cutoff.Time, Index: q.Index.Name, Definition: sha256.Sum256(q.Index.Encode(true)),
-		Eq: opts.Terms.Eq, From: opts.Terms.From, To: opts.Terms.To, Uncovered: opts.Uncovered, Exact: opts.IsExact}
+		Eq: opts.Terms.Eq, From: opts.Terms.From, To: opts.Terms.To, Uncovered: opts.Uncovered, Exact: opts.IsExact, OnlyErased: opts.IsOnlyErased}
 	if q.Supplement.Exists {
 		x.Supplement = 1 + uint64(q.Supplement.Clear)
 	}

@@ -128,6 +128,7 @@ type answerJSON struct {
 	Complete       bool                `json:"complete"`
 	Uncovered      uint64              `json:"uncovered"`
 	UncoveredExact bool                `json:"uncovered_exact"`
+	OnlyErased     bool                `json:"only_erased,omitempty"`
 }
 
 func toAnswerJSON(x *client.IndexEvidence) *answerJSON {
@@ -135,7 +136,7 @@ func toAnswerJSON(x *client.IndexEvidence) *answerJSON {
 		return nil
 	}
 	out := &answerJSON{Prefix: humanize.KeyJSON(x.Prefix), Fields: x.Fields, OtherRows: len(x.OtherRows),
-		Complete: x.Coverage.IsComplete(), Uncovered: x.Coverage.Uncovered, UncoveredExact: x.Coverage.Exact}
+		Complete: x.Coverage.IsComplete(), Uncovered: x.Coverage.Uncovered, UncoveredExact: x.Coverage.Exact, OnlyErased: x.Coverage.OnlyErased}
 	if !x.CompleteBefore.IsZero() {
 		out.CompleteBefore = formatClaimTime(x.CompleteBefore)
 	}

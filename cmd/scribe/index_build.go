@@ -179,6 +179,9 @@ index answers queries throughout, and it is safe to repeat the command.`,
 
 // describeOmissions completes the sentence "the answer ..." for a query that is not complete.
 func describeOmissions(v client.IndexCoverage) string {
+	if v.OnlyErased {
+		return "covers every readable document, and omits only documents that have expired or were erased"
+	}
 	if v.Uncovered == 0 {
 		return "may be incomplete: it does not account for documents whose key is too long for an index row (about 4,060 bytes) " +
 			"or, without a supplement, that are encrypted, not JSON, or lack a usable value in an indexed field"

@@ -20,6 +20,9 @@ type answerCheck struct {
 	audited uint64   // at least the size of the checkpoint
 	indexes *indexState
 	lie     *Finding // receives the first false statement; meaningless after an error
+
+	isOnlyErased bool // the answer has the signature of that claim too
+	markers      *examinedMarkers
 }
 
 func (c *answerCheck) reject(format string, args ...any) {
@@ -149,14 +152,15 @@ func (c *answerCheck) asExtract() *extractCheck {
 	q := c.Question
 	x := &stateproof.Extract{Kind: stateproof.ExtractQuery, History: q.Superseded, Reverse: q.Reverse, Exact: c.Exact, Scope: c.Scope,
 		Span: stateproof.Span{Start: q.Cursor}, Size: c.Size, Count: uint64(len(c.Results)), Index: q.Index,
-		Definition: sha256.Sum256(c.Definition), Eq: q.Eq, From: q.From, To: q.To, Supplement: c.Supplement, Uncovered: c.Uncovered}
+		Definition: sha256.Sum256(c.Definition), Eq: q.Eq, From: q.From, To: q.To, Supplement: c.Supplement, Uncovered: c.Uncovered,
+		OnlyErased: c.isOnlyErased}
 	if c.More {
 		x.End = c.Cursor
 	}
 	if q.Reverse {
 		x.Start, x.End = x.End, x.Start
 	}
-	return &extractCheck{x, c.audited, c.entries, c.indexes}
+	return &extractCheck{x, c.audited, c.entries, c.indexes, c.Checkpoint.Size, c.markers}
 }
 
 // visitListed passes the entries of a range, a history or a list of changes to visit, until it returns false.

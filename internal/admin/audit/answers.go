@@ -180,7 +180,14 @@ func (s *answerAudit) checkLine(ctx context.Context, line []byte, f Finding) (li
 		return lineUnsigned, nil
 	}
 	f.Subject = fmt.Sprintf("%.16x", sha256.Sum256(answer.Append(nil)))
-	c := &answerCheck{Statement: answer, entries: s.catalog, indexes: s.a.state.indexes, audited: s.to.Size, lie: &f}
+	c := &answerCheck{Statement: answer, entries: s.catalog, indexes: s.a.state.indexes, audited: s.to.Size, lie: &f, markers: &s.markers}
+	if lines := answer.SelectOnlyErased(signatures); lines != "" && answer.Uncovered > 0 {
+		// The keeper of the log could have added the lines, so they need a check of their own.
+		c.isOnlyErased = !isSigned || s.isSignedByKnownKey(answer.AppendOnlyErased(nil), lines, answer.Checkpoint.Origin)
+	}
+	if c.isOnlyErased { // The same answer without the claim must not clear its finding.
+		f.Subject = fmt.Sprintf("%.16x", sha256.Sum256(answer.AppendOnlyErased(nil)))
+	}
 	outcome, err := s.checkAnswer(ctx, c, isSigned)
 	switch {
 	case err != nil || outcome != lineChecked:
@@ -200,11 +207,8 @@ func (s *answerAudit) checkLine(ctx context.Context, line []byte, f Finding) (li
 // checkSigner reports whether a known key has signed an answer. Otherwise it returns the ID of an unknown signer, if
 // any. That can be the ledger's first key, which no change lists, so such an answer must be true as well.
 func (s *answerAudit) checkSigner(answer *stateproof.Statement, signatures string) (isSigned bool, unknownKey string) {
-	text := answer.Append(nil)
-	for _, key := range s.keys { // one at a time, so that an invalid key from the source cannot hide a signature
-		if sign.CheckAnswer(text, signatures, answer.Checkpoint.Origin, key) == nil {
-			return true, ""
-		}
+	if s.isSignedByKnownKey(answer.Append(nil), signatures, answer.Checkpoint.Origin) {
+		return true, ""
 	}
 	checkpoint, _ := answer.Checkpoint.Text() // An invalid one has no signers.
 	ids, _ := trust.Signers(checkpoint + "\n" + signatures)
@@ -215,6 +219,11 @@ func (s *answerAudit) checkSigner(answer *stateproof.Statement, signatures strin
 		}
 	}
 	return false, ""
+}
+
+// isSignedByKnownKey tries one key at a time, so that an invalid key from the source cannot hide a signature.
+func (s *answerAudit) isSignedByKnownKey(text []byte, signatures, origin string) bool {
+	return slices.ContainsFunc(s.keys, func(key string) bool { return sign.CheckAnswer(text, signatures, origin, key) == nil })
 }
 
 // checkAnswer runs c if the audited entries can decide it, and then returns lineChecked.

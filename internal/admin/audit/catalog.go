@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sstable"
@@ -40,12 +42,15 @@ type catalogTable struct {
 }
 
 // catalogEntry returns a copy of the part of e that a catalog holds. Only a subject's status keeps its value.
+// An encrypted value is replaced with the id of its encryption key.
 func catalogEntry(e *sstable.Entry, leaf merkle.Hash) *sstable.Entry {
 	own := &sstable.Entry{Record: tlog.Record{Op: e.Op, Seq: e.Seq, Time: e.Time, Key: slices.Clone(e.Key), Principal: e.Principal}, Leaf: leaf}
 	if e.Op == tlog.OpSegment { // it cannot be empty
 		own.Value = new(tlog.Descriptor).Append(nil)
 	} else if e.Principal == system.ErasurePrincipal && len(e.Value) <= maxStatusBytes {
 		own.Value = slices.Clone(e.Value)
+	} else if envelope, isEncrypted := erasure.ParseEnvelope(e.ContentType); isEncrypted && e.Op == tlog.OpPut {
+		own.Value = envelope.Key.Append(nil)
 	}
 	own.ValueSize = uint64(len(own.Value))
 	return own
@@ -87,6 +92,16 @@ func (c *catalog) entry(seq uint64) (sstable.Entry, error) {
 func (c *catalog) record(seq uint64) (tlog.Record, error) {
 	e, err := c.tables[c.search(seq)].GetBySeq(seq, true)
 	return e.Record, err
+}
+
+// encryptionKey returns the id of the key that has encrypted an entry's value.
+func (c *catalog) encryptionKey(seq uint64) (_ erasure.KeyID, isEncrypted bool, _ error) {
+	e, err := c.tables[c.search(seq)].GetBySeq(seq, false)
+	if err != nil || e.Principal == system.ErasurePrincipal || len(e.Value) != erasure.KeyIDBytes {
+		return erasure.KeyID{}, false, err
+	}
+	d := wire.NewDecoder(e.Value)
+	return erasure.DecodeKeyID(&d), true, nil
 }
 
 // newest returns the newest version of key with a seq in [from, end).

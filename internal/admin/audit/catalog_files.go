@@ -22,7 +22,9 @@ import (
 const catalogName = "the audit's catalog"
 
 const (
-	tableSuffix = ".table"
+	// tableVersion changes with catalogEntry, so that older tables are built again.
+	tableVersion = 2
+	tableSuffix  = ".table"
 	// rowsSuffix follows the path of a table in the path of the folder that has its row directory.
 	rowsSuffix = ".rows"
 )
@@ -40,7 +42,7 @@ func isCatalogCorruption(err error) bool {
 // pathOf returns the path of a table's file. The name binds the contents to the ledger's history, so
 // the folder needs no manifest.
 func (c *catalog) pathOf(t catalogTable) string {
-	tag := sha256.Sum256(fmt.Append(nil, t.ledgerRoot, t.Info().Root, c.noValues))
+	tag := sha256.Sum256(fmt.Append(nil, t.ledgerRoot, t.Info().Root, c.noValues, tableVersion))
 	return filepath.Join(c.dir, fmt.Sprintf("%s.%x%s", t.span, tag[:16], tableSuffix))
 }
 

@@ -52,9 +52,10 @@ func (c *catalog) addTableOf(entries []*sstable.Entry, root merkle.Hash) error {
 // A catalogLoader reads audited entries again, and verifies them against the audited checkpoint.
 type catalogLoader struct {
 	*catalog
-	source Source // a Feed or a Copy
-	to     tlog.Checkpoint
-	leaf   leafHasher
+	source  Source // a Feed or a Copy
+	to      tlog.Checkpoint
+	leaf    leafHasher
+	markers examinedMarkers
 }
 
 // load adds the missing entries in [from, end). If the source has changed, the error is a *Finding.

@@ -18,6 +18,9 @@ type extractCheck struct {
 	seq     uint64   // of the record
 	entries *catalog // has the entries from First-1 to seq
 	indexes *indexState
+	// statusesEnd is the number of entries whose erasures count for OnlyErased.
+	statusesEnd uint64
+	markers     *examinedMarkers
 }
 
 // findProblem describes a false statement of the record, or returns "". The description is

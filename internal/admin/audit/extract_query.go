@@ -54,7 +54,10 @@ func (c *extractCheck) findQueryProblem(ctx context.Context, compare func(seqs [
 	if problem, err := compare(seqs); problem != "" || err != nil || !isFirstPage {
 		return problem, err
 	}
-	return c.compareUncovered(ctx, x.Definition, uncovered)
+	if problem, err := c.compareUncovered(ctx, x.Definition, uncovered); problem != "" || err != nil || !c.OnlyErased {
+		return problem, err
+	}
+	return c.checkOnlyErased(ctx, x.Definition, uncovered)
 }
 
 // findIndex returns the index that the record names, if it was ready at a size from Size to seq.
@@ -113,15 +116,9 @@ func (c *extractCheck) compareUncovered(ctx context.Context, d *index.Definition
 // findDocuments returns the seqs of the candidates that are results of the rows in spans, in the
 // extract's order. It stops once it has found limit.
 func (c *extractCheck) findDocuments(ctx context.Context, d *index.Definition, spans []rowSpan, limit uint64) ([]uint64, error) {
-	var from []stream
-	for _, t := range c.entries.overlapping(0, c.seq) { // a backfill writes rows after Size
-		for _, rows := range spans {
-			from = append(from, &rowStream{ctx: ctx, table: t, definition: d, span: rows, scope: c.Scope, size: c.Size})
-		}
-	}
 	var seqs []uint64
 	ranks, rank := make(map[uint64]int), 0
-	err := visitMerged(ctx, from, func(row *item) (bool, error) {
+	err := visitMerged(ctx, c.openRows(ctx, d, spans, c.Size), func(row *item) (bool, error) {
 		_, seq, _ := index.RowHeader(row.key)
 		rank++
 		if _, isKnown := ranks[seq]; !isKnown {
@@ -137,6 +134,16 @@ func (c *extractCheck) findDocuments(ctx context.Context, d *index.Definition, s
 		slices.SortFunc(seqs, func(a, b uint64) int { return ranks[b] - ranks[a] })
 	}
 	return seqs, err
+}
+
+// openRows returns the rows in spans of the scope's documents among the first size entries.
+func (c *extractCheck) openRows(ctx context.Context, d *index.Definition, spans []rowSpan, size uint64) (from []stream) {
+	for _, t := range c.entries.overlapping(0, c.seq) { // a backfill writes rows after size
+		for _, rows := range spans {
+			from = append(from, &rowStream{ctx: ctx, table: t, definition: d, span: rows, scope: c.Scope, size: size})
+		}
+	}
+	return from
 }
 
 // isResult reports whether the query returns the document that a selected row names.

@@ -15,7 +15,7 @@ func (a *Auditor) checkExtracts(ctx context.Context, l *catalogLoader, r *Report
 		entries, end, err := l.readStatements(ctx, *a.state.nextExtract)
 		for i := 0; i < len(entries) && err == nil; i++ {
 			if x := stateproof.ParseExtract(&entries[i].Record); x != nil {
-				err = a.checkExtract(ctx, l, &extractCheck{x, entries[i].Seq, l.catalog, a.state.indexes}, r)
+				err = a.checkExtract(ctx, l, &extractCheck{x, entries[i].Seq, l.catalog, a.state.indexes, entries[i].Seq, &l.markers}, r)
 			} else if a.opts.NoValues {
 				a.state.NoValues = true // The next audit with values starts again.
 			} else {

@@ -109,6 +109,7 @@ func (l *testLedger) sampleExtracts() (honest, forged []extract) {
 		changed(query, func(x *extract) { x.Index = "other" }),
 		changed(query, func(x *extract) { x.Supplement, x.Uncovered = 2, 0 }),
 		changed(query, func(x *extract) { x.Uncovered = 0 }),
+		changed(query, func(x *extract) { x.OnlyErased = true }),
 		changed(query, func(x *extract) { x.Uncovered, x.Exact = 2, false }),
 		changed(query, func(x *extract) { x.Eq = []string{"a", "b"} }),
 		f.selecting(changed(query, func(x *extract) { x.Size = uint64(len(f.entries)) }), size, current), // after the drop

@@ -52,12 +52,16 @@ type Extract struct {
 	Eq                    []string
 	From, To              string
 	Supplement, Uncovered uint64
+	OnlyErased            bool // replaces the end of the nonce
 }
 
 // Key returns the key of the delete that records x. It can exceed the limit of a key's length.
 func (x *Extract) Key() []byte {
 	flags := flagIf(x.History, flagExtractHistory) | flagIf(x.Reverse, flagExtractReverse) | flagIf(x.Exact, flagExtractExact)
 	b := append([]byte{version, byte(x.Kind), flags}, x.Nonce[:]...)
+	if x.OnlyErased {
+		copy(b[len(b)-len(onlyErasedNonceEnd):], onlyErasedNonceEnd)
+	}
 	b = wire.AppendBytes(wire.AppendBytes(appendStrings(b, x.Scope), x.Start), x.End)
 	b = appendUint(appendUint(b, x.First), x.Size)
 	b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, uint64(x.Since)), uint64(x.Until))
@@ -97,6 +101,7 @@ func ParseExtract(r *tlog.Record) *Extract {
 		x.Index = d.string()
 		d.Copy(x.Definition[:])
 		x.Eq, x.From, x.To, x.Supplement, x.Uncovered = decodeAtMost(d, maxIndexFields, "values of eq", d.string), d.string(), d.string(), d.uint(), d.uint()
+		x.OnlyErased = x.Uncovered > 0 && bytes.HasSuffix(x.Nonce[:], []byte(onlyErasedNonceEnd))
 	}
 	if !d.Done() || !x.isValid() || x.Size > r.Seq || !bytes.Equal(x.Key(), r.Key) {
 		return nil

@@ -9,8 +9,9 @@ import (
 
 // Coverage states whether the answer to an index query may omit documents.
 type Coverage struct {
-	Uncovered uint64 // documents that may match, but that the index cannot evaluate
-	Exact     bool   // false if there may be more
+	Uncovered  uint64 // documents that may match, but that the index cannot evaluate
+	Exact      bool   // false if there may be more
+	OnlyErased bool   // an extract states that all are erased
 }
 
 // checkSupplement adds the rows of the index's supplement, if the proof shows all that the query

@@ -30,7 +30,7 @@ type OtherRow struct {
 func (s *IndexStatement) Describe() *IndexDisclosure {
 	answer, neighbors := &IndexDisclosure{Coverage: s.coverageOf(s.uncovered)}, make(map[string]bool)
 	if x := s.Extract; x != nil {
-		answer.CompleteBefore, answer.Coverage = time.UnixMicro(x.Until).UTC(), Coverage{x.Uncovered, x.Exact}
+		answer.CompleteBefore, answer.Coverage = time.UnixMicro(x.Until).UTC(), Coverage{x.Uncovered, x.Exact, x.OnlyErased}
 		if !x.Scope.Covers(stateproof.PrefixSpan(s.Definition.Prefix), nil) {
 			answer.LimitedTo = x.Scope
 		}

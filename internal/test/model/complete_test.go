@@ -127,10 +127,10 @@ func (w *world) checkQuery(d client.IndexDefinition) {
 	w.checkAnswer(read+", as evidence", got, file.Index.Coverage, selected)
 	for i, c := range w.clients() {
 		var coverage client.IndexCoverage
-		o.OnCoverage = func(v client.IndexCoverage) { coverage.Uncovered, coverage.Exact = v.Uncovered, v.Exact }
+		o.OnCoverage = func(v client.IndexCoverage) { coverage = v }
 		listed := w.collect(c.Query(w.ctx, d.Name, o))
 		read := fmt.Sprint(read, ", by client ", i)
-		if w.checkAnswer(read, listed, coverage, selected); len(listed) != len(got) || coverage != file.Index.Coverage {
+		if w.checkAnswer(read, listed, coverage, selected); len(listed) != len(got) || !haveSameCount(coverage, file.Index.Coverage) {
 			w.t.Fatalf("%s: got %v with %+v\nbut the evidence has %v with %+v", read, listed, coverage, got, file.Index.Coverage)
 		}
 	}
@@ -148,7 +148,14 @@ func (w *world) checkAnswer(read string, got []result, coverage client.IndexCove
 	if isCapped := coverage.Uncovered >= ledger.MaxUncovered; !isCapped && (!coverage.Exact || uint64(len(omitted)) > coverage.Uncovered) {
 		w.t.Fatalf("%s: the answer has the coverage %+v, but omits %v", read, coverage, omitted)
 	}
+	if coverage.OnlyErased && slices.ContainsFunc(omitted, func(r result) bool { return !r.isErased }) {
+		w.t.Fatalf("%s: the answer claims to omit only erased documents, but omits %v", read, omitted)
+	}
 	w.reach("complete answer", coverage.IsComplete() && len(got) > 0)
 	w.reach("incomplete answer", len(omitted) > 0)
 	w.reach("complete answer with an erased document", coverage.IsComplete() && slices.ContainsFunc(got, func(r result) bool { return r.isErased }))
+}
+
+func haveSameCount(a, b client.IndexCoverage) bool {
+	return a.Uncovered == b.Uncovered && a.Exact == b.Exact
 }

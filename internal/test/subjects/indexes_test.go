@@ -47,8 +47,9 @@ func (a answerer) answer(o client.QueryOptions) (entries []*client.Entry, covera
 		}
 		lists = append(lists, fmt.Sprint(list, coverage))
 	}
-	coverage.Erased, coverage.OnlyErased = 0, false // Evidence does not state them.
-	for _, neighbors := range []bool{true, false} {
+	coverage.Erased = 0 // Evidence does not state it.
+	for _, neighbors := range []bool{false, true} {
+		coverage.OnlyErased = coverage.OnlyErased && !neighbors // Only an extract states it.
 		made, err := a.verifying.MakeEvidence(a.t.Context(), client.EvidenceOptions{History: o.History, Neighbors: neighbors,
 			Query: &client.IndexQuery{Index: "i", Eq: o.Eq, From: o.From, To: o.To}})
 		testkit.NoError(a.t, err)
