@@ -13,7 +13,7 @@ from test_docs import GUIDE, code_blocks
 from test_tenant_lifecycle import ADMIN
 
 import scribe_ledger as scribe
-from proxy import Call, Proxy, Reply
+from proxy import Call, Proxy, Reply, problem
 from scribe_ledger import AsyncClient, Client, ErasedError, Erasure, ExpiryPreview, ServerError
 from scribe_ledger.testing import Node
 
@@ -56,6 +56,24 @@ def test_taken_name(admin: Client, proxy: Proxy, name: str) -> None:
     with pytest.raises(ServerError, match="tenant_exists"):
         admin.create_tenant(name, if_absent=True)
     assert admin.create_tenant(name).existed
+
+
+def test_retention_at_creation(node: Node, admin: Client, proxy: Proxy, name: str) -> None:
+    retention = admin.create_tenant(name, if_absent=True, months=13).retention
+    assert retention
+    assert retention.months == 13
+    with pytest.raises(ServerError, match="tenant_conflict"):
+        admin.create_tenant(name, months=1)
+    with Client(node.url, access_key=admin.issue_access_key(name, tenant=name)) as own:
+        assert own.tenant(name).retention == retention
+
+    def ignore_months(call: Call) -> Reply:
+        call.body = call.body.replace(b'"months": 6', b'"months": 0')
+        return call.forward()
+
+    proxy.handle = ignore_months
+    with pytest.raises(scribe.ProtocolError, match="has not set its retention"):
+        admin.create_tenant(f"{name}-2", months=6)
 
 
 def test_open_tenants_key(node: Node, admin: Client, name: str) -> None:
@@ -203,6 +221,8 @@ def test_status_advances_during_read(
     subject_id = admin.erase(name).subject_id
 
     def expire_before_receipt(call: Call) -> Reply:
+        if call.target == "/v1/proof/erasure":
+            return problem(404, "no_route")
         if call.target.startswith("/v1/proof/erasure/"):
             expire_subject(http, subject_id)
         return call.forward()

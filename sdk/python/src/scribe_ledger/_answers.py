@@ -115,6 +115,13 @@ class Answers:
             await self._log.keep(statement, answer.shown.signatures)
         return True
 
+    def is_only_erased(self, answer: SignedAnswer) -> bool:
+        """Report whether it is signed that all uncovered documents of a query are erased."""
+        if not answer.coverage.uncovered:
+            return False
+        note = answer.compute_only_erased_note()
+        return note is not None and self._trust.is_trusted(note)
+
     @repeat_if_retired
     async def fetch(
         self, included: list[int], target: str = _ROUTE, consistency: Consistency = LINEARIZABLE

@@ -527,20 +527,31 @@ class AsyncClient:
         return self._subjects.iterate(held)
 
     async def create_tenant(
-        self, name: str, *, prefixes: Iterable[str] = (), if_absent: bool = False
+        self,
+        name: str,
+        *,
+        prefixes: Iterable[str] = (),
+        if_absent: bool = False,
+        months: int | None = None,
     ) -> Tenant:
         """Create a tenant, which owns its prefixes permanently.
 
         A repetition succeeds, with `existed` set, so a sign-up must pass `if_absent`. A name that
         another call has taken then raises ServerError with the code tenant_exists.
 
+        `months` sets the new tenant's retention, which only an admin can change later. A repetition
+        with other months raises ServerError with the code tenant_conflict.
+
         The default prefix is the name and a slash. This and the other calls about tenants need the
         role admin or provisioner, and their results are not verified.
         """
-        return await self._tenants.create(name, prefixes, if_absent)
+        return await self._tenants.create(name, prefixes, if_absent, months)
 
     async def tenant(self, name: str) -> Tenant:
-        """Return a tenant, or raise ServerError with the code tenant_not_found."""
+        """Return a tenant, or raise ServerError with the code tenant_not_found.
+
+        An access key of that tenant sees the retention, but no access keys and no hold.
+        """
         return await self._tenants.get(name)
 
     def tenants(self) -> AsyncGenerator[Tenant, None]:

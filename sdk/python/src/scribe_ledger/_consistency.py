@@ -18,6 +18,8 @@ class Consistency(NamedTuple):
     is_receipt: bool = False
     # The request is repeated if the node cannot reach the archive or the key store.
     retries_stores: bool = True
+    # The request is repeated if no endpoint has the signing key.
+    retries_signers: bool = True
 
     def add_to(self, target: str) -> str:
         """Return the target of a stale request."""

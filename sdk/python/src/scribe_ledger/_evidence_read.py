@@ -37,7 +37,8 @@ class Comparison:
                     )
                 are_exact = x.exact and page.coverage.exact and not q.cursor
                 require(
-                    not are_exact or page.coverage == file.coverage, "the file's coverage is false"
+                    not are_exact or page.coverage.uncovered == x.uncovered,
+                    "the file's coverage is false",
                 )
             read |= {r.seq if history else r.key: r for r in page.results}
             if not page.has_more:

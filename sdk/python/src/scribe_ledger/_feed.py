@@ -1,7 +1,7 @@
 """Proves lists in seq order."""
 
 from collections import deque
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -67,8 +67,9 @@ class Feed:
             raise VerificationError("invalid proof: a listed entry was not requested")
         assert self._choice
         proven = self._choice.to_proven(self._under, entry.seq + 1)
+        upcoming = filter(self._selects, self._records)
         checked = await check_entry(
-            self._subjects, entry, record, proven, self._listing, self._consistency
+            self._subjects, entry, record, proven, self._listing, self._consistency, upcoming
         )
         self._advance()
         return checked
@@ -93,18 +94,20 @@ class Feed:
             raise
         return checked
 
-    async def check_erasure(self, claimed: Erasure, status: str) -> Erasure:
-        """Return the erasure that the claimed entry proves with this status."""
+    async def check_erasure(
+        self, claimed: Erasure, status: str, upcoming: Iterable[str]
+    ) -> Erasure:
+        """Return the erasure that the claimed entry proves with this status.
+
+        `upcoming` has the subject ids of the erasures that have arrived after it.
+        """
         seq = claimed.seq
         if record := await self._seek(seq):  # Signed answers omit statuses.
             proven = check_status(record, status)
             through = proven.erased_through
             claimed = Erasure(proven.subject_id, through, seq, record.position, is_expiry(through))
-        else:  # The receipt proves the erasure, but not its seq.
-            receipt = await self._subjects.require_receipt(claimed.subject_id, self._consistency)
-            require(receipt.erased_through >= claimed.erased_through, "no receipt has the erasure")
-            # The receipt may be that of a later expiry, which still shows an earlier erasure.
-            require(claimed.expired or receipt.was_erased, "the receipt shows only an expiry")
+        else:
+            await self._subjects.prove_event(claimed, upcoming, self._consistency)
         require(claimed.erased_through > 0, "the status erases nothing")
         self._advance()
         return claimed

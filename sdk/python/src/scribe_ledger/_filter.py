@@ -9,7 +9,7 @@ from ._consistency import Consistency
 from ._errors import server_error
 from ._expression import compile_filter
 from ._past_times import close_time
-from ._reads import Entries, Listing
+from ._reads import Entries, Listing, Period
 from ._results import Entry
 from ._transport import Transport
 from ._unreadable_times import UnreadableTimes
@@ -19,7 +19,11 @@ def without_filter(listing: Listing) -> Listing:
     """Return the options of the list that the filter must see."""
     if not listing.is_filtered:
         return listing
-    return Listing(keys_only=listing.keys_only and not listing.filter, page_size=listing.page_size)
+    return Listing(
+        keys_only=listing.keys_only and not listing.filter,
+        page_size=listing.page_size,
+        needed=Period(listing.from_time, listing.to_time),
+    )
 
 
 def apply_filter(

@@ -54,6 +54,7 @@ _FORMS: dict[str, Form] = {
     "/v1/watch": _has_header("X-Scribe-From"),
     "/v1/proof/answer": _is_binary,
     "/v1/proof/state": _is_binary,
+    "POST /v1/proof/erasure": _has_field("erasures"),
     "/tile/": _is_binary,
     "/v1/proof/": _has_field(
         "checkpoint", "segments", "proof", "to_root", "first_proof", "claim", "subject_id"

@@ -128,9 +128,9 @@ def list_query(
     def start(trail: Trail, options: Listing, consistency: Consistency) -> Entries:
         def report(coverage: IndexCoverage) -> None:
             if coverage.uncovered and (erased := trail.count("erased")):
-                coverage = replace(
-                    coverage, erased=erased, only_erased="only_erased" in trail.facts
-                )
+                coverage = replace(coverage, erased=erased)
+                if type(reads) is Reads:  # A verifying client needs a signature for this claim.
+                    coverage = replace(coverage, only_erased="only_erased" in trail.facts)
             with following(None):
                 on_coverage(coverage)
 

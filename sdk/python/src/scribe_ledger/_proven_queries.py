@@ -5,18 +5,19 @@ from datetime import datetime
 
 from ._answers import Answers
 from ._consistency import Consistency
-from ._cursor import ROW, current_trail
-from ._errors import ScribeError, UnprovableError, require
+from ._cursor import ROW, current_trail, following
+from ._errors import ScribeError, UnprovableError, VerificationError, require
 from ._indexes import OnCoverage
-from ._proof_choice import Choice, point_of
+from ._proof_choice import CONSENTED_ANSWER, Choice, point_of
 from ._proof_driver import Declined, ProofDriver, Refusals, explaining_denials
 from ._proofs.answer import SignedAnswer
 from ._proofs.binary import Question
 from ._proofs.envelope import SubjectClaim
+from ._proofs.query import Answer
 from ._proofs.record import Record
 from ._proofs.stateproof import ShownEntries
 from ._query_pages import QueryPages, QueryRequest, open_results
-from ._reads import Entries, Listing, Reads
+from ._reads import Entries, Listing, Period, Reads
 from ._results import Entry, IndexCoverage, Proven
 from ._size_prover import SizeProver
 from ._subjects import Subjects
@@ -47,18 +48,18 @@ class ProvenQueries:
         self._subjects = subjects
 
     async def read(
-        self, question: Question, on_coverage: OnCoverage, consistency: Consistency
+        self, question: Question, needed: Period, on_coverage: OnCoverage, consistency: Consistency
     ) -> Entries:
         question = replace(question, cursor=current_trail().restart)
 
         async def attempt(choice: Choice) -> Entries | Declined:
             if choice.proof != "answer":
                 # Both full proofs have the same cursors, so each page makes its own choice.
-                return self._list_rows(question, on_coverage, consistency)
+                return self._list_rows(question, needed, on_coverage, consistency)
             first = await self._answers.ask(choice, question, consistency)
             if isinstance(first, Declined):
                 return first
-            return self._list_answers(choice, first, question, on_coverage, consistency)
+            return self._list_answers(choice, first, question, needed, on_coverage, consistency)
 
         declined: Refusals = {}
         entries: Entries = await self._driver.obtain(
@@ -73,22 +74,26 @@ class ProvenQueries:
         choice: Choice,
         first: SignedAnswer,
         question: Question,
+        needed: Period,
         on_coverage: OnCoverage,
         consistency: Consistency,
     ) -> Entries:
         """Yield the results of a first signed answer, and those of the following pages."""
         trail = current_trail()
         if on_coverage:
-            on_coverage(first.coverage)
+            on_coverage(replace(first.coverage, only_erased=self._answers.is_only_erased(first)))
         proven = choice.to_proven(first.shown.checkpoint, first.shown.size)
         page, rest = first, question
-        returned = set()
+        returned: set[int] = set()
         while True:
             trail.begin_page(ROW, rest.cursor, may_repeat="distinct" not in trail.facts)
             new = [record for record in page.results if record.seq not in returned]
-            for row in open_results(page.shown, new, question.values):
-                returned.add(row[0].seq)
-                yield await self._to_result(*row, proven, question.values, page.shown, consistency)
+            returned.update(record.seq for record in new)
+            results = self._list_results(
+                page.shown, new, proven, question.values, needed, consistency
+            )
+            async for entry in results:
+                yield entry
             if not page.has_more or not first.shown.size:
                 return
             rest = replace(question, as_of=first.shown.size - 1, cursor=page.cursor)
@@ -97,6 +102,31 @@ class ProvenQueries:
             require(page.definition == first.definition, _REPLACED)
             if page.supplement != first.supplement:
                 raise ScribeError(_REBUILT)
+
+    async def _list_results(
+        self,
+        shown: ShownEntries,
+        records: list[Record],
+        proven: Proven,
+        values: bool,
+        needed: Period,
+        consistency: Consistency,
+    ) -> Entries:
+        rows = open_results(shown, records, values)
+        if values:
+            rows = await self._pages.mark_erased(rows, needed, consistency)
+        may_ask_again = True
+        for i in range(len(rows)):
+            record, value, claim = rows[i]
+            needs_value = values and needed.has(record)
+            entry = await self._to_result(
+                record, value, claim, proven, needs_value, shown, consistency
+            )
+            yield entry
+            if may_ask_again and entry.erased and not claim.erased:
+                # The pin preceded this erasure, whose receipt has advanced it.
+                may_ask_again = False
+                rows = await self._pages.mark_erased(rows, needed, consistency)
 
     async def _ask_next_page(self, question: Question, consistency: Consistency) -> SignedAnswer:
         async def attempt(choice: Choice) -> SignedAnswer | Declined:
@@ -109,7 +139,7 @@ class ProvenQueries:
         return await self._driver.obtain("query", "seq", consistency, attempt)
 
     async def _list_rows(
-        self, question: Question, on_coverage: OnCoverage, consistency: Consistency
+        self, question: Question, needed: Period, on_coverage: OnCoverage, consistency: Consistency
     ) -> Entries:
         """Answer a query from the proven rows of its index."""
         assert question.search
@@ -122,11 +152,14 @@ class ProvenQueries:
         near, far = ("end", "start") if reverse else ("start", "end")
         edge, trail = question.cursor, current_trail()
         paging: Params = {"limit": limit, "reverse": reverse, near: edge}
-        request = QueryRequest(question.search, question.values, as_of, paging)
+        request = QueryRequest(question.search, question.values, as_of, paging, needed)
         page, proven = await self._pages.prove_first(request, consistency)
         first = proof = page.answer
-        if on_coverage:
-            on_coverage(IndexCoverage(0, True) if is_empty else first.coverage)
+        if on_coverage and is_empty:
+            on_coverage(IndexCoverage(0, True))
+        elif on_coverage:
+            only_erased = await self._confirm_only_erased(question, first, consistency)
+            on_coverage(replace(first.coverage, only_erased=only_erased))
         returned = set()
         while not is_empty:
             continues = getattr(proof.covered, near) == (edge or getattr(first.span, near))
@@ -135,8 +168,10 @@ class ProvenQueries:
             by_seq = {row[0].seq: row for row in page.rows}
             for row in proof.matches[:: -1 if reverse else 1]:
                 if row.seq not in returned:
+                    record, value, claim = by_seq[row.seq]
+                    needs_value = request.values and needed.has(record)
                     yield await self._to_result(
-                        *by_seq[row.seq], proven, request.values, page.state, consistency
+                        record, value, claim, proven, needs_value, page.state, consistency
                     )
                 if row.has_siblings:
                     returned.add(row.seq)
@@ -153,18 +188,39 @@ class ProvenQueries:
             if first.clear not in (None, proof.clear):
                 raise ScribeError(_REBUILT)
 
+    async def _confirm_only_erased(
+        self, question: Question, proof: Answer, consistency: Consistency
+    ) -> bool:
+        """Report whether a member signs the hint that only erased documents are uncovered."""
+        if not proof.coverage.uncovered or "only_erased" not in current_trail().facts:
+            return False
+        brief = replace(question, as_of=proof.size - 1, limit=1, values=False)
+        once = consistency._replace(retries_signers=False)
+        try:
+            with following(None):  # The response's header must not replace that of the page.
+                # No result rests on this answer, so it needs no consent from the user.
+                answer = await self._answers.ask(CONSENTED_ANSWER, brief, once)
+        except VerificationError:
+            raise
+        except ScribeError:
+            return False
+        if isinstance(answer, Declined) or answer.prefixes:
+            return False
+        is_same_state = (answer.shown.size, answer.definition) == (proof.size, proof.definition)
+        return is_same_state and self._answers.is_only_erased(answer)
+
     async def _to_result(
         self,
         record: Record,
         value: bytes | None,
         claim: SubjectClaim,
         proven: Proven,
-        values: bool,
+        needs_value: bool,
         state: ShownEntries | None,
         consistency: Consistency,
     ) -> Entry:
         batch = state.proof.find_batch(record.seq) if state else None
-        if not values or value is not None or claim.erased:
+        if not needs_value or value is not None or claim.erased:
             return record.to_entry(value, proven, claim, batch=batch)
         entry = await read_value(self._subjects, self._reads, record, proven, consistency)
         entry = replace(entry, batch=batch)

@@ -158,7 +158,13 @@ class ProvenRanges:
                     if record.op == PUT:
                         require(page, "the list omits a key")
                         entry = await check_entry(
-                            self._subjects, page.pop(), record, proven, listing, consistency
+                            self._subjects,
+                            page.pop(),
+                            record,
+                            proven,
+                            listing,
+                            consistency,
+                            records,
                         )
                         checked.append(entry)
             require(not page, "a listed key is proven to have no value")

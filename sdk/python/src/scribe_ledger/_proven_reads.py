@@ -39,6 +39,8 @@ from ._values import check_read, join_values, read_value, to_value
 from ._watch import ErasureCallbacks, Events, watch
 from ._wire import ANY_BYTES, Params
 
+_LARGE_VALUE_BYTES = 32 << 10
+
 Many = tuple[list[Entry | None], Snapshot]
 
 
@@ -85,7 +87,12 @@ class ProvenReads(Reads):
             if isinstance(newest, Declined):
                 return newest
             is_selected = newest.record and seq in (None, newest.record.seq)
-            return await self._load_value(newest, consistency, sink) if is_selected else None
+            if not is_selected:
+                return None
+            # The proof has a small value unless that is unreadable. Others are usually readable.
+            if not sink and newest.record and newest.record.size < _LARGE_VALUE_BYTES:
+                [newest] = await self._mark_erased([newest], consistency)
+            return await self._load_value(newest, consistency, sink)
 
         at: ReadPoint = point_of(as_of) if seq is None else "version"
         entry: Entry | None = await self._driver.obtain("key", at, consistency, attempt)
@@ -117,9 +124,7 @@ class ProvenReads(Reads):
             located = snapshot or Snapshot(state.size)
             if until is None and not consistency.is_stale:  # A transaction needs the position.
                 located = await self._locate(state.size, state.proof.position, consistency)
-            pairs = zip(keys, versions, strict=True)
-            entries = [await self._get_listed(k, state.size, consistency, v) for k, v in pairs]
-            return entries, located
+            return await self._load_values(keys, versions, state.size, consistency), located
 
         return await self._driver.obtain("key", point_of(until), consistency, attempt)
 
@@ -169,7 +174,7 @@ class ProvenReads(Reads):
         page = without_filter(listing)
         limit, values = page.first_page_size, not page.keys_only
         question = Question(as_of, search=search, limit=limit, reverse=reverse, values=values)
-        entries = self._queries.read(question, on_coverage, consistency)
+        entries = self._queries.read(question, page.needed, on_coverage, consistency)
         return apply_filter(self._transport, self._excuse(entries), listing, consistency)
 
     def entries(
@@ -266,6 +271,21 @@ class ProvenReads(Reads):
         require(snapshot.size >= size, "the server lacks entries of its checkpoint")
         return Snapshot(size, snapshot.position if size else "start")
 
+    async def _load_values(
+        self, keys: list[bytes], versions: list[Newest], size: int, consistency: Consistency
+    ) -> list[Entry | None]:
+        versions = await self._mark_erased(versions, consistency)
+        entries = []
+        may_ask_again = True
+        for i, key in enumerate(keys):
+            entry = await self._get_listed(key, size, consistency, versions[i])
+            entries.append(entry)
+            if may_ask_again and entry and entry.erased and not versions[i].erasure:
+                # The pin preceded this erasure, whose receipt has advanced it.
+                may_ask_again = False
+                versions = await self._mark_erased(versions, consistency)
+        return entries
+
     async def _get_listed(
         self, key: bytes, size: int, consistency: Consistency, newest: Newest | None = None
     ) -> Entry | None:
@@ -282,12 +302,22 @@ class ProvenReads(Reads):
                     return replace(entry, content_type=entry.content_type or ANY_BYTES)
             raise
 
+    async def _mark_erased(self, versions: list[Newest], consistency: Consistency) -> list[Newest]:
+        """Set `erasure` in the versions whose absent values are provably erased."""
+        absent = (v.record for v in versions if v.record and not v.opened)
+        erased = await self._subjects.erasures.find_erased(absent, consistency)
+        if not erased:
+            return versions
+        return [v._replace(erasure=erased.get(v.record.seq)) if v.record else v for v in versions]
+
     async def _load_value(
         self, newest: Newest, consistency: Consistency, sink: Spool | None
     ) -> Entry | None:
-        record, opened, proven = newest
+        record, opened, proven, erasure = newest
         if not record or record.op != PUT or record.is_system:
             return None
+        if erasure:
+            return to_value(record, None, proven, erasure)
         if opened and not sink:
             return to_value(record, opened[0], proven, opened[1])
         return await read_value(self._subjects, self, record, proven, consistency, sink)

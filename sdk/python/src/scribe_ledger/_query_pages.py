@@ -7,6 +7,7 @@ from typing import TypeVar
 
 from ._consistency import LINEARIZABLE, Consistency
 from ._coverage import Coverage, Covered
+from ._erasure_prover import ErasureProver
 from ._errors import UnprovableError, require
 from ._evidence import MAX_EVIDENCE_BYTES
 from ._indexes import search_params
@@ -27,6 +28,7 @@ from ._proofs.query import (
 from ._proofs.record import Record
 from ._proofs.statement import Head, Rows
 from ._proofs.stateproof import ShownEntries
+from ._reads import ALWAYS, Period
 from ._results import Proven
 from ._retired import repeat_if_retired
 from ._state_prover import StateProver
@@ -45,6 +47,7 @@ class QueryRequest:
     values: bool
     as_of: int | None
     paging: Params = field(default_factory=dict)
+    needed: Period = ALWAYS  # as in Listing
 
     @property
     def path(self) -> str:
@@ -104,12 +107,14 @@ class QueryPages:
         trust: Trust,
         states: StateProver,
         coverage: Coverage,
+        erasures: ErasureProver,
     ) -> None:
         self._driver = driver
         self._fetcher = fetcher
         self._trust = trust
         self._states = states
         self._coverage = coverage
+        self._erasures = erasures
 
     async def prove_first(
         self, request: QueryRequest, consistency: Consistency
@@ -141,6 +146,11 @@ class QueryPages:
             "query_page", point_of(request.as_of), consistency, attempt
         )
 
+    async def mark_erased(self, rows: Rows, needed: Period, consistency: Consistency) -> Rows:
+        """Set the claims of the needed rows whose omitted values are provably erased."""
+        erased = await self._erasures.find_erased(_find_omitted(rows, needed), consistency)
+        return [(record, value, erased.get(record.seq, claim)) for record, value, claim in rows]
+
     async def _cover(
         self, request: QueryRequest, fetch: Callable[[int], Awaitable[P]], consistency: Consistency
     ) -> Covered[P]:
@@ -168,8 +178,10 @@ class QueryPages:
         require(state.size >= at_least, "the proof covers too few entries")
         answer = check_state_query(state, request.search, request.size_in(state.size))
         rows = open_results(state, answer.results, request.values)
-        if request.values and sum(value is None for _, value, _ in rows) > _MAX_OMITTED_VALUES:
-            return Declined(UnprovableError("the state proof omits too many values"))
+        if request.values:
+            rows = await self.mark_erased(rows, request.needed, consistency)
+            if len(_find_omitted(rows, request.needed)) > _MAX_OMITTED_VALUES:
+                return Declined(UnprovableError("the state proof omits too many values"))
         return QueryPage(state.checkpoint, state.size, [], answer, rows, state, choice)
 
     @repeat_if_retired
@@ -187,6 +199,11 @@ class QueryPages:
         return DocumentPage(
             checkpoint, proof.as_of, [], proof, proof.rows, None, choice, proof, body
         )
+
+
+def _find_omitted(rows: Rows, needed: Period) -> list[Record]:
+    omitted = (record for record, value, claim in rows if value is None and not claim.erased)
+    return list(filter(needed.has, omitted))
 
 
 def open_results(state: ShownEntries, results: list[Record], values: bool) -> Rows:

@@ -16,6 +16,7 @@ from ._encoding import AsOf, KeyRange, check_int, check_time, decode_key, parse_
 from ._errors import ErasedError, NotFoundError, ProtocolError, ServerError, erased_error
 from ._indexes import OnCoverage, parse_coverage, search_params
 from ._proofs.binary import Search
+from ._proofs.record import Record
 from ._results import Entry
 from ._streams import MAX_VALUE_BYTES, Spool
 from ._transport import Transport
@@ -45,6 +46,21 @@ _GONE = 410
 _DATE_CALL = re.compile(r"\bdate\s*\(")
 
 
+class Period(NamedTuple):
+    """The times from start to before end. None is no bound."""
+
+    start: datetime | None = None
+    end: datetime | None = None
+
+    def has(self, record: Record) -> bool:
+        if self.start and record.time < self.start:
+            return False
+        return not self.end or record.time < self.end
+
+
+ALWAYS = Period()
+
+
 @dataclass(frozen=True, slots=True)
 class Listing:
     """The options that all lists share."""
@@ -55,6 +71,8 @@ class Listing:
     keys_only: bool = False
     limit: int | None = None
     page_size: int = 1000
+    # The caller drops the entries of other times, so a verified list fetches nothing for them.
+    needed: Period = ALWAYS
 
     def __post_init__(self) -> None:
         if not isinstance(self.filter, str | None):

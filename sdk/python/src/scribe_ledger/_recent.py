@@ -10,9 +10,10 @@ _MIN_REMEMBERED = 4096
 
 
 class Recent(Generic[K, V]):
-    """A map that keeps the last _MIN_REMEMBERED keys, and a few times as many at most."""
+    """A map that keeps the last `least` keys, and a few times as many at most."""
 
-    def __init__(self) -> None:
+    def __init__(self, least: int = _MIN_REMEMBERED) -> None:
+        self._least = least
         self._newer: dict[K, V] = {}
         self._older: dict[K, V] = {}
 
@@ -28,7 +29,7 @@ class Recent(Generic[K, V]):
         self._newer.update(items)
 
     def _make_room(self) -> None:
-        if len(self._newer) >= _MIN_REMEMBERED:
+        if len(self._newer) >= self._least:
             self._older, self._newer = self._newer, {}
 
     def discard(self, key: K) -> None:

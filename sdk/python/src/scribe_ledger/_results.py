@@ -422,8 +422,9 @@ class IndexCoverage(Serializable):
     encrypted or not JSON, or a queried field has another type or is too long. Unless `exact` is
     set, there may be more. That is always so for an index without a supplement.
 
-    `erased` counts the uncovered documents that are erased. `only_erased` indicates that all are,
-    so that no readable document is omitted. Neither is proven.
+    `erased` is an unproven count of the uncovered documents that are erased or have expired.
+    `only_erased` indicates that all are, so that no readable document is omitted. A verifying
+    client sets it only if the ledger has signed or recorded that claim, which an audit checks.
     """
 
     uncovered: int = 0

@@ -3,6 +3,7 @@
 from collections.abc import AsyncGenerator
 from typing import NamedTuple
 
+from ._proofs.envelope import SubjectClaim
 from ._proofs.record import Record
 from ._proofs.stateproof import Opened, ShownEntries
 from ._results import Proven
@@ -29,6 +30,7 @@ class Newest(NamedTuple):
     record: Record | None
     opened: Opened | None
     proven: Proven
+    erasure: SubjectClaim | None = None  # set once the value is proven to be erased
 
 
 Pages = AsyncGenerator[Selected, None]

@@ -2,7 +2,7 @@
 
 import json
 import re
-from collections.abc import AsyncGenerator, Mapping
+from collections.abc import AsyncGenerator, Iterable, Mapping
 from contextlib import aclosing
 from dataclasses import replace
 from typing import Any
@@ -10,13 +10,14 @@ from typing import Any
 from ._admin import fetch_pages, parse_optional_time, parse_remains
 from ._consistency import LINEARIZABLE, Consistency
 from ._encoding import check_subject
+from ._erasure_prover import ErasureProver
 from ._errors import ErasedError, ServerError, UnprovableError, VerificationError, require
 from ._proof_fetcher import ProofFetcher
 from ._proofs.envelope import SubjectClaim
 from ._proofs.erasure import check_erased, check_receipt
 from ._proofs.expiry import is_expiry, was_erased
 from ._proofs.record import Record
-from ._results import Entry, ErasureReceipt, Namesake, Namesakes, SubjectStatus
+from ._results import Entry, Erasure, ErasureReceipt, Namesake, Namesakes, SubjectStatus
 from ._retired import repeat_if_retired
 from ._transport import LOG, Transport
 from ._trust import Trust
@@ -24,7 +25,6 @@ from ._wire import Request, parse_uint, parsing
 
 _SUBJECTS = "/v1/admin/subjects"
 _MAX_RECEIPT_BYTES = 1 << 20
-_REMEMBERED = 1024
 _ID = re.compile("[0-9a-f]{32}")
 
 
@@ -35,8 +35,7 @@ class Subjects:
         self._transport = transport
         self._fetcher = fetcher
         self._trust = trust
-        # The last erased generation, by origin and subject. A failover may lose an erasure.
-        self._proven: dict[tuple[str, str], int] = {}
+        self.erasures = ErasureProver(transport, trust)
 
     async def manage(
         self, action: str, name: str | None, subject_id: str | None, tenant: str | None
@@ -106,37 +105,67 @@ class Subjects:
         require(receipt.subject_id == subject_id, "the receipt is that of another subject")
         return receipt
 
-    async def require_receipt(self, subject_id: str, consistency: Consistency) -> ErasureReceipt:
+    async def _require_receipt(self, subject_id: str, consistency: Consistency) -> ErasureReceipt:
         """Return the receipt of an erasure that the server has claimed."""
-        require(_ID.fullmatch(subject_id), "the id of a subject is malformed")
         try:
-            return await self.fetch_receipt(subject_id, consistency)
+            receipt = await self.fetch_receipt(subject_id, consistency)
         except ServerError as error:
             if error.code not in ("subject_not_found", "no_route"):
                 raise
             problem = f"the server has no receipt for the erasure of subject {subject_id}"
             raise VerificationError(f"invalid proof: {problem}") from error
+        self.erasures.remember(receipt.checkpoint, subject_id, receipt.erased_through)
+        return receipt
 
     async def prove_erased(
-        self, record: Record, claim: Entry | ErasedError, consistency: Consistency
+        self,
+        record: Record,
+        claim: Entry | ErasedError,
+        consistency: Consistency,
+        upcoming: Iterable[Record] = (),
     ) -> SubjectClaim:
         """Prove that the value of a proven record is erased. The server must name its subject.
 
         The proven status decides whether the value has expired. A claim that differs is no
-        violation, because the status can advance between two requests.
+        violation, because the status can advance between two requests. A request also covers the
+        subjects of the `upcoming` records.
         """
         if not (envelope := record.check_subject_id(claim.subject_id)):
             raise VerificationError("invalid proof: a value without a subject is called erased")
-        subject_id, pin = envelope.subject_id, self._trust and self._trust.pin
-        remembered = self._proven.get((pin.origin, subject_id), 0) if pin else 0
-        if envelope.generation <= remembered and is_expiry(remembered) == claim.expired:
+        subject_id, generation = envelope.subject_id, envelope.generation
+
+        def is_proven() -> bool:
+            erased_through = self.erasures.recall(subject_id)
+            return generation <= erased_through and is_expiry(erased_through) == claim.expired
+
+        if not is_proven():
+            envelopes = filter(None, (other.envelope for other in upcoming))
+            await self.erasures.refresh(subject_id, (e.subject_id for e in envelopes), consistency)
+        if is_proven():
             return SubjectClaim(erased=True, expired=claim.expired)
-        receipt = await self.require_receipt(subject_id, consistency)
+        # The node is an older one, or the erasure is newer than the pin.
+        receipt = await self._require_receipt(subject_id, consistency)
         check_erased(record, subject_id, receipt.erased_through)
-        if len(self._proven) >= _REMEMBERED:
-            self._proven.clear()
-        self._proven[receipt.checkpoint.origin, subject_id] = receipt.erased_through
         return SubjectClaim(erased=True, expired=receipt.expired)
+
+    async def prove_event(
+        self, claimed: Erasure, upcoming: Iterable[str], consistency: Consistency
+    ) -> None:
+        """Prove an erasure that a watch reports, but not its seq. `upcoming` has further ids."""
+        subject_id = claimed.subject_id
+        require(_ID.fullmatch(subject_id), "the id of a subject is malformed")
+
+        def is_shown_by(erased_through: int) -> bool:
+            # The status may be that of a later expiry, which still shows an earlier erasure.
+            has_kind = claimed.expired or was_erased(erased_through)
+            return has_kind and erased_through >= claimed.erased_through
+
+        if not is_shown_by(self.erasures.recall(subject_id)):
+            await self.erasures.refresh(subject_id, upcoming, consistency)
+        if is_shown_by(self.erasures.recall(subject_id)):
+            return
+        receipt = await self._require_receipt(subject_id, consistency)
+        require(is_shown_by(receipt.erased_through), "no receipt has the erasure")
 
     async def _accept(self, text: str, consistency: Consistency) -> ErasureReceipt:
         receipt = check_receipt(text)

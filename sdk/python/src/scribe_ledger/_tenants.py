@@ -22,8 +22,8 @@ from ._admin import (
     sum_counts,
     unite_ids,
 )
-from ._encoding import check_time, format_time
-from ._errors import OutcomeUnknownError, ServerError
+from ._encoding import check_int, check_time, format_time
+from ._errors import OutcomeUnknownError, ProtocolError, ServerError
 from ._results import Remains
 from ._serializable import Serializable
 from ._transport import Transport
@@ -103,12 +103,24 @@ class Tenants:
     def __init__(self, transport: Transport) -> None:
         self._transport = transport
 
-    async def create(self, name: str, prefixes: Iterable[str], if_absent: bool) -> Tenant:
+    async def create(
+        self, name: str, prefixes: Iterable[str], if_absent: bool, months: int | None
+    ) -> Tenant:
+        check_int(months, "months")
         body = omit_empty({"name": check_name(name), "prefixes": _to_list(prefixes)})
         if if_absent:
             # The id lets the server recognize a retry of this call.
             body |= {"if_absent": True, "creation_id": secrets.token_hex(16)}
-        return _parse_tenant(await change(self._transport, "POST", _TENANTS, body))
+        if months:  # An older node rejects the field.
+            body |= {"months": months}
+        tenant = _parse_tenant(await change(self._transport, "POST", _TENANTS, body))
+        has_months = tenant.retention is not None and tenant.retention.months == months
+        if months and not has_months:
+            raise ProtocolError(
+                "the tenant exists, but the node has not set its retention; upgrade the node, and "
+                "have an admin set it"
+            )
+        return tenant
 
     async def get(self, name: str) -> Tenant:
         request = Request("GET", _build_path(_TENANTS, name))

@@ -165,6 +165,7 @@ class Transport:
     async def send(self, request: Request, consistency: Consistency = LINEARIZABLE) -> Response:
         if consistency.endpoint is not None:
             return await self._send_once(consistency.endpoint, request)
+        request.retries_signers = consistency.retries_signers
         if consistency.is_stale and (response := await self._send_stale(request, consistency)):
             return response
         if not consistency.retries_stores:
@@ -247,6 +248,8 @@ class Transport:
                 sent = (f for f in failures.values() if not isinstance(f, FailedCheckError))
                 failure = next(sent, failure)
             keyless = [i for i, url in enumerate(self.endpoints) if _cannot_sign(failures[url])]
+            if keyless and not request.retries_signers:
+                break
             if keyless and (declined := declined + 1) <= _SIGNER_ROUNDS:
                 continue
             asked = failure.retry_after if isinstance(failure, ServerError) else 0

@@ -190,6 +190,10 @@ class Trust:
         """Check that a trusted key has signed another note about an accepted checkpoint."""
         await self._trusted.check_note(note, consistency)
 
+    def is_trusted(self, note: Checkpoint) -> bool:
+        """Report whether a key that is already trusted has signed a note."""
+        return self._trusted.is_trusted(note)
+
     async def check_signed_prefix(
         self, prefix: Checkpoint, under: Checkpoint, consistency: Consistency
     ) -> None:

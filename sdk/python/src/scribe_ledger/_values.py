@@ -1,8 +1,9 @@
 """Compares the values that the server sends with proven records."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import replace
 from hashlib import sha256
+from itertools import islice
 
 from ._consistency import Consistency
 from ._errors import ErasedError, UnprovableError, VerificationError, require
@@ -23,8 +24,12 @@ async def check_entry(
     proven: Proven,
     listing: Listing,
     consistency: Consistency,
+    upcoming: Iterable[Record] = (),
 ) -> Entry:
-    """Return the entry of a record, with the value that the server listed for it."""
+    """Return the entry of a record, with the value that the server listed for it.
+
+    A request for a proof of erasure also covers the `upcoming` records.
+    """
     claim = _claim_of(listed)
     known = claim._replace(name=None) if listed.value is None else claim
     entry = record.to_entry(listed.value, proven, known, batch=listed.batch)
@@ -34,7 +39,7 @@ async def check_entry(
     if listed.value is not None:
         record.check_value(listed.value, claim)
     elif listed.erased:
-        erasure = await subjects.prove_erased(record, listed, consistency)
+        erasure = await subjects.prove_erased(record, listed, consistency, upcoming)
         entry = replace(entry, expired=erasure.expired)
     elif record.op == PUT and not listing.keys_only and not listed.key_missing:
         raise UnprovableError(
@@ -91,29 +96,42 @@ async def join_values(
     records, proven, state = page
 
     def needs_list(record: Record) -> bool:
+        if not listing.needed.has(record):
+            return False
         if listing.keys_only:  # Only the list says which of the encrypted values are erased.
             return record.envelope is not None
         return not state or (record.op == PUT and not state.has_value(record))
 
     lacking = [i for i, record in enumerate(records) if needs_list(record)]
+    erased: dict[int, SubjectClaim] = {}
+    may_spare_list = state and not listing.keys_only and all(records[i].envelope for i in lacking)
+    if may_spare_list:
+        erased = await subjects.erasures.find_erased((records[i] for i in lacking), consistency)
+        lacking = [i for i in lacking if records[i].seq not in erased]
     first, end = (lacking[0], lacking[-1] + 1) if lacking else (0, 0)
     for record in records[:first]:
-        yield _to_entry(record, page, listing)
+        yield _to_entry(record, page, listing, erased)
     if run := records[first:end]:
         listed = list_run(run, Listing(keys_only=listing.keys_only, page_size=len(run)))
-        for record in run:
+        for i, record in enumerate(run):
             if not (entry := await anext(listed, None)):
                 raise VerificationError(f"invalid proof: the list omits entry {record.seq}")
-            yield await check_entry(subjects, entry, record, proven, listing, consistency)
+            if not listing.needed.has(record):
+                yield _to_entry(record, page, listing, erased)
+                continue
+            upcoming = filter(needs_list, islice(run, i, None))
+            yield await check_entry(subjects, entry, record, proven, listing, consistency, upcoming)
     for record in records[end:]:
-        yield _to_entry(record, page, listing)
+        yield _to_entry(record, page, listing, erased)
 
 
-def _to_entry(record: Record, page: Selected, listing: Listing) -> Entry:
+def _to_entry(
+    record: Record, page: Selected, listing: Listing, erased: dict[int, SubjectClaim]
+) -> Entry:
     batch = page.state.proof.find_batch(record.seq) if page.state else None
     if page.state and not listing.keys_only and (opened := page.state.open(record)):
         return record.to_entry(opened[0], page.proven, opened[1], batch=batch)
-    return record.to_entry(None, page.proven, batch=batch)
+    return record.to_entry(None, page.proven, erased.get(record.seq, NO_SUBJECT), batch=batch)
 
 
 def to_value(

@@ -74,7 +74,7 @@ class Verification:
         places = PlaceProver(driver, questions, keys)
         sizes = SizeProver(transport, driver, answers, trust, own, records, age)
         ranges = ProvenRanges(driver, questions, segments, sizes, plain, subjects)
-        pages = QueryPages(driver, fetcher, trust, states, coverage)
+        pages = QueryPages(driver, fetcher, trust, states, coverage, subjects.erasures)
         queries = ProvenQueries(driver, answers, pages, sizes, plain, subjects)
         changes = ProvenChanges(driver, answers, trust, records, sizes, plain, subjects)
 

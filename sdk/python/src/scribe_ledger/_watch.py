@@ -2,7 +2,9 @@
 
 import inspect
 import json
-from collections.abc import AsyncGenerator, Callable
+import re
+from collections import deque
+from collections.abc import AsyncGenerator, Callable, Iterable, Iterator
 from contextlib import aclosing, suppress
 from typing import Any, NamedTuple, Protocol
 
@@ -31,6 +33,8 @@ from ._wire import (
     parse_uint,
     parsing,
 )
+
+_ERASED_SUBJECT = re.compile(rb'\{"erasure":.*?"subject_id":"([0-9a-f]{32})"')
 
 # Receives the erasures of a watch. An asynchronous client awaits its result, if that is awaitable.
 OnErasure = Callable[[Erasure], object]
@@ -64,7 +68,9 @@ class Checker(Protocol):
     def forget(self) -> None: ...
     async def check_batch(self, entries: list[Entry], end: int) -> list[Entry]: ...
     async def check(self, entry: Entry) -> Entry: ...
-    async def check_erasure(self, claimed: Erasure, status: str) -> Erasure: ...
+    async def check_erasure(
+        self, claimed: Erasure, status: str, upcoming: Iterable[str]
+    ) -> Erasure: ...
 
 
 async def watch(
@@ -108,14 +114,16 @@ async def watch(
                 if checker and has_begun and cluster != former:
                     checker.forget()
                 has_begun = True
-                async with aclosing(_read_lines(transport, exchange)) as lines, unreadable:
+                unread: deque[bytes] = deque()
+                async with aclosing(_read_lines(transport, exchange, unread)) as lines, unreadable:
                     async for line in lines:
                         if credentials.refresh() != revision:
                             raise LinkError("the access key was replaced")
                         if line.startswith(b'{"erasure":'):
                             erasure, status = cursor.parse_erasure(line)
                             if checker:
-                                erasure = await checker.check_erasure(erasure, status)
+                                upcoming = _find_erased_subjects(unread)
+                                erasure = await checker.check_erasure(erasure, status, upcoming)
                             is_in_callback = True
                             await callbacks.deliver(erasure)
                             is_in_callback = False
@@ -247,15 +255,24 @@ async def flatten(events: Events) -> AsyncGenerator[Entry, None]:
                 yield entry
 
 
-async def _read_lines(transport: Transport, exchange: Exchange) -> AsyncGenerator[bytes, None]:
-    """Yield the complete lines of a response."""
+def _find_erased_subjects(lines: Iterable[bytes]) -> Iterator[str]:
+    for line in lines:
+        if match := _ERASED_SUBJECT.match(line):
+            yield match[1].decode()
+
+
+async def _read_lines(
+    transport: Transport, exchange: Exchange, unread: deque[bytes]
+) -> AsyncGenerator[bytes, None]:
+    """Yield the complete lines of a response. Those that have arrived wait in `unread`."""
     pending = bytearray()
     while chunk := await transport.read_chunk(exchange):
         pending += chunk
         if b"\n" in chunk:
             *lines, rest = bytes(pending).split(b"\n")
             pending = bytearray(rest)
-            for line in lines:
-                yield line
+            unread.extend(lines)
+            while unread:
+                yield unread.popleft()
         if len(pending) > MAX_RESPONSE_BYTES:
             raise ProtocolError(f"a line of the watch has more than {MAX_RESPONSE_BYTES} bytes")

@@ -49,6 +49,7 @@ class Request:
     is_proven: bool = False  # The write fails unless the client accepts the ledger's checkpoint.
     may_be_applied: bool = False  # set by the transport once an attempt has an unknown outcome
     retries_stores: bool = True  # as in Consistency
+    retries_signers: bool = True  # as in Consistency
     is_stream: bool = False
     is_watch: bool = False
     reads_status: int = 200  # The status of an error that is returned like a success.

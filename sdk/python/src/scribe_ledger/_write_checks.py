@@ -216,7 +216,7 @@ class WriteChecks:
             return True
         if isinstance(op, RangeCheck):
             return await self._is_range_changed(op, rejection.seq)
-        state, _, _ = await self._keys.prove_version(op.key, None, LINEARIZABLE)
+        state = (await self._keys.prove_version(op.key, None, LINEARIZABLE)).record
         while not _is_rejected(op, rejection, state):
             if since is None or state is None or state.seq < since:
                 return False
@@ -231,7 +231,7 @@ class WriteChecks:
         if ops[-1].kind != "add":
             return False
         if since is None or rejection.code == "add_to_subject":  # It names no version.
-            state, _, _ = await self._keys.prove_version(ops[-1].key, None, LINEARIZABLE)
+            state = (await self._keys.prove_version(ops[-1].key, None, LINEARIZABLE)).record
         else:
             size = since if rejection.seq is None else max(since, rejection.seq + 1)
             await self._trust.fetch_current(LINEARIZABLE)

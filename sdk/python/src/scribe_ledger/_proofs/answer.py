@@ -196,8 +196,22 @@ class SignedAnswer:
 
     def compute_note(self, statement: bytes) -> Checkpoint:
         """Return the checkpoint with the answer's signed note in place of its own."""
+        return self._to_note(statement, self.shown.signatures)
+
+    def compute_only_erased_note(self) -> Checkpoint | None:
+        """Return the note that calls all uncovered documents erased, if it has any signature."""
+        origin = self.shown.checkpoint.origin
+        marked = f"— {origin}/only-erased ".encode()
+        plain = f"— {origin} ".encode()
+        lines = self.shown.signatures.splitlines(keepends=True)
+        renamed = [plain + line.removeprefix(marked) for line in lines if line.startswith(marked)]
+        if not renamed:
+            return None
+        return self._to_note(self.compute_statement() + b"only erased", b"".join(renamed))
+
+    def _to_note(self, statement: bytes, signatures: bytes) -> Checkpoint:
         digest = b64encode(sha256(statement).digest())
-        note = b"scribe signed answer v1\n%b\n\n%b" % (digest, self.shown.signatures)
+        note = b"scribe signed answer v1\n%b\n\n%b" % (digest, signatures)
         return replace(self.shown.checkpoint, note=note.decode(errors="surrogateescape"))
 
     def find_newest(self, key: bytes) -> Record | None:

@@ -83,10 +83,7 @@ def check_erasures(document: Document, rows: Rows, checkpoint: Checkpoint) -> Ro
     erased = [(record, claim.id) for record, _, claim in rows if claim.erased and claim.id]
     if not erased:
         return rows
-    statuses = []
-    for fields in document.take_list("erasures", Document):
-        value = fields.take("status", str)
-        statuses.append(check_status(take_included(fields, checkpoint), value))
+    statuses = take_statuses(document, checkpoint)
     is_exact = [status.subject_id for status in statuses] == sorted({id_ for _, id_ in erased})
     require(is_exact, "the proofs of erasure do not match the erased records")
     erased_through = {status.subject_id: status.erased_through for status in statuses}
@@ -97,6 +94,15 @@ def check_erasures(document: Document, rows: Rows, checkpoint: Checkpoint) -> Ro
         (record, value, claim._replace(expired=claim.erased and claim.id in expired))
         for record, value, claim in rows
     ]
+
+
+def take_statuses(document: Document, checkpoint: Checkpoint) -> list[Status]:
+    """Check that the statuses in `erasures` are in the tree of a checkpoint."""
+    statuses = []
+    for fields in document.take_list("erasures", Document):
+        value = fields.take("status", str)
+        statuses.append(check_status(take_included(fields, checkpoint), value))
+    return statuses
 
 
 def take_included(fields: Document, checkpoint: Checkpoint) -> Record:

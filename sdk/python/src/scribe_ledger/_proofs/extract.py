@@ -29,7 +29,7 @@ class Extract:
         version, found, flags = reader.take(3)
         require((version, found) == (1, kind), "the extract is of another kind")
         self.history, self.reverse, self.exact = (bool(flags & bit) for bit in (1, 2, 4))
-        reader.take(16)  # the nonce
+        nonce = reader.take(16)
         self.prefixes = take_prefixes(reader)
         self.bounds = KeyRange(reader.take_bytes(), reader.take_bytes())
         self.first, self.size = reader.take_uint(), reader.take_uint()
@@ -40,6 +40,7 @@ class Extract:
             self.eq = reader.take_list(_MAX_FIELDS)
             self.from_, self.to = reader.take_bytes(), reader.take_bytes()
             self.supplement, self.uncovered = reader.take_uint(), reader.take_uint()
+            self.only_erased = self.uncovered > 0 and nonce.endswith(b"erased")
             require(self.first == 0 and (self.supplement or not self.exact), _MALFORMED)
         reader.finish()
         require(not flags & ~_FLAGS[kind] and (kind == PERIOD or self.since == 0), _MALFORMED)

@@ -204,7 +204,7 @@ def _check_extract_file(
         results=results,
         clear=x.supplement - 1 if x.supplement else None,
         supplement=None,
-        coverage=IndexCoverage(x.uncovered, x.exact),
+        coverage=IndexCoverage(x.uncovered, x.exact, only_erased=x.only_erased),
         extract=x,
     )
 
