@@ -30,16 +30,44 @@ type Tenant struct {
 // If the same access key has already created this tenant, the call succeeds and sets Existed. A sign-up
 // must use [Client.CreateTenantIfAbsent], or a new customer could be given another's tenant.
 func (c *Client) CreateTenant(ctx context.Context, name string, prefixes ...string) (out Tenant, err error) {
-	err = c.changeJSON(ctx, http.MethodPost, tenantsPath, map[string]any{"name": name, "prefixes": prefixes}, &out)
-	return out, err
+	return c.CreateTenantWithOptions(ctx, name, TenantOptions{Prefixes: prefixes})
 }
 
 // CreateTenantIfAbsent is like CreateTenant, but fails with CodeTenantExists if the name is taken. From
 // feature level 8, the call's own retry after a lost response still succeeds.
 func (c *Client) CreateTenantIfAbsent(ctx context.Context, name string, prefixes ...string) (out Tenant, err error) {
-	request := map[string]any{"name": name, "prefixes": prefixes, "if_absent": true, "creation_id": rand.Text()}
-	err = c.changeJSON(ctx, http.MethodPost, tenantsPath, request, &out)
-	return out, err
+	return c.CreateTenantWithOptions(ctx, name, TenantOptions{Prefixes: prefixes, IfAbsent: true})
+}
+
+// TenantOptions configures [Client.CreateTenantWithOptions].
+type TenantOptions struct {
+	Prefixes []string // the default is the name and a slash
+	IfAbsent bool     // see [Client.CreateTenantIfAbsent]
+	// Months is the new tenant's retention, unless it is 0. A provisioner can set it only here: a
+	// repetition with other months fails with CodeTenantConflict. See [Client.SetRetention].
+	Months int
+}
+
+// CreateTenantWithOptions is like CreateTenant, and can also give the new tenant a retention.
+func (c *Client) CreateTenantWithOptions(ctx context.Context, name string, opts TenantOptions) (Tenant, error) {
+	request := map[string]any{"name": name, "prefixes": opts.Prefixes}
+	if opts.IfAbsent {
+		request["if_absent"] = true
+		request["creation_id"] = rand.Text()
+	}
+	if opts.Months != 0 { // An older node rejects the field.
+		request["months"] = opts.Months
+	}
+	var out Tenant
+	if err := c.changeJSON(ctx, http.MethodPost, tenantsPath, request, &out); err != nil {
+		return out, err
+	}
+	hasMonths := out.Retention != nil && out.Retention.Months == opts.Months
+	if opts.Months != 0 && !hasMonths {
+		return out, &ProtocolError{Path: tenantsPath,
+			Problem: "the tenant exists, but the node has not set its retention; upgrade the node, and have an admin set it"}
+	}
+	return out, nil
 }
 
 // HoldTenant puts a whole tenant under a legal hold, including the subjects that it gets later. The hold
@@ -59,7 +87,8 @@ func (c *Client) changeTenant(ctx context.Context, name, action string, request 
 	return out, err
 }
 
-// Tenant returns a tenant, or an *Error with CodeTenantNotFound.
+// Tenant returns a tenant, or an *Error with CodeTenantNotFound. An access key of that tenant gets
+// the Retention and its own Prefixes, but not Keys, CreatedBy or Hold.
 func (c *Client) Tenant(ctx context.Context, name string) (out Tenant, err error) {
 	err = c.doJSON(ctx, &call{method: http.MethodGet, target: keyPath(tenantsPath+"/", name)}, &out)
 	return out, err

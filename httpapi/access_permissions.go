@@ -102,7 +102,7 @@ func routePermissions() map[string][]access.Permission {
 		"POST /v1/admin/keys/:name/rotate":   {access.Provision},
 		"GET /v1/admin/tenants":              {access.Provision}, // a provisioner reaches only its own tenants and their keys
 		"POST /v1/admin/tenants":             {access.Provision},
-		"GET /v1/admin/tenants/:name":        {access.Provision},
+		"GET /v1/admin/tenants/:name":        {access.Provision, access.ReadRetention},
 		"POST /v1/admin/tenants/:name/close": {access.Provision},
 		"POST /v1/admin/backup":              {access.BackUp}, // contains all stored values and the hashes of all secrets
 		"POST /v1/admin/backup/complete":     {access.BackUp},

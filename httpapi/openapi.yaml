@@ -1487,6 +1487,7 @@ paths:
               properties:
                 name: {type: string}
                 prefixes: {type: array, items: {type: string}, nullable: true, description: The default is the name and a slash.}
+                months: {type: integer, minimum: 0, maximum: 1200, description: 'The retention of the new tenant. A repetition with other months gets 409 `tenant_conflict`. 0 sets none.'}
                 if_absent: {type: boolean, description: Reject a name that is taken with 409 `tenant_exists`.}
                 creation_id: {type: string, minLength: 1, maxLength: 64, description: 'Random for each creation, so that its own retry passes `if_absent`.'}
       responses:
@@ -1499,6 +1500,7 @@ paths:
     get:
       operationId: getTenant
       summary: Describe a tenant
+      description: An access key of the tenant gets the retention and its own prefixes, but no access keys, creator or hold.
       parameters:
         - {name: name, in: path, required: true, schema: {type: string}}
       responses:

@@ -107,11 +107,37 @@ func (h tenantHandler) listTenants(c *call) error {
 
 // getTenant serves GET /v1/admin/tenants/<name>.
 func (h tenantHandler) getTenant(c *call) error {
+	if who := c.auth.principal; who != nil && who.Tenant != "" {
+		return h.getOwnTenant(c, who)
+	}
 	t, err := h.findNamedTenant(c)
 	if err != nil {
 		return err
 	}
 	return c.resp.encodeJSON(http.StatusOK, h.describeTenant(t))
+}
+
+// getOwnTenant shows a tenant's access key the retention. It omits the legal hold, which may be
+// confidential, and the names and prefixes of other access keys.
+func (h tenantHandler) getOwnTenant(c *call, who *access.Principal) error {
+	name, err := parseKeyName(c)
+	if err != nil {
+		return err
+	}
+	if name != who.Tenant {
+		return forbidden("a tenant's access key can see only its own tenant")
+	}
+	t, err := h.findNamedTenant(c)
+	if err != nil {
+		return err
+	}
+	return c.resp.encodeJSON(http.StatusOK, tenantJSON{
+		Name:      t.Name,
+		Prefixes:  who.Prefixes,
+		Closed:    t.IsClosed,
+		Keys:      []string{},
+		Retention: h.describeRetention(t.Retention),
+	})
 }
 
 // findNamedTenant returns the tenant in the request's path, if the caller may manage it.

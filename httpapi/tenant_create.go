@@ -24,6 +24,12 @@ func (h tenantHandler) createTenant(c *call) error {
 	if err := c.requireLevel(h.keys.backend, access.LevelTenantRecords, "creating a tenant"); err != nil {
 		return err
 	}
+	months := asked.Retention.Months
+	if months > 0 {
+		if err := h.requireExpiry(c); err != nil {
+			return err
+		}
+	}
 	var out tenantJSON
 	err = h.keys.changeKeys(c, func(keys *access.Table) (access.Change, error) {
 		if featureLevel(h.keys.backend) < erasure.LevelRetention {
@@ -38,10 +44,20 @@ func (h tenantHandler) createTenant(c *call) error {
 				detail: "the name " + asked.Name + " is taken; choose another"}
 		}
 		if isRepetition {
+			asksOtherMonths := months > 0 && months != existing.Retention.At(h.schedule().Now).Months
+			if asksOtherMonths && !isOwnRetry {
+				return access.Change{}, fmt.Errorf("%w: %s exists without this retention; an admin can set it with scribe tenant retention",
+					access.ErrTenantConflict, asked.Name)
+			}
 			out = h.describeTenant(existing)
 			out.Existed = !isOwnRetry
 			return access.Change{}, errAlreadyApplied
 		}
+		first, err := access.Retention{}.With(h.dateRequest(access.RetentionRequest{Months: months}))
+		if err != nil {
+			return access.Change{}, err
+		}
+		asked.Retention = first
 		change, err := keys.CreateTenant(asked)
 		if err == nil && c.auth.isProvisioner() {
 			err = h.checkUnused(keys, asked)
@@ -55,6 +71,7 @@ func (h tenantHandler) createTenant(c *call) error {
 	return c.resp.encodeJSON(http.StatusCreated, out)
 }
 
+// readTenantRequest returns the requested tenant, whose retention has only its months.
 func readTenantRequest(c *call) (_ *access.Tenant, ifAbsent bool, _ error) {
 	body, err := readJSONBody(c, maxKeyBody)
 	if err != nil {
@@ -62,12 +79,15 @@ func readTenantRequest(c *call) (_ *access.Tenant, ifAbsent bool, _ error) {
 	}
 	var r keyRequest
 	var creationID string
+	var months uint64
 	err = request.DecodeObject(body, func(s *request.Scanner, field string) (known bool, err error) {
 		switch field {
 		case "name", "prefixes":
 			return r.decodeField(s, field, true)
 		case "if_absent":
 			ifAbsent, err = s.Boolean()
+		case "months":
+			months, err = s.Number("the number of months")
 		case "creation_id":
 			creationID, err = s.Text()
 			if err == nil && (creationID == "" || len(creationID) > maxCreationIDBytes) {
@@ -81,9 +101,18 @@ func readTenantRequest(c *call) (_ *access.Tenant, ifAbsent bool, _ error) {
 	if err != nil {
 		return nil, false, err
 	}
+	if months > access.MaxRetentionMonths {
+		return nil, false, invalidMonths()
+	}
 	r.key.Tenant = r.key.Name
 	r.key.SetTenantDefaults()
-	return &access.Tenant{Name: r.key.Name, Prefixes: r.key.Prefixes, CreatedBy: c.auth.principalName(), CreationID: creationID}, ifAbsent, nil
+	return &access.Tenant{
+		Name:       r.key.Name,
+		Prefixes:   r.key.Prefixes,
+		CreatedBy:  c.auth.principalName(),
+		CreationID: creationID,
+		Retention:  access.Retention{Months: int(months)},
+	}, ifAbsent, nil
 }
 
 func hasSamePrefixes(a, b *access.Tenant) bool {

@@ -59,11 +59,7 @@ func (h tenantHandler) setRetention(c *call) error {
 	if err != nil {
 		return err
 	}
-	if err := c.requireLevel(h.keys.backend, erasure.LevelRetention, "a retention"); err != nil {
-		return err
-	}
-	// Without a key store, the retention would promise an expiry that cannot happen.
-	if _, err := h.subjects.writableKeys(c); err != nil {
+	if err := h.requireExpiry(c); err != nil {
 		return err
 	}
 	var t *access.Tenant
@@ -72,14 +68,7 @@ func (h tenantHandler) setRetention(c *call) error {
 		if t == nil {
 			return access.Change{}, access.ErrNoTenant
 		}
-		schedule := h.schedule()
-		asked.OpenPeriod = uint32(schedule.OpenPeriod())
-		asked.Now = schedule.Now.UTC().Truncate(time.Second)
-		if until := schedule.StalledUntil(); !until.IsZero() {
-			// The clock may be behind, and its correction must not skip the delay of a shortening.
-			asked.Now = schedule.LedgerTime.UTC().Truncate(time.Second)
-		}
-		next, err := t.Retention.With(asked)
+		next, err := t.Retention.With(h.dateRequest(asked))
 		if err != nil {
 			return access.Change{}, &problem{status: http.StatusConflict, code: codeUnconfirmed,
 				detail: err.Error() + `; set "shorten", and the change takes effect in seven days`}
@@ -94,6 +83,31 @@ func (h tenantHandler) setRetention(c *call) error {
 		return err
 	}
 	return c.resp.encodeJSON(http.StatusOK, h.describeTenant(t))
+}
+
+// requireExpiry returns an error if a retention would promise an expiry that cannot happen.
+func (h tenantHandler) requireExpiry(c *call) error {
+	if err := c.requireLevel(h.keys.backend, erasure.LevelRetention, "a retention"); err != nil {
+		return err
+	}
+	_, err := h.subjects.writableKeys(c)
+	return err
+}
+
+// dateRequest returns r with the current time and period.
+func (h tenantHandler) dateRequest(r access.RetentionRequest) access.RetentionRequest {
+	schedule := h.schedule()
+	r.OpenPeriod = uint32(schedule.OpenPeriod())
+	r.Now = schedule.Now.UTC().Truncate(time.Second)
+	if until := schedule.StalledUntil(); !until.IsZero() {
+		// The clock may be behind, and its correction must not skip the delay of a shortening.
+		r.Now = schedule.LedgerTime.UTC().Truncate(time.Second)
+	}
+	return r
+}
+
+func invalidMonths() error {
+	return badRequest(fmt.Sprintf(`"months" must be from 1 to %d, or 0 to keep the values forever`, access.MaxRetentionMonths))
 }
 
 func readRetentionRequest(c *call) (r access.RetentionRequest, _ error) {
@@ -119,7 +133,7 @@ func readRetentionRequest(c *call) (r access.RetentionRequest, _ error) {
 		return r, err
 	}
 	if !hasMonths || months > access.MaxRetentionMonths {
-		return r, badRequest(fmt.Sprintf(`"months" must be from 1 to %d, or 0 to keep the values forever`, access.MaxRetentionMonths))
+		return r, invalidMonths()
 	}
 	r.Months = int(months)
 	return r, nil

@@ -26,15 +26,16 @@ func newTenantCommand(run *runner, prompt *prompter, out *printer) *cobra.Comman
 		Long: `A tenant owns its key prefixes permanently, and the subjects of the entries under
 them. scribe key add --tenant gives it access keys. These commands require the
 role admin. A provisioner can create tenants, and list and close its own. An
-expirer can only run scribe tenant expire.`,
+expirer can only run scribe tenant expire, and a tenant only scribe tenant show.`,
 		Example: tenantExample,
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	show := &cobra.Command{
-		Use:     "show NAME",
-		Short:   "Show a tenant's prefixes and access keys",
-		Long:    `Show prints one line of scribe tenant list.`,
+		Use:   "show NAME",
+		Short: "Show a tenant's prefixes, access keys and retention",
+		Long: `Show prints one line of scribe tenant list. An access key of the tenant can run it
+too, and sees the retention, but no legal hold and no other access keys.`,
 		Example: tenantExample + "\n  scribe tenant show acme --access-key-file root-access.key",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -89,8 +90,7 @@ scribe tenant expire destroys the keys that have become due in the meantime.`,
 }
 
 func newTenantCreateCommand(run *runner, out *printer) *cobra.Command {
-	var prefixes []string
-	var ifAbsent bool
+	var opts client.TenantOptions
 	cmd := &cobra.Command{
 		Use:   "create NAME",
 		Short: "Record a tenant and its prefixes",
@@ -98,17 +98,18 @@ func newTenantCreateCommand(run *runner, out *printer) *cobra.Command {
 can choose only prefixes that were never written.
 
 Repeating the command succeeds, and says that the tenant existed. A sign-up must
-use --if-absent, or a new customer could be given another customer's tenant.`,
+use --if-absent, or a new customer could be given another customer's tenant.
+
+--months gives the new tenant a retention. Only an admin can change it later, with
+scribe tenant retention. Repeating the creation with other months fails.`,
 		Example: tenantExample,
 		Args:    cobra.ExactArgs(1),
 	}
-	cmd.Flags().StringArrayVar(&prefixes, "prefix", nil, "a `PREFIX` of the tenant's keys (repeatable; default NAME/)")
-	cmd.Flags().BoolVar(&ifAbsent, "if-absent", false, "fail if a tenant already has this name")
+	cmd.Flags().StringArrayVar(&opts.Prefixes, "prefix", nil, "a `PREFIX` of the tenant's keys (repeatable; default NAME/)")
+	cmd.Flags().BoolVar(&opts.IfAbsent, "if-absent", false, "fail if a tenant already has this name")
+	addMonthsFlag(cmd, &opts.Months)
 	return run.withClient(cmd, func(ctx context.Context, c *client.Client, args []string) error {
-		if ifAbsent {
-			return out.printTenant(c.CreateTenantIfAbsent(ctx, args[0], prefixes...))
-		}
-		t, err := c.CreateTenant(ctx, args[0], prefixes...)
+		t, err := c.CreateTenantWithOptions(ctx, args[0], opts)
 		if t.Existed && !out.json {
 			fmt.Fprintln(out.stderr, "scribe: the tenant already existed; --if-absent refuses a name that is taken")
 		}
@@ -148,7 +149,8 @@ func newTenantCloseCommand(run *runner, prompt *prompter, out *printer) *cobra.C
 		Short: "Revoke a tenant's access keys and erase its subjects",
 		Long: `Close revokes the tenant's access keys, rejects further puts under its prefixes,
 and permanently erases its subjects. It reports what remains readable, and fails
-if that includes a subject, such as one under a legal hold. It is safe to run again.`,
+if that includes a subject, such as one under a legal hold. It is safe to run again.
+A backup keeps the subjects' keys until the next scribe backup to its location.`,
 		Example: tenantExample + "\n  scribe tenant close acme --yes --access-key-file root-access.key",
 		Args:    cobra.ExactArgs(1),
 	}

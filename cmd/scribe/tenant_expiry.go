@@ -31,20 +31,13 @@ shorter one needs confirmation, and takes effect after seven days. To cancel it,
 set the former number again.`,
 		Example: retentionExample,
 		Args: func(cmd *cobra.Command, args []string) error {
-			if !cmd.Flags().Changed("months") || months < 0 {
+			if !cmd.Flags().Changed("months") {
 				return errors.New("give the number of months with --months, or --months 0 to keep the values forever")
 			}
 			return cobra.ExactArgs(1)(cmd, args)
 		},
 	}
-	// The standard integer flag would read 013 as an octal 11.
-	cmd.Flags().Func("months", "keep values readable for `N` months, or forever if N is 0", func(text string) (err error) {
-		months, err = strconv.Atoi(text)
-		if err != nil {
-			return errors.New("expected a whole number of months, such as 13")
-		}
-		return nil
-	})
+	addMonthsFlag(cmd, &months)
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation of a shorter retention")
 	return run.withClient(cmd, func(ctx context.Context, c *client.Client, args []string) error {
 		t, err := c.SetRetention(ctx, args[0], months)
@@ -57,6 +50,17 @@ set the former number again.`,
 			return err
 		}
 		return out.printTenant(c.ShortenRetention(ctx, args[0], months))
+	})
+}
+
+// addMonthsFlag adds --months. The standard integer flag would read 013 as an octal 11.
+func addMonthsFlag(cmd *cobra.Command, months *int) {
+	cmd.Flags().Func("months", "keep values readable for `N` months, or forever if N is 0", func(text string) (err error) {
+		*months, err = strconv.Atoi(text)
+		if err != nil || *months < 0 {
+			return errors.New("expected a whole number of months, such as 13")
+		}
+		return nil
 	})
 }
 
@@ -90,7 +94,8 @@ except under a legal hold. Run it daily, with the role expirer or admin. It asks
 for no confirmation, and is safe to interrupt and to run again.
 
 Expiry is not deletion. The entries' keys, values without a subject and index
-fields in clear remain readable, and no space is freed.
+fields in clear remain readable, and no space is freed. A backup keeps the
+encryption keys until the next scribe backup to its location.
 
 --dry-run reads all entries of a tenant, which need not have a retention yet. It
 counts the values that would expire, the current versions among them, and the

@@ -28,6 +28,9 @@ func (p *Principal) May(need Permission) bool {
 	if p.Prefixes != nil && (need == InspectAll || (need == InspectNeighbors && !p.NeighborProofs)) {
 		return false
 	}
+	if need == ReadRetention {
+		return p.Tenant != ""
+	}
 	return slices.Contains(grants[p.Role], need) || (need == ManageSubjects && p.ManageSubjects)
 }
 

@@ -84,6 +84,7 @@ const (
 	ManageSubjects                         // list, hold and erase the subjects of one's tenant; no role grants it
 	Provision                              // create tenants, manage their access keys, close them
 	Expire                                 // run expiry, but not change a retention or a hold
+	ReadRetention                          // see the retention of one's tenant; no role grants it
 )
 
 // grants lists the permissions of each role.

@@ -67,6 +67,7 @@ func TestTenantHoldAndRetentionWaitForTheUpgrade(t *testing.T) {
 	shop.put("shop/1", "v", "ann")
 	admin.want(400, "POST /v1/admin/tenants/shop/hold").has("level 8")
 	admin.want(400, `POST /v1/admin/tenants/shop/retention {"months":1}`).has("level 8")
+	admin.want(400, `POST /v1/admin/tenants {"name":"new","months":1}`).has("level 8")
 	admin.want(503, `POST /v1/admin/subjects/replay {"subject_id":"`+erasure.HoldMarker("shop").String()+`","erased_through":0,"hold":true}`).
 		has("scribe upgrade confirm")
 	admin.want(201, `POST /v1/admin/tenants {"name":"acme","if_absent":true,"creation_id":"a"}`)
