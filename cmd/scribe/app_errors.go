@@ -98,7 +98,7 @@ func detailedExitCode(err error) int {
 		return exitClientTooOld
 	case client.Refused(err), tlsHint(err) != "", errors.Is(err, context.Canceled):
 		return exitFailure
-	case errors.Is(err, errNoKeys), errors.Is(err, errNoIndex), errors.Is(err, errNoAccounts),
+	case errors.Is(err, errNoKeys), errors.Is(err, errNoIndex), errors.Is(err, errNoAccounts), errors.Is(err, errExpiryReceipt),
 		client.IsCode(err, client.CodeKeyNotFound, client.CodeVersionNotFound, client.CodeAccessKeyNotFound, client.CodeTenantNotFound, "member_not_found",
 			client.CodeIdempotencyKeyNotFound, client.CodeIndexNotFound, client.CodeErased, client.CodeSubjectNotFound):
 		return exitNotFound

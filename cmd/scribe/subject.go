@@ -157,13 +157,17 @@ func newSubjectReceiptCommand(run *runner, env *environment, out *printer, exit 
 		Short: "Fetch the receipt of an earlier erasure",
 		Long: `Receipt fetches and checks the receipt for the newest erasure or expiry of SUBJECT.
 Unlike the receipt of scribe erase, it has only the subject's id. With --id, any
-role that can fetch proofs may run it.`,
-		Example: subjectExample + "  scribe erase customer-7 --yes\n  scribe subject receipt customer-7 --output receipt.json",
+role that can fetch proofs may run it.
+
+An expiry leaves newer values readable. To confirm that a person was erased, add
+--require-erasure, which fails and saves nothing if the receipt is for an expiry.`,
+		Example: subjectExample + "  scribe erase customer-7 --yes\n  scribe subject receipt customer-7 --require-erasure --output receipt.json",
 		Args:    subject.checkArgs,
 	}
 	subject.addFlags(cmd)
 	trust.addFlags(cmd)
 	output := cmd.Flags().StringP("output", "o", "", "write the receipt to `FILE`")
+	requiresErasure := cmd.Flags().Bool("require-erasure", false, "fail if the receipt is for an expiry")
 	return run.withClient(cmd, func(ctx context.Context, c *client.Client, args []string) error {
 		status, err := client.SubjectStatus{ID: args[0]}, trust.apply(env, exit, c)
 		if err == nil && !subject.isID {
@@ -175,6 +179,9 @@ role that can fetch proofs may run it.`,
 		r, err := c.ErasureReceipt(ctx, status.ID)
 		if err != nil {
 			return err
+		}
+		if *requiresErasure && r.Expired {
+			return explainExpiryReceipt(r)
 		}
 		if err := saveReceipt(r, *output); err != nil {
 			return err

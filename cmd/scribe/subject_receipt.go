@@ -39,6 +39,9 @@ func (vc *verifyCmd) verifyReceipt(data []byte, keys []string, policy *witness.P
 		if len(args) > 0 && (r.Subject == "" || args[0] != r.Subject) && !strings.EqualFold(args[0], r.SubjectID) {
 			return "", "", &client.ProofError{Step: "subject", Err: errors.New("the receipt does not name the subject " + humanize.Key(args[0]))}
 		}
+		if vc.flags.requiresErasure && r.Expired {
+			return "", "", &client.ProofError{Step: "erasure", Err: explainExpiryReceipt(r)}
+		}
 		if policy != nil {
 			err = r.CheckPolicy(policy)
 		}
@@ -48,6 +51,21 @@ func (vc *verifyCmd) verifyReceipt(data []byte, keys []string, policy *witness.P
 		return err
 	}
 	return vc.out.printErasure(r, true, "verified", nil, nil)
+}
+
+var (
+	errExpiryReceipt       = errors.New("the receipt is for an expiry, which leaves newer values readable")
+	errErasureNeedsReceipt = &usageError{"--require-erasure applies only to --proof with a receipt of erasure"}
+)
+
+// explainExpiryReceipt returns the error of --require-erasure for the receipt of an expiry. An
+// earlier erasure does not count, because the receipt shows neither its time nor what it covered.
+func explainExpiryReceipt(r *client.ErasureReceipt) error {
+	if r.WasErased {
+		return fmt.Errorf("%w; the subject was erased earlier, but may have been written to since: "+
+			"use the receipt of that erasure, or run scribe erase again", errExpiryReceipt)
+	}
+	return fmt.Errorf("%w; the subject was not erased", errExpiryReceipt)
 }
 
 // saveReceipt writes a receipt to a file, unless name is empty.

@@ -25,6 +25,7 @@ type verifyFlags struct {
 	subject               string
 	salt                  []byte
 	latest                bool
+	requiresErasure       bool
 	span                  client.CompleteOptions
 	opts                  client.VerifyOptions
 }
@@ -83,7 +84,8 @@ With --latest or a range, --save FILE writes an evidence file instead, as scribe
 evidence does: a page if FILE ends in .html, and otherwise JSON. It contains the
 values, unless you add --no-value. --proof FILE checks both forms. It needs the
 ledger's key from --verifier-key, from --fingerprint, or from a remembered ledger. It
-checks a receipt of scribe erase likewise; an argument is then the subject.
+checks a receipt of scribe erase likewise; an argument is then the subject. The
+receipt of an expiry passes too, unless you add --require-erasure.
 
 With --verifier-key, --policy or --proof, the exit status is 5 if verification fails, and
 1 if it could not be completed, as when the server is behind.`,
@@ -117,6 +119,7 @@ With --verifier-key, --policy or --proof, the exit status is 5 if verification f
 	f.StringVar(&vc.flags.saveValue, "save-value", "", "write the verified value to `FILE`")
 	f.StringVar(&vc.flags.auditor, "auditor", "", "require that the auditor with the public `KEY_OR_FILE` has confirmed the evidence file")
 	f.StringVar(&vc.flags.file, "proof", "", "verify the portable proof, evidence or receipt of erasure in `FILE`, without a server")
+	f.BoolVar(&vc.flags.requiresErasure, "require-erasure", false, "with --proof, fail unless the file is the receipt of an erasure, and not of an expiry")
 	f.StringVar(&vc.flags.subject, "subject", "", "with --proof and --value, the `NAME` of an encrypted value's subject")
 	f.BytesBase64Var(&vc.flags.salt, "salt", nil, "with --subject, the value's `SALT` in base64")
 	cmd.MarkFlagsRequiredTogether("subject", "salt")
@@ -133,6 +136,9 @@ With --verifier-key, --policy or --proof, the exit status is 5 if verification f
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if cmd.Flags().Changed("auditor") && vc.flags.file == "" {
 			return errAuditorNeedsEvidence
+		}
+		if vc.flags.requiresErasure && vc.flags.file == "" {
+			return errErasureNeedsReceipt
 		}
 		if cmd.Flags().Changed("fingerprint") && (vc.flags.file == "" || vc.flags.fingerprint == "") {
 			return &usageError{"--fingerprint requires a value, and --proof with an evidence file"}
@@ -269,6 +275,8 @@ func (vc *verifyCmd) verifyFile(args []string) error {
 		return errAuditorNeedsEvidence
 	case isErasureReceipt(data):
 		return vc.verifyReceipt(data, keys, policy, args)
+	case vc.flags.requiresErasure:
+		return errErasureNeedsReceipt
 	case isEvidence(data):
 		return vc.verifyEvidence(data, keys, policy, args)
 	case vc.flags.fingerprint != "":

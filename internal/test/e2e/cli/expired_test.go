@@ -44,12 +44,25 @@ func TestCLIShowsExpiriesAndHolds(t *testing.T) {
 	check(`scribe subject show ada`, 0, "erased  never; older values have expired")
 	check(`scribe subject receipt ada -o receipt.json`, 0, "expired: ")
 	check(`scribe verify --proof receipt.json --key ledger.key`, 0, "the subject was not erased")
+	check(`scribe subject receipt ada --require-erasure -o none.json`, 3, "the subject was not erased")
+	s.MustRun(`test ! -e none.json`)
+	const verifyErasure = `scribe verify --require-erasure --key ledger.key `
+	check(verifyErasure+`--proof receipt.json`, 5, "the subject was not erased")
+	check(verifyErasure+`--proof p.json`, 2, "applies only to")
+	check(verifyErasure+`p/1`, 2, "applies only to")
 	check(`scribe export p/`, 0, "have expired were skipped (1)")
 	check(`scribe erase ada --yes`, 0, "writers of the subject's entries remain readable")
 	check(`scribe erase ada --yes --json`, 0, `"remains":{"summary":"`)
+	check(`scribe subject receipt bob --require-erasure -o receipt.json`, 0, "erased: ")
+	check(verifyErasure+`--proof receipt.json`, 0, "verified: ")
+	s.MustRun(`scribe put p/4 again --subject bob
+		scribe subject show bob --json | sed 's/"erased_through":1/"erased_through":1048575/' > list.ndjson
+		scribe erase --replay list.ndjson --yes`)
+	check(`scribe subject receipt bob --require-erasure`, 3, "erased earlier")
 	check(`scribe erase cy`, 4, "scribe subject release")
 
 	s.MustRun(`scribe key add root --role admin --to root.key; scribe login --access-key-file root.key`)
+	check(`scribe tenant create shop --months 013`, 0, "retention 13 months")
 	s.MustRun(`scribe tenant create acme
 		scribe put acme/1 v --subject dan; scribe put acme/2 v --subject eve
 		scribe subject hold eve --tenant acme; scribe tenant hold acme`)
