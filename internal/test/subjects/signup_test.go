@@ -3,7 +3,6 @@ package subjects
 import "testing"
 
 func TestSignUpSetsRetentionOnce(t *testing.T) {
-	t.Parallel()
 	const create = "POST /v1/admin/tenants "
 	r := startRetention(t)
 	r.runOn("2031-02-01")
