@@ -550,7 +550,10 @@ export class Client extends Closable {
     return createTenant(this.#transport, name, options);
   }
 
-  /** Returns a tenant, or throws a ServerError with `tenant_not_found`. */
+  /**
+   * Returns a tenant, or throws a ServerError with `tenant_not_found`. A tenant's own access key
+   * may call it too, to read the retention.
+   */
   tenant(name: string, options: CallOptions = {}): Promise<Tenant> {
     return getTenant(this.#transport, name, options);
   }
@@ -728,7 +731,8 @@ export class Client extends Closable {
     checkOptions(options, KNOWN.watch);
     const { prefix = "", after, fromTime, onInterrupt, onErasure, onExpiry, signal } = options;
     const from = toFirstSeq(options) ?? (this.#verifies && fromTime !== undefined ? 0n : undefined);
-    yield* selectEvents(options, this.#filtering, ({ query, keysOnly, unreadable }) => {
+    yield* selectEvents(options, this.#filtering, (listing) => {
+      const { query, keysOnly, unreadable } = listing;
       const request = {
         prefix: toByteString(prefix),
         from,
@@ -742,7 +746,7 @@ export class Client extends Closable {
         query: { ...query, keys_only: keysOnly },
       };
       return this.#reader instanceof ProvenReader
-        ? this.#reader.watch(request, keysOnly, { signal })
+        ? this.#reader.watch(request, listing, { signal })
         : watch(this.#transport, request, { signal });
     });
   }

@@ -109,11 +109,17 @@ export class Trail implements ListObserver {
     this.mayRepeat ||= mayRepeat;
   }
 
-  /** Adds what the server claims about erasures. */
-  withErased(coverage: IndexCoverage): IndexCoverage {
+  /** Reports whether the server claims, unsigned, that all uncovered documents are erased. */
+  claimsOnlyErased(): boolean {
+    return this.facts.has("only_erased");
+  }
+
+  /** Adds what the server claims about erasures. A verified list takes only the count from it. */
+  withErased(coverage: IndexCoverage, isVerified: boolean): IndexCoverage {
     const erased = Number(parseUint(this.facts.get("erased") ?? "") ?? 0n);
     if (erased === 0 || coverage.uncovered === 0) return coverage;
-    return { ...coverage, erased, onlyErased: this.facts.has("only_erased") };
+    const onlyErased = isVerified ? !!coverage.onlyErased : this.claimsOnlyErased();
+    return { ...coverage, erased, onlyErased };
   }
 
   /** Fixes the state of a history, which ends with its newest version. */
@@ -178,16 +184,16 @@ export function withCursors(reader: Reader, options: HistoryOptions & QueryOptio
     async *query(search, selector, reverse, listing, context) {
       const begin = () => new Trail(termsOf.query(search, reverse), options, selector, context);
       const trail = begin();
+      const isVerified = !(reader instanceof PlainReader);
       const read = (from: Trail, paging: Listing, restart?: string) => {
-        const report = (found: IndexCoverage) => search.onCoverage?.(from.withErased(found));
+        const report = (found: IndexCoverage) =>
+          search.onCoverage?.(from.withErased(found, isVerified));
         const terms = { ...search, restart, onCoverage: restart ? undefined : report };
         return reader.query(terms, from.selector, reverse, paging, from.context);
       };
       let last = trail.after?.seq;
       const place = trail.after?.place ?? "";
-      const restart = place.startsWith(reader instanceof PlainReader ? PAGE : ROW)
-        ? place.slice(1)
-        : "";
+      const restart = place.startsWith(isVerified ? ROW : PAGE) ? place.slice(1) : "";
       // Only the first page counts the uncovered documents.
       if (restart)
         await read(begin(), { pageSize: 1, keysOnly: true })[Symbol.asyncIterator]().next();

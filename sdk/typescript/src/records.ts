@@ -43,6 +43,7 @@ export async function* readRecords(
   options: Search,
 ): AsyncGenerator<Listed, void> {
   const context = { signal: options.signal };
+  const { keysOnly = false } = options;
   const id = typeof subject === "object" && subject ? subject.id : undefined;
   checkArgument(
     id === undefined || isSubjectId(id),
@@ -58,9 +59,10 @@ export async function* readRecords(
       }
       continue;
     }
+    const rest = () => page.flatMap(({ subject }) => (subject?.erased ? subject.id : []));
     for await (const { listed, record, checkpoint } of provePage(prover, page, context)) {
       options.signal?.throwIfAborted();
-      const proven = await verifyListed(prover, listed, record, !!options.keysOnly, context);
+      const proven = await verifyListed(prover, listed, record, { keysOnly }, context, rest);
       const [own, name] = [envelopeOf(record)?.subjectId, proven.subject?.name];
       check(
         id ? own === id : own && (!proven.value || toText(name ?? toBytes("")) === subject),

@@ -7,7 +7,7 @@ import { Fields } from "./base/fields.js";
 import { countOf, isSet, textOf } from "./base/omitted.js";
 import { sha256 } from "./base/sha256.js";
 import { type Time, formatNanos, toNanos } from "./base/time.js";
-import { OutcomeUnknownError, checkArgument, hasCode } from "./errors.js";
+import { OutcomeUnknownError, ProtocolError, checkArgument, hasCode } from "./errors.js";
 import type { Transport } from "./http/transport.js";
 import { keyPath, withQuery } from "./http/url.js";
 import { checkArray, checkOptions } from "./options.js";
@@ -65,6 +65,8 @@ export interface TenantOptions extends CallOptions {
   prefixes?: readonly string[];
   /** Throws a ServerError with `tenant_exists` if another call has taken the name. */
   ifAbsent?: boolean;
+  /** The retention of the new tenant. Only an admin can change it later, with `setRetention`. */
+  months?: number;
 }
 
 export interface RetentionOptions extends CallOptions {
@@ -91,13 +93,25 @@ export interface AccessKeyOptions extends CallOptions {
 }
 
 export async function createTenant(transport: Transport, name: string, options: TenantOptions) {
-  checkOptions(options, ["signal", "prefixes", "ifAbsent"]);
-  const { prefixes } = options;
+  checkOptions(options, ["signal", "prefixes", "ifAbsent", "months"]);
+  const { prefixes, months = 0 } = options;
+  checkArgument(Number.isInteger(months), "months must be an integer");
   if (prefixes !== undefined) checkArray("prefixes", prefixes);
   // The id lets the server recognize a retry of this call. An older server rejects both fields.
   const condition = options.ifAbsent ? { if_absent: true, creation_id: randomKey() } : {};
-  const request = newPost(TENANTS, { name: checkName(name), prefixes, ...condition });
-  return parseTenant(await change(transport, request, options));
+  const request = newPost(TENANTS, {
+    name: checkName(name),
+    prefixes,
+    months: months || undefined,
+    ...condition,
+  });
+  const tenant = parseTenant(await change(transport, request, options));
+  if (months > 0 && tenant.retention?.months !== months) {
+    throw new ProtocolError(
+      "the tenant exists, but the node has not set its retention; upgrade the node, and have an admin set it",
+    );
+  }
+  return tenant;
 }
 
 export async function getTenant(transport: Transport, name: string, options: CallOptions) {

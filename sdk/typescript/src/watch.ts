@@ -1,5 +1,5 @@
 import { sleep } from "./base/async.js";
-import type { ByteString } from "./base/bytes.js";
+import { type ByteString, toText } from "./base/bytes.js";
 import { Fields, parseUint } from "./base/fields.js";
 import { serializable } from "./base/serialize.js";
 import { type Listed, parseListed, positionOf } from "./entry.js";
@@ -115,7 +115,11 @@ export async function* watch(
             const event = fields.object("erasure");
             let erasure = parseErasure(event);
             checkOrder(erasure.seq >= from && seqAfter(erasure.position) === erasure.seq + 1n);
-            if (checker) erasure = await checker.verifyErasure(erasure, event.string("status"));
+            if (checker) {
+              const { unread } = exchange;
+              const others = () => findSubjectIds(unread);
+              erasure = await checker.verifyErasure(erasure, event.string("status"), others);
+            }
             [from, after, isInCallback] = [erasure.seq + 1n, erasure.position, true];
             delivered = { from, after };
             // An expiry arrives unrequested if a replay has restored an erasure together with it.
@@ -185,4 +189,9 @@ function parseErasure(event: Fields): Erasure {
     seq: event.uint("seq"),
     position: event.string("position"),
   };
+}
+
+/** Returns the subjects that unparsed events name. They only decide which proofs are fetched early. */
+function findSubjectIds(events: Uint8Array = new Uint8Array()): string[] {
+  return Array.from(toText(events).matchAll(/"subject_id":"([0-9a-f]{32})"/g), ([, id]) => id);
 }

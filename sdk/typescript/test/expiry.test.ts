@@ -95,6 +95,16 @@ test("a tenant's hold blocks erasure and closing", async () => {
   expect(await admin.closeTenant("held")).toMatchObject({ complete: true, erased: 1 });
 });
 
+test("a sign-up sets a retention once, and the tenant can read it", async () => {
+  const tenant = "signed-up";
+  await expect(admin.createTenant(tenant, { months: NaN })).rejects.toThrow(InvalidArgumentError);
+  await admin.createTenant(tenant, { months: 13 });
+  await expect(admin.createTenant(tenant, { months: 1 })).rejects.toThrow("tenant_conflict");
+  const own = connect({ accessKey: await admin.issueAccessKey(tenant, { tenant }) });
+  expect((await own.tenant(tenant)).retention?.months).toBe(13);
+  await admin.setRetention(tenant, 0);
+});
+
 test("shortening a retention needs confirmation", async () => {
   await admin.createTenant("short");
   await admin.setRetention("short", 13);
@@ -160,6 +170,7 @@ test("a status that advances during a read is no violation", async () => {
   const id = await write("racing", "racer");
   await admin.erase({ id });
   const expireBeforeReceipt: Fetch = async (url, init) => {
+    if (url.endsWith("/v1/proof/erasure")) return new Response(null, { status: 404 });
     if (url.includes("/v1/proof/erasure/")) await expireSubject(id);
     return fetch(url, init);
   };

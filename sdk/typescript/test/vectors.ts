@@ -194,7 +194,7 @@ const verifiers: Record<string, (vector: Vector) => Promise<object>> = {
   async index({ proof, keys, request }) {
     const checkPage = async () => {
       const statement = await verifyQuery(parseProof(proof));
-      return toEvidence(proof, toIndexClaim(statement), statement, keys);
+      return toEvidence(proof, toIndexClaim(statement, proof), statement, keys);
     };
     const evidence = await (request.page ? checkPage() : scribe.checkEvidence(proof, keys));
     const { rows } = await (request.page ? verifyQuery(parseProof(proof)) : verifyEvidence(proof));

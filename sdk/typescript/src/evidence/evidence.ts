@@ -16,6 +16,7 @@ import {
   parseVerifiers,
   verifySigned,
 } from "../verify/note.js";
+import { isOnlyErasedRecorded } from "../verify/onlyerased.js";
 import type { QueryAnswer } from "../verify/query.js";
 
 /** The keys and the period for which evidence is complete. A key is text if it is UTF-8. */
@@ -139,19 +140,15 @@ export function toRangeClaim(claim: Claim): EvidenceClaim {
   };
 }
 
-export function toIndexClaim({
-  query,
-  definition,
-  completeBefore,
-  coverage,
-  limitedTo,
-}: QueryAnswer): IndexClaim {
+export function toIndexClaim(answer: QueryAnswer, json: string): IndexClaim {
+  const { query, definition, completeBefore, coverage, limitedTo } = answer;
+  const onlyErased = coverage.uncovered > 0 && isOnlyErasedRecorded(json);
   return {
     ...query,
     definition: { prefix: toData(definition.prefix), fields: definition.fields },
     ...(limitedTo && { limitedTo: limitedTo.map(toData) }),
     completeBefore: formatTime(completeBefore),
-    coverage,
+    coverage: onlyErased ? { ...coverage, onlyErased } : coverage,
   };
 }
 

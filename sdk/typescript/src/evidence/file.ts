@@ -36,7 +36,8 @@ export async function checkEvidence(
   const auditor = options.auditor === undefined ? undefined : parseAuditor(options.auditor);
   const [verifiers, json] = [parseVerifiers(keys), extractDocument(file)];
   const statement = await verifyEvidence(json);
-  const claim = "query" in statement ? toIndexClaim(statement) : toRangeClaim(statement.claim);
+  const claim =
+    "query" in statement ? toIndexClaim(statement, json) : toRangeClaim(statement.claim);
   const trusted = await keysForFile(statement.checkpoint, verifiers);
   const evidence = await toEvidence(json, claim, statement, trusted);
   return serializable({ ...evidence, confirmed: await findConfirmation(statement.audit, auditor) });

@@ -129,7 +129,7 @@ export async function requestIndexEvidence(
       : fetchQuery(transport, request, needed, context)));
   check(proof.query.size >= needed, "the proof covers fewer entries than are known to exist");
   const trusted = prover?.trust.keysFor(proof.checkpoint) ?? [proof.namedKey];
-  return toEvidence(proof.json, toIndexClaim(proof), proof, trusted);
+  return toEvidence(proof.json, toIndexClaim(proof, proof.json), proof, trusted);
 }
 
 /** Returns the parameters that request an extract, or undefined for the form with neighbors. */

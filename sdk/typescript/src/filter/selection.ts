@@ -107,6 +107,10 @@ function compileSelection(
   };
   const isEarly = ({ record }: Listed) => from !== undefined && record.time < from;
   const isLate = ({ record }: Listed) => to !== undefined && record.time >= to;
+  const isExcluded = (record: Listed["record"]): boolean => {
+    const hasOp = op ? record.op === op : record.op !== "segment";
+    return !hasOp || isEarly({ record }) || isLate({ record });
+  };
   return {
     listing: {
       pageSize,
@@ -114,6 +118,7 @@ function compileSelection(
       query: isLocal ? {} : query,
       fromTime: from,
       toTime: to,
+      isExcluded,
       needed: filter || op ? undefined : Math.min(limit, pageSize),
       unreadable,
     },
@@ -121,8 +126,7 @@ function compileSelection(
       (order === "newestFirst" && isEarly(listed)) || (order === "oldestFirst" && isLate(listed)),
     select(listed: Listed): Entry | undefined {
       const { record, value } = listed;
-      if (isEarly(listed) || isLate(listed) || isSystemRecord(record)) return undefined;
-      if (op ? record.op !== op : record.op === "segment") return undefined;
+      if (isExcluded(record) || isSystemRecord(record)) return undefined;
       // Nothing proves that a value whose key is missing does not match.
       if (testValue && !listed.missing) {
         if (record.op !== "put" || !value) return undefined;

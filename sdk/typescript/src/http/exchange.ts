@@ -17,6 +17,8 @@ export class Exchange {
   response!: Response;
   /** If set, `bytes` calls it with the whole body, and fails if it throws. */
   checkBody?: (body: Uint8Array) => void;
+  /** The bytes that have arrived after the line that `lines` has yielded last. */
+  unread?: Uint8Array;
   private readonly controller = new AbortController();
   private readonly unsubscribe: () => void;
   private timer?: ReturnType<typeof setTimeout>;
@@ -93,8 +95,9 @@ export class Exchange {
     let [pending, size]: [Uint8Array[], number] = [[], 0];
     for await (let chunk of this.chunks(idleMs, watchdog)) {
       for (let end = chunk.indexOf(10); end >= 0; end = chunk.indexOf(10)) {
+        this.unread = chunk.subarray(end + 1);
         yield concat([...pending, chunk.subarray(0, end)]);
-        [pending, size, chunk] = [[], 0, chunk.subarray(end + 1)];
+        [pending, size, chunk] = [[], 0, this.unread];
       }
       pending.push(chunk);
       if ((size += chunk.length) > MAX_RESPONSE_BYTES) throw this.tooLarge(MAX_RESPONSE_BYTES);

@@ -42,6 +42,7 @@ const FORMS: [string, Form][] = [
   ["/v1/watch", hasHeader("x-scribe-from")],
   ["/v1/proof/answer", isBinary],
   ["/v1/proof/state", isBinary],
+  ["POST /v1/proof/erasure", hasField("erasures")],
   ["/tile/", isBinary],
   [
     "/v1/proof/",

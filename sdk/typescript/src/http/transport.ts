@@ -58,6 +58,7 @@ export interface TransportOptions {
 /** Follows the responses and pages of one list. `Trail` implements it. */
 export interface ListObserver {
   observe(header: string | null): void;
+  claimsOnlyErased(): boolean;
   beginPage(cursor?: string): void;
   beginProvenPage(size: bigint, bound?: string, mayRepeat?: boolean): void;
 }

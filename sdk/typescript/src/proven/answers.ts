@@ -6,6 +6,7 @@ import { RollbackError, check, hasCode } from "../errors.js";
 import { explainIfTooOld } from "../http/problem.js";
 import { linearizable } from "../http/stale.js";
 import type { Context, Transport } from "../http/transport.js";
+import { isOnlyErasedSigned } from "../verify/onlyerased.js";
 import type { LedgerRecord } from "../verify/record.js";
 import {
   ANSWER_TYPE,
@@ -129,7 +130,13 @@ export class Answers {
     const statement = { ...shown.proof.checkpoint, note: claim.note };
     await this.trust.verifyStatement(statement, "answer", context);
     await this.access.verifyAnswer(read, claim.prefixes, claim.range, context);
-    await this.log.keep(claim.statement, toText(shown.signatures));
+    const signatures = toText(shown.signatures);
+    await this.log.keep(claim.statement, signatures);
+    if (claim.query?.coverage.uncovered) {
+      const keys = this.trust.keysFor(statement);
+      const isSigned = await isOnlyErasedSigned(claim.statement, signatures, statement, keys);
+      if (isSigned) claim.query.coverage.onlyErased = true;
+    }
     return { ...shown, ...claim };
   }
 

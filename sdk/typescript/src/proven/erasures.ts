@@ -1,15 +1,22 @@
-import { RecentMap } from "../base/recent.js";
 import { ErasedError, VerificationError, check, hasCode } from "../errors.js";
 import type { Context, Transport } from "../http/transport.js";
-import { type SubjectClaim, isSubjectId, verifySubjectId } from "../verify/envelope.js";
-import { verifyErased, verifyErasure } from "../verify/erasure.js";
+import {
+  type SubjectClaim,
+  envelopeOf,
+  isSubjectId,
+  parseEnvelope,
+  verifySubjectId,
+} from "../verify/envelope.js";
+import { verifyErasure } from "../verify/erasure.js";
 import { isExpiry } from "../verify/expiry.js";
 import { parseProof } from "../verify/inclusion.js";
 import type { LedgerRecord } from "../verify/record.js";
 import { MAX_PROOF_BYTES } from "./lineage.js";
+import { MAX_SUBJECTS_PER_REQUEST, type ProvenStatus, Statuses } from "./statuses.js";
 import type { Trust } from "./trust.js";
 
-const REMEMBERED = 1024;
+/** Returns the subjects of the rest of a page, whose statuses are worth fetching early. */
+export type RestOfPage = () => string[];
 
 /** Turns the server's claim of an erasure into a result, which the caller must prove. */
 export function returnIfErased(error: unknown): ErasedError {
@@ -17,15 +24,35 @@ export function returnIfErased(error: unknown): ErasedError {
   throw error;
 }
 
-/** Proves that values are erased, with one receipt for each subject. */
+/** Proves that values are erased: those of a page together, and any others with receipts. */
 export class Erasures {
-  /** The last erased generation, by origin and subject. A failover may lose an erasure. */
-  private readonly proven = new RecentMap<string, number>(REMEMBERED);
+  private readonly statuses: Statuses;
 
   constructor(
     private readonly transport: Transport,
     private readonly trust: Trust,
-  ) {}
+  ) {
+    this.statuses = new Statuses(transport, trust);
+  }
+
+  /**
+   * Takes proven records that came without their values, and returns the subjects of those that it
+   * can prove erased, by seq. The caller must fetch the other values.
+   */
+  async findErased(records: LedgerRecord[], context: Context): Promise<Map<bigint, SubjectClaim>> {
+    const { size } = this.trust;
+    await this.statuses.update(subjectsOf(records), context);
+    const erased = new Map<bigint, SubjectClaim>();
+    for (const record of records) {
+      const envelope = envelopeOf(record);
+      if (!envelope) continue;
+      const status = this.statuses.get(envelope.subjectId);
+      // An older status could call a value expired although the person has since been erased.
+      if (status.size < size || status.erasedThrough < envelope.generation) continue;
+      erased.set(record.seq, toClaim(envelope.subjectId, status));
+    }
+    return erased;
+  }
 
   /**
    * Proves that the value of a proven record is erased. A server's claim must name its subject.
@@ -36,28 +63,38 @@ export class Erasures {
     record: LedgerRecord,
     claim: { subjectId: string; expired?: boolean },
     context: Context,
+    rest?: RestOfPage,
   ): Promise<SubjectClaim> {
     const { subjectId } = claim;
     const generation = verifySubjectId(record, { id: subjectId })?.generation ?? Infinity;
-    const name = (origin = "") => `${origin} ${subjectId}`;
-    let erasedThrough = this.proven.get(name(this.trust.pin?.origin)) ?? 0;
-    const isRemembered = generation <= erasedThrough && isExpiry(erasedThrough) === !!claim.expired;
-    if (!isRemembered) {
-      const erasure = await this.proveReceipt(subjectId, context);
-      verifyErased(record, erasure);
-      erasedThrough = erasure.erasedThrough;
-      this.proven.set(name(erasure.checkpoint.origin), erasedThrough);
-    }
-    return { id: subjectId, erased: true, expired: isExpiry(erasedThrough) };
+    const suffices = ({ erasedThrough }: ProvenStatus) =>
+      generation <= erasedThrough && isExpiry(erasedThrough) === !!claim.expired;
+    const status = await this.proveStatus(subjectId, suffices, rest, context);
+    check(generation <= status.erasedThrough, "the value was written after the proven erasure");
+    return toClaim(subjectId, status);
   }
 
-  /** Returns the proven status of an erased subject. */
-  async proveReceipt(subjectId: string, context: Context) {
+  /** Returns a proven status that suffices or, failing that, the one in the subject's receipt. */
+  async proveStatus(
+    subjectId: string,
+    suffices: (status: ProvenStatus) => boolean,
+    rest: RestOfPage | undefined,
+    context: Context,
+  ): Promise<ProvenStatus> {
     check(isSubjectId(subjectId), "the id of a subject is malformed");
+    const { statuses } = this;
+    if (rest && statuses.hasRoute && !suffices(statuses.get(subjectId))) {
+      // The later values may all be readable, so they get no request of their own.
+      const outdated = statuses.selectOutdated([subjectId, ...rest()]);
+      await statuses.update(outdated.slice(0, MAX_SUBJECTS_PER_REQUEST), context);
+    }
+    const status = statuses.get(subjectId);
+    if (suffices(status)) return status;
+    // The status is newer than the pin, or the node predates the route for many subjects.
     const fetch = async () => verifyErasure(parseProof(await this.fetch(subjectId, context)));
     const erasure = await this.trust.fetchAccepted(fetch, context);
     check(erasure.subjectId === subjectId, "the receipt is that of another subject");
-    return erasure;
+    return statuses.addReceipt(erasure);
   }
 
   private async fetch(subjectId: string, context: Context): Promise<Uint8Array> {
@@ -71,4 +108,12 @@ export class Erasures {
       );
     }
   }
+}
+
+export function subjectsOf(records: LedgerRecord[]): string[] {
+  return records.flatMap((record) => parseEnvelope(record.contentType)?.subjectId ?? []);
+}
+
+function toClaim(id: string, { erasedThrough }: ProvenStatus): SubjectClaim {
+  return { id, erased: true, expired: isExpiry(erasedThrough) };
 }

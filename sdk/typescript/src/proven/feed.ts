@@ -9,7 +9,8 @@ import { type LedgerRecord, isClientRecord, isSystemRecord } from "../verify/rec
 import type { Changes } from "./changes.js";
 import type { ProofGuarantee } from "./choice.js";
 import type { Obtained } from "./driver.js";
-import { verifyListed } from "./listvalues.js";
+import { type RestOfPage, subjectsOf } from "./erasures.js";
+import { type NeededValues, verifyListed } from "./listvalues.js";
 import type { Using } from "./prover.js";
 
 export type FeedProver = Using<"trust" | "erasures">;
@@ -29,7 +30,7 @@ export class FeedChecker {
     private readonly prover: FeedProver,
     private readonly provePage: (from: bigint, to: bigint) => Promise<Obtained<Changes>>,
     start: { prefix: ByteString; from: bigint },
-    private readonly keysOnly: boolean,
+    private readonly needed: NeededValues,
     private readonly context: Context,
   ) {
     this.prefix = start.prefix;
@@ -40,7 +41,9 @@ export class FeedChecker {
   async verify(listed: Listed): Promise<Listed> {
     const record = await this.seek(listed.record.seq);
     check(record && this.isSelected(record), "an entry does not have the requested prefix");
-    const proven = await verifyListed(this.prover, listed, record, this.keysOnly, this.context);
+    const isNeeded = (r: LedgerRecord) => this.isSelected(r) && !this.needed.isExcluded?.(r);
+    const rest = () => subjectsOf(this.ahead.filter(isNeeded).reverse());
+    const proven = await verifyListed(this.prover, listed, record, this.needed, this.context, rest);
     this.ahead.pop();
     return { ...proven, ...this.guarantee, checkpoint: this.prover.trust.pin };
   }
@@ -73,14 +76,19 @@ export class FeedChecker {
   }
 
   /** Returns the erasure that an entry proves with this status. */
-  async verifyErasure(claimed: Erasure, status: string): Promise<Erasure> {
+  async verifyErasure(claimed: Erasure, status: string, rest: RestOfPage): Promise<Erasure> {
     const { seq } = claimed;
     const record = await this.seek(seq);
     if (!record) {
-      // A signed answer has no statuses, so the subject's receipt proves the erasure.
-      const receipt = await this.prover.erasures.proveReceipt(claimed.subjectId, this.context);
+      // A signed answer has no statuses, so the subject's newest status proves the erasure.
+      const receipt = await this.prover.erasures.proveStatus(
+        claimed.subjectId,
+        (proven) => seq <= proven.seq,
+        rest,
+        this.context,
+      );
       const isCovered = claimed.erasedThrough > 0 && claimed.erasedThrough <= receipt.erasedThrough;
-      check(isCovered && seq <= receipt.record.seq, "the receipt does not cover the erasure");
+      check(isCovered && seq <= receipt.seq, "the receipt does not cover the erasure");
       // The receipt may be that of a later expiry, which still shows that the person was erased.
       check(
         claimed.expired || wasErased(receipt.erasedThrough),

@@ -33,8 +33,14 @@ interface StatePage {
 }
 
 /** Returns the fields of a question that select its state and its pages. */
-export function toPaging(selector: Selector, { pageSize, keysOnly }: Listing) {
-  return { asOf: atMostOf(selector), time: selector.time, limit: pageSize, values: !keysOnly };
+export function toPaging(selector: Selector, { pageSize, keysOnly, isExcluded }: Listing) {
+  return {
+    asOf: atMostOf(selector),
+    time: selector.time,
+    limit: pageSize,
+    values: !keysOnly,
+    isExcluded,
+  };
 }
 
 /** Yields the versions of a key, or the live keys of a range. */
@@ -87,7 +93,7 @@ export function proveEntries(
       const size = await proveSize(prover, driver, {}, context);
       const provePage = (from: bigint, to: bigint) =>
         proveChanges(prover, driver, { read, prefix, from, to }, context);
-      const checker = new FeedChecker(prover, provePage, feed, listing.keysOnly, context);
+      const checker = new FeedChecker(prover, provePage, feed, listing, context);
       for await (const listed of prover.plain.entries(feed, listing, context)) {
         yield await checker.verify(listed);
       }

@@ -5,13 +5,19 @@ import { rangeOfKey } from "../base/keyrange.js";
 import type { Listed } from "../entry.js";
 import { UnprovableError, check } from "../errors.js";
 import type { Context } from "../http/transport.js";
+import type { Listing } from "../listoptions.js";
 import { envelopeOf, plainTypeOf, verifySubjectId } from "../verify/envelope.js";
 import { type LedgerRecord, isClientRecord, verifyPlaintext } from "../verify/record.js";
 import type { Question } from "../verify/stateproof/answer.js";
 import type { State } from "../verify/stateproof/state.js";
+import { type RestOfPage, subjectsOf } from "./erasures.js";
 import type { Using } from "./prover.js";
 
-export type ListQuestion = Question & { kind: "range" | "history" | "changes" };
+export type ListQuestion = Question &
+  Pick<Listing, "isExcluded"> & { kind: "range" | "history" | "changes" };
+
+/** Says which values of a list the caller needs. */
+export type NeededValues = Pick<Listing, "keysOnly" | "isExcluded">;
 
 /** Proven records of the first `size` entries, and the state that may have their values. */
 export interface Page {
@@ -25,8 +31,9 @@ export async function verifyListed(
   prover: Using<"erasures">,
   listed: Listed,
   record: LedgerRecord,
-  keysOnly: boolean,
+  { keysOnly, isExcluded }: NeededValues,
   context: Context,
+  rest?: RestOfPage,
 ): Promise<Listed> {
   const { record: claimed, value, subject, missing, batch } = listed;
   const fields = ["seq", "time", "op", "key", "size", "principal", "leaf"] as const;
@@ -36,8 +43,9 @@ export async function verifyListed(
     toText(claimed.contentType) === toText(plainTypeOf(record));
   check(isSame, "a listed entry differs from its proven record");
   if (subject?.erased) {
+    if (isExcluded?.(record)) return { record, batch };
     const claim = { subjectId: subject.id, expired: subject.expired };
-    return { record, batch, subject: await prover.erasures.prove(record, claim, context) };
+    return { record, batch, subject: await prover.erasures.prove(record, claim, context, rest) };
   }
   const envelope = verifySubjectId(record, subject);
   if (missing) return { record, batch, subject, missing };
@@ -68,19 +76,29 @@ export async function* withValues(
     const rest = q.reverse ? { ...q, end: rangeOfKey(key).end } : { ...q, start: key };
     return plain.range(rest, { seq: size - 1n }, !!q.reverse, part, context);
   };
-  // Only the list says which of the encrypted values are erased.
-  const needsList = (record: LedgerRecord) =>
-    keysOnly ? envelopeOf(record) : !state || (record.op === "put" && !state.hasValue(record));
+  const { isExcluded } = q;
+  const isLacking = (record: LedgerRecord): boolean => {
+    if (isExcluded?.(record)) return false;
+    // Only the list says which of the encrypted values are erased.
+    if (keysOnly) return !!envelopeOf(record);
+    return !state || (record.op === "put" && !state.hasValue(record));
+  };
+  const omitted = state && !keysOnly ? records.filter(isLacking) : [];
+  const erased = await prover.erasures.findErased(omitted, context);
+  const needsList = (record: LedgerRecord) => isLacking(record) && !erased.has(record.seq);
   const end = records.findLastIndex(needsList) + 1;
   for (let i = 0; i < records.length;) {
     if (!needsList(records[i])) {
       const record = records[i++];
-      yield state ? await state.withValue(record) : { record };
+      const listed = state ? await state.withValue(record) : { record };
+      const subject = erased.get(record.seq);
+      yield subject ? { ...listed, subject } : listed;
       continue;
     }
     for await (const listed of list(records[i], end - i)) {
       if (!isClientRecord(listed.record)) continue;
-      yield await verifyListed(prover, listed, records[i], keysOnly, context);
+      const rest = () => subjectsOf(records.slice(i).filter(needsList));
+      yield await verifyListed(prover, listed, records[i], { keysOnly, isExcluded }, context, rest);
       if (++i === end) break;
     }
     check(i === end, "the list omits an entry");

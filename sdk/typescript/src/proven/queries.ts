@@ -6,6 +6,7 @@ import { ScribeError, check } from "../errors.js";
 import type { Context, Transport } from "../http/transport.js";
 import { type Query, withQuery } from "../http/url.js";
 import { type Search, searchQuery } from "../indexes.js";
+import type { Listing } from "../listoptions.js";
 import { type IndexRow, type Span, definitionKey, toCoverage } from "../verify/definition.js";
 import { MAX_EVIDENCE_BYTES } from "../verify/document.js";
 import { markExpired } from "../verify/expiredrows.js";
@@ -14,7 +15,9 @@ import { type QueryClaim, type QueryStatement, verifyQuery } from "../verify/que
 import { type LedgerRecord, isClientRecord } from "../verify/record.js";
 import type { Question } from "../verify/stateproof/answer.js";
 import { type QueryPage, findQueryPage } from "../verify/stateproof/query.js";
+import type { State } from "../verify/stateproof/state.js";
 import { proveSize } from "./changes.js";
+import { confirmCoverage } from "./coverage.js";
 import { Declined, ProofDriver, type ProvenList, requestOf } from "./driver.js";
 import type { Covering } from "./freshness.js";
 import { readBack } from "./inclusion.js";
@@ -25,7 +28,7 @@ import type { KeyProver } from "./versions.js";
 const USUAL_PAGE_SIZE = 1000;
 const REBUILT = "the index was rebuilt during the query; repeat it";
 
-interface QueryRequest extends Search {
+interface QueryRequest extends Search, Pick<Listing, "isExcluded"> {
   values: boolean;
   /** Selects the documents of at most this many entries. */
   atMost?: bigint;
@@ -39,7 +42,7 @@ type QueryProof = QueryStatement & { json: string };
 type ProvenPage = Omit<QueryPage, "matches"> &
   Covering & { rows: Listed[]; matches: Pick<IndexRow, "seq" | "hasSiblings">[] };
 
-type QueryQuestion = Question & Search & { kind: "query"; values: boolean };
+type QueryQuestion = Question & QueryRequest & { kind: "query" };
 
 /** Yields the documents that an index selects. */
 export function proveQuery(
@@ -59,7 +62,7 @@ export function proveQuery(
 }
 
 async function* listProvenPages(
-  prover: KeyProver,
+  prover: KeyProver & Using<"erasures">,
   driver: ProofDriver,
   search: QueryQuestion,
   context: Context,
@@ -79,8 +82,11 @@ async function* listProvenPages(
     context,
     changesOf(request),
   );
-  search.onCoverage?.(atMost === 0n ? toCoverage(0, true) : proof.coverage);
-  if (atMost === 0n) return;
+  if (atMost === 0n) {
+    search.onCoverage?.(toCoverage(0, true));
+    return;
+  }
+  if (search.onCoverage) search.onCoverage(await confirmCoverage(prover, search, proof, context));
   const { span, definition, query, clear } = proof;
   const returned = new Set<bigint>();
   for (;;) {
@@ -122,10 +128,21 @@ async function* listAnswers(
   q.onCoverage?.(first?.coverage ?? toCoverage());
   for (;;) {
     context.trail?.beginProvenPage(asOf, q.cursor);
-    for (const record of page.records.filter(({ seq }) => !returned.has(seq))) {
+    const records = page.records.filter(({ seq }) => !returned.has(seq));
+    const omitted = records.filter((record) => lacksValue(q, page.state, record));
+    let erased = await prover.erasures.findErased(omitted, context);
+    let mayAskAgain = true;
+    for (const record of records) {
       returned.add(record.seq);
       const row = await page.state.withValue(record);
-      const read = q.values && !row.value ? await readBack(prover, record, context) : row;
+      row.subject ??= erased.get(record.seq);
+      const needsRead = lacksValue(q, page.state, record) && !erased.has(record.seq);
+      const read = needsRead ? await readBack(prover, record, context) : row;
+      if (needsRead && read.subject?.erased && mayAskAgain) {
+        // The pin preceded this erasure, and its receipt has advanced the pin.
+        mayAskAgain = false;
+        erased = await prover.erasures.findErased(omitted, context);
+      }
       yield { ...read, record, batch: row.batch };
     }
     if (!page.query?.cursor || asOf === 0n) return;
@@ -134,6 +151,11 @@ async function* listAnswers(
     check(page.query?.text === first?.text, "the index was replaced during the query");
     if (page.query?.supplement !== first?.supplement) throw new ScribeError(REBUILT);
   }
+}
+
+/** Reports whether the caller needs a value that a proof has omitted. */
+function lacksValue(request: QueryRequest, state: State, record: LedgerRecord): boolean {
+  return request.values && !state.hasValue(record) && !request.isExcluded?.(record);
 }
 
 /** Obtains an evidence file of at least `minSize` entries that no known entry changes. */
@@ -165,7 +187,7 @@ function changesOf({ index, atMost }: QueryRequest) {
 
 /** Whether a state proof suffices depends on the values of a page, so each needs its own driver. */
 async function provePage(
-  prover: Using<"transport" | "trust" | "access" | "states">,
+  prover: Using<"transport" | "trust" | "access" | "states" | "erasures">,
   driver: ProofDriver,
   request: QueryRequest,
   atLeast: bigint | undefined,
@@ -180,7 +202,7 @@ async function provePage(
 }
 
 async function proveStatePage(
-  { states }: Using<"states">,
+  { states, erasures }: Using<"states" | "erasures">,
   request: QueryRequest,
   atLeast: bigint | undefined,
   context: Context,
@@ -189,10 +211,16 @@ async function proveStatePage(
   if (state instanceof Declined) return state;
   const { values, atMost } = request;
   const { results, ...page } = findQueryPage(state, { ...request, size: min(state.size, atMost) });
+  const omitted = results.filter((record) => lacksValue(request, state, record));
+  const erased = await erasures.findErased(omitted, context);
+  // A state proof also omits large values.
+  if (omitted.some(({ seq }) => !erased.has(seq))) return new Declined();
   const rows: Listed[] = [];
-  for (const record of results) rows.push(values ? await state.withValue(record) : { record });
-  // A state proof omits large values, and the proofs of erasures.
-  if (values && !rows.every((row) => row.value)) return new Declined();
+  for (const record of results) {
+    const row: Listed = values ? await state.withValue(record) : { record };
+    row.subject ??= erased.get(record.seq);
+    rows.push(row);
+  }
   return { ...page, rows, checkpoint: state.proof.checkpoint, following: state.unsorted };
 }
 

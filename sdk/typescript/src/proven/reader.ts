@@ -16,7 +16,7 @@ import type { Exchange } from "../http/exchange.js";
 import type { Context } from "../http/transport.js";
 import type { Search } from "../indexes.js";
 import type { Feed, Listing, Reader, Snapshot, Target } from "../reader.js";
-import { plainTypeOf, preambleOf } from "../verify/envelope.js";
+import { type SubjectClaim, plainTypeOf, preambleOf } from "../verify/envelope.js";
 import {
   type LedgerRecord,
   type Selector,
@@ -40,11 +40,16 @@ import { MAX_CONCURRENT_PROOFS, type Selection, keyAttempts, selectAll } from ".
 
 /** A proven version. Unless it is erased, it has a verified value or an unverified response. */
 type Located<R> = Listed & { record: LedgerRecord; response?: R };
+/** A selection, with its subject if the value is proven erased. */
+type Marked = Selection & { erasedSubject?: SubjectClaim };
 /** A selection, with the unverified response for its value if that was fetched before the proof. */
-type Fetched<R> = Selection & { response?: R | ErasedError };
+type Fetched<R> = Marked & { response?: R | ErasedError };
 /** Requests a value, and returns null if the server reports that it has none. */
 type FetchValue<R> = (target: Target) => Promise<R | null>;
 type List = AsyncGenerator<Listed>;
+
+/** A proof omits a value of this size even if it is readable. */
+const LARGE_VALUE_BYTES = 32 << 10;
 
 /** Reads and verifies. A proof identifies each version, and the server supplies only its value. */
 export class ProvenReader implements Reader {
@@ -96,8 +101,21 @@ export class ProvenReader implements Reader {
       const wanted = { ...selector, values: keys.length > 0, wholeLedger: !isOnlyRead };
       const obtained = await selectAll(this.prover, keys, wanted, context);
       const { selections, size, position } = obtained.result;
-      const get = ([i, key]: [number, ByteString]) =>
-        this.getListed(key, { seq: size - 1n }, context, { ...obtained, result: selections[i] });
+      const marked = await this.markErased(selections, context);
+      let markedAgain: Promise<Marked[]> | undefined;
+      const get = async ([i, key]: [number, ByteString]) => {
+        const result = ((await markedAgain) ?? marked)[i];
+        const found = await this.getListed(key, { seq: size - 1n }, context, {
+          ...obtained,
+          result,
+        });
+        if (found?.subject?.erased && !result.erasedSubject) {
+          // The pin preceded this erasure, and its receipt has advanced the pin.
+          markedAgain ??= this.markErased(selections, context);
+          await markedAgain;
+        }
+        return found;
+      };
       const listed = await mapConcurrently([...keys.entries()], MAX_CONCURRENT_PROOFS, get);
       return { size, position, listed };
     });
@@ -134,7 +152,7 @@ export class ProvenReader implements Reader {
 
   async *watch(
     request: WatchRequest & Pick<Feed, "withSegments">,
-    keysOnly: boolean,
+    listing: Listing,
     context: Context,
   ): AsyncGenerator<Listed[]> {
     const { prover } = this;
@@ -150,7 +168,7 @@ export class ProvenReader implements Reader {
         const driver = new ProofDriver(prover.access, context);
         return proveChanges(prover, driver, { read, prefix, from, to }, context);
       };
-      const checker = new FeedChecker(prover, provePage, { prefix, from }, keysOnly, context);
+      const checker = new FeedChecker(prover, provePage, { prefix, from }, listing, context);
       yield* watch(prover.transport, { ...request, from, checker }, context);
     } catch (error) {
       throw proofFailure(error);
@@ -162,7 +180,7 @@ export class ProvenReader implements Reader {
     key: ByteString,
     at: Selector,
     context: Context,
-    known: Obtained<Selection>,
+    known: Obtained<Marked>,
   ) {
     try {
       return await this.getVersion(key, at, context, known);
@@ -181,11 +199,11 @@ export class ProvenReader implements Reader {
     key: ByteString,
     target: Target,
     context: Context,
-    known?: Obtained<Selection>,
+    known?: Obtained<Marked>,
   ): Promise<Listed | null> {
     const read = async () => {
       const fetch = (at: Target) => this.prover.plain.fetchValue(key, at, context);
-      const selected = known ?? (await this.select(key, target, { values: true }, fetch, context));
+      const selected = known ?? (await this.selectWithValue(key, target, fetch, context));
       const found = await this.locate(selected, target, fetch, context);
       if (!found?.response) return found;
       const { value } = found.response;
@@ -194,6 +212,30 @@ export class ProvenReader implements Reader {
     };
     // The read that has proven the selection has loaded the trust state, and converts the errors.
     return known ? read() : this.run(context, read);
+  }
+
+  /** Is like `select`, and also proves the erasure of a value that the proof has omitted. */
+  private async selectWithValue<R extends Described>(
+    key: ByteString,
+    target: Target,
+    fetch: FetchValue<R>,
+    context: Context,
+  ): Promise<Obtained<Fetched<R>>> {
+    const selected = await this.select(key, target, { values: true }, fetch, context);
+    const { record, response } = selected.result;
+    if (!record || response || record.size >= LARGE_VALUE_BYTES) return selected;
+    const [result] = await this.markErased([selected.result], context);
+    return { ...selected, result };
+  }
+
+  /** Sets `erasedSubject` in each selection that lacks its value because that is proven erased. */
+  private async markErased(selections: Selection[], context: Context): Promise<Marked[]> {
+    const omitted = selections.flatMap(({ record, value }) => (record && !value ? record : []));
+    const erased = await this.prover.erasures.findErased(omitted, context);
+    return selections.map((selection) => {
+      const erasedSubject = selection.record && erased.get(selection.record.seq);
+      return erasedSubject ? { ...selection, erasedSubject } : selection;
+    });
   }
 
   /** Proves the version that a target selects, with the proof that `chooseProof` picks. */
@@ -236,6 +278,9 @@ export class ProvenReader implements Reader {
       if (isSystemRecord(record) || (target.isExact && record.seq !== target.seq)) return null;
       if (value) {
         return { record, value, subject: result.subject, checkpoint: trust.pin, ...guarantee };
+      }
+      if (result.erasedSubject) {
+        return { record, subject: result.erasedSubject, checkpoint: trust.pin, ...guarantee };
       }
       response = await fetch({ seq: record.seq, isExact: true }).catch(returnIfErased);
       check(response, "the server withholds the value of a proven version");

@@ -64,7 +64,10 @@ export interface IndexCoverage {
   exact: boolean;
   /** The number of uncovered documents that are erased, if there are any. It is not proven. */
   erased?: number;
-  /** Whether every uncovered document is erased, so that no readable one is omitted. It is not proven. */
+  /**
+   * Whether every uncovered document is expired or erased, so that no readable one is omitted. A
+   * verifying client sets it only if a member has signed or recorded that, which an audit checks.
+   */
   onlyErased?: boolean;
 }
 

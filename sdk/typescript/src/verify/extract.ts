@@ -16,7 +16,7 @@ import type { QueryClaim } from "./query.js";
 import { ByteReader, type LedgerRecord, isClientRecord } from "./record.js";
 import { Decoder } from "./stateproof/codec.js";
 
-const KEY = /^~scribe-extract\/([\w-]+)$/;
+export const KEY = /^~scribe-extract\/([\w-]+)$/;
 const KINDS = ["versions", "period", "query"] as const;
 const [MAX_PREFIXES, MAX_FIELDS] = [32, 8];
 
