@@ -178,3 +178,25 @@ test("a lookup names the tenants that have a person", async () => {
   await button(page, "Look up").click();
   await seeText(page, "Readable values of the same name in the tenant clinic: 1");
 });
+
+test("a name that several writers use needs a second confirmation", async () => {
+  const ledger = await new Ledger().withErasure().start();
+  onTestFinished(() => ledger.remove());
+  const accessKey = await addKey(ledger, { name: "root", role: "admin" });
+  for (const name of ["clinic", "shop"]) {
+    const own = await addKey(ledger, { name, role: "writer", prefixes: [`${name}/`] }, accessKey);
+    await new Client(ledger.url, { accessKey: own }).put(`${name}/1`, "", { subject: "ann" });
+  }
+  const page = await open(`${ledger.url}/ui#/admin`);
+  await signIn(page, accessKey);
+  await field(page, "Subject").fill("ann");
+  await button(page, "Look up").click();
+  await button(page, "Erase…").click();
+  await seeText(page, "A backup keeps the keys until its next update");
+  await seeText(page, "several writers, such as clinic/ (clinic), shop/ (shop)");
+  await field(page, "Type erase to confirm").fill("erase");
+  expect(await page.locator("dialog form:invalid").count()).toBe(1);
+  await field(page, "These values belong to one person").check();
+  await page.getByRole("dialog").getByRole("button", { name: "Erase", exact: true }).click();
+  await button(page, "Download the receipt").waitFor();
+});

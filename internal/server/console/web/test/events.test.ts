@@ -114,6 +114,12 @@ test("columns keep names and values as text, and numbers exact", async () => {
   expect(await page.locator("main :is(img, b)").count()).toBe(0);
 });
 
+test("the default columns prefer fields whose values differ", async () => {
+  for (const id of [1, 2]) await admin.putJson(`alike/${id}`, { a: 1, b: 1, c: 1, d: 1, id });
+  const page = await visit("browse?prefix=alike/");
+  await expect.poll(() => titles(page)).toEqual(["Key", "id", "a", "b", "c", "Written", "Proof"]);
+});
+
 test("on a phone, the admin tables show whole names and every button", async () => {
   const page = await visit("admin");
   await expect.poll(() => page.getByRole("table").count()).toBe(4);

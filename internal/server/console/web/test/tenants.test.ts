@@ -271,7 +271,7 @@ test("an expired value and its subject are not called erased", async () => {
   await post("subjects/replay", { subject_id: subjectId, erased_through: FIRST_EXPIRY });
   await admin.put("new", "v", { subject: "ann" });
   await page.reload();
-  await row("Erasures and expiries", "Older values expired").getByRole("button").click();
+  await row("Expiries", "Older values expired").getByRole("button").click();
   await seeText(page, "The newer ones are readable");
   expect(await page.getByText("Erased", { exact: true }).count()).toBe(0);
   const { name, text } = await download(button(page, "Download the receipt"));
@@ -288,4 +288,25 @@ test("an expired value and its subject are not called erased", async () => {
   expect(csv.text).toMatch(/,expired\r\nold,.*,true,,,,true\r\n$/);
   await go(page, "browse?key=old");
   await seeText(page, "The value has expired");
+
+  await admin.addIndex("late", { prefix: "old", fields: ["a"], clear: ["a"] });
+  await go(page, "browse?view=index&index=late");
+  await page.reload();
+  await seeText(page, "Only expired or erased values are not covered (1 value)");
+});
+
+test("erasures have their own list, also after a later expiry", async () => {
+  const { admin, post, page, row } = await start();
+  await admin.put("old", "v", { subject: "ann" });
+  const { subjectId } = await admin.erase("ann");
+  const expired = Array.from({ length: 21 }, (_, i) => String(i + 1).padStart(32, "0"));
+  for (const id of [...expired, subjectId]) {
+    await post("subjects/replay", { subject_id: id, erased_through: FIRST_EXPIRY });
+  }
+  await page.reload();
+  await row("Erasures", subjectId).waitFor();
+  await row("Expiries", expired[19]).waitFor();
+  await button(page, "Next page").click();
+  await row("Expiries", expired[20]).waitFor();
+  expect(await row("Expiries", subjectId).count()).toBe(0);
 });

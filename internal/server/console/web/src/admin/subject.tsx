@@ -8,7 +8,6 @@ import {
   ConfirmDialog,
   ErrorState,
   Facts,
-  Field,
   Loading,
   Notice,
   Time,
@@ -17,8 +16,9 @@ import {
   useAction,
 } from "../ui/index.js";
 import { useChanges } from "./changes.js";
+import { EraseDialog, type WriterPrefixes } from "./erase.js";
 import { Records } from "./records.js";
-import { ALWAYS_REMAINS, type Remains, RemainsNotice } from "./remains.js";
+import { type Remains, RemainsNotice } from "./remains.js";
 
 export const SUBJECTS_PATH = "/v1/admin/subjects";
 
@@ -35,6 +35,7 @@ interface Description extends Status {
   live_keys: number;
   destroy_at?: string;
   namesakes?: Namesakes;
+  writer_prefixes?: WriterPrefixes;
 }
 
 export interface Status {
@@ -80,6 +81,12 @@ export function Subject({ target }: { target: Target }) {
     } finally {
       onChange();
     }
+  };
+  const findWriters = async (signal: AbortSignal) => {
+    const body = { ...target, writer_prefixes: true };
+    const path = `${SUBJECTS_PATH}/describe`;
+    const description = await request<Description>(path, { method: "POST", body, signal });
+    return description.writer_prefixes ?? { prefixes: [] };
   };
   const dialog = { onConfirm: () => confirm(action ?? ""), onClose: () => setAction(undefined) };
   const namesakes = erasure?.left ?? value.namesakes;
@@ -168,17 +175,7 @@ export function Subject({ target }: { target: Target }) {
         target={{ ...target, tenant: value.tenant ?? target.tenant }}
       />
       {action === "erase" && (
-        <ConfirmDialog title={<>Erase {label}?</>} action="Erase" danger {...dialog}>
-          <p>
-            This destroys the subject's encryption keys. Every version of its values becomes
-            unreadable, also in archives and backups of the ledger. It cannot be undone.
-          </p>
-          {reached.length === 1 && <p>This includes its values in the tenant {reached[0]}.</p>}
-          <p>{ALWAYS_REMAINS}</p>
-          <Field label="Type erase to confirm">
-            <input required pattern="erase" autocomplete="off" autocapitalize="off" />
-          </Field>
-        </ConfirmDialog>
+        <EraseDialog label={label} reached={reached} findWriters={findWriters} {...dialog} />
       )}
       {action === "hold" && (
         <ConfirmDialog title={<>Place a hold on {label}?</>} action="Place the hold" {...dialog}>

@@ -7,6 +7,8 @@ import { HoldTenant } from "./hold.js";
 import { SUBJECTS_PATH, State, type Status, type Target } from "./subject.js";
 
 const PAGE_SIZE = 20;
+/** The node lists erasures and expiries together, and either can be rare among the others. */
+const SCAN_SIZE = 1000;
 
 interface Listed extends Status {
   time: string;
@@ -22,31 +24,38 @@ interface Page {
 
 interface Props {
   title: string;
-  /** The node selects the holds, which would otherwise be lost among the expired subjects. */
-  onlyHolds?: boolean;
+  kind: "holds" | "erasures" | "expiries";
   onOpen(target: Target): void;
 }
 
-/** Lists either the holds of subjects and tenants, or the subjects that have lost values. */
-export function SubjectList({ title, onlyHolds = false, onOpen }: Props) {
+/** Lists the holds of subjects and tenants, the erased people, or those with only expired values. */
+export function SubjectList({ title, kind, onOpen }: Props) {
   const { request } = useSession();
   const [start, setStart] = useState<string>();
   const [releasing, setReleasing] = useState<string>();
-  const isShown = (row: Listed): boolean =>
-    onlyHolds ? row.hold : !row.marker && row.erased_through > 0;
+  const onlyHolds = kind === "holds";
+
+  function isShown(row: Listed): boolean {
+    if (onlyHolds) return row.hold;
+    if (row.marker || row.erased_through === 0) return false;
+    const isErased = !row.expired || row.was_erased;
+    return kind === (isErased ? "erasures" : "expiries");
+  }
 
   async function load(signal: AbortSignal): Promise<Page> {
     const subjects: Listed[] = [];
     let cursor = start;
     do {
-      const query = new URLSearchParams({ limit: String(PAGE_SIZE) });
+      const query = new URLSearchParams({ limit: String(onlyHolds ? PAGE_SIZE + 1 : SCAN_SIZE) });
       if (onlyHolds) query.set("held", "1");
       if (cursor) query.set("cursor", cursor);
       const page = await request<Page>(`${SUBJECTS_PATH}?${query}`, { signal });
       subjects.push(...page.subjects.filter(isShown));
       cursor = page.next;
-    } while (cursor && subjects.length < PAGE_SIZE);
-    return { subjects, next: cursor };
+    } while (cursor && subjects.length <= PAGE_SIZE);
+    if (subjects.length <= PAGE_SIZE) return { subjects };
+    // The node's cursor is the ID of the last subject.
+    return { subjects: subjects.slice(0, PAGE_SIZE), next: subjects[PAGE_SIZE - 1].subject_id };
   }
 
   function actionOf({ subject_id, tenant, marker }: Listed) {

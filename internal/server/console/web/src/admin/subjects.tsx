@@ -53,8 +53,9 @@ export function Subjects() {
         <Checkbox label="This is a subject ID" checked={isId} onChange={setIsId} />
       </form>
       {opened && <Subject key={opened.count} target={opened.target} />}
-      <SubjectList title="Legal holds" onlyHolds onOpen={openListed} />
-      <SubjectList title="Erasures and expiries" onOpen={openListed} />
+      <SubjectList title="Legal holds" kind="holds" onOpen={openListed} />
+      <SubjectList title="Erasures" kind="erasures" onOpen={openListed} />
+      <SubjectList title="Expiries" kind="expiries" onOpen={openListed} />
     </Card>
   );
 }

@@ -49,12 +49,23 @@ export function listPaths(documents: Fields[]): string[] {
   return [...new Set(documents.flatMap((fields) => [...fields.keys()]))];
 }
 
-/** Returns the columns until the user chooses: indexed fields, and those of most documents. */
+/** Reports whether a column would distinguish any two JSON objects. */
+function hasDifferentValues(documents: Fields[], path: string): boolean {
+  const objects = documents.filter((fields) => fields.size > 0);
+  return new Set(objects.map((fields) => JSON.stringify(fields.get(path)))).size > 1;
+}
+
+/**
+ * Returns the columns until the user chooses: indexed fields, and those of most documents. A field
+ * with the same value in all documents comes last.
+ */
 export function suggestPaths(documents: Fields[], indexed: string[]): string[] {
   const count = (path: string): number => documents.filter((fields) => fields.has(path)).length;
   const present = indexed.filter((path) => count(path) > 0);
   const common = listPaths(documents).filter((path) => count(path) > documents.length / 2);
-  const paths = [...new Set([...present, ...common])];
+  const candidates = [...present, ...common];
+  const differing = candidates.filter((path) => hasDifferentValues(documents, path));
+  const paths = [...new Set([...differing, ...candidates])];
   // A single column says less than the start of the value does.
   return paths.length > 1 ? paths.slice(0, MAX_DEFAULT_COLUMNS) : [];
 }

@@ -9,16 +9,24 @@ import { collect } from "./rows.js";
 
 const [READ, SHOWN] = [1000, 10];
 
-/** Describes and names the values that an incomplete answer may omit. */
-export function Uncovered({
-  query,
-  search,
-  coverage,
-}: {
+interface Props {
   query: Query;
   search: Search;
   coverage: IndexCoverage;
-}) {
+}
+
+/** Describes the values that an incomplete answer may omit. */
+export function Uncovered(props: Props) {
+  if (!props.coverage.onlyErased) return <UncoveredValues {...props} />;
+  return (
+    <Notice tone="info">
+      <p>{describeOmissions(props.coverage)}</p>
+    </Notice>
+  );
+}
+
+/** Warns of uncovered values, and names some. Their list is unverified, so it lifts no warning. */
+function UncoveredValues({ query, search, coverage }: Props) {
   const options = { ...optionsOf(query, search), keysOnly: true, limit: READ };
   const { value: listed = [] } = useRead(
     ({ plain }, signal) => collect(plain.uncovered(search.index, { ...options, signal })),
@@ -31,12 +39,6 @@ export function Uncovered({
       The node reports {plural(erased, "erased or expired value")} that the index cannot evaluate.
     </p>
   );
-  if (erasures && erased < READ && unreadable.length === 0)
-    return (
-      <Notice tone="info" title="Erased and expired values are not covered">
-        {erasures}
-      </Notice>
-    );
   return (
     <Notice tone="warning" title="Some values are not covered">
       <p>{describeOmissions(coverage)}</p>

@@ -33,6 +33,8 @@ interface ConfirmProps extends DialogProps {
   /** The label of the confirming button. */
   action: string;
   danger?: boolean;
+  /** Set while the action cannot be confirmed yet. */
+  disabled?: boolean;
   /** The dialog closes if it succeeds, and otherwise shows the error. */
   onConfirm(): Promise<unknown>;
 }
@@ -52,7 +54,12 @@ export function ConfirmDialog(props: ConfirmProps) {
         {error !== undefined && <ErrorState title="The action has failed" error={error} />}
         <div class="row end">
           <Button onClick={onClose}>{isBusy ? "Close" : "Cancel"}</Button>
-          <Button type="submit" variant={props.danger ? "danger" : "primary"} busy={isBusy}>
+          <Button
+            type="submit"
+            variant={props.danger ? "danger" : "primary"}
+            busy={isBusy}
+            disabled={props.disabled}
+          >
             {props.action}
           </Button>
         </div>

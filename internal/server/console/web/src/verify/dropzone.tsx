@@ -146,6 +146,7 @@ function Result({ checked }: { checked: CheckedFile }) {
   const completeness = omissions
     ? `. ${omissions}`
     : `, and complete for ${query ? "the query" : "the keys and the period"} below.`;
+  const mayOmitReadable = !!omissions && !query?.coverage.onlyErased;
   const confirmed = evidence?.confirmed;
   const claim = receipt
     ? `The ledger has recorded this ${receipt.expired ? "expiry of older values" : "erasure"}. The receipt does not prove that nobody kept a copy.`
@@ -154,7 +155,7 @@ function Result({ checked }: { checked: CheckedFile }) {
     <>
       {evidence && (
         <Notice
-          tone={confirmed && !omissions && signer === "pinned" ? "ok" : "warning"}
+          tone={confirmed && !mayOmitReadable && signer === "pinned" ? "ok" : "warning"}
           title={
             confirmed
               ? `Confirmed by auditor ${confirmed.auditor}`
