@@ -100,10 +100,6 @@ const omitUnused = {
       contents: `export const OUTDATED = "";
         export class Generations { observe() {} forget() {} isOutdated() { return false; } }`,
     }));
-    // The console's lists need no cursors.
-    onLoad({ filter: /typescript.src.cursor\.ts$/ }, () => ({
-      contents: "export const withCursors = (reader) => reader;",
-    }));
     onLoad({ filter: new RegExp(`typescript.src.(${UNUSED.join("|")})\\.ts$`) }, ({ path }) => {
       const names = readFileSync(path, "utf8").match(
         /(?<=^export (async )?(function\*?|class) )\w+/gm,

@@ -292,6 +292,8 @@ test("an expired value and its subject are not called erased", async () => {
   await admin.addIndex("late", { prefix: "old", fields: ["a"], clear: ["a"] });
   await go(page, "browse?view=index&index=late");
   await page.reload();
+  await field(page, "a is").fill("x");
+  await button(page, "Apply").click();
   await seeText(page, "Only expired or erased values are not covered (1 value)");
 });
 
