@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/server/privacy"
 )
 
 // defaultOverlap is how long previous secrets stay valid after a rotation, by default.
@@ -224,7 +225,7 @@ func parseKeyName(c *call) (string, error) {
 }
 
 // errAlreadyApplied ends a change that an earlier attempt has already made.
-var errAlreadyApplied = errors.New("the access key change is already applied")
+var errAlreadyApplied = privacy.ErrAlreadyApplied
 
 // changeKeys changes the access keys, provided that the latest key table authorizes the caller to
 // do so.

@@ -1,48 +1,22 @@
 package httpapi
 
 import (
-	"context"
 	"errors"
-	"fmt"
-	"math"
 	"net/http"
-	"slices"
-	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
-	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/server/privacy"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 )
 
-// maxExpiryTenants limits the tenants in one response.
-const maxExpiryTenants = 1000
-
-// An expiryPage is the result of one request to expire values.
-type expiryPage struct {
-	Tenants   []*tenantExpiry `json:"tenants"`
-	Blocked   string          `json:"blocked,omitempty"`
-	DelayDays int             `json:"delay_days,omitempty"`
-	Next      string          `json:"next,omitempty"`
-}
-
-// An expiryRun serves one request to expire values.
-type expiryRun struct {
-	h        tenantHandler
-	c        *call
-	keys     *subject.Keys
-	isDryRun bool
-	stop     time.Time // after which the request starts no more work
-	page     expiryPage
-}
-
-// expireValues serves POST /v1/admin/expiry. Package retention describes the design. A request works
-// for a quarter of its time, and then returns a cursor.
+// expireValues serves POST /v1/admin/expiry.
 func (h tenantHandler) expireValues(c *call) error {
 	asked, err := readExpiryRequest(c)
 	if err != nil {
 		return err
 	}
-	c.auth.subject = asked.tenant
+	c.auth.subject = asked.Tenant
 	table, err := h.currentKeys(c, &query{})
 	if err != nil {
 		return err
@@ -50,171 +24,35 @@ func (h tenantHandler) expireValues(c *call) error {
 	if err := c.auth.reauthorize(); err != nil {
 		return err
 	}
-	names, err := selectExpiringTenants(table, asked)
-	if err != nil {
+	page, err := newPrivacyService(c).Expire(table, asked)
+	if errors.Is(err, access.ErrNoTenant) || errors.Is(err, access.ErrTenantConflict) {
 		return keyProblem(err)
 	}
-	run := &expiryRun{h: h, c: c, isDryRun: asked.isDryRun, page: expiryPage{Tenants: []*tenantExpiry{}}}
-	if len(names) > 0 {
-		if err := run.serve(names, asked.cursor); err != nil {
-			return err
-		}
-	}
-	return c.resp.encodeJSON(http.StatusOK, run.page)
-}
-
-// selectExpiringTenants returns the sorted names of the tenants that a request covers.
-func selectExpiringTenants(table *access.Table, asked expiryRequest) (names []string, _ error) {
-	if asked.tenant == "" {
-		for name := range table.Retentions() {
-			names = append(names, name)
-		}
-		slices.Sort(names)
-		return names, nil
-	}
-	if table.Tenant(asked.tenant) == nil {
-		return nil, access.ErrNoTenant
-	}
-	// A dry run helps to decide whether to set a retention.
-	if !table.Retention(asked.tenant).IsSet() && !asked.isDryRun {
-		return nil, fmt.Errorf("%w: %s has no retention; set one with scribe tenant retention", access.ErrTenantConflict, asked.tenant)
-	}
-	return []string{asked.tenant}, nil
-}
-
-// serve fills the page with the tenants from the cursor on.
-func (r *expiryRun) serve(names []string, cursorText string) (err error) {
-	ctx, cancel := r.c.req.waitContext()
-	defer cancel()
-	deadline, _ := ctx.Deadline()
-	r.stop = time.Now().Add(time.Until(deadline) / 4)
-	r.keys, err = r.h.subjects.writableKeys(r.c)
 	if err != nil {
 		return err
 	}
-	cursor, err := r.parseCursor(ctx, cursorText)
-	if err != nil {
-		return err
-	}
-	err = r.prepare(ctx)
-	if blocked, ok := errors.AsType[*subject.BlockedError](err); ok && r.isDryRun {
-		r.page.Blocked = blocked.Reason
-	} else if err != nil {
-		return err
-	}
-
-	first, _ := slices.BinarySearch(names, cursor.Tenant)
-	for i, name := range names[first:] {
-		if name != cursor.Tenant {
-			cursor = expiryCursor{Tenant: name}
-		}
-		isFull := r.c.thresholds().IsReached("httpapi.maxExpiryTenants", i, maxExpiryTenants)
-		if i > 0 && (isFull || r.isOutOfTime()) {
-			return r.setCursor(ctx, cursor)
-		}
-		isDone, err := r.expireTenant(ctx, &cursor)
-		if err != nil && i > 0 {
-			// No later run reports the earlier tenants again. The next request starts with this
-			// tenant, and returns the error if it lasts.
-			r.page.Tenants = r.page.Tenants[:i]
-			return r.setCursor(ctx, expiryCursor{Tenant: name})
-		}
-		if err != nil {
-			return err
-		}
-		if !isDone {
-			return r.setCursor(ctx, cursor)
-		}
-	}
-	return nil
+	return c.resp.encodeJSON(http.StatusOK, page)
 }
 
-func (r *expiryRun) isOutOfTime() bool { return time.Now().After(r.stop) }
-
-// prepare closes the open period if a new month has begun. It returns a *subject.BlockedError if no
-// value may expire now.
-func (r *expiryRun) prepare(ctx context.Context) error {
-	schedule := r.h.schedule()
-	if until := schedule.StalledUntil(); !until.IsZero() {
-		return &subject.BlockedError{Reason: "expiry is stalled until " + until.Format(time.RFC3339) +
-			", because the ledger's newest entry is ahead of the clock; if the clock is wrong, correct it"}
+func readExpiryRequest(c *call) (r privacy.ExpiryRequest, _ error) {
+	body, err := readJSONBody(c, maxSubjectBody)
+	if err != nil || len(body) == 0 {
+		return r, err
 	}
-	if err := r.keys.CheckOwnership(ctx); err != nil {
-		return err
-	}
-	// A cut destroys nothing, so it is also made during a pause. Values then expire on time afterwards.
-	if schedule.NeedsCut() && !r.isDryRun {
-		if err := r.keys.ClosePeriod(ctx, schedule.OpenPeriod()); err != nil {
-			return err
+	err = request.DecodeObject(body, func(s *request.Scanner, field string) (known bool, err error) {
+		switch field {
+		case "tenant":
+			r.Tenant, err = scanTenant(s)
+		case "cursor":
+			r.Cursor, err = s.Text()
+		case "dry_run":
+			r.IsDryRun, err = s.Boolean()
+		default:
+			return false, nil
 		}
-	}
-	if schedule.IsPaused() {
-		return &subject.BlockedError{Reason: "expiry is paused after a restore, a recovery, a failover or a takeover; " +
-			"an admin must replay the legal holds, check the retentions, and run scribe tenant resume-expiry"}
-	}
-	return r.keys.CheckDestruction()
-}
-
-// expireTenant adds the cursor's tenant to the page, and advances the cursor within that tenant.
-func (r *expiryRun) expireTenant(ctx context.Context, cursor *expiryCursor) (isDone bool, _ error) {
-	table, err := r.h.keys.backend.Access()
-	if err != nil {
-		return false, err
-	}
-	t := table.Tenant(cursor.Tenant)
-	schedule := r.h.schedule()
-	due := schedule.FindDue(t.Retention)
-	out := &tenantExpiry{
-		Tenant:     t.Name,
-		Months:     t.Retention.At(schedule.Now).Months,
-		TenantHold: schedule.IsHeld(t.Name),
-		Held:       []erasure.SubjectID{},
-		Others:     []erasure.SubjectID{},
-		Remains:    describeRemains(r.h.subjects.backend, t.Prefixes),
-	}
-	r.page.Tenants = append(r.page.Tenants, out)
-	r.page.DelayDays = max(r.page.DelayDays, int(math.Round(due.Delay.Hours()/24)))
-
-	walk := &expiryWalk{expiryRun: r, tenant: t, due: due, cursor: cursor, out: out}
-	switch {
-	case r.isDryRun:
-		out.Preview = new(expiryPreview)
-		return walk.advance(ctx, r.h.subjects.backend.NextSeq())
-	case !due.Covers(erasure.Period(t.Retention.Finished)):
-		return true, nil
-	case out.TenantHold:
-		return true, r.recordProgress(t.Name, due.Cut.Period, false)
-	}
-	if cursor.End != due.Cut.Seq {
-		// Either the walk starts here, or another period has become due since it started.
-		from, _ := schedule.FindFinished(t.Retention)
-		*cursor = expiryCursor{Tenant: t.Name, Next: from, End: due.Cut.Seq}
-	}
-	isDone, err = walk.advance(ctx, cursor.End)
-	if walk.isCalledOff {
 		return true, err
-	}
-	if err != nil || !isDone {
-		return false, err
-	}
-	return true, r.recordProgress(t.Name, due.Cut.Period, !cursor.HasLeftKeys)
-}
-
-// recordProgress notes in a tenant's record that expiry has run through a period. Unless isFinished is
-// set, the next run reads the same entries again.
-func (r *expiryRun) recordProgress(tenant string, through erasure.Period, isFinished bool) error {
-	return r.h.keys.changeKeys(r.c, func(keys *access.Table) (access.Change, error) {
-		before := keys.Retention(tenant)
-		after := before
-		after.Visited = max(before.Visited, uint32(through)+1)
-		if isFinished {
-			after.Finished = max(before.Finished, uint32(through)+1)
-		}
-		if after == before || !before.IsSet() {
-			return access.Change{}, errAlreadyApplied
-		}
-		return keys.SetRetention(tenant, after)
 	})
+	return r, err
 }
 
 // resumeExpiry serves POST /v1/admin/expiry/resume.

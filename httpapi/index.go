@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/server/privacy"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -67,7 +68,7 @@ func (h indexHandler) describeIndex(c *call, x *index.Index, withCounts bool) in
 	} else if x.Supplement.Exists {
 		out.Supplement = "ready"
 	}
-	out.Clear = listClearPaths(x)
+	out.Clear = privacy.ListClearPaths(x)
 	if withCounts {
 		out.indexCountsJSON = &indexCountsJSON{Documents: x.Outcomes[index.Indexed], Rows: x.Rows}
 		s := &out.Skipped

@@ -161,6 +161,9 @@ func failedOp(err error) (index int, isCheck, ok bool) {
 }
 
 func classifyError(err error, write bool) *problem {
+	if p := privacyProblem(err); p != nil { // before the errors that it wraps
+		return p
+	}
 	if final, ok := errors.AsType[*ledger.FinalError](err); ok {
 		return finalProblem(final)
 	}

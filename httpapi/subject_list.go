@@ -10,6 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
+	"github.com/scribe-ledger/scribe/internal/server/privacy"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -32,7 +33,7 @@ type statusPage struct {
 }
 
 type listedStatus struct {
-	statusJSON
+	privacy.Status
 	Seq    uint64 `json:"seq"`
 	Time   string `json:"time"`
 	Tenant string `json:"tenant,omitempty"` // of a hold
@@ -89,7 +90,7 @@ func (h subjectHandler) listSubjects(c *call) error {
 	if err = c.read.checkAvailable(); err == nil && h.backend.Erasure().HasStatuses() {
 		statuses := feed.Scan(h.backend, ledger.ScanOptions{AsOf: h.backend.NextSeq() - 1, Yield: c.turn.yield}, []access.Span{span})
 		if c.auth.tenant() != "" {
-			err = page.fillForTenant(statuses, limit, searchCallerKeys(c, h.backend))
+			err = page.fillForTenant(c, statuses, limit)
 		} else {
 			err = page.fill(statuses, limit)
 		}
@@ -116,13 +117,13 @@ func (p *statusPage) fill(statuses *feed.Walk, limit int) error {
 	return statuses.Err()
 }
 
-// fillForTenant is like fill, but adds only the subjects that search finds. It searches for groups of
+// fillForTenant is like fill, but adds only the subjects that c may see. It searches for groups of
 // subjects. The first group fills the page if all of its subjects are the tenant's. Later groups are
 // larger, because each search scans the segments that have no subject index again.
-func (p *statusPage) fillForTenant(statuses *feed.Walk, limit int, search *subjectSearch) error {
+func (p *statusPage) fillForTenant(c *call, statuses *feed.Walk, limit int) error {
 	const growth = 4
 	defer statuses.Close()
-	c := search.c
+	search := newPrivacyService(c).SearchCallerKeys()
 	reserved := 0 // subjects
 	for size := limit + 1; p.Next == ""; size = min(size*growth, maxSearchedSubjects) {
 		ids, err := p.readSubjectIDs(c, statuses, size)
@@ -164,8 +165,8 @@ func (p *statusPage) readSubjectIDs(c *call, statuses *feed.Walk, size int) (ids
 }
 
 // addFound adds the statuses of those subjects among ids that search finds, until the page is full.
-func (p *statusPage) addFound(ids []erasure.SubjectID, limit int, search *subjectSearch) error {
-	found, err := search.find(ids)
+func (p *statusPage) addFound(ids []erasure.SubjectID, limit int, search *privacy.Search) error {
+	found, err := search.Find(ids)
 	if err != nil {
 		return err
 	}
@@ -173,14 +174,14 @@ func (p *statusPage) addFound(ids []erasure.SubjectID, limit int, search *subjec
 		if !found[id] || p.Next != "" {
 			continue
 		}
-		e, err := search.source.Get(erasure.StatusKey(id), ledger.Selector{})
+		e, err := search.Ledger.Get(erasure.StatusKey(id), ledger.Selector{})
 		if err != nil {
 			return err
 		}
 		if err := p.add(e, limit); err != nil {
 			return err
 		}
-		if err := search.c.turn.yield(); err != nil {
+		if err := search.Turn.Yield(); err != nil {
 			return err
 		}
 	}
@@ -201,7 +202,7 @@ func (p *statusPage) add(e *ledger.Entry, limit int) error {
 	case len(p.Subjects) == limit:
 		p.Next = p.Subjects[limit-1].SubjectID.String()
 	default:
-		p.Subjects = append(p.Subjects, listedStatus{statusJSON: newStatusJSON(id, status), Seq: e.Seq,
+		p.Subjects = append(p.Subjects, listedStatus{Status: privacy.NewStatus(id, status), Seq: e.Seq,
 			Time: string(jsonenc.AppendTime(nil, e.Time)), Marker: markerName(id)})
 	}
 	return nil
@@ -270,4 +271,30 @@ func (h subjectHandler) findErasedSubjects(c *call) error {
 		}
 	}
 	return c.resp.encodeJSON(http.StatusOK, map[string][]bool{"erased": erased})
+}
+
+// nameHeldTenants gives the holds on a page their tenants, as far as those are known. The audit trail
+// has most of them. The key store is asked only briefly, because the list must work without it.
+func (h subjectHandler) nameHeldTenants(c *call, page []listedStatus) {
+	if !c.auth.keys.HasTenants() {
+		return
+	}
+	ctx, cancel := c.req.shortWaitContext()
+	defer cancel()
+	service := newPrivacyService(c)
+	heldTenants := privacy.FindHeldTenants(c.auth.keys, h.backend.Erasure())
+	for i := range page {
+		item := &page[i]
+		switch {
+		case !item.Hold:
+			// A lookup for every erased or expired person would make the list slow.
+		case item.SubjectID.IsRetentionMarker():
+			item.Tenant = heldTenants[item.SubjectID]
+		case ctx.Err() == nil:
+			tenant := service.FindTenantOf(ctx, item.SubjectID)
+			if caller := c.auth.tenant(); caller == "" || caller == tenant {
+				item.Tenant = tenant
+			}
+		}
+	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/internal/server/privacy"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -69,7 +70,7 @@ func (h subjectHandler) listRecords(c *call) error {
 	isRecord := func(e *ledger.Entry) bool {
 		envelope, ok := erasure.ParseEnvelope(e.ContentType)
 		i := slices.Index(ids, [16]byte(envelope.Key.Subject))
-		return ok && (i == 0 || (i > 0 && c.auth.keys.TenantOf(e.Key) == r.tenant))
+		return ok && (i == 0 || (i > 0 && c.auth.keys.TenantOf(e.Key) == r.Tenant))
 	}
 	f := &listFilter{isSelected: func(e *ledger.Entry) (bool, error) { return isRecord(e), nil }}
 	p.positions, p.isSparse = true, true
@@ -86,39 +87,39 @@ func (h subjectHandler) listRecords(c *call) error {
 
 // identifyPerson returns the subject of r. For a tenant's name, the subject of that name without a tenant
 // follows, whose values under the tenant's prefixes belong to the same person.
-func (h subjectHandler) identifyPerson(c *call, r *subjectRequest, isFirstPage bool) ([][16]byte, error) {
+func (h subjectHandler) identifyPerson(c *call, r *privacy.Target, isFirstPage bool) ([][16]byte, error) {
 	own := c.auth.tenant()
 	switch {
-	case own != "" && r.tenant != "" && r.tenant != own:
+	case own != "" && r.Tenant != "" && r.Tenant != own:
 		return nil, forbidden("your access key can list only the subjects of the tenant " + own)
-	case r.name == "":
-		return [][16]byte{r.id}, nil
+	case r.Name == "":
+		return [][16]byte{r.ID}, nil
 	case own == "" && c.auth.principal != nil && !c.auth.principal.May(access.Administer):
 		return nil, forbidden("finding a subject by name requires the admin role or a tenant's access key; give the subject's id")
 	}
-	r.tenant = cmp.Or(own, r.tenant)
+	r.Tenant = cmp.Or(own, r.Tenant)
 	keys, err := subjectKeys(h.backend)
 	if err != nil || h.backend.Erasure().Revision == 0 { // No value has a subject yet.
 		return [][16]byte{{}}, err
 	}
 	wait, cancel := c.req.waitContext()
 	defer cancel()
-	if r.id, err = keys.ComputeID(wait, subject.Qualify(r.tenant, r.name)); err != nil {
+	if r.ID, err = keys.ComputeID(wait, subject.Qualify(r.Tenant, r.Name)); err != nil {
 		return nil, err
 	}
-	if r.tenant != "" && c.auth.keys.Tenant(r.tenant) == nil { // a typing error, unless it predates the records
-		if _, err := keys.Describe(wait, r.id); errors.Is(err, subject.ErrUnknown) {
+	if r.Tenant != "" && c.auth.keys.Tenant(r.Tenant) == nil { // a typing error, unless it predates the records
+		if _, err := keys.Describe(wait, r.ID); errors.Is(err, subject.ErrUnknown) {
 			return nil, keyProblem(access.ErrNoTenant)
 		}
 	}
-	if r.tenant != "" {
-		shared, err := keys.ComputeID(wait, r.name)
-		return [][16]byte{r.id, shared}, err
+	if r.Tenant != "" {
+		shared, err := keys.ComputeID(wait, r.Name)
+		return [][16]byte{r.ID, shared}, err
 	}
 	if !isFirstPage {
-		return [][16]byte{r.id}, nil
+		return [][16]byte{r.ID}, nil
 	}
-	found := h.findNamesakes(wait, c, keys, r, false)
+	found := newPrivacyService(c).FindNamesakes(wait, r, false)
 	var tenants []string
 	for _, n := range found.Subjects {
 		if n.Tenant != "" {
@@ -127,7 +128,7 @@ func (h subjectHandler) identifyPerson(c *call, r *subjectRequest, isFirstPage b
 	}
 	if len(tenants) > 0 {
 		return nil, &problem{status: http.StatusConflict, code: codeSubjectAmbiguous, detail: "these tenants have a subject of this name: " +
-			strings.Join(tenants, ", ") + "; name a tenant, or give the id " + r.id.String() + " for the subject without a tenant"}
+			strings.Join(tenants, ", ") + "; name a tenant, or give the id " + r.ID.String() + " for the subject without a tenant"}
 	}
-	return [][16]byte{r.id}, found.failure
+	return [][16]byte{r.ID}, found.Failure
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/server/privacy"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 )
 
@@ -18,57 +19,37 @@ const (
 	maxGeneration = math.MaxInt32
 )
 
-// A subjectRequest is the body of a route under /v1/admin/subjects/. The name is in the body because
+// readSubjectRequest reads the body of a route under /v1/admin/subjects/. The name is in the body because
 // proxies log URLs.
-type subjectRequest struct {
-	tenant string // empty for a subject of the whole ledger, or for any id
-	name   string // empty if the request has the id
-	id     erasure.SubjectID
-	salt   erasure.Salt   // of name
-	status erasure.Status // to replay
-
-	wantsNamesakes bool
-	allPrefixes    bool  // an erasure may reach the subjects of several tenants
-	unknown        error // subject.ErrUnknown, if the key store that replaces a lost one does not know name
-
-	checkedHolds map[erasure.SubjectID]bool // the holds of tenants that checkHeldValues has seen
-}
-
-// isBareName reports whether r has a name without a tenant, and so concerns that name in all tenants.
-func (r *subjectRequest) isBareName() bool { return r.name != "" && r.tenant == "" }
-
-// subjectTrailName returns the name of a subject's entries in the audit trail.
-func subjectTrailName(id erasure.SubjectID) string { return "subjects/" + id.String() }
-
-func readSubjectRequest(c *call, isReplay bool) (*subjectRequest, error) {
+func readSubjectRequest(c *call, isReplay bool) (*privacy.Target, error) {
 	body, err := readJSONBody(c, maxSubjectBody)
 	if err != nil {
 		return nil, err
 	}
-	r, identifiers, hasStatus := new(subjectRequest), 0, false
+	r, identifiers, hasStatus := new(privacy.Target), 0, false
 	err = request.DecodeObject(body, func(s *request.Scanner, name string) (known bool, err error) {
 		switch {
 		case name == "subject" && !isReplay:
 			identifiers++
-			if r.name, err = s.Text(); err == nil && r.name == "" {
+			if r.Name, err = s.Text(); err == nil && r.Name == "" {
 				err = s.Errorf("the subject is empty")
 			} else if err == nil {
-				err = request.CheckSubject(r.name)
+				err = request.CheckSubject(r.Name)
 			}
 		case name == "tenant" && !isReplay:
-			r.tenant, err = scanTenant(s)
+			r.Tenant, err = scanTenant(s)
 		case name == "namesakes" && strings.HasSuffix(c.req.URL.Path, "/describe"):
-			r.wantsNamesakes, err = s.Boolean()
+			r.WantsNamesakes, err = s.Boolean()
 		case name == "all_prefixes" && strings.HasSuffix(c.req.URL.Path, "/erase"):
-			r.allPrefixes, err = s.Boolean()
+			r.AllPrefixes, err = s.Boolean()
 		case name == "subject_id":
 			identifiers++
-			r.id, err = scanSubjectID(s)
+			r.ID, err = scanSubjectID(s)
 		case name == "erased_through" && isReplay:
 			hasStatus = true
-			r.status.Erased, err = scanGeneration(s)
+			r.Status.Erased, err = scanGeneration(s)
 		case name == "hold" && isReplay:
-			r.status.Hold, err = s.Boolean()
+			r.Status.Hold, err = s.Boolean()
 		default:
 			return false, nil
 		}

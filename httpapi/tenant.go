@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -157,17 +156,6 @@ func (h tenantHandler) findNamedTenant(c *call) (*access.Tenant, error) {
 	return t, nil
 }
 
-// selectPrefixes selects the keys with any of the prefixes.
-func selectPrefixes(prefixes ...string) *ledger.Selection {
-	only, last := new(ledger.Selection), ""
-	for i, p := range slices.Sorted(slices.Values(prefixes)) {
-		if i == 0 || !strings.HasPrefix(p, last) {
-			only.Spans, last = append(only.Spans, ledger.KeySpan{Start: []byte(p), End: access.After(p)}), p
-		}
-	}
-	return only
-}
-
 // checkProvisionedKey returns an error if the caller is a provisioner that may not create k.
 func checkProvisionedKey(c *call, keys *access.Table, k *access.Key) error {
 	if !c.auth.isProvisioner() {
@@ -199,4 +187,12 @@ func checkProvisionedKey(c *call, keys *access.Table, k *access.Key) error {
 		return fmt.Errorf("%w, or has been revoked; choose another", access.ErrExists)
 	}
 	return nil
+}
+
+// tenant returns the tenant of the caller's access key, or "".
+func (az *authorization) tenant() string {
+	if az.principal == nil {
+		return ""
+	}
+	return az.principal.Tenant
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/internal/server/privacy"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 )
 
@@ -128,7 +129,7 @@ func (h tenantHandler) checkUnused(keys *access.Table, t *access.Tenant) error {
 	if slices.ContainsFunc(keys.Keys(), claimsPrefix) {
 		return fmt.Errorf("%w: another access key has a prefix, so only an admin can give it to a tenant", access.ErrTenantConflict)
 	}
-	walk := feed.Selected(h.subjects.backend, selectPrefixes(t.Prefixes...), 0, h.subjects.backend.NextSeq(), true)
+	walk := feed.Selected(h.subjects.backend, privacy.SelectPrefixes(t.Prefixes...), 0, h.subjects.backend.NextSeq(), true)
 	defer walk.Close()
 	if walk.Next() {
 		return fmt.Errorf("%w: a prefix has been written before, so only an admin can give it to a tenant", access.ErrTenantConflict)

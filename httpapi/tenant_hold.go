@@ -3,7 +3,6 @@ package httpapi
 import (
 	"net/http"
 
-	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
@@ -40,18 +39,4 @@ func (h tenantHandler) setHold(c *call, action string, hold bool) error {
 		return err
 	}
 	return c.resp.encodeJSON(http.StatusOK, h.describeTenant(t))
-}
-
-// findHeldTenants returns the names of the tenants under a legal hold, by their markers.
-func findHeldTenants(table *access.Table, state *erasure.State) map[erasure.SubjectID]string {
-	if len(state.Retention.Holds) == 0 {
-		return nil
-	}
-	held := make(map[erasure.SubjectID]string)
-	for _, name := range table.Tenants() {
-		if marker := erasure.HoldMarker(name); state.Retention.Holds[marker] {
-			held[marker] = name
-		}
-	}
-	return held
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
+	"github.com/scribe-ledger/scribe/internal/server/privacy"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
 )
@@ -190,9 +191,9 @@ func (w *watchStream) keepVisible(events []*erasureEvent) ([]*erasureEvent, erro
 		}
 		return areAllVisible
 	}
-	search := subjectSearch{c: w.c, source: w.h.backend, only: w.filter.selectKeys(w.c), end: events[len(events)-1].Seq,
-		isEnough: markVisible, afterStep: w.pollHeartbeat}
-	if _, err := search.find(slices.Collect(maps.Keys(bySubject))); err != nil {
+	search := privacy.Search{Service: newPrivacyService(w.c), Only: w.filter.selectKeys(w.c), End: events[len(events)-1].Seq,
+		IsEnough: markVisible, AfterStep: w.pollHeartbeat}
+	if _, err := search.Find(slices.Collect(maps.Keys(bySubject))); err != nil {
 		return nil, err
 	}
 	return slices.DeleteFunc(events, func(event *erasureEvent) bool { return !event.isVisible }), nil

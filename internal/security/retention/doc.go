@@ -3,7 +3,7 @@
 // Under a retention, a subject has one encryption key for each period, which lasts a calendar month.
 // The entry that closes a period is its cut. The period is due when the cut is as old as the retention.
 // Package erasure defines periods and cuts, package access stores each tenant's retention, and package
-// subject destroys the keys. The route in httpapi/expiry.go joins them.
+// subject destroys the keys. Package privacy joins them.
 //
 // # Invariants
 //

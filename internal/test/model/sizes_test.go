@@ -157,7 +157,7 @@ func TestEvictedSegmentKeepsNoProofBlocks(t *testing.T) {
 }
 
 func TestTenantWatchFindsALateErasedValue(t *testing.T) {
-	withThresholds(t, map[string]int{"httpapi.maxVisitedEntries": 2}, func(w *world) {
+	withThresholds(t, map[string]int{"privacy.maxVisitedEntries": 2}, func(w *world) {
 		// The search for the second erasure's value passes over those of the first erasure.
 		for _, values := range []int{7, 1} {
 			for i := range values {
@@ -404,7 +404,7 @@ func TestTenantListsMoreSubjectsThanOneSearchCovers(t *testing.T) {
 }
 
 func TestMoreNamesakesThanAReportLists(t *testing.T) {
-	withThresholds(t, map[string]int{"httpapi.maxNamesakes": 2}, func(w *world) {
+	withThresholds(t, map[string]int{"privacy.maxNamesakes": 2}, func(w *world) {
 		for tenants := 1; tenants <= 3; tenants++ {
 			name := fmt.Sprint("shop", tenants)
 			_, err := w.plain.CreateTenant(w.ctx, name, name+"/")

@@ -141,10 +141,11 @@ var layers = []map[string]string{
 			signer stateproof subject tier tlog vfs wal wire writeplan`,
 		"internal/cluster/recovery": `bootstrap command humanize identity ledger manifest merkle nodeapi
 			ownership raft segfile tlog vfs wal`,
+		"internal/server/privacy": "access erasure feed index ledger retention subject threshold tlog",
 	},
 	{
 		"httpapi": `access admission capability checklist clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter listwire logflow
-			identity index integer ledger manifest merkle metricset nodeapi objstore percent position quota request retention runbook sign stateproof subject system threshold tlog trust vfs`,
+			identity index integer ledger manifest merkle metricset nodeapi objstore percent position privacy quota request retention runbook sign stateproof subject system threshold tlog trust vfs`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
 			segfile sign sstable stateproof system tlog trust vfs`,
 		"internal/admin/auditfeed": "client merkle sstable tlog",

@@ -211,7 +211,7 @@ func TestClockJumpStallsExpiry(t *testing.T) {
 
 func TestExpiryContinuesAcrossRequests(t *testing.T) {
 	r := startRetention(t, func(_ *node.Options, api *httpapi.Options) {
-		testkit.SetThresholds(api, threshold.Lower(map[string]int{"httpapi.maxExpiryKeys": 150, "httpapi.maxExpiryTenants": 1}))
+		testkit.SetThresholds(api, threshold.Lower(map[string]int{"privacy.maxExpiryKeys": 150, "privacy.maxExpiryTenants": 1}))
 	})
 	r.admin.want(200, `POST /v1/admin/tenants/clinic/retention {"months":12}`)
 	held := r.shop.put("shop/held", "v", "ann")

@@ -1,10 +1,9 @@
-package httpapi
+package privacy
 
 import (
 	"cmp"
 	"context"
 	"errors"
-	"net/http"
 	"strings"
 	"time"
 
@@ -15,18 +14,18 @@ import (
 )
 
 const (
-	// maxNamesakes limits the subjects in a namesakeReport.
+	// maxNamesakes limits the subjects in a NamesakeReport.
 	maxNamesakes = 100
 	// maxStoreLookups limits the subjects that one search looks up in the key store.
 	maxStoreLookups = 1000
 )
 
-// A namesakeReport lists the other subjects of one name that have readable values under tenants' prefixes.
-type namesakeReport struct {
+// A NamesakeReport lists the other subjects of one name that have readable values under tenants' prefixes.
+type NamesakeReport struct {
 	Subjects   []namesake `json:"subjects"`
 	Incomplete string     `json:"incomplete,omitempty"` // the reason
 
-	failure error // that has ended the search
+	Failure error `json:"-"` // that has ended the search
 	// The tenants' subjects that an access key without a tenant has written, by whether those values
 	// are readable or expired, or all of the subject's values are erased.
 	shared, erased []namesake
@@ -43,41 +42,41 @@ type namesake struct {
 	isPending bool // the keys of an earlier erasure are not destroyed yet
 }
 
-// findNamesakes searches the tenant's prefixes for the subject without a tenant if r is for a tenant's
+// FindNamesakes searches the tenant's prefixes for the subject without a tenant if target is for a tenant's
 // subject. Otherwise it searches for the subjects of all tenants. It takes at most half of the time
 // that ctx has left. Unless isExhaustive is set, it stops when the report is full.
-func (h subjectHandler) findNamesakes(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest, isExhaustive bool) *namesakeReport {
-	report := &namesakeReport{Subjects: []namesake{}}
+func (s *Service) FindNamesakes(ctx context.Context, target *Target, isExhaustive bool) *NamesakeReport {
+	report := &NamesakeReport{Subjects: []namesake{}}
 	if deadline, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
 		defer cancel()
 	}
-	if r.tenant != "" && c.auth.keys.Tenant(r.tenant) == nil {
+	if target.Tenant != "" && s.Caller.Table().Tenant(target.Tenant) == nil {
 		report.Incomplete = "the tenant is not recorded, so its prefixes are unknown"
-	} else if c.auth.keys.HasTenants() {
-		report.failure = h.searchNamesakes(ctx, c, keys, r, report, isExhaustive)
+	} else if s.Caller.Table().HasTenants() {
+		report.Failure = s.searchNamesakes(ctx, target, report, isExhaustive)
 	}
-	if errors.Is(report.failure, subject.ErrUnknown) {
+	if errors.Is(report.Failure, subject.ErrUnknown) {
 		report.Incomplete = "the key store does not have the subject's name; give the name instead of the id"
-	} else if report.failure != nil {
-		report.Incomplete = classifyError(report.failure, false).detail
+	} else if report.Failure != nil {
+		report.Incomplete = s.DescribeError(report.Failure)
 	}
 	return report
 }
 
-func (h subjectHandler) searchNamesakes(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest, report *namesakeReport, isExhaustive bool) error {
-	owner, candidates, err := listNamesakes(ctx, c.auth.keys, keys, r)
+func (s *Service) searchNamesakes(ctx context.Context, target *Target, report *NamesakeReport, isExhaustive bool) error {
+	owner, candidates, err := s.listNamesakes(ctx, s.Caller.Table(), target)
 	if err == nil {
-		err = c.admitScan()
+		err = s.Turn.Admit()
 	}
 	if err != nil {
 		return err
 	}
-	defer c.turn.end()
+	defer s.Turn.End()
 	var unsearched []namesake
 	for _, n := range candidates {
-		isPartial, wasShared, err := h.countValues(ctx, c, &n, owner, r.allPrefixes)
+		isPartial, wasShared, err := s.countValues(ctx, &n, owner, target.AllPrefixes)
 		if err != nil {
 			return err
 		}
@@ -86,18 +85,18 @@ func (h subjectHandler) searchNamesakes(ctx context.Context, c *call, keys *subj
 		} else if wasShared && n.Count == 0 {
 			report.erased = append(report.erased, n)
 		}
-		isReached := n.IsShared && r.isBareName() // even if all of its values have expired
+		isReached := n.IsShared && target.isBareName() // even if all of its values have expired
 		switch {
 		case n.Count == 0 && isPartial:
 			unsearched = append(unsearched, n)
 		case n.Count == 0 && !isReached:
-		case n.IsShared && r.allPrefixes:
+		case n.IsShared && target.AllPrefixes:
 			// The erasure does not leave this subject, so it must not fill the report.
-		case !c.thresholds().IsReached("httpapi.maxNamesakes", len(report.Subjects), maxNamesakes):
+		case !s.Thresholds.IsReached("privacy.maxNamesakes", len(report.Subjects), maxNamesakes):
 			report.Subjects = append(report.Subjects, n)
 		default:
 			report.Incomplete = "more tenants have a subject of this name"
-			if len(report.shared) > 1 && !r.allPrefixes {
+			if len(report.shared) > 1 && !target.AllPrefixes {
 				return nil // The name is ambiguous, whatever else it stands for.
 			}
 			if !isExhaustive {
@@ -106,56 +105,56 @@ func (h subjectHandler) searchNamesakes(ctx context.Context, c *call, keys *subj
 			}
 		}
 	}
-	c.turn.end()
-	report.Incomplete = cmp.Or(report.Incomplete, explainUnsearched(ctx, keys, unsearched))
+	s.Turn.End()
+	report.Incomplete = cmp.Or(report.Incomplete, s.explainUnsearched(ctx, unsearched))
 	return nil
 }
 
-// listNamesakes returns the tenant of the subject of r, and the namesakes that it can have.
-func listNamesakes(ctx context.Context, table *access.Table, keys *subject.Keys, r *subjectRequest) (owner string, all []namesake, err error) {
-	name := r.name
+// listNamesakes returns the tenant of the subject of target, and the namesakes that it can have.
+func (s *Service) listNamesakes(ctx context.Context, table *access.Table, target *Target) (owner string, all []namesake, err error) {
+	name := target.Name
 	if name == "" {
-		if name, err = keys.ReadName(ctx, r.id); err != nil {
+		if name, err = s.Keys.ReadName(ctx, target.ID); err != nil {
 			return "", nil, err
 		}
 	}
-	owner = r.tenant
+	owner = target.Tenant
 	if owner == "" {
 		for _, tenant := range table.Tenants() {
-			id, err := keys.ComputeID(ctx, subject.Qualify(tenant, name))
+			id, err := s.Keys.ComputeID(ctx, subject.Qualify(tenant, name))
 			if err != nil {
 				return "", nil, err
 			}
 			all = append(all, namesake{ID: id, Tenant: tenant})
-			if id == r.id {
+			if id == target.ID {
 				owner = tenant
 			}
 		}
 	}
 	if owner != "" {
 		all = make([]namesake, 1)
-		all[0].ID, err = keys.ComputeID(ctx, name)
+		all[0].ID, err = s.Keys.ComputeID(ctx, name)
 	}
 	return owner, all, err
 }
 
 // countValues completes n from its values that the caller may read and, unless owner is empty, that are
 // under that tenant's prefixes. wasShared is like n.IsShared, but includes erased values.
-func (h subjectHandler) countValues(ctx context.Context, c *call, n *namesake, owner string, mustBeExact bool) (isPartial, wasShared bool, err error) {
+func (s *Service) countValues(ctx context.Context, n *namesake, owner string, mustBeExact bool) (isPartial, wasShared bool, err error) {
 	var status *erasure.Status
-	writers := writerLookup{reader: h.backend, table: c.auth.keys, tenant: n.Tenant, mustBeExact: mustBeExact,
+	writers := writerLookup{reader: s.Ledger, table: s.Caller.Table(), tenant: n.Tenant, mustBeExact: mustBeExact,
 		versions: make(map[string][]writerVersion)}
-	isPartial, err = h.visitValues(ctx, c, n.ID, func(e *ledger.Entry) (_ bool, err error) {
-		if owner != "" && c.auth.keys.TenantOf(e.Key) != owner {
+	isPartial, err = s.visitValues(ctx, n.ID, func(e *ledger.Entry) (_ bool, err error) {
+		if owner != "" && s.Caller.Table().TenantOf(e.Key) != owner {
 			return false, nil
 		}
 		if status == nil {
-			s, err := h.backend.SubjectStatus(n.ID)
-			status = &s
+			current, err := s.Ledger.SubjectStatus(n.ID)
+			status = &current
 			if err != nil {
 				return false, err
 			}
-			n.isPending = s.IsPending()
+			n.isPending = current.IsPending()
 		}
 		isByGuest := false
 		if n.Tenant != "" {
@@ -182,7 +181,7 @@ func (h subjectHandler) countValues(ctx context.Context, c *call, n *namesake, o
 
 // explainUnsearched states which of the subjects may have values in segments without a subject index.
 // It returns "" if the key store shows that none has a readable value.
-func explainUnsearched(ctx context.Context, keys *subject.Keys, subjects []namesake) string {
+func (s *Service) explainUnsearched(ctx context.Context, subjects []namesake) string {
 	const reason = "segments from before feature level 7 were not searched"
 	if len(subjects) > maxStoreLookups {
 		return reason
@@ -191,7 +190,7 @@ func explainUnsearched(ctx context.Context, keys *subject.Keys, subjects []names
 	for i, n := range subjects {
 		ids[i] = n.ID
 	}
-	isLive, err := keys.FindLive(ctx, ids)
+	isLive, err := s.Keys.FindLive(ctx, ids)
 	if err != nil {
 		return reason
 	}
@@ -223,7 +222,7 @@ func describeOwners(subjects []namesake) string {
 }
 
 // orNil returns nil if it is certain that there are no namesakes.
-func (r *namesakeReport) orNil() *namesakeReport {
+func (r *NamesakeReport) orNil() *NamesakeReport {
 	if len(r.Subjects) == 0 && r.Incomplete == "" {
 		return nil
 	}
@@ -233,32 +232,32 @@ func (r *namesakeReport) orNil() *namesakeReport {
 // findReached returns the one tenant's subject for which a name without a tenant also stands, or nil.
 // If that name's own subject has no readable value either, an erased one counts, so that a caller can
 // repeat an erasure.
-func (r *namesakeReport) findReached(hasOwnValues bool) *namesake {
+func (r *NamesakeReport) findReached(hasOwnValues bool) *namesake {
 	reached := r.shared
 	if reached == nil && !hasOwnValues {
 		reached = r.erased
 	}
-	if len(reached) != 1 || r.failure != nil {
+	if len(reached) != 1 || r.Failure != nil {
 		return nil
 	}
 	return &reached[0]
 }
 
 // explainUnknown returns err, unless that denies a person whom the namesakes may be.
-func (r *namesakeReport) explainUnknown(err error) error {
-	p := &problem{status: http.StatusNotFound, code: codeSubjectNotFound, cause: err}
+func (r *NamesakeReport) explainUnknown(err error) error {
+	rejection := &RejectedError{Reason: NoValues, cause: err}
 	switch {
-	case !errors.Is(err, subject.ErrUnknown), errors.Is(r.failure, subject.ErrUnknown), r.orNil() == nil:
+	case !errors.Is(err, subject.ErrUnknown), errors.Is(r.Failure, subject.ErrUnknown), r.orNil() == nil:
 		return err
-	case r.failure != nil:
-		return classifyError(r.failure, false)
+	case r.Failure != nil:
+		return &StepError{Err: r.Failure}
 	case len(r.Subjects) == 0:
-		p.detail = "this subject has no values, but others of its name may: " + r.Incomplete
+		rejection.Detail = "this subject has no values, but others of its name may: " + r.Incomplete
 	default:
-		p.detail = "this subject has no values, but its name has values " + describeOwners(r.Subjects)
+		rejection.Detail = "this subject has no values, but its name has values " + describeOwners(r.Subjects)
 		if r.Incomplete != "" {
-			p.detail += "; " + r.Incomplete
+			rejection.Detail += "; " + r.Incomplete
 		}
 	}
-	return p
+	return rejection
 }

@@ -1,4 +1,4 @@
-package httpapi
+package privacy
 
 import (
 	"errors"
@@ -10,8 +10,8 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// remainsJSON describes what stays readable when the keys of subjects are destroyed.
-type remainsJSON struct {
+// Remains describes what stays readable when the keys of subjects are destroyed.
+type Remains struct {
 	Summary        string              `json:"summary"`
 	ClearFields    map[string][]string `json:"clear_fields"`
 	DroppedIndexes []uint32            `json:"dropped_indexes,omitempty"`
@@ -20,11 +20,11 @@ type remainsJSON struct {
 
 // describeRemains describes what stays readable under the prefixes, or in the whole ledger if there are
 // none. It follows an irreversible change, so an error only makes the result incomplete.
-func describeRemains(reader EntryReader, prefixes []string) *remainsJSON {
-	out := &remainsJSON{ClearFields: make(map[string][]string)}
+func (s *Service) describeRemains(prefixes []string) *Remains {
+	out := &Remains{ClearFields: make(map[string][]string)}
 	sentences := []string{"The entries' keys, sizes, times and writers remain readable, and so do values without a subject."}
-	for _, x := range reader.Indexes().All() {
-		paths := listClearPaths(&x)
+	for _, x := range s.Ledger.Indexes().All() {
+		paths := ListClearPaths(&x)
 		overlaps := func(prefix string) bool {
 			return strings.HasPrefix(prefix, x.Prefix) || strings.HasPrefix(x.Prefix, prefix)
 		}
@@ -33,21 +33,21 @@ func describeRemains(reader EntryReader, prefixes []string) *remainsJSON {
 			sentences = append(sentences, fmt.Sprintf("The index %s keeps these fields in clear: %s.", x.Name, strings.Join(paths, ", ")))
 		}
 	}
-	dropped, err := findDroppedClearIndexes(reader)
+	dropped, err := findDroppedClearIndexes(s.Ledger)
 	out.DroppedIndexes = dropped
 	if len(dropped) > 0 {
 		sentences = append(sentences, "The rows of a dropped index may also keep fields in clear.")
 	}
 	if err != nil {
-		out.Incomplete = classifyError(err, false).detail
+		out.Incomplete = s.DescribeError(err)
 		sentences = append(sentences, "The dropped indexes could not be checked for fields in clear.")
 	}
 	out.Summary = strings.Join(sentences, " ")
 	return out
 }
 
-// listClearPaths returns the fields of encrypted documents that an index keeps in clear.
-func listClearPaths(x *index.Index) (paths []string) {
+// ListClearPaths returns the fields of encrypted documents that an index keeps in clear.
+func ListClearPaths(x *index.Index) (paths []string) {
 	for _, f := range x.Fields[:x.NewestSupplement().Clear] {
 		paths = append(paths, f.Path)
 	}
@@ -55,7 +55,7 @@ func listClearPaths(x *index.Index) (paths []string) {
 }
 
 // findDroppedClearIndexes returns the ids of the dropped indexes that had declared fields in clear.
-func findDroppedClearIndexes(reader EntryReader) (ids []uint32, _ error) {
+func findDroppedClearIndexes(reader Ledger) (ids []uint32, _ error) {
 	for _, id := range reader.Indexes().DroppedIDs() {
 		declaration, err := reader.Peek(index.DeclarationKey(id), ledger.Selector{})
 		if errors.As(err, new(*ledger.NotFoundError)) {

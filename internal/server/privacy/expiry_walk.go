@@ -1,4 +1,4 @@
-package httpapi
+package privacy
 
 import (
 	"context"
@@ -36,7 +36,7 @@ type tenantExpiry struct {
 	Others      []erasure.SubjectID `json:"other_subjects"`
 	Unencrypted uint64              `json:"unencrypted"`
 	Preview     *expiryPreview      `json:"preview,omitempty"`
-	Remains     *remainsJSON        `json:"remains"`
+	Remains     *Remains            `json:"remains"`
 }
 
 type expiryPreview struct {
@@ -71,21 +71,21 @@ type keyUse struct {
 
 // advance handles the entries from the cursor to the seq end, or at least one of them.
 func (w *expiryWalk) advance(ctx context.Context, end uint64) (isDone bool, _ error) {
-	if err := w.c.admitScan(); err != nil {
+	if err := w.Turn.Admit(); err != nil {
 		return false, err
 	}
-	defer w.c.turn.end()
-	prefixes, err := w.h.findAllPrefixes(w.c, w.tenant)
+	defer w.Turn.End()
+	prefixes, err := w.findAllPrefixes(w.tenant)
 	if err != nil {
 		return false, err
 	}
-	entries := feed.Selected(w.h.subjects.backend, selectPrefixes(prefixes...), w.cursor.Next, end, true)
+	entries := feed.Selected(w.Ledger, SelectPrefixes(prefixes...), w.cursor.Next, end, true)
 	defer entries.Close()
 	w.seen = make(map[erasure.KeyID]*keyUse)
 	w.batchSize = minExpiryBatch
 	isDone = true
 	for isFirst := true; !w.isCalledOff && entries.Next(); isFirst = false {
-		isFull := w.c.thresholds().IsReached("httpapi.maxExpiryKeys", len(w.seen), maxExpiryKeys)
+		isFull := w.Thresholds.IsReached("privacy.maxExpiryKeys", len(w.seen), maxExpiryKeys)
 		if !isFirst && (isFull || w.isOutOfTime()) {
 			w.cursor.Next = entries.Entry().Seq
 			isDone = false
@@ -99,7 +99,7 @@ func (w *expiryWalk) advance(ctx context.Context, end uint64) (isDone bool, _ er
 				return false, err
 			}
 		}
-		if err := w.c.turn.yield(); err != nil {
+		if err := w.Turn.Yield(); err != nil {
 			return false, err
 		}
 	}
@@ -124,7 +124,7 @@ func (w *expiryWalk) visit(e *ledger.Entry) error {
 	}
 	use := w.seen[envelope.Key]
 	if use == nil {
-		status, err := w.h.subjects.backend.SubjectStatus(envelope.Key.Subject)
+		status, err := w.Ledger.SubjectStatus(envelope.Key.Subject)
 		if err != nil {
 			return err
 		}
@@ -138,7 +138,7 @@ func (w *expiryWalk) visit(e *ledger.Entry) error {
 		return nil
 	}
 	use.values++
-	newest, err := w.h.subjects.backend.Peek(e.Key, ledger.Selector{})
+	newest, err := w.Ledger.Peek(e.Key, ledger.Selector{})
 	if errors.As(err, new(*ledger.NotFoundError)) {
 		return nil // The key was deleted.
 	}
@@ -150,9 +150,9 @@ func (w *expiryWalk) visit(e *ledger.Entry) error {
 
 // flush decides the fates of the batch, and destroys the keys that are due.
 func (w *expiryWalk) flush(ctx context.Context) error {
-	w.c.turn.end() // Other scans need not wait for the key store.
+	w.Turn.End() // Other scans need not wait for the key store.
 	began := time.Now()
-	candidates, err := w.keys.ExamineKeys(ctx, w.tenant.Name, w.batch)
+	candidates, err := w.Keys.ExamineKeys(ctx, w.tenant.Name, w.batch)
 	if err != nil {
 		return err
 	}
@@ -163,7 +163,7 @@ func (w *expiryWalk) flush(ctx context.Context) error {
 				expiry.Candidates = append(expiry.Candidates, candidate)
 			}
 		}
-		expired, err := w.keys.Expire(ctx, expiry)
+		expired, err := w.Keys.Expire(ctx, expiry)
 		if err != nil {
 			return err
 		}
@@ -186,11 +186,11 @@ func (w *expiryWalk) isDue(key erasure.KeyID) bool {
 // isStillDue reports whether the period remains due. An admin can lengthen or remove the retention
 // during the walk, which then expires nothing more.
 func (w *expiryWalk) isStillDue() (bool, error) {
-	table, err := w.h.keys.backend.Access()
+	table, err := w.Ledger.Access()
 	if err != nil {
 		return false, err
 	}
-	isDue := w.h.schedule().FindDue(table.Retention(w.tenant.Name)).Covers(w.due.Cut.Period)
+	isDue := w.Schedule().FindDue(table.Retention(w.tenant.Name)).Covers(w.due.Cut.Period)
 	if !isDue {
 		w.isCalledOff = true
 	}

@@ -1,4 +1,4 @@
-package httpapi
+package privacy
 
 import (
 	"context"
@@ -8,36 +8,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/security/subject"
-	"github.com/scribe-ledger/scribe/internal/server/request"
 )
-
-// An expiryRequest is the body of POST /v1/admin/expiry.
-type expiryRequest struct {
-	tenant   string // empty for all
-	cursor   string
-	isDryRun bool
-}
-
-func readExpiryRequest(c *call) (r expiryRequest, _ error) {
-	body, err := readJSONBody(c, maxSubjectBody)
-	if err != nil || len(body) == 0 {
-		return r, err
-	}
-	err = request.DecodeObject(body, func(s *request.Scanner, field string) (known bool, err error) {
-		switch field {
-		case "tenant":
-			r.tenant, err = scanTenant(s)
-		case "cursor":
-			r.cursor, err = s.Text()
-		case "dry_run":
-			r.isDryRun, err = s.Boolean()
-		default:
-			return false, nil
-		}
-		return true, err
-	})
-	return r, err
-}
 
 // An expiryCursor is the place at which the next request continues.
 type expiryCursor struct {
@@ -74,7 +45,7 @@ func (r *expiryRun) parseCursor(ctx context.Context, text string) (cursor expiry
 	fields, err := base64.RawURLEncoding.DecodeString(encoded)
 	isGenuine := subtle.ConstantTimeCompare([]byte(tag), []byte(want)) == 1
 	if err != nil || !isGenuine || json.Unmarshal(fields, &cursor) != nil {
-		return cursor, badRequest("the cursor belongs to a different run; start again without one")
+		return cursor, &RejectedError{Reason: InvalidCursor, Detail: "the cursor belongs to a different run; start again without one"}
 	}
 	return cursor, nil
 }
@@ -87,6 +58,6 @@ func (r *expiryRun) computeCursorTag(ctx context.Context, encoded string) (strin
 		// A dry run records nothing, and must also work before the ledger has a keyring.
 		return "dry", nil
 	}
-	tag, err := r.keys.ComputeID(ctx, subject.Qualify("cursor/"+r.h.schedule().ClusterID, encoded))
+	tag, err := r.Keys.ComputeID(ctx, subject.Qualify("cursor/"+r.Schedule().ClusterID, encoded))
 	return tag.String(), err
 }

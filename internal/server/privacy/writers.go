@@ -1,4 +1,4 @@
-package httpapi
+package privacy
 
 import (
 	"encoding/json"
@@ -12,7 +12,7 @@ import (
 // without a tenant. An entry has only its writer's name. That access key may have been revoked since,
 // and its name given to one of the other kind, so the key's version at the time of the write decides.
 type writerLookup struct {
-	reader EntryReader
+	reader Ledger
 	table  *access.Table
 	tenant string
 	// mustBeExact forbids a guess from the current access key if its history cannot be read.

@@ -1,0 +1,169 @@
+package privacy
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// maxClosingKeys limits the subject keys that one request to close a tenant examines.
+const maxClosingKeys = 1000
+
+// A ClosingPart is the result of one request to close a tenant, which covers a range of seqs.
+type ClosingPart struct {
+	Erased      int                 `json:"erased"`
+	Pending     int                 `json:"pending"`
+	Held        []erasure.SubjectID `json:"held"`
+	Others      []erasure.SubjectID `json:"other_subjects"`
+	Unencrypted uint64              `json:"unencrypted"`
+	TenantHold  bool                `json:"tenant_hold,omitempty"`
+	Remains     *Remains            `json:"remains"`
+	Next        string              `json:"next,omitempty"`
+}
+
+// CloseTenant closes a tenant, revokes its access keys, and erases its subjects from a seq on. It keeps
+// no progress: the statuses of the subjects show what an earlier request has done.
+func (s *Service) CloseTenant(name string, from uint64) (*ClosingPart, error) {
+	var t *access.Tenant
+	for t == nil || !t.IsClosed || len(t.Keys) > 0 {
+		err := s.Caller.ChangeKeys(func(table *access.Table) (access.Change, error) {
+			t = s.Caller.ManagedTenant(table, name)
+			if t == nil {
+				return access.Change{}, access.ErrNoTenant
+			}
+			if t.IsClosed && len(t.Keys) == 0 {
+				return access.Change{}, ErrAlreadyApplied
+			}
+			return table.CloseTenant(name)
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	part, err := s.eraseSubjects(t, from)
+	if err != nil {
+		return nil, err
+	}
+	part.TenantHold = s.Ledger.Erasure().Retention.IsHeld(t.Name)
+	part.Remains = s.describeRemains(t.Prefixes)
+	return part, nil
+}
+
+// eraseSubjects erases the tenant's subjects that have a readable value at or after a seq. It stops after a
+// quarter of the request's time, but not before it has examined one entry.
+func (s *Service) eraseSubjects(t *access.Tenant, from uint64) (*ClosingPart, error) {
+	ctx, cancel := s.Caller.WaitContext()
+	defer cancel()
+	deadline, _ := ctx.Deadline()
+	if s.Keys != nil && from == 0 {
+		// A value that was admitted before the closing must not be appended after the walk.
+		if err := s.Keys.RestartWrites(ctx); err != nil {
+			return nil, err
+		}
+	}
+	stop := time.Now().Add(time.Until(deadline) / 4)
+	if err := s.Turn.Admit(); err != nil {
+		return nil, err
+	}
+	defer s.Turn.End()
+	prefixes, err := s.findAllPrefixes(t)
+	if err != nil {
+		return nil, err
+	}
+	walk := feed.Selected(s.Ledger, SelectPrefixes(prefixes...), from, s.Ledger.NextSeq(), true)
+	defer walk.Close()
+	part, seen := &ClosingPart{Held: []erasure.SubjectID{}, Others: []erasure.SubjectID{}}, make(map[erasure.KeyID]bool)
+	for isFirst := true; walk.Next(); isFirst = false {
+		e := walk.Entry()
+		if !isFirst && (len(seen) == maxClosingKeys || time.Now().After(stop)) {
+			part.Next = strconv.FormatUint(e.Seq, 10)
+			break
+		}
+		owner := s.Caller.Table().TenantOf(e.Key)
+		switch envelope, isEncrypted := erasure.ParseEnvelope(e.ContentType); {
+		case !isEncrypted && e.Op == tlog.OpPut && (owner == t.Name || owner == ""):
+			part.Unencrypted++
+		case isEncrypted && !seen[envelope.Key]:
+			seen[envelope.Key] = true
+			if err := s.eraseIfOwn(ctx, t.Name, owner, envelope.Key, part); err != nil {
+				return nil, err
+			}
+		}
+		if err := s.Turn.Yield(); err != nil {
+			return nil, err
+		}
+	}
+	return part, walk.Err()
+}
+
+// findAllPrefixes returns the tenant's prefixes, and those of its access keys that were revoked before
+// tenants were recorded.
+func (s *Service) findAllPrefixes(t *access.Tenant) ([]string, error) {
+	prefixes := slices.Clone(t.Prefixes)
+	if t.CreatedBy != "" { // It has always had its record.
+		return prefixes, nil
+	}
+	walk := feed.Selected(s.Ledger, SelectPrefixes(string(s.Caller.Table().EntryKey(""))), 0, s.Ledger.NextSeq(), false)
+	defer walk.Close()
+	for walk.Next() {
+		if k := new(access.Key); json.Unmarshal(walk.Entry().Value, k) == nil && k.Tenant == t.Name {
+			prefixes = append(prefixes, k.Prefixes...)
+		}
+	}
+	return prefixes, walk.Err()
+}
+
+// eraseIfOwn erases the subject of a key if it is the tenant's and not erased yet, and counts the result.
+// owner is the present tenant of the entry.
+func (s *Service) eraseIfOwn(ctx context.Context, tenant, owner string, key erasure.KeyID, part *ClosingPart) error {
+	id := key.Subject
+	status, err := s.Ledger.SubjectStatus(id)
+	// A person whose values have expired is erased too, so that watchers drop their copies. Only the
+	// tenant's own subjects expire, which matters because no key may be left to show the name.
+	hasExpiredHere := status.IsExpiry() && owner == tenant
+	isErased := status.IsErased(key) && !hasExpiredHere
+	if err != nil || isErased || slices.Contains(part.Held, id) || slices.Contains(part.Others, id) {
+		return err
+	}
+	s.Turn.End() // Other scans need not wait for the key store.
+	err = s.CheckWritable()
+	if err == nil && !hasExpiredHere {
+		err = s.Keys.CheckTenant(ctx, id, tenant)
+	}
+	if err == nil && s.Ledger.Erasure().Retention.IsHeld(tenant) {
+		err = subject.ErrHold // The audit trail needs no refused erasure for each of the tenant's people.
+	}
+	if err == nil {
+		err = s.record(ctx, id, tenant, "erase")
+	}
+	if err == nil {
+		_, err = s.Keys.EraseTarget(ctx, subject.Target{ID: id, Tenant: tenant})
+	}
+	switch {
+	case err == nil:
+		part.Erased++
+	case errors.As(err, new(*subject.PendingError)):
+		part.Erased, part.Pending = part.Erased+1, part.Pending+1
+	case errors.Is(err, subject.ErrHold):
+		part.Held = append(part.Held, id)
+	case errors.Is(err, subject.ErrUnknown):
+		// A concurrent erasure may have destroyed the name.
+		status, err = s.Ledger.SubjectStatus(id)
+		if !status.IsErased(key) && (owner == tenant || owner == "") {
+			part.Others = append(part.Others, id)
+		}
+		return err
+	default:
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,188 @@
+package privacy
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+// Package subject enforces the holds that follow from a subject's name. This file adds those that follow
+// from where its values are: a subject that predates a tenant can have values under the tenant's prefixes.
+
+// checkHeldValues returns a subject.ErrHold if the subject of target has a readable value under the prefixes of
+// a tenant that is under a legal hold, or whose subject of the same name is.
+func (s *Service) checkHeldValues(ctx context.Context, target *Target) error {
+	if target.Tenant != "" || !s.Caller.Table().HasTenants() {
+		return nil
+	}
+	if err := s.Caller.Barrier(); err != nil {
+		return err
+	}
+	state := s.Ledger.Erasure()
+	target.checkedHolds = state.Retention.Holds
+	if !state.HasStatuses() {
+		return nil
+	}
+	table := s.LastAccess()
+	owner, namesakes, err := s.listNamesakes(ctx, table, target)
+	if owner != "" {
+		return nil
+	}
+	// Without its name, a subject can still be a held tenant's, with a key that a backup has.
+	if err != nil && !errors.Is(err, subject.ErrUnknown) {
+		return err
+	}
+	var heldPrefixes []string
+	for _, tenant := range FindHeldTenants(table, state) {
+		heldPrefixes = append(heldPrefixes, table.Tenant(tenant).Prefixes...)
+	}
+	for _, n := range namesakes {
+		status, err := s.Ledger.SubjectStatus(n.ID)
+		if err != nil {
+			return err
+		}
+		if status.Hold {
+			heldPrefixes = append(heldPrefixes, table.Tenant(n.Tenant).Prefixes...)
+		}
+	}
+	if heldPrefixes == nil {
+		return nil
+	}
+	status, err := s.Ledger.SubjectStatus(target.ID)
+	if err != nil {
+		return err
+	}
+	key, err := s.findValue(ctx, target.ID, heldPrefixes, status)
+	if key == "" {
+		return err
+	}
+	tenant := table.TenantOf([]byte(key))
+	if state.Retention.IsHeld(tenant) {
+		return &subject.TenantHoldError{Tenant: tenant}
+	}
+	return fmt.Errorf("%w in the tenant %s, whose prefixes have values of it", subject.ErrHold, tenant)
+}
+
+// recheckHeldValues repeats checkHeldValues, which is slow, if the holds of tenants have changed since.
+func (s *Service) recheckHeldValues(ctx context.Context, target *Target) error {
+	if maps.Equal(target.checkedHolds, s.Ledger.Erasure().Retention.Holds) {
+		return nil
+	}
+	return s.checkHeldValues(ctx, target)
+}
+
+// FindTenantOf returns the tenant of a subject, or "" if it has none or that cannot be found out.
+func (s *Service) FindTenantOf(ctx context.Context, id erasure.SubjectID) string {
+	if tenant := s.findRecordedTenant(id); tenant != "" {
+		return tenant
+	}
+	if s.CheckWritable() != nil {
+		return ""
+	}
+	name, err := s.Keys.ReadName(ctx, id)
+	if err != nil {
+		return ""
+	}
+	tenant, _ := s.Keys.FindTenant(ctx, id, name) // empty after an error
+	return tenant
+}
+
+// checkHolds returns a subject.ErrHold if one of targets is under a legal hold, so that none is erased.
+// A hold on the name without a tenant needs no check, because it blocks the first erasure.
+func (s *Service) checkHolds(ctx context.Context, targets []namesake) error {
+	for _, n := range targets {
+		status, err := s.Ledger.SubjectStatus(n.ID)
+		if err != nil {
+			return err
+		}
+		isTenantHeld := s.Ledger.Erasure().Retention.IsHeld(n.Tenant)
+		if !status.Hold && !isTenantHeld {
+			continue
+		}
+		if err := s.record(ctx, n.ID, n.Tenant, "erase"); err != nil {
+			return err
+		}
+		if isTenantHeld {
+			return &subject.TenantHoldError{Tenant: n.Tenant}
+		}
+		return fmt.Errorf("%w in the tenant %s", subject.ErrHold, n.Tenant)
+	}
+	return nil
+}
+
+// SetHold places or releases the legal hold of an identified subject.
+func (s *Service) SetHold(ctx context.Context, target *Target, hold bool) (Status, error) {
+	action := "release"
+	if hold {
+		action = "hold"
+	}
+	if err := s.record(ctx, target.ID, target.Tenant, action); err != nil {
+		return Status{}, err
+	}
+	if !hold && s.callerTenant() != "" {
+		if err := s.checkNoAdminHold(target.ID); err != nil {
+			return Status{}, err
+		}
+	}
+	status, err := erasure.Status{}, target.unknown
+	if err == nil {
+		status, err = s.Keys.SetHold(ctx, target.ID, hold)
+	}
+	if errors.Is(err, subject.ErrUnknown) && target.isBareName() {
+		found := s.FindNamesakes(ctx, target, false)
+		if found.orNil() == nil || s.FeatureLevel() < subject.LevelTenantOfKey { // An older member would ignore the hold.
+			return Status{}, found.explainUnknown(err)
+		}
+		status, err = s.Keys.Replay(ctx, target.ID, erasure.Status{Hold: hold}) // accepts an unknown subject
+	}
+	if err == nil && !hold && s.Caller.Table().HasTenants() { // The other kind of hold may remain.
+		d, _ := s.Describe(ctx, target)
+		status.Hold = d.Hold
+	}
+	return NewStatus(target.ID, status), err
+}
+
+// checkNoAdminHold returns an error if the audit trail shows that an admin has placed or replayed a hold
+// on the subject, and has not released it.
+func (s *Service) checkNoAdminHold(id erasure.SubjectID) error {
+	key := []byte(s.Caller.Table().Prefix() + subjectTrailName(id))
+	defer s.Turn.End()
+	for sel := (ledger.Selector{}); ; {
+		e, err := s.Ledger.Get(key, sel)
+		if errors.As(err, new(*ledger.NotFoundError)) {
+			return nil
+		} else if err := cmp.Or(err, s.Turn.Yield()); err != nil {
+			return err
+		}
+		var r Trail
+		switch err := json.Unmarshal(e.Value, &r); {
+		case err != nil, !r.ByTenant && r.Asked == "release":
+			return err
+		case !r.ByTenant && r.Asked != "erase" && !r.WithoutHold:
+			return &RejectedError{Reason: Denied, Detail: "an admin has placed or replayed the hold on this subject, so only an admin can release it"}
+		}
+		sel = ledger.Selector{Kind: ledger.AsOfSeq, Seq: e.Seq - 1}
+	}
+}
+
+// FindHeldTenants returns the names of the tenants under a legal hold, by their markers.
+func FindHeldTenants(table *access.Table, state *erasure.State) map[erasure.SubjectID]string {
+	if len(state.Retention.Holds) == 0 {
+		return nil
+	}
+	held := make(map[erasure.SubjectID]string)
+	for _, name := range table.Tenants() {
+		if marker := erasure.HoldMarker(name); state.Retention.Holds[marker] {
+			held[marker] = name
+		}
+	}
+	return held
+}
