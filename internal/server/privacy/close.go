@@ -2,7 +2,6 @@ package privacy
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"slices"
 	"strconv"
@@ -11,8 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
-	"github.com/scribe-ledger/scribe/internal/server/feed"
-	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/ledger"
 )
 
 // maxClosingKeys limits the subject keys that one request to close a tenant examines.
@@ -70,56 +68,34 @@ func (s *Service) eraseSubjects(t *access.Tenant, from uint64) (*ClosingPart, er
 			return nil, err
 		}
 	}
-	stop := time.Now().Add(time.Until(deadline) / 4)
-	if err := s.Turn.Admit(); err != nil {
-		return nil, err
-	}
-	defer s.Turn.End()
-	prefixes, err := s.findAllPrefixes(t)
+	part := &ClosingPart{Held: []erasure.SubjectID{}, Others: []erasure.SubjectID{}}
+	table := s.Caller.Table()
+	end := s.Ledger.NextSeq()
+	next, err := s.walkTenant(tenantWalk{
+		tenant:   t,
+		from:     from,
+		end:      end,
+		stop:     time.Now().Add(time.Until(deadline) / 4),
+		isEnough: func(keys int) bool { return keys == maxClosingKeys },
+		visitUnencrypted: func(e *ledger.Entry) {
+			if owner := table.TenantOf(e.Key); owner == t.Name || owner == "" {
+				part.Unencrypted++
+			}
+		},
+		visitEncrypted: func(e *ledger.Entry, key erasure.KeyID, isNewKey bool) error {
+			if !isNewKey {
+				return nil
+			}
+			return s.eraseIfOwn(ctx, t.Name, table.TenantOf(e.Key), key, part)
+		},
+	})
 	if err != nil {
 		return nil, err
 	}
-	walk := feed.Selected(s.Ledger, SelectPrefixes(prefixes...), from, s.Ledger.NextSeq(), true)
-	defer walk.Close()
-	part, seen := &ClosingPart{Held: []erasure.SubjectID{}, Others: []erasure.SubjectID{}}, make(map[erasure.KeyID]bool)
-	for isFirst := true; walk.Next(); isFirst = false {
-		e := walk.Entry()
-		if !isFirst && (len(seen) == maxClosingKeys || time.Now().After(stop)) {
-			part.Next = strconv.FormatUint(e.Seq, 10)
-			break
-		}
-		owner := s.Caller.Table().TenantOf(e.Key)
-		switch envelope, isEncrypted := erasure.ParseEnvelope(e.ContentType); {
-		case !isEncrypted && e.Op == tlog.OpPut && (owner == t.Name || owner == ""):
-			part.Unencrypted++
-		case isEncrypted && !seen[envelope.Key]:
-			seen[envelope.Key] = true
-			if err := s.eraseIfOwn(ctx, t.Name, owner, envelope.Key, part); err != nil {
-				return nil, err
-			}
-		}
-		if err := s.Turn.Yield(); err != nil {
-			return nil, err
-		}
+	if next < end {
+		part.Next = strconv.FormatUint(next, 10)
 	}
-	return part, walk.Err()
-}
-
-// findAllPrefixes returns the tenant's prefixes, and those of its access keys that were revoked before
-// tenants were recorded.
-func (s *Service) findAllPrefixes(t *access.Tenant) ([]string, error) {
-	prefixes := slices.Clone(t.Prefixes)
-	if t.CreatedBy != "" { // It has always had its record.
-		return prefixes, nil
-	}
-	walk := feed.Selected(s.Ledger, SelectPrefixes(string(s.Caller.Table().EntryKey(""))), 0, s.Ledger.NextSeq(), false)
-	defer walk.Close()
-	for walk.Next() {
-		if k := new(access.Key); json.Unmarshal(walk.Entry().Value, k) == nil && k.Tenant == t.Name {
-			prefixes = append(prefixes, k.Prefixes...)
-		}
-	}
-	return prefixes, walk.Err()
+	return part, nil
 }
 
 // eraseIfOwn erases the subject of a key if it is the tenant's and not erased yet, and counts the result.

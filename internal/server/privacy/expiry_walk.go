@@ -11,9 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/retention"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
-	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/tlog"
 )
 
 const (
@@ -46,8 +44,7 @@ type expiryPreview struct {
 	LaterCurrent uint64 `json:"later_current"`
 }
 
-// An expiryWalk finds the keys to destroy in a tenant's entries. Listing the key store could not find
-// them, because its objects name no tenant.
+// An expiryWalk finds the keys to destroy in a tenant's entries.
 type expiryWalk struct {
 	*expiryRun
 	tenant *access.Tenant
@@ -71,67 +68,50 @@ type keyUse struct {
 
 // advance handles the entries from the cursor to the seq end, or at least one of them.
 func (w *expiryWalk) advance(ctx context.Context, end uint64) (isDone bool, _ error) {
-	if err := w.Turn.Admit(); err != nil {
-		return false, err
-	}
-	defer w.Turn.End()
-	prefixes, err := w.findAllPrefixes(w.tenant)
-	if err != nil {
-		return false, err
-	}
-	entries := feed.Selected(w.Ledger, SelectPrefixes(prefixes...), w.cursor.Next, end, true)
-	defer entries.Close()
 	w.seen = make(map[erasure.KeyID]*keyUse)
 	w.batchSize = minExpiryBatch
-	isDone = true
-	for isFirst := true; !w.isCalledOff && entries.Next(); isFirst = false {
-		isFull := w.Thresholds.IsReached("privacy.maxExpiryKeys", len(w.seen), maxExpiryKeys)
-		if !isFirst && (isFull || w.isOutOfTime()) {
-			w.cursor.Next = entries.Entry().Seq
-			isDone = false
-			break
-		}
-		if err := w.visit(entries.Entry()); err != nil {
-			return false, err
-		}
-		if len(w.batch) == w.batchSize {
-			if err := w.flush(ctx); err != nil {
-				return false, err
+	next, err := w.walkTenant(tenantWalk{
+		tenant: w.tenant,
+		from:   w.cursor.Next,
+		end:    end,
+		stop:   w.stop,
+		isEnough: func(keys int) bool {
+			return w.isCalledOff || w.Thresholds.IsReached("privacy.maxExpiryKeys", keys, maxExpiryKeys)
+		},
+		visitUnencrypted: func(*ledger.Entry) { w.out.Unencrypted++ },
+		visitEncrypted: func(e *ledger.Entry, key erasure.KeyID, isNewKey bool) error {
+			if err := w.visit(e, key, isNewKey); err != nil {
+				return err
 			}
-		}
-		if err := w.Turn.Yield(); err != nil {
-			return false, err
-		}
-	}
-	if err := entries.Err(); err != nil {
+			if len(w.batch) < w.batchSize {
+				return nil
+			}
+			return w.flush(ctx)
+		},
+	})
+	if err != nil {
 		return false, err
 	}
 	if err := w.flush(ctx); err != nil {
 		return false, err
 	}
+	w.cursor.Next = next
 	w.summarize()
-	return isDone, nil
+	return next == end, nil
 }
 
-// visit counts an entry, and adds its encryption key to the batch if the walk has not seen that key.
-func (w *expiryWalk) visit(e *ledger.Entry) error {
-	envelope, isEncrypted := erasure.ParseEnvelope(e.ContentType)
-	if !isEncrypted {
-		if e.Op == tlog.OpPut {
-			w.out.Unencrypted++
-		}
-		return nil
-	}
-	use := w.seen[envelope.Key]
-	if use == nil {
-		status, err := w.Ledger.SubjectStatus(envelope.Key.Subject)
+// visit counts an encrypted value, and adds its key to the batch if that key is new.
+func (w *expiryWalk) visit(e *ledger.Entry, key erasure.KeyID, isNewKey bool) error {
+	use := w.seen[key]
+	if isNewKey {
+		status, err := w.Ledger.SubjectStatus(key.Subject)
 		if err != nil {
 			return err
 		}
-		use = &keyUse{isErased: status.IsErased(envelope.Key)}
-		w.seen[envelope.Key] = use
+		use = &keyUse{isErased: status.IsErased(key)}
+		w.seen[key] = use
 		if !use.isErased {
-			w.batch = append(w.batch, envelope.Key)
+			w.batch = append(w.batch, key)
 		}
 	}
 	if !w.isDryRun || use.isErased {
