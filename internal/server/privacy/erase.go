@@ -38,64 +38,31 @@ type reachedSubject struct {
 // eraseReached erases the subject of target. For a name without a tenant, it also erases the tenants' subjects
 // that access keys without a tenant have written under that name, and removes them from left.
 func (s *Service) eraseReached(ctx context.Context, target *Target, left *NamesakeReport) (Erasure, error) {
-	if !target.isBareName() {
-		return s.eraseOne(ctx, target)
+	facts := reachFacts{isBareName: target.isBareName(), allPrefixes: target.AllPrefixes, namesakes: left}
+	if facts.isBareName && len(left.shared)+len(left.erased) > 0 {
+		own, _ := s.Keys.Describe(ctx, target.ID) // The erasure reports any error.
+		facts.hasOwnValues = own.LiveKeys > 0
 	}
-	if target.AllPrefixes && left.Failure != nil && !errors.Is(left.Failure, subject.ErrUnknown) {
-		// The caller would take the erasure of the subjects found so far for that of all.
-		return Erasure{}, &StepError{Err: left.Failure,
-			Prefix: "nothing was erased, because the search for the tenants' subjects of this name failed: "}
+	targets, err := decideReach(facts)
+	if err != nil {
+		return Erasure{}, err
 	}
-	if left.shared == nil && left.erased == nil {
-		return s.eraseOne(ctx, target)
-	}
-	if len(left.shared) > 1 && !target.AllPrefixes {
-		return Erasure{}, &RejectedError{Reason: Ambiguous, Detail: "nothing was erased: access keys " +
-			"without a tenant have written this name " + describeOwners(left.shared) + ", where it may stand for different people; " +
-			"name a tenant, or set all_prefixes if it is one person (an older client or scribe command cannot)"}
-	}
-	own, _ := s.Keys.Describe(ctx, target.ID) // The erasure reports any error.
-	hasOwnValues := own.LiveKeys > 0
-	targets := left.selectTargets(target.AllPrefixes, hasOwnValues)
 	if err := s.checkHolds(ctx, targets); err != nil {
 		return Erasure{}, err
 	}
-	out, err := s.eraseTogether(ctx, target, targets, hasOwnValues)
+	out, err := s.eraseTogether(ctx, target, targets, facts.hasOwnValues)
 	if err != nil {
 		return out, err
 	}
 	left.Subjects = slices.DeleteFunc(left.Subjects, func(n namesake) bool {
 		return slices.ContainsFunc(targets, func(erased namesake) bool { return erased.ID == n.ID })
 	})
-	if target.AllPrefixes {
+	if facts.isBareName && facts.allPrefixes {
 		for _, n := range slices.Concat(left.shared, left.erased) {
 			out.Reached = append(out.Reached, reachedSubject{n.ID, n.Tenant})
 		}
 	}
 	return out, nil
-}
-
-// selectTargets returns the tenants' subjects to erase along with the name's own subject.
-func (r *NamesakeReport) selectTargets(allPrefixes, hasOwnValues bool) []namesake {
-	if !allPrefixes {
-		if n := r.findReached(hasOwnValues); n != nil {
-			return []namesake{*n}
-		}
-		return nil
-	}
-	// A retry skips the erasures that are complete, so that it gets further than the attempt that timed
-	// out. It repeats the pending ones, because its response must not call them complete.
-	targets := slices.Clone(r.shared)
-	for _, n := range r.erased {
-		if n.isPending {
-			targets = append(targets, n)
-		}
-	}
-	if len(targets) == 0 && !hasOwnValues {
-		// Clients accept only a receipt that is newer than their request.
-		return r.erased[:1]
-	}
-	return targets
 }
 
 // eraseTogether erases the tenants' subjects in targets, and then the subject of target. Of the results, it

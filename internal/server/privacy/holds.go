@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"maps"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
@@ -65,10 +64,9 @@ func (s *Service) checkHeldValues(ctx context.Context, target *Target) error {
 		return err
 	}
 	tenant := table.TenantOf([]byte(key))
-	if state.Retention.IsHeld(tenant) {
-		return &subject.TenantHoldError{Tenant: tenant}
-	}
-	return fmt.Errorf("%w in the tenant %s, whose prefixes have values of it", subject.ErrHold, tenant)
+	isTenantHeld := state.Retention.IsHeld(tenant)
+	// The search has covered only held prefixes, so one of the two holds applies.
+	return decideHold(holdFacts{tenant: tenant, isTenantHeld: isTenantHeld, isNamesakeHeld: !isTenantHeld, hasValues: true})
 }
 
 // recheckHeldValues repeats checkHeldValues, which is slow, if the holds of tenants have changed since.
@@ -104,16 +102,14 @@ func (s *Service) checkHolds(ctx context.Context, targets []namesake) error {
 			return err
 		}
 		isTenantHeld := s.Ledger.Erasure().Retention.IsHeld(n.Tenant)
-		if !status.Hold && !isTenantHeld {
+		hold := decideHold(holdFacts{tenant: n.Tenant, isTenantHeld: isTenantHeld, isNamesakeHeld: status.Hold, isReached: true})
+		if hold == nil {
 			continue
 		}
 		if err := s.record(ctx, n.ID, n.Tenant, "erase"); err != nil {
 			return err
 		}
-		if isTenantHeld {
-			return &subject.TenantHoldError{Tenant: n.Tenant}
-		}
-		return fmt.Errorf("%w in the tenant %s", subject.ErrHold, n.Tenant)
+		return hold
 	}
 	return nil
 }

@@ -229,20 +229,6 @@ func (r *NamesakeReport) orNil() *NamesakeReport {
 	return r
 }
 
-// findReached returns the one tenant's subject for which a name without a tenant also stands, or nil.
-// If that name's own subject has no readable value either, an erased one counts, so that a caller can
-// repeat an erasure.
-func (r *NamesakeReport) findReached(hasOwnValues bool) *namesake {
-	reached := r.shared
-	if reached == nil && !hasOwnValues {
-		reached = r.erased
-	}
-	if len(reached) != 1 || r.Failure != nil {
-		return nil
-	}
-	return &reached[0]
-}
-
 // explainUnknown returns err, unless that denies a person whom the namesakes may be.
 func (r *NamesakeReport) explainUnknown(err error) error {
 	rejection := &RejectedError{Reason: NoValues, cause: err}

@@ -146,5 +146,7 @@ func Bugs() []Bug {
 		{Number: 129, What: "an honest ledger accused of tampering"},
 		{Number: 130, What: "a key that derived data wrongly calls absent"},
 		{Number: 131, What: "metadata thinned too early, or read back unverified"},
+		{Number: 132, What: "an erasure that reaches another person"},
+		{Number: 133, What: "data destroyed despite a legal hold"},
 	}
 }

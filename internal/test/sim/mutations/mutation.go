@@ -105,6 +105,7 @@ func All() []Mutation {
 		operatorMutations(),
 		transactionMutations(),
 		ownershipMutations(),
+		privacyMutations(),
 		claimMutations(),
 	)
 }
