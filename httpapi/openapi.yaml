@@ -2677,6 +2677,7 @@ components:
         subject: {$ref: '#/components/schemas/Subject'}
         subject_id: {$ref: '#/components/schemas/SubjectID'}
         namesakes: {type: boolean, description: Only for describe. Also find the other subjects of this name even if this one is unknown.}
+        writer_prefixes: {type: boolean, description: Only for describe. Also find the writers whose values an erasure would reach.}
         all_prefixes:
           type: boolean
           description: >-
@@ -2707,6 +2708,20 @@ components:
         live_keys: {type: integer, format: int64, minimum: 0}
         tenant: {$ref: '#/components/schemas/Tenant'}
         namesakes: {$ref: '#/components/schemas/Namesakes'}
+        writer_prefixes:
+          type: object
+          description: One prefix for each set of writers, up to ten. With two or more, the name may stand for different people.
+          required: [prefixes]
+          properties:
+            prefixes:
+              type: array
+              items:
+                type: object
+                required: [prefix, writers]
+                properties:
+                  prefix: {type: string}
+                  writers: {type: array, items: {type: string}}
+            incomplete: {type: string, description: Why there may be more.}
         reached:
           type: array
           description: The tenants' subjects that an erasure with all_prefixes covers, including those that an earlier attempt has erased.

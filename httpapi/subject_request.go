@@ -40,6 +40,8 @@ func readSubjectRequest(c *call, isReplay bool) (*privacy.Target, error) {
 			r.Tenant, err = scanTenant(s)
 		case name == "namesakes" && strings.HasSuffix(c.req.URL.Path, "/describe"):
 			r.WantsNamesakes, err = s.Boolean()
+		case name == "writer_prefixes" && strings.HasSuffix(c.req.URL.Path, "/describe"):
+			r.WantsWriterPrefixes, err = s.Boolean()
 		case name == "all_prefixes" && strings.HasSuffix(c.req.URL.Path, "/erase"):
 			r.AllPrefixes, err = s.Boolean()
 		case name == "subject_id":

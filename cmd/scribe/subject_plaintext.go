@@ -200,6 +200,33 @@ func whoAmI(ctx context.Context, c *client.Client) (caller struct{ Role, Tenant 
 // a value that is not erased. A value counts for its longest prefix. Unless allowsTenants is set, it
 // returns errSeveralTenants if the name reaches several tenants.
 func findWriterPrefixes(ctx context.Context, c *client.Client, subject client.Subject, allowsTenants bool) ([]string, error) {
+	found, err := c.FindWriterPrefixes(ctx, subject)
+	if err != nil || found.Incomplete != "" {
+		// The node is older, the name has no subject of its own, or one request was too short.
+		return searchWriterPrefixes(ctx, c, subject, allowsTenants)
+	}
+	if len(found.Prefixes) > 1 && !allowsTenants {
+		reach, err := findReach(ctx, c, subject)
+		if err != nil {
+			return nil, err
+		}
+		if len(reach.others) > 1 {
+			return nil, reach.ambiguityError()
+		}
+	}
+	var prefixes []string
+	for _, p := range found.Prefixes {
+		prefixes = append(prefixes, describeWriterPrefix(p.Prefix, p.Writers))
+	}
+	return prefixes, nil
+}
+
+func describeWriterPrefix(prefix string, writers []string) string {
+	return fmt.Sprintf("%s (%.80s)", humanize.Key(prefix), humanize.Line(strings.Join(writers, " ")))
+}
+
+// searchWriterPrefixes is like findWriterPrefixes, but reads the subject's records itself.
+func searchWriterPrefixes(ctx context.Context, c *client.Client, subject client.Subject, allowsTenants bool) ([]string, error) {
 	keys, err := c.Keys(ctx)
 	if err != nil {
 		return nil, err
@@ -236,7 +263,7 @@ func findWriterPrefixes(ctx context.Context, c *client.Client, subject client.Su
 		}
 		if prefix != "" {
 			names := strings.Join(writers[prefix], " ")
-			found[names] = fmt.Sprintf("%s (%.80s)", humanize.Key(prefix), humanize.Line(names))
+			found[names] = describeWriterPrefix(prefix, writers[prefix])
 		}
 	}
 	for _, n := range reach.others[:min(len(reach.others), maxShownPrefixes)] {

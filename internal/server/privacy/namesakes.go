@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"strings"
-	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
@@ -47,11 +46,8 @@ type namesake struct {
 // that ctx has left. Unless isExhaustive is set, it stops when the report is full.
 func (s *Service) FindNamesakes(ctx context.Context, target *Target, isExhaustive bool) *NamesakeReport {
 	report := &NamesakeReport{Subjects: []namesake{}}
-	if deadline, ok := ctx.Deadline(); ok {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
-		defer cancel()
-	}
+	ctx, cancel := halveDeadline(ctx)
+	defer cancel()
 	if target.Tenant != "" && s.Caller.Table().Tenant(target.Tenant) == nil {
 		report.Incomplete = "the tenant is not recorded, so its prefixes are unknown"
 	} else if s.Caller.Table().HasTenants() {

@@ -37,6 +37,8 @@ type Description struct {
 	TenantHold bool            `json:"tenant_hold,omitempty"`
 	LiveKeys   int             `json:"live_keys"`
 	Namesakes  *NamesakeReport `json:"namesakes,omitempty"`
+
+	WriterPrefixes *prefixReport `json:"writer_prefixes,omitempty"`
 }
 
 // An Erasure is the response to an erasure or a replay.

@@ -19,8 +19,9 @@ type Target struct {
 	ID     erasure.SubjectID
 	Status erasure.Status // to replay
 
-	WantsNamesakes bool
-	AllPrefixes    bool // an erasure may reach the subjects of several tenants
+	WantsNamesakes      bool
+	WantsWriterPrefixes bool
+	AllPrefixes         bool // an erasure may reach the subjects of several tenants
 
 	salt         erasure.Salt               // of Name
 	unknown      error                      // subject.ErrUnknown, if the key store that replaces a lost one does not know Name
@@ -116,5 +117,8 @@ func (s *Service) Describe(ctx context.Context, target *Target) (out Description
 	widerHold := s.Keys.CheckWiderHolds(ctx, out.SubjectID, cmp.Or(out.Tenant, target.Tenant), target.Name)
 	out.Hold = d.Hold || errors.Is(widerHold, subject.ErrHold)
 	out.TenantHold = errors.As(widerHold, new(*subject.TenantHoldError))
+	if target.WantsWriterPrefixes && err == nil {
+		out.WriterPrefixes = s.findWriterPrefixes(ctx, target, out)
+	}
 	return out, err
 }

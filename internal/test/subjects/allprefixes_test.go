@@ -163,3 +163,17 @@ func TestAllPrefixesInManyTenants(t *testing.T) {
 	admin.wantReads(410, erased...)
 	admin.wantReads(200, kept...)
 }
+
+func TestDescribeFindsTheWritersOfAName(t *testing.T) {
+	admin, shop, clinic := startTenants(t)
+	crm := admin.as("crm", "writer", `,"prefixes":["crm/","leads/"]`)
+	crm.put("crm/1", "v", "ann")
+	crm.put("leads/1", "v", "ann")
+	admin.put("shop/1", "v", "ann")
+	clinic.put("clinic/1", "v", "ann") // which an erasure without a tenant does not reach
+	const describe = `POST /v1/admin/subjects/describe {"subject":"ann","writer_prefixes":true}`
+	admin.want(200, describe).has(`{"prefixes":[{"prefix":"crm/","writers":["crm"]},{"prefix":"shop/","writers":["shop"]}]}`)
+	shop.want(200, describe).has(`{"prefixes":[]}`)
+	admin.admin(200, "erase", "ann")
+	admin.want(200, describe).has(`{"prefixes":[]}`)
+}

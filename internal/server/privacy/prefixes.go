@@ -1,0 +1,110 @@
+package privacy
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+// maxWriterPrefixes limits the prefixes in a prefixReport.
+const maxWriterPrefixes = 10
+
+// A prefixReport has one prefix for each set of writers under whose prefixes an erasure would reach a
+// value. Different writers may have given one name to different people.
+type prefixReport struct {
+	Prefixes   []writerPrefix `json:"prefixes"`
+	Incomplete string         `json:"incomplete,omitempty"` // the reason
+
+	writers map[string][]string // by prefix
+}
+
+type writerPrefix struct {
+	Prefix  string   `json:"prefix"`
+	Writers []string `json:"writers"` // tenants, and access keys without one
+}
+
+// findWriterPrefixes reports on the described subject, and on the namesakes for which its name stands.
+func (s *Service) findWriterPrefixes(ctx context.Context, target *Target, d Description) *prefixReport {
+	report := &prefixReport{Prefixes: []writerPrefix{}}
+	if target.Tenant != "" || !s.Caller.Table().Protected() {
+		return report
+	}
+	report.writers = listWriters(s.Caller.Table())
+	if len(report.writers) == 0 {
+		return report
+	}
+	if target.isBareName() && d.Namesakes != nil {
+		report.Incomplete = d.Namesakes.Incomplete
+		for _, n := range d.Namesakes.Subjects {
+			if n.IsShared && n.ID != d.SubjectID {
+				report.add(n.Key)
+			}
+		}
+	}
+	if err := s.addValuePrefixes(ctx, d.Status, report); err != nil {
+		report.Incomplete = s.DescribeError(err)
+	}
+	slices.SortFunc(report.Prefixes, func(a, b writerPrefix) int { return cmp.Compare(a.Prefix, b.Prefix) })
+	return report
+}
+
+// addValuePrefixes adds a subject's readable values. It takes at most half of the time that ctx has left.
+func (s *Service) addValuePrefixes(ctx context.Context, status Status, report *prefixReport) error {
+	ctx, cancel := halveDeadline(ctx)
+	defer cancel()
+	if err := s.Turn.Admit(); err != nil {
+		return err
+	}
+	defer s.Turn.End()
+	search := s.SearchCallerKeys()
+	search.AfterStep = ctx.Err
+	pending := SubjectSet{status.SubjectID: true}
+	visit := func(e *ledger.Entry, key erasure.KeyID) {
+		if !status.IsErased(key) {
+			report.add(string(e.Key))
+		}
+		if len(report.Prefixes) == min(len(report.writers), maxWriterPrefixes) {
+			clear(pending)
+		}
+	}
+	return search.runPass(searchPass{feed.OfSubjects, pending, visit})
+}
+
+// listWriters returns the sorted names of the writers of each prefix.
+func listWriters(table *access.Table) map[string][]string {
+	writers := make(map[string][]string)
+	add := func(name string, prefixes []string) {
+		for _, prefix := range prefixes {
+			if i, isListed := slices.BinarySearch(writers[prefix], name); !isListed {
+				writers[prefix] = slices.Insert(writers[prefix], i, name)
+			}
+		}
+	}
+	for _, k := range table.Keys() {
+		if k.Role == access.Writer {
+			add(cmp.Or(k.Tenant, k.Name), k.Prefixes)
+		}
+	}
+	for _, name := range table.Tenants() { // also those without access keys
+		add(name, table.Tenant(name).Prefixes)
+	}
+	return writers
+}
+
+// add adds the longest prefix of key that has writers, unless the report has the same writers already.
+func (r *prefixReport) add(key string) {
+	prefix := key[:min(len(key), access.MaxPrefixBytes)]
+	for prefix != "" && r.writers[prefix] == nil {
+		prefix = prefix[:len(prefix)-1]
+	}
+	writers := r.writers[prefix]
+	isListed := slices.ContainsFunc(r.Prefixes, func(p writerPrefix) bool { return slices.Equal(p.Writers, writers) })
+	if prefix != "" && !isListed && len(r.Prefixes) < maxWriterPrefixes {
+		r.Prefixes = append(r.Prefixes, writerPrefix{prefix, writers})
+	}
+}
