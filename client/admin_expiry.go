@@ -45,6 +45,29 @@ func (c *Client) ShortenRetention(ctx context.Context, tenant string, months int
 	return c.changeTenant(ctx, tenant, "retention", map[string]any{"months": months, "shorten": true})
 }
 
+// A SavedRetention is a tenant's retention, as [Client.ReplayRetention] needs it after a restore.
+type SavedRetention struct {
+	Tenant     string `json:"tenant"`
+	Months     int    `json:"months"`                // 0 for no retention
+	NextMonths int    `json:"next_months,omitempty"` // of a pending shortening
+}
+
+// Retentions returns the retentions of all tenants, to be kept with the list of [Client.Subjects]. It
+// requires the role admin or backup. An older server returns none.
+func (c *Client) Retentions(ctx context.Context) ([]SavedRetention, error) {
+	var page struct {
+		Retentions []SavedRetention `json:"retentions"`
+	}
+	err := c.doJSON(ctx, &call{method: http.MethodGet, target: subjectsPath + "?limit=1"}, &page)
+	return page.Retentions, err
+}
+
+// ReplayRetention restores a saved retention if it is longer than the tenant's. No retention is the
+// longest one. It is idempotent, and requires the role admin.
+func (c *Client) ReplayRetention(ctx context.Context, r SavedRetention) (Tenant, error) {
+	return c.changeTenant(ctx, r.Tenant, "retention", map[string]any{"months": r.Months, "next_months": r.NextMonths, "replay": true})
+}
+
 // ResumeExpiry ends the pause that follows a restore, a recovery or a failover. The ledger may have
 // lost its latest legal holds and retentions, so replay and check those first. It requires the role admin.
 func (c *Client) ResumeExpiry(ctx context.Context) error {

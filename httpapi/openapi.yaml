@@ -1574,6 +1574,8 @@ paths:
               properties:
                 months: {type: integer, minimum: 0, maximum: 1200, description: 0 removes the retention.}
                 shorten: {type: boolean, description: 'Confirms fewer months, which take effect after seven days. Without it, they get 409 `confirmation_required`.'}
+                replay: {type: boolean, description: Apply a saved retention only if it is longer.}
+                next_months: {type: integer, minimum: 0, description: 'With replay, the pending shortening of the saved retention.'}
       responses:
         '200':
           description: The tenant.
@@ -2759,6 +2761,16 @@ components:
       required: [subjects]
       properties:
         subjects: {type: array, items: {$ref: '#/components/schemas/SubjectStatus'}}
+        retentions:
+          type: array
+          description: The retentions of all tenants, for a replay. Only on the first page, and neither for a tenant nor with `held`.
+          items:
+            type: object
+            required: [tenant, months]
+            properties:
+              tenant: {type: string}
+              months: {type: integer, minimum: 0, description: 0 for no retention.}
+              next_months: {type: integer, minimum: 1}
         next: {type: string}
     ErasureReceipt:
       type: object

@@ -29,6 +29,8 @@ type statusPage struct {
 	Subjects []listedStatus `json:"subjects"`
 	Next     string         `json:"next,omitempty"`
 
+	Retentions []privacy.SavedRetention `json:"retentions,omitempty"` // on the first page
+
 	onlyHeld bool
 }
 
@@ -68,9 +70,11 @@ func (h subjectHandler) listSubjects(c *call) error {
 	}
 	limit = min(cmp.Or(limit, defaultLimit), maxLimit)
 	span := access.Span{Start: erasure.StatusKey(erasure.SubjectID{}), End: access.After(system.StatusPrefix)}
-	if cursor, _, err := q.get("cursor"); err != nil {
+	cursor, _, err := q.get("cursor")
+	if err != nil {
 		return err
-	} else if cursor != "" {
+	}
+	if cursor != "" {
 		last, err := erasure.ParseSubjectID(cursor)
 		if err != nil {
 			return badRequest("the cursor belongs to a different query")
@@ -97,6 +101,12 @@ func (h subjectHandler) listSubjects(c *call) error {
 	}
 	if err != nil {
 		return err
+	}
+	if cursor == "" && !onlyHeld {
+		page.Retentions, err = newPrivacyService(c).ListRetentions()
+		if err != nil {
+			return err
+		}
 	}
 	c.turn.end()
 	h.nameHeldTenants(c, page.Subjects)

@@ -115,7 +115,7 @@ func readRetentionRequest(c *call) (r access.RetentionRequest, _ error) {
 	if err != nil {
 		return r, err
 	}
-	var months uint64
+	var months, nextMonths uint64
 	hasMonths := false
 	err = request.DecodeObject(body, func(s *request.Scanner, field string) (known bool, err error) {
 		switch field {
@@ -124,6 +124,10 @@ func readRetentionRequest(c *call) (r access.RetentionRequest, _ error) {
 			months, err = s.Number("the number of months")
 		case "shorten":
 			r.MayShorten, err = s.Boolean()
+		case "replay":
+			r.IsReplay, err = s.Boolean()
+		case "next_months":
+			nextMonths, err = s.Number("the number of months")
 		default:
 			return false, nil
 		}
@@ -136,5 +140,9 @@ func readRetentionRequest(c *call) (r access.RetentionRequest, _ error) {
 		return r, invalidMonths()
 	}
 	r.Months = int(months)
+	if nextMonths > 0 && (!r.IsReplay || nextMonths >= months) {
+		return r, badRequest(`"next_months" requires "replay", and must be less than "months"`)
+	}
+	r.NextMonths = int(nextMonths)
 	return r, nil
 }

@@ -23,7 +23,8 @@ func newSubjectListCommand(run *runner, out *printer) *cobra.Command {
 		Long: `List shows the id and the status of each subject that was ever erased or under a
 legal hold, or whose older values have expired. It also shows the holds of whole
 tenants. The ledger does not store names. Keep the output of --json apart from
-your backups: scribe erase --replay repeats it in a restored ledger.`,
+your backups: scribe erase --replay repeats it in a restored ledger. For an
+admin or a backup key, that output ends with the retentions of all tenants.`,
 		Example: subjectExample + "  scribe subject hold customer-7\n  scribe subject list",
 		Args:    cobra.NoArgs,
 	}
@@ -36,7 +37,10 @@ your backups: scribe erase --replay repeats it in a restored ledger.`,
 			list = c.HeldSubjects(ctx)
 		}
 		if cmd.Flags().Changed("output") {
-			return replaceFile(*output, func(w io.Writer) error { return subjectListFormat{isJSON: true}.write(w, list) })
+			return replaceFile(*output, func(w io.Writer) error { return writeSavedList(ctx, c, w) })
+		}
+		if out.json && !*onlyHeld {
+			return writeSavedList(ctx, c, out.stdout)
 		}
 		isTable := !out.json && out.isTerminal(out.stdout)
 		format := subjectListFormat{isJSON: out.json, hasHeader: isTable, hasTenants: isTable || *onlyHeld}

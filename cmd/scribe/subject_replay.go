@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -16,7 +17,7 @@ import (
 
 // replayList implements scribe erase --replay.
 func (ec *eraseCmd) replayList(ctx context.Context, c *client.Client) error {
-	list, err := readInterruptibly(ec.env.interrupted, func() (list []client.SubjectStatus, err error) {
+	list, err := readInterruptibly(ec.env.interrupted, func() (list savedList, err error) {
 		err = ec.env.withTextStream(ec.replay, func(in io.Reader) (err error) {
 			list, err = readSubjectList(in)
 			return err
@@ -26,19 +27,29 @@ func (ec *eraseCmd) replayList(ctx context.Context, c *client.Client) error {
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %s: %w", ec.replay, err)
 	}
-	subjects := humanize.Count(len(list), "subject", "subjects")
-	if err := ec.prompt.confirmChange(ec.yes, "permanently repeats the erasures and legal holds of "+subjects); err != nil {
+	subjects := humanize.Count(len(list.statuses), "subject", "subjects")
+	change := "permanently repeats the erasures and legal holds of " + subjects
+	if len(list.retentions) > 0 {
+		change += ", and restores longer retentions"
+	}
+	if err := ec.prompt.confirmChange(ec.yes, change); err != nil {
 		return err
 	}
 	r := &replayer{client: c, stderr: ec.env.stderr}
 	ec.out.status.describeWith(func(context.Context) string { return fmt.Sprintf("replayed %d of %s", r.done.Load(), subjects) })
-	if err := r.replayAll(ctx, list); err != nil {
+	// People's holds and erasures must not wait for a retention that cannot be restored.
+	retentionErr := r.replayRetentions(ctx, list.retentions)
+	if err := cmp.Or(r.replayAll(ctx, list.statuses), retentionErr); err != nil {
 		return fmt.Errorf("stopped after %d of %s: %w; it is safe to run the command again", r.done.Load(), subjects, err)
 	}
 	if r.held > 0 {
 		return fmt.Errorf("%d of %s were not erased; end their holds with scribe subject release --id, and run the command again", r.held, subjects)
 	}
-	return ec.out.printResult(map[string]int{"subjects": len(list)}, "%s replayed", subjects)
+	result := struct {
+		Subjects   int                     `json:"subjects"`
+		Retentions []client.SavedRetention `json:"retentions,omitempty"`
+	}{len(list.statuses), r.lengthened}
+	return ec.out.printResult(result, "%s replayed", subjects)
 }
 
 // A replayer repeats a list of statuses in a ledger.
@@ -48,6 +59,8 @@ type replayer struct {
 
 	done atomic.Int64 // statuses that were replayed or skipped; the status line reads it
 	held int          // statuses that a legal hold has rejected
+
+	lengthened []client.SavedRetention
 }
 
 // replayAll replays the urgent statuses first, because a list can have an expiry for every person.
@@ -132,35 +145,57 @@ func (r *replayer) replay(ctx context.Context, s client.SubjectStatus) error {
 	return nil
 }
 
+// A savedList is the input of a replay.
+type savedList struct {
+	statuses   []client.SubjectStatus
+	retentions []client.SavedRetention
+}
+
 // readSubjectList reads the output of scribe subject list --json, or pages of the HTTP API's list.
-func readSubjectList(in io.Reader) (list []client.SubjectStatus, _ error) {
+func readSubjectList(in io.Reader) (list savedList, _ error) {
+	for d := json.NewDecoder(in); ; {
+		err := list.readNext(d)
+		if errors.Is(err, io.EOF) {
+			return list, nil
+		}
+		if err != nil {
+			return savedList{}, fmt.Errorf("item %d: %w; expected the output of scribe subject list --json", len(list.statuses)+1, err)
+		}
+	}
+}
+
+// readNext adds one line or one page to the list.
+func (l *savedList) readNext(d *json.Decoder) error {
 	type item struct {
 		ID     *erasure.SubjectID `json:"subject_id"`
 		Erased *uint32            `json:"erased_through"`
 		Hold   bool               `json:"hold"`
 	}
-	for d := json.NewDecoder(in); ; {
-		var page struct {
-			item
-			Subjects []item `json:"subjects"`
+	var page struct {
+		item
+		Subjects   []item            `json:"subjects"`
+		Retentions []json.RawMessage `json:"retentions"`
+	}
+	if err := d.Decode(&page); err != nil {
+		return err
+	}
+	if page.Subjects == nil {
+		page.Subjects = []item{page.item}
+	}
+	for _, s := range page.Subjects {
+		if s.ID == nil || s.Erased == nil {
+			return errors.New("subject_id or erased_through is missing")
 		}
-		err := d.Decode(&page)
-		if errors.Is(err, io.EOF) {
-			return list, nil
-		}
-		if page.Subjects == nil {
-			page.Subjects = []item{page.item}
-		}
-		for _, s := range page.Subjects {
-			if err == nil && (s.ID == nil || s.Erased == nil) {
-				err = errors.New("subject_id or erased_through is missing")
-			}
-			if err == nil {
-				list = append(list, client.SubjectStatus{ID: s.ID.String(), ErasedThrough: *s.Erased, Hold: s.Hold})
-			}
-		}
-		if err != nil {
-			return nil, fmt.Errorf("item %d: %w; expected the output of scribe subject list --json", len(list)+1, err)
+		if *s.ID != erasure.SavedRetentionsMarker {
+			l.statuses = append(l.statuses, client.SubjectStatus{ID: s.ID.String(), ErasedThrough: *s.Erased, Hold: s.Hold})
 		}
 	}
+	for _, text := range page.Retentions {
+		saved, err := parseSavedRetention(text)
+		if err != nil {
+			return err
+		}
+		l.retentions = append(l.retentions, saved)
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -59,6 +60,10 @@ type RetentionRequest struct {
 	MayShorten bool
 	Now        time.Time
 	OpenPeriod uint32
+
+	// IsReplay indicates that Months and NextMonths are from a saved list, and apply only where longer.
+	IsReplay   bool
+	NextMonths int
 }
 
 // With returns the retention after a request, or an ErrUnconfirmed.
@@ -67,6 +72,8 @@ func (r Retention) With(request RetentionRequest) (Retention, error) {
 	switch {
 	case request.Months == 0:
 		return Retention{}, nil
+	case request.IsReplay:
+		return current.lengthen(request.Months, request.NextMonths), nil
 	case !current.IsSet():
 		// Existing values age from now on, so at least a month remains to undo a mistake.
 		return Retention{Months: request.Months, Since: request.Now, FirstPeriod: request.OpenPeriod}, nil
@@ -81,6 +88,25 @@ func (r Retention) With(request RetentionRequest) (Retention, error) {
 	current.NextMonths = request.Months
 	current.NextAt = request.Now.Add(shorteningDelay)
 	return current, nil
+}
+
+// lengthen returns a retention that is at least as long as both r and a saved one. It never starts a
+// shortening, and lets a pending one go only as far as the saved retention does.
+func (r Retention) lengthen(months, nextMonths int) Retention {
+	if !r.IsSet() {
+		return r // No retention is the longest one.
+	}
+	if months > r.Months {
+		return r.withMonths(months)
+	}
+	if r.NextAt.IsZero() {
+		return r
+	}
+	r.NextMonths = max(r.NextMonths, cmp.Or(nextMonths, months))
+	if r.NextMonths >= r.Months {
+		return r.withMonths(r.Months)
+	}
+	return r
 }
 
 // Retention returns the retention of a tenant, which need not exist.

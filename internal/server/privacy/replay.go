@@ -50,3 +50,29 @@ func (s *Service) wouldExpireNewValue(ctx context.Context, id erasure.SubjectID,
 	key, err := s.findValueFrom(ctx, id, nil, from, wouldExpire)
 	return key != "", err
 }
+
+// A SavedRetention is a tenant's retention in the list that a replay repeats.
+type SavedRetention struct {
+	Tenant     string `json:"tenant"`
+	Months     int    `json:"months"`                // 0 for no retention
+	NextMonths int    `json:"next_months,omitempty"` // of a pending shortening
+}
+
+// ListRetentions returns the retentions of all tenants. It includes the tenants without one, because
+// a backup may have a retention that was removed since. The list is empty for a tenant's access key.
+func (s *Service) ListRetentions() ([]SavedRetention, error) {
+	if s.callerTenant() != "" || s.FeatureLevel() < erasure.LevelRetention {
+		return nil, nil
+	}
+	table, err := s.Ledger.Access()
+	if err != nil || !table.HasTenants() {
+		return nil, err
+	}
+	now := s.Schedule().Now
+	var list []SavedRetention
+	for _, name := range table.Tenants() {
+		current := table.Retention(name).At(now)
+		list = append(list, SavedRetention{Tenant: name, Months: current.Months, NextMonths: current.NextMonths})
+	}
+	return list, nil
+}

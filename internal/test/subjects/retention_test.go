@@ -436,3 +436,18 @@ func TestLaggingNodeResumesExpiry(t *testing.T) {
 	r.admin.want(200, "POST /v1/admin/expiry/resume")
 	r.job.want(200, "POST /v1/admin/expiry")
 }
+
+func TestReplayRestoresALongerRetention(t *testing.T) {
+	r := startRetention(t)
+	r.shop.put("shop/1", "v", "ann")
+	backup := r.admin.as("nightly", "backup", "")
+	backup.want(200, "GET /v1/admin/subjects").has(`"retentions":[{"tenant":"clinic","months":0},{"tenant":"shop","months":2}]`)
+	r.shop.want(200, "GET /v1/admin/subjects").lacks("retentions")
+	const replay = `POST /v1/admin/tenants/shop/retention {"replay":true,"months":`
+	backup.want(403, replay+"84}")
+	r.admin.want(200, replay+"84}").has(`"months":84`)
+	r.admin.want(200, replay+`1,"shorten":true}`).has(`"months":84`).lacks("next_months")
+	r.reachEndOfJanuary()
+	r.runOn("2031-04-02")
+	r.shop.wantValue("shop/1", "v", "ann")
+}

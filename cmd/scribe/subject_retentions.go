@@ -1,0 +1,116 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+)
+
+// writeSavedList writes everything that scribe erase --replay repeats. The retentions follow the statuses,
+// in a line that older versions replay as a status without effect.
+func writeSavedList(ctx context.Context, c *client.Client, w io.Writer) error {
+	format := subjectListFormat{isJSON: true}
+	if err := format.write(w, c.Subjects(ctx)); err != nil {
+		return err
+	}
+	if whoAmI(ctx, c).Tenant != "" {
+		return nil // A tenant gets no retentions, and its request would repeat a search.
+	}
+	retentions, err := c.Retentions(ctx)
+	if err != nil || len(retentions) == 0 {
+		return err
+	}
+	return json.NewEncoder(w).Encode(struct {
+		client.SubjectStatus
+		Retentions []client.SavedRetention `json:"retentions"`
+	}{client.SubjectStatus{ID: erasure.SavedRetentionsMarker.String(), Marker: "retentions"}, retentions})
+}
+
+// parseSavedRetention rejects an item without months, which would otherwise remove a retention.
+func parseSavedRetention(item json.RawMessage) (client.SavedRetention, error) {
+	saved := client.SavedRetention{Months: -1}
+	if err := json.Unmarshal(item, &saved); err != nil {
+		return saved, err
+	}
+	hasMonths := saved.Months >= 0 && saved.Months <= access.MaxRetentionMonths
+	isNextValid := saved.NextMonths == 0 || (saved.NextMonths > 0 && saved.NextMonths < saved.Months)
+	if !hasMonths || !isNextValid {
+		return saved, errors.New("the months of a retention are missing or out of range")
+	}
+	return saved, access.CheckTenant(saved.Tenant)
+}
+
+// replayRetentions restores the longer retentions, and names each tenant whose retention differs.
+func (r *replayer) replayRetentions(ctx context.Context, list []client.SavedRetention) error {
+	if len(list) == 0 {
+		return nil
+	}
+	current := make(map[string]client.SavedRetention)
+	for t, err := range r.client.Tenants(ctx) {
+		if err != nil {
+			return fmt.Errorf("listing the ledger's retentions: %w", err)
+		}
+		current[t.Name] = retentionOf(t)
+	}
+	for _, saved := range list {
+		before, exists := current[saved.Tenant]
+		if !exists && saved.Months > 0 {
+			fmt.Fprintf(r.stderr, "scribe: the ledger lacks the tenant %s, for which the list has %s\n", saved.Tenant, describeSaved(saved))
+		}
+		if !exists || before == saved {
+			continue
+		}
+		after, err := r.replayRetention(ctx, before, saved)
+		if err != nil {
+			return fmt.Errorf("restoring %s for the tenant %s: %w", describeSaved(saved), saved.Tenant, err)
+		}
+		if after == before {
+			fmt.Fprintf(r.stderr, "scribe: the tenant %s keeps %s, because a replay never shortens one; the list has %s\n",
+				saved.Tenant, describeSaved(before), describeSaved(saved))
+			continue
+		}
+		fmt.Fprintf(r.stderr, "scribe: the tenant %s now has %s, and had %s\n", saved.Tenant, describeSaved(after), describeSaved(before))
+		current[saved.Tenant] = after
+		r.lengthened = append(r.lengthened, after)
+	}
+	return nil
+}
+
+// replayRetention returns a tenant's retention after the replay.
+func (r *replayer) replayRetention(ctx context.Context, before, saved client.SavedRetention) (client.SavedRetention, error) {
+	if before.Months == 0 {
+		return before, nil // Nothing is longer, and the ledger's feature level may not allow the request.
+	}
+	t, err := r.client.ReplayRetention(ctx, saved)
+	if client.IsCode(err, client.CodeBadRequest) {
+		// An older node knows no replay of retentions, but rejects a shortening without confirmation.
+		t, err = r.client.SetRetention(ctx, saved.Tenant, saved.Months)
+	}
+	if client.IsCode(err, client.CodeConfirmationRequired) {
+		return before, nil
+	}
+	return retentionOf(t), err
+}
+
+func retentionOf(t client.Tenant) client.SavedRetention {
+	if t.Retention == nil {
+		return client.SavedRetention{Tenant: t.Name}
+	}
+	return client.SavedRetention{Tenant: t.Name, Months: t.Retention.Months, NextMonths: t.Retention.NextMonths}
+}
+
+func describeSaved(r client.SavedRetention) string {
+	switch {
+	case r.Months == 0:
+		return "no retention"
+	case r.NextMonths > 0:
+		return fmt.Sprintf("a retention of %s (shortening to %d)", describeMonths(r.Months), r.NextMonths)
+	}
+	return "a retention of " + describeMonths(r.Months)
+}
