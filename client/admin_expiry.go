@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -20,6 +21,8 @@ type Retention struct {
 	ExpiredBefore time.Time `json:"expired_before,omitzero"`
 	Paused        bool      `json:"paused,omitempty"`  // see [Client.ResumeExpiry]
 	Overdue       bool      `json:"overdue,omitempty"` // expiry is more than three days late, or stalled
+	// Late indicates that values without a legal hold are readable past their date, as after missed runs.
+	Late bool `json:"late,omitempty"`
 }
 
 // ExpiryStatus describes whether values expire on time.
@@ -29,6 +32,7 @@ type ExpiryStatus struct {
 	IsPaused bool `json:"paused"`
 	// StalledUntil is set if a wrong clock has put the ledger's time ahead. Nothing expires until then.
 	StalledUntil time.Time `json:"stalled_until,omitzero"`
+	Late         int       `json:"late,omitempty"` // tenants with Retention.Late
 }
 
 // SetRetention makes a tenant's values expire after a number of months, or never if that is 0. Values
@@ -106,6 +110,8 @@ type TenantExpiry struct {
 	Unencrypted   uint64         `json:"unencrypted"` // examined puts without a subject, which never expire
 	Preview       *ExpiryPreview `json:"preview,omitempty"`
 	Remains       *Remains       `json:"remains,omitempty"`
+	// LateDays states how far the oldest value that is neither held nor due is past its date.
+	LateDays int `json:"late_days,omitempty"`
 }
 
 // An ExpiryPreview counts the readable values that would expire now, and those that will expire later.
@@ -119,7 +125,7 @@ type ExpiryPreview struct {
 
 // Expire makes the values whose retention has ended permanently unreadable, by destroying their keys.
 // Call it daily. It requires the role expirer or admin, and is safe to repeat. With an error, it also
-// returns what it has done so far.
+// returns what it has done so far. One tenant's error is returned after the other tenants' expiry.
 func (c *Client) Expire(ctx context.Context, o ExpiryOptions) (Expiry, error) {
 	request := struct {
 		Tenant string `json:"tenant,omitempty"`
@@ -155,19 +161,22 @@ func (c *Client) Expire(ctx context.Context, o ExpiryOptions) (Expiry, error) {
 	}
 }
 
-// add adds the result of one request for one tenant. The parts of a tenant are adjacent.
+// add adds the result of one request for one tenant. The server returns to a failed tenant at the end.
 func (e *Expiry) add(part TenantExpiry) {
-	last := len(e.Tenants) - 1
-	if last < 0 || e.Tenants[last].Tenant != part.Tenant {
-		e.Tenants = append(e.Tenants, part)
+	i, isListed := slices.BinarySearchFunc(e.Tenants, part.Tenant, func(t TenantExpiry, name string) int {
+		return cmp.Compare(t.Tenant, name)
+	})
+	if !isListed {
+		e.Tenants = slices.Insert(e.Tenants, i, part)
 		return
 	}
-	total := &e.Tenants[last]
+	total := &e.Tenants[i]
 	total.Expired += part.Expired
 	total.Unencrypted += part.Unencrypted
 	total.TenantHold = total.TenantHold || part.TenantHold
 	total.Held = uniteIDs(total.Held, part.Held)
 	total.OtherSubjects = uniteIDs(total.OtherSubjects, part.OtherSubjects)
+	total.LateDays = part.LateDays
 	total.Remains = part.Remains
 	if total.Preview != nil && part.Preview != nil {
 		total.Preview.DueValues += part.Preview.DueValues

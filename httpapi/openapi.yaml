@@ -2404,6 +2404,7 @@ components:
         expired_before: {type: string, format: date-time, description: "All earlier values of the tenant's subjects have expired."}
         paused: {type: boolean}
         overdue: {type: boolean, description: 'Present if expiry is over three days late, or stalled.'}
+        late: {type: boolean, description: Present if values without a legal hold are readable past their date.}
     Expiry:
       type: object
       required: [tenants]
@@ -2420,6 +2421,7 @@ components:
         tenant: {$ref: '#/components/schemas/Tenant'}
         months: {type: integer, minimum: 1}
         expired: {type: integer, minimum: 0, description: The subjects whose older values this request has made unreadable.}
+        late_days: {type: integer, minimum: 1, description: How far the oldest value that is neither held nor due is past its date.}
         tenant_hold: {type: boolean, description: 'Present if the whole tenant is held, so that nothing expires.'}
         held: {type: array, items: {type: string}, description: The ids of the subjects whose legal holds keep due values readable.}
         other_subjects: {type: array, items: {type: string}, description: "The ids of the subjects that are not known to be the tenant's."}
@@ -2442,6 +2444,7 @@ components:
       properties:
         tenants: {type: integer, minimum: 0, description: The tenants that have a retention.}
         overdue: {type: integer, minimum: 0, description: 'Those of them whose expiry is over three days late, or stalled.'}
+        late: {type: integer, minimum: 0, description: Those of them with values that are readable past their date.}
         paused: {type: boolean}
         stalled_until: {type: string, format: date-time, description: "Present while a wrong clock has left the ledger's time ahead."}
     Remains:

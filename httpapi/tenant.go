@@ -35,6 +35,10 @@ type tenantJSON struct {
 }
 
 func (h tenantHandler) describeTenant(t *access.Tenant) tenantJSON {
+	retentionState := h.describeRetention(t.Retention)
+	if retentionState != nil {
+		retentionState.Late = h.schedule().IsLate(t.Name, t.Retention)
+	}
 	return tenantJSON{
 		Name:      t.Name,
 		Prefixes:  t.Prefixes,
@@ -42,7 +46,7 @@ func (h tenantHandler) describeTenant(t *access.Tenant) tenantJSON {
 		CreatedBy: t.CreatedBy,
 		Keys:      emptyIfNil(t.Keys),
 		Hold:      h.subjects.backend.Erasure().Retention.IsHeld(t.Name),
-		Retention: h.describeRetention(t.Retention),
+		Retention: retentionState,
 	}
 }
 

@@ -20,6 +20,7 @@ type retentionJSON struct {
 	ExpiredBefore time.Time `json:"expired_before,omitzero"`
 	Paused        bool      `json:"paused,omitempty"`
 	Overdue       bool      `json:"overdue,omitempty"`
+	Late          bool      `json:"late,omitempty"`
 }
 
 // schedule returns the state of expiry. It is zero on a server that is no member, where nothing is due.

@@ -80,6 +80,9 @@ func describeRetention(r *client.Retention) string {
 	if r.Overdue {
 		parts = append(parts, "overdue")
 	}
+	if r.Late {
+		parts = append(parts, "late")
+	}
 	return strings.Join(parts, ", ")
 }
 
@@ -171,6 +174,10 @@ func describeTenantExpiry(t client.TenantExpiry) []string {
 			"would expire now: " + describeValueCount(p.DueValues, p.DueCurrent),
 			"would expire later: " + describeValueCount(p.LaterValues, p.LaterCurrent),
 		}
+	}
+	if t.LateDays > 0 {
+		lines = append(lines, "late: some values are readable "+humanize.Count(t.LateDays, "day", "days")+
+			" past their date, because a period was closed late")
 	}
 	if t.TenantHold {
 		lines = append(lines, "not expired: the tenant is under a legal hold")

@@ -26,6 +26,11 @@ func (d *diagnosis) checkExpiry() {
 		d.addFinding(Warning, runbook.ExpiryLate, "expiry is overdue", evidence,
 			Step{"Run the daily job by hand, which catches up or says what blocks it. Then repair its schedule",
 				"scribe tenant expire --all" + d.bestEndpoint()})
+	case expiry.Late > 0:
+		d.addFinding(Warning, runbook.ExpiryLate, "expiry is late: some values are readable past their retention",
+			fmt.Sprintf("%s, late: %d", evidence, expiry.Late),
+			Step{"Missed runs, a jump of the clock or a restore have delayed these values. Keep the daily job running, " +
+				"which expires them after that delay. The list marks their tenants", "scribe tenant list" + d.bestEndpoint()})
 	}
 }
 

@@ -20,6 +20,7 @@ func TestAdviceOnExpiry(t *testing.T) {
 		wantNot string
 	}{
 		"on time":   {client.ExpiryStatus{Tenants: 3}, nil, OK, nil, "expiry"},
+		"late":      {client.ExpiryStatus{Tenants: 3, Late: 1}, nil, Warning, []string{"late: 1", "tenant list"}, "resume"},
 		"overdue":   {client.ExpiryStatus{Tenants: 3, Overdue: 2}, nil, Warning, []string{"3, overdue: 2", "tenant expire --all"}, "resume"},
 		"stalled":   {stalled, nil, Warning, []string{"stalled", "2037-01-02"}, "expire --all"},
 		"failover":  {paused, nil, Warning, resume, "expire --all"},

@@ -3,9 +3,11 @@ package node
 import (
 	"context"
 	"errors"
+	"maps"
 	"sync"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/retention"
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -39,12 +41,13 @@ func (n *Node) pauseExpiryForTakeover(ctx context.Context) error {
 
 // expiryCounts remembers the numbers of tenants in the node's status, because counting visits them all.
 type expiryCounts struct {
-	mu               sync.Mutex
-	basis            expiryBasis
-	tenants, overdue int
+	mu                     sync.Mutex
+	basis                  expiryBasis
+	tenants, overdue, late int
+	holds                  map[erasure.SubjectID]bool // of tenants, as counted
 }
 
-// An expiryBasis identifies everything that expiryCounts depends on.
+// An expiryBasis identifies what expiryCounts depends on, apart from the holds.
 type expiryBasis struct {
 	tableRevision uint64
 	cuts          int
@@ -68,13 +71,17 @@ func (n *Node) expiryStatus() *nodeapi.ExpiryStatus {
 	counts := &n.expiryCounts
 	counts.mu.Lock()
 	defer counts.mu.Unlock()
-	if counts.basis != basis {
+	if counts.basis != basis || !maps.Equal(counts.holds, schedule.Holds) {
+		counts.holds = schedule.Holds
 		counts.basis = basis
-		counts.tenants, counts.overdue = 0, 0
-		for _, r := range table.Retentions() {
+		counts.tenants, counts.overdue, counts.late = 0, 0, 0
+		for name, r := range table.Retentions() {
 			counts.tenants++
 			if schedule.IsOverdue(r) {
 				counts.overdue++
+			}
+			if schedule.IsLate(name, r) {
+				counts.late++
 			}
 		}
 	}
@@ -84,6 +91,7 @@ func (n *Node) expiryStatus() *nodeapi.ExpiryStatus {
 	return &nodeapi.ExpiryStatus{
 		Tenants:      counts.tenants,
 		Overdue:      counts.overdue,
+		Late:         counts.late,
 		IsPaused:     schedule.IsPaused(),
 		StalledUntil: schedule.StalledUntil(),
 	}
@@ -94,6 +102,12 @@ func (n *Node) registerExpiryMetrics() {
 	gauge("scribe_expiry_overdue_tenants", "Tenants whose expiry is more than three days late, or is stalled.", func() float64 {
 		if status := n.expiryStatus(); status != nil {
 			return float64(status.Overdue)
+		}
+		return 0
+	})
+	gauge("scribe_expiry_late_tenants", "Tenants with values that are readable past their date, and not held.", func() float64 {
+		if status := n.expiryStatus(); status != nil {
+			return float64(status.Late)
 		}
 		return 0
 	})

@@ -30,7 +30,8 @@ type Retention struct {
 	NextAt     time.Time `json:"next_at,omitzero"`
 
 	// Expiry has run for the periods below Visited. In those below Finished, it has also left nothing
-	// for a later run, as it does under a legal hold.
+	// for a later run, as it does under a legal hold. Visited serves only reports, and also passes the
+	// delayed periods in which the latest run has found no late value.
 	Visited  uint32 `json:"visited,omitempty"`
 	Finished uint32 `json:"finished,omitempty"`
 }

@@ -30,6 +30,7 @@ type expiryRun struct {
 	isDryRun bool
 	stop     time.Time // after which the request starts no more work
 	page     ExpiryPage
+	failures expiryFailures
 }
 
 // An ExpiryRequest asks for one part of a run.
@@ -90,6 +91,12 @@ func (r *expiryRun) serve(names []string, cursorText string) (err error) {
 		return err
 	}
 
+	r.failures = cursor.Failures
+	return r.expireTenants(ctx, r.failures.selectTenants(names), cursor)
+}
+
+// expireTenants serves the named tenants from the cursor on, until the page is full.
+func (r *expiryRun) expireTenants(ctx context.Context, names []string, cursor expiryCursor) error {
 	first, _ := slices.BinarySearch(names, cursor.Tenant)
 	for i, name := range names[first:] {
 		if name != cursor.Tenant {
@@ -99,19 +106,32 @@ func (r *expiryRun) serve(names []string, cursorText string) (err error) {
 		if i > 0 && (isFull || r.isOutOfTime()) {
 			return r.setCursor(ctx, cursor)
 		}
+		reported := len(r.page.Tenants)
 		isDone, err := r.expireTenant(ctx, &cursor)
-		if err != nil && i > 0 {
-			// No later run reports the earlier tenants again. The next request starts with this
-			// tenant, and returns the error if it lasts.
-			r.page.Tenants = r.page.Tenants[:i]
-			return r.setCursor(ctx, expiryCursor{Tenant: name})
-		}
-		if err != nil {
-			return err
-		}
-		if !isDone {
+		if err == nil && !isDone {
 			return r.setCursor(ctx, cursor)
 		}
+		if err == nil {
+			// The tenant's expiry is complete. If its lateness cannot be recorded, the next run does so.
+			_ = r.reportLateness(ctx, r.page.Tenants[reported])
+			continue
+		}
+		r.page.Tenants = r.page.Tenants[:reported]
+		blocksAll := errors.As(err, new(*subject.BlockedError))
+		switch {
+		case i > 0:
+			// No later run reports the earlier tenants again, and this one may just have lacked time.
+			return r.setCursor(ctx, expiryCursor{Tenant: name})
+		case r.failures.IsRetrying:
+			return r.failures.explain(name, err)
+		case blocksAll || len(names) == 1:
+			return err
+		}
+		r.failures.add(name)
+	}
+	if len(r.failures.Tenants) > 0 && !r.failures.IsRetrying {
+		r.failures.IsRetrying = true
+		return r.setCursor(ctx, expiryCursor{})
 	}
 	return nil
 }
@@ -158,9 +178,12 @@ func (r *expiryRun) expireTenant(ctx context.Context, cursor *expiryCursor) (isD
 		Held:       []erasure.SubjectID{},
 		Others:     []erasure.SubjectID{},
 		Remains:    r.describeRemains(t.Prefixes),
+		due:        due,
 	}
 	r.page.Tenants = append(r.page.Tenants, out)
-	r.page.DelayDays = max(r.page.DelayDays, int(math.Round(due.Delay.Hours()/24)))
+	if !out.TenantHold {
+		r.page.DelayDays = max(r.page.DelayDays, int(math.Round(due.Delay.Hours()/24)))
+	}
 
 	walk := &expiryWalk{expiryRun: r, tenant: t, due: due, cursor: cursor, out: out}
 	switch {

@@ -18,10 +18,13 @@ type expiryCursor struct {
 	End  uint64 `json:"end,omitempty"`
 	// HasLeftKeys indicates that an entry before Next has a key that must expire in a later run.
 	HasLeftKeys bool `json:"left,omitempty"`
+
+	Failures expiryFailures `json:"failures,omitzero"`
 }
 
 // setCursor ends the page with a cursor.
 func (r *expiryRun) setCursor(ctx context.Context, cursor expiryCursor) error {
+	cursor.Failures = r.failures
 	fields, err := json.Marshal(cursor)
 	if err != nil {
 		return err

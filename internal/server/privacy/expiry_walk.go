@@ -35,6 +35,9 @@ type tenantExpiry struct {
 	Unencrypted uint64              `json:"unencrypted"`
 	Preview     *expiryPreview      `json:"preview,omitempty"`
 	Remains     *Remains            `json:"remains"`
+	LateDays    int                 `json:"late_days,omitempty"`
+
+	due retention.Due // what the request has worked on
 }
 
 type expiryPreview struct {

@@ -451,3 +451,50 @@ func TestReplayRestoresALongerRetention(t *testing.T) {
 	r.runOn("2031-04-02")
 	r.shop.wantValue("shop/1", "v", "ann")
 }
+
+func TestLatenessFollowsTheCalendar(t *testing.T) {
+	r := startRetention(t)
+	check := func(date string, days int) {
+		t.Helper()
+		got := r.runOn(date)
+		status := r.admin.node.Status().Expiry
+		if got.LateDays != days || status.Late != min(days, 1) || status.Overdue != 0 {
+			t.Errorf("%s: got %+v and %+v, want %d days", date, got, status, days)
+		}
+	}
+	r.runOn("2031-02-01")
+	r.shop.put("shop/1", "v", "ann")
+	check("2031-04-20", 0) // January is delayed too, but has no values.
+	check("2031-05-01", 0)
+	check("2031-05-10", 8)
+	r.admin.want(200, "GET /v1/admin/tenants/shop").has(`"late":true`)
+	r.shop.admin(200, "hold", "ann")
+	check("2031-05-11", 0)
+	r.shop.admin(200, "release", "ann")
+	check("2031-05-12", 10)
+	r.admin.want(200, "POST /v1/admin/tenants/shop/hold")
+	check("2031-05-12", 0)
+	r.admin.want(200, "POST /v1/admin/tenants/shop/release")
+	check("2031-06-01", 30)
+	r.shop.wantValue("shop/1", "v", "ann")
+	check("2031-06-21", 0)
+	r.shop.wantReads(410, "shop/1")
+}
+
+func TestOneTenantsErrorDoesNotStopTheOthers(t *testing.T) {
+	r := startRetention(t)
+	r.admin.want(200, `POST /v1/admin/tenants/clinic/retention {"months":3}`)
+	r.clinic.put("clinic/1", "v", "ann")
+	r.admin.want(200, "POST /v1/admin/seal")
+	r.admin.want(200, "POST /v1/admin/tier?evict=1")
+	r.runOn("2031-02-01")
+	r.shop.put("shop/1", "v", "ann")
+	r.runOn("2031-03-01", "2031-04-01", "2031-04-02", "2031-05-01")
+	r.admin.isArchiveDown.Store(true)
+	r.setDate("2031-05-02")
+	first := r.job.want(200, "POST /v1/admin/expiry").has(`"tenant":"shop","months":2,"expired":1`).lacks(`"clinic"`)
+	retry := `POST /v1/admin/expiry {"cursor":"` + decode[struct{ Next string }](r.job, first.body).Next + `"}`
+	r.job.want(502, retry).has("the tenant clinic failed")
+	r.admin.isArchiveDown.Store(false)
+	r.job.want(200, retry).has(`"tenant":"clinic","months":3,"expired":1`).lacks(`"next"`)
+}

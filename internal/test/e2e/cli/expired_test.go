@@ -73,4 +73,11 @@ func TestCLIShowsExpiriesAndHolds(t *testing.T) {
 	check(`echo "$(scribe subject list --held | wc -l) holds"`, 0, "3 holds")
 	s.MustRun(`scribe subject list -o all.ndjson; scribe tenant release acme; scribe erase --replay all.ndjson --yes`)
 	check(`scribe subject list`, 0, "yes   - (the whole tenant acme)")
+
+	s.MustRun(`scribe tenant retention acme --months 84; scribe subject list -o long.ndjson`)
+	check(`scribe erase --replay all.ndjson --yes 2>&1`, 0, "acme now has no retention")
+	check(`scribe erase --replay long.ndjson --yes 2>&1`, 0, "acme keeps no retention")
+	s.MustRun(`scribe tenant retention acme --months 1`)
+	check(`sed 's/,"months":84//' long.ndjson > bad.ndjson; scribe erase --replay bad.ndjson --yes`, 1, "nothing was changed")
+	check(`scribe erase --replay long.ndjson --yes 2>&1`, 0, "acme now has a retention of 84 months")
 }
