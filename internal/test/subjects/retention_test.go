@@ -482,19 +482,23 @@ func TestLatenessFollowsTheCalendar(t *testing.T) {
 }
 
 func TestOneTenantsErrorDoesNotStopTheOthers(t *testing.T) {
-	r := startRetention(t)
-	r.admin.want(200, `POST /v1/admin/tenants/clinic/retention {"months":3}`)
-	r.clinic.put("clinic/1", "v", "ann")
-	r.admin.want(200, "POST /v1/admin/seal")
-	r.admin.want(200, "POST /v1/admin/tier?evict=1")
-	r.runOn("2031-02-01")
+	var unreadable atomic.Pointer[string] // the id of a subject
+	store := objstore.NewMem(objstore.MemOptions{Faults: func(request objstore.Request) (f objstore.Fault) {
+		if id := unreadable.Load(); id != nil && strings.Contains(request.Key, *id) {
+			f.Kind = objstore.Refused
+		}
+		return f
+	}})
+	r := startRetention(t, func(o *node.Options, _ *httpapi.Options) { o.KeyStore.Objects = store })
+	r.admin.want(200, `POST /v1/admin/tenants/clinic/retention {"months":2}`)
+	patient := r.clinic.put("clinic/1", "v", "ann")
 	r.shop.put("shop/1", "v", "ann")
-	r.runOn("2031-03-01", "2031-04-01", "2031-04-02", "2031-05-01")
-	r.admin.isArchiveDown.Store(true)
-	r.setDate("2031-05-02")
+	r.reachEndOfJanuary()
+	r.admin.node.Subjects().ForgetAll()
+	unreadable.Store(&patient)
 	first := r.job.want(200, "POST /v1/admin/expiry").has(`"tenant":"shop","months":2,"expired":1`).lacks(`"clinic"`)
 	retry := `POST /v1/admin/expiry {"cursor":"` + decode[struct{ Next string }](r.job, first.body).Next + `"}`
-	r.job.want(502, retry).has("the tenant clinic failed")
-	r.admin.isArchiveDown.Store(false)
-	r.job.want(200, retry).has(`"tenant":"clinic","months":3,"expired":1`).lacks(`"next"`)
+	r.job.want(503, retry).has("the tenant clinic failed")
+	unreadable.Store(nil)
+	r.job.want(200, retry).has(`"tenant":"clinic","months":2,"expired":1`).lacks(`"next"`)
 }
