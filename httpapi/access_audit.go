@@ -108,6 +108,7 @@ func routeAuditEvents() map[string]string {
 		"POST /v1/proof/answer":     notAudited,
 		"POST /v1/proof/extract":    notAudited,
 		"POST /v1/proof/state":      notAudited,
+		"POST /v1/proof/erasure":    notAudited,
 		"POST /v1/subjects/erased":  notAudited,
 		"POST /v1/subjects/records": notAudited,
 

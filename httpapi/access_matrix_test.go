@@ -82,6 +82,7 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"GET /v1/proof/changes?prefix=own/&at_least=1", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
 	{"GET /v1/proof/changes?prefix=foreign/&at_least=1", "", "reader writer auditor confirmer admin"},
 	{"GET /v1/proof/erasure/none", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
+	{"POST /v1/proof/erasure", "{}", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
 	{"GET /checkpoint", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
 	{"GET /checkpoint/key", "", everybody},
 	{"GET /checkpoint/key/changes", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},

@@ -33,6 +33,7 @@ func routePermissions() map[string][]access.Permission {
 		"POST /v1/subjects/erased":         {access.Write},
 		"POST /v1/subjects/records":        {access.Inspect}, // omits values unless the role can read them
 		"GET /v1/proof/erasure/:id":        {access.Inspect},
+		"POST /v1/proof/erasure":           {access.Inspect},
 		"GET /v1/admin/subjects":           {access.BackUp, access.ManageSubjects},
 		"POST /v1/admin/subjects/describe": {access.Administer, access.ManageSubjects},
 		"POST /v1/admin/subjects/erase":    {access.Administer, access.ManageSubjects},

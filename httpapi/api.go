@@ -189,6 +189,8 @@ func (a *API) registerRoutes() {
 	get("/v1/proof/evidence", classEvidence, proofs(proofHandler.proveEvidence))
 	get("/v1/proof/index/:name", classRangeProof, proofs(proofHandler.proveIndex))
 	get("/v1/proof/erasure/:id", classVerify, subjects(subjectHandler.proveErasure))
+	a.addRoute("/v1/proof/erasure",
+		&route{class: classRangeProof, method: http.MethodPost, handler: subjects(subjectHandler.proveErasures)})
 	a.addRoute("/v1/subjects/erased",
 		&route{class: classGetMany, method: http.MethodPost, handler: subjects(subjectHandler.findErasedSubjects)})
 	a.addRoute("/v1/subjects/records", &route{class: classEntries, method: http.MethodPost, handler: subjects(subjectHandler.listRecords)})

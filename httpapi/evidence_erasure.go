@@ -85,7 +85,7 @@ func (r *evidenceWriter) appendErasures(dst []byte, signed sign.Signed) ([]byte,
 		if i > 0 {
 			dst = append(dst, ",\n"...)
 		}
-		if dst, err = r.appendStatus(dst, status, signed); err != nil {
+		if dst, err = appendProvenStatus(dst, r.backend, status, signed); err != nil {
 			return nil, err
 		}
 		if err := r.meter.grow(len(dst)); err != nil {
@@ -110,9 +110,9 @@ func (r *evidenceWriter) findStatus(key erasure.KeyID, size uint64) (*ledger.Ent
 	return nil, errErasureUncovered
 }
 
-// appendStatus appends a status with its inclusion proof under signed.
-func (r *evidenceWriter) appendStatus(dst []byte, status *ledger.Entry, signed sign.Signed) ([]byte, error) {
-	p, err := r.backend.Prove(status.Key, ledger.Selector{Kind: ledger.BySeq, Seq: status.Seq},
+// appendProvenStatus appends a status with its inclusion proof under signed.
+func appendProvenStatus(dst []byte, backend prover, status *ledger.Entry, signed sign.Signed) ([]byte, error) {
+	p, err := backend.Prove(status.Key, ledger.Selector{Kind: ledger.BySeq, Seq: status.Seq},
 		func(uint64) (sign.Signed, error) { return signed, nil })
 	if err != nil {
 		return nil, proofError(err)

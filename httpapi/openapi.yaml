@@ -891,6 +891,39 @@ paths:
             application/vnd.scribe.evidence+json: {schema: {$ref: '#/components/schemas/ExtractEvidence'}}
             application/vnd.scribe.state-proof: {schema: {type: string, format: binary}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/proof/erasure:
+    post:
+      operationId: proveErasures
+      summary: Prove the erasures of many subjects under a checkpoint that the client has
+      parameters:
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [subject_ids, size]
+              properties:
+                subject_ids: {type: array, description: From 1 to 1000 ids., items: {$ref: '#/components/schemas/SubjectID'}}
+                size: {type: integer, format: int64, minimum: 1, description: The size of the checkpoint.}
+      responses:
+        '200':
+          description: >-
+            Each subject's newest status among the first `size` entries, in the order of the ids.
+            Subjects that have no erasure, or that the caller may not see, are omitted.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [erasures]
+                properties:
+                  erasures: {type: array, items: {$ref: '#/components/schemas/EvidenceErasure'}}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/proof/erasure/{id}:
     get:
       operationId: proveErasure

@@ -58,6 +58,7 @@ func paramsOf(method, path string) []string {
 		"POST /v1/proof/state":               fresh + " following",
 		"GET /v1/proof/history/*key":         "as_of limit" + version + fresh,
 		"GET /v1/proof/erasure/:id":          fresh,
+		"POST /v1/proof/erasure":             fresh,
 		"POST /v1/subjects/records":          "keys_only json indexed_only plaintext_keys" + page + fresh,
 		"GET /v1/admin/subjects":             "held" + page + fresh,
 		"GET /v1/proof/access":               "if_limited" + fresh,

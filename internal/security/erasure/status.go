@@ -15,6 +15,9 @@ const ContentType = "application/json"
 // StoreKey is the key of the entry that records which key store a ledger uses.
 const StoreKey = system.StatusPrefix
 
+// MaxProvenSubjects limits the subjects whose statuses one request can ask a node to prove.
+const MaxProvenSubjects = 1000
+
 // A Status is the value of a subject's system entry. A subject without one has the zero Status.
 type Status struct {
 	// Erased is the last generation whose erasure was ordered. Its values can no longer be read.

@@ -260,6 +260,7 @@ func (c *contract) walkSubjects() string {
 	}
 	read()
 	c.send(200, "GET /v1/proof/erasure/"+id+"?"+walkFresh)
+	c.send(200, "POST /v1/proof/erasure?"+walkFresh+` {"subject_ids":["`+id+`"],"size":1}`)
 	c.walkPages("/v1/admin/subjects?" + walkFresh)
 	return id
 }
