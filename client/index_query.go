@@ -90,7 +90,7 @@ func (c *Client) listQuery(ctx context.Context, via sender, name string, o Query
 	case o.Filter.isSet() || o.Prefix != "":
 		f, prefix := c.newLocalFilter(cmp.Or(o.Filter, new(Filter)), unordered, o.Limit, o.KeysOnly), o.Prefix
 		o.Filter, o.Prefix, o.Limit, o.KeysOnly = nil, "", 0, !f.needsValues()
-		all := via.closingTime(ctx, f.To, o.Consistency, c.listQuery(ctx, via, name, o))
+		all := via.closingTime(ctx, f.To, o.Consistency, c.listQuery(ctx, via.filteredBy(f.Filter, prefix), name, o))
 		return f.apply(keepEntries(all, func(e *Entry) bool { return strings.HasPrefix(e.Key, prefix) }))
 	}
 	return c.provenList(func(yield func(*Entry) bool) error { return c.indexes.query(ctx, via, name, o, yield) })

@@ -95,7 +95,7 @@ func (c *Client) rangeVia(ctx context.Context, via sender, o RangeOptions) iter.
 	if c.verifiesReads() && o.Filter.isSet() {
 		f := c.newLocalFilter(o.Filter, unordered, o.Limit, o.KeysOnly)
 		o.Filter, o.Limit, o.KeysOnly = nil, 0, !f.needsValues()
-		return f.apply(via.closingTime(ctx, f.To, o.Consistency, c.rangeVia(ctx, via, o)))
+		return f.apply(via.closingTime(ctx, f.To, o.Consistency, c.rangeVia(ctx, via.filteredBy(f.Filter, ""), o)))
 	}
 	if c.verifiesReads() {
 		return c.provenList(func(yield func(*Entry) bool) error {
@@ -150,15 +150,21 @@ func (c *Client) Entries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry
 		f := c.newLocalFilter(o.Filter, oldestFirst, o.Limit, o.KeysOnly)
 		o.Filter, o.Limit, o.KeysOnly = nil, 0, !f.needsValues()
 		showsRows := o.IndexRows || (f.Op == "" && f.SubjectID == "" && !f.hasValueConditions())
-		all := c.direct().closingTime(ctx, f.To, o.Consistency, c.Entries(ctx, o))
+		via := c.direct().filteredBy(f.Filter, "")
+		all := via.closingTime(ctx, f.To, o.Consistency, c.listProvenEntries(ctx, via, o))
 		return f.apply(keepEntries(all, func(e *Entry) bool { return showsRows || !system.IsPrincipal(e.Principal) }))
 	}
 	if c.verifiesReads() {
-		return c.provenList(func(yield func(*Entry) bool) error {
-			return proofRequestError("reading the ledger's entries", c.feeds.listEntries(ctx, c.direct(), o, yield))
-		})
+		return c.listProvenEntries(ctx, c.direct(), o)
 	}
 	return c.direct().listEntries(ctx, o)
+}
+
+// listProvenEntries implements Entries, without its filter, for a client with verifier keys.
+func (c *Client) listProvenEntries(ctx context.Context, via sender, o EntriesOptions) iter.Seq2[*Entry, error] {
+	return c.provenList(func(yield func(*Entry) bool) error {
+		return proofRequestError("reading the ledger's entries", c.feeds.listEntries(ctx, via, o, yield))
+	})
 }
 
 func (via sender) listEntries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry, error] {

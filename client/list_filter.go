@@ -13,6 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // A Filter omits entries from a list. An entry must match every field that is set. The server
@@ -107,6 +108,29 @@ func checkExprApplied(h http.Header) error {
 	return nil
 }
 
+// matchesRecord reports whether e meets the conditions that its record decides.
+func (f *Filter) matchesRecord(e *Entry) bool {
+	isInPeriod := !e.Time.Before(f.From) && (f.To.IsZero() || e.Time.Before(f.To))
+	hasOp := f.Op == "" || strings.EqualFold(string(f.Op), string(e.Op))
+	hasSubject := f.SubjectID == "" || strings.EqualFold(f.SubjectID, e.SubjectID)
+	return isInPeriod && hasOp && hasSubject
+}
+
+// A recordFilter applies the conditions of a list to a proven record, before its value is fetched.
+type recordFilter struct {
+	*Filter
+	prefix string
+}
+
+// rejects reports whether the list omits r whatever its value is. f may be nil.
+func (f *recordFilter) rejects(r *tlog.Record) bool {
+	if f == nil {
+		return false
+	}
+	e := entryOf(r)
+	return !strings.HasPrefix(e.Key, f.prefix) || !f.matchesRecord(e)
+}
+
 // listOrder is the order of a list in time, which determines where a time bound ends it.
 type listOrder int
 
@@ -155,10 +179,8 @@ func (f localFilter) applyCounting(list iter.Seq2[*Entry, error], unreadable *un
 			if (early && f.order == newestFirst) || (late && f.order == oldestFirst) {
 				break
 			}
-			if early || late || (f.Op != "" && !strings.EqualFold(string(f.Op), string(e.Op))) || (len(conditions) > 0 && e.Op != OpPut) {
-				continue
-			}
-			if (f.SubjectID != "" && !strings.EqualFold(f.SubjectID, e.SubjectID)) || (len(conditions) > 0 && e.Erased) {
+			lacksDocument := e.Op != OpPut || e.Erased
+			if !f.matchesRecord(e) || (len(conditions) > 0 && lacksDocument) {
 				continue
 			}
 			verdict := conditions.Test(e.Value)

@@ -29,7 +29,7 @@ func (c *Client) filterHistory(ctx context.Context, via sender, key string, o Hi
 		}
 		list.Values = f.needsValues()
 		hasSkipped := list.Before != o.Before
-		return c.versions.history(ctx, via, key, list, func(e *Entry) bool {
+		return c.versions.history(ctx, via.filteredBy(f.Filter, ""), key, list, func(e *Entry) bool {
 			if hasSkipped {
 				e.Proven = withSkippedVersions(e.Proven, o.Before)
 			}

@@ -3,7 +3,6 @@ package client
 import (
 	"bytes"
 	"context"
-	"iter"
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
@@ -130,39 +129,6 @@ func (s *provenState) pageOf(r stateproof.Range) (live []tlog.Record, rest state
 		slices.Reverse(live)
 	}
 	return live, rest, hasRest, err
-}
-
-// entriesOf yields the entries of records. It calls list for those that the proof does not complete: for
-// runs of them if canListRuns is set, and otherwise for each.
-func (s *provenState) entriesOf(
-	records []tlog.Record, values, canListRuns bool, list func([]tlog.Record) iter.Seq2[*Entry, error],
-) iter.Seq2[*Entry, error] {
-	isComplete := func(r tlog.Record) bool {
-		return r.Op != tlog.OpPut || (values && s.ClaimedValue(r.Seq) != nil) || (!values && !verify.IsEncrypted(&r))
-	}
-	return listOf(func(yield func(*Entry) bool) error {
-		for len(records) > 0 {
-			n := 1
-			if isComplete(records[0]) {
-				if e, err := s.entryOf(&records[0], values); err != nil || !yield(e) {
-					return err
-				}
-			} else {
-				for i := len(records) - 1; canListRuns && n == 1 && i > 0; i-- { // one request up to the last of them
-					if !isComplete(records[i]) {
-						n = i + 1
-					}
-				}
-				for e, err := range list(records[:n]) {
-					if err != nil || !yield(e) {
-						return err
-					}
-				}
-			}
-			records = records[n:]
-		}
-		return nil
-	})
 }
 
 // entryOf returns the entry of a record, with its value if that is wanted.

@@ -13,7 +13,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/percent"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
-	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // A queryProver fetches and verifies the state proofs or segment proofs of one index query.
@@ -21,7 +20,8 @@ type queryProver struct {
 	*indexProver
 	via sender
 	// plan chooses the proof of each page. It is nil for an evidence file, which holds a segment proof.
-	plan *proofPlan
+	plan     *proofPlan
+	erasures *erasureFinder // set together with plan
 	// want is the claim of the next proof. Its Size is an upper bound, or 0. Its PageStart or PageEnd
 	// is set where an earlier page has ended.
 	want        evidence.IndexClaim
@@ -170,24 +170,36 @@ func (p *queryProver) fetchStateProof(ctx context.Context, atLeast uint64) (*ver
 	if err != nil {
 		return nil, err
 	}
-	return s, takeContents(s, state)
+	return s, p.takeContents(ctx, s, state)
 }
 
 // maxListedResults limits the results of a page that take a request each, because a state proof lacks
 // their value or its erasure. The segment proof has those.
 const maxListedResults = 8
 
-// takeContents verifies the values of the results. A proof that lacks too many of them counts as declined.
-func takeContents(s *verify.IndexStatement, state *provenState) error {
+// takeContents verifies the values of the results, or their erasures. A proof that lacks too many of
+// them counts as declined.
+func (p *queryProver) takeContents(ctx context.Context, s *verify.IndexStatement, state *provenState) error {
 	listed := 0
-	for _, r := range s.Results() {
-		c, err := state.contentOf(&r)
-		switch {
-		case err != nil:
+	results := s.Results()
+	for i := range results {
+		r := &results[i]
+		c, err := state.contentOf(r)
+		if err != nil {
 			return err
-		case c.HasValue && s.Claim.Values:
+		}
+		if !p.needsContent(r) {
+			continue
+		}
+		if s.Claim.Values && !c.HasValue {
+			c, err = p.erasures.findErased(ctx, r, p.erasures.keysOf(results[i:], state))
+			if err != nil {
+				return err
+			}
+		}
+		if s.Claim.Values && (c.HasValue || c.Erased) {
 			s.Contents[r.Seq] = c
-		case needsList([]tlog.Record{r}, s.Claim.Values):
+		} else {
 			listed++
 		}
 	}

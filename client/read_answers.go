@@ -163,11 +163,12 @@ func (ar answerReader) listChanges(ctx context.Context, o EntriesOptions, yield 
 	q.Values = !o.KeysOnly
 	q.AtLeast = o.From
 	q.Limit = min(cmp.Or(o.PageSize, defaultPageSize), left)
+	erasures := ar.values.newErasureFinder(ar.via)
 	return ar.pages(ctx, q, o.Consistency, func(s *provenState, records []tlog.Record) (bool, error) {
 		if s.Size < o.From && o.BeyondEnd != nil {
 			o.BeyondEnd(s.Size)
 		}
-		return ar.yieldPage(ctx, s, records, &left, yield)
+		return ar.yieldPage(ctx, erasures, s, records, &left, yield)
 	})
 }
 
@@ -190,6 +191,7 @@ func (ar answerReader) query(ctx context.Context, name string, o *QueryOptions, 
 	if o.AsOfSeq != nil {
 		q.AsOf = *o.AsOfSeq + 1
 	}
+	erasures := ar.values.newErasureFinder(ar.via)
 	t := ar.via.trail
 	q.Cursor = []byte(t.restart)
 	var first *answer
@@ -207,21 +209,23 @@ func (ar answerReader) query(ctx context.Context, name string, o *QueryOptions, 
 			seen[r.Seq] = true
 			return isRepeated
 		})
-		return ar.yieldPage(ctx, s, records, &left, yield)
+		return ar.yieldPage(ctx, erasures, s, records, &left, yield)
 	})
 }
 
 // yieldPage yields the entries of up to *left records of a query or a list of changes, and counts them
 // down. It reports whether more are wanted.
 func (ar answerReader) yieldPage(
-	ctx context.Context, s *provenState, records []tlog.Record, left *uint64, yield func(*Entry) bool,
+	ctx context.Context, erasures *erasureFinder, s *provenState, records []tlog.Record, left *uint64,
+	yield func(*Entry) bool,
 ) (bool, error) {
 	q := s.answer.Question
 	listRun := func(run []tlog.Record) iter.Seq2[*Entry, error] {
 		o := EntriesOptions{From: run[0].Seq, Prefix: string(q.Start), Limit: uint64(len(run)), KeysOnly: !q.Values}
 		return ar.values.checkedList(ctx, ar.via, run, q.Values, ar.via.withMinEntries(s.Size).listEntries(ctx, o))
 	}
-	for e, err := range s.entriesOf(records, q.Values, q.Kind == stateproof.AskChanges, listRun) {
+	page := pageReader{state: s, erasures: erasures, values: q.Values, list: listRun, canListRuns: q.Kind == stateproof.AskChanges}
+	for e, err := range page.entriesOf(ctx, records) {
 		if err != nil {
 			return false, err
 		}

@@ -42,6 +42,7 @@ func (fp *feedProver) provenRun(
 type feedChecker struct {
 	prover     *feedProver
 	via        sender
+	erasures   *erasureFinder
 	prefix     []byte
 	values     bool            // values were requested
 	rows       bool            // index entries were requested
@@ -69,7 +70,7 @@ func (f *feedChecker) check(ctx context.Context, e *Entry) error {
 	if f.stored {
 		err = checkStoredEntry(e, r, f.values)
 	} else {
-		err = f.prover.values.checkEntry(ctx, f.via, e, r, f.values)
+		err = f.erasures.checkEntry(ctx, e, f.records, f.values)
 	}
 	if err != nil {
 		return err
@@ -123,6 +124,7 @@ func (f *feedChecker) skipTo(ctx context.Context, seq uint64) error {
 func (f *feedChecker) rewind(seq uint64) {
 	if f != nil {
 		f.next, f.covered, f.records = seq, seq, nil
+		f.erasures = f.prover.values.newErasureFinder(f.via)
 	}
 }
 
@@ -247,6 +249,7 @@ func (fp *feedProver) listAndCheck(ctx context.Context, via sender, o EntriesOpt
 	feed := feedChecker{
 		prover:     fp,
 		via:        via,
+		erasures:   fp.values.newErasureFinder(via),
 		prefix:     []byte(o.Prefix),
 		values:     !o.KeysOnly,
 		rows:       o.includesRows(),
@@ -280,6 +283,7 @@ func (fp *feedProver) listAndCheck(ctx context.Context, via sender, o EntriesOpt
 // a signed checkpoint, because a start that the server names could skip entries.
 func (fp *feedProver) startWatch(ctx context.Context, via sender, o *WatchOptions) (*feedChecker, error) {
 	feed := &feedChecker{prover: fp, via: via, prefix: []byte(o.Prefix), values: !o.KeysOnly, rows: o.IndexRows}
+	feed.erasures = fp.values.newErasureFinder(via)
 	if o.From == nil {
 		var err error
 		if feed.under, err = fp.checkpoints.fetchCurrent(ctx, via); err != nil {

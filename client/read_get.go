@@ -128,7 +128,11 @@ func (kp *keyProver) getCurrent(
 	if !isLive(s.record) {
 		return nil, via.d.absenceError(r.version, s.record, s.proven)
 	}
-	v, err := kp.values.readSelected(ctx, via, s, r.valueOptions)
+	selected := []selection{*s}
+	if err := kp.values.markErased(ctx, via, selected); err != nil {
+		return nil, err
+	}
+	v, err := kp.values.readSelected(ctx, via, &selected[0], r.valueOptions)
 	if err != nil {
 		return nil, err
 	}
@@ -140,9 +144,10 @@ func (kp *keyProver) getCurrent(
 
 // A selection is the version that a selector is proven to select.
 type selection struct {
-	record  *tlog.Record // may be a delete; nil if there is no such version
-	proven  Proven
-	content content // verified if it has a value
+	record   *tlog.Record // may be a delete; nil if there is no such version
+	proven   Proven
+	content  content // verified if it has a value, or if isErased is set
+	isErased bool    // proven, unlike a claim in content
 }
 
 // proveSelected proves which version of a key sel selects, or that there is none. It never settles for

@@ -94,13 +94,15 @@ func (kp *keyProver) yieldVersions(
 	list := func(records []tlog.Record) iter.Seq2[*Entry, error] {
 		return listOf(func(yield func(*Entry) bool) error { return kp.versionsOf(ctx, via, records, o, yield) })
 	}
+	erasures := kp.values.newErasureFinder(via)
 	for count := uint64(0); len(records) > 0; {
 		if o.Limit > 0 {
 			records = records[:min(uint64(len(records)), o.Limit-count)]
 		}
 		entries := list(records)
 		if w.state != nil {
-			entries = w.state.entriesOf(records, o.Values, true, list)
+			page := pageReader{state: w.state, erasures: erasures, values: o.Values, list: list, canListRuns: true}
+			entries = page.entriesOf(ctx, records)
 		}
 		for e, err := range entries {
 			if err != nil {
@@ -136,12 +138,13 @@ func (kp *keyProver) versionsOf(
 	if !via.isLocal() {
 		list.Consistency = o.Consistency
 	}
+	erasures := kp.values.newErasureFinder(via)
 	for e, err := range via.withMinEntries(*list.Before).listHistory(ctx, string(records[0].Key), list) {
 		if list.Stale && (isNotFound(err) || (err == nil && e.Seq != records[0].Seq)) {
 			break
 		}
 		if err == nil {
-			err = kp.values.checkEntry(ctx, via, e, &records[0], o.Values)
+			err = erasures.checkEntry(ctx, e, records, o.Values)
 		}
 		if err != nil || !yield(e) {
 			return err

@@ -65,9 +65,10 @@ func (vc *valueChecker) checkedList(
 			return nil
 		}
 		left := records
+		erasures := vc.newErasureFinder(via)
 		for e, err := range list {
 			if err == nil {
-				err = vc.checkEntry(ctx, via, e, &left[0], values)
+				err = erasures.checkEntry(ctx, e, left, values)
 			}
 			if err != nil || !yield(e) {
 				return err

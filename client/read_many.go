@@ -76,6 +76,9 @@ func (kp *keyProver) getTogether(
 	if err != nil {
 		return nil, err
 	}
+	if err := kp.values.markErased(ctx, via, found.selections); err != nil {
+		return nil, err
+	}
 	out := &Values{Values: make([]*Value, len(keys)), AsOf: found.size, position: found.position}
 	var omitted []int
 	for i := range found.selections {
@@ -83,7 +86,7 @@ func (kp *keyProver) getTogether(
 		if !isLive(s.record) {
 			continue
 		}
-		if s.content.HasValue {
+		if s.hasContent() {
 			out.Values[i] = valueOf(s.record, s.content, s.proven)
 		} else {
 			omitted = append(omitted, i)

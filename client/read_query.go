@@ -42,6 +42,7 @@ func (ip *indexProver) query(
 			return ip.answers.reader(via, choice).query(ctx, name, &o, yield)
 		}
 		p := &queryProver{indexProver: ip, via: via, plan: ip.chooser.plan(via, readQueryPage, at)}
+		p.erasures = ip.values.newErasureFinder(via)
 		return p.list(ctx, name, &o, yield)
 	})
 }
@@ -96,8 +97,8 @@ func (p *queryProver) listPages(ctx context.Context, o *QueryOptions, yield func
 		}
 		results := s.ResultsAsOf(x.unsealed, p.want.Size, o.Reverse, seen)
 		p.via.trail.beginPage(placeRow, string(p.want.PageStart)+string(p.want.PageEnd), len(seen) > 0)
-		for _, r := range results {
-			e, err := p.entryOf(ctx, &r, s.Contents)
+		for i := range results {
+			e, err := p.completeFirst(ctx, results[i:], s.Contents)
 			if err != nil {
 				return err
 			}
@@ -160,9 +161,26 @@ func (p queryProver) sizeAt(ctx context.Context, o *QueryOptions) (uint64, error
 	return min(size, x.asOf), proofRequestError("proving the time", err)
 }
 
-// entryOf returns the entry of a proven record. It fetches a requested value that the proof lacks.
-func (p *queryProver) entryOf(ctx context.Context, r *tlog.Record, contents map[uint64]content) (*Entry, error) {
-	if c, ok := contents[r.Seq]; ok || !needsList([]tlog.Record{*r}, p.want.Values) {
+// needsContent reports whether the caller needs more of a result than its record.
+func (p *queryProver) needsContent(r *tlog.Record) bool {
+	return (p.want.Values || verify.IsEncrypted(r)) && !p.via.filter.rejects(r)
+}
+
+// completeFirst returns the entry of the first of a page's remaining records. It fetches a requested
+// value that the proof lacks, unless that value is proven to be erased.
+func (p *queryProver) completeFirst(ctx context.Context, remaining []tlog.Record, contents map[uint64]content) (_ *Entry, err error) {
+	r := &remaining[0]
+	c, hasContent := contents[r.Seq]
+	if !hasContent {
+		if !p.needsContent(r) {
+			return entryOf(r), nil
+		}
+		c, err = p.erasures.findErased(ctx, r, p.erasures.keysOf(remaining, nil))
+		if err != nil {
+			return nil, err
+		}
+	}
+	if hasContent || c.Erased {
 		e := entryOf(r)
 		e.Value, e.HasValue, e.Subject, e.Salt, e.Erased = c.Value, p.want.Values && !c.Erased, c.Subject, c.Salt, c.Erased
 		e.Expired = c.Expired

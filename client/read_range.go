@@ -80,6 +80,7 @@ func (rp *rangeProver) listPages(ctx context.Context, via sender, o RangeOptions
 	plan := rp.chooser.plan(via, readRange, pointOf(o.AsOfSeq, o.AsOfTime))
 	pageSize := min(cmp.Or(o.PageSize, defaultPageSize), stateproof.MaxLimit)
 	rest := stateproof.Range{Span: stateproof.Span{Start: []byte(whole.start), End: []byte(whole.end)}, Reverse: o.Reverse}
+	erasures := rp.values.newErasureFinder(via)
 	var ahead *prefetch[rangePage]
 	defer func() { ahead.stop() }()
 	for {
@@ -109,7 +110,7 @@ func (rp *rangeProver) listPages(ctx context.Context, via sender, o RangeOptions
 			live = live[:o.Limit]
 		}
 		if !hasRest || reachesLimit || s.Size == 0 {
-			_, err := rp.yieldPage(ctx, via, s, live, &o, yield)
+			_, err := rp.yieldPage(ctx, via, erasures, s, live, &o, yield)
 			return err
 		}
 
@@ -124,7 +125,7 @@ func (rp *rangeProver) listPages(ctx context.Context, via sender, o RangeOptions
 				return rp.provePage(ctx, via, plan, next, Consistency{})
 			})
 		}
-		if wantsMore, err := rp.yieldPage(ctx, via, s, live, &o, yield); !wantsMore {
+		if wantsMore, err := rp.yieldPage(ctx, via, erasures, s, live, &o, yield); !wantsMore {
 			return err
 		}
 	}
@@ -141,13 +142,14 @@ func (o *RangeOptions) requestFor(page stateproof.Range) *stateproof.Request {
 
 // yieldPage yields the entries of the live records that s proves. It reports whether the caller wants more.
 func (rp *rangeProver) yieldPage(
-	ctx context.Context, via sender, s *provenState, live []tlog.Record, o *RangeOptions,
-	yield func(*Entry) bool,
+	ctx context.Context, via sender, erasures *erasureFinder, s *provenState, live []tlog.Record,
+	o *RangeOptions, yield func(*Entry) bool,
 ) (wantsMore bool, _ error) {
 	listRun := func(run []tlog.Record) iter.Seq2[*Entry, error] {
 		return rp.entriesOf(ctx, via, run, s.Size, !o.KeysOnly)
 	}
-	for e, err := range s.entriesOf(live, !o.KeysOnly, !o.Reverse, listRun) {
+	page := pageReader{state: s, erasures: erasures, values: !o.KeysOnly, list: listRun, canListRuns: !o.Reverse}
+	for e, err := range page.entriesOf(ctx, live) {
 		if err != nil {
 			return false, err
 		}

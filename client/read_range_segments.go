@@ -128,6 +128,7 @@ func (rp *rangeProver) yieldBackward(
 	yield func(*Entry) bool,
 ) (more bool, _ error) {
 	left := page
+	erasures := rp.values.newErasureFinder(via)
 	for p, err := range rp.segments.proveRange(ctx, via, proof) {
 		if err != nil {
 			return false, err
@@ -135,11 +136,12 @@ func (rp *rangeProver) yieldBackward(
 		if p.AsOf != *proof.AsOfSeq+1 { // The caller replaced the pin concurrently.
 			return false, invalidProof("document", "proof is as of %d entries, want %d", p.AsOf, *proof.AsOfSeq+1)
 		}
-		for _, r := range p.takeLive() {
+		live := p.takeLive()
+		for i, r := range live {
 			if len(left) == 0 {
 				return false, invalidProof("record", "list omits key %.100q", r.Key)
 			}
-			if err := rp.values.checkEntry(ctx, via, left[len(left)-1], &r, values); err != nil {
+			if err := erasures.checkEntry(ctx, left[len(left)-1], live[i:], values); err != nil {
 				return false, err
 			}
 			left[len(left)-1].Proven = p.proven()

@@ -31,9 +31,40 @@ type valueOptions struct {
 	acceptsMissingKey bool
 }
 
-// readSelected returns a selected put. It reads the value unless the proof had it.
+// largeValueBytes is the size from which a proof omits a value that is readable.
+const largeValueBytes = 32 << 10
+
+// hasContent reports whether the selected value, or its erasure, is proven.
+func (s *selection) hasContent() bool { return s.content.HasValue || s.isErased }
+
+// markErased marks the selected puts whose values are absent and proven to be erased.
+func (vc *valueChecker) markErased(ctx context.Context, via sender, selections []selection) error {
+	var absent []*selection
+	var records []tlog.Record
+	for i := range selections {
+		s := &selections[i]
+		if isLive(s.record) && !s.hasContent() {
+			absent = append(absent, s)
+			records = append(records, *s.record)
+		}
+	}
+	if len(records) == 0 || (len(records) == 1 && records[0].ValueSize >= largeValueBytes) {
+		return nil // Nothing suggests an erasure.
+	}
+	erasures := vc.newErasureFinder(via)
+	for i, s := range absent {
+		c, err := erasures.findErased(ctx, s.record, erasures.keysOf(records[i:], nil))
+		if err != nil {
+			return err
+		}
+		s.content, s.isErased = c, c.Erased
+	}
+	return nil
+}
+
+// readSelected returns a selected put. It reads the value unless that or its erasure is proven.
 func (vc *valueChecker) readSelected(ctx context.Context, via sender, s *selection, o valueOptions) (*Value, error) {
-	if s.content.HasValue {
+	if s.hasContent() {
 		return valueOf(s.record, s.content, s.proven), nil
 	}
 	read, err := vc.fetchValue(ctx, via, s.record, o)

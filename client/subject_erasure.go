@@ -98,32 +98,59 @@ func (r *ErasureReceipt) checkCovers(value *tlog.Record) error {
 	return convertError(verify.CheckErased(value, r.SubjectID, r.ErasedThrough))
 }
 
-// maxProvenErasures limits the subjects whose receipts a client remembers.
+// maxProvenErasures is the number of remembered statuses at which a client forgets them all.
 const maxProvenErasures = 1 << 14
 
-// provenErasures remembers the receipts that are consistent with the pin.
+// provenErasures remembers the statuses that are consistent with the pin.
 type provenErasures struct {
-	mu      sync.Mutex
-	era     uint64 // of the history in which they were accepted
-	through map[erasure.SubjectID]uint32
+	mu       sync.Mutex
+	era      uint64 // of the history in which they were accepted
+	statuses map[erasure.SubjectID]provenStatus
 }
 
-// covers reports whether a remembered receipt erases key, and agrees on whether that was an expiry.
-func (p *provenErasures) covers(key erasure.KeyID, isExpired bool, era uint64) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	status := erasure.Status{Erased: p.through[key.Subject]}
-	return p.era == era && status.IsErased(key) && status.IsExpiry() == isExpired
+type provenStatus struct {
+	erasure.Status
+	size uint64 // of the tree in which a server presented the status as the newest
 }
 
-func (p *provenErasures) add(id erasure.SubjectID, through uint32, era uint64, thresholds *threshold.Set) {
+// lookUp returns a subject's status from a tree of at least minSize entries, or the zero status.
+func (p *provenErasures) lookUp(id erasure.SubjectID, minSize, era uint64) erasure.Status {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	isFull := thresholds.IsReached("client.maxProvenErasures", len(p.through), maxProvenErasures)
-	if p.through == nil || p.era != era || isFull {
-		p.era, p.through = era, make(map[erasure.SubjectID]uint32)
+	known := p.statuses[id]
+	if p.era != era || known.size < minSize {
+		return erasure.Status{}
 	}
-	p.through[id] = through
+	return known.Status
+}
+
+// add remembers statuses that are proven in the tree of the given size.
+func (p *provenErasures) add(statuses subjectStatuses, size, era uint64, thresholds *threshold.Set) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	isFull := thresholds.IsReached("client.maxProvenErasures", len(p.statuses), maxProvenErasures)
+	if p.statuses == nil || p.era != era || isFull {
+		p.era, p.statuses = era, make(map[erasure.SubjectID]provenStatus)
+	}
+	for id, status := range statuses {
+		if status.Erased >= p.statuses[id].Erased { // A concurrent read may have proven a later one.
+			p.statuses[id] = provenStatus{status, size}
+		}
+	}
+}
+
+// isErasureRemembered reports whether a remembered status erases the value of r, and agrees on
+// whether that was an expiry.
+func (vc *valueChecker) isErasureRemembered(r *tlog.Record, isExpired bool) bool {
+	envelope, isEncrypted := erasure.ParseEnvelope(r.ContentType)
+	_, era := vc.checkpoints.history.currentPin()
+	status := vc.erasures.lookUp(envelope.Key.Subject, 0, era)
+	return isEncrypted && status.IsErased(envelope.Key) && status.IsExpiry() == isExpired
+}
+
+// rememberReceipt remembers the status of a receipt that was requested in the given era.
+func (vc *valueChecker) rememberReceipt(id erasure.SubjectID, r *ErasureReceipt, era uint64) {
+	vc.erasures.add(subjectStatuses{id: {Erased: r.ErasedThrough}}, r.Checkpoint.Size, era, vc.thresholds)
 }
 
 // checkContent verifies what a response claims about the value of a proven record, and reports whether
@@ -135,7 +162,7 @@ func (vc *valueChecker) checkContent(ctx context.Context, via sender, claimed co
 	}
 	envelope, _, _ := verify.EnvelopeOf(r)
 	_, era := vc.checkpoints.history.currentPin()
-	if vc.erasures.covers(envelope.Key, claimed.Expired, era) {
+	if vc.isErasureRemembered(r, claimed.Expired) {
 		return claimed.Expired, nil
 	}
 	// A node that serves stale reads may lag behind the node that reported the value as erased.
@@ -146,7 +173,7 @@ func (vc *valueChecker) checkContent(ctx context.Context, via sender, claimed co
 	case err != nil:
 		return false, proofRequestError("proving the erasure", err)
 	}
-	vc.erasures.add(envelope.Key.Subject, receipt.ErasedThrough, era, vc.thresholds)
+	vc.rememberReceipt(envelope.Key.Subject, receipt, era)
 	return receipt.Expired, receipt.checkCovers(r)
 }
 

@@ -30,7 +30,7 @@ var responseForms = []struct {
 	{"/v1/proof/answer", isBinary},
 	{"/v1/proof/state", isBinary},
 	{"/tile/", isBinary},
-	{"/v1/proof/", hasField("checkpoint", "segments", "proof", "to_root", "first_proof", "claim", "subject_id")},
+	{"/v1/proof/", hasField("checkpoint", "segments", "proof", "to_root", "first_proof", "claim", "subject_id", "erasures")},
 	{"/verify/", hasField("record", "ledger", "leaf_hash")},
 	{"/checkpoint/key/changes", hasField("changes")},
 	{"/checkpoint/key", matches(`\+[0-9a-f]{8}\+`)},

@@ -21,6 +21,8 @@ type sender struct {
 	position string
 	// trail, if set, learns what the responses say about a list.
 	trail *trail
+	// filter, if set, will drop some entries of a proven list, which therefore need no values.
+	filter *recordFilter
 	// unreadable, if set, adds up the unreadable times of the pages of a list.
 	unreadable *unreadableTimes
 	// attached, if set, replaces the request for one consistency proof.
@@ -72,6 +74,13 @@ func (via sender) withMinEntries(entries uint64) sender {
 // requiring returns a sender whose requests require a position. An empty one requires nothing.
 func (via sender) requiring(position string) sender {
 	via.position = position
+	return via
+}
+
+// filteredBy returns the sender of a proven list that the caller filters by f and a key prefix. The
+// list can yield the entries that those reject without their values and their erasures.
+func (via sender) filteredBy(f *Filter, prefix string) sender {
+	via.filter = &recordFilter{f, prefix}
 	return via
 }
 

@@ -23,6 +23,8 @@ const (
 	// watchSilence is how long a node may be silent before the client abandons it: three heartbeat
 	// intervals.
 	watchSilence = 30 * time.Second
+	// watchLookaheadBytes is the buffer in which a watch looks for erasures to prove together.
+	watchLookaheadBytes = 512 << 10
 )
 
 // WatchOptions configures [Client.Watch].
@@ -85,6 +87,7 @@ type watch struct {
 	cluster     string
 	callbackErr error           // of o.Erased or o.Expired
 	unreadable  unreadableTimes // as the nodes report them
+	buffered    []byte          // what has arrived after the current line; valid until the next line
 
 	credential credential // with which the stream was opened
 	// delivered follows the last event that the caller has got. o.From can be further, because a node
@@ -263,10 +266,7 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 	reportBeyondEnd(resp.Header, w.o.BeyondEnd)
 	// A near deadline must not shorten the probes, because a watch is expected to be idle.
 	watchdog := func() func() { return w.c.startWatchdog(context.WithoutCancel(ctx), endpoint, spare, cancel) }
-	lines := bufio.NewScanner(guardedReader{idleTimeoutReader{resp.Body, silent}, watchdog})
-	lines.Buffer(nil, int(min(w.c.opts.MaxResponseBytes, math.MaxInt)))
-	// Drop a truncated last line.
-	lines.Split(func(b []byte, _ bool) (int, []byte, error) { return bufio.ScanLines(b, false) })
+	lines := w.newLineScanner(guardedReader{idleTimeoutReader{resp.Body, silent}, watchdog})
 	for lines.Scan() {
 		if err := w.c.checkGeneration(at); err != nil {
 			return err
@@ -286,6 +286,25 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 		return w.c.tooLarge(name, w.c.opts.MaxResponseBytes)
 	}
 	return fmt.Errorf("client: watching %s: %w", name, cmp.Or(context.Cause(ctx), lines.Err(), io.ErrUnexpectedEOF))
+}
+
+func (w *watch) wantsErasures() bool { return w.o.Erased != nil || w.o.Expired != nil }
+
+// newLineScanner returns a scanner that maintains w.buffered, and drops a truncated last line.
+func (w *watch) newLineScanner(stream io.Reader) *bufio.Scanner {
+	limit := int(min(w.c.opts.MaxResponseBytes, math.MaxInt))
+	var buffer []byte
+	if w.feed != nil && w.wantsErasures() {
+		buffer = make([]byte, min(limit, watchLookaheadBytes))
+	}
+	lines := bufio.NewScanner(stream)
+	lines.Buffer(buffer, limit)
+	lines.Split(func(data []byte, _ bool) (int, []byte, error) {
+		length, line, err := bufio.ScanLines(data, false)
+		w.buffered = data[length:]
+		return length, line, err
+	})
+	return lines
 }
 
 // ErrWatchedLostTail ends a watch that has passed entries that were lost in a failover or a
@@ -367,7 +386,7 @@ func (w *watch) handleLine(ctx context.Context, line []byte, endpoint string, h 
 	if len(line) == 0 {
 		return true, nil
 	}
-	if (w.o.Erased != nil || w.o.Expired != nil) && isErasureEvent(line) {
+	if w.wantsErasures() && isErasureEvent(line) {
 		err := w.handleErasure(ctx, line)
 		return err == nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"iter"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/position"
@@ -25,6 +26,27 @@ type Erasure struct {
 
 func (e Erasure) status() erasure.Status { return erasure.Status{Erased: e.ErasedThrough} }
 
+// lastKey returns an encryption key of the last generation that e erases, and whether e is valid.
+func (e Erasure) lastKey() (_ erasure.KeyID, isValid bool) {
+	id, err := erasure.ParseSubjectID(e.SubjectID)
+	return erasure.KeyID{Subject: id, Generation: e.ErasedThrough}, err == nil && e.ErasedThrough > 0
+}
+
+// erasedKeysIn yields the last key of each erasure in some unverified lines of a watch.
+func erasedKeysIn(lines []byte) iter.Seq[erasure.KeyID] {
+	return func(yield func(erasure.KeyID) bool) {
+		for line := range bytes.Lines(lines) {
+			var event struct{ Erasure Erasure }
+			if !isErasureEvent(line) || json.Unmarshal(line, &event) != nil {
+				continue
+			}
+			if key, isValid := event.Erasure.lastKey(); isValid && !yield(key) {
+				return
+			}
+		}
+	}
+}
+
 // isErasureEvent reports whether a line of a watch is an erasure.
 func isErasureEvent(line []byte) bool { return bytes.HasPrefix(line, []byte(`{"erasure":`)) }
 
@@ -42,7 +64,7 @@ func (w *watch) handleErasure(ctx context.Context, line []byte) error {
 		return &ProtocolError{Path: watchPath, Problem: fmt.Sprintf("got an invalid erasure, want one in entry %d or later", *w.o.From)}
 	}
 	if w.feed != nil {
-		if e, err = w.feed.checkErasure(ctx, e, event.Erasure.Status); err != nil {
+		if e, err = w.feed.checkErasure(ctx, e, event.Erasure.Status, erasedKeysIn(w.buffered)); err != nil {
 			return err
 		}
 	}
@@ -59,12 +81,15 @@ func (w *watch) handleErasure(ctx context.Context, line []byte) error {
 }
 
 // checkErasure returns the erasure that the claimed entry proves with this status, and verifies that no
-// selected entry before it was omitted. It can be repeated like check.
-func (f *feedChecker) checkErasure(ctx context.Context, claimed Erasure, status string) (Erasure, error) {
+// selected entry before it was omitted. It can be repeated like check. upcoming has the last keys of
+// the erasures that follow.
+func (f *feedChecker) checkErasure(
+	ctx context.Context, claimed Erasure, status string, upcoming iter.Seq[erasure.KeyID],
+) (Erasure, error) {
 	seq := claimed.Seq
 	r, err := f.seek(ctx, seq)
 	if err == nil && r == nil {
-		return f.checkErasureByReceipt(ctx, claimed)
+		return claimed, f.checkSkippedErasure(ctx, claimed, upcoming)
 	}
 	if err != nil {
 		return Erasure{}, err
@@ -78,17 +103,42 @@ func (f *feedChecker) checkErasure(ctx context.Context, claimed Erasure, status 
 		Position: position.After(seq, r.LeafHash()).String()}, nil
 }
 
-// checkErasureByReceipt is for a status that a signed answer has skipped. The receipt proves the erasure, but
-// not its seq and time.
-func (f *feedChecker) checkErasureByReceipt(ctx context.Context, e Erasure) (Erasure, error) {
-	receipt, err := f.prover.values.fetchErasureReceipt(ctx, f.via, e.SubjectID)
-	switch {
-	case IsCode(err, CodeSubjectNotFound), err == nil && (e.ErasedThrough == 0 || receipt.ErasedThrough < e.ErasedThrough):
-		return e, invalidProof("status", "no receipt covers the erasure in entry %d", e.Seq)
-	case err == nil && e.status().WasErased() && receipt.Expired && !receipt.WasErased:
-		return e, invalidProof("status", "the server calls entry %d an erasure, but the receipt shows only an expiry", e.Seq)
-	case err == nil:
-		f.advance()
+// checkSkippedErasure is for a status that a signed answer has skipped. The subject's newest status proves
+// the erasure, but not its seq and time.
+func (f *feedChecker) checkSkippedErasure(ctx context.Context, e Erasure, upcoming iter.Seq[erasure.KeyID]) error {
+	key, isValid := e.lastKey()
+	if !isValid {
+		return invalidProof("status", "no receipt covers the erasure in entry %d", e.Seq)
 	}
-	return e, proofRequestError("proving the erasure", err)
+	status, err := f.proveStatus(ctx, key, upcoming)
+	switch {
+	case err != nil:
+		return err
+	case !status.IsErased(key):
+		return invalidProof("status", "no receipt covers the erasure in entry %d", e.Seq)
+	case e.status().WasErased() && !status.WasErased():
+		return invalidProof("status", "the server calls entry %d an erasure, but the receipt shows only an expiry", e.Seq)
+	}
+	f.advance()
+	return nil
+}
+
+// proveStatus returns a proven status that erases key, if the server has one.
+func (f *feedChecker) proveStatus(
+	ctx context.Context, key erasure.KeyID, upcoming iter.Seq[erasure.KeyID],
+) (erasure.Status, error) {
+	status, err := f.erasures.findStatus(ctx, key, upcoming)
+	if err != nil || status.IsErased(key) {
+		return status, err
+	}
+	_, era := f.prover.checkpoints.history.currentPin()
+	receipt, err := f.prover.values.fetchErasureReceipt(ctx, f.via, key.Subject.String())
+	if IsCode(err, CodeSubjectNotFound) {
+		return erasure.Status{}, nil
+	}
+	if err != nil {
+		return erasure.Status{}, proofRequestError("proving the erasure", err)
+	}
+	f.prover.values.rememberReceipt(key.Subject, receipt, era)
+	return erasure.Status{Erased: receipt.ErasedThrough}, nil
 }

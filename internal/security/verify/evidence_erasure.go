@@ -19,25 +19,9 @@ func checkErasures(statuses []wireErasure, records []EvidenceRecord, under *tlog
 	if statuses != nil && len(statuses) == 0 {
 		return invalidProof("document", "an empty list of erasures must be omitted")
 	}
-	proven := make(map[erasure.SubjectID]erasure.Status, len(statuses))
-	var previous []byte
-	for i := range statuses {
-		w := &statuses[i]
-		if w.Status == nil {
-			return invalidProof("status", "erasure %d: a field is missing", i+1)
-		}
-		r, err := w.verify(under)
-		if err != nil {
-			return invalidProof("status", "erasure %d: %w", i+1, err)
-		}
-		id, status, err := CheckStatus(&r, *w.Status)
-		if err != nil {
-			return err
-		}
-		if bytes.Compare(previous, r.Key) >= 0 {
-			return invalidProof("status", "erasure %d is out of order", i+1)
-		}
-		proven[id], previous = status, r.Key
+	proven, err := proveStatuses(statuses, under)
+	if err != nil {
+		return err
 	}
 	used := make(map[erasure.SubjectID]bool, len(proven))
 	for i := range records {
@@ -54,4 +38,41 @@ func checkErasures(statuses []wireErasure, records []EvidenceRecord, under *tlog
 		return invalidProof("status", "the file has the status of a subject with no erased record")
 	}
 	return nil
+}
+
+// CheckStatuses verifies a response of POST /v1/proof/erasure under a trusted checkpoint, and returns
+// the statuses that it proves.
+func CheckStatuses(document []byte, under *tlog.Checkpoint) (map[erasure.SubjectID]erasure.Status, error) {
+	var w struct {
+		Erasures []wireErasure `json:"erasures"`
+	}
+	if err := decodeStrict(document, &w); err != nil {
+		return nil, invalidProof("document", "%w", err)
+	}
+	return proveStatuses(w.Erasures, under)
+}
+
+// proveStatuses verifies the inclusion of statuses, which must be in the order of their subjects.
+func proveStatuses(statuses []wireErasure, under *tlog.Checkpoint) (map[erasure.SubjectID]erasure.Status, error) {
+	proven := make(map[erasure.SubjectID]erasure.Status, len(statuses))
+	var previous []byte
+	for i := range statuses {
+		w := &statuses[i]
+		if w.Status == nil {
+			return nil, invalidProof("status", "erasure %d: a field is missing", i+1)
+		}
+		r, err := w.verify(under)
+		if err != nil {
+			return nil, invalidProof("status", "erasure %d: %w", i+1, err)
+		}
+		id, status, err := CheckStatus(&r, *w.Status)
+		if err != nil {
+			return nil, err
+		}
+		if bytes.Compare(previous, r.Key) >= 0 {
+			return nil, invalidProof("status", "erasure %d is out of order", i+1)
+		}
+		proven[id], previous = status, r.Key
+	}
+	return proven, nil
 }

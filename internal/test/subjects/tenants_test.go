@@ -102,6 +102,10 @@ func TestTenantsHaveSeparateSubjects(t *testing.T) {
 	admin.admin(200, "erase", "ann")
 	shop.want(200, "GET /v1/proof/erasure/"+shared)
 	clinic.want(404, "GET /v1/proof/erasure/"+shared)
+	size := admin.node.Ledger().NextSeq()
+	shop.want(200, askErasures(size, own)).has("erased_through")
+	shop.want(200, askErasures(size, shared)).has("erased_through")
+	clinic.want(200, askErasures(size, own, shared)).lacks("erased_through")
 }
 
 func TestTenantListsItsSubjectsInPages(t *testing.T) {

@@ -23,9 +23,15 @@ import (
 var people = flag.Int("people", 1000, "people whose events TestExpiry expires")
 
 const (
-	oldEventsPerPerson = 29
-	eventsPerBatch     = 100
+	eventsPerPerson = 29 // in each of two months
+	eventsPerBatch  = 100
+	actions         = 20
+	eventPrefix     = "shop/events/"
 )
+
+func eventsPerMonth() int { return *people * eventsPerPerson }
+
+func actionOf(n int) string { return fmt.Sprint("action-", n%actions) }
 
 // An auditLog is a ledger whose tenant shop keeps its events for one month. Its calendar starts in the
 // past, so that no entry is ever ahead of the clients' clocks.
@@ -35,12 +41,12 @@ type auditLog struct {
 	start time.Time // of the first month
 }
 
-// TestExpiry expires one month of an audit log while clients write and erase, and logs what that takes.
+// TestExpiry expires half of an audit log while clients write and erase, and logs what that takes.
 func TestExpiry(t *testing.T) {
 	l := startAuditLog(t)
-	l.writeEvents("old", *people*oldEventsPerPerson)
+	l.writeEvents("old", eventsPerMonth())
 	l.runJobOn(1, 1)
-	l.writeEvents("new", *people)
+	l.writeEvents("new", eventsPerMonth())
 	l.runJobOn(2, 1)
 	l.scribe("admin", "seal")
 	for _, endpoint := range l.endpoints {
@@ -53,9 +59,10 @@ func TestExpiry(t *testing.T) {
 	began := time.Now()
 	preview := l.expire("--dry-run").Preview
 	t.Logf("dry run: %.1f s", time.Since(began).Seconds())
-	if want := *people * oldEventsPerPerson; int(preview.DueValues) != want || int(preview.LaterValues) != *people {
+	if want := eventsPerMonth(); int(preview.DueValues) != want || int(preview.LaterValues) != want {
 		t.Fatalf("the dry run counts %+v, want %d values due", preview, want)
 	}
+	costs := l.measureReads()
 	l.measureClients("before the expiry", func() { time.Sleep(10 * time.Second) })
 	l.measureClients("during the expiry", func() {
 		if got := l.expire().Expired; got != *people {
@@ -66,8 +73,9 @@ func TestExpiry(t *testing.T) {
 	l.scribe("shop", "subject", "list")
 	t.Logf("the tenant's list of subjects: %.1f s", time.Since(began).Seconds())
 
-	l.wantEvents("old", *people*oldEventsPerPerson, true)
-	l.wantEvents("new", *people, false)
+	l.compareReads(costs, l.measureReads())
+	l.wantEvents("old", eventsPerMonth(), true)
+	l.wantEvents("new", eventsPerMonth(), false)
 	l.scribe("admin", "seal")
 	l.scribe(unlimited, "audit", "--verifier-key", "ledger.key", "--answers", "answers")
 	backUp(l.ledger)
@@ -123,9 +131,9 @@ func (l *auditLog) expire(flags ...string) client.TenantExpiry {
 func auditEvent(age string, n int) client.BatchOp {
 	return client.BatchOp{
 		Op:      client.OpPut,
-		Key:     fmt.Sprintf("shop/%s/%08d", age, n),
+		Key:     fmt.Sprintf("%s%s/%08d", eventPrefix, age, n),
 		Subject: fmt.Sprint("user-", n%*people),
-		Value:   fmt.Appendf(nil, `{"action":"action-%d","document":%d}`, n%20, n),
+		Value:   fmt.Appendf(nil, `{"action":%q,"document":%d}`, actionOf(n), n),
 	}
 }
 
@@ -147,7 +155,7 @@ func (l *auditLog) wantEvents(age string, count int, haveExpired bool) {
 	for c, limit := range map[*client.Client]int{l.writers["shop"]: count, l.reader("shop").Client: *people} {
 		began := time.Now()
 		n := 0
-		for e, err := range c.Range(l.ctx, client.RangeOptions{Prefix: "shop/" + age + "/", Limit: uint64(limit)}) {
+		for e, err := range c.Range(l.ctx, client.RangeOptions{Prefix: eventPrefix + age + "/", Limit: uint64(limit)}) {
 			testkit.NoError(l.t, err)
 			want := auditEvent(age, n)
 			if haveExpired {
@@ -183,7 +191,7 @@ func (l *auditLog) checkRehearsal() {
 	restored.scribe("admin", "tenant", "resume-expiry", "--yes")
 	// Its clock is correct, so the second month is due. The original must keep its own keys.
 	restored.scribe("expiry", "tenant", "expire", "--all")
-	l.wantEvents("new", *people, false)
+	l.wantEvents("new", eventsPerMonth(), false)
 	restored.nodes[0].Kill()
 }
 

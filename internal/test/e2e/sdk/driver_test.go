@@ -83,6 +83,7 @@ func TestSDK(t *testing.T) {
 		"resume":        sdkResume,
 		"lists":         sdkLists,
 		"bank":          sdkBank,
+		"expiry":        sdkExpiry,
 		"past-time":     sdkPastTime,
 		"forged":        func(t *testing.T) { sdkForged(t, false) },
 		"forged-json":   func(t *testing.T) { sdkForged(t, true) },
