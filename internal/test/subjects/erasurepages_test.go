@@ -66,9 +66,12 @@ func TestReadsProveErasuresTogether(t *testing.T) {
 	n.awaitIndex(n.connect(client.Options{}, nil).AddIndex(ctx, byClearCustomer()))
 	admin := n.as("root", "admin", "")
 	limited := admin.as("app", "writer", `,"prefixes":["t/"]`)
+	var ids []string
 	for i := range people {
-		admin.replayExpiry(admin.put(fmt.Sprint("t/", i), `{"customer":42,"n":1}`, fmt.Sprint("user-", i)))
+		ids = append(ids, admin.put(fmt.Sprint("t/", i), `{"customer":42,"n":1}`, fmt.Sprint("user-", i)))
 	}
+	firstExpiry := n.node.Ledger().NextSeq()
+	admin.replayExpiry(ids...)
 	admin.put("t/new", `{"customer":42,"n":1}`, "user-0")
 	end := n.node.Ledger().NextSeq()
 
@@ -86,20 +89,21 @@ func TestReadsProveErasuresTogether(t *testing.T) {
 			expiries++
 			return nil
 		}
-		text, err := describeList(c.Watch(ctx, client.WatchOptions{Prefix: "t/", From: new(uint64(0)), Until: end, Expired: count}), 0)
+		text, err := describeList(c.Watch(ctx, client.WatchOptions{Prefix: "t/", From: &firstExpiry, Until: end, Expired: count}), 0)
 		return fmt.Sprint(text, expiries), err
 	}
 	for name, test := range map[string]struct {
 		read     func(*client.Client) (string, error)
 		maxPages int32
 	}{
-		"query":          {query(client.QueryOptions{}), 1},
-		"query of keys":  {query(client.QueryOptions{KeysOnly: true}), 1},
+		"query": {query(client.QueryOptions{}), 1},
+		// With more results, an unlimited key gets a segment proof, which has erasures only with values.
+		"query of keys":  {query(client.QueryOptions{KeysOnly: true, Limit: 8}), 1},
 		"filtered query": {query(client.QueryOptions{Prefix: "t/new"}), 0},
 		"keys":           {list(client.RangeOptions{KeysOnly: true}), 1},
 		"reverse keys":   {list(client.RangeOptions{KeysOnly: true, Reverse: true}), 1},
 		"filtered range": {list(client.RangeOptions{Filter: &client.Filter{Op: client.OpDelete}}), 0},
-		"watch":          {watch, 1},
+		"expiry events":  {watch, 1},
 	} {
 		for _, reader := range []*caller{admin, limited} {
 			want, err := test.read(n.connect(client.Options{Key: reader.secret}, nil))

@@ -78,7 +78,10 @@ func (l *auditLog) eventReads(endpoint string) map[string]func(*client.Client) {
 			testkit.NoError(l.t, err)
 		},
 		"export": func(*client.Client) {
-			l.scribe("shop", "export", eventPrefix, "--subject-values", "--verifier-key", "ledger.key", "--endpoint", endpoint)
+			export := l.command("shop", "export", eventPrefix, "--verifier-key", "ledger.key", "--endpoint", endpoint)
+			export.Env = append(export.Env, "SCRIBE_CA_FILE=") // The proxy has no TLS.
+			export.Stderr = l.t.Output()
+			testkit.NoError(l.t, export.Run())
 		},
 	}
 }
