@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/security/verify"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -93,6 +94,20 @@ func (kp *keyProver) getTogether(
 		}
 	}
 	o := valueOptions{Consistency: consistency, acceptsMissingKey: true}
+	if len(omitted) > 1 && verify.IsEncrypted(found.selections[omitted[0]].record) {
+		// The pin may precede an expiry. The receipt for one value then advances it for the others.
+		first, err := kp.values.readSelected(ctx, via, &found.selections[omitted[0]], o)
+		if err != nil {
+			return nil, err
+		}
+		out.Values[omitted[0]] = first
+		omitted = omitted[1:]
+		if first.Erased {
+			if err := kp.values.markErased(ctx, via, found.selections); err != nil {
+				return nil, err
+			}
+		}
+	}
 	return out, proveEach(ctx, len(omitted), func(ctx context.Context, i int) (err error) {
 		at := omitted[i]
 		out.Values[at], err = kp.values.readSelected(ctx, via, &found.selections[at], o)
