@@ -56,6 +56,10 @@ func (c *erasureCounter) RoundTrip(r *http.Request) (*http.Response, error) {
 			return &http.Response{StatusCode: http.StatusNotFound, Body: http.NoBody, Request: r}, nil
 		}
 	}
+	if r.URL.Path == "/v1/watch" {
+		// A watch looks ahead only at the events that have arrived, so deliver them all together.
+		return liar{node: c.node, response: func(string, *message) {}}.RoundTrip(r)
+	}
 	return c.node.http.Transport.RoundTrip(r)
 }
 
@@ -74,6 +78,7 @@ func TestReadsProveErasuresTogether(t *testing.T) {
 	admin.replayExpiry(ids...)
 	admin.put("t/new", `{"customer":42,"n":1}`, "user-0")
 	end := n.node.Ledger().NextSeq()
+	admin.want(200, "GET /checkpoint?current=1") // Every pin then covers the expiries.
 
 	query := func(o client.QueryOptions) func(*client.Client) (string, error) {
 		o.Eq = []string{"42"}
