@@ -171,7 +171,7 @@ func (p *queryProver) needsContent(r *tlog.Record) bool {
 func (p *queryProver) completeFirst(ctx context.Context, remaining []tlog.Record, contents map[uint64]content) (_ *Entry, err error) {
 	r := &remaining[0]
 	c, hasContent := contents[r.Seq]
-	if !hasContent {
+	if !hasContent || !p.want.Values { // Without values, a segment proof does not show erasures.
 		if !p.needsContent(r) {
 			return entryOf(r), nil
 		}

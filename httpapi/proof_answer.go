@@ -93,16 +93,17 @@ func (h proofHandler) sendAnswer(c *call, opts ledger.AnswerOptions, began time.
 	} else if err != nil {
 		return err
 	}
-	switch v := facts.coverage; {
-	case !v.isOnlyErased():
-	case v.statusesEnd <= statement.Checkpoint.Size:
+	// An audit accepts only the erasures that the answer's checkpoint has.
+	isClaimEarly := facts.coverage.isOnlyErased() && facts.coverage.statusesEnd > statement.Checkpoint.Size
+	canRepeat := covered == 0 && !opts.Lagging
+	if canRepeat && (isClaimEarly || c.mayLackErasures(statement.Checkpoint.Size)) {
+		c.turn.end()
+		return h.sendAnswer(c, opts, began, h.backend.NextSeq()-1)
+	}
+	if facts.coverage.isOnlyErased() && !isClaimEarly {
 		if err := c.signOnlyErased(a, statement); err != nil {
 			return err
 		}
-	case covered == 0 && !opts.Lagging:
-		// An audit accepts only the erasures that the answer's checkpoint has.
-		c.turn.end()
-		return h.sendAnswer(c, opts, began, h.backend.NextSeq()-1)
 	}
 	if q.Kind == stateproof.AskQuery || q.Kind == stateproof.AskRange {
 		facts.addTo(c)

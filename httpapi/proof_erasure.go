@@ -37,7 +37,7 @@ func (h subjectHandler) proveErasure(c *call) error {
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	if isVisible, err := h.canSeeSubject(c, id); err != nil {
+	if isVisible, err := newPrivacyService(c).CanSee(id); err != nil {
 		return err
 	} else if !isVisible {
 		return noErasureRecorded()

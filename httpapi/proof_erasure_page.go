@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -93,7 +94,7 @@ func (h subjectHandler) buildErasures(c *call, r erasuresRequest) error {
 		return err
 	}
 	defer c.turn.end()
-	ids, err := h.selectVisibleSubjects(c, r.ids)
+	ids, err := newPrivacyService(c).SelectVisible(r.ids)
 	if err != nil {
 		return err
 	}
@@ -124,34 +125,6 @@ func (h subjectHandler) buildErasures(c *call, r erasuresRequest) error {
 	return nil
 }
 
-// selectVisibleSubjects returns the ids for which canSeeSubject holds, with one search for all of
-// them. The call must have been admitted as a scan.
-func (h subjectHandler) selectVisibleSubjects(c *call, ids []erasure.SubjectID) ([]erasure.SubjectID, error) {
-	tenant := c.auth.tenant()
-	if tenant == "" {
-		return ids, nil
-	}
-	var visible, unrecorded []erasure.SubjectID
-	for _, id := range ids {
-		if h.findRecordedTenant(c, id) == tenant {
-			visible = append(visible, id)
-		} else {
-			unrecorded = append(unrecorded, id)
-		}
-		if err := c.turn.yield(); err != nil {
-			return nil, err
-		}
-	}
-	found, err := searchCallerKeys(c, h.backend).find(unrecorded)
-	if err != nil {
-		return nil, err
-	}
-	for id := range found {
-		visible = append(visible, id)
-	}
-	return visible, nil
-}
-
 // findErasureAsOf returns the entry with a subject's newest status among the first size entries, or
 // nil if no such status records an erasure.
 func findErasureAsOf(r EntryReader, id erasure.SubjectID, size uint64) (*ledger.Entry, error) {
@@ -167,4 +140,20 @@ func findErasureAsOf(r EntryReader, id erasure.SubjectID, size uint64) (*ledger.
 		return nil, err
 	}
 	return e, nil
+}
+
+// mayLackErasures reports whether a proof has omitted an erased value, and the ledger has a status after
+// the proof's checkpoint. The client could then need a request for each such value. Other reads do not
+// wait for a signature because of an erasure.
+func (c *call) mayLackErasures(checkpointSize uint64) bool {
+	if !c.subjects.hasOmittedErased {
+		return false
+	}
+	statuses := &ledger.Selection{Spans: []ledger.KeySpan{ledger.KeySpan(stateproof.PrefixSpan(system.StatusPrefix))}}
+	it, err := c.backend.Entries(ledger.EntriesOptions{From: checkpointSize, Only: statuses, KeysOnly: true})
+	if err != nil {
+		return false
+	}
+	defer it.Close()
+	return it.Next()
 }

@@ -103,14 +103,32 @@ func (h proofHandler) proveState(c *call) error {
 	if node, ok := h.backend.(capability.WriteCounter); ok && opts.Following > 0 {
 		node.CountWaitingWrites(opts.Following)
 	}
-	p, err := h.buildStateProof(c, prover, opts, c.read.signedCheckpointFor)
+	p, checkpointSize, err := h.buildWithValues(c, prover, opts)
+	if err == nil && !opts.Lagging && c.mayLackErasures(checkpointSize) {
+		opts.AtLeast = h.backend.NextSeq()
+		p, _, err = h.buildWithValues(c, prover, opts)
+	}
 	if err != nil {
-		return stateProofError(err)
+		return err
 	}
 	if len(opts.Ranges) > 0 {
 		new(listFacts).addTo(c)
 	}
-	return sendStateProof(c, p)
+	return c.sendProof(stateproof.MediaType, p.Append)
+}
+
+// buildWithValues returns a completed proof, and the size of its checkpoint.
+func (h proofHandler) buildWithValues(c *call, prover StateProver, opts ledger.StateProofOptions) (*ledger.StateProof, uint64, error) {
+	var checkpointSize uint64
+	p, err := h.buildStateProof(c, prover, opts, func(seq uint64) (sign.Signed, error) {
+		signed, err := c.read.signedCheckpointFor(seq)
+		checkpointSize = signed.Size
+		return signed, err
+	})
+	if err != nil {
+		return nil, 0, stateProofError(err)
+	}
+	return p, checkpointSize, c.completeProof(p)
 }
 
 // parseFollowing returns how many entries after the state of size asOf are requested and exist.
@@ -235,6 +253,7 @@ func (d *decrypter) provenValues(puts []ledger.Entry) ([]stateproof.Value, error
 		if err != nil {
 			return nil, err
 		}
+		d.hasOmittedErased = d.hasOmittedErased || v.isErased
 		if v.isDecrypted() {
 			values = append(values, stateproof.Value{Seq: e.Seq, Subject: v.Subject, Salt: v.Salt[:], Data: v.Value})
 		}

@@ -89,6 +89,8 @@ type decrypter struct {
 	isLate    bool // a part of the response was sent after the request's read barrier
 	hasMissed bool // a key was read from the key store since the last read-ahead
 	ahead     int  // the size of the last read-ahead
+
+	hasOmittedErased bool // a proof lacks a value because it is erased
 }
 
 // applies reports whether e is encrypted, and must not be sent as it is stored.

@@ -6,7 +6,6 @@ import (
 	"net/http"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/privacy"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -70,11 +69,6 @@ type privacyTurn struct{ c *call }
 func (t privacyTurn) Admit() error { return t.c.admitScan() }
 func (t privacyTurn) Yield() error { return t.c.turn.yield() }
 func (t privacyTurn) End()         { t.c.turn.end() }
-
-// canSeeSubject reports whether the caller may learn the status of a subject.
-func (h subjectHandler) canSeeSubject(c *call, id erasure.SubjectID) (bool, error) {
-	return newPrivacyService(c).CanSee(id)
-}
 
 // privacyProblem converts an error of package privacy to a problem, or returns nil.
 func privacyProblem(err error) *problem {

@@ -89,6 +89,34 @@ func (s *Service) CanSee(id erasure.SubjectID) (isVisible bool, err error) {
 	return found[id], err
 }
 
+// SelectVisible returns the ids for which CanSee holds, with one search for all of them. The turn must
+// have been admitted.
+func (s *Service) SelectVisible(ids []erasure.SubjectID) ([]erasure.SubjectID, error) {
+	tenant := s.callerTenant()
+	if tenant == "" {
+		return ids, nil
+	}
+	var visible, unrecorded []erasure.SubjectID
+	for _, id := range ids {
+		if s.findRecordedTenant(id) == tenant {
+			visible = append(visible, id)
+		} else {
+			unrecorded = append(unrecorded, id)
+		}
+		if err := s.Turn.Yield(); err != nil {
+			return nil, err
+		}
+	}
+	found, err := s.SearchCallerKeys().Find(unrecorded)
+	if err != nil {
+		return nil, err
+	}
+	for id := range found {
+		visible = append(visible, id)
+	}
+	return visible, nil
+}
+
 // Describe returns the status of an identified subject, with the holds that cover it.
 func (s *Service) Describe(ctx context.Context, target *Target) (out Description, _ error) {
 	d, err := s.Keys.Describe(ctx, target.ID)

@@ -101,9 +101,8 @@ func TestReadsProveErasuresTogether(t *testing.T) {
 		read     func(*client.Client) (string, error)
 		maxPages int32
 	}{
-		"query": {query(client.QueryOptions{}), 1},
-		// With more results, an unlimited key gets a segment proof, which has erasures only with values.
-		"query of keys":  {query(client.QueryOptions{KeysOnly: true, Limit: 8}), 1},
+		"query":          {query(client.QueryOptions{}), 1},
+		"query of keys":  {query(client.QueryOptions{KeysOnly: true}), 1},
 		"filtered query": {query(client.QueryOptions{Prefix: "t/new"}), 0},
 		"keys":           {list(client.RangeOptions{KeysOnly: true}), 1},
 		"reverse keys":   {list(client.RangeOptions{KeysOnly: true, Reverse: true}), 1},

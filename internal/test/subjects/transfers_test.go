@@ -269,7 +269,11 @@ func TestSubmitTransfersStopsInAnOutage(t *testing.T) {
 	c := startNode(t).connect(client.Options{}, transportFunc(func(*http.Request) (*http.Response, error) {
 		return nil, io.ErrUnexpectedEOF
 	}))
-	results, err := c.SubmitTransfers(t.Context(), slices.Repeat([]client.Transfer{toShop("1", 1)}, 257))
+	var list []client.Transfer
+	for i := range 257 {
+		list = append(list, toShop(fmt.Sprint(i), 1))
+	}
+	results, err := c.SubmitTransfers(t.Context(), list)
 	testkit.NoError(t, err)
 	for i, result := range results {
 		isSkipped := strings.Contains(fmt.Sprint(result.Err), "was not sent")

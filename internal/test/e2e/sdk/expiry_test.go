@@ -110,9 +110,6 @@ func expireEveryOtherEvent(t *testing.T, admin *ledgerReader) {
 		expired := client.SubjectStatus{ID: v.SubjectID, ErasedThrough: erasure.Status{}.ExpiredThrough(0).Erased}
 		_, err = admin.ReplaySubject(t.Context(), expired)
 		testkit.NoError(t, err)
-		// A receipt waits for a checkpoint that covers the expiry. A read before that takes more requests.
-		_, err = admin.ErasureReceipt(t.Context(), v.SubjectID)
-		testkit.NoError(t, err)
 	}
 }
 
