@@ -132,6 +132,12 @@ func (f *erasureFinder) findErased(ctx context.Context, r *tlog.Record, upcoming
 	return content{Erased: true, Expired: status.IsExpiry()}, nil
 }
 
+// completes reports whether c, a result of findErased, leaves nothing to fetch. A read without values
+// only asks whether the value is erased, which a server could deny in a list as well.
+func (f *erasureFinder) completes(c content, wantsValue bool) bool {
+	return c.Erased || (!wantsValue && !f.isDeclined)
+}
+
 // keysOf yields the encryption keys of the records that the read wants. It skips those whose values
 // are in s, which may be nil.
 func (f *erasureFinder) keysOf(records []tlog.Record, s *provenState) iter.Seq[erasure.KeyID] {

@@ -59,11 +59,11 @@ func (p pageReader) completeFirst(ctx context.Context, records []tlog.Record) (*
 		return nil, nil
 	}
 	c, err := p.erasures.findErased(ctx, r, p.erasures.keysOf(records, p.state))
-	if err != nil || !c.Erased {
+	if err != nil || !p.erasures.completes(c, p.values) {
 		return nil, err
 	}
 	e, err := p.state.entryOf(r, false)
-	e.Erased, e.Expired = true, c.Expired
+	e.Erased, e.Expired = c.Erased, c.Expired
 	return e, err
 }
 

@@ -179,8 +179,9 @@ func (p *queryProver) completeFirst(ctx context.Context, remaining []tlog.Record
 		if err != nil {
 			return nil, err
 		}
+		hasContent = p.erasures.completes(c, p.want.Values)
 	}
-	if hasContent || c.Erased {
+	if hasContent {
 		e := entryOf(r)
 		e.Value, e.HasValue, e.Subject, e.Salt, e.Erased = c.Value, p.want.Values && !c.Erased, c.Subject, c.Salt, c.Erased
 		e.Expired = c.Expired

@@ -96,7 +96,8 @@ func (h proofHandler) sendAnswer(c *call, opts ledger.AnswerOptions, began time.
 	// An audit accepts only the erasures that the answer's checkpoint has.
 	isClaimEarly := facts.coverage.isOnlyErased() && facts.coverage.statusesEnd > statement.Checkpoint.Size
 	canRepeat := covered == 0 && !opts.Lagging
-	if canRepeat && (isClaimEarly || c.mayLackErasures(statement.Checkpoint.Size)) {
+	needsErasures := c.subjects.hasOmittedErased || (q.Kind == stateproof.AskQuery && !q.Values)
+	if canRepeat && (isClaimEarly || (needsErasures && c.hasStatusesAfter(statement.Checkpoint.Size))) {
 		c.turn.end()
 		return h.sendAnswer(c, opts, began, h.backend.NextSeq()-1)
 	}

@@ -142,13 +142,10 @@ func findErasureAsOf(r EntryReader, id erasure.SubjectID, size uint64) (*ledger.
 	return e, nil
 }
 
-// mayLackErasures reports whether a proof has omitted an erased value, and the ledger has a status after
-// the proof's checkpoint. The client could then need a request for each such value. Other reads do not
-// wait for a signature because of an erasure.
-func (c *call) mayLackErasures(checkpointSize uint64) bool {
-	if !c.subjects.hasOmittedErased {
-		return false
-	}
+// hasStatusesAfter reports whether the ledger has a status that a checkpoint lacks. A client that needs
+// proofs of erasure would then send a request for each value, so its read gets a later checkpoint. Other
+// reads do not wait for a signature because of an erasure.
+func (c *call) hasStatusesAfter(checkpointSize uint64) bool {
 	statuses := &ledger.Selection{Spans: []ledger.KeySpan{ledger.KeySpan(stateproof.PrefixSpan(system.StatusPrefix))}}
 	it, err := c.backend.Entries(ledger.EntriesOptions{From: checkpointSize, Only: statuses, KeysOnly: true})
 	if err != nil {

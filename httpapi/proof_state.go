@@ -104,7 +104,7 @@ func (h proofHandler) proveState(c *call) error {
 		node.CountWaitingWrites(opts.Following)
 	}
 	p, checkpointSize, err := h.buildWithValues(c, prover, opts)
-	if err == nil && !opts.Lagging && c.mayLackErasures(checkpointSize) {
+	if err == nil && !opts.Lagging && c.subjects.hasOmittedErased && c.hasStatusesAfter(checkpointSize) {
 		opts.AtLeast = h.backend.NextSeq()
 		p, _, err = h.buildWithValues(c, prover, opts)
 	}

@@ -147,7 +147,7 @@ var layers = []map[string]string{
 		"httpapi": `access admission capability checklist clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter listwire logflow
 			identity index integer ledger manifest merkle metricset nodeapi objstore percent position privacy quota request retention runbook sign stateproof subject system threshold tlog trust vfs`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
-			segfile sign sstable stateproof system tlog trust vfs`,
+			segfile sign sstable stateproof system tlog trust vfs wire`,
 		"internal/admin/auditfeed": "client merkle sstable tlog",
 		"internal/admin/books":     "client humanize integer",
 		"internal/admin/bulk":      "access client datafile erasure history integer tlog vfs",

@@ -88,7 +88,7 @@ def test_no_decline_follows_an_unknown_transfer(wallet: Wallet) -> None:
     ("status", "code", "want", "attempts"),
     [
         (503, "key_store_unavailable", "applied", 2),
-        (502, "cold_unavailable", "applied", 4),
+        (502, "cold_unavailable", "applied", 3),
         (507, "disk_full", "unknown", 1),
     ],
 )

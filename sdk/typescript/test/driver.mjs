@@ -45,7 +45,8 @@ async function fetchOf(r) {
 
 function entryOf(entry) {
   if (!entry) return null;
-  const { keyBytes, seq, op, value, contentType, batch } = entry;
+  const { keyBytes, seq, op, contentType, batch } = entry;
+  const value = entry.erased ? undefined : entry.value;
   return {
     key: encode(keyBytes),
     seq,

@@ -4,12 +4,14 @@ package sdk
 
 import (
 	"fmt"
+	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -55,9 +57,15 @@ func sdkExpiry(t *testing.T) {
 	admin := newLedgerReader(t, client.Options{Key: adminKey}, node.URL(""))
 	tenantKey := admin.addKey(t, client.AccessKey{Name: "shop", Tenant: "shop"})
 	writeEvents(t, admin)
-	relay := &listRelay{next: httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: node.Addr})}
-	relay.begin(listFault{})
-	server := httptest.NewServer(relay)
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: node.Addr})
+	var count atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// Whether a read needs tiles depends on the entries that earlier reads have appended.
+		if !strings.HasPrefix(r.URL.Path, "/tile/") {
+			count.Add(1)
+		}
+		proxy.ServeHTTP(w, r)
+	}))
 	defer server.Close()
 
 	before := make(map[string]int32) // requests, by language, access key and read
@@ -66,9 +74,9 @@ func sdkExpiry(t *testing.T) {
 			for readName, read := range eventReads(t.TempDir()) {
 				// A new client remembers no erasure.
 				d.open(sdkRequest{"verify": verify, "access_key": secret}, server.URL)
-				relay.requests.Store(0)
+				count.Store(0)
 				d.wantEvents(read, wantValues)
-				requests := relay.requests.Load()
+				requests := count.Load()
 				name := strings.Join([]string{d.name, keyName, readName}, ", ")
 				if wantValues == eventCount {
 					before[name] = requests
