@@ -37,15 +37,22 @@ func (v *coverage) appendFields(dst []byte) []byte {
 	return strconv.AppendBool(append(dst, `,"uncovered_exact":`...), v.isExact)
 }
 
+type countOptions struct {
+	isAtCheckpoint bool // a checkpoint ends with the query's state
+	isForFile      bool // the result is kept as evidence, so it must not depend on a time limit
+}
+
 // countUncovered counts the documents that iq can see and that have a row in one of the spans. If all
-// are erased up to the limit of the count, it also finds out whether the others are. isAtCheckpoint
-// states that a checkpoint ends at iq.AsOf.
-func countUncovered(c *call, iq ledger.IndexQuery, spans []index.Span, isAtCheckpoint bool) (*coverage, error) {
+// are erased up to the limit of the count, it also finds out whether the others are.
+func countUncovered(c *call, iq ledger.IndexQuery, spans []index.Span, o countOptions) (*coverage, error) {
 	if err := c.admitScan(); err != nil {
 		return nil, err
 	}
 	v := &coverage{isExact: true}
-	finder := newErasedFinder(c, isAtCheckpoint || iq.AsOf+1 == iq.Size)
+	finder := &erasedFinder{c: c, isBetweenWrites: o.isAtCheckpoint || iq.AsOf+1 == iq.Size, isOverdue: c.startPageTimer()}
+	if o.isForFile {
+		finder.isOverdue = func() bool { return c.req.Context().Err() != nil }
+	}
 	iq.KeysOnly, iq.Reverse, iq.OnSiblings, iq.MaxWork = true, false, nil, ledger.MaxUncoveredWork/len(spans)
 	for _, span := range spans {
 		iq.Span, iq.Reach = span, span

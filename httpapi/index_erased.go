@@ -80,10 +80,6 @@ type erasedFinder struct {
 	statusesEnd     uint64 // as in coverage
 }
 
-func newErasedFinder(c *call, isBetweenWrites bool) *erasedFinder {
-	return &erasedFinder{c: c, isBetweenWrites: isBetweenWrites, isOverdue: c.startPageTimer()}
-}
-
 // isErased reports whether a status is known to erase the value of e. A missing key is no erasure.
 func (f *erasedFinder) isErased(e *ledger.Entry) bool {
 	envelope, isEncrypted := erasure.ParseEnvelope(e.ContentType)

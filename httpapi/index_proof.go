@@ -90,7 +90,7 @@ func (r *indexProofRequest) countErased() (err error) {
 		return nil
 	}
 	r.facts.coverage, err = countUncovered(r.c, ledger.IndexQuery{Index: o.Definition, Supplement: r.supplement,
-		Size: size, AsOf: cmp.Or(o.AtMost, size) - 1, History: o.History, Yield: r.c.turn.yield}, o.Reach.Uncovered, false)
+		Size: size, AsOf: cmp.Or(o.AtMost, size) - 1, History: o.History, Yield: r.c.turn.yield}, o.Reach.Uncovered, countOptions{})
 	return err
 }
 
@@ -314,7 +314,7 @@ func (r *indexProofRequest) extractOptions() (ledger.QueryExtractOptions, error)
 	if !r.supplement.Exists || !r.isWhole(o.Span) {
 		return opts, nil
 	}
-	count, err := countUncovered(r.c, opts.Query, reach.Uncovered, false)
+	count, err := countUncovered(r.c, opts.Query, reach.Uncovered, countOptions{isForFile: r.held == nil})
 	if err != nil {
 		return opts, err
 	}

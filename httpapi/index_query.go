@@ -91,7 +91,7 @@ func (h listHandler) queryIndex(c *call, q *query, send listSink) error {
 	if !x.Supplement.Exists {
 		p.coverage = new(coverage)
 	} else if start.from == nil {
-		if p.coverage, err = countUncovered(c, iq, reach.Uncovered, false); err != nil {
+		if p.coverage, err = countUncovered(c, iq, reach.Uncovered, countOptions{}); err != nil {
 			return err
 		}
 	}

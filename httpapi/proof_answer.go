@@ -161,7 +161,7 @@ func (h proofHandler) prepareQuery(c *call, opts *ledger.AnswerOptions, facts *l
 		if !x.Supplement.Exists || len(q.Cursor) > 0 {
 			return page, nil
 		}
-		count, err := countUncovered(c, page.Query, reach.Uncovered, q.AsOf == 0 && !q.ByTime)
+		count, err := countUncovered(c, page.Query, reach.Uncovered, countOptions{isAtCheckpoint: q.AsOf == 0 && !q.ByTime})
 		if err == nil {
 			page.Uncovered, page.IsExact, facts.coverage = uint64(count.uncovered), count.isExact, count
 		}

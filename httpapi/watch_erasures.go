@@ -209,5 +209,8 @@ func (w *watchStream) sendErasure(event *erasureEvent) error {
 	w.out.buf = append(append(w.out.buf, line...), '\n')
 	w.addResumeID(resumePoint{Position: event.after, tagged: true}) // also ends a Server-Sent Event
 	w.next, w.unsent = event.Seq+1, true
+	if event.Expired && len(w.out.buf) < watchChunkSize {
+		return nil // Expiries come in thousands, and a client proves together those that arrive together.
+	}
 	return w.flushChunk()
 }
