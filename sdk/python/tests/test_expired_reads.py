@@ -2,8 +2,11 @@
 
 import asyncio
 import json
+import os
+from base64 import b64encode
 from collections.abc import Callable, Iterable
 from functools import partial
+from pathlib import Path
 from typing import Any
 
 import httpx
@@ -25,7 +28,7 @@ from scribe_ledger import (
 )
 from scribe_ledger._transport import Transport
 from scribe_ledger._wire import Request, Response
-from scribe_ledger.testing import Node
+from scribe_ledger.testing import Node, run_node
 
 # The fixtures of a protected node.
 node = lifecycle.node
@@ -81,6 +84,7 @@ def test_requests(
         "history": lambda c: c.history(f"{name}/h"),
         "entries": lambda c: c.entries(prefix, from_seq=first),
         "query": lambda c: c.query(name),
+        "query keys": lambda c: c.query(name, keys_only=True),
         "watch": lambda c: c.watch(prefix, from_seq=first, limit=COUNT),
     }
 
@@ -96,6 +100,12 @@ def test_requests(
     for kind in reads:
         assert count_requests(kind, COUNT // 2) <= 2 * before[kind], sent
         assert [t for t in sent if t.startswith((ROUTE, "/v1/kv/"))] == [ROUTE], kind
+
+    with monkeypatch.context() as older_node:
+        older_node.setattr(
+            "scribe_ledger._erasure_prover.ErasureProver._lacks_route", lambda _: True
+        )
+        count_requests("query keys", COUNT // 2)
 
     admin.put(f"{name}/end", "a")
     with connect() as client:
@@ -116,6 +126,32 @@ def test_requests(
     sent.clear()
     assert asyncio.run(count_expired()) == COUNT // 2
     assert sent.count(ROUTE) == 3
+
+
+def test_query_with_missing_keys(tmp_path: Path) -> None:
+    config = tmp_path / "scribe.toml"
+    config.write_text(f"[erasure]\ndir = '{tmp_path / 'keys'}'\n")
+    flags = [f"--config={config}"]
+    for kind, text in ("admin", ADMIN.encode()), ("master", b64encode(os.urandom(32))):
+        (tmp_path / kind).touch(0o600)
+        (tmp_path / kind).write_bytes(text)
+        flags.append(f"--{kind}-key-file={tmp_path / kind}")
+    with run_node(*flags) as node, Client(node.url, access_key=ADMIN) as admin:
+        admin.create_tenant("acme")
+        secrets = ADMIN, admin.issue_access_key("acme", tenant="acme")
+        admin.add_index("n", prefix="acme/", fields=["n"], clear=["n"])
+        admin.batch([Put(f"acme/{i}", json={"n": 1}, subject="ann") for i in range(9)])
+        for key in (tmp_path / "keys" / "subjects").glob("*/*/*"):
+            key.unlink()
+        admin.put("acme/9", json={"n": 2})
+        # The larger page lacks too many values for a state proof.
+        for route, page_size in ("sweep", 5), ("loss", 10):
+            httpx.post(f"{node.url}/v1/admin/keystore/{route}", auth=("", ADMIN)).raise_for_status()
+            for secret in secrets:
+                with Client(node.url, verify=node.verifier_key, access_key=secret) as client:
+                    *missing, last = client.query("n", page_size=page_size)
+                assert [(e.key_missing, e.lost) for e in missing] == [(True, route == "loss")] * 9
+                assert last.json() == {"n": 2}
 
 
 def test_forged_or_missing_proofs(

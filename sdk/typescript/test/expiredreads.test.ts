@@ -1,6 +1,6 @@
 // What reads cost, and what they report, when many values have expired.
 
-import { readFileSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import {
   Client,
@@ -37,6 +37,7 @@ const READS: Record<string, Read> = {
   keysOnly: (c) => collect(c.range({ prefix, keysOnly: true })),
   entries: (c) => collect(c.entries({ prefix })),
   query: (c) => collect(c.query("early")),
+  keysOnlyQuery: (c) => collect(c.query("early", { keysOnly: true })),
   pastQuery: (c) => collect(c.query("early", { asOf })),
   watch: (c) => collect(c.watch({ prefix, from: 0, limit: COUNT })),
   evidence: async (c) => (await c.evidence({ prefix })).records,
@@ -127,6 +128,13 @@ describe.each(ROLES)("with the access key of the %s", (role) => {
     );
   });
 
+  test("a query without values marks expiries if the node lacks the route", async () => {
+    const client = connect(role, async (url, init) =>
+      PAGE_ROUTE.test(url) ? Response.json({}, { status: 404 }) : fetch(url, init),
+    );
+    expect((await READS.keysOnlyQuery(client)).map((entry) => entry?.expired)).toEqual(areExpired);
+  });
+
   test.each([200, 404])("receipts replace an empty response with status %d", async (status) => {
     const client = connect(role, async (url, init) =>
       PAGE_ROUTE.test(url) ? Response.json({ erasures: [] }, { status }) : fetch(url, init),
@@ -163,5 +171,27 @@ describe("an index that is added after the expiry", () => {
     });
     const { claim } = await client.evidence({ index: "opaque", eq: "paid" });
     expect(claim.coverage.onlyErased).toBeUndefined();
+  });
+});
+
+describe("after the remaining encryption keys have disappeared", () => {
+  beforeAll(async () => {
+    rmSync(join(ledger.dir, "data", "subject-keys", "subjects"), { recursive: true });
+    await admin.putJson(`${prefix}plain`, { action: "sent" });
+  });
+
+  // The larger page lacks too many values for a state proof.
+  test.each([
+    ["sweep", 10],
+    ["loss", 100],
+  ])("a query marks their results after a %s", async (route, pageSize) => {
+    const headers = { authorization: `Bearer ${accessKeys.admin}` };
+    await fetch(`${ledger.url}/v1/admin/keystore/${route}`, { method: "POST", headers });
+    const missing = { keyMissing: true, lost: route === "loss" };
+    for (const role of ROLES) {
+      const results = await collect(connect(role).query("early", { pageSize }));
+      expect(results.pop()?.json()).toEqual({ action: "sent" });
+      expect(results).toMatchObject(areExpired.map((expired) => (expired ? { expired } : missing)));
+    }
   });
 });

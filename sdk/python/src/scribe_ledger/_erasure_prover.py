@@ -52,7 +52,13 @@ class ErasureProver:
     async def find_erased(
         self, records: Iterable[Record], consistency: Consistency
     ) -> dict[int, SubjectClaim]:
-        """Return the claims of the proven records whose values are provably erased, by seq.
+        """Return the claims of the proven records whose values are provably erased, by seq."""
+        return await self.ask_erased(records, consistency) or {}
+
+    async def ask_erased(
+        self, records: Iterable[Record], consistency: Consistency
+    ) -> dict[int, SubjectClaim] | None:
+        """Like `find_erased`, but return None if the server declines.
 
         A status from before the pin is fetched again, because an erasure may have followed an
         expiry.
@@ -65,7 +71,7 @@ class ErasureProver:
         for start in range(0, len(outdated), _SUBJECTS_PER_REQUEST):
             subject_ids = outdated[start : start + _SUBJECTS_PER_REQUEST]
             if not await self._update(pin, subject_ids, consistency):
-                return {}
+                return None
         claims = {}
         for seq, envelope in envelopes.items():
             erased_through = self._get(pin, envelope.subject_id).erased_through

@@ -6,22 +6,23 @@ from datetime import datetime
 from ._answers import Answers
 from ._consistency import Consistency
 from ._cursor import ROW, current_trail, following
-from ._errors import ScribeError, UnprovableError, VerificationError, require
+from ._errors import ScribeError, ServerError, UnprovableError, VerificationError, require
 from ._indexes import OnCoverage
 from ._proof_choice import CONSENTED_ANSWER, Choice, point_of
 from ._proof_driver import Declined, ProofDriver, Refusals, explaining_denials
 from ._proofs.answer import SignedAnswer
 from ._proofs.binary import Question
-from ._proofs.envelope import SubjectClaim
+from ._proofs.envelope import NO_SUBJECT, SubjectClaim
 from ._proofs.query import Answer
 from ._proofs.record import Record
+from ._proofs.statement import Rows
 from ._proofs.stateproof import ShownEntries
 from ._query_pages import QueryPages, QueryRequest, open_results
 from ._reads import Entries, Listing, Period, Reads
 from ._results import Entry, IndexCoverage, Proven
 from ._size_prover import SizeProver
 from ._subjects import Subjects
-from ._values import read_value
+from ._values import MISSING_KEY_CODES, read_listed, read_value
 from ._wire import Params
 
 _REPLACED = "the index was replaced during the query"
@@ -89,9 +90,12 @@ class ProvenQueries:
             trail.begin_page(ROW, rest.cursor, may_repeat="distinct" not in trail.facts)
             new = [record for record in page.results if record.seq not in returned]
             returned.update(record.seq for record in new)
-            results = self._list_results(
-                page.shown, new, proven, question.values, needed, consistency
-            )
+            if question.values:
+                rows = open_results(page.shown, new, values=True)
+                rows = await self._pages.mark_erased(rows, needed, consistency)
+                results = self._list_values(page.shown, rows, proven, needed, consistency)
+            else:
+                results = self._list_keys(page.shown, new, proven, needed, consistency)
             async for entry in results:
                 yield entry
             if not page.has_more or not first.shown.size:
@@ -103,22 +107,38 @@ class ProvenQueries:
             if page.supplement != first.supplement:
                 raise ScribeError(_REBUILT)
 
-    async def _list_results(
+    async def _list_keys(
         self,
-        shown: ShownEntries,
+        shown: ShownEntries | None,
         records: list[Record],
         proven: Proven,
-        values: bool,
         needed: Period,
         consistency: Consistency,
     ) -> Entries:
-        rows = open_results(shown, records, values)
-        if values:
-            rows = await self._pages.mark_erased(rows, needed, consistency)
+        """Yield the results of a page without values, whose proof shows no erasures."""
+        erased = await self._subjects.erasures.ask_erased(filter(needed.has, records), consistency)
+        for record in records:
+            if erased is None and record.envelope and needed.has(record):
+                yield await read_listed(
+                    self._subjects, self._reads, record, proven, consistency, keys_only=True
+                )
+                continue
+            claim = erased.get(record.seq, NO_SUBJECT) if erased else NO_SUBJECT
+            batch = shown.proof.find_batch(record.seq) if shown else None
+            yield record.to_entry(None, proven, claim, batch=batch)
+
+    async def _list_values(
+        self,
+        shown: ShownEntries | None,
+        rows: Rows,
+        proven: Proven,
+        needed: Period,
+        consistency: Consistency,
+    ) -> Entries:
         may_ask_again = True
         for i in range(len(rows)):
             record, value, claim = rows[i]
-            needs_value = values and needed.has(record)
+            needs_value = needed.has(record)
             entry = await self._to_result(
                 record, value, claim, proven, needs_value, shown, consistency
             )
@@ -166,15 +186,19 @@ class ProvenQueries:
             require(continues, "a page does not continue the previous one")
             trail.begin_page(ROW, edge, may_repeat=any(row.has_siblings for row in proof.matches))
             by_seq = {row[0].seq: row for row in page.rows}
+            rows: Rows = []
             for row in proof.matches[:: -1 if reverse else 1]:
                 if row.seq not in returned:
-                    record, value, claim = by_seq[row.seq]
-                    needs_value = request.values and needed.has(record)
-                    yield await self._to_result(
-                        record, value, claim, proven, needs_value, page.state, consistency
-                    )
+                    rows.append(by_seq[row.seq])
                 if row.has_siblings:
                     returned.add(row.seq)
+            if request.values:
+                results = self._list_values(page.state, rows, proven, needed, consistency)
+            else:
+                records = [record for record, _, _ in rows]
+                results = self._list_keys(page.state, records, proven, needed, consistency)
+            async for entry in results:
+                yield entry
             if (edge := getattr(proof.covered, far)) == getattr(first.span, far):
                 return
             # The limit also counts documents that no longer match, and there may be many of those.
@@ -222,6 +246,13 @@ class ProvenQueries:
         batch = state.proof.find_batch(record.seq) if state else None
         if not needs_value or value is not None or claim.erased:
             return record.to_entry(value, proven, claim, batch=batch)
-        entry = await read_value(self._subjects, self._reads, record, proven, consistency)
+        try:
+            entry = await read_value(self._subjects, self._reads, record, proven, consistency)
+        except ServerError as error:
+            if error.code not in MISSING_KEY_CODES:
+                raise
+            entry = await read_listed(
+                self._subjects, self._reads, record, proven, consistency, keys_only=False
+            )
         entry = replace(entry, batch=batch)
         return entry if record.plain_type else replace(entry, content_type="")

@@ -35,7 +35,7 @@ from ._streams import Spool
 from ._subjects import Subjects
 from ._transport import Transport
 from ._unreadable_times import UnreadableTimes
-from ._values import check_read, join_values, read_value, to_value
+from ._values import MISSING_KEY_CODES, check_read, join_values, read_value, to_value
 from ._watch import ErasureCallbacks, Events, watch
 from ._wire import ANY_BYTES, Params
 
@@ -294,7 +294,7 @@ class ProvenReads(Reads):
             newest = newest or await self._keys.prove_version(key, size - 1, consistency)
             return await self._load_value(newest, consistency, None)
         except ServerError as error:
-            if error.code not in ("subject_key_missing", "subject_key_lost", "corrupt"):
+            if error.code not in MISSING_KEY_CODES:
                 raise
             versions = self.history(key, size - 1, Listing(limit=1), consistency)
             async with aclosing(versions):

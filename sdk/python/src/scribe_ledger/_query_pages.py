@@ -1,14 +1,14 @@
 """Proves the rows of an index, one page at a time, with a state proof or a segment proof."""
 
 from collections.abc import Awaitable, Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import TypeVar
 
 from ._consistency import LINEARIZABLE, Consistency
 from ._coverage import Coverage, Covered
 from ._erasure_prover import ErasureProver
-from ._errors import UnprovableError, require
+from ._errors import ServerError, UnprovableError, require
 from ._evidence import MAX_EVIDENCE_BYTES
 from ._indexes import search_params
 from ._proof_choice import SEGMENTS, Choice, point_of
@@ -33,6 +33,7 @@ from ._results import Proven
 from ._retired import repeat_if_retired
 from ._state_prover import StateProver
 from ._trust import Trust
+from ._values import MISSING_KEY_CODES
 from ._wire import Params
 
 # The most values of a page that are read one by one. A segment proof has all values and erasures.
@@ -139,7 +140,7 @@ class QueryPages:
     ) -> QueryPage:
         async def attempt(choice: Choice) -> QueryPage | Declined:
             if choice.proof == "segments":
-                return await self._fetch_document(choice, request, at_least, consistency)
+                return await self._fetch_segments(choice, request, at_least, consistency)
             return await self._fetch_state(choice, request, at_least, consistency)
 
         return await self._driver.obtain(
@@ -183,6 +184,20 @@ class QueryPages:
             if len(_find_omitted(rows, request.needed)) > _MAX_OMITTED_VALUES:
                 return Declined(UnprovableError("the state proof omits too many values"))
         return QueryPage(state.checkpoint, state.size, [], answer, rows, state, choice)
+
+    async def _fetch_segments(
+        self, choice: Choice, request: QueryRequest, at_least: int, consistency: Consistency
+    ) -> QueryPage:
+        try:
+            return await self._fetch_document(choice, request, at_least, consistency)
+        except ServerError as error:
+            if not request.values or error.code not in MISSING_KEY_CODES:
+                raise
+        # A segment proof cannot omit just the values whose encryption keys are missing.
+        keys_only = replace(request, values=False)
+        page = await self._fetch_document(choice, keys_only, at_least, consistency)
+        page.rows = await self.mark_erased(page.rows, request.needed, consistency)
+        return page
 
     @repeat_if_retired
     async def _fetch_document(

@@ -1,6 +1,7 @@
 """Compares the values that the server sends with proven records."""
 
 from collections.abc import Callable, Iterable
+from contextlib import aclosing
 from dataclasses import replace
 from hashlib import sha256
 from itertools import islice
@@ -15,6 +16,9 @@ from ._selected import Selected
 from ._streams import Spool
 from ._subjects import Subjects
 from ._wire import ANY_BYTES
+
+# The errors of a value that a list may return with `key_missing`.
+MISSING_KEY_CODES = ("subject_key_missing", "subject_key_lost", "corrupt")
 
 
 async def check_entry(
@@ -61,6 +65,24 @@ async def read_value(
     if not (read := await reads.fetch_value(record.key, record.seq, None, consistency, sink)):
         raise VerificationError(f"the server withholds the value of entry {record.seq}")
     return await check_read(subjects, read, sink, record, proven, consistency)
+
+
+async def read_listed(
+    subjects: Subjects,
+    reads: Reads,
+    record: Record,
+    proven: Proven,
+    consistency: Consistency,
+    *,
+    keys_only: bool,
+) -> Entry:
+    """Return the entry of a record from a list, which also reports a missing encryption key."""
+    listing = Listing(keys_only=keys_only, limit=1)
+    async with aclosing(reads.entries(record.key, record.seq, None, listing, consistency)) as rest:
+        listed = await anext(rest, None)
+    if not listed:
+        raise VerificationError(f"invalid proof: the list omits entry {record.seq}")
+    return await check_entry(subjects, listed, record, proven, listing, consistency)
 
 
 async def check_read(

@@ -40,18 +40,26 @@ export class Erasures {
    * can prove erased, by seq. The caller must fetch the other values.
    */
   async findErased(records: LedgerRecord[], context: Context): Promise<Map<bigint, SubjectClaim>> {
+    const claims = await this.findClaims(records, context);
+    return new Map([...claims].filter(([, claim]) => claim.erased));
+  }
+
+  /** Is like `findErased`, and also returns the subjects for which the server shows no erasure. */
+  async findClaims(records: LedgerRecord[], context: Context): Promise<Map<bigint, SubjectClaim>> {
     const { size } = this.trust;
     await this.statuses.update(subjectsOf(records), context);
-    const erased = new Map<bigint, SubjectClaim>();
+    const claims = new Map<bigint, SubjectClaim>();
     for (const record of records) {
       const envelope = envelopeOf(record);
       if (!envelope) continue;
       const status = this.statuses.get(envelope.subjectId);
       // An older status could call a value expired although the person has since been erased.
-      if (status.size < size || status.erasedThrough < envelope.generation) continue;
-      erased.set(record.seq, toClaim(envelope.subjectId, status));
+      if (status.size < size) continue;
+      const id = envelope.subjectId;
+      const isErased = envelope.generation <= status.erasedThrough;
+      claims.set(record.seq, isErased ? toClaim(id, status) : { id, erased: false });
     }
-    return erased;
+    return claims;
   }
 
   /**

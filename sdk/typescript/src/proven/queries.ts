@@ -9,6 +9,7 @@ import { type Search, searchQuery } from "../indexes.js";
 import type { Listing } from "../listoptions.js";
 import { type IndexRow, type Span, definitionKey, toCoverage } from "../verify/definition.js";
 import { MAX_EVIDENCE_BYTES } from "../verify/document.js";
+import { envelopeOf } from "../verify/envelope.js";
 import { markExpired } from "../verify/expiredrows.js";
 import { parseProof } from "../verify/inclusion.js";
 import { type QueryClaim, type QueryStatement, verifyQuery } from "../verify/query.js";
@@ -20,12 +21,14 @@ import { proveSize } from "./changes.js";
 import { confirmCoverage } from "./coverage.js";
 import { Declined, ProofDriver, type ProvenList, requestOf } from "./driver.js";
 import type { Covering } from "./freshness.js";
-import { readBack } from "./inclusion.js";
 import type { Using } from "./prover.js";
+import { type ProvenRow, completeRows, isKeyMissing } from "./queryresults.js";
 import { max, min } from "./records.js";
 import type { KeyProver } from "./versions.js";
 
 const USUAL_PAGE_SIZE = 1000;
+/** The most encrypted values that a state proof may omit. Each takes a request. */
+const MAX_OMITTED_VALUES = 8;
 const REBUILT = "the index was rebuilt during the query; repeat it";
 
 interface QueryRequest extends Search, Pick<Listing, "isExcluded"> {
@@ -40,7 +43,7 @@ type QueryProof = QueryStatement & { json: string };
 
 /** A verified page whose checkpoint has been accepted. */
 type ProvenPage = Omit<QueryPage, "matches"> &
-  Covering & { rows: Listed[]; matches: Pick<IndexRow, "seq" | "hasSiblings">[] };
+  Covering & { rows: ProvenRow[]; matches: Pick<IndexRow, "seq" | "hasSiblings">[] };
 
 type QueryQuestion = Question & QueryRequest & { kind: "query" };
 
@@ -62,7 +65,7 @@ export function proveQuery(
 }
 
 async function* listProvenPages(
-  prover: KeyProver & Using<"erasures">,
+  prover: KeyProver & Using<"plain" | "erasures">,
   driver: ProofDriver,
   search: QueryQuestion,
   context: Context,
@@ -101,11 +104,13 @@ async function* listProvenPages(
       proof.matches.some((row) => row.hasSiblings),
     );
     const bySeq = new Map(proof.rows.map((row) => [row.record.seq, row]));
+    const rows: ProvenRow[] = [];
     for (const { seq, hasSiblings } of reverse ? proof.matches.toReversed() : proof.matches) {
       const row = bySeq.get(seq);
-      if (row && !returned.has(seq)) yield row;
+      if (row && !returned.has(seq)) rows.push(row);
       if (hasSiblings) returned.add(seq);
     }
+    yield* completeRows(prover, search, rows, context);
     bound = part[far];
     if (bound === span[far]) return;
     // The limit also counts documents that no longer match, and there may be many of those.
@@ -129,22 +134,12 @@ async function* listAnswers(
   for (;;) {
     context.trail?.beginProvenPage(asOf, q.cursor);
     const records = page.records.filter(({ seq }) => !returned.has(seq));
-    const omitted = records.filter((record) => lacksValue(q, page.state, record));
-    let erased = await prover.erasures.findErased(omitted, context);
-    let mayAskAgain = true;
+    const rows: ProvenRow[] = [];
     for (const record of records) {
       returned.add(record.seq);
-      const row = await page.state.withValue(record);
-      row.subject ??= erased.get(record.seq);
-      const needsRead = lacksValue(q, page.state, record) && !erased.has(record.seq);
-      const read = needsRead ? await readBack(prover, record, context) : row;
-      if (needsRead && read.subject?.erased && mayAskAgain) {
-        // The pin preceded this erasure, and its receipt has advanced the pin.
-        mayAskAgain = false;
-        erased = await prover.erasures.findErased(omitted, context);
-      }
-      yield { ...read, record, batch: row.batch };
+      rows.push(await page.state.withValue(record));
     }
+    yield* completeRows(prover, q, rows, context);
     if (!page.query?.cursor || asOf === 0n) return;
     q = { ...q, time: undefined, asOf, cursor: page.query.cursor };
     page = await prover.answers.ask("query", q, context);
@@ -196,7 +191,12 @@ async function provePage(
   const selector = { seq: request.atMost && request.atMost - 1n };
   const { result } = await driver.obtain<ProvenPage>(requestOf("query_page", selector), {
     state: () => proveStatePage(prover, request, atLeast, context),
-    segments: () => proveSegmentPage(prover, request, atLeast, context),
+    segments: () =>
+      proveSegmentPage(prover, request, atLeast, context).catch((error: unknown) => {
+        if (!request.values || !isKeyMissing(error)) throw error;
+        // A segment proof cannot omit just the values whose encryption keys are missing.
+        return proveSegmentPage(prover, { ...request, values: false }, atLeast, context);
+      }),
   });
   return result;
 }
@@ -213,11 +213,13 @@ async function proveStatePage(
   const { results, ...page } = findQueryPage(state, { ...request, size: min(state.size, atMost) });
   const omitted = results.filter((record) => lacksValue(request, state, record));
   const erased = await erasures.findErased(omitted, context);
-  // A state proof also omits large values.
-  if (omitted.some(({ seq }) => !erased.has(seq))) return new Declined();
-  const rows: Listed[] = [];
+  // A state proof also omits large values, and those whose encryption keys are missing.
+  const unread = omitted.filter(({ seq }) => !erased.has(seq));
+  const lacksPlainValue = unread.some((record) => !envelopeOf(record));
+  if (lacksPlainValue || unread.length > MAX_OMITTED_VALUES) return new Declined();
+  const rows: ProvenRow[] = [];
   for (const record of results) {
-    const row: Listed = values ? await state.withValue(record) : { record };
+    const row: ProvenRow = values ? await state.withValue(record) : { record };
     row.subject ??= erased.get(record.seq);
     rows.push(row);
   }
