@@ -28,6 +28,8 @@ type queryProver struct {
 	limit       uint64 // candidates per page; 0 requests the whole answer
 	reverse     bool
 	consistency Consistency
+	// hasMissingKeys indicates that only state proofs work, because a segment proof cannot omit a value.
+	hasMissingKeys bool
 }
 
 // fetchFirst returns the first page, which covers at least atLeast entries, and its extension to
@@ -138,6 +140,9 @@ func (p *queryProver) fetchStatement(ctx context.Context, atLeast uint64) (s *ve
 	if p.plan == nil {
 		return p.fetchSegmentProof(ctx, atLeast)
 	}
+	if p.hasMissingKeys {
+		return p.fetchStateProof(ctx, atLeast)
+	}
 	err = p.plan.run(ctx, func(choice proofChoice) (err error) {
 		if choice.proof == stateProof {
 			s, err = p.fetchStateProof(ctx, atLeast)
@@ -146,6 +151,12 @@ func (p *queryProver) fetchStatement(ctx context.Context, atLeast uint64) (s *ve
 		}
 		return err
 	})
+	if IsCode(err, CodeSubjectKeyMissing, CodeSubjectKeyLost) {
+		p.hasMissingKeys = true
+		if s, stateErr := p.fetchStateProof(ctx, atLeast); stateErr == nil || isVerdict(stateErr) {
+			return s, stateErr
+		}
+	}
 	return s, err
 }
 
@@ -203,7 +214,7 @@ func (p *queryProver) takeContents(ctx context.Context, s *verify.IndexStatement
 			listed++
 		}
 	}
-	if listed > maxListedResults {
+	if listed > maxListedResults && !p.hasMissingKeys {
 		return declined(fmt.Errorf("the state proof lacks %d values", listed))
 	}
 	return nil

@@ -182,3 +182,24 @@ func TestPersonWithAMissingKeyCanBeHeldAndErased(t *testing.T) {
 		admin.adminByID(200, "erase", id)
 	}
 }
+
+func TestQueryListsManyEntriesWithAMissingKey(t *testing.T) {
+	admin, clients := startSearch(t)
+	var id string
+	for i := range 20 {
+		id = admin.put(fmt.Sprint("t/ann/", i), `{"customer":7}`, "ann")
+	}
+	admin.loseKeyOf(id)
+	for mode, c := range clients {
+		missing := 0
+		for e, err := range c.Query(t.Context(), "i", client.QueryOptions{Eq: []string{"7"}, PageSize: 10}) {
+			testkit.NoError(t, err)
+			if e.KeyMissing {
+				missing++
+			}
+		}
+		if missing != 20 {
+			t.Errorf("mode %d: %d results lack their key", mode, missing)
+		}
+	}
+}
