@@ -324,13 +324,14 @@ func newKey() string {
 	return hex.EncodeToString(b[:])
 }
 
-// errTooLarge indicates a response longer than MaxResponseBytes or than the limit for its route.
-var errTooLarge = errors.New("response is too large")
+// ErrTooLarge indicates a response that exceeds Options.MaxResponseBytes, GetOptions.MaxBytes or the
+// limit for its route.
+var ErrTooLarge = errors.New("response is too large")
 
-// tooLarge returns an errTooLarge that names the exceeded limit.
+// tooLarge returns an ErrTooLarge that names the exceeded limit.
 func (d *dispatcher) tooLarge(endpoint string, limit int64) error {
 	if limit == d.opts.MaxResponseBytes {
-		return fmt.Errorf("client: %s: %w: Options.MaxResponseBytes is %d", endpoint, errTooLarge, limit)
+		return fmt.Errorf("client: %s: %w: Options.MaxResponseBytes is %d", endpoint, ErrTooLarge, limit)
 	}
-	return fmt.Errorf("client: %s: %w: at most %d bytes are expected for this request", endpoint, errTooLarge, limit)
+	return fmt.Errorf("client: %s: %w: at most %d bytes are expected for this request", endpoint, ErrTooLarge, limit)
 }

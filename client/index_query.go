@@ -34,6 +34,7 @@ type QueryOptions struct {
 	// documents. If a later page weakens that guarantee, it is called again. Without it, such an
 	// answer is reported to Options.Hint, or else logged as a warning, unless it omits only erased documents.
 	OnCoverage func(IndexCoverage)
+	Proven     *Proven // as in RangeOptions
 	Consistency
 	Paging
 }

@@ -211,6 +211,9 @@ type GetOptions struct {
 	Version Selector
 	Consistency
 	InclusionOnly bool // like Options.InclusionOnly, for this read
+	// MaxBytes, if not 0, makes a verified GetMany fail with ErrTooLarge instead of reading values that
+	// are larger in total.
+	MaxBytes uint64
 }
 
 func (o GetOptions) requestTarget(key string) string {

@@ -134,21 +134,29 @@ func shorterForm(s string) (text, b64 *string) {
 // are as for Put, and Error.OpIndex identifies the operation that failed. The server accepts
 // requests of up to 64 MiB; encoding can make keys and values up to a third longer.
 func (c *Client) Batch(ctx context.Context, ops []BatchOp, idempotencyKey string) (BatchReceipt, error) {
-	return c.callBatch(ctx, ops, idempotencyKey, false)
+	return c.callBatch(ctx, ops, idempotencyKey, "", false)
 }
 
 // BatchProven is like Batch, but also proves that the ledger has appended the operations, and that
 // the balance of each add is the key's preceding version plus the amount. It requires
 // Options.Verifiers. If the proof fails, the outcome is unknown.
 func (c *Client) BatchProven(ctx context.Context, ops []BatchOp, idempotencyKey string) (BatchReceipt, error) {
+	return c.BatchProvenAfter(ctx, "", ops, idempotencyKey)
+}
+
+// BatchProvenAfter is like BatchProven for a batch that depends on a read, whose [Values.Position] it takes.
+// It fails with CodeHistoryChanged if a restore or a failover has lost that state, because the seqs in
+// the conditions may then belong to other entries. An empty position requires nothing.
+func (c *Client) BatchProvenAfter(ctx context.Context, position string, ops []BatchOp, idempotencyKey string) (BatchReceipt, error) {
 	if !c.verifiesReads() {
 		return BatchReceipt{}, errors.New("client: BatchProven requires Options.Verifiers")
 	}
-	return c.callBatch(ctx, ops, idempotencyKey, true)
+	return c.callBatch(ctx, ops, idempotencyKey, position, true)
 }
 
-func (c *Client) callBatch(ctx context.Context, ops []BatchOp, idempotencyKey string, prove bool) (BatchReceipt, error) {
+func (c *Client) callBatch(ctx context.Context, ops []BatchOp, idempotencyKey, position string, prove bool) (BatchReceipt, error) {
 	attempts := c.beginWriteCall(ctx, c.keyOr(idempotencyKey), idempotencyKey == "")
+	attempts.position = position
 	out, err := c.writes.writeBatch(ctx, attempts, ops, prove)
 	return out, attempts.end(attempts.settleMismatch(err))
 }

@@ -25,9 +25,15 @@ type Values struct {
 	// AsOf is the number of entries in the state that was read. Unless it is 0, AsOfSeq(AsOf-1)
 	// selects the same state.
 	AsOf uint64
+	// Proven is what is proven about all the keys, including the absent ones.
+	Proven Proven
 
 	position string // identifies the state in the ledger's history; empty if the server sent none
 }
+
+// Position identifies the state in the ledger's history, for [Client.BatchProvenAfter]. It is the server's
+// claim, and is empty if the server sent none.
+func (v *Values) Position() string { return v.position }
 
 // GetMany reads keys from one state of the ledger: the newest, or the one that o.Version selects
 // with AsOfSeq or AsOfTime. It sends one request per 1,000 keys or 8 MiB of values.

@@ -27,6 +27,9 @@ type RangeOptions struct {
 	// ReadAhead fetches and verifies the next proof while the caller handles the current entries. It
 	// speeds up a long list with Options.Verifiers and without a Limit.
 	ReadAhead bool
+	// Proven, if set, must point to a zero value. It receives what is proven about the list, even if that
+	// has no entries. It stays zero if the options can select nothing, and is void after an error.
+	Proven *Proven
 	Paging
 }
 
@@ -63,7 +66,8 @@ type EntriesOptions struct {
 	// Stored returns each encrypted entry as its record has it: the value is the ciphertext, and the
 	// content type is the envelope. The node then needs no keys.
 	Stored    bool
-	ReadAhead bool // as in RangeOptions
+	ReadAhead bool    // as in RangeOptions
+	Proven    *Proven // likewise
 }
 
 const defaultPageSize = 1000

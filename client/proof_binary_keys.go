@@ -32,6 +32,7 @@ type keySelection struct {
 	selections []selection // one per key
 	size       uint64      // of the state
 	position   string      // of the state; not proven
+	proven     Proven
 }
 
 // selectKeys proves the newest version of each key, in the one state that r selects.
@@ -65,7 +66,7 @@ func (bp *binaryProver) selectKeys(
 			selections = append(selections, selected)
 		}
 		if len(selections) == len(keys) {
-			return keySelection{selections: selections, size: s.Size, position: s.position()}, nil
+			return keySelection{selections: selections, size: s.Size, position: s.position(), proven: s.proven}, nil
 		}
 		// The remaining keys must come from the same state.
 		r.AsOf = s.Size

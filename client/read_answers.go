@@ -168,6 +168,7 @@ func (ar answerReader) listChanges(ctx context.Context, o EntriesOptions, yield 
 		if s.Size < o.From && o.BeyondEnd != nil {
 			o.BeyondEnd(s.Size)
 		}
+		o.Proven.extend(s.proven)
 		return ar.yieldPage(ctx, erasures, s, records, &left, yield)
 	})
 }
@@ -209,6 +210,7 @@ func (ar answerReader) query(ctx context.Context, name string, o *QueryOptions, 
 			seen[r.Seq] = true
 			return isRepeated
 		})
+		o.Proven.extend(s.proven)
 		return ar.yieldPage(ctx, erasures, s, records, &left, yield)
 	})
 }

@@ -271,12 +271,22 @@ func (fp *feedProver) listAndCheck(ctx context.Context, via sender, o EntriesOpt
 		if err != nil {
 			return err
 		}
+		o.Proven.extend(e.Proven)
 		count++
 		if !yield(e) || count == o.Limit {
 			return nil
 		}
 	}
-	return feed.skipTo(ctx, begun.Size)
+	if err := feed.skipTo(ctx, begun.Size); err != nil {
+		return err
+	}
+	whole := feed.proven
+	if whole.Guarantee == Unverified { // The checkpoint alone shows that no entry follows.
+		whole = using(entryBundles).proven(0, begun)
+	}
+	whole.AsOf = min(feed.next, whole.Checkpoint.Size)
+	o.Proven.extend(whole)
+	return nil
 }
 
 // startWatch returns the checker for a watch. Without o.From, the watch starts at the end of

@@ -29,3 +29,13 @@ type Proven struct {
 	// complete and current is only signed by a member. See docs/guides/proofs.md#trust-model.
 	Signed bool
 }
+
+// extend makes p, which may be nil, also describe the next part of a result. The weaker guarantee wins.
+func (p *Proven) extend(next Proven) {
+	if p == nil || p.Guarantee == Included {
+		return
+	}
+	wasSigned := p.Signed
+	*p = next
+	p.Signed = next.Guarantee == Current && (wasSigned || next.Signed)
+}

@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 
@@ -29,13 +31,14 @@ func (kp *keyProver) getMany(ctx context.Context, via sender, keys []string, o G
 	case !isAnswered:
 		return kp.getSeparately(ctx, via, keys, o)
 	case size == 0:
-		return &Values{Values: make([]*Value, len(keys))}, nil
+		return &Values{Values: make([]*Value, len(keys)), Proven: using(signedAnswer).proven(0, kp.checkpoints.history.pinned())}, nil
 	}
 	o.Version = AsOfSeq(size - 1)
 	out, err := kp.getSelected(ctx, via, keys, o)
 	if err != nil {
 		return nil, err
 	}
+	out.Proven.Signed = out.Proven.Guarantee == Current
 	for _, v := range out.Values {
 		if v != nil && v.Proven.Guarantee == Current {
 			v.Proven.Signed = true // even if the server has declined to sign the keys
@@ -54,7 +57,7 @@ func (kp *keyProver) getSelected(ctx context.Context, via sender, keys []string,
 			// A state beyond the pin must include all committed entries, and not only those of these keys.
 			needsWholeLedger := !o.Stale && (before == 0 || before > kp.checkpoints.history.pinned().Size)
 			r := stateproof.Request{AsOf: before, WholeLedger: needsWholeLedger}
-			out, err = kp.getTogether(ctx, via, choice, keys, r, o.Consistency)
+			out, err = kp.getTogether(ctx, via, choice, keys, r, o)
 		} else {
 			out, err = kp.getSeparately(ctx, via, keys, o)
 		}
@@ -70,17 +73,26 @@ func (kp *keyProver) getSelected(ctx context.Context, via sender, keys []string,
 // proof. It reads the values that the proof omits.
 func (kp *keyProver) getTogether(
 	ctx context.Context, via sender, choice proofChoice, keys []string, r stateproof.Request,
-	consistency Consistency,
+	get GetOptions,
 ) (*Values, error) {
 	r.Values = true
-	found, err := kp.binary.selectKeys(ctx, via, choice, keys, r, consistency)
+	found, err := kp.binary.selectKeys(ctx, via, choice, keys, r, get.Consistency)
 	if err != nil {
+		return nil, err
+	}
+	var size uint64
+	for i := range found.selections {
+		if record := found.selections[i].record; isLive(record) {
+			size += record.ValueSize
+		}
+	}
+	if err := get.checkSize(size); err != nil {
 		return nil, err
 	}
 	if err := kp.values.markErased(ctx, via, found.selections); err != nil {
 		return nil, err
 	}
-	out := &Values{Values: make([]*Value, len(keys)), AsOf: found.size, position: found.position}
+	out := &Values{Values: make([]*Value, len(keys)), AsOf: found.size, Proven: found.proven, position: found.position}
 	var omitted []int
 	for i := range found.selections {
 		s := &found.selections[i]
@@ -93,7 +105,7 @@ func (kp *keyProver) getTogether(
 			omitted = append(omitted, i)
 		}
 	}
-	o := valueOptions{Consistency: consistency, acceptsMissingKey: true}
+	o := valueOptions{Consistency: get.Consistency, acceptsMissingKey: true}
 	if len(omitted) > 1 && verify.IsEncrypted(found.selections[omitted[0]].record) {
 		// The pin may precede an expiry. The receipt for one value then advances it for the others.
 		first, err := kp.values.readSelected(ctx, via, &found.selections[omitted[0]], o)
@@ -121,11 +133,15 @@ func (kp *keyProver) getSeparately(ctx context.Context, via sender, keys []strin
 	if err != nil {
 		return nil, proofRequestError("selecting the state to read", err)
 	}
-	values, err := kp.getEach(ctx, via, keys, size, o)
-	if err != nil {
-		return nil, err
+	return kp.getEach(ctx, via, keys, size, o)
+}
+
+// checkSize returns an error if values of that total size exceed o.MaxBytes.
+func (o *GetOptions) checkSize(size uint64) error {
+	if o.MaxBytes > 0 && size > o.MaxBytes {
+		return fmt.Errorf("client: %w: the values have more than %d bytes", ErrTooLarge, o.MaxBytes)
 	}
-	return &Values{Values: values, AsOf: size}, nil
+	return nil
 }
 
 // proveStateSize returns the number of entries in the state that o selects. The pin covers that
@@ -187,22 +203,37 @@ func (kp *keyProver) pinRecentState(ctx context.Context, via sender, consistency
 // cover. If a key has no live version, its element is nil. o.Version is ignored.
 func (kp *keyProver) getEach(
 	ctx context.Context, via sender, keys []string, size uint64, o GetOptions,
-) ([]*Value, error) {
-	values := make([]*Value, len(keys))
+) (*Values, error) {
+	out := &Values{Values: make([]*Value, len(keys)), AsOf: size}
+	out.Proven = using(segmentProof).proven(size, kp.checkpoints.history.pinned())
 	if size == 0 {
-		return values, nil
+		return out, nil
 	}
 	o.Version = AsOfSeq(size - 1)
 	via = via.withMinEntries(size)
-	return values, proveEach(ctx, len(keys), func(ctx context.Context, i int) (err error) {
+	proofs := make([]Proven, len(keys))
+	var bytesRead atomic.Uint64
+	err := proveEach(ctx, len(keys), func(ctx context.Context, i int) error {
 		r := newKeyRead(keys[i], o)
 		r.acceptsMissingKey = true
-		values[i], err = kp.get(ctx, via, r)
-		if isNotFound(err) && !isVerdict(err) {
+		v, err := kp.get(ctx, via, r)
+		if absence, ok := errors.AsType[*Error](err); ok && isNotFound(err) && !isVerdict(err) {
+			proofs[i] = absence.Proven
 			return nil
 		}
-		return err
+		if err != nil {
+			return err
+		}
+		out.Values[i], proofs[i] = v, v.Proven
+		return o.checkSize(bytesRead.Add(uint64(len(v.Data))))
 	})
+	if err != nil {
+		return nil, err
+	}
+	for _, proven := range proofs {
+		out.Proven.extend(proven)
+	}
+	return out, nil
 }
 
 // proveEach calls prove for 0 to n-1, a few at a time, and returns the first error.

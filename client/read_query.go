@@ -81,6 +81,7 @@ func (p *queryProver) listPages(ctx context.Context, o *QueryOptions, yield func
 	p.want.Size = min(x.asOf, cmp.Or(p.want.Size, x.asOf))
 	p.via = p.via.withMinEntries(x.asOf)
 	proven := using(segmentProof).proven(p.want.Size, x.checkpoint) // A state proof gives the same guarantee.
+	o.Proven.extend(proven)
 	seen, count := make(map[uint64]bool), uint64(0)
 	for isFirst := true; ; isFirst = false {
 		if s.Claim.Size < p.want.Size && s.EndsInsideWrite() {

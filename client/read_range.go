@@ -42,6 +42,7 @@ func (rp *rangeProver) list(ctx context.Context, via sender, o RangeOptions, yie
 		if err != nil || size == 0 {
 			return err
 		}
+		o.Proven.extend(choice.proven(size, rp.checkpoints.history.pinned()))
 		o.AsOfSeq, o.AsOfTime = new(size-1), time.Time{}
 		return rp.listPages(ctx, via, o, func(e *Entry) bool {
 			e.Proven.Signed = true // even if the server declines to sign the pages
@@ -145,6 +146,7 @@ func (rp *rangeProver) yieldPage(
 	ctx context.Context, via sender, erasures *erasureFinder, s *provenState, live []tlog.Record,
 	o *RangeOptions, yield func(*Entry) bool,
 ) (wantsMore bool, _ error) {
+	o.Proven.extend(s.proven)
 	listRun := func(run []tlog.Record) iter.Seq2[*Entry, error] {
 		return rp.entriesOf(ctx, via, run, s.Size, !o.KeysOnly)
 	}

@@ -60,6 +60,7 @@ func (rp *rangeProver) provenForward(
 		if err != nil {
 			return err
 		}
+		o.Proven.extend(p.proven())
 		live := p.takeLive()
 		if o.Limit > 0 {
 			live = live[:min(uint64(len(live)), o.Limit-count)]
@@ -111,20 +112,20 @@ func (rp *rangeProver) provenBackward(
 			continue
 		}
 		proof.Start = e.Key
-		if more, err := rp.yieldBackward(ctx, via, page, proof, !o.KeysOnly, yield); !more || count == o.Limit {
+		if more, err := rp.yieldBackward(ctx, via, page, proof, o, yield); !more || count == o.Limit {
 			return err
 		}
 		page, held, proof.End = nil, 0, e.Key
 	}
 	proof.Start = o.Start
-	_, err := rp.yieldBackward(ctx, via, page, proof, !o.KeysOnly, yield)
+	_, err := rp.yieldBackward(ctx, via, page, proof, o, yield)
 	return err
 }
 
 // yieldBackward verifies that page holds exactly the live keys of a range, in descending order, and
 // then yields them. It reports whether the caller wants more.
 func (rp *rangeProver) yieldBackward(
-	ctx context.Context, via sender, page []*Entry, proof CompleteOptions, values bool,
+	ctx context.Context, via sender, page []*Entry, proof CompleteOptions, o *RangeOptions,
 	yield func(*Entry) bool,
 ) (more bool, _ error) {
 	left := page
@@ -136,12 +137,13 @@ func (rp *rangeProver) yieldBackward(
 		if p.AsOf != *proof.AsOfSeq+1 { // The caller replaced the pin concurrently.
 			return false, invalidProof("document", "proof is as of %d entries, want %d", p.AsOf, *proof.AsOfSeq+1)
 		}
+		o.Proven.extend(p.proven())
 		live := p.takeLive()
 		for i, r := range live {
 			if len(left) == 0 {
 				return false, invalidProof("record", "list omits key %.100q", r.Key)
 			}
-			if err := erasures.checkEntry(ctx, left[len(left)-1], live[i:], values); err != nil {
+			if err := erasures.checkEntry(ctx, left[len(left)-1], live[i:], !o.KeysOnly); err != nil {
 				return false, err
 			}
 			left[len(left)-1].Proven = p.proven()

@@ -254,7 +254,7 @@ func (d *dispatcher) classifyFailure(ctx context.Context, err error) (again, may
 	if isDial(err) || isHandshake(err) || errors.As(err, new(*unsentError)) {
 		return ctx.Err() == nil, false // The server received nothing, or read nothing.
 	}
-	return ctx.Err() == nil && !errors.Is(err, errTooLarge), true
+	return ctx.Err() == nil && !errors.Is(err, ErrTooLarge), true
 }
 
 // rateLimit returns the wait that a 429 response requested, or 0.

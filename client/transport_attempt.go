@@ -136,7 +136,7 @@ func (d *dispatcher) readResponse(endpoint string, r *call, resp *http.Response)
 		limit = d.opts.MaxResponseBytes
 	}
 	a := &response{endpoint: cmp.Or(d.opts.Name, endpoint), status: resp.StatusCode, header: resp.Header}
-	if a.body, err = readBody(resp, limit); err == errTooLarge {
+	if a.body, err = readBody(resp, limit); err == ErrTooLarge {
 		return nil, d.tooLarge(a.endpoint, limit)
 	} else if err != nil {
 		return nil, fmt.Errorf("client: reading the response from %s: %w", a.endpoint, err)
@@ -167,7 +167,7 @@ func disableAutoRetry(req *http.Request) {
 // readBody reads the response body, and fails if it is longer than limit.
 func readBody(resp *http.Response, limit int64) ([]byte, error) {
 	if resp.ContentLength > limit {
-		return nil, errTooLarge
+		return nil, ErrTooLarge
 	}
 	var buf bytes.Buffer
 	const maxPrealloc = 1 << 20 // preallocation limit; Content-Length is not trusted
@@ -179,7 +179,7 @@ func readBody(resp *http.Response, limit int64) ([]byte, error) {
 		return nil, err
 	}
 	if n > limit {
-		return nil, errTooLarge
+		return nil, ErrTooLarge
 	}
 	return buf.Bytes(), nil
 }

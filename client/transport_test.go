@@ -224,13 +224,13 @@ func TestResponseSizeIsLimited(t *testing.T) {
 	c := f.client(Options{MaxResponseBytes: 100, Rounds: 3})
 	f.add(OpPut, "a", strings.Repeat("x", 101), "")
 	f.add(OpPut, "b", strings.Repeat("x", 100), "")
-	if _, err := c.Get(context.Background(), "a", GetOptions{}); !errors.Is(err, errTooLarge) {
+	if _, err := c.Get(context.Background(), "a", GetOptions{}); !errors.Is(err, ErrTooLarge) {
 		t.Error(err)
 	}
 	if _, err := c.Get(context.Background(), "b", GetOptions{}); err != nil {
 		t.Error(err)
 	}
-	for n, want := range map[int64]error{9: nil, 10: nil, 11: errTooLarge} { // with no length declared
+	for n, want := range map[int64]error{9: nil, 10: nil, 11: ErrTooLarge} { // with no length declared
 		body := io.NopCloser(strings.NewReader(strings.Repeat("x", int(n))))
 		if _, err := readBody(&http.Response{ContentLength: -1, Body: body}, 10); err != want {
 			t.Errorf("%d of 10 bytes: %v", n, err)

@@ -65,7 +65,7 @@ func (s *txSnapshot) selectProvenState(ctx context.Context, keys []string) (stat
 	plan := s.c.chooser.plan(via, readKey, atNewest).allowingInclusion(false)
 	err = plan.run(ctx, func(choice proofChoice) (err error) {
 		if choice.isBinary() {
-			state, err = s.c.versions.getTogether(ctx, via, choice, keys, stateproof.Request{WholeLedger: true}, Consistency{})
+			state, err = s.c.versions.getTogether(ctx, via, choice, keys, stateproof.Request{WholeLedger: true}, GetOptions{})
 			if err != nil || state.position != "" {
 				return err
 			}
@@ -111,11 +111,12 @@ func (s *txSnapshot) proveKeys(ctx context.Context, keys []string) (values []*Va
 	via := s.sender()
 	plan := s.c.chooser.plan(via, readKey, atSeq).allowingInclusion(false)
 	err = plan.run(ctx, func(choice proofChoice) (err error) {
-		if !choice.isBinary() {
-			values, err = s.c.versions.getEach(ctx, via, keys, s.state.AsOf, GetOptions{})
-			return err
+		var read *Values
+		if choice.isBinary() {
+			read, err = s.c.versions.getTogether(ctx, via, choice, keys, stateproof.Request{AsOf: s.state.AsOf}, GetOptions{})
+		} else {
+			read, err = s.c.versions.getEach(ctx, via, keys, s.state.AsOf, GetOptions{})
 		}
-		read, err := s.c.versions.getTogether(ctx, via, choice, keys, stateproof.Request{AsOf: s.state.AsOf}, Consistency{})
 		if err != nil {
 			return err
 		}
