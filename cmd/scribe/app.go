@@ -162,6 +162,7 @@ func (a *app) addCommands(root *cobra.Command) {
 		newEvidenceCommand(run, out),
 		newStatementCommand(run, out),
 		newBooksCommand(run, out),
+		newGatewayCommand(env, conn, out, exit),
 		newTrustCommand(run, out, env.known),
 		newCheckpointCommand(run, out),
 		newAuditCommand(env, conn, out, exit),

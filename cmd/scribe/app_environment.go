@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/term"
@@ -38,6 +39,7 @@ type environment struct {
 	statusTicks <-chan time.Time                     // paces the status line; nil disables it
 
 	answerKeeper *client.Client // the client that was given --answer-log, if any
+	drainTime    atomic.Int64   // the nanoseconds that a server needs to finish its calls after a signal
 }
 
 // readHidden reads a line from the terminal without echo. It restores echo even after an interrupt.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync/atomic"
 	"time"
 )
 
@@ -20,8 +21,8 @@ var errInterrupted = errors.New("interrupted while waiting for input")
 
 // superviseCommand calls run with a context that a signal cancels, and returns its exit status. It
 // stops waiting for run if run is blocked in a call that ignores the context, such as a write to a
-// pipe that is not being read.
-func superviseCommand(signals <-chan os.Signal, stderr io.Writer, run func(context.Context) int) int {
+// pipe that is not being read. The command can extend that wait by drainTime.
+func superviseCommand(signals <-chan os.Signal, stderr io.Writer, drainTime *atomic.Int64, run func(context.Context) int) int {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	ended := make(chan int, 1)
@@ -34,7 +35,7 @@ func superviseCommand(signals <-chan os.Signal, stderr io.Writer, run func(conte
 		case <-signals:
 			cancel()
 			if overdue == nil {
-				overdue = time.After(firstSignalGrace)
+				overdue = time.After(firstSignalGrace + time.Duration(drainTime.Load()))
 			} else {
 				overdue, signals = time.After(secondSignalGrace), nil
 			}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -63,13 +64,13 @@ func TestSignalsEndBlockedCommand(t *testing.T) {
 			unread, stderr := io.Pipe()
 			defer unread.Close()
 			began := time.Now()
-			code := superviseCommand(signals, stderr, func(context.Context) int { <-t.Context().Done(); return exitOK })
+			code := superviseCommand(signals, stderr, new(atomic.Int64), func(context.Context) int { <-t.Context().Done(); return exitOK })
 			if code != exitFailure || time.Since(began) != grace+secondSignalGrace {
 				t.Errorf("%d signals: exit %d after %v", n, code, time.Since(began))
 			}
 		}
 		signals <- os.Interrupt
-		if code := superviseCommand(signals, io.Discard, func(ctx context.Context) int { <-ctx.Done(); return exitCorrupt }); code != exitCorrupt {
+		if code := superviseCommand(signals, io.Discard, new(atomic.Int64), func(ctx context.Context) int { <-ctx.Done(); return exitCorrupt }); code != exitCorrupt {
 			t.Errorf("a command that exits on its own: exit %d", code)
 		}
 	})

@@ -14,6 +14,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/books"
+	"github.com/scribe-ledger/scribe/internal/admin/calljson"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
@@ -184,5 +185,5 @@ func encodeTrialBalance(out io.Writer, b *books.TrialBalance) {
 		FirstSeq     uint64 `json:"first_seq"`
 		EndSeq       uint64 `json:"end_seq"`
 	}{"total", columnsOfAccount(b.Total()), len(b.Accounts), b.Transfers, b.Findings, b.IsComplete,
-		completenessOf(b.IsSigned), b.FirstSeq, b.EndSeq})
+		calljson.CompletenessOf(b.IsSigned), b.FirstSeq, b.EndSeq})
 }

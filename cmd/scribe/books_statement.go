@@ -16,6 +16,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/books"
 	"github.com/scribe-ledger/scribe/internal/admin/bulk/datafile"
+	"github.com/scribe-ledger/scribe/internal/admin/calljson"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
@@ -86,7 +87,7 @@ func (sc *statementCmd) run(ctx context.Context, c *client.Client, args []string
 		return err
 	}
 	err = write(statementRow{Kind: "closing", Time: formatBookTime(period.To), Balance: formatAmount(s.Closing),
-		Completeness: completenessOf(s.IsSigned)})
+		Completeness: calljson.CompletenessOf(s.IsSigned)})
 	return cmp.Or(err, flush())
 }
 

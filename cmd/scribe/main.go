@@ -32,5 +32,5 @@ func main() {
 		loginFile = filepath.Join(dir, "scribe", "login.json")
 	}
 	a := newApp(env, os.Stdout, loginFile)
-	os.Exit(superviseCommand(signals, os.Stderr, func(ctx context.Context) int { return a.run(ctx, os.Args[1:]) }))
+	os.Exit(superviseCommand(signals, os.Stderr, &env.drainTime, func(ctx context.Context) int { return a.run(ctx, os.Args[1:]) }))
 }

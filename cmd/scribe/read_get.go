@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/calljson"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
@@ -122,26 +123,26 @@ type valueJSON struct {
 	Seq  uint64 `json:"seq"`
 	Time string `json:"time"`
 	humanize.JSONKey
-	Value       *string     `json:"value,omitempty"`
-	ValueB64    []byte      `json:"value_b64,omitempty"`
-	Size        int         `json:"size"`
-	ContentType string      `json:"content_type,omitempty"`
-	SubjectID   string      `json:"subject_id,omitempty"`
-	Subject     string      `json:"subject,omitempty"`
-	Salt        []byte      `json:"salt,omitempty"`
-	Erased      bool        `json:"erased,omitempty"`
-	Expired     bool        `json:"expired,omitempty"`
-	KeyMissing  bool        `json:"key_missing,omitempty"`
-	Lost        bool        `json:"lost,omitempty"`
-	NewestAt    time.Time   `json:"newest_at,omitzero"`
-	Proven      *provenJSON `json:"proven,omitempty"`
+	Value       *string          `json:"value,omitempty"`
+	ValueB64    []byte           `json:"value_b64,omitempty"`
+	Size        int              `json:"size"`
+	ContentType string           `json:"content_type,omitempty"`
+	SubjectID   string           `json:"subject_id,omitempty"`
+	Subject     string           `json:"subject,omitempty"`
+	Salt        []byte           `json:"salt,omitempty"`
+	Erased      bool             `json:"erased,omitempty"`
+	Expired     bool             `json:"expired,omitempty"`
+	KeyMissing  bool             `json:"key_missing,omitempty"`
+	Lost        bool             `json:"lost,omitempty"`
+	NewestAt    time.Time        `json:"newest_at,omitzero"`
+	Proven      *calljson.Proven `json:"proven,omitempty"`
 }
 
 // toValueJSON returns the JSON form of v without its value.
 func toValueJSON(key string, v *client.Value) *valueJSON {
 	return &valueJSON{Seq: v.Seq, Time: v.Time.Format(humanize.TimeLayout), JSONKey: humanize.KeyJSON(key), Size: len(v.Data),
 		ContentType: v.ContentType, SubjectID: v.SubjectID, Subject: v.Subject, Salt: v.Salt, Erased: v.Erased, Expired: v.Expired,
-		KeyMissing: v.KeyMissing, Lost: v.Lost, NewestAt: v.NewestAt, Proven: toProvenJSON(v.Proven)}
+		KeyMissing: v.KeyMissing, Lost: v.Lost, NewestAt: v.NewestAt, Proven: calljson.ToProven(v.Proven)}
 }
 
 func (doc *valueJSON) setValue(data []byte) {

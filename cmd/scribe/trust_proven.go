@@ -37,36 +37,6 @@ func checkProven(r client.Receipt, idempotencyKey string) error {
 		Err: fmt.Errorf("the server reports entry %d without a proof (%q); check it with scribe verify KEY --seq %[1]d", r.Seq, r.Unproven)}
 }
 
-// provenJSON is the JSON form of client.Proven.
-type provenJSON struct {
-	Guarantee    client.Guarantee `json:"guarantee"`
-	AsOf         *uint64          `json:"as_of,omitempty"`
-	Origin       string           `json:"origin"`
-	Size         uint64           `json:"tree_size"`
-	Root         string           `json:"root"`
-	Completeness string           `json:"completeness,omitempty"` // of a current result
-}
-
-// toProvenJSON returns nil for an unverified result.
-func toProvenJSON(p client.Proven) *provenJSON {
-	if p.Guarantee == client.Unverified {
-		return nil
-	}
-	out := &provenJSON{Guarantee: p.Guarantee, Origin: p.Checkpoint.Origin, Size: p.Checkpoint.Size, Root: p.Checkpoint.Root.String()}
-	if p.Guarantee == client.Current {
-		out.AsOf, out.Completeness = &p.AsOf, completenessOf(p.Signed)
-	}
-	return out
-}
-
-// completenessOf names what shows that a result is complete and current.
-func completenessOf(isSigned bool) string {
-	if isSigned {
-		return "signed"
-	}
-	return "proven"
-}
-
 const signedNote = "each entry is proven; that the result is complete and current is signed by a member"
 
 // noteSigned tells a person, once, that results rest on signed answers. Programs get a JSON field.

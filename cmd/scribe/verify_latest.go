@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/calljson"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -52,7 +53,7 @@ type extentJSON struct {
 }
 
 func (vc *verifyCmd) extentOf(asOf uint64, under tlog.Checkpoint, isSigned bool) extentJSON {
-	return extentJSON{true, asOf, under.Size, under.Root.String(), vc.trust.pinned, vc.trust.keyed, completenessOf(isSigned)}
+	return extentJSON{true, asOf, under.Size, under.Root.String(), vc.trust.pinned, vc.trust.keyed, calljson.CompletenessOf(isSigned)}
 }
 
 // printConclusion prints the last line: the finding and its extent, or doc as JSON.
@@ -64,7 +65,7 @@ func (vc *verifyCmd) printConclusion(finding string, x extentJSON, doc any) erro
 	if x.AsOf < x.TreeSize {
 		where = fmt.Sprintf("among the first %d of the ledger's %d entries", x.AsOf, x.TreeSize)
 	}
-	if x.Completeness == completenessOf(true) {
+	if x.Completeness == calljson.CompletenessOf(true) {
 		where += " (" + signedNote + ")"
 	}
 	_, err := fmt.Fprintf(vc.out.stdout, "%s: %s %s, root %s\n", vc.describeVerdict(x.Pinned || x.Signed), finding, where, x.Root)

@@ -2,14 +2,12 @@ package main
 
 import (
 	"context"
-	"fmt"
-	"math/big"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/internal/admin/calljson"
 )
 
 // addCmd implements scribe add.
@@ -18,17 +16,10 @@ type addCmd struct {
 	out  *printer
 	exit *exitPolicy
 
-	addFields
+	amount, min, max     calljson.Integer
 	idempotencyKey       string
 	ifMatch, ifNoneMatch string
 	trust                trustFlags
-}
-
-// addFields are the fields of a batch operation that only an add has.
-type addFields struct {
-	Amount integerValue `json:"amount"`
-	Min    integerValue `json:"min"`
-	Max    integerValue `json:"max"`
 }
 
 func newAddCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
@@ -48,8 +39,8 @@ appends nothing. To move an amount between keys, use scribe pay.
   scribe add credits/alice -30 --min 0`,
 		Args: cobra.MatchAll(cobra.ExactArgs(2), checkConditionFlags),
 	}
-	cmd.Flags().Var(&ac.Min, "min", "fail if the new balance would be below `N`")
-	cmd.Flags().Var(&ac.Max, "max", "fail if the new balance would be above `N`")
+	cmd.Flags().Var(&ac.min, "min", "fail if the new balance would be below `N`")
+	cmd.Flags().Var(&ac.max, "max", "fail if the new balance would be above `N`")
 	cmd.Flags().StringVar(&ac.idempotencyKey, "idempotency-key", "",
 		"idempotency key, for safely retrying a write whose outcome is unknown")
 	addConditionFlags(cmd, &ac.ifMatch, &ac.ifNoneMatch)
@@ -59,17 +50,17 @@ appends nothing. To move an amount between keys, use scribe pay.
 
 func (ac *addCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
 	ac.exit.writes = true
-	if err := ac.Amount.Set(args[1]); err != nil {
+	if err := ac.amount.Set(args[1]); err != nil {
 		return &usageError{"AMOUNT is " + err.Error()}
 	}
-	o := client.AddOptions{Min: ac.Min.n, Max: ac.Max.n, IdempotencyKey: ac.idempotencyKey}
+	o := client.AddOptions{Min: ac.min.Int, Max: ac.max.Int, IdempotencyKey: ac.idempotencyKey}
 	if o.If, err = parseCondition(ac.ifMatch, ac.ifNoneMatch); err != nil {
 		return err
 	}
 	if o.Prove, err = ac.trust.applyToWrite(ctx, ac.env, ac.exit, c); err != nil {
 		return err
 	}
-	_, r, err := c.Add(ctx, args[0], ac.Amount.n, o)
+	_, r, err := c.Add(ctx, args[0], ac.amount.Int, o)
 	if err != nil {
 		return err
 	}
@@ -85,32 +76,4 @@ func describeBalances(b client.Balances) string {
 		return "  balances " + string(b)
 	}
 	return "  balance " + string(b)
-}
-
-// An integerValue is an optional number of an add, as a flag or in JSON.
-type integerValue struct{ n *big.Int }
-
-func (v *integerValue) Set(text string) error {
-	n, err := integer.Parse([]byte(text))
-	if err == nil {
-		v.n = n.Big()
-	}
-	return err
-}
-
-func (v *integerValue) String() string {
-	if v.n == nil {
-		return ""
-	}
-	return v.n.String()
-}
-
-func (*integerValue) Type() string { return "integer" }
-
-// UnmarshalJSON accepts an integer or a string. It rejects null, which would remove a bound.
-func (v *integerValue) UnmarshalJSON(data []byte) error {
-	if err := v.Set(strings.Trim(string(data), `"`)); err != nil {
-		return fmt.Errorf("%.50s is %w", data, err)
-	}
-	return nil
 }

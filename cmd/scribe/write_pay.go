@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/calljson"
 	"github.com/scribe-ledger/scribe/internal/admin/reconcile"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
@@ -28,7 +28,7 @@ type payCmd struct {
 	out  *printer
 	exit *exitPolicy
 
-	min, max      integerValue
+	min, max      calljson.Integer
 	ifExists      bool
 	data, subject string
 	trust         trustFlags
@@ -150,17 +150,17 @@ func (pc *payCmd) readTransfers(args []string) (*transferList, error) {
 }
 
 func (pc *payCmd) parseArguments(key, from, to, amountText string) (client.Transfer, error) {
-	var amount integerValue
+	var amount calljson.Integer
 	if err := amount.Set(amountText); err != nil {
 		return client.Transfer{}, &usageError{"AMOUNT is " + err.Error()}
 	}
-	if amount.n.Sign() < 0 {
+	if amount.Int.Sign() < 0 {
 		// It would take money from TO, which has no minimum.
 		return client.Transfer{}, &usageError{"AMOUNT is negative; swap FROM and TO"}
 	}
 	transfer := client.Transfer{Key: key, Subject: pc.subject, Adds: []client.TransferAdd{
-		{Key: from, Amount: new(big.Int).Neg(amount.n), Min: pc.min.n, IfExists: pc.ifExists},
-		{Key: to, Amount: amount.n, Max: pc.max.n, IfExists: pc.ifExists},
+		{Key: from, Amount: new(big.Int).Neg(amount.Int), Min: pc.min.Int, IfExists: pc.ifExists},
+		{Key: to, Amount: amount.Int, Max: pc.max.Int, IfExists: pc.ifExists},
 	}}
 	if pc.data != "" {
 		if !json.Valid([]byte(pc.data)) {
@@ -216,89 +216,35 @@ func (l *transferList) decodeNext(decoder *json.Decoder) error {
 	return l.addTransfer(fields["transfer"])
 }
 
-// addTransfer parses a transfer. It rejects unknown fields, which could be mistyped bounds.
 func (l *transferList) addTransfer(object []byte) error {
-	decoder := json.NewDecoder(bytes.NewReader(object))
-	decoder.DisallowUnknownFields()
-	var fields struct {
-		Key  exactText `json:"key"`
-		Adds []struct {
-			Key      exactText `json:"key"`
-			IfExists bool      `json:"if_exists"`
-			addFields
-		} `json:"adds"`
-		Data     json.RawMessage     `json:"data"`
-		Subject  nullable[exactText] `json:"subject"`
-		Withheld string              `json:"withheld"`
-	}
-	err := decoder.Decode(&fields)
-	if mistyped, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return fmt.Errorf("unexpected JSON %s: give one object after another, as scribe pay --help shows", mistyped.Value)
-	}
+	transfer, err := calljson.ParseTransfer(object)
 	if err != nil {
 		return err
-	}
-	if fields.Withheld != "" {
-		return fmt.Errorf("scribe reconcile has withheld it as %.20q; submit only the files named pay-*", fields.Withheld)
-	}
-	transfer := client.Transfer{Key: string(fields.Key), Data: fields.Data}
-	if fields.Subject.present {
-		if fields.Subject.value == nil || *fields.Subject.value == "" {
-			return errors.New("the subject is empty or null; omit it to store data that cannot be erased")
-		}
-		transfer.Subject = string(*fields.Subject.value)
-	}
-	for _, add := range fields.Adds {
-		transfer.Adds = append(transfer.Adds,
-			client.TransferAdd{Key: string(add.Key), Amount: add.Amount.n, Min: add.Min.n, Max: add.Max.n, IfExists: add.IfExists})
 	}
 	l.transfers = append(l.transfers, transfer)
 	return nil
 }
 
-// transferJSON is the JSON form of a transfer's result.
-type transferJSON struct {
-	humanize.JSONKey
-	Outcome   client.TransferOutcome `json:"outcome"`
-	Seq       *uint64                `json:"seq,omitempty"`
-	Balances  []string               `json:"balances,omitempty"`
-	Reason    *declineJSON           `json:"reason,omitempty"`
-	Proven    *provenJSON            `json:"proven,omitempty"`
-	Committed bool                   `json:"committed,omitempty"`
-	Error     string                 `json:"error,omitempty"`
-
-	AmountsUnproven bool `json:"amounts_unproven,omitempty"`
-}
-
-type declineJSON struct {
-	Code    client.Code `json:"code"`
-	Key     string      `json:"key"`
-	Balance string      `json:"balance,omitempty"`
-}
-
 // printTransfer prints one line, whose first word is the outcome.
 func (pr *printer) printTransfer(key string, r *client.TransferResult) error {
-	doc := transferJSON{JSONKey: humanize.KeyJSON(key), Outcome: r.Outcome, Seq: &r.Seq, Proven: toProvenJSON(r.Proven)}
+	doc := struct {
+		calljson.TransferResult
+		Error string `json:"error,omitempty"`
+	}{TransferResult: calljson.ToTransferResult(key, r)}
 	var detail string
 	switch r.Outcome {
 	case client.TransferApplied:
-		doc.Balances = strings.Fields(string(r.Receipt.Balances))
-		doc.Committed = r.Receipt.Committed
 		detail = describeBalances(r.Receipt.Balances)
 	case client.TransferAppliedBefore:
-		doc.AmountsUnproven = r.AmountsUnproven
 		if r.AmountsUnproven && !pr.json { // The line itself is for scripts.
 			fmt.Fprintf(pr.stderr, "scribe: %s: the record is proven, but the amounts are unproven\n", humanize.Key(key))
 		}
 	case client.TransferDeclined:
-		balance := integerValue{r.Reason.Balance}
-		doc.Reason = &declineJSON{Code: r.Reason.Code, Key: r.Reason.Key, Balance: balance.String()}
 		detail = fmt.Sprintf("  %s %s", humanize.Key(string(r.Reason.Code)), humanize.Key(r.Reason.Key))
 		if r.Reason.Balance != nil {
-			detail += "  balance " + balance.String()
+			detail += "  balance " + doc.Reason.Balance
 		}
 	case client.TransferUnknown:
-		doc.Seq = nil
 		doc.Error = oneLine(r.Err.Error())
 		detail = "  " + doc.Error
 	}

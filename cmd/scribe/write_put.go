@@ -5,12 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/calljson"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
@@ -190,26 +190,11 @@ func parseCondition(ifMatch, ifNoneMatch string) (client.Condition, error) {
 	case ifMatch == "":
 		return client.Condition{}, nil
 	}
-	condition, ok := parseVersionTag(strings.Trim(ifMatch, `"`))
+	condition, ok := calljson.ParseVersionTag(strings.Trim(ifMatch, `"`))
 	if !ok {
 		return client.Condition{}, &usageError{"--if-match must be the seq of a version, SEQ-erased or '*'"}
 	}
 	return condition, nil
-}
-
-const erasedSuffix = "-erased"
-
-// parseVersionTag parses SEQ, SEQ-erased or *.
-func parseVersionTag(tag string) (_ client.Condition, ok bool) {
-	if tag == "*" {
-		return client.IfExists(), true
-	}
-	digits, isErased := strings.CutSuffix(tag, erasedSuffix)
-	seq, err := strconv.ParseUint(digits, 10, 64)
-	if isErased {
-		return client.IfErased(seq), err == nil
-	}
-	return client.IfSeq(seq), err == nil
 }
 
 // printReceipt prints the receipt for a put or delete.
@@ -225,7 +210,7 @@ func (pr *printer) printReceipt(key string, r client.Receipt) error {
 		Time     string `json:"time"`
 		LeafHash string `json:"leaf_hash"`
 		humanize.JSONKey
-		Size   uint64      `json:"size"`
-		Proven *provenJSON `json:"proven,omitempty"`
-	}{r.Seq, r.Time.Format(humanize.TimeLayout), r.LeafHash.String(), humanize.KeyJSON(key), r.Size, toProvenJSON(r.Proven)})
+		Size   uint64           `json:"size"`
+		Proven *calljson.Proven `json:"proven,omitempty"`
+	}{r.Seq, r.Time.Format(humanize.TimeLayout), r.LeafHash.String(), humanize.KeyJSON(key), r.Size, calljson.ToProven(r.Proven)})
 }

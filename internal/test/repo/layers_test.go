@@ -149,6 +149,7 @@ var layers = []map[string]string{
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
 			segfile sign sstable stateproof system tlog trust vfs wire`,
 		"internal/admin/auditfeed": "client merkle sstable tlog",
+		"internal/admin/calljson":  "client humanize integer",
 		"internal/admin/books":     "client humanize integer",
 		"internal/admin/bulk":      "access client datafile erasure history integer tlog vfs",
 		"internal/admin/failback":  "client identity merkle raft recovery transport",
@@ -163,6 +164,7 @@ var layers = []map[string]string{
 			nodeapi objstore raft sign stateproof subject tier tlog vfs`,
 	},
 	{
+		"internal/server/gateway": "calljson client erasure httpapi httpserver humanize position tlog",
 		"internal/admin/backup": `archive checklist client erasure humanize identity keybackup ledger manifest merkle node objstore
 			ownership readonly segfile sign subject system tier tlog vfs`,
 	},
@@ -180,8 +182,8 @@ var layers = []map[string]string{
 	},
 	{
 		"embedded/embeddedtest": "client embedded",
-		"cmd/scribe": `access archive audit auditfeed awskms backoff backup books bootstrap bulk certs checklist client
-			config cosig datafile diag doctor erasure evidence failback fsck history httpapi httpserver humanize identity index inspect integer jsonfilter keybackup lake masterkey migrate objopen
+		"cmd/scribe": `access archive audit auditfeed awskms backoff backup books bootstrap bulk calljson certs checklist client
+			config cosig datafile diag doctor erasure evidence failback fsck gateway history httpapi httpserver humanize identity index inspect integer jsonfilter keybackup lake masterkey migrate objopen
 			objstore plaintext position readonly reconcile recovery reload segfile sign sstable subject system tlog trust vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config signer",

@@ -1,0 +1,98 @@
+package calljson
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"math/big"
+	"regexp"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/base/integer"
+)
+
+// nullable is a JSON field that distinguishes null from absence.
+type nullable[T any] struct {
+	present bool
+	value   *T // nil if the field is null or absent
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (n *nullable[T]) UnmarshalJSON(data []byte) error {
+	n.present = true
+	return json.Unmarshal(data, &n.value)
+}
+
+func (n *nullable[T]) isNull() bool { return n.present && n.value == nil }
+
+// omitNull makes a null count as absent.
+func (n *nullable[T]) omitNull() { n.present = n.value != nil }
+
+func (n *nullable[T]) orZero() (value T) {
+	if n.value != nil {
+		value = *n.value
+	}
+	return value
+}
+
+// jsonEscape matches an escape sequence. Its group matches half of a surrogate pair.
+var jsonEscape = regexp.MustCompile(`(?i)\\(?:ud[89ab]..\\ud[c-f]..|(ud[89a-f]..)|.)`)
+
+// CheckSurrogates rejects a JSON text with half of a surrogate pair. Package json would replace that
+// with U+FFFD, so that different keys became the same one.
+func CheckSurrogates(text []byte) error {
+	if !bytes.Contains(text, []byte(`\ud`)) && !bytes.Contains(text, []byte(`\uD`)) {
+		return nil
+	}
+	for {
+		match := jsonEscape.FindSubmatchIndex(text)
+		if match == nil {
+			return nil
+		}
+		start, end, isHalf := match[0], match[1], match[2] >= 0
+		if isHalf {
+			return fmt.Errorf("%s is half of a surrogate pair, which UTF-8 cannot encode", text[start:end])
+		}
+		text = text[end:]
+	}
+}
+
+// exactText is a JSON string that passes CheckSurrogates.
+type exactText string
+
+func (t *exactText) UnmarshalJSON(data []byte) error {
+	if err := CheckSurrogates(data); err != nil {
+		return err
+	}
+	return json.Unmarshal(data, (*string)(t))
+}
+
+// An Integer is an optional number of an add, as a flag or in JSON.
+type Integer struct{ Int *big.Int }
+
+// Set parses a decimal integer of at most 128 bits.
+func (v *Integer) Set(text string) error {
+	n, err := integer.Parse([]byte(text))
+	if err == nil {
+		v.Int = n.Big()
+	}
+	return err
+}
+
+func (v *Integer) String() string {
+	if v.Int == nil {
+		return ""
+	}
+	return v.Int.String()
+}
+
+// Type implements pflag.Value.
+func (*Integer) Type() string { return "integer" }
+
+// UnmarshalJSON accepts an integer or a string. It rejects null, which would remove a bound.
+func (v *Integer) UnmarshalJSON(data []byte) error {
+	if err := v.Set(strings.Trim(string(data), `"`)); err != nil {
+		return fmt.Errorf("%.50s is %w", data, err)
+	}
+	return nil
+}

@@ -1,0 +1,399 @@
+openapi: 3.0.3
+info:
+  title: Scribe Ledger gateway
+  version: '1'
+  description: |
+    The verified calls of `scribe gateway`. The only success is 200.
+
+    In a request, a null field counts as omitted, and an unknown field is an error. Responses may gain
+    fields. Amounts are decimal integers in strings. A key or value that is not UTF-8 is in the field
+    with the suffix `_b64`, in place of the plain field.
+
+    `GET /healthz`, `/readyz`, `/metrics` and `/openapi.yaml` need no access key.
+servers:
+  - url: http://127.0.0.1:8100
+security:
+  - accessKey: []
+tags:
+  - name: Verified
+paths:
+  /verified/transfer:
+    post:
+      tags: [Verified]
+      operationId: transfer
+      summary: Decide transfers, once for each key
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/TransferRequest'}
+      responses:
+        '200':
+          description: The verified result.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/TransferResponse'}
+        default: {$ref: '#/components/responses/Failure'}
+  /verified/batch:
+    post:
+      tags: [Verified]
+      operationId: batch
+      summary: Apply puts, deletes, adds and checks atomically
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/BatchRequest'}
+      responses:
+        '200':
+          description: The verified result.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/BatchResponse'}
+        default: {$ref: '#/components/responses/Failure'}
+  /verified/get:
+    post:
+      tags: [Verified]
+      operationId: get
+      summary: Read keys from one state
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/GetRequest'}
+      responses:
+        '200':
+          description: The verified result.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/GetResponse'}
+        default: {$ref: '#/components/responses/Failure'}
+  /verified/range:
+    post:
+      tags: [Verified]
+      operationId: range
+      summary: Read a page of live keys
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/RangeRequest'}
+      responses:
+        '200':
+          description: The verified result.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Page'}
+        default: {$ref: '#/components/responses/Failure'}
+  /verified/history:
+    post:
+      tags: [Verified]
+      operationId: history
+      summary: Read a page of the versions of a key, newest first
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/HistoryRequest'}
+      responses:
+        '200':
+          description: The verified result.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Page'}
+        default: {$ref: '#/components/responses/Failure'}
+  /verified/query:
+    post:
+      tags: [Verified]
+      operationId: query
+      summary: Read a page of an index query
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/QueryRequest'}
+      responses:
+        '200':
+          description: The verified result.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Page'}
+        default: {$ref: '#/components/responses/Failure'}
+  /verified/entries:
+    post:
+      tags: [Verified]
+      operationId: entries
+      summary: Read a page of the entries after a position
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/EntriesRequest'}
+      responses:
+        '200':
+          description: The verified result.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Page'}
+        default: {$ref: '#/components/responses/Failure'}
+components:
+  securitySchemes:
+    accessKey: {type: http, scheme: bearer, description: The access key that the gateway itself uses.}
+  responses:
+    Failure:
+      description: |
+        502 `verification_failed`: a response of the ledger contradicts its proof. 504 `outcome_unknown`:
+        repeat the call. 503: repeat the call later. Other statuses reject the request.
+      content:
+        application/json:
+          schema: {$ref: '#/components/schemas/Problem'}
+  schemas:
+    TransferRequest:
+      type: object
+      additionalProperties: false
+      required: [transfers]
+      properties:
+        transfers: {type: array, items: {$ref: '#/components/schemas/Transfer'}, description: "From 1 to 1000 transfers, which are decided in their order."}
+    Transfer:
+      type: object
+      additionalProperties: false
+      required: [key, adds]
+      properties:
+        key: {type: string, description: "The key of the record, such as transfers/ and a payment id."}
+        adds: {type: array, items: {$ref: '#/components/schemas/TransferAdd'}, description: "At least two, whose amounts sum to 0."}
+        data: {type: string, description: "A JSON text to store with the record."}
+        subject: {type: string, description: "Encrypt the data for this subject, so that it can be erased."}
+    TransferAdd:
+      type: object
+      additionalProperties: false
+      required: [key, amount]
+      properties:
+        key: {type: string}
+        amount: {type: string, description: "Negative for a debit."}
+        min: {type: string, description: "Decline if the new balance would be lower."}
+        max: {type: string, description: "Decline if the new balance would be higher."}
+        if_exists: {type: boolean, description: "Decline unless the key exists."}
+    TransferResponse:
+      type: object
+      additionalProperties: true
+      required: [results]
+      properties:
+        results: {type: array, items: {$ref: '#/components/schemas/TransferResult'}, description: "One for each transfer."}
+    TransferResult:
+      type: object
+      additionalProperties: true
+      required: [key, outcome]
+      properties:
+        key: {type: string}
+        outcome: {type: string, description: "One of applied, applied_before, declined and conflict. In a list of several, it can be unknown, with an error."}
+        seq: {type: integer, format: int64, description: "Of the record."}
+        balances: {type: array, items: {type: string}, description: "With applied, the new balance of each add."}
+        committed: {type: boolean, description: "The entries of the adds commit to this request."}
+        amounts_unproven: {type: boolean, description: "With applied_before, the record is proven, but the changes of the balances are not."}
+        reason: {$ref: '#/components/schemas/DeclineReason'}
+        proven: {$ref: '#/components/schemas/Proven'}
+        error: {$ref: '#/components/schemas/Problem'}
+    DeclineReason:
+      type: object
+      additionalProperties: true
+      required: [code, key]
+      properties:
+        code: {type: string, description: "One of bound_violated, integer_overflow and key_not_found."}
+        key: {type: string}
+        balance: {type: string, description: "Before the add."}
+    BatchRequest:
+      type: object
+      additionalProperties: false
+      required: [idempotency_key, ops]
+      properties:
+        idempotency_key: {type: string, description: "Repeat a batch only with the same idempotency key."}
+        ops: {type: array, items: {$ref: '#/components/schemas/Operation'}, description: "From 1 to 1000 operations."}
+        position: {type: string, description: "From the get on which the batch depends. Without it, the conditions can miss a restore."}
+    Operation:
+      type: object
+      additionalProperties: false
+      required: [op]
+      properties:
+        op: {type: string, description: "One of put, delete, add and check."}
+        key: {type: string}
+        key_b64: {type: string, format: byte}
+        value: {type: string}
+        value_b64: {type: string, format: byte}
+        content_type: {type: string}
+        subject: {type: string}
+        no_subject: {type: boolean}
+        amount: {type: string}
+        min: {type: string}
+        max: {type: string}
+        if_match: {type: string, description: "A seq, a seq followed by -erased, or an asterisk for any live version."}
+        if_none_match: {type: string, description: "An asterisk requires that the key is absent."}
+        if_unchanged_since: {type: integer, format: int64, description: "In a check of a key, a prefix or a range, the as_of of a get."}
+        prefix: {type: string}
+        prefix_b64: {type: string, format: byte}
+        start: {type: string}
+        start_b64: {type: string, format: byte}
+        end: {type: string, description: "Exclusive."}
+        end_b64: {type: string, format: byte}
+    BatchResponse:
+      type: object
+      additionalProperties: true
+      required: [count, proven]
+      properties:
+        count: {type: integer, format: int64, description: "The number of appended entries, which is 0 if the batch has only checks."}
+        first_seq: {type: integer, format: int64}
+        last_seq: {type: integer, format: int64}
+        time: {type: string, description: "RFC 3339."}
+        balances: {type: array, items: {type: string}, description: "The new balance of each add."}
+        committed: {type: boolean, description: "The entries of the adds commit to this request."}
+        repeated: {type: boolean, description: "The entries are known to precede this call."}
+        proven: {$ref: '#/components/schemas/Proven'}
+    GetRequest:
+      type: object
+      description: From 1 to 1000 keys, in either keys or keys_b64.
+      additionalProperties: false
+      properties:
+        keys: {type: array, items: {type: string}}
+        keys_b64: {type: array, items: {type: string}}
+        as_of: {type: integer, format: int64, description: "Read the state with this many entries, at least 1. The default is the newest state."}
+    GetResponse:
+      type: object
+      additionalProperties: true
+      required: [values, as_of, proven]
+      properties:
+        values: {type: array, items: {$ref: '#/components/schemas/KeyValue'}, description: "One for each key."}
+        as_of: {type: integer, format: int64, description: "The number of entries in the state that was read."}
+        position: {type: string, description: "Identifies that state for a batch."}
+        proven: {$ref: '#/components/schemas/Proven'}
+    KeyValue:
+      type: object
+      additionalProperties: true
+      required: [found]
+      properties:
+        key: {type: string}
+        key_b64: {type: string, format: byte}
+        found: {type: boolean, description: "Whether the key has a live version, which may be erased."}
+        seq: {type: integer, format: int64}
+        time: {type: string, description: "RFC 3339."}
+        content_type: {type: string}
+        value: {type: string}
+        value_b64: {type: string, format: byte}
+        subject: {type: string}
+        subject_id: {type: string, description: "Set if the value is encrypted."}
+        erased: {type: boolean, description: "The value is absent, because it was erased or has expired."}
+        expired: {type: boolean, description: "Accompanies erased if the value has outlived its retention."}
+        key_missing: {type: boolean, description: "The value is absent, and the node claims that the key store lacks its encryption key. No proof can show that."}
+    RangeRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        prefix: {type: string}
+        prefix_b64: {type: string, format: byte}
+        start: {type: string}
+        start_b64: {type: string, format: byte}
+        end: {type: string, description: "Exclusive."}
+        end_b64: {type: string, format: byte}
+        as_of: {type: integer, format: int64, description: "Read the state with this many entries, at least 1. The default is the newest state."}
+        after: {type: string, description: "The cursor of the preceding page."}
+        reverse: {type: boolean}
+        limit: {type: integer, format: int32, description: "At most 1000. The default is 100."}
+        keys_only: {type: boolean, description: "Omit the values."}
+    HistoryRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        key: {type: string}
+        key_b64: {type: string, format: byte}
+        after: {type: string, description: "The cursor of the preceding page."}
+        reverse: {type: boolean}
+        limit: {type: integer, format: int32, description: "At most 1000. The default is 100."}
+        keys_only: {type: boolean, description: "Omit the values."}
+    QueryRequest:
+      type: object
+      additionalProperties: false
+      required: [index]
+      properties:
+        index: {type: string}
+        eq: {type: array, items: {type: string}, description: "The values of the leading fields."}
+        from: {type: string, description: "The lower bound of the next field."}
+        to: {type: string, description: "Its exclusive upper bound."}
+        history: {type: boolean, description: "Include replaced and deleted versions."}
+        as_of: {type: integer, format: int64, description: "Read the state with this many entries, at least 1. The default is the newest state."}
+        after: {type: string, description: "The cursor of the preceding page."}
+        reverse: {type: boolean}
+        limit: {type: integer, format: int32, description: "At most 1000. The default is 100."}
+        keys_only: {type: boolean, description: "Omit the values."}
+    EntriesRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        after: {type: string, description: "The cursor of a page, or the position of an entry. The default is the start of the ledger."}
+        prefix: {type: string}
+        prefix_b64: {type: string, format: byte}
+        limit: {type: integer, format: int32, description: "At most 1000. The default is 100."}
+        keys_only: {type: boolean, description: "Omit the values."}
+    Page:
+      type: object
+      additionalProperties: true
+      required: [entries, more, proven]
+      properties:
+        entries: {type: array, items: {$ref: '#/components/schemas/LedgerEntry'}}
+        more: {type: boolean, description: "Whether the list continues after this page."}
+        cursor: {type: string, description: "The after of the next call. It is set if more is, and for entries also at the end."}
+        coverage: {$ref: '#/components/schemas/Coverage'}
+        proven: {$ref: '#/components/schemas/Proven'}
+    LedgerEntry:
+      type: object
+      additionalProperties: true
+      required: [seq, time, op, position, size]
+      properties:
+        key: {type: string}
+        key_b64: {type: string, format: byte}
+        seq: {type: integer, format: int64}
+        time: {type: string, description: "RFC 3339."}
+        op: {type: string, description: "One of put, delete and segment."}
+        position: {type: string}
+        size: {type: integer, format: int64}
+        principal: {type: string}
+        content_type: {type: string}
+        value: {type: string}
+        value_b64: {type: string, format: byte}
+        subject: {type: string}
+        subject_id: {type: string, description: "Set if the value is encrypted."}
+        erased: {type: boolean, description: "The value is absent, because it was erased or has expired."}
+        expired: {type: boolean, description: "Accompanies erased if the value has outlived its retention."}
+        key_missing: {type: boolean, description: "The value is absent, and the node claims that the key store lacks its encryption key. No proof can show that."}
+    Coverage:
+      type: object
+      description: States whether a query may omit documents.
+      additionalProperties: true
+      required: [complete, uncovered, exact, only_erased]
+      properties:
+        complete: {type: boolean, description: "No matching document is omitted."}
+        uncovered: {type: integer, format: int64, description: "The documents that may match, but that the index cannot evaluate."}
+        exact: {type: boolean, description: "If false, there may be more of those."}
+        only_erased: {type: boolean, description: "A member has signed that all of those are erased or expired."}
+    Proven:
+      type: object
+      description: The guarantee of a result.
+      additionalProperties: true
+      required: [guarantee, origin, tree_size, root]
+      properties:
+        guarantee: {type: string, description: "With inclusion, the entries are in the ledger. With current, the result is also correct and complete as of as_of."}
+        completeness: {type: string, description: "With current, either proven, or signed by a member."}
+        as_of: {type: integer, format: int64}
+        origin: {type: string}
+        tree_size: {type: integer, format: int64}
+        root: {type: string}
+    Problem:
+      type: object
+      additionalProperties: true
+      required: [status, code, detail]
+      properties:
+        status: {type: integer, format: int32}
+        code: {type: string}
+        detail: {type: string}
+        outcome_unknown: {type: boolean, description: "A write may have been applied."}
+        op_index: {type: integer, format: int32, description: "The operation that was rejected."}
+        seq: {type: integer, format: int64, description: "The version that caused a proven rejection."}
+        balance: {type: string, description: "Before an add whose rejection is proven."}
+        proven: {$ref: '#/components/schemas/Proven'}

@@ -1,0 +1,110 @@
+package gateway
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/calljson"
+)
+
+// The codes that the gateway adds to those of package client.
+const (
+	codeVerificationFailed client.Code = "verification_failed"
+	codeInconclusive       client.Code = "inconclusive"
+	codeUnavailable        client.Code = "unavailable"
+	codeRequestTooLarge    client.Code = "request_too_large"
+	codeResponseTooLarge   client.Code = "response_too_large"
+	codeMethodNotAllowed   client.Code = "method_not_allowed"
+)
+
+// A problem is the JSON form of an error.
+type problem struct {
+	Status         int              `json:"status"`
+	Code           client.Code      `json:"code"`
+	Detail         string           `json:"detail"`
+	OutcomeUnknown bool             `json:"outcome_unknown,omitempty"`
+	OpIndex        *int             `json:"op_index,omitempty"`
+	Seq            *uint64          `json:"seq,omitempty"`
+	Balance        string           `json:"balance,omitempty"`
+	Proven         *calljson.Proven `json:"proven,omitempty"`
+
+	retryAfter time.Duration
+}
+
+func (p *problem) Error() string { return p.Detail }
+
+func newProblem(status int, code client.Code, detail string) *problem {
+	return &problem{Status: status, Code: code, Detail: detail}
+}
+
+func badRequest(format string, args ...any) *problem {
+	return newProblem(http.StatusBadRequest, client.CodeBadRequest, fmt.Sprintf(format, args...))
+}
+
+func overloaded(detail string) *problem {
+	return newProblem(http.StatusServiceUnavailable, client.CodeOverloaded, detail)
+}
+
+// classify converts the error of a call. The order matters, because the client's errors wrap each other.
+func classify(err error) *problem {
+	if own, ok := errors.AsType[*problem](err); ok {
+		return own
+	}
+	p := &problem{Detail: err.Error(), OutcomeUnknown: errors.As(err, new(*client.OutcomeUnknownError))}
+	rejection, isResponse := errors.AsType[*client.Error](err)
+	isFromLedger := isResponse && rejection.Code != "" && rejection.Status >= http.StatusBadRequest
+	switch {
+	case client.Refused(err):
+		p.Status, p.Code = http.StatusBadGateway, codeVerificationFailed
+	case p.OutcomeUnknown:
+		p.Status, p.Code = http.StatusGatewayTimeout, client.CodeOutcomeUnknown
+	case errors.Is(err, client.ErrInconclusive):
+		p.Status, p.Code = http.StatusServiceUnavailable, codeInconclusive
+	case isFromLedger:
+		p.describeRejection(rejection)
+	case errors.Is(err, client.ErrInvalidCursor):
+		p.Status, p.Code = http.StatusBadRequest, client.CodeBadRequest
+	case errors.Is(err, client.ErrTooLarge):
+		p.Status, p.Code = http.StatusRequestEntityTooLarge, codeResponseTooLarge
+		p.Detail = "the values exceed 4 MiB; read fewer keys, list with keys_only, or read a large value with scribe get"
+	default:
+		p.Status, p.Code = http.StatusServiceUnavailable, codeUnavailable
+	}
+	return p
+}
+
+// describeRejection copies the ledger's rejection, but only those facts about a key that are proven.
+func (p *problem) describeRejection(e *client.Error) {
+	p.Status, p.Code = e.Status, e.Code
+	p.retryAfter = e.RetryAfter()
+	if e.HasOpIndex {
+		p.OpIndex = &e.OpIndex
+	}
+	p.Proven = calljson.ToProven(e.Proven)
+	if p.Proven == nil {
+		return
+	}
+	p.Detail = "the ledger has rejected the call with " + string(e.Code) // The node's own text is not proven.
+	if e.HasSeq {
+		p.Seq = &e.Seq
+	}
+	if e.Balance != nil && client.IsCode(e, client.CodeBoundViolated, client.CodeIntegerOverflow) {
+		p.Balance = e.Balance.String()
+	}
+}
+
+func sendProblem(w http.ResponseWriter, p *problem) {
+	switch p.Status {
+	case http.StatusUnauthorized:
+		w.Header().Set("WWW-Authenticate", "Bearer")
+	case http.StatusMethodNotAllowed:
+		w.Header().Set("Allow", http.MethodPost)
+	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
+		w.Header().Set("Retry-After", strconv.Itoa(max(1, int(p.retryAfter.Seconds()))))
+	}
+	sendJSON(w, p.Status, p)
+}

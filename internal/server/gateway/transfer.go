@@ -1,0 +1,110 @@
+package gateway
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/calljson"
+)
+
+type transferRequest struct {
+	Transfers list[transfer] `json:"transfers"`
+}
+
+type transfer struct {
+	Key     string        `json:"key"`
+	Adds    []transferAdd `json:"adds"`
+	Data    *string       `json:"data"`
+	Subject *string       `json:"subject"`
+}
+
+type transferAdd struct {
+	Key      string `json:"key"`
+	Amount   amount `json:"amount"`
+	Min      amount `json:"min"`
+	Max      amount `json:"max"`
+	IfExists bool   `json:"if_exists"`
+}
+
+type transferResponse struct {
+	Results []transferResult `json:"results"`
+}
+
+type transferResult struct {
+	calljson.TransferResult
+	Error *problem `json:"error,omitempty"`
+}
+
+func (t *transfer) toClient() (client.Transfer, error) {
+	out := client.Transfer{Key: t.Key}
+	if err := checkCount("adds", len(t.Adds)); err != nil {
+		return out, err
+	}
+	if t.Subject != nil {
+		if *t.Subject == "" {
+			return out, errors.New("the subject is empty; omit it to store data that cannot be erased")
+		}
+		out.Subject = *t.Subject
+	}
+	if t.Data != nil {
+		out.Data = json.RawMessage(*t.Data)
+	}
+	for _, add := range t.Adds {
+		out.Adds = append(out.Adds, client.TransferAdd{
+			Key: add.Key, Amount: add.Amount.value.Int, Min: add.Min.value.Int, Max: add.Max.value.Int, IfExists: add.IfExists})
+	}
+	return out, nil
+}
+
+func (s *server) submitTransfers(ctx context.Context, c *call) (any, error) {
+	var request transferRequest
+	if err := c.decode(ctx, &request); err != nil {
+		return nil, err
+	}
+	if err := checkCount("transfers", len(request.Transfers)); err != nil {
+		return nil, err
+	}
+	transfers := make([]client.Transfer, len(request.Transfers))
+	for i := range transfers {
+		var err error
+		transfers[i], err = request.Transfers[i].toClient()
+		if err != nil {
+			return nil, badRequest("invalid transfer %d: %v", i, err)
+		}
+	}
+	if err := s.prepareWrite(ctx); err != nil {
+		return nil, err
+	}
+	results, err := s.client.SubmitTransfers(ctx, transfers)
+	if err != nil {
+		return nil, badRequest("%v", err)
+	}
+	described := make([]transferResult, len(results))
+	for i := range results {
+		described[i] = c.describeTransfer(transfers[i].Key, &results[i])
+		s.metrics.transfers.WithLabelValues(string(described[i].Outcome)).Inc()
+	}
+	if len(described) == 1 && described[0].Error != nil {
+		return nil, described[0].Error
+	}
+	return transferResponse{described}, nil
+}
+
+func (c *call) describeTransfer(key string, r *client.TransferResult) transferResult {
+	if r.Err == nil {
+		if _, err := c.stateGuarantee(r.Proven); err != nil {
+			r = &client.TransferResult{Outcome: client.TransferUnknown, Err: &client.OutcomeUnknownError{Err: err}}
+		}
+	}
+	out := transferResult{TransferResult: calljson.ToTransferResult(key, r)}
+	if r.Err != nil {
+		out.Error = classify(r.Err)
+		out.Error.OpIndex = nil // It refers to a batch that the caller has not seen.
+		c.noteProblem(out.Error)
+		return out
+	}
+	c.noteSent(r.Seq, max(r.Seq, r.Receipt.LastSeq))
+	return out
+}
