@@ -85,7 +85,7 @@ clean: ## remove build outputs
 E2E := ./internal/test/e2e
 SIM := ./internal/test/sim
 UNIT = $(shell $(GO) list ./... | grep -vE '/internal/test/(e2e/.*|sim)$$')
-# The end-to-end suites other than smoke, sdk and sql, slowest first.
+# The end-to-end suites other than smoke, gateway, sdk and sql, slowest first.
 SUITES ?= cluster security storage regions keys docs api cli alerts
 
 # Many tests mostly wait, so at least four packages run at a time, and the simulation runs beside the
@@ -95,7 +95,7 @@ test: $(BIN)/versitygw ## run the quick tests (needs only Go; under 5 minutes)
 	@status=0; cores=$$(getconf _NPROCESSORS_ONLN); \
 	  $(GO) test -p $$((cores > 4 ? cores : 4)) $(UNIT) || status=1; \
 	  $(GO) test -short $(SIM) & sim=$$!; \
-	  $(GO) test -parallel 4 $(E2E)/smoke || status=1; \
+	  $(GO) test -parallel 4 $(E2E)/smoke $(E2E)/gateway || status=1; \
 	  $(GO) test -parallel 4 -short $(E2E)/keys || status=1; \
 	  wait $$sim || status=1; \
 	  exit $$status

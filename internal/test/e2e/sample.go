@@ -97,6 +97,8 @@ func (s *Sample) MustRun(line string) string {
 	case regexp.MustCompile(`^(\w+=\S+ )*(\.bin/)?scribe-node( --|$)`).MatchString(line):
 		line, _, _ = strings.Cut(line, " #")
 		return s.runUntil("  API      http", fmt.Sprintf("SCRIBE_DATA_DIR=%q %s --listen 127.0.0.1:0 --raft-listen 127.0.0.1:0", s.T.TempDir(), line))
+	case strings.HasPrefix(line, "scribe gateway "):
+		return s.runUntil("http://", line+" --listen 127.0.0.1:0")
 	case strings.Contains(line, " --follow "):
 		// an audit prints nothing unless there are new entries
 		s.MustRun("scribe put news 1; scribe verify news")

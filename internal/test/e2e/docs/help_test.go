@@ -163,6 +163,12 @@ func TestHelpExamples(t *testing.T) {
 // wantJSON runs a line with --json, which must either print JSON or reject the flag.
 func wantJSON(s *e2e.Sample, line string) {
 	s.T.Helper()
+	if strings.HasPrefix(line, "scribe gateway ") { // It runs until it is stopped.
+		if out := s.MustRun(line + " --json"); !strings.HasPrefix(out, `{"url":`) {
+			s.T.Errorf("%s --json printed %s", line, out)
+		}
+		return
+	}
 	code, out := s.Try(`scribe() { command scribe --json "$@" | tee -a printed; }; ` + line)
 	printed, err := os.ReadFile(filepath.Join(s.Work, "printed"))
 	if len(printed) == 0 && strings.Contains(out, "--json") {

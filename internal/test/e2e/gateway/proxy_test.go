@@ -1,0 +1,100 @@
+package gateway
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/e2e"
+)
+
+// A proxy passes the bodies of requests and responses through the edits that are set.
+type proxy struct {
+	*httptest.Server
+	node                      atomic.Pointer[e2e.Process]
+	editRequest, editResponse atomic.Pointer[edit]
+}
+
+type edit func(body string) string
+
+func replacing(pairs ...string) *edit { return new(edit(strings.NewReplacer(pairs...).Replace)) }
+
+// apply returns the edited body, which must keep its length. e may be nil.
+func (e *edit) apply(body io.ReadCloser) io.ReadCloser {
+	if e == nil || body == nil {
+		return body
+	}
+	defer body.Close()
+	text, _ := io.ReadAll(body) // The receiver notices a short body.
+	return io.NopCloser(strings.NewReader((*e)(string(text))))
+}
+
+func startProxy(t *testing.T, node *e2e.Process) *proxy {
+	p := new(proxy)
+	p.node.Store(node)
+	p.Server = httptest.NewServer(&httputil.ReverseProxy{
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.SetURL(&url.URL{Scheme: "http", Host: p.node.Load().Addr})
+			r.Out.Body = p.editRequest.Load().apply(r.Out.Body)
+		},
+		ModifyResponse: func(r *http.Response) error {
+			r.Body = p.editResponse.Load().apply(r.Body)
+			return nil
+		},
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) },
+	})
+	t.Cleanup(p.Close)
+	return p
+}
+
+func TestAlteringProxyIsCaughtOnEveryRoute(t *testing.T) {
+	reads := map[string]string{
+		"get":     `{"keys":["shop/d/1","shop/d/2"]}`,
+		"range":   `{"prefix":"shop/d/"}`,
+		"history": `{"key":"shop/d/2"}`,
+		"query":   `{"index":"by-kind","eq":["a"]}`,
+		"entries": `{"prefix":"shop/d/"}`,
+	}
+	writes := map[string]string{
+		"transfer": transfersOf(payment("1", 30)),
+		"batch":    batchOf("2", put("shop/k", "genuine")),
+	}
+	forEachAccessKey(t, func(t *testing.T, name, _ string) {
+		l := startLedger(t)
+		l.MustRun("index", "add", "by-kind", "--prefix", "shop/d/", "--field", "kind")
+		g := l.startGateway(name)
+		for path := range g.document.Paths.Map() {
+			route := strings.TrimPrefix(path, "/verified/")
+			if reads[route] == "" && writes[route] == "" {
+				t.Errorf("no alteration covers %s", path)
+			}
+		}
+		g.call("batch", batchOf("1", put("shop/d/1", `{"kind":"a"}`), put("shop/d/2", `{"kind":"a","note":"genuine"}`)), 200)
+		for route, body := range reads {
+			g.proxy.editResponse.Store(replacing("genuine", "altered"))
+			g.call(route, body, 502, "code=verification_failed", "outcome_unknown=")
+			g.proxy.editResponse.Store(nil)
+			g.call(route, body, 200)
+		}
+		g.proxy.editRequest.Store(replacing("genuine", "altered", `"-30"`, `"-31"`, `"30"`, `"31"`))
+		for route, body := range writes {
+			g.call(route, body, 502, "code=verification_failed", "outcome_unknown=true")
+		}
+		g.call("transfer", transfersOf(payment("2", 30), payment("3", 1)), 200,
+			"results.0.outcome=unknown", "results.0.error.code=verification_failed")
+
+		// The record is intact, so only the balances show a retry that the transfer was altered.
+		g.proxy.editRequest.Store(nil)
+		g.call("transfer", writes["transfer"], 502, "code=verification_failed")
+		want := fmt.Sprintf("scribe_gateway_verification_failures_total %d\n", len(reads)+len(writes)+2)
+		if _, metrics := g.send("GET", "/metrics", ""); !strings.Contains(metrics, want) {
+			t.Errorf("the metrics lack %q", want)
+		}
+	})
+}

@@ -1,0 +1,164 @@
+package gateway
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/scribe-ledger/scribe/internal/test/e2e"
+)
+
+func TestRoutes(t *testing.T) {
+	forEachAccessKey(t, func(t *testing.T, name, completeness string) {
+		l := startLedger(t, e2e.NewMasterKeyFile(t).Env())
+		l.MustRun("index", "add", "by-kind", "--prefix", "shop/d/", "--field", "kind")
+		g := l.startGateway(name)
+		guarantee := "proven.completeness=" + completeness
+		g.checkTransfers()
+		g.checkValues(guarantee)
+		g.checkLists(guarantee)
+		if name == "shop" {
+			g.checkErasures(l, "--tenant", name)
+		} else {
+			g.checkErasures(l)
+		}
+		if status, text := g.send("GET", "/readyz", ""); status != 200 {
+			t.Errorf("readiness: %d %s", status, text)
+		}
+		g.Stop()
+		if log := g.Log.String(); strings.Contains(log, "shop/") || !strings.Contains(log, `"seqs":[[`) {
+			t.Errorf("the log must have seqs and no keys:\n%s", log)
+		}
+		if completeness == "signed" {
+			if e2e.FileSize(g.answers) == 0 {
+				t.Error("the answer log is empty")
+			}
+			l.MustRun("audit", "--verifier-key", l.verifier, "--answers", g.answers)
+		}
+	})
+}
+
+func (g *gateway) checkTransfers() {
+	g.call("transfer", transfersOf(payment("1", 70)), 200, "results.0.outcome=applied", `results.0.balances=["-70","70"]`)
+	forbidden := strings.Replace(payment("3", 1), "shop/t/", "scribe/audit/", 1)
+	g.call("transfer", transfersOf(payment("1", 70), payment("2", 70), payment("1", 5), forbidden), 200,
+		`results.#.outcome=["applied_before","declined","conflict","unknown"]`, "results.0.amounts_unproven=",
+		"results.1.reason.balance=-70", "results.3.error.status=403")
+
+	// A record that was copied without its adds proves no amounts.
+	record := g.call("get", `{"keys":["shop/t/1"]}`, 200).Get("values.0")
+	g.call("batch", batchOf("copy", fmt.Sprintf(`{"op":"put","key":"shop/t/copy","value":%s,"content_type":%s}`,
+		record.Get("value").Raw, record.Get("content_type").Raw)), 200)
+	g.call("transfer", transfersOf(payment("copy", 70)), 200, "results.0.amounts_unproven=true")
+
+	// An old rejection must not cancel a new attempt.
+	debit := batchOf("debit", `{"op":"add","key":"shop/bob","amount":"-80","min":"0","max":null,"subject":null}`)
+	g.call("batch", debit, 409, "code=bound_violated", "balance=70", "op_index=0", "proven.guarantee=current")
+	g.call("transfer", transfersOf(payment("4", 10)), 200)
+	g.call("batch", debit, 200, `balances=["0"]`, "repeated=")
+	g.call("batch", debit, 200, `balances=["0"]`, "repeated=true")
+}
+
+func (g *gateway) checkValues(guarantee string) {
+	const binaryKey = "c2hvcC//"
+	written := g.call("batch", batchOf("values", `{"op":"put","key_b64":"`+binaryKey+`","value_b64":"/wA=","subject":null}`,
+		put("shop/empty", "")), 200, "count=2")
+	g.call("get", `{"keys":[],"keys_b64":["`+binaryKey+`"]}`, 200, "values.0.key_b64="+binaryKey, "values.0.value_b64=/wA=")
+	g.call("history", `{"key_b64":"`+binaryKey+`"}`, 200, "entries.0.value_b64=/wA=")
+	g.call("range", `{"prefix":"shop/empty"}`, 200, `entries.#.value=[""]`)
+	asOf := g.call("get", `{"keys":["shop/empty"],"keys_b64":null,"as_of":null}`, 200, guarantee).Get("as_of").Raw
+	g.call("batch", batchOf("check", `{"op":"check","prefix":"shop/","if_unchanged_since":`+asOf+`}`), 200, "count=0")
+	g.call("batch", batchOf("delete", `{"op":"delete","key":"shop/empty","if_match":"`+written.Get("last_seq").Raw+`"}`), 200)
+	g.call("get", `{"keys":["shop/empty"]}`, 200, "values.0.found=false", guarantee)
+	g.call("get", `{"keys":["shop/empty"],"as_of":`+asOf+`}`, 200, `values.#.value=[""]`, "as_of="+asOf)
+}
+
+func (g *gateway) checkLists(guarantee string) {
+	const document = `{"kind":"a"}`
+	lists := [][2]string{
+		{"range", `"prefix":"shop/d/"`},
+		{"range", `"prefix":"shop/d/","reverse":true`},
+		{"history", `"key":"shop/h"`},
+		{"history", `"key":"shop/h","reverse":true`},
+		{"query", `"index":"by-kind","eq":["a"]`},
+		{"entries", `"prefix":"shop/d/"`},
+	}
+	for _, list := range lists {
+		g.call(list[0], "{"+list[1]+"}", 200, "entries=[]", "more=false", guarantee)
+	}
+	for _, id := range []string{"1", "2", "3"} {
+		g.call("batch", batchOf(id, put("shop/d/"+id, document), put("shop/h", document)), 200)
+	}
+	for _, list := range lists {
+		route, fields := list[0], list[1]
+		all := g.call(route, "{"+fields+`,"limit":3,"keys_only":true}`, 200, "entries.#=3", "more=false", "entries.0.value=")
+		first := g.call(route, "{"+fields+`,"limit":2}`, 200, "entries.#=2", "more=true", "entries.1.value="+document, guarantee)
+		g.call(route, "{"+fields+`,"after":`+first.Get("cursor").Raw+"}", 200,
+			"entries.#.seq=["+all.Get("entries.2.seq").Raw+"]", "more=false", guarantee)
+		g.call(route, "{"+fields+`,"after":"other"}`, 400)
+	}
+	end := g.call("entries", `{"limit":1000}`, 200, "more=false").Get("cursor")
+	g.call("entries", `{"prefix":"shop/","after":`+end.Raw+"}", 200, "entries=[]", "cursor="+end.Str, guarantee)
+	g.call("query", `{"index":"by-kind"}`, 200, "coverage.complete=true")
+	g.call("query", `{"index":"none"}`, 404, "code=index_not_found", "proven=")
+}
+
+func (g *gateway) checkErasures(l *ledger, tenantFlags ...string) {
+	const both = `{"keys":["shop/d/s1","shop/d/s2"]}`
+	g.call("batch", batchOf("subjects", `{"op":"put","key":"shop/d/s1","value":"x","subject":"ada"}`,
+		`{"op":"put","key":"shop/d/s2","value":"y","subject":"ben"}`), 200)
+	g.call("get", both, 200, `values.#.value=["x","y"]`, `values.#.subject=["ada","ben"]`)
+	g.call("query", `{"index":"by-kind","eq":["a"]}`, 200, "coverage.uncovered=2", "coverage.only_erased=false")
+
+	// A replay expires a value without months having to pass.
+	inTenant := func(args ...string) string { return l.MustRun(append(args, tenantFlags...)...) }
+	inTenant("erase", "ada", "--yes")
+	expiry := strings.Replace(inTenant("subject", "show", "ben", "--json"), `"erased_through":0`, `"erased_through":1048574`, 1)
+	e2e.WriteFiles(l.T, l.Dir, map[string]string{"expiry.ndjson": expiry})
+	l.MustRun("erase", "--replay", filepath.Join(l.Dir, "expiry.ndjson"), "--yes")
+	g.call("get", both, 200, "values.#.value=[]", "values.#.erased=[true,true]", "values.0.expired=", "values.1.expired=true")
+	g.call("range", `{"prefix":"shop/d/s"}`, 200, "entries.#.value=[]", "entries.#.erased=[true,true]", "entries.1.expired=true")
+	g.call("query", `{"index":"by-kind","eq":["a"]}`, 200, "coverage.complete=false", "coverage.only_erased=true")
+}
+
+func TestTransactionAcrossRestore(t *testing.T) {
+	t.Parallel()
+	l := startLedger(t)
+	g := l.startGateway("alice")
+	const get = `{"keys":["k"]}`
+	commit := func(id string, read gjson.Result) string {
+		return fmt.Sprintf(`{"idempotency_key":%q,"position":%s,"ops":[{"op":"check","key":"k","if_unchanged_since":%s},%s]}`,
+			id, read.Get("position").Raw, read.Get("as_of").Raw, put("k", id))
+	}
+	backup, restored := filepath.Join(l.Dir, "backup"), filepath.Join(l.Dir, "restored")
+	l.MustRun("backup", backup)
+	read := g.call("get", get, 200)
+	g.call("batch", commit("lost", read), 200)
+	g.call("batch", commit("late", read), 412, "code=precondition_failed", "proven.guarantee=current")
+	read = g.call("get", get, 200, "values.0.value=lost")
+
+	l.Nodes[0].Kill()
+	g.call("get", get, 503, "code=unavailable")
+	g.call("transfer", transfersOf(payment("1", 1)), 504, "outcome_unknown=true")
+	l.MustRun("restore", backup, restored)
+	l.Nodes[0] = e2e.Start(t, e2e.Options{Dir: restored})
+	g.proxy.node.Store(l.Nodes[0])
+	for range 3 { // These reuse the lost seqs.
+		l.MustRun("put", "other", "v")
+	}
+	g.call("get", get, 503, "code=inconclusive")
+	e2e.WantOutput(t, nil, 1, "gateway --probe --listen "+g.Addr, "not ready")
+
+	l.saveVerifier()
+	l.MustRun("trust", "accept-loss", "--verifier-key", l.verifier, "--state", g.state)
+	e2e.Eventually(t, func() string {
+		_, _, failure := e2e.Run(t, nil, "scribe", "gateway", "--probe", "--listen", g.Addr)
+		return failure
+	})
+	g.call("batch", commit("stale", read), 409, "code=history_changed")
+	g.call("entries", `{"after":`+read.Get("position").Raw+"}", 409, "code=history_changed")
+	g.call("batch", commit("fresh", g.call("get", get, 200, "values.0.found=false")), 200)
+}
