@@ -12,7 +12,7 @@ QUIET ?= 1h
 # Extra flags for `make bench-peers` and `make load`.
 PEERS ?=
 # Build tags of the tests that need root, other programs or a long time.
-TAGS := alerts,containers,disaster,etcd,keyservices,large,netns,proxies,regions,runbook,sdk,sql,upgrade,years
+TAGS := alerts,containers,disaster,etcd,java,keyservices,large,netns,proxies,regions,runbook,sdk,sql,upgrade,years
 # With -trimpath, all checkouts and the test of `go install` share one build cache.
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 # By default, a program built with -race waits a second before it exits, and the tests run thousands.
@@ -85,7 +85,7 @@ clean: ## remove build outputs
 E2E := ./internal/test/e2e
 SIM := ./internal/test/sim
 UNIT = $(shell $(GO) list ./... | grep -vE '/internal/test/(e2e/.*|sim)$$')
-# The end-to-end suites other than smoke, gateway, sdk and sql, slowest first.
+# The end-to-end suites other than smoke, gateway, java, sdk and sql, slowest first.
 SUITES ?= cluster security storage regions keys docs api cli alerts
 
 # Many tests mostly wait, so at least four packages run at a time, and the simulation runs beside the
@@ -154,6 +154,14 @@ test-spark: $(SQL_TOOLS)/stamp ## compare a Parquet export in Spark and fastparq
 	$(SQL_TOOLS)/bin/pip install --quiet --disable-pip-version-check --no-compile -r $(E2E)/sql/requirements-spark.txt
 	$(GO) test -tags sql -count 1 $(E2E)/sql -run '^TestReadersFindEveryValue$$' -readers pyspark,fastparquet
 
+.PHONY: lint-java
+lint-java: ## lint all Java files (needs Debian's checkstyle)
+	checkstyle -c .ci/checkstyle.xml $$(git ls-files -co --exclude-standard '*.java')
+
+.PHONY: test-java
+test-java: $(BIN)/versitygw ## test the generated Java clients, and the Java example while the leader and the gateway are killed (needs JDK 17 and Maven)
+	$(GO) test -tags java -count 1 -timeout 20m $(E2E)/java
+
 # The console's bundle is committed, so only a change to the console or the SDK needs Node.js.
 CONSOLE_MAKE = TEST_SCRIBE_NODE=$(abspath $(BIN))/scribe-node $(MAKE) -C internal/server/console/web
 
@@ -185,7 +193,7 @@ race: $(BIN)/versitygw ## run all tests under the race detector
 check: lint portable test-dist race ## run the linters, the cross builds, the packaging tests and all tests under the race detector
 
 .PHONY: release-check
-release-check: ## run the checks that are too slow for .ci/run, with large, years, routine, disaster and race-concurrent (needs gcc, Python, Node.js, strace, micromamba and user namespaces)
+release-check: ## run the checks that are too slow for .ci/run, with large, years, routine, disaster and race-concurrent (needs gcc, Python, Node.js, JDK 17, Maven, strace, micromamba and user namespaces)
 	.ci/release-check
 
 # The two halves of the first stage of .ci/run and .ci/release-check. One mostly downloads, and the other compiles.
