@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/bench/internal/localnode"
 	"github.com/scribe-ledger/scribe/bench/internal/measure"
 	"github.com/scribe-ledger/scribe/client"
 )
@@ -27,7 +28,7 @@ var (
 	paymentFlags = flag.NewFlagSet("payments", flag.ExitOnError)
 	accounts     = paymentFlags.Int("accounts", 10_000, "paying accounts")
 	payers       = paymentFlags.Int("callers", 64, "concurrent callers")
-	asTenant     = paymentFlags.Bool("tenant", false, "pay with the access key of a tenant")
+	asTenant     = paymentFlags.Bool("tenant", false, "pay with the access key of a tenant, also through the gateway of the scribe beside -node")
 	python       = paymentFlags.String("python", "", "also measure Python clients, with this `interpreter` that has the SDK and psycopg")
 	rowPattern   = paymentFlags.String("rows", "", "measure only the rows that match this `regexp`")
 )
@@ -64,18 +65,22 @@ func runPayments(ctx context.Context, l *lab) error {
 			best = max(best, measure.Median(rates[i]))
 		}
 	}
+	medians := map[string]float64{}
 	table := measure.NewTable(os.Stdout, "", "transfers/s", "ratio to the first row", "to the best of PostgreSQL, hot", "rounds")
 	for i, r := range rows {
 		rate := measure.Median(rates[i])
+		medians[r.name] = rate
 		table.Row(r.name, rate, measure.Ratio(rate, measure.Median(rates[0])), measure.Ratio(rate, best), fmt.Sprintf("%.0f", rates[i]))
 	}
-	return errors.Join(one.checkBalances(ctx), three.checkBalances(ctx))
+	return errors.Join(one.reportGateway("1-node ledger, hot, proven", medians), three.reportGateway("3-node ledger, hot, proven", medians),
+		one.checkBalances(ctx), three.checkBalances(ctx))
 }
 
 // A bank is a ledger with funded accounts.
 type bank struct {
 	*ledger
-	secret    string // of the tenant's access key
+	secret    string             // of the tenant's access key
+	gateway   *localnode.Process // nil without -tenant, because a gateway needs an access key
 	transfers atomic.Int64
 	paidToHot atomic.Int64
 }
@@ -93,6 +98,9 @@ func (b *bank) open(ctx context.Context, l *lab, members int) (err error) {
 			}
 			b.useKey(b.secret)
 		}
+		if err := b.startGateway(ctx, l); err != nil {
+			return err
+		}
 	}
 	ops := make([]client.BatchOp, 1+*accounts)
 	for i := range ops {
@@ -109,6 +117,9 @@ func (b *bank) open(ctx context.Context, l *lab, members int) (err error) {
 func (b *bank) rows(name string) []paymentRow {
 	hot := func() int { return 0 }
 	rows := []paymentRow{b.newRow(name+", hot", hot, false), b.newRow(name+", spread", randomAccount, false), b.newRow(name+", hot, proven", hot, true)}
+	if b.gateway != nil {
+		rows = append(rows, b.gatewayRow(name+", hot, proven"))
+	}
 	for _, load := range []pythonLoad{inProcesses(1), inProcesses(transfersPerCall), inTasks()} {
 		rows = append(rows, pythonRows(name+", hot, proven", b.URL(), load, func(cents int64) { b.paidToHot.Add(cents) },
 			"BENCH_ACCESS_KEY="+b.secret, "BENCH_VERIFIERS="+strings.Join(b.verifiers, " "))...)
@@ -117,6 +128,8 @@ func (b *bank) rows(name string) []paymentRow {
 }
 
 func randomAccount() int { return 1 + rand.IntN(*accounts) }
+
+func (b *bank) nextTransferKey() string { return fmt.Sprintf("transfers/%012d", b.transfers.Add(1)) }
 
 func (b *bank) newRow(name string, payee func() int, prove bool) paymentRow {
 	return paymentRow{name, func(ctx context.Context, window time.Duration) (float64, error) {
@@ -133,7 +146,7 @@ func (b *bank) transfer(ctx context.Context, from, to int, prove bool) error {
 	if prove {
 		c = b.verifying
 	}
-	result, err := c.SubmitTransfer(ctx, client.Transfer{Key: fmt.Sprintf("transfers/%012d", b.transfers.Add(1)), Adds: []client.TransferAdd{
+	result, err := c.SubmitTransfer(ctx, client.Transfer{Key: b.nextTransferKey(), Adds: []client.TransferAdd{
 		{Key: accountKey(from), Amount: big.NewInt(-cents), Min: new(big.Int)},
 		{Key: accountKey(to), Amount: big.NewInt(cents)},
 	}})
