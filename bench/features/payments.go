@@ -80,7 +80,7 @@ func runPayments(ctx context.Context, l *lab) error {
 type bank struct {
 	*ledger
 	secret    string             // of the tenant's access key
-	gateway   *localnode.Process // nil without -tenant, because a gateway needs an access key
+	gateway   *localnode.Process // nil without -tenant
 	transfers atomic.Int64
 	paidToHot atomic.Int64
 }
