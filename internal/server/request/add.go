@@ -2,6 +2,7 @@ package request
 
 import (
 	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/internal/base/opfield"
 	"github.com/scribe-ledger/scribe/ledger/command"
 )
 
@@ -9,7 +10,7 @@ import (
 const opAdd = opCheck - 1
 
 // decodeAddField decodes the amount or a bound, which is a number or a string, into a.
-func decodeAddField(s *Scanner, a *command.Add, field int, name []byte) (err error) {
+func decodeAddField(s *Scanner, a *command.Add, field opfield.Set, name []byte) (err error) {
 	var text []byte
 	s.skipSpace()
 	if s.pos < len(s.b) && s.b[s.pos] == '"' {
@@ -24,9 +25,9 @@ func decodeAddField(s *Scanner, a *command.Add, field int, name []byte) (err err
 	switch {
 	case err != nil:
 		return s.Errorf("%q is %v; write only digits and a sign, in the smallest unit, such as cents", name, err)
-	case field == fieldMin:
+	case field == opfield.Min:
 		a.Min, a.HasMin = x, true
-	case field == fieldMax:
+	case field == opfield.Max:
 		a.Max, a.HasMax = x, true
 	default:
 		a.Amount = x
@@ -34,16 +35,16 @@ func decodeAddField(s *Scanner, a *command.Add, field int, name []byte) (err err
 	return nil
 }
 
-// finishAdd validates the fields that concern an add, and completes op. seen includes the null fields.
-func finishAdd(s *Scanner, op *command.Op, a command.Add, seen, set int) error {
+// finishAdd validates the fields that concern an add, and completes op.
+func finishAdd(s *Scanner, op *command.Op, a command.Add, set, nulls opfield.Set) error {
 	switch {
 	case op.Op != opAdd:
 		return s.Errorf(`only an add can have "amount", "min" or "max"`)
-	case set&fieldAmount == 0:
+	case set&opfield.Amount == 0:
 		return s.Errorf(`an add must have an "amount"`)
-	case (seen&^set)&addFields != 0: // JavaScript encodes NaN as null
+	case nulls&opfield.AddOnly != 0: // JavaScript encodes NaN as null
 		return s.Errorf(`a bound is null; omit it to add without that bound`)
-	case set&(fieldValue|fieldValueB64|fieldJSON|fieldContentType|fieldSubject) != 0 || op.NoSubject:
+	case set&(opfield.Value|opfield.ValueB64|opfield.JSON|opfield.ContentType|opfield.Subject) != 0 || op.NoSubject:
 		return s.Errorf(`an add must not have a value, a content type, a subject or "no_subject"`)
 	case a.HasMin && a.HasMax && a.Min.Cmp(a.Max) > 0:
 		return s.Errorf(`the "min" of an add must not exceed its "max"`)

@@ -6,6 +6,7 @@ import (
 	"math"
 	"math/bits"
 
+	"github.com/scribe-ledger/scribe/internal/base/opfield"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -13,20 +14,6 @@ import (
 
 // opCheck represents "op":"check" while an operation is decoded. No entry has this op.
 const opCheck tlog.Op = math.MaxUint8
-
-// The fields that only a check has. Each bound has one bit for its text form, and the next bit for
-// its base64 form.
-const (
-	fieldStart = 1 << (16 + iota)
-	fieldStartB64
-	fieldEnd
-	fieldEndB64
-	fieldPrefix
-	fieldPrefixB64
-	fieldUnchangedSince
-
-	checkOnlyFields = fieldUnchangedSince<<1 - fieldStart
-)
 
 // A Batch is a decoded batch, with its checks separated from its puts and deletes.
 type Batch struct {
@@ -50,36 +37,16 @@ func (b *Batch) IndexOfOp(i int) int {
 	return i
 }
 
-func checkField(name []byte) int {
-	switch string(name) {
-	case "start":
-		return fieldStart
-	case "start_b64":
-		return fieldStartB64
-	case "end":
-		return fieldEnd
-	case "end_b64":
-		return fieldEndB64
-	case "prefix":
-		return fieldPrefix
-	case "prefix_b64":
-		return fieldPrefixB64
-	case "unchanged_since":
-		return fieldUnchangedSince
-	}
-	return 0
-}
-
 // decodeBound decodes a bound or prefix into c. A prefix is stored as the start.
-func decodeBound(s *Scanner, c *command.Check, field int) error {
+func decodeBound(s *Scanner, c *command.Check, field opfield.Set) error {
 	text, err := s.scanString()
-	if err == nil && field&(fieldStartB64|fieldEndB64|fieldPrefixB64) != 0 {
+	if err == nil && field&(opfield.StartB64|opfield.EndB64|opfield.PrefixB64) != 0 {
 		text, err = s.decodeBase64(text)
 	}
 	if err == nil && len(text) > command.MaxBoundBytes {
 		err = &Error{Kind: KeyTooLong, Detail: fmt.Sprintf("a bound can have at most %d bytes", command.MaxBoundBytes)}
 	}
-	if field&(fieldEnd|fieldEndB64) != 0 {
+	if field&(opfield.End|opfield.EndB64) != 0 {
 		c.End = text
 	} else {
 		c.Key = text
@@ -89,30 +56,30 @@ func decodeBound(s *Scanner, c *command.Check, field int) error {
 
 // finishCheck validates the fields of a check and completes c. set holds the fields that were given,
 // and match and seq are as for opConditions.
-func finishCheck(s *Scanner, c *command.Check, op *command.Op, set int, match command.Condition, seq uint64) error {
+func finishCheck(s *Scanner, c *command.Check, op *command.Op, set opfield.Set, match command.Condition, seq uint64) error {
 	const (
-		keys, prefixes = fieldKey | fieldKeyB64, fieldPrefix | fieldPrefixB64
-		starts, ends   = fieldStart | fieldStartB64, fieldEnd | fieldEndB64
-		conditions     = fieldIfMatch | fieldIfNoneMatch | fieldIfUnchanged | fieldUnchangedSince
+		keys, prefixes = opfield.Key | opfield.KeyB64, opfield.Prefix | opfield.PrefixB64
+		starts, ends   = opfield.Start | opfield.StartB64, opfield.End | opfield.EndB64
+		conditions     = opfield.IfMatch | opfield.IfNoneMatch | opfield.IfUnchanged | opfield.UnchangedSince
 	)
-	count := func(fields int) int { return bits.OnesCount(uint(set & fields)) }
+	count := func(fields opfield.Set) int { return bits.OnesCount(uint(set & fields)) }
 	c.IsRange = set&keys == 0
 	switch {
-	case set&^(fieldOp|keys|prefixes|starts|ends|conditions) != 0:
+	case set&^(opfield.Op|keys|prefixes|starts|ends|conditions) != 0:
 		return s.Errorf("a check must not have a value or a content type")
 	case count(keys|prefixes)+max(count(starts), count(ends)) != 1:
 		return s.Errorf(`a check must have exactly one of "key", "prefix", or a range of "start" and "end"`)
 	case count(conditions) != 1:
 		return s.Errorf(`a check must have exactly one of "if_match", "if_none_match", "unchanged_since" and "if_unchanged_since"`)
-	case c.IsRange && set&(fieldIfMatch|fieldIfNoneMatch) != 0:
+	case c.IsRange && set&(opfield.IfMatch|opfield.IfNoneMatch) != 0:
 		return s.Errorf(`a check of a range or prefix must have "unchanged_since" or "if_unchanged_since"`)
 	case len(c.End) > 0 && bytes.Compare(c.Key, c.End) > 0:
 		return s.Errorf(`the "start" of a check must not be after its "end"`)
 	}
-	if set&fieldUnchangedSince != 0 {
+	if set&opfield.UnchangedSince != 0 {
 		// Saturate, so that the largest seq stays beyond the end of every ledger instead of
 		// wrapping to 0.
-		set, seq = fieldIfUnchanged|set&prefixes, min(seq, math.MaxUint64-1)+1
+		set, seq = opfield.IfUnchanged|set&prefixes, min(seq, math.MaxUint64-1)+1
 	}
 	c.Condition = opConditions(set, match, seq)[0]
 	if set&prefixes != 0 {

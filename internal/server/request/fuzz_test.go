@@ -58,6 +58,7 @@ func FuzzDecodeBatchJSON(f *testing.F) {
 	f.Add([]byte(`{"ops":[{"op":"put","key":"\ud83d","value":null}]} `))
 	f.Add([]byte(`{"ops":[{"op":"put","json": {"a":["}\"",1.50]} ,"key":"\u0061"},{"op":"put","key":"b","json":null}]}`))
 	f.Add([]byte(`{"ops":[{"op":"put","key":"a","value":"b","subject":"Zo\u00eb"}]}`))
+	f.Add([]byte(`{"ops":[{"op":"delete","key":"a","json":null,"min":null,"prefix":null}]}`))
 	type wireOp struct {
 		Op          string          `json:"op"`
 		Key         *string         `json:"key"`
@@ -69,6 +70,13 @@ func FuzzDecodeBatchJSON(f *testing.F) {
 		Subject     string          `json:"subject"`
 		IfMatch     *uint64         `json:"if_match"`
 		IfNoneMatch *string         `json:"if_none_match"`
+
+		// These fields of other kinds of operation can only be null.
+		Amount, Min, Max, Start, End, Prefix *struct{}
+		StartB64                             *struct{} `json:"start_b64"`
+		EndB64                               *struct{} `json:"end_b64"`
+		PrefixB64                            *struct{} `json:"prefix_b64"`
+		UnchangedSince                       *struct{} `json:"unchanged_since"`
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
 		var ops []command.Op
@@ -96,7 +104,7 @@ func FuzzDecodeBatchJSON(f *testing.F) {
 			if w.Value != nil {
 				value = []byte(*w.Value)
 			}
-			if w.JSON != nil {
+			if w.JSON != nil && w.Op == "put" {
 				value, w.ContentType = w.JSON, op.ContentType
 			}
 			conditions := 0

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/base/opfield"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -72,68 +73,8 @@ func DecodeBatch(body []byte, limits Limits) (Batch, error) {
 // has an opening brace, and braces in values only cause over-allocation.
 func CountBatch(body []byte) int { return min(bytes.Count(body, []byte{'{'}), command.MaxBatchOps) }
 
-// The fields of an operation, as bit flags.
-const (
-	fieldOp = 1 << iota
-	fieldKey
-	fieldKeyB64
-	fieldValue
-	fieldValueB64
-	fieldContentType
-	fieldIfMatch
-	fieldIfNoneMatch
-	fieldIdempotency
-	fieldIfUnchanged
-	fieldJSON
-	fieldSubject
-	fieldNoSubject
-	fieldAmount
-	fieldMin
-	fieldMax
-
-	addFields = fieldAmount | fieldMin | fieldMax
-)
-
-func opField(name []byte) int {
-	switch string(name) {
-	case "op":
-		return fieldOp
-	case "key":
-		return fieldKey
-	case "key_b64":
-		return fieldKeyB64
-	case "value":
-		return fieldValue
-	case "value_b64":
-		return fieldValueB64
-	case "json":
-		return fieldJSON
-	case "content_type":
-		return fieldContentType
-	case "subject":
-		return fieldSubject
-	case "no_subject":
-		return fieldNoSubject
-	case "amount":
-		return fieldAmount
-	case "min":
-		return fieldMin
-	case "max":
-		return fieldMax
-	case "if_match":
-		return fieldIfMatch
-	case "if_none_match":
-		return fieldIfNoneMatch
-	case "if_unchanged_since":
-		return fieldIfUnchanged
-	case "idempotency_key":
-		return fieldIdempotency
-	}
-	return checkField(name)
-}
-
-// decodeOp decodes one operation, treating null fields other than "json" as absent. It stores the
-// idempotency key in idem; if idem is nil, that field is not allowed.
+// decodeOp decodes one operation. It stores the idempotency key in idem; if idem is nil, that
+// field is not allowed.
 func decodeOp(s *Scanner, idem *string) (command.Op, error) {
 	op, err := decodeOpOrCheck(s, idem, new(command.Check))
 	if op.Op == opCheck {
@@ -151,35 +92,35 @@ func decodeOpOrCheck(s *Scanner, idem *string, check *command.Check) (command.Op
 	var add command.Add
 	var seq uint64
 	var match command.Condition
-	seen, set := 0, 0
+	var seen, nulls opfield.Set
 	err := s.scanObject(func(name []byte) error {
-		field := opField(name)
-		if field == 0 || (field == fieldIdempotency && idem == nil) || (field == fieldIfUnchanged && idem != nil) {
+		field := opfield.Lookup(name)
+		if field == 0 || (field == opfield.Idempotency && idem == nil) || (field == opfield.IfUnchanged && idem != nil) {
 			return s.unknownField(name)
 		}
 		if seen&field != 0 {
 			return s.Errorf("duplicate field %q", name)
 		}
 		seen |= field
-		if field != fieldJSON && s.Null() {
+		if s.Null() {
+			nulls |= field
 			return nil
 		}
-		set |= field
 		var err error
 		switch field {
-		case fieldIfMatch:
+		case opfield.IfMatch:
 			match, err = decodeIfMatch(s)
-		case fieldIfUnchanged, fieldUnchangedSince:
+		case opfield.IfUnchanged, opfield.UnchangedSince:
 			seq, err = s.Number("a seq")
-		case fieldStart, fieldStartB64, fieldEnd, fieldEndB64, fieldPrefix, fieldPrefixB64:
+		case opfield.Start, opfield.StartB64, opfield.End, opfield.EndB64, opfield.Prefix, opfield.PrefixB64:
 			err = decodeBound(s, check, field)
-		case fieldAmount, fieldMin, fieldMax:
+		case opfield.Amount, opfield.Min, opfield.Max:
 			err = decodeAddField(s, &add, field, name)
-		case fieldNoSubject:
+		case opfield.NoSubject:
 			op.NoSubject, err = s.Boolean()
-		case fieldJSON:
+		case opfield.JSON:
 			op.Value, err = s.scanRawValue()
-		case fieldIdempotency:
+		case opfield.Idempotency:
 			if *idem, err = s.Text(); err == nil && (*idem == "" || len(*idem) > command.MaxIdempotencyBytes || strings.ContainsRune(*idem, 0)) {
 				err = s.Errorf("an idempotency key must have 1 to %d bytes and no zero byte", command.MaxIdempotencyBytes)
 			}
@@ -188,44 +129,63 @@ func decodeOpOrCheck(s *Scanner, idem *string, check *command.Check) (command.Op
 		}
 		return err
 	})
-	if err == nil && (op.Op == opAdd || set&addFields != 0) {
-		err = finishAdd(s, &op, add, seen, set)
-	}
 	if err != nil {
 		return op, err
+	}
+	set := seen &^ nulls
+	nulls &^= opfield.OmittedNulls(kindName(op.Op), seen, nulls)
+	if nulls&opfield.JSON != 0 {
+		// A put can store any JSON value, including null.
+		set |= opfield.JSON
+		op.Value = []byte("null")
+	}
+	if op.Op == opAdd || set&opfield.AddOnly != 0 {
+		if err := finishAdd(s, &op, add, set, nulls); err != nil {
+			return op, err
+		}
 	}
 	if op.Op == opCheck {
 		return op, finishCheck(s, check, &op, set, match, seq)
 	}
-	if set&(fieldJSON|fieldContentType) == fieldJSON {
+	if set&(opfield.JSON|opfield.ContentType) == opfield.JSON {
 		op.ContentType = "application/json"
 	}
-	const values = fieldValue | fieldValueB64 | fieldJSON
-	const conditions = fieldIfMatch | fieldIfNoneMatch | fieldIfUnchanged
+	const values = opfield.Value | opfield.ValueB64 | opfield.JSON
 	switch {
 	case op.Op == 0:
 		err = s.Errorf(`an operation must have an "op"`)
-	case seen&checkOnlyFields != 0:
+	case set&opfield.CheckOnly != 0:
 		err = s.Errorf(`only a check can have "start", "end", "prefix" or "unchanged_since"`)
-	case set&(fieldKey|fieldKeyB64) == 0 || set&(fieldKey|fieldKeyB64) == fieldKey|fieldKeyB64:
+	case set&(opfield.Key|opfield.KeyB64) == 0 || set&(opfield.Key|opfield.KeyB64) == opfield.Key|opfield.KeyB64:
 		err = s.Errorf(`an operation must have either "key" or "key_b64"`)
 	case op.Op == tlog.OpPut && op.Add == nil && bits.OnesCount(uint(set&values)) != 1:
 		err = s.Errorf(`a put must have exactly one of "value", "value_b64" and "json"`)
-	case seen&conditions == fieldIfUnchanged && set&conditions == 0: // several come from an encoder that omits nothing
+	case nulls&opfield.IfUnchanged != 0:
 		err = s.Errorf(`"if_unchanged_since" is null; omit it to write unconditionally`)
-	case set&fieldIfUnchanged != 0 && set&(fieldIfMatch|fieldIfNoneMatch) != 0:
+	case set&opfield.IfUnchanged != 0 && set&(opfield.IfMatch|opfield.IfNoneMatch) != 0:
 		err = s.Errorf(`"if_unchanged_since" cannot be combined with another condition`)
-	case op.Op == tlog.OpDelete && set&(values|fieldContentType) != 0:
+	case op.Op == tlog.OpDelete && set&(values|opfield.ContentType) != 0:
 		err = s.Errorf("a delete must not have a value or a content type")
-	case op.Op == tlog.OpDelete && set&fieldSubject != 0:
+	case op.Op == tlog.OpDelete && set&opfield.Subject != 0:
 		err = s.Errorf("a delete must not have a subject")
 	case op.NoSubject && (op.Op != tlog.OpPut || op.Subject != ""):
 		err = s.Errorf(`only a put without a subject can have "no_subject"`)
-	case op.Op == tlog.OpPut && (seen&^set)&fieldSubject != 0:
+	case nulls&opfield.Subject != 0:
 		err = s.Errorf(`the subject is null; omit it, or set "no_subject" to store a value that cannot be erased`)
 	}
 	op.Conditions = opConditions(set, match, seq)
 	return op, err
+}
+
+// kindName returns the "op" field of an operation that is being decoded.
+func kindName(op tlog.Op) string {
+	switch op {
+	case opAdd:
+		return "add"
+	case opCheck:
+		return "check"
+	}
+	return op.String()
 }
 
 // ErasedTagSuffix follows the seq in the entity tag of an erased value.
@@ -251,29 +211,29 @@ func decodeIfMatch(s *Scanner) (command.Condition, error) {
 
 // opConditions returns an operation's conditions in a slice with no spare capacity. match is its
 // if_match, and seq is its if_unchanged_since.
-func opConditions(set int, match command.Condition, seq uint64) []command.Condition {
+func opConditions(set opfield.Set, match command.Condition, seq uint64) []command.Condition {
 	absent := command.Condition{Kind: command.IfNoneMatch, Any: true}
-	switch set & (fieldIfMatch | fieldIfNoneMatch | fieldIfUnchanged) {
-	case fieldIfUnchanged:
+	switch set & (opfield.IfMatch | opfield.IfNoneMatch | opfield.IfUnchanged) {
+	case opfield.IfUnchanged:
 		return []command.Condition{{Kind: command.IfUnchanged, Seqs: []uint64{seq}}}
-	case fieldIfMatch:
+	case opfield.IfMatch:
 		return []command.Condition{match}
-	case fieldIfNoneMatch:
+	case opfield.IfNoneMatch:
 		return []command.Condition{absent}
-	case fieldIfMatch | fieldIfNoneMatch:
+	case opfield.IfMatch | opfield.IfNoneMatch:
 		return []command.Condition{match, absent}
 	}
 	return nil
 }
 
 // decodeText decodes a string field into op.
-func decodeText(s *Scanner, op *command.Op, field int) error {
+func decodeText(s *Scanner, op *command.Op, field opfield.Set) error {
 	text, err := s.scanString()
 	if err != nil {
 		return err
 	}
 	switch field {
-	case fieldOp:
+	case opfield.Op:
 		switch string(text) {
 		case "put":
 			op.Op = tlog.OpPut
@@ -286,21 +246,21 @@ func decodeText(s *Scanner, op *command.Op, field int) error {
 		default:
 			return s.Errorf(`"op" must be "put" or "delete", or "check" or "add" in a batch`)
 		}
-	case fieldKey:
+	case opfield.Key:
 		op.Key = text
-	case fieldValue:
+	case opfield.Value:
 		op.Value = text
-	case fieldKeyB64:
+	case opfield.KeyB64:
 		op.Key, err = s.decodeBase64(text)
-	case fieldValueB64:
+	case opfield.ValueB64:
 		op.Value, err = s.decodeBase64(text)
-	case fieldContentType:
+	case opfield.ContentType:
 		op.ContentType = string(text)
 		return CheckContentType(op.ContentType)
-	case fieldSubject:
+	case opfield.Subject:
 		op.Subject = string(text)
 		return CheckSubject(op.Subject)
-	case fieldIfNoneMatch:
+	case opfield.IfNoneMatch:
 		if string(text) != "*" {
 			return s.Errorf(`"if_none_match" must be "*"`)
 		}

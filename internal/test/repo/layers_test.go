@@ -32,6 +32,7 @@ var layers = []map[string]string{
 		"internal/base/jsonfilter":  "",
 		"internal/base/logflow":     "",
 		"internal/base/metricset":   "",
+		"internal/base/opfield":     "",
 		"internal/base/percent":     "",
 		"internal/base/plaintext":   "",
 		"internal/base/quota":       "",
@@ -108,7 +109,7 @@ var layers = []map[string]string{
 	{
 		"internal/admin/bulk/datafile": "client erasure humanize spool system xlsx",
 		"internal/security/masterkey":  "backoff plaintext subject",
-		"internal/server/request":      "access command erasure integer jsonfilter listwire tlog",
+		"internal/server/request":      "access command erasure integer jsonfilter listwire opfield tlog",
 		"internal/storage/keybackup":   "archive erasure manifest objstore subject vfs",
 		"internal/storage/objopen":     "config folder objstore reload s3store vfs",
 		"ledger": `access checklist command condition erasure extractfile hashindex index integer keyfilter keyindex manifest memtable merkle
