@@ -195,7 +195,7 @@ paths:
         '200':
           description: The batch has only checks, and they hold. Nothing was appended.
           content:
-            application/json: {schema: {$ref: '#/components/schemas/ChecksHeld'}}
+            application/json: {schema: {$ref: '#/components/schemas/BatchResult'}}
         '201':
           description: The operations were appended with consecutive seqs.
           headers:
@@ -2399,6 +2399,7 @@ components:
         detail: {type: string}
     Problem:
       type: object
+      additionalProperties: true
       required: [type, title, status, detail, code, request_id]
       properties:
         type: {type: string}
@@ -2502,6 +2503,7 @@ components:
         position: {$ref: '#/components/schemas/Position'}
     Receipt:
       type: object
+      additionalProperties: true
       required: [seq, time, leaf_hash, size]
       properties:
         seq: {type: integer, format: int64, minimum: 0}
@@ -2521,12 +2523,13 @@ components:
         consistency: {type: array, items: {$ref: '#/components/schemas/Hash'}}
     Operation:
       type: object
+      description: A null in a field of another kind of operation, such as prefix on a put, counts as omitted.
       required: [op]
       properties:
         op: {type: string, enum: [put, delete, check, add]}
-        amount: {$ref: '#/components/schemas/Integer'}
-        min: {$ref: '#/components/schemas/Integer'}
-        max: {$ref: '#/components/schemas/Integer'}
+        amount: {$ref: '#/components/schemas/Amount'}
+        min: {$ref: '#/components/schemas/Amount'}
+        max: {$ref: '#/components/schemas/Amount'}
         key: {type: string}
         key_b64: {type: string, format: byte}
         value: {type: string}
@@ -2545,9 +2548,10 @@ components:
         end_b64: {type: string, format: byte}
         prefix: {type: string}
         prefix_b64: {type: string, format: byte}
-    Integer:
-      description: A signed 128-bit integer of an add.
-      oneOf: [{type: string, pattern: '^[+-]?[0-9]+$'}, {type: integer}]
+    Amount:
+      description: A signed 128-bit integer of an add. The server also accepts a JSON integer.
+      type: string
+      pattern: '^[+-]?[0-9]+$'
     StreamOperation:
       type: object
       required: [op]
@@ -2569,12 +2573,28 @@ components:
       required: [ops]
       properties:
         ops: {type: array, items: {$ref: '#/components/schemas/Operation'}}
-    ChecksHeld:
+    BatchResult:
       type: object
-      required: [count, tree_size]
+      additionalProperties: true
+      description: >-
+        Status 200 has only a count of 0 and tree_size. The other fields are those of BatchReceipt, because generated clients decode
+        status 201 with this schema too.
+      required: [count]
       properties:
-        count: {type: integer, enum: [0]}
+        count: {type: integer, format: int64, minimum: 0}
         tree_size: {type: integer, format: int64, minimum: 0}
+        first_seq: {type: integer, format: int64, minimum: 0}
+        last_seq: {type: integer, format: int64, minimum: 0}
+        time: {$ref: '#/components/schemas/Time'}
+        principal: {type: string}
+        balances: {type: array, items: {type: string}, description: The result of each add.}
+        cannot_commit: {type: boolean, description: 'The request has X-Scribe-Commit, but the feature level is below 7.'}
+        checkpoint: {type: string, nullable: true}
+        checkpoint_missing: {type: string}
+        checkpoint_missing_code: {type: string}
+        answer: {type: string, format: byte}
+        state: {type: string, format: byte}
+        consistency: {type: array, items: {$ref: '#/components/schemas/Hash'}}
     Outcome:
       type: object
       required: [first_seq, last_seq, count, time, leaf_hash]
@@ -2587,6 +2607,7 @@ components:
         balances: {type: array, items: {type: string}, description: "The result of each add, and any other integer with the content type of a balance."}
     BatchReceipt:
       type: object
+      additionalProperties: true
       required: [first_seq, count, time]
       properties:
         first_seq: {type: integer, format: int64, minimum: 0}
@@ -2604,6 +2625,8 @@ components:
         consistency: {type: array, items: {$ref: '#/components/schemas/Hash'}}
     Entry:
       type: object
+      # Without this, the generated Java client rejects the null entries of Versions.
+      additionalProperties: true
       required: [seq, time, op, size, leaf_hash]
       properties:
         seq: {type: integer, format: int64, minimum: 0}
@@ -2618,8 +2641,9 @@ components:
         content_type: {type: string}
         subject_id: {$ref: '#/components/schemas/SubjectID'}
         subject:
-          description: The name that accompanies the value, or false with key_missing.
-          oneOf: [{$ref: '#/components/schemas/Subject'}, {type: boolean, enum: [false]}]
+          description: A string with the name that accompanies the value, or false with key_missing.
+          minLength: 1
+          maxLength: 255
         salt: {type: string, format: byte, description: Opens the commitment to the value. Sent with the subject and the value.}
         erased: {type: boolean, description: Present if the value was erased.}
         expired: {type: boolean, description: "Present with erased if the value has outlived its tenant's retention."}
@@ -2637,11 +2661,13 @@ components:
     KeyList:
       type: object
       description: Has either keys or keys_b64.
+      # Generated clients send an unset array as [] unless it is nullable.
       properties:
-        keys: {type: array, maxItems: 1000, items: {type: string}}
-        keys_b64: {type: array, maxItems: 1000, items: {type: string, format: byte}}
+        keys: {type: array, nullable: true, maxItems: 1000, items: {type: string}}
+        keys_b64: {type: array, nullable: true, maxItems: 1000, items: {type: string, format: byte}}
     Versions:
       type: object
+      additionalProperties: true
       required: [as_of_seq, entries]
       properties:
         as_of_seq: {type: integer, format: int64, minimum: 0, nullable: true, description: The last seq of the state that was read. Null if that state has no entries.}
@@ -2653,6 +2679,7 @@ components:
         remaining: {type: integer, minimum: 1, description: The number of keys at the end of the request that were not read.}
     List:
       type: object
+      additionalProperties: true
       required: [entries]
       properties:
         entries: {type: array, items: {$ref: '#/components/schemas/Entry'}}

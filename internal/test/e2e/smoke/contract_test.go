@@ -162,6 +162,21 @@ func (c *contract) checkBody(what string, content openapi3.Content, header http.
 	}
 }
 
+// checkBatchResult checks what the schema BatchResult states only in its description: the exact
+// response to a batch of checks, and that the schema has every field of a receipt.
+func (c *contract) checkBatchResult(checksHeld *e2e.Response) {
+	c.t.Helper()
+	if !regexp.MustCompile(`^\{"count":0,"tree_size":\d+\}\s*$`).Match(checksHeld.Body) {
+		c.t.Errorf("a batch of checks returned %s", checksHeld.Body)
+	}
+	schemas := c.doc.Components.Schemas
+	for name := range schemas["BatchReceipt"].Value.Properties {
+		if schemas["BatchResult"].Value.Properties[name] == nil {
+			c.t.Errorf("BatchResult lacks the field %s of BatchReceipt", name)
+		}
+	}
+}
+
 // firstEvent returns the response to a watch, with the data of the first event as its body.
 func (c *contract) firstEvent(target string, header http.Header) *e2e.Response {
 	r, err := http.NewRequest("GET", c.node.URL(target), nil)

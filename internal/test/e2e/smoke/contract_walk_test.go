@@ -94,7 +94,7 @@ func (c *contract) walkWrites() {
 	c.send(201, `POST /v1/batch?wait=checkpoint&since=1&prove=state&view= {"ops":[{"op":"put","key":"b","value":"1","content_type":"text/plain","if_none_match":"*"},`+
 		`{"op":"put","key_b64":"/w==","value_b64":"/g=="}]}`)
 	c.send(412, `POST /v1/batch {"ops":[{"op":"delete","key":"b","if_match":0}]}`)
-	c.send(200, `POST /v1/batch {"ops":[{"op":"check","prefix":"none/","unchanged_since":0}]}`)
+	c.checkBatchResult(c.send(200, `POST /v1/batch {"ops":[{"op":"check","prefix":"none/","unchanged_since":0}]}`))
 	c.send(400, `POST /v1/batch {"ops":[]}`)
 	c.send(415, "POST /v1/batch x", "Content-Type", "text/plain")
 	c.send(201, "POST /v1/batch \x01\x01c\x01v", "Content-Type", "application/x-scribe-batch")
