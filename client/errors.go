@@ -75,6 +75,7 @@ const (
 	CodeValueErased          Code = "value_erased"     // a condition depends on a value that was erased
 	CodeErasureNotConfigured Code = "erasure_not_configured"
 	CodeKeyStoreUnavailable  Code = "key_store_unavailable" // 503; nothing is known to be lost
+	CodeReadLogUnavailable   Code = "read_log_unavailable"  // 503: the node cannot record reads of values
 	CodeSubjectKeyMissing    Code = "subject_key_missing"   // 500: a key is gone, but was not erased
 	CodeSubjectKeyLost       Code = "subject_key_lost"      // 500: like CodeSubjectKeyMissing, after Client.RecordKeyLoss
 )

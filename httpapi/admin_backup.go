@@ -40,6 +40,9 @@ func (h adminHandler) sendBackup(c *call) error {
 		return &nodeapi.Unavailable{Reason: nodeapi.ReadOnly,
 			Detail: "this server reads from an archive and cannot be backed up; use scribe tier copy to copy the archive"}
 	}
+	if err := c.admitRead(); err != nil { // before the work of a snapshot
+		return err
+	}
 	if err := h.backups.acquire(); err != nil {
 		return err
 	}
@@ -54,6 +57,7 @@ func (h adminHandler) sendBackup(c *call) error {
 		return err
 	}
 	defer snapshot.Close()
+	c.noteAllSent()
 	if c.resp.startStreaming("application/x-tar") != nil {
 		return nil // the client has disconnected
 	}

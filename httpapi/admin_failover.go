@@ -88,6 +88,7 @@ func (h adminHandler) sendTail(c *call, r Rejoiner) error {
 		return err
 	}
 	defer tail.Close()
+	c.noteAllSent()
 	if c.resp.startStreaming("application/octet-stream") != nil || c.req.Method == http.MethodHead {
 		return nil
 	}

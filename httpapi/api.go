@@ -26,6 +26,7 @@ type API struct {
 	ids      requestIDs
 
 	erasedRuns erasedRuns
+	ownOrigin  ownOrigin
 
 	// keyRoutes serves single keys, and fallbackRoutes serves paths that match no route. Both are
 	// indexed by method, with "" for unknown methods. They are read-only after New returns.

@@ -91,6 +91,8 @@ type Options struct {
 	Hosts *HostPolicy
 	// Audit is called for rejected requests and administrative operations. It must not block.
 	Audit func(AuditEvent)
+	// ReadLog records the responses that carry values. By default, they are not recorded.
+	ReadLog ReadLog
 
 	BudgetWait     time.Duration // maximum wait for memory under MaxInflightBytes; default 0.9 s
 	BodyTimeout    time.Duration // per 64 KiB of a request body after the first; default 10 s
@@ -109,6 +111,7 @@ type Access struct {
 	Client  Certificate // presented to clients
 	Cluster Certificate // presented to other members
 	Audit   string      // why the audit trail has gaps, if it does
+	ReadLog string      // why the read log cannot be written, if it cannot
 }
 
 // Certificate describes a TLS certificate that the node presents.

@@ -39,6 +39,7 @@ func (r *evidenceWriter) coveringErasures(send func() error) error {
 	}
 	r.minCovered = r.backend.NextSeq() - 1
 	r.c.subjects.expire()
+	r.c.sent.clear()
 	return send()
 }
 
@@ -139,6 +140,7 @@ func (r *evidenceWriter) appendVersion(dst []byte, e *ledger.Entry, values bool)
 				return nil, err
 			}
 		}
+		r.c.noteSent(e.Seq)
 		dst = jsonenc.AppendBytesField(append(dst, ','), "value", e.Value)
 	}
 	return append(dst, '}'), nil

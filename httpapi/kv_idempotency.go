@@ -85,6 +85,7 @@ func (h kvHandler) getOutcome(c *call) error {
 			detail: "no write of yours with this idempotency key is remembered: it was rejected, has not been applied yet, or its key has expired"}
 	}
 	rc := &found.Receipt
+	c.sent.isReceipt = true
 	balances, err := h.inspectWrite(c, rc)
 	if err != nil && c.auth.hasPrefixes() { // Otherwise the outcome is known, even without its balances.
 		return err
@@ -123,6 +124,7 @@ func (h kvHandler) inspectWrite(c *call, rc *ledger.Receipt) (balances []string,
 			return nil, err
 		}
 		if n, err := integer.ParseValue(e.Value); err == nil {
+			c.noteSent(e.Seq)
 			balances = append(balances, n.String())
 		}
 	}

@@ -89,6 +89,7 @@ func (w *listWriter) addJSONEntry(prefix, suffix string) error {
 	e, contentType := w.walk.Entry(), w.walk.Entry().ContentType
 	w.buf = appendEntryHead(append(w.buf, prefix...), e)
 	if w.values && e.Op != tlog.OpDelete && !w.walk.isUnreadable() {
+		w.c.noteSent(e.Seq)
 		if err := w.addValue(); err != nil {
 			return err
 		}
@@ -122,6 +123,9 @@ func (w *listWriter) flushBuffer() error {
 		w.walk.Pause()
 	}
 	w.c.subjects.expire()
+	if err := w.c.recordSent(); err != nil {
+		w.c.fail(err) // The previous chunk may have ended within an entry, so this aborts the connection.
+	}
 	err := w.c.resp.sendChunk(w.buf)
 	w.buf = w.buf[:0]
 	if err != nil {
@@ -187,6 +191,7 @@ func (w *listWriter) addBinaryEntry() error {
 	if out.Flags != listwire.HasValue {
 		return nil
 	}
+	w.c.noteSent(e.Seq)
 	if f.chunked != nil {
 		return f.chunked.ForEachChunk(4*valueChunkSize, w.addBytes)
 	}

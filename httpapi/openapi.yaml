@@ -2351,7 +2351,7 @@ components:
         access_key_conflict, tenant_not_found, tenant_conflict, signing_key_conflict, precondition_failed, value_too_large, batch_too_large, unsupported_media_type,
         evidence_too_large, period_not_provable, proof_unavailable, cannot_sign, not_audited, index_not_found, index_building, index_conflict,
         range_not_satisfiable, idempotency_mismatch, rate_limited, corrupt, internal, cold_unavailable, overloaded, no_leader, not_ready,
-        no_signer, history_changed, outcome_unknown, disk_full, idempotency_key_not_found, erased, key_store_unavailable,
+        no_signer, history_changed, outcome_unknown, disk_full, idempotency_key_not_found, erased, key_store_unavailable, read_log_unavailable,
         subject_key_missing, subject_key_lost, erasure_not_configured, legal_hold, subject_not_found, subject_required, value_erased,
         bound_violated, integer_overflow, not_an_integer, add_to_subject, attempt_cancelled,
         subject_ambiguous, subject_erased, tenant_exists, confirmation_required, expiry_blocked]

@@ -210,7 +210,11 @@ func (c *call) completeProof(p *ledger.StateProof) (err error) {
 		p.Position = position.After(p.Size-1, p.LastLeaf).String()
 	}
 	p.Values, err = c.subjects.provenValues(p.Puts)
-	return err
+	if err != nil {
+		return err
+	}
+	c.noteProofSent(p)
+	return nil
 }
 
 // sendStateProof completes p and sends it.

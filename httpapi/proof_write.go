@@ -83,6 +83,7 @@ func (p *writeProof) build(c *call) (answer, state []byte) {
 	}
 	a, _, err := c.buildAnswer(opts, c.auth.clusterTime(), cover)
 	if err != nil {
+		c.sent.clear()
 		return nil, state
 	}
 	a.Question = opts.Question

@@ -34,6 +34,7 @@ type call struct {
 	logs       *requestLogs
 	frozen     *frozenUse
 	erasedRuns *erasedRuns
+	ownOrigin  *ownOrigin
 
 	rejected bool // the request was not admitted, and its handler did not run
 	yielded  bool // the connection was marked as evictable
@@ -46,6 +47,7 @@ type call struct {
 	turn     scanTurn
 	resp     responseWriter
 	subjects decrypter
+	sent     sentValues
 	lease    *lease // allocated separately, because the monitor reads it between requests
 }
 
@@ -56,7 +58,7 @@ func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.R
 		c.lease = &lease{auth: &c.auth}
 	}
 	c.backend, c.logs, c.frozen = a.opt.Backend(), &a.logs, a.metrics.frozen
-	c.erasedRuns = &a.erasedRuns
+	c.erasedRuns, c.ownOrigin = &a.erasedRuns, &a.ownOrigin
 	c.req = requestInfo{Request: r, conn: w, lease: c.lease, opt: &a.opt, route: rt, rawKey: rawKey,
 		start: time.Now(), id: a.ids.appendFor(c.req.id[:0], r), key: c.req.key}
 	c.auth = authorization{req: &c.req, backend: c.backend, synced: &a.synced}
@@ -159,9 +161,13 @@ func (c *call) yieldConnection() {
 }
 
 // beforeResponse implements responseGuard. If the caller has lost access while the read was in
-// progress, it sends the error in place of the data and ends the handler.
+// progress, or the read cannot be logged, it sends the error in place of the data and ends the handler.
 func (c *call) beforeResponse() {
 	if err := c.auth.recheckRead(); err != nil {
+		c.fail(err)
+		panic(responseSent{})
+	}
+	if err := c.recordSent(); err != nil {
 		c.fail(err)
 		panic(responseSent{})
 	}
@@ -283,6 +289,7 @@ func (c *call) logFailure(p *problem, err error) {
 
 // sendProblem sends p and discards any headers that the handler prepared for a successful response.
 func (c *call) sendProblem(p *problem) {
+	c.sent.clear()
 	c.resp.untyped, c.resp.code, c.resp.ending = false, p.code, true
 	for _, name := range directHeaders() {
 		delete(c.resp.w.Header(), name)

@@ -79,6 +79,7 @@ const (
 	codeSigningConflict   = "signing_key_conflict"
 	codeNoSigner          = "no_signer"
 	codeRateLimited       = "rate_limited"
+	codeReadLog           = "read_log_unavailable"
 	codeOverloaded        = string(nodeapi.Overloaded)
 	codeNoLeader          = string(nodeapi.NoLeader)
 	codeNotReady          = string(nodeapi.NotReady)
@@ -415,6 +416,8 @@ func (p *problem) title() string {
 		return "Permission denied"
 	case codeNoColdTier:
 		return "There is no cold tier"
+	case codeReadLog:
+		return "The read log cannot be written"
 	case codeRateLimited:
 		return "A rate limit was exceeded"
 	case codeOverloaded:

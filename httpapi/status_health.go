@@ -269,6 +269,7 @@ func (n *nodeConditions) problems() []condition.Report {
 		add(s.WritesFaultCode, "writes are refused: "+s.WritesFault)
 	}
 	add(s.WarningCode, s.Warning)
+	add(condition.ReadLogUnavailable, n.access.ReadLog)
 	add(condition.AuditGap, n.access.Audit)
 	add(condition.NotSigned, n.signing.Warning)
 	add(condition.ClockSkew, n.clock.Warning())

@@ -242,6 +242,7 @@ func (m *healthMetrics) Collect(ch chan<- prometheus.Metric) {
 	flag(m.problem, n.signing.Holders.Problem != "", "key_holders")
 	flag(m.problem, n.clock.Warning() != "", "clock")
 	flag(m.problem, n.access.Audit != "", "audit_file")
+	flag(m.problem, n.access.ReadLog != "", "read_log")
 	damaged := 0.0
 	for _, d := range s.Damaged {
 		if d.What != "upload" { // uploads also fail while the object store is unreachable

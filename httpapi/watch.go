@@ -45,6 +45,9 @@ func (h streamHandler) serveWatch(c *call) error {
 	if err != nil {
 		return err
 	}
+	if err := w.admitValues(); err != nil {
+		return err
+	}
 	if err := h.watches.acquire(); err != nil {
 		return err
 	}

@@ -70,6 +70,9 @@ func (w *watchStream) encodeChunk(end uint64) error {
 
 func (w *watchStream) addEvent(e *ledger.Entry) error {
 	// fail before the event starts, so that the watch can still report why it ends
+	if err := w.admitValues(); err != nil {
+		return err
+	}
 	if err := w.out.prepareEntry(); err != nil {
 		return err
 	}
@@ -95,6 +98,14 @@ func (w *watchStream) addEvent(e *ledger.Entry) error {
 	}
 	w.unsent = true
 	return nil
+}
+
+// admitValues returns a problem if the watch has values, and the read log would reject them.
+func (w *watchStream) admitValues() error {
+	if !w.out.values {
+		return nil
+	}
+	return w.c.admitRead()
 }
 
 // addFraming adds text only if the watch uses Server-Sent Events.

@@ -269,6 +269,8 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 		return "values cannot be read, because their subject keys are missing",
 			[]Step{{"Restore the newest backup of the key store", "scribe subject restore FILE" + at},
 				{"Only if no backup has the keys, give up their values", "scribe subject record-loss" + at}}
+	case runbook.ReadLog:
+		return "reads of values are rejected", []Step{{"Make access.read_log_file writable, or free space on its disk; the node resumes by itself", "df -h"}}
 	case runbook.AuditGaps:
 		return "requests are not recorded", []Step{{"Make access.audit_file writable, and have the node reopen it", "systemctl kill -s HUP scribe"}}
 	}

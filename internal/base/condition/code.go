@@ -82,6 +82,7 @@ const (
 	CertificateExpiring Code = "certificate_expiring"
 	CertificateExpired  Code = "certificate_expired"
 	AuditGap            Code = "audit_gap"
+	ReadLogUnavailable  Code = "read_log_unavailable"
 )
 
 // IndexStalled indicates that the leader cannot index the documents that predate an index.
@@ -103,7 +104,7 @@ var All = []Code{
 	StoreUnavailable, StoreIsBackup, StoreIsPrivate, SweepHeld, ArchiveOverdue, ArchiveIncomplete, BucketIgnored,
 	ErasurePending, KeyStoreUnavailable, KeyStoreNotShared, KeyStoreAtRisk, SubjectKeysMissing,
 	MasterKeyUnavailable, SigningKeyLocked, SigningKeyNotWrapped,
-	NotSigned, FewKeyHolders, CertificateExpiring, CertificateExpired, AuditGap,
+	NotSigned, FewKeyHolders, CertificateExpiring, CertificateExpired, AuditGap, ReadLogUnavailable,
 	IndexStalled, CompactionStuck, Other,
 }
 

@@ -51,6 +51,7 @@ const (
 	Certificate      Heading = "A certificate expires"
 	OpenPort         Heading = "A port is open"
 	AuditGaps        Heading = "The audit file has gaps"
+	ReadLog          Heading = "The read log cannot be written"
 	CannotAsk        Heading = "A node cannot be asked"
 	Other            Heading = "Any other fault"
 )
@@ -129,6 +130,8 @@ func For(code condition.Code) Heading {
 		return Certificate
 	case condition.AuditGap:
 		return AuditGaps
+	case condition.ReadLogUnavailable:
+		return ReadLog
 	}
 	return Other
 }
