@@ -6,11 +6,9 @@ import (
 	"io"
 	"log/slog"
 	"net/netip"
-	"os"
 	"sync/atomic"
 	"time"
 
-	"github.com/DeRuina/timberjack"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/httpapi"
@@ -19,8 +17,6 @@ import (
 )
 
 const (
-	auditFileMB    = 100 // size at which the file is rotated
-	auditFiles     = 10  // rotated files to keep
 	auditQueueSize = 4096
 	// Anyone can cause rejected or unauthenticated requests, so their audit lines are rate-limited
 	// per address and in total. Rates are per second, with a burst of 100 seconds' worth.
@@ -77,18 +73,13 @@ func openAudit(name string, sizeMB int, logger *slog.Logger, registry prometheus
 	return f, nil
 }
 
-// open opens the file at the configured path and makes it private, regardless of who created it.
+// open opens the file at the configured path.
 func (f *auditFile) open() error {
-	if info, err := os.Stat(f.name); err == nil && !info.Mode().IsRegular() {
-		return fmt.Errorf("%s is not a regular file and cannot be rotated", f.name)
-	}
-	if err := touchFile(f.name); err != nil {
+	out, err := openRotated(f.name, f.sizeMB)
+	if err != nil {
 		return err
 	}
-	if err := os.Chmod(f.name, 0o600); err != nil {
-		return err
-	}
-	f.out = &timberjack.Logger{Filename: f.name, MaxSize: f.sizeMB, MaxBackups: auditFiles, Compression: "gzip", FileMode: 0o600}
+	f.out = out
 	return nil
 }
 

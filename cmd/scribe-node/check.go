@@ -18,7 +18,7 @@ import (
 // checkConfig runs the startup checks that config.Load does not run. It writes no files, binds no
 // ports and sends no requests, so it is safe to run next to a live node.
 func checkConfig(c config.Config) error {
-	return cmp.Or(checkPaths(c), checkFiles(c), checkKeyStore(c), checkJoin(c))
+	return cmp.Or(checkPaths(c), checkReadLogIsSeparate(c), checkFiles(c), checkKeyStore(c), checkJoin(c))
 }
 
 // checkPaths checks that the paths the node writes to are writable.
@@ -33,6 +33,7 @@ func checkPaths(c config.Config) error {
 		{"node.data_dir", c.Node.DataDir, "directory", fs.FileMode.IsDir},
 		{"log.file", c.Log.File, "file", func(m fs.FileMode) bool { return !m.IsDir() }},
 		{"access.audit_file", c.Access.AuditFile, "regular file", fs.FileMode.IsRegular},
+		{"access.read_log_file", c.Access.ReadLogFile, "regular file", fs.FileMode.IsRegular},
 	} {
 		if p.name == "" {
 			continue

@@ -33,6 +33,9 @@ func (p *process) apiOptions() httpapi.Options {
 	if p.keyStore != nil {
 		opts.KeyService = p.keyStore.Source
 	}
+	if p.access.reads != nil {
+		opts.ReadLog = p.access.reads
+	}
 	if p.access.audit != nil {
 		opts.Audit = p.access.audit.recordEvent
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/base/readlog"
 	"github.com/scribe-ledger/scribe/internal/base/reload"
 	"github.com/scribe-ledger/scribe/internal/base/socket"
 	"github.com/scribe-ledger/scribe/internal/security/access"
@@ -33,8 +34,9 @@ type protection struct {
 	firstKey *access.Secret  // from access.admin_key_file; may be nil
 	ctx      context.Context // context of the watcher goroutines
 	watches  *sync.WaitGroup
-	audit    *auditFile // may be nil
-	stop     func()     // stops the watchers and closes the audit file
+	audit    *auditFile      // may be nil
+	reads    *readlog.Writer // may be nil
+	stop     func()          // stops the watchers and closes the audit file and the read log
 }
 
 // serverOptions converts the TLS settings to certs.ServerOptions.
@@ -107,12 +109,19 @@ func fileSettingError(err error, cert, key, ca string) error {
 }
 
 // setUpProtection loads the certificates and the first access key, starts watching the certificate
-// files, and opens the audit file. raft is nil for a reader.
+// files, and opens the audit file and the read log. raft is nil for a reader.
 func (p *process) setUpProtection(http, raft net.Listener) (err error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	watches := &sync.WaitGroup{}
 	p.access.ctx, p.access.watches = ctx, watches
-	p.access.stop = func() { cancel(); watches.Wait(); p.access.audit.close() }
+	p.access.stop = func() {
+		cancel()
+		watches.Wait()
+		p.access.audit.close()
+		if p.access.reads != nil {
+			p.access.reads.Close()
+		}
+	}
 	if p.access.firstKey, err = adminKey(p.config); err != nil {
 		return err
 	}
@@ -146,6 +155,10 @@ func (p *process) setUpProtection(http, raft net.Listener) (err error) {
 	p.registry.MustRegister(p.access.metrics()...)
 	if p.access.audit, err = openAudit(p.config.Access.AuditFile, auditFileMB, p.logs.Logger, p.registry); err != nil {
 		p.access.stop()
+		return err
+	}
+	if p.access.reads, err = p.openReadLog(); err != nil {
+		p.access.stop()
 	}
 	return err
 }
@@ -178,7 +191,7 @@ func (a *protection) metrics() []prometheus.Collector {
 
 // healthReport returns the access section of /health.
 func (a *protection) healthReport() httpapi.Access {
-	out := httpapi.Access{Open: a.exposure.String(), Audit: a.audit.healthMessage()}
+	out := httpapi.Access{Open: a.exposure.String(), Audit: a.audit.healthMessage(), ReadLog: describeReadLogFault(a.reads)}
 	if a.server != nil {
 		out.Client = describeCertificate(a.server)
 	}

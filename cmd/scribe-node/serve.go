@@ -313,6 +313,9 @@ func (p *process) handleSignal(s os.Signal) error {
 			p.access.members.Reload()
 		}
 		p.access.audit.reopen()
+		if p.access.reads != nil {
+			p.access.reads.Reopen()
+		}
 		if p.node != nil {
 			p.node.UseKeys(p.rereadKeys)
 		}

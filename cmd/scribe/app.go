@@ -200,6 +200,7 @@ func (a *app) addCommands(root *cobra.Command) {
 		newTenantCommand(run, prompt, out),
 		newEraseCommand(run, env, prompt, out, exit),
 		newSubjectCommand(run, env, prompt, out, exit),
+		newReadersCommand(run, env, out, exit),
 		newSigningCommand(run, env, out, exit),
 		newCertsCommand(out, exit))
 	addGroup("Connection",

@@ -117,6 +117,9 @@ const (
 )
 
 func (cn *connector) completeKey(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+	if len(args) > 0 && strings.HasSuffix(cmd.Use, "KEY FILE...") {
+		return nil, cobra.ShellCompDirectiveDefault
+	}
 	directive := cobra.ShellCompDirectiveNoFileComp
 	if len(args) > 0 || cmd.Flags().Changed("bucket") {
 		return nil, directive

@@ -14,7 +14,7 @@
 //
 //	app       the command tree, arguments, input and output, error messages and exit statuses
 //	connect   endpoints, credentials, login, contexts and --bucket
-//	read      get, history, range, entries and watch, and their filters
+//	read      get, history, range, entries and watch, their filters, and readers
 //	write     put, del, add, batch and outcome
 //	index     secondary indexes
 //	bulk      import, export and migration from other databases

@@ -139,6 +139,7 @@ type Access struct {
 	CORSOrigins    []string       // origins (scheme://host:port) allowed to use the API; "*" for all
 	AllowedHosts   []string       // further names under which an unprotected ledger is served
 	AuditFile      string         // empty for none
+	ReadLogFile    string         // empty for none
 }
 
 // Signing configures checkpoint signing.

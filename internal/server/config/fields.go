@@ -140,6 +140,9 @@ func accessFields(c *Access) []field {
 		{key: "access.audit_file", to: pathValue(&c.AuditFile, "a file"),
 			help: "audit log file, in JSON lines; it records rejected requests, admin calls, and changes to access " +
 				"keys and membership; empty disables the audit log"},
+		{key: "access.read_log_file", to: pathValue(&c.ReadLogFile, "a file"),
+			help: "read log file, in JSON lines; it records who is sent the values of which entries, and reads of values " +
+				"get 503 while it cannot be written; empty disables the read log"},
 	}
 }
 

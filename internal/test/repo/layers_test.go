@@ -36,6 +36,7 @@ var layers = []map[string]string{
 		"internal/base/percent":     "",
 		"internal/base/plaintext":   "",
 		"internal/base/quota":       "",
+		"internal/base/readlog":     "",
 		"internal/base/reload":      "",
 		"internal/base/route":       "",
 		"internal/base/socket":      "",
@@ -146,7 +147,7 @@ var layers = []map[string]string{
 	},
 	{
 		"httpapi": `access admission capability checklist clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter listwire logflow
-			identity index integer ledger manifest merkle metricset nodeapi objstore percent position privacy quota request retention runbook sign stateproof subject system threshold tlog trust vfs`,
+			identity index integer ledger manifest merkle metricset nodeapi objstore percent position privacy quota readlog request retention runbook sign stateproof subject system threshold tlog trust vfs`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
 			segfile sign sstable stateproof system tlog trust vfs wire`,
 		"internal/admin/auditfeed": "client merkle sstable tlog",
@@ -185,13 +186,13 @@ var layers = []map[string]string{
 		"embedded/embeddedtest": "client embedded",
 		"cmd/scribe": `access archive audit auditfeed awskms backoff backup books bootstrap bulk calljson certs checklist client
 			config cosig datafile diag doctor erasure evidence failback fsck gateway history httpapi httpserver humanize identity index inspect integer jsonfilter keybackup lake masterkey migrate objopen
-			objstore plaintext position readonly reconcile recovery reload segfile sign sstable subject system tlog trust vfs
+			objstore plaintext position readlog readonly reconcile recovery reload segfile sign sstable subject system tlog trust vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config signer",
 		"cmd/scribe-demo":    "client",
 		"cmd/scribe-node": `access archive awskms backoff backup bootstrap capability certs client clock
 			condition config console datadir diag discovery doctor erasure failover feed httpapi httpserver humanize identity index ledger
-			lifecycle logflow masterkey merkle node nodeapi objopen objstore quota raft readonly recovery
+			lifecycle logflow masterkey merkle node nodeapi objopen objstore quota raft readlog readonly recovery
 			plaintext reload sign signer socket subject tier transport vfs wiring witness`,
 	},
 }

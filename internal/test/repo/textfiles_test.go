@@ -26,6 +26,7 @@ func TestUserFilesAreDecoded(t *testing.T) {
 		"internal/server/wiring/location.go", "cmd/scribe/audit_tamper.go", "internal/admin/audit", "internal/admin/doctor/localdir.go",
 		"internal/admin/doctor/pack.go", "internal/admin/fsck", "internal/admin/inspect",
 		"internal/security/signer/sources.go", "internal/security/trust/hashes.go",
+		"cmd/scribe/read_readers.go", "internal/base/readlog",
 	}
 	readsFile := regexp.MustCompile(`\b(os\.Open|os\.ReadFile|vfs\.ReadFile)\b`)
 	skipsBlocks := regexp.MustCompile(`\b(pem\.Decode|AppendCertsFromPEM|tls\.(Load)?X509KeyPair)\(`)

@@ -66,6 +66,7 @@ func TestSamplePages(t *testing.T) {
 		"docs/operations/troubleshooting.md": "scribe tier copy ./scribe-data/cold s3://my-ledger/prod",
 		"docs/operations/tiering.md":         "mkdir -p /mnt/archive/scribe; scribe tier copy ./scribe-data/cold dir:/mnt/archive/scribe",
 		"docs/operations/security.md":        "scribe certs ca",
+		"docs/operations/read-log.md":        "touch reads.log",
 		"docs/operations/erasure.md":         "scribe put a 1 --subject ann; scribe put b 2 --subject ben; scribe erase ann --yes",
 		"docs/guides/expiry.md":              "scribe key add admin --role admin --to admin-access.key",
 		"docs/guides/tenants.md":             "scribe key add admin --role admin --to admin-access.key",

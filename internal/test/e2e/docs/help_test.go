@@ -103,6 +103,10 @@ func prepare(s *e2e.Sample, command string) {
 		s.MustRun("scribe backup backup")
 		s.Process = e2e.Start(s.T, e2e.Options{Args: []string{"--restore-from", s.Work + "/backup"}})
 		s.Env = append(s.Env, "SCRIBE_ENDPOINT="+s.URL(""))
+	case "readers":
+		s.Process = e2e.Start(s.T, e2e.Options{Env: append(e2e.SmallFiles(), "SCRIBE_ACCESS_READ_LOG_FILE="+s.Work+"/reads.log")})
+		s.Env = append(s.Env, "SCRIBE_ENDPOINT="+s.URL(""))
+		s.MustRun("scribe put greeting hello; scribe get greeting; until test -s reads.log; do sleep 0.01; done")
 	case "tier copy":
 		s.MustRun("scribe seal; scribe tier; mkdir -p /mnt/archive")
 	case "region failover":

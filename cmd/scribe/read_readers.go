@@ -1,0 +1,208 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"math"
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/base/readlog"
+	"github.com/scribe-ledger/scribe/sign"
+)
+
+// maxSearchedVersions limits the versions that one pass over the files searches for.
+const maxSearchedVersions = 1 << 21
+
+// readersCmd implements scribe readers.
+type readersCmd struct {
+	env  *environment
+	out  *printer
+	exit *exitPolicy
+
+	trust trustFlags
+
+	rows    *bufio.Writer
+	hasRows bool
+}
+
+func newReadersCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
+	rc := &readersCmd{env: env, out: out, exit: exit}
+	cmd := &cobra.Command{
+		Use:   "readers KEY FILE...",
+		Short: "List who has read a key, from the nodes' read logs",
+		Long: `Readers lists who was sent a value of KEY, and when. It gets the key's versions
+from the ledger, and searches the files that the nodes write if access.read_log_file
+is set. Each node logs only its own responses, so give the files of all members and
+archive readers, including the rotated ones, which may stay compressed.
+
+It prints one line for each read of a version, in the order of the files. Skipped
+lines are reported on standard error. If a file cannot be read to its end, the other
+files are still searched, and the exit status is 1.`,
+		Example: `  scribe readers greeting reads.log
+  scribe readers greeting reads*.log* --json`,
+		Args: cobra.MinimumNArgs(2),
+	}
+	rc.trust.addFlags(cmd)
+	return run.withClientOrArchive(cmd, rc.run)
+}
+
+func (rc *readersCmd) run(ctx context.Context, c *client.Client, args []string) error {
+	key, files := args[0], args[1:]
+	if err := rc.trust.apply(rc.env, rc.exit, c); err != nil {
+		return err
+	}
+	shared, err := fetchSharedSizes(ctx, c)
+	if err != nil {
+		return err
+	}
+	rc.rows = bufio.NewWriter(rc.out.stdout)
+	failures := make([]error, len(files))
+	isFirstPass := true
+	for seqs, err := range groupPutSeqs(c.History(ctx, key, client.HistoryOptions{}), maxSearchedVersions) {
+		if err != nil {
+			return fmt.Errorf("%s: %w", humanize.Key(key), err)
+		}
+		search := &readlog.Search{Seqs: seqs, Shared: shared, Found: rc.printRead}
+		for i, name := range files {
+			failures[i] = cmp.Or(failures[i], rc.searchFile(ctx, search, name, isFirstPass))
+			if err := cmp.Or(rc.rows.Flush(), ctx.Err()); err != nil {
+				return err
+			}
+		}
+		isFirstPass = false
+	}
+	if err := errors.Join(failures...); err != nil {
+		return fmt.Errorf("the list may be incomplete: %w", err)
+	}
+	if !rc.hasRows && !rc.out.json {
+		fmt.Fprintf(rc.env.stderr, "scribe: these files record no read of %s\n", humanize.Key(key))
+	}
+	return nil
+}
+
+// fetchSharedSizes returns readlog.Search.Shared for the ledger.
+func fetchSharedSizes(ctx context.Context, c *client.Client) (map[string]uint64, error) {
+	notes, err := c.FetchKeyChanges(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list the ledger's origins: %w", err)
+	}
+	changes := make([]sign.Change, len(notes))
+	for i, note := range notes {
+		changes[i], _, err = sign.ParseChange(note)
+		if err != nil {
+			return nil, fmt.Errorf("list the ledger's origins: %w", err)
+		}
+	}
+	if len(changes) > 0 {
+		return sharedSizes(changes), nil
+	}
+	checkpoint, err := c.Checkpoint(ctx)
+	if client.IsCode(err, client.CodeNoRoute) { // An unsigned ledger has no origin.
+		return nil, nil
+	}
+	return map[string]uint64{checkpoint.Origin: math.MaxUint64}, err
+}
+
+// sharedSizes returns how many entries each origin shares with that of the last change.
+func sharedSizes(changes []sign.Change) map[string]uint64 {
+	shared := map[string]uint64{changes[len(changes)-1].Origin: math.MaxUint64}
+	size := uint64(math.MaxUint64)
+	for _, change := range slices.Backward(changes) {
+		if former := change.Former; former.Origin != "" && former.Origin != change.Origin {
+			size = min(size, former.Size)
+			shared[former.Origin] = size
+		}
+	}
+	return shared
+}
+
+// groupPutSeqs yields the seqs of the puts among versions, in sorted groups of up to limit.
+func groupPutSeqs(versions iter.Seq2[*client.Entry, error], limit int) iter.Seq2[[]uint64, error] {
+	return func(yield func([]uint64, error) bool) {
+		var seqs []uint64
+		for e, err := range versions {
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			if e.Op != client.OpPut {
+				continue
+			}
+			if len(seqs) == limit {
+				slices.Sort(seqs)
+				if !yield(seqs, nil) {
+					return
+				}
+				seqs = seqs[:0]
+			}
+			seqs = append(seqs, e.Seq)
+		}
+		slices.Sort(seqs)
+		yield(seqs, nil)
+	}
+}
+
+// searchFile prints the reads in one file. In the first pass, it also reports the lines that it skips.
+func (rc *readersCmd) searchFile(ctx context.Context, search *readlog.Search, name string, isFirstPass bool) error {
+	if info, err := os.Stat(name); err == nil && !isFirstPass && !info.Mode().IsRegular() {
+		return fmt.Errorf("%s cannot be read again, which a key with so many versions requires; save it to a file", name)
+	}
+	file, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	stop := context.AfterFunc(ctx, func() { file.Close() })
+	defer stop()
+	counts, err := search.Scan(file)
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	// A crash can leave a file with nothing but one torn line.
+	if counts.Valid == 0 && counts.Malformed > 1 {
+		return fmt.Errorf("%s is not a read log; give the files of access.read_log_file", name)
+	}
+	warn := func(lines int, kind string) {
+		if isFirstPass && lines > 0 {
+			fmt.Fprintf(rc.env.stderr, "scribe: warning: %s: %s: %d\n", name, kind, lines)
+		}
+	}
+	warn(counts.Malformed, "torn or malformed lines")
+	warn(counts.Foreign, "lines skipped because this ledger never had their origin")
+	warn(counts.Lost, "lines with entries that a restore or a failover has lost, whose keys are unknown")
+	return nil
+}
+
+// printRead prints that e has read the version seq. The table has a header only on a terminal.
+func (rc *readersCmd) printRead(e readlog.Event, seq uint64) error {
+	isFirst := !rc.hasRows
+	rc.hasRows = true
+	if rc.out.json {
+		e.Seqs = nil
+		return json.NewEncoder(rc.rows).Encode(struct {
+			Seq uint64 `json:"seq"`
+			readlog.Event
+		}{seq, e})
+	}
+	const layout = "%-27s  %10v  %-20s  %-15s  %s\n"
+	if isFirst && rc.out.isTerminal(rc.out.stdout) {
+		fmt.Fprintf(rc.rows, layout, "TIME", "SEQ", "PRINCIPAL", "ADDRESS", "ROUTE")
+	}
+	address := "-"
+	if e.Address.IsValid() {
+		address = e.Address.WithZone("").String()
+	}
+	_, err := fmt.Fprintf(rc.rows, layout, e.Time.UTC().Format(humanize.TimeLayout), seq,
+		humanize.Key(cmp.Or(e.Principal, "-")), address, humanize.Key(e.Route))
+	return err
+}
