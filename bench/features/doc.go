@@ -34,6 +34,10 @@
 // to a folder. The node is restarted before each run of scribe erase, so its memory caches are empty.
 // The bytes from all files are the process's rchar, which includes sockets and background work.
 //
+// # Readlog
+//
+// Two nodes hold the same 20,000 keys, and one of them writes a read log. Callers read random keys.
+//
 // # Wrongkeys
 //
 // Valid clients of a protected node reuse their connections and send at a fixed rate, with latency

@@ -28,6 +28,7 @@ var commands = []command{
 	{subjectFlags, "what encryption costs a request, and how long an erasure takes", 15, time.Second / 2, runSubjects},
 	{erasureFlags, "the bytes that erasing a person reads from a large archive", 1, 0, runErasure},
 	{tenantFlags, "verified calls of tenants, beside those of an unlimited access key", 5, 0, runTenants},
+	{readLogFlags, "verified reads with and without the read log", 9, time.Second, runReadLog},
 	{floodFlags, "the effect of a flood of invalid access keys on valid clients", 10, 3 * time.Second, runFlood},
 }
 
