@@ -33,27 +33,29 @@ type ReadLog interface {
 // sentValues holds what a call has encoded, but not recorded yet.
 type sentValues struct {
 	seqs      [][2]uint64
+	lastTime  int64 // of the newest entry
 	isAll     bool
 	isReceipt bool // the response is the result of an earlier write
 }
 
-func (s *sentValues) clear() { s.seqs, s.isAll = s.seqs[:0], false }
+func (s *sentValues) clear() { *s = sentValues{seqs: s.seqs[:0], isReceipt: s.isReceipt} }
 
 // isReadLogged reports whether the values of the response must be recorded.
 func (c *call) isReadLogged() bool {
 	return c.req.opt.ReadLog != nil && c.req.Method != http.MethodHead
 }
 
-// noteSent notes that the response carries the value of entry seq, or a part of it.
-func (c *call) noteSent(seq uint64) {
+// noteSent notes that the response carries the value of e, or a part of it.
+func (c *call) noteSent(e *ledger.Entry) {
 	if !c.isReadLogged() {
 		return
 	}
-	if n := len(c.sent.seqs); n > 0 && c.sent.seqs[n-1][1]+1 == seq {
-		c.sent.seqs[n-1][1] = seq
+	c.sent.lastTime = max(c.sent.lastTime, e.Time)
+	if n := len(c.sent.seqs); n > 0 && c.sent.seqs[n-1][1]+1 == e.Seq {
+		c.sent.seqs[n-1][1] = e.Seq
 		return
 	}
-	c.sent.seqs = append(c.sent.seqs, [2]uint64{seq, seq})
+	c.sent.seqs = append(c.sent.seqs, [2]uint64{e.Seq, e.Seq})
 }
 
 // noteAllSent notes that the response is a copy of stored data, which is not sent entry by entry.
@@ -65,6 +67,8 @@ func (c *call) noteAllSent() {
 	if size := c.backend.NextSeq(); size > 0 {
 		c.sent.seqs = append(c.sent.seqs, [2]uint64{0, size - 1})
 	}
+	clock := c.backend.Clock()
+	c.sent.lastTime = max(time.Now().UnixMicro(), clock.Cluster.Add(clock.LedgerAhead()).UnixMicro())
 }
 
 // noteProofSent notes the values of p, in place of those of an earlier attempt. It omits the ledger's own
@@ -82,7 +86,7 @@ func (c *call) noteProofSent(p *ledger.StateProof) {
 		}
 		values = values[1:]
 		if !system.IsRecord(&e.Record) {
-			c.noteSent(e.Seq)
+			c.noteSent(e)
 		}
 	}
 }
@@ -102,7 +106,8 @@ func (c *call) recordSent() error {
 	}
 	defer c.sent.clear()
 	e := ReadEvent{Time: time.Now().UTC(), Address: c.req.clientAddr(), RequestID: access.Redact(string(c.req.id)),
-		Origin: c.ownOrigin.find(c.backend), Route: c.req.route.path, All: c.sent.isAll, Seqs: c.sent.seqs}
+		Origin: c.ownOrigin.find(c.backend), Route: c.req.route.path, All: c.sent.isAll, Seqs: c.sent.seqs,
+		LastWritten: time.UnixMicro(c.sent.lastTime).UTC()}
 	if c.auth.principal != nil {
 		e.Principal = c.auth.principal.Name
 	}

@@ -14,7 +14,7 @@ func TestDisabledReadLogAllocatesNothing(t *testing.T) {
 	proof.Values = make([]StateProofValue, 1)
 	allocations := testing.AllocsPerRun(100, func() {
 		c.noteProofSent(proof)
-		c.noteSent(7)
+		c.noteSent(&proof.Puts[0])
 		c.noteAllSent()
 		if c.admitRead() != nil || c.recordSent() != nil {
 			t.Error("a read is rejected")

@@ -140,7 +140,7 @@ func (r *evidenceWriter) appendVersion(dst []byte, e *ledger.Entry, values bool)
 				return nil, err
 			}
 		}
-		r.c.noteSent(e.Seq)
+		r.c.noteSent(e)
 		dst = jsonenc.AppendBytesField(append(dst, ','), "value", e.Value)
 	}
 	return append(dst, '}'), nil

@@ -78,7 +78,7 @@ func (h kvHandler) getKey(c *call) error {
 // sendValue sends the requested part of a version's value. Large values are streamed and never
 // fully loaded, unless they had to be decrypted.
 func (h kvHandler) sendValue(c *call, e *ledger.Entry, part request.ByteRange) error {
-	c.noteSent(e.Seq)
+	c.noteSent(e)
 	readsStored := c.req.Method != http.MethodHead && !c.resp.isDecrypted
 	large := (e.Value == nil && part.Length > 0) || len(e.Value) > maxUnstreamedBytes
 	if large && readsStored {

@@ -124,7 +124,7 @@ func (h kvHandler) inspectWrite(c *call, rc *ledger.Receipt) (balances []string,
 			return nil, err
 		}
 		if n, err := integer.ParseValue(e.Value); err == nil {
-			c.noteSent(e.Seq)
+			c.noteSent(e)
 			balances = append(balances, n.String())
 		}
 	}

@@ -89,7 +89,7 @@ func (w *listWriter) addJSONEntry(prefix, suffix string) error {
 	e, contentType := w.walk.Entry(), w.walk.Entry().ContentType
 	w.buf = appendEntryHead(append(w.buf, prefix...), e)
 	if w.values && e.Op != tlog.OpDelete && !w.walk.isUnreadable() {
-		w.c.noteSent(e.Seq)
+		w.c.noteSent(e)
 		if err := w.addValue(); err != nil {
 			return err
 		}
@@ -191,7 +191,7 @@ func (w *listWriter) addBinaryEntry() error {
 	if out.Flags != listwire.HasValue {
 		return nil
 	}
-	w.c.noteSent(e.Seq)
+	w.c.noteSent(e)
 	if f.chunked != nil {
 		return f.chunked.ForEachChunk(4*valueChunkSize, w.addBytes)
 	}

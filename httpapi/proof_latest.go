@@ -318,7 +318,7 @@ func appendProvenValue(dst []byte, c *call, e *ledger.Entry) ([]byte, error) {
 		dst, value, withValue = v.appendFields(dst, withValue), v.Value, v.isDecrypted()
 	}
 	if withValue {
-		c.noteSent(e.Seq)
+		c.noteSent(e)
 		dst = jsonenc.AppendBase64(append(dst, `,"data":`...), value)
 	}
 	return dst, nil

@@ -11,6 +11,7 @@ import (
 	"math"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -21,7 +22,7 @@ import (
 )
 
 // maxSearchedVersions limits the versions that one pass over the files searches for.
-const maxSearchedVersions = 1 << 21
+const maxSearchedVersions = 1 << 20
 
 // readersCmd implements scribe readers.
 type readersCmd struct {
@@ -61,18 +62,18 @@ func (rc *readersCmd) run(ctx context.Context, c *client.Client, args []string) 
 	if err := rc.trust.apply(rc.env, rc.exit, c); err != nil {
 		return err
 	}
-	shared, err := fetchSharedSizes(ctx, c)
+	origins, err := fetchOrigins(ctx, c)
 	if err != nil {
-		return err
+		return fmt.Errorf("list the ledger's origins: %w", err)
 	}
 	rc.rows = bufio.NewWriter(rc.out.stdout)
 	failures := make([]error, len(files))
 	isFirstPass := true
-	for seqs, err := range groupPutSeqs(c.History(ctx, key, client.HistoryOptions{}), maxSearchedVersions) {
+	for versions, err := range groupPuts(c.History(ctx, key, client.HistoryOptions{}), maxSearchedVersions) {
 		if err != nil {
 			return fmt.Errorf("%s: %w", humanize.Key(key), err)
 		}
-		search := &readlog.Search{Seqs: seqs, Shared: shared, Found: rc.printRead}
+		search := &readlog.Search{Versions: versions, Origins: origins, Found: rc.printRead}
 		for i, name := range files {
 			failures[i] = cmp.Or(failures[i], rc.searchFile(ctx, search, name, isFirstPass))
 			if err := cmp.Or(rc.rows.Flush(), ctx.Err()); err != nil {
@@ -90,47 +91,43 @@ func (rc *readersCmd) run(ctx context.Context, c *client.Client, args []string) 
 	return nil
 }
 
-// fetchSharedSizes returns readlog.Search.Shared for the ledger.
-func fetchSharedSizes(ctx context.Context, c *client.Client) (map[string]uint64, error) {
+// fetchOrigins returns the origins that the ledger has had, as far as it lists them.
+func fetchOrigins(ctx context.Context, c *client.Client) (readlog.Origins, error) {
+	origins := readlog.Origins{Ends: make(map[string]uint64)}
 	notes, err := c.FetchKeyChanges(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("list the ledger's origins: %w", err)
+		return origins, err
 	}
-	changes := make([]sign.Change, len(notes))
-	for i, note := range notes {
-		changes[i], _, err = sign.ParseChange(note)
+	for _, note := range sign.InOrder(notes) {
+		change, _, err := sign.ParseChange(note)
 		if err != nil {
-			return nil, fmt.Errorf("list the ledger's origins: %w", err)
+			return origins, err
+		}
+		origins.Current = change.Origin
+		origins.Ends[change.Origin] = math.MaxUint64
+		if end, ok := change.End(); ok {
+			origins.Ends[end.Origin] = end.Size
+		} else if change.Former.Origin != "" {
+			// Former.Size is then only what had been signed, and a restore can keep more.
+			origins.Ends[change.Former.Origin] = math.MaxUint64
 		}
 	}
-	if len(changes) > 0 {
-		return sharedSizes(changes), nil
+	if origins.Current != "" {
+		return origins, nil
 	}
 	checkpoint, err := c.Checkpoint(ctx)
 	if client.IsCode(err, client.CodeNoRoute) { // An unsigned ledger has no origin.
-		return nil, nil
+		return origins, nil
 	}
-	return map[string]uint64{checkpoint.Origin: math.MaxUint64}, err
+	origins.Current = checkpoint.Origin
+	return origins, err
 }
 
-// sharedSizes returns how many entries each origin shares with that of the last change.
-func sharedSizes(changes []sign.Change) map[string]uint64 {
-	shared := map[string]uint64{changes[len(changes)-1].Origin: math.MaxUint64}
-	size := uint64(math.MaxUint64)
-	for _, change := range slices.Backward(changes) {
-		if former := change.Former; former.Origin != "" && former.Origin != change.Origin {
-			size = min(size, former.Size)
-			shared[former.Origin] = size
-		}
-	}
-	return shared
-}
-
-// groupPutSeqs yields the seqs of the puts among versions, in sorted groups of up to limit.
-func groupPutSeqs(versions iter.Seq2[*client.Entry, error], limit int) iter.Seq2[[]uint64, error] {
-	return func(yield func([]uint64, error) bool) {
-		var seqs []uint64
-		for e, err := range versions {
+// groupPuts yields the puts of a history, which is newest first, in ascending groups of up to limit.
+func groupPuts(history iter.Seq2[*client.Entry, error], limit int) iter.Seq2[[]readlog.Version, error] {
+	return func(yield func([]readlog.Version, error) bool) {
+		var group []readlog.Version
+		for e, err := range history {
 			if err != nil {
 				yield(nil, err)
 				return
@@ -138,17 +135,17 @@ func groupPutSeqs(versions iter.Seq2[*client.Entry, error], limit int) iter.Seq2
 			if e.Op != client.OpPut {
 				continue
 			}
-			if len(seqs) == limit {
-				slices.Sort(seqs)
-				if !yield(seqs, nil) {
+			if len(group) == limit {
+				slices.Reverse(group)
+				if !yield(group, nil) {
 					return
 				}
-				seqs = seqs[:0]
+				group = group[:0]
 			}
-			seqs = append(seqs, e.Seq)
+			group = append(group, readlog.Version{Seq: e.Seq, Time: e.Time.UnixMicro()})
 		}
-		slices.Sort(seqs)
-		yield(seqs, nil)
+		slices.Reverse(group)
+		yield(group, nil)
 	}
 }
 
@@ -179,7 +176,6 @@ func (rc *readersCmd) searchFile(ctx context.Context, search *readlog.Search, na
 	}
 	warn(counts.Malformed, "torn or malformed lines")
 	warn(counts.Foreign, "lines skipped because this ledger never had their origin")
-	warn(counts.Lost, "lines with entries that a restore or a failover has lost, whose keys are unknown")
 	return nil
 }
 
@@ -188,7 +184,7 @@ func (rc *readersCmd) printRead(e readlog.Event, seq uint64) error {
 	isFirst := !rc.hasRows
 	rc.hasRows = true
 	if rc.out.json {
-		e.Seqs = nil
+		e.Seqs, e.LastWritten = nil, time.Time{}
 		return json.NewEncoder(rc.rows).Encode(struct {
 			Seq uint64 `json:"seq"`
 			readlog.Event

@@ -26,6 +26,8 @@ type Event struct {
 	// empty if the size of the ledger is unknown.
 	All  bool        `json:"all,omitempty"`
 	Seqs [][2]uint64 `json:"seqs,omitempty"` // the first and the last seq of each run
+	// LastWritten is the time of the entry with the highest seq. With All, it is an upper bound.
+	LastWritten time.Time `json:"last_written,omitzero"`
 }
 
 // encodeLines returns e as one or more lines, with its runs sorted and merged. It overwrites e.Seqs.

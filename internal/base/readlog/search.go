@@ -3,6 +3,7 @@ package readlog
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"encoding/json"
 	"io"
@@ -15,11 +16,9 @@ const maxLineBytes = 1 << 20
 
 // A Search finds the reads of some entries.
 type Search struct {
-	Seqs []uint64 // ascending
-	// Shared has the number of entries that the ledger shares with each of its former origins, and
-	// math.MaxUint64 for its current origin.
-	Shared map[string]uint64
-	// Found is called for each of Seqs that an event includes. An error ends the scan.
+	Versions []Version // by ascending seq
+	Origins  Origins
+	// Found is called for each of Versions that an event includes. An error ends the scan.
 	Found func(e Event, seq uint64) error
 }
 
@@ -27,7 +26,6 @@ type Search struct {
 type Counts struct {
 	Valid, Malformed int
 	Foreign          int // valid lines of an origin that the ledger never had
-	Lost             int // valid lines with entries that the ledger has lost since
 }
 
 // Scan searches one file, which may be compressed with gzip. It skips malformed lines.
@@ -99,33 +97,29 @@ func (s *Search) matchLine(line []byte, counts *Counts) error {
 		return nil
 	}
 	counts.Valid++
-	shared, isKnown := s.Shared[e.Origin]
-	switch {
-	case e.Origin == "":
-		// Listing a read of another history is better than hiding one of this history.
-		shared = math.MaxUint64
-	case !isKnown:
+	if !s.Origins.isOwn(e.Origin) {
 		counts.Foreign++
 		return nil
-	case slices.ContainsFunc(e.Seqs, func(run [2]uint64) bool { return run[1] >= shared }):
-		counts.Lost++
 	}
-	return s.matchEvent(e, shared)
+	return s.matchEvent(e)
 }
 
-// matchEvent reports the wanted seqs below shared that e includes.
-func (s *Search) matchEvent(e Event, shared uint64) error {
+// matchEvent reports the versions that e includes.
+func (s *Search) matchEvent(e Event) error {
 	runs := e.Seqs
 	if len(runs) == 0 {
 		runs = [][2]uint64{{0, math.MaxUint64}}
 	}
 	for _, run := range runs {
-		first, _ := slices.BinarySearch(s.Seqs, run[0])
-		for _, seq := range s.Seqs[first:] {
-			if seq > run[1] || seq >= shared {
+		first, _ := slices.BinarySearchFunc(s.Versions, run[0], func(v Version, seq uint64) int { return cmp.Compare(v.Seq, seq) })
+		for _, v := range s.Versions[first:] {
+			if v.Seq > run[1] {
 				break
 			}
-			if err := s.Found(e, seq); err != nil {
+			if !s.Origins.canHaveSent(&e, v) {
+				continue
+			}
+			if err := s.Found(e, v.Seq); err != nil {
 				return err
 			}
 		}

@@ -2,18 +2,21 @@ package readlog
 
 import (
 	"compress/gzip"
-	"math"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// search searches text for a ledger that was restored with the first 3 entries of the origin "old".
+// search searches text for a ledger that has failed over from the origin "old" at size 3. The entry
+// with seq n was written n seconds after the epoch.
 func search(text string, seqs ...uint64) (found []uint64, _ Counts, _ error) {
-	s := Search{Seqs: seqs, Shared: map[string]uint64{"old": 3, "new": math.MaxUint64}, Found: func(_ Event, seq uint64) error {
+	s := Search{Origins: Origins{Current: "new", Ends: map[string]uint64{"old": 3}}, Found: func(_ Event, seq uint64) error {
 		found = append(found, seq)
 		return nil
 	}}
+	for _, seq := range seqs {
+		s.Versions = append(s.Versions, Version{Seq: seq, Time: int64(seq) * 1e6})
+	}
 	counts, err := s.Scan(strings.NewReader(text))
 	return found, counts, err
 }
@@ -29,7 +32,9 @@ func TestSearch(t *testing.T) {
 		"empty":          {},
 		"current origin": {both, []uint64{2, 3}, Counts{Valid: 1}},
 		"other seqs":     {line(`"origin":"new","seqs":[[0,1],[4,4]]`), nil, Counts{Valid: 1}},
-		"former origin":  {line(`"origin":"old","seqs":[[0,3]]`), []uint64{2}, Counts{Valid: 1, Lost: 1}},
+		"former origin":  {line(`"origin":"old","seqs":[[0,3]]`), []uint64{2}, Counts{Valid: 1}},
+		"reused later":   {line(`"origin":"new/0123abcd","seqs":[[0,9]],"last_written":"1970-01-01T00:00:02.5Z"`), []uint64{2}, Counts{Valid: 1}},
+		"reused earlier": {line(`"origin":"new/0123abcd","seqs":[[2,3]],"last_written":"1970-01-01T00:00:09Z"`), []uint64{2}, Counts{Valid: 1}},
 		"other ledger":   {line(`"origin":"other","seqs":[[0,9]]`), nil, Counts{Valid: 1, Foreign: 1}},
 		"everything":     {line(`"all":true`), []uint64{2, 3}, Counts{Valid: 1}},
 		"torn":           {both[:20] + both + both[:40], []uint64{2, 3}, Counts{Valid: 1, Malformed: 2}},

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/getkin/kin-openapi/openapi3"
 
@@ -25,18 +26,23 @@ type markedLedger struct {
 	root, tenant *caller
 	log          memoryLog
 	markers      map[uint64]string // by seq
+	times        map[uint64]time.Time
 	subjectID    string
 }
 
 func startMarkedLedger(t *testing.T) *markedLedger {
-	m := &markedLedger{markers: make(map[uint64]string)}
+	m := &markedLedger{markers: make(map[uint64]string), times: make(map[uint64]time.Time)}
 	n := startNode(t, m.log.enable)
 	n.awaitIndex(n.connect(client.Options{}, nil).AddIndex(t.Context(), byCustomer()))
 	m.root = n.as("root", "admin", "")
 	m.tenant = m.root.as("app", "writer", `,"tenant":"t"`)
 	put := func(key, layout string, headers ...string) {
 		marker := fmt.Sprintf("marker-%d-of-a-value", len(m.markers))
-		m.markers[m.tenant.putForSeq(key, fmt.Sprintf(layout, marker), headers...)] = marker
+		receipt := decode[struct {
+			Seq  uint64
+			Time time.Time
+		}](n, m.tenant.want(201, "PUT /v1/kv/"+key+" "+fmt.Sprintf(layout, marker), headers...).body)
+		m.markers[receipt.Seq], m.times[receipt.Seq] = marker, receipt.Time
 	}
 	const document = `{"customer":"c","n":1,"text":"%s"}`
 	put("t/plain", document)
@@ -185,12 +191,24 @@ func (m *markedLedger) check(request, accept string) checkedReply {
 	}
 	for _, e := range events {
 		reply{t: c.t, request: request, body: fmt.Sprint(e)}.lacks("plain", "private", "annabel", "marker", "?", m.subjectID)
+		m.checkLastWritten(e)
 		isOwn := e.Principal == name && e.RequestID == response.Header.Get("X-Request-Id") && e.Traceparent == "trace"
 		if !isOwn || !e.Address.IsLoopback() || e.Origin == "" {
 			c.t.Errorf("%q is logged as %+v", request, e)
 		}
 	}
 	return r
+}
+
+// checkLastWritten checks that e has the time of its newest marked entry, or of a later entry.
+func (m *markedLedger) checkLastWritten(e httpapi.ReadEvent) {
+	for seq, written := range m.times {
+		hasLater := slices.ContainsFunc(e.Seqs, func(run [2]uint64) bool { return run[1] > seq })
+		isRight := e.LastWritten.Equal(written) || (hasLater && e.LastWritten.After(written))
+		if isLogged([]httpapi.ReadEvent{e}, seq) && !isRight {
+			m.root.t.Errorf("entry %d of %v is logged as %+v", seq, written, e)
+		}
+	}
 }
 
 // checkAll checks each request in each encoding, and requires isExpected of the replies.

@@ -98,6 +98,13 @@ func TestReadLogAcrossRestore(t *testing.T) {
 	getWithID(s, "reused", "after").WantStatus(200)
 	awaitReaders(t, s, []string{"reused", file, readerFile}, "after")
 	awaitReaders(t, s, []string{"kept", file, readerFile}, "before", "backup", "archive")
+
+	// After a second restore, the ledger no longer lists its first origin.
+	s.CLI(0, "backup", backup+"2")
+	s.Stop()
+	s = e2e.Start(t, e2e.Options{Env: e2e.SmallFiles(), Args: []string{"--restore-from", backup + "2"}})
+	s.VerifierKeys()
+	awaitReaders(t, s, []string{"kept", file}, "before", "backup", "backup")
 	s.CLI(1, "readers", "kept", filepath.Join(dir, "absent"), file)
 	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the file is not private: %v, %v", info, err)
