@@ -283,6 +283,7 @@ func TestFileAccessGoesThroughVFS(t *testing.T) {
 		"internal/security/masterkey",       // reads a file, which may be a pipe, or runs a command
 		"internal/security/trust/hashes.go", // a client's hints, which several processes append to
 		"internal/server/admission/idle.go", // a pipe that only wakes the network poller
+		"internal/base/readlog/file.go",     // a log, which other tools rename and delete
 		// These identify the machine and the data directory's inode.
 		"internal/server/wiring/location.go", "internal/server/wiring/fileid_unix.go",
 	}
