@@ -22,7 +22,6 @@ func ParseBatch(text string) (ops []client.BatchOp, err error) {
 		return nil, errors.New("the operations are not valid UTF-8; use key_b64 and value_b64 for binary data")
 	}
 	d := json.NewDecoder(strings.NewReader(text))
-	d.DisallowUnknownFields()
 	opening, closing := 0, "" // the tokens that enclose the operations
 	if regexp.MustCompile(`^\s*\{\s*"ops"\s*:\s*\[`).MatchString(text) {
 		opening, closing = 3, "]}"

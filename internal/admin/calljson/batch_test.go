@@ -44,29 +44,3 @@ func TestParseChecks(t *testing.T) {
 		}
 	}
 }
-
-func TestNullsOfOtherKindsAreOmitted(t *testing.T) {
-	const (
-		ofPut   = `,"value":null,"value_b64":null,"json":null,"content_type":null,"subject":null,"no_subject":null`
-		ofAdd   = `,"amount":null,"min":null,"max":null`
-		ofCheck = `,"prefix":null,"start":null,"end_b64":null,"unchanged_since":null,"if_unchanged_since":null`
-	)
-	for op, nulls := range map[string]string{
-		`"put","json":null`:         ofAdd + ofCheck,
-		`"delete"`:                  ofPut + ofAdd + ofCheck,
-		`"add","amount":-1,"min":0`: ofPut + ofCheck,
-		`"check","if_match":1`:      ofPut + ofAdd,
-	} {
-		want, wantErr := ParseBatch(`{"key":"a","op":` + op + `}`)
-		got, err := ParseBatch(`{"key":"a","op":` + op + nulls + `}`)
-		if wantErr != nil || err != nil || !reflect.DeepEqual(got, want) {
-			t.Errorf("%s: got %v, %v; want %v, %v", op, got, err, want, wantErr)
-		}
-	}
-	for _, op := range []string{`"add","amount":null`, `"add","amount":1,"min":null`, `"add","amount":1,"max":null`,
-		`"put","value":"v","subject":null`, `"put","value":"v","json":null`, `"put","value":null`, `"delete","other":null`} {
-		if got, err := ParseBatch(`{"key":"a","op":` + op + `}`); err == nil {
-			t.Errorf("%s was accepted as %v", op, got)
-		}
-	}
-}

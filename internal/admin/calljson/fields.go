@@ -23,18 +23,6 @@ func (n *nullable[T]) UnmarshalJSON(data []byte) error {
 	return json.Unmarshal(data, &n.value)
 }
 
-func (n *nullable[T]) isNull() bool { return n.present && n.value == nil }
-
-// omitNull makes a null count as absent.
-func (n *nullable[T]) omitNull() { n.present = n.value != nil }
-
-func (n *nullable[T]) orZero() (value T) {
-	if n.value != nil {
-		value = *n.value
-	}
-	return value
-}
-
 // jsonEscape matches an escape sequence. Its group matches half of a surrogate pair.
 var jsonEscape = regexp.MustCompile(`(?i)\\(?:ud[89ab]..\\ud[c-f]..|(ud[89a-f]..)|.)`)
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/internal/base/opfield"
 )
 
 const erasedSuffix = "-erased"
@@ -64,49 +64,26 @@ type opFields struct {
 
 // addFields are the fields of a batch operation that only an add has.
 type addFields struct {
-	Amount nullable[Integer] `json:"amount"`
-	Min    nullable[Integer] `json:"min"`
-	Max    nullable[Integer] `json:"max"`
-}
-
-// omitForeignNulls treats a null as omitted if its field belongs to another kind of operation.
-func (w *opFields) omitForeignNulls() {
-	if w.Op != client.OpAdd {
-		w.Amount.omitNull()
-		w.Min.omitNull()
-		w.Max.omitNull()
-	}
-	if w.Op != client.OpCheck {
-		w.UnchangedSince.omitNull()
-		w.IfUnchangedSince.omitNull()
-	}
-	if w.Op != client.OpPut {
-		w.Subject.omitNull()
-		if string(w.JSON) == "null" {
-			w.JSON = nil
-		}
-	}
+	Amount Integer `json:"amount"`
+	Min    Integer `json:"min"`
+	Max    Integer `json:"max"`
 }
 
 func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 	var w opFields
-	err = d.Decode(&w)
+	err = opfield.Decode(d, &w)
 	if mistyped, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		return op, fmt.Errorf("unexpected JSON %s: an operation is an object of strings, except that a seq is an integer", mistyped.Value)
 	}
 	if err != nil {
 		return op, err
 	}
-	w.omitForeignNulls()
 	switch {
-	case w.Amount.isNull(), w.Min.isNull(), w.Max.isNull():
-		// JavaScript encodes NaN as null, which must not remove a bound.
-		return op, fmt.Errorf("null is %w", integer.ErrSyntax)
 	case w.Op != client.OpPut && w.Op != client.OpDelete && w.Op != client.OpAdd && w.Op != client.OpCheck:
 		return op, errors.New(`op must be "put", "delete" or "add", or "check" to write nothing`)
 	case w.Op != client.OpAdd && w.addFields != (addFields{}):
 		return op, errors.New("only an add can have amount, min or max")
-	case w.Op == client.OpAdd && (!w.Amount.present || w.Value != nil || w.ValueB64 != nil || w.JSON != nil || w.ContentType != ""):
+	case w.Op == client.OpAdd && (w.Amount.Int == nil || w.Value != nil || w.ValueB64 != nil || w.JSON != nil || w.ContentType != ""):
 		return op, errors.New("an add requires an amount, and must not have a value or a content type")
 	case w.Op != client.OpCheck && w.checkFields.isSet():
 		return op, errors.New("only a check can have start, end, prefix, unchanged_since or if_unchanged_since")
@@ -129,7 +106,7 @@ func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 		return op, errors.New(`if_none_match must be "*" and cannot be combined with if_match`)
 	}
 	op = client.BatchOp{Op: w.Op, Key: string(w.Key) + string(w.KeyB64), Value: w.ValueB64, ContentType: w.ContentType, NoSubject: w.NoSubject,
-		Amount: w.Amount.orZero().Int, Min: w.Min.orZero().Int, Max: w.Max.orZero().Int}
+		Amount: w.Amount.Int, Min: w.Min.Int, Max: w.Max.Int}
 	if w.Subject.present {
 		op.Subject = string(*w.Subject.value)
 	}

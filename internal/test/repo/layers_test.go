@@ -151,7 +151,7 @@ var layers = []map[string]string{
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
 			segfile sign sstable stateproof system tlog trust vfs wire`,
 		"internal/admin/auditfeed": "client merkle sstable tlog",
-		"internal/admin/calljson":  "client humanize integer",
+		"internal/admin/calljson":  "client humanize integer opfield",
 		"internal/admin/books":     "client humanize integer",
 		"internal/admin/bulk":      "access client datafile erasure history integer tlog vfs",
 		"internal/admin/failback":  "client identity merkle raft recovery transport",

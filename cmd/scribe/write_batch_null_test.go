@@ -1,16 +1,23 @@
-package request_test
+package main
 
 import (
 	"reflect"
 	"strings"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/admin/calljson"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 )
 
-// opParsers returns every parser of a JSON operation in the node.
+// opParsers returns every parser of a JSON operation, in the node and in scribe batch.
 func opParsers() map[string]func(op string) (any, error) {
+	command := func(before, after string) func(string) (any, error) {
+		return func(op string) (any, error) { return calljson.ParseBatch(before + op + after) }
+	}
 	return map[string]func(string) (any, error){
+		"command lines": command("", "\n"),
+		"command list":  command("[", "]"),
+		"command batch": command(`{"ops":[`, "]}"),
 		"node batch": func(op string) (any, error) {
 			return request.DecodeBatch([]byte(`{"ops":[`+op+`]}`), request.Limits{Key: 100, Value: 100, Ops: 1})
 		},
