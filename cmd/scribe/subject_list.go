@@ -24,7 +24,7 @@ func newSubjectListCommand(run *runner, out *printer) *cobra.Command {
 legal hold, or whose older values have expired. It also shows the holds of whole
 tenants. The ledger does not store names. Keep the output of --json apart from
 your backups: scribe erase --replay repeats it in a restored ledger. For an
-admin or a backup key, that output ends with the retentions of all tenants.`,
+admin or a backup key, that output includes the retentions of all tenants.`,
 		Example: subjectExample + "  scribe subject hold customer-7\n  scribe subject list",
 		Args:    cobra.NoArgs,
 	}
@@ -37,10 +37,10 @@ admin or a backup key, that output ends with the retentions of all tenants.`,
 			list = c.HeldSubjects(ctx)
 		}
 		if cmd.Flags().Changed("output") {
-			return replaceFile(*output, func(w io.Writer) error { return writeSavedList(ctx, c, w) })
+			return replaceFile(*output, func(w io.Writer) error { return writeSavedList(ctx, c, w, true) })
 		}
 		if out.json && !*onlyHeld {
-			return writeSavedList(ctx, c, out.stdout)
+			return writeSavedList(ctx, c, out.stdout, false)
 		}
 		isTable := !out.json && out.isTerminal(out.stdout)
 		format := subjectListFormat{isJSON: out.json, hasHeader: isTable, hasTenants: isTable || *onlyHeld}

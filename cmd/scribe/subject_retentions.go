@@ -1,35 +1,61 @@
 package main
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
-// writeSavedList writes everything that scribe erase --replay repeats. The retentions follow the statuses,
-// in a line that older versions replay as a status without effect.
-func writeSavedList(ctx context.Context, c *client.Client, w io.Writer) error {
-	format := subjectListFormat{isJSON: true}
-	if err := format.write(w, c.Subjects(ctx)); err != nil {
+// A savedLine is a line of scribe subject list --json.
+type savedLine struct {
+	client.SubjectStatus
+	Retentions []client.SavedRetention `json:"retentions,omitempty"`
+}
+
+// writeSavedList writes everything that scribe erase --replay repeats. The retentions are a field of the
+// first status, because scripts take each line for a status.
+func writeSavedList(ctx context.Context, c *client.Client, to io.Writer, isFile bool) error {
+	retentions, err := fetchRetentions(ctx, c)
+	if err != nil {
 		return err
 	}
+	w := bufio.NewWriter(to)
+	lines := json.NewEncoder(w)
+	for s, err := range c.Subjects(ctx) {
+		if err != nil {
+			return cmp.Or(err, w.Flush())
+		}
+		if err := lines.Encode(savedLine{s, retentions}); err != nil {
+			return err
+		}
+		retentions = nil
+	}
+	// Without any status, the retentions need a line of their own, which older versions replay without
+	// effect. The piped list of a ledger that makes no use of expiry stays empty.
+	usesExpiry := slices.ContainsFunc(retentions, func(r client.SavedRetention) bool { return r.Months > 0 })
+	if len(retentions) > 0 && (usesExpiry || isFile) {
+		marker := client.SubjectStatus{ID: erasure.SavedRetentionsMarker.String(), Marker: "retentions"}
+		if err := lines.Encode(savedLine{marker, retentions}); err != nil {
+			return err
+		}
+	}
+	return w.Flush()
+}
+
+func fetchRetentions(ctx context.Context, c *client.Client) ([]client.SavedRetention, error) {
 	if whoAmI(ctx, c).Tenant != "" {
-		return nil // A tenant gets no retentions, and its request would repeat a search.
+		return nil, nil // A tenant gets no retentions, and its request would repeat a search.
 	}
-	retentions, err := c.Retentions(ctx)
-	if err != nil || len(retentions) == 0 {
-		return err
-	}
-	return json.NewEncoder(w).Encode(struct {
-		client.SubjectStatus
-		Retentions []client.SavedRetention `json:"retentions"`
-	}{client.SubjectStatus{ID: erasure.SavedRetentionsMarker.String(), Marker: "retentions"}, retentions})
+	return c.Retentions(ctx)
 }
 
 // parseSavedRetention rejects an item without months, which would otherwise remove a retention.

@@ -23,8 +23,8 @@ const (
 // PeriodMarker is the ID whose status is expired through the last closed period.
 var PeriodMarker = newMarker(periodMarker, "scribe-periods-v1\n")
 
-// SavedRetentionsMarker is the ID of the line that has the tenants' retentions in a saved list. It never
-// gets a status. It has the kind of a ResumeMarker, because a replay by an older version ignores those.
+// SavedRetentionsMarker is the ID of the line that has the tenants' retentions in an otherwise empty list.
+// It never gets a status. It has the kind of a ResumeMarker, because a replay by an older version ignores those.
 var SavedRetentionsMarker = newMarker(resumeMarker, "scribe-retentions-v1\n")
 
 // HoldMarker returns the ID whose status has the legal hold of a whole tenant.

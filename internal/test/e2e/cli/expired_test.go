@@ -75,6 +75,7 @@ func TestCLIShowsExpiriesAndHolds(t *testing.T) {
 	check(`scribe subject list`, 0, "yes   - (the whole tenant acme)")
 
 	s.MustRun(`scribe tenant retention acme --months 84; scribe subject list -o long.ndjson`)
+	check(`[ $(scribe subject list --json | wc -l) = $(scribe subject list | wc -l) ] && echo same`, 0, "same")
 	check(`scribe erase --replay all.ndjson --yes 2>&1`, 0, "acme now has no retention")
 	check(`scribe erase --replay long.ndjson --yes 2>&1`, 0, "acme keeps no retention")
 	s.MustRun(`scribe tenant retention acme --months 1`)
