@@ -66,6 +66,9 @@ func (rc *readersCmd) run(ctx context.Context, c *client.Client, args []string) 
 	if err != nil {
 		return fmt.Errorf("list the ledger's origins: %w", err)
 	}
+	if rc.exit.offline {
+		fmt.Fprintln(rc.env.stderr, "scribe: warning: reads of versions that are newer than the archive are not listed; omit --bucket to include them")
+	}
 	rc.rows = bufio.NewWriter(rc.out.stdout)
 	failures := make([]error, len(files))
 	isFirstPass := true
