@@ -68,6 +68,10 @@ type EntriesOptions struct {
 	Stored    bool
 	ReadAhead bool    // as in RangeOptions
 	Proven    *Proven // likewise
+	// OnSkip, if set, is called whenever the client has proven that a run of entries lacks the Prefix.
+	// position follows that run, and can be a later call's After. The list ends if OnSkip returns false.
+	// Lists from signed answers and unverified lists skip entries without work, and do not call it.
+	OnSkip func(position string) bool
 }
 
 const defaultPageSize = 1000

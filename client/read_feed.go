@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 
+	"github.com/scribe-ledger/scribe/internal/base/position"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -52,7 +53,8 @@ type feedChecker struct {
 	under      tlog.Checkpoint // accepted; replaced when it does not cover an entry
 	records    []tlog.Record   // proven; they include the selected entries from next up to covered
 	covered    uint64
-	proven     Proven // of records
+	proven     Proven       // of records
+	skipped    *tlog.Record // the last one that was not selected
 	readsAhead bool
 	ahead      *prefetch[recordRun] // if not nil, the records from covered on
 }
@@ -115,9 +117,34 @@ func (f *feedChecker) skipTo(ctx context.Context, seq uint64) error {
 			if r := &f.records[0]; f.selects(r) {
 				return invalidProof("ledger", "list omits entry %d", r.Seq)
 			}
+			f.skipped = &f.records[0]
 		}
 	}
 	return nil
+}
+
+// skipAndReport is like skipTo, and passes its progress to o.OnSkip. It reports whether the list continues.
+func (f *feedChecker) skipAndReport(ctx context.Context, seq uint64, o *EntriesOptions) (more bool, _ error) {
+	if o.OnSkip == nil {
+		return true, f.skipTo(ctx, seq)
+	}
+	for f.next < seq {
+		f.skipped = nil
+		if err := f.skipTo(ctx, min(seq, f.next+maxRun)); err != nil {
+			return false, err
+		}
+		if f.skipped == nil {
+			continue // A signed answer has no records of other keys.
+		}
+		reached := position.After(f.skipped.Seq, f.skipped.LeafHash())
+		proven := f.proven
+		proven.AsOf = reached.Size
+		o.Proven.extend(proven)
+		if !o.OnSkip(reached.String()) {
+			return false, nil
+		}
+	}
+	return true, nil
 }
 
 // rewind continues at an earlier entry, and loads the records again. f may be nil.
@@ -265,10 +292,13 @@ func (fp *feedProver) listAndCheck(ctx context.Context, via sender, o EntriesOpt
 	o.Consistency = Consistency{} // A lagging node would stop before the checkpoint.
 	count := uint64(0)
 	for e, err := range via.listEntries(ctx, o) {
-		if err == nil {
-			err = feed.check(ctx, e)
-		}
 		if err != nil {
+			return err
+		}
+		if more, err := feed.skipAndReport(ctx, e.Seq, &o); err != nil || !more {
+			return err
+		}
+		if err := feed.check(ctx, e); err != nil {
 			return err
 		}
 		o.Proven.extend(e.Proven)
@@ -277,7 +307,7 @@ func (fp *feedProver) listAndCheck(ctx context.Context, via sender, o EntriesOpt
 			return nil
 		}
 	}
-	if err := feed.skipTo(ctx, begun.Size); err != nil {
+	if more, err := feed.skipAndReport(ctx, begun.Size, &o); err != nil || !more {
 		return err
 	}
 	whole := feed.proven

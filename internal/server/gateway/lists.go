@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/position"
 )
 
 type rangeRequest struct {
@@ -140,6 +142,12 @@ func (s *server) readQuery(ctx context.Context, c *call) (any, error) {
 	if err := b.collect(s.client.Query(ctx, r.Index, o)); err != nil {
 		return nil, err
 	}
+	// A proof that leaves out the index's supplement cannot even count what the result omits.
+	v := b.page.Coverage
+	mayLackSupplement := v != nil && !v.Exact && v.Uncovered == 0
+	if mayLackSupplement && b.proven.Guarantee == client.Current {
+		b.proven = client.Proven{Guarantee: client.Included, Checkpoint: b.proven.Checkpoint}
+	}
 	return b.finish()
 }
 
@@ -166,16 +174,30 @@ func (s *server) readEntries(ctx context.Context, c *call) (any, error) {
 		return nil, err
 	}
 	o := client.EntriesOptions{After: r.After, Prefix: prefix, KeysOnly: r.KeysOnly, Limit: b.readLimit(), Proven: &b.proven}
+	reached := r.After
+	o.OnSkip = func(skipped string) bool {
+		reached = skipped
+		// Without this limit, a call that cannot pass all other keys' entries in time would never advance.
+		b.page.More = time.Since(c.began) > s.opts.CallTimeout/4
+		return !b.page.More
+	}
 	if err := b.collect(s.client.Entries(ctx, o)); err != nil {
 		return nil, err
 	}
-	b.page.Cursor = r.After
-	if n := len(b.page.Entries); n > 0 {
+	b.endFeed(reached)
+	return b.finish()
+}
+
+// endFeed sets the cursor of a page of entries to the position after its last entry, or to reached if that is later.
+func (b *pageBuilder) endFeed(reached string) {
+	b.page.Cursor = reached
+	end, _ := position.Parse(reached) // The empty text is the start.
+	if n := len(b.page.Entries); n > 0 && b.page.Entries[n-1].Seq >= end.Size {
 		last := &b.page.Entries[n-1]
 		b.page.Cursor = last.Position
-		if b.page.More {
-			b.proven.AsOf = last.Seq + 1
-		}
+		end.Size = last.Seq + 1
 	}
-	return b.finish()
+	if b.page.More {
+		b.proven.AsOf = end.Size
+	}
 }

@@ -14,11 +14,11 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 )
 
-// A proxy passes the bodies of requests and responses through the edits that are set.
+// A proxy passes queries, and the bodies of requests and responses, through the edits that are set.
 type proxy struct {
 	*httptest.Server
-	node                      atomic.Pointer[e2e.Process]
-	editRequest, editResponse atomic.Pointer[edit]
+	node                                 atomic.Pointer[e2e.Process]
+	editQuery, editRequest, editResponse atomic.Pointer[edit]
 }
 
 type edit func(body string) string
@@ -41,6 +41,9 @@ func startProxy(t *testing.T, node *e2e.Process) *proxy {
 	p.Server = httptest.NewServer(&httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.SetURL(&url.URL{Scheme: "http", Host: p.node.Load().Addr})
+			if edit := p.editQuery.Load(); edit != nil {
+				r.Out.URL.RawQuery = (*edit)(r.Out.URL.RawQuery)
+			}
 			r.Out.Body = p.editRequest.Load().apply(r.Out.Body)
 		},
 		ModifyResponse: func(r *http.Response) error {
@@ -97,4 +100,19 @@ func TestAlteringProxyIsCaughtOnEveryRoute(t *testing.T) {
 			t.Errorf("the metrics lack %q", want)
 		}
 	})
+}
+
+func TestQueryWithoutItsSupplementIsNotCalledCurrent(t *testing.T) {
+	t.Parallel()
+	l := startLedger(t, e2e.NewMasterKeyFile(t).Env())
+	l.MustRun("index", "add", "by-kind", "--prefix", "d/", "--field", "kind", "--clear", "kind")
+	g := l.startGateway("alice")
+	for i := range 8 {
+		encrypted := fmt.Sprintf(`{"op":"put","key":"d/e%d","value":"{\"kind\":\"a\"}","subject":"ann"}`, i)
+		g.call("batch", batchOf(fmt.Sprint(i), put("d/plain", `{"kind":"a"}`), encrypted), 200)
+	}
+	const query = `{"index":"by-kind","eq":["a"]}`
+	g.call("query", query, 200, "entries.#=9", "coverage.complete=true", "proven.guarantee=current")
+	g.proxy.editQuery.Store(replacing("supplement=1", "supplement=0"))
+	g.call("query", query, 200, "entries.#=1", "coverage.complete=false", "proven.guarantee=inclusion")
 }

@@ -8,7 +8,10 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/position"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 func TestRoutes(t *testing.T) {
@@ -161,4 +164,48 @@ func TestTransactionAcrossRestore(t *testing.T) {
 	g.call("batch", commit("stale", read), 409, "code=history_changed")
 	g.call("entries", `{"after":`+read.Get("position").Raw+"}", 409, "code=history_changed")
 	g.call("batch", commit("fresh", g.call("get", get, 200, "values.0.found=false")), 200)
+}
+
+func TestCursorOfEntriesPassesOtherKeys(t *testing.T) {
+	t.Parallel()
+	l := startLedger(t)
+	g := l.startGateway("alice")
+	g.call("batch", batchOf("first", put("rare/1", "v")), 200)
+	others := make([]string, 1000)
+	for i := range others {
+		others[i] = put(fmt.Sprint("other/", i), "v")
+	}
+	var lastOther uint64
+	for i := range 5 {
+		lastOther = g.call("batch", batchOf(fmt.Sprint(i), others...), 200).Get("last_seq").Uint()
+	}
+	cursor := g.call("entries", `{"prefix":"rare/"}`, 200, `entries.#.key=["rare/1"]`, "more=false").Get("cursor")
+	if end, _ := position.Parse(cursor.Str); end.Size <= lastOther {
+		t.Errorf("the cursor is %s, so the next call reads the entries up to %d again", cursor, lastOther)
+	}
+	g.call("batch", batchOf("second", put("rare/2", "v")), 200)
+	g.call("entries", `{"prefix":"rare/","after":`+cursor.Raw+"}", 200, `entries.#.key=["rare/2"]`)
+	cursor = g.call("entries", `{"prefix":"rare/","limit":1}`, 200, "more=true").Get("cursor")
+	g.call("entries", `{"prefix":"rare/","after":`+cursor.Raw+"}", 200, `entries.#.key=["rare/2"]`)
+
+	// A list that stops at every run of other keys still finds each entry once.
+	c, err := client.New([]string{g.proxy.URL}, client.Options{Key: g.secret, Verifiers: strings.Fields(l.MustRun("checkpoint", "--verifier-key"))})
+	testkit.NoError(t, err)
+	var keys []string
+	var after string
+	calls := 0
+	for more := true; more; calls++ {
+		more = false
+		o := client.EntriesOptions{Prefix: "rare/", After: after, OnSkip: func(reached string) bool {
+			after, more = reached, true
+			return false
+		}}
+		for e, err := range c.Entries(t.Context(), o) {
+			testkit.NoError(t, err)
+			keys = append(keys, e.Key)
+		}
+	}
+	if got := strings.Join(keys, " "); got != "rare/1 rare/2" || calls < 4 {
+		t.Errorf("%d calls have found %q, want both keys in at least four", calls, got)
+	}
 }
