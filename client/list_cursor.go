@@ -63,9 +63,21 @@ type trail struct {
 	restart   string // the cursor or bound at which a query starts
 	place     string
 	mayRepeat bool
+	// supplement is the one that the query's proven pages cover. It is 0 for none, or else 1 plus its clear fields.
+	supplement uint64
 
 	mu    sync.Mutex // A list that reads ahead has concurrent requests.
 	facts url.Values // the fields of the last X-Scribe-List
+}
+
+// checkSupplement notes the supplement that a page of a query covers. The first page's coverage holds only for
+// pages with the same supplement, so a later page without it is an error.
+func (t *trail) checkSupplement(index string, covered uint64) error {
+	if t.supplement != 0 && covered != t.supplement {
+		return redefinedError(index)
+	}
+	t.supplement = covered
+	return nil
 }
 
 // observe notes the X-Scribe-List of a response. t may be nil.

@@ -185,11 +185,13 @@ func (c *Client) pageQuery(ctx context.Context, name string, o QueryOptions, yie
 		t.restart, rest.PageSize = restart, cmp.Or(o.PageSize, min(max(cmp.Or(o.Limit, defaultPageSize), minReplayPage), defaultPageSize))
 		first := o // Only the first page counts the uncovered documents.
 		first.Filter, first.Prefix, first.Limit, first.KeysOnly = nil, "", 1, true
-		for _, err := range read(new(trail), first) {
+		firstTrail := new(trail)
+		for _, err := range read(firstTrail, first) {
 			if err != nil {
 				return err
 			}
 		}
+		t.supplement = firstTrail.supplement
 	}
 	for e, err := range read(t, rest) {
 		if err == nil && isSkipping {

@@ -98,7 +98,7 @@ func (p *queryProver) fetchAgain(
 	if _, err := p.checkpoints.acceptCosigned(ctx, p.via, next.Note); err != nil {
 		return nil, err
 	}
-	if next.Definition.ID != s.Definition.ID || (s.Supplement.Exists && next.Supplement != s.Supplement) {
+	if next.Definition.ID != s.Definition.ID {
 		return nil, redefinedError(p.want.Index)
 	}
 	return next, nil

@@ -201,8 +201,11 @@ func (ar answerReader) query(ctx context.Context, name string, o *QueryOptions, 
 		if a := s.answer; first == nil {
 			first = a
 			o.OnCoverage(IndexCoverage{Uncovered: a.Uncovered, Exact: a.Exact, OnlyErased: a.isOnlyErased})
-		} else if !bytes.Equal(a.Definition, first.Definition) || a.Supplement != first.Supplement {
+		} else if !bytes.Equal(a.Definition, first.Definition) {
 			return false, redefinedError(name)
+		}
+		if err := t.checkSupplement(name, uint64(s.answer.Supplement)); err != nil {
+			return false, err
 		}
 		t.beginPage(placeRow, string(s.answer.Question.Cursor), t.fact("distinct") == "")
 		records = slices.DeleteFunc(records, func(r tlog.Record) bool {

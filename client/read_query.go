@@ -89,6 +89,9 @@ func (p *queryProver) listPages(ctx context.Context, o *QueryOptions, yield func
 				return err
 			}
 		}
+		if err := p.via.trail.checkSupplement(p.want.Index, supplementOf(s)); err != nil {
+			return err
+		}
 		if isFirst {
 			coverage := coverageOf(s.CoverageAsOf(x.unsealed, p.want.Size))
 			if err := p.confirmOnlyErased(ctx, &coverage); err != nil {
@@ -117,6 +120,14 @@ func (p *queryProver) listPages(ctx context.Context, o *QueryOptions, yield func
 			return err
 		}
 	}
+}
+
+// supplementOf identifies the supplement that s covers, as a signed answer does.
+func supplementOf(s *verify.IndexStatement) uint64 {
+	if !s.Supplement.Exists {
+		return 0
+	}
+	return 1 + uint64(s.Supplement.Clear)
 }
 
 // confirmOnlyErased has a member sign the server's hint that all uncovered documents are erased. A proof

@@ -5,7 +5,7 @@ import { parseUint } from "./base/fields.js";
 import { type KeyRange, contains, rangeOfKey } from "./base/keyrange.js";
 import { sha256 } from "./base/sha256.js";
 import { type Listed, positionOf } from "./entry.js";
-import { checkArgument } from "./errors.js";
+import { UnprovableError, checkArgument } from "./errors.js";
 import type { Context, ListObserver } from "./http/transport.js";
 import type { Search } from "./indexes.js";
 import { type CursorOption, type HistoryOptions, type QueryOptions, seqAfter } from "./options.js";
@@ -71,6 +71,8 @@ export class Trail implements ListObserver {
   private anchor?: string;
   private place = "";
   private mayRepeat = false;
+  /** That of the query's proven pages: 0 for none, or 1 plus its clear fields. */
+  supplement = 0;
   readonly after?: Cursor;
   readonly selector: Selector;
   readonly context: Context;
@@ -91,6 +93,16 @@ export class Trail implements ListObserver {
 
   observe(header: string | null): void {
     if (header) this.facts = new URLSearchParams(header);
+  }
+
+  /**
+   * Notes the supplement that a page of a query covers. The first page's coverage holds only for
+   * pages with the same supplement.
+   */
+  checkSupplement(covered: number): void {
+    if (this.supplement !== 0 && covered !== this.supplement)
+      throw new UnprovableError("the index was rebuilt during the query; repeat it");
+    this.supplement = covered;
   }
 
   /** Notes a page of an unverified list, and the server's cursor that has selected it. */
@@ -195,8 +207,11 @@ export function withCursors(reader: Reader, options: HistoryOptions & QueryOptio
       const place = trail.after?.place ?? "";
       const restart = place.startsWith(isVerified ? ROW : PAGE) ? place.slice(1) : "";
       // Only the first page counts the uncovered documents.
-      if (restart)
-        await read(begin(), { pageSize: 1, keysOnly: true })[Symbol.asyncIterator]().next();
+      if (restart) {
+        const first = begin();
+        await read(first, { pageSize: 1, keysOnly: true })[Symbol.asyncIterator]().next();
+        trail.supplement = first.supplement;
+      }
       if (trail.after) listing = widen(listing, options, restart ? MIN_REPLAY_PAGE : undefined);
       for await (const listed of read(trail, listing, restart)) {
         if (last === undefined) yield trail.mark(listed);

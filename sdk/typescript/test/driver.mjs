@@ -136,6 +136,7 @@ const operations = {
     collect(
       client.query(r.index, {
         eq: r.eq ?? [],
+        after: r.after,
         reverse: r.reverse,
         pageSize: r.page_size,
         ...asOf(r),

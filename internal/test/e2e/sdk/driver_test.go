@@ -81,6 +81,7 @@ func TestSDK(t *testing.T) {
 		"failover": sdkFailover, "restore": sdkRestore, "conventions": sdkConventions, "nginx": sdkNginx, "answers": sdkAnswers,
 		"gateway-pages": sdkGatewayPages, "gateway-key": sdkGatewayKey, "replaced-key": sdkReplacedKey,
 		"resume":        sdkResume,
+		"resumed-query": sdkResumedQuery,
 		"lists":         sdkLists,
 		"bank":          sdkBank,
 		"expiry":        sdkExpiry,

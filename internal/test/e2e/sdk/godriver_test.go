@@ -109,6 +109,7 @@ func (g *goDriver) dispatch(ctx context.Context, r sdkRequest) (any, error) {
 		return collectEntries(g.c.Range(ctx, o), 0)
 	case "query":
 		o := client.QueryOptions{Eq: fieldOf[[]string](r, "eq"), PageSize: pageSize, AsOfTime: fieldOf[time.Time](r, "as_of_time")}
+		o.After = fieldOf[string](r, "after")
 		return collectEntries(g.c.Query(ctx, fieldOf[string](r, "index"), o), 0)
 	case "statement":
 		return g.statement(ctx, key, client.StatementOptions{Before: r.seq("before"), To: period.To})

@@ -9,6 +9,8 @@ from hashlib import sha256
 from typing import NamedTuple
 from urllib.parse import parse_qsl
 
+from ._errors import UnprovableError
+
 Terms = tuple[bytes, ...]  # They identify a list.
 
 INVALID = "after is not a cursor of this list; repeat the call that returned it"
@@ -56,6 +58,7 @@ class Trail:
         self.restart = restart  # the cursor or bound at which a query starts
         self.facts: dict[str, str] = {}  # the fields of the last X-Scribe-List
         self.place = b""
+        self.supplement = 0  # of the query's proven pages: 0 for none, or 1 plus its clear fields
         self._may_repeat = False
 
     def observe(self, header: str | None) -> None:
@@ -65,6 +68,15 @@ class Trail:
     def count(self, name: str) -> int:
         text = self.facts.get(name, "")
         return int(text) if text.isdecimal() and len(text) < 19 else 0
+
+    def check_supplement(self, covered: int) -> None:
+        """Note the supplement that a page of a query covers.
+
+        The first page's coverage holds only for pages with the same supplement.
+        """
+        if self.supplement not in (0, covered):
+            raise UnprovableError("the index was rebuilt during the query; repeat it")
+        self.supplement = covered
 
     def begin_page(self, kind: bytes, start: bytes, may_repeat: bool = False) -> None:
         """Note a page of a query, and the cursor or bound that has selected it.

@@ -140,12 +140,14 @@ def list_query(
         )
 
     async def read(consistency: Consistency) -> Entries:
+        skipping, trail = pager.after, Trail(pager.anchor, restart)
         if restart:  # Only the first page counts the uncovered documents.
+            first_trail = Trail(pager.anchor)
             async with aclosing(
-                start(Trail(pager.anchor), Listing(keys_only=True, limit=1), consistency)
+                start(first_trail, Listing(keys_only=True, limit=1), consistency)
             ) as first:
                 await anext(first, None)
-        skipping, trail = pager.after, Trail(pager.anchor, restart)
+            trail.supplement = first_trail.supplement
         async with aclosing(start(trail, listing, consistency)) as entries:
             async for entry in entries:
                 if not skipping:

@@ -26,7 +26,6 @@ from ._values import MISSING_KEY_CODES, read_listed, read_value
 from ._wire import Params
 
 _REPLACED = "the index was replaced during the query"
-_REBUILT = "the index was rebuilt during the query; repeat it"
 
 
 class ProvenQueries:
@@ -87,6 +86,7 @@ class ProvenQueries:
         page, rest = first, question
         returned: set[int] = set()
         while True:
+            trail.check_supplement(page.supplement)
             trail.begin_page(ROW, rest.cursor, may_repeat="distinct" not in trail.facts)
             new = [record for record in page.results if record.seq not in returned]
             returned.update(record.seq for record in new)
@@ -104,8 +104,6 @@ class ProvenQueries:
             page = await self._ask_next_page(rest, consistency)
             require(page.shown.size == first.shown.size, "the proof covers too few entries")
             require(page.definition == first.definition, _REPLACED)
-            if page.supplement != first.supplement:
-                raise ScribeError(_REBUILT)
 
     async def _list_keys(
         self,
@@ -184,6 +182,7 @@ class ProvenQueries:
         while not is_empty:
             continues = getattr(proof.covered, near) == (edge or getattr(first.span, near))
             require(continues, "a page does not continue the previous one")
+            trail.check_supplement(0 if proof.clear is None else proof.clear + 1)
             trail.begin_page(ROW, edge, may_repeat=any(row.has_siblings for row in proof.matches))
             by_seq = {row[0].seq: row for row in page.rows}
             rows: Rows = []
@@ -209,8 +208,6 @@ class ProvenQueries:
             page = await self._pages.fetch_page(rest, consistency, first.as_of)
             proof = page.answer
             require(proof.definition == first.definition, _REPLACED)
-            if first.clear not in (None, proof.clear):
-                raise ScribeError(_REBUILT)
 
     async def _confirm_only_erased(
         self, question: Question, proof: Answer, consistency: Consistency

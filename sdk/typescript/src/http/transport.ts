@@ -59,6 +59,7 @@ export interface TransportOptions {
 export interface ListObserver {
   observe(header: string | null): void;
   claimsOnlyErased(): boolean;
+  checkSupplement(covered: number): void;
   beginPage(cursor?: string): void;
   beginProvenPage(size: bigint, bound?: string, mayRepeat?: boolean): void;
 }

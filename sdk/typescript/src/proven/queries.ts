@@ -2,7 +2,7 @@
 
 import { toExactText } from "../base/bytes.js";
 import type { Listed } from "../entry.js";
-import { ScribeError, check } from "../errors.js";
+import { check } from "../errors.js";
 import type { Context, Transport } from "../http/transport.js";
 import { type Query, withQuery } from "../http/url.js";
 import { type Search, searchQuery } from "../indexes.js";
@@ -29,7 +29,6 @@ import type { KeyProver } from "./versions.js";
 const USUAL_PAGE_SIZE = 1000;
 /** The most encrypted values that a state proof may omit. Each takes a request. */
 const MAX_OMITTED_VALUES = 8;
-const REBUILT = "the index was rebuilt during the query; repeat it";
 
 interface QueryRequest extends Search, Pick<Listing, "isExcluded"> {
   values: boolean;
@@ -90,7 +89,7 @@ async function* listProvenPages(
     return;
   }
   if (search.onCoverage) search.onCoverage(await confirmCoverage(prover, search, proof, context));
-  const { span, definition, query, clear } = proof;
+  const { span, definition, query } = proof;
   const returned = new Set<bigint>();
   for (;;) {
     const part: Span = proof.page ?? span;
@@ -98,6 +97,7 @@ async function* listProvenPages(
       part[near] === (bound || span[near]),
       "a page of the query does not continue the previous one",
     );
+    context.trail?.checkSupplement((proof.clear ?? -1) + 1);
     context.trail?.beginProvenPage(
       query.size,
       bound,
@@ -119,7 +119,6 @@ async function* listProvenPages(
     proof = await provePage(prover, driver.forStep(), next, proof.asOf, context);
     check(proof.query.size === query.size, "a page covers fewer entries than the first");
     check(proof.definition.id === definition.id, "the index was replaced during the query");
-    if (clear !== undefined && proof.clear !== clear) throw new ScribeError(REBUILT);
   }
 }
 
@@ -132,6 +131,7 @@ async function* listAnswers(
   const [first, asOf, returned] = [page.query, page.state.size, new Set<bigint>()];
   q.onCoverage?.(first?.coverage ?? toCoverage());
   for (;;) {
+    context.trail?.checkSupplement(page.query?.supplement ?? 0);
     context.trail?.beginProvenPage(asOf, q.cursor);
     const records = page.records.filter(({ seq }) => !returned.has(seq));
     const rows: ProvenRow[] = [];
@@ -144,7 +144,6 @@ async function* listAnswers(
     q = { ...q, time: undefined, asOf, cursor: page.query.cursor };
     page = await prover.answers.ask("query", q, context);
     check(page.query?.text === first?.text, "the index was replaced during the query");
-    if (page.query?.supplement !== first?.supplement) throw new ScribeError(REBUILT);
   }
 }
 
