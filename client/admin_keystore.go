@@ -77,11 +77,13 @@ func (c *Client) RestoreKeyStore(ctx context.Context, backup io.Reader) (out Key
 		return err
 	}
 	for object, err := range keyObjects(backup) {
-		if err == nil && c.opts.thresholds.IsReached("client.maxRestoreBatch", len(batch), maxRestoreBatch) {
-			err = flush()
-		}
 		if err != nil {
 			return out, err
+		}
+		if c.opts.thresholds.IsReached("client.maxRestoreBatch", len(batch), maxRestoreBatch) {
+			if err := flush(); err != nil {
+				return out, err
+			}
 		}
 		batch = append(batch, bytes.Clone(object))
 	}

@@ -213,16 +213,23 @@ func (c *Client) initTrust() (err error) {
 	if len(c.opts.Verifiers) > 0 {
 		err = c.SetVerifiers(c.opts.Verifiers...)
 	}
-	if err == nil && len(c.opts.VerifierFiles) > 0 {
-		err = c.AddVerifierFiles(c.opts.VerifierFiles...)
+	if err != nil {
+		return err
 	}
-	if err == nil && c.opts.StateFile != "" {
-		err = c.SetStateFile(c.opts.StateFile)
+	if len(c.opts.VerifierFiles) > 0 {
+		if err := c.AddVerifierFiles(c.opts.VerifierFiles...); err != nil {
+			return err
+		}
 	}
-	if err == nil && !c.verifiesReads() {
-		err = c.opts.checkUnverified()
+	if c.opts.StateFile != "" {
+		if err := c.SetStateFile(c.opts.StateFile); err != nil {
+			return err
+		}
 	}
-	return err
+	if !c.verifiesReads() {
+		return c.opts.checkUnverified()
+	}
+	return nil
 }
 
 func parseEndpoint(text string) (string, error) {

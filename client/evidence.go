@@ -81,14 +81,18 @@ func (c *Client) MakeEvidence(ctx context.Context, o EvidenceOptions) (*Evidence
 	if err == nil && !f.HasNeighbors && !slices.EqualFunc(f.Totals, totals, func(t EvidenceTotal, path string) bool { return t.Path == path }) {
 		return nil, invalidProof("claim", "the evidence does not have the requested totals")
 	}
-	if err == nil && !f.HasNeighbors && c.verifiesReads() {
-		err = c.compareWithRead(ctx, f)
-	}
-	if err == nil && o.Auditor != "" {
-		err = c.addConfirmation(ctx, f, o.Auditor)
-	}
 	if err != nil {
 		return nil, c.excuseIfReplaced(began, err)
+	}
+	if !f.HasNeighbors && c.verifiesReads() {
+		if err := c.compareWithRead(ctx, f); err != nil {
+			return nil, c.excuseIfReplaced(began, err)
+		}
+	}
+	if o.Auditor != "" {
+		if err := c.addConfirmation(ctx, f, o.Auditor); err != nil {
+			return nil, c.excuseIfReplaced(began, err)
+		}
 	}
 	return f, nil
 }
@@ -139,10 +143,11 @@ func (c *Client) trustFile(ctx context.Context, a *attestation) (*EvidenceFile, 
 		verifiers = c.verifiersOf(a.file.Checkpoint.Origin)
 	}
 	f, err := a.trust(verifiers)
-	if err == nil {
-		c.embedKeyChain(ctx, &f.Checkpoint, &f.document)
+	if err != nil {
+		return f, err
 	}
-	return f, err
+	c.embedKeyChain(ctx, &f.Checkpoint, &f.document)
+	return f, nil
 }
 
 // checkChosenEnd checks a period whose end the server has chosen. began is when the request was

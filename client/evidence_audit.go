@@ -71,10 +71,11 @@ func (c *Client) addConfirmation(ctx context.Context, f *EvidenceFile, auditorKe
 	}
 	f.document = f.document[:strings.LastIndex(f.document, "}")] + ",\n" + `"audit":` + string(bytes.TrimSpace(a.body)) + "}\n"
 	confirmed, err := checkDocument(f.document)
-	if err == nil {
-		f.auditNote = confirmed.file.auditNote
-		_, err = f.ConfirmedBy(auditorKey)
+	if err != nil {
+		return err
 	}
+	f.auditNote = confirmed.file.auditNote
+	_, err = f.ConfirmedBy(auditorKey)
 	return err
 }
 

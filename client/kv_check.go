@@ -116,8 +116,9 @@ func (wc *writeChecker) confirmChecks(ctx context.Context, w pendingWrite, ops [
 // proveChecks proves that ops, which are checks, held at the size out.FirstSeq, and sets out.Proven.
 func (wc *writeChecker) proveChecks(ctx context.Context, ops []requestedOp, out *BatchReceipt) error {
 	under, err := wc.checkpoints.awaitCheckpoint(ctx, wc.via, out.FirstSeq)
-	if err == nil {
-		out.Proven, err = wc.proveConditions(ctx, ops, out.FirstSeq, under, new(writeProofs))
+	if err != nil {
+		return proofRequestError("proving the checks", err)
 	}
+	out.Proven, err = wc.proveConditions(ctx, ops, out.FirstSeq, under, new(writeProofs))
 	return proofRequestError("proving the checks", err)
 }

@@ -57,9 +57,10 @@ func (c *Client) getManyVia(ctx context.Context, via sender, keys []string, o Ge
 // getManyUnverified lets the first response select the state, and reads the other keys from it.
 func (via sender) getManyUnverified(ctx context.Context, keys []string, o GetOptions) (*Values, error) {
 	out, err := via.fetchValues(ctx, keys, o)
-	if err == nil {
-		out.Values, err = via.fetchRemaining(ctx, keys, out.Values, out)
+	if err != nil {
+		return nil, err
 	}
+	out.Values, err = via.fetchRemaining(ctx, keys, out.Values, out)
 	if err != nil {
 		return nil, err
 	}
@@ -131,10 +132,10 @@ func (via sender) fetchKeyPage(ctx context.Context, keys []string, o GetOptions,
 		return nil, err
 	}
 	page, err := a.parsePage(uint64(len(keys)))
-	if err == nil {
-		err = page.checkKeys(keys, isShared)
-	}
 	if err != nil {
+		return nil, &ProtocolError{Path: getPath, Problem: err.Error()}
+	}
+	if err := page.checkKeys(keys, isShared); err != nil {
 		return nil, &ProtocolError{Path: getPath, Problem: err.Error()}
 	}
 	return page, nil

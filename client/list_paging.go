@@ -96,11 +96,14 @@ func (c *Client) pageRange(ctx context.Context, via sender, o RangeOptions, yiel
 	o.Paging = Paging{}
 	t := new(trail)
 	for e, err := range c.rangeVia(ctx, p.follow(via, t), o) {
-		if err == nil {
-			err = p.mark(e, t, e.Key)
-		}
-		if err != nil || !yield(e) {
+		if err != nil {
 			return err
+		}
+		if err := p.mark(e, t, e.Key); err != nil {
+			return err
+		}
+		if !yield(e) {
+			return nil
 		}
 	}
 	return nil

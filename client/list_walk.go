@@ -255,11 +255,13 @@ var errLongPage = errors.New("page has more entries than requested")
 func (a *response) parsePage(limit uint64) (*listPage, error) {
 	p := new(listPage)
 	if a.header.Get("Content-Type") != listwire.MediaType {
-		err := json.Unmarshal(a.body, p)
-		if err == nil && uint64(len(p.Entries)) > limit {
-			err = errLongPage
+		if err := json.Unmarshal(a.body, p); err != nil {
+			return p, err
 		}
-		return p, err
+		if uint64(len(p.Entries)) > limit {
+			return p, errLongPage
+		}
+		return p, nil
 	}
 	p.Entries = make([]*Entry, 0, min(limit, defaultPageSize))
 	t, err := listwire.DecodePage(a.body, func(w *listwire.Entry) (err error) {

@@ -57,10 +57,11 @@ func checkPortable(text string, verifiers []string) (*Evidence, error) {
 	c, _, _ := tlog.ParseCheckpoint(p.Ledger.Checkpoint) // Its signature is valid.
 	signature := Step{"signature", fmt.Sprintf("of %s, %d entries, by %s", c.Origin, c.Size, strings.Join(trustedOf(p.Ledger.Checkpoint, verifiers), ", "))}
 	e.Steps = append([]Step{signature}, e.Steps...)
-	if err == nil {
-		e.markSigned()
+	if err != nil {
+		return e, err
 	}
-	return e, err
+	e.markSigned()
+	return e, nil
 }
 
 // CheckValue checks that value is the value of the proven entry.

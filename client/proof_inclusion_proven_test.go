@@ -340,10 +340,13 @@ type quorum uint64
 
 func (q quorum) Open(text string, verifiers ...string) (sign.Signed, error) {
 	c, err := sign.Open(text, verifiers...)
-	if err == nil && c.Size < uint64(q) {
-		err = errors.New("one witness has not signed")
+	if err != nil {
+		return sign.Signed{Checkpoint: c, Note: text}, err
 	}
-	return sign.Signed{Checkpoint: c, Note: text}, err
+	if c.Size < uint64(q) {
+		return sign.Signed{Checkpoint: c, Note: text}, errors.New("one witness has not signed")
+	}
+	return sign.Signed{Checkpoint: c, Note: text}, nil
 }
 
 func TestPolicyIsMet(t *testing.T) {

@@ -89,12 +89,14 @@ func (f *feedChecker) seek(ctx context.Context, seq uint64) (*tlog.Record, error
 	if seq < f.next || seq+1 == 0 {
 		return nil, invalidProof("ledger", "got entry %d, want %d or later", seq, f.next)
 	}
-	err := f.skipTo(ctx, seq)
-	if err == nil {
-		err = f.load(ctx, seq+1)
-	}
-	if err != nil || len(f.records) == 0 || f.records[0].Seq != seq {
+	if err := f.skipTo(ctx, seq); err != nil {
 		return nil, err
+	}
+	if err := f.load(ctx, seq+1); err != nil {
+		return nil, err
+	}
+	if len(f.records) == 0 || f.records[0].Seq != seq {
+		return nil, nil
 	}
 	return &f.records[0], nil
 }

@@ -143,11 +143,14 @@ func (kp *keyProver) versionsOf(
 		if list.Stale && (isNotFound(err) || (err == nil && e.Seq != records[0].Seq)) {
 			break
 		}
-		if err == nil {
-			err = erasures.checkEntry(ctx, e, records, o.Values)
-		}
-		if err != nil || !yield(e) {
+		if err != nil {
 			return err
+		}
+		if err := erasures.checkEntry(ctx, e, records, o.Values); err != nil {
+			return err
+		}
+		if !yield(e) {
+			return nil
 		}
 		records = records[1:]
 	}
@@ -170,10 +173,10 @@ func (kp *keyProver) listIncludedVersions(
 		if isNotFound(err) && !hasListed {
 			return declined(err) // An absence needs one of the other proofs.
 		}
-		if err == nil {
-			err = kp.proveListedVersion(ctx, via, choice, key, e, o, !hasListed)
-		}
 		if err != nil {
+			return proofRequestError("reading the key's history", err)
+		}
+		if err := kp.proveListedVersion(ctx, via, choice, key, e, o, !hasListed); err != nil {
 			return proofRequestError("reading the key's history", err)
 		}
 		hasListed = true

@@ -67,11 +67,14 @@ func (vc *valueChecker) checkedList(
 		left := records
 		erasures := vc.newErasureFinder(via)
 		for e, err := range list {
-			if err == nil {
-				err = erasures.checkEntry(ctx, e, left, values)
-			}
-			if err != nil || !yield(e) {
+			if err != nil {
 				return err
+			}
+			if err := erasures.checkEntry(ctx, e, left, values); err != nil {
+				return err
+			}
+			if !yield(e) {
+				return nil
 			}
 			left = left[1:]
 		}

@@ -184,10 +184,11 @@ func (vc *valueChecker) checkContent(ctx context.Context, via sender, claimed co
 // verifies the receipt with the key that the receipt names.
 func (c *Client) ErasureReceipt(ctx context.Context, subjectID string) (*ErasureReceipt, error) {
 	r, err := c.values.fetchErasureReceipt(ctx, c.direct(), subjectID)
-	if err == nil {
-		c.embedKeyChain(ctx, &r.Checkpoint, &r.document)
+	if err != nil {
+		return r, err
 	}
-	return r, err
+	c.embedKeyChain(ctx, &r.Checkpoint, &r.document)
+	return r, nil
 }
 
 func (vc *valueChecker) fetchErasureReceipt(

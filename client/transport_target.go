@@ -154,10 +154,13 @@ const timeLayout = "2006-01-02T15:04:05.000000Z"
 
 func parseTime(s string) (time.Time, error) {
 	t, err := time.Parse(time.RFC3339Nano, s)
-	if err == nil && t.Nanosecond()%1000 != 0 {
-		err = errors.New("time is not a whole number of microseconds")
+	if err != nil {
+		return t.UTC(), err
 	}
-	return t.UTC(), err
+	if t.Nanosecond()%1000 != 0 {
+		return t.UTC(), errors.New("time is not a whole number of microseconds")
+	}
+	return t.UTC(), nil
 }
 
 func nilIfZero[T comparable](v T) *T {

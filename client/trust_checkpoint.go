@@ -99,7 +99,11 @@ func (ca *checkpointAcceptor) awaitCheckpoint(ctx context.Context, via sender, s
 	uncovered := fmt.Errorf("%w: no signed checkpoint covers the entry", ErrUnprovable)
 	err := ca.awaitPublished(ctx, via, size, uncovered)
 	pin := ca.history.pinned()
-	if err == nil && pin.Size < size { // The caller replaced the pin concurrently.
+	if err != nil {
+		return pin, err
+	}
+	if pin.Size < size {
+		// The caller replaced the pin concurrently.
 		err = uncovered
 	}
 	return pin, err

@@ -84,10 +84,13 @@ func (s *txSnapshot) selectStateWithoutValues(ctx context.Context, via sender) (
 		return nil, proofRequestError("selecting the state to read", err)
 	}
 	state, err := via.fetchValues(ctx, nil, GetOptions{Version: AsOfSeq(max(size, 1) - 1)})
-	if err == nil && state.AsOf != size {
-		err = shortProofError(state.AsOf, size)
+	if err != nil {
+		return state, err
 	}
-	return state, err
+	if state.AsOf != size {
+		return state, shortProofError(state.AsOf, size)
+	}
+	return state, nil
 }
 
 // readKeys returns the live version of each key, or nil.

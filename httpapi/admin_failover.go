@@ -54,18 +54,19 @@ func withRejoiner(handle func(adminHandler, *call, Rejoiner) error) func(adminHa
 func (h adminHandler) serveFailback(c *call, r Rejoiner) error {
 	if c.req.Method == http.MethodPost {
 		order, err := c.body.readAll(maxChangeBody, func() error { return badRequest("the request body exceeds 16 KiB") })
-		if err == nil {
-			err = r.Begin(c.req.Context(), order)
-		}
 		if err != nil {
+			return err
+		}
+		if err := r.Begin(c.req.Context(), order); err != nil {
 			return err
 		}
 	}
 	state, err := r.State()
-	if err == nil {
-		c.resp.sendJSON(http.StatusOK, state)
+	if err != nil {
+		return err
 	}
-	return err
+	c.resp.sendJSON(http.StatusOK, state)
+	return nil
 }
 
 // sendTail serves GET /v1/admin/tail/{cluster}. It counts toward the limit on concurrent backups.
@@ -75,10 +76,10 @@ func (h adminHandler) sendTail(c *call, r Rejoiner) error {
 		return err
 	}
 	from, _, err := q.getUint("from")
-	if err == nil {
-		err = h.backups.acquire()
-	}
 	if err != nil {
+		return err
+	}
+	if err := h.backups.acquire(); err != nil {
 		return err
 	}
 	defer h.backups.release()

@@ -25,10 +25,10 @@ func (h kvHandler) listKeyedWrites(c *call) error {
 		return err
 	}
 	from, _, err := q.getUint("from")
-	if err == nil {
-		err = c.read.awaitConsistency(&query{})
-	}
 	if err != nil {
+		return err
+	}
+	if err := c.read.awaitConsistency(&query{}); err != nil {
 		return err
 	}
 	size := h.backend.NextSeq()
@@ -95,10 +95,10 @@ func (h kvHandler) writeReconciled(c *call) error {
 	c.req.setRequestHash(cmd, nil, body)
 	defer c.usage.expansion.release() // before an error is sent, which the client may be slow to read
 	batch, err := decodeReconciled(&c.usage.expansion, cmd, body, limits)
-	if err == nil {
-		err = h.admitChecks(c, &batch)
-	}
 	if err != nil {
+		return err
+	}
+	if err := h.admitChecks(c, &batch); err != nil {
 		return err
 	}
 	if err := c.requireLevel(h.backend, command.LevelClaims, "this route"); err != nil {

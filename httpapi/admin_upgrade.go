@@ -34,11 +34,13 @@ func upgradeOf(u nodeapi.Upgrade) upgradeJSON {
 // with any fields is rejected.
 func (h clusterHandler) confirmUpgrade(c *call) error {
 	body, err := c.body.readAll(maxChangeBody, func() error { return badRequest("an upgrade confirmation must not have a body") })
-	if err == nil && len(body) > 0 {
-		err = request.DecodeObject(body, func(*request.Scanner, string) (bool, error) { return false, nil })
-	}
 	if err != nil {
 		return err
+	}
+	if len(body) > 0 {
+		if err := request.DecodeObject(body, func(*request.Scanner, string) (bool, error) { return false, nil }); err != nil {
+			return err
+		}
 	}
 	return h.applyChange(c, "confirm upgrade", changeRequest{}, func(ctx context.Context) (uint64, error) {
 		return 0, h.backend.ConfirmUpgrade(ctx)

@@ -32,11 +32,14 @@ var errErasureUncovered error = &problem{status: http.StatusServiceUnavailable, 
 func (r *evidenceWriter) appendProtected(dst []byte, rest []ledger.Entry, values bool) ([]byte, error) {
 	e := &rest[0]
 	v, err := parseProtected(e)
-	if err == nil && values {
-		v, err = r.decryptFirst(rest)
-	}
 	if err != nil {
 		return nil, err
+	}
+	if values {
+		v, err = r.decryptFirst(rest)
+		if err != nil {
+			return nil, err
+		}
 	}
 	if v.missing != nil { // The format allows only an erased record to lack its value.
 		p := v.missingKeyProblem(e.Seq)

@@ -67,7 +67,11 @@ func (h proofHandler) proveScope(c *call) error {
 	defer cancel()
 	p, err := node.Ledger().ProveScope(wait, scope, opts, node.RecordExtract, func(seq uint64) (sign.Signed, error) {
 		signed, err := c.read.awaitCheckpoint(seq)
-		if err == nil && isStateScan(&opts.Request) { // a turn must not include the waits before this point
+		if err != nil {
+			return signed, err
+		}
+		if isStateScan(&opts.Request) {
+			// a turn must not include the waits before this point
 			err = c.admitScan()
 		}
 		return signed, err

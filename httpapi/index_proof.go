@@ -273,10 +273,10 @@ func (r *indexProofRequest) proveFromExtract() error {
 		return badRequest("with extract=1, the parameters limit, reverse, start and end require view")
 	}
 	opts, err := r.extractOptions()
-	if err == nil {
-		err = r.c.admitScan()
-	}
 	if err != nil {
+		return err
+	}
+	if err := r.c.admitScan(); err != nil {
 		return err
 	}
 	if r.held != nil {

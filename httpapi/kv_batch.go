@@ -41,10 +41,10 @@ func (h kvHandler) writeBatch(c *call) error {
 	c.body.unread = false
 	defer c.usage.expansion.release() // before an error is sent, which the client may be slow to read
 	cmd, batch, err := h.newBatchCommand(c, &c.req, headers, body)
-	if err == nil {
-		err = h.admitChecks(c, &batch)
-	}
 	if err != nil {
+		return err
+	}
+	if err := h.admitChecks(c, &batch); err != nil {
 		return err
 	}
 	cmd.IsProven = wait.isCertain()
@@ -117,9 +117,10 @@ func (h kvHandler) newBatchCommand(c *call, ri *requestInfo, headers batchHeader
 		err = setDefaultSubject(&batch, headers.subject, limits)
 	}
 	cmd.Ops, cmd.Checks = batch.Ops, batch.Checks
-	if err == nil {
-		err = h.checkFeatureLevel(c, cmd.Ops)
+	if err != nil {
+		return cmd, batch, err
 	}
+	err = h.checkFeatureLevel(c, cmd.Ops)
 	return cmd, batch, err
 }
 

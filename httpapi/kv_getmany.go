@@ -67,11 +67,13 @@ func (h listHandler) getMany(c *call) error {
 	for i := 0; i < len(keys) && err == nil && c.read.localOnly && !isSettled; i++ {
 		err = c.read.checkDecided(keys[i], append(bytes.Clone(keys[i]), 0))
 	}
-	if err == nil && len(keys) > maxPointKeys && (len(keys) > maxSmallPointKeys || maxValue > smallBytes) {
-		err = c.admitScan()
-	}
 	if err != nil {
 		return err
+	}
+	if len(keys) > maxPointKeys && (len(keys) > maxSmallPointKeys || maxValue > smallBytes) {
+		if err := c.admitScan(); err != nil {
+			return err
+		}
 	}
 	w := listWriter{c: c, binary: prefersMediaType(c.req.Header, listwire.MediaType), asJSON: asJSON,
 		capacity: smallBytes, buf: c.resp.out[:0]}

@@ -82,7 +82,11 @@ func (h proofHandler) sendAnswer(c *call, opts ledger.AnswerOptions, began time.
 	defer c.usage.expansion.release()
 	a, statement, err := c.buildAnswer(opts, began, func(seq uint64) (sign.Signed, error) {
 		signed, err := c.read.awaitCheckpoint(max(seq, covered))
-		if err == nil && isScan { // a turn must not include the wait for a signature
+		if err != nil {
+			return signed, err
+		}
+		if isScan {
+			// a turn must not include the wait for a signature
 			err = c.admitScan()
 		}
 		return signed, err
@@ -162,10 +166,11 @@ func (h proofHandler) prepareQuery(c *call, opts *ledger.AnswerOptions, facts *l
 			return page, nil
 		}
 		count, err := countUncovered(c, page.Query, reach.Uncovered, countOptions{isAtCheckpoint: q.AsOf == 0 && !q.ByTime})
-		if err == nil {
-			page.Uncovered, page.IsExact, facts.coverage = uint64(count.uncovered), count.isExact, count
+		if err != nil {
+			return page, err
 		}
-		return page, err
+		page.Uncovered, page.IsExact, facts.coverage = uint64(count.uncovered), count.isExact, count
+		return page, nil
 	}
 	return nil
 }
@@ -193,10 +198,10 @@ func (c *call) buildAnswer(opts ledger.AnswerOptions, began time.Time, cover led
 	}
 	opts.Scope, opts.Values = c.auth.scope(), c.auth.canReadValues()
 	found, err := node.ProveAnswer(opts, cover)
-	if err == nil {
-		err = c.completeProof(&found.Proof)
-	}
 	if err != nil {
+		return nil, nil, err
+	}
+	if err := c.completeProof(&found.Proof); err != nil {
 		return nil, nil, err
 	}
 	a, s := &stateproof.Answer{Proof: &found.Proof.Proof}, &found.Statement

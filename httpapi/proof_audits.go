@@ -85,10 +85,10 @@ func (h proofHandler) recordAudit(c *call) error {
 // listAudits serves GET /v1/audits.
 func (h proofHandler) listAudits(c *call) error {
 	q, err := c.req.parseQuery()
-	if err == nil {
-		err = c.read.awaitConsistency(&q)
-	}
 	if err != nil {
+		return err
+	}
+	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
 	audits := []map[string]any{}
@@ -110,10 +110,10 @@ func (h proofHandler) proveAudit(c *call) error {
 		return badRequest(fmt.Sprintf("seqs must have 1 to %d items", stateproof.MaxLimit))
 	}
 	node, err := c.extractor()
-	if err == nil {
-		err = c.requireLevel(h.backend, ledger.LevelAudits, "an auditor's confirmation")
-	}
 	if err != nil {
+		return err
+	}
+	if err := c.requireLevel(h.backend, ledger.LevelAudits, "an auditor's confirmation"); err != nil {
 		return err
 	}
 	audits, l := h.signingState().Audits, node.Ledger()

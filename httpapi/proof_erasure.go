@@ -76,7 +76,10 @@ func findErasure(r EntryReader, id erasure.SubjectID) (e *ledger.Entry, s erasur
 	} else if err == nil && system.IsRecord(&e.Record) {
 		s, err = erasure.ParseStatus(e.Value)
 	}
-	if err == nil && s.Erased == 0 {
+	if err != nil {
+		return e, s, err
+	}
+	if s.Erased == 0 {
 		err = noErasureRecorded()
 	}
 	return e, s, err

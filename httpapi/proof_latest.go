@@ -102,10 +102,10 @@ func (h proofHandler) proveLatest(c *call) error {
 		return err
 	}
 	p, err := h.buildLatestProof(c, &q, key, size, extras)
-	if err == nil {
-		err = c.auth.checkLeaves(p)
-	}
 	if err != nil {
+		return proofError(err)
+	}
+	if err := c.auth.checkLeaves(p); err != nil {
 		return proofError(err)
 	}
 	if c.resp.out, err = h.appendExtras(appendLatestProof(c.resp.out[:0], key, p), c, extras, p); err != nil {
@@ -138,10 +138,13 @@ func (h proofHandler) buildLatestProof(c *call, q *query, key []byte, size uint6
 		p = &ledger.LatestProof{}
 		p.Checkpoint, err = c.read.awaitCheckpoint(0)
 	}
-	if err == nil && p.AsOf < size {
-		err = merkle.ErrRange
+	if err != nil {
+		return p, err
 	}
-	return p, err
+	if p.AsOf < size {
+		return p, merkle.ErrRange
+	}
+	return p, nil
 }
 
 // appendLatestProof appends the required fields of p, and leaves the object open.

@@ -61,13 +61,13 @@ func (h proofHandler) proveRange(c *call) error {
 		p = &ledger.RangeProof{Start: opts.Start, End: opts.End}
 		p.Checkpoint, err = c.read.awaitCheckpoint(0)
 	}
-	if err == nil && p.AsOf < min(size, cmp.Or(opts.AtMost, size)) {
-		err = merkle.ErrRange
-	}
-	if err == nil {
-		err = c.auth.checkNeighbors(p)
-	}
 	if err != nil {
+		return proofError(err)
+	}
+	if p.AsOf < min(size, cmp.Or(opts.AtMost, size)) {
+		return proofError(merkle.ErrRange)
+	}
+	if err := c.auth.checkNeighbors(p); err != nil {
 		return proofError(err)
 	}
 	next := ""
@@ -239,13 +239,13 @@ func (h proofHandler) proveHistory(c *call) error {
 		p = &ledger.RangeProof{Start: key, End: append(bytes.Clone(key), 0)}
 		p.Checkpoint, err = c.read.awaitCheckpoint(0)
 	}
-	if err == nil && p.AsOf < size {
-		err = merkle.ErrRange
-	}
-	if err == nil {
-		err = c.auth.checkNeighbors(p)
-	}
 	if err != nil {
+		return proofError(err)
+	}
+	if p.AsOf < size {
+		return proofError(merkle.ErrRange)
+	}
+	if err := c.auth.checkNeighbors(p); err != nil {
 		return proofError(err)
 	}
 	c.resp.out = appendRangeProof(c.resp.out[:0], p, "")

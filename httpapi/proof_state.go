@@ -93,23 +93,28 @@ func (h proofHandler) proveState(c *call) error {
 		return err
 	}
 	prover, err := c.stateProver(len(opts.Keys)+len(opts.Histories) > 0)
-	if err == nil && isStateScan(&opts.Request) {
-		err = c.admitScan()
-	}
 	if err != nil {
 		return err
+	}
+	if isStateScan(&opts.Request) {
+		if err := c.admitScan(); err != nil {
+			return err
+		}
 	}
 	defer c.usage.expansion.release()
 	if node, ok := h.backend.(capability.WriteCounter); ok && opts.Following > 0 {
 		node.CountWaitingWrites(opts.Following)
 	}
 	p, checkpointSize, err := h.buildWithValues(c, prover, opts)
-	if err == nil && !opts.Lagging && c.subjects.hasOmittedErased && c.hasStatusesAfter(checkpointSize) {
-		opts.AtLeast = h.backend.NextSeq()
-		p, _, err = h.buildWithValues(c, prover, opts)
-	}
 	if err != nil {
 		return err
+	}
+	if !opts.Lagging && c.subjects.hasOmittedErased && c.hasStatusesAfter(checkpointSize) {
+		opts.AtLeast = h.backend.NextSeq()
+		p, _, err = h.buildWithValues(c, prover, opts)
+		if err != nil {
+			return err
+		}
 	}
 	if len(opts.Ranges) > 0 {
 		new(listFacts).addTo(c)

@@ -41,10 +41,10 @@ func (h proofHandler) getTile(c *call) error {
 	} else {
 		err = h.readHashes(c, t)
 	}
-	if err == nil {
-		err = c.resp.reserveOut()
-	}
 	if err != nil {
+		return err
+	}
+	if err := c.resp.reserveOut(); err != nil {
 		return err
 	}
 	c.resp.w.Header()["Cache-Control"] = c.cachePolicy().immutable

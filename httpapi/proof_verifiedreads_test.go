@@ -244,10 +244,13 @@ type cosignedFrom uint64
 
 func (n cosignedFrom) Open(note string, verifiers ...string) (sign.Signed, error) {
 	c, err := sign.Open(note, verifiers...)
-	if err == nil && c.Size < uint64(n) {
-		err = errors.New("no witness has cosigned it")
+	if err != nil {
+		return sign.Signed{Checkpoint: c, Note: note}, err
 	}
-	return sign.Signed{Checkpoint: c, Note: note}, err
+	if c.Size < uint64(n) {
+		return sign.Signed{Checkpoint: c, Note: note}, errors.New("no witness has cosigned it")
+	}
+	return sign.Signed{Checkpoint: c, Note: note}, nil
 }
 
 // TestProofBeforeCosignatures checks that a proof that arrives before the cosignatures is accepted

@@ -92,17 +92,19 @@ func (h kvHandler) addProofHeaders(c *call, q *query, key []byte, seq uint64) er
 		return err
 	}
 	under, err := c.read.awaitCheckpoint(seq) // a portable proof is always signed
-	if err == nil {
-		under, err = c.read.withSignedTime(q, under)
+	if err != nil {
+		return err
 	}
+	under, err = c.read.withSignedTime(q, under)
 	if err != nil {
 		return err
 	}
 	text, err := portableProof(h.backend, key, seq, func(uint64) (sign.Signed, error) { return under, nil })
-	if err == nil {
-		c.resp.head.add("X-Scribe-Proof", base64.StdEncoding.EncodeToString([]byte(text)))
+	if err != nil {
+		return err
 	}
-	return err
+	c.resp.head.add("X-Scribe-Proof", base64.StdEncoding.EncodeToString([]byte(text)))
+	return nil
 }
 
 // acceptsAnyExtent reports whether the query has as_of=0. Such a client reads the entries after the

@@ -146,11 +146,13 @@ func (rw *responseWriter) extendWriteDeadline() {
 // must call extendWriteDeadline after the last chunk.
 func (rw *responseWriter) sendChunk(p []byte) error {
 	rw.extendWriteDeadline()
-	_, err := rw.Write(p)
-	if err == nil && rw.req.ProtoMajor > 1 {
-		err = rw.flush()
+	if _, err := rw.Write(p); err != nil {
+		return err
 	}
-	return err
+	if rw.req.ProtoMajor > 1 {
+		return rw.flush()
+	}
+	return nil
 }
 
 // startStreaming sends the headers immediately and disables buffering in proxies.

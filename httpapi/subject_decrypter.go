@@ -113,10 +113,11 @@ func (d *decrypter) openReader() error {
 		return nil
 	}
 	keys, err := subjectKeys(d.backend)
-	if err == nil {
-		d.reader, d.hasReader = keys.NewReader(d.read.isCurrent && !d.isLate), true
+	if err != nil {
+		return err
 	}
-	return err
+	d.reader, d.hasReader = keys.NewReader(d.read.isCurrent && !d.isLate), true
+	return nil
 }
 
 func parseProtected(e *ledger.Entry) (*protectedValue, error) {
@@ -148,9 +149,10 @@ func (d *decrypter) decrypt(e *ledger.Entry) (*protectedValue, error) {
 		if v, err := d.describe(e); err != nil || v.isErased {
 			return v, err
 		}
-		if err == nil {
-			e, err = d.backend.Get(e.Key, ledger.Selector{Kind: ledger.BySeq, Seq: e.Seq})
+		if err != nil {
+			return nil, err
 		}
+		e, err = d.backend.Get(e.Key, ledger.Selector{Kind: ledger.BySeq, Seq: e.Seq})
 		if err != nil {
 			return nil, err
 		}

@@ -93,7 +93,10 @@ func scanTenant(s *request.Scanner) (string, error) {
 
 func scanGeneration(s *request.Scanner) (uint32, error) {
 	n, err := s.Number("a generation")
-	if err == nil && n > maxGeneration {
+	if err != nil {
+		return uint32(n), err
+	}
+	if n > maxGeneration {
 		err = s.Errorf("a generation must be at most %d", maxGeneration)
 	}
 	return uint32(n), err

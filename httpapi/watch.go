@@ -101,11 +101,13 @@ func (h streamHandler) prepareWatch(c *call) (*watchStream, error) {
 		return nil, err
 	}
 	whole, err := q.getBool("whole_batches")
-	if err == nil && whole && !isArchive(h.backend) {
-		err = c.requireLevel(h.backend, ledger.LevelExtended, "whole_batches")
-	}
 	if err != nil {
 		return nil, err
+	}
+	if whole && !isArchive(h.backend) {
+		if err := c.requireLevel(h.backend, ledger.LevelExtended, "whole_batches"); err != nil {
+			return nil, err
+		}
 	}
 	if err := w.parseErasureOptions(&q); err != nil {
 		return nil, err

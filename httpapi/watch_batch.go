@@ -69,8 +69,11 @@ func (w *watchStream) sendWholeSpan(s feed.Span) error {
 	for first := max(s.First, w.next); err == nil && first < s.End; first = w.walkEnd(first, s.End) {
 		err = w.sendSpan(feed.Span{First: first, End: w.walkEnd(first, s.End)})
 	}
-	if err == nil && w.batches.isInEvent() {
-		err = w.sendSpan(feed.Span{First: w.next, End: w.batches.end})
+	if err != nil {
+		return err
 	}
-	return err
+	if w.batches.isInEvent() {
+		return w.sendSpan(feed.Span{First: w.next, End: w.batches.end})
+	}
+	return nil
 }

@@ -79,10 +79,10 @@ func (w *watchStream) sendWithErasures(first, end uint64) error {
 				err = w.sendErasure(events[i])
 			}
 		}
-		if err == nil {
-			err = w.sendWholeSpan(feed.Span{First: w.next, End: through})
-		}
 		if err != nil {
+			return err
+		}
+		if err := w.sendWholeSpan(feed.Span{First: w.next, End: through}); err != nil {
 			return err
 		}
 	}

@@ -108,13 +108,17 @@ type keyChange struct {
 func (l *Ledger) KeyChanges() ([]string, error) {
 	own, open := command.SignersKey(l.Access().Prefix()), command.SignersKey("")
 	changes, err := l.keyChangesAt(own)
-	if err == nil && !bytes.Equal(own, open) { // changes made before the ledger was protected
+	if err != nil {
+		return nil, err
+	}
+	if !bytes.Equal(own, open) {
+		// changes made before the ledger was protected
 		var before []keyChange
 		before, err = l.keyChangesAt(open)
 		changes = append(changes, before...)
-	}
-	if err != nil {
-		return nil, err
+		if err != nil {
+			return nil, err
+		}
 	}
 	slices.SortFunc(changes, func(a, b keyChange) int { return cmp.Compare(a.seq, b.seq) })
 	out := make([]string, 0, len(changes))

@@ -98,10 +98,13 @@ func (t *table) openCold(name string, g manifest.Segment) error {
 		return &vfs.CorruptError{File: name, Offset: t.offsetInTail(corrupt.Offset),
 			Reason: "metadata tail: " + corrupt.Reason}
 	}
-	if err == nil && t.MetaOffset() != g.Object.MetaOffset {
-		err = &vfs.CorruptError{File: name, Reason: fmt.Sprintf("metadata tail is from a file with metadata offset %d, but %s has metadata offset %d", t.MetaOffset(), g.Object.Name, g.Object.MetaOffset)}
+	if err != nil {
+		return err
 	}
-	return err
+	if t.MetaOffset() != g.Object.MetaOffset {
+		return &vfs.CorruptError{File: name, Reason: fmt.Sprintf("metadata tail is from a file with metadata offset %d, but %s has metadata offset %d", t.MetaOffset(), g.Object.Name, g.Object.MetaOffset)}
+	}
+	return nil
 }
 
 // openTailSource returns the source that reads t's object and its whole or thin metadata tail.

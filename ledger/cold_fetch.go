@@ -43,12 +43,12 @@ func (s *segments) fetchWhole(ctx context.Context, g manifest.Segment, meta vfs.
 	onBytes(int(f.offset))
 	verifier := s.startStreamVerifier(ctx, meta, g, f.name)
 	err = s.copyObject(ctx, g, f.offset, func(p []byte) (int, error) {
-		err := f.append(p)
-		if err == nil {
-			onBytes(len(p))
-			verifier.setArrived(f.offset)
+		if err := f.append(p); err != nil {
+			return len(p), err
 		}
-		return len(p), err
+		onBytes(len(p))
+		verifier.setArrived(f.offset)
+		return len(p), nil
 	})
 	if err == nil {
 		name, err = f.finish()
@@ -161,10 +161,10 @@ func (s *segments) writeMeta(ctx context.Context, name string, g manifest.Segmen
 	}
 	defer f.Close()
 	err = write(ctx, f)
-	if err == nil {
-		err = f.Sync()
-	}
 	if err != nil {
+		return nil, err
+	}
+	if err := f.Sync(); err != nil {
 		return nil, err
 	}
 	t, err := s.openCold(name, g)

@@ -278,14 +278,14 @@ func (m *mover) switchTable(old, replacement *table, from string) error {
 	object := replacement.object
 	if !replacement.isCold() {
 		tier, object = manifest.Both, g.Object
-		err := m.l.opts.FS.Rename(from, m.l.dir.segmentFile(id))
-		if err == nil {
-			err = m.l.opts.FS.SyncDir(m.l.dir.segmentDir())
+		if err := m.l.opts.FS.Rename(from, m.l.dir.segmentFile(id)); err != nil {
+			return err
 		}
-		if err == nil { // otherwise a later Fetch could overwrite the live file through its old name
-			err = m.l.opts.FS.SyncDir(m.l.dir.incomingDir())
+		if err := m.l.opts.FS.SyncDir(m.l.dir.segmentDir()); err != nil {
+			return err
 		}
-		if err != nil {
+		// otherwise a later Fetch could overwrite the live file through its old name
+		if err := m.l.opts.FS.SyncDir(m.l.dir.incomingDir()); err != nil {
 			return err
 		}
 	}

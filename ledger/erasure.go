@@ -132,11 +132,11 @@ func (a *applier) publishErasure(next *erasure.State) error {
 	a.l.erasing.Store(&published)
 	defer close(published)
 	defer a.l.erasing.Store(nil)
-	err := a.publish()
-	if err == nil {
-		a.l.erasure.Store(next)
+	if err := a.publish(); err != nil {
+		return err
 	}
-	return err
+	a.l.erasure.Store(next)
+	return nil
 }
 
 // recentErasures lets the applier reject exactly the writes whose encryption key was erased between

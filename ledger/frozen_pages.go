@@ -75,11 +75,13 @@ func (l *Ledger) readChanges(x *stateproof.Extract, progress func(EvidenceSize) 
 		}
 		if x.IsCandidate(&e.Record) {
 			record, err := encodeRecord(*e)
-			if err == nil && progress != nil && len(records)%yieldProofKeys == 0 {
-				err = progress(EvidenceSize{LeafBytes: size})
-			}
 			if err != nil {
 				return nil, err
+			}
+			if progress != nil && len(records)%yieldProofKeys == 0 {
+				if err := progress(EvidenceSize{LeafBytes: size}); err != nil {
+					return nil, err
+				}
 			}
 			records, size = append(records, record), size+len(record)
 		}

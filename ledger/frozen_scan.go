@@ -49,11 +49,14 @@ func (t *table) sortedCandidates(x *stateproof.Extract, only *Selection) (_ extr
 		}
 		_, first, _, err := t.Find(span.Start, math.MaxUint64)
 		end := info.Entries
-		if err == nil && span.End != nil {
-			_, end, _, err = t.Find(span.End, math.MaxUint64)
-		}
 		if err != nil {
 			return nil, 0, err
+		}
+		if span.End != nil {
+			_, end, _, err = t.Find(span.End, math.MaxUint64)
+			if err != nil {
+				return nil, 0, err
+			}
 		}
 		runs, count = append(runs, stateproof.Run{First: first, End: end}), count+end-first
 	}

@@ -74,12 +74,16 @@ func (b *answerProver) chooseState(cover Cover) (signed sign.Signed, err error) 
 	} else if q.AsOf == 0 && b.Question != nil && !b.Lagging {
 		need, err = b.sizeWithChanges(next)
 	}
-	if err == nil && b.Index != nil { // An audit of the checkpoint must know the index.
-		keys := []stateproof.KeyAt{{Key: string(index.DefinitionKey(b.Index.Name))}, {Key: string(index.DeclarationKey(b.Index.ID))}}
-		need, err = b.sizeWithVersions(keys, max(need, b.publishedSize()), next)
-	}
 	if err != nil {
 		return signed, err
+	}
+	if b.Index != nil {
+		// An audit of the checkpoint must know the index.
+		keys := []stateproof.KeyAt{{Key: string(index.DefinitionKey(b.Index.Name))}, {Key: string(index.DeclarationKey(b.Index.ID))}}
+		need, err = b.sizeWithVersions(keys, max(need, b.publishedSize()), next)
+		if err != nil {
+			return signed, err
+		}
 	}
 	for _, k := range q.Keys {
 		need = max(need, k.Before)

@@ -333,7 +333,10 @@ func (b *answerProver) add(e Entry, withValue bool) ([]byte, error) {
 		b.ledger.addPut(&b.Proof, &e, &b.size)
 	}
 	b.records, b.size.LeafBytes = append(b.records, record), b.size.LeafBytes+len(record)
-	if err == nil && len(b.records)%yieldProofKeys == 0 {
+	if err != nil {
+		return record, err
+	}
+	if len(b.records)%yieldProofKeys == 0 {
 		err = b.report()
 	}
 	return record, err

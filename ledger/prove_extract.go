@@ -40,10 +40,13 @@ func (l *Ledger) recordExtract(ctx context.Context, x *stateproof.Extract, pads 
 	}
 	l.metrics.extracts.Inc()
 	stored, err := l.extractAt(seq)
-	if err == nil && string(stored.Key()) != string(x.Key()) {
-		err = fmt.Errorf("%w: entry %d records another one", ErrNoExtract, seq)
+	if err != nil {
+		return stored, err
 	}
-	return stored, err
+	if string(stored.Key()) != string(x.Key()) {
+		return stored, fmt.Errorf("%w: entry %d records another one", ErrNoExtract, seq)
+	}
+	return stored, nil
 }
 
 // recordSelection records x as the extract of exactly these canonical records, in their order. It
@@ -61,10 +64,11 @@ func (l *Ledger) recordSelection(ctx context.Context, x *stateproof.Extract, rec
 		}
 	}
 	stored, err := l.recordExtract(ctx, x, pads, record)
-	if err == nil {
-		l.recorded.add(id, stored.record.seq, l.opts.thresholds)
+	if err != nil {
+		return stored, err
 	}
-	return stored, err
+	l.recorded.add(id, stored.record.seq, l.opts.thresholds)
+	return stored, nil
 }
 
 // statementOf identifies an extract with its pads, whatever its nonce.
@@ -123,10 +127,13 @@ func (l *Ledger) peekEntry(seq uint64) (e *Entry, _ error) {
 	if seq < size {
 		e, err = v.entryAt(seq, true)
 	}
-	if err == nil && e == nil {
-		err = fmt.Errorf("%w: the ledger has no entry %d", ErrNoExtract, seq)
+	if err != nil {
+		return e, err
 	}
-	return e, err
+	if e == nil {
+		return e, fmt.Errorf("%w: the ledger has no entry %d", ErrNoExtract, seq)
+	}
+	return e, nil
 }
 
 // selectionOf returns the keys of span that are in scope.

@@ -36,9 +36,10 @@ func (l *Ledger) ExtractEvidence(ctx context.Context, opts EvidenceOptions, reco
 func (l *Ledger) RecordTime(ctx context.Context, record ExtractRecorder) error {
 	size := l.NextSeq()
 	last, err := l.peekEntry(size - 1)
-	if err == nil {
-		_, err = l.recordSelection(ctx, &stateproof.Extract{Kind: stateproof.ExtractVersions, First: size, Size: size, Until: last.Time}, nil, 1, 0, record)
+	if err != nil {
+		return err
 	}
+	_, err = l.recordSelection(ctx, &stateproof.Extract{Kind: stateproof.ExtractVersions, First: size, Size: size, Until: last.Time}, nil, 1, 0, record)
 	return err
 }
 

@@ -228,9 +228,10 @@ func (b *indexProver) showEntry(seq uint64) (*Entry, error) {
 	} else {
 		ordinal, err = x.search(e.Key, e.Seq)
 	}
-	if err == nil {
-		_, err = x.show(ordinal)
+	if err != nil {
+		return e, err
 	}
+	_, err = x.show(ordinal)
 	return e, err
 }
 

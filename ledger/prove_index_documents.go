@@ -47,7 +47,10 @@ func (b *indexProver) splitGap(gap *rowGap, seq uint64) (found bool, err error) 
 		return false, err
 	}
 	row, err := b.showRow(gap.excerpt, ordinal)
-	if err == nil && row.Seq != seq {
+	if err != nil {
+		return row.Seq == seq, err
+	}
+	if row.Seq != seq {
 		_, err = gap.show(ordinal - 1)
 	}
 	return row.Seq == seq, err

@@ -228,10 +228,11 @@ func (r *rowRange) readHead(reverse bool) error {
 		ordinal = r.hi - 1
 	}
 	e, err := r.read(ordinal)
-	if err == nil {
-		r.head, r.position = e.Key, index.Position(e.Key)
+	if err != nil {
+		return err
 	}
-	return err
+	r.head, r.position = e.Key, index.Position(e.Key)
+	return nil
 }
 
 // nextRange returns the range whose head comes first in a direction, or nil if all are empty.

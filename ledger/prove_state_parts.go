@@ -90,9 +90,10 @@ func (b *stateProver) proveParts() error {
 		if _, err = x.showPositions(s, x.keys, p.Size-1, func(Entry) error { return nil }, step); err == nil {
 			err = step() // counts the filter blocks
 		}
-		if err == nil {
-			p.Parts[i], err = x.provePart()
+		if err != nil {
+			return err
 		}
+		p.Parts[i], err = x.provePart()
 		return err
 	})
 }

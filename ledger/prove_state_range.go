@@ -150,10 +150,10 @@ func (c *keyCursor) begin(start, end []byte) (err error) {
 	} else if end != nil {
 		ordinal, err = c.search(end, math.MaxUint64)
 	}
-	if err == nil {
-		_, err = c.showAround(ordinal)
-	}
 	if err != nil {
+		return err
+	}
+	if _, err := c.showAround(ordinal); err != nil {
 		return err
 	}
 	if c.isReverse {

@@ -58,11 +58,12 @@ func (s *segments) openAll(state *manifest.State) ([]*table, error) {
 		// Newest first, so that no index is loaded only to be displaced from the budget.
 		i := len(tables) - 1 - task
 		t, err := s.openAvailable(segments[i], state.TreeSize-state.TreeSize%merkle.TileWidth, plan)
-		if err == nil {
-			t.dropOldNodes(state.TreeSize)
-			tables[i] = t
+		if err != nil {
+			return err
 		}
-		return err
+		t.dropOldNodes(state.TreeSize)
+		tables[i] = t
+		return nil
 	}
 	err := s.runTasks(len(tables), maxOpens, s.workers, open)
 	if err != nil {

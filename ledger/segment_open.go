@@ -75,13 +75,14 @@ func (t *table) open(name string, info sstable.Info, expect *sstable.Info) error
 		rebuilding.info = info
 	}
 	t.Table, err = sstable.Open(rebuilding, t.owner.tableOptions(expect))
-	if err == nil && t.Info().ID != info.ID {
-		err = &vfs.CorruptError{File: name, Reason: fmt.Sprintf("the file contains segment %s, not %s", t.Info().ID, info.ID)}
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		rebuilding.info = t.Info()
+	if t.Info().ID != info.ID {
+		return &vfs.CorruptError{File: name, Reason: fmt.Sprintf("the file contains segment %s, not %s", t.Info().ID, info.ID)}
 	}
-	return err
+	rebuilding.info = t.Info()
+	return nil
 }
 
 // openVerified opens a segment file and verifies all of it. It returns a *vfs.CorruptError if the

@@ -18,13 +18,13 @@ func TestRemovalDoesNotBlock(t *testing.T) {
 	l := r.l
 	const id, pieces = "0000000000000000-000000000000000a", 3
 	f, err := r.mem.Create(l.dir.segmentFile(id))
-	if err == nil {
-		err = f.Truncate(pieces * removeStepBytes)
-	}
-	if err == nil {
-		err = f.Close()
-	}
 	if err != nil {
+		t.Fatal(err)
+	}
+	if err := f.Truncate(pieces * removeStepBytes); err != nil {
+		t.Fatal(err)
+	}
+	if err := f.Close(); err != nil {
 		t.Fatal(err)
 	}
 	var left []int64
@@ -190,10 +190,10 @@ func TestRemovalIsAtomicAfterPowerLoss(t *testing.T) {
 	const id, size = "0000000000000000-000000000000000a", 3 * removeStepBytes
 	name := r.l.dir.segmentFile(id)
 	f, err := r.mem.Create(name)
-	if err == nil {
-		err = errors.Join(f.Truncate(size), f.Sync(), f.Close(), r.mem.SyncDir(r.l.dir.segmentDir()))
-	}
 	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(f.Truncate(size), f.Sync(), f.Close(), r.mem.SyncDir(r.l.dir.segmentDir())); err != nil {
 		t.Fatal(err)
 	}
 	cuts := 0

@@ -126,9 +126,10 @@ func (c *Capture) addSegments() error {
 		records = append(records, m.At(seq))
 	}
 	g, err := c.buildSegment(state.TreeSize, records)
-	if err == nil {
-		c.held.state, err = point.stateAfter(&state, g)
+	if err != nil {
+		return err
 	}
+	c.held.state, err = point.stateAfter(&state, g)
 	return err
 }
 

@@ -112,10 +112,11 @@ func (l *Ledger) ReadEvicted(ctx context.Context, part SegmentPart, off uint64, 
 	ctx, cancel := l.segments.coldContext(ctx)
 	defer cancel()
 	r, err := l.opts.Cold.Fetch(ctx, g.Object, off, uint64(len(p)))
-	if err == nil {
-		_, err = io.ReadFull(r, p)
-		err = errors.Join(err, r.Close())
+	if err != nil {
+		return &ColdError{Segment: part.ID(), Object: g.Object.Name, Err: err}
 	}
+	_, err = io.ReadFull(r, p)
+	err = errors.Join(err, r.Close())
 	if err != nil {
 		return &ColdError{Segment: part.ID(), Object: g.Object.Name, Err: err}
 	}

@@ -310,10 +310,10 @@ func flipByte(t testing.TB, fsys vfs.FS, name string, at int64) {
 func copyFile(t testing.TB, from vfs.FS, name string, to vfs.FS, as string) {
 	t.Helper()
 	b, err := vfs.ReadFile(from, name, 1<<30)
-	if err == nil {
-		err = vfs.WriteFileAtomic(to, path.Dir(as), path.Base(as), b)
-	}
 	if err != nil {
+		t.Fatal(err)
+	}
+	if err := vfs.WriteFileAtomic(to, path.Dir(as), path.Base(as), b); err != nil {
 		t.Fatal(err)
 	}
 }

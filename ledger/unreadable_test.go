@@ -93,10 +93,10 @@ func TestOpenReplacesCorruptFile(t *testing.T) {
 	name := r.l.dir.segmentFile(infoOf(g).ID)
 	corruptions := map[string]func(*vfs.Mem) vfs.FS{"cut short": func(m *vfs.Mem) vfs.FS {
 		f, err := m.OpenRW(name)
-		if err == nil {
-			err = errors.Join(f.Truncate(int64(g.Bytes/2)), f.Close())
-		}
 		if err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(f.Truncate(int64(g.Bytes/2)), f.Close()); err != nil {
 			t.Fatal(err)
 		}
 		return m

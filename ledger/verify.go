@@ -64,10 +64,11 @@ func (l *Ledger) VerifyCopy(ctx context.Context, c Copy, pace func(context.Conte
 	}
 	defer t.release()
 	err = l.verifyTable(c, t, &verifySource{ctx: ctx, table: t, file: t.file, name: c.File, pace: pace})
-	if err == nil {
-		l.filters.scrubFilter(ctx, t)
+	if err != nil {
+		return err
 	}
-	return err
+	l.filters.scrubFilter(ctx, t)
+	return nil
 }
 
 func (l *Ledger) verifyTable(c Copy, t *table, src *verifySource) error {

@@ -107,10 +107,11 @@ func (s *scenario) runOn(cmd string, n *testNode, args []string) error {
 }
 
 func (s *scenario) printPosition(p Position, err error) error {
-	if err == nil {
-		fmt.Fprintf(&s.out, "from %d/%d\n", p.Index, p.Term)
+	if err != nil {
+		return err
 	}
-	return err
+	fmt.Fprintf(&s.out, "from %d/%d\n", p.Index, p.Term)
+	return nil
 }
 
 func (s *scenario) status(st Status) {

@@ -125,10 +125,11 @@ func (b *entryCache) get(c *Core, first, last uint64) ([]Entry, error) {
 	}
 	hi := min(last+1, first+MaxMessageEntries)
 	entries, err := c.log.slice(first, hi, c.cfg.MaxAppendBytes)
-	if err == nil {
-		b.first, b.last, b.entries = first, last, entries
+	if err != nil {
+		return entries, err
 	}
-	return entries, err
+	b.first, b.last, b.entries = first, last, entries
+	return entries, nil
 }
 
 // sendAppend sends entries starting at p.next. If shared is nil, it sends an empty append, which

@@ -20,9 +20,10 @@ func TestReseal(t *testing.T) {
 	first := Handle{Length: blockHeaderLen + uint64(parseBlockHeader(file).storedLen)}
 	read := func() error {
 		r, err := Open(NewBytesSource("f", file))
-		if err == nil {
-			_, err = r.storedRaw(first)
+		if err != nil {
+			return err
 		}
+		_, err = r.storedRaw(first)
 		return err
 	}
 	file[blockHeaderLen] ^= 1

@@ -21,9 +21,10 @@ func TestManySuccessions(t *testing.T) {
 		}
 		c.After, c.Keys = uint64(len(all)), []Public{{Verifier: key.Verifier()}}
 		text, err := c.Sign(key)
-		if err == nil {
-			s, err = s.WithChange(text)
+		if err != nil {
+			t.Fatal(err)
 		}
+		s, err = s.WithChange(text)
 		if err != nil {
 			t.Fatal(err)
 		}

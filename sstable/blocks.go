@@ -29,10 +29,10 @@ func (t *Table) Blocks(visit func(*BlockInfo) error) error {
 		}
 		for i := range p.count {
 			info, err := t.describeBlock(blockRef{p, i})
-			if err == nil {
-				err = visit(info)
-			}
 			if err != nil {
+				return err
+			}
+			if err := visit(info); err != nil {
 				return err
 			}
 		}

@@ -58,10 +58,11 @@ func (c *cursor) readBlock() (*dataBlock, error) {
 		return b, nil
 	}
 	b, err := c.readUncached()
-	if err == nil {
-		c.cacheOwn()
+	if err != nil {
+		return b, err
 	}
-	return b, err
+	c.cacheOwn()
+	return b, nil
 }
 
 // readUncached reads the block at the cursor's position into c.own.

@@ -132,10 +132,10 @@ func (t *Table) readBlockInto(at blockRef, b *dataBlock) (*dataBlock, error) {
 		return nil, err
 	}
 	err = b.decode(raw, t.props.FirstSeq, t.props.LastSeq)
-	if err == nil {
-		err = t.checkBlock(at, b)
-	}
 	if err != nil {
+		return nil, t.corruptError(h.Offset, err)
+	}
+	if err := t.checkBlock(at, b); err != nil {
 		return nil, t.corruptError(h.Offset, err)
 	}
 	return b, nil

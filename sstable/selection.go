@@ -68,11 +68,14 @@ func (t *Table) resolve(sel *Selection) (subset, error) {
 	for _, span := range sel.Spans {
 		first, err := t.countBefore(span.Start)
 		end := t.props.Entries
-		if err == nil && span.End != nil {
-			end, err = t.countBefore(span.End)
-		}
 		if err != nil {
 			return subset{}, err
+		}
+		if span.End != nil {
+			end, err = t.countBefore(span.End)
+			if err != nil {
+				return subset{}, err
+			}
 		}
 		ranges = append(ranges, ordinalRange{first, end})
 	}
@@ -129,11 +132,13 @@ func (s *subset) sortPlaces(from, end uint64) ([]place, error) {
 		blocks = append(blocks, at.firstOrdinal())
 		return nil
 	})
-	if err == nil && len(blocks) > 1 && t.prefetcher != nil {
-		_, err = t.prefetchOrdinals(blocks)
-	}
 	if err != nil {
 		return nil, err
+	}
+	if len(blocks) > 1 && t.prefetcher != nil {
+		if _, err := t.prefetchOrdinals(blocks); err != nil {
+			return nil, err
+		}
 	}
 	err = s.forEachBlock(func(at blockRef, r ordinalRange) error {
 		b, err := t.getBlock(at, true)
@@ -156,10 +161,10 @@ func (s *subset) forEachBlock(visit func(blockRef, ordinalRange) error) error {
 	for _, r := range s.ranges {
 		for r.first < r.end {
 			at, part, err := s.t.cutBlock(&r)
-			if err == nil {
-				err = visit(at, part)
-			}
 			if err != nil {
+				return err
+			}
+			if err := visit(at, part); err != nil {
 				return err
 			}
 		}

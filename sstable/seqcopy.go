@@ -87,10 +87,10 @@ func (c *seqCopy) advance(blocks uint64) (done bool, err error) {
 	p := c.pass
 	for ; blocks > 0 && len(p.left) > 0; blocks-- {
 		at, part, err := c.t.cutBlock(&p.left[0])
-		if err == nil {
-			err = c.copyBlock(at, part)
-		}
 		if err != nil {
+			return false, err
+		}
+		if err := c.copyBlock(at, part); err != nil {
 			return false, err
 		}
 		if p.left[0].first == p.left[0].end {

@@ -104,11 +104,14 @@ func (t *Table) verifySummaryBlocks(ctx context.Context) error {
 		}
 		var v summaryVerifier
 		p, err := t.getPartition(n, false)
-		if err == nil {
-			err = v.start(t, p)
-		}
-		if err != nil || v.stored == nil {
+		if err != nil {
 			return err
+		}
+		if err := v.start(t, p); err != nil {
+			return err
+		}
+		if v.stored == nil {
+			return nil
 		}
 		for i := range v.stored.runs {
 			if _, err := t.getHeadBlock(p, &v.stored.runs[i], false); err != nil {

@@ -89,10 +89,10 @@ func headRuns(t *testing.T, table *Table) (runs []headRun) {
 	for n := range table.top.parts {
 		var v summaryVerifier
 		p, err := table.getPartition(n, false)
-		if err == nil {
-			err = v.start(table, p)
-		}
 		if err != nil {
+			t.Fatal(err)
+		}
+		if err := v.start(table, p); err != nil {
 			t.Fatal(err)
 		}
 		if v.stored != nil {

@@ -30,16 +30,17 @@ func (s *Scrubber) trialUpload(ctx context.Context, file io.ReaderAt, r manifest
 		return err
 	})
 	locked := false
-	if err == nil {
-		var corruption *vfs.CorruptError
-		corruption, err = s.readObject(ctx, o, pace)
-		if corruption != nil {
-			err = fmt.Errorf("the data read back differs from what was uploaded: %w", transferError(o.Name))
-		}
-		derr := s.store.Delete(ctx, o.Name) // on failure a sweep deletes it
-		if locked = errors.Is(derr, objstore.ErrLocked); err == nil && !locked {
-			err = derr
-		}
+	if err != nil {
+		return fmt.Errorf("trial upload before deleting the object: %w", err)
+	}
+	var corruption *vfs.CorruptError
+	corruption, err = s.readObject(ctx, o, pace)
+	if corruption != nil {
+		err = fmt.Errorf("the data read back differs from what was uploaded: %w", transferError(o.Name))
+	}
+	derr := s.store.Delete(ctx, o.Name) // on failure a sweep deletes it
+	if locked = errors.Is(derr, objstore.ErrLocked); err == nil && !locked {
+		err = derr
 	}
 	if err != nil {
 		return fmt.Errorf("trial upload before deleting the object: %w", err)

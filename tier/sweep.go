@@ -245,10 +245,13 @@ type checkedStore struct {
 
 func (p *checkedStore) checkPublication(ctx context.Context) error {
 	now, err := p.t.checkOwnerRetrying(ctx)
-	if err == nil && now.Manifest != p.manifest {
-		err = fmt.Errorf("%w: the published manifest is %q", errOtherPublication, now.Manifest)
+	if err != nil {
+		return err
 	}
-	return err
+	if now.Manifest != p.manifest {
+		return fmt.Errorf("%w: the published manifest is %q", errOtherPublication, now.Manifest)
+	}
+	return nil
 }
 
 func (p *checkedStore) List(ctx context.Context, prefix, after string, limit int) (objstore.Page, error) {

@@ -114,11 +114,14 @@ func (t *Daemon) checkOther(ctx context.Context, o objstore.SealedObject, _ objs
 		return err
 	}
 	metaOffset, err := VerifySegment(ctx, src.Uncached(), &u.segment)
-	if err == nil && metaOffset != uint64(o.MetaOffset) {
-		err = &vfs.CorruptError{File: src.Name(), Offset: int64(metaOffset),
+	if err != nil {
+		return err
+	}
+	if metaOffset != uint64(o.MetaOffset) {
+		return &vfs.CorruptError{File: src.Name(), Offset: int64(metaOffset),
 			Reason: fmt.Sprintf("the object's metadata puts the meta tail at %d", o.MetaOffset)}
 	}
-	return err
+	return nil
 }
 
 // VerifySegment reads a whole segment, checks it against its manifest entry, and returns the offset

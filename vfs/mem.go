@@ -90,11 +90,11 @@ func (m *Mem) openExisting(name string, writable bool) (File, error) {
 	m.lock()
 	defer m.mu.Unlock()
 	n, err := m.lookup(name)
-	if err == nil && n.dir != nil {
-		err = syscall.EISDIR
-	}
 	if err != nil {
 		return nil, pathError("open", name, err)
+	}
+	if n.dir != nil {
+		return nil, pathError("open", name, syscall.EISDIR)
 	}
 	return m.newHandle(n, name, writable), nil
 }
@@ -164,11 +164,11 @@ func (m *Mem) Link(oldName, newName string) error {
 	m.lock()
 	defer m.mu.Unlock()
 	n, err := m.lookup(oldName)
-	if err == nil && n.dir != nil {
-		err = syscall.EPERM
-	}
 	if err != nil {
 		return pathError("link", oldName, err)
+	}
+	if n.dir != nil {
+		return pathError("link", oldName, syscall.EPERM)
 	}
 	to, base, err := m.lookupParent(newName)
 	if err == nil && to.entries[base] != nil {
@@ -245,11 +245,11 @@ func (m *Mem) Lock(name string) (io.Closer, error) {
 	if errors.Is(err, syscall.ENOENT) {
 		n, err = m.createNode(name)
 	}
-	if err == nil && n.dir != nil {
-		err = syscall.EISDIR
-	}
 	if err != nil {
 		return nil, pathError("lock", name, err)
+	}
+	if n.dir != nil {
+		return nil, pathError("lock", name, syscall.EISDIR)
 	}
 	if n.locked {
 		return nil, fmt.Errorf("%w: %s", ErrLocked, name)

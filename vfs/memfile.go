@@ -33,12 +33,11 @@ func (f *memFile) checkUsable(write bool) error {
 func (f *memFile) ReadAt(p []byte, off int64) (int, error) {
 	f.mem.rlock()
 	defer f.mem.mu.RUnlock()
-	err := f.checkUsable(false)
-	if err == nil && off < 0 {
-		err = syscall.EINVAL
-	}
-	if err != nil {
+	if err := f.checkUsable(false); err != nil {
 		return 0, pathError("read", f.name, err)
+	}
+	if off < 0 {
+		return 0, pathError("read", f.name, syscall.EINVAL)
 	}
 	if off >= f.node.size {
 		if len(p) == 0 {
@@ -58,14 +57,14 @@ func (f *memFile) WriteAt(p []byte, off int64) (int, error) {
 	f.mem.lock()
 	defer f.mem.mu.Unlock()
 	err := f.checkUsable(true)
-	if err == nil && off < 0 {
-		err = syscall.EINVAL
-	}
-	if err == nil && off > memMaxFileBytes-int64(len(p)) {
-		err = syscall.EFBIG
-	}
 	if err != nil {
 		return 0, pathError("write", f.name, err)
+	}
+	if off < 0 {
+		return 0, pathError("write", f.name, syscall.EINVAL)
+	}
+	if off > memMaxFileBytes-int64(len(p)) {
+		return 0, pathError("write", f.name, syscall.EFBIG)
 	}
 	if len(p) == 0 {
 		return 0, nil
@@ -117,14 +116,13 @@ func (f *memFile) Truncate(size int64) error {
 func (f *memFile) Preallocate(size int64) error {
 	f.mem.lock()
 	defer f.mem.mu.Unlock()
-	err := f.checkUsable(true)
-	if err == nil && size < 0 {
-		err = syscall.EINVAL
+	if err := f.checkUsable(true); err != nil {
+		return pathError("fallocate", f.name, err)
 	}
-	if err == nil {
-		err = f.mem.allocateBlocks(f.node, size)
+	if size < 0 {
+		return pathError("fallocate", f.name, syscall.EINVAL)
 	}
-	if err != nil {
+	if err := f.mem.allocateBlocks(f.node, size); err != nil {
 		return pathError("fallocate", f.name, err)
 	}
 	f.node.truncate(max(f.node.size, size))

@@ -39,11 +39,11 @@ func (h *history) step() error {
 		h.log = l
 		return h.acked.check(l)
 	}
-	err := h.change()
-	if err == nil {
-		h.acked = h.pending
+	if err := h.change(); err != nil {
+		return err
 	}
-	return err
+	h.acked = h.pending
+	return nil
 }
 
 func (h *history) change() error {
@@ -142,10 +142,10 @@ func (h *history) checkCrashes(mem *vfs.Mem, seed uint64) error {
 		}
 		left := mem.CrashClone(keep)
 		l, m, err := h.recoverLog(left)
-		if err == nil {
-			err = h.appendAndCrashAgain(l, m, left, seed)
-		}
 		if err != nil {
+			return fmt.Errorf("keeping %d: %w", k, err)
+		}
+		if err := h.appendAndCrashAgain(l, m, left, seed); err != nil {
 			return fmt.Errorf("keeping %d: %w", k, err)
 		}
 	}

@@ -116,10 +116,13 @@ func (f *logFile) write(m AppendMethod, b []byte, off int64) error {
 		})
 	}
 	n, err := f.file.WriteAt(b, off)
-	if err == nil && n < len(b) {
-		err = io.ErrShortWrite
+	if err != nil {
+		return err
 	}
-	return err
+	if n < len(b) {
+		return io.ErrShortWrite
+	}
+	return nil
 }
 
 // writeBatch writes buf at off, inserting the external chunks at their positions.

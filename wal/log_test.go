@@ -107,10 +107,10 @@ func TestAppendReadReopen(t *testing.T) {
 				}
 				for range 3 {
 					got, err := allEntries(l)
-					if err == nil {
-						err = sameEntries(got, want)
-					}
 					if err != nil {
+						t.Fatal(err)
+					}
+					if err := sameEntries(got, want); err != nil {
 						t.Fatal(err)
 					}
 					if l.HardState() != hs {

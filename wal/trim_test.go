@@ -93,10 +93,10 @@ func TestRecycling(t *testing.T) {
 	l = open(t, fs, ByPwrite)
 	defer l.Close()
 	found, err := allEntries(l)
-	if err == nil {
-		err = sameEntries(found, want)
-	}
 	if err != nil {
+		t.Fatal(err)
+	}
+	if err := sameEntries(found, want); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Open(Options{FS: vfs.NewMem(), Dir: "x", Registerer: reg}); err != nil {

@@ -9,10 +9,10 @@ import (
 // a forged leaf hash; the first would hide the second.
 func TestFaults(t *testing.T) {
 	p, err := makeLedger(t.TempDir(), 60_000)
-	if err == nil {
-		err = errors.Join(runAudit(p), runBaseline(p), findFaults(p, t.Output()))
-	}
 	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(runAudit(p), runBaseline(p), findFaults(p, t.Output())); err != nil {
 		t.Fatal(err)
 	}
 }

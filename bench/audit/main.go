@@ -137,10 +137,13 @@ func runAudit(p plan) error {
 		defer pprof.StopCPUProfile()
 	}
 	r, err := auditOf(p.Dir)
-	if err == nil && (!r.Clean() || r.Entries != p.Entries) {
-		err = fmt.Errorf("%d entries of %d, %v", r.Entries, p.Entries, r.Findings)
+	if err != nil {
+		return err
 	}
-	return err
+	if !r.Clean() || r.Entries != p.Entries {
+		return fmt.Errorf("%d entries of %d, %v", r.Entries, p.Entries, r.Findings)
+	}
+	return nil
 }
 
 func auditOf(dir string) (*audit.Report, error) {
@@ -151,9 +154,10 @@ func auditOf(dir string) (*audit.Report, error) {
 	defer d.Close()
 	return audit.New(nil, audit.Options{Keys: d.Keys(), Scratch: func() (audit.Scratch, error) {
 		f, err := os.CreateTemp("", "scribe-bench-*")
-		if err == nil {
-			err = os.Remove(f.Name())
+		if err != nil {
+			return f, err
 		}
+		err = os.Remove(f.Name())
 		return f, err
 	}}).Copy(context.Background(), d)
 }

@@ -61,10 +61,13 @@ func (u *uploads) open(i int) (*os.File, manifest.Segment, error) {
 		return nil, g, err
 	}
 	info, err := f.Stat()
-	if err == nil && info.Size() != int64(g.Object.Bytes) {
-		err = fmt.Errorf("%s has %d bytes, its object %d", f.Name(), info.Size(), g.Object.Bytes)
+	if err != nil {
+		return f, g, err
 	}
-	return f, g, err
+	if info.Size() != int64(g.Object.Bytes) {
+		return f, g, fmt.Errorf("%s has %d bytes, its object %d", f.Name(), info.Size(), g.Object.Bytes)
+	}
+	return f, g, nil
 }
 
 // file returns the uploader's input for task i. An object name can be written only once, so each
@@ -166,10 +169,13 @@ func (u *uploads) upload(ctx context.Context, s *s3store.Store, i int, make bool
 		file.SHA256 = (*[32]byte)(&g.Object.SHA256)
 	}
 	_, made, err := objstore.NewUploader(s, objstore.UploaderOptions{}).Upload(ctx, file)
-	if err == nil && made != make {
-		err = fmt.Errorf("unexpected upload result: made = %v", made)
+	if err != nil {
+		return err
 	}
-	return err
+	if made != make {
+		return fmt.Errorf("unexpected upload result: made = %v", made)
+	}
+	return nil
 }
 
 // runPut measures hashing and uploading, and then separately the uploader's read-back of the

@@ -89,15 +89,16 @@ func fillArchive(ctx context.Context, g *ledger) (err error) {
 		op.Key = prefixOf(tenant) + rand.Text()
 		err = w.Write(ctx, op)
 	}
-	if err == nil {
-		err = w.Flush(ctx)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		_, err = g.plain.Seal(ctx)
+	if err := w.Flush(ctx); err != nil {
+		return err
 	}
-	if err == nil {
-		_, err = g.plain.Tier(ctx, true)
+	if _, err := g.plain.Seal(ctx); err != nil {
+		return err
 	}
+	_, err = g.plain.Tier(ctx, true)
 	return err
 }
 

@@ -48,10 +48,13 @@ func runIndexes(ctx context.Context, l *lab) (err error) {
 	if *indexWrites {
 		err = compareIndexWrites(ctx, l)
 	}
-	if err == nil && *documents > 0 {
-		err = compareQueries(ctx, l)
+	if err != nil {
+		return err
 	}
-	return err
+	if *documents > 0 {
+		return compareQueries(ctx, l)
+	}
+	return nil
 }
 
 // document returns the key and value of document i.

@@ -85,10 +85,13 @@ func (g *ledger) addKey(ctx context.Context, key client.AccessKey) (string, erro
 // getCurrent reads a key, and fails unless its version is proven to be the newest.
 func getCurrent(ctx context.Context, c *client.Client, key string) error {
 	v, err := c.Get(ctx, key, client.GetOptions{})
-	if err == nil && v.Proven.Guarantee != client.Current {
-		err = fmt.Errorf("the read is not proven current: its guarantee is %q", v.Proven.Guarantee)
+	if err != nil {
+		return err
 	}
-	return err
+	if v.Proven.Guarantee != client.Current {
+		return fmt.Errorf("the read is not proven current: its guarantee is %q", v.Proven.Guarantee)
+	}
+	return nil
 }
 
 // count returns the number of results before the first error.

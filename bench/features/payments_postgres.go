@@ -38,12 +38,14 @@ type postgresBank struct{ postgres.Server }
 // open starts the server and funds the accounts. The caller must call Stop, even after an error.
 func (p *postgresBank) open(ctx context.Context) error {
 	addrs, err := localnode.FreeAddresses(1)
-	if err == nil {
-		err = p.Start(ctx, addrs[0], fmt.Sprintf("-N %d -c shared_buffers=1GB -c max_wal_size=8GB", *payers+20))
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		_, err = p.Query(ctx, fmt.Sprintf(schema, *accounts, openingBalance))
+	err = p.Start(ctx, addrs[0], fmt.Sprintf("-N %d -c shared_buffers=1GB -c max_wal_size=8GB", *payers+20))
+	if err != nil {
+		return err
 	}
+	_, err = p.Query(ctx, fmt.Sprintf(schema, *accounts, openingBalance))
 	return err
 }
 

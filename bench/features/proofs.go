@@ -30,10 +30,10 @@ func runProofs(ctx context.Context, l *lab) error {
 		return errors.New("-entries and -samples must be positive")
 	}
 	g, err := l.startLedger(ctx, ledgerOptions{dir: *dataDir})
-	if err == nil {
-		err = fillDataset(ctx, g)
-	}
 	if err != nil {
+		return err
+	}
+	if err := fillDataset(ctx, g); err != nil {
 		return err
 	}
 	absent, err := g.plain.VerifyLatest(ctx, keyOf(*entries), client.LatestOptions{})
@@ -51,10 +51,13 @@ func runProofs(ctx context.Context, l *lab) error {
 	if *readers > 0 {
 		err = compareReads(ctx, l, g)
 	}
-	if err == nil && *soak > 0 {
-		err = countSegments(ctx, &prover{g, g.verifying})
+	if err != nil {
+		return err
 	}
-	return err
+	if *soak > 0 {
+		return countSegments(ctx, &prover{g, g.verifying})
+	}
+	return nil
 }
 
 // fillDataset writes the batches that the ledger lacks.
@@ -90,12 +93,13 @@ type proofKind struct {
 func checkInclusion(keys []string) proofKind {
 	return proofKind{"inclusion", "/verify/", 0, func(response []byte, key string) error {
 		p, err := client.ParseProof(response)
-		if err == nil {
-			_, err = p.Check(client.Claim{Key: key})
+		if err != nil {
+			return err
 		}
-		if err == nil {
-			_, err = sign.Open(p.Ledger.Checkpoint, keys...)
+		if _, err := p.Check(client.Claim{Key: key}); err != nil {
+			return err
 		}
+		_, err = sign.Open(p.Ledger.Checkpoint, keys...)
 		return err
 	}}
 }
@@ -103,20 +107,26 @@ func checkInclusion(keys []string) proofKind {
 func checkLatest(name string, first uint64, keys []string) proofKind {
 	return proofKind{name, "/v1/proof/latest/", first, func(response []byte, key string) error {
 		l, err := client.CheckLatest(response, client.LatestClaim{Key: key, Verifiers: keys, AsOf: *entries})
-		if err == nil && l.Live() != (first == 0) {
-			err = fmt.Errorf("unexpected found = %v for the key %x: was the directory filled with more -entries?", l.Live(), key)
+		if err != nil {
+			return err
 		}
-		return err
+		if l.Live() != (first == 0) {
+			return fmt.Errorf("unexpected found = %v for the key %x: was the directory filled with more -entries?", l.Live(), key)
+		}
+		return nil
 	}}
 }
 
 func checkComplete(n int, keys []string) proofKind {
 	return proofKind{fmt.Sprintf("range of %d keys", n), fmt.Sprintf("/v1/proof/range?limit=%d&start=", n), 0, func(response []byte, key string) error {
 		p, err := client.CheckComplete(response, client.CompleteClaim{Start: key, Verifiers: keys})
-		if err == nil && p.Next != "" && len(p.Newest) != n {
-			err = fmt.Errorf("the page has %d keys", len(p.Newest))
+		if err != nil {
+			return err
 		}
-		return err
+		if p.Next != "" && len(p.Newest) != n {
+			return fmt.Errorf("the page has %d keys", len(p.Newest))
+		}
+		return nil
 	}}
 }
 

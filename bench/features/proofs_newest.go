@@ -58,9 +58,10 @@ func (p *prover) putThenRead(ctx context.Context, read reader) (time.Duration, e
 	began := time.Now()
 	key, value := newEntry(0)
 	_, err := p.client.Put(ctx, string(key), value, client.PutOptions{})
-	if err == nil {
-		err = read(ctx, string(key))
+	if err != nil {
+		return time.Since(began), err
 	}
+	err = read(ctx, string(key))
 	return time.Since(began), err
 }
 

@@ -104,10 +104,13 @@ func requestValue(c *conn, method string, key int, hasSubject bool) (err error) 
 	default:
 		status, err = c.roundTrip(head+body, method, false, key, len(subjectValue), subjectValue)
 	}
-	if err == nil && status/100 != 2 {
-		err = fmt.Errorf("%s: status %d", method, status)
+	if err != nil {
+		return err
 	}
-	return err
+	if status/100 != 2 {
+		return fmt.Errorf("%s: status %d", method, status)
+	}
+	return nil
 }
 
 // timeErasure writes n values for a subject, and returns how long it takes to erase them.
@@ -117,10 +120,10 @@ func timeErasure(ctx context.Context, c *client.Client, n int) (_ time.Duration,
 	for i := 0; i < n && err == nil; i++ {
 		err = w.Write(ctx, client.BatchOp{Op: client.OpPut, Key: fmt.Sprint(name, "/", i), Value: subjectValue, Subject: name})
 	}
-	if err == nil {
-		err = w.Flush(ctx)
-	}
 	if err != nil {
+		return 0, err
+	}
+	if err := w.Flush(ctx); err != nil {
 		return 0, err
 	}
 	began := time.Now()

@@ -88,10 +88,10 @@ func openSite(ctx context.Context, l *lab, n int) (s site, err error) {
 			return fmt.Append(nil, prefixOf(tenant), key), make([]byte, valueBytes)
 		})
 	}
-	if err == nil {
-		err = s.Settle()
-	}
 	if err != nil {
+		return s, err
+	}
+	if err := s.Settle(); err != nil {
 		return s, err
 	}
 	o := client.Options{Verifiers: s.verifiers, HTTPClient: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 2 * tenantCallers}}}

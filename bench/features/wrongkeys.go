@@ -52,10 +52,10 @@ func runFlood(ctx context.Context, l *lab) (err error) {
 		return err
 	}
 	f.ledger, err = l.startLedger(ctx, ledgerOptions{key: f.key, env: []string{"SCRIBE_ACCESS_ADMIN_KEY_FILE=" + keyFile, "SCRIBE_TIER_BACKEND=dir"}})
-	if err == nil {
-		err = f.Await(f.checkProtected)
-	}
 	if err != nil {
+		return err
+	}
+	if err := f.Await(f.checkProtected); err != nil {
 		return err
 	}
 	measure.Paced(floodWorkers, *validRate, f.window, f.sendValid) // Warm up.

@@ -158,9 +158,10 @@ func scribeCall(c *client.Client, l *load, op string, want client.Guarantee) cal
 			return sizeOf(read.Values[0].Data, read.Values[0].Proven)
 		case "range":
 			for e, err := range c.Range(ctx, client.RangeOptions{Start: key, End: pageEnd(l, key), Limit: pageKeys}) {
-				if err == nil {
-					size, err = sizeOf(e.Value, e.Proven)
+				if err != nil {
+					return 0, err
 				}
+				size, err = sizeOf(e.Value, e.Proven)
 				if err != nil {
 					return 0, err
 				}
@@ -180,10 +181,13 @@ func scribeCall(c *client.Client, l *load, op string, want client.Guarantee) cal
 			return size, err
 		}
 		r, err := c.Put(ctx, key, value, client.PutOptions{Prove: want == client.Current})
-		if err == nil && want == client.Current && r.Proven.Guarantee != client.Included {
-			err = fmt.Errorf("the write is not proven: %s", r.Unproven)
+		if err != nil {
+			return 0, err
 		}
-		return 0, err
+		if want == client.Current && r.Proven.Guarantee != client.Included {
+			return 0, fmt.Errorf("the write is not proven: %s", r.Unproven)
+		}
+		return 0, nil
 	}
 }
 

@@ -163,9 +163,10 @@ func (c *caller) prove(ctx context.Context, n int) error {
 		return err
 	}
 	proof, err := client.ParseProof(body)
-	if err == nil {
-		_, err = proof.Check(client.Claim{Key: want.Key, Seq: &want.Seq, Value: want.Value, HasValue: want.Value != nil})
+	if err != nil {
+		return fmt.Errorf("GET %s: %w", target, err)
 	}
+	_, err = proof.Check(client.Claim{Key: want.Key, Seq: &want.Seq, Value: want.Value, HasValue: want.Value != nil})
 	if err != nil {
 		return fmt.Errorf("GET %s: %w", target, err)
 	}

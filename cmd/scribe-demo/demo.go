@@ -122,10 +122,13 @@ func (d *demo) listFiles() error {
 		d.bytes += info.Size()
 		return nil
 	})
-	if err == nil && len(d.files) == 0 {
-		err = fmt.Errorf("no files under %s", d.opts.tree)
+	if err != nil {
+		return err
 	}
-	return err
+	if len(d.files) == 0 {
+		return fmt.Errorf("no files under %s", d.opts.tree)
+	}
+	return nil
 }
 
 // storeFiles writes every file, and kills the node once half of them are acknowledged, while other

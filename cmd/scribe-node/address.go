@@ -60,10 +60,11 @@ func (a *addresses) close() {
 // relistenRaft binds the raft port again after the transport has closed it.
 func (a *addresses) relistenRaft() error {
 	l, err := net.Listen("tcp", a.raft.Addr().String())
-	if err == nil {
-		a.raft = l
+	if err != nil {
+		return err
 	}
-	return err
+	a.raft = l
+	return nil
 }
 
 // advertisedAddr returns the address to advertise. If the parameter set is empty, the address

@@ -42,10 +42,11 @@ func (a *admitter) admitNode(ctx context.Context, r nodeapi.JoinRequest, authent
 		return nodeapi.JoinResult{}, err
 	}
 	result, err := backend.Join(ctx, r)
-	if err == nil {
-		a.logger.Info("node joined by discovery", "node_id", result.NodeID, "raft_addr", r.RaftAddr)
+	if err != nil {
+		return result, err
 	}
-	return result, err
+	a.logger.Info("node joined by discovery", "node_id", result.NodeID, "raft_addr", r.RaftAddr)
+	return result, nil
 }
 
 // auditJoin records a join in the audit trail before it is performed, as the HTTP API does.
@@ -57,13 +58,14 @@ func (a *admitter) auditJoin(ctx context.Context, r nodeapi.JoinRequest) error {
 	}
 	value, err := json.Marshal(map[string]any{"asked": "join", "node_id": r.NodeID, "raft_addr": r.RaftAddr, "http_addr": r.HTTPAddr,
 		"learner": r.Learner})
-	if err == nil {
-		err = a.slot.backend().Record(ctx, discoveryPrincipal, fmt.Sprintf("members/%d", r.NodeID), value)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		a.recorded = append(a.recorded[max(0, len(a.recorded)-raft.MaxMembers):], r)
+	if err := a.slot.backend().Record(ctx, discoveryPrincipal, fmt.Sprintf("members/%d", r.NodeID), value); err != nil {
+		return err
 	}
-	return err
+	a.recorded = append(a.recorded[max(0, len(a.recorded)-raft.MaxMembers):], r)
+	return nil
 }
 
 // Status adds the warnings of discovery and the configuration, and the wait for the first access key,

@@ -178,7 +178,10 @@ func (p *process) discoverCluster(opts *node.Options) error {
 	var outcome discovery.Outcome
 	err = p.runInterruptible(func(ctx context.Context) (err error) {
 		outcome, err = p.finder.Seek(ctx, p.newSeeker(opts, store))
-		if err == nil && outcome.Bootstrap != nil && outcome.Bootstrap.Restores != "" {
+		if err != nil {
+			return err
+		}
+		if outcome.Bootstrap != nil && outcome.Bootstrap.Restores != "" {
 			opts.Restore, err = awaitPublication(ctx, store, outcome.Bootstrap)
 		}
 		return err

@@ -32,12 +32,13 @@ type cuttable struct {
 
 func (c *cuttable) Accept() (net.Conn, error) {
 	conn, err := c.TCPListener.Accept()
-	if err == nil {
-		c.mu.Lock()
-		c.conns = append(c.conns, conn)
-		c.mu.Unlock()
+	if err != nil {
+		return conn, err
 	}
-	return conn, err
+	c.mu.Lock()
+	c.conns = append(c.conns, conn)
+	c.mu.Unlock()
+	return conn, nil
 }
 
 func (c *cuttable) cut() {

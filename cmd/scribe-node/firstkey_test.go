@@ -33,10 +33,11 @@ func (k *keyChangeBackend) ChangeKeys(_ context.Context, _ string, change func(*
 		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "node 2 runs an older version"}
 	}
 	c, err := change(k.keys)
-	if err == nil {
-		k.keys = k.keys.With(c.Prefix, 7, c.Key, c.Value)
+	if err != nil {
+		return err
 	}
-	return err
+	k.keys = k.keys.With(c.Prefix, 7, c.Key, c.Value)
+	return nil
 }
 
 // TestFirstKey checks that the key in the file protects an unprotected ledger as soon as possible,

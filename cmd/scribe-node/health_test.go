@@ -74,10 +74,10 @@ func TestHealthOverTLS(t *testing.T) {
 			t.Fatal(err)
 		}
 		ca, err := certs.OpenAuthority(dir, now)
-		if err == nil {
-			_, err = ca.Issue(role, "a", hosts, time.Hour, now, false)
-		}
 		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := ca.Issue(role, "a", hosts, time.Hour, now, false); err != nil {
 			t.Fatal(err)
 		}
 		return certs.Files{Cert: dir + "/a.pem", Key: dir + "/a-key.pem", CA: dir + "/ca.pem"}

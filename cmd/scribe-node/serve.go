@@ -201,13 +201,15 @@ func (p *process) run(life *lifecycle.Process) error {
 		"data_dir", p.config.Node.DataDir, "raft_addr", p.addrs.advertiseRaft, "version", version())
 	for first, failedOver := true, false; ; first = false {
 		stop, err := life.Close(p.superviseNode(first, failedOver))
-		if err == nil && stop.Wait > 0 {
-			err = p.runInterruptible(func(ctx context.Context) error { return backoff.Sleep(ctx, stop.Wait) })
-		}
-		if err == nil {
-			err = life.Reopen()
-		}
 		if err != nil {
+			return err
+		}
+		if stop.Wait > 0 {
+			if err := p.runInterruptible(func(ctx context.Context) error { return backoff.Sleep(ctx, stop.Wait) }); err != nil {
+				return err
+			}
+		}
+		if err := life.Reopen(); err != nil {
 			return err
 		}
 		p.announceMembership()

@@ -38,9 +38,10 @@ func newTestCA(t *testing.T) *testCA {
 	t.Helper()
 	o := &testCA{t: t, dir: t.TempDir()}
 	_, err := certs.NewAuthority(o.dir, "test", 1000*time.Hour, time.Now().Add(-100*time.Hour), false)
-	if err == nil {
-		o.ca, err = certs.OpenAuthority(o.dir, time.Now())
+	if err != nil {
+		t.Fatal(err)
 	}
+	o.ca, err = certs.OpenAuthority(o.dir, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,10 +26,10 @@ func witnessPolicy(c config.Config) (*witness.Policy, error) {
 		return nil, &config.Error{Source: "configuration", Key: "witness.policy_file", Problem: file + " " + err.Error()}
 	}
 	policy, err := witness.ParsePolicy(text)
-	if err == nil {
-		err = policy.Askable()
-	}
 	if err != nil {
+		return nil, policyConfigError(file, err)
+	}
+	if err := policy.Askable(); err != nil {
 		return nil, policyConfigError(file, err)
 	}
 	return policy, nil

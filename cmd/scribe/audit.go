@@ -167,7 +167,10 @@ func (ac *auditCmd) runAudit(ctx context.Context) error {
 	opts.NoticeRepair = ac.flags.follow > 0 && !opts.Confirm // Only its operator lets an auditor cosign again.
 	opts.Policy = func(note string, keys []string) error {
 		err := ac.env.known.checkNotRetired(note, keys)
-		if err == nil && policy != nil {
+		if err != nil {
+			return err
+		}
+		if policy != nil {
 			_, err = policy.Open(note, keys...)
 		}
 		return err

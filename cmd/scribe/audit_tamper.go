@@ -222,9 +222,10 @@ func (d *tamperDemo) forgeValue() (*audit.Forgery, string, error) {
 		if errors.Is(err, audit.ErrNothingToForge) {
 			continue
 		}
-		if err == nil {
-			err = os.WriteFile(name, b, 0o600)
+		if err != nil {
+			return f, name, err
 		}
+		err = os.WriteFile(name, b, 0o600)
 		return f, name, err
 	}
 	if d.key != nil {

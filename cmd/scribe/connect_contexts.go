@@ -154,11 +154,13 @@ func (cc *contextCmd) useContext(args []string) error {
 
 func (cc *contextCmd) removeContext(args []string) error {
 	file, err := cc.contexts.contextFile(args[0])
-	if err == nil && cc.contexts.isInUse(args[0]) {
-		err = cc.env.fs.Remove(cc.contexts.loginFile)
-	}
 	if err != nil {
 		return err
+	}
+	if cc.contexts.isInUse(args[0]) {
+		if err := cc.env.fs.Remove(cc.contexts.loginFile); err != nil {
+			return err
+		}
 	}
 	if err := cc.env.fs.Remove(file); errors.Is(err, fs.ErrNotExist) {
 		return unknownContextError(args[0])

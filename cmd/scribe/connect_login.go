@@ -245,11 +245,13 @@ func (cs *contextStore) warnIfOverridden(l savedLogin, description string) {
 
 // saveLogin writes a login to its file, and also to the login file if it is the context in use.
 func (cs *contextStore) saveLogin(l savedLogin) error {
-	err := cs.writeLogin(l, l.file)
-	if err == nil && l.file != cs.loginFile && cs.isInUse(l.Name) {
-		err = cs.writeLogin(l, cs.loginFile)
+	if err := cs.writeLogin(l, l.file); err != nil {
+		return err
 	}
-	return err
+	if l.file != cs.loginFile && cs.isInUse(l.Name) {
+		return cs.writeLogin(l, cs.loginFile)
+	}
+	return nil
 }
 
 // replaceKey replaces the access key old with key in the login and in each context, provided that

@@ -59,10 +59,10 @@ func newOfflineCLI(t *testing.T) (*vfs.Mem, *testCLI) {
 		}
 		p := n.Driver().Begin(&ledger.Command{Ops: []ledger.WriteOp{op}}, time.Time{})
 		for _, err, done := p.Outcome(); !done; _, err, done = p.Outcome() {
-			if err == nil {
-				err = n.Driver().Tick()
-			}
 			if err != nil {
+				t.Fatal(err)
+			}
+			if err := n.Driver().Tick(); err != nil {
 				t.Fatal(err)
 			}
 			settle()

@@ -28,11 +28,12 @@ type protectedServer struct {
 }
 
 func (g *protectedServer) apply(c access.Change, err error) error {
-	if err == nil {
-		g.seq++
-		g.table = g.table.With(c.Prefix, g.seq, c.Key, c.Value)
+	if err != nil {
+		return err
 	}
-	return err
+	g.seq++
+	g.table = g.table.With(c.Prefix, g.seq, c.Key, c.Value)
+	return nil
 }
 
 func (g *protectedServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {

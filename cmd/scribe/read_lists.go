@@ -207,11 +207,14 @@ func (pr *printer) printEntriesTo(out io.Writer, entries iter.Seq2[*client.Entry
 	listed, missing := uint64(0), missingValues(0)
 	for e, err := range entries {
 		var change balanceChange
-		if err == nil && changeOf != nil {
-			change, err = changeOf(e)
-		}
 		if err != nil {
 			return err
+		}
+		if changeOf != nil {
+			change, err = changeOf(e)
+			if err != nil {
+				return err
+			}
 		}
 		pr.noteSigned(e.Proven)
 		if header {

@@ -224,10 +224,11 @@ func (k *keyPlaces) destination() (backup.KeyOptions, error) {
 func (k *keyPlaces) opener(open keybackup.Opener) keybackup.Opener {
 	return func(url string) (objstore.Store, error) {
 		store, err := open(url)
-		if err == nil {
-			k.opened = append(k.opened, store)
+		if err != nil {
+			return store, err
 		}
-		return store, err
+		k.opened = append(k.opened, store)
+		return store, nil
 	}
 }
 
@@ -265,11 +266,14 @@ func openBackupKeys(ctx context.Context, url string, open keybackup.Opener) (*su
 		return nil, err
 	}
 	record, err := keybackup.ReadRecord(ctx, store)
-	if err == nil && record.Format != 0 {
-		store, err = open.Store(store, record.Place)
-	}
 	if err != nil {
 		return nil, err
+	}
+	if record.Format != 0 {
+		store, err = open.Store(store, record.Place)
+		if err != nil {
+			return nil, err
+		}
 	}
 	keys, err := subject.OpenCopy(ctx, store)
 	if err == nil && !keys.HasKeyring() {

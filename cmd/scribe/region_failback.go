@@ -47,11 +47,14 @@ func (f *fencedDialer) dial(addr string, former bool) (*client.Client, error) {
 		return nil, err
 	}
 	o, err := r.clientOptions(client.Options{Rounds: 3, AttemptTimeout: tailTimeout})
-	if err == nil && former && f.formerKey != "" {
-		o.Key, err = client.ReadKey(f.formerKey)
-	}
 	if err != nil {
 		return nil, err
+	}
+	if former && f.formerKey != "" {
+		o.Key, err = client.ReadKey(f.formerKey)
+		if err != nil {
+			return nil, err
+		}
 	}
 	named := slices.Clone(r.namedURLs())
 	for _, member := range f.named {

@@ -170,11 +170,14 @@ An expiry leaves newer values readable. To confirm that a person was erased, add
 	requiresErasure := cmd.Flags().Bool("require-erasure", false, "fail if the receipt is for an expiry")
 	return run.withClient(cmd, func(ctx context.Context, c *client.Client, args []string) error {
 		status, err := client.SubjectStatus{ID: args[0]}, trust.apply(env, exit, c)
-		if err == nil && !subject.isID {
-			status, err = c.DescribeSubject(ctx, subject.parse(args[0]))
-		}
 		if err != nil {
 			return err
+		}
+		if !subject.isID {
+			status, err = c.DescribeSubject(ctx, subject.parse(args[0]))
+			if err != nil {
+				return err
+			}
 		}
 		r, err := c.ErasureReceipt(ctx, status.ID)
 		if err != nil {

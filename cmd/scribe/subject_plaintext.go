@@ -91,10 +91,10 @@ func findClearIndexes(ctx context.Context, c *client.Client) (ids []uint32, _ er
 		"start": {string(index.DeclarationKey(0))}, "end": {string(index.DeclarationKey(math.MaxUint32))}}
 	var page struct{ Entries []client.Entry }
 	body, err := c.Document(ctx, "/v1/range?"+query.Encode())
-	if err == nil {
-		err = json.Unmarshal(body, &page)
-	}
 	if err != nil {
+		return nil, fmt.Errorf("listing the dropped indexes: %w", err)
+	}
+	if err := json.Unmarshal(body, &page); err != nil {
 		return nil, fmt.Errorf("listing the dropped indexes: %w", err)
 	}
 	for _, e := range page.Entries {

@@ -205,10 +205,11 @@ func (k knownLedgers) readAddresses() (list []knownAddress, err error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	if err == nil {
-		if err = json.Unmarshal([]byte(plaintext.Decode(b)), &list); err != nil {
-			err = fmt.Errorf("%s: %w; remove it", k.path(addressesFile), err)
-		}
+	if err != nil {
+		return list, err
+	}
+	if err = json.Unmarshal([]byte(plaintext.Decode(b)), &list); err != nil {
+		err = fmt.Errorf("%s: %w; remove it", k.path(addressesFile), err)
 	}
 	return list, err
 }

@@ -98,13 +98,13 @@ func (vc *verifyCmd) verifyLatest(ctx context.Context, c *client.Client, key str
 	case vc.flags.saveValue != "":
 		err = errors.New("cannot save the value: the key has no version")
 	}
-	if err == nil {
-		_, err = vc.trust.remember(ctx, c)
-	}
-	if err == nil {
-		err = vc.saveEvidence(ctx, c, e)
-	}
 	if err != nil {
+		return fmt.Errorf("%s: %w", humanize.Key(key), err)
+	}
+	if _, err := vc.trust.remember(ctx, c); err != nil {
+		return fmt.Errorf("%s: %w", humanize.Key(key), err)
+	}
+	if err := vc.saveEvidence(ctx, c, e); err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(key), err)
 	}
 	version, finding := versionJSON{JSONKey: humanize.KeyJSON(key)}, humanize.Key(key)+" has no version"

@@ -82,11 +82,13 @@ func (pc *putCmd) run(ctx context.Context, c *client.Client, args []string) (err
 		return err
 	}
 	r, err := c.Put(ctx, args[0], value, pc.opts)
-	if err == nil && pc.opts.Prove {
-		err = checkProven(r, pc.opts.IdempotencyKey)
-	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
+	}
+	if pc.opts.Prove {
+		if err := checkProven(r, pc.opts.IdempotencyKey); err != nil {
+			return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
+		}
 	}
 	return pc.out.printReceipt(args[0], r)
 }
@@ -155,11 +157,13 @@ func (dc *deleteCmd) run(ctx context.Context, c *client.Client, args []string) (
 		return err
 	}
 	r, err := c.Delete(ctx, args[0], dc.opts)
-	if err == nil && dc.opts.Prove {
-		err = checkProven(r, dc.opts.IdempotencyKey)
-	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
+	}
+	if dc.opts.Prove {
+		if err := checkProven(r, dc.opts.IdempotencyKey); err != nil {
+			return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
+		}
 	}
 	return dc.out.printReceipt(args[0], r)
 }

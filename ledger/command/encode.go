@@ -30,10 +30,10 @@ func EncodeIndexed(w *Write, found Lookups, t *index.Table) ([]byte, error) {
 // EncodeWithTotals is like EncodeIndexed, and also returns the totals of the rows.
 func EncodeWithTotals(w *Write, found Lookups, t *index.Table) ([]byte, Rows, error) {
 	size, err := w.validate()
-	if err == nil {
-		err = found.validate(w)
-	}
 	if err != nil {
+		return nil, Rows{}, err
+	}
+	if err := found.validate(w); err != nil {
 		return nil, Rows{}, err
 	}
 	kind := w.kind()

@@ -49,10 +49,10 @@ func (r *Reserved) validate(w *Write) error {
 // timestamp.
 func EncodeReserved(w *Write, r Reserved, t *index.Table) ([]byte, error) {
 	size, err := w.validate()
-	if err == nil {
-		err = r.validate(w)
-	}
 	if err != nil {
+		return nil, err
+	}
+	if err := r.validate(w); err != nil {
 		return nil, err
 	}
 	b, _, err := newWriteCommand(KindReserved, 2+len(r.Prefix)+8+size, t, w)

@@ -161,11 +161,14 @@ func (c *copier) readTarget(ctx context.Context, latest *Latest) (now Latest, et
 	if c.SegmentsOnly { // no pointer is written, and the segments may fill gaps in the target's state
 		return now, etag, err
 	}
-	if err == nil && now != *latest && now.Version >= latest.Version {
-		err = fmt.Errorf("%w: %s is at published version %d and %s is at %d; check that source and target are not swapped", ErrBehind,
+	if err != nil {
+		return now, etag, err
+	}
+	if now != *latest && now.Version >= latest.Version {
+		return now, etag, fmt.Errorf("%w: %s is at published version %d and %s is at %d; check that source and target are not swapped", ErrBehind,
 			c.to.Name(), now.Version, c.from.Name(), latest.Version)
 	}
-	return now, etag, err
+	return now, etag, nil
 }
 
 // copyObjects copies all immutable objects.

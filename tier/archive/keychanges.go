@@ -23,10 +23,11 @@ const (
 // change notes.
 func WithKeyChanges(s *manifest.State, notes []string) (*manifest.State, error) {
 	out, err := s.WithSetting(keyChangesSetting, strings.Join(notes[max(0, len(notes)-maxKeyChanges):], keyChangeSeparator))
-	if err == nil {
-		out.Version = s.Version
+	if err != nil {
+		return out, err
 	}
-	return out, err
+	out.Version = s.Version
+	return out, nil
 }
 
 // cutKeyChanges moves the notes out of a state that was read.

@@ -126,11 +126,13 @@ func (w *publisher) tryPublish(ctx context.Context) error {
 	if errors.Is(err, ErrNothingPublished) {
 		now, err = Latest{}, nil
 	}
-	if err == nil && now.Version > 0 {
-		err = w.checkExtends(ctx, &now)
-	}
 	if err != nil {
 		return err
+	}
+	if now.Version > 0 {
+		if err := w.checkExtends(ctx, &now); err != nil {
+			return err
+		}
 	}
 	fresh := now.Manifest != w.latest.Manifest
 	if fresh || w.isMissing(ctx, w.latest.Manifest) || w.isMissing(ctx, objstore.CheckpointNameAt(w.treeSize())) {

@@ -43,9 +43,10 @@ func Read(ctx context.Context, s objstore.Store) (*Published, error) {
 // ReadVersion is like Read but reads the state that latest references.
 func ReadVersion(ctx context.Context, s objstore.Store, latest Latest) (*Published, error) {
 	p, err := ReadWithoutWindow(ctx, s, latest)
-	if err == nil {
-		p.State.Idempotency, err = p.Window.Read(ctx, s)
+	if err != nil {
+		return nil, err
 	}
+	p.State.Idempotency, err = p.Window.Read(ctx, s)
 	if err != nil {
 		return nil, err
 	}

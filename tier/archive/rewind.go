@@ -73,11 +73,14 @@ func Rewind(ctx context.Context, s objstore.Store, h History) error {
 			now, err = h.rewindLatest(ctx, s, now, etag)
 		}
 	}
-	if err == nil {
-		err = h.deleteContradictions(ctx, s, now.TreeSize)
-	}
-	if err != nil || now.Version == 0 {
+	if err != nil {
 		return err
+	}
+	if err := h.deleteContradictions(ctx, s, now.TreeSize); err != nil {
+		return err
+	}
+	if now.Version == 0 {
+		return nil
 	}
 	p, err := ReadVersion(ctx, s, now)
 	if err != nil {
@@ -111,9 +114,10 @@ func (h *History) rewindLatest(ctx context.Context, s objstore.Store, now Latest
 			p.Owner = Owner{Cluster: h.Cluster, Since: p.Version}
 		}
 		b, err := p.encode()
-		if err == nil {
-			_, err = s.Replace(ctx, objstore.LatestName, objstore.BytesBody(b), etag, objstore.PutOptions{})
+		if err != nil {
+			return p, err
 		}
+		_, err = s.Replace(ctx, objstore.LatestName, objstore.BytesBody(b), etag, objstore.PutOptions{})
 		return p, err
 	}
 	return Latest{}, s.Delete(ctx, objstore.LatestName)
@@ -130,9 +134,10 @@ func (h *History) continuedPublication(ctx context.Context, s objstore.Store, le
 		return Latest{}, &ConflictError{Store: s.Name(), Object: name, Size: parsed.TreeSize}
 	}
 	var b []byte
-	if err == nil {
-		b, err = readObject(ctx, s, name, maxManifestBytes)
+	if err != nil {
+		return Latest{}, err
 	}
+	b, err = readObject(ctx, s, name, maxManifestBytes)
 	if err != nil {
 		return Latest{}, err
 	}

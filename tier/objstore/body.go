@@ -40,11 +40,11 @@ func BytesBody(data []byte) Body {
 func NewBody(r io.ReaderAt, size int64) (Body, error) {
 	h, x := sha256.New(), xxhash.New()
 	n, err := io.Copy(io.MultiWriter(h, x), io.NewSectionReader(r, 0, size))
-	if err == nil && n != size {
-		err = io.ErrUnexpectedEOF
-	}
 	if err != nil {
 		return Body{}, fmt.Errorf("hash a body of %d bytes: %w", size, err)
+	}
+	if n != size {
+		return Body{}, fmt.Errorf("hash a body of %d bytes: %w", size, io.ErrUnexpectedEOF)
 	}
 	sha := [sha256.Size]byte(h.Sum(nil))
 	return Body{Bytes: r, Size: size, SHA256: sha, sum: x.Sum64(), sumOf: sha}, nil

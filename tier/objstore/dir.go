@@ -196,10 +196,10 @@ func (d *Dir) Head(ctx context.Context, key string) (Object, error) {
 		return Object{}, d.wrapError("head", key, err)
 	}
 	f, o, err := d.openObject(key)
-	if err == nil {
-		err = f.Close()
-	}
 	if err != nil {
+		return Object{}, d.wrapError("head", key, err)
+	}
+	if err := f.Close(); err != nil {
 		return Object{}, d.wrapError("head", key, err)
 	}
 	return o, nil

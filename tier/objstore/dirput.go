@@ -107,11 +107,10 @@ func (d *Dir) checkAbsent(name string) error {
 
 // Sync implements Syncer.
 func (d *Dir) Sync(ctx context.Context, key string) error {
-	err := errors.Join(CheckKey(key), ctx.Err())
-	if err == nil {
-		err = vfs.SyncName(d.fs, d.keyPath(key))
+	if err := errors.Join(CheckKey(key), ctx.Err()); err != nil {
+		return d.wrapError("sync", key, err)
 	}
-	if err != nil {
+	if err := vfs.SyncName(d.fs, d.keyPath(key)); err != nil {
 		return d.wrapError("sync", key, err)
 	}
 	return nil
@@ -201,14 +200,14 @@ func writeBody(ctx context.Context, f vfs.File, body Body, t trailer) error {
 	h := sha256.New()
 	off := int64(0)
 	for p, err := range body.Chunks(make([]byte, min(dirBuffer, body.Size)), 0, body.Size) {
-		if err == nil {
-			err = ctx.Err()
-		}
-		if err == nil {
-			h.Write(p)
-			_, err = f.WriteAt(p, off)
-		}
 		if err != nil {
+			return err
+		}
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		h.Write(p)
+		if _, err := f.WriteAt(p, off); err != nil {
 			return err
 		}
 		off += int64(len(p))

@@ -79,10 +79,11 @@ func TestStoresMatchModel(t *testing.T) {
 				}
 				each(t, "put "+key, want, func(i int, s objstore.Store) error {
 					o, err := s.Put(t.Context(), key, body, objstore.PutOptions{Metadata: metaOf(meta)})
-					if err == nil {
-						etags[i][key] = o.ETag
+					if err != nil {
+						return err
 					}
-					return err
+					etags[i][key] = o.ETag
+					return nil
 				})
 			},
 			"replace": func(t *rapid.T) {
@@ -102,13 +103,14 @@ func TestStoresMatchModel(t *testing.T) {
 						etag = etags[i][key]
 					}
 					o, err := s.Replace(t.Context(), key, objstore.BytesBody([]byte(text)), etag, objstore.PutOptions{Metadata: metaOf("r")})
-					if err == nil {
-						if o.ETag == etags[i][key] && old.data != text {
-							t.Fatalf("%s: the ETag %s did not change", s.Name(), o.ETag)
-						}
-						etags[i][key] = o.ETag
+					if err != nil {
+						return err
 					}
-					return err
+					if o.ETag == etags[i][key] && old.data != text {
+						t.Fatalf("%s: the ETag %s did not change", s.Name(), o.ETag)
+					}
+					etags[i][key] = o.ETag
+					return nil
 				})
 			},
 			"delete": func(t *rapid.T) {

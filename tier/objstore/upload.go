@@ -112,10 +112,10 @@ func (u *Uploader) putAndVerify(ctx context.Context, f SegmentFile, body Body, n
 		if errors.Is(err, ErrExists) || (instead != "" && errors.Is(err, ErrChanged)) {
 			other, err = u.inspectExisting(ctx, f, body, &o)
 		}
-		if err == nil {
-			err = u.readBack(ctx, &o)
+		if err != nil {
+			return err
 		}
-		return err
+		return u.readBack(ctx, &o)
 	})
 	if err != nil || !other {
 		return o, made, err

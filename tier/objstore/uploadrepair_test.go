@@ -157,14 +157,14 @@ func TestUploadReplacesCorruptInDir(t *testing.T) {
 func flipByte(t *testing.T, disk vfs.FS, name string, at int64) {
 	t.Helper()
 	b, err := vfs.ReadFile(disk, name, 1<<30)
-	if err == nil {
-		b[at] ^= 1
-		err = vfs.WriteFileAtomic(disk, "store", "x", b)
-	}
-	if err == nil {
-		err = disk.Rename("store/x", name)
-	}
 	if err != nil {
+		t.Fatal(err)
+	}
+	b[at] ^= 1
+	if err := vfs.WriteFileAtomic(disk, "store", "x", b); err != nil {
+		t.Fatal(err)
+	}
+	if err := disk.Rename("store/x", name); err != nil {
 		t.Fatal(err)
 	}
 }

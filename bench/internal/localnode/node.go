@@ -94,8 +94,11 @@ func readBody(resp *http.Response, err error) ([]byte, error) {
 	}
 	defer resp.Body.Close()
 	b, err := io.ReadAll(resp.Body)
-	if err == nil && resp.StatusCode/100 != 2 {
-		err = fmt.Errorf("%s: %s: %s", resp.Request.URL, resp.Status, b)
+	if err != nil {
+		return b, err
 	}
-	return b, err
+	if resp.StatusCode/100 != 2 {
+		return b, fmt.Errorf("%s: %s: %s", resp.Request.URL, resp.Status, b)
+	}
+	return b, nil
 }

@@ -74,10 +74,13 @@ const (
 func MemoryMiB(pid int, field string) (float64, error) {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	kib, ok := ParseFields(string(status))[field]
-	if err == nil && !ok {
-		err = fmt.Errorf("the status of process %d has no %s", pid, field)
+	if err != nil {
+		return kib / 1024, err
 	}
-	return kib / 1024, err
+	if !ok {
+		return kib / 1024, fmt.Errorf("the status of process %d has no %s", pid, field)
+	}
+	return kib / 1024, nil
 }
 
 // WatchMemory samples the MemoryMiB of this process until peak is called, which returns the largest

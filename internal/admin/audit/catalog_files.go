@@ -209,9 +209,10 @@ func (c *catalog) writeTable(t *catalogTable, fill tableFiller) error {
 		return err
 	}
 	info, err := w.Finish()
-	if err == nil {
-		t.Table, err = c.openTable(t.file, int64(info.Bytes))
+	if err != nil {
+		return err
 	}
+	t.Table, err = c.openTable(t.file, int64(info.Bytes))
 	return err
 }
 

@@ -153,10 +153,11 @@ func (d *Directory) cachedTable(ctx context.Context, seq uint64) (*sstable.Table
 	}
 	d.files = append(d.files, file)
 	t, err := sstable.Open(src, sstable.Options{ResidentBytes: -1})
-	if err == nil {
-		d.tables[g.FirstSeq] = t
+	if err != nil {
+		return t, err
 	}
-	return t, err
+	d.tables[g.FirstSeq] = t
+	return t, nil
 }
 
 // readTile builds a tile from the parts of the ledger tree that segments store: the leaves and the
@@ -167,10 +168,10 @@ func (d *Directory) readTile(ctx context.Context, tile merkle.Tile) ([]merkle.Ha
 	if tile.Level == 0 {
 		for i := range out {
 			t, err := d.cachedTable(ctx, first+uint64(i))
-			if err == nil {
-				err = t.Leaves(first+uint64(i), out[i:i+1])
-			}
 			if err != nil {
+				return nil, err
+			}
+			if err := t.Leaves(first+uint64(i), out[i:i+1]); err != nil {
 				return nil, err
 			}
 		}

@@ -209,11 +209,11 @@ func (s *feedAudit) checkRecords(ctx context.Context, group []segmentRecord) err
 		return err
 	}
 	f, err := newForest(spans)
-	if err == nil {
-		f.computeFilters(map[span]bool{all: group[0].filter != nil})
-		err = mergeStreams(ctx, l.openStreams(all), all, f, func(uint64, *merkle.Hash) error { return nil })
-	}
 	if err != nil {
+		return err
+	}
+	f.computeFilters(map[span]bool{all: group[0].filter != nil})
+	if err := mergeStreams(ctx, l.openStreams(all), all, f, func(uint64, *merkle.Hash) error { return nil }); err != nil {
 		return err
 	}
 	roots := f.completeRoots()

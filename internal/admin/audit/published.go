@@ -62,10 +62,13 @@ func (c *tileCheck) compareLeafTiles(ctx context.Context, first, size uint64, ru
 
 func (c *tileCheck) compareTile(ctx context.Context, tile merkle.Tile, want []merkle.Hash) error {
 	got, err := c.bucket.readTile(ctx, tile)
-	if err == nil && !slices.Equal(got, want) {
-		err = corruptionf(objstore.TileName(tile), "the tile's hashes do not match the entries")
+	if err != nil {
+		return err
 	}
-	return err
+	if !slices.Equal(got, want) {
+		return corruptionf(objstore.TileName(tile), "the tile's hashes do not match the entries")
+	}
+	return nil
 }
 
 // verifyUpperTiles checks the tiles added between tree sizes from and size. Each must hash to its

@@ -42,14 +42,15 @@ func (s *copyAudit) auditAndCatalog(ctx context.Context, g Segment, spans []span
 func (s *copyAudit) auditSegment(ctx context.Context, g Segment, spans []span, keep func(*sstable.Entry)) error {
 	src, file, err := s.copy.Open(ctx, g)
 	var t *sstable.Table
-	if err == nil {
-		defer file.Close()
-		t, err = sstable.Open(src, sstable.Options{ResidentBytes: -1, Cache: sstable.NewBlockCache(cacheBytes)})
-	}
-	if err == nil {
-		err = checkSegmentRange(t, g)
-	}
 	if err != nil {
+		return err
+	}
+	defer file.Close()
+	t, err = sstable.Open(src, sstable.Options{ResidentBytes: -1, Cache: sstable.NewBlockCache(cacheBytes)})
+	if err != nil {
+		return err
+	}
+	if err := checkSegmentRange(t, g); err != nil {
 		return err
 	}
 	f, err := s.newForest(spans)
@@ -87,10 +88,11 @@ const cacheBytes = 16 << 20
 // newForest returns a forest that also computes the wanted key filters.
 func (s *copyAudit) newForest(spans []span) (*forest, error) {
 	f, err := newForest(spans)
-	if err == nil {
-		f.computeFilters(s.filtered)
+	if err != nil {
+		return f, err
 	}
-	return f, err
+	f.computeFilters(s.filtered)
+	return f, nil
 }
 
 // verifySegment verifies the entries read from a segment against the signed ledger.

@@ -79,10 +79,11 @@ func (p *treeCursor) jumpTo(ctx context.Context, size uint64) error {
 		return err
 	}
 	f, err := frontierOf(size, p.to.Size, root, proof)
-	if err == nil {
-		p.frontier, p.provenSize = *f, size
+	if err != nil {
+		return err
 	}
-	return err
+	p.frontier, p.provenSize = *f, size
+	return nil
 }
 
 // isSignedLeaf reports whether leaf is provably the signed leaf of entry seq.
@@ -120,8 +121,11 @@ func frontierOf(from, to uint64, root merkle.Hash, proof []merkle.Hash) (*tlog.F
 		b = append(b, h[:]...)
 	}
 	f, err := tlog.UnmarshalFrontier(b)
-	if err == nil && f.Root() != root {
-		err = errProof
+	if err != nil {
+		return f, err
 	}
-	return f, err
+	if f.Root() != root {
+		return f, errProof
+	}
+	return f, nil
 }

@@ -37,13 +37,13 @@ func TestWhoMayBackUp(t *testing.T) {
 			c.from.LedgerID = "l"
 			own := func(takeOver bool) error {
 				claim, err := readClaim(t.Context(), store, takeOver)
-				if err == nil {
-					err = claim.decide(&c.from, takeOver)
+				if err != nil {
+					return err
 				}
-				if err == nil {
-					err = claim.write(t.Context())
+				if err := claim.decide(&c.from, takeOver); err != nil {
+					return err
 				}
-				return err
+				return claim.write(t.Context())
 			}
 			if err := own(false); c.isAllowed && err != nil || !c.isAllowed && !errors.As(err, new(*HistoryError)) {
 				t.Errorf("without a takeover: %v", err)

@@ -202,10 +202,11 @@ func (t *backupRun) verifyObject(ctx context.Context, g *manifest.Segment) error
 	}
 	defer scratch.Close()
 	o, err := downloadSegment(ctx, scratch, t.store, objectName(g), g)
-	if err == nil {
-		t.objects[o.Name] = o
+	if err != nil {
+		return err
 	}
-	return err
+	t.objects[o.Name] = o
+	return nil
 }
 
 // downloadSegment copies a segment's object to a file, verifies it, and returns a description

@@ -34,7 +34,10 @@ func (s *Snapshot) sendKeys(ctx context.Context, out *sender, flush func() error
 		return errors.Join(out.writeFile(errorFile, reason), out.writeFile(errorFile, reason))
 	}
 	isWhole, err := sendObjects(ctx, out, flush, has, s.keyObjects)
-	if err == nil && !isWhole {
+	if err != nil {
+		return err
+	}
+	if !isWhole {
 		_, err = sendObjects(ctx, out, flush, has, s.keys.NeededExcept)
 	}
 	return err

@@ -121,31 +121,36 @@ func (s *Snapshot) SendFor(ctx context.Context, w io.Writer, flush func() error,
 	info.HasKeys = r.SubjectKeys && keybackup.HasSubjects(s.state)
 	id, err := json.Marshal(info)
 	var parts [][]byte
-	if err == nil && r.SplitWindow && s.canSplit {
-		state.Idempotency, parts, err = archive.SplitWindow(state.Idempotency)
-	}
 	if err != nil {
 		return err
+	}
+	if r.SplitWindow && s.canSplit {
+		state.Idempotency, parts, err = archive.SplitWindow(state.Idempotency)
+		if err != nil {
+			return err
+		}
 	}
 	out := newSender(w)
 	// A tar.Writer keeps its first error and writes nothing after it.
 	err = cmp.Or(out.writeFile(identityFile, id), out.writeFile(checkpointFile, []byte(s.checkpoint)), out.writeFile(manifestFile, state.Encode()))
-	if err == nil {
-		err = s.sendHashes(out, nodesFile, 1, 0)
-	}
-	if err == nil {
-		err = s.sendHashes(out, leavesFile, 0, min(r.Entries, s.state.TreeSize)/merkle.TileWidth)
-	}
-	if err == nil && info.HasKeys {
-		err = s.sendKeys(ctx, out, flush, r)
-	}
-	if err == nil {
-		err = sendWindow(out, parts, have)
-	}
-	if err == nil {
-		err = s.sendSegments(ctx, out, have)
-	}
 	if err != nil {
+		return err
+	}
+	if err := s.sendHashes(out, nodesFile, 1, 0); err != nil {
+		return err
+	}
+	if err := s.sendHashes(out, leavesFile, 0, min(r.Entries, s.state.TreeSize)/merkle.TileWidth); err != nil {
+		return err
+	}
+	if info.HasKeys {
+		if err := s.sendKeys(ctx, out, flush, r); err != nil {
+			return err
+		}
+	}
+	if err := sendWindow(out, parts, have); err != nil {
+		return err
+	}
+	if err := s.sendSegments(ctx, out, have); err != nil {
 		return err
 	}
 	// Earlier clients do not confirm a backup, so a whole snapshot is the best evidence of one.

@@ -290,11 +290,15 @@ func (t *backupRun) acceptSnapshot(in receiver, leaves spoolFile, from *sourceIn
 			t.publishedSize(), p.State.TreeSize)}}
 	}
 	hashes, err := in.readTree(leaves, t.publishedSize(), p.State.TreeSize)
-	if err == nil {
-		p.Tree, err = hashes, hashes.verifyCheckpoint(p.Checkpoint)
-	}
-	if err != nil || t.publishedSize() == 0 {
+	if err != nil {
 		return p, err
+	}
+	p.Tree, err = hashes, hashes.verifyCheckpoint(p.Checkpoint)
+	if err != nil {
+		return p, err
+	}
+	if t.publishedSize() == 0 {
+		return p, nil
 	}
 	root, err := hashes.RootAt(t.publishedSize())
 	if was := t.before.Checkpoint; err == nil && root != was.Root {

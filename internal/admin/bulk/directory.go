@@ -35,10 +35,11 @@ func ExportDirectory(ctx context.Context, c *client.Client, dir string, o Export
 			}
 			return nil
 		}
-		if err == nil {
-			written++
+		if err != nil {
+			return err
 		}
-		return err
+		written++
+		return nil
 	})
 	if hasSubjects {
 		o.notef("%s; an export to a file keeps them", datafile.SubjectsOmitted)

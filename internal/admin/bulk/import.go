@@ -188,13 +188,16 @@ func (m *importer) writeMissing(ctx context.Context) error {
 		waiting = append(waiting, it)
 		return w.Write(ctx, it.batchOp())
 	})
-	if err == nil {
-		err = w.Flush(ctx)
+	if err != nil {
+		return err
 	}
-	if err == nil && refusal != nil {
-		err = fmt.Errorf("the ledger rejected %d records; the last error was: %w", m.result.Refused, refusal)
+	if err := w.Flush(ctx); err != nil {
+		return err
 	}
-	return err
+	if refusal != nil {
+		return fmt.Errorf("the ledger rejected %d records; the last error was: %w", m.result.Refused, refusal)
+	}
+	return nil
 }
 
 // handleRejection counts a write that was not applied. It is not a failure if another run made the

@@ -61,10 +61,11 @@ type Integer struct{ Int *big.Int }
 // Set parses a decimal integer of at most 128 bits.
 func (v *Integer) Set(text string) error {
 	n, err := integer.Parse([]byte(text))
-	if err == nil {
-		v.Int = n.Big()
+	if err != nil {
+		return err
 	}
-	return err
+	v.Int = n.Big()
+	return nil
 }
 
 func (v *Integer) String() string {

@@ -48,9 +48,10 @@ func (s *Survey) Do(ctx context.Context, p *Plan, report func(line string)) erro
 	for _, id := range p.Demote {
 		if err := r.retryUntil(ctx, fmt.Sprintf("node %d is a learner", id), func() error {
 			err := r.transferLeadership(ctx) // there may have been an election
-			if err == nil {
-				_, err = s.client.Demote(ctx, id)
+			if err != nil {
+				return err
 			}
+			_, err = s.client.Demote(ctx, id)
 			return err
 		}); err != nil {
 			return err

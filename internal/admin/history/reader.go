@@ -109,10 +109,10 @@ func (r *Reader) handleEntry(ctx context.Context, e *client.Entry, handle func(R
 		return fmt.Errorf("the checkpoint of %d entries ends inside the batch of entry %d; try again", r.Checkpoint.Size, e.Seq)
 	}
 	row, err := entryRow(e, !r.SubjectValues)
-	if err == nil {
-		err = r.handleErasures(ctx, e.Seq, handle)
-	}
 	if err != nil {
+		return err
+	}
+	if err := r.handleErasures(ctx, e.Seq, handle); err != nil {
 		return err
 	}
 	return r.handleRow(row, handle)

@@ -153,10 +153,10 @@ func (in *inspection) listVersions(t *sstable.Table) error {
 	it := t.Versions([]byte(in.Key), math.MaxUint64, true)
 	for it.Next() {
 		ordinal, err := t.Ordinal(it.Entry().Seq)
-		if err == nil {
-			err = in.showEntry(ordinal, it.Entry())
-		}
 		if err != nil {
+			return in.reportIfCorrupt(err)
+		}
+		if err := in.showEntry(ordinal, it.Entry()); err != nil {
 			return in.reportIfCorrupt(err)
 		}
 	}

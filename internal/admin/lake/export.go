@@ -64,7 +64,10 @@ func Export(ctx context.Context, c *client.Client, store objstore.Store, o Optio
 	x.result = Result{TreeSize: reader.Checkpoint.Size, Verified: x.state.Verified}
 	defer x.discardFile()
 	err = reader.ForEach(ctx, func(row history.Row) error { return x.addRow(ctx, row) })
-	if err == nil && x.file != nil {
+	if err != nil {
+		return x.result, err
+	}
+	if x.file != nil {
 		err = x.publishFile(ctx)
 	}
 	return x.result, err

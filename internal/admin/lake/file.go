@@ -67,10 +67,10 @@ func (f *fileWriter) encodeRows() error {
 // finish writes the footer, and returns the file. It is valid until f.out is closed.
 func (f *fileWriter) finish(s *state) (objstore.Body, error) {
 	text, err := json.Marshal(s)
-	if err == nil {
-		err = f.encodeRows()
-	}
 	if err != nil {
+		return objstore.Body{}, err
+	}
+	if err := f.encodeRows(); err != nil {
 		return objstore.Body{}, err
 	}
 	f.encoder.SetKeyValueMetadata(stateKey, string(text))
@@ -100,8 +100,9 @@ func (f *fileWriter) dropColumnIndexes() error {
 		}
 	}
 	footer, err := thrift.Marshal(new(thrift.CompactProtocol), metadata)
-	if err == nil {
-		_, err = f.out.Write(append(binary.LittleEndian.AppendUint32(footer, uint32(len(footer))), "PAR1"...))
+	if err != nil {
+		return err
 	}
+	_, err = f.out.Write(append(binary.LittleEndian.AppendUint32(footer, uint32(len(footer))), "PAR1"...))
 	return err
 }

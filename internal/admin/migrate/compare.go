@@ -180,10 +180,13 @@ func (c *comparison) compareState(ctx context.Context, revision int64, want stat
 	if c.previous != nil {
 		got, err = c.dest.state(ctx, c.previous.seq)
 	}
-	if err == nil && got != want {
-		err = fmt.Errorf("%w (live keys: %d in the source, %d in the ledger)", differenceError(revision), want.keys, got.keys)
+	if err != nil {
+		return err
 	}
-	return err
+	if got != want {
+		return fmt.Errorf("%w (live keys: %d in the source, %d in the ledger)", differenceError(revision), want.keys, got.keys)
+	}
+	return nil
 }
 
 func differenceError(revision int64) error {

@@ -164,11 +164,13 @@ func (d destination) foreignWriteError(e *client.Entry) error {
 func (d destination) liveKeys(ctx context.Context, seq uint64) iter.Seq2[*change, error] {
 	return sequence(func(emit func(*change) error) error {
 		for e, err := range d.c.Range(ctx, client.RangeOptions{Prefix: d.keys, AsOfSeq: &seq}) {
-			if err == nil && !d.isReserved(e.Key) {
-				err = emit(&change{key: e.Key[len(d.prefix):], value: e.Value})
-			}
 			if err != nil {
 				return err
+			}
+			if !d.isReserved(e.Key) {
+				if err := emit(&change{key: e.Key[len(d.prefix):], value: e.Value}); err != nil {
+					return err
+				}
 			}
 		}
 		return nil

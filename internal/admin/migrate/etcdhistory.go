@@ -61,10 +61,11 @@ func (e *etcd) replayState(ctx context.Context, revision, from int64, g *grouper
 			return nil
 		}
 		b, err := json.Marshal(kv)
-		if err == nil {
-			index = append(index, location{kv.ModRevision, state.Size(), int64(len(b))})
-			_, err = state.Write(b)
+		if err != nil {
+			return err
 		}
+		index = append(index, location{kv.ModRevision, state.Size(), int64(len(b))})
+		_, err = state.Write(b)
 		return err
 	}); err != nil {
 		return err

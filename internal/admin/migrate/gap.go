@@ -33,10 +33,10 @@ func bridgeGap(gap transaction, ledger, source iter.Seq2[*change, error]) iter.S
 			return ledgerErr
 		}
 		for want, err := range source {
-			if err == nil {
-				err = deleteBefore(want)
-			}
 			if err != nil {
+				return err
+			}
+			if err := deleteBefore(want); err != nil {
 				return err
 			}
 			if have != nil && have.key == want.key {

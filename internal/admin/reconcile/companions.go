@@ -95,10 +95,11 @@ scan:
 		}
 	}
 	set, err := t.readCompanions(ctx, end, count)
-	if err == nil {
-		t.companions.put(version.Seq, end, set)
+	if err != nil {
+		return set, err
 	}
-	return set, err
+	t.companions.put(version.Seq, end, set)
+	return set, nil
 }
 
 // readCompanions reads count companions, starting at seq, and returns those that belong to

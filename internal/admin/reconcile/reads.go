@@ -127,10 +127,10 @@ func (p *pass) scanReads(ctx context.Context) error {
 		return nil
 	}
 	for e, err := range p.client.Entries(ctx, client.EntriesOptions{From: s.scanned, KeysOnly: true}) {
-		if err == nil {
-			err = p.noteErasure(ctx, e)
-		}
 		if err != nil {
+			return err
+		}
+		if err := p.noteErasure(ctx, e); err != nil {
 			return err
 		}
 		isWrite := e.Op == client.OpPut || (e.Op == client.OpDelete && e.Principal != system.FilterPrincipal)

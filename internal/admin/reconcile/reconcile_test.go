@@ -82,10 +82,11 @@ func (f *fork) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 	}
 	resp, err := http.DefaultTransport.RoundTrip(r)
-	if err == nil {
-		resp.Body = countedBody{resp.Body, &f.received}
+	if err != nil {
+		return resp, err
 	}
-	return resp, err
+	resp.Body = countedBody{resp.Body, &f.received}
+	return resp, nil
 }
 
 func newFork(t *testing.T, common, lost, since string) *fork {

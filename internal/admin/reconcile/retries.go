@@ -96,12 +96,13 @@ type keyList struct {
 
 func (f *retryFinder) fetchKeys(ctx context.Context, query string) (list keyList, writes []*manifest.KeyedWrite, err error) {
 	b, err := f.tail.client.Document(ctx, "/v1/admin/reconcile?"+query)
-	if err == nil {
-		err = json.Unmarshal(b, &list)
+	if err != nil {
+		return list, writes, err
 	}
-	if err == nil {
-		writes, err = manifest.ParseKeyedWrites(list.Writes)
+	if err := json.Unmarshal(b, &list); err != nil {
+		return list, writes, err
 	}
+	writes, err = manifest.ParseKeyedWrites(list.Writes)
 	return list, writes, err
 }
 

@@ -91,10 +91,11 @@ func NewValue[C comparable, T any](initial C, read func() (C, error), parse func
 	v := &Value[C, T]{}
 	v.watcher = Watcher[C]{Read: read, Report: report, Install: func(contents C) error {
 		parsed, err := parse(contents)
-		if err == nil {
-			v.current.Store(&parsed)
+		if err != nil {
+			return err
 		}
-		return err
+		v.current.Store(&parsed)
+		return nil
 	}}
 	v.polled.Store(new(time.Now()))
 	return v, v.watcher.Start(initial)

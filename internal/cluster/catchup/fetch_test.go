@@ -184,9 +184,10 @@ func TestRebuildingFetches(t *testing.T) {
 		func(name string) error { return victim.mem.Remove(name) },
 		func(name string) error {
 			f, err := victim.mem.OpenRW(name)
-			if err == nil {
-				_, err = f.WriteAt([]byte("damage"), 2_000)
+			if err != nil {
+				return err
 			}
+			_, err = f.WriteAt([]byte("damage"), 2_000)
 			return err
 		},
 	} {

@@ -85,10 +85,10 @@ func (m *copyMember) others() (ids []uint64) {
 func (m *copyMember) corruptFile(segment string) {
 	m.net.t.Helper()
 	f, err := m.mem.OpenRW("data/segments/" + segment + ".seg")
-	if err == nil {
-		_, err = f.WriteAt([]byte{0xee, 0xee, 0xee}, 100)
-	}
 	if err != nil {
+		m.net.t.Fatal(err)
+	}
+	if _, err := f.WriteAt([]byte{0xee, 0xee, 0xee}, 100); err != nil {
 		m.net.t.Fatal(err)
 	}
 }

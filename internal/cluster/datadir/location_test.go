@@ -20,11 +20,11 @@ func TestCopyOfMovingMember(t *testing.T) {
 			Location: LocationOptions{ClusterName: "name", Host: host, InstanceAt: func(addr string) uint64 {
 				return map[string]uint64{running + ":1": 7}[addr]
 			}}}}
-		err := k.check(id)
-		if err == nil {
-			k.begin(id, isNew)
+		if err := k.check(id); err != nil {
+			return err
 		}
-		return err
+		k.begin(id, isNew)
+		return nil
 	}
 	if err := errors.Join(start("old", "", true), start("new", "", false), start("new", "", false)); err != nil {
 		t.Fatal(err)

@@ -102,11 +102,13 @@ func (d *dirOpener) initDirectory() (*identity.Record, error) {
 	if err == nil && d.opts.Join == nil && d.opts.Restore == nil {
 		setOrigin(id, d.opts.Origin)
 	}
-	if err == nil && d.opts.Restore != nil {
-		err = d.writeRestoredState(id)
-	}
 	if err != nil {
 		return nil, err
+	}
+	if d.opts.Restore != nil {
+		if err := d.writeRestoredState(id); err != nil {
+			return nil, err
+		}
 	}
 	owner, err := id.LogOwner()
 	if err != nil {

@@ -100,10 +100,10 @@ func (s sockets) sendBeacon(beacon []byte, r route, port uint16) error {
 	}
 	if r.to.IsMulticast() {
 		raw, err := conn.SyscallConn()
-		if err == nil {
-			err = controlFD(raw, r.joinGroup)
-		}
 		if err != nil {
+			return err
+		}
+		if err := controlFD(raw, r.joinGroup); err != nil {
 			return err
 		}
 	}

@@ -292,10 +292,11 @@ func (a *Agent) amendIdentity(edit func(*identity.Record)) error {
 			id.Format = max(id.Format, identity.FormatOf(identity.LevelRestoreFence))
 		}
 	})
-	if err == nil {
-		next := *a.id.Load()
-		edit(&next)
-		a.id.Store(&next)
+	if err != nil {
+		return err
 	}
-	return err
+	next := *a.id.Load()
+	edit(&next)
+	a.id.Store(&next)
+	return nil
 }

@@ -107,11 +107,14 @@ func CheckNew(fsys vfs.FS, dir string) error {
 		}
 	}
 	remains, err := FindRemains(fsys, dir)
-	if err == nil && remains.Found != "" {
-		err = &RefusedError{Dir: dir, Reason: fmt.Sprintf("the directory holds %s but no %s file; restore that file, or use an empty directory",
+	if err != nil {
+		return err
+	}
+	if remains.Found != "" {
+		return &RefusedError{Dir: dir, Reason: fmt.Sprintf("the directory holds %s but no %s file; restore that file, or use an empty directory",
 			remains.Found, FileName)}
 	}
-	return err
+	return nil
 }
 
 // ClusterOf returns the ID of the directory's cluster, or "" if the directory may be used for a new

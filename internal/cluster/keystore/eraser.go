@@ -141,10 +141,11 @@ func (e *eraser) sweep(ctx context.Context) error {
 		e.host.Logger.Warn("another copy of this ledger ordered erasures while it owned the key store; their keys are intact, "+
 			"and this ledger does not erase them unless you repeat the erasures", "subjects", r.Withdrawn)
 	}
-	if err == nil {
-		e.sweptTerm, e.sweptAt, e.sweptAsOwner = term, e.host.Now(), isOwner
+	if err != nil {
+		return err
 	}
-	return err
+	e.sweptTerm, e.sweptAt, e.sweptAsOwner = term, e.host.Now(), isOwner
+	return nil
 }
 
 // search looks for missing keys once in each term, and then periodically. It follows the sweep, which

@@ -66,11 +66,11 @@ func (c *keyStoreChecker) checkStore(ctx context.Context) error {
 		return nil
 	}
 	_, err, _ := c.checking.Do(fmt.Sprint(members), func() (any, error) {
-		err := c.probe(context.WithoutCancel(ctx), members, false)
-		if err == nil {
-			c.passed.Store(&members)
+		if err := c.probe(context.WithoutCancel(ctx), members, false); err != nil {
+			return nil, err
 		}
-		return nil, err
+		c.passed.Store(&members)
+		return nil, nil
 	})
 	return err
 }

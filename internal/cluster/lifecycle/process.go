@@ -65,9 +65,10 @@ func Begin(opts Options) (*Process, error) {
 	}
 	p := &Process{opts: opts, dir: opts.Config.Node.DataDir}
 	err := p.finishFailback()
-	if err == nil {
-		p.store, err = chooseStore(opts.FS, opts.Config, opts.Logger)
+	if err != nil {
+		return nil, err
 	}
+	p.store, err = chooseStore(opts.FS, opts.Config, opts.Logger)
 	if err != nil {
 		return nil, err
 	}

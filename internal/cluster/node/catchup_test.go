@@ -309,10 +309,10 @@ func corruptions() []corruption {
 		}},
 		{"a segment is truncated", func(t *testing.T, fsys *vfs.Mem) {
 			f, err := fsys.OpenRW(segmentNames(t, fsys)[1])
-			if err == nil {
-				err = f.Truncate(1000)
-			}
 			if err != nil {
+				t.Fatal(err)
+			}
+			if err := f.Truncate(1000); err != nil {
 				t.Fatal(err)
 			}
 		}},

@@ -35,10 +35,10 @@ func (o *Options) SourceTier() *tier.Options {
 // store. It returns an *identity.RefusedError if the state cannot be restored, or an error from archive.Read.
 func ReadArchive(ctx context.Context, opts Options) (*archive.Published, error) {
 	p, err := archive.Read(ctx, opts.SourceTier().Store)
-	if err == nil {
-		err = datadir.CheckRestore(opts.DataDir(), p, &identity.Record{})
-	}
 	if err != nil {
+		return nil, err
+	}
+	if err := datadir.CheckRestore(opts.DataDir(), p, &identity.Record{}); err != nil {
 		return nil, err
 	}
 	return p, nil

@@ -148,10 +148,11 @@ func TestFilterOfMinorityIsRebuilt(t *testing.T) {
 	h.closeThree(t)
 
 	file, err := disks[2].OpenRW(path.Join(dir, own[0].Segment.ID()+".filter"))
-	if err == nil {
-		defer file.Close()
-		err = keyfilter.Write(io.NewOffsetWriter(file, 0), own[0].Segment, func(func(stateproof.KeyDigest)) error { return nil })
+	if err != nil {
+		t.Fatal(err)
 	}
+	defer file.Close()
+	err = keyfilter.Write(io.NewOffsetWriter(file, 0), own[0].Segment, func(func(stateproof.KeyDigest)) error { return nil })
 	if err != nil {
 		t.Fatal(err)
 	}

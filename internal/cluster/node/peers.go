@@ -86,10 +86,11 @@ func (t *peerTracker) tick(now instant) {
 // handleReport passes a member's liveness report to the failure detector.
 func (t *peerTracker) handleReport(from uint64, payload []byte) error {
 	report, err := membership.ParseReport(payload)
-	if err == nil {
-		t.detector.HandleReport(from, report)
+	if err != nil {
+		return err
 	}
-	return err
+	t.detector.HandleReport(from, report)
+	return nil
 }
 
 // evidence returns the failure detector's input for the automatic replacement of members.

@@ -383,10 +383,11 @@ func TestRestoreRejected(t *testing.T) {
 		opts.Restore, opts.Manual = published, true
 		edit(&opts)
 		n, err := Open(opts)
-		if err == nil {
-			n.Close()
+		if err != nil {
+			return err
 		}
-		return err
+		n.Close()
+		return nil
 	}
 	var rejected *identity.RefusedError
 	for name, edit := range map[string]func(*Options){

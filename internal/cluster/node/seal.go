@@ -40,10 +40,11 @@ func (n *Node) Scrub(ctx context.Context) (nodeapi.ScrubResult, error) {
 			Detail: "this node is being rebuilt, and verifies all data as it fetches it"}
 	}
 	result, err := n.scrubber.Pass(ctx)
-	if err == nil {
-		result.Findings = append(result.Findings, n.keyStore.Scrub(ctx)...)
+	if err != nil {
+		return result, err
 	}
-	return result, err
+	result.Findings = append(result.Findings, n.keyStore.Scrub(ctx)...)
+	return result, nil
 }
 
 // minSealInterval is the minimum time between two seals by sealUnlessInstalled. Each seal creates a

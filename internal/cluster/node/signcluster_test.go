@@ -283,10 +283,10 @@ func TestLastCheckpointAppliesOnce(t *testing.T) {
 		m.opts.Signing.LastCheckpoint = cmp.Or(m.opts.Signing.LastCheckpoint, last.Note)
 		c.kill(1)
 		r, err := recovery.Prepare(recovery.Options{FS: m.fsys, Dir: m.opts.Dir, FromCopy: true})
-		if err == nil {
-			err = errors.Join(r.Do(), r.Close())
-		}
 		if err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(r.Do(), r.Close()); err != nil {
 			t.Fatal(err)
 		}
 		c.restart(1)

@@ -84,9 +84,10 @@ func wantValue(t *testing.T, n *Node, key string, want error) {
 
 func eraseSubject(ctx context.Context, n *Node, name string) error {
 	id, _, err := n.Subjects().Identify(ctx, name)
-	if err == nil {
-		_, err = n.Subjects().Erase(ctx, id)
+	if err != nil {
+		return err
 	}
+	_, err = n.Subjects().Erase(ctx, id)
 	return err
 }
 

@@ -64,9 +64,10 @@ func (r *TailReader) Next() (*TailEntry, error) {
 		return nil, r.verifyEnd()
 	}
 	b, err := readExactly(r.in, 2)
-	if err == nil {
-		b, err = readExactly(r.in, uint64(binary.BigEndian.Uint16(b)))
+	if err != nil {
+		return nil, err
 	}
+	b, err = readExactly(r.in, uint64(binary.BigEndian.Uint16(b)))
 	if err != nil {
 		return nil, err
 	}

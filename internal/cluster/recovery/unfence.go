@@ -52,8 +52,11 @@ func Unfence(fsys vfs.FS, dir string, confirm func(*identity.Failover) error) (_
 
 func readIdentity(fsys vfs.FS, dir string) (*identity.Record, error) {
 	id, err := identity.Read(fsys, dir)
-	if err == nil && id == nil {
-		err = &identity.RefusedError{Reason: "not a data directory: it has no " + identity.FileName + " file"}
+	if err != nil {
+		return id, err
 	}
-	return id, err
+	if id == nil {
+		return id, &identity.RefusedError{Reason: "not a data directory: it has no " + identity.FileName + " file"}
+	}
+	return id, nil
 }

@@ -60,13 +60,13 @@ func (c *compressor) encodeChunk(plain []byte, verbatim bool) (_ []byte, err err
 		c.zstd, err = zstd.NewWriter(&c.out, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1),
 			zstd.WithWindowSize(windowBytes), zstd.WithEncoderCRC(false), zstd.WithLowerEncoderMem(true))
 	}
-	if err == nil {
-		_, err = c.zstd.Write(plain)
-	}
-	if err == nil {
-		err = c.zstd.Flush()
-	}
 	if err != nil {
+		return nil, fmt.Errorf("compress: %w", err)
+	}
+	if _, err := c.zstd.Write(plain); err != nil {
+		return nil, fmt.Errorf("compress: %w", err)
+	}
+	if err := c.zstd.Flush(); err != nil {
 		return nil, fmt.Errorf("compress: %w", err)
 	}
 	n := c.out.Len() - chunkHeader

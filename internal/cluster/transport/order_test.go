@@ -69,9 +69,10 @@ func (c *cutConn) Write(b []byte) (int, error) {
 	c.cutter.mu.Lock()
 	c.cutter.whole--
 	c.cutter.mu.Unlock()
-	if err == nil {
-		err = errCut
+	if err != nil {
+		return n, err
 	}
+	err = errCut
 	return n, err
 }
 

@@ -243,10 +243,13 @@ func (c *handshake) sendVerdict(theirs authFrame) error {
 // of a handshake that failed on the peer.
 func (c *handshake) readFrame() (authFrame, error) {
 	got, err := readAuthFrame(c.conn)
-	if err == nil && got.reason != "" {
-		err = &Refusal{Reason: got.reason, ByPeer: true}
+	if err != nil {
+		return got, err
 	}
-	return got, err
+	if got.reason != "" {
+		return got, &Refusal{Reason: got.reason, ByPeer: true}
+	}
+	return got, nil
 }
 
 // rejectPeer sends the peer the reason for rejecting it.

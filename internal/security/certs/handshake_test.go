@@ -215,9 +215,10 @@ func TestProofsBelongToTheirConnection(t *testing.T) {
 		}
 		_, passedOn := runHandshake(t, func(ctx context.Context, addr string) (net.Conn, error) {
 			to, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", addr)
-			if err == nil {
-				err = got.writeTo(to)
+			if err != nil {
+				return to, err
 			}
+			err = got.writeTo(to)
 			return to, err
 		}, m.Secure)
 		if passedOn == nil || !strings.Contains(passedOn.Error(), "no secret in common") {

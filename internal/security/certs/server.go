@@ -113,11 +113,13 @@ func (s *Server) HasExpired() bool {
 // installContents validates c and makes it current.
 func (s *Server) installContents(c contents) error {
 	m, err := s.opt.Files.parseContents(c, x509.ExtKeyUsageServerAuth, s.opt.Now())
-	if err == nil && s.opt.add != nil {
-		err = s.opt.add(m)
-	}
 	if err != nil {
 		return err
+	}
+	if s.opt.add != nil {
+		if err := s.opt.add(m); err != nil {
+			return err
+		}
 	}
 	if s.opt.check != nil {
 		if problem := s.opt.check(m); problem != "" {

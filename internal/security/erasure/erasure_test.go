@@ -63,10 +63,11 @@ func TestStateTracksPendingErasures(t *testing.T) {
 	apply := func(c Change) error {
 		c.Revision = s.Revision
 		next, err := s.Apply(&c)
-		if err == nil {
-			s = next
+		if err != nil {
+			return err
 		}
-		return err
+		s = next
+		return nil
 	}
 	apply(Change{Store: StoreID{9}})
 	for i := range MaxPending - 1 {

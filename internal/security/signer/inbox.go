@@ -56,11 +56,12 @@ func (d *Daemon) Deliver(from uint64, payload []byte) (err error) {
 	default:
 		m.message, err = parseMessage(payload)
 	}
-	if err == nil {
-		d.inbox.add(m)
-		d.Wake()
+	if err != nil {
+		return err
 	}
-	return err
+	d.inbox.add(m)
+	d.Wake()
+	return nil
 }
 
 // DeliverSecret queues a key that another member sent with Host.SendSecret. The caller must have
@@ -70,11 +71,12 @@ func (d *Daemon) DeliverSecret(from uint64, payload []byte) error {
 		return errMessage
 	}
 	key, err := sign.ParseKey(string(payload[1:]))
-	if err == nil {
-		d.inbox.add(envelope{message: message{kind: KindSecret}, from: from, key: key})
-		d.Wake()
+	if err != nil {
+		return err
 	}
-	return err
+	d.inbox.add(envelope{message: message{kind: KindSecret}, from: from, key: key})
+	d.Wake()
+	return nil
 }
 
 // handleMessage dispatches m by kind.

@@ -86,11 +86,17 @@ func (k *Keys) NeededExcept(ctx context.Context, has Digests) iter.Seq2[Object, 
 		if err := k.withIndex(ctx, func(used iter.Seq2[erasure.KeyID, error]) error {
 			for id, err := range used {
 				name, isNeeded := keyObject(id), false
-				if err == nil && !has.Contains(name) {
-					isNeeded, err = k.isNeeded(id)
-				}
-				if err != nil || (isNeeded && !yield(Object{Name: name}, nil)) {
+				if err != nil {
 					return err
+				}
+				if !has.Contains(name) {
+					isNeeded, err = k.isNeeded(id)
+					if err != nil {
+						return err
+					}
+				}
+				if (isNeeded && !yield(Object{Name: name}, nil)) {
+					return nil
 				}
 			}
 			return nil

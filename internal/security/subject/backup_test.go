@@ -44,10 +44,10 @@ func TestBackupReadsNewKeysConcurrently(t *testing.T) {
 			writer.write(fmt.Sprint(round, "/", i), "value")
 		}
 		for o, err := range newMember(t, l, gated).BackupExcept(t.Context(), ParseDigests(c.Digests())) {
-			if err == nil {
-				_, err = c.Add(t.Context(), []Object{o})
-			}
 			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := c.Add(t.Context(), []Object{o}); err != nil {
 				t.Fatal(err)
 			}
 		}

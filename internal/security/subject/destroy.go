@@ -31,10 +31,10 @@ func (s *store) newDestroyer(ctx context.Context) destroyer {
 func (s *store) newCheckedDestroyer(ctx context.Context, check func() error) destroyer {
 	return destroyer{s, sync.OnceValue(func() error {
 		err := s.permitWrite(ctx) // a deletion must not succeed if its tombstone cannot follow
-		if err == nil {
-			err = check()
-		}
 		if err != nil {
+			return deniedError{err}
+		}
+		if err := check(); err != nil {
 			return deniedError{err}
 		}
 		return nil

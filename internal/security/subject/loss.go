@@ -78,9 +78,10 @@ func (k *Keys) recordLostKeys(ctx context.Context, o LossOptions) (result LossRe
 		}
 		return k.proposeLoss(ctx, k.ledger.Erasure().Store, loss)
 	})
-	if err == nil {
-		_, err = k.RecheckMissing(ctx)
+	if err != nil {
+		return result, err
 	}
+	_, err = k.RecheckMissing(ctx)
 	return result, err
 }
 
@@ -104,9 +105,10 @@ func (k *Keys) replaceStore(ctx context.Context, state *erasure.State, successor
 	if err := k.withIndex(ctx, func(used iter.Seq2[erasure.KeyID, error]) error {
 		for id, err := range used {
 			var isNeeded bool
-			if err == nil {
-				isNeeded, err = k.isNeeded(id)
+			if err != nil {
+				return err
 			}
+			isNeeded, err = k.isNeeded(id)
 			if err != nil {
 				return err
 			}
@@ -124,15 +126,20 @@ func (k *Keys) replaceStore(ctx context.Context, state *erasure.State, successor
 		return result, k.store.wrapError(errors.New("this cluster does not own it, and cannot open it; " +
 			"if no other cluster uses it, run scribe store take --discard-former first"))
 	}
-	if err == nil && successor == nil {
+	if err != nil {
+		return result, err
+	}
+	if successor == nil {
 		successor, err = k.putSuccessor(ctx, state.Store, through)
+		if err != nil {
+			return result, err
+		}
 	}
-	if err == nil {
-		err = k.proposeLoss(ctx, state.Store, &erasure.Loss{Store: successor.store, Through: lostThrough(successor.store)})
+	err = k.proposeLoss(ctx, state.Store, &erasure.Loss{Store: successor.store, Through: lostThrough(successor.store)})
+	if err != nil {
+		return result, err
 	}
-	if err == nil {
-		_, err = k.RecheckMissing(ctx)
-	}
+	_, err = k.RecheckMissing(ctx)
 	return result, err
 }
 

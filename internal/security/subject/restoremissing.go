@@ -22,11 +22,13 @@ func (k *Keys) RestoreMissing(ctx context.Context, backup iter.Seq2[Object, erro
 		return err
 	}
 	for o, err := range backup {
-		if err == nil && len(batch) == readBatch {
-			err = flush()
-		}
 		if err != nil {
 			return result, err
+		}
+		if len(batch) == readBatch {
+			if err := flush(); err != nil {
+				return result, err
+			}
 		}
 		if id, isTombstone, ok := parseObject(o.Name); ok && !isTombstone && k.ledger.Erasure().IsOfLostStore(id) {
 			continue // its keyring is gone

@@ -59,12 +59,15 @@ func (k *Keys) RotateMaster(ctx context.Context) (version int, err error) {
 
 func (d destroyer) deleteKeyringsBefore(ctx context.Context, newest string) (deleted int, _ error) {
 	for object, err := range d.store.list(ctx, keyringPrefix) {
-		if err == nil && isKeyringObject(object) && object < newest {
-			err = d.delete(ctx, object)
-			deleted++
-		}
 		if err != nil {
 			return 0, err
+		}
+		if isKeyringObject(object) && object < newest {
+			err = d.delete(ctx, object)
+			deleted++
+			if err != nil {
+				return 0, err
+			}
 		}
 	}
 	return deleted, nil

@@ -106,10 +106,10 @@ func (k *Keys) sweepSubject(ctx context.Context, v *inventory, result *SweepResu
 		return nil
 	}
 	s, err := k.status(v.subject)
-	if err == nil {
-		err = k.applyOrders(ctx, v, s)
-	}
 	if err != nil {
+		return err
+	}
+	if err := k.applyOrders(ctx, v, s); err != nil {
 		return err
 	}
 	if n := len(v.keys); n > 0 && v.keys[n-1].Generation > max(s.Erased, v.destroyed, k.ledger.Erasure().LostThrough) {

@@ -38,10 +38,11 @@ func tenantName(qualified string) string {
 // ComputeID returns the ID for a qualified name, without a barrier. The ledger must have a key store.
 func (k *Keys) ComputeID(ctx context.Context, name string) (id erasure.SubjectID, _ error) {
 	r, err := k.keyring(ctx)
-	if err == nil {
-		id, _ = r.identify(name)
+	if err != nil {
+		return id, err
 	}
-	return id, err
+	id, _ = r.identify(name)
+	return id, nil
 }
 
 // CheckTenant returns ErrUnknown unless a key in the store shows that the subject is the tenant's.

@@ -146,10 +146,10 @@ func locateKey(key string, leaves []wireLeaf, d *tlog.Descriptor) (newest *tlog.
 			return nil, err
 		}
 		proof, err := ParseHashes(w.Proof)
-		if err == nil {
-			err = merkle.VerifyInclusion(leaf, *w.Ordinal, d.Entries, proof, d.Root)
-		}
 		if err != nil {
+			return nil, invalidProof("leaf", "segment %s: %w", d.ID(), err)
+		}
+		if err := merkle.VerifyInclusion(leaf, *w.Ordinal, d.Entries, proof, d.Root); err != nil {
 			return nil, invalidProof("leaf", "segment %s: %w", d.ID(), err)
 		}
 	}

@@ -44,10 +44,10 @@ func (l *Latest) addTail(key string, w *wireTail) error {
 		return invalidProof("ledger", "%w", err)
 	}
 	last, err := ParseHashes(w.LastProof)
-	if err == nil {
-		err = merkle.VerifyRun(leaves, l.AsOf, l.Checkpoint.Size, first, last, l.Checkpoint.Root)
-	}
 	if err != nil {
+		return invalidProof("ledger", "%w", err)
+	}
+	if err := merkle.VerifyRun(leaves, l.AsOf, l.Checkpoint.Size, first, last, l.Checkpoint.Root); err != nil {
 		return invalidProof("ledger", "%w", err)
 	}
 	l.AsOf = l.Checkpoint.Size

@@ -209,11 +209,13 @@ func (d *strictDecoder) readString() (string, error) {
 		case '"':
 			d.rest = in[i+1:]
 			var s string
-			err := json.Unmarshal([]byte(in[:i+1]), &s)
-			if err == nil && d.exact && strings.ContainsRune(s, utf8.RuneError) && hasLoneSurrogate(in[:i]) {
-				err = errors.New("a string contains a lone surrogate")
+			if err := json.Unmarshal([]byte(in[:i+1]), &s); err != nil {
+				return s, err
 			}
-			return s, err
+			if d.exact && strings.ContainsRune(s, utf8.RuneError) && hasLoneSurrogate(in[:i]) {
+				return s, errors.New("a string contains a lone surrogate")
+			}
+			return s, nil
 		}
 	}
 	return "", errors.New("a string is not terminated, or contains a control character")

@@ -91,10 +91,11 @@ func (w *Walk) Load() (err error) {
 		return err
 	}
 	whole, err := w.ledger.Get(e.Key, ledger.Selector{Kind: ledger.BySeq, Seq: e.Seq})
-	if err == nil {
-		e.Value = whole.Value
+	if err != nil {
+		return err
 	}
-	return err
+	e.Value = whole.Value
+	return nil
 }
 
 // Pause indicates that the next call to Next or Load may be delayed. The current entry remains

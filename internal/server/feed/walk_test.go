@@ -21,12 +21,12 @@ type churningLedger struct {
 }
 
 func (l churningLedger) apply(data []byte, err error) {
-	if err == nil {
-		data = bytes.Clone(data)
-		command.StampTime(data, 1)
-		_, err = l.Apply(l.AppliedIndex()+1, 1, data)
-	}
 	if err != nil {
+		l.t.Fatal(err)
+	}
+	data = bytes.Clone(data)
+	command.StampTime(data, 1)
+	if _, err := l.Apply(l.AppliedIndex()+1, 1, data); err != nil {
 		l.t.Fatal(err)
 	}
 }

@@ -63,10 +63,10 @@ func (s *Service) FindNamesakes(ctx context.Context, target *Target, isExhaustiv
 
 func (s *Service) searchNamesakes(ctx context.Context, target *Target, report *NamesakeReport, isExhaustive bool) error {
 	owner, candidates, err := s.listNamesakes(ctx, s.Caller.Table(), target)
-	if err == nil {
-		err = s.Turn.Admit()
-	}
 	if err != nil {
+		return err
+	}
+	if err := s.Turn.Admit(); err != nil {
 		return err
 	}
 	defer s.Turn.End()

@@ -37,13 +37,16 @@ func DecodeKeyList(body []byte) (keys [][]byte, err error) {
 				return KeyListTooLarge()
 			}
 			key, err := s.scanString()
-			if err == nil && name == "keys_b64" {
-				key, err = s.decodeBase64(key)
-			}
-			if err == nil {
-				err = CheckKeyLength(len(key), command.MaxKeyBytes)
-			}
 			if err != nil {
+				return atOp(err, i)
+			}
+			if name == "keys_b64" {
+				key, err = s.decodeBase64(key)
+				if err != nil {
+					return atOp(err, i)
+				}
+			}
+			if err := CheckKeyLength(len(key), command.MaxKeyBytes); err != nil {
 				return atOp(err, i)
 			}
 			keys = append(keys, key)

@@ -89,10 +89,11 @@ func (f *folder) Get(ctx context.Context, key string, off, n int64) (*objstore.R
 	r, err := query(ctx, f, operation{"get", key, 0}, func(_ context.Context, d *objstore.Dir) (*objstore.Reader, error) {
 		return d.Get(ctx, key, off, n) // the body outlives the operation's context
 	}, func(r *objstore.Reader) { _ = r.Close() })
-	if err == nil {
-		r.ReadCloser = &watchedBody{ctx: ctx, watchdog: &f.watchdog, key: key, body: r.ReadCloser}
+	if err != nil {
+		return r, err
 	}
-	return r, err
+	r.ReadCloser = &watchedBody{ctx: ctx, watchdog: &f.watchdog, key: key, body: r.ReadCloser}
+	return r, nil
 }
 
 // Head implements objstore.Store.

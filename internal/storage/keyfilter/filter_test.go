@@ -102,9 +102,10 @@ func TestCorruptionIsDetected(t *testing.T) {
 	other.Root[0]++
 	use := func(data []byte, segment tlog.Descriptor) error {
 		f, err := Open(bytes.NewReader(data), segment)
-		if err == nil {
-			_, _, err = f.Prove([]uint64{0, pageBlocks})
+		if err != nil {
+			return err
 		}
+		_, _, err = f.Prove([]uint64{0, pageBlocks})
 		return err
 	}
 	swapped := slices.Concat(data[pageBytes:2*pageBytes], data[:pageBytes], data[2*pageBytes:])

@@ -126,10 +126,10 @@ func TestFolderAvailableLater(t *testing.T) {
 		"replace": func() error { _, err := s.Replace(ctx, "r", body, "", objstore.PutOptions{}); return err },
 		"get": func() error {
 			r, err := s.Get(ctx, "k", 0, objstore.Rest)
-			if err == nil {
-				err = r.Close()
+			if err != nil {
+				return err
 			}
-			return err
+			return r.Close()
 		},
 		"head":    func() error { _, err := s.Head(ctx, "k"); return err },
 		"list":    func() error { _, err := s.List(ctx, "", "", 0); return err },

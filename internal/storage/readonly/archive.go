@@ -225,10 +225,13 @@ func (e *publication) checkExtends(before *publication) error {
 		return contradiction("the new publication's access keys are older than those already in use")
 	}
 	root, _, _, err := e.ledger.Consistency(old.Size, now.Size)
-	if err == nil && root != old.Root {
-		err = contradiction("the new publication's first %d entries have the root %s, not %s", old.Size, root, old.Root)
+	if err != nil {
+		return err
 	}
-	return err
+	if root != old.Root {
+		return contradiction("the new publication's first %d entries have the root %s, not %s", old.Size, root, old.Root)
+	}
+	return nil
 }
 
 // maxKeyStoreDelay lets a command wait as long as a throttled key store asks. A client's request still

@@ -92,9 +92,10 @@ func (a *Archive) openLedger(p *archive.Published, before *publication) (*ledger
 		opts.Earlier = before.ledger
 	}
 	l, err := ledger.Open(opts)
-	if err == nil {
-		err = fs.Remove(path.Join(ledgerDir, manifestName)) // already decoded, and may be large
+	if err != nil {
+		return l, err
 	}
+	err = fs.Remove(path.Join(ledgerDir, manifestName)) // already decoded, and may be large
 	return l, err
 }
 

@@ -112,11 +112,12 @@ func (s *TestBucket) Find(t *testing.T, key string) []byte {
 // Replace overwrites an object with data, or deletes it if data is nil.
 func (s *TestBucket) Replace(t *testing.T, key string, data []byte) {
 	t.Helper()
-	err := s.Store.Delete(context.Background(), key)
-	if err == nil && data != nil {
-		_, err = s.Store.Put(context.Background(), key, objstore.BytesBody(data), objstore.PutOptions{})
-	}
-	if err != nil {
+	if err := s.Store.Delete(context.Background(), key); err != nil {
 		t.Fatal(err)
+	}
+	if data != nil {
+		if _, err := s.Store.Put(context.Background(), key, objstore.BytesBody(data), objstore.PutOptions{}); err != nil {
+			t.Fatal(err)
+		}
 	}
 }

@@ -44,9 +44,10 @@ func (m *DishonestMember) RoundTrip(r *http.Request) (*http.Response, error) {
 	isWrite := r.URL.Query().Get("prove") == "signed"
 	if r = r.Clone(r.Context()); r.URL.Path == answerPath {
 		body, err := io.ReadAll(r.Body)
-		if err == nil {
-			request, err = stateproof.ParseAnswerRequest(body)
+		if err != nil {
+			return nil, err
 		}
+		request, err = stateproof.ParseAnswerRequest(body)
 		if err != nil {
 			return nil, err
 		}

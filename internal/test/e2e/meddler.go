@@ -75,10 +75,10 @@ func MeddledClient(t *testing.T, s *Process, o client.Options) (*client.Client, 
 		t.Fatal(err)
 	}
 	keys, err := c.FetchVerifiers(t.Context())
-	if err == nil {
-		err = c.SetVerifiers(keys...)
-	}
 	if err != nil {
+		t.Fatal(err)
+	}
+	if err := c.SetVerifiers(keys...); err != nil {
 		t.Fatal(err)
 	}
 	return c, m

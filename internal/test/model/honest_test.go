@@ -96,10 +96,11 @@ func (w *world) makeEvidence(o client.EvidenceOptions) (file *client.EvidenceFil
 	w.must(err)
 	w.checkOffline(func(key string) error {
 		checked, err := client.CheckEvidence(made.JSON(), key)
-		if err == nil {
-			file = checked
+		if err != nil {
+			return err
 		}
-		return err
+		file = checked
+		return nil
 	})
 	w.reach("evidence after a rotation", w.trust.hasRotated)
 	w.reach("evidence after a restore", w.trust.wasRestored())
@@ -142,11 +143,12 @@ func (w *world) audit(source string, step func(*audit.Auditor) (*audit.Report, e
 		if report != nil && !report.Clean() {
 			w.t.Fatalf("the audit of the %s has the findings %+v", source, report.Findings)
 		}
-		if err == nil {
-			w.audits[source] = a.State()
-			w.checkAnswerCounts(report)
+		if err != nil {
+			return err
 		}
-		return err
+		w.audits[source] = a.State()
+		w.checkAnswerCounts(report)
+		return nil
 	}
 	if w.trust.wasRestored() {
 		w.wantNoAccusation("an audit with a key from before a restore", run(w.audits[source], w.trust.firstKey))

@@ -38,14 +38,15 @@ type tenant struct {
 // RoundTrip implements http.RoundTripper.
 func (t *tenant) RoundTrip(r *http.Request) (*http.Response, error) {
 	response, err := t.w.RoundTrip(r)
-	if err == nil {
-		response.Header.Write(&t.received)
-		response.Body = struct {
-			io.Reader
-			io.Closer
-		}{io.TeeReader(response.Body, &t.received), response.Body}
+	if err != nil {
+		return response, err
 	}
-	return response, err
+	response.Header.Write(&t.received)
+	response.Body = struct {
+		io.Reader
+		io.Closer
+	}{io.TeeReader(response.Body, &t.received), response.Body}
+	return response, nil
 }
 
 func (w *world) addKey(name, role string, prefixes ...string) (secret string) {

@@ -198,11 +198,10 @@ func crashEverywhere(t *testing.T, script crashScript, stride int64) {
 	o := smallOptions(vfs.NewInject(mem, vfs.OnOp(crash)), script.method)
 	o.WAL.FileBytes = script.fileBytes
 	p = NewPlayer(o)
-	err := p.Open()
-	if err == nil {
-		err = p.Play(script.steps)
+	if err := p.Open(); err != nil {
+		t.Fatal(err)
 	}
-	if err != nil {
+	if err := p.Play(script.steps); err != nil {
 		t.Fatal(err)
 	}
 	if err := p.Model.Check(p.Stack.Ledger(), p.Model.Size()); err != nil {

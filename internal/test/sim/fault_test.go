@@ -75,11 +75,10 @@ func TestFaults(t *testing.T) {
 func listOperations(t *testing.T, method wal.AppendMethod) (ops []vfs.Op) {
 	note := vfs.OnOp(func(op vfs.Op) { ops = append(ops, op) })
 	p := NewPlayer(smallOptions(vfs.NewInject(vfs.NewMem(), note), method))
-	err := p.Open()
-	if err == nil {
-		err = p.Play(Script(2, faultOps, faultSizes))
+	if err := p.Open(); err != nil {
+		t.Fatal(err)
 	}
-	if err != nil {
+	if err := p.Play(Script(2, faultOps, faultSizes)); err != nil {
 		t.Fatal(err)
 	}
 	if n, first := len(p.Stack.Ledger().Manifest().Segments), p.Stack.Log().FirstIndex(); n < 2 || first == 1 {

@@ -27,10 +27,11 @@ func (r *replica) openNode() (err error) {
 			err = life.Start(opts)
 		}
 	}
-	if err == nil {
-		r.life, r.lifeDisk = life, r.disk.mem
+	if err != nil {
+		return err
 	}
-	return err
+	r.life, r.lifeDisk = life, r.disk.mem
+	return nil
 }
 
 func (r *replica) config() *config.Config {

@@ -241,18 +241,18 @@ func (s *subject) readAll(a *response) error {
 		}
 	}
 	it, err := l.Entries(ledger.EntriesOptions{})
-	if err == nil {
-		err = a.walk(it, 1<<30)
-	}
 	if err != nil {
+		return err
+	}
+	if err := a.walk(it, 1<<30); err != nil {
 		return err
 	}
 	for _, reverse := range []bool{false, true} {
 		it, err := l.Scan(ledger.ScanOptions{Reverse: reverse, Leaves: true, AsOf: ^uint64(0)})
-		if err == nil {
-			err = a.walk(it, 1<<30)
-		}
 		if err != nil {
+			return err
+		}
+		if err := a.walk(it, 1<<30); err != nil {
 			return err
 		}
 	}
@@ -272,13 +272,13 @@ func (s *subject) readEveryKey(a *response) error {
 			return err
 		}
 		it, err := l.History(key, ^uint64(0), false)
-		if err == nil {
-			err = a.walk(it, -10)
-		}
-		if err == nil {
-			err = s.prove(a, key, ledger.Selector{})
-		}
 		if err != nil {
+			return err
+		}
+		if err := a.walk(it, -10); err != nil {
+			return err
+		}
+		if err := s.prove(a, key, ledger.Selector{}); err != nil {
 			return err
 		}
 	}

@@ -163,14 +163,13 @@ func (s *subject) proposeMissing() error {
 
 // run brings the subject to the end of its lineage's log.
 func (s *subject) run() error {
-	err := s.proposeMissing()
-	if err == nil {
-		err = s.stack.Run()
+	if err := s.proposeMissing(); err != nil {
+		return err
 	}
-	if err == nil {
-		err = s.mismatch
+	if err := s.stack.Run(); err != nil {
+		return err
 	}
-	return err
+	return s.mismatch
 }
 
 // flush runs some flush steps.

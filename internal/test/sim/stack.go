@@ -92,11 +92,14 @@ func (s *Stack) open() error {
 	}
 	index, term, encoded := s.ledger.SealPoint()
 	members, err := raft.NewMembership(raft.Member{ID: nodeID, Role: raft.Voter})
-	if err == nil && len(encoded) > 0 {
-		members, err = raft.ParseMembership(encoded)
-	}
 	if err != nil {
 		return err
+	}
+	if len(encoded) > 0 {
+		members, err = raft.ParseMembership(encoded)
+		if err != nil {
+			return err
+		}
 	}
 	s.ledger.SetMembers(raft.AppendMembership(nil, members))
 	cluster, err := raft.ParseClusterID(clusterID)

@@ -74,10 +74,11 @@ func TestBinaryListsEqualJSON(t *testing.T) {
 	ctx, types := t.Context(), map[string]bool{}
 	binary := n.connect(client.Options{Key: n.secret}, transportFunc(func(r *http.Request) (*http.Response, error) {
 		resp, err := n.http.Transport.RoundTrip(r)
-		if err == nil {
-			types[r.Header.Get("Content-Type")+">"+resp.Header.Get("Content-Type")] = true
+		if err != nil {
+			return resp, err
 		}
-		return resp, err
+		types[r.Header.Get("Content-Type")+">"+resp.Header.Get("Content-Type")] = true
+		return resp, nil
 	}))
 	inJSON := n.connect(client.Options{Key: n.secret}, transportFunc(n.askForJSON))
 	newest, err := inJSON.GetMany(ctx, nil, client.GetOptions{})
@@ -155,7 +156,10 @@ func TestAlteredBinaryLists(t *testing.T) {
 		var altered bool
 		c := n.connect(client.Options{Verifiers: n.verifiers()}, transportFunc(func(r *http.Request) (*http.Response, error) {
 			resp, err := n.http.Transport.RoundTrip(r)
-			if err == nil && resp.Header.Get("Content-Type") == listwire.MediaType {
+			if err != nil {
+				return resp, err
+			}
+			if resp.Header.Get("Content-Type") == listwire.MediaType {
 				altered, err = true, alterPage(resp, alter)
 			}
 			return resp, err

@@ -131,7 +131,10 @@ func TestSharedGetsEqualLoneOnes(t *testing.T) {
 	})
 	n.whileBusy(client.Options{}, func(r *http.Request) (*http.Response, error) {
 		resp, err := n.http.Transport.RoundTrip(r)
-		if err == nil && r.Method == http.MethodPost {
+		if err != nil {
+			return resp, err
+		}
+		if r.Method == http.MethodPost {
 			err = alterPage(resp, func(e *listwire.Entry) { e.Value[0]++ })
 		}
 		return resp, err

@@ -186,10 +186,10 @@ func hashRange(w io.Writer, body objstore.Body, off, n int64) (checksums, error)
 	strong, weak := sha256.New(), md5.New()
 	w = io.MultiWriter(w, strong, weak)
 	for p, err := range body.Chunks(make([]byte, min(n, objstore.LimiterBytes)), off, n) {
-		if err == nil {
-			_, err = w.Write(p)
-		}
 		if err != nil {
+			return checksums{}, err
+		}
+		if _, err := w.Write(p); err != nil {
 			return checksums{}, err
 		}
 	}

@@ -73,12 +73,13 @@ func ReadDirectory(dir string, o ReadOptions, each func(Record) error) error {
 		}
 		defer f.Close()
 		value, err := io.ReadAll(io.LimitReader(f, client.MaxWriterValueBytes+1))
-		if err == nil {
-			var admitted bool
-			admitted, err = filter.admit(filepath.ToSlash(name), value)
-			if admitted {
-				err = each(Record{Key: filepath.ToSlash(name), Value: value, Subject: subject})
-			}
+		if err != nil {
+			return fmt.Errorf("%q: %w", name, err)
+		}
+		var admitted bool
+		admitted, err = filter.admit(filepath.ToSlash(name), value)
+		if admitted {
+			err = each(Record{Key: filepath.ToSlash(name), Value: value, Subject: subject})
 		}
 		if err != nil {
 			return fmt.Errorf("%q: %w", name, err)

@@ -48,9 +48,10 @@ func (r *reader) parseEntry(object []byte, line int) (rec Record, wanted bool, e
 	if v := fields["value"]; v.Exists() && v.Type != gjson.String && rec.ContentType == "" {
 		rec.ContentType = "application/json"
 	}
-	if err == nil {
-		rec.Subject, err = r.entrySubject(fields, line)
+	if err != nil {
+		return rec, true, err
 	}
+	rec.Subject, err = r.entrySubject(fields, line)
 	return rec, true, err
 }
 

@@ -60,11 +60,17 @@ func (t *table) admitUnnamed(r row) error {
 // displayed, so that an import with other types updates the same keys.
 func (t *table) emitRow(r row) error {
 	err := t.admitUnnamed(r)
-	if err == nil && (t.isSurvey || (!t.Types.IsSet() && t.rows < sampleRows)) { // a sample suffices for a note
-		err = t.observeTypes(r)
-	}
-	if err != nil || t.isSurvey {
+	if err != nil {
 		return err
+	}
+	if t.isSurvey || (!t.Types.IsSet() && t.rows < sampleRows) {
+		// a sample suffices for a note
+		if err := t.observeTypes(r); err != nil {
+			return err
+		}
+	}
+	if t.isSurvey {
+		return nil
 	}
 	t.displayed, t.object = append(t.displayed[:0], '{'), append(t.object[:0], '{')
 	isConverted := t.Types.IsSet() || r.values != nil

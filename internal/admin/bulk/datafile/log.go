@@ -141,14 +141,20 @@ func (r *reader) emitLine(rec Record) (err error) {
 	if rec.ContentType != "application/json" {
 		fields = appendString(nil, string(rec.Value)) // it has no fields, but an error can quote it
 	}
-	if err == nil && r.Key != nil {
-		rec.Key, err = r.expand(r.Key, "key", fields, rec.Line)
-	}
-	if err == nil && r.Subject != nil {
-		rec.Subject, err = r.expand(r.Subject, "subject", fields, rec.Line)
-	}
 	if err != nil {
 		return fmt.Errorf("%w; --skip-lines %d skips the line", err, rec.Line)
+	}
+	if r.Key != nil {
+		rec.Key, err = r.expand(r.Key, "key", fields, rec.Line)
+		if err != nil {
+			return fmt.Errorf("%w; --skip-lines %d skips the line", err, rec.Line)
+		}
+	}
+	if r.Subject != nil {
+		rec.Subject, err = r.expand(r.Subject, "subject", fields, rec.Line)
+		if err != nil {
+			return fmt.Errorf("%w; --skip-lines %d skips the line", err, rec.Line)
+		}
 	}
 	return r.each(rec)
 }

@@ -212,11 +212,13 @@ func (r *reader) emitObject(object, fields []byte, line int) error {
 		rec.Subject, err = r.expand(r.Subject, "subject", fields, line)
 	}
 	rec.Line = line
-	if err == nil && wanted {
-		err = r.each(rec)
-	}
 	if err != nil {
 		return fmt.Errorf("line %d: %w", line, err)
+	}
+	if wanted {
+		if err := r.each(rec); err != nil {
+			return fmt.Errorf("line %d: %w", line, err)
+		}
 	}
 	return nil
 }

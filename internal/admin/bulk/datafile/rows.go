@@ -105,10 +105,11 @@ func (r *reader) newWindow(source rowSource) *rowWindow {
 
 func (w *rowWindow) next() (row, error) {
 	current, err := w.ahead, w.err
-	if err == nil {
-		w.advance()
+	if err != nil {
+		return current, err
 	}
-	return current, err
+	w.advance()
+	return current, nil
 }
 
 // isAtEnd reports whether the row that next returned was the last.

@@ -59,10 +59,10 @@ func (r *reader) readTable(rows rowSource) (err error) {
 		if errors.Is(err, io.EOF) {
 			return t.finish()
 		}
-		if err == nil {
-			err = t.readRow(next)
-		}
 		if err != nil {
+			return err
+		}
+		if err := t.readRow(next); err != nil {
 			return err
 		}
 	}

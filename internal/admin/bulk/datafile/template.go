@@ -38,7 +38,10 @@ func ParseTemplate(text string) (*Template, error) {
 // ParseSubjectTemplate is like ParseTemplate, but also accepts the name of one subject.
 func ParseSubjectTemplate(text string) (*Template, error) {
 	t, err := parseTemplate(text)
-	if err == nil && t.names == nil {
+	if err != nil {
+		return t, err
+	}
+	if t.names == nil {
 		err = erasure.CheckName(t.texts[0])
 	}
 	return t, err

@@ -105,10 +105,10 @@ func (w *Workbook) OpenSheet() (*Sheet, error) {
 	}
 	main := targetOf(root, "officeDocument")
 	links, err := w.readRelationships(main)
-	if err == nil {
-		err = w.readSheetList(main, links)
-	}
 	if err != nil {
+		return nil, err
+	}
+	if err := w.readSheetList(main, links); err != nil {
 		return nil, err
 	}
 	info, err := w.selectSheet()
@@ -124,11 +124,14 @@ func (w *Workbook) OpenSheet() (*Sheet, error) {
 	if stylesPart != "" {
 		err = w.readStyles(w.openPart(stylesPart))
 	}
-	if err == nil && w.files[stringsPart] != nil { // if it is missing, a cell that needs it fails
-		err = w.strings.load(w.openPart(stringsPart))
-	}
 	if err != nil {
 		return nil, err
+	}
+	if w.files[stringsPart] != nil {
+		// if it is missing, a cell that needs it fails
+		if err := w.strings.load(w.openPart(stringsPart)); err != nil {
+			return nil, err
+		}
 	}
 	return w.newSheet(info), nil
 }

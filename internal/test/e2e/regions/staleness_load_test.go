@@ -30,10 +30,11 @@ type countingTransport struct {
 
 func (c *countingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	resp, err := c.RoundTripper.RoundTrip(r)
-	if err == nil {
-		c.bytes.Add(max(0, resp.ContentLength))
+	if err != nil {
+		return resp, err
 	}
-	return resp, err
+	c.bytes.Add(max(0, resp.ContentLength))
+	return resp, nil
 }
 
 // TestRegionsStaleReads reads from a replica 150 ms from the leader of a protected ledger, under

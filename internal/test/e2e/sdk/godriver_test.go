@@ -164,9 +164,10 @@ func (g *goDriver) dispatch(ctx context.Context, r sdkRequest) (any, error) {
 	case "get_integer":
 		var fields map[string]*big.Int
 		v, err := g.c.Get(ctx, key, client.GetOptions{})
-		if err == nil {
-			err = json.Unmarshal(v.Data, &fields)
+		if err != nil {
+			return fields[fieldOf[string](r, "field")].String(), err
 		}
+		err = json.Unmarshal(v.Data, &fields)
 		return fields[fieldOf[string](r, "field")].String(), err
 	case "evidence":
 		return g.makeEvidence(ctx, r)
@@ -251,9 +252,10 @@ func (g *goDriver) bulk(ctx context.Context, prefix string, count, size int) (ou
 		key, value := bulkEntry(prefix, i, size)
 		err = w.Write(ctx, client.BatchOp{Op: client.OpPut, Key: key, Value: []byte(value)})
 	}
-	if err == nil {
-		err = w.Flush(ctx)
+	if err != nil {
+		return out, err
 	}
+	err = w.Flush(ctx)
 	return out, err
 }
 

@@ -445,11 +445,12 @@ func resumeWithoutStateFile(d *disaster) {
 func resumeInEarlierGeneration(d *disaster) {
 	d.front.use(roundTripFunc(func(r *http.Request) (*http.Response, error) {
 		resp, err := http.DefaultTransport.RoundTrip(r)
-		if err == nil {
-			resp.Header.Set("X-Scribe-Region", "us")
-			resp.Header.Set("X-Scribe-Generation", "1")
+		if err != nil {
+			return resp, err
 		}
-		return resp, err
+		resp.Header.Set("X-Scribe-Region", "us")
+		resp.Header.Set("X-Scribe-Generation", "1")
+		return resp, nil
 	}))
 	g := d.start(false, []string{d.front.url, strings.Replace(d.front.url, "127.0.0.1", "localhost", 1)})
 	d.restore()

@@ -37,10 +37,10 @@ type contract struct {
 func newContract(t *testing.T, s *e2e.Process) *contract {
 	text := s.Get("/v1/openapi.yaml").WantStatus(200).Body
 	doc, err := openapi3.NewLoader().LoadFromData(text)
-	if err == nil {
-		err = doc.Validate(t.Context())
-	}
 	if err != nil {
+		t.Fatal(err)
+	}
+	if err := doc.Validate(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	// clients must tolerate new fields, but all current ones must be documented

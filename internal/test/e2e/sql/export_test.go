@@ -141,10 +141,10 @@ func TestExportSurvivesKills(t *testing.T) {
 	var totals [12]int
 	for e, err := range c.Range(t.Context(), client.RangeOptions{Prefix: "orders/"}) {
 		var month, units, cents int
-		if err == nil {
-			_, err = fmt.Sscanf(string(e.Value), `{"day":"2026-%d-15","amount":%d.%d}`, &month, &units, &cents)
-		}
 		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := fmt.Sscanf(string(e.Value), `{"day":"2026-%d-15","amount":%d.%d}`, &month, &units, &cents); err != nil {
 			t.Fatal(err)
 		}
 		totals[month-1] += 100*units + cents

@@ -87,10 +87,10 @@ func TestStartOnAnEmptyMountPoint(t *testing.T) {
 
 	name := filepath.Join(o.Dir, "STORE")
 	b, err := os.ReadFile(name)
-	if err == nil {
-		err = os.WriteFile(name, append([]byte(`{"claim": "new",`), b[1:]...), 0o600)
-	}
 	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(name, append([]byte(`{"claim": "new",`), b[1:]...), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	s = e2e.Start(t, o)

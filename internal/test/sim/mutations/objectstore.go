@@ -5,7 +5,7 @@ func objectStoreMutations() []Mutation {
 	return []Mutation{
 		{Bug: 54, Name: "not-read-back", What: "an upload is recorded without being read back",
 			Edits: []Edit{{File: "tier/objstore/upload.go", In: "func (u *Uploader) putAndVerify(",
-				Old: "err = u.readBack(ctx, &o)", New: "_ = u.readBack"}},
+				Old: "return u.readBack(ctx, &o)", New: "return nil"}},
 			Tests: []string{"./tier/objstore"}},
 		{Bug: 54, Name: "meta-unverified",
 			What: "a segment file is evicted although its meta tail belongs to another segment",
@@ -36,7 +36,7 @@ func objectStoreMutations() []Mutation {
 			Tests: []string{"./ledger"}},
 		{Bug: 57, Name: "meta-unsynced", What: "a file is evicted before its meta tail is durable",
 			Edits: []Edit{{File: "ledger/cold_fetch.go", In: "func (s *segments) writeMeta(",
-				Old: "err = f.Sync()", New: "err = ctx.Err()"}},
+				Old: "err := f.Sync()", New: "err := ctx.Err()"}},
 			Tests: []string{"./ledger"}},
 		{Bug: 58, Name: "published-once",
 			What: "uploads are not published if the first attempt fails or a restart precedes it",

@@ -91,9 +91,10 @@ func (l *subjectLoad) erase(p *process, name string, done func(error)) {
 	wasAbsent := l.staging.wasAbsent.Load()
 	l.call(p, func(ctx context.Context, n *node.Node) error {
 		id, _, err := n.Subjects().Identify(ctx, name)
-		if err == nil {
-			_, err = n.Subjects().Erase(ctx, id)
+		if err != nil {
+			return err
 		}
+		_, err = n.Subjects().Erase(ctx, id)
 		return err
 	}, func(err error) {
 		if p.isStaging && (wasAbsent || l.staging.wasAbsent.Load()) {
