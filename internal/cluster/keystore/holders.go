@@ -20,6 +20,16 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
+// A holder is a member that can open the key store with its master key. Removing the last holder could
+// lose every value that has a subject, so the cluster must know its holders. Each member finds them
+// with a survey, which asks the other members two questions:
+//
+//  1. Does your master key open the ledger's keyring? (opensQuery)
+//  2. Can you read the probe, an object that I have just written? (probeQuery)
+//
+// The second question exposes a member that uses a copy of the store, which would pass the first. The
+// results guard membership changes (CheckChange), and appear in the node's health (warning).
+
 const (
 	// surveyInterval is the time between surveys while all is well and nothing changes. After a
 	// problem, the pause doubles up to maxSurveyPause.
@@ -35,23 +45,26 @@ type keyStoreHolders struct {
 	host *Host
 	keys *subject.Keys // nil without a key store
 
-	wakeup            chan struct{} // capacity 1
-	started, finished atomic.Uint64 // surveys
+	wakeup chan struct{} // requests a survey; capacity 1
+	// Surveys are numbered from 1, so that a caller can wait for one that started after its request.
+	started, finished atomic.Uint64
 
 	mu       sync.Mutex
 	found    map[uint64]keyStoreAccess // by member ID
-	unusable error                     // why the last survey could not use a probe
+	probeErr error                     // why the last survey could not use a probe
 }
 
-// keyStoreAccess is what a survey has found out about one member.
+// keyStoreAccess is a survey's result for one member. The zero value indicates no response.
 type keyStoreAccess struct {
+	holding membership.Holding
+	problem string // why the member lacks the store, or cannot reach it now
+
+	// The result is obsolete once the member or the ledger's key store has been replaced.
 	instance uint64
-	store    erasure.StoreID // the ledger's at that time
-	holding  membership.Holding
-	problem  string // why it lacks the store, or cannot reach it now
+	store    erasure.StoreID
 }
 
-// run surveys the members until the node ends.
+// run surveys the members on request, after a change and periodically, until ctx is done.
 func (h *keyStoreHolders) run(ctx context.Context) {
 	select {
 	case <-h.host.Ready:
@@ -61,19 +74,25 @@ func (h *keyStoreHolders) run(ctx context.Context) {
 	interval := eraserTicks * h.host.Heartbeat
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
-	var surveyed string
-	var pause time.Duration
-	var dueAt time.Time
-	for isRequested := false; ; {
-		if now := h.describeInputs(); isRequested || now != surveyed || time.Now().After(dueAt) {
+	var (
+		lastInputs  string
+		retryPause  time.Duration
+		dueAt       time.Time
+		isRequested bool
+	)
+	for {
+		inputs := h.describeInputs()
+		if isRequested || inputs != lastInputs || time.Now().After(dueAt) {
 			number := h.started.Add(1)
-			if h.survey(ctx) {
-				pause, dueAt = 0, time.Now().Add(surveyInterval)
+			isHealthy := h.survey(ctx)
+			if isHealthy {
+				retryPause = 0
+				dueAt = time.Now().Add(surveyInterval)
 			} else {
-				pause = min(max(2*pause, interval), maxSurveyPause)
-				dueAt = time.Now().Add(pause)
+				retryPause = min(max(2*retryPause, interval), maxSurveyPause)
+				dueAt = time.Now().Add(retryPause)
 			}
-			surveyed = now
+			lastInputs = inputs
 			h.finished.Store(number)
 		}
 		select {
@@ -99,79 +118,101 @@ func (h *keyStoreHolders) describeInputs() string {
 	return text
 }
 
-// survey examines the members that are up, and reports whether all of them are holders. A member is a
-// holder if it opens the ledger's keyring and, since a copy of the store would too, reads a probe.
-func (h *keyStoreHolders) survey(ctx context.Context) (isWell bool) {
-	state, members := h.host.Ledger().Erasure(), h.host.Status().Members
-	if h.keys == nil && state.Revision == 0 {
+// survey examines the members that are up. It reports whether all of them are holders, and the store
+// accepted the probe.
+func (h *keyStoreHolders) survey(ctx context.Context) bool {
+	state := h.host.Ledger().Erasure()
+	members := h.host.Status().Members
+	hasSubjects := state.Revision > 0
+	if h.keys == nil && !hasSubjects {
 		return true
 	}
 	own := parseAccess(checkOpens(ctx, h.keys, state.Store))
-	isWell = h.record(members, state, map[uint64]keyStoreAccess{h.host.NodeID: own}, false)
-	isSurveyed := false
-	askOthers := func(p *subject.Probe) error {
-		isOutage := own.holding == membership.MayHold
-		isWell, isSurveyed = h.record(members, state, h.askOthers(ctx, members, state, p), isOutage) && isWell, true
-		return nil
+	isHolder := own.holding == membership.Holds
+	isOutage := own.holding == membership.MayHold
+	h.recordResults(members, state, map[uint64]keyStoreAccess{h.host.NodeID: own}, isOutage)
+
+	var others map[uint64]keyStoreAccess // nil until they have been asked
+	var probeErr error
+	if isHolder && !h.host.KeyStore.IsPrivate {
+		probeErr = h.keys.WithProbe(ctx, func(probe *subject.Probe) error {
+			others = h.askOthers(ctx, members, state, probe)
+			h.recordResults(members, state, others, isOutage)
+			return nil
+		})
 	}
-	var unusable error
-	if own.holding == membership.Holds && !h.host.KeyStore.IsPrivate {
-		unusable = h.keys.WithProbe(ctx, askOthers)
+	if others == nil && hasSubjects {
+		// This node wrote no probe, but the others can still try the keyring.
+		others = h.askOthers(ctx, members, state, nil)
+		h.recordResults(members, state, others, isOutage)
 	}
-	if !isSurveyed && state.Revision > 0 {
-		askOthers(nil)
-	}
-	if ctx.Err() == nil {
+	if ctx.Err() == nil { // A shutdown is no fault of the store.
 		h.mu.Lock()
-		h.unusable = unusable
+		h.probeErr = probeErr
 		h.mu.Unlock()
 	}
-	return isWell && unusable == nil
+	return isHolder && hasOnlyHolders(others) && probeErr == nil
 }
 
-// askOthers examines the other members concurrently. p may be nil.
-func (h *keyStoreHolders) askOthers(ctx context.Context, members raft.Membership, state *erasure.State, p *subject.Probe) map[uint64]keyStoreAccess {
+func hasOnlyHolders(results map[uint64]keyStoreAccess) bool {
+	for _, access := range results {
+		if access.holding != membership.Holds {
+			return false
+		}
+	}
+	return true
+}
+
+// askOthers examines the other members that are up, concurrently. probe may be nil. The result is not nil.
+func (h *keyStoreHolders) askOthers(ctx context.Context, members raft.Membership, state *erasure.State, probe *subject.Probe) map[uint64]keyStoreAccess {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	results := make(map[uint64]keyStoreAccess)
 	var mu sync.Mutex
 	var group sync.WaitGroup
 	for _, m := range members.Members {
-		if m.ID != h.host.NodeID && m.Instance != 0 && !h.host.IsSilent(m.ID) {
-			group.Go(func() {
-				access := h.askMember(ctx, m.ID, state, p)
-				mu.Lock()
-				defer mu.Unlock()
-				results[m.ID] = access
-			})
+		isRunningPeer := m.ID != h.host.NodeID && m.Instance != 0 && !h.host.IsSilent(m.ID)
+		if !isRunningPeer {
+			continue
 		}
+		group.Go(func() {
+			access := h.askMember(ctx, m.ID, state, probe)
+			mu.Lock()
+			defer mu.Unlock()
+			results[m.ID] = access
+		})
 	}
 	group.Wait()
 	return results
 }
 
-// askMember returns the zero keyStoreAccess if the member does not respond.
-func (h *keyStoreHolders) askMember(ctx context.Context, id uint64, state *erasure.State, p *subject.Probe) (access keyStoreAccess) {
-	if level, _ := h.host.PeerLevel(id); level >= identity.LevelStores && state.Revision > 0 {
-		result, err := h.host.Query(ctx, id, opensQuery+hex.EncodeToString(state.Store[:]))
-		if err != nil {
-			return keyStoreAccess{}
-		}
-		if access = parseAccess(result); access.holding != membership.Holds {
+// askMember asks a member to open the keyring, and then to read the probe, unless that is nil.
+func (h *keyStoreHolders) askMember(ctx context.Context, id uint64, state *erasure.State, probe *subject.Probe) keyStoreAccess {
+	var access keyStoreAccess
+	level, _ := h.host.PeerLevel(id)
+	canCheckKeyring := level >= identity.LevelStores && state.Revision > 0
+	if canCheckKeyring {
+		access = h.queryAccess(ctx, id, opensQuery+hex.EncodeToString(state.Store[:]))
+		if access.holding != membership.Holds {
 			return access
 		}
 	}
-	if p == nil {
+	if probe == nil {
 		return access
 	}
-	result, err := h.host.Query(ctx, id, probeQuery+p.Name)
+	return h.queryAccess(ctx, id, probeQuery+probe.Name)
+}
+
+// queryAccess sends one query to a member. It returns the zero value if the member does not respond.
+func (h *keyStoreHolders) queryAccess(ctx context.Context, id uint64, query string) keyStoreAccess {
+	result, err := h.host.Query(ctx, id, query)
 	if err != nil {
 		return keyStoreAccess{}
 	}
 	return parseAccess(result)
 }
 
-// parseAccess interprets the result of a probeQuery or an opensQuery.
+// parseAccess interprets the result of a probeQuery or an opensQuery: a status byte, and then the problem.
 func parseAccess(result []byte) keyStoreAccess {
 	if string(result[:1]) == probeRead {
 		return keyStoreAccess{holding: membership.Holds}
@@ -183,40 +224,44 @@ func parseAccess(result []byte) keyStoreAccess {
 	return keyStoreAccess{holding: membership.Lacks, problem: problem}
 }
 
-// record stores results, and reports whether all are holders. A holder that does not respond remains
-// one. So does a holder that cannot reach the store during an outage, which affects this node too.
-func (h *keyStoreHolders) record(members raft.Membership, state *erasure.State, results map[uint64]keyStoreAccess, isOutage bool) bool {
+// recordResults stores results, and drops the obsolete ones. isOutage indicates that this node cannot
+// reach the store.
+func (h *keyStoreHolders) recordResults(members raft.Membership, state *erasure.State, results map[uint64]keyStoreAccess, isOutage bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	maps.DeleteFunc(h.found, func(id uint64, old keyStoreAccess) bool {
 		m, _ := members.Get(id)
-		return m.ID != id || m.Instance != old.instance || old.store != state.Store
+		isSameMember := m.ID == id && m.Instance == old.instance
+		return !isSameMember || old.store != state.Store
 	})
-	isWell := true
 	for id, access := range results {
-		isWell = isWell && access.holding == membership.Holds
-		if access.holding == membership.MayHold && (access.problem == "" || isOutage || id == h.host.NodeID) {
+		isInconclusive := access.holding == membership.MayHold
+		if isInconclusive && access.problem == "" {
+			// The member did not respond, so its last result still counts.
+			continue
+		}
+		if isInconclusive && isOutage {
+			// An outage of the store says nothing about the member's settings.
 			access.holding = h.found[id].holding
-			if access.problem == "" {
-				continue
-			}
 		}
 		m, _ := members.Get(id)
-		access.instance, access.store = m.Instance, state.Store
+		access.instance = m.Instance
+		access.store = state.Store
 		h.found[id] = access
 	}
-	return isWell
 }
 
-// accessOf returns what is known about a current member and the current store.
+// accessOf returns the last result for a member, or the zero value if that result is obsolete.
 func (h *keyStoreHolders) accessOf(id uint64) keyStoreAccess {
 	m, _ := h.host.Status().Members.Get(id)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if access := h.found[id]; access.instance == m.Instance && access.store == h.host.Ledger().Erasure().Store {
-		return access
+	access := h.found[id]
+	isCurrent := access.instance == m.Instance && access.store == h.host.Ledger().Erasure().Store
+	if !isCurrent {
+		return keyStoreAccess{}
 	}
-	return keyStoreAccess{}
+	return access
 }
 
 // isTracked reports whether the ledger has subjects, and this node runs surveys.
@@ -249,11 +294,8 @@ func (h *keyStoreHolders) requestSurvey() uint64 {
 // zero at the first call for a change, and be passed again while that waits. It does not block.
 func (m *Maintainer) CheckChange(c *membership.Change, survey *uint64, target raft.Membership, st *raft.Status, waited time.Duration) (wait bool, rejection error) {
 	h := m.holders
-	removes := slices.ContainsFunc(st.Members.Members, func(m raft.Member) bool {
-		next, _ := target.Get(m.ID)
-		return m.Instance != 0 && next.Instance != m.Instance
-	})
-	if !h.isTracked() || c.Op.IsForced() || (!removes && c.Op != membership.Promote) {
+	needsHolders := c.Op == membership.Promote || hasRemoval(st.Members, target)
+	if !h.isTracked() || c.Op.IsForced() || !needsHolders {
 		return false, nil
 	}
 	if *survey == 0 {
@@ -262,22 +304,42 @@ func (m *Maintainer) CheckChange(c *membership.Change, survey *uint64, target ra
 	if h.finished.Load() < *survey && waited < surveyWait {
 		return true, nil
 	}
-	holdings, reason := membership.Holdings(h.holding), ""
-	if id := holdings.LastHolder(st, target); id != 0 {
-		reason = fmt.Sprintf("node %d may be the last member that can open the key store, so its removal could lose every value "+
-			"that has a subject; %s, or accept the loss with scribe leave %[1]d --force", id, sameSettings)
-	} else if a := h.accessOf(c.NodeID); c.Op == membership.Promote && a.holding == membership.Lacks && !holdings.IsLackedByAll(st.Members) {
-		reason = fmt.Sprintf("node %d cannot open the key store: %s; %s", c.NodeID, a.problem, sameSettings)
-	} else {
-		return false, nil
+	if reason := h.rejectionReason(c, target, st); reason != "" {
+		return false, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: reason}
 	}
-	return false, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: reason}
+	return false, nil
+}
+
+// hasRemoval reports whether target removes or replaces an instance of the current membership.
+func hasRemoval(current, target raft.Membership) bool {
+	return slices.ContainsFunc(current.Members, func(m raft.Member) bool {
+		next, _ := target.Get(m.ID)
+		return m.Instance != 0 && next.Instance != m.Instance
+	})
+}
+
+// rejectionReason returns why the last survey forbids a change, or "" if the change may proceed.
+func (h *keyStoreHolders) rejectionReason(c *membership.Change, target raft.Membership, st *raft.Status) string {
+	holdings := membership.Holdings(h.holding)
+	if id := holdings.LastHolder(st, target); id != 0 {
+		return fmt.Sprintf("node %d may be the last member that can open the key store, so its removal could lose every value "+
+			"that has a subject; %s, or accept the loss with scribe leave %[1]d --force", id, sameSettings)
+	}
+	access := h.accessOf(c.NodeID)
+	promotesNonHolder := c.Op == membership.Promote && access.holding == membership.Lacks
+	// If every member lacks the store, the new voter is no worse than the others.
+	if promotesNonHolder && !holdings.IsLackedByAll(st.Members) {
+		return fmt.Sprintf("node %d cannot open the key store: %s; %s", c.NodeID, access.problem, sameSettings)
+	}
+	return ""
 }
 
 // checkNoHolder returns an error if a new survey finds a running member that opens the key store.
 func (h *keyStoreHolders) checkNoHolder(ctx context.Context) error {
-	for number := h.requestSurvey(); h.finished.Load() < number; {
-		if !h.host.Sleep(h.host.Heartbeat) || ctx.Err() != nil {
+	number := h.requestSurvey()
+	for h.finished.Load() < number {
+		isRunning := h.host.Sleep(h.host.Heartbeat)
+		if !isRunning || ctx.Err() != nil {
 			return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the members could not be asked about the key store in time"}
 		}
 	}
@@ -294,9 +356,10 @@ func (h *keyStoreHolders) checkNoHolder(ctx context.Context) error {
 func (h *keyStoreHolders) warning() condition.Report {
 	members := h.host.Status().Members.Members
 	h.mu.Lock()
-	unusable := h.unusable
+	probeErr := h.probeErr
 	h.mu.Unlock()
-	switch own := h.accessOf(h.host.NodeID); {
+	own := h.accessOf(h.host.NodeID)
+	switch {
 	case h.keys != nil && h.host.KeyStore.IsPrivate && len(members) > 1:
 		return condition.Report{Code: condition.KeyStoreNotShared,
 			Message: "writes with a subject are rejected because of the key store: " + errPrivateKeyStore.Error()}
@@ -304,9 +367,9 @@ func (h *keyStoreHolders) warning() condition.Report {
 		return condition.Report{} // see KeyServiceWarning
 	case own.problem != "":
 		return condition.Report{Code: condition.KeyStoreUnavailable, Message: "this node cannot read values that have a subject: " + own.problem}
-	case unusable != nil:
+	case probeErr != nil:
 		return condition.Report{Code: condition.KeyStoreUnavailable,
-			Message: fmt.Sprintf("subjects cannot be written or erased in the key store %s: %v", h.host.KeyStore.Objects.Name(), unusable)}
+			Message: fmt.Sprintf("subjects cannot be written or erased in the key store %s: %v", h.host.KeyStore.Objects.Name(), probeErr)}
 	}
 	var problems []string
 	for _, m := range members {
