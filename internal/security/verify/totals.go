@@ -27,57 +27,106 @@ type Total struct {
 }
 
 // AddTotals adds up the fields that the document names. It skips a value with a repeated member name.
-func (a *Attestation) AddTotals() (totals []Total) {
+func (a *Attestation) AddTotals() []Total {
+	var totals []Total
 	for _, path := range a.Totals {
-		sum, scale, count, steps := new(big.Rat), 0, 0, strings.Split(path, ".")
-		for i := range a.Records {
-			text := findNumber(a.Records[i].Value, steps)
-			mantissa, power, _ := strings.Cut(strings.ToLower(text), "e")
-			exponent, _ := strconv.Atoi(power) // 0 if it is absent, and clamped if it is huge
-			if text == "" || max(len(mantissa), exponent) > maxSummandDigits || exponent < -maxSummandDigits {
-				continue
-			}
-			if n, ok := new(big.Rat).SetString(text); ok {
-				_, fraction, _ := strings.Cut(mantissa, ".")
-				sum, scale, count = sum.Add(sum, n), max(scale, len(fraction)-exponent), count+1
-			}
-		}
-		totals = append(totals, Total{path, sum.FloatString(scale), count})
+		totals = append(totals, a.sumField(path))
 	}
 	return totals
 }
 
-// findNumber returns the literal of the number at a path of member names and array positions, or "".
-func findNumber(value []byte, path []string) (literal string) {
-	d := json.NewDecoder(bytes.NewReader(value))
-	d.UseNumber()
-	var walk func(at []string) bool
-	walk = func(at []string) bool {
-		token, _ := d.Token() // the value is valid
-		if n, ok := token.(json.Number); ok && slices.Equal(at, path) {
-			literal = n.String()
-		} else if text, ok := token.(string); ok && slices.Equal(at, path) && decimalText.MatchString(text) {
-			literal = text
+// sumField adds up the numbers that the records have at a dotted path.
+func (a *Attestation) sumField(path string) Total {
+	steps := strings.Split(path, ".")
+	sum := new(big.Rat)
+	var count, sumDecimals int
+	for i := range a.Records {
+		summand, decimals, ok := parseSummand(findNumber(a.Records[i].Value, steps))
+		if !ok {
+			continue
 		}
-		if _, isNested := token.(json.Delim); !isNested {
-			return true
-		}
-		for names := make(map[string]bool); d.More(); {
-			name := strconv.Itoa(len(names))
-			if token == json.Delim('{') {
-				member, _ := d.Token()
-				name, _ = member.(string)
-			}
-			if names[name] || len(at) >= maxSummandDepth || !walk(append(at, name)) {
-				return false
-			}
-			names[name] = true
-		}
-		_, err := d.Token()
-		return err == nil
+		sum.Add(sum, summand)
+		sumDecimals = max(sumDecimals, decimals)
+		count++
 	}
-	if !utf8.Valid(value) || !json.Valid(value) || !walk(nil) {
+	return Total{Path: path, Sum: sum.FloatString(sumDecimals), Count: count}
+}
+
+// parseSummand returns the value of a JSON number and its decimal places: 2 for 1.50, and -3 for 1e3.
+// It rejects an empty literal, and a number such as 1e999999, whose exact value is costly to compute.
+func parseSummand(literal string) (value *big.Rat, decimals int, ok bool) {
+	if literal == "" {
+		return nil, 0, false
+	}
+	mantissa, exponentText, _ := strings.Cut(strings.ToLower(literal), "e")
+	exponent, _ := strconv.Atoi(exponentText) // 0 if it is absent, and clamped if it is huge
+	hasTooManyDigits := len(mantissa) > maxSummandDigits || exponent > maxSummandDigits || exponent < -maxSummandDigits
+	if hasTooManyDigits {
+		return nil, 0, false
+	}
+	value, ok = new(big.Rat).SetString(literal)
+	_, fraction, _ := strings.Cut(mantissa, ".")
+	return value, len(fraction) - exponent, ok
+}
+
+// findNumber returns the literal of the number at a path of member names and array positions. It
+// returns "" if there is none, or if value is invalid, ambiguous or too deeply nested.
+func findNumber(value []byte, path []string) string {
+	if !utf8.Valid(value) || !json.Valid(value) {
 		return ""
 	}
-	return literal
+	finder := numberFinder{decoder: json.NewDecoder(bytes.NewReader(value)), target: path}
+	finder.decoder.UseNumber()
+	if !finder.readValue(nil) {
+		return ""
+	}
+	return finder.literal
+}
+
+// A numberFinder searches valid JSON for the number at one path. It reads on after a match, because a
+// repeated member name anywhere makes the value ambiguous: parsers disagree on which member counts.
+type numberFinder struct {
+	decoder *json.Decoder
+	target  []string
+	literal string // the number at target, once it is found
+}
+
+// readValue consumes the next value, which is at path. It reports whether that value has unique member
+// names and stays within maxSummandDepth.
+func (f *numberFinder) readValue(path []string) bool {
+	token, _ := f.decoder.Token() // the JSON is valid
+	switch token := token.(type) {
+	case json.Delim:
+		return f.readChildren(path, token)
+	case json.Number:
+		if slices.Equal(path, f.target) {
+			f.literal = token.String()
+		}
+	case string:
+		if slices.Equal(path, f.target) && decimalText.MatchString(token) {
+			f.literal = token
+		}
+	}
+	return true
+}
+
+// readChildren is like readValue for the rest of an object or array, after its opening delimiter.
+func (f *numberFinder) readChildren(path []string, opening json.Delim) bool {
+	seen := make(map[string]bool)
+	for position := 0; f.decoder.More(); position++ {
+		name := strconv.Itoa(position)
+		if opening == '{' {
+			member, _ := f.decoder.Token()
+			name, _ = member.(string)
+		}
+		if seen[name] || len(path) >= maxSummandDepth {
+			return false
+		}
+		seen[name] = true
+		if !f.readValue(append(path, name)) {
+			return false
+		}
+	}
+	_, err := f.decoder.Token() // the closing delimiter
+	return err == nil
 }
