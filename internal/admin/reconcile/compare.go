@@ -15,37 +15,65 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
+// This file compares a tail, the unreplicated writes of a lost region, with the surviving ledger. It
+// takes one window of consecutive writes at a time, and collects three facts from the ledger:
+//
+//  1. Which writes an earlier run has appended. Such a write has a companion, an entry that records
+//     where the write came from.
+//  2. Which keys have changed since the two histories diverged.
+//  3. Which writes their clients have repeated after the failover.
+//
+// From these facts, the planner derives the State of each write. Nothing here modifies the ledger.
+
 // lookupConcurrency is the number of concurrent key lookups.
 const lookupConcurrency = 16
 
 // State describes how an entry of the tail relates to the ledger.
 type State string
 
-// The states.
+// The states of a pending entry, which a run may still append.
 const (
-	Missing    State = "missing"    // not in the ledger, and its key has not been written since
-	Conflict   State = "conflict"   // not in the ledger, which has a newer version of a key that its batch wrote or read
-	Uncertain  State = "uncertain"  // like Missing, but the tail does not record what its write has read
-	Appended   State = "appended"   // appended by this run
-	Reconciled State = "reconciled" // appended by an earlier run
-	Retried    State = "retried"    // its client repeated it after the failover; never appended
-	Declined   State = "declined"   // its client repeated it, and got a final rejection; never appended
-	// a later write of any tail has replaced one of its keys, and that write was retried; never appended
+	// Missing is not in the ledger, and its key has not been written since.
+	Missing State = "missing"
+	// Conflict is not in the ledger, which has a newer version of a key that its batch wrote or read.
+	Conflict State = "conflict"
+	// Uncertain is like Missing, but the tail does not record what its write has read.
+	Uncertain State = "uncertain"
+)
+
+// The states of an entry that a run has handled.
+const (
+	// Appended was appended by this run.
+	Appended State = "appended"
+	// Reconciled was appended by an earlier run.
+	Reconciled State = "reconciled"
+	// Void deletes a key that is not live, so this run appended only its companion.
+	Void State = "void"
+)
+
+// The states of an entry that is never appended.
+const (
+	// Retried was repeated by its client after the failover.
+	Retried State = "retried"
+	// Declined was repeated by its client, which got a final rejection.
+	Declined State = "declined"
+	// Superseded had one of its keys replaced by a later write of any tail, and that write was retried.
 	Superseded State = "superseded"
-	// a delete of a key that is not live; this run appended only its companion
-	Void      State = "void"
-	KeyChange State = "key_change" // an access key or signing key change; never appended
-	// an index was added or dropped; never appended
+	// KeyChange changes an access key or a signing key.
+	KeyChange State = "key_change"
+	// IndexChange adds or drops an index.
 	IndexChange State = "index_change"
-	// a subject was erased, or its legal hold or that of a tenant was changed; never appended
+	// SubjectChange erases a subject, or changes the legal hold of a subject or a tenant.
 	SubjectChange State = "subject_change"
-	// values have expired, or expiry has closed a period or was resumed; never appended
+	// Expiry records that values have expired, or that expiry has closed a period or was resumed.
 	Expiry State = "expiry"
-	// an unencrypted put of a key that has since been given a subject; never appended
+	// SubjectConflict is an unencrypted put of a key that has since been given a subject.
 	SubjectConflict State = "subject_conflict"
-	// its batch would replace a balance or a transfer's record that the lost region did not have; never appended
+	// BalanceConflict is in a batch that would replace a balance or a transfer's record that the lost
+	// region did not have.
 	BalanceConflict State = "balance_conflict"
-	Reserved        State = "reserved" // any other entry under the reserved prefix or Prefix; never appended
+	// Reserved is any other entry under the reserved prefix or Prefix.
+	Reserved State = "reserved"
 )
 
 // Row is an entry of the tail and its state relative to the ledger.
@@ -95,24 +123,30 @@ type pass struct {
 	linked  []*retryFinder // for the tails of other failovers
 }
 
-func (t *Tail) newPass(ctx context.Context, choice Choice) (p *pass, err error) {
-	p = &pass{Tail: t, planner: newPlanner(t.newReadSet(t.IgnoresUnknownReads || choice == All))}
-	for _, e := range t.earlier {
-		maps.Copy(p.planner.held, e.held)
+// newPass prepares a run that continues from the runs over the tails of earlier failovers.
+func (t *Tail) newPass(ctx context.Context, choice Choice) (*pass, error) {
+	ignoresUnknownReads := t.IgnoresUnknownReads || choice == All
+	planner := newPlanner(t.newReadSet(ignoresUnknownReads))
+	// A write that an earlier tail holds back also holds back the later writes that use its key.
+	for _, earlier := range t.earlier {
+		maps.Copy(planner.held, earlier.held)
 	}
-	for key, position := range p.planner.held {
-		p.planner.reads.markStale(key, position+1)
+	for key, position := range planner.held {
+		planner.reads.markStale(key, position+1)
 	}
-	t.held = p.planner.held
-	if p.retries, err = t.newRetryFinder(ctx, p.planner, nil); err != nil {
+	t.held = planner.held // for the runs over later tails
+
+	retries, err := t.newRetryFinder(ctx, planner, nil)
+	if err != nil {
 		return nil, err
 	}
+	p := &pass{Tail: t, planner: planner, retries: retries}
 	for _, other := range slices.Concat(t.earlier, t.later) {
-		f, err := other.newRetryFinder(ctx, p.planner, p.retries)
+		finder, err := other.newRetryFinder(ctx, planner, retries)
 		if err != nil {
 			return nil, err
 		}
-		p.linked = append(p.linked, f)
+		p.linked = append(p.linked, finder)
 	}
 	return p, nil
 }
@@ -129,12 +163,13 @@ func (t *Tail) Show(ctx context.Context, visit func(*Row) error) (Counts, error)
 	})
 }
 
-// walkRows calls work to determine the states of each window's rows, then visits and counts them.
-func (t *Tail) walkRows(ctx context.Context, visit func(*Row) error, work func([]*write) error) (Counts, error) {
-	counts, amounts := Counts{}, amountFinder{t, map[string]*big.Int{}}
+// walkRows calls setStates for each window, and then visits and counts the window's rows.
+func (t *Tail) walkRows(ctx context.Context, visit func(*Row) error, setStates func([]*write) error) (Counts, error) {
+	counts := Counts{}
+	amounts := amountFinder{tail: t, balances: map[string]*big.Int{}}
 	deferred := deferredAccounts{}
-	return counts, t.forEachWindow(func(window []*write) error {
-		if err := work(window); err != nil {
+	err := t.forEachWindow(func(window []*write) error {
+		if err := setStates(window); err != nil {
 			return err
 		}
 		for _, w := range window {
@@ -151,6 +186,7 @@ func (t *Tail) walkRows(ctx context.Context, visit func(*Row) error, work func([
 		}
 		return nil
 	})
+	return counts, err
 }
 
 // refreshStates updates the states of the pending writes and returns the states of their keys.
@@ -161,19 +197,9 @@ func (p *pass) refreshStates(ctx context.Context, window []*write) (map[string]*
 	if len(p.earlier) > 0 {
 		p.planner.noteReconciled(window)
 	}
-	window = slices.DeleteFunc(slices.Clone(window), func(w *write) bool { return !w.isPending() })
-	keys, names := map[string]*keyState{}, []string{}
-	for _, w := range window {
-		for _, r := range w.rows {
-			if keys[r.Key()] == nil {
-				keys[r.Key()], names = new(keyState), append(names, r.Key())
-			}
-		}
-	}
-	if err := forEachConcurrently(len(names), func(i int) (err error) {
-		*keys[names[i]], err = p.lookUp(ctx, names[i])
-		return err
-	}); err != nil {
+	pending := slices.DeleteFunc(slices.Clone(window), func(w *write) bool { return !w.isPending() })
+	keys, err := p.lookUpKeys(ctx, pending)
+	if err != nil {
 		return nil, err
 	}
 	if err := p.scanReads(ctx); err != nil {
@@ -186,95 +212,163 @@ func (p *pass) refreshStates(ctx context.Context, window []*write) (map[string]*
 			return nil, err
 		}
 	}
-	for _, w := range window {
-		w.setState(p.planner.classify(w, keys))
-		for _, r := range w.rows {
-			key := keys[r.Key()]
-			envelope, isEncrypted := erasure.ParseEnvelope(r.ContentType)
-			key.isEncryptedInTail = key.isEncryptedInTail || isEncrypted
-			r.Since = key.since
-			if r.State != Missing || (isEncrypted && p.planner.reads.isErased(envelope.Key)) {
-				p.planner.reads.markStale(r.Key(), w.position+1)
-			}
-		}
+	for _, w := range pending {
+		p.classifyWrite(w, keys)
 	}
 	return keys, nil
 }
 
-// markReconciled finds the writes that have a companion.
-func (t *Tail) markReconciled(ctx context.Context, window []*write) error {
-	done := map[string]bool{}
-	for _, n := range t.keyspaces {
-		span := client.RangeOptions{Start: n.seqKey(window[0].seq()), End: n.seqKey(window[len(window)-1].seq() + 1), KeysOnly: true}
-		for e, err := range t.client.Range(ctx, span) {
-			if err != nil {
-				return err
-			}
-			done[string(t.names)+strings.TrimPrefix(e.Key, string(n))] = true
+// classifyWrite sets the state of w, and records how w affects the writes after it.
+func (p *pass) classifyWrite(w *write, keys map[string]*keyState) {
+	w.setState(p.planner.classify(w, keys))
+	for _, r := range w.rows {
+		key := keys[r.Key()]
+		r.Since = key.since
+		envelope, isEncrypted := erasure.ParseEnvelope(r.ContentType)
+		if isEncrypted {
+			key.isEncryptedInTail = true
+		}
+		isErased := isEncrypted && p.planner.reads.isErased(envelope.Key)
+		if r.State != Missing || isErased {
+			// A later write that has read this row relied on a value that the ledger may never show.
+			p.planner.reads.markStale(r.Key(), w.position+1)
 		}
 	}
+}
+
+// markReconciled gives the state Reconciled to the pending writes that have a companion.
+func (t *Tail) markReconciled(ctx context.Context, window []*write) error {
+	companions, err := t.listCompanions(ctx, window)
+	if err != nil {
+		return err
+	}
 	for _, w := range window {
-		isDone := done[t.names.companionKey(&w.rows[0].Origin)]
-		if w.isPending() && !isDone && len(w.carried) > 0 {
-			got, err := loadJSON(ctx, t.client, w.carried[0].Key, new(companion))
-			isDone = got != nil
+		if !w.isPending() {
+			continue
+		}
+		hasCompanion := companions[t.names.companionKey(&w.rows[0].Origin)]
+		if !hasCompanion && len(w.carried) > 0 {
+			// The lost region had itself appended w from another tail, and the ledger may have done so too.
+			stored, err := loadJSON(ctx, t.client, w.carried[0].Key, new(companion))
 			if err != nil {
 				return err
 			}
+			hasCompanion = stored != nil
 		}
-		if w.isPending() && isDone {
-			for _, r := range w.rows {
-				r.State, r.Since = Reconciled, nil
-			}
+		if !hasCompanion {
+			continue
+		}
+		for _, r := range w.rows {
+			r.State = Reconciled
+			r.Since = nil
 		}
 	}
 	return nil
 }
 
+// listCompanions returns the keys of the companions in the window's range of seqs. It searches the
+// keyspaces of all former clusters, and spells each key as in the tail's own keyspace.
+func (t *Tail) listCompanions(ctx context.Context, window []*write) (map[string]bool, error) {
+	firstSeq := window[0].seq()
+	lastSeq := window[len(window)-1].seq()
+	companions := map[string]bool{}
+	for _, space := range t.keyspaces {
+		span := client.RangeOptions{Start: space.seqKey(firstSeq), End: space.seqKey(lastSeq + 1), KeysOnly: true}
+		for entry, err := range t.client.Range(ctx, span) {
+			if err != nil {
+				return nil, err
+			}
+			suffix := strings.TrimPrefix(entry.Key, string(space))
+			companions[string(t.names)+suffix] = true
+		}
+	}
+	return companions, nil
+}
+
+// lookUpKeys returns the ledger's state of every key that the writes change.
+func (t *Tail) lookUpKeys(ctx context.Context, writes []*write) (map[string]*keyState, error) {
+	// The map is complete before the lookups start, so they need no lock.
+	states := map[string]*keyState{}
+	var keys []string
+	for _, w := range writes {
+		for _, r := range w.rows {
+			if key := r.Key(); states[key] == nil {
+				states[key] = new(keyState)
+				keys = append(keys, key)
+			}
+		}
+	}
+	err := forEachConcurrently(len(keys), func(i int) error {
+		state, err := t.lookUp(ctx, keys[i])
+		*states[keys[i]] = state
+		return err
+	})
+	return states, err
+}
+
 // forEachConcurrently calls do with each index below n, and returns the first error.
 func forEachConcurrently(n int, do func(i int) error) error {
-	errs, turns := make([]error, n), make(chan struct{}, lookupConcurrency)
+	errs := make([]error, n)
+	slots := make(chan struct{}, lookupConcurrency)
 	var running sync.WaitGroup
 	for i := range n {
-		turns <- struct{}{}
+		slots <- struct{}{}
 		running.Go(func() {
 			errs[i] = do(i)
-			<-turns
+			<-slots
 		})
 	}
 	running.Wait()
 	return cmp.Or(errs...)
 }
 
+// lookUp returns the ledger's state of a key, which is the zero value if the key was never written.
 func (t *Tail) lookUp(ctx context.Context, key string) (keyState, error) {
 	newest, err := firstEntry(t.client.History(ctx, key, client.HistoryOptions{Limit: 1}))
-	if newest == nil {
+	if err != nil || newest == nil {
 		return keyState{}, err
 	}
 	state := keyState{live: newest.Op == client.OpPut, next: newest.Seq + 1, isMoney: isMoneyType(newest.ContentType)}
-	if state.hasSubject, err = t.hasSubject(ctx, newest); err != nil || newest.Seq < t.Common {
-		return state, err
+	state.hasSubject, err = t.hasSubject(ctx, newest)
+	if err != nil {
+		return keyState{}, err
 	}
-	c, err := t.companionOf(ctx, newest, []keyspace{t.names})
-	if err == nil && c == nil && len(t.earlier) > 0 {
+	if newest.Seq < t.Common {
+		// The lost region had this version too.
+		return state, nil
+	}
+	source, err := t.companionOf(ctx, newest, []keyspace{t.names})
+	if err != nil {
+		return keyState{}, err
+	}
+	if source == nil && len(t.earlier) > 0 {
 		// The tail's own keyspace has no companion, so any that is found belongs to an earlier tail.
-		c, err = t.companionOf(ctx, newest, t.precedingKeyspaces())
-		if c != nil {
-			state.leafInOtherTail = c.LeafHash
+		source, err = t.companionOf(ctx, newest, t.precedingKeyspaces())
+		if err != nil {
+			return keyState{}, err
+		}
+		if source != nil {
+			state.leafInOtherTail = source.LeafHash
 		}
 	}
-	if c == nil || c.Conflict {
+	// A version without a companion is a client's. One that was appended despite a conflict passes that
+	// conflict on to the key's later writes.
+	if source == nil || source.Conflict {
 		state.since = newest
 	}
-	return state, err
+	return state, nil
 }
 
 // hasSubject reports whether the last put of a key is encrypted, given its newest version.
-func (t *Tail) hasSubject(ctx context.Context, version *client.Entry) (_ bool, err error) {
+func (t *Tail) hasSubject(ctx context.Context, version *client.Entry) (bool, error) {
 	for version != nil && version.Op == client.OpDelete {
-		version, err = firstEntry(t.client.History(ctx, version.Key, client.HistoryOptions{Before: &version.Seq, Limit: 1}))
+		previous, err := firstEntry(t.client.History(ctx, version.Key, client.HistoryOptions{Before: &version.Seq, Limit: 1}))
+		if err != nil {
+			return false, err
+		}
+		version = previous
 	}
-	return version != nil && version.SubjectID != "", err
+	return version != nil && version.SubjectID != "", nil
 }
 
 // firstEntry returns the first entry of list, or nil if the list is empty or the key was never
