@@ -89,6 +89,18 @@ func (c *Client) SubmitTransfer(ctx context.Context, t Transfer) (TransferResult
 	return result, result.Err
 }
 
+// An InvalidTransferError identifies the transfer for which [Client.SubmitTransfers] rejected its list.
+type InvalidTransferError struct {
+	Index int // in the list, from 0
+	Err   error
+}
+
+func (e *InvalidTransferError) Error() string {
+	return fmt.Sprintf("client: invalid transfer %d: %v", e.Index, e.Err)
+}
+
+func (e *InvalidTransferError) Unwrap() error { return e.Err }
+
 // maxTransfers limits the transfers of one call.
 const maxTransfers = 10_000
 
@@ -105,7 +117,7 @@ func (c *Client) SubmitTransfers(ctx context.Context, transfers []Transfer) ([]T
 		var err error
 		requests[i], err = newTransferRequest(&transfers[i])
 		if err != nil {
-			return nil, fmt.Errorf("client: invalid transfer %d: %w", i, err)
+			return nil, &InvalidTransferError{Index: i, Err: err}
 		}
 	}
 	return c.decideTransfers(ctx, requests), nil

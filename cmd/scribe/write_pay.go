@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"math/big"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -108,6 +108,9 @@ func (pc *payCmd) run(ctx context.Context, c *client.Client, args []string) erro
 		return err
 	}
 	results, err := c.SubmitTransfers(ctx, list.transfers)
+	if invalid, ok := errors.AsType[*client.InvalidTransferError](err); ok {
+		err = list.locateError(invalid.Index, fmt.Errorf("invalid transfer: %w", invalid.Err))
+	}
 	if err != nil {
 		return fmt.Errorf("%w; nothing was written", err)
 	}
@@ -116,13 +119,22 @@ func (pc *payCmd) run(ctx context.Context, c *client.Client, args []string) erro
 			return err
 		}
 	}
-	return summarizeTransfers(results)
+	return list.summarize(results)
 }
 
 // A transferList is the input of scribe pay.
 type transferList struct {
 	transfers []client.Transfer
-	withheld  int // the transfers in the output of scribe reconcile that must not be submitted
+	lines     []int // the line on which each transfer starts; nil for the transfer of the arguments
+	withheld  int   // the transfers in the output of scribe reconcile that must not be submitted
+}
+
+// locateError adds the line of the transfer with the given index to err, if the list is from a file.
+func (l *transferList) locateError(index int, err error) error {
+	if l.lines == nil {
+		return err
+	}
+	return fmt.Errorf("line %d: %w", l.lines[index], err)
 }
 
 // readTransfers returns the transfer that the arguments describe, or those of the file that they name.
@@ -172,35 +184,65 @@ func (pc *payCmd) parseArguments(key, from, to, amountText string) (client.Trans
 }
 
 // parseTransfers parses a sequence of JSON objects, which are transfers or lines of scribe reconcile.
+// An error starts with the line on which the invalid object starts.
 func parseTransfers(text string) (*transferList, error) {
-	if !utf8.ValidString(text) {
-		return nil, errors.New("the transfers are not valid UTF-8")
+	if line := findInvalidUTF8(text); line != 0 {
+		return nil, fmt.Errorf("line %d: the transfers are not valid UTF-8", line)
 	}
 	list := new(transferList)
-	decoder := json.NewDecoder(strings.NewReader(text))
+	line := 1
 	for {
-		err := list.decodeNext(decoder)
-		if err == io.EOF {
+		rest := strings.TrimLeft(text, " \t\r\n")
+		if rest == "" {
 			return list, nil
 		}
+		line += strings.Count(text[:len(text)-len(rest)], "\n")
+		object, err := readJSONValue(rest, line)
 		if err != nil {
-			return nil, fmt.Errorf("transfer %d: %w", len(list.transfers), err)
+			return nil, fmt.Errorf("line %d: %w", line, err)
 		}
+		if err := list.addObject(object, line); err != nil {
+			return nil, fmt.Errorf("line %d: %w", line, err)
+		}
+		line += strings.Count(rest[:len(object)], "\n")
+		text = rest[len(object):]
 	}
 }
 
-// decodeNext adds the transfer of the next object, if that object has one to submit.
-func (l *transferList) decodeNext(decoder *json.Decoder) error {
-	var object json.RawMessage
-	if err := decoder.Decode(&object); err != nil {
-		return err
+// findInvalidUTF8 returns the number of the first line that is not valid UTF-8, or 0.
+func findInvalidUTF8(text string) int {
+	number := 0
+	for line := range strings.Lines(text) {
+		number++
+		if !utf8.ValidString(line) {
+			return number
+		}
 	}
+	return 0
+}
+
+// readJSONValue returns the value with which text starts, on firstLine. A syntax error on a later line
+// names that line, although the mistake may be earlier, as with a missing brace.
+func readJSONValue(text string, firstLine int) (json.RawMessage, error) {
+	var value json.RawMessage
+	err := json.NewDecoder(strings.NewReader(text)).Decode(&value)
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		accepted := text[:max(syntax.Offset-1, 0)]
+		if line := firstLine + strings.Count(accepted, "\n"); line != firstLine {
+			return nil, fmt.Errorf("%w on line %d", err, line)
+		}
+	}
+	return value, err
+}
+
+// addObject adds the transfer of an object, if that object has one to submit.
+func (l *transferList) addObject(object []byte, line int) error {
 	var fields map[string]json.RawMessage
 	_ = json.Unmarshal(object, &fields) // addTransfer rejects anything but an object
 	isRow := fields["leaf_hash"] != nil && fields["state"] != nil
 	isSummary := fields["former_cluster"] != nil || (fields["dir"] != nil && fields["files"] != nil)
 	if !isRow && !isSummary {
-		return l.addTransfer(object)
+		return l.addTransfer(object, line)
 	}
 	if fields["transfer"] == nil {
 		return nil
@@ -213,15 +255,16 @@ func (l *transferList) decodeNext(decoder *json.Decoder) error {
 		l.withheld++
 		return nil
 	}
-	return l.addTransfer(fields["transfer"])
+	return l.addTransfer(fields["transfer"], line)
 }
 
-func (l *transferList) addTransfer(object []byte) error {
+func (l *transferList) addTransfer(object []byte, line int) error {
 	transfer, err := calljson.ParseTransfer(object)
 	if err != nil {
 		return err
 	}
 	l.transfers = append(l.transfers, transfer)
+	l.lines = append(l.lines, line)
 	return nil
 }
 
@@ -251,15 +294,15 @@ func (pr *printer) printTransfer(key string, r *client.TransferResult) error {
 	return pr.printResult(doc, "%s  %s%s", r.Outcome, humanize.Key(key), detail)
 }
 
-// summarizeTransfers returns the command's error. An unknown outcome takes precedence over a decline,
+// summarize returns the command's error. An unknown outcome takes precedence over a decline,
 // because the caller must then repeat the command.
-func summarizeTransfers(results []client.TransferResult) error {
+func (l *transferList) summarize(results []client.TransferResult) error {
 	var failures []error
 	declined, conflicts := 0, 0
-	for _, result := range results {
+	for i, result := range results {
 		switch result.Outcome {
 		case client.TransferUnknown:
-			failures = append(failures, result.Err)
+			failures = append(failures, l.locateError(i, result.Err))
 		case client.TransferDeclined:
 			declined++
 		case client.TransferConflict:
@@ -278,10 +321,14 @@ func summarizeTransfers(results []client.TransferResult) error {
 	case declined+conflicts == 0:
 		return nil
 	case isSingle && declined > 0:
-		return fmt.Errorf("%w: the transfer is declined, and a new attempt needs a new key", errNotTransferred)
+		return l.locateError(0, fmt.Errorf("%w: the transfer is declined, and a new attempt needs a new key", errNotTransferred))
 	case isSingle:
-		return fmt.Errorf("%w: the key already has another transfer or value, which scribe get shows", errNotTransferred)
+		return l.locateError(0, fmt.Errorf("%w: the key already has another transfer or value, which scribe get shows", errNotTransferred))
 	default:
-		return fmt.Errorf("%w for %d of %d transfers (declined: %d, conflicts: %d)", errNotTransferred, declined+conflicts, len(results), declined, conflicts)
+		first := slices.IndexFunc(results, func(r client.TransferResult) bool {
+			return r.Outcome == client.TransferDeclined || r.Outcome == client.TransferConflict
+		})
+		return fmt.Errorf("%w for %d of %d transfers (declined: %d, conflicts: %d); the first is on line %d",
+			errNotTransferred, declined+conflicts, len(results), declined, conflicts, l.lines[first])
 	}
 }

@@ -49,3 +49,31 @@ func TestPayCommand(t *testing.T) {
 		t.Errorf("the balance is %q, want 30", balance)
 	}
 }
+
+func TestPayErrorsNameTheLine(t *testing.T) {
+	_, cli := newNodeCLI(t)
+	cli.mustRun("put", "text", "x")
+	const adds = `"adds":[{"key":"a","amount":-1},{"key":"b","amount":1}]`
+	// Four lines hold one transfer, and a row of scribe reconcile that has none.
+	const start = "\ufeff\r\n" + `{"key":"t/1",` + "\r\n" + adds + "}\n" + `{"leaf_hash":"","state":"missing"}` + "\n"
+	for rest, want := range map[string]string{
+		`{"kee":1}`:      "line 5: json: unknown field",
+		"\n[]":           "line 6: unexpected JSON array",
+		"{\n\n":          "line 5: unexpected EOF",
+		"{\n\n?}":        "on line 7;",
+		"{\"key\n":       "in string literal;",
+		"{\n\"\xff\":1}": "line 6: the transfers are not valid UTF-8",
+		"{" + adds + "}": "line 5: invalid transfer: its key is empty",
+
+		`{"key":"text",` + adds + "}":                      "the first is on line 5",
+		`{"leaf_hash":"","state":"missing","transfer":{}}`: "line 5: invalid transfer",
+
+		`{"key":"t/2","adds":[{"key":"a","amount":-1},{"key":"text","amount":1}]}`: "failed with: line 5: ",
+	} {
+		cli.stdin = start + rest
+		status, _, stderr := cli.run("pay", "-")
+		if status != exitFailure || !strings.Contains(stderr, want) {
+			t.Errorf("%q: exit %d with %q, want %q", rest, status, stderr, want)
+		}
+	}
+}
