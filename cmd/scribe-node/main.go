@@ -41,7 +41,7 @@ func main() {
 
 // run is main with its arguments, environment and output passed in.
 func run(args, environ []string, stdout, stderr io.Writer) int {
-	c, err := config.Load(args, environ, os.ReadFile)
+	c, err := config.Load(args, environ, config.ReadFile)
 	if err != nil {
 		fmt.Fprintln(stderr, "scribe-node:", access.Redact(err.Error()))
 		return exitConfiguration

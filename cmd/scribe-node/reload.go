@@ -12,7 +12,7 @@ import (
 // credentials. If the configuration is now invalid, none of them changes.
 func (p *process) reloadSettings() {
 	p.logs.reopen()
-	c, err := config.Load(os.Args[1:], os.Environ(), os.ReadFile)
+	c, err := config.Load(os.Args[1:], os.Environ(), config.ReadFile)
 	if err != nil {
 		p.logs.Error("reload: invalid configuration; no setting was changed", "error", err)
 		return

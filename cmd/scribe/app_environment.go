@@ -103,7 +103,7 @@ func readAll(r io.Reader, name string) ([]byte, error) {
 
 // openBucket opens the existing object store at url. Other settings are loaded as for a node.
 func (env *environment) openBucket(url string) (objstore.Store, error) {
-	c, err := config.LoadStore(url, env.environ, os.ReadFile)
+	c, err := config.LoadStore(url, env.environ, config.ReadFile)
 	if err != nil {
 		return nil, &usageError{err.Error()}
 	}
@@ -118,7 +118,7 @@ func (env *environment) openBucket(url string) (objstore.Store, error) {
 // settings in the environment have no master key. If they name no key store and the archive is a backup
 // with subject keys, it uses those.
 func (env *environment) openKeyStore(ctx context.Context, url string, archive objstore.Store) (*wiring.KeyStore, error) {
-	c, err := config.LoadStore(url, env.environ, os.ReadFile)
+	c, err := config.LoadStore(url, env.environ, config.ReadFile)
 	if err != nil || !c.Erasure.HasMasterKey() {
 		return nil, err
 	}
@@ -144,12 +144,12 @@ func (env *environment) openKeyStore(ctx context.Context, url string, archive ob
 
 // loadOwnStores loads the settings of a node's archive and key store.
 func (env *environment) loadOwnStores() (config.Config, error) {
-	return config.LoadOwnStores(env.environ, os.ReadFile)
+	return config.LoadOwnStores(env.environ, config.ReadFile)
 }
 
 // openOrCreateBucket is like openBucket, but the store does not have to exist yet.
 func (env *environment) openOrCreateBucket(url string) (objstore.Store, error) {
-	c, err := config.LoadStore(url, env.environ, os.ReadFile)
+	c, err := config.LoadStore(url, env.environ, config.ReadFile)
 	if err != nil {
 		return nil, &usageError{err.Error()}
 	}

@@ -18,6 +18,9 @@ import (
 // privateKeyMark is the prefix of a private signing key.
 const privateKeyMark = "PRIVATE+KEY+"
 
+// maxSettingsBytes limits a login, an auditor's key file and the lists about known ledgers.
+const maxSettingsBytes = 8 << 20
+
 // readText reads a public text file of at most limit bytes. A longer file is truncated after
 // limit+1 bytes, which its parser then rejects as too long. Private keys are rejected here, because
 // parsers quote invalid input in their errors.

@@ -78,7 +78,7 @@ func (ac *auditCmd) openCosigner(policy *witness.Policy) (cosigner, error) {
 	if _, err := witness.ParseAuditor(ac.flags.cosign); err == nil {
 		return cosigner{}, &usageError{"--cosign expects the path of a key file, but got a private key"}
 	}
-	secret, err := os.ReadFile(ac.flags.cosign)
+	secret, err := readLimited(ac.flags.cosign, maxSettingsBytes)
 	if err != nil {
 		return cosigner{}, fmt.Errorf("--cosign: %w", err)
 	}

@@ -39,8 +39,6 @@ type savedLogin struct {
 	file string
 }
 
-const maxLoginBytes = 8 << 20
-
 // coversEndpoints reports whether all of the given endpoints belong to the login.
 func (l *savedLogin) coversEndpoints(endpoints []string) bool {
 	return len(l.Endpoints) > 0 && !slices.ContainsFunc(endpoints, func(e string) bool { return !slices.Contains(l.Endpoints, normalizeURL(e)) })
@@ -106,10 +104,10 @@ func readLoginFile(name, remedy string) (savedLogin, error) {
 		return wrong("cannot be read: " + err.Error())
 	case !isOwnerOnly(info):
 		return wrong(fmt.Sprintf("is accessible to other users (mode %04o)", info.Mode().Perm()))
-	case info.Size() > maxLoginBytes:
+	case info.Size() > maxSettingsBytes:
 		return wrong("is too large")
 	}
-	b, err := os.ReadFile(l.file)
+	b, err := readLimited(l.file, maxSettingsBytes)
 	if err != nil {
 		return wrong("cannot be read: " + err.Error())
 	}

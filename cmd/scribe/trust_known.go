@@ -201,7 +201,7 @@ func recordKeyHistory(ctx context.Context, file string, changes []string) error 
 }
 
 func (k knownLedgers) readAddresses() (list []knownAddress, err error) {
-	b, err := os.ReadFile(k.path(addressesFile))
+	b, err := readLimited(k.path(addressesFile), maxSettingsBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

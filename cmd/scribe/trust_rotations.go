@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -31,7 +30,7 @@ type rotation struct {
 
 // readRotations returns the rotations of a state file, or none if they cannot be read.
 func readRotations(file string) (list []rotation) {
-	b, err := os.ReadFile(file + rotationsSuffix)
+	b, err := readLimited(file+rotationsSuffix, maxSettingsBytes)
 	if err != nil || json.Unmarshal([]byte(plaintext.Decode(b)), &list) != nil {
 		return nil
 	}

@@ -75,7 +75,7 @@ func (l *Local) readConfig(w Where) (c config.Config, loaded bool) {
 	}
 	var last error
 	c, err := config.Load(args, w.Environ, func(name string) (b []byte, _ error) {
-		b, last = os.ReadFile(name)
+		b, last = config.ReadFile(name)
 		return b, last
 	})
 	if err == nil {

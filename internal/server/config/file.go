@@ -1,6 +1,7 @@
 package config
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -18,7 +19,14 @@ import (
 
 // applyFile applies the settings in the TOML document data.
 func (l *loader) applyFile(name string, data []byte) error {
+	if len(data) > maxFileBytes {
+		return &Error{Source: name,
+			Problem: fmt.Sprintf("the file is too large: the limit is %d MiB; check --config or SCRIBE_CONFIG", maxFileBytes>>20)}
+	}
 	plain := replacePastedSpaces(plaintext.Decode(data))
+	if err := checkBounds(name, plain); err != nil {
+		return err
+	}
 	data = []byte(plain)
 	var document map[string]any
 	if err := toml.Unmarshal(data, &document); err != nil {
@@ -129,8 +137,10 @@ func syntaxError(name, text string, err error) error {
 	}
 	line, column := decode.Position()
 	hint := ""
-	// The hints do not apply to a line that is valid on its own, such as a duplicate key.
-	if source := lineOf(text, line); toml.Unmarshal([]byte(source), new(any)) != nil {
+	// The hints do not apply to a line that is valid on its own, such as a duplicate key. A line
+	// inside a multi-line string has not been checked against the bounds yet.
+	source := lineOf(text, line)
+	if checkBounds(name, source) == nil && toml.Unmarshal([]byte(source), new(any)) != nil {
 		hint = syntaxHint(source)
 	}
 	if !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
@@ -178,7 +188,8 @@ func recordKeyLine(p *unstable.Parser, prefix string, e *unstable.Node, lines ma
 	line := 0
 	for it := e.Key(); it.Next(); {
 		if n := it.Node(); line == 0 {
-			line = p.Shape(n.Raw).Start.Line
+			// Parser.Shape gives the same line, but takes seconds for the keys of a long file.
+			line = 1 + bytes.Count(p.Data()[:n.Raw.Offset], []byte("\n"))
 		}
 		parts = append(parts, string(it.Node().Data))
 	}

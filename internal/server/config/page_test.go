@@ -94,4 +94,14 @@ The file is UTF-8, or UTF-16 with a byte-order mark. No-break spaces and zero-wi
 | 'tier.s3.prefix' | with or without surrounding slashes |
 
 [scribe.example.toml](scribe.example.toml) lists every key with its default.
+
+A file beyond one of these limits is rejected before it is parsed, with exit status 2:
+
+| limit | value |
+|---|---|
+| File size | 1 MiB |
+| Depth: dotted parts of a key or table name, and levels of nested arrays and inline tables | 8 each |
+| Length of a key or table name | 256 bytes |
+| Keys, tables and arrays together | 1,000 |
+| Items in all lists, counted by their commas | 50,000 |
 `

@@ -10,8 +10,9 @@ import (
 // This file handles the characters that web pages and word processors put into a configuration.
 
 // tokenOrSpace matches a TOML string or comment, or else a space or zero-width character that TOML
-// does not allow.
-var tokenOrSpace = regexp.MustCompile(`"""(?s:\\.|.)*?"{3,5}|'''(?s:.)*?'{3,5}|"(?:\\.|[^"\\\n])*"|'[^'\n]*'|#.*|` +
+// does not allow. An unclosed string matches too: searching for its end again from each quote inside it
+// would take quadratic time.
+var tokenOrSpace = regexp.MustCompile(`"""(?s:\\.|.)*?(?:"{3,5}|$)|'''(?s:.)*?(?:'{3,5}|$)|"(?:\\.|[^"\\\n])*"?|'[^'\n]*'?|#.*|` +
 	`[\p{Zs}\x{ad}\x{200b}-\x{200f}\x{2060}\x{feff}]`)
 
 // replacePastedSpaces replaces such characters with a space, or removes them if they have no width.

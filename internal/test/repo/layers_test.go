@@ -188,7 +188,7 @@ var layers = []map[string]string{
 			config cosig datafile diag doctor erasure evidence failback fsck gateway history httpapi httpserver humanize identity index inspect integer jsonfilter keybackup lake masterkey migrate objopen
 			objstore plaintext position readlog readonly reconcile recovery reload segfile sign sstable subject system tlog trust vfs
 			wiring witness xlsx`,
-		"cmd/scribe-cluster": "certs client config signer",
+		"cmd/scribe-cluster": "certs client config identity signer vfs",
 		"cmd/scribe-demo":    "client",
 		"cmd/scribe-node": `access archive awskms backoff backup bootstrap capability certs client clock
 			condition config console datadir diag discovery doctor erasure failover feed httpapi httpserver humanize identity index ledger
@@ -278,12 +278,13 @@ func TestFileAccessGoesThroughVFS(t *testing.T) {
 		"cmd", "client", "httpapi", "internal/admin", "internal/security/certs",
 		"internal/base/reload", "internal/storage/objopen", "internal/storage/readonly",
 		"internal/cluster/discovery/finder_udp.go", "internal/cluster/discovery/sockopt_unix.go",
-		"embedded/open.go",                  // reads the memory limit
-		"internal/server/wiring/signing.go", // corrects the mode of the key file
-		"internal/security/masterkey",       // reads a file, which may be a pipe, or runs a command
-		"internal/security/trust/hashes.go", // a client's hints, which several processes append to
-		"internal/server/admission/idle.go", // a pipe that only wakes the network poller
-		"internal/base/readlog/file.go",     // a log, which other tools rename and delete
+		"embedded/open.go",                   // reads the memory limit
+		"internal/server/config/readfile.go", // the configuration may be a pipe
+		"internal/server/wiring/signing.go",  // corrects the mode of the key file
+		"internal/security/masterkey",        // reads a file, which may be a pipe, or runs a command
+		"internal/security/trust/hashes.go",  // a client's hints, which several processes append to
+		"internal/server/admission/idle.go",  // a pipe that only wakes the network poller
+		"internal/base/readlog/file.go",      // a log, which other tools rename and delete
 		// These identify the machine and the data directory's inode.
 		"internal/server/wiring/location.go", "internal/server/wiring/fileid_unix.go",
 	}
@@ -294,14 +295,15 @@ func TestFileAccessGoesThroughVFS(t *testing.T) {
 	}
 }
 
+var awsAdapters = []string{"tier/objstore/s3store", "internal/security/awskms"}
+
 // TestOnlyAdaptersImportAWSSDK checks that no other package depends on the SDK or pays for
 // compiling it.
 func TestOnlyAdaptersImportAWSSDK(t *testing.T) {
-	adapters := []string{"tier/objstore/s3store", "internal/security/awskms"}
 	for _, f := range sourceFiles(t) {
 		for _, imp := range f.imports {
-			if strings.HasPrefix(imp, "github.com/aws/") && !slices.Contains(adapters, f.pkg) {
-				t.Errorf("%s imports %s, which only %v may import", f.name, imp, adapters)
+			if strings.HasPrefix(imp, "github.com/aws/") && !slices.Contains(awsAdapters, f.pkg) {
+				t.Errorf("%s imports %s, which only %v may import", f.name, imp, awsAdapters)
 			}
 		}
 	}

@@ -16,7 +16,7 @@ func TestUserFilesAreDecoded(t *testing.T) {
 	}
 	exempt := []string{
 		// These pass the contents to a parser that decodes them.
-		"cmd/scribe-node/main.go", "cmd/scribe-node/reload.go", "internal/server/wiring/signing.go",
+		"internal/server/config/readfile.go", "internal/server/wiring/signing.go",
 		"internal/admin/doctor/local.go", "internal/base/diag/scrub.go", "internal/security/certs/files.go",
 		"internal/security/trust/file.go", "internal/storage/objopen/credentials.go", "internal/security/masterkey/source.go",
 		// These read values, which are stored byte for byte, and imports, which have encodings.
