@@ -67,7 +67,7 @@ func freePort(t *testing.T) int {
 	t.Helper()
 search:
 	for port := 21_000 + os.Getpid()%4000; port < 60_000; port += 20 {
-		for i := range 4 {
+		for _, i := range []int{0, 1, 2, 3, 10} { // start puts the Raft ports 10 higher
 			l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port+i))
 			if err != nil {
 				continue search
@@ -131,19 +131,14 @@ func TestCluster(t *testing.T) {
 	}
 }
 
-// The key file that an older version made for all nodes may hold the only copy of the signing key.
-func TestLegacyKeyFile(t *testing.T) {
+// A key file that is older than the cluster belongs to another ledger. TestGettingStarted covers the
+// clusters that keep such a file, with real nodes.
+func TestNewClusterIgnoresLegacyKeyFile(t *testing.T) {
 	o := options{data: t.TempDir()}
-	file := filepath.Join(o.data, "signing-key")
-	if err := os.WriteFile(file, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if got := o.legacyKeyFile(); got != file {
-		t.Errorf("got %q, want %q", got, file)
-	}
-	t.Setenv("SCRIBE_SIGNING_KEY_FILE", "another")
-	if got := o.legacyKeyFile(); got != "" {
-		t.Errorf("%q overrides the environment", got)
+	testkit.NoError(t, os.WriteFile(filepath.Join(o.data, "signing-key"), nil, 0o600))
+	testkit.NoError(t, os.Mkdir(o.nodeDir(1), 0o700)) // left by a start that failed
+	if got, err := o.findLegacyKeyFile(t.Output()); got != "" || err != nil {
+		t.Errorf("got %q, %v", got, err)
 	}
 }
 
@@ -211,7 +206,9 @@ func TestUsage(t *testing.T) {
 		}
 	}
 	var out testkit.Output
-	if code := run(context.Background(), []string{"--node", "/nonexistent", "--data", t.TempDir()}, &out, &out); code != 1 ||
+	port := freePort(t)
+	args := []string{"--node", "/nonexistent", "--data", t.TempDir(), "--http-port", strconv.Itoa(port), "--raft-port", strconv.Itoa(port + 3)}
+	if code := run(context.Background(), args, &out, &out); code != 1 ||
 		!strings.Contains(out.String(), "start node 1") {
 		t.Errorf("exit status %d\n%s", code, &out)
 	}

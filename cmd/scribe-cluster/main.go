@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"os/signal"
 	"syscall"
@@ -31,6 +32,8 @@ type options struct {
 	tls      certs.Files // client TLS files for connecting to the nodes
 	isSecure bool        // generate certificates and an admin access key for the nodes
 	adminKey string      // file with the admin access key, or empty
+
+	legacyKeyFile string // file with the signing keys of all nodes, or empty
 }
 
 const maxNodes = 9
@@ -57,14 +60,17 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintln(stderr, "scribe-cluster: expected 1 to 9 nodes, ports below 65527 and no arguments; see --help")
 		return 2
 	}
-	if err := runCluster(ctx, o, stdout); err != nil {
+	if err := runCluster(ctx, o, stdout, stderr); err != nil {
 		fmt.Fprintln(stderr, "scribe-cluster:", err)
 		return 1
 	}
 	return 0
 }
 
-func runCluster(ctx context.Context, o options, stdout io.Writer) (err error) {
+func runCluster(ctx context.Context, o options, stdout, stderr io.Writer) (err error) {
+	if err := o.checkPortsAreFree(); err != nil {
+		return err
+	}
 	if err := os.MkdirAll(o.data, 0o755); err != nil {
 		return err
 	}
@@ -76,9 +82,26 @@ func runCluster(ctx context.Context, o options, stdout io.Writer) (err error) {
 			return err
 		}
 	}
+	o.legacyKeyFile, err = o.findLegacyKeyFile(stderr)
+	if err != nil {
+		return err
+	}
 	c, err := newCluster(o, stdout)
 	if err != nil {
 		return err
 	}
 	return c.run(ctx)
+}
+
+// checkPortsAreFree returns an error if another program listens in place of node 1. The other nodes
+// use that address as their seed, so they could take a forgotten single node for their cluster.
+func (o *options) checkPortsAreFree() error {
+	for _, port := range []int{o.httpPort, o.raftPort} {
+		listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
+		if err != nil {
+			return fmt.Errorf("%w; stop the node or cluster that uses the port, or set --http-port and --raft-port", err)
+		}
+		listener.Close()
+	}
+	return nil
 }

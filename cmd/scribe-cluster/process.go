@@ -39,15 +39,15 @@ func newProcess(o options, id int) *process {
 	if !slices.ContainsFunc(p.env, choosesTier) {
 		p.env = append(p.env, "SCRIBE_TIER_DIR="+filepath.Join(o.data, storeDir))
 	}
-	if file := o.legacyKeyFile(); file != "" {
-		p.env = append(p.env, "SCRIBE_SIGNING_KEY_FILE="+file)
+	if o.legacyKeyFile != "" {
+		p.env = append(p.env, "SCRIBE_SIGNING_KEY_FILE="+o.legacyKeyFile)
 	}
 	if o.isSecure {
 		p.env = append(p.env, o.secureEnv(id)...)
 	}
 	p.url = "http://" + listen
 	// If the configuration is invalid, the node reports it.
-	if c, err := config.Load(p.args[1:], p.env, os.ReadFile); err == nil && c.TLS.On() {
+	if c, err := config.Load(p.args[1:], p.env, config.ReadFile); err == nil && c.TLS.On() {
 		p.url = "https://" + listen
 	}
 	return p

@@ -2,22 +2,34 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
+	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// legacyKeyFile returns the file in which older versions kept the signing keys for all nodes. It
-// returns "" if there is no such file, or if the environment may configure another.
-func (o *options) legacyKeyFile() string {
-	file := filepath.Join(o.data, signer.KeyFileName)
-	if _, err := os.Stat(file); err != nil || slices.ContainsFunc(os.Environ(), choosesKey) {
-		return ""
+// findLegacyKeyFile returns the key file that an older version gave to all nodes of this cluster. It
+// returns "" if there is none, or if the environment may configure another. A new cluster has none:
+// with the key of a single node in the same directory, it would sign a second history of that ledger.
+func (o *options) findLegacyKeyFile(out io.Writer) (string, error) {
+	if slices.ContainsFunc(os.Environ(), choosesKey) {
+		return "", nil
 	}
-	return file
+	isOurs, err := signer.HasLocalClusterKey(vfs.NewOS(), o.data)
+	if err != nil || !isOurs {
+		return "", err
+	}
+	file := filepath.Join(o.data, signer.KeyFileName)
+	if _, err := os.Stat(filepath.Join(o.data, identity.FileName)); err == nil {
+		fmt.Fprintf(out, "warning: this cluster shares %s with the single node in that directory, so a client that "+
+			"verifies both may report a fork; for a cluster with its own key, use a new --data directory\n", file)
+	}
+	return file, nil
 }
 
 // choosesKey reports whether an environment variable may configure the signing key.

@@ -2,11 +2,13 @@ package main
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -26,7 +28,21 @@ func (p *process) prepareSigning(opts *node.Options) (err error) {
 	if bootstraps && p.config.Signing.KeyFile != "" {
 		opts.Ledger.Origin = cmp.Or(opts.Ledger.Origin, p.keyFiles.SuppliedOrigins()[0])
 	}
+	if bootstraps && p.config.Signing.KeyFile == "" {
+		return checkNoClusterKey(opts.FS, opts.Dir)
+	}
 	return nil // directory errors surface when the node is opened
+}
+
+// checkNoClusterKey returns an error if a new ledger in dir would take a local cluster's key file for
+// its own.
+func checkNoClusterKey(fsys vfs.FS, dir string) error {
+	isTaken, err := signer.HasLocalClusterKey(fsys, dir)
+	if err != nil || !isTaken {
+		return err
+	}
+	return fmt.Errorf("cannot create a ledger in %s: it holds the signing key of the cluster in its node-* directories; "+
+		"use another --data-dir", dir)
 }
 
 // rereadKeys reloads this node's private keys. If the files are now invalid, it returns the

@@ -57,20 +57,21 @@ func run(dir string, port int, command []string) error {
 	fmt.Printf(`%s
 data in            %s
 
-A node that uses it, and uploads what it seals at once:
+To try it with a new ledger that uploads each segment immediately, stop any node on port 8001 and run:
 
   %s \
-  SCRIBE_TIER_POLICY_MIN_AGE=0 .bin/scribe-node
+  SCRIBE_TIER_POLICY_MIN_AGE=0 .bin/scribe-node --data-dir %q
 
 and, from another terminal:
 
-  curl -X POST http://127.0.0.1:8001/v1/admin/seal   # makes a segment of what is in memory
+  .bin/scribe put greeting 'hello, S3'
+  .bin/scribe seal          # makes a segment of what is in memory
   .bin/scribe tier          # uploads every segment that is not there yet
   .bin/scribe tier status
   .bin/scribe tier evict    # gives up every local file that may go
 
 Ctrl-C, or kill %d, stops the server.
-`, s, abs, strings.Join(s.Environ(), " \\\n  "), os.Getpid())
+`, s, abs, strings.Join(s.Environ(), " \\\n  "), filepath.Join(dir, "node"), os.Getpid())
 	select {
 	case <-ctx.Done():
 		return nil

@@ -61,7 +61,12 @@ func runProduction(t *testing.T, server *s3test.Server, more string, changes ...
 			t.Fatalf("the pages lack %q", changes[i])
 		}
 	}
-	script = strings.NewReplacer(changes...).Replace(script)
+	return runSession(t, strings.NewReplacer(changes...).Replace(script))
+}
+
+// runSession runs a script in a new directory, which is also its home, and returns the output. Every
+// command must succeed.
+func runSession(t *testing.T, script string) string {
 	const stopNodes = "trap 'status=$?; set +e; kill -9 $(jobs -p); wait; ((status)) && tail -n 20 *.log; exit $status' EXIT\n"
 
 	ctx, cancel := context.WithTimeout(t.Context(), 10*e2e.WaitTimeout)
