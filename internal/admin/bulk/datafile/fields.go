@@ -39,6 +39,11 @@ func (t *table) isInKey(i int) bool {
 	return t.Key != nil && slices.ContainsFunc(t.Key.names, func(name string) bool { return sameName(t.fields[i], name) })
 }
 
+// isEntryIdentifier reports whether the rows are entries, and column i holds their keys or subjects.
+func (t *table) isEntryIdentifier(i int) bool {
+	return t.Key == nil && (strings.EqualFold(t.fields[i], "key") || strings.EqualFold(t.fields[i], "subject"))
+}
+
 // admitUnnamed accepts a row's cells in unnamed columns. It fails if --columns left the name out, or
 // if the header may be a title.
 func (t *table) admitUnnamed(r row) error {
@@ -102,6 +107,9 @@ func (t *table) appendCell(b []byte, r row, i int) ([]byte, error) {
 	}
 	if t.isTyped(i) {
 		return t.appendTyped(b, r, i)
+	}
+	if stored.IsPadded && !t.isEntryIdentifier(i) {
+		text = stored.Unpadded
 	}
 	if stored.IsHidden {
 		full := strings.TrimSpace(stored.Text + " " + stored.Unit)

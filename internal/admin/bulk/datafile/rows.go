@@ -12,7 +12,7 @@ import (
 // row is a table row and its position.
 type row struct {
 	cells  []string
-	values []xlsx.Value // of a workbook's numeric cells
+	values []xlsx.Value // of a workbook's numeric or padded cells
 	line   int          // the line on which it starts
 	breaks int          // line breaks within its cells, if they count as lines
 	sparse bool         // empty cells at the end may be missing, as in a workbook
@@ -30,7 +30,7 @@ func (r row) cell(i int) string {
 	return ""
 }
 
-// value returns the value that a workbook stores in column i, if the cell is numeric.
+// value returns the value that a workbook stores in column i, if the cell is numeric or padded.
 func (r row) value(i int) xlsx.Value {
 	if i < len(r.values) {
 		return r.values[i]

@@ -44,6 +44,11 @@ func TestSavedWorkbooksEqualTheirCSV(t *testing.T) {
 				t.Fatalf("got %d records and %v; the CSV file has %d and %v", len(got), err, len(want), csvErr)
 			}
 			for i := range want {
+				// LibreOffice saves a format's padding, which TestWorkbookPadding covers.
+				if strings.ContainsAny(want[i], "_?") && strings.Contains(name, "numbers.") {
+					got[i] = strings.ReplaceAll(got[i], " ", "")
+					want[i] = strings.ReplaceAll(want[i], " ", "")
+				}
 				if got[i] != want[i] {
 					t.Errorf("got %s, want %s", got[i], want[i])
 				}

@@ -116,6 +116,52 @@ func TestWorkbookCells(t *testing.T) {
 	}
 }
 
+const accounting = `_("$"* #,##0.00_);_("$"* \(#,##0.00\);_("$"* "-"??_);_(@_)`
+
+func styledText(text string) string { return `<c s="1" t="str"><v>` + text + `</v></c>` }
+
+func TestWorkbookPadding(t *testing.T) {
+	number := func(value string) string { return `<c s="1"><v>` + value + `</v></c>` }
+	for _, c := range []struct{ format, cell, key, value string }{
+		{accounting, styledText("Lamp"), " Lamp ", "Lamp"},
+		{accounting, styledText(" a  b "), "  a  b  ", " a  b "},
+		{accounting, number("1234.5"), " $1,234.50 ", "$1,234.50"},
+		{accounting, number("-5"), " $(5.00)", "$(5.00)"},
+		{accounting, number("0"), " $-   ", "$-"},
+		{accounting, number("1.125"), " $1.13 ", "1.125 $"},
+		{`_-* "-"??\ "€"_-`, number("0"), " -   € ", "- €"},
+		{`0.00\ _€`, number("5"), "5.00  ", "5.00"},
+		{`_(0.0_)%`, number("0.05"), " 5.0 %", "5.0%"},
+		{`??0.0?`, number("-5"), "-  5.0 ", "-5.0"},
+		{`# ??/??`, number("1.25"), "1  1/4 ", "1 1/4"},
+		{`yyyy-mm-dd_ hh:mm_)`, number("46113.5"), "2026-04-01 12:00 ", "2026-04-01 12:00"},
+		{`"  No. "@_)`, styledText("x"), "  No. x ", "No. x"},
+	} {
+		book := testBook{format: c.format}.withCell(c.cell)
+		want := fmt.Sprintf(`k/%s={"id":"1","v":%q}`, c.key, c.value)
+		readCase{text: book.zip(t), key: "k/{v}", want: want, wantMessage: "become part of their keys"}.check(t, false)
+	}
+}
+
+// A subject with another spelling would be another subject, which an erasure would miss.
+func TestPaddedKeysAndSubjectsKeepTheirSpelling(t *testing.T) {
+	header := "<row>" + styledText("key") + styledText("value") + styledText("subject") + "</row>"
+	book := testBook{format: accounting, second: header + "<row>" + styledText("k") + styledText("v") + styledText("ada") + "</row>"}
+	key, _ := FieldTemplate("key")
+	subject, _ := FieldTemplate("subject")
+	for want, o := range map[string]ReadOptions{"v": {}, `{"key":"k","value":"v","subject":"ada"}`: {Key: key, Subject: subject}} {
+		o.Workbook.Sheet = "Second"
+		var got []string
+		err := ReadRecords(strings.NewReader(book.zip(t)), "a.xlsx", o, func(r Record) error {
+			got = append(got, r.Key, r.Subject, string(r.Value))
+			return nil
+		})
+		if err != nil || !slices.Equal(got, []string{" k ", " ada ", want}) {
+			t.Errorf("got %q and %v, want the value %s", got, err, want)
+		}
+	}
+}
+
 func TestZeroResults(t *testing.T) {
 	const zero, seven = `<c><f>X1</f><v>0</v></c>`, `<c><f>X2</f><v>7</v></c>`
 	book := testBook{properties: `<calcPr fullCalcOnLoad="1"/>`, rows: "<row>" + seven + zero + "</row>"}

@@ -83,7 +83,11 @@ func (s *Sheet) renderText(text, style string) string {
 	if err != nil || f.text == nil || text == "" || s.w.o.Numbers == Stored {
 		return text // a format that is unusable for numbers does not affect text
 	}
-	return f.text.renderText(text)
+	displayed := f.text.renderText(text)
+	if displayed != text {
+		s.value.setUnpadded(displayed, f.text.renderUnpaddedText(text))
+	}
+	return displayed
 }
 
 func (s *Sheet) renderNumber(v float64, c cell) (string, error) {
@@ -111,15 +115,18 @@ func (s *Sheet) renderNumber(v float64, c cell) (string, error) {
 		s.w.o.Notef("programs differ by a day on dates before 1900; check that cell %s means %s, or save such dates as text", s.cellName(), s.value.Text)
 	}
 	switch {
-	case err != nil || s.w.o.Numbers == Displayed:
+	case err != nil:
+		return text, err
+	case s.w.o.Numbers == Displayed:
 	case isMisleading(f, section, v, text): // it is not even usable in a key
 		s.w.o.Notef("cell %s holds %s but displays %q; such cells are imported as stored, unless you use --numbers displayed",
 			s.cellName(), s.value.Text, text)
-		text = s.value.Text
+		return s.value.Text, nil
 	default:
 		s.value.IsHidden = !isExact
 	}
-	return text, err
+	s.value.setUnpadded(text, section.unpadNumber(text, shown, s.w.calendar))
+	return text, nil
 }
 
 // renderSection renders the number v, given the number shown that selectSection returned for it,

@@ -27,6 +27,7 @@ type section struct {
 	isGrouped    bool   // thousands are separated
 	isDate       bool   // or a time
 	needsLibrary bool   // a fraction, or a date in another language or calendar
+	spacers      []int  // indexes of the tokens such as _), which only align the cell
 }
 
 type token struct {
@@ -132,6 +133,7 @@ func (s *section) addToken(text string) {
 		t.text = text[1:]
 	case text[0] == '_': // as wide as the next character
 		t.text = " "
+		s.spacers = append(s.spacers, len(s.tokens))
 	case text[0] == '*': // fills the column
 		return
 	case text == "/" && len(s.tokens) > 0 && s.tokens[len(s.tokens)-1].kind == digit:

@@ -24,6 +24,7 @@ func FuzzFormat(f *testing.F) {
 		section, shown := parsed.selectSection(v)
 		if text, _, err := s.renderSection(parsed, section, v, shown); err == nil {
 			isMisleading(parsed, section, v, text)
+			section.unpadNumber(text, shown, s.w.calendar)
 		}
 	})
 }

@@ -172,7 +172,7 @@ func countDigits(tokens []token) (n int) {
 }
 
 // padding maps a placeholder to what it shows in the absence of a digit.
-var padding = map[string]string{"0": "0", "?": " "}
+var padding = map[string]string{"0": "0", "?": " ", paddingMark: paddingMark}
 
 // fillWhole puts digits into the placeholders, aligned to the right. The first placeholder takes any
 // excess.

@@ -67,8 +67,8 @@ func (s *Sheet) Next() (int, []string, error) {
 	return 0, nil, cmp.Or(s.checkFormulas(), io.EOF)
 }
 
-// Values returns the values of the cells that Next returned, up to the last numeric cell. The caller
-// may retain them.
+// Values returns the values of the cells that Next returned, up to the last numeric or padded cell.
+// The caller may retain them.
 func (s *Sheet) Values() []Value { return s.values }
 
 // enterData advances to the sheet's rows, and reports whether it found them.
@@ -138,7 +138,7 @@ func (s *Sheet) readCells() ([]string, error) {
 		if err != nil {
 			return nil, fmt.Errorf("cell %s %w", s.cellName(), err)
 		}
-		if s.value.Text != "" && s.p.err == nil {
+		if s.value != (Value{}) && s.p.err == nil {
 			s.values = append(append(s.values, make([]Value, s.column-1-len(s.values))...), s.value)
 		}
 		if text != "" && s.p.err == nil {

@@ -19,12 +19,16 @@ const (
 	Date               // in ISO 8601, possibly with a time of day
 )
 
-// Value is the content of a numeric cell, whatever its format. It is zero for other cells.
+// Value is the content of a numeric cell, whatever its format. Other cells set only IsPadded and
+// Unpadded.
 type Value struct {
 	Kind     Kind
 	Text     string
 	Unit     string // the currency or unit in the format of a Number
 	IsHidden bool   // the cell displays only a part of it, and the options do not ask for the display
+
+	IsPadded bool   // the format adds spaces to align the cell
+	Unpadded string // if IsPadded, the displayed text without those spaces
 }
 
 const (
