@@ -27,7 +27,8 @@ type Filter struct {
 	Where []string
 	// Expr is an expression that must hold for JSON values, such as `amount > 10 and "a" in tags`.
 	// See docs/guides/queries.md for the language. Values whose time a date comparison cannot read
-	// are counted, and reported to Options.Hint or else logged as a warning.
+	// are counted, and reported to Options.Hint or else logged as a warning. So are values in which
+	// a path of Expr or Where meets a list or a name with dots.
 	Expr string
 	// SubjectID selects the values of one subject, including erased ones; see [Entry].
 	SubjectID string
@@ -53,10 +54,14 @@ func (f *Filter) addTo(q *query) {
 		q.add("filter", f.Expr)
 	}
 	q.addFlag(unreadableTimesParameter, f.comparesTimes())
+	q.addFlag(unreadablePathsParameter, f.hasValueConditions())
 	if f.SubjectID != "" {
 		q.add("subject_id", f.SubjectID)
 	}
 }
+
+// unreadablePathsParameter asks for the count of the paths that a filter could not read.
+const unreadablePathsParameter = "unreadable_paths"
 
 // unreadableTimesParameter asks for the count of the times that a filter could not read. A node that
 // ignores it also reads fewer forms of time.
@@ -148,13 +153,13 @@ type localFilter struct {
 	limit    uint64 // matching entries; 0 means no limit
 	keysOnly bool
 
-	unreadable unreadableTimes // each iteration counts in a copy
+	unreadable unreadableValues // each iteration counts in a copy
 }
 
 // needsValues reports whether the unfiltered list must include values.
 func (f localFilter) needsValues() bool { return !f.keysOnly || f.hasValueConditions() }
 
-// apply returns the matching entries of list, and reports the times that it could not read.
+// apply returns the matching entries of list, and reports the values that it could not read.
 func (f localFilter) apply(list iter.Seq2[*Entry, error]) iter.Seq2[*Entry, error] {
 	return func(yield func(*Entry, error) bool) {
 		unreadable := f.unreadable
@@ -164,7 +169,7 @@ func (f localFilter) apply(list iter.Seq2[*Entry, error]) iter.Seq2[*Entry, erro
 }
 
 // applyCounting is like apply, but leaves the final report to the caller.
-func (f localFilter) applyCounting(list iter.Seq2[*Entry, error], unreadable *unreadableTimes) iter.Seq2[*Entry, error] {
+func (f localFilter) applyCounting(list iter.Seq2[*Entry, error], unreadable *unreadableValues) iter.Seq2[*Entry, error] {
 	conditions, err := f.parse()
 	if err != nil {
 		return failedList(rejectedFilter(err))
@@ -184,8 +189,8 @@ func (f localFilter) applyCounting(list iter.Seq2[*Entry, error], unreadable *un
 				continue
 			}
 			verdict := conditions.Test(e.Value)
-			if verdict.IsUncertain() {
-				unreadable.add(1)
+			if cause, isUncertain := verdict.Cause(); isUncertain {
+				unreadable.add(cause, 1)
 			}
 			if !verdict.IsMatch() && !e.KeyMissing { // Nothing proves that such a value does not match.
 				continue
@@ -229,7 +234,7 @@ func (f localFilter) parse() (conditions jsonfilter.Set, err error) {
 
 // newLocalFilter returns a localFilter, and reports the hint that a server would have sent for it.
 func (c *Client) newLocalFilter(filter *Filter, order listOrder, limit uint64, keysOnly bool) localFilter {
-	f := localFilter{filter, order, limit, keysOnly, unreadableTimes{hint: c.opts.Hint}}
+	f := localFilter{filter, order, limit, keysOnly, unreadableValues{hint: c.opts.Hint}}
 	if conditions, err := f.parse(); err == nil {
 		c.opts.reportHint(access.Redact(conditions.Hint()))
 	}

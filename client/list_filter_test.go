@@ -44,9 +44,9 @@ func TestFilteredLists(t *testing.T) {
 		}, "[]", "older version", []turn{page("history/k?limit=5&op=put", whole, "", 0)}},
 		{"older node, watch", func(ctx context.Context, c *Client) iter.Seq2[*Entry, error] {
 			return c.Watch(ctx, WatchOptions{Filter: &Filter{Expr: "a"}})
-		}, "[]", "older version", []turn{{url: "a/v1/watch?filter=a", header: "X-Scribe-From 0\nX-Scribe-Ignored filter", body: entryLines(0)}}},
+		}, "[]", "older version", []turn{{url: "a/v1/watch?filter=a&unreadable_paths=1", header: "X-Scribe-From 0\nX-Scribe-Ignored filter", body: entryLines(0)}}},
 		{"older node that applies only op", entries(EntriesOptions{Filter: &Filter{Op: OpPut, Expr: "a"}}), "[]", "older version",
-			[]turn{page("entries?from=0&limit=5&op=put&filter=a", filtered+"\nX-Scribe-Ignored filter", "", 0)}},
+			[]turn{page("entries?from=0&limit=5&op=put&filter=a&unreadable_paths=1", filtered+"\nX-Scribe-Ignored filter", "", 0)}},
 		{"key with prefixes", entries(EntriesOptions{}), "[2 9]", "",
 			[]turn{page("entries?from=0&limit=5", filtered, "7", 2), page("entries?cursor=7&from=3&limit=5", filtered, "", 9)}},
 		{"gap without a filter", entries(EntriesOptions{}), "[0]", "got entry 2, want 1", []turn{page("entries?from=0&limit=5", whole, "", 0, 2)}},
@@ -65,7 +65,7 @@ func TestOlderNodeReadsFewerTimes(t *testing.T) {
 	}
 	var hint, ignored string
 	o := Options{Hint: func(text string) { hint = text }, Ignored: func(names string) { ignored = names }}
-	o.reportIgnored("colour, " + unreadableTimesParameter)
+	o.reportIgnored("colour, unreadable_paths, " + unreadableTimesParameter)
 	if hint != olderNodeTimesHint || ignored != "colour" {
 		t.Errorf("got the hint %q and the ignored parameters %q", hint, ignored)
 	}

@@ -10,32 +10,38 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
 )
 
-// An unreadableTimes counts, for one iteration over a list or a watch, the values whose time a date
-// comparison could not read.
-type unreadableTimes struct {
+// An unreadableValues counts, for one iteration over a list or a watch, the values whose time or path
+// the filter could not read.
+type unreadableValues struct {
 	hint func(text string) // may be nil
 	// isEndless indicates a watch, whose caller cannot wait for the total. The count is then also
 	// reported whenever it has doubled, which does not flood a log.
 	isEndless bool
 
-	count, reported uint64
-	nextSeq         uint64 // a node's events about earlier seqs are repetitions
+	count, reported [jsonfilter.NumCauses]uint64
+	nextSeq         [jsonfilter.NumCauses]uint64 // a node's events about earlier seqs are repetitions
 }
 
-func (u *unreadableTimes) add(n uint64) {
-	u.count += n
-	if u.isEndless && u.count >= 2*u.reported {
-		u.report()
+func (u *unreadableValues) add(cause jsonfilter.Cause, n uint64) {
+	u.count[cause] += n
+	if u.isEndless && u.count[cause] >= 2*u.reported[cause] {
+		u.reportCause(cause)
 	}
 }
 
-// report warns of the count, if it has grown since the last warning.
-func (u *unreadableTimes) report() {
-	if u.count == u.reported {
+// report warns of each count that has grown since its last warning.
+func (u *unreadableValues) report() {
+	for cause := range jsonfilter.NumCauses {
+		u.reportCause(cause)
+	}
+}
+
+func (u *unreadableValues) reportCause(cause jsonfilter.Cause) {
+	if u.count[cause] == u.reported[cause] {
 		return
 	}
-	u.reported = u.count
-	text := jsonfilter.DescribeUnreadableTimes(u.count)
+	u.reported[cause] = u.count[cause]
+	text := cause.Describe(u.count[cause])
 	if u.hint != nil {
 		u.hint(text)
 	} else {
@@ -43,21 +49,30 @@ func (u *unreadableTimes) report() {
 	}
 }
 
-// addPage adds the count of a page that a node has filtered.
-func (u *unreadableTimes) addPage(h http.Header) {
-	if text := h.Get("X-Scribe-Unreadable-Times"); text != "" {
-		n, _ := strconv.ParseUint(text, 10, 63)
-		u.add(n)
+// addPage adds the counts of a page that a node has filtered.
+func (u *unreadableValues) addPage(h http.Header) {
+	for cause := range jsonfilter.NumCauses {
+		if text := h.Get(cause.Header()); text != "" {
+			n, _ := strconv.ParseUint(text, 10, 63)
+			u.add(cause, n)
+		}
 	}
 }
 
-// isUnreadableEvent reports whether a line of a watch lists values with unreadable times.
-func isUnreadableEvent(line []byte) bool {
-	return bytes.HasPrefix(line, []byte(`{"unreadable_times":`))
+// causeOfEvent returns the cause of the unreadable values on a line of a watch. ok is false for any
+// other line.
+func causeOfEvent(line []byte) (_ jsonfilter.Cause, ok bool) {
+	name := bytes.TrimPrefix(line, []byte(`{"`))
+	for cause := range jsonfilter.NumCauses {
+		if bytes.HasPrefix(name, []byte(cause.Parameter())) {
+			return cause, true
+		}
+	}
+	return 0, false
 }
 
 // addEvent adds the values on such a line. A watch that resumes can get them a second time.
-func (u *unreadableTimes) addEvent(line []byte) error {
+func (u *unreadableValues) addEvent(cause jsonfilter.Cause, line []byte) error {
 	var event struct {
 		Seqs []uint64 `json:"seqs"`
 	}
@@ -66,11 +81,11 @@ func (u *unreadableTimes) addEvent(line []byte) error {
 	}
 	var added uint64
 	for _, seq := range event.Seqs {
-		if seq >= u.nextSeq {
-			u.nextSeq = seq + 1
+		if seq >= u.nextSeq[cause] {
+			u.nextSeq[cause] = seq + 1
 			added++
 		}
 	}
-	u.add(added)
+	u.add(cause, added)
 	return nil
 }

@@ -154,7 +154,7 @@ func (via sender) walkPages(ctx context.Context, limit, pageSize uint64, begin f
 	return func(yield func(*Entry, error) bool) {
 		w, left, cursor := begin(), limit, ""
 		via := via // iterations can be concurrent
-		via.unreadable = &unreadableTimes{hint: via.d.opts.Hint}
+		via.unreadable = &unreadableValues{hint: via.d.opts.Hint}
 		defer via.unreadable.report()
 		for {
 			n := pageSize

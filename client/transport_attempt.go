@@ -121,8 +121,11 @@ func (o *Options) reportIgnored(list string) {
 		names = slices.Delete(names, i, i+1)
 		o.reportHint(olderNodeTimesHint)
 	}
-	// Nothing is lost with these: an older node has no expiries, and the client selects the holds itself.
-	names = slices.DeleteFunc(names, func(name string) bool { return name == "expiries" || name == "held" })
+	// These change no result: an older node has no expiries, the client selects the holds itself, and
+	// unreadable paths only cause a warning.
+	names = slices.DeleteFunc(names, func(name string) bool {
+		return name == "expiries" || name == "held" || name == unreadablePathsParameter
+	})
 	if len(names) > 0 && o.Ignored != nil {
 		o.Ignored(strings.Join(names, ", "))
 	}

@@ -23,8 +23,8 @@ type sender struct {
 	trail *trail
 	// filter, if set, will drop some entries of a proven list, which therefore need no values.
 	filter *recordFilter
-	// unreadable, if set, adds up the unreadable times of the pages of a list.
-	unreadable *unreadableTimes
+	// unreadable, if set, adds up the unreadable values of the pages of a list.
+	unreadable *unreadableValues
 	// attached, if set, replaces the request for one consistency proof.
 	attached *attachedConsistency
 	// isAfterWrite indicates that the checkpoint being accepted came with the receipt of a write.

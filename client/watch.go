@@ -85,9 +85,9 @@ type watch struct {
 	generation  uint64              // of the cluster that was watched last
 	restores    uint64              // routing.restores when generation was set
 	cluster     string
-	callbackErr error           // of o.Erased or o.Expired
-	unreadable  unreadableTimes // as the nodes report them
-	buffered    []byte          // what has arrived after the current line; valid until the next line
+	callbackErr error            // of o.Erased or o.Expired
+	unreadable  unreadableValues // as the nodes report them
+	buffered    []byte           // what has arrived after the current line; valid until the next line
 
 	credential credential // with which the stream was opened
 	// delivered follows the last event that the caller has got. o.From can be further, because a node
@@ -127,7 +127,7 @@ func (w *watch) adoptCredential() bool {
 
 // start validates the options and runs the watch.
 func (w *watch) start(ctx context.Context) (err error) {
-	w.unreadable = unreadableTimes{hint: w.c.opts.Hint, isEndless: true}
+	w.unreadable = unreadableValues{hint: w.c.opts.Hint, isEndless: true}
 	defer w.unreadable.report()
 	w.restores = w.c.routing.restores.Load()
 	if w.o.After != "" {
@@ -390,8 +390,8 @@ func (w *watch) handleLine(ctx context.Context, line []byte, endpoint string, h 
 		err := w.handleErasure(ctx, line)
 		return err == nil, err
 	}
-	if isUnreadableEvent(line) {
-		err := w.unreadable.addEvent(line)
+	if cause, ok := causeOfEvent(line); ok {
+		err := w.unreadable.addEvent(cause, line)
 		return err == nil, err
 	}
 	e := new(Entry)

@@ -42,7 +42,7 @@ func (c *Client) WatchBatches(ctx context.Context, o WatchOptions) iter.Seq2[[]*
 }
 
 // selectFrom returns the entries that match f, which must be valid.
-func (f localFilter) selectFrom(entries []*Entry, unreadable *unreadableTimes) (matching []*Entry) {
+func (f localFilter) selectFrom(entries []*Entry, unreadable *unreadableValues) (matching []*Entry) {
 	all := listOf(func(yield func(*Entry) bool) error {
 		slices.Values(entries)(yield)
 		return nil

@@ -28,7 +28,7 @@ func newCORSPolicy(list []string) *corsPolicy {
 			"X-Scribe-Generation, X-Scribe-Hint, X-Scribe-Ignored, X-Scribe-List, X-Scribe-Position, X-Scribe-Proof, X-Scribe-Region, " +
 			"X-Scribe-Plaintext-Versions, X-Scribe-Replayed, X-Scribe-Salt, X-Scribe-Searched-From, " +
 			"X-Scribe-Seq, X-Scribe-Signed-Time, X-Scribe-Staleness, X-Scribe-Subject, X-Scribe-Subject-Id, X-Scribe-Time, " +
-			"X-Scribe-Unreadable-Times"}}
+			"X-Scribe-Unreadable-Paths, X-Scribe-Unreadable-Times"}}
 	for _, site := range list {
 		if site == "*" {
 			o.all = true

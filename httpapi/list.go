@@ -146,7 +146,7 @@ func (w *listWriter) addLines(limit int) error {
 			return err
 		}
 	}
-	w.addUnreadableLine()
+	w.addUnreadableLines()
 	return w.walk.Err()
 }
 
@@ -159,12 +159,12 @@ func (w *listWriter) addPage(p *page) error {
 	}
 	w.positions = p.positions && c.read.issuesPositions()
 	var comma, next string
-	var unreadableTimes uint64 // up to the last entry of the page
+	var unreadable unreadableCounts // up to the last entry of the page
 	for n := 0; it.Next(); n++ {
 		e := it.Entry()
 		if n == p.limit || w.sent || (!w.reserveEntry(encodedLen(e, p.values)) && n > 0) {
 			next = p.next(c.req.key, w.last.Size-1)
-			it.uncountLookahead(unreadableTimes)
+			it.uncountLookahead(unreadable)
 			break
 		}
 		w.last = position.After(e.Seq, e.Leaf)
@@ -173,9 +173,9 @@ func (w *listWriter) addPage(p *page) error {
 		}
 		// The next step invalidates the entry, so copy what the cursor needs.
 		c.req.key, comma = append(c.req.key[:0], e.Key...), ","
-		unreadableTimes = it.unreadableTimes
-		if w.sent && it.comparesTimes() {
-			// The headers are gone, so only the next page can report further unreadable times.
+		unreadable = it.unreadable
+		if w.sent && it.canReportUnreadable() {
+			// The headers are gone, so only the next page can report further unreadable values.
 			it.scanLimit = it.scanned
 		}
 	}

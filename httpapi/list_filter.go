@@ -32,8 +32,8 @@ type listFilter struct {
 	isSelected func(*ledger.Entry) (bool, error)
 	// showsIndexEntries lets definitions, fences and rows pass the filter.
 	showsIndexEntries bool
-	// wantsUnreadableTimes indicates that the client reads the counts of unreadable times.
-	wantsUnreadableTimes bool
+	// wantsCount indicates, for each cause, that the client reads the count of unreadable values.
+	wantsCount [jsonfilter.NumCauses]bool
 }
 
 // parseFilter parses the filter conditions of a query, except for the prefix. It adds the query's
@@ -57,8 +57,10 @@ func parseFilter(c *call, q *query) (f listFilter, err error) {
 	if f.showsIndexEntries && c.auth.hasPrefixes() {
 		return f, forbidden("index_rows covers the whole ledger and requires an access key without prefixes")
 	}
-	if f.wantsUnreadableTimes, err = q.getBool("unreadable_times"); err != nil {
-		return f, err
+	for cause := range jsonfilter.NumCauses {
+		if f.wantsCount[cause], err = q.getBool(cause.Parameter()); err != nil {
+			return f, err
+		}
 	}
 	params := q.getAll("where")
 	if len(params) > maxFields {
@@ -203,11 +205,11 @@ type filteredWalk struct {
 	protected      *protectedValue // nil unless the current entry is encrypted, and was described or loaded
 	err            error
 
-	// The values whose verdict rests on a time that the filter could not read. Only entries that the
+	// The values whose verdict rests on a field that the filter could not read. Only entries that the
 	// caller is allowed to see reach the filter's conditions.
-	unreadableTimes   uint64
-	hasUnreadableTime bool      // the current entry is among them
-	unreadableSeqs    *[]uint64 // if set, collects their seqs
+	unreadable       unreadableCounts
+	unreadableBefore unreadableCounts                // without the current entry
+	unreadableSeqs   [jsonfilter.NumCauses]*[]uint64 // where set, collects their seqs
 }
 
 // Next advances to the next matching entry.
@@ -253,7 +255,7 @@ func (f *filteredWalk) Next() bool {
 
 // matchEntry reports whether e passes the filter. It loads the value if necessary.
 func (f *filteredWalk) matchEntry(e *ledger.Entry) bool {
-	f.hasUnreadableTime = false
+	f.unreadableBefore = f.unreadable
 	if system.IsRecord(&e.Record) && !f.filter.showsIndexEntries {
 		return false
 	}
@@ -288,8 +290,8 @@ func (f *filteredWalk) matchEntry(e *ledger.Entry) bool {
 		f.Pause()
 		verdict, f.err = f.filter.Fields.TestInSteps(f.value(), f.c.turn.yield)
 	}
-	if verdict.IsUncertain() {
-		f.countUnreadableTime(e.Seq)
+	if cause, isUncertain := verdict.Cause(); isUncertain {
+		f.countUnreadable(cause, e.Seq)
 	}
 	return verdict.IsMatch()
 }

@@ -7,64 +7,94 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
 )
 
-// A list or a watch reports the values whose time a date comparison could not read. A page has their
+// A list or a watch reports the values whose time or path the filter could not read. A page has their
 // count in a header, and the counts of all pages add up to that of the list. A stream has lines of
 // their own, but only on request, because a client that does not know them takes them for entries.
 
-// countUnreadableTime counts the current entry.
-func (f *filteredWalk) countUnreadableTime(seq uint64) {
-	f.unreadableTimes++
-	f.hasUnreadableTime = true
-	if f.unreadableSeqs != nil {
-		*f.unreadableSeqs = append(*f.unreadableSeqs, seq)
+// unreadableCounts holds the number of such values for each cause.
+type unreadableCounts [jsonfilter.NumCauses]uint64
+
+// countUnreadable counts the current entry.
+func (f *filteredWalk) countUnreadable(cause jsonfilter.Cause, seq uint64) {
+	f.unreadable[cause]++
+	if seqs := f.unreadableSeqs[cause]; seqs != nil {
+		*seqs = append(*seqs, seq)
 	}
 }
 
-// uncountLookahead forgets the unreadable times that the next page will count. The current entry is
-// the first of that page, and atLastEntry was the count at the last entry of this one.
-func (f *filteredWalk) uncountLookahead(atLastEntry uint64) {
-	switch {
-	case f.query == nil: // The cursor directly follows the last entry.
-		f.unreadableTimes = atLastEntry
-	case f.hasUnreadableTime: // The cursor of an index query directly precedes the current entry.
-		f.unreadableTimes--
+// uncountLookahead forgets the unreadable values that the next page will count. The current entry is
+// the first of that page, and atLastEntry has the counts at the last entry of this one.
+func (f *filteredWalk) uncountLookahead(atLastEntry unreadableCounts) {
+	if f.query == nil { // The cursor directly follows the last entry.
+		f.unreadable = atLastEntry
+		return
 	}
+	// The cursor of an index query directly precedes the current entry.
+	f.unreadable = f.unreadableBefore
 }
 
-// comparesTimes reports whether the walk can meet an unreadable time.
-func (f *filteredWalk) comparesTimes() bool {
-	return f.filter != nil && f.filter.Fields.ComparesTimes()
+// canReportUnreadable reports whether the walk can meet a value whose count the client gets.
+func (f *filteredWalk) canReportUnreadable() bool {
+	return f.filter != nil && (f.filter.Fields.ComparesTimes() || f.filter.wantsCount[jsonfilter.UnreadablePath])
 }
 
-// addUnreadableHeaders reports the unreadable times that the walk has met so far.
+// addUnreadableHeaders reports the unreadable values that the walk has met so far.
 func (w *listWriter) addUnreadableHeaders() {
-	if w.walk == nil || w.walk.unreadableTimes == 0 {
+	if w.walk == nil || w.walk.filter == nil {
 		return
 	}
-	w.c.resp.head.addUint("X-Scribe-Unreadable-Times", w.walk.unreadableTimes)
-	if !w.walk.filter.wantsUnreadableTimes {
-		// A client that does not know the count still shows a hint.
-		w.c.resp.head.add("X-Scribe-Hint", "on this page, "+jsonfilter.DescribeUnreadableTimes(w.walk.unreadableTimes))
+	const times, paths = jsonfilter.UnreadableTime, jsonfilter.UnreadablePath
+	head, counts, wantsCount := &w.c.resp.head, w.walk.unreadable, w.walk.filter.wantsCount
+	if counts[times] > 0 {
+		head.addUint(times.Header(), counts[times])
+	}
+	if counts[paths] > 0 && wantsCount[paths] {
+		head.addUint(paths.Header(), counts[paths])
+	}
+	// A client that does not know a count still shows a hint.
+	switch {
+	case counts[times] > 0 && !wantsCount[times]:
+		head.add("X-Scribe-Hint", "on this page, "+times.Describe(counts[times]))
+	case head.has("X-Scribe-Hint"):
+		// The hint about the text of the query is more specific.
+	case counts[paths] > 0 && !wantsCount[paths]:
+		head.add("X-Scribe-Hint", "on this page, the filter could not read the path in some values; "+jsonfilter.PathAdvice)
 	}
 }
 
-// addUnreadableLine ends an NDJSON list with its count, which a streamed list does not know when it
+// addUnreadableLines ends an NDJSON list with its counts, which a streamed list does not know when it
 // sends its headers.
-func (w *listWriter) addUnreadableLine() {
-	if w.walk.unreadableTimes > 0 && w.walk.filter.wantsUnreadableTimes {
-		w.buf = fmt.Appendf(w.buf, `{"unreadable_times":%d}`+"\n", w.walk.unreadableTimes)
+func (w *listWriter) addUnreadableLines() {
+	for cause := range jsonfilter.NumCauses {
+		if count := w.walk.unreadable[cause]; count > 0 && w.walk.filter.wantsCount[cause] {
+			w.buf = fmt.Appendf(w.buf, "{%q:%d}\n", cause.Parameter(), count)
+		}
 	}
 }
 
-// addUnreadableEvent reports the unreadable times since the previous such event. It lists their seqs,
-// so that a client that resumes before them does not count them twice.
-func (w *watchStream) addUnreadableEvent() {
-	if len(w.unreadableSeqs) == 0 || w.batches.isInEvent() {
-		return
+// collectUnreadableSeqs makes the current walk collect the seqs that the client gets in events.
+func (w *watchStream) collectUnreadableSeqs() {
+	for cause := range jsonfilter.NumCauses {
+		isSentUnasked := w.sse && cause == jsonfilter.UnreadableTime
+		if isSentUnasked || w.filter.wantsCount[cause] {
+			w.out.walk.unreadableSeqs[cause] = &w.unreadableSeqs[cause]
+		}
 	}
-	seqs, _ := json.Marshal(w.unreadableSeqs) // integers always encode
-	w.addFraming("event: unreadable_times\ndata: ")
-	w.out.buf = fmt.Appendf(w.out.buf, `{"unreadable_times":%d,"seqs":%s}`+"\n", len(w.unreadableSeqs), seqs)
-	w.addFraming("\n")
-	w.unreadableSeqs, w.unsent = nil, true
+}
+
+// addUnreadableEvents reports the unreadable values since the previous such events. It lists their
+// seqs, so that a client that resumes before them does not count them twice.
+func (w *watchStream) addUnreadableEvents() {
+	for cause := range jsonfilter.NumCauses {
+		seqs := w.unreadableSeqs[cause]
+		if len(seqs) == 0 || w.batches.isInEvent() {
+			continue
+		}
+		encoded, _ := json.Marshal(seqs) // integers always encode
+		w.addFraming("event: " + cause.Parameter() + "\ndata: ")
+		w.out.buf = fmt.Appendf(w.out.buf, `{%q:%d,"seqs":%s}`+"\n", cause.Parameter(), len(seqs), encoded)
+		w.addFraming("\n")
+		w.unreadableSeqs[cause] = nil
+		w.unsent = true
+	}
 }

@@ -267,6 +267,7 @@ paths:
         - $ref: '#/components/parameters/where'
         - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/unreadable_times'
+        - $ref: '#/components/parameters/unreadable_paths'
         - $ref: '#/components/parameters/subject_id'
         - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/limit'
@@ -281,6 +282,7 @@ paths:
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
             X-Scribe-Hint: {$ref: '#/components/headers/X-Scribe-Hint'}
             X-Scribe-Unreadable-Times: {$ref: '#/components/headers/X-Scribe-Unreadable-Times'}
+            X-Scribe-Unreadable-Paths: {$ref: '#/components/headers/X-Scribe-Unreadable-Paths'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
@@ -331,6 +333,7 @@ paths:
         - $ref: '#/components/parameters/where'
         - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/unreadable_times'
+        - $ref: '#/components/parameters/unreadable_paths'
         - $ref: '#/components/parameters/subject_id'
         - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/keys_only'
@@ -348,6 +351,7 @@ paths:
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
             X-Scribe-Hint: {$ref: '#/components/headers/X-Scribe-Hint'}
             X-Scribe-Unreadable-Times: {$ref: '#/components/headers/X-Scribe-Unreadable-Times'}
+            X-Scribe-Unreadable-Paths: {$ref: '#/components/headers/X-Scribe-Unreadable-Paths'}
             X-Scribe-Index: {$ref: '#/components/headers/X-Scribe-Index'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
@@ -395,6 +399,7 @@ paths:
         - $ref: '#/components/parameters/where'
         - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/unreadable_times'
+        - $ref: '#/components/parameters/unreadable_paths'
         - $ref: '#/components/parameters/subject_id'
         - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/keys_only'
@@ -412,6 +417,7 @@ paths:
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
             X-Scribe-Hint: {$ref: '#/components/headers/X-Scribe-Hint'}
             X-Scribe-Unreadable-Times: {$ref: '#/components/headers/X-Scribe-Unreadable-Times'}
+            X-Scribe-Unreadable-Paths: {$ref: '#/components/headers/X-Scribe-Unreadable-Paths'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
@@ -431,6 +437,7 @@ paths:
         - $ref: '#/components/parameters/where'
         - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/unreadable_times'
+        - $ref: '#/components/parameters/unreadable_paths'
         - $ref: '#/components/parameters/subject_id'
         - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/keys_only'
@@ -450,6 +457,7 @@ paths:
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
             X-Scribe-Hint: {$ref: '#/components/headers/X-Scribe-Hint'}
             X-Scribe-Unreadable-Times: {$ref: '#/components/headers/X-Scribe-Unreadable-Times'}
+            X-Scribe-Unreadable-Paths: {$ref: '#/components/headers/X-Scribe-Unreadable-Paths'}
             X-Scribe-Index: {$ref: '#/components/headers/X-Scribe-Index'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
@@ -470,6 +478,7 @@ paths:
         - $ref: '#/components/parameters/where'
         - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/unreadable_times'
+        - $ref: '#/components/parameters/unreadable_paths'
         - $ref: '#/components/parameters/subject_id'
         - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/keys_only'
@@ -486,7 +495,7 @@ paths:
         - $ref: '#/components/parameters/Last-Event-ID'
       responses:
         '200':
-          description: "An optional `notice` event, `entry` events (`batch` events with whole_batches) and an optional `end` event. NDJSON has only the data of the last two, with empty lines as heartbeats. An `unreadable_times` event lists values whose time the filter could not read; NDJSON has it on request."
+          description: "An optional `notice` event, `entry` events (`batch` events with whole_batches) and an optional `end` event. NDJSON has only the data of the last two, with empty lines as heartbeats. An `unreadable_times` event lists values whose time the filter could not read; NDJSON has it on request. An `unreadable_paths` event does the same for paths, and is only sent on request."
           headers:
             X-Scribe-From: {$ref: '#/components/headers/X-Scribe-From'}
             X-Scribe-Position: {$ref: '#/components/headers/X-Scribe-Position'}
@@ -2139,6 +2148,7 @@ components:
     X-Scribe-Applied: {schema: {type: integer, format: int64, minimum: 0}, description: The last seq that this node has applied. Sent only for a stale read.}
     X-Scribe-Filtered: {schema: {type: string, enum: ['1']}, description: Present if entries may have been filtered out.}
     X-Scribe-Hint: {schema: {type: string}, description: "Advice for a person if the text of the query suggests a mistake, or if a filter could not read some times. The query is answered as written."}
+    X-Scribe-Unreadable-Paths: {schema: {type: integer}, description: "With `unreadable_paths`, the number of such values on this page. It is omitted if there are none."}
     X-Scribe-Unreadable-Times: {schema: {type: integer}, description: The number of values on this page whose time a date comparison could not read. It is omitted if there are none.}
     X-Scribe-List: {schema: {type: string}, description: "The state of a range or a query, and its erased uncovered documents; see docs/reference/format/cursor.md."}
     X-Scribe-Uncovered: {schema: {type: string}, description: "The count of `uncovered`, with a + if it is not exact."}
@@ -2253,6 +2263,9 @@ components:
     filter:
       {name: filter, in: query, schema: {type: string, minLength: 1, maxLength: 4096},
        description: 'Return only JSON values for which this expression holds, such as `amount > 10 and "a" in tags`.'}
+    unreadable_paths:
+      {name: unreadable_paths, in: query, schema: {$ref: '#/components/schemas/Flag'},
+       description: "Count the values in which a path of `filter` or `where` meets a list or a name with dots. NDJSON then has lines with `unreadable_paths`, and in a watch also their `seqs`."}
     unreadable_times:
       {name: unreadable_times, in: query, schema: {$ref: '#/components/schemas/Flag'},
        description: "Report the values whose time a date comparison could not read as counts instead of hints. NDJSON then has lines with `unreadable_times`, and in a watch also their `seqs`."}

@@ -27,7 +27,7 @@ func paramsOf(method, path string) []string {
 	const (
 		fresh      = " consistency max_staleness"
 		version    = " seq as_of_seq as_of_time"
-		conditions = " from_time to_time op where filter unreadable_times json subject_id"
+		conditions = " from_time to_time op where filter unreadable_times unreadable_paths json subject_id"
 		filters    = " prefix keys_only" + conditions
 		proofs     = " wait since prove view"
 		page       = " limit cursor"

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -36,6 +37,10 @@ func (h *headers) reset() {
 // endValue assigns key to the bytes appended to buf since the previous header.
 func (h *headers) endValue(key string) {
 	h.list = append(h.list, headerEnd{key: key, end: len(h.buf)})
+}
+
+func (h *headers) has(key string) bool {
+	return slices.ContainsFunc(h.list, func(e headerEnd) bool { return e.key == key })
 }
 
 func (h *headers) add(key, value string) {

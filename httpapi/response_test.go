@@ -196,7 +196,7 @@ func TestHintsDependOnlyOnTheQuery(t *testing.T) {
 			"where=$.user.id:42": "filter user.id == 42", "filter=amount>'9'": "write 9 without quotes",
 			"prefix=tel/+": "prefix=tel/%2B", "filter=name!%3D%22Jane+Doe%22": "Jane%20Doe",
 			"where=$.a:%C3%BC%0D%0A.": `a == "\u00fc\r\n."`, "where=$.a:" + strings.Repeat("x", 2000): "xx...",
-			"where=assignee:ann": "", "where=tags:a": "", "prefix=a%2Bb": "", "filter=amount+%3E+1": "", "filter=": "",
+			"where=assignee:ann": "", "where=tags:a&unreadable_paths=1": "", "prefix=a%2Bb": "", "filter=amount+%3E+1": "", "filter=": "",
 			"from_time=2001-01-01T00:00:00+02:00": "",
 		} {
 			for _, target := range []string{"GET /v1/range?", "GET /v1/entries?", "HEAD /v1/watch?from=0&"} {

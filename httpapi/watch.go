@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -33,8 +34,8 @@ type watchStream struct {
 	next           uint64 // all matching entries below this seq have been sent or are in out
 	until          uint64 // if not 0, the watch ends once next has reached it
 	heartbeat      *time.Ticker
-	unreadableSeqs []uint64 // of the values with unreadable times that are not yet reported
-	failedBarriers int      // consecutive heartbeats at which the read barrier failed
+	unreadableSeqs [jsonfilter.NumCauses][]uint64 // of the unreadable values that are not yet reported
+	failedBarriers int                            // consecutive heartbeats at which the read barrier failed
 }
 
 var errDisconnected = errors.New("the client disconnected")
@@ -224,9 +225,7 @@ func (w *watchStream) followEntries() error {
 // sendSpan sends the matching entries of a span, leaving the last chunk buffered.
 func (w *watchStream) sendSpan(s feed.Span) error {
 	w.out.walk = walkFeed(w.c, w.h.backend, s.First, s.End, &w.filter, w.out.values)
-	if w.sse || w.filter.wantsUnreadableTimes { // a reader of Server-Sent Events ignores unknown types
-		w.out.walk.unreadableSeqs = &w.unreadableSeqs
-	}
+	w.collectUnreadableSeqs()
 	defer func() {
 		w.out.walk.Close()
 		w.out.walk = nil
@@ -234,7 +233,7 @@ func (w *watchStream) sendSpan(s feed.Span) error {
 	for w.next = s.First; w.next < s.End; {
 		err := w.encodeChunk(s.End)
 		w.endBatchEvent(w.next)
-		w.addUnreadableEvent()
+		w.addUnreadableEvents()
 		if len(w.out.buf) >= watchChunkSize || w.next < s.End || w.isLongWalk(s.First, s.End) {
 			err = cmp.Or(w.flushChunk(), err)
 		}

@@ -78,7 +78,7 @@ func (w *watchStream) addEvent(e *ledger.Entry) error {
 	}
 	// A client may stop at this entry, so it first learns of the values that were skipped.
 	w.endBatchEvent(e.Seq)
-	w.addUnreadableEvent()
+	w.addUnreadableEvents()
 	if w.batches != nil {
 		return w.addToBatchEvent(e)
 	}

@@ -277,11 +277,11 @@ var optionsAsFlags = strings.NewReplacer("Options.SignedAnswers", "--signed-answ
 	"Options.Verifiers", "--verifier-key")
 
 // newHintPrinter returns a function for client.Options.Hint. It prints only the first hint about a query,
-// and any warning about the answer log or about unreadable times.
+// and any warning about the answer log or about unreadable times and paths.
 func (env *environment) newHintPrinter() func(text string) {
 	var once sync.Once
 	return func(text string) {
-		if strings.HasPrefix(text, "Options.AnswerLog") || strings.HasPrefix(text, jsonfilter.UnreadableTimesPrefix) {
+		if strings.HasPrefix(text, "Options.AnswerLog") || strings.HasPrefix(text, jsonfilter.WarningPrefix) {
 			fmt.Fprintf(env.stderr, "scribe: warning: %s\n", humanize.Line(optionsAsFlags.Replace(text)))
 			return
 		}

@@ -81,7 +81,7 @@ func (s Set) test(value []byte, testNode func(Node, gjson.Result) Verdict) Verdi
 	return verdict
 }
 
-// ComparesTimes reports whether a verdict of s can be uncertain.
+// ComparesTimes reports whether s can meet an unreadable time.
 func (s Set) ComparesTimes() bool {
 	return slices.ContainsFunc(s, func(c *Condition) bool { return c.comparesTimes })
 }

@@ -40,8 +40,8 @@ type Contains struct{ Element, Array Operand }
 // An Operand is a field of the JSON value, or a literal.
 type Operand struct {
 	IsField bool
-	Path    []Step // empty for the whole value
-	As      Kind   // Number or Time if the field is converted by number() or date(), else Null
+	Path    Path // empty for the whole value
+	As      Kind // Number or Time if the field is converted by number() or date(), else Null
 	Literal Value
 }
 
@@ -63,14 +63,23 @@ func (n Or) test(root gjson.Result) Verdict {
 func (n *Not) test(root gjson.Result) Verdict { return n.Node.test(root).negate() }
 
 func (n *Compare) test(root gjson.Result) Verdict {
-	left, right := n.Left.evaluate(root), n.Right.evaluate(root)
+	left, right := n.Left.find(root), n.Right.find(root)
+	verdict := n.testValues(n.Left.evaluate(left), n.Right.evaluate(right))
+	needsScalar := n.Right.IsField || n.Right.Literal.Kind != Null
+	if n.Left.isUnreadable(&root, &left, needsScalar) || n.Right.isUnreadable(&root, &right, needsScalar) {
+		return verdict.withUnreadablePath()
+	}
+	return verdict
+}
+
+func (n *Compare) testValues(left, right Value) Verdict {
 	if n.Right.IsField && left.Kind == Null {
 		return mismatch // two missing fields, which may both be misspelled, are not equal
 	}
 	if n.Left.isTime() || n.Right.isTime() {
 		left, right = left.convert(Time), right.convert(Time)
 		if hasUnreadableTime(left, right) {
-			return uncertainMismatch
+			return timeMismatch
 		}
 	}
 	return verdictOf(n.holds(left, right))
@@ -92,18 +101,35 @@ func (n *Compare) holds(left, right Value) bool {
 }
 
 func (n *OneOf) test(root gjson.Result) Verdict {
-	field := n.Field.evaluate(root)
+	field := n.Field.find(root)
+	verdict := n.testValue(n.Field.evaluate(field))
+	needsScalar := slices.ContainsFunc(n.List, func(v Value) bool { return v.Kind != Null })
+	if n.Field.isUnreadable(&root, &field, needsScalar) {
+		return verdict.withUnreadablePath()
+	}
+	return verdict
+}
+
+func (n *OneOf) testValue(field Value) Verdict {
 	if len(n.List) > 0 && n.List[0].Kind == Time {
 		field = field.convert(Time)
 		if hasUnreadableTime(field, n.List[0]) {
-			return uncertainMismatch
+			return timeMismatch
 		}
 	}
 	return verdictOf(slices.ContainsFunc(n.List, field.equals))
 }
 
 func (n *Contains) test(root gjson.Result) Verdict {
-	array, want := n.Array.find(root), n.Element.evaluate(root)
+	array, element := n.Array.find(root), n.Element.find(root)
+	verdict := n.testArray(array, n.Element.evaluate(element))
+	if n.Array.isUnreadable(&root, &array, false) || n.Element.isUnreadable(&root, &element, true) {
+		return verdict.withUnreadablePath()
+	}
+	return verdict
+}
+
+func (n *Contains) testArray(array gjson.Result, want Value) Verdict {
 	if !array.IsArray() || (n.Element.IsField && want.Kind == Null) {
 		return mismatch
 	}
@@ -113,7 +139,7 @@ func (n *Contains) test(root gjson.Result) Verdict {
 		if n.Element.isTime() {
 			element = element.convert(Time)
 			if hasUnreadableTime(element, want) {
-				verdict = uncertainMismatch
+				verdict = timeMismatch
 			}
 		}
 		if element.equals(want) {
@@ -127,11 +153,17 @@ func (n *Contains) test(root gjson.Result) Verdict {
 // isTime reports whether o is a call of date. Whatever is compared with it is read as a time.
 func (o *Operand) isTime() bool { return o.As == Time || o.Literal.Kind == Time }
 
-func (o *Operand) evaluate(root gjson.Result) Value {
+// isUnreadable reports whether o is a field whose path is unreadable.
+func (o *Operand) isUnreadable(root, found *gjson.Result, needsScalar bool) bool {
+	return o.IsField && o.Path.isUnreadable(root, found, needsScalar)
+}
+
+// evaluate returns the literal, or the value of the field that find has returned.
+func (o *Operand) evaluate(found gjson.Result) Value {
 	if !o.IsField {
 		return o.Literal
 	}
-	v := valueOf(o.find(root))
+	v := valueOf(found)
 	if o.As != Null {
 		return v.convert(o.As)
 	}

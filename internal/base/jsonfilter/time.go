@@ -2,7 +2,6 @@ package jsonfilter
 
 import (
 	"cmp"
-	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -82,17 +81,4 @@ func truncateFraction(text string) string {
 func durationOf(digits string, unit time.Duration) time.Duration {
 	n, _ := strconv.Atoi(cmp.Or(digits, "0")) // timePattern admits only two digits
 	return time.Duration(n) * unit
-}
-
-// UnreadableTimesPrefix starts every result of DescribeUnreadableTimes.
-const UnreadableTimesPrefix = "the filter could not read the time in "
-
-// DescribeUnreadableTimes returns the warning about count values whose Verdict is uncertain.
-func DescribeUnreadableTimes(count uint64) string {
-	noun := "values"
-	if count == 1 {
-		noun = "value"
-	}
-	return fmt.Sprintf("%s%d %s; a time must be an ISO 8601 string with a zone, such as 2026-03-01T10:00:00Z",
-		UnreadableTimesPrefix, count, noun)
 }

@@ -36,7 +36,7 @@ func TestTimeVectors(t *testing.T) {
 		set := Set{mustParse(t, v.Filter)}
 		got := set.Test([]byte(v.Value))
 		inSteps, _ := set.TestInSteps([]byte(v.Value), func() error { return nil })
-		if got.IsMatch() != v.Matches || got.IsUncertain() != v.Counted || inSteps != got {
+		if got.IsMatch() != v.Matches || hasCause(got, UnreadableTime) != v.Counted || inSteps != got {
 			t.Errorf("%+v: got verdict %d, and %d in steps", v, got, inSteps)
 		}
 	}

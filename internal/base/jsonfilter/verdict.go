@@ -2,29 +2,43 @@ package jsonfilter
 
 // A Verdict is the result of a condition for one value.
 //
-// A date comparison does not hold if it cannot read its field. The verdict is uncertain if a
-// readable time could have changed it. Verdicts are ordered so that "and" is their minimum and "or"
-// is their maximum, so the order of the comparisons in a filter does not matter.
+// A verdict is uncertain if it rests on a field that a comparison could not read; see [Cause].
+// Verdicts are ordered so that "and" is their minimum and "or" is their maximum, so the order of the
+// comparisons in a filter does not matter. Those about paths are next to the certain ones, so paths
+// never affect the count of unreadable times.
 type Verdict uint8
 
 // The verdicts.
 const (
 	mismatch Verdict = iota
-	uncertainMismatch
-	uncertainMatch // only under a negation
+	pathMismatch
+	timeMismatch
+	timeMatch // only under a negation
+	pathMatch // only under a negation, or in a comparison with null
 	match
 )
 
 // IsMatch reports whether the value is selected.
-func (v Verdict) IsMatch() bool { return v >= uncertainMatch }
+func (v Verdict) IsMatch() bool { return v >= timeMatch }
 
-// IsUncertain reports whether the verdict rests on a time that a date comparison could not read.
-func (v Verdict) IsUncertain() bool { return v == uncertainMismatch || v == uncertainMatch }
+// Cause returns the reason why the verdict is uncertain, if it is.
+func (v Verdict) Cause() (_ Cause, isUncertain bool) {
+	switch v {
+	case timeMismatch, timeMatch:
+		return UnreadableTime, true
+	case pathMismatch, pathMatch:
+		return UnreadablePath, true
+	}
+	return 0, false
+}
+
+// withUnreadablePath returns an uncertain verdict that selects the same values as v.
+func (v Verdict) withUnreadablePath() Verdict { return min(max(v, pathMismatch), pathMatch) }
 
 func (v Verdict) negate() Verdict { return match - v }
 
 // testAll returns the verdict of a conjunction. It continues after an uncertain mismatch, because
-// a later item may exclude the value whatever its time is.
+// a later item may exclude the value whatever the unreadable field holds.
 func testAll[T any](items []T, test func(T) Verdict) Verdict {
 	verdict := match
 	for i := 0; i < len(items) && verdict != mismatch; i++ {

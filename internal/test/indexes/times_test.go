@@ -69,7 +69,7 @@ func TestUnreadableTimesAreCountedOnce(t *testing.T) {
 			} {
 				hints = nil
 				got := count(t, list.entries, 0)
-				if got != list.want || !slices.Equal(hints, []string{jsonfilter.DescribeUnreadableTimes(3)}) {
+				if got != list.want || !slices.Equal(hints, []string{jsonfilter.UnreadableTime.Describe(3)}) {
 					t.Errorf("%s in pages of %d, verifiers %v: got %d entries and %q", name, size, verifiers, got, hints)
 				}
 			}
@@ -81,7 +81,7 @@ func TestUnreadableTimesAreCountedOnce(t *testing.T) {
 		} {
 			hints = nil
 			watch()
-			if len(hints) == 0 || hints[len(hints)-1] != jsonfilter.DescribeUnreadableTimes(3) {
+			if len(hints) == 0 || hints[len(hints)-1] != jsonfilter.UnreadableTime.Describe(3) {
 				t.Errorf("watch of %s, verifiers %v: got %q", name, verifiers, hints)
 			}
 		}
@@ -96,7 +96,7 @@ func TestUnreadableTimesAfterAStreamedValue(t *testing.T) {
 	var hints []string
 	reader := c.with(client.Options{Hint: func(text string) { hints = append(hints, text) }})
 	got := count(t, reader.Range(t.Context(), client.RangeOptions{Prefix: "d/", Filter: &client.Filter{Expr: april}}), 0)
-	if got != 1 || !slices.Equal(hints, []string{jsonfilter.DescribeUnreadableTimes(1)}) {
+	if got != 1 || !slices.Equal(hints, []string{jsonfilter.UnreadableTime.Describe(1)}) {
 		t.Errorf("got %d entries and %q", got, hints)
 	}
 }
@@ -130,7 +130,7 @@ func TestResumedWatchCountsUnreadableTimesOnce(t *testing.T) {
 	interruptions := 0
 	o := client.WatchOptions{From: new(uint64(0)), Filter: &client.Filter{Expr: april}, Interrupted: func(error) { interruptions++ }}
 	count(t, reader.Watch(t.Context(), o), 1)
-	if interruptions != 1 || !slices.Equal(hints, []string{jsonfilter.DescribeUnreadableTimes(1)}) {
+	if interruptions != 1 || !slices.Equal(hints, []string{jsonfilter.UnreadableTime.Describe(1)}) {
 		t.Errorf("got %q after %d interruptions", hints, interruptions)
 	}
 }
@@ -162,7 +162,7 @@ func TestUnreadableTimesOverHTTP(t *testing.T) {
 	// The values of other prefixes are never counted.
 	for _, list := range []string{"/v1/range?", "/v1/entries?", "/v1/index/kinds?eq=payment&"} {
 		h, body := tenant.get(list+filter, ndjson)
-		if h.Get("X-Scribe-Unreadable-Times") != "1" || h.Get("X-Scribe-Hint") != "on this page, "+jsonfilter.DescribeUnreadableTimes(1) || body != "" {
+		if h.Get("X-Scribe-Unreadable-Times") != "1" || h.Get("X-Scribe-Hint") != "on this page, "+jsonfilter.UnreadableTime.Describe(1) || body != "" {
 			t.Errorf("%s: got %v and %q", list, h, body)
 		}
 		h, body = tenant.get(list+filter+"&unreadable_times=1", ndjson)

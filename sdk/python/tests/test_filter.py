@@ -49,8 +49,15 @@ def clients(node: Node) -> Iterator[tuple[Client, Client]]:
 
 
 @pytest.mark.parametrize("text", split(VALID))
-def test_selects_what_the_server_selects(clients: tuple[Client, Client], text: str) -> None:
-    server, local = ([e.value for e in client.range("filter/", filter=text)] for client in clients)
+def test_selects_what_the_server_selects(
+    clients: tuple[Client, Client], caplog: pytest.LogCaptureFixture, text: str
+) -> None:
+    def select(client: Client) -> tuple[list[bytes | None], list[str]]:
+        caplog.clear()
+        values = [e.value for e in client.range("filter/", filter=text)]
+        return values, caplog.messages
+
+    server, local = map(select, clients)
     assert local == server
 
 
@@ -97,3 +104,20 @@ def test_unreadable_times_are_counted(
     assert caplog.messages, "a watch must warn before it ends"
     watch.close()
     assert take_counts()[-1] == 3
+
+
+@pytest.mark.parametrize("verifies", [False, True])
+def test_unreadable_paths_are_counted(
+    clients: tuple[Client, Client], caplog: pytest.LogCaptureFixture, verifies: bool
+) -> None:
+    client, prefix = clients[verifies], f"paths-{verifies}/"
+    values = [b'{"a":[{"b":1}]}', b'{"a.b":1}', b"{}", b'{"a":{"b":1}}']
+    client.batch([Put(f"{prefix}{i}", value) for i, value in enumerate(values)])
+    for entries in (
+        client.range(prefix, filter="a.b == 1"),
+        client.watch(prefix, from_seq=0, filter="a.b == 1"),
+    ):
+        caplog.clear()
+        assert next(entries).key == f"{prefix}3"
+        entries.close()
+        assert "could not read the path in 2 values" in caplog.messages[-1]

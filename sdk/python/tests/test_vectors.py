@@ -38,6 +38,7 @@ SPANS = TESTDATA / "index_spans.json"
 CURSORS = TESTDATA / "cursor.json"
 HINTS = TESTDATA / "hints.json"
 TIMES = TESTDATA / "times.json"
+PATHS = TESTDATA / "paths.json"
 
 
 def encode(data: bytes) -> str:
@@ -279,7 +280,7 @@ RUNNERS: dict[str, Callable[[str, list[str], Fields], Result]] = {
 VECTORS = [
     pytest.param(path.stem, vector, id=f"{path.stem}: {vector['name']}")
     for path in sorted(TESTDATA.glob("*.json"))
-    if path not in (SPANS, HINTS, CURSORS, PROOF_CHOICES, REREAD, TRANSFERS, AMOUNTS, TIMES)
+    if path not in (SPANS, HINTS, CURSORS, PROOF_CHOICES, REREAD, TRANSFERS, AMOUNTS, TIMES, PATHS)
     for vector in json.loads(path.read_bytes())
 ]
 
@@ -329,11 +330,18 @@ def test_hint(vector: Fields) -> None:
 def test_time_form(vector: Fields) -> None:
     test, _ = compile_filter(f'at == date("{vector["utc"] or "2026-04-01"}")')
     verdict = test(json.dumps({"at": vector["text"]}).encode())
-    assert (verdict.is_match, verdict.is_uncertain) == (bool(vector["utc"]), not vector["utc"])
+    assert (verdict.is_match, verdict.cause == "time") == (bool(vector["utc"]), not vector["utc"])
 
 
 @pytest.mark.parametrize("vector", json.loads(TIMES.read_bytes())["verdicts"])
 def test_time_verdict(vector: Fields) -> None:
     test, _ = compile_filter(vector["filter"])
     verdict = test(vector["value"].encode())
-    assert (verdict.is_match, verdict.is_uncertain) == (vector["matches"], vector["counted"])
+    assert (verdict.is_match, verdict.cause == "time") == (vector["matches"], vector["counted"])
+
+
+@pytest.mark.parametrize("vector", json.loads(PATHS.read_bytes()))
+def test_path_verdict(vector: Fields) -> None:
+    test, _ = compile_filter(vector["filter"])
+    verdict = test(vector["value"].encode())
+    assert (verdict.is_match, verdict.cause) == (vector["matches"], vector["cause"])

@@ -1,6 +1,6 @@
 // The options of a list, in the form that readers take.
 
-import type { UnreadableTimes } from "./filter/unreadable.js";
+import type { UnreadableValues } from "./filter/unreadable.js";
 import type { Query } from "./http/url.js";
 import type { LedgerRecord } from "./verify/record.js";
 
@@ -16,6 +16,6 @@ export interface Listing {
   isExcluded?: (record: LedgerRecord) => boolean;
   /** A smaller page size, which suffices if the list starts within that period. */
   needed?: number;
-  /** Adds up the unreadable times that a node reports for the filter in `query`. */
-  unreadable?: UnreadableTimes;
+  /** Adds up the unreadable values that a node reports for the filter in `query`. */
+  unreadable?: UnreadableValues;
 }

@@ -333,7 +333,7 @@ export class PlainReader implements Reader {
       for (const name of ["filter", "uncovered", "reverse"]) checkApplied(name, headers);
       const page = Fields.parse(body);
       onPage?.(headers);
-      listing.unreadable?.add(Number(headers.get("x-scribe-unreadable-times")) || 0);
+      listing.unreadable?.addPage(headers);
       context.trail?.beginPage(query.cursor as string | undefined);
       for (const fields of page.objects("entries")) {
         context.signal?.throwIfAborted();

@@ -4,7 +4,7 @@ import { Fields, parseUint } from "./base/fields.js";
 import { serializable } from "./base/serialize.js";
 import { type Listed, parseListed, positionOf } from "./entry.js";
 import { ForkError, ProtocolError, ScribeError, ServerError, UnavailableError } from "./errors.js";
-import type { UnreadableTimes } from "./filter/unreadable.js";
+import type { UnreadableValues } from "./filter/unreadable.js";
 import type { Exchange } from "./http/exchange.js";
 import { checkApplied, errorOfProblem, isTemporary } from "./http/problem.js";
 import { type Context, type Transport, retryDelay } from "./http/transport.js";
@@ -28,7 +28,7 @@ export interface WatchRequest {
   onInterrupt?: (error: unknown) => void;
   onErasure?: WatchOptions["onErasure"];
   onExpiry?: WatchOptions["onExpiry"];
-  unreadable?: UnreadableTimes;
+  unreadable?: UnreadableValues;
 }
 
 /**
@@ -50,7 +50,8 @@ export async function* watch(
   // The point after the last event. A node moves `from` further, past entries that `opened` cannot see.
   let delivered: { from: bigint; after?: string } | undefined;
   let cluster: string | null = null; // The one that has served the last stream.
-  let lastUnreadable = -1n; // A stream that resumes before this seq reports it again.
+  // A stream that resumes before these seqs reports them again.
+  const lastUnreadable = { time: -1n, path: -1n };
   for (let failures = 0, eventEnd = 0n, hasBegun = false, isInCallback = false; ;) {
     if (credentials.isReplaced(opened)) {
       opened = credentials.current();
@@ -104,10 +105,11 @@ export async function* watch(
             }
             throw errorOfProblem(fields);
           }
-          if (fields.has("unreadable_times")) {
-            const seqs = fields.uints("seqs").filter((seq) => seq > lastUnreadable);
-            lastUnreadable = seqs.at(-1) ?? lastUnreadable;
-            request.unreadable?.add(seqs.length);
+          if (fields.has("unreadable_times") || fields.has("unreadable_paths")) {
+            const cause = fields.has("unreadable_times") ? "time" : "path";
+            const seqs = fields.uints("seqs").filter((seq) => seq > lastUnreadable[cause]);
+            lastUnreadable[cause] = seqs.at(-1) ?? lastUnreadable[cause];
+            request.unreadable?.add(cause, seqs.length);
             failures = 0;
             continue;
           }

@@ -228,6 +228,21 @@ test.each([false, true])("unreadable times are counted, verifying: %s", async (v
   expect(counts.at(-1)).toBe(3);
 });
 
+test.each([false, true])("unreadable paths are counted, verifying: %s", async (verifies) => {
+  const hints: string[] = [];
+  const onHint = (text: string) => hints.push(text);
+  const client = new Client(ledger.url, { onHint, ...(verifies && { verify: ledger.key }) });
+  const options = { prefix: `paths-${verifies}/`, filter: "a.b == 1" };
+  const values = [{ a: [{ b: 1 }] }, { "a.b": 1 }, {}, { a: { b: 1 } }];
+  for (const [i, value] of values.entries()) await client.putJson(options.prefix + i, value);
+  expect(await collect(client.range(options))).toHaveLength(1);
+  expect(hints.splice(0)).toEqual([expect.stringContaining("the path in 2 values")]);
+  const watch = client.watch({ ...options, from: 0 });
+  await watch.next();
+  await watch.return();
+  expect(hints.at(-1)).toContain("the path in 2 values");
+});
+
 /** Rejects the mode "error", as the fetch of Cloudflare Workers does. */
 const workersFetch: Fetch = (url, init) =>
   init.redirect === "error"

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { compileFilter } from "../dist/filter/expression.js";
-import { isMatch, isUncertain } from "../dist/filter/verdict.js";
+import { causeOf, isMatch } from "../dist/filter/verdict.js";
 import { VerificationError } from "../dist/index.js";
 import { type Terms, parseDefinition, spanOf } from "../dist/verify/definition.js";
 import { loadVectors } from "./harness.js";
@@ -37,7 +37,7 @@ const times = loadVectors("times") as unknown as {
 
 function outcomeOf(filter: string, value: string) {
   const verdict = compileFilter(filter).testValue(new TextEncoder().encode(value));
-  return { matches: isMatch(verdict), counted: isUncertain(verdict) };
+  return { matches: isMatch(verdict), counted: causeOf(verdict) === "time" };
 }
 
 test.each(times.forms)("time $text", ({ text, utc }) => {
@@ -51,3 +51,15 @@ test.each(times.verdicts)(
     expect(outcomeOf(filter, value)).toEqual({ matches, counted });
   },
 );
+
+const paths = loadVectors<{
+  filter: string;
+  value: string;
+  matches: boolean;
+  cause: string | null;
+}>("paths");
+
+test.each(paths)("path of $filter in $value", ({ filter, value, matches, cause }) => {
+  const verdict = compileFilter(filter).testValue(new TextEncoder().encode(value));
+  expect([isMatch(verdict), causeOf(verdict) ?? null]).toEqual([matches, cause]);
+});

@@ -27,7 +27,7 @@ import (
 const (
 	walkFresh   = "consistency=stale&max_staleness=5s"
 	walkLater   = "2200-01-01T00:00:00Z"
-	walkFilters = "prefix=a&unreadable_times=1&from_time=2000-01-01T00:00:00Z&op=put&where=user.id:42&filter=user.id%3E1&json=1&keys_only=1&" + walkFresh
+	walkFilters = "prefix=a&unreadable_times=1&unreadable_paths=1&from_time=2000-01-01T00:00:00Z&op=put&where=user.id:42&filter=user.id%3E1&json=1&keys_only=1&" + walkFresh
 	walkLines   = "application/x-ndjson"
 )
 
@@ -161,7 +161,7 @@ func (c *contract) walkLists() {
 	c.walkPages("/v1/history/v?reverse=1")
 	c.send(200, "GET /v1/history/v?before=2", "Accept", walkLines)
 	c.send(200, "GET /v1/history/v?as_of_seq=9&json=1&from_time=2000-01-01T00:00:00Z&to_time="+walkLater)
-	c.send(200, "GET /v1/history/v?unreadable_times=1&op=put&where=a:1&filter=a%3E0&as_of_time="+walkLater)
+	c.send(200, "GET /v1/history/v?unreadable_times=1&unreadable_paths=1&op=put&where=a:1&filter=a%3E0&as_of_time="+walkLater)
 	c.send(404, "GET /v1/history/none")
 	c.send(200, `POST /v1/get {"keys":["b","absent"]}`)
 	c.send(200, `POST /v1/get?max_value_size=0 {"keys":["b"]}`)

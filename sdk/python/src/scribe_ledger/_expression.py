@@ -4,30 +4,42 @@ import re
 from collections.abc import Callable, Iterable
 from decimal import Decimal
 from enum import IntEnum
-from typing import Any, NamedTuple, NoReturn
+from typing import Any, Literal, NamedTuple, NoReturn
 
 from ._errors import UnprovableError
 from ._json_values import OTHER, Instant, compare, parse_json, to_instant, to_number
+from ._path_search import PathSearch
+
+Cause = Literal["time", "path"]
 
 
 class Verdict(IntEnum):
-    """The result of a test. It is uncertain if it rests on a time that could not be read.
+    """The result of a test. It is uncertain if it rests on an unreadable time or path.
 
     In this order, "and" is the minimum and "or" the maximum.
     """
 
     MISMATCH = 0
-    UNCERTAIN_MISMATCH = 1
-    UNCERTAIN_MATCH = 2  # only under a negation
-    MATCH = 3
+    PATH_MISMATCH = 1
+    TIME_MISMATCH = 2
+    TIME_MATCH = 3  # only under a negation
+    PATH_MATCH = 4  # only under a negation, or in a comparison with null
+    MATCH = 5
 
     @property
     def is_match(self) -> bool:
-        return self >= Verdict.UNCERTAIN_MATCH
+        return self >= Verdict.TIME_MATCH
 
     @property
-    def is_uncertain(self) -> bool:
-        return Verdict.MISMATCH < self < Verdict.MATCH
+    def cause(self) -> Cause | None:
+        """The reason why the verdict is uncertain, if it is."""
+        if self in (Verdict.MISMATCH, Verdict.MATCH):
+            return None
+        return "time" if self in (Verdict.TIME_MISMATCH, Verdict.TIME_MATCH) else "path"
+
+    def with_unreadable_path(self) -> "Verdict":
+        """Return an uncertain verdict that selects the same values."""
+        return min(max(self, Verdict.PATH_MISMATCH), Verdict.PATH_MATCH)
 
 
 Test = Callable[[Any], Verdict]
@@ -91,15 +103,23 @@ class _Operand(NamedTuple):
         """Whether this is a call of date. Whatever is compared with it is read as a time."""
         return self.convert is to_instant or isinstance(self.literal, Instant)
 
-    def evaluate(self, value: Any) -> Any:
+    def read(self, root: Any, needs_scalar: bool) -> tuple[Any, bool]:
+        """Return the operand's value, and whether a comparison overlooks data at its path.
+
+        needs_scalar indicates that no list can satisfy the comparison.
+        """
         if self.path is None:
-            return self.literal
+            return self.literal, False
+        value = root
         for step in self.path:
             if isinstance(step, int):
                 value = value[step] if isinstance(value, list) and step < len(value) else None
             else:
                 value = value.get(step) if isinstance(value, dict) else None
-        return self.convert(value) if self.convert else value
+        if value is None:
+            return None, PathSearch().can_reach(root, self.path)
+        is_unreadable = needs_scalar and isinstance(value, list) and len(value) > 0
+        return (self.convert(value) if self.convert else value), is_unreadable
 
 
 class _Parser:
@@ -159,12 +179,17 @@ class _Parser:
                 self.hint = _QUOTED_BOUND_HINT.format(operand.literal)
         has_literal = left.path is None or right.path is None
         are_times = left.is_time or right.is_time
+        needs_scalar = not any(o.path is None and o.literal is None for o in (left, right))
 
         def test(value: Any) -> Verdict:
-            a = left.evaluate(value)
+            a, is_left_unreadable = left.read(value, needs_scalar)
+            b, is_right_unreadable = right.read(value, needs_scalar)
             if a is None and not has_literal:  # Two missing fields are not equal.
-                return Verdict.MISMATCH
-            return _relate(a, relation, right.evaluate(value), are_times)
+                verdict = Verdict.MISMATCH
+            else:
+                verdict = _relate(a, relation, b, are_times)
+            is_unreadable = is_left_unreadable or is_right_unreadable
+            return verdict.with_unreadable_path() if is_unreadable else verdict
 
         return test
 
@@ -174,7 +199,7 @@ class _Parser:
             if array.path is None or array.convert:
                 self.fail("a list such as [1, 2], or a field that holds an array", array.token)
             self._check_operands(left, array)
-            return lambda value: _contains(array.evaluate(value), left, value)
+            return lambda value: _contains(array, left, value)
         if left.path is None:
             self.fail("a field", left.token)
         items: list[Any] = []
@@ -188,10 +213,7 @@ class _Parser:
                 self.fail("a list of only times, or without times", item.token)
             self._check_operands(left, item)
             items.append(item.literal)
-        are_times = bool(items) and isinstance(items[0], Instant)
-        return lambda value: _any(
-            _relate(left.evaluate(value), "==", item, are_times) for item in items
-        )
+        return _one_of(left, items)
 
     def _check_operands(self, left: _Operand, right: _Operand) -> None:
         """Reject the operands that result from misplaced quotes, and that would match nothing."""
@@ -292,12 +314,28 @@ def _relate(left: Any, relation: str, right: Any, are_times: bool) -> Verdict:
         left, right = to_instant(left), to_instant(right)
         are_present = left is not None and right is not None
         if are_present and (left is OTHER or right is OTHER):
-            return Verdict.UNCERTAIN_MISMATCH
+            return Verdict.TIME_MISMATCH
     return Verdict.MATCH if compare(left, relation, right) else Verdict.MISMATCH
 
 
-def _contains(array: Any, element: _Operand, value: Any) -> Verdict:
-    wanted = element.evaluate(value)
-    if not isinstance(array, list) or (wanted is None and element.path is not None):
-        return Verdict.MISMATCH
-    return _any(_relate(item, "==", wanted, element.is_time) for item in array)
+def _one_of(field: _Operand, items: list[Any]) -> Test:
+    are_times = bool(items) and isinstance(items[0], Instant)
+    needs_scalar = any(item is not None for item in items)
+
+    def test(value: Any) -> Verdict:
+        found, is_unreadable = field.read(value, needs_scalar)
+        verdict = _any(_relate(found, "==", item, are_times) for item in items)
+        return verdict.with_unreadable_path() if is_unreadable else verdict
+
+    return test
+
+
+def _contains(array: _Operand, element: _Operand, value: Any) -> Verdict:
+    items, is_array_unreadable = array.read(value, needs_scalar=False)
+    wanted, is_element_unreadable = element.read(value, needs_scalar=True)
+    if not isinstance(items, list) or (wanted is None and element.path is not None):
+        verdict = Verdict.MISMATCH
+    else:
+        verdict = _any(_relate(item, "==", wanted, element.is_time) for item in items)
+    is_unreadable = is_array_unreadable or is_element_unreadable
+    return verdict.with_unreadable_path() if is_unreadable else verdict

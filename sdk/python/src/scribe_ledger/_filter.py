@@ -12,7 +12,7 @@ from ._past_times import close_time
 from ._reads import Entries, Listing, Period
 from ._results import Entry
 from ._transport import Transport
-from ._unreadable_times import UnreadableTimes
+from ._unreadable import UnreadableValues
 
 
 def without_filter(listing: Listing) -> Listing:
@@ -39,7 +39,7 @@ def apply_filter(
 
 
 def compile_selector(
-    transport: Transport, listing: Listing, unreadable: UnreadableTimes
+    transport: Transport, listing: Listing, unreadable: UnreadableValues
 ) -> Callable[[Entry], Entry | None]:
     """Return a function that applies the filter expression to an entry of the unfiltered list."""
     try:
@@ -52,8 +52,8 @@ def compile_selector(
         # Nothing proves that a value whose key is missing does not match.
         if test and not entry.key_missing:
             verdict = test(entry.value or b"")
-            if verdict.is_uncertain:
-                unreadable.add(1)
+            if cause := verdict.cause:
+                unreadable.add(cause, 1)
             if not verdict.is_match:
                 return None
         return replace(entry, value=None, subject=None, _salt=None) if listing.keys_only else entry
@@ -68,7 +68,7 @@ async def _select(
     consistency: Consistency,
     order: str | None,
 ) -> Entries:
-    unreadable = UnreadableTimes()
+    unreadable = UnreadableValues()
     select = compile_selector(transport, listing, unreadable)
     async with aclosing(entries), unreadable:
         await close_time(transport, listing.to_time, consistency)

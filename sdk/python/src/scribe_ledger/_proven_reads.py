@@ -34,7 +34,7 @@ from ._size_prover import SizeProver
 from ._streams import Spool
 from ._subjects import Subjects
 from ._transport import Transport
-from ._unreadable_times import UnreadableTimes
+from ._unreadable import UnreadableValues
 from ._values import MISSING_KEY_CODES, check_read, join_values, read_value, to_value
 from ._watch import ErasureCallbacks, Events, watch
 from ._wire import ANY_BYTES, Params
@@ -201,7 +201,7 @@ class ProvenReads(Reads):
         *,
         whole_batches: bool = False,
     ) -> Events:
-        unreadable = UnreadableTimes(is_endless=True)
+        unreadable = UnreadableValues(is_endless=True)
         select = compile_selector(self._transport, listing, unreadable)
         unfiltered = without_filter(listing)
         pin = await self._sizes.prove_end(LINEARIZABLE)

@@ -20,7 +20,7 @@ from ._proofs.record import Record
 from ._results import Entry
 from ._streams import MAX_VALUE_BYTES, Spool
 from ._transport import Transport
-from ._unreadable_times import UnreadableTimes
+from ._unreadable import UnreadableValues
 from ._watch import ErasureCallbacks, Events, watch
 from ._wire import (
     ANY_BYTES,
@@ -94,6 +94,7 @@ class Listing:
     def conditions(self) -> Params:
         compares_times = bool(self.filter and _DATE_CALL.search(self.filter))
         params: Params = {"filter": self.filter, "unreadable_times": compares_times}
+        params |= {"unreadable_paths": bool(self.filter)}
         return params | {"from_time": self.from_time, "to_time": self.to_time}
 
 
@@ -357,7 +358,7 @@ class Reads:
         if trail.restart:
             params |= {"cursor": trail.restart}
         start = trail.restart
-        async with UnreadableTimes() as unreadable:
+        async with UnreadableValues() as unreadable:
             while True:
                 request = Request("GET", build_target(path, key, params), position_header(position))
                 response = await self._transport.send(request, consistency)
@@ -371,7 +372,7 @@ class Reads:
                     )
                     if not isinstance(cursor, str | None):
                         raise TypeError("next is not a string")
-                    unreadable.add(int(response.headers.get("X-Scribe-Unreadable-Times", "0")))
+                    unreadable.add_page(response)
                 if entries and listing.is_filtered and not is_filtered:
                     raise ProtocolError("the server ignored the filter; upgrade it")
                 # Both limit the work for a page.

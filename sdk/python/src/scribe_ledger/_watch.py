@@ -22,7 +22,7 @@ from ._io import Exchange
 from ._proofs.expiry import is_expiry
 from ._results import Entry, Erasure
 from ._transport import LinkError, Transport, backoff, is_transient
-from ._unreadable_times import UnreadableTimes
+from ._unreadable import UnreadableValues
 from ._wire import (
     MAX_RESPONSE_BYTES,
     Params,
@@ -91,7 +91,7 @@ async def watch(
     params = params | callbacks.params
     credentials = transport.credentials
     revision = credentials.refresh()  # with which the stream was opened
-    unreadable = UnreadableTimes(is_endless=True)
+    unreadable = UnreadableValues(is_endless=True)
     cluster = None  # that has served the last stream
     while True:
         if credentials.refresh() != revision:
@@ -128,9 +128,9 @@ async def watch(
                             await callbacks.deliver(erasure)
                             is_in_callback = False
                             cursor.mark_delivered(erasure.seq + 1, erasure.position)
-                        elif line.startswith(b'{"unreadable_times":'):
+                        elif line.startswith((b'{"unreadable_times":', b'{"unreadable_paths":')):
                             with parsing("line of a watch"):
-                                unreadable.add_seqs(map(parse_uint, json.loads(line)["seqs"]))
+                                unreadable.add_event(line)
                         elif line and (entries := cursor.parse_line(line)):
                             yield await cursor.take(entries, checker)
                         failures = 0

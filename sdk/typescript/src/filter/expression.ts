@@ -4,10 +4,20 @@
 import { toBytes, toText } from "../base/bytes.js";
 import { type Json, parseJson } from "../base/json.js";
 import { checkArgument } from "../errors.js";
+import { type Path, isUnreadablePath } from "./path.js";
 import { readTime } from "./time.js";
 import { type Token, Tokens } from "./tokens.js";
 import { type Value, toNumber, valueOf } from "./value.js";
-import { MATCH, MISMATCH, type Verdict, relate, testAll, testAny } from "./verdict.js";
+import {
+  MATCH,
+  MISMATCH,
+  type Verdict,
+  isMatch,
+  relate,
+  testAll,
+  testAny,
+  withUnreadablePath,
+} from "./verdict.js";
 
 type Test = (root: Json) => Verdict;
 
@@ -16,6 +26,7 @@ interface Operand {
   evaluate: (root: Json) => Value;
   /** Returns the field before any conversion. It is undefined for a literal. */
   find?: (root: Json) => Json;
+  path?: Path;
   convert?: (value: Value) => Value;
 }
 
@@ -111,13 +122,15 @@ class Parser extends Tokens {
       }
     }
     const areTimes = isTime(left) || isTime(right);
-    return (root) => {
+    const test: Test = (root) => {
       const [a, b] = [left.evaluate(root), right.evaluate(root)];
       // Two missing fields, which may both be misspelled, are not equal.
       if (!literal && a === null) return MISMATCH;
       if (operator === "==") return relate(a, b, areTimes);
       return relate(a, b, areTimes, (sign) => !isUnordered(a) && ORDERINGS[operator](sign));
     };
+    const needsScalar = literal?.evaluate(null) !== null;
+    return checkPath(right, needsScalar, checkPath(left, needsScalar, test));
   }
 
   private membership(left: Operand): Test {
@@ -128,11 +141,12 @@ class Parser extends Tokens {
         this.fail(array.first, "in requires a list, or a field that holds an array");
       this.checkOperands(left, array);
       const areTimes = isTime(left);
-      return (root) => {
+      const test: Test = (root) => {
         const [items, wanted] = [find(root), left.evaluate(root)];
         if (!Array.isArray(items) || (left.find && wanted === null)) return MISMATCH;
         return testAny(items, (item) => relate(valueOf(item), wanted, areTimes));
       };
+      return checkPath(array, false, checkPath(left, true, test));
     }
     if (!left.find) this.fail(left.first, "a comparison needs a field");
     const list: Value[] = [];
@@ -146,10 +160,12 @@ class Parser extends Tokens {
         this.fail(item.first, "a list cannot mix times with other values");
       }
     }
-    return (root) => {
+    const test: Test = (root) => {
       const value = left.evaluate(root);
       return testAny(list, (item) => relate(value, item, typeof item === "bigint"));
     };
+    const needsScalar = list.some((item) => item !== null);
+    return checkPath(left, needsScalar, test);
   }
 
   /** Rejects operands that result from missing or misplaced quotes, and would match nothing. */
@@ -194,11 +210,11 @@ class Parser extends Tokens {
       this.fail(first, "write true, false and null in lower case");
     const path = this.path(text);
     const find = (root: Json) => path.reduce(step, root);
-    return { first, find, evaluate: (root) => valueOf(find(root)) };
+    return { first, path, find, evaluate: (root) => valueOf(find(root)) };
   }
 
-  private path(first: string): (string | number)[] {
-    const path: (string | number)[] = first === "$" ? [] : [first];
+  private path(first: string): Path {
+    const path: Path = first === "$" ? [] : [first];
     for (;;) {
       if (this.accept(".", "?.")) {
         const name = this.next();
@@ -221,6 +237,18 @@ class Parser extends Tokens {
 function step(at: Json, name: string | number): Json {
   if (typeof name === "number") return Array.isArray(at) ? (at[name] ?? null) : null;
   return at instanceof Map ? (at.get(name) ?? null) : null;
+}
+
+/** Returns a test that is like `test`, but uncertain if the path of an operand is unreadable. */
+function checkPath({ path, find }: Operand, needsScalar: boolean, test: Test): Test {
+  if (!path || !find) return test;
+  const matchesMissing = isMatch(test(null));
+  return (root) => {
+    const verdict = test(root);
+    if (verdict === MATCH && !matchesMissing) return verdict; // The test has read the field.
+    const isUnreadable = isUnreadablePath(root, path, find(root), needsScalar);
+    return isUnreadable ? withUnreadablePath(verdict) : verdict;
+  };
 }
 
 function negate(test: Test): Test {

@@ -7,8 +7,8 @@ import type { ListOptions } from "../options.js";
 import type { Listing } from "../reader.js";
 import { OPS, isSystemRecord } from "../verify/record.js";
 import { compileFilter } from "./expression.js";
-import { UnreadableTimes } from "./unreadable.js";
-import { isMatch, isUncertain } from "./verdict.js";
+import { UnreadableValues } from "./unreadable.js";
+import { causeOf, isMatch } from "./verdict.js";
 
 /** The order of a list in time, which decides whether a time bound ends it. */
 type Order = "oldestFirst" | "newestFirst" | "byKey";
@@ -16,7 +16,7 @@ type Order = "oldestFirst" | "newestFirst" | "byKey";
 /**
  * If `isLocal` is set, the client reads the whole list and filters it, and passes the filter's hint
  * to `onHint`. Otherwise the server filters, and the transport reports the hint. In both cases,
- * `onHint` receives the count of the times that the filter could not read.
+ * `onHint` receives the counts of the times and paths that the filter could not read.
  */
 export interface Filtering {
   isLocal: boolean;
@@ -30,7 +30,7 @@ export async function* selectEntries(
   filtering: Filtering,
   read: (listing: Listing) => AsyncIterable<Listed>,
 ): AsyncGenerator<Entry, void> {
-  const unreadable = new UnreadableTimes(filtering.onHint);
+  const unreadable = new UnreadableValues(filtering.onHint);
   const selection = compileSelection(options, filtering, unreadable);
   if (!selection) return;
   let count = 0;
@@ -54,7 +54,7 @@ export async function* selectEvents(
   filtering: Filtering,
   read: (listing: Listing) => AsyncIterable<Listed[]>,
 ): AsyncGenerator<Entry[], void> {
-  const unreadable = new UnreadableTimes(filtering.onHint, true);
+  const unreadable = new UnreadableValues(filtering.onHint, true);
   const selection = compileSelection(options, filtering, unreadable);
   if (!selection) return;
   let count = 0;
@@ -75,7 +75,7 @@ export async function* selectEvents(
 function compileSelection(
   options: ListOptions,
   { isLocal, onHint }: Filtering,
-  unreadable: UnreadableTimes,
+  unreadable: UnreadableValues,
 ) {
   const { filter, op, keysOnly = false, limit = Infinity } = options;
   const [from, to] = [options.fromTime, options.toTime].map((time) =>
@@ -101,6 +101,7 @@ function compileSelection(
   const query = {
     filter: filter && toByteString(filter),
     unreadable_times: /\bdate\s*\(/.test(filter ?? ""),
+    unreadable_paths: filter !== undefined,
     op,
     from_time: timeParameter(from),
     to_time: timeParameter(to),
@@ -131,7 +132,8 @@ function compileSelection(
       if (testValue && !listed.missing) {
         if (record.op !== "put" || !value) return undefined;
         const verdict = testValue(value);
-        if (isUncertain(verdict)) unreadable.add(1);
+        const cause = causeOf(verdict);
+        if (cause) unreadable.add(cause, 1);
         if (!isMatch(verdict)) return undefined;
       }
       if (!keysOnly) return new Entry(listed);

@@ -1,10 +1,19 @@
-/** Counts, for one list or watch, the values whose time a date comparison could not read. */
-export class UnreadableTimes {
-  private count = 0;
-  private reported = 0;
+import type { Cause } from "./verdict.js";
+
+const ADVICE: Record<Cause, string> = {
+  time: "a time must be an ISO 8601 string with a zone, such as 2026-03-01T10:00:00Z",
+  path:
+    'for a name with dots, write a filter with $["a.b"]; for a list, write "x" in a, ' +
+    "or a[0].b for one element, or query an index on a.b to search all elements",
+};
+
+/** Counts, for one list or watch, the values whose time or path the filter could not read. */
+export class UnreadableValues {
+  private readonly count = { time: 0, path: 0 };
+  private readonly reported = { time: 0, path: 0 };
 
   /**
-   * The caller of a watch cannot wait for the total. With `isEndless`, the count is therefore also
+   * The caller of a watch cannot wait for a total. With `isEndless`, a count is therefore also
    * reported whenever it has doubled, which does not flood a log.
    */
   constructor(
@@ -12,19 +21,29 @@ export class UnreadableTimes {
     private readonly isEndless = false,
   ) {}
 
-  add(count: number): void {
-    this.count += count;
-    if (this.isEndless && this.count >= 2 * this.reported) this.report();
+  add(cause: Cause, count: number): void {
+    this.count[cause] += count;
+    if (this.isEndless && this.count[cause] >= 2 * this.reported[cause]) this.reportCause(cause);
   }
 
-  /** Warns of the count, if it has grown since the last warning. */
+  /** Adds the counts of a page that a node has filtered. */
+  addPage(headers: Headers): void {
+    this.add("time", Number(headers.get("x-scribe-unreadable-times")) || 0);
+    this.add("path", Number(headers.get("x-scribe-unreadable-paths")) || 0);
+  }
+
+  /** Warns of each count that has grown since its last warning. */
   report(): void {
-    const { count, warn } = this;
-    if (count === this.reported) return;
-    this.reported = count;
-    warn(
-      `the filter could not read the time in ${count} value${count === 1 ? "" : "s"}; ` +
-        "a time must be an ISO 8601 string with a zone, such as 2026-03-01T10:00:00Z",
-    );
+    this.reportCause("time");
+    this.reportCause("path");
+  }
+
+  private reportCause(cause: Cause): void {
+    const { warn } = this;
+    const count = this.count[cause];
+    if (count === this.reported[cause]) return;
+    this.reported[cause] = count;
+    const noun = count === 1 ? "value" : "values";
+    warn(`the filter could not read the ${cause} in ${count} ${noun}; ${ADVICE[cause]}`);
   }
 }
