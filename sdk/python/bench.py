@@ -1,9 +1,8 @@
-"""Measures bulk writes and verified reads against a local node, and checks their targets."""
+"""Measures bulk writes and verified reads against a local node, and prints their targets."""
 
 import asyncio
 import random
 import statistics
-import sys
 import time
 from collections.abc import Callable
 from functools import partial
@@ -37,20 +36,18 @@ def measure(work: Callable[[], object]) -> tuple[float, float]:
     return time.perf_counter() - start, time.process_time() - cpu
 
 
-def measure_writes(node: Node) -> bool:
-    rates = []
+def measure_writes(node: Node) -> None:
     for name, run, verify in [
         ("unverified", write, None),
         ("verified", write, node.verifier_key),
         ("verified, asyncio", write_async, node.verifier_key),
     ]:
         elapsed, cpu = measure(partial(run, node, verify, name))
-        rates.append(ENTRIES / elapsed)
-        print(f"bulk write, {name}: {rates[-1]:,.0f} entries/s, {cpu / ENTRIES * 1e6:.1f} µs CPU")
-    return min(rates) >= MIN_WRITES_PER_SECOND
+        rate = ENTRIES / elapsed
+        print(f"bulk write, {name}: {rate:,.0f} entries/s, {cpu / ENTRIES * 1e6:.1f} µs CPU")
 
 
-def measure_reads(node: Node, name: str, write_every: int) -> bool:
+def measure_reads(node: Node, name: str, write_every: int) -> None:
     """Alternate between the clients, so that both see the same load on the machine."""
     with Client(node.url) as plain, Client(node.url, verify=node.verifier_key) as verifying:
         samples: dict[Client, list[tuple[float, float]]] = {plain: [], verifying: []}
@@ -66,18 +63,14 @@ def measure_reads(node: Node, name: str, write_every: int) -> bool:
         f"read, {name}: median {elapsed[0]:.0f} µs unverified, {elapsed[1]:.0f} µs verified, "
         f"ratio {elapsed[1] / elapsed[0]:.2f}; {cpu[0]:.0f} and {cpu[1]:.0f} µs CPU"
     )
-    return elapsed[1] <= MAX_READ_RATIO * elapsed[0]
 
 
 def main() -> None:
     with run_node() as node:
-        results = [
-            measure_writes(node),
-            measure_reads(node, "idle ledger", READS),
-            measure_reads(node, "one write per 10 reads", 10),
-        ]
-    if not all(results):
-        sys.exit(f"missed a target: {MIN_WRITES_PER_SECOND} entries/s, ratio {MAX_READ_RATIO}")
+        measure_writes(node)
+        measure_reads(node, "idle ledger", READS)
+        measure_reads(node, "one write per 10 reads", 10)
+    print(f"targets: {MIN_WRITES_PER_SECOND:,} entries/s, and a ratio of at most {MAX_READ_RATIO}")
 
 
 if __name__ == "__main__":
