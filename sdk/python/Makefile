@@ -2,9 +2,9 @@ PYTHON ?= python3
 export TEST_SCRIBE_NODE ?= $(abspath ../../.bin/scribe-node)
 
 BIN := .venv/bin
-SOURCES := src tests bench.py ../../examples/payments
+SOURCES := src tests frameworks bench.py ../../examples/payments
 
-.PHONY: tools lint test bench
+.PHONY: tools lint test test-frameworks bench
 
 tools: .venv/stamp
 
@@ -21,6 +21,15 @@ lint: tools
 
 test: tools
 	$(BIN)/pytest -q
+
+frameworks/.venv/stamp: pyproject.toml requirements-dev.txt frameworks/requirements.txt
+	$(PYTHON) -m venv frameworks/.venv
+	frameworks/$(BIN)/pip install --quiet --disable-pip-version-check --no-compile -r frameworks/requirements.txt
+	frameworks/$(BIN)/pip install --quiet --disable-pip-version-check --no-build-isolation --no-deps -e .
+	touch $@
+
+test-frameworks: frameworks/.venv/stamp
+	frameworks/$(BIN)/pytest -q -o pythonpath=tests frameworks
 
 bench: tools
 	$(BIN)/python bench.py

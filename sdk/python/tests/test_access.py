@@ -79,6 +79,22 @@ def secured(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Secured]:
         yield Secured(node, folder)
 
 
+def test_ssl_is_patched_later(secured: Secured, monkeypatch: pytest.MonkeyPatch) -> None:
+    hosts = []
+
+    class PatchedContext(ssl.SSLContext):
+        __module__ = "gevent.ssl"
+
+        def wrap_socket(self, *args: Any, **kwargs: Any) -> ssl.SSLSocket:
+            hosts.append(kwargs["server_hostname"])
+            return super().wrap_socket(*args, **kwargs)
+
+    with Client(**secured.options(access_key=ADMIN)) as client:
+        monkeypatch.setattr(ssl, "SSLContext", PatchedContext)
+        assert client.get("absent") is None
+    assert hosts == ["127.0.0.1"]
+
+
 def test_tls_failures(secured: Secured) -> None:
     async def put(options: dict[str, Any]) -> None:
         async with AsyncClient(**options) as client:

@@ -134,6 +134,11 @@ def test_cancelled_writer_flushes(node: Node, prefix: str) -> None:
         "w = create(); put('a')\n"
         "if not os.fork(): put('b'); next(client.watch(prefix + 'b', from_seq=0)); os._exit(0)\n"
         "w.put('other/' + prefix, ''); w.flush(); os.wait()",
+        # A child that ends with os._exit flushes its own writes, and only those.
+        "w = create(); put('a')\nif not os.fork(): put('b'); os._exit(3)\n"
+        "assert os.waitstatus_to_exitcode(os.wait()[1]) == 3",
+        # An RQ worker imports the job's module after the fork.
+        "import sys; sys.modules['rq'] = sys; w = create(); put('ab'); os._exit(0)",
     ],
 )
 def test_writes_at_exit_and_after_fork(node: Node, prefix: str, steps: str) -> None:
@@ -152,6 +157,18 @@ def put(keys):
     subprocess.check_call([sys.executable, "-c", script])
     with Client(node.url) as client:
         assert [e.text for key in "ab" for e in client.history(prefix + key)] == ["a", "b"]
+
+
+def test_forked_worker_reports_lost_writes(proxy: Proxy) -> None:
+    proxy.handle = lambda _: problem(503, "no_leader")
+    script = f"""
+import os, scribe_ledger
+writer = scribe_ledger.Client({proxy.url!r}, attempts=1).writer(flush_interval=None)
+if not os.fork(): writer.put("a", ""); os._exit(0)
+os.wait()
+"""
+    output = subprocess.check_output([sys.executable, "-c", script], stderr=subprocess.STDOUT)
+    assert b"a writer failed at exit with 1 unconfirmed writes" in output
 
 
 def test_worker_process_flushes(node: Node, prefix: str) -> None:

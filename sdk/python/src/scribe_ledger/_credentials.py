@@ -67,10 +67,21 @@ class Credentials:
         self._revision, self._read_at = 0, time.monotonic()
         try:
             self._tls_digests = self._hash_tls_files()
-            self.tls = self._load_tls()
+            self._tls = self._load_tls()
         except OSError as error:
             files = ", ".join(names)
             raise ValueError(f"cannot load the PEM files for TLS ({files}): {error}") from None
+
+    @property
+    def tls(self) -> ssl.SSLContext:
+        """The context for new connections."""
+        tls, current = self._tls, ssl.SSLContext
+        if type(tls) is not current and current.__module__ == "gevent.ssl":
+            # gevent has patched `ssl` since, and only its subclass can wrap its sockets. That class
+            # adds no state. A new context would need the files, which a worker that has dropped its
+            # privileges cannot read.
+            tls.__class__ = current
+        return tls
 
     @property
     def has_secret(self) -> bool:
@@ -102,7 +113,7 @@ class Credentials:
                     self._revision += 1
             with suppress(OSError, ValueError):
                 if (digests := self._hash_tls_files()) and digests != self._tls_digests:
-                    self.tls, self._tls_digests = self._load_tls(), digests
+                    self._tls, self._tls_digests = self._load_tls(), digests
                     self._revision += 1
         return self._revision
 

@@ -11,7 +11,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
-from queue import SimpleQueue
+from queue import Queue
 from typing import Any
 
 import httpx
@@ -128,10 +128,14 @@ class Watchdog:
         with self._lock:
             self._flights.add(flight)
             self._due.setdefault(flight.endpoint, time.monotonic() + _PROBE_INTERVAL)
-            if not self._is_running:
-                with suppress(RuntimeError):  # No thread can start while the interpreter exits.
-                    threading.Thread(target=self._run, name="scribe-watchdog", daemon=True).start()
-                    self._is_running = True
+            if self._is_running:
+                return
+            self._is_running = True
+        # Under gevent, `start` switches greenlets, and the lock may predate the patching.
+        try:
+            threading.Thread(target=self._run, name="scribe-watchdog", daemon=True).start()
+        except RuntimeError:  # No thread can start while the interpreter exits.
+            self._is_running = False
 
     def _end(self, flight: _Flight, *, has_response: bool) -> None:
         """Forget a request. Without a response, its endpoint is still probed."""
@@ -176,7 +180,8 @@ class Watchdog:
     def _find_spare(self, layer: BlockingIO, endpoint: int) -> int | None:
         """Probe the other endpoints concurrently, and return the first that responds."""
         spares = [i for i in range(len(self._endpoints)) if i != endpoint]
-        results: SimpleQueue[int | None] = SimpleQueue()
+        # A SimpleQueue that was imported before gevent's patching would block all greenlets.
+        results: Queue[int | None] = Queue()
 
         def probe(spare: int) -> None:
             responds = None

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from contextlib import AsyncExitStack
 from functools import cache
 from types import TracebackType
-from typing import Any
+from typing import Any, NoReturn
 
 from ._encoding import Key, Value, decode_key
 from ._errors import OutcomeUnknownError, ScribeError, ServerError, UnavailableError
@@ -30,6 +30,10 @@ _MAX_VALUE_BYTES = 47 << 20  # In base64, it fits the 64 MiB of a line.
 # The writers that owe their caller a result or an error, with the process that they belong to.
 _unfinished: dict["AsyncWriter", int] = {}
 _exiting: set[int] = set()  # has this process once its final flush has begun
+_IMPORTING_PID = os.getpid()
+
+# Their workers may import this package only after the fork.
+_FORKING_PACKAGES = "billiard", "rq"
 
 
 class AsyncWriter:
@@ -163,7 +167,8 @@ class AsyncWriter:
             await self.flush()
         except Exception as error:
             unsent = f" with {len(self._buffer)} unconfirmed writes" if self._buffer else ""
-            print(f"scribe_ledger: a writer failed at exit{unsent}: {error}", file=sys.stderr)
+            message = f"scribe_ledger: a writer failed at exit{unsent}: {error}"
+            print(message, file=sys.stderr, flush=True)
 
     def _schedule_flush(self) -> None:
         self._transport.check_open()
@@ -242,6 +247,29 @@ def _register_exit(pid: int) -> None:
     atexit.register(_flush_at_exit)
     if util := sys.modules.get("multiprocessing.util"):  # Its workers skip atexit.
         util.Finalize(None, _flush_at_exit, exitpriority=0)
+    if signals := sys.modules.get("celery.signals"):
+        # After this signal, the parent may terminate the worker at any time.
+        signals.worker_process_shutdown.connect(lambda **_: _flush_at_exit(), weak=False)
+    may_be_forked = pid != _IMPORTING_PID or any(name in sys.modules for name in _FORKING_PACKAGES)
+    if may_be_forked:
+        _wrap_os_exit()
+
+
+@cache
+def _wrap_os_exit() -> None:
+    """Make `os._exit` flush. It is the normal end of a forked worker, and runs no exit handler.
+
+    RQ, billiard's pool and socketserver offer a library no other hook.
+    """
+    exit_process = os._exit
+
+    def flush_and_exit(status: int) -> NoReturn:
+        try:
+            _flush_at_exit()
+        finally:
+            exit_process(status)
+
+    os._exit = flush_and_exit
 
 
 @atexit.register  # If an exit handler makes the first write, _register_exit comes too late.

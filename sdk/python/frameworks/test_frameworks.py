@@ -1,0 +1,111 @@
+"""Runs application.py in real frameworks, against a node with TLS: `make test-frameworks`."""
+
+import os
+import signal
+import socket
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+import httpx
+import pytest
+
+from scribe_ledger import Client
+from scribe_ledger.testing import run_node
+from test_access import write_certificate
+
+NAMES = list("abcde")  # A worker is replaced after two, so the last one ends with its server.
+TIMEOUT = 120
+
+GUNICORN = "gunicorn application --bind fd://{fd} --max-requests 2"
+UWSGI = "pyuwsgi --module application --http-socket fd://{fd} --master --die-on-term"
+
+
+@pytest.fixture
+def client(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Client]:
+    """A client of an empty ledger, which the test's processes find in their environment."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")
+    monkeypatch.setenv("PYTHONPATH", str(Path(__file__).parent), prepend=os.pathsep)
+    monkeypatch.setenv("PATH", str(Path(sys.executable).parent), prepend=os.pathsep)
+    write_certificate(tmp_path / "node", "node")
+    with run_node("--tls-cert-file=node.pem", "--tls-key-file=node.key") as node:
+        monkeypatch.setenv("LEDGER_URL", node.url)
+        monkeypatch.setenv("LEDGER_KEY", node.verifier_key)
+        monkeypatch.setenv("LEDGER_CA", "node.pem")
+        with Client(node.url, ca_file="node.pem") as client:
+            yield client
+
+
+@contextmanager
+def running(command: str, *descriptors: int) -> Iterator[None]:
+    """Run a server, and stop it as a service manager does."""
+    with subprocess.Popen(command.split(), pass_fds=descriptors, start_new_session=True) as server:
+        try:
+            yield
+            server.terminate()
+            server.wait(TIMEOUT)
+        finally:
+            with suppress(ProcessLookupError):
+                os.killpg(server.pid, signal.SIGKILL)
+
+
+def run_script(script: str) -> None:
+    subprocess.run([sys.executable, "-c", script], check=True, timeout=TIMEOUT)
+
+
+def list_names(client: Client, prefix: str) -> list[str]:
+    return [entry.key.removeprefix(prefix) for entry in client.range(prefix)]
+
+
+def test_celery(client: Client) -> None:
+    Path("queue").mkdir()
+    run_script(f"import jobs\nfor name in {NAMES}: jobs.record.delay(name)")
+    worker = "celery -A jobs worker -c 1 --max-tasks-per-child 2 --prefetch-multiplier 10"
+    with running(f"{worker} --without-gossip --without-mingle --without-heartbeat"):
+        deadline = time.monotonic() + TIMEOUT
+        while list_names(client, "done/") != NAMES:
+            assert time.monotonic() < deadline, "the tasks did not finish"
+            time.sleep(0.1)
+    assert list_names(client, "events/") == NAMES
+
+
+def test_billiard(client: Client) -> None:
+    run_script(f"""
+import application, billiard
+pool = billiard.Pool(1, maxtasksperchild=2)
+for name in {NAMES}: pool.apply(application.record, [name])
+pool.close()
+pool.join()
+""")
+    assert list_names(client, "events/") == NAMES
+
+
+@pytest.mark.parametrize(
+    "command",
+    [f"{GUNICORN} --preload", f"{GUNICORN} --preload -k gevent", f"{GUNICORN} -k gevent", UWSGI],
+)
+def test_wsgi_server(client: Client, command: str) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        url = f"http://127.0.0.1:{listener.getsockname()[1]}"
+        with running(command.format(fd=listener.fileno()), listener.fileno()):
+            for name in NAMES:
+                httpx.get(f"{url}/?{name}", timeout=TIMEOUT, trust_env=False).raise_for_status()
+    assert list_names(client, "events/") == NAMES
+
+
+def test_failover_after_late_patching(client: Client, monkeypatch: pytest.MonkeyPatch) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as hanging:
+        monkeypatch.setenv(
+            "LEDGER_URL", f"http://127.0.0.1:{hanging.getsockname()[1]}", prepend=","
+        )
+        run_script("""
+import application, gevent.monkey
+gevent.monkey.patch_all()
+application.record("a")
+""")
+    assert list_names(client, "events/") == ["a"]
