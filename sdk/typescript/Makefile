@@ -4,8 +4,9 @@ export TEST_SCRIBE_NODE
 BIN := node_modules/.bin
 EXAMPLE := ../../examples/audit-trail
 SOURCES := $(shell find src -name '*.ts')
+FRAMEWORKS := $(wildcard frameworks/*.ts frameworks/site/*.mjs) frameworks/site/app
 
-.PHONY: tools page lint format test bench
+.PHONY: tools page lint format test test-frameworks bench
 
 tools: dist/index.js ## install the pinned tools, and build the package
 
@@ -22,17 +23,25 @@ page: node_modules/.installed ## build the evidence page for Go, Python and Type
 
 lint: tools ## check formatting, types, lint rules, import cycles and generated files
 	node page/build.mjs --check
-	$(BIN)/prettier --config .prettierrc.json --log-level warn --check src page test bench *.js $(EXAMPLE)/*.ts
+	$(BIN)/prettier --config .prettierrc.json --log-level warn --check src page test bench $(FRAMEWORKS) *.js $(EXAMPLE)/*.ts
 	$(BIN)/tsc
 	node cycles.js src page
 	cd ../.. && sdk/typescript/$(BIN)/eslint -c sdk/typescript/eslint.config.js \
-	  sdk/typescript/src sdk/typescript/page sdk/typescript/test sdk/typescript/bench examples/audit-trail/*.ts
+	  sdk/typescript/src sdk/typescript/page sdk/typescript/test sdk/typescript/bench examples/audit-trail/*.ts \
+	  $(addprefix sdk/typescript/,$(FRAMEWORKS))
 
 format: node_modules/.installed
-	$(BIN)/prettier --config .prettierrc.json --log-level warn --write src page test bench *.js $(EXAMPLE)/*.ts
+	$(BIN)/prettier --config .prettierrc.json --log-level warn --write src page test bench $(FRAMEWORKS) *.js $(EXAMPLE)/*.ts
 
 test: tools ## run the tests, which need Chromium on PATH or in $CHROMIUM
 	$(BIN)/vitest run
+
+frameworks/node_modules/.installed: frameworks/package.json frameworks/package-lock.json
+	cd frameworks && npm ci --ignore-scripts --no-audit --no-fund
+	touch $@
+
+test-frameworks: tools frameworks/node_modules/.installed ## build and serve a Next.js application
+	$(BIN)/vitest run --dir frameworks
 
 bench: tools ## measure bulk writes and verified reads
 	$(BIN)/vitest run --dir bench --disable-console-intercept

@@ -26,7 +26,7 @@ export default ts.config(
     },
   },
   {
-    files: ["**/*.mjs"],
+    files: ["**/*.mjs", "**/*.jsx"],
     languageOptions: {
       globals: {
         AbortSignal: "readonly",

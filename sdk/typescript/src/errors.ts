@@ -253,6 +253,20 @@ export function isSettling(error: unknown): boolean {
   return error instanceof ServerError && (error.final || error.code === "idempotency_mismatch");
 }
 
+/**
+ * Reports whether a framework's `fetch` has thrown `error` to interrupt its caller, instead of
+ * sending the request. Next.js does so to end the prerendering of a page. Such an error must reach
+ * that caller unchanged, and no other caller.
+ */
+export function isControlFlow(error: unknown): boolean {
+  if (error instanceof ScribeError) return false;
+  const { digest, code, $$typeof } = (error ?? {}) as Record<string, unknown>;
+  // Next.js also gives a digest to ordinary errors, but that one is a hash.
+  const hasNamedDigest = typeof digest === "string" && /^[A-Z_]+(;|$)/.test(digest);
+  const isPostponed = $$typeof === Symbol.for("react.postpone");
+  return hasNamedDigest || isPostponed || code === "NEXT_STATIC_GEN_BAILOUT";
+}
+
 /** Enforces one rule of verification. */
 export function check(holds: unknown, violation: string): asserts holds {
   if (!holds) throw new VerificationError(`verification failed: ${violation}`);

@@ -3,7 +3,14 @@ import { type ByteString, toText } from "./base/bytes.js";
 import { Fields, parseUint } from "./base/fields.js";
 import { serializable } from "./base/serialize.js";
 import { type Listed, parseListed, positionOf } from "./entry.js";
-import { ForkError, ProtocolError, ScribeError, ServerError, UnavailableError } from "./errors.js";
+import {
+  ForkError,
+  ProtocolError,
+  ScribeError,
+  ServerError,
+  UnavailableError,
+  isControlFlow,
+} from "./errors.js";
 import type { UnreadableValues } from "./filter/unreadable.js";
 import type { Exchange } from "./http/exchange.js";
 import { checkApplied, errorOfProblem, isTemporary } from "./http/problem.js";
@@ -147,6 +154,7 @@ export async function* watch(
     } catch (error) {
       exchange?.close();
       context.signal?.throwIfAborted();
+      if (isControlFlow(error)) throw error;
       // The entries of the old stream may have been compared with the new key's proofs.
       const isFinal = isInCallback || error instanceof ForkError;
       if (!isFinal && credentials.isReplaced(opened)) continue;

@@ -4,7 +4,7 @@ import { Closable } from "./base/closable.js";
 import { toKey } from "./base/keyrange.js";
 import { serializable } from "./base/serialize.js";
 import { Chunk, ChunkSender, type Outcome } from "./chunk.js";
-import { OutcomeUnknownError, ServerError, checkArgument } from "./errors.js";
+import { OutcomeUnknownError, ServerError, checkArgument, isControlFlow } from "./errors.js";
 import type { Transport } from "./http/transport.js";
 import {
   type Operation,
@@ -117,6 +117,8 @@ export class Writer extends Closable {
     const { signal } = this.#options;
     this.#background = this.#drain(keep, signal).catch((error: unknown) => {
       this.#failure = { error };
+      // A timer would inherit the context in which the framework rejects requests.
+      if (isControlFlow(error)) return;
       if (!signal?.aborted) this.#scheduleFlush();
     });
   }
@@ -177,6 +179,12 @@ export class Writer extends Closable {
   async #sendClosed(): Promise<void> {
     const op = this.#latest;
     await this.#background;
+    if (isControlFlow(this.#failure?.error)) {
+      // The error may belong to another caller, so this one makes its own attempt.
+      this.#failure = undefined;
+      this.startFlush(1);
+      await this.#background;
+    }
     if (op === this.#latest && (this.#rejection ?? this.#failure)) this.#repeatable = op;
     this.#throwUnreported();
     this.startFlush(1);

@@ -1,6 +1,6 @@
 // The API never redirects, and a redirect could send a write and its access key anywhere.
 
-import { messageOf } from "../errors.js";
+import { isControlFlow, messageOf } from "../errors.js";
 import type { Fetch } from "./fetch.js";
 
 const REDIRECTS = [301, 302, 303, 307, 308];
@@ -27,7 +27,7 @@ async function sendUnfollowed(send: Fetch, url: string, init: RequestInit): Prom
       return await send(url, { ...init, redirect: "error", window: null });
     } catch (error) {
       const isModeRejected = !stream.locked && /redirect/i.test(messageOf(error));
-      if (!isModeRejected) throw error;
+      if (!isModeRejected || isControlFlow(error)) throw error;
     }
   }
   return send(url, { ...init, redirect: "manual" });

@@ -9,6 +9,7 @@ import {
   VerificationError,
   checkArgument,
   hasCode,
+  isControlFlow,
   isSettling,
 } from "../errors.js";
 import { type AccessKeySource, Credentials, type Presented } from "./credentials.js";
@@ -217,6 +218,7 @@ export class Transport {
           const error: unknown = exchange.signal.aborted ? exchange.signal.reason : thrown;
           if (upload) exchange.abort(error); // An early response does not end the upload.
           exchange.close();
+          if (isControlFlow(error)) throw error;
           if (upload?.failure) throw upload.failure;
           isUncertain ||= mayHaveApplied(error);
           if (isUncertain) write?.onUncertain?.();
@@ -289,6 +291,7 @@ export class Transport {
       await this.guard?.refresh({ signal, endpoint });
     } catch (error) {
       signal?.throwIfAborted();
+      if (isControlFlow(error)) throw error;
       return new FailedCheck(error);
     }
     suspects.delete(endpoint);

@@ -2,7 +2,7 @@
 
 import type { CallOptions } from "../base/async.js";
 import type { Data } from "../base/bytes.js";
-import { InvalidArgumentError, checkArgument } from "../errors.js";
+import { InvalidArgumentError, checkArgument, isControlFlow } from "../errors.js";
 import { checkArray, checkOptions } from "../options.js";
 import { Failures } from "./failures.js";
 import type { Settled, TransferLedger } from "./ledger.js";
@@ -57,6 +57,9 @@ export class Transfers {
       }
     });
     const results = await this.run(requests, options.signal);
+    for (const settled of results) {
+      if ("error" in settled && isControlFlow(settled.error)) throw settled.error;
+    }
     return results.map((settled) =>
       "error" in settled ? toUnknown(settled.error) : toResult(settled.value),
     );

@@ -11,6 +11,7 @@ import {
   UnprovableError,
   VerificationError,
   hasCode,
+  isControlFlow,
   messageOf,
 } from "../errors.js";
 import type { Context, Transport } from "../http/transport.js";
@@ -66,6 +67,7 @@ export class Failures {
   }
 
   private remember(cause: unknown): void {
+    if (isControlFlow(cause)) this.controller.abort(cause);
     // The outage has had its retries, which would otherwise be multiplied by the number of transfers.
     if (isStoreOutage(cause)) this.context.finalCodes = STORE_OUTAGES;
     if (hasCode(responseOf(cause), "key_store_unavailable")) {

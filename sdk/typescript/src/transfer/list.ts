@@ -2,7 +2,13 @@
 
 import { type ByteString, concat, fromByteString, toText } from "../base/bytes.js";
 import { Fields } from "../base/fields.js";
-import { OutcomeUnknownError, ProtocolError, type ServerError, isRejection } from "../errors.js";
+import {
+  OutcomeUnknownError,
+  ProtocolError,
+  type ServerError,
+  isControlFlow,
+  isRejection,
+} from "../errors.js";
 import type { Exchange } from "../http/exchange.js";
 import { errorOfProblem, mayHaveApplied } from "../http/problem.js";
 import type { Context, Request, Transport } from "../http/transport.js";
@@ -84,7 +90,7 @@ export function encodeWrite(
   ]);
 }
 
-/** Sends a list once, and returns an outcome for each batch. It does not throw. */
+/** Sends a list once, and returns an outcome for each batch. It throws only control flow. */
 export async function sendList(
   transport: Transport,
   batches: Batch[],
@@ -105,6 +111,7 @@ export async function sendList(
       readOutcomes(exchange, batches, !!proofs),
     );
   } catch (error) {
+    if (isControlFlow(error)) throw error;
     // Only a batch can be rejected in this way, so such a response to the whole list is false.
     const mayBeApplied = error instanceof OutcomeUnknownError || isRejection(error);
     return batches.map(() => ({ mayBeApplied }));

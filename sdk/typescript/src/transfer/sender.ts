@@ -1,5 +1,6 @@
 // Sends the batches and reads of one call of `transfer` or `transferMany`.
 
+import { OutcomeUnknownError, isControlFlow } from "../errors.js";
 import type { Claim } from "../writes.js";
 import type { TransferBatch } from "./batch.js";
 import { Combiner } from "./combiner.js";
@@ -18,7 +19,9 @@ export class Combiners {
     this.writes = new Combiner((batches, signal) => {
       // The signal ends with the group, so nothing remains to be closed.
       const failures = new Failures(ledger.transport, signal);
-      return [...toLists(batches)].flatMap((list) => sendTogether(ledger, list, failures));
+      const lists = [...toLists(batches)];
+      const decisions = lists.flatMap((list) => sendTogether(ledger, list, failures));
+      return decisions.map((decision) => decision.then(dropControlFlow));
     });
   }
 
@@ -32,6 +35,14 @@ export class Combiners {
     this.reads.set(read, combiner);
     return combiner;
   }
+}
+
+/** Leaves a batch to its own call if a framework has interrupted the call that sent the list. */
+function dropControlFlow(decision: Decision): Decision {
+  if (!decision || "value" in decision) return decision;
+  const { error } = decision;
+  const cause = error instanceof OutcomeUnknownError ? error.cause : error;
+  return isControlFlow(cause) ? undefined : decision;
 }
 
 /** Its methods return failures instead of throwing them. */

@@ -65,12 +65,13 @@ async function sendAndProveReceipts(
   }
   const proofs = requested.value;
   for (const batch of batches) batch.pending = prover && beginWrite(prover, batch.key);
-  const outcomes = await sendList(
-    transport,
-    batches,
-    { proofs: proofs?.query, commitAdds },
-    context,
-  );
+  const options = { proofs: proofs?.query, commitAdds };
+  const sent = await failures.settle(() => sendList(transport, batches, options, context));
+  if ("error" in sent) {
+    for (const batch of batches) batch.mayBeApplied = false;
+    return batches.map(() => sent);
+  }
+  const outcomes = sent.value;
   return mapConcurrently(
     [...batches.entries()],
     MAX_CONCURRENT_PROOFS,
