@@ -1,8 +1,8 @@
 // Package bench contains the whole-system benchmarks. Benchmarks of a single package are in that
 // package.
 //
-//   - peers, a separate module, compares nodes with etcd, Redis, a bare HTTP handler (bare) and
-//     another build, and the storage engine with Pebble.
+//   - peers, a separate module, compares nodes with their design targets, etcd, immudb, Redis, a
+//     bare HTTP handler (bare) and another build, and the storage engine with Pebble.
 //   - cold, a separate module, compares the cold tier with direct use of its object store.
 //   - features measures indexes, payments, proofs, subjects, tenants and invalid access keys.
 //   - audit measures the audit of a large ledger.

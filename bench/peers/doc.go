@@ -1,9 +1,11 @@
-// Command peers compares Scribe with etcd, Redis, a bare HTTP handler and another Scribe build, on
-// one machine in the same run. A row (rows.go) is a workload and a number of members. The systems
+// Command peers compares Scribe with etcd, immudb, Redis, a bare HTTP handler and another Scribe
+// build, on one machine in the same run. BenchmarkTargets compares it with its design targets.
+//
+// A row (rows.go) is a workload and a number of members. The systems
 // alternate under each row, so that changes in machine speed affect all of them, and the medians
 // over the rounds are compared. docs/reference/benchmarks.md has the commands.
 //
-// This is a separate module, to keep etcd's dependencies out of the main go.mod.
+// This is a separate module, to keep the peers' dependencies out of the main go.mod.
 //
 // # Fairness
 //
@@ -23,9 +25,12 @@
 //
 // The rows verified-get and verified-put have no peer, because etcd and Redis offer no proofs. The
 // Go client checks each result against a signed checkpoint. In the rows go-*, every system is driven by
-// its own Go client with TLS and authentication, and reads run beside 1,000 writes per second. The
-// peers of go-verified-* make the same call without a proof (goclients.go). In the rows *-shared-*, all
+// its own Go client with TLS and authentication, and reads run beside 1,000 writes per second. In
+// go-verified-*, etcd makes the same call without a proof (goclients.go). In the rows *-shared-*, all
 // callers of a system share one client, and in *-separate-*, each has its own.
+//
+// immudb verifies too. It runs in the one-member rows of go-verified-* in which each caller has its
+// own client, with the sync interval that is fastest for the row (immudb.go).
 //
 // In the rows verify and sealed-verify, wrk sends GET /verify to a new node in each window. The rows
 // sealed-* seal the memtable first. The row second-get repeats get, for use after put.

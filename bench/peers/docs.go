@@ -56,7 +56,7 @@ func updateTable(old string, samples []sample) string {
 	rows, _ := parseRows("goals", "1") // a constant
 	measured := rowsOf(samples)
 	for _, r := range measured {
-		if !r.half && !slices.Contains(rows, r) {
+		if !r.half && !r.cold && !slices.Contains(rows, r) {
 			rows = append(rows, r)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-const driverNames = "scribe, before, etcd, redis, bare, etcd-clientv3, etcd-stubs, etcd-gateway, scribe-wrk"
+const driverNames = "scribe, before, etcd, immudb, redis, bare, etcd-clientv3, etcd-stubs, etcd-gateway, scribe-wrk"
 
 // driverNamed returns the driver with the given name. A name starts with the system that it drives.
 // A gRPC driver's name may end with a number of connections, as in etcd:48.
@@ -32,6 +32,8 @@ func driverNamed(name string, members int, o Options, dir string) (driver, error
 		return etcdGo{conns: o.EtcdConns, stubs: true}, nil
 	case "etcd-gateway":
 		return wrk{dir: dir, gateway: true}, nil
+	case "immudb":
+		return goClients{system: name}, nil
 	case "redis":
 		return lean{dial: dialRESP}, nil
 	case "bare":
@@ -56,8 +58,9 @@ func driverFor(r row, name string, o Options, dir string) (driver, error) {
 		return catchUp(watchEtcd), err
 	case r.name == "watch":
 		return catchUp(watchScribe), err
-	case r.isGo(): // The peers of a verified row make the plain call.
-		return goClients{system: systemOf(name), op: r.op(), verifies: r.isVerified() && name == "scribe", isBusy: r.op() != "put",
+	case r.isGo():
+		canVerify := name == "scribe" || systemOf(name) == "immudb" // The others make the plain call.
+		return goClients{system: systemOf(name), op: r.op(), verifies: r.isVerified() && canVerify, isBusy: r.op() != "put",
 			conns: loop.conns, clients: r.clients()}, err
 	case r.isVerified():
 		return goClients{op: r.op(), verifies: true}, err
@@ -79,6 +82,10 @@ func systemOf(driver string) string {
 func takesPart(name string, r row) bool {
 	system := systemOf(name)
 	switch {
+	case system == "immudb":
+		// immudb has no consensus, and its client makes only one verified call at a time.
+		hasClientPerCaller := r.clients() == goCallers || r.name == "go-verified-one-put"
+		return r.members == 1 && hasClientPerCaller
 	case strings.Contains(name, "-"): // a client other than the event loop
 		return (r.name == "put" || r.name == "get") && !r.half
 	case r.op() == "many", r.op() == "transact", r.isProof():

@@ -23,7 +23,10 @@ func (b *bench) fill(ctx context.Context, c *cluster, r row) error {
 	of := r.load(b.Options)
 	l := load{kind: put, addrs: c.addrs, credentials: c.credentials, conns: 8, keys: of.keys, versions: of.versions,
 		value: b.Value, fill: true, pipelined: true, compressible: r.isProof()}
-	if c.name == "etcd" {
+	switch c.name {
+	case "immudb":
+		d = immudbFill{}
+	case "etcd":
 		d = etcdFill{}
 	}
 	got, err := d.run(l)

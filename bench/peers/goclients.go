@@ -25,7 +25,7 @@ const (
 	backgroundWriters = 16
 )
 
-// goClients drives a system through its own Go client. If verifies is set, Scribe's client checks every
+// goClients drives a system through its own Go client. If verifies is set, the client checks every
 // result against a signed checkpoint, and every checkpoint against those that it has seen before.
 type goClients struct {
 	system   string
@@ -37,16 +37,19 @@ type goClients struct {
 }
 
 func (d goClients) run(l load) (outcome, error) {
+	connect := d.connectScribe
+	switch d.system {
+	case "etcd":
+		connect = d.connectEtcd
+	case "immudb":
+		connect = d.connectImmudb
+	}
 	var calls []call
 	var write call
 	for i := range cmp.Or(d.clients, max(d.conns, len(l.addrs))) {
 		urls := []string{l.url(l.addrs[i%len(l.addrs)])}
 		for d.clients > 0 && len(urls) < len(l.addrs) {
 			urls = append(urls, l.url(l.addrs[(i+len(urls))%len(l.addrs)]))
-		}
-		connect := d.connectScribe
-		if d.system == "etcd" {
-			connect = d.connectEtcd
 		}
 		callOf, disconnect, err := connect(&l, urls)
 		if err != nil {

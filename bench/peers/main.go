@@ -22,6 +22,7 @@ func main() {
 	seconds := flag.Int("seconds", 10, "of each run")
 	window := flag.Duration("window", 0, "duration of each run; overrides -seconds")
 	flag.DurationVar(&o.Warm, "warm", 0, "before each run, not counted (default: 1s, or a fifth of -window)")
+	flag.DurationVar(&o.Preheat, "preheat", 0, "measure a cold window of each new cluster's first row, and then run that row for this long, not counted")
 	flag.IntVar(&o.Conns, "conns", 256, "callers, each with one request in flight; over HTTP/1.1 a connection each")
 	members := flag.String("members", "3", "size of each cluster; `numbers` such as 1,3,5,7 are measured in turn")
 	rows := flag.String("rows", "put,get", "goals, or `names` of: "+rowNames+"; put@1 has one member")
@@ -33,6 +34,7 @@ func main() {
 	drivers := flag.String("drivers", "etcd,etcd-clientv3,scribe",
 		"`names` of: "+driverNames+"; etcd:48 has 48 connections")
 	flag.StringVar(&o.EtcdMember, "etcd-member", "", "the etcd-member `program` (default: built from ./etcd-member)")
+	flag.StringVar(&o.ImmudbServer, "immudb-server", "", "the immudb-server `program` (default: built from ./immudb-server)")
 	flag.StringVar(&o.ScribeNode, "scribe-node", "", "the scribe-node `program` (default: built from ../../cmd/scribe-node)")
 	flag.StringVar(&o.Dir, "data", "", "`directory` for the members' data (default: the temporary one)")
 	flag.StringVar(&o.Before, "before", "", "a second scribe-node `program`, measured as a peer")

@@ -43,9 +43,8 @@ func (s sample) perOp(d time.Duration) float64 {
 	return float64(d.Microseconds()) / float64(max(s.ops, 1))
 }
 
-// measure runs one window and waits until the system is idle. If a rate is given, the load is an
-// open loop.
-func (b *bench) measure(ctx context.Context, round int, r row, name string, rate float64) (sample, error) {
+// measure runs one window of l on the cluster of the named driver, and waits until it is idle.
+func (b *bench) measure(ctx context.Context, round int, r row, name string, l load) (sample, error) {
 	s := sample{round: round, row: r, driver: name}
 	if r.name == "raft" {
 		err := b.measureCore(&s)
@@ -65,8 +64,7 @@ func (b *bench) measure(ctx context.Context, round int, r row, name string, rate
 		}
 	}
 	var edges []usage
-	l := r.load(b.Options)
-	l.addrs, l.credentials, l.rate, l.seed = c.addrs, c.credentials, rate, uint64(round+1)
+	l.addrs, l.credentials = c.addrs, c.credentials
 	l.edge = func() { edges = append(edges, b.usage(c)) }
 	if b.Follow && c.name == "scribe" && r.name == "put" {
 		d = &tileReader{driver: d, node: c.procs[0], log: b.Log}

@@ -53,7 +53,7 @@ func TestLoopOverTLS(t *testing.T) {
 	}))
 	defer server.Close()
 	config := &tls.Config{RootCAs: server.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs, ServerName: "127.0.0.1"}
-	got, err := lean{dial: dialHTTP1, alpn: "http/1.1"}.run(load{credentials: credentials{config, "secret"}, kind: put, fill: true,
+	got, err := lean{dial: dialHTTP1, alpn: "http/1.1"}.run(load{credentials: credentials{tls: config, token: "secret"}, kind: put, fill: true,
 		addrs: []string{server.Listener.Addr().String()}, conns: 4, keys: 10, versions: 3, value: poolBytes / 2})
 	if puts, _, keys := s.counts(); err != nil || got.errors > 0 || puts != 30 || keys != 10 {
 		t.Fatalf("%d puts of %d keys: %+v, %v", puts, keys, got, err)

@@ -26,6 +26,7 @@ type row struct {
 	name    string // one of rowNames
 	members int    // processes per system; 0 for the in-process Raft benchmark
 	half    bool   // an open loop at half of the peak rate
+	cold    bool   // the first window after the fill
 }
 
 // A setup describes the clusters under a row.
@@ -108,6 +109,8 @@ func (r row) id() string {
 	switch {
 	case r.name == "raft":
 		return r.name
+	case r.cold:
+		return fmt.Sprintf("%s@%d-cold", r.name, r.members)
 	case r.half:
 		return fmt.Sprintf("%s@%d-half", r.name, r.members)
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/ecdsa"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -16,10 +17,14 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/certs"
 )
 
+// signingKeyFile holds immudb's signing key, beside the certificates.
+const signingKeyFile = "signing-key.pem"
+
 // credentials are a client's means of access to a cluster. They are zero for an open cluster.
 type credentials struct {
-	tls   *tls.Config
-	token string // a Scribe access key or an etcd token
+	tls         *tls.Config
+	token       string           // a Scribe access key, an etcd token or an immudb password
+	verifierKey *ecdsa.PublicKey // checks the signatures of immudb
 }
 
 func (c credentials) url(addr string) string {
@@ -39,7 +44,7 @@ func (c credentials) appendHost(out []byte, addr string) []byte {
 	return out
 }
 
-// createCredentials writes a CA, a certificate for each member and an admin key to dir. Both
+// createCredentials writes a CA, a certificate for each member and an admin key to dir. All
 // systems get the same kind of certificate, and negotiate TLS 1.3 with AES-128-GCM.
 func createCredentials(dir string, members int) (credentials, error) {
 	const lifetime = 365 * 24 * time.Hour
@@ -67,10 +72,14 @@ func createCredentials(dir string, members int) (credentials, error) {
 
 // secureEnv returns the environment that makes member i use the credentials in dir: TLS for
 // clients, and mutual TLS between members.
-func secureEnv(system, dir string, i int) []string {
+func (c *cluster) secureEnv(dir string, i int) []string {
 	name := filepath.Join(dir, fmt.Sprintf("member-%d", i+1))
 	ca, cert, key := filepath.Join(dir, "ca.pem"), name+".pem", name+"-key.pem"
-	if system == "etcd" {
+	switch c.name {
+	case "immudb":
+		return []string{"CERT_FILE=" + cert, "KEY_FILE=" + key, "ADMIN_PASSWORD=" + c.token,
+			"SIGNING_KEY_FILE=" + filepath.Join(dir, signingKeyFile)}
+	case "etcd":
 		return []string{"CA_FILE=" + ca, "CERT_FILE=" + cert, "KEY_FILE=" + key}
 	}
 	return []string{"SCRIBE_TLS_CERT_FILE=" + cert, "SCRIBE_TLS_KEY_FILE=" + key, "SCRIBE_CLUSTER_TLS=require",
@@ -83,9 +92,12 @@ func secureEnv(system, dir string, i int) []string {
 func (c *cluster) addWriter(ctx context.Context, isTenant bool) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
-	if c.name == "etcd" {
+	switch c.name {
+	case "immudb":
+		err = addImmudbWriter(ctx, c)
+	case "etcd":
 		c.token, err = addEtcdWriter(ctx, c)
-	} else {
+	default:
 		c.token, err = addScribeWriter(ctx, c, isTenant)
 	}
 	return err

@@ -35,12 +35,17 @@ func (b *bench) start(ctx context.Context, c *cluster, s setup) error {
 			return err
 		}
 	}
+	if c.name == "immudb" {
+		if err := c.createImmudbSecrets(filepath.Join(parent, signingKeyFile)); err != nil {
+			return err
+		}
+	}
 	var args []string
 	var ready string
 	for i, addr := range c.addrs {
 		p := &localnode.Process{Address: addr, Dir: filepath.Join(parent, strconv.Itoa(i+1)), TLS: c.tls}
 		if s.secure {
-			p.Env = secureEnv(c.name, parent, i)
+			p.Env = c.secureEnv(parent, i)
 		}
 		args, ready = b.arguments(c, i, p, ports[n:])
 		if err := c.start(ctx, p, program, args); err != nil {
@@ -65,6 +70,9 @@ func (b *bench) arguments(c *cluster, i int, p *localnode.Process, peers []strin
 		}
 		return []string{"-name", fmt.Sprintf("m%d", i+1), "-client", p.URL(), "-peer", c.url(peers[i]),
 			"-initial-cluster", localnode.ListMembers("m%d="+c.url("%s"), peers), "-data-dir", p.Dir}, ready
+	case "immudb":
+		_, port, _ := strings.Cut(p.Address, ":")
+		return []string{"-port", port, "-data-dir", p.Dir}, ""
 	case "redis":
 		host, port, _ := strings.Cut(p.Address, ":")
 		return []string{"--bind", host, "--port", port, "--dir", p.Dir, "--appendonly", "yes", "--appendfsync", "always", "--save", ""}, ""
@@ -79,6 +87,8 @@ func (b *bench) program(ctx context.Context, system string) (string, error) {
 	switch system {
 	case "etcd":
 		return build(ctx, b.EtcdMember, "bench/peers/etcd-member")
+	case "immudb":
+		return build(ctx, b.ImmudbServer, "bench/peers/immudb-server")
 	case "bare":
 		return build(ctx, b.Bare, "bench/bare")
 	case "redis":

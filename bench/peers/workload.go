@@ -22,6 +22,14 @@ const (
 	maxErrors = 1000
 )
 
+// The rounds have the seeds from 1. Loads before them have others, or they would fill the caches
+// with exactly the keys that the rounds read.
+const (
+	coldSeed = (iota + 1) << 32
+	preheatSeed
+	calibrationSeed
+)
+
 // kind is the operation of a request.
 type kind int
 
