@@ -80,24 +80,44 @@ clean: ## remove build outputs
 
 ## Tests and checks
 
-# The tests have two tiers. The first needs only Go and is quick: every package's own tests, a short
-# simulation, and a few end-to-end tests. The second has the rest of the last two.
+# The Go tests have three tiers. `make test` is the quick one. `make test-slow` has the other tests that
+# every change must pass, and `make test-long` has the rest.
 E2E := ./internal/test/e2e
 SIM := ./internal/test/sim
-UNIT = $(shell $(GO) list ./... | grep -vE '/internal/test/(e2e/.*|sim)$$')
 # The end-to-end suites other than smoke, gateway, java, sdk and sql, slowest first.
 SUITES ?= cluster security storage regions keys docs api cli alerts
 
-# Many tests mostly wait, so at least four packages run at a time, and the simulation runs beside the
-# end-to-end tests.
+# These packages and tests take the most CPU time, or need the S3 server, which is slow to build.
+SLOW_PACKAGES := $(SIM)/regional ./internal/test/model ./internal/test/subjects ./tier/objstore/s3store \
+  ./embedded ./internal/admin/fsck ./internal/admin/reconcile ./internal/test/migration ./internal/test/indexes \
+  ./bench/% ./examples/% $(E2E)/gateway
+SLOW_TESTS := TestCrashAtEveryStepOfStart TestCrashAtEveryStepOfRestore TestFullMemberRecoversAfterOutage \
+  TestLedgerOutgrowsUnequalDisks TestScrubRespectsRate TestSnapshotFitsSmallerDisk TestPortable \
+  TestMatrixDetectsWrongPermissions TestCopyThroughThrottledBucket TestRestore TestRestoreErrors TestTierOnS3
+SLOW_PATTERN := ($(subst $() ,|,$(SLOW_TESTS)))
+
+ALL_PACKAGES = $(patsubst $(shell $(GO) list -m)/%,./%,$(shell $(GO) list ./...))
+CI_PACKAGES = $(filter-out $(E2E)/% $(SIM),$(ALL_PACKAGES)) $(E2E)/smoke $(E2E)/gateway
+QUICK_PACKAGES = $(filter-out $(SLOW_PACKAGES),$(CI_PACKAGES))
+WITH_SLOW_TESTS = $(sort $(dir $(shell grep -lE '^func $(SLOW_PATTERN)[^[:alnum:]]' $(wildcard $(QUICK_PACKAGES:%=%/*_test.go)))))
+
+# go vet would type-check every dependency again, and `make lint` runs it. With GOGC, the compiler and the
+# linker trade memory for time. Many tests mostly wait, so at least four packages run at a time.
+GO_TEST = GOGC=400 $(GO) test -vet=off -p $(shell cores=$$(getconf _NPROCESSORS_ONLN); echo $$((cores > 4 ? cores : 4)))
+
 .PHONY: test
-test: $(BIN)/versitygw ## run the quick tests (needs only Go; under 5 minutes)
-	@status=0; cores=$$(getconf _NPROCESSORS_ONLN); \
-	  $(GO) test -p $$((cores > 4 ? cores : 4)) $(UNIT) || status=1; \
-	  $(GO) test -short $(SIM) & sim=$$!; \
-	  $(GO) test -parallel 4 $(E2E)/smoke $(E2E)/gateway || status=1; \
-	  $(GO) test -parallel 4 -short $(E2E)/keys || status=1; \
-	  wait $$sim || status=1; \
+test: ## run the quick tests (needs only Go)
+	@status=0; \
+	  $(GO_TEST) -skip '^$(SLOW_PATTERN)$$' $(filter-out $(E2E)/%,$(QUICK_PACKAGES)) || status=1; \
+	  $(GO_TEST) -skip '^$(SLOW_PATTERN)$$' -parallel 4 $(filter $(E2E)/%,$(QUICK_PACKAGES)) || status=1; \
+	  exit $$status
+
+.PHONY: test-slow
+test-slow: $(BIN)/versitygw ## run the slower package tests, those with S3, and a short simulation (needs only Go)
+	@status=0; \
+	  $(GO_TEST) $(filter $(SLOW_PACKAGES),$(CI_PACKAGES)) || status=1; \
+	  $(GO_TEST) -run '^$(SLOW_PATTERN)$$' $(WITH_SLOW_TESTS) || status=1; \
+	  $(GO_TEST) -short -parallel 4 $(SIM) $(E2E)/keys || status=1; \
 	  exit $$status
 
 # The end-to-end tests mostly wait, so two suites run at a time, each with four tests.
@@ -110,7 +130,7 @@ test-long: test-e2e ## run the remaining end-to-end and simulator tests
 	$(GO) test -timeout 30m $(SIM)
 
 .PHONY: test-full
-test-full: test test-long ## run both tiers of tests
+test-full: test test-slow test-long ## run all three tiers of tests
 
 # Each SDK has its own Makefile, which installs pinned tools into the SDK's folder.
 SDKS := python typescript
@@ -126,6 +146,10 @@ test-sdk: build ## lint and test the SDKs, and run the scenario suite with every
 	$(GO) test -tags sdk -count 1 -parallel 4 $(E2E)/sdk
 	$(GO) test $(E2E)/docs -count 1 -run '^TestProductionPage$$' -python $(abspath sdk/python/.venv/bin/python) \
 	  -verdict $(abspath sdk/typescript/test/verdict.mjs)
+
+.PHONY: test-frameworks
+test-frameworks: build ## run the SDKs in Celery, gunicorn, uWSGI and Next.js (needs Python, Node.js and gcc)
+	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) test-frameworks; done
 
 SQL_TOOLS := $(BIN)/sql-tools
 SQL_SCRIPTS := bench/features/payments.py examples/postgres internal/admin/migrate/qldb_ion_to_json.py
