@@ -60,10 +60,24 @@ func TestQuickstart(t *testing.T) {
 	}
 }
 
+func TestReadmeShowsAPutAGetAndAProof(t *testing.T) {
+	s := e2e.Start(t, e2e.Options{})
+	lines := e2e.Commands(t, "README.md", "curl")
+	wanted := []string{`"seq":0`, "hello, ledger", `"checkpoint"`}
+	if len(lines) != len(wanted) {
+		t.Fatalf("the README has the curl lines %q", lines)
+	}
+	for i, line := range lines {
+		if out, err := s.Shell(line); err != nil || !strings.Contains(out, wanted[i]) {
+			t.Errorf("%s: %v\n%s\nwant %s", line, err, out, wanted[i])
+		}
+	}
+}
+
 // TestOtherPages runs the test:curl and test:scribe blocks of each remaining page on a new node.
 func TestOtherPages(t *testing.T) {
 	for page := range e2e.ReadPages(t) {
-		if page == "README.md" || page == quickstartPage {
+		if page == quickstartPage {
 			continue
 		}
 		lines := append(e2e.Commands(t, page, "curl"), e2e.Commands(t, page, "scribe")...)
