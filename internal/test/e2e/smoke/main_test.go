@@ -1,5 +1,5 @@
-// Package smoke has the quick tests that `make test` runs: a cluster forms, survives kills, follows
-// the OpenAPI document, uses S3 and is restored.
+// Package smoke has the tests that `make test` and `make test-slow` run: a cluster forms, survives
+// kills, follows the OpenAPI document, uses S3 and is restored.
 package smoke
 
 import (
