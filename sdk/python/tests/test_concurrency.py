@@ -171,6 +171,21 @@ os.wait()
     assert b"a writer failed at exit with 1 unconfirmed writes" in output
 
 
+def test_failed_put_abandons_no_earlier_write(node: Node, proxy: Proxy, prefix: str) -> None:
+    """The earlier writes of a module's writer belong to tasks that have already succeeded."""
+    proxy.handle = lambda _: problem(503, "no_leader")
+    buffered = 0
+    with Client(proxy.url, attempts=1) as client:
+        writer = client.writer(flush_interval=None)
+        with suppress(scribe.UnavailableError):
+            while True:
+                writer.put(f"{prefix}{buffered}", bytes(1 << 16))
+                buffered += 1
+        proxy.handle = Call.forward
+    with Client(node.url) as client:
+        assert len(list(client.range(prefix=prefix, keys_only=True))) == buffered > 0
+
+
 def test_worker_process_flushes(node: Node, prefix: str) -> None:
     script = f"""
 import multiprocessing, scribe_ledger

@@ -43,9 +43,10 @@ class AsyncWriter:
     flush interval, and when the `with` block, the client or the program ends. The results of a
     flush in the background are reported by the writer's next call.
 
-    If a call fails to flush, the writer keeps the operations until it is used again, and then
-    applies none of them twice. If such a repetition gets a rejection that is not `final`, the flush
-    raises OutcomeUnknownError, even with `on_result`. A writer is for one thread or task at a time.
+    If a call fails to flush, the writer keeps the operations, and applies none of them twice. It
+    repeats them when it is used again, or by itself if that call was a write outside a `with`
+    block. If such a repetition gets a rejection that is not `final`, the flush raises
+    OutcomeUnknownError, even with `on_result`. A writer is for one thread or task at a time.
     """
 
     def __init__(self, writes: Writes, on_result: OnResult | None, interval: float | None) -> None:
@@ -53,6 +54,7 @@ class AsyncWriter:
             raise TypeError("on_result cannot be an async function; pass a plain function")
         self._transport, self._on_result, self._interval = writes.transport, on_result, interval
         self._writes, self._has_ended = writes, False
+        self._is_in_block = False
         self._reset()
 
     def _reset(self) -> None:
@@ -71,6 +73,7 @@ class AsyncWriter:
 
     async def __aenter__(self) -> "AsyncWriter":
         self._has_ended = False
+        self._is_in_block = True
         return self
 
     async def __aexit__(
@@ -156,6 +159,9 @@ class AsyncWriter:
             try:
                 await self.flush()
             except ScribeError as error:
+                if self._buffer and not self._is_in_block:
+                    # The earlier operations may be those of other callers, who see no error.
+                    self._schedule_flush()
                 call = f"the {op.kind} of {decode_key(op.key)!r:.200}"
                 error.args = (f"{error}; {call} was not buffered, so repeat it",)
                 raise
