@@ -276,7 +276,7 @@ func (p *parser) parsePath(first string) (path []Step) {
 		case p.accept("["):
 			t := p.next()
 			if _, err := strconv.ParseUint(t.Value, 10, 31); t.Kind != lexer.String && (t.Kind != lexer.Number || err != nil) {
-				p.fail(t, `expected an index of 0 or more, or a quoted name; test all elements with "a" in tags`)
+				p.fail(t, `expected an index of 0 or more, or a quoted name; test a list of strings with "a" in tags, and a list of objects with an index query`)
 			}
 			add(t.Value, t.Kind == lexer.Number)
 			p.expect("]")

@@ -22,8 +22,8 @@ const (
 const WarningPrefix = "the filter could not read the "
 
 // PathAdvice names the spellings that reach the fields of an UnreadablePath.
-const PathAdvice = `for a name with dots, write a filter with $["a.b"]; for a list, write "x" in a, ` +
-	`or a[0].b for one element, or query an index on a.b to search all elements`
+const PathAdvice = `for a name with dots, write a filter with $["a.b"]; for a list of strings, write "x" in a; ` +
+	`for objects in a list, write a[0].b, or query an index on a.b to search them all`
 
 var causes = [NumCauses]struct{ parameter, header, noun, advice string }{
 	UnreadableTime: {"unreadable_times", "X-Scribe-Unreadable-Times", "time",

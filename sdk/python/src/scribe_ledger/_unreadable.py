@@ -9,8 +9,9 @@ from ._wire import Response, parse_uint
 
 _ADVICE: dict[Cause, str] = {
     "time": "a time must be an ISO 8601 string with a zone, such as 2026-03-01T10:00:00Z",
-    "path": 'for a name with dots, write a filter with $["a.b"]; for a list, write "x" in a, '
-    "or a[0].b for one element, or query an index on a.b to search all elements",
+    "path": 'for a name with dots, write a filter with $["a.b"]; '
+    'for a list of strings, write "x" in a; '
+    "for objects in a list, write a[0].b, or query an index on a.b to search them all",
 }
 
 

@@ -3,8 +3,8 @@ import type { Cause } from "./verdict.js";
 const ADVICE: Record<Cause, string> = {
   time: "a time must be an ISO 8601 string with a zone, such as 2026-03-01T10:00:00Z",
   path:
-    'for a name with dots, write a filter with $["a.b"]; for a list, write "x" in a, ' +
-    "or a[0].b for one element, or query an index on a.b to search all elements",
+    'for a name with dots, write a filter with $["a.b"]; for a list of strings, write "x" in a; ' +
+    "for objects in a list, write a[0].b, or query an index on a.b to search them all",
 };
 
 /** Counts, for one list or watch, the values whose time or path the filter could not read. */
