@@ -38,7 +38,9 @@ func toolMistakes(t *testing.T, line string) (wrong []string) {
 
 // goMistakes returns the packages, flags, tests and benchmarks in words that do not exist.
 func goMistakes(t *testing.T, words []string) (wrong []string) {
-	dir, source := "", `"C" "run" "bench" "benchtime" "benchmem" "count" "cpu" "timeout" "args" "v" "race" "tags"` // the flags of go itself
+	// These are the flags of go itself and of package rapid.
+	source := `"C" "run" "bench" "benchtime" "benchmem" "count" "cpu" "timeout" "args" "v" "race" "tags" "fuzz" "fuzztime" "rapid.checks"`
+	dir := ""
 	for i, word := range words[1:] {
 		if words[i] == "-C" {
 			dir = word
@@ -57,7 +59,7 @@ func goMistakes(t *testing.T, words []string) (wrong []string) {
 	}
 	for i, word := range words[1:] {
 		flag, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")
-		kind := map[string]string{"-run": "Test", "-bench": "Benchmark"}[words[i]]
+		kind := map[string]string{"-run": "Test", "-bench": "Benchmark", "-fuzz": "Fuzz"}[words[i]]
 		if word[0] == '-' && !strings.Contains(source, `"`+flag+`"`) || kind != "" && word != "xxx" && word != "^$" && !selects(source, kind, word) {
 			wrong = append(wrong, word)
 		}
