@@ -75,7 +75,7 @@ public final class NodeCalls {
         String cursor = null;
         do {
             ModelList page = api.range("a", "p", null, null, null, null, null, null, null, null, null, null, null,
-                    null, null, null, 2L, cursor, null, null);
+                    null, null, null, null, 2L, cursor, null, null);
             System.out.println("range: " + describeAll(page.getEntries()));
             cursor = page.getNext();
         } while (cursor != null);
