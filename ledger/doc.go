@@ -88,8 +88,8 @@
 //     Options.Manual the owner calls FlushStep and CompactStep instead.
 //   - mover: runs in the caller of Evict, Fetch, FetchAll, Thin or RenewMeta, one call at a time. While
 //     it waits for the object store it holds no lock that a read, write or flush needs.
-//   - keyFilters: builds the key filter files on its own goroutine, or in FilterStep. That goroutine
-//     also updates the key index, and downloads the missing proof blocks of evicted segments.
+//   - keyFilters: builds the key filter files and the key index, and downloads the missing proof
+//     blocks of evicted segments. It runs on its own goroutine, or in the steps of FilterBuilder.
 //   - Staging: may be used by any goroutine, but by only one at a time.
 //
 // All other methods are safe for concurrent use.

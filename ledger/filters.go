@@ -52,7 +52,8 @@ type keyFilters struct {
 	disputed map[stateproof.FilterRecord]bool // roots that the majority rejects; guarded by mu
 
 	retries    map[tlog.Descriptor]filterRetry // owned by step
-	blockRetry filterRetry                     // of storeProofBlocks; owned by run
+	blockRetry filterRetry                     // of storeProofBlocks; owned by FilterBuilder
+	needsRetry bool                            // the last step left work for later; owned by FilterBuilder
 }
 
 func newKeyFilters(l *Ledger) *keyFilters {

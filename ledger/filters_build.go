@@ -57,23 +57,49 @@ func (l *Ledger) FilterStep() (worked bool, err error) {
 	return worked, err
 }
 
-// run builds filters and stores proof blocks until the ledger closes.
+// A FilterBuilder builds the key filters and the key index, and downloads the proof blocks of evicted
+// segments. It is for the owner of a ledger with Options.OwnerBuildsFilters, who must use it from one
+// goroutine, and not during or after Close. Interrupt ends a step early.
+type FilterBuilder struct{ filters *keyFilters }
+
+// FilterBuilder returns the ledger's builder.
+func (l *Ledger) FilterBuilder() FilterBuilder { return FilterBuilder{l.filters} }
+
+// Step does the work of FilterStep, and downloads at most one file of proof blocks. It reports whether
+// it did any work. A later step retries after a failure.
+func (b FilterBuilder) Step() (worked bool) {
+	s := b.filters
+	built, isWaiting, err := s.step()
+	stored, wasMissing := s.storeProofBlocks()
+	s.needsRetry = isWaiting || wasMissing || err != nil
+	return built || stored
+}
+
+// Woken returns a channel that receives when Step may have new work.
+func (b FilterBuilder) Woken() <-chan struct{} { return b.filters.wakeup }
+
+// Wait returns how long to wait for Woken after a step without work, or 0 if there is no limit.
+func (b FilterBuilder) Wait() time.Duration {
+	if b.filters.needsRetry {
+		return time.Second
+	}
+	return 0
+}
+
+// run runs the builder until the ledger closes.
 func (s *keyFilters) run() {
 	defer close(s.done)
+	builder := FilterBuilder{s}
 	for s.l.closing.Err() == nil {
-		changed := s.l.peekView().current.Done()
-		worked, isWaiting, err := s.step()
-		stored, wasMissing := s.storeProofBlocks()
-		if worked || stored {
+		if builder.Step() {
 			continue
 		}
 		var retry <-chan time.Time
-		if isWaiting || wasMissing || err != nil {
-			retry = s.l.opts.After(time.Second)
+		if pause := builder.Wait(); pause > 0 {
+			retry = s.l.opts.After(pause)
 		}
 		select {
 		case <-s.l.closing.Done():
-		case <-changed:
 		case <-s.wakeup:
 		case <-retry:
 		}

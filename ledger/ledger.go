@@ -93,7 +93,7 @@ func Open(opts Options) (*Ledger, error) {
 		go l.compactor.run(l.metrics.compactFailures)
 		go l.compactor.remover.run(l.metrics.compactFailures)
 	}
-	if opts.buildsFilters() {
+	if opts.buildsFilters() && !opts.OwnerBuildsFilters {
 		go l.filters.run()
 	} else {
 		close(l.filters.done)
@@ -119,6 +119,7 @@ func newLedger(opts Options) *Ledger {
 	})
 	l.corruption = &corruptionReporter{dir: l.dir, file: opts.OnCorruptFile, object: opts.OnCorruptObject}
 	l.filters, l.extracts = newKeyFilters(l), newExtracts(l)
+	l.views.onReplace = l.filters.wake
 	l.segments = &segments{opts: &l.opts, dir: l.dir, files: l.files, corruption: l.corruption, cache: l.cache, closing: l.closing,
 		visits: l.visits, partition: &l.partition, copies: copiesFor(opts, l.dir), views: &l.views, rebuilder: derivedRebuilder{tree: &l.tree},
 		budget: budgetFor(opts), filters: l.filters, workers: make(workerPool, maxColdWorkers)}

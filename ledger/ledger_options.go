@@ -115,6 +115,9 @@ type Options struct {
 	Manual bool
 	// KeyFilters builds the segments' key filters in the background, unless Manual is set.
 	KeyFilters bool
+	// OwnerBuildsFilters replaces the goroutine of KeyFilters. The owner runs the steps of
+	// Ledger.FilterBuilder instead, with or without Manual.
+	OwnerBuildsFilters bool
 
 	// windowSize is reduced in tests. It is not configurable, because all replicas must expire the
 	// same idempotency keys.
@@ -134,7 +137,7 @@ type Options struct {
 	Registerer prometheus.Registerer                // default none
 }
 
-func (o *Options) buildsFilters() bool { return o.KeyFilters && !o.Manual }
+func (o *Options) buildsFilters() bool { return o.KeyFilters && (!o.Manual || o.OwnerBuildsFilters) }
 
 func (o Options) withDefaults() Options {
 	if o.Origin == "" {

@@ -205,6 +205,8 @@ func (v *view) release() {
 
 // views manages the current view.
 type views struct {
+	onReplace func() // called when a view has replaced another; must not block
+
 	current    atomic.Pointer[view]
 	swapMu     sync.Mutex  // held while replacing the current view or setting closed
 	closed     atomic.Bool // the current view is final and cannot be acquired
@@ -259,5 +261,6 @@ func (s *views) makeCurrent(v *view) {
 	v.current, v.replaced = context.WithCancel(context.Background())
 	if old := s.current.Swap(v); old != nil {
 		old.replaced()
+		s.onReplace()
 	}
 }
