@@ -1,10 +1,10 @@
 package node
 
 import (
-	"context"
 	"errors"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -30,6 +30,13 @@ type backupTime struct {
 
 	mu    sync.Mutex // held while micros or the file is changed
 	saved int64      // the time in the file
+
+	wakeup chan struct{} // signaled by the result of a query; capacity 1
+
+	// Owned by the caller of shareBackupTime.
+	queries []*pendingQuery // of the round in flight
+	latest  time.Time       // the latest result of that round
+	timer   stepTimer       // ends the round in flight, or else starts the next round
 }
 
 // RecordBackup notes that a backup was completed just now.
@@ -98,22 +105,51 @@ func (n *Node) loadBackupTime() {
 	}
 }
 
-// shareBackupTime queries the other members until the node ends.
-func (n *Node) shareBackupTime(ctx context.Context) {
-	interval := backupTimeTicks * n.opts.Heartbeat
-	for running := true; running; running = n.lifecycle.sleep(interval) {
-		var latest time.Time
-		for _, id := range otherMembers(n.status.Load(), n.opts.NodeID) {
-			if level, _ := n.net.peerLevel(id); level < identity.LevelBackupTime {
-				continue
-			}
-			ctx, cancel := context.WithTimeout(ctx, interval)
-			line, _ := n.queries.sendQuery(ctx, id, backupTimeQuery) // a silent member is asked again
-			cancel()
-			if at, err := parseBackupTime(line); err == nil && at.After(latest) {
-				latest = at
-			}
+// shareBackupTime is the step that starts a round of queries to the other members, or finishes the round
+// once all have responded or timed out.
+func (n *Node) shareBackupTime() (worked bool) {
+	b := &n.backupTime
+	isDue := b.timer.isDue(n.opts.Now())
+	if len(b.queries) == 0 {
+		if !isDue {
+			return false
 		}
-		n.advanceBackupTime(latest)
+		n.queryBackupTimes()
+		if len(b.queries) == 0 {
+			n.finishBackupTimeRound()
+		}
+		return true
 	}
+	b.queries = slices.DeleteFunc(b.queries, func(q *pendingQuery) bool {
+		line, _, done := q.outcome() // a silent member is asked again
+		if at, err := parseBackupTime(line); err == nil && at.After(b.latest) {
+			b.latest = at
+		}
+		return done
+	})
+	if len(b.queries) > 0 && !isDue {
+		return false
+	}
+	n.finishBackupTimeRound()
+	return true
+}
+
+func (n *Node) queryBackupTimes() {
+	b := &n.backupTime
+	b.timer.set(n.opts.Now(), backupTimeTicks*n.opts.Heartbeat)
+	for _, id := range otherMembers(n.status.Load(), n.opts.NodeID) {
+		if level, _ := n.net.peerLevel(id); level >= identity.LevelBackupTime {
+			b.queries = append(b.queries, n.queries.begin(id, backupTimeQuery, b.wakeup))
+		}
+	}
+}
+
+func (n *Node) finishBackupTimeRound() {
+	b := &n.backupTime
+	for _, q := range b.queries {
+		q.cancel()
+	}
+	n.advanceBackupTime(b.latest)
+	b.queries, b.latest = nil, time.Time{}
+	b.timer.set(n.opts.Now(), backupTimeTicks*n.opts.Heartbeat)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/checklist"
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
@@ -25,7 +26,11 @@ func (n *Node) MarkChecklist(ctx context.Context, mark string) error {
 	}
 	change := checklist.Change{List: *list, Begins: !isRecorded}
 	change.List.Marks = []string{mark}
-	if err := n.submitChecklist(ctx, change); err != nil {
+	data, err := command.EncodeChecklist(change)
+	if err != nil {
+		return err
+	}
+	if _, err := n.submitter.submit(ctx, newProposal(data)); err != nil {
 		return err
 	}
 	// A follower learns the outcome from the leader, possibly before it has applied the command.
@@ -39,33 +44,63 @@ func (n *Node) MarkChecklist(ctx context.Context, mark string) error {
 	return nil
 }
 
-func (n *Node) submitChecklist(ctx context.Context, change checklist.Change) error {
-	data, err := command.EncodeChecklist(change)
-	if err != nil {
-		return err
-	}
-	_, err = n.submitter.submit(ctx, newProposal(data))
-	return err
+// checklistRecording is the state of recordChecklist, whose caller owns it.
+type checklistRecording struct {
+	pending *Pending // the attempt in flight, or nil
+	next    stepTimer
 }
 
-// recordChecklist puts the checklist of this node's restore or recovery into the log, so that the
-// list no longer depends on this node. It returns when the log has the list, or the node ends.
-func (n *Node) recordChecklist(ctx context.Context) {
-	for running := true; running; running = n.lifecycle.sleep(checklistTicks * n.opts.Heartbeat) {
-		if n.pendingDisaster().Cluster == "" {
-			return
+// recordChecklist is the step that puts the checklist of this node's restore or recovery into the
+// log, so that the list no longer depends on this node.
+func (n *Node) recordChecklist() (worked bool) {
+	r := &n.checklistRecording
+	if r.pending != nil {
+		_, err, done := r.pending.Outcome()
+		if done {
+			n.finishChecklistAttempt(err)
 		}
-		// The cluster's first signing key decides whether clients need a new verifier key.
-		signing := n.ledger.Signing()
-		hasOwnKey := signing != nil && !signing.Inherited(n.ClusterID())
-		if !hasOwnKey || n.FeatureLevel() < command.LevelChecklist {
-			continue
-		}
-		list, isRecorded := n.currentChecklist()
-		if err := n.submitChecklist(ctx, checklist.Change{List: *list, Begins: !isRecorded}); err != nil {
-			n.opts.Logger.Debug("cannot record the steps after the restore or recovery; will retry", "error", err)
-		}
+		return done
 	}
+	if n.pendingDisaster().Cluster == "" || !r.next.isDue(n.opts.Now()) {
+		return false
+	}
+	// The cluster's first signing key decides whether clients need a new verifier key.
+	signing := n.ledger.Signing()
+	hasOwnKey := signing != nil && !signing.Inherited(n.ClusterID())
+	if !hasOwnKey || n.FeatureLevel() < command.LevelChecklist {
+		n.finishChecklistAttempt(nil)
+		return false
+	}
+	list, isRecorded := n.currentChecklist()
+	data, err := command.EncodeChecklist(checklist.Change{List: *list, Begins: !isRecorded})
+	if err != nil {
+		n.finishChecklistAttempt(err)
+		return false
+	}
+	r.pending = n.submitter.begin(newProposal(data), time.Time{})
+	return true
+}
+
+// finishChecklistAttempt schedules the next attempt. It does so after a success too, because a follower
+// learns the outcome before it has applied the command.
+func (n *Node) finishChecklistAttempt(err error) {
+	if err != nil {
+		n.opts.Logger.Debug("cannot record the steps after the restore or recovery; will retry", "error", err)
+	}
+	n.checklistRecording.pending = nil
+	n.checklistRecording.next.set(n.opts.Now(), checklistTicks*n.opts.Heartbeat)
+}
+
+// checklistPause returns the time until the next step of recordChecklist, or 0 once the log has the list.
+func (n *Node) checklistPause() time.Duration {
+	r := &n.checklistRecording
+	switch {
+	case r.pending != nil:
+		return n.opts.Heartbeat
+	case n.pendingDisaster().Cluster == "":
+		return 0
+	}
+	return r.next.remaining(n.opts.Now())
 }
 
 // pendingDisaster returns the event that this node has noted and the log lacks, or the zero Event.

@@ -52,21 +52,26 @@
 // [Driver]. Steps block only on the disk and, if they access it (see Invariants), on the object store.
 // TierStep blocks on the store only in manual mode. Steps depend only on the node's inputs,
 // Options.Now and Options.Seed. With Options.Manual, the caller runs all steps from one goroutine,
-// so a test can run a whole cluster deterministically. Otherwise Open starts the following
-// goroutines, and Close waits for them:
+// so a test can run a whole cluster deterministically. Otherwise Open starts one goroutine for each
+// task, and Close waits for them. The table in tasks.go declares every task, and both the goroutines
+// and [AllSteps] derive from it:
 //
-//   - The raft loop (Tick, Turn) is the only goroutine that uses the core.
-//   - The log writer (PersistStep) is the only goroutine that appends to the log.
-//   - The apply loop (ApplyStep) is the only goroutine that calls ledger.ApplyBatch.
-//   - The log cleaner (CleanLogStep) preallocates log files and removes obsolete ones.
-//   - The fetcher and the snapshot server (FetchStep, ServeStep) copy snapshots from and to other
-//     members.
-//   - The signer (SignStep) requests signatures for checkpoints, and never blocks on one.
-//   - The tier daemon (TierStep) decides which segments to upload, evict and download. It runs each
-//     task in its own goroutine and limits their number.
-//   - The scrubber (ScrubStep) verifies copies of segments and schedules repairs.
-//   - The backfiller (BackfillStep) indexes the documents that were written before an index was
-//     added.
+//   - The raft loop (Tick, "turn") is the only goroutine that uses the core.
+//   - The log writer ("persist") is the only goroutine that appends to the log.
+//   - The apply loop ("apply") is the only goroutine that calls ledger.ApplyBatch.
+//   - The log cleaner ("clean") preallocates log files and removes obsolete ones.
+//   - The flusher and the compactor ("flush", "compact") run on the ledger's own goroutines.
+//   - The fetcher and the snapshot server ("fetch", "serve") copy snapshots from and to other members.
+//   - "own" and "own-keys" check and renew the owner records of the archive and the key store.
+//   - "pulse" and "notice" let a member find out that its cluster was recovered without it.
+//   - The tier daemon ("tier") decides which segments to upload, evict and download. It runs each
+//     transfer in its own goroutine and limits their number.
+//   - The signer ("sign") requests signatures for checkpoints, and never blocks on one.
+//   - The backfiller ("backfill") indexes the documents that were written before an index was added.
+//   - The scrubber ("scrub") verifies copies of segments and schedules repairs.
+//   - "filters" builds key filters and the key index, and downloads proof blocks.
+//   - "checklist" records the steps after a restore or a recovery in the log.
+//   - "backup-time" asks the other members for the time of the last backup.
 //   - Package keystore runs its own tasks, which have no steps for manual mode.
 //
 // The core's limits bound the queues between these goroutines: MaxUncommittedBytes for the log

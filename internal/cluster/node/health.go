@@ -29,6 +29,7 @@ type health struct {
 	failover   *failover.Agent
 	lifecycle  *lifecycle
 	clock      *clusterClock
+	onReady    func() // called when the node first becomes ready
 
 	removed    atomic.Bool            // this node is no longer a member
 	rejection  atomic.Pointer[string] // why the cluster rejects this node; nil if it does not
@@ -98,6 +99,7 @@ func (h *health) setReady() {
 	if !h.lifecycle.caughtUp.Swap(true) {
 		h.clock.inheritAges()
 		close(h.lifecycle.ready)
+		h.onReady()
 	}
 }
 

@@ -5,8 +5,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // lifecycle tracks the node's state and its goroutines from Open to Close. It is safe for
@@ -53,17 +51,6 @@ func (l *lifecycle) sleep(d time.Duration) bool {
 	}
 }
 
-// startBackground starts a goroutine that calls runSteps at low priority. It is meant for steps
-// that hash and copy large amounts of data and are not urgent. It is not for routine work: on a
-// busy machine, a low-priority thread holds a Go processor while it waits for a CPU, which delays
-// requests.
-func (l *lifecycle) startBackground(step func() (bool, error), wakeup <-chan struct{}, pause func() time.Duration) {
-	l.goroutines.Go(func() {
-		vfs.Background()
-		l.runSteps(step, wakeup, pause)
-	})
-}
-
 // runSteps runs step in a loop until the node stops or fails. When step has no more work, runSteps
 // waits for a wakeup. If pause returns a non-zero duration, the wait also ends after that duration.
 func (l *lifecycle) runSteps(step func() (bool, error), wakeup <-chan struct{}, pause func() time.Duration) {
@@ -99,6 +86,16 @@ func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
 	default:
+	}
+}
+
+// isClosed reports whether c is closed. Nothing may be sent on c.
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
 	}
 }
 

@@ -44,38 +44,10 @@ type logCleaner struct {
 	trimmed   uint64    // the files up to this index have been removed
 	checkedAt time.Time // when retention was last evaluated
 	flushes   flushHistory
+	retry     stepTimer // set while the disk is full, to skip preallocation on every write's wakeup
 }
 
 func (c *logCleaner) wake() { signal(c.wakeup) }
-
-// run runs the log cleaner until the node stops or fails.
-func (c *logCleaner) run() {
-	// The first log file is enough for startup. Allocating a second would compete for the disk.
-	starting := c.lifecycle.ready // nil once the node has been ready
-	// Set while the disk is full, to skip preallocation on every write's wakeup.
-	var retry <-chan time.Time
-	for {
-		c.refreshFreeSpace()
-		c.updateIdentity()
-		if starting == nil {
-			if c.trimLog() {
-				retry = nil
-			}
-			if retry == nil && !c.prepareNextFile() {
-				retry = time.After(prepareRetry)
-			}
-		}
-		select {
-		case <-c.lifecycle.ended:
-			return
-		case <-starting:
-			starting = nil
-		case <-c.wakeup:
-		case <-retry:
-			retry = nil
-		}
-	}
-}
 
 // step implements [Driver.CleanLogStep].
 func (c *logCleaner) step() (worked bool, err error) {
@@ -87,9 +59,26 @@ func (c *logCleaner) step() (worked bool, err error) {
 	}
 	c.refreshFreeSpace()
 	c.updateIdentity()
+	if !c.lifecycle.caughtUp.Load() {
+		// The first log file is enough for startup. Allocating a second would compete for the disk.
+		return false, nil
+	}
 	worked = c.trimLog()
-	c.prepareNextFile()
+	if worked || c.retry.isDue(c.opts.Now()) {
+		c.retry = stepTimer{}
+		if !c.prepareNextFile() {
+			c.retry.set(c.opts.Now(), prepareRetry)
+		}
+	}
 	return worked, nil
+}
+
+// pause returns how long to wait for a wakeup before the next step, or 0 if there is no limit.
+func (c *logCleaner) pause() time.Duration {
+	if c.retry == (stepTimer{}) {
+		return 0
+	}
+	return c.retry.remaining(c.opts.Now())
 }
 
 // refreshFreeSpace updates the free space estimate, and reclaims log space if the disk is low.

@@ -111,6 +111,8 @@ type Node struct {
 	backupTime backupTime
 	cleaner    *logCleaner
 
+	checklistRecording checklistRecording
+
 	expiryCounts expiryCounts
 }
 

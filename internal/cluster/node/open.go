@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path"
-	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
@@ -64,6 +63,7 @@ func (n *Node) open() (err error) {
 
 	lo := opts.Ledger
 	lo.AwaitDescriptor, lo.KeyFilters = n.descriptors.wait, true
+	lo.OwnerBuildsFilters = true
 	lo.FS, lo.Dir, lo.ClusterID, lo.Origin = opts.FS, opts.Dir, id.LedgerID(), id.Origin
 	lo.Now, lo.Logger, lo.Registerer, lo.Manual = opts.Now, opts.Logger, opts.Registerer, opts.Manual
 	lo.TimeOfDay, lo.Overdue = n.clock.timeOfDay, n.clock.overdue
@@ -222,46 +222,10 @@ func (n *Node) openCore() error {
 	n.loop.confChanger.isNewLedger = isUnusedLog(n.log, index) && n.identity.IsInitialMembership(members)
 	n.owners.isFirstStart.Store(n.loop.confChanger.isNewLedger)
 	n.undecided.through.Store(n.log.LastIndex())
+	n.loadBackupTime()
 	n.loop.publisher.publish()
 	if n.status.Load().Members.SoleVoter(n.opts.NodeID) && !n.failover.Passive() {
 		return n.raft.core.Campaign() // a sole voter need not wait for its first tick
 	}
 	return nil
-}
-
-// start starts the node's goroutines.
-func (n *Node) start() {
-	n.lifecycle.startBackground(n.Driver().FetchStep, n.copier.FetchWoken(), n.copier.FetchWait)
-	n.lifecycle.startBackground(n.Driver().ServeStep, n.copier.ServeWoken(), n.copier.ServeWait)
-	if !n.rebuilding.Load() { // otherwise finishRebuild starts them
-		n.startLoops()
-	}
-}
-
-// startLoops starts the goroutines that need the ledger's state and the core.
-func (n *Node) startLoops() {
-	l := n.lifecycle
-	if n.tier != nil {
-		l.goroutines.Go(func() { l.runSteps(n.Driver().TierStep, n.tier.Woken(), n.tier.Wait) })
-	}
-	l.goroutines.Go(func() {
-		l.runSteps(n.Driver().SignStep, n.signer.Woken(), func() time.Duration {
-			if n.failover.Halted() {
-				return time.Second // the signer's last pause may have been very short
-			}
-			return n.signer.Wait()
-		})
-	})
-	l.goroutines.Go(func() { l.runSteps(n.Driver().ScrubStep, n.scrubber.Woken(), n.scrubber.Wait) })
-	l.goroutines.Go(func() { l.runSteps(n.Driver().BackfillStep, n.backfiller.wakeup, n.backfiller.pause) })
-	n.startKeepers()
-	n.startRecoveryFence()
-	n.keyStore.Start()
-	n.loadBackupTime()
-	l.startAfter(l.ready, n.shareBackupTime)
-	l.startAfter(l.ready, n.recordChecklist)
-	l.goroutines.Go(n.loop.run)
-	l.goroutines.Go(n.writer.run)
-	l.goroutines.Go(n.applier.run)
-	l.goroutines.Go(n.cleaner.run)
 }

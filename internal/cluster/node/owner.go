@@ -109,34 +109,18 @@ func (n *Node) admitKeyStore(ctx context.Context) (hasFormer bool, err error) {
 	return isRestored && n.owners.isFirstStart.Load(), err
 }
 
-// OwnStep checks the owner record of each store for which a check is due. On the leader, that also
-// acquires or renews the record.
-func (d Driver) OwnStep() (worked bool, err error) {
-	for _, k := range d.n.owners.all {
-		did, err := d.n.stepKeeper(k)
-		worked = worked || did
-		if err != nil {
-			return worked, err
-		}
-	}
-	return worked, nil
-}
-
-func (n *Node) stepKeeper(k *ownership.Keeper) (worked bool, err error) {
-	if err := n.Err(); err != nil {
-		return false, err
-	}
-	return !n.rebuilding.Load() && k.Step(n.owners.ctx), nil
-}
-
-// startKeepers starts a goroutine for each store, so that one that hangs does not cost this cluster
-// the other.
-func (n *Node) startKeepers() {
-	for _, k := range n.owners.all {
-		n.lifecycle.goroutines.Go(func() {
-			n.lifecycle.runSteps(func() (bool, error) { return n.stepKeeper(k) }, nil,
-				func() time.Duration { return min(max(k.Wait(), time.Millisecond), ownership.MinPeriod) }) // the role may change
-		})
+// keeperTask returns the task that checks the owner record of a store when a check is due. On the
+// leader, that also acquires or renews the record. keeper returns nil without such a store.
+func keeperTask(name string, keeper func(*Node) *ownership.Keeper) task {
+	return task{
+		name: name,
+		step: func(d Driver) (bool, error) {
+			return d.runStatefulStep(func() bool { return keeper(d.n).Step(d.n.owners.ctx) })
+		},
+		isNeeded: func(n *Node) bool { return keeper(n) != nil },
+		pause: func(n *Node) time.Duration {
+			return min(max(keeper(n).Wait(), time.Millisecond), ownership.MinPeriod) // the role may change
+		},
 	}
 }
 

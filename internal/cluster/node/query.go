@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 
@@ -64,11 +63,14 @@ type queryExchange struct {
 	status    *atomic.Pointer[raft.Status]
 	net       *peerNetwork
 	lifecycle *lifecycle
+	isManual  bool
 
 	served atomic.Int32 // queries being served
+	// lastNumber starts at random, so that a result for an earlier process matches no query.
+	lastNumber atomic.Uint64
 
 	mu      sync.Mutex
-	pending map[queryID]chan []byte
+	pending map[queryID]*pendingQuery
 }
 
 // queryID identifies a query. Only the member that was queried can respond.
@@ -78,33 +80,74 @@ func encodeQuery(kind requestKind, number uint64, body []byte) []byte {
 	return append(binary.BigEndian.AppendUint64([]byte{byte(kind)}, number), body...)
 }
 
-// sendQuery implements [Node.QueryMember].
-func (x *queryExchange) sendQuery(ctx context.Context, member uint64, query string) ([]byte, error) {
-	reject := func(why string) ([]byte, error) {
-		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: fmt.Sprintf("cannot query node %d: %s", member, why)}
+// A pendingQuery is a query in flight, for use by one goroutine. Unless the query is done, its sender
+// must cancel it.
+type pendingQuery struct {
+	exchange *queryExchange
+	id       queryID
+	result   chan []byte   // capacity 1
+	wakeup   chan struct{} // signaled after the send to result
+
+	body []byte
+	err  error
+}
+
+// outcome reports whether the query is done and, if so, returns what sendQuery would have returned.
+func (q *pendingQuery) outcome() (body []byte, err error, done bool) {
+	select {
+	case q.body = <-q.result:
+		if len(q.body) == 0 {
+			q.reject("it did not serve the query")
+		}
+	default:
 	}
+	return q.body, q.err, q.body != nil || q.err != nil
+}
+
+func (q *pendingQuery) reject(why string) {
+	q.cancel()
+	q.body = nil
+	q.err = &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: fmt.Sprintf("cannot query node %d: %s", q.id.member, why)}
+}
+
+// cancel stops waiting for the result.
+func (q *pendingQuery) cancel() { q.exchange.takePending(q.id) }
+
+// begin sends a query without waiting for its result, which signals wakeup when it arrives. A query
+// that cannot be sent is done immediately.
+func (x *queryExchange) begin(member uint64, query string, wakeup chan struct{}) *pendingQuery {
+	q := &pendingQuery{exchange: x, id: queryID{member, x.lastNumber.Add(1)}, result: make(chan []byte, 1), wakeup: wakeup}
 	if !x.isMember(member) {
-		return reject("it is not a member")
+		q.reject("it is not a member")
+		return q
 	}
 	if level, isKnown := x.net.peerLevel(member); isKnown && level < levelQueries {
-		return reject("it runs an older version")
+		q.reject("it runs an older version")
+		return q
 	}
-	id, result := queryID{member, rand.Uint64()}, make(chan []byte, 1)
-	if !x.addPending(id, result) {
-		return reject("too many queries are in flight")
+	if !x.addPending(q) {
+		q.reject("too many queries are in flight")
+		return q
 	}
-	defer x.takePending(id)
-	if !x.net.SendRequest(member, encodeQuery(requestQuery, id.number, []byte(query))) {
-		return reject("this node has no connection to it")
+	if !x.net.SendRequest(member, encodeQuery(requestQuery, q.id.number, []byte(query))) {
+		q.reject("this node has no connection to it")
 	}
-	select {
-	case body := <-result:
-		if len(body) == 0 {
-			return reject("it did not serve the query")
+	return q
+}
+
+// sendQuery implements [Node.QueryMember].
+func (x *queryExchange) sendQuery(ctx context.Context, member uint64, query string) ([]byte, error) {
+	q := x.begin(member, query, make(chan struct{}, 1))
+	for {
+		if body, err, done := q.outcome(); done {
+			return body, err
 		}
-		return body, nil
-	case <-ctx.Done():
-		return reject("it did not respond in time")
+		select {
+		case <-q.wakeup:
+		case <-ctx.Done():
+			q.reject("it did not respond in time")
+			return nil, q.err
+		}
 	}
 }
 
@@ -114,23 +157,23 @@ func (x *queryExchange) isMember(id uint64) bool {
 }
 
 // addPending registers a query, and reports whether there was capacity for it.
-func (x *queryExchange) addPending(id queryID, result chan []byte) bool {
+func (x *queryExchange) addPending(q *pendingQuery) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if len(x.pending) == maxQueriesSent {
 		return false
 	}
-	x.pending[id] = result
+	x.pending[q.id] = q
 	return true
 }
 
-// takePending removes a query and returns the channel for its result, or nil.
-func (x *queryExchange) takePending(id queryID) chan []byte {
+// takePending removes a query and returns it, or nil.
+func (x *queryExchange) takePending(id queryID) *pendingQuery {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	result := x.pending[id]
+	q := x.pending[id]
 	delete(x.pending, id)
-	return result
+	return q
 }
 
 // handleRequest reports whether payload is a well-formed query or result, and if so handles it. It
@@ -145,8 +188,9 @@ func (x *queryExchange) handleRequest(from uint64, payload []byte) bool {
 	case kind == requestQuery && len(body) <= maxQueryBytes:
 		x.serveQuery(from, number, string(body))
 	case kind == requestQueryResult && len(body) <= maxResultBytes:
-		if result := x.takePending(queryID{from, number}); result != nil {
-			result <- body
+		if q := x.takePending(queryID{from, number}); q != nil {
+			q.result <- body
+			signal(q.wakeup)
 		}
 	default:
 		return false
@@ -155,7 +199,8 @@ func (x *queryExchange) handleRequest(from uint64, payload []byte) bool {
 }
 
 // serveQuery responds to a query. Only current members get a result. The goroutine uses none of the
-// node's resources directly, so Close cancels it without waiting.
+// node's resources directly, so Close cancels it without waiting. In manual mode, the query is served
+// before serveQuery returns.
 func (x *queryExchange) serveQuery(from, number uint64, query string) {
 	respond := func(body []byte) {
 		if len(body) > maxResultBytes {
@@ -168,6 +213,15 @@ func (x *queryExchange) serveQuery(from, number uint64, query string) {
 		respond(nil)
 		return
 	}
+	serve := func(ctx context.Context) {
+		body := x.serve(ctx, query)
+		x.served.Add(-1)
+		respond(body)
+	}
+	if x.isManual {
+		serve(context.Background())
+		return
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
 		select {
@@ -178,8 +232,6 @@ func (x *queryExchange) serveQuery(from, number uint64, query string) {
 	}()
 	go func() {
 		defer cancel()
-		body := x.serve(ctx, query)
-		x.served.Add(-1)
-		respond(body)
+		serve(ctx)
 	}()
 }

@@ -267,7 +267,7 @@ func (n *Node) finishRebuild() (done bool, err error) {
 	n.opts.Logger.Info("rebuilt the local state", "applied_index", snap.Index)
 	n.rebuilding.Store(false)
 	if !n.opts.Manual {
-		n.startLoops()
+		n.startStatefulTasks()
 	}
 	return true, nil
 }

@@ -110,19 +110,6 @@ func (d Driver) NoticeStep() (worked bool, err error) {
 	return d.runDaemonStep(func() bool { return n.notices != nil && n.notices.Step(n.owners.ctx) })
 }
 
-// startRecoveryFence starts a goroutine for each step, so that an archive that hangs delays no pulse.
-func (n *Node) startRecoveryFence() {
-	l := n.lifecycle
-	l.goroutines.Go(func() {
-		l.runSteps(n.Driver().PulseStep, nil, func() time.Duration { return failover.PulsePause })
-	})
-	if n.notices != nil {
-		l.goroutines.Go(func() {
-			l.runSteps(n.Driver().NoticeStep, nil, func() time.Duration { return noticePause })
-		})
-	}
-}
-
 // Cold returns the source of evicted segments, or nil without an archive.
 func (n *Node) Cold() ledger.Cold {
 	if n.tier == nil {

@@ -20,26 +20,14 @@ type Step struct {
 // A StepList is a sequence of steps.
 type StepList []Step
 
-// AllSteps returns every step. A harness names the steps that it omits, so that it runs a new step
-// by default.
+// AllSteps returns the step of every task (tasks.go). A harness names the steps that it omits, so
+// that it runs a new step by default.
 func AllSteps() StepList {
-	return StepList{
-		{"turn", Driver.Turn},
-		{"persist", Driver.PersistStep},
-		{"apply", Driver.ApplyStep},
-		{"clean", Driver.CleanLogStep},
-		{"flush", Driver.FlushStep},
-		{"compact", Driver.CompactStep},
-		{"fetch", Driver.FetchStep},
-		{"serve", Driver.ServeStep},
-		{"own", Driver.OwnStep},
-		{"pulse", Driver.PulseStep},
-		{"notice", Driver.NoticeStep},
-		{"tier", Driver.TierStep},
-		{"sign", Driver.SignStep},
-		{"backfill", Driver.BackfillStep},
-		{"scrub", Driver.ScrubStep},
+	var steps StepList
+	for _, t := range allTasks() {
+		steps = append(steps, Step{Name: t.name, Run: t.runIfStarted})
 	}
+	return steps
 }
 
 // Without returns the list without the named steps. It panics if the list lacks one of them.
@@ -134,6 +122,11 @@ func (d Driver) runLedgerStep(step func() (bool, error)) (worked bool, err error
 	return worked && err == nil, nil
 }
 
+// filterStep builds the next key filter or updates the key index, and downloads missing proof blocks.
+func (d Driver) filterStep() (worked bool, err error) {
+	return d.runStatefulStep(d.n.ledger.FilterBuilder().Step)
+}
+
 // FetchStep continues fetching the parts of a snapshot that this node is missing, if any.
 func (d Driver) FetchStep() (worked bool, err error) {
 	if err := d.n.Err(); err != nil {
@@ -156,12 +149,17 @@ func (d Driver) ServeStep() (worked bool, err error) {
 	return d.n.copier.ServeStep(), nil
 }
 
-// runDaemonStep runs step unless the node has failed, has no state, or is halted by a failover.
-func (d Driver) runDaemonStep(step func() bool) (worked bool, err error) {
+// runStatefulStep runs step unless the node has failed or has no state.
+func (d Driver) runStatefulStep(step func() bool) (worked bool, err error) {
 	if err := d.n.Err(); err != nil {
 		return false, err
 	}
-	return !d.n.rebuilding.Load() && !d.n.failover.Halted() && step(), nil
+	return !d.n.rebuilding.Load() && step(), nil
+}
+
+// runDaemonStep runs step unless the node has failed, has no state, or is halted by a failover.
+func (d Driver) runDaemonStep(step func() bool) (worked bool, err error) {
+	return d.runStatefulStep(func() bool { return !d.n.failover.Halted() && step() })
 }
 
 // SignStep does the outstanding work for the next signed checkpoint.
@@ -183,8 +181,5 @@ func (d Driver) BackfillStep() (worked bool, err error) {
 // ScrubStep verifies the next copy that is scheduled. The copy is a local file, or may be an object
 // on the leader. It reads the whole copy. The rate limit determines when the next copy is read.
 func (d Driver) ScrubStep() (worked bool, err error) {
-	if err := d.n.Err(); err != nil {
-		return false, err
-	}
-	return !d.n.rebuilding.Load() && d.n.scrubber.Step(), nil
+	return d.runStatefulStep(d.n.scrubber.Step)
 }

@@ -34,7 +34,9 @@ func newNode(opts Options) *Node {
 	n.descriptors = &descriptorMonitor{opts: &n.opts, lifecycle: n.lifecycle}
 	n.repairer = &segmentRepairer{opts: &n.opts}
 	n.queries = &queryExchange{serve: n.serveQuery, status: &n.status, net: n.net, lifecycle: n.lifecycle,
-		pending: map[queryID]chan []byte{}}
+		isManual: opts.Manual, pending: map[queryID]*pendingQuery{}}
+	n.queries.lastNumber.Store(newRand(&opts).Uint64())
+	n.backupTime.wakeup = make(chan struct{}, 1)
 	n.opts.FS = vfs.RetrySyncs(opts.FS, n.descriptors.wait)
 	return n
 }
@@ -46,6 +48,7 @@ func (n *Node) createComponents() {
 	n.health = &health{
 		opts: &n.opts, status: &n.status, applied: &n.applied, rebuilding: &n.rebuilding,
 		copier: n.copier, failover: n.failover, lifecycle: n.lifecycle, clock: n.clock,
+		onReady: func() { n.cleaner.wake() },
 	}
 	n.disk = &diskMonitor{
 		opts: &n.opts, log: n.log, ledger: n.ledger, space: &n.space, descriptors: n.descriptors,

@@ -1,0 +1,202 @@
+package node
+
+import (
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/failover"
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// A task is a kind of background work. In production, each task has its own goroutine, so that a slow
+// task delays no other. That goroutine repeats the step until it reports no work, and then waits for
+// the wakeup or the end of the pause. In manual mode the caller runs the step at any time, so the step
+// itself must check whether its work is due, by Options.Now.
+type task struct {
+	name string
+	step func(Driver) (worked bool, err error)
+	// wakeup returns a channel that receives when there may be new work. It may be nil.
+	wakeup func(*Node) <-chan struct{}
+	// pause returns how long to wait for a wakeup, or 0 if there is no limit. It runs between steps.
+	pause func(*Node) time.Duration
+
+	// isNeeded reports whether a node has the task. If it is nil, every node does.
+	isNeeded func(*Node) bool
+	// after returns a channel that must be closed before the first step. It may be nil.
+	after func(*Node) <-chan struct{}
+	// isStateless starts the task even while the node has no state and no core.
+	isStateless bool
+	// isLowPriority is for steps that hash and copy large amounts of data and are not urgent. It is
+	// not for routine work: on a busy machine, a low-priority thread holds a Go processor while it
+	// waits for a CPU, which delays requests.
+	isLowPriority bool
+
+	// loop replaces wakeup and pause for a task on the write path, which has its own loop.
+	loop func(*Node)
+	// isRunByLedger indicates that the ledger has a goroutine for the task.
+	isRunByLedger bool
+}
+
+// allTasks returns every background task of a node. Both the goroutines and AllSteps derive from it.
+func allTasks() []task {
+	return []task{
+		{name: "turn", step: Driver.Turn, loop: func(n *Node) { n.loop.run() }},
+		{name: "persist", step: Driver.PersistStep, loop: func(n *Node) { n.writer.run() }},
+		{name: "apply", step: Driver.ApplyStep, loop: func(n *Node) { n.applier.run() }},
+		{
+			name: "clean", step: Driver.CleanLogStep,
+			wakeup: func(n *Node) <-chan struct{} { return n.cleaner.wakeup },
+			pause:  func(n *Node) time.Duration { return n.cleaner.pause() },
+		},
+		{name: "flush", step: Driver.FlushStep, isRunByLedger: true},
+		{name: "compact", step: Driver.CompactStep, isRunByLedger: true},
+		{
+			name: "fetch", step: Driver.FetchStep, isStateless: true, isLowPriority: true,
+			wakeup: func(n *Node) <-chan struct{} { return n.copier.FetchWoken() },
+			pause:  func(n *Node) time.Duration { return n.copier.FetchWait() },
+		},
+		{
+			name: "serve", step: Driver.ServeStep, isStateless: true, isLowPriority: true,
+			wakeup: func(n *Node) <-chan struct{} { return n.copier.ServeWoken() },
+			pause:  func(n *Node) time.Duration { return n.copier.ServeWait() },
+		},
+		// Each store has a task, so that one that hangs does not cost this cluster the other.
+		keeperTask("own", func(n *Node) *ownership.Keeper { return n.owners.archive }),
+		keeperTask("own-keys", func(n *Node) *ownership.Keeper { return n.owners.keys }),
+		{
+			name: "pulse", step: Driver.PulseStep,
+			pause: func(*Node) time.Duration { return failover.PulsePause },
+		},
+		{
+			name: "notice", step: Driver.NoticeStep,
+			isNeeded: func(n *Node) bool { return n.notices != nil },
+			pause:    func(*Node) time.Duration { return noticePause },
+		},
+		{
+			name: "tier", step: Driver.TierStep,
+			isNeeded: func(n *Node) bool { return n.tier != nil },
+			wakeup:   func(n *Node) <-chan struct{} { return n.tier.Woken() },
+			pause:    func(n *Node) time.Duration { return n.tier.Wait() },
+		},
+		{
+			name: "sign", step: Driver.SignStep,
+			wakeup: func(n *Node) <-chan struct{} { return n.signer.Woken() },
+			pause:  (*Node).signerPause,
+		},
+		{
+			name: "backfill", step: Driver.BackfillStep,
+			wakeup: func(n *Node) <-chan struct{} { return n.backfiller.wakeup },
+			pause:  func(n *Node) time.Duration { return n.backfiller.pause() },
+		},
+		{
+			name: "scrub", step: Driver.ScrubStep,
+			wakeup: func(n *Node) <-chan struct{} { return n.scrubber.Woken() },
+			pause:  func(n *Node) time.Duration { return n.scrubber.Wait() },
+		},
+		{
+			name: "filters", step: Driver.filterStep,
+			wakeup: func(n *Node) <-chan struct{} { return n.ledger.FilterBuilder().Woken() },
+			pause:  func(n *Node) time.Duration { return n.ledger.FilterBuilder().Wait() },
+		},
+		{
+			name: "checklist", step: statefulStep((*Node).recordChecklist), after: caughtUp,
+			pause: (*Node).checklistPause,
+		},
+		{
+			name: "backup-time", step: statefulStep((*Node).shareBackupTime), after: caughtUp,
+			wakeup: func(n *Node) <-chan struct{} { return n.backupTime.wakeup },
+			pause:  func(n *Node) time.Duration { return n.backupTime.timer.remaining(n.opts.Now()) },
+		},
+	}
+}
+
+// caughtUp returns a channel that is closed when the node has first caught up with a leader.
+func caughtUp(n *Node) <-chan struct{} { return n.lifecycle.ready }
+
+// statefulStep returns a step that calls work unless the node has failed or has no state.
+func statefulStep(work func(*Node) bool) func(Driver) (bool, error) {
+	return func(d Driver) (bool, error) {
+		return d.runStatefulStep(func() bool { return work(d.n) })
+	}
+}
+
+func (n *Node) signerPause() time.Duration {
+	if n.failover.Halted() {
+		return time.Second // the signer's last pause may have been very short
+	}
+	return n.signer.Wait()
+}
+
+func (t task) isNeededBy(n *Node) bool { return t.isNeeded == nil || t.isNeeded(n) }
+
+// runIfStarted runs the step for a caller in manual mode, unless production would not run it yet.
+func (t task) runIfStarted(d Driver) (worked bool, err error) {
+	isWaiting := t.after != nil && !isClosed(t.after(d.n))
+	if isWaiting || !t.isNeededBy(d.n) {
+		return false, d.n.Err()
+	}
+	return t.step(d)
+}
+
+// run runs the task until the node stops or fails.
+func (t task) run(n *Node) {
+	if t.loop != nil {
+		t.loop(n)
+		return
+	}
+	if t.after != nil {
+		select {
+		case <-t.after(n):
+		case <-n.lifecycle.ended:
+			return
+		}
+	}
+	if t.isLowPriority {
+		vfs.Background()
+	}
+	var wakeup <-chan struct{}
+	if t.wakeup != nil {
+		wakeup = t.wakeup(n)
+	}
+	step := func() (bool, error) { return t.step(n.Driver()) }
+	n.lifecycle.runSteps(step, wakeup, func() time.Duration { return t.pause(n) })
+}
+
+// start starts the node's goroutines.
+func (n *Node) start() {
+	hasState := !n.rebuilding.Load() // read before the fetcher can finish a rebuild
+	n.startTasks(func(t task) bool { return t.isStateless })
+	if hasState { // otherwise finishRebuild starts them
+		n.startStatefulTasks()
+	}
+}
+
+// startStatefulTasks starts the tasks that need the ledger's state and the core.
+func (n *Node) startStatefulTasks() {
+	n.keyStore.Start()
+	n.startTasks(func(t task) bool { return !t.isStateless })
+}
+
+func (n *Node) startTasks(selects func(task) bool) {
+	for _, t := range allTasks() {
+		if selects(t) && t.isNeededBy(n) && !t.isRunByLedger {
+			n.lifecycle.goroutines.Go(func() { t.run(n) })
+		}
+	}
+}
+
+// A stepTimer tells a step when its next work is due. The zero value is due.
+type stepTimer struct{ from, until time.Time }
+
+func (t *stepTimer) set(now time.Time, pause time.Duration) { t.from, t.until = now, now.Add(pause) }
+
+// isDue reports whether the pause is over. A clock that was set back ends it too.
+func (t stepTimer) isDue(now time.Time) bool { return !now.Before(t.until) || now.Before(t.from) }
+
+// remaining returns the rest of the pause. It is never 0, which a task would take for no limit.
+func (t stepTimer) remaining(now time.Time) time.Duration {
+	if t.isDue(now) {
+		return time.Nanosecond
+	}
+	return t.until.Sub(now)
+}
