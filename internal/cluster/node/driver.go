@@ -76,6 +76,12 @@ func (d Driver) BeginBarrierAt(micros int64, deadline time.Time) *Pending {
 	return d.n.reads.beginRequest(r, deadline)
 }
 
+// BeginPersist fixes the group that the next PersistStep writes, and reports whether it needs a sync. A
+// caller in manual mode models a slow disk by letting time pass between the two calls.
+func (d Driver) BeginPersist() (needsSync bool) {
+	return d.n.writer.takeGroup() && d.n.writer.current.needsSync()
+}
+
 // A PendingChange is a cluster change in flight, whose outcome the caller polls.
 type PendingChange struct {
 	change *confChange

@@ -56,8 +56,9 @@ type logWriter struct {
 	queue []raft.Ready // guarded by mu; bounded by the core's MaxUncommittedBytes
 
 	// Owned by the log writer's goroutine.
-	current writeGroup
-	blocked bool // current found no space and will be retried
+	current    writeGroup
+	hasCurrent bool // current is taken from the queue, and is not durable yet
+	blocked    bool // current found no space and will be retried
 }
 
 // A writeGroup is the data that one sync covers.
@@ -179,15 +180,8 @@ func (w *logWriter) step() (worked bool, err error) {
 		return false, err
 	}
 	w.updateCommitHint()
-	if !w.blocked && w.isAwaitingInstall() {
-		w.syncs.stop()
+	if !w.takeGroup() {
 		return false, nil
-	}
-	if !w.blocked {
-		var ok bool
-		if w.current, ok = w.pop(); !ok {
-			return false, nil
-		}
 	}
 	w.syncs.begin() // after a wait for space or for a snapshot
 	if err := w.persist(&w.current); err != nil {
@@ -209,16 +203,32 @@ func (w *logWriter) step() (worked bool, err error) {
 		// Other cleanup can wait for the next tick.
 		w.cleaner.wake()
 	}
-	w.current = writeGroup{}
+	w.current, w.hasCurrent = writeGroup{}, false
 	return true, nil
 }
+
+// takeGroup sets w.current unless it is set already, and reports whether there is a group to write.
+func (w *logWriter) takeGroup() bool {
+	if w.hasCurrent {
+		return true
+	}
+	if w.isAwaitingInstall() {
+		w.syncs.stop()
+		return false
+	}
+	w.current, w.hasCurrent = w.pop()
+	return w.hasCurrent
+}
+
+// needsSync reports whether g has more than messages.
+func (g *writeGroup) needsSync() bool { return g.hard != nil || len(g.entries) > 0 || g.install != nil }
 
 // persist makes g durable.
 func (w *logWriter) persist(g *writeGroup) error {
 	if err := w.persistSnapshot(g); err != nil {
 		return err
 	}
-	if g.hard == nil && len(g.entries) == 0 {
+	if !g.needsSync() {
 		return nil // only messages, which depend on an earlier group that is already durable
 	}
 	if err := w.checkFollowerSpace(g); err != nil {
