@@ -88,7 +88,7 @@ func (l *Ledger) DiskUsage() (DiskUsage, error) {
 	if !u.policy.IsStoreFailing {
 		reachable += evictable
 	}
-	u.leave = compactionMarginBytes + unflushed
+	u.leave = uint64(l.opts.thresholds.Value("ledger.compactionMarginBytes", compactionMarginBytes)) + unflushed
 	if u.HeadroomBytes > 0 {
 		// Writes continue during a compaction, so they keep a part of the headroom. That part shrinks
 		// with the space that is left, or a crowded disk would allow no compaction at all.

@@ -37,6 +37,8 @@ type thinning struct {
 	// horizon is the time of the newest entry that may be in such a segment. It follows from entry times,
 	// like the expiry of idempotency keys, so a wrong clock cannot advance it.
 	horizon int64
+	// minEntries is minThinEntries, unless a test has lowered it.
+	minEntries uint64
 }
 
 func (s *segments) newThinning(state *manifest.State, policy DiskPolicy) thinning {
@@ -44,12 +46,13 @@ func (s *segments) newThinning(state *manifest.State, policy DiskPolicy) thinnin
 	if !hasTiles || policy.HeadroomBytes == 0 || policy.CanThin == nil || !policy.CanThin(state.Members) {
 		return thinning{}
 	}
-	return thinning{state: state, horizon: state.LastTime - s.opts.RecentAge.Microseconds()}
+	minEntries := s.opts.thresholds.Value("ledger.minThinEntries", minThinEntries)
+	return thinning{state: state, horizon: state.LastTime - s.opts.RecentAge.Microseconds(), minEntries: uint64(minEntries)}
 }
 
 // allows reports whether g's entry in the manifest permits a thin tail.
 func (x thinning) allows(g *manifest.Segment) bool {
-	if x.state == nil || g.Entries < minThinEntries {
+	if x.state == nil || g.Entries < x.minEntries {
 		return false
 	}
 	// This spares the newest segment, and the leaves that Open reads.

@@ -48,7 +48,8 @@ func (t *Daemon) planEvictions(placed []ledger.Placed, over uint64, minAge time.
 // planRecovery plans a round on a full disk, which lacks missing bytes. It evicts files of any age. If
 // too few have an object, it asks the leader to upload the others.
 func (t *Daemon) planRecovery(placed []ledger.Placed, missing uint64, now time.Time) {
-	t.planEvictions(placed, missing+spareBytes, 0, now)
+	spare := uint64(t.opts.thresholds.Value("tier.spareBytes", spareBytes))
+	t.planEvictions(placed, missing+spare, 0, now)
 	for _, e := range t.evictions {
 		missing = subClamped(missing, e.bytes)
 	}

@@ -3,6 +3,7 @@ package tier
 import (
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/threshold"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
@@ -64,6 +65,8 @@ type Options struct {
 	FetchReads int
 	// LockWanted requires the store to support Object Lock.
 	LockWanted bool
+
+	thresholds *threshold.Set // lowered in tests
 }
 
 func (o Options) withDefaults() Options {

@@ -34,6 +34,11 @@ const (
 	ownCommandBytes = 4 << 10
 )
 
+// minFreeBytes returns the constant of that name, unless a test has lowered it.
+func (o *Options) minFreeBytes() int64 {
+	return int64(o.thresholds.Value("node.minFreeBytes", minFreeBytes))
+}
+
 // diskSpace is a cached estimate of the free disk space, so that writes need not query the file
 // system. The log cleaner refreshes it, and any goroutine may read it.
 //
@@ -42,6 +47,8 @@ const (
 // is free, and recovers when the free space exceeds the reserve by one eighth. The log releases its
 // unneeded files before the disk is declared low.
 type diskSpace struct {
+	opts *Options
+
 	known   atomic.Bool // the file system has reported its free space
 	free    atomic.Int64
 	reserve atomic.Int64
@@ -64,7 +71,8 @@ func (s *diskSpace) isStale(now time.Time) bool {
 // hasOutgrownEstimate reports whether the log has grown enough to require a refresh.
 func (s *diskSpace) hasOutgrownEstimate() bool {
 	margin := (s.free.Load() - s.reserve.Load()) / 4
-	return s.written.Load() >= min(max(margin, minRefreshBytes), maxRefreshBytes)
+	least := int64(s.opts.thresholds.Value("node.minRefreshBytes", minRefreshBytes))
+	return s.written.Load() >= min(max(margin, least), maxRefreshBytes)
 }
 
 // spareBytes returns the free space beyond the reserve. If the free space is unknown, it returns
@@ -187,7 +195,7 @@ func baseReserve(opts *Options, log *wal.Log, total uint64) int64 {
 	if opts.DiskReserveBytes > 0 {
 		return opts.DiskReserveBytes
 	}
-	return max(int64(min(total/defaultReserveDivisor, maxDefaultReserve)), minFreeBytes+log.FileBytes())
+	return max(int64(min(total/defaultReserveDivisor, maxDefaultReserve)), opts.minFreeBytes()+log.FileBytes())
 }
 
 // describeLowDisk describes this node's lack of space. It returns "" if the disk is not low.
@@ -221,7 +229,7 @@ func (d *diskMonitor) fitsInLog(size, count int) bool {
 // report its free space, the check passes.
 func (d *diskMonitor) checkSpaceForFile(bytes int64) error {
 	space, err := d.opts.FS.Space(d.opts.Dir)
-	segments := minFreeBytes + d.ledger.UnflushedBytes()
+	segments := d.opts.minFreeBytes() + d.ledger.UnflushedBytes()
 	if err != nil || space.Free+uint64(d.log.Surplus()) >= uint64(bytes+segments) {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/base/threshold"
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
@@ -159,6 +160,8 @@ type Options struct {
 
 	Logger     *slog.Logger          // the default discards all output
 	Registerer prometheus.Registerer // by default no metrics are registered
+
+	thresholds *threshold.Set // lowered in tests
 }
 
 func (o Options) withDefaults() Options {

@@ -30,6 +30,7 @@ func newNode(opts Options) *Node {
 	n.net.network.Store(&opts.Network)
 	n.inbox = &inbox{wakeup: make(chan struct{}, 1)}
 	n.syncs.opts = &n.opts
+	n.space.opts = &n.opts
 	n.raft = &raftState{opts: &n.opts}
 	n.descriptors = &descriptorMonitor{opts: &n.opts, lifecycle: n.lifecycle}
 	n.repairer = &segmentRepairer{opts: &n.opts}

@@ -130,7 +130,7 @@ var layers = []map[string]string{
 		"internal/server/capability": "access ledger retention sign subject",
 		"internal/server/feed":       "access index ledger",
 		"tier": `archive condition humanize ledger manifest merkle metricset nodeapi
-			objstore ownership quota raft segfile sstable tlog vfs wire`,
+			objstore ownership quota raft segfile sstable threshold tlog vfs wire`,
 	},
 	{
 		"internal/admin/history":    "access client erasure system",
@@ -140,7 +140,7 @@ var layers = []map[string]string{
 	{
 		"internal/cluster/node": `access archive bootstrap catchup checklist clock command condition datadir
 			erasure failover identity index keystore ledger manifest membership merkle metricset nodeapi objstore ownership raft regions retention sign
-			signer stateproof subject tier tlog vfs wal wire writeplan`,
+			signer stateproof subject threshold tier tlog vfs wal wire writeplan`,
 		"internal/cluster/recovery": `bootstrap command humanize identity ledger manifest merkle nodeapi
 			ownership raft segfile tlog vfs wal`,
 		"internal/server/privacy": "access erasure feed index ledger retention subject threshold tlog",
