@@ -68,7 +68,7 @@ const progressInterval = 100 * time.Millisecond
 // notifyProgress notifies a node that a large frame to or from a peer is making progress, if their
 // message connections are up.
 func (w *World) notifyProgress(r, other *replica) {
-	if r.node != nil && other.node != nil && !w.links[r.index][other.index].cut && !w.links[other.index][r.index].cut {
+	if r.node != nil && other.node != nil && !w.isCut(r, other) && !w.isCut(other, r) {
 		r.node.Moving(other.id)
 		r.scheduleStep(evTurn)
 	}

@@ -43,6 +43,7 @@ func (w *World) checkFinalState() {
 	}
 	if w.failed == nil {
 		w.checkAttempts(math.MaxUint64)
+		w.payer.checkOutcomes()
 	}
 	if err := w.signatures.checkLedger(first.node.Ledger()); err != nil && w.failed == nil {
 		w.failf("node %d: %w", first.id, err)
@@ -85,6 +86,7 @@ func (w *World) checkEntries(r *replica) [][]version {
 		}
 		if e.Op != tlog.OpSegment {
 			w.keys.observeEntry(e)
+			w.payer.observeEntry(e)
 		}
 		if k, ok := keys[string(e.Key)]; ok && e.Op != tlog.OpSegment {
 			w.checkEntry(e, k)

@@ -47,6 +47,16 @@ func (w *World) startClients() {
 	}
 }
 
+// resumeClients has the clients start new operations again.
+func (w *World) resumeClients() {
+	w.hasLoad = true
+	for i := range w.clients {
+		if c := &w.clients[i]; c.op < 0 {
+			c.sleep(w.upTo(w.plan.Think))
+		}
+	}
+}
+
 func (h *history) newKey(slot int) {
 	h.keys = append(h.keys, keyInfo{name: fmt.Appendf(nil, "key/%02d/%04d", slot, len(h.keys))})
 }
@@ -69,8 +79,8 @@ func (c *client) wake(call uint32) {
 		return
 	}
 	if c.op < 0 {
-		if !w.faults {
-			return // the heal phase has begun
+		if !w.hasLoad {
+			return
 		}
 		c.op, c.tries = w.history.drawOperation(w, c.index), 0
 	}
@@ -256,7 +266,7 @@ func (c *client) handleResponse(a *attempt, receipt ledger.Receipt, err error) {
 	case errors.As(err, &refused):
 		if refused.Reason == nodeapi.DiskFull {
 			w.stats.NoSpace++
-			if w.plan.Rate[NoFiles] > 0 && w.plan.Rate[FullDisk] == 0 {
+			if w.plan.Rate[NoFiles] > 0 && !w.mayHaveFullDisk() {
 				w.failf("node %d reports a full disk, but no disk was ever full: %w", a.at.id, err)
 			}
 		}
@@ -372,7 +382,7 @@ func (c *client) finish(a *attempt, state opState) {
 	w.stats.Operations[state]++
 	w.mixHash(uint64(c.op)<<8|uint64(state), o.seq)
 	c.open, c.op = nil, -1
-	if w.faults {
+	if w.hasLoad {
 		c.sleep(w.drawExp(w.plan.Think))
 	} else {
 		c.wakeGen++

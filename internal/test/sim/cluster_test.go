@@ -16,7 +16,7 @@ var (
 )
 
 // fixedSeeds is the number of seeds in every test run. Most regressions fail at least one of them.
-const fixedSeeds = 100
+const fixedSeeds = FullSuiteSeeds
 
 // TestCluster runs whole clusters under faults. `go run ./internal/test/sim/run` runs more of them.
 func TestCluster(t *testing.T) {
@@ -63,8 +63,8 @@ func TestCluster(t *testing.T) {
 		if seeds == fixedSeeds && duration >= 100*time.Second && total.KeyChanges == 0 {
 			t.Error("no cluster was protected")
 		}
-		if seeds == fixedSeeds && duration >= 100*time.Second && total.Indexed == 0 {
-			t.Error("no key index was built")
+		if unreached := total.Unreached(seeds); duration >= 100*time.Second && len(unreached) > 0 {
+			t.Errorf("no seed has reached %q", unreached)
 		}
 		if total.Signed == 0 {
 			t.Error("nothing was signed")

@@ -4,6 +4,7 @@ import (
 	"path"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -18,6 +19,10 @@ type disk struct {
 	bad        sector   // unreadable sector
 	shortage   shortage // of file descriptors
 	slow       slowness
+	syncEnd    time.Duration // when the slow sync in progress ends; 0 if there is none
+	size       int64         // 0 for unlimited
+	// isCrowdedOut indicates that another program has taken a part of size.
+	isCrowdedOut bool
 	// installs is set when a snapshot installation begins.
 	installs bool
 }
@@ -49,6 +54,7 @@ func (d *disk) hook(op vfs.Op) vfs.Decision {
 	if d.w.bucket != nil && d.afterCrash == nil && removesSegment(op) {
 		d.w.bucket.watch.checkEviction(d, op.Name)
 	}
+	d.w.countDerivedFile(op)
 	if op.Kind == vfs.OpRename && op.NewName == "data/INSTALL" {
 		d.installs = true
 	}
@@ -120,11 +126,21 @@ func (d *disk) crash(keep vfs.Keep) {
 	d.mem, d.afterCrash, d.fail, d.installs = d.afterCrash, nil, fault{}, false
 }
 
-// fill leaves little or no free space.
-func (d *disk) fill() { d.mem.SetLimit(d.mem.Used() + int64(d.w.rand.IntN(64<<10))) }
+// fill has another program leave little or no free space.
+func (d *disk) fill() {
+	limit := d.mem.Used() + int64(d.w.rand.IntN(64<<10))
+	if d.size > 0 {
+		limit = min(limit, d.size)
+	}
+	d.isCrowdedOut = true
+	d.mem.SetLimit(limit)
+}
 
-// clearLimit removes the space limit.
-func (d *disk) clearLimit() { d.mem.SetLimit(0) }
+// releaseSpace returns the space that another program has taken.
+func (d *disk) releaseSpace() {
+	d.isCrowdedOut = false
+	d.mem.SetLimit(d.size)
+}
 
 // wipe replaces the disk with an empty one.
 func (d *disk) wipe() { *d = newDisk(d.w, d.r) }

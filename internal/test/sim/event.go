@@ -13,7 +13,7 @@ const (
 	evMaintain                      // node: flush, compaction and log maintenance
 	evFetch                         // node: snapshot receiver step
 	evServe                         // node: snapshot sender step
-	evTier                          // node: tier daemon and scrubber step
+	evTask                          // node: step of a background task; arg indexes backgroundSteps
 	evSign                          // node: signer step
 	evDeliver                       // node: a frame arrives; arg is its slot
 	evProgress                      // node: a large frame makes progress; arg is the peer's index
@@ -26,7 +26,7 @@ const (
 )
 
 func (k eventKind) String() string {
-	return [...]string{"", "tick", "turn", "persist", "apply", "keep", "fetch", "serve", "tier", "sign", "deliver", "moving", "start", "client",
+	return [...]string{"", "tick", "turn", "persist", "apply", "keep", "fetch", "serve", "task", "sign", "deliver", "moving", "start", "client",
 		"nemesis", "operator", "later"}[min(k, lastEvent)]
 }
 

@@ -26,17 +26,14 @@ func (w *World) heal() {
 	if w.failed != nil {
 		return
 	}
-	w.faults = false
-	w.links = [maxReplicas][maxReplicas]link{}
-	w.flushLinks()
+	w.endRandomFaults()
+	w.isHealed = true
 	for _, r := range w.nodes {
-		r.disk.clearLimit()
-		r.wall = wallClock{}
-		r.disk.fail = fault{}
-		w.schedule(0, evStart, r, 0)
+		r.disk.size = 0
+		w.repairMachine(r)
 	}
 	if w.bucket != nil {
-		w.bucket.healed, w.bucket.bad = w.now, badObject{}
+		w.bucket.bad = badObject{}
 	}
 	w.traceFault("all faults end")
 	if w.plan.Bootstrap.Faults > 0 && !w.healBootstrap() {
@@ -59,6 +56,14 @@ func (w *World) heal() {
 			w.signatures.checkRecovery()
 		}
 	}
+}
+
+// endRandomFaults stops the nemesis and the clients, and repairs the network and the store.
+func (w *World) endRandomFaults() {
+	w.faults, w.hasLoad = false, false
+	w.links = [maxReplicas][maxReplicas]link{}
+	w.flushLinks()
+	w.bucket.comeBack()
 }
 
 // checkAllServe sends every node a write and a linearizable read, and reports whether all
@@ -112,9 +117,18 @@ func (w *World) checkAllServe() bool {
 	return w.await(w.now+healTime, "answer", answered)
 }
 
-// await runs the simulation until the condition holds, polling it periodically. Reaching the
-// deadline is a violation.
+// await runs the simulation until the condition holds. Reaching the deadline is a violation.
 func (w *World) await(deadline time.Duration, what string, holds func() bool) bool {
+	ok := w.poll(deadline, holds)
+	if !ok {
+		w.failf("the healed cluster does not %s: %s", what, w.describe())
+	}
+	return ok
+}
+
+// poll runs the simulation until the condition holds, and reports whether it did so before the deadline
+// and before any violation. It tests the condition periodically.
+func (w *World) poll(deadline time.Duration, holds func() bool) bool {
 	next := w.now
 	ok := false
 	w.run(func() bool {
@@ -124,9 +138,6 @@ func (w *World) await(deadline time.Duration, what string, holds func() bool) bo
 		}
 		return ok || w.now >= deadline
 	})
-	if w.failed == nil && !ok {
-		w.failf("the healed cluster does not %s: %s", what, w.describe())
-	}
 	return ok && w.failed == nil
 }
 
@@ -187,6 +198,14 @@ func (w *World) describe() string {
 		p := r.node.Driver().Probe()
 		out = fmt.Appendf(out, "node %d: %s of term %d, leader %d, commit %d, applied %d, last %d, fault %q; ", r.id, p.Role,
 			p.Term, p.Leader, p.Commit, p.Applied, p.Last, r.node.Status().Fault)
+		if r.lasting != repaired {
+			out = fmt.Appendf(out[:len(out)-2], ", stays %v; ", r.lasting)
+		} else if r.lastRejection != nil {
+			out = fmt.Appendf(out[:len(out)-2], ", last rejection %q; ", r.lastRejection)
+		}
+		if r.disk.size > 0 {
+			out = fmt.Appendf(out[:len(out)-2], ", %s; ", r.disk.describeUsage())
+		}
 		for _, s := range r.node.Status().Stores {
 			if !s.Owned {
 				out = fmt.Appendf(out[:len(out)-2], ", %s; ", s.Problem)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/lifecycle"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
-	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -32,17 +31,6 @@ func (r *replica) openNode() (err error) {
 	}
 	r.life, r.lifeDisk = life, r.disk.mem
 	return nil
-}
-
-func (r *replica) config() *config.Config {
-	c := &config.Config{Node: config.Node{DataDir: dataDir}, Tier: config.Tier{Backend: "none"}}
-	if r.w.bucket != nil {
-		c.Tier = config.Tier{Backend: "s3", S3: config.S3{Bucket: "sim"}}
-	}
-	if r.join != nil {
-		c.Cluster.Join = "a member"
-	}
-	return c
 }
 
 // reopenOrExit schedules the reopening of a failed node, or the restart of its process.

@@ -76,7 +76,11 @@ func (w *World) injectFault(c Class) {
 		w.countFault(FullDisk)
 		w.traceFault("the disk of node %d is full", r.id)
 		r.disk.fill()
-		w.runAfter(w.drawExp(2*time.Second), func() { r.disk.clearLimit() })
+		w.runAfter(w.drawExp(2*time.Second), func() {
+			if w.faults { // Otherwise the liveness phase decides.
+				r.disk.releaseSpace()
+			}
+		})
 	case NoFiles:
 		r.disk.exhaustDescriptors()
 	case SlowDisk:
@@ -138,6 +142,22 @@ func (w *World) leader() *replica {
 		}
 	}
 	return nil
+}
+
+// mostAdvanced returns the machine whose node has applied the most entries, or nil.
+func (w *World) mostAdvanced() (most *replica) {
+	for _, r := range w.nodes {
+		if r.node == nil {
+			continue
+		}
+		if _, _, rebuilding := r.node.Driver().QuickProbe(); rebuilding {
+			continue
+		}
+		if most == nil || r.node.Ledger().NextSeq() > most.node.Ledger().NextSeq() {
+			most = r
+		}
+	}
+	return most
 }
 
 // traceFault writes an action of the nemesis to the trace.

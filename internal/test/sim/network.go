@@ -217,7 +217,7 @@ func (w *World) send(from, to *replica, f frame) {
 	}
 	f.from, f.to, f.sender, f.instance, f.incarnation = from.id, to.id, from, from.node.Instance(), from.incarnation
 	w.stats.Frames++
-	if w.links[from.index][to.index].cut {
+	if w.isCut(from, to) {
 		w.countFault(Cut)
 		return
 	}
@@ -267,7 +267,7 @@ func (w *World) deliver(i int32, r *replica) {
 	if r.node == nil || f.isUnsent() || r.id != f.to || from.id != f.from || !r.port.acceptsFrom(f.from, f.instance) {
 		return // no receiver
 	}
-	if w.links[from.index][r.index].cut {
+	if w.isCut(from, r) {
 		w.countFault(Cut)
 		return
 	}

@@ -39,7 +39,7 @@ const (
 	Tiering            // the operator requests a tiering round
 	StoreOutage        // the store fails in one way for all nodes
 	StorePartition     // a node cannot reach the store
-	StoreRot           // a bit of an object flips at rest
+	StoreRot           // a bit of an object flips at rest, or the object is lost
 	BadObject          // an object is persistently denied or served with a flipped bit
 	StoreCorruptUpload // an upload succeeds but stores corrupt data
 	StoreOverload      // a request is rejected with 503
@@ -98,7 +98,14 @@ type Plan struct {
 	Bootstrap BootstrapPlan
 	Relays    RelayPlan
 	Protect   KeysPlan
+	Disks     DiskPlan
+	Liveness  LivenessPlan
 	Private   bool // members have a secure channel for the signing key
+
+	// Lowered thresholds. Zero keeps the default.
+	FilterEntries     int  // the size from which a segment has a key filter
+	WholeSegmentBytes int  // the size up to which a segment's proof blocks are all its blocks
+	Paged             bool // every second machine keeps no indexes and trees of segments in memory
 }
 
 // drawPlan selects the plan of a seed.

@@ -11,10 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/lifecycle"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
-	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/vfs"
-	"github.com/scribe-ledger/scribe/wal"
 )
 
 // A replica is a machine: a disk, a clock and, while it runs, a node. It calls the node's step
@@ -40,6 +37,10 @@ type replica struct {
 	join         *datadir.JoinInfo // set for a joining node
 	mayFailUntil time.Duration     // it may fail until then, because a disk call failed
 	hasBitRot    bool              // it has a flipped bit and has not been rebuilt since
+
+	isInCore      bool         // it must serve in the liveness phase
+	lasting       lastingFault // its fault in that phase
+	lastRejection error        // of a request in that phase
 
 	scheduled             [lastEvent + 1]bool // step events already queued
 	pausedUntil           time.Duration
@@ -92,46 +93,18 @@ func (r *replica) clock() time.Time {
 	return time.Unix(0, int64(epoch+r.offset+time.Duration(float64(r.w.now)*r.rate)))
 }
 
-func (r *replica) options() node.Options {
-	p := &r.w.plan
-	o := node.Options{
-		FS: r.disk.fs(), Dir: dataDir, NodeID: r.id, RaftAddr: address(r.id, "raft"), HTTPAddr: address(r.id, "http"),
-		Network: &r.port, Manual: true, ElectionTicks: p.Election, Now: r.clock, Wall: r.wallTime,
-		WAL: wal.Options{FileBytes: p.LogBytes, SpareFiles: 1},
-		Ledger: ledger.Options{SealBytes: p.SealBytes, SealAge: 20 * time.Second, BlockBytes: 4 << 10,
-			Compression: segfile.S2, CompactFanIn: p.FanIn},
-		KeepLogBytes: p.KeepLog, KeepLogAge: 20 * time.Second, DiskReserveBytes: p.Reserve,
-	}
-	// A block cache evicts at random, which would make a run irreproducible. A node therefore has
-	// the default cache, which no run fills, or none.
-	if r.id%3 == 0 {
-		o.Ledger.BlockCacheBytes = -1
-	}
-	r.configureFilters(&o.Ledger)
-	o.Location = datadir.LocationOptions{Host: fmt.Sprint("host-", r.index)}
-	o.Region = p.regionOf(r.id)
-	o.AwaitDescriptor = r.disk.awaitDescriptor
-	if r.w.isTracing() {
-		o.Logger = r.logger()
-	}
-	if r.w.bucket != nil {
-		r.w.bucket.configureNode(r, &o)
-	}
-	if r.isInitial {
-		o.Initial = r.w.initialMembers()
-	}
-	return o
-}
-
-// logger returns a logger that writes to the trace.
+// logger returns a logger that counts mechanisms, and writes to the trace if there is one.
 func (r *replica) logger() *slog.Logger {
+	if !r.w.isTracing() {
+		return slog.New(countingHandler{slog.DiscardHandler, r.w})
+	}
 	drop := func(groups []string, a slog.Attr) slog.Attr {
 		if len(groups) == 0 && a.Key == slog.TimeKey {
 			return slog.Attr{}
 		}
 		return a
 	}
-	return slog.New(slog.NewTextHandler(logLines{r}, &slog.HandlerOptions{ReplaceAttr: drop}))
+	return slog.New(countingHandler{slog.NewTextHandler(logLines{r}, &slog.HandlerOptions{ReplaceAttr: drop}), r.w})
 }
 
 type logLines struct{ r *replica }
@@ -145,7 +118,7 @@ func address(id uint64, kind string) string { return fmt.Sprintf("%s-%d:1", kind
 
 // start starts the process.
 func (r *replica) start() {
-	if r.node != nil || r.id == 0 {
+	if r.node != nil || r.id == 0 || r.lasting == staysDown {
 		return
 	}
 	w := r.w
@@ -170,7 +143,9 @@ func (r *replica) start() {
 	r.scheduleStep(evTurn)
 	r.scheduleStep(evMaintain)
 	r.scheduleStep(evFetch)
-	r.scheduleStep(evTier)
+	for i := range backgroundSteps {
+		w.schedule(w.upTo(taskPause), evTask, r, int32(i))
+	}
 	r.afterStep()
 }
 
@@ -190,7 +165,7 @@ func (r *replica) handleStartError(err error) {
 
 // scheduleStep schedules a step of the node, unless one of that kind is already queued.
 func (r *replica) scheduleStep(kind eventKind) {
-	if r.scheduled[kind] || r.node == nil || (kind == evTier && r.w.bucket == nil) {
+	if r.scheduled[kind] || r.node == nil {
 		return
 	}
 	r.scheduled[kind] = true
@@ -200,7 +175,7 @@ func (r *replica) scheduleStep(kind eventKind) {
 	case evTurn, evServe, evFetch, evSign:
 		after = w.upTo(100 * time.Microsecond)
 	case evPersist:
-		after = p.SyncTime/2 + w.upTo(p.SyncTime) + r.disk.drawSyncDelay()
+		after = p.SyncTime/2 + w.upTo(p.SyncTime)
 		if w.faults && w.chance(p.Rate[SlowSync]) {
 			w.countFault(SlowSync)
 			after += w.drawExp(pickMillis(w.rand, 20, 100, 500))
@@ -213,16 +188,44 @@ func (r *replica) scheduleStep(kind eventKind) {
 		}
 	case evMaintain:
 		after = w.upTo(200 * time.Millisecond)
-	case evTier:
-		after = w.upTo(50*time.Millisecond) + w.bucket.takeLatency()
 	}
 	w.schedule(after, kind, r, 0)
 }
 
-// maintenanceSteps run at evMaintain, and the first of storeSteps that has work runs at evTier. The
-// other steps have their own events, except for backfill: this world has no indexes.
-var maintenanceSteps, storeSteps = node.AllSteps().Without("turn", "persist", "apply", "fetch", "serve", "sign", "backfill").
+// maintenanceSteps run at evMaintain. Each of backgroundSteps runs on its own, as it does on a goroutine
+// in production. The remaining steps have their own kinds of event.
+var maintenanceSteps, backgroundSteps = node.AllSteps().Without("turn", "persist", "apply", "fetch", "serve", "sign").
 	Split("clean", "flush", "compact")
+
+// stepTask runs one of backgroundSteps, and schedules its next run.
+func (r *replica) stepTask(i int32) {
+	w, task := r.w, backgroundSteps[i]
+	w.bucket.takeLatency()
+	worked, err := task.Run(r.node.Driver())
+	if !r.survivesStep(err) {
+		return
+	}
+	pause := taskPoll/2 + w.upTo(taskPoll)
+	if worked {
+		pause = w.upTo(taskPause) + w.bucket.takeLatency()
+		r.scheduleStep(evTurn)
+	}
+	if worked && task.Name == "filters" {
+		r.maybeMisplaceFilterPage()
+	}
+	w.schedule(pause, evTask, r, i)
+}
+
+// survivesStep handles a power cut during a step, or the step's error. It reports whether there was neither.
+func (r *replica) survivesStep(err error) bool {
+	if r.handlePowerCut() {
+		return false
+	}
+	if err != nil {
+		r.handleFatalError(err)
+	}
+	return err == nil
+}
 
 // step runs one step of the node.
 func (r *replica) step(kind eventKind) {
@@ -251,7 +254,7 @@ func (r *replica) step(kind eventKind) {
 		}
 		r.excuseClock()
 	case evPersist:
-		if r.logBlocked {
+		if r.logBlocked || r.awaitsSync() {
 			return
 		}
 		if worked, err = r.node.Driver().PersistStep(); errors.Is(err, node.ErrBlocked) {
@@ -269,29 +272,14 @@ func (r *replica) step(kind eventKind) {
 		}
 	case evMaintain:
 		worked, err = maintenanceSteps.Run(r.node)
-		if !worked && err == nil {
-			worked = r.stepFilters()
-		}
 	case evFetch:
 		worked, err = r.node.Driver().FetchStep()
 	case evServe:
 		worked, err = r.node.Driver().ServeStep()
 	case evSign:
 		worked, err = r.node.Driver().SignStep()
-	case evTier:
-		for i := 0; i < len(storeSteps) && err == nil && !worked; i++ {
-			worked, err = storeSteps[i].Run(r.node.Driver())
-		}
-		if !worked && err == nil && r.node != nil && r.disk.afterCrash == nil {
-			r.scheduled[evTier] = true
-			r.w.schedule(tierPoll/2+r.w.upTo(tierPoll), evTier, r, 0)
-		}
 	}
-	if r.handlePowerCut() {
-		return
-	}
-	if err != nil {
-		r.handleFatalError(err)
+	if !r.survivesStep(err) {
 		return
 	}
 	if kind == evTick {
@@ -317,7 +305,8 @@ const (
 	heartbeat    = 100 * time.Millisecond
 	failureGrace = 5 * time.Second // a failure may surface with a delay
 	blockedRetry = 250 * time.Millisecond
-	tierPoll     = 500 * time.Millisecond // approximate poll interval of the tier daemon
+	taskPoll     = 500 * time.Millisecond // the mean pause of a background task that has no work
+	taskPause    = 50 * time.Millisecond  // the longest pause between two steps of one that has
 )
 
 // afterStep runs the checks and delivers responses to waiting clients.
@@ -411,7 +400,7 @@ func (r *replica) stop() {
 	r.port.peers = r.port.peers[:0]
 	clear(r.port.links)
 	clear(r.scheduled[:])
-	r.pausedUntil, r.logBlocked = 0, false
+	r.pausedUntil, r.logBlocked, r.disk.syncEnd = 0, false, 0
 	for _, a := range r.pending {
 		a.disconnect()
 	}
@@ -422,4 +411,9 @@ func (r *replica) stop() {
 	if r.disk.afterCrash != nil { // the power was cut during shutdown
 		r.disk.crash(vfs.KeepNone)
 	}
+}
+
+// explainsReadError reports whether an injected fault of the machine or the store explains a failed read.
+func (r *replica) explainsReadError(err error) bool {
+	return r.hasBitRot || r.disk.bad.explainsError(err) || r.w.bucket.explainsError(err)
 }

@@ -40,21 +40,17 @@ func TestSlowDisks(t *testing.T) {
 				p.Rate, p.Older, p.Bandwidth = [classes]float64{}, 0, 0
 				p.Nodes, p.Election, p.Clients, p.Think = len(c.syncTimes), 5, 6, 100*time.Millisecond
 			}})
-			runFor := func(d time.Duration) {
-				end := w.now + d
-				w.run(func() bool { return w.now >= end })
-			}
-			runFor(4 * time.Second)
+			w.runFor(4 * time.Second)
 			first := w.leader()
 			machines := slices.Concat(w.nodes[first.index:], w.nodes[:first.index])
 			term := first.node.Status().Term
 			for role, r := range machines {
-				r.disk.slow = slowness{until: w.now + c.settling + observed + time.Second, syncTime: c.syncTimes[role]}
+				r.disk.slow = newSlowness(w.now+c.settling+observed+time.Second, c.syncTimes[role])
 			}
 
-			runFor(c.settling)
+			w.runFor(c.settling)
 			settled := w.leader().node.Status()
-			runFor(observed)
+			w.runFor(observed)
 			last := w.leader().node.Status()
 			if settled.Term != term+c.handovers || last.Term != settled.Term {
 				t.Errorf("the terms are %d, %d and %d, want %d handovers", term, settled.Term, last.Term, c.handovers)

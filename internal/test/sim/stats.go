@@ -13,25 +13,25 @@ type Stats struct {
 	Frames      uint64 // message, request and bulk frames sent
 	Faults      [classes]uint64
 	Operations  [opUncertain + 1]uint64 // by outcome
-	Unknown     uint64                  // attempts without a response
-	Rejected    uint64                  // attempts that were definitely rejected
-	NoSpace     uint64                  // rejections for lack of disk space
-	Waits       uint64                  // steps that found no space for the log or a snapshot
-	Elections   uint64                  // nodes that became leader
-	Terms       uint64                  // terms with a leader
-	Entries     uint64                  // Raft entries applied
-	Starts      uint64                  // process starts
-	Failures    uint64                  // process exits caused by an injected fault
-	Installs    uint64                  // snapshots installed by running nodes
-	Rebuilds    uint64                  // rebuilds of corrupt nodes
-	Segments    uint64                  // segments on one node at the end
-	Compactions uint64                  // recorded compactions
-	Absorbed    uint64                  // records that replace in-memory trees
-	Indexed     uint64                  // segments added to key indexes
-	Checked     uint64                  // operations checked by porcupine
-	KeyChanges  uint64                  // acknowledged access key changes
-	Signed      uint64                  // distinct checkpoints served
-	QuorumLost  uint64                  // clusters that ended without a majority of their initial members
+	Reached     [mechanisms]uint64
+	Unknown     uint64 // attempts without a response
+	Rejected    uint64 // attempts that were definitely rejected
+	NoSpace     uint64 // rejections for lack of disk space
+	Waits       uint64 // steps that found no space for the log or a snapshot
+	Elections   uint64 // nodes that became leader
+	Terms       uint64 // terms with a leader
+	Entries     uint64 // Raft entries applied
+	Starts      uint64 // process starts
+	Failures    uint64 // process exits caused by an injected fault
+	Installs    uint64 // snapshots installed by running nodes
+	Rebuilds    uint64 // rebuilds of corrupt nodes
+	Segments    uint64 // segments on one node at the end
+	Compactions uint64 // recorded compactions
+	Absorbed    uint64 // records that replace in-memory trees
+	Checked     uint64 // operations checked by porcupine
+	KeyChanges  uint64 // acknowledged access key changes
+	Signed      uint64 // distinct checkpoints served
+	QuorumLost  uint64 // clusters that ended without a majority of their initial members
 
 	// Object store counters.
 	Requests    uint64 // requests that reached the store
@@ -53,12 +53,15 @@ func (s *Stats) Add(o Stats) {
 	for i := range s.Operations {
 		s.Operations[i] += o.Operations[i]
 	}
+	for i := range s.Reached {
+		s.Reached[i] += o.Reached[i]
+	}
 	for _, x := range [...]struct {
 		to  *uint64
 		add uint64
 	}{
 		{&s.Events, o.Events}, {&s.Frames, o.Frames}, {&s.Unknown, o.Unknown}, {&s.Rejected, o.Rejected},
-		{&s.NoSpace, o.NoSpace}, {&s.Waits, o.Waits}, {&s.Indexed, o.Indexed},
+		{&s.NoSpace, o.NoSpace}, {&s.Waits, o.Waits},
 		{&s.Elections, o.Elections}, {&s.Terms, o.Terms}, {&s.Entries, o.Entries}, {&s.Starts, o.Starts},
 		{&s.Failures, o.Failures}, {&s.Rebuilds, o.Rebuilds}, {&s.Installs, o.Installs}, {&s.Segments, o.Segments}, {&s.Compactions, o.Compactions}, {&s.Absorbed, o.Absorbed}, {&s.Checked, o.Checked}, {&s.QuorumLost, o.QuorumLost}, {&s.KeyChanges, o.KeyChanges}, {&s.Signed, o.Signed},
 		{&s.Requests, o.Requests}, {&s.Evictions, o.Evictions}, {&s.ColdReads, o.ColdReads}, {&s.Unavailable, o.Unavailable},
@@ -74,6 +77,16 @@ func (s *Stats) TotalFaults() (n uint64) {
 		n += f
 	}
 	return n
+}
+
+// Unreached returns the mechanisms that a suite of so many seeds should have reached, but has not.
+func (s *Stats) Unreached(seeds int) (unreached []Mechanism) {
+	for m := range mechanisms {
+		if seeds >= FullSuiteSeeds && s.Reached[m] == 0 {
+			unreached = append(unreached, m)
+		}
+	}
+	return unreached
 }
 
 // String returns a multi-line report.
@@ -102,9 +115,6 @@ func (s *Stats) String() string {
 	if s.Signed > 0 {
 		fmt.Fprintf(&b, ", %d signed checkpoints", s.Signed)
 	}
-	if s.Indexed > 0 {
-		fmt.Fprintf(&b, ", %d segments added to key indexes", s.Indexed)
-	}
 	if s.KeyChanges > 0 {
 		fmt.Fprintf(&b, ", %d access key changes", s.KeyChanges)
 	}
@@ -117,5 +127,9 @@ func (s *Stats) String() string {
 			"the store, %d states published, %d objects swept, %d repaired, %d entries restored", s.Requests, s.Evictions, s.ColdReads,
 			s.Unavailable, s.Published, s.Swept, s.Repairs, s.Restored)
 	}
-	return b.String()
+	b.WriteString("\nreached:")
+	for m := range mechanisms {
+		fmt.Fprintf(&b, " %d %s,", s.Reached[m], m)
+	}
+	return strings.TrimSuffix(b.String(), ",")
 }

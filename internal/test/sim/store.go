@@ -8,10 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
-	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -30,7 +28,7 @@ type bucket struct {
 	waited         time.Duration      // latency accumulated in the current step
 	outageEnd      time.Duration      // end of the outage
 	outageKind     objstore.FaultKind // kind of the outage
-	healed         time.Duration      // when all faults ended
+	healed         time.Duration      // when its faults ended
 	corruptAtRest  map[string]bool    // recorded objects corrupted at rest
 	corruptUploads map[string]bool    // objects corrupted during upload
 	bad            badObject
@@ -69,31 +67,6 @@ func (b *bucket) takeLatency() time.Duration {
 	return d
 }
 
-// configureNode sets the options that make a node use the store.
-func (b *bucket) configureNode(r *replica, o *node.Options) {
-	p := &b.w.plan.Store
-	up := &uplink{b: b, r: r, incarnation: r.incarnation}
-	local := p.MaxLocalBytes
-	if b.neverEvicts(r) {
-		local = 0
-	}
-	draw := rand.New(rand.NewPCG(b.rand.Uint64(), r.id))
-	o.Tier = &tier.Options{Store: up, MinAge: p.MinAge, MaxLocalBytes: local, Interval: p.Interval,
-		DeleteAfter: p.DeleteAfter, FetchReads: p.FetchReads, LockWanted: p.Retention > 0, Ranges: b.newRanges(up, r.clock, draw)}
-	o.Ledger.ColdTimeout = 24 * time.Hour // real time
-	o.ScrubBytesPerSecond, o.ScrubObjectsInterval = -1, -1
-	if p.ScrubFiles+p.ScrubObjects > 0 {
-		o.ScrubBytesPerSecond = 4 << 20
-		o.ScrubInterval = p.ScrubFiles
-		if o.ScrubInterval == 0 {
-			o.ScrubInterval = 24 * time.Hour
-		}
-		if p.ScrubObjects > 0 {
-			o.ScrubObjectsInterval = p.ScrubObjects
-		}
-	}
-}
-
 // newRanges returns a reader of cold segments that runs on the caller's goroutine.
 func (b *bucket) newRanges(s objstore.Store, clock func() time.Time, draw *rand.Rand) *objstore.Ranges {
 	return objstore.NewRanges(s, objstore.RangesOptions{Inline: true, HedgeShare: -1, AheadBytes: -1,
@@ -124,7 +97,7 @@ func (b *bucket) drawFault(q objstore.Request) (f objstore.Fault) {
 	if b.direct || isRace(q.Key) {
 		return f
 	}
-	if f = b.bad.faultFor(q); f.Kind != objstore.NoFault || !w.faults {
+	if f = b.bad.faultFor(q); f.Kind != objstore.NoFault || (!w.faults && !b.isDown()) {
 		return f
 	}
 	if w.now < b.outageEnd {
@@ -202,7 +175,22 @@ func (b *bucket) injectFault(c Class, r *replica) {
 		w.countFault(c)
 		w.traceFault("a tiering round is requested on node %d", r.id)
 		r.node.Driver().BeginTier(w.rand.IntN(2) == 0, r.clock().Add(10*time.Second))
-		r.scheduleStep(evTier)
+	}
+}
+
+// goDown starts an outage that lasts until comeBack.
+func (b *bucket) goDown() {
+	b.outageKind, b.outageEnd = pick(b.w.rand, objstore.Overloaded, objstore.Stalled, objstore.Refused), forever
+	b.w.traceFault("the object store stays down, fault kind %d", b.outageKind)
+}
+
+// isDown reports whether the outage of goDown lasts. It returns false if b is nil.
+func (b *bucket) isDown() bool { return b != nil && b.outageEnd == forever }
+
+// comeBack ends any outage. b may be nil.
+func (b *bucket) comeBack() {
+	if b != nil {
+		b.outageEnd, b.healed = 0, b.w.now
 	}
 }
 
@@ -215,7 +203,7 @@ func (b *bucket) explainsError(err error) bool {
 	if b.isBadObjectError(err) {
 		return true
 	}
-	striking := b.w.faults || b.w.now < b.healed+storeGrace
+	striking := b.w.faults || b.isDown() || b.w.now < b.healed+storeGrace
 	var damaged *vfs.CorruptError
 	if errors.As(err, &damaged) {
 		name, ok := strings.CutPrefix(damaged.File, b.mem.Name()+"/")

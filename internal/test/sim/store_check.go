@@ -77,8 +77,7 @@ func (w *World) skipTime() {
 	}
 	w.clocks.skipped += storeJump
 	w.traceFault("clocks advance by %v", storeJump)
-	until := w.now + storeRest
-	w.run(func() bool { return w.now >= until })
+	w.runFor(storeRest)
 }
 
 // describe summarizes the tier status of every node.

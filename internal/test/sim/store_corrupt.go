@@ -12,7 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// injectBitRot flips a bit of a recorded object, provided that it can be repaired: nothing else is
+// injectBitRot flips a bit of a recorded object or deletes it, provided that it can be repaired: nothing else is
 // corrupt, no membership change is in progress, and a node that never evicts has the object's bytes
 // in a file. Faults that would break these conditions are suspended until the repair (see
 // hasCorruptObject).
@@ -35,12 +35,22 @@ func (b *bucket) injectBitRot() {
 		return
 	}
 	o := objects[b.rand.IntN(len(objects))].Object
-	if b.flipBit(o.Name) {
+	damage, what := b.flipBit, "has a flipped bit"
+	if b.rand.IntN(3) == 0 {
+		damage, what = b.loseObject, "is lost"
+	}
+	if damage(o.Name) {
 		b.corruptAtRest[o.Name] = true
 		delete(b.corruptUploads, o.Name) // the object is now tracked as corrupt at rest
 		b.w.countFault(StoreRot)
-		b.w.traceFault("a bit of object %s flips", o.Name)
+		b.w.traceFault("object %s %s", o.Name, what)
 	}
+}
+
+// loseObject deletes an object, and reports whether the store allowed that.
+func (b *bucket) loseObject(key string) (isLost bool) {
+	b.accessDirectly(func(s objstore.Store) { isLost = s.Delete(context.Background(), key) == nil })
+	return isLost
 }
 
 // hasLocalCopy reports whether a member that never evicts has the bytes of an object.

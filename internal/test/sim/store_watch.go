@@ -5,11 +5,15 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"path"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/storage/thintail"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/segfile"
+	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -52,6 +56,9 @@ func (c *storeWatch) checkEviction(d *disk, name string) {
 	}
 	c.evictions++
 	c.b.w.stats.Evictions++
+	if d.size > 0 {
+		c.b.w.reach(WatermarkEviction)
+	}
 	left := vfs.FS(d.mem)
 	if c.evictions%4 == 0 { // cloning the disk is slow, so durability is only sampled
 		left = d.mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})
@@ -64,20 +71,63 @@ func (c *storeWatch) checkEviction(d *disk, name string) {
 		c.b.w.failf("node %d evicts segment %s, but the manifest on disk lists no object", d.r.id, id)
 		return
 	}
-	f, err := left.Open(strings.TrimSuffix(name, ".seg") + ".meta")
-	if err != nil {
-		c.b.w.failf("node %d evicts segment %s, but its meta tail is missing: %w", d.r.id, id, err)
-		return
-	}
-	size, err := f.Size()
-	if cerr := f.Close(); err != nil || cerr != nil || uint64(size) != g.Object.Bytes-g.Object.MetaOffset {
-		c.b.w.failf("node %d evicts segment %s, but its meta tail has %d bytes: %v", d.r.id, id, size,
-			errors.Join(err, cerr))
+	if err := c.checkTail(left, strings.TrimSuffix(name, ".seg")+".meta", g.Object); err != nil {
+		c.b.w.failf("node %d evicts segment %s, but its meta tail is not usable: %w", d.r.id, id, err)
 		return
 	}
 	if !c.b.corruptAtRest[g.Object.Name] {
 		c.checkObject(g.Object)
 	}
+}
+
+// checkTail checks that a file is the whole meta tail of an object, or a complete thin one. A tail can be
+// thinned before the segment's file is removed.
+func (c *storeWatch) checkTail(disk vfs.FS, name string, o manifest.Object) error {
+	f, err := disk.Open(name)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil || uint64(size) == o.Bytes-o.MetaOffset {
+		return err
+	}
+	thin, err := thintail.Open(f)
+	if err != nil {
+		return fmt.Errorf("it has %d bytes, and is not thin: %w", size, err)
+	}
+	if !thin.IsOf(o.Bytes, o.SHA256) {
+		return errors.New("it is the thin tail of another object")
+	}
+	var whole []byte
+	c.b.accessDirectly(func(s objstore.Store) { whole, _, err = objstore.ReadAll(context.Background(), s, o.Name, 1<<30) })
+	if err != nil {
+		return err
+	}
+	return compareThinTail(thin, whole)
+}
+
+// compareThinTail checks that a thin tail has the bytes of its object that opening the segment reads.
+func compareThinTail(thin *thintail.Tail, object []byte) error {
+	source := segfile.NewBytesSource("object", object)
+	file, err := segfile.Open(source)
+	if err != nil {
+		return err
+	}
+	table, err := sstable.Open(source, sstable.Options{ResidentBytes: -1})
+	if err != nil {
+		return err
+	}
+	for _, h := range sstable.ThinRanges(file, table.Info().Entries) {
+		kept := make([]byte, h.Length)
+		if _, err := thin.ReadAt(kept, int64(h.Offset)); err != nil {
+			return err
+		}
+		if !bytes.Equal(kept, object[h.Offset:][:h.Length]) {
+			return fmt.Errorf("its %d bytes at offset %d differ from the object's", h.Length, h.Offset)
+		}
+	}
+	return nil
 }
 
 // listedSegment looks up a segment in the manifest on a disk.
@@ -207,20 +257,8 @@ func (c *storeWatch) findReferenced(name string) (manifest.Object, bool) {
 
 // recordedSegments returns the recorded segments of the node that has applied the most entries.
 func (b *bucket) recordedSegments() []manifest.Recorded {
-	var most *replica
-	for _, r := range b.w.nodes {
-		if r.node == nil {
-			continue
-		}
-		if _, _, rebuilding := r.node.Driver().QuickProbe(); rebuilding {
-			continue
-		}
-		if most == nil || r.node.Ledger().NextSeq() > most.node.Ledger().NextSeq() {
-			most = r
-		}
+	if most := b.w.mostAdvanced(); most != nil {
+		return most.node.Ledger().Recorded()
 	}
-	if most == nil {
-		return nil
-	}
-	return most.node.Ledger().Recorded()
+	return nil
 }

@@ -32,6 +32,7 @@ type World struct {
 	clients    []client
 	admin      operator
 	keys       keyAdmin
+	payer      payer
 	signatures signatures
 	clocks     clocks
 	history    history
@@ -41,9 +42,11 @@ type World struct {
 	deferred   []func() // functions scheduled by runAfter
 	cluster    string   // cluster ID, set when the first node opens
 
-	faults bool   // faults are enabled; false in the heal phase
-	hash   uint64 // hash of all events
-	failed error  // first violation, which ends the run
+	faults   bool   // random faults are injected
+	hasLoad  bool   // the clients start new operations
+	isHealed bool   // no fault remains, and no disk is limited
+	hash     uint64 // hash of all events
+	failed   error  // first violation, which ends the run
 }
 
 // maxReplicas limits the number of machines.
@@ -72,7 +75,7 @@ func Run(cfg Config) (Result, error) {
 
 // newWorld draws the plan of a seed, and starts its cluster.
 func newWorld(cfg Config) *World {
-	w := &World{cfg: cfg, rand: rand.New(rand.NewPCG(cfg.Seed, 0x5c71be)), faults: true}
+	w := &World{cfg: cfg, rand: rand.New(rand.NewPCG(cfg.Seed, 0x5c71be)), faults: true, hasLoad: true}
 	w.plan = drawPlan(w.rand)
 	drawStore(rand.New(rand.NewPCG(cfg.Seed, 0x0b1ec7)), &w.plan)
 	drawBootstrap(rand.New(rand.NewPCG(cfg.Seed, 0xf0d1e5)), &w.plan)
@@ -81,19 +84,23 @@ func newWorld(cfg Config) *World {
 	drawClocks(rand.New(rand.NewPCG(cfg.Seed, 0xc10c5)), &w.plan)
 	drawDescriptors(rand.New(rand.NewPCG(cfg.Seed, 0xf11e5)), &w.plan)
 	drawKeys(rand.New(rand.NewPCG(cfg.Seed, 0x4e75)), &w.plan)
+	drawThresholds(rand.New(rand.NewPCG(cfg.Seed, 0x7e5)), &w.plan)
 	w.plan.Private = rand.New(rand.NewPCG(cfg.Seed, 0x516e5)).IntN(2) == 0
 	if cfg.Alter != nil {
 		cfg.Alter(&w.plan)
 	} else { // a scenario defines its own machines
 		drawRelays(rand.New(rand.NewPCG(cfg.Seed, 0x4e1a7)), &w.plan)
 		drawSlowDisks(rand.New(rand.NewPCG(cfg.Seed, 0x510d15)), &w.plan)
+		drawSmallDisks(rand.New(rand.NewPCG(cfg.Seed, 0x53a11)), &w.plan)
+		drawLiveness(rand.New(rand.NewPCG(cfg.Seed, 0x11fe)), &w.plan)
 	}
 	w.start()
 	return w
 }
 
-// finish heals the cluster, checks it and stops it.
+// finish runs the liveness phase, heals the cluster, checks it and stops it.
 func (w *World) finish() (Result, error) {
+	w.demandProgress()
 	w.heal()
 	for _, r := range w.nodes {
 		r.stop()
@@ -124,7 +131,10 @@ func (w *World) start() {
 	w.scheduleBootstrapFaults()
 	w.startClients()
 	w.startNemesis()
+	w.resizeDisks()
 	w.keys.start(w)
+	w.payer.start(w)
+	w.readPages(rand.New(rand.NewPCG(w.cfg.Seed, 0x9a6e)))
 	w.signatures.start(w)
 	if w.cfg.Trees {
 		w.runAfter(treeInterval, func() { w.requestTrees(rand.New(rand.NewPCG(w.cfg.Seed, 0x73ee))) })
@@ -157,8 +167,10 @@ func (w *World) handleEvent(e event, r *replica) {
 	switch e.kind {
 	case evDeliver:
 		w.deliver(e.arg, r)
-	case evTick, evTurn, evPersist, evApply, evMaintain, evFetch, evServe, evTier, evSign:
+	case evTick, evTurn, evPersist, evApply, evMaintain, evFetch, evServe, evSign:
 		r.step(e.kind)
+	case evTask:
+		r.stepTask(e.arg)
 	case evProgress:
 		w.notifyProgress(r, w.nodes[e.arg])
 	case evStart:

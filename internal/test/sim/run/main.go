@@ -28,6 +28,8 @@ func main() {
 	}
 }
 
+const defaultDuration = 100 * time.Second
+
 // options holds the command-line flags.
 type options struct {
 	seed, from uint64
@@ -48,7 +50,7 @@ func parseFlags(args []string, errs io.Writer) (options, error) {
 	f.Uint64Var(&o.seed, "seed", 0, "run only this seed")
 	f.Uint64Var(&o.from, "from", 1, "first seed to run")
 	f.IntVar(&o.seeds, "seeds", 100, "number of seeds to run")
-	f.DurationVar(&o.duration, "duration", 100*time.Second, "simulated time under faults, for each seed")
+	f.DurationVar(&o.duration, "duration", defaultDuration, "simulated time under faults, for each seed")
 	f.IntVar(&o.workers, "workers", runtime.GOMAXPROCS(0), "number of seeds to run concurrently")
 	f.BoolVar(&o.verbose, "v", false, "print every event")
 	f.BoolVar(&o.keepGoing, "k", false, "continue after a seed fails")
@@ -131,6 +133,11 @@ func (r *runner) run() error {
 		r.total.Simulated.Seconds()/took.Seconds(), r.total.String())
 	if len(r.failed) > 0 {
 		return fmt.Errorf("%d seeds failed: %v", len(r.failed), r.failed)
+	}
+	// A shorter run, or one with a fixed number of members, is not the full suite.
+	isFull := r.duration >= defaultDuration && r.nodes == 0
+	if unreached := r.total.Unreached(r.seeds); isFull && len(unreached) > 0 {
+		return fmt.Errorf("no seed has reached %q", unreached)
 	}
 	return nil
 }

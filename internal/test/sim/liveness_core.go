@@ -1,0 +1,147 @@
+package sim
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+// A lastingFault is the fault that a machine outside the core keeps throughout the liveness phase.
+type lastingFault uint8
+
+const (
+	repaired lastingFault = iota
+	staysDown
+	staysFrozen // its log's syncs never end
+	staysFull   // another program takes all the space that becomes free
+	staysDeaf   // it receives nothing
+	staysMute   // nothing that it sends arrives
+	staysCut    // both
+)
+
+func (f lastingFault) String() string {
+	return [...]string{"repaired", "down", "frozen", "full", "deaf", "mute", "cut off"}[f]
+}
+
+// forever is a time that no run reaches.
+const forever = time.Duration(math.MaxInt64)
+
+// isCut reports whether frames from one machine to another are lost.
+func (w *World) isCut(from, to *replica) bool {
+	isMute := from.lasting == staysMute || from.lasting == staysCut
+	isDeaf := to.lasting == staysDeaf || to.lasting == staysCut
+	return isMute || isDeaf || w.links[from.index][to.index].cut
+}
+
+// core returns the members that must serve.
+func (w *World) core() (core []*replica) {
+	members := w.members() // empty while all nodes are down
+	for _, r := range w.nodes {
+		_, isMember := members.Get(r.id)
+		if r.isInCore && r.id != 0 && (isMember || len(members.Members) == 0) {
+			core = append(core, r)
+		}
+	}
+	return core
+}
+
+// repairCore ends the random faults, repairs a majority of the voters, and makes the faults of the other
+// members last. It reports false if no majority can be relied on.
+func (w *World) repairCore() bool {
+	// A majority of one configuration need not be one of the next, so the faults continue until then.
+	if !w.poll(w.now+time.Minute, w.isMembershipSettled) {
+		return false
+	}
+	if w.bucket != nil && (w.bucket.hasCorruptObject() || w.bucket.bad.name != "") {
+		return false // The only intact copy may be outside the core.
+	}
+	core := w.drawCore()
+	if core == nil {
+		return false
+	}
+	var lasting [maxReplicas]lastingFault
+	for _, r := range w.nodes {
+		if r.id != 0 && !slices.Contains(core, r) {
+			lasting[r.index] = r.drawLastingFault()
+		}
+	}
+	w.endRandomFaults()
+	for _, r := range w.nodes {
+		w.repairMachine(r)
+		r.isInCore = slices.Contains(core, r)
+		r.keepFault(lasting[r.index])
+	}
+	return true
+}
+
+// isMembershipSettled reports whether no change is in progress, and the running members agree.
+func (w *World) isMembershipSettled() bool {
+	members := w.members()
+	if !w.admin.isIdle() || members.Joint() || len(members.Members) == 0 {
+		return false
+	}
+	return !slices.ContainsFunc(w.nodes, func(r *replica) bool {
+		return r.node != nil && !r.node.Driver().Probe().Members.Equal(members)
+	})
+}
+
+// drawCore returns a smallest majority of voters whose data is intact, or nil.
+func (w *World) drawCore() (core []*replica) {
+	members, votes := w.members(), make(map[uint64]bool)
+	for _, i := range w.rand.Perm(len(w.nodes)) {
+		r := w.nodes[i]
+		isIntact := !r.hasBitRot && !r.disk.bad.active && !r.wiped && !r.rolledBack
+		if !isIntact || r.old || !members.IsVoter(r.id) {
+			continue
+		}
+		core, votes[r.id] = append(core, r), true
+		if members.Tally(votes) == raft.VoteWon {
+			return core
+		}
+	}
+	return nil
+}
+
+// drawLastingFault returns the machine's present fault. Most machines have none at a given moment, and
+// get a random one.
+func (r *replica) drawLastingFault() lastingFault {
+	switch {
+	case r.node == nil:
+		return staysDown
+	case r.disk.isCrowdedOut:
+		return staysFull
+	case r.disk.isSlow():
+		return staysFrozen
+	case slices.ContainsFunc(r.w.nodes, func(to *replica) bool { return r.w.isCut(r, to) }):
+		return staysMute
+	}
+	return pick(r.w.rand, staysDown, staysFrozen, staysFrozen, staysFull, staysFull, staysDeaf, staysMute, staysCut)
+}
+
+// keepFault makes a fault last until the machine is repaired.
+func (r *replica) keepFault(fault lastingFault) {
+	r.lasting = fault
+	if r.id != 0 {
+		r.w.traceFault("node %d stays %v", r.id, fault)
+	}
+	switch fault {
+	case staysDown:
+		r.stop()
+	case staysFrozen:
+		r.disk.slow = slowness{until: forever, longest: frozen, shortest: frozen}
+	}
+}
+
+// repairMachine ends a machine's faults, except for those that the plan has for every disk.
+func (w *World) repairMachine(r *replica) {
+	r.lasting, r.wall = repaired, wallClock{}
+	r.isInCore = w.isMember(r)
+	r.disk.fail, r.disk.slow = fault{}, slowness{}
+	if longest := w.plan.Liveness.SyncTime; longest > 0 && !w.isHealed {
+		r.disk.slow = slowness{until: forever, longest: longest, shortest: longest * 3 / 4}
+	}
+	r.disk.releaseSpace()
+	w.schedule(0, evStart, r, 0)
+}
