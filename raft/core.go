@@ -14,11 +14,18 @@ type Core struct {
 	role       Role
 	leader     uint64
 
-	votes   map[uint64]bool // Candidate and PreCandidate only
-	elapsed int             // ticks since the last leader contact, campaign or (on a leader) heartbeat round
-	timeout int             // randomized election timeout, in ticks
+	votes    map[uint64]bool // replies to this node's campaign in this term; nil unless it can still win
+	preVotes map[uint64]bool // PreCandidate only
+	elapsed  int             // ticks since the last leader contact, vote or (on a leader) heartbeat round
+	timeout  int             // randomized election timeout, in ticks
 
-	// The fields from peers through transferElapsed are used only by a leader.
+	// voteTicks is how long this term's vote has taken to become durable. It returns to 0 when a
+	// leader is known or this node's election timer expires.
+	voteTicks int
+	// responders holds the nodes that have replied to a vote or pre-vote since the last campaign.
+	responders map[uint64]bool
+
+	// The fields from peers through isTransfereeReady are used only by a leader.
 	peers           []*peer       // other members, and removed members still being notified; sorted by ID
 	regions         []*region     // remote regions that contain peers
 	termStartIndex  uint64        // index of the first entry of this leader's term
@@ -26,7 +33,10 @@ type Core struct {
 	confirmed       uint64        // latest heartbeat round acknowledged by a quorum
 	reads           []readRequest // reads awaiting confirmation, ordered by round
 	transferee      uint64        // target of the leadership transfer in progress, or 0
-	transferElapsed int           // ticks since the transfer started
+	transferElapsed int           // ticks since the transfer started, or since isTransfereeReady was set
+	// isTransfereeReady indicates that the transferee has all entries and has responded during the
+	// transfer, so it is expected to campaign.
+	isTransfereeReady bool
 
 	upstream upstream
 	relay    relaySet
@@ -99,7 +109,7 @@ func (c *Core) Tick() error {
 	if c.fault != nil {
 		return c.fault
 	}
-	c.elapsed++
+	c.tickElection()
 	c.tickReads()
 	c.tickUpstream()
 	c.relay.tick(c.cfg.ElectionTicks)
@@ -115,7 +125,7 @@ func (c *Core) Tick() error {
 		if c.role == Follower {
 			c.fault = c.campaign(false)
 		}
-	case c.elapsed >= c.timeout:
+	case c.elapsed >= c.timeout+c.slowVoteAllowance():
 		c.fault = c.preCampaign()
 	}
 	return c.fault

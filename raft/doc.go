@@ -77,6 +77,8 @@
 //     after winning a pre-vote. A partitioned or removed node therefore cannot disrupt the cluster
 //     (thesis §4.2.3, §9.6). A leadership transfer is exempt from both rules, and a sole voter and
 //     Campaign skip the pre-vote. A leader that loses contact with a quorum steps down.
+//   - The time that votes wait for disks does not end an election, so a majority that can commit can
+//     also elect. Timeouts do not grow with failed elections.
 //   - A configuration takes effect when it is appended to the log and is rolled back if its entry
 //     is truncated (Raft §6). Only one change is in progress at a time. Voter changes go through a
 //     joint configuration, in which decisions need a majority of both voter sets.

@@ -1,5 +1,59 @@
 package raft
 
+// An election takes two syncs in a row, the candidate's and a voter's, which together can last far
+// longer than the election timeout. A timeout that allowed for them would delay every failover on
+// fast disks, and a backoff would waste several slow rounds. Instead, the time that a vote spends
+// on its way to a disk does not count:
+//
+//   - A node's election timer starts when its vote is durable (tickElection).
+//   - If that was slow, the node also waits for the other voters' disks (slowVoteAllowance).
+//   - Meanwhile, the node ignores pre-votes (isAwaitingElection).
+//   - A candidate whose timer expires counts late votes until it wins a pre-vote (preCampaign).
+//
+// A new term therefore needs a majority that is not writing a vote. A frozen minority cannot prevent
+// a new term, and a voter that a bare majority depends on gets all the time that its disk needs.
+
+const (
+	// slowSyncHeartbeats is the longest sync that the timers allow for, in heartbeat intervals. That
+	// is 2 s with a heartbeat every 100 ms.
+	slowSyncHeartbeats = 20
+	// slowVoteRatio is how many times as long as its own vote a node expects another's to take.
+	slowVoteRatio = 8
+)
+
+func (c *Core) slowSyncTicks() int { return slowSyncHeartbeats * c.cfg.HeartbeatTicks }
+
+// tickElection advances the election timer, unless the node waits for its own vote to be durable.
+func (c *Core) tickElection() {
+	if c.isWritingVote() {
+		c.elapsed = 0
+		c.voteTicks++
+		return
+	}
+	c.elapsed++
+}
+
+// isWritingVote reports whether this node knows no leader and has cast a vote that is not durable.
+func (c *Core) isWritingVote() bool {
+	isDurable := c.durableHard.Term == c.term && c.durableHard.Vote == c.vote
+	return c.leader == 0 && c.vote != 0 && !isDurable
+}
+
+// slowVoteAllowance returns the ticks that a slow vote adds to this node's election timeout. A slow
+// node that started the next term early would reveal that term only after another sync, and depose
+// a leader that the remaining votes have elected meanwhile. Those votes need at most two syncs.
+func (c *Core) slowVoteAllowance() int {
+	wholeTicks := max(c.voteTicks-1, 0) // even the quickest sync can span one tick
+	return min(slowVoteRatio*wholeTicks, 2*c.slowSyncTicks())
+}
+
+// isAwaitingElection reports whether this node's vote is still being written, or was slow and the
+// election may yet have a winner.
+func (c *Core) isAwaitingElection() bool {
+	allowance := c.slowVoteAllowance()
+	return c.isWritingVote() || (allowance > 0 && c.elapsed < c.timeout+allowance)
+}
+
 // Campaign starts an election immediately, without a pre-vote. It is intended for sole voters and
 // tests. It does nothing on a leader and returns ErrNotVoter if this node cannot vote.
 func (c *Core) Campaign() error {
@@ -37,15 +91,14 @@ func (c *Core) canCampaign() bool {
 }
 
 // preCampaign starts a pre-vote (thesis §9.6). The term advances only if a majority would grant its
-// vote, so a partitioned node rejoins with its old term and does not disrupt the cluster.
+// vote, so a partitioned node rejoins with its old term and does not disrupt the cluster. A
+// candidate keeps its votes meanwhile, because the missing ones may be waiting for a slow disk.
 func (c *Core) preCampaign() error {
-	if c.role == Candidate && c.durableHard.Term < c.term {
-		return nil // the previous attempt's vote is still being written; another would not help
-	}
+	votes := c.votes
 	c.becomeFollower(c.term, 0)
-	c.role, c.elapsed = PreCandidate, 0
+	c.role, c.elapsed, c.voteTicks = PreCandidate, 0, 0
 	c.randomizeTimeout()
-	c.votes = map[uint64]bool{c.cfg.ID: true}
+	c.votes, c.preVotes = votes, map[uint64]bool{c.cfg.ID: true}
 	return c.requestVotes(MsgPreVote, false)
 }
 
@@ -54,7 +107,7 @@ func (c *Core) preCampaign() error {
 // crashed could vote twice in one term.
 func (c *Core) campaign(transfer bool) error {
 	if c.role == Candidate && c.durableHard.Term < c.term {
-		return nil // see preCampaign
+		return nil // the previous attempt's vote is still being written; another would not help
 	}
 	if c.term >= MaxTerm || c.log.last() >= MaxIndex {
 		return invalidStateError("term or index limit reached: term %d, index %d", c.term, c.log.last())
@@ -64,6 +117,7 @@ func (c *Core) campaign(transfer bool) error {
 	c.elapsed = 0
 	c.randomizeTimeout()
 	c.votes = make(map[uint64]bool)
+	c.responders = make(map[uint64]bool)
 	return c.requestVotes(MsgVote, transfer)
 }
 
@@ -139,31 +193,64 @@ func (c *Core) onPreVote(m Message) error {
 	if err != nil {
 		return err
 	}
+	isAwaited, err := c.isAwaitingVoteOf(m)
+	if err != nil || isAwaited {
+		return err
+	}
 	reply.Reject = !upToDate
 	c.sendWhenDurable(reply, 0)
 	return nil
 }
 
+// isAwaitingVoteOf reports whether the sender of a pre-vote request may be writing a vote for this
+// node. Older versions start a pre-vote during that write, and would void their own vote by winning
+// it. If the vote was lost instead, the sender can grant this node's next pre-vote.
+func (c *Core) isAwaitingVoteOf(m Message) (bool, error) {
+	if c.votes == nil || c.responders[m.From] || !c.members.IsVoter(m.From) {
+		return false, nil
+	}
+	last, err := c.log.lastPosition()
+	return last == Position{Index: m.Index, Term: m.LogTerm}, err
+}
+
 // onVoteReply records a vote, ignoring duplicates. It also ignores a vote granted to an earlier
 // instance of this node, because the voter evaluated a different log.
 func (c *Core) onVoteReply(m Message) error {
-	expected := (c.role == Candidate && m.Kind == MsgVoteReply) || (c.role == PreCandidate && m.Kind == MsgPreVoteReply)
-	if !expected || m.Context != c.cfg.Instance {
+	if c.votes == nil || m.Context != c.cfg.Instance {
 		return nil
 	}
+	c.responders[m.From] = true
 	if _, counted := c.votes[m.From]; !counted {
 		c.votes[m.From] = !m.Reject
 	}
 	return c.countVotes()
 }
 
-func (c *Core) countVotes() error {
-	switch result := c.members.Tally(c.votes); {
-	case result == VoteWon && c.role == PreCandidate:
+// onPreVoteReply is onVoteReply for a pre-vote.
+func (c *Core) onPreVoteReply(m Message) error {
+	if c.role != PreCandidate || m.Context != c.cfg.Instance {
+		return nil
+	}
+	if c.votes != nil {
+		c.responders[m.From] = true
+	}
+	if _, counted := c.preVotes[m.From]; !counted {
+		c.preVotes[m.From] = !m.Reject
+	}
+	switch c.members.Tally(c.preVotes) {
+	case VoteWon:
 		return c.campaign(false)
-	case result == VoteWon:
+	case VoteLost:
+		c.becomeFollower(c.term, 0)
+	}
+	return nil
+}
+
+func (c *Core) countVotes() error {
+	switch c.members.Tally(c.votes) {
+	case VoteWon:
 		return c.becomeLeader()
-	case result == VoteLost:
+	case VoteLost:
 		c.becomeFollower(c.term, 0)
 	}
 	return nil
@@ -186,8 +273,8 @@ func (c *Core) onDurable() error {
 // instead of the no-op, because joining nodes have no other way to learn the initial members.
 func (c *Core) becomeLeader() error {
 	c.role, c.leader = Leader, c.cfg.ID
-	c.votes = nil
-	c.elapsed = 0
+	c.votes, c.preVotes = nil, nil
+	c.elapsed, c.voteTicks = 0, 0
 	c.termStartIndex = c.log.last() + 1
 	c.round, c.confirmed, c.transferee = 0, 0, 0
 	e := Entry{Index: c.termStartIndex, Term: c.term, Kind: EntryNoop}
@@ -207,7 +294,7 @@ func (c *Core) becomeLeader() error {
 // term changes.
 func (c *Core) becomeFollower(term, leader uint64) {
 	if leader != 0 {
-		c.elapsed = 0
+		c.elapsed, c.voteTicks = 0, 0
 	}
 	if term == c.term && leader == c.leader && c.role == Follower {
 		return
@@ -216,14 +303,15 @@ func (c *Core) becomeFollower(term, leader uint64) {
 		c.upstream, c.relay.targets = upstream{}, nil
 	}
 	if term > c.term {
-		c.term, c.vote = term, 0
+		c.term, c.vote, c.voteTicks = term, 0, 0
 	}
 	if c.role != Follower {
 		c.elapsed = 0
 	}
 	c.randomizeTimeout()
 	c.role, c.leader = Follower, leader
-	c.votes, c.peers, c.transferee = nil, nil, 0
+	c.votes, c.preVotes = nil, nil
+	c.peers, c.transferee = nil, 0
 	c.regions = nil
 	c.failReads()
 }

@@ -39,7 +39,7 @@ func (c *Core) TickPassive() error {
 	if !c.canCampaign() {
 		return c.Tick()
 	}
-	c.elapsed++
+	c.tickElection()
 	if c.elapsed >= c.timeout {
 		c.Withdraw()
 	}

@@ -115,7 +115,7 @@ func (c *Core) onHeartbeatReply(m Message) error {
 	c.onRelayReport(p, m)
 	p.round = max(p.round, m.Context)
 	c.confirmRounds()
-	c.tryTransfer()
+	c.continueTransfer(p)
 	if p.waited <= c.cfg.HeartbeatTicks || (p.region != nil && p.waited <= c.cfg.ElectionTicks) {
 		return nil
 	}

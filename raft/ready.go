@@ -11,7 +11,8 @@ const (
 	Candidate
 	// Leader accepts proposals and replicates them.
 	Leader
-	// PreCandidate is running a pre-vote before starting a new term (thesis §9.6).
+	// PreCandidate is running a pre-vote before starting a new term (thesis §9.6). If it was a
+	// Candidate in the current term, late votes can still make it the leader.
 	PreCandidate
 )
 

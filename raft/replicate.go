@@ -193,7 +193,7 @@ func (c *Core) onAppendReply(m Message) error {
 	if err := c.advanceCommit(); err != nil {
 		return err
 	}
-	c.tryTransfer()
+	c.continueTransfer(p)
 	return nil
 }
 

@@ -26,6 +26,9 @@ func (c *Core) dispatchMessage(m Message) error {
 		// A node that is in contact with its leader neither grants a vote nor adopts the
 		// candidate's term (Raft §6, thesis §4.2.3).
 		return nil
+	case m.Kind == MsgPreVote && m.Term == c.term && c.isAwaitingElection():
+		// A new term would void the votes that slow disks are about to deliver.
+		return nil
 	case m.Term > c.term:
 		c.becomeFollower(m.Term, 0)
 	}
@@ -37,8 +40,10 @@ func (c *Core) dispatchMessage(m Message) error {
 		return c.onVote(m)
 	case MsgPreVote:
 		return c.onPreVote(m)
-	case MsgVoteReply, MsgPreVoteReply:
+	case MsgVoteReply:
 		return c.onVoteReply(m)
+	case MsgPreVoteReply:
+		return c.onPreVoteReply(m)
 	case MsgAppend:
 		return c.onAppend(m)
 	case MsgAppendReply:

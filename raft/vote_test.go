@@ -133,3 +133,57 @@ func TestReplacedInstanceDoesNotCampaign(t *testing.T) {
 		t.Fatalf("%+v", n.core.Status())
 	}
 }
+
+// TestSlowVoteDelaysTheNextTerm checks for how long a voter neither starts nor grants a pre-vote.
+func TestSlowVoteDelaysTheNextTerm(t *testing.T) {
+	for writeTicks, allowance := range map[int]int{0: 0, 1: 0, 3: 16, 20: 40, 1000: 40} {
+		n := startNode(t, voters(1, 2, 3)...)
+		testkit.NoError(t, n.core.Step(vote(2, 1, 0, 0)))
+		for range writeTicks {
+			testkit.NoError(t, n.core.Tick())
+		}
+		if msgs := n.run(t); len(msgs) != 1 || msgs[0].Kind != MsgVoteReply {
+			t.Fatalf("a write of %d ticks: sent %+v", writeTicks, msgs)
+		}
+		ask := vote(3, 1, 0, 0)
+		ask.Kind = MsgPreVote
+		for i := range n.core.timeout + allowance {
+			testkit.NoError(t, n.core.Step(ask))
+			if msgs := n.run(t); (len(msgs) == 0) != (allowance > 0) || n.core.role != Follower {
+				t.Fatalf("%d ticks after a write of %d: is %v and sent %+v", i, writeTicks, n.core.role, msgs)
+			}
+			testkit.NoError(t, n.core.Tick())
+		}
+		if n.core.role != PreCandidate || n.core.slowVoteAllowance() != 0 {
+			t.Errorf("a write of %d ticks: is %v with an allowance of %d", writeTicks, n.core.role, n.core.slowVoteAllowance())
+		}
+	}
+}
+
+// TestCandidateAwaitsVoteOfOlderVersion covers a voter that starts a pre-vote while it writes its vote.
+func TestCandidateAwaitsVoteOfOlderVersion(t *testing.T) {
+	n := startNode(t, voters(1, 2, 3, 4, 5)...)
+	testkit.NoError(t, n.core.Campaign())
+	n.run(t)
+	isAnswered := func(from, lastIndex uint64) bool {
+		ask := vote(from, 1, lastIndex, lastIndex)
+		ask.Kind = MsgPreVote
+		testkit.NoError(t, n.core.Step(ask))
+		return len(n.run(t)) > 0
+	}
+	if isAnswered(2, 0) {
+		t.Error("the candidate helps a voter to void its vote")
+	}
+	if !isAnswered(2, 1) {
+		t.Error("the candidate waits for a voter with a longer log")
+	}
+	testkit.NoError(t, n.core.Step(Message{Kind: MsgVoteReply, ClusterID: testCluster, From: 2, To: 1, Term: 1, Reject: true}))
+	for n.core.role != PreCandidate {
+		testkit.NoError(t, n.core.Tick())
+	}
+	testkit.NoError(t, n.core.Step(Message{Kind: MsgPreVoteReply, ClusterID: testCluster, From: 3, To: 1, Term: 1}))
+	n.run(t)
+	if !isAnswered(2, 0) || !isAnswered(3, 0) {
+		t.Error("the candidate waits for a voter that has replied")
+	}
+}

@@ -148,5 +148,6 @@ func Bugs() []Bug {
 		{Number: 131, What: "metadata thinned too early, or read back unverified"},
 		{Number: 132, What: "an erasure that reaches another person"},
 		{Number: 133, What: "data destroyed despite a legal hold"},
+		{Number: 134, What: "a majority that can commit but cannot elect, because its syncs outlast a timer"},
 	}
 }

@@ -1,6 +1,6 @@
 package mutations
 
-// electionMutations covers votes and terms (bugs 1 to 4, 13).
+// electionMutations covers votes and terms (bugs 1 to 4, 13, 134).
 func electionMutations() []Mutation {
 	return []Mutation{
 		{Bug: 1, Name: "vote-before-sync", What: "the response to a candidate is sent before the vote is durable",
@@ -58,5 +58,24 @@ func electionMutations() []Mutation {
 				Old: "return c.membersAt(c.log.commit).HasLeft(id, instance) && !c.members.HasInstance(id, instance)",
 				New: "return false"}},
 			Tests: []string{"./raft", "./internal/cluster/node"}},
+		{Bug: 134, Name: "election-outruns-syncs",
+			What: "the candidate's sync and the voter's must fit into one election timeout",
+			Edits: []Edit{
+				{File: "raft/election.go", In: "func (c *Core) isWritingVote(",
+					Old: "c.vote != 0 && !isDurable", New: "c.vote != 0 && !isDurable && c.term == 0"},
+				{File: "raft/election.go", In: "func (c *Core) preCampaign(",
+					Old: "votes := c.votes",
+					New: `if c.role == Candidate && c.durableHard.Term < c.term {
+		return nil
+	}
+	var votes map[uint64]bool`},
+				{File: "raft/election.go", In: "func (c *Core) isAwaitingVoteOf(",
+					Old: "c.votes == nil ||", New: "c.term > 0 || c.votes == nil ||"}},
+			Tests: []string{"./raft"}},
+		{Bug: 134, Name: "transfer-outruns-syncs",
+			What: "a leadership transfer is aborted while its target waits for a sync",
+			Edits: []Edit{{File: "raft/transfer.go", In: "func (c *Core) tickTransfer(",
+				Old: "+c.countTransfereeSyncs()*c.slowSyncTicks()", New: ""}},
+			Tests: []string{"./raft"}, SkipSim: "an ordinary election follows, so the cluster only recovers later"},
 	}
 }
