@@ -177,16 +177,16 @@ const retirePoll = 2 * time.Millisecond
 
 // Retire prepares a graceful shutdown. It transfers leadership to another voter, if there is one,
 // and then waits for the requests in flight to complete. Each of the two phases ends when ctx is
-// done or after four minimum election timeouts, whichever is first. The node keeps serving until
-// Close is called. Retire reports whether a quorum continues without this node. It must not be used
-// in manual mode.
+// done or after four minimum election timeouts, whichever is first. If this node's disk is slow,
+// the transfer also gets the time for its syncs. The node keeps serving until Close is called. Retire
+// reports whether a quorum continues without this node. It must not be used in manual mode.
 func (n *Node) Retire(ctx context.Context) (quorumRemains bool) {
 	n.Drain()
 	quorumRemains = n.hasQuorumWithoutSelf()
 	defer func() { n.owners.isLast.Store(!quorumRemains) }()
 	timeout := time.Duration(noLeaderTimeouts*2*n.opts.ElectionTicks) * n.opts.Heartbeat
 	if st := n.status.Load(); st.Role == raft.Leader && !st.Members.SoleVoter(st.ID) && n.Err() == nil {
-		limited, cancel := context.WithTimeout(ctx, timeout)
+		limited, cancel := context.WithTimeout(ctx, timeout+n.syncs.speed().estimateTransferTime())
 		defer cancel()
 		if err := n.Transfer(limited, 0); err != nil {
 			n.opts.Logger.Warn("failed to transfer leadership", "error", err)

@@ -108,7 +108,8 @@ func (g *slowDiskGuard) trackSlowness(st *raft.Status, own diskSpeed) (faster ui
 }
 
 func (g *slowDiskGuard) handOver(to uint64, reason string) {
-	if to == 0 || g.raft.ticks < g.nextTransferAt {
+	isTransferring := g.status.Load().Transferee != 0
+	if to == 0 || isTransferring || g.raft.ticks < g.nextTransferAt {
 		return
 	}
 	g.nextTransferAt = g.raft.ticks + uint64(2*g.opts.ElectionMaxTicks)

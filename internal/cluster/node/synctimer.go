@@ -37,6 +37,14 @@ type diskSpeed struct {
 	peak      time.Duration // the longest recent wait, including the current one
 }
 
+// estimateTransferTime returns how long a leadership transfer waits for disks like this one. The target
+// writes the entries that it lacks, perhaps after a sync in progress. Then it writes its vote, and then
+// the voters write theirs.
+func (s diskSpeed) estimateTransferTime() time.Duration {
+	const syncs = 4
+	return syncs * min(max(s.typical, s.peak), minStallTime)
+}
+
 func (s diskSpeed) append(b []byte) []byte {
 	b = wire.AppendBool(b, s.isStalled)
 	b = wire.AppendBool(b, s.isSuspect)
