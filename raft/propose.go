@@ -42,3 +42,19 @@ func (c *Core) Propose(cmds [][]byte) (Position, error) {
 	c.log.appendCommands(first, cmds)
 	return first, nil
 }
+
+// ProposeNoop appends an EntryNoop and returns its position. The acknowledgements show which members
+// can write their logs, which heartbeats do not. It may return a *NotLeaderError or ErrOverloaded.
+func (c *Core) ProposeNoop() (Position, error) {
+	switch {
+	case c.fault != nil:
+		return Position{}, c.fault
+	case c.role != Leader:
+		return Position{}, &NotLeaderError{Leader: c.leader}
+	case c.transferee != 0 || c.log.last() >= MaxIndex:
+		return Position{}, ErrOverloaded
+	}
+	at := Position{Index: c.log.last() + 1, Term: c.term}
+	c.log.append(Entry{Index: at.Index, Term: at.Term, Kind: EntryNoop})
+	return at, nil
+}

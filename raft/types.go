@@ -8,7 +8,8 @@ type EntryKind uint8
 const (
 	// EntryNormal contains a state machine command.
 	EntryNormal EntryKind = 1
-	// EntryNoop is the empty entry that a leader appends at the start of its term (Raft §8).
+	// EntryNoop is the empty entry that a leader appends at the start of its term (Raft §8), and
+	// in ProposeNoop.
 	EntryNoop EntryKind = 2
 	// EntryMembers contains a cluster configuration (Raft §6). The first leader starts its term
 	// with one.
