@@ -12,7 +12,8 @@
 //   - A member with a region is replaced only if another member of that region was reachable
 //     throughout, or a new directory claims its place.
 //   - The available voters are a majority before and after every change of the voters, whether
-//     requested or automatic (CheckQuorum).
+//     requested or automatic (CheckQuorum). A voter that cannot append is not available (Faults).
+//   - A Fault never causes a removal.
 //   - A member is replaced only if a live member holds the signing key.
 //   - A permanent learner is never promoted or removed automatically.
 //   - The feature level rises above 3 only on confirmation, or if no older binary has ever been a

@@ -25,20 +25,24 @@ type Policy struct {
 
 // Promoted returns the membership with one caught-up standby promoted. It returns the current
 // membership if there is no such member or no free slot.
-func (p Policy) Promoted(st *raft.Status) raft.Membership {
+func (p Policy) Promoted(st *raft.Status) raft.Membership { return p.PromotedExcept(st, nil) }
+
+// PromotedExcept is like Promoted, but passes over the standbys that have a fault.
+func (p Policy) PromotedExcept(st *raft.Status, faults Faults) raft.Membership {
 	if p.Voters > 0 && countVoters(st.Members) >= p.Voters {
 		return st.Members
 	}
-	if at := slices.IndexFunc(st.Members.Members, func(m raft.Member) bool { return p.isReadyStandby(st, m) }); at >= 0 {
+	isReady := func(m raft.Member) bool { return p.isReadyStandby(st, faults, m) }
+	if at := slices.IndexFunc(st.Members.Members, isReady); at >= 0 {
 		return WithRole(st.Members, at, raft.Voter)
 	}
 	return st.Members
 }
 
-// isReadyStandby reports whether a member is waiting for promotion, has caught up, and can open the
-// key store if any member can.
-func (p Policy) isReadyStandby(st *raft.Status, m raft.Member) bool {
-	return m.Role == raft.Joining && m.Instance != 0 && isCaughtUp(st, m.ID) &&
+// isReadyStandby reports whether a member is waiting for promotion, has caught up, can append, and can
+// open the key store if any member can.
+func (p Policy) isReadyStandby(st *raft.Status, faults Faults, m raft.Member) bool {
+	return m.Role == raft.Joining && m.Instance != 0 && isCaughtUp(st, m.ID) && !faults.has(m.ID) &&
 		(p.KeyStore == nil || p.KeyStore(m.ID) == Holds || p.KeyStore.IsLackedByAll(st.Members))
 }
 

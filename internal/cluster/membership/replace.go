@@ -21,6 +21,7 @@ type Evidence struct {
 	Alone    map[uint64]time.Duration // for silent members: how long their regions were reachable meanwhile
 	NeedsKey bool                     // the leader lacks the ledger's newest signing key
 	Holders  []uint64                 // members that recently reported holding it
+	Faults   Faults                   // can prevent a replacement, but never cause one
 }
 
 // Replaced returns the membership without one long-dead member, and that member's ID. If no member
@@ -111,11 +112,15 @@ func (p Policy) planReplacement(st *raft.Status, e Evidence, dead raft.Member, a
 		return st.Members, "no live member is known to open the key store; restart it, or correct the erasure settings of the others"
 	}
 	if dead.Role == raft.Voter && countVoters(next) < cmp.Or(p.Voters, minVoters) {
-		if at := p.findSuccessor(st, next, dead.Region); at >= 0 {
+		if at := p.findSuccessor(st, e.Faults, next, dead.Region); at >= 0 {
 			next = WithRole(next, at, raft.Voter)
 		} else if !awaited {
 			return st.Members, "no standby has caught up; join a new node"
 		}
+	}
+	causes := e.Faults.describeVoters(st.Members, next)
+	if causes != "" && e.Faults.CheckQuorum(st, next, AnyContact) != nil {
+		return st.Members, "too few voters can append to commit the change; " + causes
 	}
 	if st.Members.Tally(availableMembers(st, AnyContact)) != raft.VoteWon || CheckQuorum(st, next, AnyContact) != nil {
 		return st.Members, "too few voters are up to commit the change"
@@ -124,11 +129,12 @@ func (p Policy) planReplacement(st *raft.Status, e Evidence, dead raft.Member, a
 }
 
 // findSuccessor returns the index of a ready standby, preferably in region, or -1.
-func (p Policy) findSuccessor(st *raft.Status, members raft.Membership, region string) int {
-	if at := slices.IndexFunc(members.Members, func(m raft.Member) bool { return p.isReadyStandby(st, m) && m.Region == region }); at >= 0 {
+func (p Policy) findSuccessor(st *raft.Status, faults Faults, members raft.Membership, region string) int {
+	isReady := func(m raft.Member) bool { return p.isReadyStandby(st, faults, m) }
+	if at := slices.IndexFunc(members.Members, func(m raft.Member) bool { return isReady(m) && m.Region == region }); at >= 0 {
 		return at
 	}
-	return slices.IndexFunc(members.Members, func(m raft.Member) bool { return p.isReadyStandby(st, m) })
+	return slices.IndexFunc(members.Members, isReady)
 }
 
 // isPresent reports whether a member is the leader or responds to it.

@@ -33,6 +33,7 @@ type confChanger struct {
 	clock      *clusterClock
 	identity   *datadir.Dir
 	peers      *peerTracker
+	appends    *appendChecker
 	keyHolders *keyHolders
 	keyStore   *keystore.Maintainer
 	introducer *introducer
@@ -47,8 +48,9 @@ type confChanger struct {
 	// late duplicate must not be executed again, because another node may have the ID by then.
 	finished    []finishedChange
 	joinGuard   joinGuard
-	promoteAt   uint64 // the tick at which the leader next looks for members that have caught up
-	isNewLedger bool   // the log was unused at startup, and no older version takes part
+	probe       appendProbe // for the next automatic change
+	promoteAt   uint64      // the tick at which the leader next looks for members that have caught up
+	isNewLedger bool        // the log was unused at startup, and no older version takes part
 }
 
 // A finishedChange is the outcome of a change that another node requested.
@@ -343,7 +345,7 @@ const keyReportWait = 1500 * time.Millisecond
 // advanceMembership is advanceChange for a membership change, on the leader.
 func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finished bool, err error) {
 	target, err := c.Target(st)
-	vacated, replaced := cc.opts.MembershipPolicy.Vacated(st, cc.peers.evidence(), c.Change)
+	vacated, replaced := cc.opts.MembershipPolicy.Vacated(st, cc.peers.evidence(st), c.Change)
 	switch _, isMember := st.Members.Get(c.NodeID); {
 	case c.started && st.MembersPending:
 		return false, nil
@@ -378,8 +380,11 @@ func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finish
 		c.checkedAt, c.checkTerm = cc.raft.ticks, st.Term
 	}
 	waited := int(cc.raft.ticks - c.checkedAt)
-	if rejection := membership.CheckQuorum(st, target, waited, cc.peers.detector.Draining()...); rejection != nil {
-		if waited <= cc.opts.ElectionTicks {
+	faults := cc.appends.reportedFaults(st)
+	if rejection := faults.CheckQuorum(st, target, waited, cc.peers.detector.Draining()...); rejection != nil {
+		// On slow disks, the first acknowledgements of a term take longer than that.
+		mayBeSyncing := slices.ContainsFunc(st.Peers, isAwaitingFirstAppend) && uint64(waited) <= cc.appends.probeTicks()
+		if waited <= cc.opts.ElectionTicks || mayBeSyncing {
 			return false, nil
 		}
 		return true, rejection
@@ -402,9 +407,12 @@ func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finish
 			return true, rejection
 		}
 	}
+	if wait, rejection := cc.confirmAppends(&c.probe, st, target); wait || rejection != nil {
+		return rejection != nil, rejection
+	}
 	switch _, err := cc.raft.core.ProposeMembers(target); {
 	case err == nil:
-		c.tried, c.proposedTerm = true, st.Term
+		c.tried, c.proposedTerm, c.probe = true, st.Term, appendProbe{}
 		cc.logReplacement(replaced)
 		*st = cc.raft.core.Status()
 		cc.publisher.publish()

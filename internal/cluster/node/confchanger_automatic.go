@@ -30,19 +30,24 @@ func (cc *confChanger) proposeAutomatic() error {
 		target = cc.failover.NextMembers(&st)
 	}
 	var replaced uint64
+	faults := cc.appends.reportedFaults(&st)
 	if target.Equal(st.Members) && cc.promoteAt <= cc.raft.ticks {
 		cc.promoteAt = cc.raft.ticks + 1
-		if target = cc.opts.MembershipPolicy.Promoted(&st); target.Equal(st.Members) {
-			target, replaced = cc.opts.MembershipPolicy.Replaced(&st, cc.peers.evidence())
+		if target = cc.opts.MembershipPolicy.PromotedExcept(&st, faults); target.Equal(st.Members) {
+			target, replaced = cc.opts.MembershipPolicy.Replaced(&st, cc.peers.evidence(&st))
 		}
 	}
-	if target.Equal(st.Members) || membership.CheckQuorum(&st, target, membership.AnyContact, cc.peers.detector.Draining()...) != nil ||
+	if target.Equal(st.Members) || faults.CheckQuorum(&st, target, membership.AnyContact, cc.peers.detector.Draining()...) != nil ||
 		cc.failover.ApproveChange(&st, target) != nil {
+		return nil
+	}
+	if wait, rejection := cc.confirmAppends(&cc.probe, &st, target); wait || rejection != nil {
 		return nil
 	}
 	_, err := cc.raft.core.ProposeMembers(target)
 	switch {
 	case err == nil:
+		cc.probe = appendProbe{}
 		cc.logReplacement(replaced)
 		cc.publisher.publish()
 		return nil

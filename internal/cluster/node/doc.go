@@ -28,9 +28,9 @@
 //     leader's forwardReceiver. logWriter persists entries, and applier applies them.
 //   - Reads: readIndexer implements linearizable reads, and timeCloser makes those of a past time
 //     final. undecidedWrites guards local reads after a restart.
-//   - Membership: confChanger changes the configuration. introducer verifies the identity of
-//     members, peerTracker tracks their addresses and liveness, and leaderStatusExchange shares the
-//     leader's view with the followers.
+//   - Membership: confChanger changes the configuration, and appendChecker finds the members that
+//     it must not rely on. introducer verifies the identity of members, peerTracker tracks their
+//     addresses and liveness, and leaderStatusExchange shares the leader's view with the followers.
 //   - Segments: maintenanceProposer proposes seals and compactions, and rootAgreement collects a
 //     quorum for each Merkle root. manualMaintenance runs seals and compactions on request.
 //   - Disk: logCleaner trims the log. diskMonitor, memberDisks and descriptorMonitor track free

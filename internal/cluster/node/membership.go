@@ -105,6 +105,7 @@ type confChange struct {
 	read         *Pending // confirms an outcome that needs no log entry; nil until it is needed
 	// The tick and term at which this leader first checked the quorum for the change.
 	checkedAt, checkTerm uint64
+	probe                appendProbe
 	keyStoreSurvey       uint64 // the survey of the key store's holders that it waits for, or 0
 	objectedAt           uint64 // the tick at which the failover agent first withheld its approval, or 0
 }

@@ -27,6 +27,7 @@ type peerTracker struct {
 	net        *peerNetwork
 	identity   *datadir.Dir
 	keyHolders *keyHolders
+	appends    *appendChecker
 
 	// Owned by the raft loop.
 	current          []raft.Member // the list last passed to the network
@@ -93,12 +94,14 @@ func (t *peerTracker) handleReport(from uint64, payload []byte) error {
 	return nil
 }
 
-// evidence returns the failure detector's input for the automatic replacement of members.
-func (t *peerTracker) evidence() membership.Evidence {
+// evidence returns the input for the automatic replacement of members.
+func (t *peerTracker) evidence(st *raft.Status) membership.Evidence {
 	if t.opts.MembershipPolicy.ReplaceAfter == 0 || t.rebuilding.Load() {
 		return membership.Evidence{}
 	}
-	return t.detector.Evidence(t.ledger.Signing() != nil && !t.signer.HasNewestKey())
+	e := t.detector.Evidence(t.ledger.Signing() != nil && !t.signer.HasNewestKey())
+	e.Faults = t.appends.reportedFaults(st)
+	return e
 }
 
 // otherMembers returns the IDs of all members except self.

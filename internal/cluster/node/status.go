@@ -135,7 +135,7 @@ func (r *statusReporter) memberStatus(st *raft.Status, m raft.Member, own nodeap
 	}
 	out.Liveness, out.Version = r.detector.Liveness(m.ID, r.clock.reading().Wall)
 	if out.Liveness.State == nodeapi.Silent {
-		out.Detail = r.opts.MembershipPolicy.Obstacle(st, r.peers.evidence(), m)
+		out.Detail = r.opts.MembershipPolicy.Obstacle(st, r.peers.evidence(st), m)
 		if out.Detail != "" {
 			out.Code = condition.Other
 		}

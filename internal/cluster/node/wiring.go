@@ -116,14 +116,17 @@ func (n *Node) createComponents() {
 	n.keyHolders = &keyHolders{
 		opts: &n.opts, ledger: n.ledger, detector: &n.detector, signer: n.signer, net: n.net, identity: n.identity,
 	}
-	n.peers = &peerTracker{
-		opts: &n.opts, ledger: n.ledger, status: &n.status, rebuilding: &n.rebuilding,
-		detector: &n.detector, signer: n.signer, failover: n.failover, net: n.net,
-		identity: n.identity, keyHolders: n.keyHolders,
-	}
 	n.leaderStatus = &leaderStatusExchange{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, space: &n.space, detector: &n.detector,
 		net: n.net, raft: n.raft, memberDisks: n.memberDisks, auth: n.auth, syncs: &n.syncs,
+	}
+	appends := &appendChecker{
+		opts: &n.opts, syncs: &n.syncs, disk: n.disk, detector: &n.detector, leaderStatus: n.leaderStatus,
+	}
+	n.peers = &peerTracker{
+		opts: &n.opts, ledger: n.ledger, status: &n.status, rebuilding: &n.rebuilding,
+		detector: &n.detector, signer: n.signer, failover: n.failover, net: n.net,
+		identity: n.identity, keyHolders: n.keyHolders, appends: appends,
 	}
 	n.backfiller = &backfiller{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, metrics: n.metrics, submitter: n.submitter,
@@ -219,7 +222,7 @@ func (n *Node) newRaftLoop() *raftLoop {
 		applied: &n.applied, failover: n.failover, regions: n.regions, net: n.net, raft: n.raft,
 		clock: n.clock, identity: n.identity, peers: n.peers, introducer: l.introducer,
 		cleaner: n.cleaner, publisher: l.publisher, keyHolders: n.keyHolders, reads: n.reads,
-		keyStore: n.keyStore,
+		keyStore: n.keyStore, appends: n.peers.appends,
 	}
 	l.tierMessenger = &tierMessenger{
 		opts: &n.opts, status: &n.status, tier: n.tier, tierHost: n.tierHost, net: n.net,

@@ -1,6 +1,6 @@
 package mutations
 
-// membershipMutations covers membership changes and member identity (bugs 1, 10 to 13, 27).
+// membershipMutations covers membership changes and member identity (bugs 1, 10 to 13, 27, 117).
 func membershipMutations() []Mutation {
 	return []Mutation{
 		{Bug: 10, Name: "change-too-early",
@@ -138,6 +138,16 @@ func membershipMutations() []Mutation {
 		{Bug: 27, Name: "promoted-without-contact", What: "a joining node is promoted before it has ever responded",
 			Edits: []Edit{{File: "internal/cluster/membership/change.go", In: "func isResponsive(",
 				Old: " && p.Match > 0", New: ""}},
+			Tests: []string{"./internal/cluster/node"}, SkipSim: rareTiming},
+		{Bug: 117, Name: "quorum-counts-stalled-voter",
+			What: "the quorum check of a membership change counts voters whose disks are frozen or full",
+			Edits: []Edit{{File: "internal/cluster/membership/faults.go", In: "func (f Faults) describeVoters(",
+				Old: "if f.has(m.ID) &&", New: "if m.ID == 0 &&"}},
+			Tests: []string{"./internal/cluster/node"}},
+		{Bug: 117, Name: "quorum-trusts-idle-disk",
+			What: "a membership change relies on a frozen voter that has not reported a stall yet",
+			Edits: []Edit{{File: "internal/cluster/node/appendcheck.go", In: "func (a *appendChecker) probedFaults(",
+				Old: "index > probe.durable[id]", New: "index >= probe.durable[id]"}},
 			Tests: []string{"./internal/cluster/node"}, SkipSim: rareTiming},
 	}
 }
