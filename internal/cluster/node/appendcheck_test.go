@@ -104,6 +104,14 @@ func TestPromotionOfALearnerThatCannotAppend(t *testing.T) {
 	}
 }
 
+func TestTransferToAFrozenVoter(t *testing.T) {
+	c, leader := newLedCluster(t, 3, membership.Policy{})
+	c.freezeDisk(3)
+	c.mustWrite(leader, "key", "value")
+	c.tick(100)
+	c.expectRejection(membership.Transfer, 3, 3, "its disk has stalled")
+}
+
 // TestRemovalOfOneOfTwoVoters checks that a full voter may help to commit its own removal.
 func TestRemovalOfOneOfTwoVoters(t *testing.T) {
 	c, _ := newLedCluster(t, 2, membership.Policy{})

@@ -309,6 +309,10 @@ func (cc *confChanger) advanceTransfer(c *confChange, st *raft.Status) (finished
 	case c.NodeID != 0 && !st.Members.IsVoter(c.NodeID):
 		return cc.confirmOutcome(c, st, &nodeapi.ChangeError{Problem: nodeapi.Conflict,
 			Reason: fmt.Sprintf("node %d is a %s and cannot be the leader", c.NodeID, m.Role)})
+	case cc.appends.reportedFaults(st)[c.NodeID].Cause == causeStalled:
+		// The core would pause writes for seconds, in case the disk is merely slow.
+		return cc.confirmOutcome(c, st, &nodeapi.ChangeError{Problem: nodeapi.Conflict,
+			Reason: fmt.Sprintf("node %d cannot append: %s; transfer leadership to another voter", c.NodeID, causeStalled)})
 	}
 	switch err := cc.raft.core.Transfer(cmp.Or(c.NodeID, cc.regions.Successor(st))); {
 	case err == nil:
