@@ -95,9 +95,11 @@ func (a *applier) resetTo(state *manifest.State, active *memtable.Table, window 
 	a.indexes = indexState{table: a.l.Indexes(), fences: fencePlan{start: a.next}}
 	a.erasures = recentErasures{since: a.l.Erasure().Revision}
 	a.l.lastTime.Store(a.lastTime)
+	a.l.replay.startSeal()
 }
 
 func (a *applier) applyBatch(commands []Committed, results []Result) ([]Result, error) {
+	defer a.l.replay.saveIfDue()
 	// receipts point into results, so it must not be reallocated
 	results = slices.Grow(results, len(commands))
 	applied := a.l.applied.Load()

@@ -186,6 +186,7 @@ func (a *applier) applySeal(first, index, term uint64) {
 			t.ReleaseExpiredKeys(a.lastTime)
 		}
 	})
+	a.l.replay.startSeal()
 	a.l.flusher.wake()
 }
 

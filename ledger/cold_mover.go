@@ -14,7 +14,8 @@ import (
 // of which is durable before the next starts:
 //
 //  1. The log records the object.
-//  2. The local manifest lists the object.
+//  2. The lookups that a replay would make in the segment are saved (see replayLookups), and then
+//     the local manifest lists the object.
 //  3. The metadata tail is stored locally and verified against the root.
 //  4. Reads switch to the object.
 //  5. The file is removed after its last reader finishes.
@@ -85,6 +86,9 @@ func (l *Ledger) ListPublishedObjects(published *manifest.State) error {
 	if err != nil || state == v.state {
 		return err
 	}
+	if err := l.replay.saveThrough(state.TreeSize); err != nil {
+		return fmt.Errorf("list the published objects: %w", err)
+	}
 	if err := l.dir.writeManifest(state); err != nil {
 		return fmt.Errorf("list the published objects: write the manifest: %w", err)
 	}
@@ -105,7 +109,15 @@ func (m *mover) beginMove(id string) (done func()) {
 
 func (m *mover) evictSegment(ctx context.Context, id string) error {
 	defer m.beginMove(id)()
-	g, t, err := m.listObject(id, manifest.Object{})
+	g, t, err := m.tableOf(id)
+	if err != nil || t.isCold() {
+		return err
+	}
+	// Once the object is listed, a restarted member may evict the segment before it has replayed its log.
+	if err := m.l.replay.saveThrough(g.LastSeq); err != nil {
+		return fmt.Errorf("evict segment %s: %w", id, err)
+	}
+	g, t, err = m.listObject(id, manifest.Object{})
 	if err != nil || t.isCold() {
 		return err
 	}

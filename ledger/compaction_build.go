@@ -284,6 +284,9 @@ func (c *compactor) adoptObject(r manifest.Recorded, inputs []*table) error {
 	id := tlog.SegmentID(r.FirstSeq, r.LastSeq)
 	g := manifest.Segment{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq, Entries: r.LastSeq - r.FirstSeq + 1, Root: r.Root,
 		Object: r.Object}
+	if err := c.l.replay.saveThrough(r.LastSeq); err != nil {
+		return err
+	}
 	// The disk may have no space for the whole tail of an output whose inputs all had thin ones.
 	isThin := !slices.ContainsFunc(inputs, func(t *table) bool { return t.thin == nil })
 	plan := tailPlan{state: c.l.peekView().state, isThin: map[uint64]bool{g.FirstSeq: isThin}}

@@ -54,6 +54,8 @@
 //   - Check looks up the keys in a write's preconditions before the write is proposed, and the
 //     command carries the results. Apply examines only newer entries. In the rare case that this
 //     needs an evicted segment, Apply waits for the object store.
+//   - A replay of commands that this member has applied needs no object store. What they found in sealed
+//     entries is durable before those entries are evicted (see write_replay.go).
 //   - An idempotency key is stored with its write's entries until it expires (see write_idempotency.go).
 //     A segment omits only keys that have expired by the time of its last entry.
 //   - A lookup skips a segment only on the word of a verified page that was derived from a segment
@@ -98,7 +100,8 @@
 //
 //  1. compactor.stepMu or mover.mu: serializes compaction steps or moves. Then
 //     compactor.removeMu: serializes the removal of files
-//  2. Ledger.manifestMu: guards the manifest on disk and the contents of the segments directory
+//  2. Ledger.manifestMu: guards the manifest on disk and the contents of the segments directory.
+//     Then replayLookups.fileMu: serializes the files of saved lookups
 //  3. views.swapMu: guards replacement of the current view
 //  4. progress.mu: guards the built, recorded and installed state of segments, or holds.mu
 //  5. fileRefs.mu: guards the file reference counts

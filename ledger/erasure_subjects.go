@@ -35,7 +35,7 @@ func (l *Ledger) FindSubjects(ctx context.Context, keys [][]byte, size uint64) (
 	find := func(i int) error {
 		from, err := v.firstEncrypted(keys[i])
 		if err = cmp.Or(err, ctx.Err()); err == nil && from < size {
-			found[i], err = v.findSubject(keys[i], from, size-1)
+			found[i], err = v.findSubject((*view).newestTypedVersion, keys[i], from, size-1)
 		}
 		return err
 	}
@@ -64,10 +64,13 @@ func (v *view) firstEncrypted(key []byte) (seq uint64, _ error) {
 	return v.tables[len(v.tables)-1].last + 1, nil
 }
 
+// A versionSearch returns the newest version of key in v with from <= seq <= maxSeq.
+type versionSearch func(v *view, key []byte, from, maxSeq uint64) (typedVersion, error)
+
 // findSubject returns the subject of key according to its versions with from <= seq <= maxSeq.
-func (v *view) findSubject(key []byte, from, maxSeq uint64) (s KeySubject, _ error) {
+func (v *view) findSubject(search versionSearch, key []byte, from, maxSeq uint64) (s KeySubject, _ error) {
 	for {
-		x, err := v.newestTypedVersion(key, from, maxSeq)
+		x, err := search(v, key, from, maxSeq)
 		if !s.Newest.Exists {
 			s.Newest = x.Lookup
 		}
@@ -121,7 +124,7 @@ func (a *applier) hasOtherSubjects(w *Command) (bool, error) {
 		if !op.IsPut() || matched[string(op.Key)] {
 			continue
 		}
-		s, err := v.findSubject(op.Key, w.Guard.Size, ^uint64(0))
+		s, err := v.findSubject(a.l.replay.newestVersion, op.Key, w.Guard.Size, ^uint64(0))
 		if err != nil || (s.hasPut && s.Key.Subject != encryptionKeyOf(op.ContentType).Subject) {
 			return err == nil, err
 		}

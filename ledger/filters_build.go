@@ -199,6 +199,9 @@ func (s *keyFilters) syncFiles() (missing []*table, v *view, err error) {
 	}
 	unused := make(map[string]bool, len(names))
 	for _, name := range names {
+		if v.isNeededForReplay(name) {
+			continue
+		}
 		// Before the first build, a temporary file is left from a crash.
 		if !strings.HasSuffix(name, temporarySuffix) || s.temporaries.Load() == 0 {
 			unused[path.Join(s.l.dir.filterDir(), name)] = true

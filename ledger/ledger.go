@@ -52,6 +52,7 @@ type Ledger struct {
 	prover    prover
 	captures  captures
 	holds     holds
+	replay    replayLookups
 	filters   *keyFilters
 	extracts  *extracts
 	recorded  recentStatements
@@ -106,7 +107,7 @@ func newLedger(opts Options) *Ledger {
 	l.closing, l.interrupt = context.WithCancel(context.Background())
 	l.erasure.Store(new(erasure.State))
 	l.progress.changed = make(chan struct{})
-	l.applier.l, l.mover.l = l, l
+	l.applier.l, l.mover.l, l.replay.l = l, l, l
 	l.planner.opts = &l.opts
 	l.planner.space.Store(math.MaxInt64)
 	l.flusher = flusher{l: l, worker: newFlusher(l)}

@@ -33,7 +33,8 @@ func (a *applier) checkPreconditions(w *Command, found Lookups) (outcome, err er
 		var newest typedVersion
 		var balance command.Balance
 		if op.DependsOnKey() {
-			if newest, err = v.newestTypedVersion(op.Key, found.Size, ^uint64(0)); err != nil {
+			newest, err = a.l.replay.newestVersion(v, op.Key, found.Size, ^uint64(0))
+			if err != nil {
 				return nil, err
 			}
 			if op.ReadsBalance() {
@@ -72,9 +73,9 @@ func evaluateOp(op *WriteOp, i int, newest Lookup) error {
 // checkPreconditionsWithRetry evaluates the checks and then calls checkPreconditions, retrying
 // while the object store is unavailable.
 //
-// The store is needed in only two cases. First, a segment that was sealed after the lookups may
-// already be evicted, as during log replay or after a snapshot. Second, the command may come from
-// an older version that does not include lookups.
+// The store is needed in only two cases, and only the first time that this member applies the command
+// (see replayLookups). First, a segment that was sealed after the lookups may already be evicted, as
+// after a snapshot. Second, the command may come from an older version that does not include lookups.
 func (a *applier) checkPreconditionsWithRetry(w *Command, found Lookups) (outcome, err error) {
 	if found.Size > a.next {
 		found = Lookups{} // lookups cannot cover entries that were never committed

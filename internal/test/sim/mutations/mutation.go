@@ -87,6 +87,7 @@ func All() []Mutation {
 		proofMutations(),
 		lookupMutations(),
 		thinTailMutations(),
+		replayMutations(),
 		segmentMutations(),
 		objectStoreMutations(),
 		restartMutations(),
