@@ -84,33 +84,16 @@ func (s *segments) isFetching(name string) bool {
 	return ok && len(id) > 17 && s.files.isPinned(id[:len(id)-17])
 }
 
-// fetchChunk appends the next n bytes of an object to its incoming file.
+// fetchChunk appends the next n bytes of an object to its incoming file. After a failure of the store,
+// the file keeps the bytes that have arrived, unless the object is corrupt.
 func (s *segments) fetchChunk(ctx context.Context, g manifest.Segment, f *incomingFile, n uint64) error {
-	ctx, cancel := s.coldContext(ctx)
-	defer cancel()
-	cold := func(err error) error {
-		return &ColdError{Segment: infoOf(g).ID, Object: g.Object.Name, Err: err}
+	err := s.copyRange(ctx, g, segfile.Handle{Offset: f.offset, Length: n}, func(p []byte) (int, error) {
+		return len(p), f.append(p)
+	})
+	if cold, ok := errors.AsType[*ColdError](err); ok && vfs.IsCorrupt(err) {
+		cold.Err = errors.Join(cold.Err, f.discard())
 	}
-	r, err := s.opts.Cold.Fetch(ctx, g.Object, f.offset, n)
-	if err != nil {
-		if errors.As(err, new(*vfs.CorruptError)) {
-			err = errors.Join(err, f.discard())
-		}
-		return cold(err)
-	}
-	defer r.Close()
-	buf := make([]byte, min(n, flushBufferBytes))
-	for n > 0 {
-		chunk := buf[:min(n, flushBufferBytes)]
-		if _, err := io.ReadFull(r, chunk); err != nil {
-			return cold(err)
-		}
-		if err := f.append(chunk); err != nil {
-			return err
-		}
-		n -= uint64(len(chunk))
-	}
-	return nil
+	return err
 }
 
 // fetchMeta downloads the metadata tail of a segment's object, verifies it against the root, and
@@ -118,9 +101,8 @@ func (s *segments) fetchChunk(ctx context.Context, g manifest.Segment, f *incomi
 // the tail and the object.
 func (s *segments) fetchMeta(ctx context.Context, name string, g manifest.Segment) (*table, error) {
 	return s.storeTail(ctx, name, g, func(ctx context.Context, f vfs.File) error {
-		ctx, cancel := s.coldContext(ctx)
-		defer cancel()
-		return s.copyObject(ctx, g, g.Object.MetaOffset, (&vfs.Appender{File: f}).Write)
+		tail := segfile.Handle{Offset: g.Object.MetaOffset, Length: g.Object.Bytes - g.Object.MetaOffset}
+		return s.copyTailRange(ctx, g, tail, (&vfs.Appender{File: f}).Write)
 	})
 }
 
@@ -194,29 +176,4 @@ func (s *segments) asObjectCorruption(err error, name string, g manifest.Segment
 // copyObject passes a segment's object, starting at off, to write in chunks.
 func (s *segments) copyObject(ctx context.Context, g manifest.Segment, off uint64, write func([]byte) (int, error)) error {
 	return s.copyRange(ctx, g, segfile.Handle{Offset: off, Length: g.Object.Bytes - off}, write)
-}
-
-// copyRange passes a range of a segment's object to write in chunks.
-func (s *segments) copyRange(ctx context.Context, g manifest.Segment, h segfile.Handle, write func([]byte) (int, error)) error {
-	failed := func(err error) error {
-		return &ColdError{Segment: infoOf(g).ID, Object: g.Object.Name, Err: err}
-	}
-	left := h.Length
-	r, err := s.opts.Cold.Fetch(ctx, g.Object, h.Offset, left)
-	if err != nil {
-		return failed(err)
-	}
-	defer r.Close()
-	buf := make([]byte, min(left, flushBufferBytes))
-	for left > 0 {
-		n, err := io.ReadFull(r, buf[:min(left, flushBufferBytes)])
-		if err != nil {
-			return failed(err)
-		}
-		if _, err := write(buf[:n]); err != nil {
-			return err
-		}
-		left -= uint64(n)
-	}
-	return nil
 }

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -15,6 +16,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -205,22 +207,19 @@ func (b *proofBlocks) store(ctx context.Context) error {
 	if !b.isMissing() {
 		return nil
 	}
-	if s.filters.spareBytes() < b.size {
-		return fmt.Errorf("the disk cannot spare %d bytes", b.size)
+	if err := s.filters.checkSpare(b.size, "proof blocks"); err != nil {
+		return err
 	}
-	ctx, cancel := s.coldContext(ctx)
-	defer cancel()
-	data, at := make([]byte, b.size), uint64(0)
+	g := manifest.Segment{FirstSeq: b.t.first, LastSeq: b.t.last, Object: b.t.object}
+	data := bytes.NewBuffer(make([]byte, 0, b.size))
 	for _, h := range b.extents {
-		r, err := s.opts.Cold.Fetch(ctx, b.t.object, h.Offset, h.Length)
-		if err == nil {
-			_, err = io.ReadFull(r, data[at:at+h.Length])
-			r.Close()
-		}
-		at += h.Length
-		if err != nil {
+		if err := s.copyRange(ctx, g, h, data.Write); err != nil {
 			return err
 		}
+	}
+	// Writes may have taken the space during a slow download.
+	if err := s.filters.checkSpare(b.size, "proof blocks"); err != nil {
+		return err
 	}
 	s.filters.filesMu.Lock()
 	defer s.filters.filesMu.Unlock()
@@ -229,7 +228,7 @@ func (b *proofBlocks) store(ctx context.Context) error {
 	}
 	err := s.opts.FS.MkdirAll(s.dir.filterDir())
 	if err == nil {
-		err = vfs.WriteFileAtomic(s.opts.FS, s.dir.filterDir(), path.Base(b.name), data)
+		err = vfs.WriteFileAtomic(s.opts.FS, s.dir.filterDir(), path.Base(b.name), data.Bytes())
 	}
 	b.isStored.Store(err == nil)
 	return err

@@ -287,10 +287,7 @@ func (c *compactor) adoptObject(r manifest.Recorded, inputs []*table) error {
 	if err := c.l.replay.saveThrough(r.LastSeq); err != nil {
 		return err
 	}
-	// The disk may have no space for the whole tail of an output whose inputs all had thin ones.
-	isThin := !slices.ContainsFunc(inputs, func(t *table) bool { return t.thin == nil })
-	plan := tailPlan{state: c.l.peekView().state, isThin: map[uint64]bool{g.FirstSeq: isThin}}
-	t, err := c.l.segments.fetchPlanned(context.Background(), c.l.dir.metaFile(id), g, plan)
+	t, err := c.l.segments.fetchPlanned(context.Background(), c.l.dir.metaFile(id), g, c.planAdoptedTail(g, inputs))
 	if err != nil {
 		return err
 	}
@@ -304,4 +301,18 @@ func (c *compactor) adoptObject(r manifest.Recorded, inputs []*table) error {
 	c.addCompaction(&builtCompaction{span: span, table: t, info: t.Info()})
 	c.l.opts.Logger.Info("compacted segment adopted from the object store", "segment", id, "object", r.Object.Name)
 	return nil
+}
+
+// planAdoptedTail chooses between a whole and a thin tail for g, the compaction of inputs.
+func (c *compactor) planAdoptedTail(g manifest.Segment, inputs []*table) tailPlan {
+	state := c.l.peekView().state
+	// The disk may have no space for the whole tail of an output whose inputs all had thin ones.
+	isThin := !slices.ContainsFunc(inputs, func(t *table) bool { return t.thin == nil })
+	usage, _ := c.l.DiskUsage() // A disk that cannot be measured sets no limit.
+	if !isThin && g.Object.Bytes-g.Object.MetaOffset > usage.SpareBytes {
+		// Writes would be rejected until the inputs are removed.
+		g.LastTime = inputs[len(inputs)-1].Info().LastTime
+		isThin = c.l.segments.newThinning(state, usage.policy).allows(&g)
+	}
+	return tailPlan{state: state, isThin: map[uint64]bool{g.FirstSeq: isThin}}
 }

@@ -142,6 +142,7 @@ func (s *keyFilters) nextTable() (next *table, isWaiting bool, err error) {
 		return nil, false, err
 	}
 	defer v.release()
+	s.index.dropExcessLists()
 	maps.DeleteFunc(s.retries, func(d tlog.Descriptor, _ filterRetry) bool { return !v.hasSegment(d) })
 	spareBytes := sync.OnceValue(s.spareBytes)
 	for _, t := range missing {
@@ -152,6 +153,8 @@ func (s *keyFilters) nextTable() (next *table, isWaiting bool, err error) {
 		case t.isCold() && needsScan && !s.canScanEvicted():
 		case spareBytes() < keyfilter.FileBytes(t.Info().Entries) || s.l.opts.Now().Before(s.retries[segment].at):
 			isWaiting = true
+		case t.isCold() && !s.canScanEvicted() && spareBytes() < s.filterFromListBytes(t):
+			isWaiting = true // for the space of its list
 		case next == nil || next.isCold() || !t.isCold():
 			next = t
 		}

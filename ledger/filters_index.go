@@ -28,6 +28,7 @@ type keyIndex struct {
 	listRetries map[tlog.Descriptor]filterRetry
 	retry       filterRetry // after a failed update
 	updatedAt   time.Time
+	lacksSpace  bool // for any update; it has been reported
 }
 
 // An indexShard is an open file of the key index.

@@ -39,7 +39,8 @@ func (t *table) isOld() bool {
 	return (t.isCold() || isFull) && t.needsFilter()
 }
 
-// step obtains one list or makes one update, if one is due. isWaiting reports that time may make one due.
+// step works on the update that is due, if any. It obtains at most one list, and makes the update once it
+// has all. isWaiting reports that time or free space may make one due.
 func (x *keyIndex) step() (worked, isWaiting bool, err error) {
 	l := x.owner.l
 	if !l.opts.usesKeyIndex() {
@@ -49,9 +50,15 @@ func (x *keyIndex) step() (worked, isWaiting bool, err error) {
 	if len(batch) == 0 {
 		return false, isWaiting, nil
 	}
-	for _, in := range batch {
-		if !x.hasList[in.segment] {
-			return true, false, x.prepareList(in.segment)
+	for i, in := range batch {
+		if x.hasList[in.segment] {
+			continue
+		}
+		// The update follows its last list immediately, because the next step would delete a list that
+		// exceeds the budget.
+		isStored, err := x.prepareList(in.segment)
+		if !isStored || i < len(batch)-1 {
+			return true, false, err
 		}
 	}
 	err = x.update(batch)
@@ -72,7 +79,7 @@ func (x *keyIndex) nextBatch() (batch []indexInput, isWaiting bool) {
 	maps.DeleteFunc(x.listRetries, func(d tlog.Descriptor, _ filterRetry) bool { return !v.hasSegment(d) })
 	var withoutList []indexInput
 	var oldSegments int
-	var indexedKeys, newKeys uint64
+	var indexedKeys uint64
 	for _, t := range v.tables[:min(len(v.tables), keyindex.MaxSegments)] {
 		if !t.isOld() {
 			continue
@@ -83,12 +90,10 @@ func (x *keyIndex) nextBatch() (batch []indexInput, isWaiting bool) {
 			indexedKeys += in.keys
 		case x.hasList[in.segment]:
 			batch = append(batch, in)
-			newKeys += in.keys
 		case now.Before(x.listRetries[in.segment].at):
 			isWaiting = true
 		default:
 			withoutList = append(withoutList, in)
-			newKeys += in.keys
 		}
 	}
 	batch = append(batch, withoutList...)
@@ -98,8 +103,19 @@ func (x *keyIndex) nextBatch() (batch []indexInput, isWaiting bool) {
 	if now.Before(x.retry.at) {
 		return nil, true
 	}
+	batch, isFull := x.fitBatch(v, batch)
+	if len(batch) == 0 {
+		return nil, true
+	}
 	if opts.thresholds.IsReached("ledger.maxIndexBatch", len(batch), maxIndexBatch) {
 		return batch[:opts.thresholds.Value("ledger.maxIndexBatch", maxIndexBatch)], false
+	}
+	if isFull {
+		return batch, false
+	}
+	var newKeys uint64
+	for _, in := range batch {
+		newKeys += in.keys
 	}
 	if newKeys < indexedKeys/indexGrowthParts {
 		return nil, isWaiting
@@ -112,28 +128,29 @@ func (x *keyIndex) nextBatch() (batch []indexInput, isWaiting bool) {
 }
 
 // prepareList stores the list of a segment. After a failure, updates omit the segment for a while.
-func (x *keyIndex) prepareList(segment tlog.Descriptor) error {
+func (x *keyIndex) prepareList(segment tlog.Descriptor) (isStored bool, _ error) {
 	l := x.owner.l
 	t, err := l.acquireSegment(segment)
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer t.release()
 	list, err := x.owner.obtainList(l.closing, t, x.owner.paceOf(t), false)
 	if err == nil {
-		return list.file.Close()
+		err := list.file.Close()
+		return err == nil, err
 	}
 	if l.closing.Err() != nil || !l.isCurrent(t) {
-		return nil
+		return false, nil
 	}
 	retry := x.listRetries[segment].next(l.opts.Now())
 	x.listRetries[segment] = retry
 	if errors.Is(err, errListMissing) {
-		return nil // The leader scans the segment for all members.
+		return false, nil // The leader scans the segment for all members.
 	}
 	x.reportFailure("cannot get the digest list of a segment; lookups ask its filter instead",
 		"segment", segment.ID(), "error", err, "retry_in", retry.pause)
-	return err
+	return false, err
 }
 
 // update adds segments to the shards that lack them, and removes the segments that no longer exist.

@@ -47,6 +47,10 @@ type agedLedger struct {
 }
 
 func newAgedLedger(t *testing.T, segments int, history string) *agedLedger {
+	return newAgedLedgerWithKeys(t, segments, agedKeys, history)
+}
+
+func newAgedLedgerWithKeys(t *testing.T, segments, keys int, history string) *agedLedger {
 	a := &agedLedger{t: t, c: &cluster{t: t}, store: listStore{newMemStore(), map[tlog.Descriptor][]byte{}}, level: levelKeyIndex}
 	a.replica = newReplica(t, func(o *Options) {
 		o.Cold, o.BlockBytes, o.ResidentBytes, o.BlockCacheBytes, o.SealBytes = a.store, 0, 1, -1, 1<<20
@@ -56,7 +60,7 @@ func newAgedLedger(t *testing.T, segments int, history string) *agedLedger {
 	})
 	for segment := range segments {
 		var cmd Command
-		for i := range agedKeys {
+		for i := range keys {
 			cmd.Ops = append(cmd.Ops, op(fmt.Sprintf("%02d/%s%d", i, history, segment)))
 			a.keys = append(a.keys, cmd.Ops[i].Key)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/keyfilter"
 	"github.com/scribe-ledger/scribe/internal/storage/keyindex"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -97,8 +98,8 @@ func (s *keyFilters) obtainList(ctx context.Context, t *table, pace filterPace, 
 	if !errors.Is(err, fs.ErrNotExist) {
 		_ = s.l.opts.FS.Remove(name) // on failure, the new list replaces it
 	}
-	if size := keyindex.ListBytes(t.Keys()); s.spareBytes() < size {
-		return digestList{}, fmt.Errorf("the disk cannot spare %d bytes for a digest list: %w", size, vfs.ErrReserved)
+	if err := s.checkSpare(keyindex.ListBytes(t.Keys()), "a digest list"); err != nil {
+		return digestList{}, err
 	}
 
 	store, hasLists := s.l.opts.Cold.(DigestListStore)
@@ -122,24 +123,22 @@ func (s *keyFilters) obtainList(ctx context.Context, t *table, pace filterPace, 
 }
 
 func (s *keyFilters) downloadList(ctx context.Context, store DigestListStore, t *table, out io.Writer) error {
-	fetch := func(off, n uint64) error {
-		ctx, cancel := t.owner.coldContext(ctx)
-		defer cancel()
-		r, err := store.FetchDigestList(ctx, descriptorOf(t.Info()), off, n)
-		if errors.Is(err, fs.ErrNotExist) {
-			return errListMissing
-		}
-		if err != nil {
-			return err
-		}
-		defer r.Close()
-		_, err = io.CopyN(out, r, int64(n))
-		return err
-	}
 	size := keyindex.ListBytes(t.Keys())
+	d := download{
+		fetch: func(ctx context.Context, off, n uint64) (io.ReadCloser, error) {
+			return store.FetchDigestList(ctx, descriptorOf(t.Info()), off, n)
+		},
+		write: s.yieldToWrites(out, size),
+		wrap: func(err error) error {
+			if errors.Is(err, fs.ErrNotExist) {
+				return errListMissing
+			}
+			return err
+		},
+	}
 	width := uint64(s.l.opts.thresholds.Value("ledger.listFetchBytes", listFetchBytes))
 	for off := uint64(0); off < size; off += width {
-		if err := fetch(off, min(size-off, width)); err != nil {
+		if err := t.owner.runDownload(ctx, d, segfile.Handle{Offset: off, Length: min(size-off, width)}); err != nil {
 			return err
 		}
 	}
@@ -221,7 +220,8 @@ func (s *keyFilters) canBuildFromList(t *table) bool {
 
 // buildMissing builds t's filter from the cheapest source.
 func (s *keyFilters) buildMissing(t *table) error {
-	if !s.canBuildFromList(t) {
+	lacksListSpace := s.canScanEvicted() && t.isCold() && s.spareBytes() < s.filterFromListBytes(t)
+	if !s.canBuildFromList(t) || lacksListSpace {
 		return s.build(t, s.scanOf(s.l.closing, t, s.paceOf(t)))
 	}
 	list, err := s.obtainList(s.l.closing, t, s.paceOf(t), s.canScanEvicted())

@@ -74,8 +74,8 @@ type Options struct {
 
 	// Cold is the object store. If it is nil, every segment must have a local file.
 	Cold Cold
-	// ColdTimeout limits the time to download a segment's metadata tail, or one chunk for
-	// Staging.FetchObject or ReadEvicted. The default is 2 minutes.
+	// ColdTimeout ends a download from Cold that has received nothing for this long. It also limits
+	// the time of one call to ReadEvicted. The default is 2 minutes.
 	ColdTimeout time.Duration
 	// RecentAge is the age, by entry times, below which a segment keeps its whole metadata tail on a
 	// crowded disk (see DiskPolicy.CanThin). Proofs from checkpoints of that age need no store.

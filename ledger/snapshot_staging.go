@@ -50,7 +50,8 @@ type Staging struct {
 	read  atomic.Uint64 // bytes read by Examine to verify whole files
 	ready *derivedState
 
-	encoded []byte // the encoded manifest of ready
+	encoded []byte        // the encoded manifest of ready
+	claimed atomic.Uint64 // by claimSpaceForFile
 }
 
 // A stagedPart is one segment of the snapshot.

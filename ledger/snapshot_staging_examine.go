@@ -3,6 +3,7 @@ package ledger
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"path"
 	"slices"
@@ -12,8 +13,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// maxTailBatchBytes limits the metadata tails that are downloaded concurrently. They share the
-// bandwidth, and each must arrive within Options.ColdTimeout.
+// maxTailBatchBytes limits the metadata tails that are downloaded concurrently. Each must
+// get enough of the bandwidth to make progress within Options.ColdTimeout.
 const maxTailBatchBytes = 64 << 20
 
 // Examine looks for a local copy of the next segment and reports whether all segments have been
@@ -110,7 +111,8 @@ func (s *Staging) canAdopt(p *stagedPart) bool {
 }
 
 // adoptPart opens a part from its object, using a local metadata tail or downloading one. If the
-// store cannot supply the tail, the segment's file is fetched from a member instead.
+// store cannot supply the tail, the segment's file is fetched from a member instead, provided that
+// the disk has space for it or the object is corrupt.
 func (s *Staging) adoptPart(p *stagedPart, id string) (done bool, err error) {
 	if s.l.opts.Cold == nil {
 		return false, nil
@@ -132,6 +134,9 @@ func (s *Staging) adoptPart(p *stagedPart, id string) (done bool, err error) {
 	if p.table == nil {
 		t, err := s.l.segments.fetchPlanned(context.Background(), s.l.dir.incomingMeta(id), p.want, s.tails)
 		if cold := (*ColdError)(nil); errors.As(err, &cold) {
+			if !vfs.IsCorrupt(err) && !s.claimSpaceForFile(p) {
+				return false, fmt.Errorf("the disk cannot spare the space for a segment file in place of its metadata tail: %w", err)
+			}
 			s.l.opts.Logger.Warn("failed to fetch metadata tail from the object store; fetching the segment file instead", "error",
 				err)
 			return false, nil
@@ -146,6 +151,25 @@ func (s *Staging) adoptPart(p *stagedPart, id string) (done bool, err error) {
 		p.table, p.incoming = nil, false
 	}
 	return true, err
+}
+
+// claimSpaceForFile reports whether a disk with a watermark can spare the space for a part's file, beside
+// the files of earlier claims. Otherwise a short outage of the store would make a new member download a
+// ledger that is far larger than its disk.
+func (s *Staging) claimSpaceForFile(p *stagedPart) bool {
+	usage, err := s.l.DiskUsage()
+	if err != nil || usage.HeadroomBytes == 0 {
+		return true
+	}
+	need := p.want.Bytes
+	if partial, err := s.l.opts.FS.Stat(s.l.dir.incomingPart(partOf(p.want))); err == nil {
+		need = subClamped(need, uint64(partial.Size))
+	}
+	if s.claimed.Add(need) > usage.SpareBytes {
+		s.claimed.Add(-need)
+		return false
+	}
+	return true
 }
 
 // acquireMatching returns a new reference to the open table for want, or nil if the current state

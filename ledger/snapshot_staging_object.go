@@ -54,7 +54,7 @@ func (s *Staging) isObjectSuspect(p *stagedPart) bool {
 // FetchObject downloads up to n more bytes of a missing part's object. done reports that the object
 // is complete and matches the root. A *ColdError means that the store read failed. If it wraps a
 // *vfs.CorruptError, the object is invalid and the download is discarded. Other errors come from
-// the local disk.
+// the local disk. With an error, got counts the bytes that were kept.
 func (s *Staging) FetchObject(ctx context.Context, part SegmentPart, n uint64) (got uint64, done bool, err error) {
 	p := s.missingPart(part)
 	if p == nil || !s.HasObject(part) {
@@ -69,8 +69,9 @@ func (s *Staging) FetchObject(ctx context.Context, part SegmentPart, n uint64) (
 		p.object = f
 	}
 	if n = min(n, p.want.Object.Bytes-p.object.offset); n > 0 {
+		before := p.object.offset
 		if err := s.l.segments.fetchChunk(ctx, p.want, p.object, n); err != nil {
-			return 0, false, err
+			return subClamped(p.object.offset, before), false, err
 		}
 	}
 	if p.object.offset < p.want.Object.Bytes {

@@ -107,9 +107,7 @@ func (w *thinWriter) addRanges(ctx context.Context, ranges []segfile.Handle) err
 			continue
 		}
 		err := w.AddRange(h, func(write func([]byte) (int, error)) error {
-			ctx, cancel := w.owner.coldContext(ctx)
-			defer cancel()
-			return w.owner.copyRange(ctx, w.segment, h, write)
+			return w.owner.copyTailRange(ctx, w.segment, h, write)
 		})
 		if err != nil {
 			return err

@@ -23,7 +23,7 @@ import (
 
 const (
 	// storeChunkBytes is the size of an object store request, and storeTimeout is its timeout. The
-	// fetcher is blocked during the request.
+	// fetcher is blocked during the request. A request that times out keeps what it has received.
 	storeChunkBytes = 4 << 20
 	storeTimeout    = 10 * time.Second
 	// corruptObjectPause is the backoff after the store returns a corrupt object.
@@ -82,8 +82,10 @@ func (s *Copier) fetchObject(c *segmentCopy, now time.Time) error {
 		s.renewShare()
 	}
 	s.metrics.storeBytes.Add(float64(n))
+	// A store that is slow, but still sends, has not failed. The next request continues after these bytes.
+	isSlow := n > 0 && errors.As(err, new(*ledger.ColdError)) && !vfs.IsCorrupt(err)
 	switch {
-	case err == nil && !done:
+	case err == nil && !done, isSlow:
 		c.storeBegun = true
 	case err == nil:
 		s.segments = slices.DeleteFunc(s.segments, func(o *segmentCopy) bool { return o == c })

@@ -21,6 +21,7 @@ import (
 type singleObjectStore struct {
 	data     []byte
 	requests []uint64
+	isSlow   bool // every other request fails, and the others break off after 1,000 bytes
 }
 
 func (s *singleObjectStore) Open(manifest.Object, io.ReaderAt) (segfile.Source, error) {
@@ -29,6 +30,12 @@ func (s *singleObjectStore) Open(manifest.Object, io.ReaderAt) (segfile.Source, 
 
 func (s *singleObjectStore) Fetch(_ context.Context, _ manifest.Object, off, n uint64) (io.ReadCloser, error) {
 	s.requests = append(s.requests, n)
+	if s.isSlow && len(s.requests)%2 == 0 {
+		return nil, context.DeadlineExceeded
+	}
+	if s.isSlow {
+		n = min(n, 1000)
+	}
 	return io.NopCloser(bytes.NewReader(s.data[off : off+n])), nil
 }
 
@@ -48,22 +55,36 @@ func (s *singleObjectStore) upload(t *testing.T, m *copyMember) {
 	testkit.NoError(t, m.l.ListObject(id))
 }
 
+// fetchSnapshot returns a member that has fetched a snapshot with a segment of this size in the store.
+func (s *singleObjectStore) fetchSnapshot(t *testing.T, segmentBytes int) *copyMember {
+	c := newCopyNet(t, 2)
+	for _, m := range c.members {
+		testkit.NoError(t, m.l.Close())
+		m.cold = s
+		m.open()
+	}
+	taker, leader := c.members[0], c.members[1]
+	c.segment(segmentBytes, leader)
+	s.upload(t, leader)
+	c.segment(100, leader) // moves the snapshot past the record of the object
+	taker.fetchFrom(leader)
+	c.fetch(taker)
+	c.checkSame(taker, leader)
+	return taker
+}
+
+func TestSlowStoreIsNotAbandoned(t *testing.T) {
+	store := &singleObjectStore{isSlow: true}
+	store.fetchSnapshot(t, 20_000)
+	if last := store.requests[len(store.requests)-1]; last > 1000 {
+		t.Errorf("the last %d bytes did not come from the store", last)
+	}
+}
+
 func TestObjectIsFetchedInSeveralRequests(t *testing.T) {
 	for _, fullChunks := range []int{0, 1} {
-		c, store := newCopyNet(t, 2), new(singleObjectStore)
-		for _, m := range c.members {
-			testkit.NoError(t, m.l.Close())
-			m.cold = store
-			m.open()
-		}
-		taker, leader := c.members[0], c.members[1]
-		c.segment(fullChunks*storeChunkBytes+20_000, leader)
-		store.upload(t, leader)
-		c.segment(100, leader) // moves the snapshot past the record of the object
-		taker.fetchFrom(leader)
-		c.fetch(taker)
-		c.checkSame(taker, leader)
-
+		store := new(singleObjectStore)
+		taker := store.fetchSnapshot(t, fullChunks*storeChunkBytes+20_000)
 		want := slices.Repeat([]uint64{storeChunkBytes}, fullChunks)
 		want = append(want, uint64(len(store.data)%storeChunkBytes))
 		if !slices.Equal(store.requests, want) {

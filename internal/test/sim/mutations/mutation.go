@@ -88,6 +88,7 @@ func All() []Mutation {
 		lookupMutations(),
 		thinTailMutations(),
 		replayMutations(),
+		downloadMutations(),
 		segmentMutations(),
 		objectStoreMutations(),
 		restartMutations(),
