@@ -365,8 +365,8 @@ migration: ## import 100,000 revisions from etcd, kill the import halfway and co
 
 # The commit of the last release, and those of all releases whose clients must keep working.
 # CONTRIBUTING.md says when to change them.
-RELEASE ?= 9cb518a
-CLIENT_RELEASES ?= c9f35d4 835182a 3d4b01e $(RELEASE)
+RELEASE ?= d8e5156
+CLIENT_RELEASES ?= c9f35d4 835182a 3d4b01e 9cb518a $(RELEASE)
 COMPAT := internal/test/compat
 
 .PHONY: compat

@@ -80,6 +80,11 @@ c9f35d4)
   run_python tests/test_{expiry,history,proof_choice,transfers}.py
   run_typescript test/{expiry,history,proofchoice,transfer}.test.ts
   ;;
+d8e5156)
+  run_go ./internal/test/e2e/sdk
+  run_python tests/test_{combining,expired_reads,expiry,shared_state,statement,transfer_amounts,transfer_lists}.py
+  run_typescript test/{amounts,expiredreads,expiry,transfer,trust}.test.ts
+  ;;
 *)
   echo "clients.sh selects no tests for release ${release##*/}" >&2
   status=1

@@ -52,6 +52,8 @@ add shop/balance -30 --access-key-file till.key
 erase bob --tenant shop --yes
 put shop/users/di Di --subject di
 subject hold cy --tenant shop
+pay bank/transfers/1 bank/accounts/cash bank/accounts/ann 100
+get shop/orders/2
 verify shop/orders/1
 context add local ENDPOINT`
 
@@ -62,7 +64,9 @@ func startLedger(t *testing.T) *ledger {
 	}
 	l := &ledger{dir: t.TempDir()}
 	archive := "SCRIBE_TIER_DIR=" + filepath.Join(l.dir, "archive")
-	node := e2e.Start(t, e2e.Options{Env: append(e2e.NoCompaction(), archive, "SCRIBE_NODE_REGION=north", e2e.NewMasterKeyFile(t).Env())})
+	readLog := filepath.Join(l.dir, "live-reads.log")
+	node := e2e.Start(t, e2e.Options{Env: append(e2e.NoCompaction(), archive, "SCRIBE_NODE_REGION=north",
+		"SCRIBE_ACCESS_READ_LOG_FILE="+readLog, e2e.NewMasterKeyFile(t).Env())})
 	verifier := node.VerifierKey()
 	l.env = append(e2e.CleanEnv(), "XDG_CONFIG_HOME="+l.dir, "SCRIBE_ENDPOINT="+node.URL(""),
 		"SCRIBE_KEY_FROM="+e2e.Protect(t, node).File("alice"))
@@ -73,7 +77,23 @@ func startLedger(t *testing.T) *ledger {
 		}
 	}
 	node.Publish() // Otherwise the upload could happen between two runs of a command.
+	l.copyReadLog(t, readLog)
 	return l
+}
+
+// copyReadLog copies the node's read log to reads.log once it has the setup's read. The listings
+// are reads too, so the node's own file can grow between two runs of a command.
+func (l *ledger) copyReadLog(t *testing.T, name string) {
+	e2e.Eventually(t, func() string {
+		text, err := os.ReadFile(name)
+		testkit.NoError(t, err)
+		wholeLines := text[:bytes.LastIndexByte(text, '\n')+1]
+		testkit.NoError(t, os.WriteFile(filepath.Join(l.dir, "reads.log"), wholeLines, 0o600))
+		if r := l.run(t, *e2e.Older, "readers", "shop/orders/2", "reads.log"); r.stdout == "" {
+			return "the read log has no read of shop/orders/2: " + r.stderr
+		}
+		return ""
+	})
 }
 
 // run runs the scribe in binDir with its output piped.
