@@ -377,6 +377,10 @@ compat-api: | $(BIN)/release/$(RELEASE) ## compare the importable Go packages an
 	$(GO) build -C internal/tools/compat -o $(abspath $(BIN))/ tool
 	$(COMPAT)/api.sh $| $(BIN)
 
+.PHONY: record-api
+record-api: | $(BIN)/release/$(RELEASE) ## write the Go API of RELEASE to internal/test/repo/testdata/api.txt
+	$(GO) test ./internal/test/repo -run '^TestReleasedAPIIsKept$$' -count 1 -record-api $(abspath $|)
+
 .PHONY: compat-listings
 compat-listings: | $(BIN)/release/$(RELEASE) ## compare the piped output of the listing commands with that of RELEASE
 	$(GO) build -C $| -buildvcs=false -o .bin/listings/ ./cmd/scribe

@@ -15,26 +15,12 @@ import (
 // TestPublicAPIIsNameable checks that every internal type that the exported API of a public package
 // reaches has an alias in a public package. Other modules could not name the type otherwise.
 func TestPublicAPIIsNameable(t *testing.T) {
-	w := apiWalker{reached: make(map[*types.TypeName]string), aliased: make(map[*types.TypeName]bool)}
-	for _, pkg := range loadPublicPackages(t) {
-		for _, name := range pkg.Scope().Names() {
-			obj := pkg.Scope().Lookup(name)
-			if !obj.Exported() {
-				continue
-			}
-			if alias, ok := obj.(*types.TypeName); ok && alias.IsAlias() {
-				if named, ok := types.Unalias(alias.Type()).(*types.Named); ok {
-					w.aliased[named.Obj()] = true
-				}
-			}
-			w.walk(obj.Type(), pkg.Name()+"."+name)
-		}
-	}
-	if len(w.aliased) == 0 {
+	w := walkAPI(loadPublicPackages(t, "."))
+	if len(w.aliases) == 0 {
 		t.Error("found no aliases")
 	}
 	for name, from := range w.reached {
-		if isInternal(name.Pkg().Path()) && name.Exported() && !w.aliased[name] {
+		if isInternal(name.Pkg().Path()) && name.Exported() && w.aliases[name] == nil {
 			t.Errorf("%s exposes %s, which has no public alias", from, name.Type())
 		}
 	}
@@ -46,11 +32,33 @@ func isInternal(importPath string) bool {
 
 // An apiWalker collects the types of this module that are reachable from exported declarations.
 type apiWalker struct {
-	reached map[*types.TypeName]string // the value is a declaration that reaches the type
-	aliased map[*types.TypeName]bool
+	declared []types.Object                        // the exported declarations of the public packages
+	reached  map[*types.TypeName]string            // the value is a declaration that reaches the type
+	aliases  map[*types.TypeName][]*types.TypeName // the public aliases of a type
 }
 
-func (w apiWalker) walk(typ types.Type, from string) {
+// walkAPI walks the exported declarations of pkgs.
+func walkAPI(pkgs []*types.Package) *apiWalker {
+	w := &apiWalker{reached: make(map[*types.TypeName]string), aliases: make(map[*types.TypeName][]*types.TypeName)}
+	for _, pkg := range pkgs {
+		for _, name := range pkg.Scope().Names() {
+			obj := pkg.Scope().Lookup(name)
+			if !obj.Exported() {
+				continue
+			}
+			w.declared = append(w.declared, obj)
+			if alias, ok := obj.(*types.TypeName); ok && alias.IsAlias() {
+				if named, ok := types.Unalias(alias.Type()).(*types.Named); ok {
+					w.aliases[named.Obj()] = append(w.aliases[named.Obj()], alias)
+				}
+			}
+			w.walk(obj.Type(), pkg.Name()+"."+name)
+		}
+	}
+	return w
+}
+
+func (w *apiWalker) walk(typ types.Type, from string) {
 	walkExported := func(obj types.Object) {
 		if obj.Exported() {
 			w.walk(obj.Type(), from)
@@ -66,13 +74,13 @@ func (w apiWalker) walk(typ types.Type, from string) {
 			return
 		}
 		w.reached[name] = from
-		w.walk(typ.Underlying(), from)
-		for method := range typ.Methods() {
-			walkExported(method)
+		w.walk(typ.Origin().Underlying(), from)
+		for method := range types.NewMethodSet(types.NewPointer(typ.Origin())).Methods() {
+			walkExported(method.Obj())
 		}
 	case *types.Struct:
-		for field := range typ.Fields() {
-			walkExported(field)
+		for _, field := range selectableFields(typ) {
+			w.walk(field.Type(), from)
 		}
 	case *types.Interface:
 		for method := range typ.Methods() {
@@ -93,11 +101,34 @@ func (w apiWalker) walk(typ types.Type, from string) {
 	}
 }
 
-// loadPublicPackages imports the library packages outside internal/ from their export data.
-func loadPublicPackages(t *testing.T) []*types.Package {
+// selectableFields returns the exported fields of a struct, including promoted ones.
+func selectableFields(s *types.Struct) (fields []*types.Var) {
+	seen := map[*types.Struct]bool{s: true}
+	for queue := []*types.Struct{s}; len(queue) > 0; queue = queue[1:] {
+		for field := range queue[0].Fields() {
+			selected, _, _ := types.LookupFieldOrMethod(s, false, nil, field.Name())
+			if field.Exported() && selected == field {
+				fields = append(fields, field)
+			}
+			typ := field.Type()
+			if pointer, ok := types.Unalias(typ).(*types.Pointer); ok {
+				typ = pointer.Elem()
+			}
+			if inner, ok := typ.Underlying().(*types.Struct); ok && field.Embedded() && !seen[inner] {
+				seen[inner] = true
+				queue = append(queue, inner)
+			}
+		}
+	}
+	return fields
+}
+
+// loadPublicPackages imports the library packages outside internal/ from their export data. dir is a
+// source tree as for sourceFilesIn.
+func loadPublicPackages(t *testing.T, dir string) []*types.Package {
 	t.Helper()
 	var paths []string
-	for _, f := range sourceFiles(t) {
+	for _, f := range sourceFilesIn(t, dir) {
 		if !isInternal(f.pkg) && !isUnder(f.pkg, []string{"cmd"}) && !slices.Contains(paths, module+f.pkg) {
 			paths = append(paths, module+f.pkg)
 		}
