@@ -51,7 +51,8 @@ SCRIBE_TIER_S3_ENDPOINT and related variables, by the file named in
 SCRIBE_CONFIG, or by the AWS SDK's default chain.
 
 The exit status is 5 if an object is corrupt; the other objects are still
-copied.`,
+copied. A corrupt digest list is only omitted, with a warning, because no
+restore needs it and the leader builds it again.`,
 		Example: `  scribe tier copy ./scribe-data/cold dir:/mnt/archive
   scribe tier copy ./scribe-data/cold s3://my-ledger/prod
   scribe tier copy s3://my-ledger/prod dir:/mnt/archive --json`,
@@ -90,6 +91,7 @@ type copyJSON struct {
 	Version  uint64        `json:"version"` // latest publication at TO; 0 if none
 	TreeSize uint64        `json:"tree_size"`
 	Failed   []copyFailure `json:"failed"`
+	Omitted  []copyFailure `json:"omitted"` // corrupt digest lists
 }
 
 type copyFailure struct {
@@ -110,7 +112,12 @@ func (tc *tierCopyCmd) copyArchive(ctx context.Context, from, to objstore.Store,
 	}
 	out := copyJSON{From: from.Name(), To: to.Name(), Objects: sum.Objects, Bytes: sum.Bytes,
 		Present: sum.Present, Foreign: sum.Foreign,
-		Version: sum.Published.Version, TreeSize: sum.Published.TreeSize, Failed: []copyFailure{}}
+		Version: sum.Published.Version, TreeSize: sum.Published.TreeSize, Failed: []copyFailure{}, Omitted: []copyFailure{}}
+	for _, f := range sum.Omitted {
+		out.Omitted = append(out.Omitted, copyFailure{f.Object, oneLine(f.Err.Error())})
+		fmt.Fprintf(tc.env.stderr, "scribe: warning: omitted %s, a digest list that no restore needs: %s\n",
+			humanize.Key(f.Object), humanize.Line(f.Err.Error()))
+	}
 	corrupt := false
 	for _, f := range sum.Failed {
 		out.Failed = append(out.Failed, copyFailure{f.Object, oneLine(f.Err.Error())})

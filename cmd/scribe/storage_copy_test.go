@@ -3,13 +3,16 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/admin/backup"
+	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tier/archive"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -93,5 +96,39 @@ func TestTierCopy(t *testing.T) {
 		if code, _, _ := s.run(append([]string{"tier", "copy"}, args...)...); code != exitUsage {
 			t.Errorf("%q: exit %d", args, code)
 		}
+	}
+}
+
+// TestTierCopyWarnsOfCorruptDigestList checks that the warning changes neither the exit status nor
+// the lines on standard output.
+func TestTierCopyWarnsOfCorruptDigestList(t *testing.T) {
+	s := newArchiveFixture(t)
+	s.warns = true
+	name := objstore.DigestListName(0, 999, merkle.Hash{1})
+	if _, err := s.store.Put(t.Context(), name, objstore.BytesBody([]byte("list")), objstore.PutOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(s.dir, name)
+	b, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b[0] ^= 1
+	if err := errors.Join(os.Chmod(file, 0o600), os.WriteFile(file, b, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	to := filepath.Join(t.TempDir(), "new")
+	code, out, stderr := s.run("tier", "copy", s.url, to)
+	if code != 0 || strings.Contains(out, name) || !strings.Contains(stderr, "warning: omitted "+name) {
+		t.Fatalf("exit %d, %q, %q", code, out, stderr)
+	}
+	s.mustRun("fsck", "--bucket", to)
+	s.mustRun("fsck", "--bucket", s.url)
+
+	var again copyJSON
+	code, out, _ = s.run("tier", "copy", s.url, to, "--json")
+	err = json.Unmarshal([]byte(out), &again)
+	if code != 0 || err != nil || len(again.Failed) != 0 || len(again.Omitted) != 1 || again.Omitted[0].Object != name {
+		t.Errorf("exit %d, %q, %v", code, out, err)
 	}
 }

@@ -13,6 +13,8 @@ import (
 
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/tier/objstore"
+	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // CopyOptions configures Copy.
@@ -33,6 +35,7 @@ type CopyOptions struct {
 type copier struct {
 	CopyOptions
 	from, to objstore.Store
+	lists    map[string]tlog.Descriptor // the segments that latest references, by their digest lists' names
 
 	mu     sync.Mutex                 // guards the fields below
 	need   map[string]manifest.Object // segment objects referenced by latest and not yet copied
@@ -57,6 +60,9 @@ type Copied struct {
 	// Failed lists the objects that could not be copied. If there are any, nothing new is published
 	// in the target.
 	Failed []CopyError
+	// Omitted lists the digest lists that were not copied because they are corrupt in either store.
+	// The archive is complete without them, so they do not prevent the publication.
+	Omitted []CopyError
 }
 
 // CopyError describes an object that could not be copied.
@@ -130,9 +136,10 @@ func (c *copier) readIdentity(ctx context.Context) (Identity, error) {
 	return p.Identity, nil
 }
 
-// readNeeded reads the source's "latest" object and fills in c.need.
+// readNeeded reads the source's "latest" object and fills in c.need and c.lists.
 func (c *copier) readNeeded(ctx context.Context) (Latest, error) {
 	c.need = make(map[string]manifest.Object)
+	c.lists = make(map[string]tlog.Descriptor)
 	latest, err := ReadLatest(ctx, c.from)
 	if errors.Is(err, ErrNothingPublished) {
 		return Latest{}, nil
@@ -145,8 +152,10 @@ func (c *copier) readNeeded(ctx context.Context) (Latest, error) {
 		return latest, err
 	}
 	for i := range state.Segments {
-		o := state.Segments[i].Object
-		c.need[o.Name] = o
+		g := &state.Segments[i]
+		c.need[g.Object.Name] = g.Object
+		list := objstore.DigestListName(g.FirstSeq, g.LastSeq, g.Root)
+		c.lists[list] = tlog.Descriptor{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq, Root: g.Root}
 	}
 	return latest, nil
 }
@@ -211,8 +220,12 @@ func (c *copier) recordOutcome(ctx context.Context, o objstore.Object, made bool
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	isCorrupt := vfs.IsCorrupt(err) || errors.Is(err, objstore.ErrChanged)
 	switch {
 	case errors.Is(err, errSwept):
+	case isCorrupt && objstore.IsDigestListName(o.Key):
+		// A list is derived from its segment, and the leader that uses the store builds it again.
+		c.result.Omitted = append(c.result.Omitted, CopyError{o.Key, err})
 	case err != nil:
 		c.result.Failed = append(c.result.Failed, CopyError{o.Key, err})
 		if len(c.result.Failed) == maxCopyErrors {

@@ -9,6 +9,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/storage/keyindex"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
@@ -40,6 +41,9 @@ func (c *copier) copyObject(ctx context.Context, name string) (made bool, err er
 			return nil // copied earlier
 		}
 		body, done, err := c.downloadObject(ctx, name)
+		if !needed && errors.Is(err, objstore.ErrNotFound) {
+			return errSwept // after the Head
+		}
 		if err != nil {
 			return err
 		}
@@ -48,6 +52,9 @@ func (c *copier) copyObject(ctx context.Context, name string) (made bool, err er
 			return corruptError(c.from, name, "the object's %d bytes have SHA-256 %x, but the manifest records %d "+
 				"bytes with %x; have a node repair it: scribe scrub",
 				body.Size, body.SHA256, need.Bytes, need.SHA256)
+		}
+		if err := c.checkDigestList(name, body); err != nil {
+			return err
 		}
 		sealed := strings.HasPrefix(name, objstore.SegmentPrefix)
 		_, _, err = objstore.PutSame(ctx, c.to, name, body, objstore.PutOptions{Metadata: src.Metadata, Sealed: sealed})
@@ -61,6 +68,20 @@ func (c *copier) copyObject(ctx context.Context, name string) (made bool, err er
 		return c.verifyUpload(ctx, name, body)
 	})
 	return made, err
+}
+
+// checkDigestList verifies an object if it is the digest list of a published segment. The manifest
+// records no SHA-256 of a list, so only the list's own hash reveals one that was overwritten.
+func (c *copier) checkDigestList(name string, body objstore.Body) error {
+	segment, isList := c.lists[name]
+	if !isList {
+		return nil
+	}
+	err := keyindex.CheckList(io.NewSectionReader(body.Bytes, 0, body.Size), body.Size, segment)
+	if errors.Is(err, keyindex.ErrCorrupt) {
+		return corruptError(c.from, name, "the list's hash does not match its segment; have a node repair it: scribe scrub")
+	}
+	return err
 }
 
 // downloadObject reads a whole object and verifies its stored SHA-256. The caller must call done

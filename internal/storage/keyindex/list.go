@@ -66,6 +66,27 @@ func writeListInChunks(out io.Writer, segment tlog.Descriptor, scan func(func(st
 	return err
 }
 
+// CheckList reads a list of size bytes from r, and returns ErrCorrupt unless its hash is right for the
+// segment. Unlike OpenList, it needs neither the segment's number of keys nor random access.
+func CheckList(r io.Reader, size int64, segment tlog.Descriptor) error {
+	digests := size - sha256.Size
+	if digests < 0 || uint64(digests)%digestBytes != 0 {
+		return ErrCorrupt
+	}
+	sum := newListHash(segment)
+	if _, err := io.CopyN(sum, r, digests); err != nil {
+		return err
+	}
+	var stored [sha256.Size]byte
+	if _, err := io.ReadFull(r, stored[:]); err != nil {
+		return err
+	}
+	if stored != [sha256.Size]byte(sum.Sum(nil)) {
+		return ErrCorrupt
+	}
+	return nil
+}
+
 // A List reads the verified digest list of a segment.
 type List struct {
 	file    io.ReaderAt
