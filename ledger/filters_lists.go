@@ -34,6 +34,11 @@ type DigestListStore interface {
 	FetchDigestList(ctx context.Context, segment tlog.Descriptor, off, n uint64) (io.ReadCloser, error)
 }
 
+// A digestListRepairer is a DigestListStore that replaces the lists that the ledger rejects.
+type digestListRepairer interface {
+	ReportCorruptDigestList(segment tlog.Descriptor)
+}
+
 var errListMissing = errors.New("the object store has no digest list for the segment yet")
 
 // A digestList is an open and verified list. Its user must close the file.
@@ -109,6 +114,9 @@ func (s *keyFilters) obtainList(ctx context.Context, t *table, pace filterPace, 
 		case errors.Is(err, keyindex.ErrCorrupt), errors.Is(err, keyfilter.ErrCorrupt), vfs.IsCorrupt(err):
 			s.l.opts.Logger.Warn("cannot use the digest list in the object store; scanning the segment instead",
 				"segment", segment.ID(), "error", err)
+			if repairer, ok := store.(digestListRepairer); ok {
+				defer repairer.ReportCorruptDigestList(segment) // after the scan, whose result the repair reuses
+			}
 		case errors.Is(err, errListMissing) && scansIfMissing:
 			// The caller cannot wait for the leader.
 		default:

@@ -16,6 +16,8 @@ import (
 type Cold struct {
 	store  objstore.Store
 	ranges *objstore.Ranges
+	// scrubber replaces corrupt digest lists. It is nil unless the Cold belongs to a node.
+	scrubber *Scrubber
 }
 
 var (
@@ -24,7 +26,9 @@ var (
 )
 
 // NewCold returns a Cold for store. The caller must close the store and ranges after the ledger.
-func NewCold(store objstore.Store, ranges *objstore.Ranges) *Cold { return &Cold{store, ranges} }
+func NewCold(store objstore.Store, ranges *objstore.Ranges) *Cold {
+	return &Cold{store: store, ranges: ranges}
+}
 
 // Open implements ledger.Cold.
 func (c *Cold) Open(o manifest.Object, meta io.ReaderAt) (segfile.Source, error) {

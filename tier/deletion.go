@@ -33,6 +33,8 @@ import "time"
 //     is a backup, does not.
 //   - The leader deletes the digest lists of segments that are no longer recorded, on conditions 1,
 //     2 and 6, except a former owner's (digests.go).
+//   - The scrubber replaces a corrupt digest list under the same rules as a corrupt object. It
+//     deletes the list first only if the store cannot return its ETag (scrubdigests.go).
 //   - Every member's preflight deletes its own scratch objects, and so does the scrubber's trial
 //     upload. The preflight does not run on a read-only store or on another cluster's archive.
 //   - scribe store take --discard-former makes the cluster the owner, and then deletes the

@@ -18,6 +18,7 @@ import (
 // The leader uploads a digest list with each large segment, from which other members build the
 // segment's key filter and their key index. The log does not record lists, and readers verify them. A
 // missing list costs only a scan of the segment, so its failure fails no upload and is no health problem.
+// The scrubber replaces corrupt lists (scrubdigests.go).
 
 // digestState schedules reconcileDigestLists.
 type digestState struct {
@@ -62,21 +63,34 @@ func (t *Daemon) addDigestList(ctx context.Context, g *manifest.Segment) {
 	}
 }
 
+func descriptorOfRecorded(r manifest.Recorded) tlog.Descriptor {
+	return tlog.Descriptor{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq, Entries: r.LastSeq - r.FirstSeq + 1, Root: r.Root}
+}
+
+// openDigestList returns this member's list of a segment, which may take a scan of the segment. The
+// caller must close the file when it has finished with the body.
+func (t *Daemon) openDigestList(ctx context.Context, r manifest.Recorded) (objstore.Body, io.Closer, error) {
+	file, err := t.host.Ledger().OpenDigestList(ctx, descriptorOfRecorded(r))
+	if err != nil {
+		return objstore.Body{}, nil, err
+	}
+	size, err := file.Size()
+	if err != nil {
+		return objstore.Body{}, nil, errors.Join(err, file.Close())
+	}
+	body, err := objstore.NewBody(file, size)
+	if err != nil {
+		return objstore.Body{}, nil, errors.Join(err, file.Close())
+	}
+	return body, file, nil
+}
+
 func (t *Daemon) uploadDigestList(ctx context.Context, r manifest.Recorded) error {
-	segment := tlog.Descriptor{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq, Entries: r.LastSeq - r.FirstSeq + 1, Root: r.Root}
-	file, err := t.host.Ledger().OpenDigestList(ctx, segment)
+	body, file, err := t.openDigestList(ctx, r)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	size, err := file.Size()
-	if err != nil {
-		return err
-	}
-	body, err := objstore.NewBody(file, size)
-	if err != nil {
-		return err
-	}
 	if err := t.checkMounted(ctx); err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ import (
 //	segment file   checksums and root   a member or the object store (package catchup)
 //	meta tail      checksums and root   the object
 //	object         recorded SHA-256     the segment's file, here or on another member
+//	digest list    its own hash         a scan of the segment (scrubdigests.go)
 //
 // Each member reads its own files. Only the leader reads objects, so that each is read once. It
 // reads objects less often than files, because object reads may cost money. A pass is spread over
@@ -60,6 +61,9 @@ type Scrubber struct {
 	// It maps each segment to the time of its check.
 	suspects     map[string]time.Time
 	checkedUntil map[string]time.Time // earliest recheck of a checked suspect
+	// suspectLists holds the digest lists that a download rejected, or whose check must be repeated,
+	// by segment ID.
+	suspectLists map[string]listSuspect
 	// unreadable holds the objects that could not be read, by segment ID. unreadableStreak holds
 	// the objects that have failed since the last successful read.
 	unreadable       map[string]*backoff
@@ -86,11 +90,13 @@ func NewScrubber(host *Host, d *Daemon, o ScrubOptions) *Scrubber {
 		wake:  make(chan struct{}, 1), passSlot: make(chan struct{}, 1), repairEnded: make(chan struct{}),
 		files: schedule{interval: o.Interval}, objects: schedule{interval: o.ObjectsInterval},
 		corruptObjects: make(map[string]*corruptObject), suspects: make(map[string]time.Time),
+		suspectLists: make(map[string]listSuspect),
 		checkedUntil: make(map[string]time.Time), unreadable: make(map[string]*backoff), watched: make(findings)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.metrics = newScrubMetrics(s)
 	if d != nil {
 		d.scrubber, s.store = s, guardedStore{o.Store, host}
+		d.cold.scrubber = s
 	}
 	return s
 }

@@ -11,9 +11,10 @@ import (
 
 // Kinds of copies, as used in metrics and logs.
 const (
-	whatFile   = "file"
-	whatMeta   = "meta"
-	whatObject = "object"
+	whatFile    = "file"
+	whatMeta    = "meta"
+	whatObject  = "object"
+	whatDigests = "digests"
 )
 
 // scrubMetrics counts the copies read, found corrupt and repaired.
@@ -39,7 +40,7 @@ func newScrubMetrics(s *Scrubber) *scrubMetrics {
 	m.findings = counter("scribe_scrub_findings_total", "Times the scrubber found a corrupt copy.", "what")
 	m.repairs = counter("scribe_scrub_repairs_total",
 		"Corrupt copies replaced by an intact one, whether the scrubber or a read found them.", "what", "source")
-	for _, what := range [...]string{whatFile, whatMeta, whatObject} {
+	for _, what := range [...]string{whatFile, whatMeta, whatObject, whatDigests} {
 		m.bytes.WithLabelValues(what)
 		m.copies.WithLabelValues(what)
 		m.findings.WithLabelValues(what)

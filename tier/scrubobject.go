@@ -57,6 +57,7 @@ func (s *Scrubber) objectStep(now time.Time) bool {
 		return false
 	}
 	s.scrubObject(objects[i])
+	s.scrubDigestList(s.ctx, objects[i], s.throttleRead)
 	return true
 }
 

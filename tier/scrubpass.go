@@ -21,8 +21,8 @@ type passFinding struct {
 	*nodeapi.ScrubFinding
 }
 
-// Pass verifies all of this member's files and, on the leader, all objects, without a rate limit.
-// It starts repairs and waits a limited time for them. In manual mode it does not wait. On error
+// Pass verifies all of this member's files and, on the leader, all objects and digest lists, without
+// a rate limit. It starts repairs and waits a limited time for them, except in manual mode. On error
 // the result covers what was read so far. If some objects are readable and others are not, the
 // unreadable ones are reported as findings.
 //
@@ -104,6 +104,9 @@ func (p *scrubPass) readObjects(ctx context.Context) error {
 		p.out.Objects++
 		if f != nil {
 			p.found = append(p.found, passFinding{whatObject, f})
+		}
+		if f := p.scrubDigestList(ctx, r, p.countBytes); f != nil {
+			p.found = append(p.found, passFinding{whatDigests, f})
 		}
 	}
 	if p.out.Objects == 0 {

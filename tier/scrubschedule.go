@@ -69,7 +69,7 @@ func (s *Scrubber) Step() (worked bool) {
 	if wait > 0 {
 		return false
 	}
-	return s.repairStep(now) || s.suspectStep(now) || s.recheckStep(now) ||
+	return s.repairStep(now) || s.suspectStep(now) || s.recheckStep(now) || s.suspectListStep(now) ||
 		(s.runsPasses() && (s.presenceStep(now) || s.unreadableStep(now) || s.fileStep(now) || s.objectStep(now)))
 }
 
@@ -82,7 +82,7 @@ func (s *Scrubber) Wait() time.Duration {
 	now := s.host.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	next, some := now.Add(most), s.runsPasses() || len(s.corruptObjects)+len(s.suspects) > 0
+	next, some := now.Add(most), s.runsPasses() || len(s.corruptObjects)+len(s.suspects)+len(s.suspectLists) > 0
 	earlier := func(t time.Time) {
 		if t.Before(next) {
 			next = t
@@ -107,6 +107,9 @@ func (s *Scrubber) Wait() time.Duration {
 	}
 	for _, at := range s.suspects {
 		earlier(at)
+	}
+	for _, b := range s.suspectLists {
+		earlier(b.until)
 	}
 	if !some {
 		return 0

@@ -129,7 +129,7 @@ var layers = []map[string]string{
 			plaintext raft sign subject tlog vfs wire`,
 		"internal/server/capability": "access ledger retention sign subject",
 		"internal/server/feed":       "access index ledger",
-		"tier": `archive condition humanize ledger manifest merkle metricset nodeapi
+		"tier": `archive condition humanize keyindex ledger manifest merkle metricset nodeapi
 			objstore ownership quota raft segfile sstable threshold tlog vfs wire`,
 	},
 	{

@@ -86,6 +86,7 @@ func All() []Mutation {
 		walMutations(),
 		proofMutations(),
 		lookupMutations(),
+		digestListMutations(),
 		thinTailMutations(),
 		replayMutations(),
 		downloadMutations(),
