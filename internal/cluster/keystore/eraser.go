@@ -8,17 +8,14 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
 const (
-	// eraserTicks is the number of heartbeats between two checks for work. After failures, the
-	// pause doubles up to maxEraserPause.
-	eraserTicks    = 10
-	maxEraserPause = 30 * time.Second
-	sweepInterval  = 24 * time.Hour
+	sweepInterval = 24 * time.Hour
 	// The pause between searches for missing keys is searchPauseFactor times as long as the last
 	// search, at least minSearchPause and at most sweepInterval.
 	searchPauseFactor = 1000
@@ -26,8 +23,8 @@ const (
 )
 
 // eraser completes interrupted erasures, sweeps the key store and searches for missing keys, while
-// this node is the leader. On every member, it checks that the master keys open the store. Each task
-// has a goroutine, so that a long sweep delays no erasure.
+// this node is the leader. On every member, it checks that the master keys open the store. Each is a
+// separate Task, so that a long sweep delays no erasure.
 type eraser struct {
 	host    *Host
 	keys    *subject.Keys // nil without a key store
@@ -35,68 +32,20 @@ type eraser struct {
 
 	resumeFailure, sweepFailure, masterFailure, searchFailure, strayFailure atomic.Pointer[error] // of the last attempt, or nil
 
-	// Owned by the goroutine that sweeps.
+	// Owned by Tasks.Sweep.
 	sweptTerm    uint64
 	sweptAt      time.Time
 	sweptAsOwner bool
 	// sweepTerm is the term of the last attempt to sweep.
 	sweepTerm atomic.Uint64
 
-	// Owned by the goroutine that removes stray keys.
+	// Owned by Tasks.RemoveStrays.
 	hasNoStrayKeys bool
 
-	// Owned by the goroutine that searches.
+	// Owned by Tasks.Search.
 	searchedTerm uint64
 	searchAt     time.Time
 	mustSearch   bool
-}
-
-func (e *eraser) startTasks(ctx context.Context) {
-	e.host.Go(func() { e.holders.run(ctx) })
-	if e.keys == nil {
-		return
-	}
-	e.host.Go(func() { e.repeat(ctx, e.search, "search for missing subject keys", &e.searchFailure) })
-	e.host.Go(func() { e.repeat(ctx, e.removeStrayKeys, "remove a backup's subject keys", &e.strayFailure) })
-	e.host.Go(func() { e.repeat(ctx, e.resume, "complete an erasure", &e.resumeFailure) })
-	e.host.Go(func() { e.repeat(ctx, e.sweep, "sweep the key store", &e.sweepFailure) })
-	e.host.Go(func() { e.repeat(ctx, e.checkMaster, "open the key store", &e.masterFailure) })
-}
-
-// repeat runs a task once the node is ready, and then at intervals until the node ends.
-func (e *eraser) repeat(ctx context.Context, task func(context.Context) error, name string, failure *atomic.Pointer[error]) {
-	interval := eraserTicks * e.host.Heartbeat
-	select {
-	case <-e.host.Ready:
-	case <-ctx.Done():
-		return
-	}
-	for pause := time.Duration(0); e.sleep(pause, interval); {
-		err := task(ctx)
-		// Other conditions already report that the cluster or the key service is unavailable.
-		isReported := errors.As(err, new(*nodeapi.Unavailable)) || errors.Is(err, subject.ErrNoMaster)
-		if err == nil || ctx.Err() != nil || isReported {
-			pause = interval
-			failure.Store(nil)
-			continue
-		}
-		pause = min(max(2*pause, interval), maxEraserPause)
-		failure.Store(&err)
-		e.host.CountFailure()
-		e.host.Logger.Warn("cannot "+name, "error", err, "retry_in", pause)
-	}
-}
-
-// sleep waits for pause, and reports whether the node still runs. It returns early once the key store
-// was opened or a loss was recorded, so that a failure is not reported for long after its remedy.
-func (e *eraser) sleep(pause, interval time.Duration) bool {
-	wasOpen, losses := e.keys.IsOpen(), e.host.Ledger().Erasure().Losses
-	for ; pause > interval && (wasOpen || !e.keys.IsOpen()) && losses == e.host.Ledger().Erasure().Losses; pause -= interval {
-		if !e.host.Sleep(interval) {
-			return false
-		}
-	}
-	return e.host.Sleep(min(pause, interval))
 }
 
 func (e *eraser) isLeader() bool { return e.host.Status().Role == raft.Leader }
@@ -105,7 +54,7 @@ func (e *eraser) checkMaster(ctx context.Context) error {
 	if err := e.keys.Refresh(ctx); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	ctx, cancel := stepwise.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	return e.keys.CheckMaster(ctx)
 }
@@ -154,11 +103,11 @@ func (e *eraser) sweep(ctx context.Context) error {
 func (e *eraser) search(ctx context.Context) error {
 	isIncomplete, err := e.keys.RecheckMissing(ctx)
 	e.mustSearch = e.mustSearch || isIncomplete
-	term, began := e.host.Status().Term, time.Now()
+	term, began := e.host.Status().Term, e.host.Now()
 	isDue := e.isLeader() && term == e.sweepTerm.Load() && (term != e.searchedTerm || began.After(e.searchAt))
 	if !e.isLeader() && began.After(e.searchAt) && e.host.Ledger().Erasure().Revision > 0 {
 		_ = e.keys.UpdateIndex(ctx) // other conditions report an unreadable ledger
-		e.searchAt = nextSearch(began)
+		e.searchAt = nextSearch(began, e.host.Now())
 	}
 	if err != nil || (!isDue && !e.mustSearch) {
 		return err
@@ -170,13 +119,13 @@ func (e *eraser) search(ctx context.Context) error {
 	if missing.Keys > 0 {
 		e.host.Logger.Error(missing.Problem())
 	}
-	e.searchedTerm, e.searchAt, e.mustSearch = term, nextSearch(began), false
+	e.searchedTerm, e.searchAt, e.mustSearch = term, nextSearch(began, e.host.Now()), false
 	return nil
 }
 
 // nextSearch returns the time of the search after one that ran from began until now.
-func nextSearch(began time.Time) time.Time {
-	return time.Now().Add(min(max(searchPauseFactor*min(time.Since(began), time.Hour), minSearchPause), sweepInterval))
+func nextSearch(began, now time.Time) time.Time {
+	return now.Add(min(max(searchPauseFactor*min(now.Sub(began), time.Hour), minSearchPause), sweepInterval))
 }
 
 // warnings returns the reasons why values with a subject cannot be read, written or erased. A node that

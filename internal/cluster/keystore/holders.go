@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
@@ -45,13 +46,20 @@ type keyStoreHolders struct {
 	host *Host
 	keys *subject.Keys // nil without a key store
 
-	wakeup chan struct{} // requests a survey; capacity 1
+	isRequested atomic.Bool
+	wakeup      chan struct{} // signaled after a request; capacity 1
 	// Surveys are numbered from 1, so that a caller can wait for one that started after its request.
 	started, finished atomic.Uint64
 
 	mu       sync.Mutex
 	found    map[uint64]keyStoreAccess // by member ID
 	probeErr error                     // why the last survey could not use a probe
+
+	// Owned by the caller of the Task methods.
+	lastInputs string
+	retryPause time.Duration
+	nextCheck  stepwise.Timer // of the inputs
+	nextSurvey stepwise.Timer
 }
 
 // keyStoreAccess is a survey's result for one member. The zero value indicates no response.
@@ -64,47 +72,41 @@ type keyStoreAccess struct {
 	store    erasure.StoreID
 }
 
-// run surveys the members on request, after a change and periodically, until ctx is done.
-func (h *keyStoreHolders) run(ctx context.Context) {
-	select {
-	case <-h.host.Ready:
-	case <-ctx.Done():
-		return
+// IsDue implements Task. A survey is due on request, after a change and periodically.
+func (h *keyStoreHolders) IsDue() bool {
+	hasNothingToSurvey := h.keys == nil && !h.isTracked()
+	if h.isRequested.Load() && !hasNothingToSurvey {
+		return true
 	}
-	interval := eraserTicks * h.host.Heartbeat
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
-	var (
-		lastInputs  string
-		retryPause  time.Duration
-		dueAt       time.Time
-		isRequested bool
-	)
-	for {
-		inputs := h.describeInputs()
-		if isRequested || inputs != lastInputs || time.Now().After(dueAt) {
-			number := h.started.Add(1)
-			isHealthy := h.survey(ctx)
-			if isHealthy {
-				retryPause = 0
-				dueAt = time.Now().Add(surveyInterval)
-			} else {
-				retryPause = min(max(2*retryPause, interval), maxSurveyPause)
-				dueAt = time.Now().Add(retryPause)
-			}
-			lastInputs = inputs
-			h.finished.Store(number)
-		}
-		select {
-		case <-ticker.C:
-			isRequested = false
-		case <-h.wakeup:
-			isRequested = true
-		case <-ctx.Done():
-			return
-		}
+	now := h.host.Now()
+	if !h.nextCheck.IsDue(now) {
+		return false
 	}
+	h.nextCheck.Set(now, h.host.checkInterval())
+	return !hasNothingToSurvey && (h.nextSurvey.IsDue(now) || h.describeInputs() != h.lastInputs)
 }
+
+// Run implements Task.
+func (h *keyStoreHolders) Run(ctx context.Context) {
+	h.isRequested.Store(false)
+	h.lastInputs = h.describeInputs()
+	number := h.started.Add(1)
+	isHealthy := h.survey(ctx)
+	if isHealthy {
+		h.retryPause = 0
+		h.nextSurvey.Set(h.host.Now(), surveyInterval)
+	} else {
+		h.retryPause = min(max(2*h.retryPause, h.host.checkInterval()), maxSurveyPause)
+		h.nextSurvey.Set(h.host.Now(), h.retryPause)
+	}
+	h.finished.Store(number)
+}
+
+// Woken implements Task.
+func (h *keyStoreHolders) Woken() <-chan struct{} { return h.wakeup }
+
+// Wait implements Task.
+func (h *keyStoreHolders) Wait() time.Duration { return h.nextCheck.Remaining(h.host.Now()) }
 
 // describeInputs returns a text that changes whenever the result of a survey is likely to.
 func (h *keyStoreHolders) describeInputs() string {
@@ -124,9 +126,6 @@ func (h *keyStoreHolders) survey(ctx context.Context) bool {
 	state := h.host.Ledger().Erasure()
 	members := h.host.Status().Members
 	hasSubjects := state.Revision > 0
-	if h.keys == nil && !hasSubjects {
-		return true
-	}
 	own := parseAccess(checkOpens(ctx, h.keys, state.Store))
 	isHolder := own.holding == membership.Holds
 	isOutage := own.holding == membership.MayHold
@@ -165,24 +164,28 @@ func hasOnlyHolders(results map[uint64]keyStoreAccess) bool {
 
 // askOthers examines the other members that are up, concurrently. probe may be nil. The result is not nil.
 func (h *keyStoreHolders) askOthers(ctx context.Context, members raft.Membership, state *erasure.State, probe *subject.Probe) map[uint64]keyStoreAccess {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	ctx, cancel := stepwise.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	results := make(map[uint64]keyStoreAccess)
-	var mu sync.Mutex
-	var group sync.WaitGroup
+	type response struct {
+		member uint64
+		access keyStoreAccess
+	}
+	responses, asked := make(chan response, len(members.Members)), 0
 	for _, m := range members.Members {
 		isRunningPeer := m.ID != h.host.NodeID && m.Instance != 0 && !h.host.IsSilent(m.ID)
 		if !isRunningPeer {
 			continue
 		}
-		group.Go(func() {
-			access := h.askMember(ctx, m.ID, state, probe)
-			mu.Lock()
-			defer mu.Unlock()
-			results[m.ID] = access
-		})
+		asked++
+		stepwise.Go(ctx, func() { responses <- response{m.ID, h.askMember(ctx, m.ID, state, probe)} })
 	}
-	group.Wait()
+	results := make(map[uint64]keyStoreAccess)
+	for range asked {
+		r, ok := stepwise.Receive(context.WithoutCancel(ctx), responses) // each query ends with ctx
+		if ok {
+			results[r.member] = r.access
+		}
+	}
 	return results
 }
 
@@ -264,9 +267,9 @@ func (h *keyStoreHolders) accessOf(id uint64) keyStoreAccess {
 	return access
 }
 
-// isTracked reports whether the ledger has subjects, and this node runs surveys.
+// isTracked reports whether the ledger has subjects.
 func (h *keyStoreHolders) isTracked() bool {
-	return h.host.Ledger().Erasure().Revision > 0 && !h.host.Manual
+	return h.host.Ledger().Erasure().Revision > 0
 }
 
 // Holding implements membership.Holdings.
@@ -282,6 +285,7 @@ func (h *keyStoreHolders) holding(id uint64) membership.Holding {
 // requestSurvey returns the number of a survey that starts after the call.
 func (h *keyStoreHolders) requestSurvey() uint64 {
 	number := h.started.Load() + 1
+	h.isRequested.Store(true)
 	select {
 	case h.wakeup <- struct{}{}:
 	default:

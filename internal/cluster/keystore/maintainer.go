@@ -23,7 +23,6 @@ type Host struct {
 	FS                  vfs.FS
 	Dir                 string
 	KeyStore            *subject.Store
-	Manual              bool
 	Heartbeat           time.Duration
 	Now                 func() time.Time
 	Logger              *slog.Logger
@@ -40,16 +39,13 @@ type Host struct {
 	AwaitLevel   func(ctx context.Context, level uint16, feature string) error
 	CountFailure func() // of a background task
 
-	Ready <-chan struct{} // closed once the node has caught up
-	Sleep func(time.Duration) (isRunning bool)
-	Go    func(func())
-	// StartAfter runs task on a goroutine once begin is closed. The context ends with the node.
-	StartAfter func(begin <-chan struct{}, task func(context.Context))
+	Sleep func(time.Duration) (isRunning bool) // not used by tasks
 }
 
-// A Maintainer runs the tasks of one member. It is safe for concurrent use.
+// A Maintainer has the tasks of one member. It is safe for concurrent use.
 type Maintainer struct {
-	Keys *subject.Keys // nil without a key store
+	Keys  *subject.Keys // nil without a key store
+	Tasks Tasks
 
 	host     *Host
 	checker  *keyStoreChecker
@@ -60,9 +56,10 @@ type Maintainer struct {
 
 // New creates the keys of subjects, and completes o with the options that concern the store.
 func New(host *Host, o subject.Options) *Maintainer {
-	m := &Maintainer{host: host, checker: &keyStoreChecker{host: host}, restorer: newKeyRestorer(host)}
+	m := &Maintainer{host: host, checker: &keyStoreChecker{host: host}}
 	if host.KeyStore != nil {
 		o.Store, o.CheckStore, o.CheckRotation, o.CheckLoss = *host.KeyStore, m.checker.checkStore, m.checker.checkRotation, m.checkLoss
+		o.Now = host.Now
 		o.CheckWrite, o.CheckDestroy = host.checkKeyWrite, host.checkKeyDestroy
 		if host.Owner != nil {
 			o.Owner = keyStoreOwner{host, host.Owner}
@@ -71,18 +68,14 @@ func New(host *Host, o subject.Options) *Maintainer {
 	}
 	m.checker.keys = m.Keys
 	m.holders = &keyStoreHolders{host: host, keys: m.Keys, wakeup: make(chan struct{}, 1), found: map[uint64]keyStoreAccess{}}
+	m.restorer = newKeyRestorer(host, m.Keys)
 	m.eraser = &eraser{host: host, keys: m.Keys, holders: m.holders}
+	m.Tasks = m.newTasks()
 	return m
 }
 
-// Start starts the background tasks. They wait for the restored keys, which they would report as missing.
-func (m *Maintainer) Start() {
-	m.restorer.start(m.host, m.Keys)
-	m.host.StartAfter(m.restorer.settled, m.eraser.startTasks)
-}
-
 // Restoring returns nil if the node is not waiting for the keys of a backup. Otherwise it returns a channel that
-// is closed, after Host.Ready, once they are in the store or the node has stopped waiting.
+// is closed, by Tasks.Restore, once they are in the store or the node has stopped waiting.
 func (m *Maintainer) Restoring() <-chan struct{} {
 	if m.restorer.isSettled() {
 		return nil

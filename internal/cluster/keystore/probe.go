@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -65,13 +66,19 @@ func (c *keyStoreChecker) checkStore(ctx context.Context) error {
 	if passed := c.passed.Load(); passed != nil && slices.Equal(*passed, members) {
 		return nil
 	}
-	_, err, _ := c.checking.Do(fmt.Sprint(members), func() (any, error) {
+	check := func() (any, error) {
 		if err := c.probe(context.WithoutCancel(ctx), members, false); err != nil {
 			return nil, err
 		}
 		c.passed.Store(&members)
 		return nil, nil
-	})
+	}
+	if stepwise.IsStepped(ctx) {
+		// Waiting for another caller's check would block the step.
+		_, err := check()
+		return err
+	}
+	_, err, _ := c.checking.Do(fmt.Sprint(members), check)
 	return err
 }
 
@@ -87,7 +94,7 @@ func (c *keyStoreChecker) probe(ctx context.Context, members []raft.Member, isRo
 	case len(members) > 1 && c.host.KeyStore.IsPrivate:
 		return errPrivateKeyStore
 	}
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	ctx, cancel := stepwise.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	return c.keys.WithProbe(ctx, func(p *subject.Probe) error { return c.askMembers(ctx, p, members, isRotation) })
 }
@@ -103,20 +110,23 @@ type probeResult struct {
 // members, at least one of them must read p too. Before a rotation, every member that responds must
 // read p with the first master key.
 func (c *keyStoreChecker) askMembers(ctx context.Context, p *subject.Probe, members []raft.Member, isRotation bool) error {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	ctx, cancel := stepwise.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	results, voters := make(chan probeResult, len(members)), 0
 	for _, m := range members {
 		if !m.Role.IsNonVoting() {
 			voters++
 		}
-		go func() { results <- c.askMember(ctx, p, m, isRotation) }()
+		stepwise.Go(ctx, func() { results <- c.askMember(ctx, p, m, isRotation) })
 	}
 	var problems []string
 	readers, votes := 0, 0
 	isShared := func() bool { return votes > voters/2 && readers >= min(2, len(members)) }
 	for range members {
-		switch r := <-results; {
+		r, ok := stepwise.Receive(context.WithoutCancel(ctx), results) // each query ends with ctx
+		switch {
+		case !ok:
+			return context.Canceled
 		case r.problem != "" && isRotation && !r.isSilent:
 			return fmt.Errorf("node %d could not open it after the rotation: %s", r.ID, r.problem)
 		case r.problem != "":
@@ -172,7 +182,7 @@ func (m *Maintainer) ServeQuery(ctx context.Context, query string) (result []byt
 	case m.Keys == nil:
 		return []byte(probeFailed + noMasterKey), true
 	}
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	ctx, cancel := stepwise.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	secret, err := m.Keys.ReadProbe(ctx, name)
 	if err != nil {
@@ -187,7 +197,7 @@ func checkOpens(ctx context.Context, keys *subject.Keys, id erasure.StoreID) []b
 	if keys == nil {
 		return []byte(probeFailed + noMasterKey)
 	}
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	ctx, cancel := stepwise.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	if err := keys.CheckOpens(ctx, id); err != nil {
 		return []byte(probeFailed + err.Error())

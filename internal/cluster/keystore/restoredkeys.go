@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
@@ -26,16 +27,29 @@ const (
 // keyRestorer moves the subject keys that a restore has staged in the data directory into the key
 // store. Its writes are subject to the store's ownership like any others. It is safe for concurrent use.
 type keyRestorer struct {
+	host *Host
+	keys *subject.Keys // nil without a key store
+
 	// settled is closed once the keys are restored, or the node has stopped waiting for them.
 	settled chan struct{}
 	failure atomic.Pointer[error] // why the keys are still staged, or nil
 	owner   *ownership.Keeper     // of the key store; nil if it is private
+
+	// Owned by the caller of the Task methods.
+	tries  int
+	pause  time.Duration
+	next   stepwise.Timer
+	isDone bool
 }
 
 // newKeyRestorer returns a keyRestorer that is settled unless it has work.
-func newKeyRestorer(host *Host) *keyRestorer {
-	r := &keyRestorer{settled: make(chan struct{}), owner: host.Owner}
-	if host.Manual || host.KeyStore == nil || !keybackup.IsStaged(host.FS, host.Dir) {
+func newKeyRestorer(host *Host, keys *subject.Keys) *keyRestorer {
+	r := &keyRestorer{host: host, keys: keys, settled: make(chan struct{}), owner: host.Owner}
+	isStaged := keybackup.IsStaged(host.FS, host.Dir)
+	if isStaged && keys == nil {
+		r.failure.Store(&nodeapi.ErrNoErasure)
+	}
+	if !isStaged || keys == nil {
 		close(r.settled)
 	}
 	return r
@@ -50,49 +64,57 @@ func (r *keyRestorer) isSettled() bool {
 	}
 }
 
-// start restores the keys once the node has caught up. keys is nil without a key store.
-func (r *keyRestorer) start(host *Host, keys *subject.Keys) {
-	if keys == nil && keybackup.IsStaged(host.FS, host.Dir) {
-		r.failure.Store(&nodeapi.ErrNoErasure)
+// IsDue implements Task.
+func (r *keyRestorer) IsDue() bool { return !r.isDone && r.next.IsDue(r.host.Now()) }
+
+// Woken implements Task.
+func (r *keyRestorer) Woken() <-chan struct{} { return nil }
+
+// Wait implements Task.
+func (r *keyRestorer) Wait() time.Duration {
+	if r.isDone {
+		return 0
 	}
-	if r.isSettled() {
-		return
-	}
-	host.StartAfter(host.Ready, func(ctx context.Context) { r.run(ctx, host, keys) })
+	return r.next.Remaining(r.host.Now())
 }
 
-func (r *keyRestorer) run(ctx context.Context, host *Host, keys *subject.Keys) {
-	for try, pause := 1, minKeyRestorePause; ; try, pause = try+1, min(2*pause, maxKeyRestorePause) {
-		result, err := subject.RestoreResult{}, r.awaitOwnerRecord(ctx, host)
-		if err == nil {
-			result, err = keys.RestoreMissing(ctx, keybackup.ReadStaged(host.FS, host.Dir))
+// Run implements Task.
+func (r *keyRestorer) Run(ctx context.Context) {
+	r.tries++
+	r.pause = min(max(2*r.pause, minKeyRestorePause), maxKeyRestorePause)
+	result, err := r.restore(ctx)
+	switch {
+	case err == nil:
+		r.isDone = true
+		r.failure.Store(nil)
+		r.host.Logger.Info("the key store has the subject keys of the backup", "objects_added", result.Restored)
+		if result.Rejected > 0 {
+			r.host.Logger.Warn("skipped subject keys of the backup that are corrupt or belong to another key store", "keys", result.Rejected)
 		}
-		if err == nil {
-			err = keybackup.RemoveStaged(host.FS, host.Dir)
-		}
-		switch {
-		case err == nil:
-			r.failure.Store(nil)
-			host.Logger.Info("the key store has the subject keys of the backup", "objects_added", result.Restored)
-			if result.Rejected > 0 {
-				host.Logger.Warn("skipped subject keys of the backup that are corrupt or belong to another key store", "keys", result.Rejected)
-			}
-		case try >= keyRestoreTries && !errors.Is(err, context.Canceled):
-			r.failure.Store(&err)
-			host.Logger.Warn("cannot restore the subject keys of the backup", "error", err, "retry_in", pause)
-		}
-		if (err == nil || try == keyRestoreTries) && !r.isSettled() {
-			close(r.settled)
-		}
-		if err == nil || !host.Sleep(pause) {
-			return
-		}
+	case r.tries >= keyRestoreTries && !errors.Is(err, context.Canceled):
+		r.failure.Store(&err)
+		r.host.Logger.Warn("cannot restore the subject keys of the backup", "error", err, "retry_in", r.pause)
 	}
+	if (r.isDone || r.tries == keyRestoreTries) && !r.isSettled() {
+		close(r.settled)
+	}
+	r.next.Set(r.host.Now(), r.pause)
+}
+
+func (r *keyRestorer) restore(ctx context.Context) (subject.RestoreResult, error) {
+	if err := r.awaitOwnerRecord(ctx); err != nil {
+		return subject.RestoreResult{}, err
+	}
+	result, err := r.keys.RestoreMissing(ctx, keybackup.ReadStaged(r.host.FS, r.host.Dir))
+	if err != nil {
+		return result, err
+	}
+	return result, keybackup.RemoveStaged(r.host.FS, r.host.Dir)
 }
 
 // awaitOwnerRecord waits until the key store has an owner, whichever it is. If keys came first, the
 // leader would take them for those of another cluster, and could erase none.
-func (r *keyRestorer) awaitOwnerRecord(ctx context.Context, host *Host) error {
+func (r *keyRestorer) awaitOwnerRecord(ctx context.Context) error {
 	for waited := time.Duration(0); r.owner != nil; waited += ownerPollInterval {
 		err := r.owner.Check(ctx)
 		switch {
@@ -100,7 +122,7 @@ func (r *keyRestorer) awaitOwnerRecord(ctx context.Context, host *Host) error {
 			return nil
 		case err != nil && !ownership.IsWaiting(err):
 			return err
-		case waited > maxKeyRestorePause || !host.Sleep(ownerPollInterval):
+		case waited > maxKeyRestorePause || stepwise.Sleep(ctx, ownerPollInterval) != nil:
 			return errors.New("the leader has not become the owner of the key store")
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -36,7 +37,7 @@ type backupTime struct {
 	// Owned by the caller of shareBackupTime.
 	queries []*pendingQuery // of the round in flight
 	latest  time.Time       // the latest result of that round
-	timer   stepTimer       // ends the round in flight, or else starts the next round
+	timer   stepwise.Timer  // ends the round in flight, or else starts the next round
 }
 
 // RecordBackup notes that a backup was completed just now.
@@ -109,7 +110,7 @@ func (n *Node) loadBackupTime() {
 // once all have responded or timed out.
 func (n *Node) shareBackupTime() (worked bool) {
 	b := &n.backupTime
-	isDue := b.timer.isDue(n.opts.Now())
+	isDue := b.timer.IsDue(n.opts.Now())
 	if len(b.queries) == 0 {
 		if !isDue {
 			return false
@@ -136,7 +137,7 @@ func (n *Node) shareBackupTime() (worked bool) {
 
 func (n *Node) queryBackupTimes() {
 	b := &n.backupTime
-	b.timer.set(n.opts.Now(), backupTimeTicks*n.opts.Heartbeat)
+	b.timer.Set(n.opts.Now(), backupTimeTicks*n.opts.Heartbeat)
 	for _, id := range otherMembers(n.status.Load(), n.opts.NodeID) {
 		if level, _ := n.net.peerLevel(id); level >= identity.LevelBackupTime {
 			b.queries = append(b.queries, n.queries.begin(id, backupTimeQuery, b.wakeup))
@@ -151,5 +152,5 @@ func (n *Node) finishBackupTimeRound() {
 	}
 	n.advanceBackupTime(b.latest)
 	b.queries, b.latest = nil, time.Time{}
-	b.timer.set(n.opts.Now(), backupTimeTicks*n.opts.Heartbeat)
+	b.timer.Set(n.opts.Now(), backupTimeTicks*n.opts.Heartbeat)
 }

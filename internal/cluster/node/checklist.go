@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/checklist"
+	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -47,7 +48,7 @@ func (n *Node) MarkChecklist(ctx context.Context, mark string) error {
 // checklistRecording is the state of recordChecklist, whose caller owns it.
 type checklistRecording struct {
 	pending *Pending // the attempt in flight, or nil
-	next    stepTimer
+	next    stepwise.Timer
 }
 
 // recordChecklist is the step that puts the checklist of this node's restore or recovery into the
@@ -61,7 +62,7 @@ func (n *Node) recordChecklist() (worked bool) {
 		}
 		return done
 	}
-	if n.pendingDisaster().Cluster == "" || !r.next.isDue(n.opts.Now()) {
+	if n.pendingDisaster().Cluster == "" || !r.next.IsDue(n.opts.Now()) {
 		return false
 	}
 	// The cluster's first signing key decides whether clients need a new verifier key.
@@ -88,7 +89,7 @@ func (n *Node) finishChecklistAttempt(err error) {
 		n.opts.Logger.Debug("cannot record the steps after the restore or recovery; will retry", "error", err)
 	}
 	n.checklistRecording.pending = nil
-	n.checklistRecording.next.set(n.opts.Now(), checklistTicks*n.opts.Heartbeat)
+	n.checklistRecording.next.Set(n.opts.Now(), checklistTicks*n.opts.Heartbeat)
 }
 
 // checklistPause returns the time until the next step of recordChecklist, or 0 once the log has the list.
@@ -100,7 +101,7 @@ func (n *Node) checklistPause() time.Duration {
 	case n.pendingDisaster().Cluster == "":
 		return 0
 	}
-	return r.next.remaining(n.opts.Now())
+	return r.next.Remaining(n.opts.Now())
 }
 
 // pendingDisaster returns the event that this node has noted and the log lacks, or the zero Event.

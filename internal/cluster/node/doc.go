@@ -50,11 +50,13 @@
 //
 // The node does all its work in steps, such as Tick, Turn and PersistStep, which are methods of
 // [Driver]. Steps block only on the disk and, if they access it (see Invariants), on the object store.
-// TierStep blocks on the store only in manual mode. Steps depend only on the node's inputs,
-// Options.Now and Options.Seed. With Options.Manual, the caller runs all steps from one goroutine,
-// so a test can run a whole cluster deterministically. Otherwise Open starts one goroutine for each
-// task, and Close waits for them. The table in tasks.go declares every task, and both the goroutines
-// and [AllSteps] derive from it:
+// TierStep blocks on the store only in manual mode, and the key store's tasks wait for other members
+// only outside it. Steps depend only on the node's inputs, Options.Now and Options.Seed, except that
+// the key store's secrets come from crypto/rand.
+//
+// With Options.Manual, the caller runs all steps from one goroutine, so a test can run a whole cluster
+// deterministically. Otherwise Open starts one goroutine for each task, and Close waits for them. The
+// table in tasks.go declares every task, and both the goroutines and [AllSteps] derive from it:
 //
 //   - The raft loop (Tick, "turn") is the only goroutine that uses the core.
 //   - The log writer ("persist") is the only goroutine that appends to the log.
@@ -72,7 +74,9 @@
 //   - "filters" builds key filters and the key index, and downloads proof blocks.
 //   - "checklist" records the steps after a restore or a recovery in the log.
 //   - "backup-time" asks the other members for the time of the last backup.
-//   - Package keystore runs its own tasks, which have no steps for manual mode.
+//   - The tasks of package keystore, from "restore-keys" to "remove-stray-keys", maintain the keys of
+//     subjects. They share blocking code with client requests. In manual mode, their steps run that code
+//     as a coroutine (package stepwise), and return wherever it would wait.
 //
 // The core's limits bound the queues between these goroutines: MaxUncommittedBytes for the log
 // writer, and MaxApplyingBytes for the apply loop. Input from clients and peers waits in the inbox,

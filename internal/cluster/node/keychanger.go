@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
@@ -159,13 +160,13 @@ func (kc *keyChanger) checkPrefix(prefix string) error {
 // that member.
 func (kc *keyChanger) awaitLevel(ctx context.Context, level uint16, feature string) error {
 	const pollInterval = 20 * time.Millisecond
-	for deadline := time.Now().Add(startGrace); ; {
+	for deadline := kc.opts.Now().Add(startGrace); ; {
 		st := kc.status.Load()
 		if st.Members.Level >= level {
 			return nil
 		}
 		older, reason := kc.net.levels().Blocker(st.Members, level)
-		if older || time.Now().After(deadline) {
+		if older || stepwise.IsStepped(ctx) || kc.opts.Now().After(deadline) { // a step cannot wait here, and is retried
 			return unsupportedError(feature, reason)
 		}
 		select {

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -132,21 +131,4 @@ func (n *Node) Steps() map[string]uint64 {
 		}
 	}
 	return steps
-}
-
-// startAfter runs task on a goroutine once begin is closed, unless the node ends first. The task's
-// context is canceled when the node ends.
-func (l *lifecycle) startAfter(begin <-chan struct{}, task func(context.Context)) {
-	ctx, cancel := context.WithCancel(context.Background())
-	l.goroutines.Go(func() {
-		<-l.ended
-		cancel()
-	})
-	l.goroutines.Go(func() {
-		select {
-		case <-begin:
-			task(ctx)
-		case <-ctx.Done():
-		}
-	})
 }

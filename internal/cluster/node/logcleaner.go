@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -44,7 +45,7 @@ type logCleaner struct {
 	trimmed   uint64    // the files up to this index have been removed
 	checkedAt time.Time // when retention was last evaluated
 	flushes   flushHistory
-	retry     stepTimer // set while the disk is full, to skip preallocation on every write's wakeup
+	retry     stepwise.Timer // set while the disk is full, to skip preallocation on every write's wakeup
 }
 
 func (c *logCleaner) wake() { signal(c.wakeup) }
@@ -64,10 +65,10 @@ func (c *logCleaner) step() (worked bool, err error) {
 		return false, nil
 	}
 	worked = c.trimLog()
-	if worked || c.retry.isDue(c.opts.Now()) {
-		c.retry = stepTimer{}
+	if worked || c.retry.IsDue(c.opts.Now()) {
+		c.retry = stepwise.Timer{}
 		if !c.prepareNextFile() {
-			c.retry.set(c.opts.Now(), prepareRetry)
+			c.retry.Set(c.opts.Now(), prepareRetry)
 		}
 	}
 	return worked, nil
@@ -75,10 +76,10 @@ func (c *logCleaner) step() (worked bool, err error) {
 
 // pause returns how long to wait for a wakeup before the next step, or 0 if there is no limit.
 func (c *logCleaner) pause() time.Duration {
-	if c.retry == (stepTimer{}) {
+	if c.retry == (stepwise.Timer{}) {
 		return 0
 	}
-	return c.retry.remaining(c.opts.Now())
+	return c.retry.Remaining(c.opts.Now())
 }
 
 // refreshFreeSpace updates the free space estimate, and reclaims log space if the disk is low.

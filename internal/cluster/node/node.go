@@ -112,6 +112,7 @@ type Node struct {
 	cleaner    *logCleaner
 
 	checklistRecording checklistRecording
+	steppedAttempts    []steppedAttempt // only in manual mode; owned by the caller of the steps
 
 	expiryCounts expiryCounts
 }
@@ -219,6 +220,9 @@ func (n *Node) Close() error {
 			n.ledger.Interrupt() // the apply loop may be waiting for the object store
 		}
 		n.lifecycle.goroutines.Wait()
+		for _, attempt := range n.steppedAttempts {
+			attempt.runner.Stop()
+		}
 		n.health.localReads.Store(false)
 		if n.Err() == nil {
 			n.owners.release()

@@ -104,7 +104,7 @@ type Options struct {
 	Tier *tier.Options
 
 	// KeyStore holds the keys of subjects. If it is nil, a write with a subject fails with
-	// nodeapi.ErrNoErasure. It must be nil in manual mode.
+	// nodeapi.ErrNoErasure.
 	KeyStore *subject.Store
 	// StrictInheritance rejects every put that would lose its key's subject because its client
 	// predates inheritance. Otherwise only those under a tenant's prefix are rejected.

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -142,9 +143,7 @@ func (x *queryExchange) sendQuery(ctx context.Context, member uint64, query stri
 		if body, err, done := q.outcome(); done {
 			return body, err
 		}
-		select {
-		case <-q.wakeup:
-		case <-ctx.Done():
+		if _, ok := stepwise.Receive(ctx, q.wakeup); !ok {
 			q.reject("it did not respond in time")
 			return nil, q.err
 		}
@@ -219,7 +218,7 @@ func (x *queryExchange) serveQuery(from, number uint64, query string) {
 		respond(body)
 	}
 	if x.isManual {
-		serve(context.Background())
+		serve(stepwise.WithoutWaits(context.Background()))
 		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/cluster/keystore"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
@@ -28,9 +29,9 @@ func (n *Node) Subjects() *subject.Keys { return n.subjects }
 func (n *Node) openSubjects(lo *ledger.Options) {
 	o, l := &n.opts, n.lifecycle
 	host := &keystore.Host{NodeID: o.NodeID, ClusterID: n.ClusterID(), LedgerID: n.LedgerID(), FS: o.FS, Dir: o.Dir, KeyStore: o.KeyStore,
-		Manual: o.Manual, Heartbeat: o.Heartbeat, Now: o.Now, Logger: o.Logger, Owner: n.owners.keys, ArchiveOwner: n.owners.archive,
+		Heartbeat: o.Heartbeat, Now: o.Now, Logger: o.Logger, Owner: n.owners.keys, ArchiveOwner: n.owners.archive,
 		Ledger: n.Ledger, Status: n.status.Load, PeerLevel: n.net.peerLevel, Query: n.queries.sendQuery,
-		Ready: l.ready, Sleep: l.sleep, Go: l.goroutines.Go, StartAfter: l.startAfter,
+		Sleep: l.sleep,
 		IsSilent: func(id uint64) bool {
 			liveness, _ := n.detector.Liveness(id, time.Time{})
 			return id != o.NodeID && liveness.State == nodeapi.Silent
@@ -91,6 +92,37 @@ func (l subjectLedger) ScanSubjectKeys(ctx context.Context, from uint64, visit f
 	return l.ledger.ScanSubjectKeys(ctx, from, visit)
 }
 
+// Barrier is Node.Barrier, which a task in manual mode can call too.
+func (l subjectLedger) Barrier(ctx context.Context) error {
+	if !stepwise.IsStepped(ctx) {
+		return l.Node.Barrier(ctx)
+	}
+	read := l.reads.begin(time.Time{}, nil)
+	isDone := stepwise.Await(ctx, func() bool {
+		_, _, done := read.Outcome()
+		return done
+	})
+	if !isDone {
+		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the read could not be confirmed in time"}
+	}
+	return read.err
+}
+
+// submit is submitter.submit, which a task in manual mode can call too.
+func (l subjectLedger) submit(ctx context.Context, p *proposal) (ledger.Result, error) {
+	if !stepwise.IsStepped(ctx) {
+		return l.submitter.submit(ctx, p)
+	}
+	if err := l.submitter.enqueue(p); err != nil {
+		return ledger.Result{}, err
+	}
+	o, ok := stepwise.Receive(ctx, p.done)
+	if !ok {
+		return p.abandon("the write was not confirmed in time")
+	}
+	return o.result, o.err
+}
+
 func (l subjectLedger) ChangeErasure(ctx context.Context, c erasure.Change) error {
 	if err := l.keyChanger.awaitLevel(ctx, command.LevelErasure, "subjects"); err != nil {
 		return err
@@ -110,7 +142,7 @@ func (l subjectLedger) ChangeErasure(ctx context.Context, c erasure.Change) erro
 			return fmt.Errorf("%w; scribe upgrade confirm raises the limit from %d to %d",
 				erasure.ErrTooManyPending, erasure.MaxPendingBefore, erasure.MaxPending)
 		}
-		result, err := l.submitter.submit(ctx, newProposal(command.EncodeErasure(&c)))
+		result, err := l.submit(ctx, newProposal(command.EncodeErasure(&c)))
 		if err != nil {
 			return err
 		}

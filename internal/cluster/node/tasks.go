@@ -1,9 +1,12 @@
 package node
 
 import (
+	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
+	"github.com/scribe-ledger/scribe/internal/cluster/keystore"
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -105,8 +108,15 @@ func allTasks() []task {
 		{
 			name: "backup-time", step: statefulStep((*Node).shareBackupTime), after: caughtUp,
 			wakeup: func(n *Node) <-chan struct{} { return n.backupTime.wakeup },
-			pause:  func(n *Node) time.Duration { return n.backupTime.timer.remaining(n.opts.Now()) },
+			pause:  func(n *Node) time.Duration { return n.backupTime.timer.Remaining(n.opts.Now()) },
 		},
+		keyStoreTask("restore-keys", caughtUp, func(t *keystore.Tasks) keystore.Task { return t.Restore }),
+		keyStoreTask("survey-holders", (*Node).Ready, func(t *keystore.Tasks) keystore.Task { return t.Survey }),
+		keyStoreTask("check-master", (*Node).Ready, func(t *keystore.Tasks) keystore.Task { return t.CheckMaster }),
+		keyStoreTask("resume-erasures", (*Node).Ready, func(t *keystore.Tasks) keystore.Task { return t.Resume }),
+		keyStoreTask("sweep-keys", (*Node).Ready, func(t *keystore.Tasks) keystore.Task { return t.Sweep }),
+		keyStoreTask("search-keys", (*Node).Ready, func(t *keystore.Tasks) keystore.Task { return t.Search }),
+		keyStoreTask("remove-stray-keys", (*Node).Ready, func(t *keystore.Tasks) keystore.Task { return t.RemoveStrays }),
 	}
 }
 
@@ -118,6 +128,46 @@ func statefulStep(work func(*Node) bool) func(Driver) (bool, error) {
 	return func(d Driver) (bool, error) {
 		return d.runStatefulStep(func() bool { return work(d.n) })
 	}
+}
+
+// keyStoreTask returns the task that runs one of the key store's tasks.
+func keyStoreTask(name string, after func(*Node) <-chan struct{}, choose func(*keystore.Tasks) keystore.Task) task {
+	of := func(n *Node) keystore.Task { return choose(&n.keyStore.Tasks) }
+	return task{
+		name: name, after: after,
+		step:     statefulStep(func(n *Node) bool { return n.stepKeyStoreTask(of(n)) }),
+		isNeeded: func(n *Node) bool { return of(n) != nil },
+		wakeup:   func(n *Node) <-chan struct{} { return of(n).Woken() },
+		pause:    func(n *Node) time.Duration { return of(n).Wait() },
+	}
+}
+
+// stepKeyStoreTask makes an attempt if one is due. In manual mode, it suspends the attempt wherever that
+// would block, and a later step continues it.
+func (n *Node) stepKeyStoreTask(t keystore.Task) (worked bool) {
+	for _, attempt := range n.steppedAttempts {
+		if attempt.task == t && !attempt.runner.IsIdle() {
+			return attempt.runner.Step()
+		}
+	}
+	if !t.IsDue() {
+		return false
+	}
+	if !n.opts.Manual {
+		t.Run(n.owners.ctx)
+		return true
+	}
+	attempt := steppedAttempt{t, stepwise.NewRunner(n.opts.Now)}
+	n.steppedAttempts = slices.DeleteFunc(n.steppedAttempts, func(a steppedAttempt) bool { return a.runner.IsIdle() })
+	n.steppedAttempts = append(n.steppedAttempts, attempt)
+	attempt.runner.Start(n.owners.ctx, t.Run)
+	return attempt.runner.Step()
+}
+
+// A steppedAttempt is a call of keystore.Task.Run in manual mode.
+type steppedAttempt struct {
+	task   keystore.Task
+	runner *stepwise.Runner
 }
 
 func (n *Node) signerPause() time.Duration {
@@ -173,7 +223,6 @@ func (n *Node) start() {
 
 // startStatefulTasks starts the tasks that need the ledger's state and the core.
 func (n *Node) startStatefulTasks() {
-	n.keyStore.Start()
 	n.startTasks(func(t task) bool { return !t.isStateless })
 }
 
@@ -183,20 +232,4 @@ func (n *Node) startTasks(selects func(task) bool) {
 			n.lifecycle.goroutines.Go(func() { t.run(n) })
 		}
 	}
-}
-
-// A stepTimer tells a step when its next work is due. The zero value is due.
-type stepTimer struct{ from, until time.Time }
-
-func (t *stepTimer) set(now time.Time, pause time.Duration) { t.from, t.until = now, now.Add(pause) }
-
-// isDue reports whether the pause is over. A clock that was set back ends it too.
-func (t stepTimer) isDue(now time.Time) bool { return !now.Before(t.until) || now.Before(t.from) }
-
-// remaining returns the rest of the pause. It is never 0, which a task would take for no limit.
-func (t stepTimer) remaining(now time.Time) time.Duration {
-	if t.isDue(now) {
-		return time.Nanosecond
-	}
-	return t.until.Sub(now)
 }

@@ -81,7 +81,7 @@ func (c *cache) add(k *Key) {
 // Nothing else expires a key, so keys stay usable while the store does not respond. It also runs
 // Options.CheckStore ahead of the first write. Calls must not overlap.
 func (k *Keys) Refresh(ctx context.Context) error {
-	if k.ledger.Erasure().Revision == 0 || time.Now().Before(k.refreshAt) {
+	if k.ledger.Erasure().Revision == 0 || k.store.now().Before(k.refreshAt) {
 		return nil
 	}
 	if !k.refreshAt.IsZero() {
@@ -89,7 +89,7 @@ func (k *Keys) Refresh(ctx context.Context) error {
 			return err
 		}
 	}
-	k.refreshAt = time.Now().Add(cacheTTL)
+	k.refreshAt = k.store.now().Add(cacheTTL)
 	_ = k.checkStore(ctx) // a write repeats a check that has failed, and reports the error
 	return nil
 }

@@ -9,9 +9,9 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"time"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -34,7 +34,7 @@ type Copy struct {
 // OpenCopy lists the copy in objects, which may be empty.
 func OpenCopy(ctx context.Context, objects objstore.Store) (*Copy, error) {
 	allow := func(context.Context) error { return nil }
-	c := &Copy{store: store{objects: objects, breaker: objstore.NewBreaker(), checkWrite: allow, checkDestroy: allow}, keys: make(map[erasure.KeyID]struct{}),
+	c := &Copy{store: store{objects: objects, now: time.Now, breaker: objstore.NewBreaker(), checkWrite: allow, checkDestroy: allow}, keys: make(map[erasure.KeyID]struct{}),
 		tombstones: make(map[erasure.SubjectID]uint32), orders: make(map[erasure.SubjectID]uint32), erasures: make(map[erasure.SubjectID]uint32)}
 	for name, err := range c.store.list(ctx, keyringPrefix) {
 		if err != nil {
@@ -334,8 +334,7 @@ func (c *Copy) RemoveFrom(ctx context.Context, earlier *Copy) (left int, _ error
 
 // forEach calls do concurrently for each item, and returns the first error.
 func forEach[T any](ctx context.Context, items iter.Seq[T], do func(context.Context, T) error) error {
-	group, within := errgroup.WithContext(ctx)
-	group.SetLimit(maxRequests)
+	group, within := stepwise.NewGroup(ctx, maxRequests)
 	for item := range items {
 		if within.Err() != nil {
 			break

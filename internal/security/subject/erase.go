@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -281,7 +282,7 @@ func (k *Keys) Resume(ctx context.Context) error {
 		if k.isPostponed(id) || !slices.Contains(k.ledger.Erasure().Pending, id) {
 			continue
 		}
-		limited, cancel := context.WithTimeout(ctx, completeTimeout)
+		limited, cancel := stepwise.WithTimeout(ctx, completeTimeout)
 		_, err := k.complete(limited, id)
 		cancel()
 		if unlessPending(err) != nil {
@@ -337,8 +338,7 @@ func (k *Keys) destroyErased(ctx context.Context, ordered map[erasure.SubjectID]
 		}
 	}
 	checkOwner := sync.OnceValue(func() error { return k.store.wrapError(k.owner.Check(ctx)) })
-	var group errgroup.Group
-	group.SetLimit(maxRequests)
+	group, _ := stepwise.NewGroup(ctx, maxRequests) // one failure does not cancel the other subjects
 	for id, status := range ordered {
 		d := k.store.newCheckedDestroyer(ctx, func() error {
 			if err := checkOwner(); err != nil {

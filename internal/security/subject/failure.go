@@ -24,7 +24,7 @@ type failedRequest struct {
 }
 
 // record notes the outcome of a request, and returns err.
-func (f *lastFailure) record(err error) error {
+func (f *lastFailure) record(now time.Time, err error) error {
 	cause, isStoreError := errors.AsType[*objstore.Error](err)
 	switch {
 	case err == nil:
@@ -35,7 +35,7 @@ func (f *lastFailure) record(err error) error {
 		errors.Is(err, objstore.ErrChanged), errors.Is(err, objstore.ErrTooLarge), errors.Is(err, errRetains), vfs.IsCorrupt(err):
 		// This concerns one object. If a list or a put finds nothing, the store's folder is gone.
 	default:
-		f.last.Store(&failedRequest{err, time.Now()})
+		f.last.Store(&failedRequest{err, now})
 	}
 	return err
 }
@@ -51,6 +51,6 @@ func (f *lastFailure) recent(now time.Time) error {
 // RecentFailure returns a *StoreError if the last write or the last read of the store has failed
 // recently.
 func (k *Keys) RecentFailure() error {
-	now := time.Now()
+	now := k.store.now()
 	return cmp.Or(k.store.writes.recent(now), k.store.reads.recent(now))
 }

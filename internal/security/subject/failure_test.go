@@ -46,8 +46,8 @@ func TestRejectedWriteIsReportedWhileReadsWork(t *testing.T) {
 
 func TestMissingFolderIsReported(t *testing.T) {
 	var f lastFailure
-	gone := f.record(&objstore.Error{Op: "list", Err: objstore.ErrNotFound})
-	_ = f.record(&objstore.Error{Op: "get", Err: objstore.ErrNotFound})
+	gone := f.record(time.Now(), &objstore.Error{Op: "list", Err: objstore.ErrNotFound})
+	_ = f.record(time.Now(), &objstore.Error{Op: "get", Err: objstore.ErrNotFound})
 	if err := f.recent(time.Now()); err != gone {
 		t.Errorf("got %v, want %v", err, gone)
 	}

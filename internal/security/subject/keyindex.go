@@ -52,6 +52,7 @@ type IndexOptions struct {
 //	sorted key IDs · number of entries covered u64 · the ledger's root at that size · CRC-32 u32
 type keyIndex struct {
 	IndexOptions
+	now   func() time.Time
 	inUse semaphore // held by the callers of all methods but keysOf
 }
 
@@ -64,10 +65,10 @@ func (x *keyIndex) update(ctx context.Context) error {
 		return err
 	}
 	var unsaved []erasure.KeyID
-	savedAt := time.Now()
+	savedAt := x.now()
 	save := func() error {
 		err := x.merge(sortKeys(unsaved), covered)
-		unsaved, savedAt = unsaved[:0], time.Now()
+		unsaved, savedAt = unsaved[:0], x.now()
 		return err
 	}
 	visit := func(id erasure.KeyID) error {
@@ -88,7 +89,7 @@ func (x *keyIndex) update(ctx context.Context) error {
 			return err
 		}
 		covered = next
-		if covered >= end || time.Since(savedAt) > saveInterval {
+		if covered >= end || x.now().Sub(savedAt) > saveInterval {
 			if err := save(); err != nil {
 				return err
 			}

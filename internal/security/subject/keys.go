@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -74,6 +75,8 @@ type Options struct {
 	Index IndexOptions
 	// Retry is the policy for requests to the store. MaxDelay defaults to 5 s.
 	Retry objstore.Retry
+	// Now is the clock for caches and recent failures. The default is time.Now.
+	Now func() time.Time
 }
 
 // Keys manages the keys of one ledger's subjects.
@@ -132,11 +135,14 @@ func New(o Options) *Keys {
 	if o.Level == nil {
 		o.Level = func() uint16 { return erasure.LevelRetention }
 	}
+	if o.Now == nil {
+		o.Now = time.Now
+	}
 	o.Retry.MaxDelay = cmp.Or(o.Retry.MaxDelay, maxRetryDelay)
 	k := &Keys{ledger: o.Ledger, owner: o.Owner, master: o.Master, service: o.KeyService, isArchive: o.IsArchive, cache: newCache(),
-		store:      store{objects: o.Objects, retry: o.Retry, breaker: objstore.NewBreaker(), checkWrite: o.CheckWrite, checkDestroy: o.CheckDestroy},
+		store:      store{objects: o.Objects, retry: o.Retry, now: o.Now, breaker: objstore.NewBreaker(), checkWrite: o.CheckWrite, checkDestroy: o.CheckDestroy},
 		checkStore: o.CheckStore, checkRotation: o.CheckRotation, checkLoss: o.CheckLoss, access: o.Access, level: o.Level,
-		loading: make(semaphore, 1), index: keyIndex{o.Index, make(semaphore, 1)}}
+		loading: make(semaphore, 1), index: keyIndex{o.Index, o.Now, make(semaphore, 1)}}
 	if k.owner == nil {
 		k.owner = soleOwner{&k.store}
 	}
@@ -149,12 +155,10 @@ type semaphore chan struct{}
 func (s semaphore) acquire(ctx context.Context) error {
 	ctx, cancel := enforceDeadline(ctx)
 	defer cancel()
-	select {
-	case s <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
+	if !stepwise.Send(ctx, s, struct{}{}) {
+		return cmp.Or(context.Cause(ctx), context.Canceled)
 	}
+	return nil
 }
 
 func (s semaphore) release() { <-s }
@@ -168,7 +172,7 @@ var (
 // keyring returns the keyring of the ledger's key store.
 func (k *Keys) keyring(ctx context.Context) (*keyring, error) {
 	old := k.ring.Load()
-	if old == nil || old.store != k.ledger.Erasure().Store || ((k.isArchive || k.isLost.Load()) && time.Now().After(old.expires)) {
+	if old == nil || old.store != k.ledger.Erasure().Store || ((k.isArchive || k.isLost.Load()) && k.store.now().After(old.expires)) {
 		return k.reloadKeyring(ctx, old)
 	}
 	return old.keyring, nil
@@ -201,7 +205,7 @@ func (k *Keys) reloadKeyring(ctx context.Context, old *loadedKeyring) (*keyring,
 	} else if r.store != want {
 		return nil, k.store.wrapError(errOtherStore)
 	}
-	k.ring.Store(&loadedKeyring{r, master, time.Now().Add(cacheTTL)})
+	k.ring.Store(&loadedKeyring{r, master, k.store.now().Add(cacheTTL)})
 	return r, nil
 }
 

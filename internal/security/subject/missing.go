@@ -8,8 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
@@ -231,8 +230,7 @@ func (s *store) withoutListed(ctx context.Context, ids iter.Seq2[erasure.KeyID, 
 // confirmMissing returns the suspects that the store lacks, and that are still needed afterwards.
 func (k *Keys) confirmMissing(ctx context.Context, suspects []erasure.KeyID, depth Depth) (confirmed []*MissingKeyError, _ error) {
 	missing := make([]*MissingKeyError, len(suspects))
-	group, reading := errgroup.WithContext(ctx)
-	group.SetLimit(maxRequests)
+	group, reading := stepwise.NewGroup(ctx, maxRequests)
 	for i, id := range suspects {
 		if depth == Listing {
 			missing[i] = &MissingKeyError{Key: id}

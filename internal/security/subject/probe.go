@@ -6,13 +6,18 @@ import (
 	"crypto/rand"
 	"errors"
 	"slices"
+	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 // probeBytes is the size of a probe's secret, wrapped by one master key.
 const probeBytes = 12 + len(secret{}) + 16
+
+// probeCleanupTimeout limits the deletion of a probe, which may delay the exit of the process.
+const probeCleanupTimeout = 5 * time.Second
 
 // A Probe is a temporary object with which a member shows that it reaches the key store and has a
 // master key. It holds one random secret for each master key of its creator.
@@ -66,7 +71,7 @@ func (k *Keys) WithProbe(ctx context.Context, use func(*Probe) error) (err error
 	} else if err == nil {
 		err = use(p)
 	}
-	cleanup, cancel := objstore.Cleanup(ctx)
+	cleanup, cancel := stepwise.WithTimeout(context.WithoutCancel(ctx), probeCleanupTimeout)
 	defer cancel()
 	if failure := k.store.deleteUnchecked(cleanup, object); err == nil {
 		return failure

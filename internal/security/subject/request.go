@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/base/watchdog"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -34,7 +35,11 @@ var errHung = errors.New("it does not respond")
 func request[T any](ctx context.Context, s *store, timeout time.Duration, call func(context.Context) (T, error)) (result T, _ error) {
 	ctx, cancel := enforceDeadline(ctx)
 	defer cancel()
-	err := s.retry.Do(ctx, func(ctx context.Context) (err error) {
+	retry := s.retry
+	if stepwise.IsStepped(ctx) {
+		retry.Sleep, retry.Random = stepwise.Sleep, func() float64 { return 0.5 }
+	}
+	err := retry.Do(ctx, func(ctx context.Context) (err error) {
 		result, err = attempt(ctx, s, timeout, call)
 		return err
 	})
@@ -47,6 +52,10 @@ func request[T any](ctx context.Context, s *store, timeout time.Duration, call f
 // attempt makes one request. Only requests without a response open the circuit breaker, because
 // other failures delay nobody.
 func attempt[T any](ctx context.Context, s *store, timeout time.Duration, call func(context.Context) (T, error)) (zero T, _ error) {
+	if stepwise.IsStepped(ctx) {
+		// A simulated clock does not advance during a request, so none can hang.
+		return call(ctx)
+	}
 	began := time.Now()
 	isProbe, err := s.breaker.Allow(began)
 	if err != nil {

@@ -8,8 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -36,8 +35,7 @@ func (k *Keys) Restore(ctx context.Context, objects ...Object) (RestoreResult, e
 // restoreBatch implements Restore. Without revivesHeld, it skips a held key that has a tombstone.
 func (k *Keys) restoreBatch(ctx context.Context, objects []Object, revivesHeld bool) (RestoreResult, error) {
 	var restored, rejected atomic.Int64
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(maxRequests)
+	group, ctx := stepwise.NewGroup(ctx, maxRequests)
 	d := k.store.newDestroyer(ctx)
 	for i, o := range objects {
 		restore := func() error {

@@ -3,7 +3,6 @@ package subject
 import (
 	"context"
 	"fmt"
-	"time"
 )
 
 // RotateMaster wraps the keyring with the first master key, and deletes the keyrings that other
@@ -46,7 +45,7 @@ func (k *Keys) RotateMaster(ctx context.Context) (version int, err error) {
 		if err := k.putKeyring(ctx, r, master); err != nil {
 			return 0, fmt.Errorf("write the new keyring: %w", err)
 		}
-		k.ring.Store(&loadedKeyring{r, master, time.Now().Add(cacheTTL)})
+		k.ring.Store(&loadedKeyring{r, master, k.store.now().Add(cacheTTL)})
 	}
 	switch deleted, err := d.deleteKeyringsBefore(ctx, r.object()); {
 	case err != nil:
@@ -86,5 +85,5 @@ func (k *Keys) CheckMaster(ctx context.Context) error {
 // IsOpen reports whether the current master keys have recently opened the ledger's key store.
 func (k *Keys) IsOpen() bool {
 	r := k.ring.Load()
-	return r != nil && !k.isLost.Load() && r.master == k.master() && r.store == k.ledger.Erasure().Store && time.Now().Before(r.expires)
+	return r != nil && !k.isLost.Load() && r.master == k.master() && r.store == k.ledger.Erasure().Store && k.store.now().Before(r.expires)
 }

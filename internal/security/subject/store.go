@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/watchdog"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
@@ -18,6 +19,7 @@ const maxObjectBytes = 1 << 20
 type store struct {
 	objects  objstore.Store
 	retry    objstore.Retry
+	now      func() time.Time
 	breaker  *objstore.Breaker
 	watchdog watchdog.Watchdog
 	// Reads and writes are tracked apart, because a store can reject only one of them.
@@ -36,7 +38,7 @@ func (s *store) wrapError(err error) error {
 // do is request for a change of the store.
 func (s *store) do(ctx context.Context, call func(context.Context) error) error {
 	_, err := request(ctx, s, writeTimeout, func(ctx context.Context) (struct{}, error) { return struct{}{}, call(ctx) })
-	return s.writes.record(err)
+	return s.writes.record(s.now(), err)
 }
 
 func (s *store) get(ctx context.Context, object string) ([]byte, error) {
@@ -44,7 +46,7 @@ func (s *store) get(ctx context.Context, object string) ([]byte, error) {
 		content, _, err := objstore.ReadAll(ctx, s.objects, object, maxObjectBytes)
 		return content, err
 	})
-	return content, s.reads.record(err)
+	return content, s.reads.record(s.now(), err)
 }
 
 // permitWrite enforces Options.CheckWrite.
@@ -102,7 +104,7 @@ func (s *store) list(ctx context.Context, prefix string) iter.Seq2[string, error
 			page, err := request(ctx, s, timeout, func(ctx context.Context) (objstore.Page, error) {
 				return s.objects.List(ctx, prefix, after, 0)
 			})
-			if s.reads.record(err) != nil {
+			if s.reads.record(s.now(), err) != nil {
 				yield("", err)
 				return
 			}

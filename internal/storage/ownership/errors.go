@@ -4,7 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 )
 
 // An Error explains why this cluster may not change a store.
@@ -50,17 +51,15 @@ func (e storeError) Unwrap() error { return e.error }
 // IsStoreFailure reports whether err indicates that the record could not be read or written.
 func IsStoreFailure(err error) bool { return errors.As(err, new(storeError)) }
 
-// Await repeats a check while it reports a normal wait. It uses the system clock.
+// Await repeats a check while it reports a normal wait. It waits through package stepwise.
 func Await(ctx context.Context, check func(context.Context) error) error {
 	for {
 		err := check(ctx)
 		if e, ok := errors.AsType[*Error](err); !ok || e.IsProblem() {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if stepwise.Sleep(ctx, RetryPause) != nil {
 			return err
-		case <-time.After(RetryPause):
 		}
 	}
 }

@@ -40,6 +40,7 @@ var layers = []map[string]string{
 		"internal/base/reload":      "",
 		"internal/base/route":       "",
 		"internal/base/socket":      "",
+		"internal/base/stepwise":    "",
 		"internal/base/tally":       "",
 		"internal/base/threshold":   "",
 		"internal/base/watchdog":    "",
@@ -83,7 +84,7 @@ var layers = []map[string]string{
 		"internal/security/erasure":  "system tlog wire",
 		"internal/security/trust":    "merkle plaintext reload sign tlog vfs",
 		"internal/storage/folder":    "objstore vfs watchdog",
-		"internal/storage/ownership": "merkle objstore vfs",
+		"internal/storage/ownership": "merkle objstore stepwise vfs",
 		"internal/storage/index":     "access jsonfilter system tlog",
 	},
 	{
@@ -99,7 +100,7 @@ var layers = []map[string]string{
 		"internal/storage/thintail":    "merkle segfile sstable vfs wire",
 		"internal/storage/keyfilter":   "merkle stateproof tlog",
 		"internal/cluster/clock":       "merkle sign wire",
-		"internal/security/subject":    "access erasure merkle objstore plaintext vfs watchdog wire",
+		"internal/security/subject":    "access erasure merkle objstore plaintext stepwise vfs watchdog wire",
 		"internal/security/retention":  "access erasure",
 		"internal/server/config":       "bootstrap objstore plaintext sign",
 		"ledger/command":               "access checklist erasure index integer manifest merkle sign tlog wire",
@@ -134,13 +135,13 @@ var layers = []map[string]string{
 	},
 	{
 		"internal/admin/history":    "access client erasure system",
-		"internal/cluster/keystore": "command condition erasure identity keybackup ledger membership nodeapi objstore ownership raft subject vfs",
+		"internal/cluster/keystore": "command condition erasure identity keybackup ledger membership nodeapi objstore ownership raft stepwise subject vfs",
 		"internal/cluster/regions":  "humanize membership nodeapi raft transport wire",
 	},
 	{
 		"internal/cluster/node": `access archive bootstrap catchup checklist clock command condition datadir
 			erasure failover identity index keystore ledger manifest membership merkle metricset nodeapi objstore ownership raft regions retention sign
-			signer stateproof subject threshold tier tlog vfs wal wire writeplan`,
+			signer stateproof stepwise subject threshold tier tlog vfs wal wire writeplan`,
 		"internal/cluster/recovery": `bootstrap command humanize identity ledger manifest merkle nodeapi
 			ownership raft segfile tlog vfs wal`,
 		"internal/server/privacy": "access erasure feed index ledger retention subject threshold tlog",
