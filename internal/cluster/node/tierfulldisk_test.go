@@ -4,12 +4,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/threshold"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/tier"
 )
 
 // A follower's disk has no free byte, and the policy would neither upload nor evict its segments.
 func TestFullDiskEvictsByItself(t *testing.T) {
-	c := newTierCluster(t, 3, func(o *tier.Options) { o.MinAge = 100 * time.Hour }, func(o *Options) { o.DiskReserveBytes = 8 << 10 })
+	c := newTierCluster(t, 3, func(o *tier.Options) { o.MinAge = 100 * time.Hour }, func(o *Options) {
+		o.DiskReserveBytes = 8 << 10
+		// The proof blocks of these tiny segments would be as large as the files that they replace.
+		testkit.SetThresholds(&o.Ledger, threshold.Lower(map[string]int{"ledger.maxWholeSegmentBytes": 1, "ledger.maxProofBlockBytes": 1}))
+	})
 	c.fill(12)
 	m := c.nodes[0]
 	if m.node == c.leader() {
