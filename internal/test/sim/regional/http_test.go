@@ -3,6 +3,7 @@ package regional
 import (
 	"context"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"math/rand/v2"
 	"net/http"
@@ -22,7 +23,8 @@ import (
 
 // Watchers and the operator's commands use the production client and HTTP API, so they need
 // goroutines. Runs are reproducible nevertheless: each caller has its own instant between two
-// steps of the world, its slot, and touches a node only then.
+// steps of the world, its slot, and touches a node only then. Within the slot, each request has its
+// own delay, because goroutines that wake at the same instant run in random order.
 
 // A caller is an http.RoundTripper that serves requests in process.
 type caller struct {
@@ -36,9 +38,15 @@ type caller struct {
 	rand *rand.Rand
 }
 
-const slotLength = 2 * time.Millisecond
+const (
+	slotLength = 2 * time.Millisecond
+	// A caller's requests may begin during slotWindow, and are delayed by less than maxRequestDelay.
+	slotWindow      = slotLength / 4
+	maxRequestDelay = 5 * time.Microsecond
+)
 
-type callerKey struct{}
+// turnKey is the context key of a request's function that waits for its next turn.
+type turnKey struct{}
 
 func newCaller(w *world, number int) *caller {
 	return &caller{w: w, slot: time.Duration(number)*slotLength + slotLength/2, route: w.machineAt, rand: rand.New(rand.NewPCG(w.rand.Uint64(), 0))}
@@ -56,14 +64,20 @@ func (c *caller) newClient(host string) (*client.Client, error) {
 }
 
 // awaitSlot blocks until it is the caller's turn.
-func (c *caller) awaitSlot() {
+func (c *caller) awaitSlot(delay time.Duration) {
 	step := c.w.step
-	time.Sleep((c.slot + step - time.Duration(time.Now().UnixNano())%step) % step)
+	sinceSlot := (time.Duration(time.Now().UnixNano()) - c.slot) % step
+	if sinceSlot >= slotWindow {
+		delay += step - sinceSlot
+	}
+	time.Sleep(delay)
 	c.w.supervisor.handover.Add(1)
 }
 
 func (c *caller) RoundTrip(r *http.Request) (*http.Response, error) {
-	c.awaitSlot()
+	delay := time.Duration(crc32.ChecksumIEEE([]byte(r.URL.String()))) % maxRequestDelay
+	awaitTurn := func() { c.awaitSlot(delay) }
+	awaitTurn()
 	c.mu.Lock()
 	p := c.route(r.URL.Host)
 	if p == nil || p.Node == nil || r.Context().Err() != nil {
@@ -73,7 +87,7 @@ func (c *caller) RoundTrip(r *http.Request) (*http.Response, error) {
 	api := p.api()
 	p.woken = true
 	c.mu.Unlock()
-	ctx, cancel := context.WithCancel(context.WithValue(r.Context(), callerKey{}, c))
+	ctx, cancel := context.WithCancel(context.WithValue(r.Context(), turnKey{}, awaitTurn))
 	defer cancel()
 	in := httptest.NewRequestWithContext(ctx, r.Method, r.URL.RequestURI(), r.Body)
 	in.Header, in.ContentLength = r.Header, r.ContentLength
@@ -152,7 +166,7 @@ type backend struct {
 
 func (b *backend) Rejoiner() httpapi.Rejoiner { return b.rejoin }
 
-func resume(ctx context.Context) { ctx.Value(callerKey{}).(*caller).awaitSlot() }
+func resume(ctx context.Context) { ctx.Value(turnKey{}).(func())() }
 
 func (b *backend) Barrier(ctx context.Context) error {
 	defer resume(ctx)

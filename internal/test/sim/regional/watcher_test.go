@@ -51,7 +51,7 @@ func (v *watcher) run(ctx context.Context) {
 // follow runs one incarnation of the watcher's program, which remembers only its position. It
 // returns nil if the program exits by itself.
 func (v *watcher) follow(ctx context.Context) error {
-	v.awaitSlot()
+	v.awaitSlot(0)
 	ctx, v.exit = context.WithCancel(ctx)
 	defer v.exit()
 	c, err := v.newClient("ledger:1")
