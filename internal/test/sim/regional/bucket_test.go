@@ -80,7 +80,8 @@ func (u *uplink) Name() string { return u.b.name }
 
 // reach returns an error if the process cannot reach the bucket.
 func (u *uplink) reach(op, key string) error {
-	if u.isPowerless.Load() || !u.p.isStaging && u.b.w.isStoreCut.Load() {
+	isDown := u.b == u.b.w.supervisor.keys && u.b.w.isKeyStoreDown.Load()
+	if isDown || u.isPowerless.Load() || !u.p.isStaging && u.b.w.isStoreCut.Load() {
 		return &objstore.Error{Op: op, Key: key, Temporary: true, Err: errors.New("no route to the store")}
 	}
 	return nil

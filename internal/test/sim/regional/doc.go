@@ -2,6 +2,9 @@
 // run on one goroutine, driven by a seed, on disks that model power loss. It has its own world
 // because a failover creates two histories, whereas sim.World checks that there is only one.
 //
+// The nodes run every step of node.AllSteps. Their options come from config.Default through package
+// wiring, and a run overrides only sizes and times (process.config).
+//
 // # Failovers
 //
 // The tests in failover_test.go lose a region in fixed ways:
@@ -42,6 +45,8 @@
 //   - A second environment made from production (staging_test.go) changes the stores only if
 //     production has been absent, and never deletes an object or a key that production needs.
 //     Production decrypts every value that it has not erased (subjects_test.go).
+//   - A background task completes an erasure that a crash, a change of leader or an outage of the key
+//     store has interrupted (erasure_test.go).
 //   - The watcher receives a prefix of the history that it reads, or an error. A valid position is
 //     never rejected (watcher_test.go).
 //   - After each incident the expected cluster accepts writes and publishes, and its former voters

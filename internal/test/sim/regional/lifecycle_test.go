@@ -7,13 +7,11 @@ import (
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
-	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/lifecycle"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/internal/server/config"
-	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/wal"
+	"github.com/scribe-ledger/scribe/internal/server/wiring"
 )
 
 // errWaits indicates that a machine may not create a cluster.
@@ -24,28 +22,37 @@ func (p *process) start() { p.w.must(p.tryStart()) }
 // tryStart starts the machine's process. It returns the error with which scribe-node would exit or
 // wait.
 func (p *process) tryStart() (err error) {
-	o := node.Options{FS: p.disk, Dir: dataDir, NodeID: p.id, RaftAddr: p.raftAddr, HTTPAddr: p.httpAddr,
-		Region: p.region, Manual: true, Seed: p.w.rand.Uint64() | 1, Now: p.w.clock, Heartbeat: p.w.heartbeat,
-		Failover: failover.Options{FenceAfter: p.w.lease}, WAL: wal.Options{FileBytes: 256 << 10, SpareFiles: 1},
-		Ledger: ledger.Options{SealBytes: 32 << 10, BlockBytes: 4 << 10, BlockCacheBytes: 256 << 10}}
+	c := p.config()
+	o := wiring.NodeOptions(p.disk, *c)
+	o.RaftAddr, o.HTTPAddr = p.raftAddr, p.httpAddr
+	o.Manual, o.Seed, o.Now = true, p.w.rand.Uint64()|1, p.w.clock
 	p.isPowerless = new(atomic.Bool)
 	if p.w.supervisor != nil {
-		p.w.supervisor.configure(p, &o)
+		p.w.supervisor.connect(p, c, &o)
 	}
-	if p.life, err = lifecycle.Begin(lifecycle.Options{Host: p, FS: p.disk, Config: p.config(), WAL: o.WAL, Now: p.w.clock}); err != nil {
+	if p.life, err = lifecycle.Begin(lifecycle.Options{Host: p, FS: p.disk, Config: c, WAL: o.WAL, Now: p.w.clock}); err != nil {
 		return err
 	}
 	return p.life.Start(o)
 }
 
-// config returns the settings on which the lifecycle depends.
+// config returns the machine's settings. They are the defaults, except for the machine's identity and
+// what the run has chosen.
 func (p *process) config() *config.Config {
-	c := &config.Config{Node: config.Node{DataDir: dataDir}, Tier: config.Tier{Backend: "none"}}
+	c := new(config.Default())
+	c.Node.ID, c.Node.DataDir, c.Node.Region = p.id, dataDir, p.region
+	c.Raft.Heartbeat, c.Regions.FenceAfter = p.w.heartbeat, p.w.lease
+	c.Storage.WALFileBytes, c.Storage.SealBytes = 256<<10, 32<<10
+	c.Storage.BlockBytes, c.Storage.BlockCacheBytes = 4<<10, 256<<10
+	if p.w.supervisor != nil {
+		p.w.supervisor.configure(p, c)
+	}
+	c.Tier.Backend = "none"
 	if p.bucket != nil {
-		c.Tier = config.Tier{Backend: "s3", S3: config.S3{Bucket: p.bucket.name}}
+		c.Tier.Backend, c.Tier.S3.Bucket = "s3", p.bucket.name
 	}
 	if p.restore {
-		c.Archive = config.Archive{RestoreFrom: c.Tier.Place(), ContinueInArchive: !p.bucket.readOnly}
+		c.Archive.RestoreFrom, c.Archive.ContinueInArchive = c.Tier.Place(), !p.bucket.readOnly
 	}
 	if p.join != nil {
 		c.Cluster.Join = "a member"

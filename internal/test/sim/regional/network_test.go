@@ -197,8 +197,8 @@ func (n *port) Call(id uint64, addr string, payload []byte, done func([]byte)) {
 	})
 }
 
-// The kinds of the requests with which members probe the key store. Unlike all others, they are sent
-// by goroutines.
+// The kinds of the requests with which members query each other. Unlike all others, they are also sent
+// by goroutines, whose writes probe the key store.
 const queryKind, queryResultKind = 32, 33
 
 type query struct {

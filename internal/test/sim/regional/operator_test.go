@@ -19,7 +19,11 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-const defaultSeeds = 24
+const (
+	defaultSeeds = 24
+	// fullSuiteSeeds is the smallest run that must reach all of allMechanisms.
+	fullSuiteSeeds = 200
+)
 
 var (
 	seeds     = flag.Int("seeds", defaultSeeds, "number of seeds of TestOperator")
@@ -27,7 +31,7 @@ var (
 	onlySeed  = flag.Int("seed", 0, "run only this seed of TestOperator, and log its actions")
 )
 
-// An event is something that must happen in the course of the default seeds.
+// An event is something that the seeds must reach. See allEvents and allMechanisms.
 type event string
 
 const (
@@ -83,8 +87,12 @@ const (
 	discardedFormer     event = "former owner's objects discarded"
 	erased              event = "subject erased"
 	decrypted           event = "value decrypted"
+	resumedAfterCrash   event = "erasure resumed after a crash"
+	resumedByNewLeader  event = "erasure resumed by another leader"
+	resumedAfterOutage  event = "erasure resumed after an outage of the key store"
 )
 
+// allEvents returns the events that must happen in the course of the default seeds.
 func allEvents() []event {
 	return []event{uploaded, evicted, compacted, swept, restarted, cloned, reusedID, reusedIDInPartition, wipedOne, wipedAll, restored,
 		restoredBackup, restoredReadOnly, restoredNewer, leftArchive, moved, interrupted, joinedInPartition,
@@ -93,6 +101,11 @@ func allEvents() []event {
 		stagingSwept, stagingErasure, keptStores, handedOver, discardedFormer, erased, decrypted,
 		recovered, fencedWhileRunning, fencedByArchive, fencedBySurvivor, stagedWithoutFlag, rehearsalRejected, unfencedByOriginal,
 		unfencedByOperator}
+}
+
+// allMechanisms returns the events that show a node's background work. Only the full suite must reach them.
+func allMechanisms() []event {
+	return []event{resumedAfterCrash, resumedByNewLeader, resumedAfterOutage}
 }
 
 type counts map[event]int
@@ -124,6 +137,13 @@ func TestOperator(t *testing.T) {
 			t.Errorf("no seed had this event: %s", e)
 		}
 	}
+	isFullSuite := n >= fullSuiteSeeds
+	for _, e := range allMechanisms() {
+		t.Logf("%7d × %s", total[e], e)
+		if isFullSuite && isMissing(e) {
+			t.Errorf("no seed reached this mechanism: %s", e)
+		}
+	}
 }
 
 // TestOperatorIsReproducible checks that the goroutines of the HTTP clients do not affect a run.
@@ -152,6 +172,9 @@ func runOperator(t *testing.T, seed int) (out outcome) {
 			}
 		})
 		o := newOperator(t, seed, seed%3 == 0)
+		if o.subjects != nil {
+			o.subjects.interruptErasure()
+		}
 		for left := 1 + seed%2; left > 0; left-- {
 			o.isLastIncident = left == 1
 			incidents := []func(){o.makeMistakes, o.loseRegion, o.loseRegion, o.loseAllDisks, o.loseZone, o.loseZone}

@@ -14,8 +14,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// A subjectLoad writes encrypted values and erases subjects. Production erases only erasedSubject,
-// so all its other values must stay readable, whatever the second environment erases.
+// A subjectLoad writes encrypted values and erases subjects. Production erases only erasedSubject
+// and interruptedSubject, so all its other values must stay readable, whatever the second environment erases.
 //
 // The calls block, so each has a goroutine. It runs between the steps of the world unless the
 // runtime preempts a step, so a seed with subjects may need several attempts to reproduce.
@@ -35,8 +35,9 @@ type secret struct {
 }
 
 const (
-	erasedSubject  = "leaver"
-	subjectTimeout = 3 * time.Second
+	erasedSubject      = "leaver"
+	interruptedSubject = "interrupted"
+	subjectTimeout     = 3 * time.Second
 )
 
 func subjectNames() []string { return []string{erasedSubject, "alice", "bob", "carol"} }

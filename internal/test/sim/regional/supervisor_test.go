@@ -11,8 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/lifecycle"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
-	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/tier"
+	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
@@ -54,20 +54,28 @@ const (
 	logFileBytes = 32 << 10
 )
 
-// configure adds the machine's store and the small sizes to o.
-func (s *supervisor) configure(p *process, o *node.Options) {
+// configure shortens the times and lowers the sizes in a machine's settings.
+func (s *supervisor) configure(p *process, c *config.Config) {
+	c.Raft.ElectionMin, c.Raft.ElectionMax = 4*s.w.heartbeat, 8*s.w.heartbeat
+	c.Storage.WALFileBytes, c.Storage.BlockCacheBytes = logFileBytes, 0
+	c.Storage.SealBytes, c.Storage.SealAge, c.Storage.CompactFanIn = 2<<10, 2*time.Second, 3
+	policy := &c.Tier.Policy
+	policy.MinAge, policy.Interval = 0, tierInterval
+	policy.MaxLocalBytes, policy.DeleteAfter = s.maxLocalBytes, s.deleteAfter
+	if p.isStaging {
+		c.Regions.FenceAfter = 0 // it may lack the other regions
+	}
+}
+
+// connect adds the machine's stores and location to o, and the options that have no setting.
+func (s *supervisor) connect(p *process, c *config.Config, o *node.Options) {
 	if p.bucket != nil {
 		store := newUplink(p.bucket, p)
 		ranges := objstore.NewRanges(store, objstore.RangesOptions{Inline: true, HedgeShare: -1, AheadBytes: -1, Now: s.w.clock,
 			Sleep: skipSleep, Random: rand.New(rand.NewPCG(o.Seed, 0)).Float64})
-		o.Tier = &tier.Options{Store: store, Ranges: ranges, MaxLocalBytes: s.maxLocalBytes, Interval: tierInterval,
-			DeleteAfter: s.deleteAfter, FetchReads: -1}
+		o.Tier = wiring.TierOptions(*c, store, ranges)
 	}
-	if o.KeyStore = s.keyStoreOf(p); p.isStaging {
-		o.Failover.FenceAfter = 0 // it may lack the other regions
-	}
-	o.Ledger = ledger.Options{SealBytes: 2 << 10, SealAge: 2 * time.Second, BlockBytes: 4 << 10, BlockCacheBytes: -1, CompactFanIn: 3}
-	o.WAL.FileBytes, o.ElectionTicks, o.ScrubBytesPerSecond, o.BackfillEntries = logFileBytes, 4, -1, 4
+	o.KeyStore, o.BackfillEntries = s.keyStoreOf(p), 4
 	o.Location = datadir.LocationOptions{ClusterName: p.clusterName, Host: p.host, InstanceAt: func(addr string) uint64 {
 		if other := p.resolve(addr); other != nil && other.Node != nil && !s.w.isCut(p, other) {
 			return other.Instance()
@@ -79,9 +87,9 @@ func (s *supervisor) configure(p *process, o *node.Options) {
 func skipSleep(ctx context.Context, _ time.Duration) error { return ctx.Err() }
 
 // The background steps run only at a tick, and signing at every third, which makes a seed several
-// times faster. Backfill has its own pace, and the scrubber is off.
+// times faster. Backfill has its own pace.
 var (
-	allSteps        = node.AllSteps().Without("backfill", "scrub").StartingWith("turn", "persist", "apply", "fetch", "serve")
+	allSteps        = node.AllSteps().Without("backfill").StartingWith("turn", "persist", "apply", "fetch", "serve")
 	tickSteps       = allSteps.Without("sign")
 	foregroundSteps = allSteps[:5]
 )

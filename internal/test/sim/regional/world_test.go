@@ -44,7 +44,9 @@ type world struct {
 
 	staging    staging
 	isStoreCut atomic.Bool // production reaches neither the object store nor the key store
-	queries    queryOutbox
+	// isKeyStoreDown indicates that no machine reaches the key store.
+	isKeyStoreDown atomic.Bool
+	queries        queryOutbox
 }
 
 // process is a member's machine.
@@ -153,10 +155,10 @@ func (w *world) runFor(d time.Duration) {
 	for end := w.now + d; w.now < end; {
 		if w.supervisor != nil {
 			w.supervisor.runClients()
-			w.queries.flush()
 			w.observeProduction()
 			w.checkRehearsal()
 		}
+		w.queries.flush()
 		w.now += w.step
 		w.published.Store(int64(w.now))
 		for _, do := range w.events[w.now] {
@@ -248,8 +250,8 @@ func (p *process) closeNode() {
 	p.Node = nil
 }
 
-// storelessSteps are the steps of a node without a supervisor.
-var storelessSteps = node.AllSteps().Without("compact", "tier", "backfill", "scrub")
+// unsupervisedSteps are the steps of a node without a supervisor.
+var unsupervisedSteps = node.AllSteps()
 
 // runSteps runs the node's steps, and reopens the node if it has stopped.
 func (p *process) runSteps() {
@@ -266,7 +268,7 @@ func (p *process) runSteps() {
 	}
 	for p.woken && p.Err() == nil {
 		p.woken = false
-		for _, step := range storelessSteps {
+		for _, step := range unsupervisedSteps {
 			worked, _ := step.Run(p.Driver()) // checked through Err below
 			p.woken = p.woken || worked
 		}
