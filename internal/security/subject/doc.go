@@ -35,5 +35,8 @@
 //   - Every request to the store has a deadline.
 //   - No error contains a subject's name, a value or a key.
 //
+// The code that the node's background tasks call waits, sets timeouts and starts concurrent work through
+// package stepwise, so that a simulation can run it in steps.
+//
 // All methods are safe for concurrent use, except those of a Reader.
 package subject

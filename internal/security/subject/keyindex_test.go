@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"testing"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
@@ -30,7 +31,7 @@ func (h wideHistory) ScanSubjectKeys(_ context.Context, _ uint64, visit func(era
 
 func TestKeyIndexMergesMoreKeysThanFitInMemory(t *testing.T) {
 	const want = maxUnsavedKeys + 100
-	x := keyIndex{IndexOptions: IndexOptions{wideHistory(want), vfs.NewMem(), "cache"}}
+	x := keyIndex{now: time.Now, IndexOptions: IndexOptions{wideHistory(want), vfs.NewMem(), "cache"}}
 	testkit.NoError(t, x.update(t.Context()))
 	count, last := 0, erasure.KeyID{}
 	for id, err := range x.keys() {
