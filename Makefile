@@ -93,7 +93,8 @@ SLOW_PACKAGES := $(SIM)/regional ./internal/test/model ./internal/test/subjects 
   ./bench/% ./examples/% $(E2E)/gateway
 SLOW_TESTS := TestCrashAtEveryStepOfStart TestCrashAtEveryStepOfRestore TestFullMemberRecoversAfterOutage \
   TestLedgerOutgrowsUnequalDisks TestScrubRespectsRate TestSnapshotFitsSmallerDisk TestPortable \
-  TestMatrixDetectsWrongPermissions TestCopyThroughThrottledBucket TestRestore TestRestoreErrors TestTierOnS3
+  TestMatrixDetectsWrongPermissions TestCopyThroughThrottledBucket TestRestore TestRestoreErrors TestTierOnS3 \
+  TestStrandedFollowerRecovers TestFullFollowerVotes TestFullFollowerPausesCompactionsForAWhile
 SLOW_PATTERN := ($(subst $() ,|,$(SLOW_TESTS)))
 
 ALL_PACKAGES = $(patsubst $(shell $(GO) list -m)/%,./%,$(shell $(GO) list ./...))
@@ -395,7 +396,7 @@ $(BIN)/release/%:
 
 # The commit of the newest release with a lower feature level than the checkout's. Only an upgrade
 # from such a release must be confirmed, and has a way back that the confirmation ends.
-OLDER ?= 9cb518a
+OLDER ?= d8e5156
 
 # The commit of the last release that cannot read a wrapped signing key.
 BEFORE_WRAPPING := 3d4b01e

@@ -22,11 +22,15 @@ type replayRig struct {
 	store         *memStore
 	member, whole *replica
 	results       []Result // of the log's commands
+	level         uint16   // the member's feature level
 }
 
 func newReplayRig(t *testing.T) *replayRig {
-	r := &replayRig{cluster: &cluster{t: t}, store: newMemStore(), whole: newReplica(t, nil)}
-	r.member = newReplica(t, func(o *Options) { o.Cold, o.BlockCacheBytes = r.store, -1 })
+	r := &replayRig{cluster: &cluster{t: t}, store: newMemStore(), whole: newReplica(t, nil), level: levelSavedLookups}
+	r.member = newReplica(t, func(o *Options) {
+		o.Cold, o.BlockCacheBytes = r.store, -1
+		o.FeatureLevel = func() uint16 { return r.level }
+	})
 	return r
 }
 
@@ -351,6 +355,19 @@ func TestEvictionKeepsLookupsFirst(t *testing.T) {
 				break
 			}
 		}
+	}
+}
+
+func TestLookupsAreNotSavedBelowTheirLevel(t *testing.T) {
+	r := newReplayRig(t)
+	r.level = levelSavedLookups - 1
+	late := r.overtakeWrites()
+	r.commit(SealNow())
+	r.commit(late...)
+	r.install()
+	r.evict()
+	if files := r.lookupFiles(); len(files) != 0 {
+		t.Fatalf("the member writes %v before their level is confirmed", files)
 	}
 }
 

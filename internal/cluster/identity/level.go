@@ -15,7 +15,12 @@ package identity
 //	8  recoveries that fence, the steps after a restore, roles for jobs, wrapped signing keys, and
 //	   canonical request hashes
 //	9  abandoned compactions, and restores that fence
-const Level = 9
+//	10 the saved lookups of a replay
+const Level = 10
+
+// LevelSavedLookups is the feature level from which a member saves what its replay would look up in
+// evicted segments.
+const LevelSavedLookups = 10
 
 // LevelAbandonment is the feature level that adds the command that abandons a stuck compaction.
 const LevelAbandonment = 9

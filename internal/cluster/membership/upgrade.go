@@ -151,6 +151,8 @@ func featureOf(level uint16) string {
 		return "recoveries that fence the former members, the list of steps after a restore, roles for backups and audits, deletes of balances of 0 by access keys that allow adds, wrapped signing keys, retries from any client, expiry, legal holds of tenants, and access keys for open tenants"
 	case identity.LevelAbandonment:
 		return "the key index, thin meta tails, abandoning stuck compactions, restores that fence the original"
+	case identity.LevelSavedLookups:
+		return "restarts after a crash that need no object store"
 	}
 	return unknownFeature
 }
