@@ -157,6 +157,30 @@ func TestChangeOnEvenlySlowDisks(t *testing.T) {
 	}
 }
 
+// The followers' syncs are so slow that they report a stall too.
+func TestFrozenLeaderHandsOverToSlowVoters(t *testing.T) {
+	c, leader := newLedCluster(t, 3, membership.Policy{})
+	for range 15 {
+		leader.Driver().Begin(put("key", "value"), c.now.Add(time.Minute))
+		for _, m := range c.nodes {
+			c.freezeDisk(m.id)
+		}
+		c.settle()
+		c.tick(20)
+		for _, m := range c.nodes {
+			if m.node == leader {
+				continue
+			}
+			if _, err := m.node.Driver().PersistStep(); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	if leader.status.Load().Role == raft.Leader {
+		t.Error("the frozen node still leads")
+	}
+}
+
 // TestChangeWaitsForFirstAppendOfTerm checks that slow voters do not count as down under a new leader.
 func TestChangeWaitsForFirstAppendOfTerm(t *testing.T) {
 	c, _ := newLedCluster(t, 3, membership.Policy{})

@@ -87,7 +87,9 @@ func (p *leaderPlacement) transferLeadershipIfDiskLow() {
 	default:
 		return
 	}
-	to := p.memberDisks.pickTransferee(st, func(r diskReport) bool { return !mustUpload || !r.hasStuckCompaction })
+	to := p.memberDisks.pickTransferee(st, func(r diskReport) bool {
+		return !r.speed.isStalled && !(mustUpload && r.hasStuckCompaction)
+	})
 	if to == 0 {
 		return
 	}

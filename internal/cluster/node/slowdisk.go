@@ -47,7 +47,8 @@ func (g *slowDiskGuard) tick() {
 	g.syncs.tick()
 	st, own := g.status.Load(), g.syncs.speed()
 	g.logChange(own)
-	isOutpaced := own.isStalled && g.canOthersServe(st, own.peak/stallRatio)
+	keepsUp := func(other diskSpeed) bool { return other.keepsUpWith(own) }
+	isOutpaced := own.isStalled && g.canOthersServe(st, keepsUp)
 	isBypassed := isOutpaced && st.Role != raft.Leader
 	g.health.isBypassed.Store(isBypassed)
 	faster := g.trackSlowness(st, own)
@@ -55,11 +56,18 @@ func (g *slowDiskGuard) tick() {
 	case isBypassed:
 		g.dismissClients()
 	case isOutpaced:
-		keepsUp := func(r diskReport) bool { return r.speed.peak <= own.peak/stallRatio }
-		g.handOver(g.memberDisks.pickTransferee(st, keepsUp), "this node's disk has stalled")
+		to := g.memberDisks.pickTransferee(st, func(r diskReport) bool { return keepsUp(r.speed) })
+		g.handOver(to, "this node's disk has stalled")
 	case faster != 0:
 		g.handOver(faster, fmt.Sprintf("this node's disk takes %v for a sync", own.typical.Round(time.Millisecond)))
 	}
+}
+
+// keepsUpWith reports whether this disk serves much better than a stalled one. A disk whose syncs are
+// merely slow reports a stall as well, but it must still take over from one that is frozen.
+func (s diskSpeed) keepsUpWith(stalled diskSpeed) bool {
+	isFrozen := s.isStalled && s.peak >= 2*minStallTime
+	return !isFrozen && s.peak <= stalled.peak/stallRatio
 }
 
 func (g *slowDiskGuard) logChange(own diskSpeed) {
@@ -72,14 +80,14 @@ func (g *slowDiskGuard) logChange(own diskSpeed) {
 	g.wasStalled = own.isStalled
 }
 
-// canOthersServe reports whether a quorum of the other members is up, has space, and has waited at most
-// maxPeak for its disks. Unless this node leads, the quorum must include the leader.
-func (g *slowDiskGuard) canOthersServe(st *raft.Status, maxPeak time.Duration) bool {
+// canOthersServe reports whether a quorum of the other members is up, has space, and has disks that are
+// fast enough. Unless this node leads, the quorum must include the leader.
+func (g *slowDiskGuard) canOthersServe(st *raft.Status, isFastEnough func(diskSpeed) bool) bool {
 	isWell := make(map[uint64]bool)
 	peers, _ := g.leaderStatus.peerStatus(st)
 	for _, p := range peers {
 		disk := g.leaderStatus.diskOf(p.ID)
-		isWell[p.ID] = p.ID != st.ID && p.Active && !disk.isLow && !disk.isStalled && disk.peak <= maxPeak
+		isWell[p.ID] = p.ID != st.ID && p.Active && !disk.isLow && isFastEnough(disk.diskSpeed)
 	}
 	hasLeader := st.Role == raft.Leader || isWell[st.Leader]
 	return hasLeader && st.Members.Tally(isWell) == raft.VoteWon
@@ -90,11 +98,12 @@ func (g *slowDiskGuard) trackSlowness(st *raft.Status, own diskSpeed) (faster ui
 	if st.Role == raft.Leader && own.typical >= minSlowSync && !own.isStalled {
 		// A suspect may be fast only as long as it does not lead, which would make leadership circle.
 		faster = g.memberDisks.pickTransferee(st, func(r diskReport) bool {
-			return !r.speed.isSuspect && r.speed.typical > 0 && r.speed.typical <= own.typical/slowRatio
+			return !r.speed.isStalled && !r.speed.isSuspect && r.speed.typical > 0 && r.speed.typical <= own.typical/slowRatio
 		})
 	}
 	syncs := g.syncs.countSyncs()
-	if faster == 0 || !g.canOthersServe(st, minStallTime) {
+	isWorking := func(other diskSpeed) bool { return !other.isStalled && other.peak <= minStallTime }
+	if faster == 0 || !g.canOthersServe(st, isWorking) {
 		g.slowFor, g.syncsBefore = 0, syncs
 		return 0
 	}
