@@ -90,7 +90,8 @@ type missingCache struct {
 
 // RestoreCommands returns the commands that a restored ledger needs in order to record its segments
 // and their objects. Call it only after applying everything that was committed before this node
-// became leader. It then returns nil for a ledger that was not restored.
+// became leader. For a ledger that was not restored, it then returns only the records of the objects
+// that were passed to ListVerifiedObject.
 func (l *Ledger) RestoreCommands() (out []MaintenanceCommand) {
 	if l.rebuilding.Load() {
 		return nil

@@ -13,7 +13,7 @@ import (
 // A mover moves segments between local files and the object store. Eviction takes these steps, each
 // of which is durable before the next starts:
 //
-//  1. The log records the object.
+//  1. The object is uploaded and read back, and normally recorded in the log (see ListVerifiedObject).
 //  2. The lookups that a replay would make in the segment are saved (see replayLookups), and then
 //     the local manifest lists the object.
 //  3. The metadata tail is stored locally and verified against the root.
@@ -66,6 +66,72 @@ func (l *Ledger) FetchAll(ctx context.Context, parallel int, progress func(Fetch
 func (l *Ledger) ListObject(id string) error {
 	_, _, err := l.mover.listObject(id, manifest.Object{})
 	return err
+}
+
+// ListVerifiedObject adds an object of a segment to the manifest on disk, unless the segment has one. The
+// caller must have read all of the object back. The segment can then be evicted although the log has not
+// recorded that object, so the caller must also call RelistObjects regularly.
+func (l *Ledger) ListVerifiedObject(g manifest.Segment, verified manifest.Object) error {
+	if err := l.replay.saveThrough(g.LastSeq); err != nil {
+		return fmt.Errorf("list the object of segment %s: %w", infoOf(g).ID, err)
+	}
+	_, _, err := l.mover.listObject(infoOf(g).ID, verified)
+	return err
+}
+
+// RelistObjects switches each segment to the object that the log has recorded, if the manifest lists
+// another. That happens if an object of ListVerifiedObject was lost or corrupt before it could be recorded.
+func (l *Ledger) RelistObjects(ctx context.Context) error {
+	for _, r := range l.Objects() {
+		g, t, err := l.mover.tableOf(tlog.SegmentID(r.FirstSeq, r.LastSeq))
+		if err != nil {
+			continue // This member has yet to install the segment.
+		}
+		isListedWrongly := g.Object.Exists() && g.Object != r.Object
+		isReadWrongly := t.isCold() && t.object != r.Object
+		if g.Root != r.Root || (!isListedWrongly && !isReadWrongly) {
+			continue
+		}
+		if err := l.mover.relistObject(ctx, r); err != nil {
+			return fmt.Errorf("switch segment %s to its recorded object: %w", infoOf(g).ID, err)
+		}
+	}
+	return nil
+}
+
+// relistObject changes the manifest first. After a crash, Open finds that the old metadata tail does not
+// match the object, and downloads the right one.
+func (m *mover) relistObject(ctx context.Context, r manifest.Recorded) error {
+	id := tlog.SegmentID(r.FirstSeq, r.LastSeq)
+	defer m.beginMove(id)()
+	g, t, err := m.replaceListedObject(id, r.Object)
+	if err != nil || !t.isCold() {
+		return err
+	}
+	return m.replaceTail(ctx, g, t, t.thin != nil)
+}
+
+// replaceListedObject durably changes a segment's object, and returns the segment and its table.
+func (m *mover) replaceListedObject(id string, object manifest.Object) (manifest.Segment, *table, error) {
+	m.l.manifestMu.Lock()
+	defer m.l.manifestMu.Unlock()
+	g, t, err := m.tableOf(id)
+	if err != nil || g.Object == object {
+		return g, t, err
+	}
+	g.Object = object
+	if t.isCold() {
+		g.Bytes = object.Bytes
+	}
+	state, err := m.l.peekView().state.WithObject(g.FirstSeq, g.LastSeq, g.Root, object, g.Tier, g.Bytes)
+	if err != nil {
+		return g, nil, err
+	}
+	if err := m.l.dir.writeManifest(state); err != nil {
+		return g, nil, err
+	}
+	m.l.updateView(func(v *view) { v.state = state })
+	return g, t, nil
 }
 
 // ListPublishedObjects adds the objects of a state that this cluster has published to the manifest on

@@ -207,7 +207,13 @@ func (b *proofBlocks) store(ctx context.Context) error {
 	if !b.isMissing() {
 		return nil
 	}
-	if err := s.filters.checkSpare(b.size, "proof blocks"); err != nil {
+	need := b.size
+	if b.isWhole {
+		// These blocks are as large as the file that was evicted, and would take back all that it has freed.
+		usage, _ := s.filters.l.DiskUsage() // A disk that cannot be measured has no headroom.
+		need += usage.HeadroomBytes / 2
+	}
+	if err := s.filters.checkSpare(need, "proof blocks"); err != nil {
 		return err
 	}
 	g := manifest.Segment{FirstSeq: b.t.first, LastSeq: b.t.last, Object: b.t.object}

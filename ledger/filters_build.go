@@ -171,12 +171,13 @@ func (v *view) hasSegment(d tlog.Descriptor) bool {
 }
 
 // spareBytes returns the disk space for new files in the folder. Unlike scratch files, they may use
-// all the space that writes may use, because a small disk at its watermark has no more.
+// nearly all the space that writes may use, because a small disk at its watermark has no more.
 func (s *keyFilters) spareBytes() uint64 {
 	switch opts := &s.l.opts; {
 	case opts.DiskPolicy != nil:
 		usage, _ := s.l.DiskUsage() // A disk that cannot be measured sets no limit.
-		return usage.SpareBytes
+		// A disk that was full needs an eighth of its reserve more before it accepts writes again.
+		return subClamped(usage.SpareBytes, usage.policy.ReserveBytes/4)
 	case opts.SpareBytes != nil:
 		return opts.SpareBytes()
 	}

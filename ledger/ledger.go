@@ -6,6 +6,7 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/checklist"
 	"github.com/scribe-ledger/scribe/internal/security/access"
@@ -40,6 +41,8 @@ type Ledger struct {
 	lastTime  atomic.Int64                   // newest entry's timestamp, in microseconds
 	stuck     atomic.Pointer[stuckApply]
 	mayWait   atomic.Bool // see ApplyMayWait
+	// snapshotWaitsUntil is set when a staging gives way, and cleared when one is complete.
+	snapshotWaitsUntil atomic.Pointer[time.Time]
 
 	applier   applier
 	flusher   flusher

@@ -36,6 +36,9 @@ type DiskUsage struct {
 	TotalBytes uint64
 	// SpareBytes is the free space that writes can use before they are rejected.
 	SpareBytes uint64
+	// EvictionBytes is the space that must be reserved for the writes of evictions, beyond the part that
+	// every ReserveBytes has for them. SpareBytes excludes it.
+	EvictionBytes uint64
 	// HeadroomBytes is that of the DiskPolicy.
 	HeadroomBytes uint64
 	// WatermarkBytes is the value of SpareBytes below which the owner should evict segments: the
@@ -50,9 +53,13 @@ type DiskUsage struct {
 	CompactionBytes uint64
 	// CrowdedBytes is the space that thin metadata tails should free, because evictions are not enough.
 	CrowdedBytes uint64
+	// IsSnapshotWaiting indicates that a snapshot does not fit on the disk (see Staging.GiveWay). The
+	// watermark then asks for the eviction of every file.
+	IsSnapshotWaiting bool
 
 	policy DiskPolicy
 	free   uint64
+	margin uint64 // compactionMarginBytes, unless a test has lowered it
 	// leave is the free space that a compaction must leave when it starts. A running compaction gives
 	// way to writes once less than floor is free.
 	leave, floor uint64
@@ -73,7 +80,10 @@ func (l *Ledger) DiskUsage() (DiskUsage, error) {
 		u.policy = l.opts.DiskPolicy(space.Total)
 	}
 	unflushed := uint64(l.UnflushedBytes())
-	reserve := u.policy.ReserveBytes + unflushed
+	u.margin = uint64(l.opts.thresholds.Value("ledger.compactionMarginBytes", compactionMarginBytes))
+	// The other half of the margin is for the writes that are accepted before the disk is measured again.
+	u.EvictionBytes = subClamped(l.evictionBytes(u.policy), u.margin/2)
+	reserve := u.policy.ReserveBytes + u.EvictionBytes + unflushed
 	u.SpareBytes = subClamped(space.Free, reserve)
 	u.HeadroomBytes = u.policy.HeadroomBytes
 
@@ -88,7 +98,7 @@ func (l *Ledger) DiskUsage() (DiskUsage, error) {
 	if !u.policy.IsStoreFailing {
 		reachable += evictable
 	}
-	u.leave = uint64(l.opts.thresholds.Value("ledger.compactionMarginBytes", compactionMarginBytes)) + unflushed
+	u.leave = u.margin + unflushed
 	if u.HeadroomBytes > 0 {
 		// Writes continue during a compaction, so they keep a part of the headroom. That part shrinks
 		// with the space that is left, or a crowded disk would allow no compaction at all.
@@ -103,6 +113,10 @@ func (l *Ledger) DiskUsage() (DiskUsage, error) {
 	if u.HeadroomBytes > 0 {
 		need := subClamped(l.compactor.nextNeed(u.CompactionBytes), running)
 		u.WatermarkBytes = max(u.HeadroomBytes, u.leave-reserve) + need
+	}
+	u.IsSnapshotWaiting = l.isSnapshotWaiting()
+	if u.IsSnapshotWaiting {
+		u.WatermarkBytes = space.Total
 	}
 	return u, nil
 }

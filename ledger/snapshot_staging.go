@@ -3,9 +3,7 @@ package ledger
 import (
 	"errors"
 	"fmt"
-	"path"
 	"sort"
-	"strings"
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/ledger/manifest"
@@ -191,6 +189,7 @@ func (s *Staging) Prepare() error {
 		return fmt.Errorf("ledger: snapshot: %w", err)
 	}
 	s.ready = ready
+	s.l.snapshotWaitsUntil.Store(nil)
 	return nil
 }
 
@@ -214,24 +213,4 @@ func (s *Staging) Close() {
 		s.ready.view.release()
 	}
 	s.parts, s.ready, s.next = nil, nil, 0
-}
-
-// GiveWay ends a staging that has filled a disk with a watermark, and reports whether it did. It deletes
-// the received segment files and releases the current ones, so that the owner can evict those. The next
-// staging then leaves more segments in the store. Without a watermark, waiting for space is cheaper.
-func (s *Staging) GiveWay() bool {
-	usage, err := s.l.DiskUsage()
-	if err != nil || usage.HeadroomBytes == 0 || usage.policy.CanEvict == nil {
-		return false
-	}
-	s.Close()
-	// On failure, the next staging reuses or removes the files.
-	names, _ := s.l.opts.FS.List(s.l.dir.incomingDir())
-	for _, name := range names {
-		isSegmentData := strings.HasSuffix(name, segmentSuffix) || strings.HasSuffix(name, partialSuffix)
-		if isSegmentData && !s.l.segments.isFetching(name) {
-			_ = s.l.opts.FS.Remove(path.Join(s.l.dir.incomingDir(), name))
-		}
-	}
-	return true
 }

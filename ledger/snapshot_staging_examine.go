@@ -32,7 +32,10 @@ func (s *Staging) Examine() (done bool, err error) {
 	if s.next < len(s.parts) {
 		return false, nil
 	}
-	return true, s.clearIncoming()
+	if err := s.clearIncoming(); err != nil {
+		return true, err
+	}
+	return true, s.checkSpace()
 }
 
 // nextBatch returns the parts to examine next, of which there is at least one.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -18,6 +19,9 @@ import (
 
 // minThinEntries is the size of the smallest segment whose thin tail is much smaller than its tail.
 const minThinEntries = 2048
+
+// idleTime is the time without an entry after which a ledger counts as idle.
+const idleTime = time.Second
 
 // A TileStore is a Cold that also has the leaf tiles of the ledger tree, as an archive does. Only a
 // ledger with a TileStore has thin tails, because a segment stores its leaves in key order.
@@ -50,9 +54,14 @@ func (s *segments) newThinning(state *manifest.State, policy DiskPolicy) thinnin
 	return thinning{state: state, horizon: state.LastTime - s.opts.RecentAge.Microseconds(), minEntries: uint64(minEntries)}
 }
 
+// isLargeEnough reports whether g can have a thin tail once it is old enough.
+func (x thinning) isLargeEnough(g *manifest.Segment) bool {
+	return x.state != nil && g.Entries >= x.minEntries
+}
+
 // allows reports whether g's entry in the manifest permits a thin tail.
 func (x thinning) allows(g *manifest.Segment) bool {
-	if x.state == nil || g.Entries < x.minEntries {
+	if !x.isLargeEnough(g) {
 		return false
 	}
 	// This spares the newest segment, and the leaves that Open reads.
@@ -60,10 +69,15 @@ func (x thinning) allows(g *manifest.Segment) bool {
 	return hasLaterTile && g.LastTime <= x.horizon
 }
 
+// permits reports whether g, which t reads, may have a thin tail.
+func (x thinning) permits(g *manifest.Segment, t *table) bool {
+	return x.allows(g) && !t.HasUnexpiredKeys(x.state.LastTime)
+}
+
 // savings returns the space that a thin tail for g, which t reads, would free. It returns 0 if the tail
 // is thin already or must stay whole.
 func (x thinning) savings(g *manifest.Segment, t *table) uint64 {
-	if t.thin != nil || !x.allows(g) || t.HasUnexpiredKeys(x.state.LastTime) {
+	if t.thin != nil || !x.permits(g, t) {
 		return 0
 	}
 	return t.Info().Bytes - t.MetaOffset() - t.ThinBytes()
@@ -96,6 +110,34 @@ func (l *Ledger) DueThinnings(usage DiskUsage, published uint64) (ids []string) 
 		}
 	}
 	return ids
+}
+
+// DueSealsForThinning returns a seal command if the ledger is idle, and a segment lacks nothing for a thin
+// tail but a later time in the manifest. Only entries advance that time, so it stops while a full disk
+// rejects writes. The record that follows each seal is such an entry, and a second seal puts its time into
+// the manifest. now must be the time that the leader gives entries.
+func (l *Ledger) DueSealsForThinning(usage DiskUsage, now time.Time) []MaintenanceCommand {
+	if now.Sub(l.Time()) < idleTime {
+		return nil
+	}
+	v, err := l.acquire()
+	if err != nil {
+		return nil
+	}
+	defer v.release()
+	if len(v.sealed) > 0 || l.NextSeq() == v.active.First() {
+		return nil // The manifest is about to change, or a seal would have no effect.
+	}
+	later := *v.state
+	later.LastTime = now.UnixMicro()
+	current, future := l.segments.newThinning(v.state, usage.policy), l.segments.newThinning(&later, usage.policy)
+	for i, t := range v.tables {
+		// The leader's own tail does not matter, because the full disk may be another member's.
+		if g := &v.state.Segments[i]; future.permits(g, t) && !current.permits(g, t) {
+			return sealCommands(v.active.First())
+		}
+	}
+	return nil
 }
 
 // Thin replaces the metadata tail of an evicted segment, which DueThinnings has returned, with a thin

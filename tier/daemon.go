@@ -47,6 +47,8 @@ type Daemon struct {
 	fenced atomic.Bool
 	// checkedLatest is the newest publication verified to be a prefix of this ledger.
 	checkedLatest atomic.Pointer[archive.Latest]
+	// strandedUpload is the segment that uploadWithoutLog is uploading, or nil.
+	strandedUpload atomic.Pointer[manifest.Segment]
 	// needsUploads is the result of NeedsUploads.
 	needsUploads atomic.Bool
 	// fetchProblem is the last problem that checkBackup has logged. Only checkBackup uses it.
@@ -68,9 +70,10 @@ type Daemon struct {
 	uploadBackoff   backoff              // applies to all uploads while the store is failing
 	uploadFailures  uint64               // total count
 
-	disk           ledger.DiskUsage // zero without Options.Watermark
-	sharesDisk     bool             // the last result of Options.SharesDisk
-	nextEarlyRound time.Time        // the earliest start of a round for the watermark
+	disk              ledger.DiskUsage // zero without Options.Watermark
+	sharesDisk        bool             // the last result of Options.SharesDisk
+	commitAtLastRound uint64           // see isQuorumStranded
+	nextEarlyRound    time.Time        // the earliest start of a round for the watermark
 
 	heat             heat
 	evictions        []placement         // eviction candidates, in order

@@ -16,7 +16,8 @@ func (t *Daemon) startRound(ctx context.Context) {
 	latest, err := t.checkOwnerRetrying(ctx)
 	if err == nil {
 		t.locateStore()
-		t.learnObjects(ctx, latest)
+		t.measureDisk()
+		t.freeStranded(ctx, latest)
 		t.classifySegments(ctx)
 	}
 	t.measureDisk()

@@ -11,7 +11,12 @@ import (
 
 // planThinnings chooses the metadata tails to thin in this round. The caller must hold mu.
 func (t *Daemon) planThinnings() {
-	t.thinnings = t.host.Ledger().DueThinnings(t.disk, t.archive.published.size)
+	disk := t.disk
+	if t.host.MissingBytes() > 0 && disk.CrowdedBytes > 0 && len(t.evictions) == 0 {
+		// Nothing else frees space, and the thin tail of the oldest segment may not fit before others have.
+		disk.CrowdedBytes = disk.TotalBytes
+	}
+	t.thinnings = t.host.Ledger().DueThinnings(disk, t.archive.published.size)
 }
 
 // nextThinning returns the next thinning. It counts as an eviction, of a part of the tail.
@@ -31,7 +36,7 @@ func (t *Daemon) thinTail(ctx context.Context, id string) {
 		return // The object is corrupt, so the tail may be the only intact copy of its part.
 	}
 	defer done()
-	err := t.host.Ledger().Thin(ctx, id)
+	err := t.withLogSpace(func() error { return t.host.Ledger().Thin(ctx, id) })
 	if err == nil || errors.Is(err, ledger.ErrNoSegment) || ctx.Err() != nil {
 		return
 	}
@@ -40,6 +45,9 @@ func (t *Daemon) thinTail(ctx context.Context, id string) {
 	if vfs.IsCorrupt(err) {
 		t.scrubber.ReportCorruptObject(err)
 		return
+	}
+	if vfs.IsNoSpace(err) {
+		return // The next thin tail may be smaller.
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -103,23 +103,34 @@ func (t *Daemon) checkOther(ctx context.Context, o objstore.SealedObject, _ objs
 	if err != nil {
 		return err
 	}
-	t.mu.Lock()
-	u := t.uploads[p.First()]
-	t.mu.Unlock()
-	if u == nil {
+	g := t.segmentBeingUploaded(p.First())
+	if g == nil {
 		return fmt.Errorf("%s is not being uploaded", o.Name)
 	}
 	src, err := t.opts.Ranges.Open(o, nil)
 	if err != nil {
 		return err
 	}
-	metaOffset, err := VerifySegment(ctx, src.Uncached(), &u.segment)
+	metaOffset, err := VerifySegment(ctx, src.Uncached(), g)
 	if err != nil {
 		return err
 	}
 	if metaOffset != uint64(o.MetaOffset) {
 		return &vfs.CorruptError{File: src.Name(), Offset: int64(metaOffset),
 			Reason: fmt.Sprintf("the object's metadata puts the meta tail at %d", o.MetaOffset)}
+	}
+	return nil
+}
+
+// segmentBeingUploaded returns the segment whose first object name this is, or nil.
+func (t *Daemon) segmentBeingUploaded(name string) *manifest.Segment {
+	if g := t.strandedUpload.Load(); g != nil && objstore.SegmentName(g.FirstSeq, g.LastSeq, g.Root) == name {
+		return g
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if u := t.uploads[name]; u != nil {
+		return &u.segment
 	}
 	return nil
 }

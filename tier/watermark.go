@@ -105,13 +105,16 @@ func (t *Daemon) fetchableBytes() uint64 {
 	return subClamped(t.host.FreeBytes(), t.disk.WatermarkBytes+t.disk.HeadroomBytes)
 }
 
+// lacksSpace reports whether the disk is full, or too full for a snapshot.
+func (t *Daemon) lacksSpace() bool { return t.host.MissingBytes() > 0 || t.disk.IsSnapshotWaiting }
+
 // needsEarlyRound reports whether the disk is below its watermark, and a round could free space.
 func (t *Daemon) needsEarlyRound(now time.Time) bool {
 	isEvicting := t.running[jobEvict] > 0 || (len(t.evictions) > 0 && t.excessBytes > 0)
 	if t.shortage() == 0 || isEvicting || now.Before(t.nextEarlyRound) {
 		return false
 	}
-	if t.host.MissingBytes() > 0 && now.Sub(t.nextEarlyRound) >= fullDiskPause {
+	if t.lacksSpace() && now.Sub(t.nextEarlyRound) >= fullDiskPause {
 		return true // The round asks for uploads, and finds out when a failing store is back.
 	}
 	if len(t.thinnings) == 0 && len(t.host.Ledger().DueThinnings(t.disk, t.archive.published.size)) > 0 {

@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -15,6 +16,22 @@ import (
 // reportTimeouts is the number of election timeouts for which a new leader waits for the voters' disk
 // reports before it plans compactions.
 const reportTimeouts = 2
+
+// maxFullDiskPause is how long a follower's full disk stops the compactions of the other members.
+const maxFullDiskPause = time.Minute
+
+// isLeftBehind reports whether compactions no longer wait for a follower whose disk is full. Such a
+// follower can still evict the segments that the others compact, but it must upload them itself.
+func (d *memberDisks) isLeftBehind(p raft.PeerStatus) bool {
+	r := d.reports[p.ID]
+	if !r.low {
+		return false
+	}
+	hasStayedFull := time.Duration(d.raft.ticks-r.lowSince)*d.opts.Heartbeat > maxFullDiskPause
+	// While writes are rejected, no segments pile up, and the cluster needs that follower back.
+	areWritesRejected := d.fault.Load() != nil
+	return !p.Active || (hasStayedFull && !areWritesRejected)
+}
 
 // limitCompactions tells the leader's ledger what the voters' disks allow. The smallest voter sets the
 // limit, because a majority must build a compaction's output, and any voter may have to upload it. A
@@ -35,8 +52,7 @@ func (d *memberDisks) limitCompactions() {
 		canBuild[p.ID] = p.Active && !r.hasStuckCompaction
 		isAnyStuck = isAnyStuck || r.hasStuckCompaction
 		isAnySilent = isAnySilent || !hasReported
-		// The last report of a voter that went down with a full disk must not stop all compaction.
-		if hasReported && (p.Active || !r.low) {
+		if hasReported && !d.isLeftBehind(p) {
 			limit = min(limit, r.compactionBytes)
 		}
 	}
@@ -53,11 +69,11 @@ func (d *memberDisks) mustEvictFirst() bool {
 	needsUploads := d.tier.NeedsUploads()
 	for _, p := range d.status.Load().Peers {
 		r := d.reports[p.ID]
-		if !p.Active || !r.needsUploads {
+		if !p.Active || !r.needsUploads || d.isLeftBehind(p) {
 			continue
 		}
 		if r.low {
-			// Its log may be full. It can then evict only the segments that the archive lists unchanged.
+			// Its log may be full. It then needs no upload of its own for segments that stay unchanged.
 			return true
 		}
 		needsUploads = true

@@ -42,8 +42,8 @@ func (o *Options) minFreeBytes() int64 {
 // diskSpace is a cached estimate of the free disk space, so that writes need not query the file
 // system. The log cleaner refreshes it, and any goroutine may read it.
 //
-// Client writes must leave a reserve free, which is used to flush the memtables, for compactions,
-// and for the log files of a new term or a restart. The disk becomes low when less than the reserve
+// Client writes must leave a reserve free, which is used to flush the memtables, for compactions
+// and evictions, and for the log files of a new term or a restart. The disk becomes low when less than the reserve
 // is free, and recovers when the free space exceeds the reserve by one eighth. The log releases its
 // unneeded files before the disk is declared low.
 type diskSpace struct {
@@ -115,8 +115,10 @@ type diskMonitor struct {
 	tier        *tier.Daemon
 
 	logFull          atomic.Bool  // the last attempt to allocate log space failed
+	blockedBytes     atomic.Int64 // the size of the log file that the log writer waits for, or 0
+	droppedBytes     atomic.Int64 // the same for the entries that appendGate has dropped
 	unpersistedBytes atomic.Int64 // commands that the log writer has not made durable yet
-	proposedBytes    atomic.Int64 // commands that were proposed and are not in a Ready yet
+	proposedBytes    atomic.Int64 // commands that were proposed or received, and are not in a Ready yet
 }
 
 // refreshFreeSpace updates the estimate if it is stale, and calls reclaim before it declares the
@@ -130,16 +132,18 @@ func (d *diskMonitor) refreshFreeSpace(reclaim func() bool) {
 	s.written.Store(0)
 	s.refreshedAt, s.refreshed = now, true
 	d.descriptors.record(d.descriptors.probe())
+	d.refreshUsage() // The reserve depends on it.
 	free, need, hysteresis, err := d.measureSpace()
 	// Delete scratch files before the reserve is reached, because writes continue until the next
 	// refresh.
 	if err == nil && free < need+hysteresis+scratchMarginBytes && d.ledger.DropScratch() {
+		d.refreshUsage()
 		free, need, hysteresis, err = d.measureSpace()
 	}
 	if err == nil && free < need+hysteresis && reclaim() {
+		d.refreshUsage()
 		free, need, hysteresis, err = d.measureSpace()
 	}
-	d.refreshUsage()
 	if err != nil {
 		return
 	}
@@ -183,10 +187,22 @@ func (d *diskMonitor) measureSpace() (free, need, hysteresis int64, err error) {
 		return 0, 0, 0, err
 	}
 	reserve := baseReserve(d.opts, d.log, usage.Total)
+	if awaited := d.awaitedBytes(); awaited > 0 {
+		// A log that waits for more than the reserve has must still cause evictions.
+		reserve = max(reserve, awaited+d.opts.minFreeBytes())
+	}
 	if d.space.low.Load() {
 		hysteresis = reserve / 8
 	}
-	return int64(min(usage.Free, 1<<62)), reserve + d.ledger.UnflushedBytes(), hysteresis, nil
+	return int64(min(usage.Free, 1<<62)), reserve + d.segmentBytes(), hysteresis, nil
+}
+
+// awaitedBytes returns the size of the log file that entries are waiting for, or 0.
+func (d *diskMonitor) awaitedBytes() int64 { return max(d.blockedBytes.Load(), d.droppedBytes.Load()) }
+
+// segmentBytes returns the space that must stay free to flush the memtables and to evict segments.
+func (d *diskMonitor) segmentBytes() int64 {
+	return d.ledger.UnflushedBytes() + int64(d.space.lastUsage().EvictionBytes)
 }
 
 // baseReserve returns the reserve for a file system of total bytes, excluding the space to flush
@@ -224,12 +240,12 @@ func (d *diskMonitor) fitsInLog(size, count int) bool {
 }
 
 // checkSpaceForFile returns an error if a log file of the given size would leave too little space
-// to flush the memtables. A flush allows older log files to be removed, which makes space for the
+// to flush the memtables and to evict segments. A flush allows older log files to be removed, which makes space for the
 // next file. Space that the log could release is counted as free. If the file system does not
 // report its free space, the check passes.
 func (d *diskMonitor) checkSpaceForFile(bytes int64) error {
 	space, err := d.opts.FS.Space(d.opts.Dir)
-	segments := d.opts.minFreeBytes() + d.ledger.UnflushedBytes()
+	segments := d.opts.minFreeBytes() + d.segmentBytes()
 	if err != nil || space.Free+uint64(d.log.Surplus()) >= uint64(bytes+segments) {
 		return nil
 	}

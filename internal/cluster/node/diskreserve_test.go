@@ -296,8 +296,8 @@ func TestFollowerLeavesSpaceForSegments(t *testing.T) {
 	if least := minFreeBytes + n.Ledger().UnflushedBytes() - 2*n.log.FileBytes(); int64(space.Free) < least || space.Free > minFreeBytes+8<<20 {
 		t.Errorf("%d bytes are free, want at least %d", space.Free, least)
 	}
-	if !n.writer.blocked {
-		t.Error("the follower's log writer is not blocked")
+	if n.disk.awaitedBytes() == 0 || n.log.LastIndex() == lead.log.LastIndex() {
+		t.Error("the follower's log is not waiting for space")
 	}
 	m.fsys.SetLimit(0)
 	c.tick(20)

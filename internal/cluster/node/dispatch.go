@@ -39,6 +39,7 @@ type readyDispatcher struct {
 	applier         *applier
 	auth            *authState
 	publisher       *statusPublisher
+	gate            *appendGate
 }
 
 // dispatchReady passes each Ready to the network, the log writer and the apply loop. It reports
@@ -119,6 +120,7 @@ func (d *readyDispatcher) handleRoleChange(soft raft.SoftState) {
 	}
 	if soft.Role == raft.Leader {
 		d.forwardReceiver.beginTerm(soft.Term)
+		d.gate.reset()
 	} else {
 		d.maintenance.forgetInFlight()
 	}

@@ -25,7 +25,8 @@
 //     leaderPlacement transfers leadership.
 //   - Writes: submitter queues a caller's proposals in proposalQueue. On the leader, proposer
 //     passes them to the core if admission allows it. On a follower, forwarder sends them to the
-//     leader's forwardReceiver. logWriter persists entries, and applier applies them.
+//     leader's forwardReceiver. A follower's appendGate drops the entries that it has no space for.
+//     logWriter persists entries, and applier applies them.
 //   - Reads: readIndexer implements linearizable reads, and timeCloser makes those of a past time
 //     final. undecidedWrites guards local reads after a restart.
 //   - Membership: confChanger changes the configuration, and appendChecker finds the members that

@@ -6,13 +6,11 @@ import (
 	"runtime"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/catchup"
 	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
 	"github.com/scribe-ledger/scribe/wal"
@@ -35,7 +33,6 @@ type logWriter struct {
 	log        *wal.Log
 	ledger     *ledger.Ledger
 	metrics    *metrics
-	status     *atomic.Pointer[raft.Status]
 	applied    *appliedPosition
 	space      *diskSpace
 	steps      *stepCounters
@@ -191,6 +188,7 @@ func (w *logWriter) step() (worked bool, err error) {
 	w.stopTimerIfIdle()
 	if w.blocked { // otherwise the log cleaner knows whether the next file fits
 		w.blocked = false
+		w.disk.blockedBytes.Store(0)
 		w.disk.recordAllocation(nil)
 	}
 	for _, m := range w.current.afterSync {
@@ -231,11 +229,6 @@ func (w *logWriter) persist(g *writeGroup) error {
 	if !g.needsSync() {
 		return nil // only messages, which depend on an earlier group that is already durable
 	}
-	if err := w.checkFollowerSpace(g); err != nil {
-		w.blocked = true
-		w.disk.recordAllocation(err)
-		return ErrBlocked
-	}
 	began := w.opts.Now()
 	err := w.identity.MarkEntries(g.entries)
 	if err == nil {
@@ -247,14 +240,22 @@ func (w *logWriter) persist(g *writeGroup) error {
 		w.syncs.recordSync(g.bytes)
 	case vfs.IsShortage(err) && w.log.Err() == nil:
 		// Nothing was written. The entries are in the core's log, so they wait here for space.
-		w.blocked = true
-		w.disk.recordAllocation(err)
-		return ErrBlocked
+		return w.block(g, err)
 	default:
 		err = fmt.Errorf("cannot write the log, so no more writes are acknowledged: %w", err)
 		w.fail(err)
 	}
 	return err
+}
+
+// block notes that g must wait because of a shortage, and returns ErrBlocked.
+func (w *logWriter) block(g *writeGroup, shortage error) error {
+	w.blocked = true
+	w.disk.recordAllocation(shortage)
+	if !vfs.IsNoDescriptor(shortage) {
+		w.disk.blockedBytes.Store(max(wal.BatchBytes(g.entries), w.log.FileBytes()))
+	}
+	return ErrBlocked
 }
 
 // persistSnapshot resets the log to the snapshot of g, if it has one. It runs before the entries of
@@ -270,9 +271,7 @@ func (w *logWriter) persistSnapshot(g *writeGroup) error {
 	switch err := w.resetLog(*g.install, hs, g.keepsLog); {
 	case err == nil:
 	case vfs.IsShortage(err) && w.log.Err() == nil:
-		w.blocked = true // retried like entries
-		w.disk.recordAllocation(err)
-		return ErrBlocked
+		return w.block(g, err) // retried like entries
 	default:
 		err = fmt.Errorf("reset the log to snapshot %d: %w", g.install.Index, err)
 		w.fail(err)
@@ -292,20 +291,6 @@ func (w *logWriter) resetLog(snap raft.Snapshot, hs raft.HardState, keepsLog boo
 		}
 	}
 	return w.ledger.ForgetInstallation(snap.Index)
-}
-
-// checkFollowerSpace returns an error if a follower must not append g yet. That is the case if g
-// needs a new log file that would leave too little space to flush the memtables. Waiting lets the
-// flush proceed, which frees space. A group without client writes is always appended. The leader
-// also appends every group, because it checked the space before it accepted the writes.
-func (w *logWriter) checkFollowerSpace(g *writeGroup) error {
-	need := wal.BatchBytes(g.entries)
-	if need <= w.log.Capacity() || w.status.Load().Role == raft.Leader ||
-		!slices.ContainsFunc(g.entries,
-			func(e raft.Entry) bool { return e.Kind == raft.EntryNormal && command.IsWrite(e.Data) }) {
-		return nil
-	}
-	return w.disk.checkSpaceForFile(max(need, w.log.FileBytes()))
 }
 
 // updateCommitHint records the applied index in the commit hint, if an update is due. It skips the

@@ -30,6 +30,7 @@ type maintenanceProposer struct {
 	applied  *appliedPosition
 	tier     *tier.Daemon
 	raft     *raftState
+	clock    *clusterClock
 	proposer *proposer
 	roots    *rootAgreement
 	disks    *memberDisks
@@ -72,6 +73,9 @@ func (m *maintenanceProposer) proposeCommands() error {
 	cmds = append(cmds, m.tier.Wants()...)
 	cmds = append(cmds, m.earlySeals()...)
 	cmds = append(cmds, m.ledger.DueSealsAbove(m.disks.sealThreshold())...)
+	if m.disks.isAnyDiskLow() {
+		cmds = append(cmds, m.ledger.DueSealsForThinning(m.disks.space.lastUsage(), m.clock.timeOfDay())...)
+	}
 	for _, cmd := range m.dropHeldCompactions(cmds) {
 		if _, ok := m.inFlight[cmd.Key]; ok {
 			continue

@@ -29,6 +29,8 @@ type diskReport struct {
 	needsUploads       bool   // see tier.Daemon.NeedsUploads
 	hasStuckCompaction bool
 	speed              diskSpeed
+
+	lowSince uint64 // the leader's tick at the first of the consecutive reports with low; not encoded
 }
 
 // A memberDisk is what all members know about the disk of each.
@@ -148,6 +150,10 @@ func (d *memberDisks) handleReport(from uint64, payload []byte) error {
 		d.reports = make(map[uint64]diskReport)
 	}
 	was := d.reports[from]
+	r.lowSince = d.raft.ticks
+	if was.low {
+		r.lowSince = was.lowSince
+	}
 	d.reports[from] = r
 	if r.low != was.low {
 		if r.low {
@@ -224,18 +230,24 @@ func (d *memberDisks) sealThreshold() int64 {
 	return threshold
 }
 
+// isAnyDiskLow reports whether this leader or a running member is low on disk space.
+func (d *memberDisks) isAnyDiskLow() bool {
+	isLow := func(p raft.PeerStatus) bool { return p.Active && d.reports[p.ID].low }
+	return d.space.low.Load() || slices.ContainsFunc(d.status.Load().Peers, isLow)
+}
+
 // blocksUploads reports whether the archive would stall while this node is the leader.
 func (d *memberDisks) blocksUploads() bool { return d.tier != nil && d.ledger.LacksFileToUpload() }
 
-// pickTransferee returns the most up-to-date voter that is up, has a working disk with space, and is
-// suitable. It returns 0 if there is none.
+// pickTransferee returns the most up-to-date voter that is up, has disk space, and is suitable. It
+// returns 0 if there is none.
 func (d *memberDisks) pickTransferee(st *raft.Status, isSuitable func(diskReport) bool) (id uint64) {
 	var match uint64
 	for _, p := range st.Peers {
 		m, ok := st.Members.Get(p.ID)
 		r, reported := d.reports[p.ID]
 		if !ok || m.Role.IsNonVoting() || m.Role == raft.LeavingVoter || m.Role == raft.DemotedVoter ||
-			!p.Active || !reported || r.low || r.speed.isStalled || !isSuitable(r) {
+			!p.Active || !reported || r.low || !isSuitable(r) {
 			continue
 		}
 		if id == 0 || p.Match > match {

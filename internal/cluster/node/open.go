@@ -186,6 +186,10 @@ func (n *Node) handleLedgerChange() {
 	n.tier.Wake()
 }
 
+// maxInflightBytes limits the unacknowledged entries that are sent to a follower, and so the part of a
+// backlog that its log must take at once.
+const maxInflightBytes = 8 << 20
+
 // openCore starts the Raft core, with the ledger's seal point as its snapshot.
 func (n *Node) openCore() error {
 	index, term, encoded := n.ledger.SealPoint()
@@ -208,8 +212,10 @@ func (n *Node) openCore() error {
 	if hard.Commit, err = n.commitHint.readCommitIndex(cluster); err != nil {
 		return err
 	}
+	inflightBytes := uint64(n.opts.thresholds.Value("node.maxInflightBytes", maxInflightBytes))
 	n.raft.core, err = raft.New(raft.Config{ID: n.opts.NodeID, ClusterID: cluster, Instance: n.Instance(),
 		MaxUncommittedBytes: n.opts.MaxPendingBytes, MaxApplyingBytes: n.opts.MaxPendingBytes,
+		MaxInflightBytes: inflightBytes, MaxAppendBytes: inflightBytes / 8,
 		ElectionTicks: n.opts.ElectionTicks, ElectionMaxTicks: n.opts.ElectionMaxTicks, Seed: n.rand.Uint64()},
 		hard, raft.Snapshot{Index: index, Term: term, Members: members}, n.log)
 	if err != nil {

@@ -82,8 +82,13 @@ func (n *Node) openOwners() {
 // followers do.
 func (n *Node) ownerRole() ownership.Role {
 	st := n.status.Load()
+	hasAppliedTerm := n.applied.term.Load() == st.Term
 	switch level, isKnown := n.net.peerLevel(st.Leader); {
-	case st.Leader == 0, st.Removed, n.rebuilding.Load(), n.failover.Halted(), n.applied.term.Load() != st.Term:
+	case st.Leader == 0, st.Removed, n.rebuilding.Load(), n.failover.Halted():
+		return ownership.Isolated
+	case !hasAppliedTerm && st.Role == raft.Leader:
+		return ownership.Elected
+	case !hasAppliedTerm:
 		return ownership.Isolated
 	case st.Role == raft.Leader, isKnown && level < identity.LevelStores:
 		return ownership.Leading
@@ -99,7 +104,9 @@ func (n *Node) admitKeyStore(ctx context.Context) (hasFormer bool, err error) {
 	case err != nil || isEmpty:
 		return false, err
 	case n.ledger.Erasure().Revision == 0 && !isRestored:
-		return false, &ownership.Error{IsWaiting: n.ownerRole() == ownership.Isolated, Message: fmt.Sprintf(
+		role := n.ownerRole()
+		mayBeBehind := role == ownership.Isolated || role == ownership.Elected
+		return false, &ownership.Error{IsWaiting: mayBeBehind, Message: fmt.Sprintf(
 			"the key store %s holds the keys of another ledger; %s", n.owners.keys.StoreName(), ownership.TakeAdvice)}
 	}
 	err = n.subjects.CheckMaster(ctx)

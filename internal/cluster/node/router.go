@@ -39,6 +39,7 @@ type frameRouter struct {
 	tierMessenger   *tierMessenger
 	sessions        *sessionExchange
 	pulses          *failover.PulseTracker
+	gate            *appendGate
 }
 
 // handleFrames processes the messages and requests from peers.
@@ -55,6 +56,9 @@ func (r *frameRouter) handleFrames(frames []frame) error {
 		}
 		r.failover.ObserveMessage(&f.message)
 		if f.message.Kind == raft.MsgReadIndex && r.failover.Unleased() {
+			continue
+		}
+		if !r.gate.admits(&f.message) {
 			continue
 		}
 		err := r.raft.core.Step(f.message)

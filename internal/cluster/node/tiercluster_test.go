@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/storage/thintail"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -136,11 +137,24 @@ func (c *tierCluster) checkRemoval(m *machine, name string) {
 		c.t.Fatalf("node %d: the file of segment %s is being removed, but the durable manifest lists no object", m.id, id)
 	}
 	meta, err := vfs.ReadFile(disk, strings.TrimSuffix(name, ".seg")+".meta", 1<<30)
-	if err != nil || uint64(len(meta)) != g.Object.Bytes-g.Object.MetaOffset {
+	isWhole := uint64(len(meta)) == g.Object.Bytes-g.Object.MetaOffset
+	if err != nil || !isWhole && !isThinTail(disk, strings.TrimSuffix(name, ".seg")+".meta", g.Object) {
 		c.t.Fatalf("node %d: the file of segment %s is being removed, but only %d bytes of its meta tail are durable: %v", m.id, id, len(meta),
 			err)
 	}
 	c.checkObject(g)
+}
+
+// isThinTail reports whether a file is the complete thin tail of an object. A tail can be thinned before
+// the segment's file is removed.
+func isThinTail(disk vfs.FS, name string, o manifest.Object) bool {
+	f, err := disk.Open(name)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	thin, err := thintail.Open(f)
+	return err == nil && thin.IsOf(o.Bytes, o.SHA256)
 }
 
 // suspendFaults disables the store's faults until the returned function is called.

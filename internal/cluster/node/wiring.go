@@ -155,7 +155,7 @@ func (n *Node) createComponents() {
 		wakeup: make(chan struct{}, 1),
 	}
 	n.writer = &logWriter{
-		opts: &n.opts, log: n.log, ledger: n.ledger, metrics: n.metrics, status: &n.status,
+		opts: &n.opts, log: n.log, ledger: n.ledger, metrics: n.metrics,
 		applied: &n.applied, space: &n.space, steps: &n.steps, syncs: &n.syncs, copier: n.copier,
 		lifecycle: n.lifecycle, net: n.net, identity: n.identity, disk: n.disk,
 		commitHint: n.commitHint, cleaner: n.cleaner, inbox: n.inbox, fail: n.fail,
@@ -210,7 +210,7 @@ func (n *Node) newRaftLoop() *raftLoop {
 	}
 	l.maintenance = &maintenanceProposer{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, applied: &n.applied, tier: n.tier,
-		raft: n.raft, proposer: l.proposer, roots: roots, disks: n.memberDisks,
+		raft: n.raft, clock: n.clock, proposer: l.proposer, roots: roots, disks: n.memberDisks,
 		inFlight: make(map[ledger.MaintenanceKey]any),
 	}
 	l.introducer = &introducer{
@@ -239,13 +239,14 @@ func (n *Node) newRaftLoop() *raftLoop {
 		opts: &n.opts, status: &n.status, syncs: &n.syncs, raft: n.raft, health: n.health, memberDisks: n.memberDisks,
 		leaderStatus: n.leaderStatus, waiters: &n.waiters, queue: n.queue, reads: n.reads,
 	}
+	gate := &appendGate{log: n.log, disk: n.disk}
 	l.router = &frameRouter{
 		opts: &n.opts, metrics: n.metrics, status: &n.status, detector: &n.detector, tier: n.tier,
 		signer: n.signer, failover: n.failover, regions: n.regions, raft: n.raft,
 		clockSurveyor: l.clockSurveyor, memberDisks: n.memberDisks, forwarder: l.forwarder, reads: n.reads,
 		forwardReceiver: forwardReceiver, roots: roots, confChanger: l.confChanger, peers: n.peers,
 		introducer: l.introducer, leaderStatus: n.leaderStatus, tierMessenger: l.tierMessenger,
-		sessions: l.sessions, pulses: n.pulses,
+		sessions: l.sessions, pulses: n.pulses, gate: gate,
 	}
 	l.dispatcher = &readyDispatcher{
 		opts: &n.opts, status: &n.status, applyQueue: &n.applyQueue, copier: n.copier,
@@ -253,7 +254,7 @@ func (n *Node) newRaftLoop() *raftLoop {
 		raft: n.raft, clock: n.clock, disk: n.disk, memberDisks: n.memberDisks,
 		forwardReceiver: forwardReceiver, reads: n.reads, maintenance: l.maintenance, roots: roots,
 		introducer: l.introducer, writer: n.writer, applier: n.applier, auth: n.auth,
-		publisher: l.publisher,
+		publisher: l.publisher, gate: gate,
 	}
 	return l
 }
@@ -299,6 +300,7 @@ func (n *Node) openTier() {
 		Fail:           n.fail,
 	}
 	n.tierHost.AreUploadsUrgent = func() bool { return n.memberDisks.areUploadsUrgent.Load() }
+	n.tierHost.IsLogBlocked = func() bool { return n.disk.awaitedBytes() > 0 }
 	scrub := tier.ScrubOptions{BytesPerSecond: o.ScrubBytesPerSecond, Interval: o.ScrubInterval,
 		ObjectsInterval: o.ScrubObjectsInterval}
 	if o.Tier != nil {

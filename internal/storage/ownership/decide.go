@@ -193,8 +193,25 @@ func decide(f facts) verdict {
 	case f.role == Isolated:
 		// Without a leader, this member cannot tell its cluster's newest session from a copy's.
 		return wait
+	case f.role == Elected:
+		return decideBeforeCommit(f)
 	}
 	return decideAgainstRival(f)
+}
+
+// decideBeforeCommit lets a cluster whose members have all restarted resume, although it cannot commit.
+// Full disks need the store before they can append. Whatever this leader has applied is committed, so a
+// history that suffices now will suffice later. Every other verdict might change with the next commit.
+func decideBeforeCommit(f facts) verdict {
+	if !f.isSameCluster {
+		return wait
+	}
+	f.role = Leading
+	switch v := decideAgainstRival(f); v {
+	case needRival, needHistory, needContents, restartLease, resume:
+		return v
+	}
+	return wait
 }
 
 // decideWithoutRecord handles a store that is new, that was last used by a version without owner

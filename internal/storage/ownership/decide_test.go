@@ -230,3 +230,26 @@ func TestDecideWithoutMasterKey(t *testing.T) {
 			rejectContents, rejectContents, wait},
 	})
 }
+
+// A leader that cannot commit may only resume its own cluster's lease.
+func TestDecideBeforeCommit(t *testing.T) {
+	downHere := &rival{isLeaseExpired: true, isAtSamePlace: true}
+	for name, c := range map[string]struct {
+		facts facts
+		want  verdict
+	}{
+		"the owner runs":            {facts{isSameCluster: true, isSessionKnown: true}, permit},
+		"the owner has restarted":   {facts{isSameCluster: true, rival: downHere}, resume},
+		"the lease still runs":      {facts{isSameCluster: true, rival: &rival{isAtSamePlace: true}}, wait},
+		"it has not applied enough": {facts{isSameCluster: true, rival: downHere, history: historyShorter}, wait},
+		"it lacks published data":   {facts{isSameCluster: true, rival: downHere, contents: contentsRejected}, wait},
+		"a copy on another host":    {facts{isSameCluster: true, rival: &rival{isLeaseExpired: true}}, wait},
+		"a reader":                  {facts{isSameCluster: true, isReader: true, rival: downHere}, wait},
+		"another cluster":           {facts{}, wait},
+	} {
+		c.facts.role = Elected
+		if got := decideAsKeeper(t, c.facts); got != c.want {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}

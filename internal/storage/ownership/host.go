@@ -19,6 +19,9 @@ const (
 	Following
 	// Leading is the member that acquires and renews the record.
 	Leading
+	// Elected is a leader that has not applied an entry of its term, and so may not have applied every
+	// committed entry. That lasts while the logs of its quorum have no space.
+	Elected
 )
 
 // Host is the interface from a Keeper to its member. Its functions must not block for long.
