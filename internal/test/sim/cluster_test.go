@@ -64,7 +64,7 @@ func TestCluster(t *testing.T) {
 			t.Error("no cluster was protected")
 		}
 		if unreached := total.Unreached(seeds); duration >= 100*time.Second && len(unreached) > 0 {
-			t.Errorf("no seed has reached %q", unreached)
+			t.Errorf("no seed has reached these: %v", unreached)
 		}
 		if total.Signed == 0 {
 			t.Error("nothing was signed")

@@ -50,6 +50,7 @@ func (w *World) heal() {
 		w.awaitOwnership()
 		w.runWithBadMedia()
 		w.settleStore()
+		w.requireRefill()
 		w.await(w.now+compactionTime, "seal by age", w.sealedByAge)
 		if w.await(w.now+compactionTime, "converge", func() bool { return w.hasConverged() && w.compactionsDone() && w.isRepaired() }) {
 			w.checkFinalState()

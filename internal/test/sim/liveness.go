@@ -66,14 +66,12 @@ func (w *World) demandProgress() {
 	if !w.plan.Liveness.On || w.failed != nil || !w.repairCore() {
 		return
 	}
-	stages := []func(){
-		func() { w.requireService(afterRepair) },
-		w.crowdOutCore,
-		w.runLoad,
-		w.disruptCore,
-		w.removeMembers,
-		w.returnToSmallDisks,
+	stages := []func(){w.crowdOutCore, w.runLoad, w.disruptCore, w.removeMembers, w.returnToSmallDisks}
+	if w.rand.IntN(2) == 0 {
+		// An election shows the leader which members cannot append, so some removals come before any.
+		stages = []func(){w.removeMembers, w.crowdOutCore, w.runLoad, w.disruptCore, w.returnToSmallDisks}
 	}
+	w.requireService(afterRepair)
 	for _, stage := range stages {
 		if w.failed == nil {
 			stage()
@@ -87,19 +85,18 @@ func (w *World) runFor(d time.Duration) {
 	w.run(func() bool { return w.now >= end })
 }
 
-// runLoad has the clients work for a while, so that memtables are sealed while writes are in flight. It
-// then leaves a random time for uploads and evictions.
+// runLoad has the clients work for a while, so that memtables are sealed while writes are in flight.
 func (w *World) runLoad() {
 	w.resumeClients()
 	w.runFor(time.Second + w.upTo(3*time.Second))
 	w.hasLoad = false
 	w.requireService(afterLoad)
-	w.runFor(w.upTo(15 * time.Second))
 }
 
 // disruptCore forces elections and restarts, without the store in some seeds.
 func (w *World) disruptCore() {
 	if w.plan.Liveness.StoreDown {
+		w.evictEverything()
 		w.bucket.goDown()
 	}
 	for range 3 {
@@ -116,6 +113,16 @@ func (w *World) disruptCore() {
 			w.reach(SlowElection)
 		}
 	}
+}
+
+// evictEverything has the members of the core evict their files, as the watermark of a crowded disk would.
+func (w *World) evictEverything() {
+	for _, r := range w.core() {
+		if r.node != nil && !w.bucket.neverEvicts(r) {
+			r.node.Driver().BeginTier(true, r.clock().Add(w.timeFor(afterKill)))
+		}
+	}
+	w.runFor(5*time.Second + 4*w.plan.Liveness.SyncTime)
 }
 
 func (w *World) handOver() {
@@ -195,6 +202,7 @@ func (w *World) returnToSmallDisks() {
 	w.bucket.comeBack()
 	for _, r := range w.nodes {
 		w.repairMachine(r)
+		r.isInCore = !r.old
 	}
 	w.requireService(afterReturn)
 }

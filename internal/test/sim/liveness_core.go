@@ -37,14 +37,21 @@ func (w *World) isCut(from, to *replica) bool {
 
 // core returns the members that must serve.
 func (w *World) core() (core []*replica) {
-	members := w.members() // empty while all nodes are down
+	members := w.committedMembers()
 	for _, r := range w.nodes {
-		_, isMember := members.Get(r.id)
-		if r.isInCore && r.id != 0 && (isMember || len(members.Members) == 0) {
+		if _, isMember := members.Get(r.id); isMember && r.isInCore {
 			core = append(core, r)
 		}
 	}
 	return core
+}
+
+// committedMembers returns the newest committed configuration, even if only nodes that are down know it.
+func (w *World) committedMembers() raft.Membership {
+	if w.raft.membersIndex == 0 {
+		return w.members()
+	}
+	return w.raft.members
 }
 
 // repairCore ends the random faults, repairs a majority of the voters, and makes the faults of the other
@@ -78,7 +85,7 @@ func (w *World) repairCore() bool {
 
 // isMembershipSettled reports whether no change is in progress, and the running members agree.
 func (w *World) isMembershipSettled() bool {
-	members := w.members()
+	members := w.committedMembers()
 	if !w.admin.isIdle() || members.Joint() || len(members.Members) == 0 {
 		return false
 	}
@@ -89,7 +96,7 @@ func (w *World) isMembershipSettled() bool {
 
 // drawCore returns a smallest majority of voters whose data is intact, or nil.
 func (w *World) drawCore() (core []*replica) {
-	members, votes := w.members(), make(map[uint64]bool)
+	members, votes := w.committedMembers(), make(map[uint64]bool)
 	for _, i := range w.rand.Perm(len(w.nodes)) {
 		r := w.nodes[i]
 		isIntact := !r.hasBitRot && !r.disk.bad.active && !r.wiped && !r.rolledBack
@@ -137,7 +144,6 @@ func (r *replica) keepFault(fault lastingFault) {
 // repairMachine ends a machine's faults, except for those that the plan has for every disk.
 func (w *World) repairMachine(r *replica) {
 	r.lasting, r.wall = repaired, wallClock{}
-	r.isInCore = w.isMember(r)
 	r.disk.fail, r.disk.slow = fault{}, slowness{}
 	if longest := w.plan.Liveness.SyncTime; longest > 0 && !w.isHealed {
 		r.disk.slow = slowness{until: forever, longest: longest, shortest: longest * 3 / 4}

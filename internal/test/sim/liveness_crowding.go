@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	// bulkEntries is the size of a batch whose segment has a tail of several times marginBytes.
+	// bulkEntries is the size of a batch whose segment has a tail larger than marginBytes.
 	bulkEntries = 4000
 	// bulkBytes is the disk space that one such batch needs, in the log and for its flush.
 	bulkBytes = 1 << 20
 	// minReclaimable is the space that a full disk must be able to free, for it to have to recover.
-	minReclaimable = 2 * marginBytes
+	minReclaimable = 64 << 10
 )
 
 // crowdOutCore fills the small disks of the core, in some seeds. A ledger of many small entries gets
@@ -60,7 +60,7 @@ func (w *World) writeBulk() {
 	for batch, entries := range []int{bulkEntries, bulkEntries, 2 * merkle.TileWidth} {
 		cmd := &ledger.Command{Principal: "bulk", IsBatch: true, Ops: make([]ledger.WriteOp, entries)}
 		for i := range cmd.Ops {
-			cmd.Ops[i] = ledger.WriteOp{Op: tlog.OpPut, Key: fmt.Appendf(nil, "bulk/%d/%04d", batch, i)}
+			cmd.Ops[i] = ledger.WriteOp{Op: tlog.OpPut, Key: fmt.Appendf(nil, "bulk/%d/%04d", batch, i), Value: fmt.Appendf(nil, "%x%x", w.rand.Uint64(), w.rand.Uint64())}
 		}
 		for _, r := range w.nodes {
 			r.disk.size += bulkBytes

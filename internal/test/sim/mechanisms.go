@@ -19,6 +19,7 @@ const (
 	ThinTail
 	AbandonedCompaction
 	Refill
+	StrandedUpload
 	KeyIndexBuild
 	ProofBlockDownload
 	Handover
@@ -41,6 +42,7 @@ func (m Mechanism) String() string {
 		ThinTail:            "thin tails",
 		AbandonedCompaction: "abandoned compactions",
 		Refill:              "refills",
+		StrandedUpload:      "uploads by full members",
 		KeyIndexBuild:       "key index builds",
 		ProofBlockDownload:  "downloads of proof blocks",
 		Handover:            "handovers",
@@ -61,6 +63,7 @@ var loggedMechanisms = []struct {
 	{"metadata tail thinned", ThinTail},
 	{"stuck compaction abandoned", AbandonedCompaction},
 	{"missing segment uploaded", Refill},
+	{"read back for a full disk", StrandedUpload},
 	{"; transferring leadership", Handover},
 }
 

@@ -67,6 +67,7 @@ func (r *replica) options() node.Options {
 	o.Manual, o.Network, o.Now, o.Wall = true, &r.port, r.clock, r.wallTime
 	o.RaftAddr, o.HTTPAddr = address(r.id, "raft"), address(r.id, "http")
 	o.Location = datadir.LocationOptions{Host: fmt.Sprint("host-", r.index)}
+	o.Version = "simulated" // Members send it, so the version of a build would change the run.
 	o.AwaitDescriptor, o.Logger = r.disk.awaitDescriptor, r.logger()
 	if r.isInitial {
 		o.Initial = w.initialMembers()
@@ -114,6 +115,7 @@ func (r *replica) thresholds() *threshold.Set {
 	}
 	if p.Disks.AreSmall() {
 		lowered["node.minFreeBytes"] = marginBytes
+		lowered["node.maxInflightBytes"] = marginBytes / 2
 		lowered["node.minRefreshBytes"] = marginBytes / 16
 		lowered["ledger.compactionMarginBytes"] = marginBytes
 		lowered["ledger.minThinEntries"] = p.Disks.ThinEntries

@@ -39,7 +39,7 @@ const (
 	Tiering            // the operator requests a tiering round
 	StoreOutage        // the store fails in one way for all nodes
 	StorePartition     // a node cannot reach the store
-	StoreRot           // a bit of an object flips at rest, or the object is lost
+	StoreRot           // a bit of an object flips at rest
 	BadObject          // an object is persistently denied or served with a flipped bit
 	StoreCorruptUpload // an upload succeeds but stores corrupt data
 	StoreOverload      // a request is rejected with 503

@@ -29,6 +29,9 @@ type raftCheck struct {
 	term      []uint64                 // terms of the applied entries
 	appliedIn []uint64                 // lowest term in which each was applied; at least its commit term
 	roots     []merkle.Hash            // by size
+
+	members      raft.Membership // the newest configuration that any node has applied
+	membersIndex uint64
 }
 
 // A leader identifies a leader by node ID and instance, because two machines may share an ID.
@@ -201,10 +204,8 @@ func (c *raftCheck) checkApplied(w *World, r *replica, from, to uint64) {
 }
 
 func (c *raftCheck) checkAppliedEntry(w *World, r *replica, e *raft.Entry) {
-	if w.isTracing() && e.Kind == raft.EntryMembers {
-		if m, err := raft.ParseMembership(e.Data); err == nil {
-			w.trace("node %d applies entry %d of term %d: members %v", r.id, e.Index, e.Term, m.Members)
-		}
+	if e.Kind == raft.EntryMembers {
+		c.observeMembers(w, r, e)
 	}
 	i := int(e.Index) - 1
 	for len(c.applied) <= i {
@@ -220,6 +221,21 @@ func (c *raftCheck) checkAppliedEntry(w *World, r *replica, e *raft.Entry) {
 			r.id, e.Index, e.Term, is, c.term[i], c.applied[i].hash)
 	}
 	c.appliedIn[i] = min(c.appliedIn[i], in)
+}
+
+// observeMembers notes that a node has applied a configuration.
+func (c *raftCheck) observeMembers(w *World, r *replica, e *raft.Entry) {
+	m, err := raft.ParseMembership(e.Data)
+	if err != nil {
+		w.failf("node %d applies the malformed configuration in entry %d: %w", r.id, e.Index, err)
+		return
+	}
+	if e.Index > c.membersIndex {
+		c.members, c.membersIndex = m, e.Index
+	}
+	if w.isTracing() {
+		w.trace("node %d applies entry %d of term %d: members %v", r.id, e.Index, e.Term, m.Members)
+	}
 }
 
 // checkRoot compares a node's ledger root with those of other nodes at the same size.

@@ -15,9 +15,11 @@ import (
 // DiskPlan holds the disk sizes of a seed. The zero value leaves all disks unlimited.
 type DiskPlan struct {
 	// Extra is the space beyond the necessary data, by node ID modulo its length.
-	Extra       []int64
-	RecentAge   time.Duration // the age below which a segment keeps its whole tail
-	ThinEntries int           // the size from which a segment can have a thin tail
+	Extra     []int64
+	RecentAge time.Duration // the age below which a segment keeps its whole tail
+	// FinalOutage is how long before the end of the random faults the store goes down; 0 if it does not.
+	FinalOutage time.Duration
+	ThinEntries int // the size from which a segment can have a thin tail
 }
 
 // AreSmall reports whether the disks are limited.
@@ -25,7 +27,7 @@ func (p *DiskPlan) AreSmall() bool { return len(p.Extra) > 0 }
 
 const (
 	// marginBytes replaces the margins of 16 MiB that a node leaves free.
-	marginBytes = 32 << 10
+	marginBytes = 96 << 10
 	// ampleBytes is more than any run writes.
 	ampleBytes = 64 << 20
 	blockBytes = 4 << 10
@@ -49,6 +51,7 @@ func drawSmallDisks(r *rand.Rand, p *Plan) {
 	p.Disks = DiskPlan{
 		Extra:       pick(r, []int64{0}, []int64{0, 256 << 10, 1 << 20}, []int64{0, ampleBytes, ampleBytes}),
 		RecentAge:   pick(r, 2*time.Second, storeJump/2),
+		FinalOutage: pick(r, 0, 20*time.Second, 50*time.Second),
 		ThinEntries: pick(r, 512, 2048),
 	}
 }

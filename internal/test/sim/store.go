@@ -154,6 +154,9 @@ func (b *bucket) injectFault(c Class, r *replica) {
 	w := b.w
 	switch c {
 	case StoreOutage:
+		if b.isDown() {
+			return
+		}
 		w.countFault(c)
 		lasts := w.drawExp(pickMillis(w.rand, 1000, 5000, 20_000, 120_000))
 		b.outageKind = pick(w.rand, objstore.Overloaded, objstore.Stalled, objstore.Refused, objstore.AnswerLost, objstore.Cut)

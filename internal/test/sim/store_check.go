@@ -66,6 +66,13 @@ func (w *World) settleStore() {
 	}
 }
 
+// requireRefill deletes an object of the settled store in some seeds, and requires it to come back.
+func (w *World) requireRefill() {
+	if w.bucket != nil && w.failed == nil && w.rand.IntN(3) == 0 && w.bucket.loseObject() {
+		w.settleStore()
+	}
+}
+
 // skipTime advances all clocks by storeJump and lets the nodes work.
 func (w *World) skipTime() {
 	if w.bucket != nil {

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"path"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -12,7 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// injectBitRot flips a bit of a recorded object or deletes it, provided that it can be repaired: nothing else is
+// injectBitRot flips a bit of a recorded object, provided that it can be repaired: nothing else is
 // corrupt, no membership change is in progress, and a node that never evicts has the object's bytes
 // in a file. Faults that would break these conditions are suspended until the repair (see
 // hasCorruptObject).
@@ -25,46 +26,51 @@ func (b *bucket) injectBitRot() {
 			return
 		}
 	}
-	var objects []manifest.Recorded
-	for _, r := range b.recordedSegments() {
-		if r.Object.Exists() && b.hasLocalCopy(r) {
-			objects = append(objects, r)
-		}
-	}
+	objects := b.objectsWithFile(b.neverEvicts)
 	if len(objects) == 0 {
 		return
 	}
 	o := objects[b.rand.IntN(len(objects))].Object
-	damage, what := b.flipBit, "has a flipped bit"
-	if b.rand.IntN(3) == 0 {
-		damage, what = b.loseObject, "is lost"
-	}
-	if damage(o.Name) {
+	if b.flipBit(o.Name) {
 		b.corruptAtRest[o.Name] = true
 		delete(b.corruptUploads, o.Name) // the object is now tracked as corrupt at rest
 		b.w.countFault(StoreRot)
-		b.w.traceFault("object %s %s", o.Name, what)
+		b.w.traceFault("a bit of object %s flips", o.Name)
 	}
 }
 
-// loseObject deletes an object, and reports whether the store allowed that.
-func (b *bucket) loseObject(key string) (isLost bool) {
-	b.accessDirectly(func(s objstore.Store) { isLost = s.Delete(context.Background(), key) == nil })
+// loseObject deletes a recorded object of which a member has the file, and reports whether it did. Only
+// that member can refill the store.
+func (b *bucket) loseObject() (isLost bool) {
+	anyMember := func(*replica) bool { return true }
+	objects := b.objectsWithFile(anyMember)
+	if len(objects) == 0 {
+		return false
+	}
+	name := pick(b.rand, objects...).Object.Name
+	b.accessDirectly(func(s objstore.Store) { isLost = s.Delete(context.Background(), name) == nil })
+	if isLost {
+		b.corruptAtRest[name] = true
+		b.w.traceFault("object %s is lost", name)
+	}
 	return isLost
 }
 
-// hasLocalCopy reports whether a member that never evicts has the bytes of an object.
-func (b *bucket) hasLocalCopy(o manifest.Recorded) bool {
-	for _, r := range b.w.nodes {
-		if r.node == nil || r.id == 0 || !b.neverEvicts(r) || !b.w.isMember(r) {
-			continue
+// objectsWithFile returns the recorded objects whose bytes one of the selected members has in a file.
+func (b *bucket) objectsWithFile(selects func(*replica) bool) (objects []manifest.Recorded) {
+	for _, o := range b.recordedSegments() {
+		hasFile := func(r *replica) bool {
+			if r.node == nil || r.id == 0 || !selects(r) || !b.w.isMember(r) {
+				return false
+			}
+			data, err := vfs.ReadFile(r.disk.mem, path.Join(segmentDir, tlog.SegmentID(o.FirstSeq, o.LastSeq)+".seg"), 1<<30)
+			return err == nil && sha256.Sum256(data) == o.Object.SHA256
 		}
-		data, err := vfs.ReadFile(r.disk.mem, path.Join(segmentDir, tlog.SegmentID(o.FirstSeq, o.LastSeq)+".seg"), 1<<30)
-		if err == nil && sha256.Sum256(data) == o.Object.SHA256 {
-			return true
+		if o.Object.Exists() && slices.ContainsFunc(b.w.nodes, hasFile) {
+			objects = append(objects, o)
 		}
 	}
-	return false
+	return objects
 }
 
 // flipBit flips a random bit of an object.

@@ -56,7 +56,7 @@ func (c *storeWatch) checkEviction(d *disk, name string) {
 	}
 	c.evictions++
 	c.b.w.stats.Evictions++
-	if d.size > 0 {
+	if d.size > 0 && c.b.w.faults { // Nothing else evicts from a small disk in that phase.
 		c.b.w.reach(WatermarkEviction)
 	}
 	left := vfs.FS(d.mem)

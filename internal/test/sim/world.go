@@ -132,6 +132,9 @@ func (w *World) start() {
 	w.startClients()
 	w.startNemesis()
 	w.resizeDisks()
+	if outage := w.plan.Disks.FinalOutage; outage > 0 {
+		w.runAfter(max(0, w.cfg.Duration-outage), w.bucket.goDown)
+	}
 	w.keys.start(w)
 	w.payer.start(w)
 	w.readPages(rand.New(rand.NewPCG(w.cfg.Seed, 0x9a6e)))

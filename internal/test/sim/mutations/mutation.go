@@ -88,6 +88,7 @@ func All() []Mutation {
 		lookupMutations(),
 		digestListMutations(),
 		thinTailMutations(),
+		fullDiskMutations(),
 		replayMutations(),
 		downloadMutations(),
 		segmentMutations(),

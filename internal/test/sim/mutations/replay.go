@@ -6,8 +6,8 @@ func replayMutations() []Mutation {
 		return Mutation{Bug: 65, Name: name, What: what, Edits: []Edit{edit}, Tests: []string{"./ledger"}, SkipSim: storageOnly}
 	}
 	return []Mutation{
-		mutation("replay-searches-evicted-segment", "a restarted member waits for the store to repeat a lookup",
-			Edit{File: "ledger/write_replay.go", Old: "s == nil || from >= s.size", New: "true"}),
+		{Bug: 65, Name: "replay-searches-evicted-segment", What: "a restarted member waits for the store to repeat a lookup",
+			Edits: []Edit{{File: "ledger/write_replay.go", Old: "s == nil || from >= s.size", New: "true"}}, Tests: []string{"./ledger"}},
 		mutation("evict-without-saving-lookups", "an eviction removes the entries that a replay searches",
 			Edit{File: "ledger/cold_mover.go", Old: "m.l.replay.saveThrough(g.LastSeq)", New: "error(nil)"}),
 		mutation("adopt-without-saving-lookups", "a compaction's object replaces the entries that a replay searches",

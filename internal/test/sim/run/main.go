@@ -137,7 +137,7 @@ func (r *runner) run() error {
 	// A shorter run, or one with a fixed number of members, is not the full suite.
 	isFull := r.duration >= defaultDuration && r.nodes == 0
 	if unreached := r.total.Unreached(r.seeds); isFull && len(unreached) > 0 {
-		return fmt.Errorf("no seed has reached %q", unreached)
+		return fmt.Errorf("no seed has reached these: %v", unreached)
 	}
 	return nil
 }

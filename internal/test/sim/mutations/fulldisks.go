@@ -1,0 +1,24 @@
+package mutations
+
+// fullDiskMutations covers the ways in which a member gets out of a full disk (bug 135).
+func fullDiskMutations() []Mutation {
+	mutation := func(name, what, skipSim string, edit Edit) Mutation {
+		return Mutation{Bug: 135, Name: name, What: what, Edits: []Edit{edit}, Tests: []string{"./internal/cluster/node"}, SkipSim: skipSim}
+	}
+	return []Mutation{
+		mutation("no-space-for-evictions", "writes take the space that an eviction needs for its tail", "",
+			Edit{File: "ledger/ledger_disk.go", Old: "subClamped(l.evictionBytes(u.policy), u.margin/2)", New: "0"}),
+		mutation("time-stops-on-full-disk", "no tail becomes old enough to be thinned while writes are rejected", "",
+			Edit{File: "internal/cluster/node/maintenance.go", Old: "m.disks.isAnyDiskLow()", New: "false"}),
+		mutation("stranded-member-waits-for-log", "a full member evicts only the segments whose objects its log has recorded", "",
+			Edit{File: "tier/stranded.go", Old: "return willBeRecorded || t.isPinned(&p)", New: "return willBeRecorded || !p.Cold"}),
+		mutation("stranded-quorum-waits-for-log", "a leader that cannot commit serves a snapshot that does not fit", rareTiming,
+			Edit{File: "tier/stranded.go", Old: "\tif isQuorumStranded {", New: "\tif isQuorumStranded && lacksSpace {"}),
+		mutation("ownership-waits-for-commit", "a restarted cluster with full logs never owns its store again", rareTiming,
+			Edit{File: "internal/cluster/node/owner.go", Old: "return ownership.Elected", New: "return ownership.Isolated"}),
+		mutation("dropped-entries-sent-again", "the leader keeps sending entries to a full follower", "it does not measure traffic",
+			Edit{File: "internal/cluster/node/appendgate.go", Old: "m.Kind == raft.MsgAppend && m.Term == g.droppedIn", New: "false"}),
+		mutation("full-follower-stops-compaction", "one full disk stops all compactions permanently", "it does not limit the number of segments",
+			Edit{File: "internal/cluster/node/compactionlimit.go", Old: "hasStayedFull && !areWritesRejected", New: "hasStayedFull && areWritesRejected"}),
+	}
+}
