@@ -28,6 +28,8 @@ const (
 	storeTimeout    = 10 * time.Second
 	// corruptObjectPause is the backoff after the store returns a corrupt object.
 	corruptObjectPause = time.Minute
+	// failuresBeforeStore is the number of failures in a row after which the store is preferred to a member.
+	failuresBeforeStore = 2
 )
 
 // A provider is the kind of source for a segment's next chunk.
@@ -52,7 +54,8 @@ func (s *Copier) chooseProvider(c *segmentCopy, now time.Time) provider {
 	if !c.storeBegun {
 		mayGive := s.sourceFilter(c, now)
 		suits := func(o *source) bool {
-			return (s.current.repair || (o.id != s.current.From && !o.far)) && mayGive(o)
+			precedesStore := s.current.repair || (o.id != s.current.From && !o.far)
+			return precedesStore && o.failures < failuresBeforeStore && mayGive(o)
 		}
 		c.from = s.idleSource(now, suits)
 		if c.from != nil {

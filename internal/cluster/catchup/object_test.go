@@ -97,3 +97,30 @@ func TestObjectIsFetchedInSeveralRequests(t *testing.T) {
 		}
 	}
 }
+
+// Each silent member's backoff ends while a request to the other is timing out.
+func TestFetchLeavesSilentMembers(t *testing.T) {
+	store := new(singleObjectStore)
+	c := newCopyNet(t, 6) // two silent members for each segment
+	for _, m := range c.members {
+		testkit.NoError(t, m.l.Close())
+		m.cold = store
+		m.open()
+	}
+	taker, leader := c.members[0], c.members[5]
+	c.segment(8_000, leader)
+	store.upload(t, leader)
+	c.segment(100, leader) // has no object
+	c.intercept = func(p bulkPacket) []bulkPacket {
+		if p.to != taker.id && p.to != leader.id {
+			return nil
+		}
+		return []bulkPacket{p}
+	}
+	taker.fetchFrom(leader)
+	c.fetch(taker)
+	c.checkSame(taker, leader)
+	if len(store.requests) == 0 {
+		t.Error("the leader has supplied the segment that is in the store")
+	}
+}

@@ -1,6 +1,7 @@
 package catchup
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -129,11 +130,15 @@ func (s *Copier) handleResponse() bool {
 	return true
 }
 
-// idleSource returns the suitable, available source with the fewest outstanding requests, or nil.
+// idleSource returns the suitable, available source with the fewest outstanding requests, or nil. Failures
+// break a tie, or two members that are down would take turns for ever.
 func (s *Copier) idleSource(now time.Time, suits func(*source) bool) *source {
 	var best *source
 	for _, o := range s.sources {
-		if o.inFlight < o.window() && !now.Before(o.notBefore) && suits(o) && (best == nil || o.inFlight < best.inFlight) {
+		if o.inFlight >= o.window() || now.Before(o.notBefore) || !suits(o) {
+			continue
+		}
+		if best == nil || cmp.Or(cmp.Compare(o.inFlight, best.inFlight), cmp.Compare(o.failures, best.failures)) < 0 {
 			best = o
 		}
 	}
