@@ -44,8 +44,8 @@
 //     (storeaccess.go), or while another cluster owns the archive (ownership.go, guard.go).
 //   - A file is evicted only after its object has been uploaded, read back, recorded in the log and
 //     listed in the on-disk manifest, and the current store has just returned the object's meta tail
-//     (ledger.Evict). A follower whose log is full learns of that record
-//     from the published archive (stranded.go).
+//     (ledger.Evict). Only a member that lacks the space to learn of that record does without it
+//     (stranded.go).
 //   - A state is published only if the store has all of its segments' objects. A revocation does not
 //     wait for objects that the published state already lacks (publishcheck.go).
 //   - A segment's object is deleted only when every member's log records its replacement, and every

@@ -43,9 +43,9 @@ func (o *Options) minFreeBytes() int64 {
 // system. The log cleaner refreshes it, and any goroutine may read it.
 //
 // Client writes must leave a reserve free, which is used to flush the memtables, for compactions
-// and evictions, and for the log files of a new term or a restart. The disk becomes low when less than the reserve
-// is free, and recovers when the free space exceeds the reserve by one eighth. The log releases its
-// unneeded files before the disk is declared low.
+// and evictions, and for the log files of a new term or a restart. The disk becomes low when less
+// than the reserve is free, and recovers when the free space exceeds the reserve by one eighth. The
+// log releases its unneeded files before the disk is declared low.
 type diskSpace struct {
 	opts *Options
 
@@ -240,9 +240,9 @@ func (d *diskMonitor) fitsInLog(size, count int) bool {
 }
 
 // checkSpaceForFile returns an error if a log file of the given size would leave too little space
-// to flush the memtables and to evict segments. A flush allows older log files to be removed, which makes space for the
-// next file. Space that the log could release is counted as free. If the file system does not
-// report its free space, the check passes.
+// to flush the memtables and to evict segments. A flush allows older log files to be removed, which
+// makes space for the next file. Space that the log could release is counted as free. If the file
+// system does not report its free space, the check passes.
 func (d *diskMonitor) checkSpaceForFile(bytes int64) error {
 	space, err := d.opts.FS.Space(d.opts.Dir)
 	segments := d.opts.minFreeBytes() + d.segmentBytes()

@@ -105,12 +105,13 @@
 //     Failed channel. The process should then exit, or reopen the node if NeedsRebuild returns
 //     true.
 //   - A full disk is not fatal. New writes are rejected before they enter the log, entries already
-//     in the log wait for space, and a leader transfers leadership to a member that has space.
+//     in the log wait for space, a follower drops the entries that do not fit, and a leader transfers
+//     leadership to a member that has space.
 //   - The raft loop never waits for a sync, so it can hand over while the disk is stalled.
 //   - Only the tier daemon, the scrubber, the fetcher, the signer and readers of the ledger,
 //     including the apply loop, access the object store. The raft loop and the log writer never do,
 //     and no lock that they use is held during an access. Other members rely on an object only once
-//     the log records it, and a local file is evicted only after that (see package ledger).
+//     the log records it. A local file is evicted only after its object was read back (see package tier).
 //
 // # Requirements for callers
 //

@@ -14,9 +14,10 @@
 // A [World] is a whole cluster. It steps the production node package on in-memory disks that model
 // power loss, with skewed clocks, over a network that encodes every message. The seed first selects
 // a [Plan]: the fault classes and their rates, the number of nodes, and file sizes small enough
-// that seals, flushes, snapshots and log trims happen constantly. Clients read and write through
-// random nodes. An operator adds, removes and replaces members, transfers leadership, and replaces
-// nodes whose disk was wiped.
+// that seals, flushes, snapshots and log trims happen constantly. All other options are the defaults
+// (options.go). Clients read, write and pay through random nodes (payments.go, pages.go).
+// An operator adds, removes and replaces members, transfers leadership, and replaces nodes
+// whose disk was wiped.
 //
 // Some seeds add further scenarios:
 //
@@ -26,6 +27,7 @@
 //   - Links have limited bandwidth and values are large (bandwidth.go).
 //   - A sector or an object is persistently unreadable, which must not block other work
 //     (badmedia_check.go).
+//   - Disks hold little more than the data that cannot be evicted (smalldisks.go).
 //   - Access keys are enabled during the run (keys.go).
 //
 // An auditor records every signed checkpoint that any node serves (signatures.go). At the end, a
@@ -36,8 +38,9 @@
 //
 // During the run (raftcheck.go), the simulator checks Raft's five safety properties, that ledgers
 // of equal size have equal roots, that no node fails without an injected fault, and that each
-// response reflects all responses that preceded its request. Then all faults stop, and the cluster
-// must converge and serve requests in bounded time. The final checks (check.go, linear.go) verify
+// response reflects all responses that preceded its request. Next, a majority must serve while the
+// faults of the other members remain (liveness.go). Then all faults stop, and the cluster must
+// converge and serve requests in bounded time. The final checks (check.go, linear.go) verify
 // that no acknowledged write is lost, no rejected write was applied, no request took effect twice,
 // seqs are dense, every read matches the state of its node, and the history of every key is
 // linearizable.
