@@ -149,6 +149,6 @@ func Bugs() []Bug {
 		{Number: 132, What: "an erasure that reaches another person"},
 		{Number: 133, What: "data destroyed despite a legal hold"},
 		{Number: 134, What: "a majority that can commit but cannot elect, because its syncs outlast a timer"},
-		{Number: 135, What: "a disk that stays full although the store is healthy"},
+		{Number: 135, What: "a member that waits for a source that is down, although another has the data"},
 	}
 }

@@ -14,7 +14,7 @@ func downloadMutations() []Mutation {
 			Edit{File: "ledger/filters_space.go", Old: "b.used+indexingBytes(keys) > b.pool/2", New: "false"}),
 		mutation(80, "outage-downloads-whole-segments", "a new member fills its disk with files in place of their tails",
 			Edit{File: "ledger/snapshot_staging_examine.go", Old: "!s.claimSpaceForFile(p)", New: "false"}),
-		{Bug: 74, Name: "fetch-alternates-between-silent-members", What: "a snapshot's segment is requested only from members that are down",
+		{Bug: 135, Name: "fetch-alternates-between-silent-members", What: "a snapshot's segment is requested only from members that are down",
 			Edits: []Edit{{File: "internal/cluster/catchup/object.go", Old: "o.failures < failuresBeforeStore && ", New: ""}},
 			Tests: []string{"./internal/cluster/catchup"}, SkipSim: rareTiming},
 	}
