@@ -199,6 +199,9 @@ func (w *World) describe() string {
 		p := r.node.Driver().Probe()
 		out = fmt.Appendf(out, "node %d: %s of term %d, leader %d, commit %d, applied %d, last %d, fault %q; ", r.id, p.Role,
 			p.Term, p.Leader, p.Commit, p.Applied, p.Last, r.node.Status().Fault)
+		if !p.Members.Equal(w.committedMembers()) {
+			out = fmt.Appendf(out[:len(out)-2], ", members %v; ", p.Members.Members)
+		}
 		if r.lasting != repaired {
 			out = fmt.Appendf(out[:len(out)-2], ", stays %v; ", r.lasting)
 		} else if r.lastRejection != nil {

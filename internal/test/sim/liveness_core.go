@@ -83,24 +83,33 @@ func (w *World) repairCore() bool {
 	return true
 }
 
-// isMembershipSettled reports whether no change is in progress, and the running members agree.
+// isMembershipSettled reports whether no change is in progress, and the running members agree. A member that
+// is down may have a newer configuration in its log, so a majority must be running.
 func (w *World) isMembershipSettled() bool {
 	members := w.committedMembers()
 	if !w.admin.isIdle() || members.Joint() || len(members.Members) == 0 {
 		return false
 	}
-	return !slices.ContainsFunc(w.nodes, func(r *replica) bool {
-		return r.node != nil && !r.node.Driver().Probe().Members.Equal(members)
-	})
+	isRunning := make(map[uint64]bool)
+	for _, r := range w.nodes {
+		if r.node == nil {
+			continue
+		}
+		if !r.node.Driver().Probe().Members.Equal(members) {
+			return false
+		}
+		isRunning[r.id] = true
+	}
+	return members.Tally(isRunning) == raft.VoteWon
 }
 
-// drawCore returns a smallest majority of voters whose data is intact, or nil.
+// drawCore returns a smallest majority of running voters whose data is intact, or nil.
 func (w *World) drawCore() (core []*replica) {
 	members, votes := w.committedMembers(), make(map[uint64]bool)
 	for _, i := range w.rand.Perm(len(w.nodes)) {
 		r := w.nodes[i]
 		isIntact := !r.hasBitRot && !r.disk.bad.active && !r.wiped && !r.rolledBack
-		if !isIntact || r.old || !members.IsVoter(r.id) {
+		if !isIntact || r.node == nil || r.old || !members.IsVoter(r.id) {
 			continue
 		}
 		core, votes[r.id] = append(core, r), true
