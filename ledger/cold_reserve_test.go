@@ -1,6 +1,12 @@
 package ledger
 
-import "testing"
+import (
+	"crypto/sha256"
+	"fmt"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/vfs"
+)
 
 func TestBytesToEvictAll(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -16,4 +22,29 @@ func TestBytesToEvictAll(t *testing.T) {
 			t.Errorf("%s: %d bytes, want %d", name, got, c.want)
 		}
 	}
+}
+
+// A follower keeps appending to the log files that it has, so only the flusher can protect the reserve.
+func TestFlushLeavesSpaceForAnEviction(t *testing.T) {
+	r := newReplayRig(t)
+	sealEntries := func(prefix string, entries int) {
+		cmd := new(Command)
+		for i := range entries {
+			cmd.Ops = append(cmd.Ops, op(fmt.Sprint(prefix, i)))
+			cmd.Ops[i].Value = fmt.Appendf(nil, "%x", sha256.Sum256(cmd.Ops[i].Key))
+		}
+		r.commit(r.prepare(cmd), SealNow())
+	}
+	sealEntries("old/", 4000)
+	r.install()
+	r.upload()
+	sealEntries("new/", 200)
+	old := r.member.l.Placements()[0]
+	r.member.mem.SetLimit(r.member.mem.Used() + int64(old.Bytes-old.DataBytes) + 12<<10)
+
+	if err := flushAll(r.member.l); !vfs.IsNoSpace(err) {
+		t.Errorf("the flush gives %v", err)
+	}
+	evictAll(t, r.member.l)
+	r.install()
 }

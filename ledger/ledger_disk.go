@@ -60,6 +60,8 @@ type DiskUsage struct {
 	policy DiskPolicy
 	free   uint64
 	margin uint64 // compactionMarginBytes, unless a test has lowered it
+	// forEvictions is the free space that the writes of evictions need.
+	forEvictions uint64
 	// leave is the free space that a compaction must leave when it starts. A running compaction gives
 	// way to writes once less than floor is free.
 	leave, floor uint64
@@ -81,8 +83,10 @@ func (l *Ledger) DiskUsage() (DiskUsage, error) {
 	}
 	unflushed := uint64(l.UnflushedBytes())
 	u.margin = uint64(l.opts.thresholds.Value("ledger.compactionMarginBytes", compactionMarginBytes))
+	forEvictions, forThinnings := l.evictionBytes(u.policy)
+	u.forEvictions = forEvictions
 	// The other half of the margin is for the writes that are accepted before the disk is measured again.
-	u.EvictionBytes = subClamped(l.evictionBytes(u.policy), u.margin/2)
+	u.EvictionBytes = subClamped(max(forEvictions, forThinnings), u.margin/2)
 	reserve := u.policy.ReserveBytes + u.EvictionBytes + unflushed
 	u.SpareBytes = subClamped(space.Free, reserve)
 	u.HeadroomBytes = u.policy.HeadroomBytes

@@ -156,6 +156,9 @@ func (f *flusher) writeSegment(id string, s *sealed) (info sstable.Info, err err
 	if err := file.Sync(); err != nil {
 		return info, err
 	}
+	if err := f.l.checkEvictionsFit(); err != nil {
+		return info, err
+	}
 	if err := f.l.opts.FS.Rename(temporary, name); err != nil {
 		return info, err
 	}

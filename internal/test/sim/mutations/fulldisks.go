@@ -7,7 +7,10 @@ func fullDiskMutations() []Mutation {
 	}
 	return []Mutation{
 		mutation("no-space-for-evictions", "writes take the space that an eviction needs for its tail", "",
-			Edit{File: "ledger/ledger_disk.go", Old: "subClamped(l.evictionBytes(u.policy), u.margin/2)", New: "0"}),
+			Edit{File: "ledger/ledger_disk.go", Old: "subClamped(max(forEvictions, forThinnings), u.margin/2)", New: "0 * forThinnings"}),
+		{Bug: 80, Name: "flushes-take-eviction-space", What: "a follower's flushes use up the space that an eviction needs",
+			Edits: []Edit{{File: "ledger/cold_reserve.go", Old: "usage.free >= need", New: "need > 0"}},
+			Tests: []string{"./ledger"}, SkipSim: "its log files are smaller than the reserve, and are not recycled as often"},
 		mutation("time-stops-on-full-disk", "no tail becomes old enough to be thinned while writes are rejected", "",
 			Edit{File: "internal/cluster/node/maintenance.go", Old: "m.disks.isAnyDiskLow()", New: "false"}),
 		mutation("stranded-member-waits-for-log", "a full member evicts only the segments whose objects its log has recorded", "",
