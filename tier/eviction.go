@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -187,7 +188,12 @@ func (t *Daemon) evictFile(ctx context.Context, p placement, r *request) {
 		t.scrubber.ReportCorruptObject(err)
 	}
 	waited := r != nil && r.stage != stageEnded
-	if waited && r.err == nil {
+	switch {
+	case !waited || r.err != nil:
+	case vfs.IsNoSpace(err):
+		r.err = &nodeapi.Unavailable{Reason: nodeapi.DiskFull,
+			Detail: fmt.Sprintf("this node's disk has no space for the writes of an eviction; free some space: %v", err)}
+	default:
 		r.err = &nodeapi.TierError{Problem: s.problem, Err: err}
 	}
 	if t.streaks[jobEvict].recordFailure(p.id, err) {

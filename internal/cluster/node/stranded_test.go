@@ -134,6 +134,19 @@ func TestWritesLeaveSpaceForAnEviction(t *testing.T) {
 	c.mustWrite(m.node, "after", "the outage")
 }
 
+func TestEvictionWithoutSpaceDoesNotBlameTheStore(t *testing.T) {
+	c := newMarginCluster(t, 64<<10)
+	m := c.nodes[0]
+	c.sealTinyEntries(8000)
+	if _, err := c.runRound(m.node, false); err != nil {
+		t.Fatal(err)
+	}
+	m.fsys.SetLimit(m.fsys.Used())
+	if _, err := c.runRound(m.node, true); !isDiskFull(err) {
+		t.Errorf("the eviction gives %v", err)
+	}
+}
+
 // Only thin tails can free space, and they must wait for a time that no write advances.
 func TestLeaderAdvancesTimeForThinTails(t *testing.T) {
 	c := newMarginCluster(t, 64<<10)
