@@ -372,6 +372,17 @@ func TestRepair(t *testing.T) {
 	if err := s.Finish(missing[0]); err != nil {
 		t.Fatal(err)
 	}
+	// A repair that fails after it has moved the file can be repeated.
+	follower.l.setFS(vfs.NewInject(follower.mem, func(op vfs.Op) vfs.Decision {
+		if op.Kind == vfs.OpSyncDir && op.Name == "data/segments" {
+			return vfs.Decision{Err: vfs.ErrInjected}
+		}
+		return vfs.Decision{}
+	}))
+	if err := follower.l.Repair(s); !errors.Is(err, vfs.ErrInjected) {
+		t.Fatalf("a repair without a sync: %v", err)
+	}
+	follower.l.setFS(follower.mem)
 	if err := follower.l.Repair(s); err != nil {
 		t.Fatal(err)
 	}

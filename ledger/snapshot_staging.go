@@ -57,6 +57,7 @@ type stagedPart struct {
 	want     manifest.Segment
 	table    *table // set once the segment is available locally
 	incoming bool   // its file is in the incoming directory
+	isMoved  bool   // Repair has moved that file to its place
 	file     *incomingFile
 	object   *incomingFile // its object, once FetchObject has been called
 	pin      string        // the pinned segment ID, if any

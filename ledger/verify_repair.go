@@ -16,7 +16,8 @@ import (
 // ledger's own Snapshot. The state does not change, except that an evicted segment may become local
 // again. It is safe for concurrent use, and readers continue with the files they have open.
 //
-// Each file is replaced atomically, so a crash leaves either the corrupt file or the valid one.
+// Each file is replaced atomically, so a crash leaves either the corrupt file or the valid one. After
+// an error, Repair can be called again with the same staging.
 func (l *Ledger) Repair(s *Staging) error {
 	for _, p := range s.parts {
 		if !p.incoming || !p.want.Object.Exists() {
@@ -45,7 +46,8 @@ func (l *Ledger) Repair(s *Staging) error {
 		if !ok || partOf(g) != partOf(p.want) {
 			continue // no longer part of the state
 		}
-		if p.incoming { // otherwise the local file turned out to be valid
+		// A part that is not incoming has a local file that turned out to be valid.
+		if p.incoming && !p.isMoved {
 			to := l.segments.fileOf(p.table)
 			if to == l.dir.segmentFile(id) {
 				l.dir.quarantineCopy(to)
@@ -53,6 +55,7 @@ func (l *Ledger) Repair(s *Staging) error {
 			if err := l.opts.FS.Rename(path.Join(l.dir.incomingDir(), path.Base(to)), to); err != nil {
 				return fmt.Errorf("ledger: repair segment %s: %w", id, err)
 			}
+			p.isMoved = true
 		}
 		replaced[p.want.FirstSeq] = p.table
 		if g.Object.Exists() { // the size, and the tier of an evicted segment, may have changed
