@@ -227,13 +227,18 @@ func (b *bucket) isUnrecoverable(r *replica, err error) bool {
 		return false
 	}
 	name, ok := strings.CutPrefix(damaged.File, b.mem.Name()+"/")
+	var stuck error
+	if l := r.node.Ledger(); l != nil {
+		_, stuck = l.ApplyStuck()
+	}
+	if errors.Is(stuck, objstore.ErrAccessDenied) {
+		return true // A member treats an object that it may not read like a corrupt one.
+	}
 	if bad := b.isBadObjectError(err); !bad && (!ok || b.isIntact(name)) {
 		return false
 	}
-	if l := r.node.Ledger(); l != nil {
-		if _, stuck := l.ApplyStuck(); stuck != nil {
-			return true
-		}
+	if stuck != nil {
+		return true
 	}
 	return !slices.ContainsFunc(b.recordedSegments(), func(r manifest.Recorded) bool { return r.Object.Name == name })
 }
