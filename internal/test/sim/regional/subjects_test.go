@@ -162,7 +162,10 @@ func (l *subjectLoad) check() {
 			plain, err = reader.Decrypt(l.ctx, e.Key, &envelope, e.Value)
 		}
 		// A restore or a failover obeys the erasures of the key store's last owner, whichever that was.
-		if missing, ok := errors.AsType[*subject.MissingKeyError](err); ok && missing.IsDestroyed && l.ordered[s.subject] && p.ClusterID() != p.LedgerID() {
+		// The key is missing until a background task has recorded that erasure.
+		missing, isMissing := errors.AsType[*subject.MissingKeyError](err)
+		isErased := errors.Is(err, subject.ErrErased) || (isMissing && missing.IsDestroyed)
+		if isErased && l.ordered[s.subject] && p.ClusterID() != p.LedgerID() {
 			continue
 		}
 		if err != nil || string(plain.Value) != s.key {
