@@ -11,7 +11,7 @@ import (
 func TestInitialMembersWiped(t *testing.T) {
 	seeds := uint64(60)
 	if testing.Short() || raceDetector {
-		seeds = 10
+		seeds = 25
 	}
 	var total Stats
 	for seed := range seeds {

@@ -42,7 +42,10 @@ func (w *World) crowdOutCore() {
 	w.bucket.comeBack()
 	// No write can advance a time that is ahead of the clocks.
 	isTimeRight := w.mostAdvanced().node.Ledger().Time().Before(w.timeOfDay().Add(time.Minute))
-	mustRecover := !slices.ContainsFunc(w.core(), func(r *replica) bool { return r.reclaimableBytes(isTimeRight) < minReclaimable })
+	// The entries that advance the time are signed records, so the core needs the signing key.
+	canSign := slices.ContainsFunc(w.core(), func(r *replica) bool { return r.node != nil && r.node.SigningStatus().HasKey })
+	canThin := isTimeRight && canSign
+	mustRecover := !slices.ContainsFunc(w.core(), func(r *replica) bool { return r.reclaimableBytes(canThin) < minReclaimable })
 	if mustRecover {
 		w.skipTime() // beyond DiskPlan.RecentAge
 		w.requireService(afterCrowding)
