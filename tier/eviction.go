@@ -189,7 +189,7 @@ func (t *Daemon) evictFile(ctx context.Context, p placement, r *request) {
 	}
 	waited := r != nil && r.stage != stageEnded
 	switch {
-	case !waited || r.err != nil:
+	case !waited || r.err != nil: // A request reports only its first failure.
 	case vfs.IsNoSpace(err):
 		r.err = &nodeapi.Unavailable{Reason: nodeapi.DiskFull,
 			Detail: fmt.Sprintf("this node's disk has no space for the writes of an eviction; free some space: %v", err)}

@@ -52,7 +52,7 @@ type LivenessPlan struct {
 // drawLiveness selects the liveness phase from its own random source.
 func drawLiveness(r *rand.Rand, p *Plan) {
 	if p.Bootstrap.Faults > 0 {
-		return // Such a cluster may have lost its majority for good.
+		return // Such a cluster may have lost its majority permanently.
 	}
 	p.Liveness = LivenessPlan{On: true, StoreDown: p.Store.On && r.IntN(2) == 0}
 	const defaultElectionTicks = 5
