@@ -167,8 +167,15 @@ func (c *Client) Reconcile(ctx context.Context, ops []BatchOp, claims []byte, id
 	if err != nil {
 		return BatchReceipt{}, err
 	}
+	attempts, err := c.beginKeyedCall(ctx, idempotencyKey)
+	if err != nil {
+		return BatchReceipt{}, err
+	}
+	if attempts.isUntrimmed {
+		return BatchReceipt{}, c.untrimmedKeyError(attempts.key)
+	}
 	r := &call{method: http.MethodPost, target: "/v1/admin/reconcile", body: body, limit: maxSmallResponse,
-		header: map[string]string{"Content-Type": "application/json", inheritHeader: "1", commitHeader: "1"}, key: c.keyOr(idempotencyKey)}
+		header: map[string]string{"Content-Type": "application/json", inheritHeader: "1", commitHeader: "1"}, key: attempts.key}
 	var w struct {
 		FirstSeq uint64 `json:"first_seq"`
 		Count    uint64 `json:"count"`

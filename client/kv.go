@@ -80,7 +80,7 @@ type PutOptions struct {
 	// balance is stored without its commitment, so a balance can be copied with the type that was read.
 	ContentType    string
 	If             Condition
-	IdempotencyKey string // 1 to 64 bytes; random if empty
+	IdempotencyKey string // 1 to 64 bytes without the spaces and tabs around it; random if empty
 	Prove          bool   // wait up to about a second for a signed checkpoint, and fill Receipt.Proof
 	// Subject, if set, names the person whom the value is about. The node encrypts the value under
 	// that subject's key, and [Client.Erase] destroys the key. The name has at most 255 bytes of
@@ -139,13 +139,13 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, o PutOptions
 	if value == nil {
 		value = []byte{}
 	}
-	r := c.putCall(key, o)
+	r := newPutCall(key, o)
 	r.body = value
 	op := BatchOp{Op: OpPut, Key: key, Value: value, ContentType: o.ContentType, If: o.If, Subject: o.Subject, NoSubject: o.NoSubject}
-	return c.writeOne(ctx, r, op, o.IdempotencyKey != "", o.Prove)
+	return c.writeOne(ctx, r, op, o.IdempotencyKey, o.Prove)
 }
 
-func (c *Client) putCall(key string, o PutOptions) *call {
+func newPutCall(key string, o PutOptions) *call {
 	header := map[string]string{inheritHeader: "1"}
 	if o.NoSubject {
 		header["X-Scribe-No-Subject"] = "1"
@@ -158,8 +158,7 @@ func (c *Client) putCall(key string, o PutOptions) *call {
 	if o.Subject != "" { // A node that ignored the header would store plaintext, but it lacks this route.
 		route, header["X-Scribe-Subject"] = "/v1/erasable/", o.Subject
 	}
-	return &call{method: http.MethodPut, target: keyPath(route, key), header: header, key: c.keyOr(o.IdempotencyKey),
-		hasGeneratedKeys: o.IdempotencyKey == ""}
+	return &call{method: http.MethodPut, target: keyPath(route, key), header: header}
 }
 
 // Delete appends a tombstone. If the key has no live version, it appends nothing and returns an
@@ -167,16 +166,16 @@ func (c *Client) putCall(key string, o PutOptions) *call {
 func (c *Client) Delete(ctx context.Context, key string, o DeleteOptions) (Receipt, error) {
 	header := make(map[string]string)
 	o.If.addTo(header)
-	r := &call{method: http.MethodDelete, target: keyPath("/v1/kv/", key), header: header, key: c.keyOr(o.IdempotencyKey),
-		hasGeneratedKeys: o.IdempotencyKey == ""}
-	return c.writeOne(ctx, r, BatchOp{Op: OpDelete, Key: key, If: o.If}, o.IdempotencyKey != "", o.Prove)
+	r := &call{method: http.MethodDelete, target: keyPath("/v1/kv/", key), header: header}
+	return c.writeOne(ctx, r, BatchOp{Op: OpDelete, Key: key, If: o.If}, o.IdempotencyKey, o.Prove)
 }
 
+// keyOr returns the given idempotency key, or a generated one if it is empty. Either is trimmed.
 func (c *Client) keyOr(given string) string {
 	if given != "" {
-		return given
+		return trimKey(given)
 	}
-	return c.opts.NewKey()
+	return trimKey(c.opts.NewKey())
 }
 
 type wireReceipt struct {

@@ -42,13 +42,15 @@ type writeCall struct {
 	c             *Client
 	key           string
 	isGenerated   bool // no other call has the key
+	isUntrimmed   bool // the ledger remembers a write under key, which has white space around it
 	began         time.Time
 	isTransaction bool
 	position      string // that of the transaction's reads, which the write requires
+	hasChecks     bool   // for a batch
 	lastsLong     Code   // as in call, for a batch
 }
 
-// beginWriteCall starts a call. The caller must pass its result to end.
+// beginWriteCall starts a call with a key from keyOr. The caller must pass its result to end.
 func (c *Client) beginWriteCall(ctx context.Context, key string, isGenerated bool) *writeCall {
 	w := &writeCall{c: c, key: key, isGenerated: isGenerated, began: time.Now()}
 	if began, ok := ctx.Value(callStartKey{}).(time.Time); ok {
@@ -57,7 +59,7 @@ func (c *Client) beginWriteCall(ctx context.Context, key string, isGenerated boo
 	if !isGenerated {
 		c.keyStates.mu.Lock()
 		defer c.keyStates.mu.Unlock()
-		w.keyState, _ = c.keyStates.byKey.get(inHeader(key))
+		w.keyState, _ = c.keyStates.byKey.get(key)
 	}
 	return w
 }
@@ -65,6 +67,9 @@ func (c *Client) beginWriteCall(ctx context.Context, key string, isGenerated boo
 // send is shareWrite for the call's write. It sends the write again if the ledger has cancelled it
 // for a rejection that preceded the call.
 func (w *writeCall) send(ctx context.Context, r call, key string, isEligible bool) writeResult {
+	if w.isUntrimmed {
+		return w.c.replayUntrimmed(ctx, &r, key, w.hasChecks)
+	}
 	for cancellations := 0; ; cancellations++ {
 		attempt := r // A list may still be reading the previous one.
 		attempt.countsRejections, attempt.rejections = r.upload == nil || r.upload.section != nil, w.rejections
@@ -124,7 +129,7 @@ func (w *writeCall) settleMismatch(err error) error {
 	w.isUnknown = false
 	w.c.keyStates.mu.Lock()
 	defer w.c.keyStates.mu.Unlock()
-	w.c.keyStates.byKey.delete(inHeader(w.key))
+	w.c.keyStates.byKey.delete(trimKey(w.key))
 	return e
 }
 
@@ -144,9 +149,9 @@ func (w *writeCall) end(err error) error {
 	states.mu.Lock()
 	defer states.mu.Unlock()
 	if err == nil {
-		states.byKey.delete(inHeader(w.key))
+		states.byKey.delete(trimKey(w.key))
 	} else if state != (keyState{}) {
-		states.byKey.set(inHeader(w.key), state)
+		states.byKey.set(trimKey(w.key), state)
 	}
 	return err
 }

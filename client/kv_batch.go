@@ -155,7 +155,10 @@ func (c *Client) BatchProvenAfter(ctx context.Context, position string, ops []Ba
 }
 
 func (c *Client) callBatch(ctx context.Context, ops []BatchOp, idempotencyKey, position string, prove bool) (BatchReceipt, error) {
-	attempts := c.beginWriteCall(ctx, c.keyOr(idempotencyKey), idempotencyKey == "")
+	attempts, err := c.beginKeyedCall(ctx, idempotencyKey)
+	if err != nil {
+		return BatchReceipt{}, err
+	}
 	attempts.position = position
 	out, err := c.writes.writeBatch(ctx, attempts, ops, prove)
 	return out, attempts.end(attempts.settleMismatch(err))
@@ -244,7 +247,8 @@ func (w *writeCall) sendBatch(ctx context.Context, ops []BatchOp, mode proofMode
 	if err != nil {
 		return BatchReceipt{}, batchProofs{}, err
 	}
-	return r.parseBatchResult(ops, w.send(ctx, r, "", len(ops) <= maxSharedOps && countOps(ops, OpCheck) == 0))
+	w.hasChecks = countOps(ops, OpCheck) > 0
+	return r.parseBatchResult(ops, w.send(ctx, r, "", len(ops) <= maxSharedOps && !w.hasChecks))
 }
 
 func (w *writeCall) newBatchCall(ops []BatchOp, mode proofMode, form byteForm) (call, error) {

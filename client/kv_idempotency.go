@@ -48,7 +48,20 @@ type Outcome struct {
 // An *Error with CodeIdempotencyKeyNotFound means that the write was rejected, has not been applied
 // yet, or that its key has expired. A request that is still in flight may yet be applied, so repeat
 // the write only with the same idempotency key.
+//
+// As in a write, spaces and tabs around the key are ignored, unless the ledger remembers it with them.
 func (c *Client) Outcome(ctx context.Context, idempotencyKey string) (Outcome, error) {
+	if canBeStoredUntrimmed(idempotencyKey) {
+		o, err := c.lookUpOutcome(ctx, idempotencyKey)
+		if !IsCode(err, CodeIdempotencyKeyNotFound) {
+			return o, err
+		}
+	}
+	return c.lookUpOutcome(ctx, trimKey(idempotencyKey))
+}
+
+// lookUpOutcome is Outcome for exactly this spelling of a key.
+func (c *Client) lookUpOutcome(ctx context.Context, idempotencyKey string) (Outcome, error) {
 	var w struct {
 		FirstSeq *uint64  `json:"first_seq"`
 		Count    uint64   `json:"count"`

@@ -34,10 +34,10 @@ func (c *Client) PutReader(ctx context.Context, key string, value io.Reader, o P
 		}
 		return c.Put(ctx, key, data, o)
 	}
-	r := c.putCall(key, o)
+	r := newPutCall(key, o)
 	r.upload = &upload{once: value, section: sectionOf(value)}
 	return c.writeOne(ctx, r, BatchOp{Op: OpPut, Key: key, ContentType: o.ContentType, If: o.If, Subject: o.Subject, NoSubject: o.NoSubject},
-		o.IdempotencyKey != "", false)
+		o.IdempotencyKey, false)
 }
 
 // sectionOf returns the rest of r as a reader that can be read repeatedly, or nil if r does not

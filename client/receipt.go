@@ -158,11 +158,15 @@ func (wc *writeChecker) proveRepeated(ctx context.Context, want *tlog.Record, se
 }
 
 // writeOne makes the call of a put or delete. If prove is set, it asks for a proof with the receipt.
-func (c *Client) writeOne(ctx context.Context, r *call, request BatchOp, callersKey, prove bool) (Receipt, error) {
+func (c *Client) writeOne(ctx context.Context, r *call, request BatchOp, idempotencyKey string, prove bool) (Receipt, error) {
 	if err := checkSubject(request.Subject); err != nil {
 		return Receipt{}, err
 	}
-	attempts := c.beginWriteCall(ctx, r.key, !callersKey)
+	attempts, err := c.beginKeyedCall(ctx, idempotencyKey)
+	if err != nil {
+		return Receipt{}, err
+	}
+	r.key, r.hasGeneratedKeys = attempts.key, attempts.isGenerated
 	out, err := c.writes.writeOne(ctx, attempts, r, request, prove)
 	return out, attempts.end(attempts.settleMismatch(err))
 }
@@ -277,7 +281,7 @@ func (wc *writeChecker) proveBatch(
 	if err != nil || !all {
 		return err
 	}
-	isCommitted, err := acceptCommitments(ops, inHeader(w.idempotencyKey))
+	isCommitted, err := acceptCommitments(ops, w.idempotencyKey)
 	if err != nil {
 		return err
 	}

@@ -140,13 +140,17 @@ func (r *call) isListable() bool {
 
 // sendWrites is the sharedSender of writes.
 func (c *Client) sendWrites(ctx context.Context, writes []*sharedWrite) ([]writeResult, error) {
-	results := make([]writeResult, len(writes))
 	if len(writes) == 1 {
 		own := *writes[0].call // An overdue list may be reading the original.
 		own.header = maps.Clone(own.header)
-		results[0] = c.sendUnlisted(ctx, &own)
-		return results, nil
+		return []writeResult{c.sendUnlisted(ctx, &own)}, nil
 	}
+	return c.sendWriteList(ctx, writes)
+}
+
+// sendWriteList sends writes once, in one list.
+func (c *Client) sendWriteList(ctx context.Context, writes []*sharedWrite) ([]writeResult, error) {
+	results := make([]writeResult, len(writes))
 	list := &call{method: http.MethodPost, target: streamPath, change: true, once: true, limit: maxProofPageBytes,
 		header: c.addCommitHeader(map[string]string{"Content-Type": listwire.WritesMediaType, replayedHeader: "1"}), countsRejections: true}
 	list.body = make([]byte, 0, len(writes)*typicalWriteBytes)

@@ -223,6 +223,9 @@ func (r *call) checkSendable(ctx context.Context) error {
 			return fmt.Errorf("client: %s %q contains a control character", field[0], field[1])
 		}
 	}
+	if r.key != "" && inHeader(r.key) == "" {
+		return fmt.Errorf("client: Idempotency-Key %q has only white space", r.key)
+	}
 	return nil
 }
 

@@ -128,7 +128,7 @@ func (t *transaction) proveEarlierAdds(
 		adds = append(adds, op)
 		results = append(results, balances[i])
 	}
-	isCommitted, _ := acceptCommitments(appendedFrom(r.FirstSeq, requested), inHeader(t.key))
+	isCommitted, _ := acceptCommitments(appendedFrom(r.FirstSeq, requested), t.key)
 	if !isCommitted || acceptBalances(adds, formatBalances(results)) != nil {
 		return nil
 	}

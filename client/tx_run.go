@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/textproto"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
@@ -74,8 +73,12 @@ func (c *Client) TransactWith(ctx context.Context, o TxOptions, fn func(*Tx) err
 	if o.Prove && !c.verifiesReads() {
 		return TxResult{}, errors.New("client: TxOptions.Prove requires Options.Verifiers")
 	}
-	t := transaction{writeCall: c.beginWriteCall(ctx, c.keyOr(o.IdempotencyKey), false), fn: fn, mayRepeat: o.IdempotencyKey != "",
-		prove: o.Prove}
+	// A generated key counts as the caller's, who may use it to finish the transaction later.
+	attempts, err := c.beginKeyedCall(ctx, cmp.Or(o.IdempotencyKey, c.keyOr(o.IdempotencyKey)))
+	if err != nil {
+		return TxResult{}, err
+	}
+	t := transaction{writeCall: attempts, fn: fn, mayRepeat: o.IdempotencyKey != "", prove: o.Prove}
 	t.isTransaction = true
 	result, err := t.run(ctx, cmp.Or(o.Attempts, defaultTxAttempts))
 	if err == nil && result.Receipt.Count == 0 {
@@ -159,7 +162,7 @@ func (t *transaction) findEarlierCommit(ctx context.Context) (TxResult, error) {
 	if !t.mayRepeat {
 		return TxResult{}, nil
 	}
-	o, err := t.c.Outcome(ctx, textproto.TrimString(t.key)) // as the server reads it from a header
+	o, err := t.c.lookUpOutcome(ctx, t.key)
 	switch {
 	case IsCode(err, CodeIdempotencyKeyNotFound):
 		return TxResult{}, nil
