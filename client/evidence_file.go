@@ -31,7 +31,9 @@ const looksOpen = `<script type="application/json" id="looks">`
 
 var (
 	//go:embed evidence_page.html
-	evidencePage string
+	evidencePage string // the newest template, which knows expiry and only erased uncovered documents
+	//go:embed evidence_page_v11.html
+	defaultPage string // the last template that the verifiers of release d8e5156 know; never changes
 	//go:embed evidence_page_v3.html
 	compatiblePage string // the last template that verifiers of feature level 5 know; never changes
 	//go:embed evidence_pages.txt
@@ -65,6 +67,8 @@ type EvidenceFile struct {
 	extract   *stateproof.Extract // nil with HasNeighbors
 	recorded  []uint64            // as in verify.Attestation
 	auditNote string              // likewise
+
+	hasExpired bool // a proven status marks a value as expired
 }
 
 // An EvidenceTotal is the exact sum of a JSON field over the records of an evidence file.
@@ -195,10 +199,11 @@ func templateHash(head, tail string) string {
 func (f *EvidenceFile) JSON() []byte { return []byte(f.document) }
 
 // HTML returns the file as a self-contained page that verifies and shows the records. It fails if
-// the page would be too large for verifiers.
+// the page would be too large for verifiers. If a value has expired, or Index.Coverage has
+// OnlyErased, older verifiers reject the page as too new, but accept the JSON form.
 func (f *EvidenceFile) HTML() ([]byte, error) {
 	const escaped = `\u003c`
-	template := templateFor(f.document)
+	template := f.chooseTemplate()
 	if len(template)+len(f.document)+strings.Count(f.document, "<")*(len(escaped)-1) > maxEvidenceBytes {
 		return nil, fmt.Errorf("client: the page would have more than %d MiB; use the JSON form", maxEvidenceBytes>>20)
 	}
@@ -206,16 +211,20 @@ func (f *EvidenceFile) HTML() ([]byte, error) {
 	return []byte(head + documentOpen + strings.ReplaceAll(f.document, "<", escaped) + tail), nil
 }
 
-// templateFor returns the older template wherever it gives the same verdict, because verifiers of
-// feature level 5 call any newer page altered. That template lacks extracts, key chains, restores and the
-// coverage of indexes.
-func templateFor(document string) string {
-	note := verify.NamedCheckpoint(document)
-	if note == nil {
+// chooseTemplate returns the oldest template that describes the file correctly, because a verifier
+// rejects any page that is newer than itself. docs/reference/format/evidence.md has the rule.
+func (f *EvidenceFile) chooseTemplate() string {
+	isOnlyErased := f.extract != nil && f.extract.OnlyErased
+	if f.hasExpired || isOnlyErased {
 		return evidencePage
 	}
+	// compatiblePage lacks extracts, key chains, restores and the coverage of indexes.
+	note := verify.NamedCheckpoint(f.document)
+	if note == nil {
+		return defaultPage
+	}
 	if origin, _, _ := strings.Cut(*note, "\n"); trust.IsRestored(origin) || len(trust.ChainKeys(*note)) > 0 {
-		return evidencePage
+		return defaultPage
 	}
 	return compatiblePage
 }

@@ -61,7 +61,7 @@ func TestNewerPageIsNotCalledAltered(t *testing.T) {
 	}
 }
 
-// TestPageForOlderVerifiers checks that only a document that needs the current template gets it.
+// TestPageForOlderVerifiers checks that only a document that needs a later template gets it.
 func TestPageForOlderVerifiers(t *testing.T) {
 	known := strings.Fields(knownPages)
 	for _, c := range []struct {
@@ -69,9 +69,9 @@ func TestPageForOlderVerifiers(t *testing.T) {
 		version    int
 	}{
 		{"evidence", "indented", 3},
-		{"evidence", "chain of one rotation", len(known)},
-		{"evidence", "file from after a restore, with the new key", len(known)},
-		{"index", "", len(known)},
+		{"evidence", "chain of one rotation", 11},
+		{"evidence", "file from after a restore, with the new key", 11},
+		{"index", "", 11},
 	} {
 		text, err := os.ReadFile("../sdk/testdata/" + c.kind + ".json")
 		var vectors []*vector

@@ -29,6 +29,12 @@ export function toItem(row: Row): Item {
   }
 }
 
+/** Returns why the value of a record is unreadable, or undefined if it is not. */
+export function erasureOf({ subject }: Row): "erased" | "expired" | undefined {
+  if (!subject?.erased) return undefined;
+  return subject.expired ? "expired" : "erased";
+}
+
 /** Returns the field at a path, which has member names or array indexes, separated by dots. */
 export function fieldOf({ json }: Item, path: string): Json | undefined {
   for (const name of path.split(".")) {

@@ -11,8 +11,10 @@ import {
 import { findConfirmation, parseAuditor } from "../src/verify/audit.js";
 import { cosignersOf, fingerprintOf } from "../src/verify/document.js";
 import { type Statement, verifyEvidence } from "../src/verify/evidence.js";
+import { markExpired } from "../src/verify/expiredrows.js";
 import { chainKeysOf, keysForFile } from "../src/verify/keychain.js";
 import { type Checkpoint, isSigned } from "../src/verify/note.js";
+import { isOnlyErasedRecorded } from "../src/verify/onlyerased.js";
 import { withAmounts } from "./amounts.js";
 import { type Content, byId, count, element, fill, showBytes, showName } from "./dom.js";
 import { toItem } from "./fields.js";
@@ -27,6 +29,15 @@ const MAX_NEIGHBORS = 50;
 const VERIFIER_KEY = /\S+?\+[0-9a-f]{8}\+\S{44}/g;
 
 type State = "unchecked" | "verified" | "incomplete" | "inconclusive" | "rejected";
+
+/** Verifies a document, and only then reads the expiries and the claim that its proofs cover. */
+async function verifyDocument(json: string): Promise<Statement> {
+  const statement = await verifyEvidence(json);
+  statement.rows = markExpired(json, statement.rows);
+  if ("query" in statement && statement.coverage.uncovered > 0)
+    statement.coverage.onlyErased = isOnlyErasedRecorded(json);
+  return statement;
+}
 
 function showVerdict(state: State, headline: string, ...detail: Content): void {
   byId("verdict").dataset.state = state;
@@ -89,6 +100,7 @@ function showSigner(statement: Statement): void {
   fill("fingerprint", ...groups.flatMap((group) => [element("code", "", group), " "]));
   const input = byId<HTMLInputElement>("expected");
   const omissions = words.describeOmissions(statement);
+  const isOnlyErased = "query" in statement && statement.coverage.onlyErased;
   const auditor = byId<HTMLInputElement>("auditor");
   const chainKeys = chainKeysOf(statement.checkpoint);
   const compare = async () => {
@@ -97,7 +109,7 @@ function showSigner(statement: Statement): void {
     const { confirmed, note, isForged } = await checkAudit(statement, auditorKey);
     const accept = (...detail: Content) => {
       showVerdict(
-        omissions ? "incomplete" : "verified",
+        omissions && !isOnlyErased ? "incomplete" : "verified",
         confirmed ? `Confirmed by auditor ${confirmed.auditor}` : UNAUDITED,
         element("b", "result", words.describeResult(statement, !!confirmed)),
         omissions,
@@ -208,4 +220,4 @@ function showFailure(error: unknown): void {
 
 applyLooks(byId("looks").textContent);
 showVerdict("unchecked", "Checking the file\u2026");
-verifyEvidence(byId("evidence").textContent).then(showReport).catch(showFailure);
+verifyDocument(byId("evidence").textContent).then(showReport).catch(showFailure);

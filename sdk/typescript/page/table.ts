@@ -23,6 +23,7 @@ import {
   MAX_CELL_LENGTH,
   chooseColumns,
   compareValues,
+  erasureOf,
   fieldOf,
   numberIn,
   fitsColumns,
@@ -66,7 +67,8 @@ export function showTable(rows: Item[], totals: string[]): void {
   fill("count", count(rows.length, "record"));
   search.hidden = rows.length < 2;
   byId("legend").hidden = rows.length === 0;
-  byId("erased").hidden = !rows.some(({ subject }) => subject?.erased);
+  for (const erasure of ["erased", "expired"])
+    byId(erasure).hidden = !rows.some((row) => erasureOf(row) === erasure);
 
   let [matches, limit, isPrinting] = [rows, FIRST_ROWS, false];
   let [sorted, columns] = [rows, [] as Column[]];
@@ -240,7 +242,7 @@ function fieldColumn(rows: Item[], path: string): Column {
 
 function showCell(row: Row, isExpanded: boolean): Content {
   const value = row.subject?.erased
-    ? [element("span", "deleted", "Erased")]
+    ? [element("span", "deleted", row.subject.expired ? "Expired" : "Erased")]
     : showValue(row, isExpanded);
   return [...value, ...showSubject(row)];
 }
@@ -297,12 +299,11 @@ function textOf(value: Bytes): string | undefined {
   return value.includes(0) ? undefined : toExactText(value);
 }
 
-function searchTextOf({ record, value, subject }: Row): string {
+function searchTextOf(row: Row): string {
+  const { record, value, subject } = row;
   const { seq, time, key, principal, valueHash } = record;
   const content = (value && textOf(value)) ?? (record.op === "delete" ? "deleted" : valueHash);
-  const about = subject
-    ? [subject.id, subject.erased ? "erased" : toText(subject.name ?? EMPTY)]
-    : [];
+  const about = subject ? [subject.id, erasureOf(row) ?? toText(subject.name ?? EMPTY)] : [];
   return [seq, timeOf(time), toText(key), toText(principal), content, ...about]
     .join("\n")
     .toLowerCase();

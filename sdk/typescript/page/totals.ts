@@ -1,7 +1,7 @@
 // Adds up JSON fields in exact decimal arithmetic.
 
 import { byId, count, element, fill, showName } from "./dom.js";
-import { type Item, fieldOf, numberIn } from "./fields.js";
+import { type Item, erasureOf, fieldOf, numberIn } from "./fields.js";
 
 /** Bounds the digits and the exponent of a number, because 1e999999999 would never be added. */
 const MAX_DIGITS = 400;
@@ -45,7 +45,8 @@ function showTotal(items: Item[], path: string): HTMLElement {
 /** Returns the number that a record adds, or the reason why it adds none. */
 function termOf(item: Item, path: string): { units: bigint; scale: number } | string {
   if (item.record.op === "delete") return "deleted";
-  if (item.subject?.erased) return "erased";
+  const erasure = erasureOf(item);
+  if (erasure) return erasure;
   if (!item.value) return "whose value is not in this file";
   if (item.json === undefined) return "without readable JSON fields";
   const field = fieldOf(item, path);

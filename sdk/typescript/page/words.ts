@@ -6,14 +6,21 @@ import type { Claim } from "../src/verify/claim.js";
 import type { Statement } from "../src/verify/evidence.js";
 import type { QueryClaim, QueryAnswer } from "../src/verify/query.js";
 import { type Content, count, element, showBytes, showName } from "./dom.js";
+import { erasureOf } from "./fields.js";
 
 const WITHOUT_VALUES = " The values are left out; their hashes identify them.";
 
 export function describeResult(statement: Statement, isConfirmed: boolean): string {
   const { length } = statement.rows;
-  const erased = statement.rows.filter(({ subject }) => subject?.erased).length;
-  const note = erased > 0 ? `; ${count(erased, "value")} erased` : "";
+  const note = describeErasures(statement, "erased") + describeErasures(statement, "expired");
   const records = count(length, "record");
+  if ("query" in statement && statement.coverage.onlyErased) {
+    // Older auditors confirm a file without checking this claim, so it stays the issuer's.
+    const current = statement.query.history ? "" : "current ";
+    if (length === 0)
+      return `No readable ${current}records match this search, according to the issuer`;
+    return `${records}, ${isConfirmed ? "unaltered, " : ""}with no readable record left out according to the issuer${note}`;
+  }
   if ("query" in statement && !statement.coverage.complete)
     return `${records}, ${isConfirmed ? "unaltered but " : ""}possibly incomplete${note}`;
   if (length > 0)
@@ -21,6 +28,11 @@ export function describeResult(statement: Statement, isConfirmed: boolean): stri
   if ("query" in statement)
     return `No ${statement.query.history ? "" : "current "}records match this search`;
   return `No ${statement.claim.history ? "" : "undeleted "}records for these keys and this period`;
+}
+
+function describeErasures({ rows }: Statement, erasure: "erased" | "expired"): string {
+  const { length } = rows.filter((row) => erasureOf(row) === erasure);
+  return length > 0 ? `; ${count(length, "value")} ${erasure}` : "";
 }
 
 /** `key` is the reader's auditor key, or "". The file's own names are never shown. */
@@ -32,12 +44,14 @@ export function describeAudit({ audit }: Statement, key: string, found?: Confirm
   return ["This file claims a confirmation, which counts only once you enter the auditor's key."];
 }
 
-/** Returns a sentence on the records that the answer to a query may omit, or "" if there are none. */
+/** Describes the records that the answer to a query may omit, or returns "" if there are none. */
 export function describeOmissions(statement: Statement): string {
   if (!("query" in statement) || statement.coverage.complete) return "";
-  const { uncovered, exact } = statement.coverage;
+  const { uncovered, exact, onlyErased } = statement.coverage;
   const records =
     uncovered > 0 ? (exact ? "" : "at least ") + count(uncovered, "record") : "records";
+  if (onlyErased)
+    return `The search does not cover ${records}. The issuer states that each such record has expired or was erased. That statement is in the ledger, where an audit can check it; this page cannot. `;
   const causes =
     uncovered > 0 ? "a searched field is unusable" : "an indexed field is missing or unusable";
   return `The search does not cover ${records} in which the content is encrypted or not JSON, or ${causes}. `;

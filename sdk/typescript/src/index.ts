@@ -10,7 +10,8 @@ export {
 } from "./offline.js";
 export { setEd25519Fallback } from "./base/ed25519.js";
 export { fingerprint } from "./evidence/evidence.js";
-export { checkEvidence, evidenceHtml, evidenceKey } from "./evidence/file.js";
+export { checkEvidence, evidenceKey } from "./evidence/file.js";
+export { evidenceHtml } from "./evidence/html.js";
 export { trustStorage } from "./proven/store.js";
 export { checkErasureReceipt } from "./subjects.js";
 export { tracePath } from "./trace.js";

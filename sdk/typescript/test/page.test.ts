@@ -13,6 +13,9 @@ import {
   fingerprint,
 } from "scribe-ledger";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { embedDocument } from "../src/evidence/embed.js";
+import { EXPIRY_TEMPLATE } from "../src/evidence/expirytemplate.js";
+import { PAGE_TEMPLATE } from "../src/evidence/template.js";
 import { newAuditor } from "./auditor.js";
 import { launchOptions, skipsChromium } from "./chromium.js";
 import { Ledger, cosigned, loadVectors } from "./harness.js";
@@ -21,7 +24,12 @@ const MARKUP = `</script><img src="x.png" onerror="alert(1)"><svg onload="alert(
 const LONG = "line\n".repeat(50) + "the end";
 const BINARY = new Uint8Array([37, 80, 68, 70, 0, 255]);
 
-describe.skipIf(skipsChromium)("an evidence page", () => {
+const PAGES = [
+  { name: "the default evidence page", template: PAGE_TEMPLATE },
+  { name: "the evidence page for expired values", template: EXPIRY_TEMPLATE },
+];
+
+describe.skipIf(skipsChromium).each(PAGES)("$name", ({ template }) => {
   const ledger = new Ledger().withErasure();
   const path = join(ledger.dir, "evidence.html");
   const url = pathToFileURL(path).href;
@@ -68,7 +76,7 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
 
   /** Opens the page for a document, and returns the state of its verdict and its entries. */
   async function open(json: string, tab = page, save = (html: string): string | Buffer => html) {
-    writeFileSync(path, save(evidenceHtml({ json } as Evidence)));
+    writeFileSync(path, save(embedDocument(template, json)));
     await tab.goto(url);
     return tab.evaluate(async () => {
       const verdict = document.getElementById("verdict") as HTMLElement;
@@ -117,7 +125,7 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
         }
         return results;
       },
-      { html: evidenceHtml({ json: "" } as Evidence), inputs },
+      { html: template, inputs },
     );
     for (const [i, { name, want }] of vectors.entries()) {
       const { state, seqs, compared } = results[i];
@@ -400,5 +408,86 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
     expect(await tab.innerText("#verdict")).toContain(missing);
     expect(await tab.innerText("body")).not.toMatch(/verified|proven/i);
     await tab.close();
+  });
+
+  describe.runIf(template === EXPIRY_TEMPLATE)("with expired values", () => {
+    const documents = new Map(loadVectors("evidence_page").map(({ name, proof }) => [name, proof]));
+    const documentOf = (name: string) => documents.get(name) as string;
+    const labels = () => page.locator("td .deleted").allTextContents();
+    const legends = () => Promise.all([page.isVisible("#erased"), page.isVisible("#expired")]);
+
+    test.each([
+      ["expired value", "1 value expired", ["Expired"]],
+      ["expired value with neighbors", "1 value expired", ["Expired"]],
+      ["expired after an erasure", "1 value expired", ["Expired"]],
+      ["erased after an expiry", "1 value erased", ["Erased"]],
+      ["erased and expired values", "1 value erased; 1 value expired", ["Erased", "Expired"]],
+    ])("labels the file: %s", async (name, note, want) => {
+      await open(documentOf(name));
+      expect(await page.innerText(".result")).toBe(`3 records, according to the issuer; ${note}`);
+      expect(await labels()).toEqual(want);
+      expect(await legends()).toEqual([want.includes("Erased"), want.includes("Expired")]);
+    });
+
+    test("separates them from erased values in totals and searches", async () => {
+      const document = JSON.parse(documentOf("erased and expired values")) as object;
+      await open(JSON.stringify({ ...document, totals: ["amount"] }));
+      expect(await page.innerText("#totals dd")).toContain("1 erased, 1 expired.");
+      for (const word of ["Expired", "Erased"]) {
+        await page.fill("#search", word);
+        expect(await labels()).toEqual([word]);
+      }
+      await page.evaluate(axe.source);
+      await expectAccessible();
+    });
+
+    test.each([
+      ["only erased documents are uncovered", "1 record,", "2 records"],
+      ["only erased documents, beyond the count", "1 record,", "at least 100 records"],
+      ["only erased documents, and no results", "No readable current records match", "1 record"],
+    ])("states the omissions on the issuer's word: %s", async (name, result, omitted) => {
+      expect((await open(documentOf(name))).state).toBe("verified");
+      expect(await page.innerText(".result")).toMatch(
+        RegExp(`^${result}.* according to the issuer`),
+      );
+      expect(await page.innerText("#detail")).toContain(
+        `does not cover ${omitted}. The issuer states that each such record has expired or was erased`,
+      );
+      expect(await page.innerText("body")).not.toContain("incomplete");
+    });
+
+    test("does not attribute the claim about omissions to an auditor", async () => {
+      await client.putJson("o/1", { who: "x" });
+      await client.putJson("o/2", { who: "x" }, { subject: "omitted" });
+      await client.addIndex("omits", { prefix: "o/", fields: ["who"] });
+      await client.erase("omitted");
+      const { key, confirmDuring } = newAuditor(ledger);
+      const file = await confirmDuring(client.evidence({ index: "omits", eq: "x", auditor: key }));
+      await open("", page, () => evidenceHtml(file));
+      await page.fill("#auditor", key);
+      await page.locator("h1", { hasText: "Confirmed" }).waitFor();
+      expect(await page.innerText(".result")).toBe(
+        "1 record, unaltered, with no readable record left out according to the issuer",
+      );
+    });
+
+    test("ignores the nonce of a query without uncovered documents", async () => {
+      await open(documentOf("nonce of the claim without uncovered documents"));
+      expect(await page.innerText("#verdict")).not.toContain("erased");
+    });
+
+    test("rejects an expiry or a claim that the ledger has not recorded", async () => {
+      type Query = { extract: { record: string } };
+      const query = JSON.parse(documentOf("uncovered documents")) as Query;
+      const claimed = JSON.parse(documentOf("only erased documents are uncovered")) as Query;
+      const erased = documentOf("erased value");
+      for (const forged of [
+        erased.replace(/(erased_through\\":)1/, "$11048574"),
+        erased.replace('"erased":true', '"erased":true,"expired":true'),
+        JSON.stringify({ ...query, extract: claimed.extract }),
+      ]) {
+        expect(await open(forged)).toEqual({ state: "rejected", seqs: [] });
+      }
+    });
   });
 });

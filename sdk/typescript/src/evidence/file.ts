@@ -11,10 +11,9 @@ import { verifyEvidence } from "../verify/evidence.js";
 import { parseProof } from "../verify/inclusion.js";
 import { keysForFile } from "../verify/keychain.js";
 import { type VerifierKeys, parseVerifiers } from "../verify/note.js";
-import { OPEN, embedDocument } from "./embed.js";
+import { OPEN } from "./embed.js";
 import { type Evidence, toEvidence, toIndexClaim, toRangeClaim } from "./evidence.js";
 import { PAGE_HASHES } from "./hashes.js";
-import { PAGE_TEMPLATE } from "./template.js";
 
 const CLOSE = "</script>";
 const LOOKS = /(<script type="application\/json" id="looks">)[^<]*/;
@@ -41,11 +40,6 @@ export async function checkEvidence(
   const trusted = await keysForFile(statement.checkpoint, verifiers);
   const evidence = await toEvidence(json, claim, statement, trusted);
   return serializable({ ...evidence, confirmed: await findConfirmation(statement.audit, auditor) });
-}
-
-/** Returns the HTML form: one page that verifies and shows the evidence without a network. */
-export function evidenceHtml(evidence: Evidence): string {
-  return embedDocument(PAGE_TEMPLATE, evidence.json);
 }
 
 /** Returns the verifier key that an evidence file names. A forged file names the forger's key. */

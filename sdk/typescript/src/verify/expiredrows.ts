@@ -6,8 +6,7 @@ import { parseRecord } from "./record.js";
 
 /**
  * Returns the rows of a verified file, with `expired` set from the file's statuses. It parses the
- * file again, because the verifier is part of the evidence page, and a released verifier rejects a
- * page that has changed.
+ * file again without checking its proofs, so `json` must be the text that was verified.
  */
 export function markExpired(json: string, rows: Row[]): Row[] {
   if (!rows.some(({ subject }) => subject?.erased)) return rows;

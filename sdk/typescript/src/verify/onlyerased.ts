@@ -37,7 +37,7 @@ export async function isOnlyErasedSigned(
 
 /**
  * Reports whether the verified evidence of a query records the claim. Like `markExpired`, it parses
- * the file again, so that the evidence page does not change.
+ * the file again without checking its proofs.
  */
 export function isOnlyErasedRecorded(json: string): boolean {
   const document = Fields.parse(json);
