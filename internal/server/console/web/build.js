@@ -10,8 +10,8 @@ const ROOT = import.meta.dirname;
 const DIST = join(ROOT, "../dist");
 const read = (...path) => readFileSync(join(ROOT, ...path));
 
-// esbuild loads all that a package exports together. This moves the template of the evidence page,
-// which is a third of the SDK, into the chunk of src/verify/template.ts.
+// esbuild loads all that a package exports together. This moves the checks of evidence files into
+// the chunk of src/verify/template.ts, and keeps the page's templates out of the SDK's chunk.
 const splitTemplate = {
   name: "split-template",
   setup({ onResolve }) {
@@ -19,7 +19,7 @@ const splitTemplate = {
     onResolve({ filter: /^scribe-ledger$/ }, ({ importer }) =>
       basename(importer) === "template.ts" ? { path } : undefined,
     );
-    onResolve({ filter: /^\.\/evidence\/file\.js$/ }, () => ({
+    onResolve({ filter: /^\.\/evidence\/(file|html)\.js$/ }, () => ({
       external: true,
       sideEffects: false,
     }));

@@ -295,6 +295,15 @@ test("an expired value and its subject are not called erased", async () => {
   await field(page, "a is").fill("x");
   await button(page, "Apply").click();
   await seeText(page, "Only expired or erased values are not covered (1 value)");
+  await button(page, "Evidence").click();
+  await button(page, "Continue").click();
+  const html = await download(button(page, "Save as HTML"));
+  expect(html.text.match(/"scribe-page" content="(\d+)"/)?.[1]).toBe("12");
+  await dialog.getByRole("button", { name: "Close" }).last().click();
+  await go(page, "verify");
+  const file = { name: html.name, mimeType: "", buffer: Buffer.from(html.text) };
+  await page.setInputFiles("input[type=file]", file);
+  await seeText(page, "Stated by the issuer, not yet audited");
 });
 
 test("erasures have their own list, also after a later expiry", async () => {

@@ -1,7 +1,10 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
 import type { Evidence } from "scribe-ledger";
 // eslint-disable-next-line no-restricted-imports -- evidenceHtml without its template; see below
-import { embedDocument } from "../../../../../../sdk/typescript/src/evidence/embed.js";
+import {
+  embedDocument,
+  needsExpiryPage,
+} from "../../../../../../sdk/typescript/src/evidence/embed.js";
 import { Button, Checkbox, Dialog, Field, Notice, useAction } from "../ui/index.js";
 import { Claim, Disclosure, describeKeys } from "../verify/claim.js";
 import { useLedger } from "../verify/ledger.js";
@@ -147,9 +150,12 @@ function useTotals(hasValues: boolean) {
 
 async function withPage(evidence: Evidence): Promise<Made> {
   // Importing evidenceHtml on demand would split the SDK into chunks that compress worse.
-  const { PAGE_TEMPLATE } =
-    await import("../../../../../../sdk/typescript/src/evidence/template.js");
-  return { evidence, toHtml: () => embedDocument(PAGE_TEMPLATE, evidence.json) };
+  // It would also load both templates.
+  const template = needsExpiryPage(evidence)
+    ? (await import("../../../../../../sdk/typescript/src/evidence/expirytemplate.js"))
+        .EXPIRY_TEMPLATE
+    : (await import("../../../../../../sdk/typescript/src/evidence/template.js")).PAGE_TEMPLATE;
+  return { evidence, toHtml: () => embedDocument(template, evidence.json) };
 }
 
 function SaveDialog(props: Made & { subject: string; onClose(): void }) {
