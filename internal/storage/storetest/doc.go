@@ -21,6 +21,9 @@ type Kit struct {
 	// OpenLocked returns an empty store that locks sealed objects for at least a minute. It is nil
 	// if the store has no Object Lock.
 	OpenLocked func(t testing.TB) objstore.Store
+	// OpenSerial is like Open, but its store finishes each part of an upload before it reads the next.
+	// It is nil if the store of Open does that.
+	OpenSerial func(t testing.TB) objstore.Store
 	// ExactUploads indicates that listing uploads by a full key returns only that key's uploads.
 	ExactUploads bool
 	// Large is a body size that needs a multipart upload with a short last part, if the store has

@@ -106,6 +106,11 @@ func testDelete(t *testing.T, _ Kit, s objstore.Store) {
 // testUploads checks that an upload in progress is listed and can be aborted externally, after
 // which the object never appears.
 func testUploads(t *testing.T, kit Kit, s objstore.Store) {
+	if kit.OpenSerial != nil {
+		// No part may be in flight during the abort. versitygw recreates the upload when it stores such
+		// a part, and the put succeeds if all earlier parts arrive that late.
+		s = kit.OpenSerial(t)
+	}
 	wantNoUploads(t, s)
 	data := bytesOf(1, kit.Large)
 	body := objstore.BytesBody(data)
@@ -134,7 +139,6 @@ func testUploads(t *testing.T, kit Kit, s objstore.Store) {
 				t.Errorf("uploads after the last: %+v, %v", behind, err)
 			}
 			for range 2 { // the second abort finds nothing
-				// A server may return a temporary error while a part is in flight.
 				if err := retryTemporary(t, func() error { return s.AbortUpload(deadline(t), u) }); err != nil {
 					t.Fatalf("abort: %v", err)
 				}
@@ -149,7 +153,7 @@ func testUploads(t *testing.T, kit Kit, s objstore.Store) {
 	if !aborted {
 		t.Fatal("the body was not read to its end")
 	}
-	// Parts in flight may outlive an abort, so a sweeper aborts again whatever is still listed.
+	// The last part is sent after the abort, so a sweeper aborts again whatever is still listed.
 	left, err := s.Uploads(deadline(t), "up/", objstore.Upload{}, 0)
 	if err != nil {
 		t.Fatal(err)

@@ -71,10 +71,18 @@ func open(t testing.TB, opts s3store.Options) *s3store.Store {
 	return s
 }
 
+// openSerial returns a store with one slot, which a part holds from its first read until its response.
+func openSerial(t testing.TB, bucket string) *s3store.Store {
+	opts := options()
+	opts.Bucket, opts.Parallel = bucket, 1
+	return open(t, opts)
+}
+
 func TestStore(t *testing.T) {
 	ignore := goleak.IgnoreCurrent() // the server's goroutines
 	storetest.Run(t, storetest.Kit{
-		Open: func(t testing.TB) objstore.Store { return open(t, options()) },
+		Open:       func(t testing.TB) objstore.Store { return open(t, options()) },
+		OpenSerial: func(t testing.TB) objstore.Store { return openSerial(t, server.Bucket) },
 		OpenLocked: func(t testing.TB) objstore.Store {
 			opts := options()
 			opts.Bucket, opts.LockMode, opts.Retention = server.LockedBucket, "governance", time.Hour
@@ -94,6 +102,7 @@ func TestStoreWithVersions(t *testing.T) {
 			opts.Bucket = server.LockedBucket
 			return open(t, opts)
 		},
+		OpenSerial:   func(t testing.TB) objstore.Store { return openSerial(t, server.LockedBucket) },
 		Large:        5<<20 + 1,
 		ExactUploads: *kind == s3test.MinIO,
 	})
