@@ -176,11 +176,12 @@ func (c *Client) changeJSON(ctx context.Context, method, target string, of, out 
 	return c.doJSON(ctx, r, out)
 }
 
+const whoamiPath = "/v1/whoami"
+
 // KeyPrefixes returns the prefixes to which the client's access key is limited, or none if it can read
 // the whole ledger. With Options.Verifiers, a limit is proven by the entry that defines the access key.
 func (c *Client) KeyPrefixes(ctx context.Context) ([]string, error) {
-	const path = "/v1/whoami"
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: path, limit: maxSmallResponse})
+	a, err := c.do(ctx, &call{method: http.MethodGet, target: whoamiPath, limit: maxSmallResponse})
 	if err != nil {
 		return nil, err
 	}
@@ -188,7 +189,7 @@ func (c *Client) KeyPrefixes(ctx context.Context) ([]string, error) {
 		Prefixes []string `json:"prefixes"`
 	}
 	if err := json.Unmarshal(a.body, &caller); err != nil {
-		return nil, &ProtocolError{Path: path, Problem: err.Error()}
+		return nil, &ProtocolError{Path: whoamiPath, Problem: err.Error()}
 	}
 	if len(caller.Prefixes) == 0 || !c.verifiesReads() {
 		return caller.Prefixes, nil

@@ -23,6 +23,7 @@ type dispatcher struct {
 	endpoints []string      // base URLs without a trailing slash
 	preferred atomic.Uint32 // index of the endpoint that the next call tries first
 	renewal   *renewal
+	namePin   atomic.Pointer[namePin] // nil until PinKeyName
 	routing   routing
 	probes    flightGroup // probes and surveys in progress
 	liveness  liveness
@@ -67,7 +68,8 @@ type call struct {
 	wantsPortable bool
 	params        string
 
-	upload *upload // replaces body if set
+	upload    *upload // replaces body if set
+	accessKey string  // replaces the current access key if set
 
 	// These come from the sender.
 	position string
@@ -164,9 +166,14 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 			}
 			spare = nil
 		}
+		approved, keyErr := d.withApprovedKey(ctx, r)
+		if keyErr != nil {
+			err = keyErr
+			break
+		}
 		var a *response
 		began := time.Now()
-		a, err = d.attempt(ctx, endpoint, spare, r)
+		a, err = d.attempt(ctx, endpoint, spare, approved)
 		isSilent := d.liveness.recordAttempt(ctx, endpoint, began, err)
 		if isSilent || ctx.Err() != context.Canceled {
 			d.recordAttempt(at, r, err)
@@ -229,9 +236,12 @@ func (r *call) checkSendable(ctx context.Context) error {
 	return nil
 }
 
+// isWrite reports whether r can change the ledger.
+func (r *call) isWrite() bool { return r.key != "" || r.change }
+
 // outcomeUnknown wraps the error of a write that may have been applied. For a read it returns err.
 func (r *call) outcomeUnknown(err error) error {
-	if err == nil || (r.key == "" && !r.change) {
+	if err == nil || !r.isWrite() {
 		return err
 	}
 	return &OutcomeUnknownError{IdempotencyKey: r.key, Err: err}

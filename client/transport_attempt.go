@@ -56,7 +56,7 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 	for name, values := range d.opts.Header {
 		req.Header[name] = values
 	}
-	accessKey := d.accessKey()
+	accessKey := cmp.Or(r.accessKey, d.accessKey())
 	if accessKey != "" && !r.probe {
 		req.Header.Set("Authorization", "Bearer "+accessKey)
 	}

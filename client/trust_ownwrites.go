@@ -213,6 +213,12 @@ func (own *ownWrites) unknownOutcome(w pendingWrite, err error) error {
 	return &OutcomeUnknownError{IdempotencyKey: w.idempotencyKey, Err: err}
 }
 
+// provenPrincipal returns the name of Options.Key, or "" if no receipt has proven it.
+func (own *ownWrites) provenPrincipal() (name string) {
+	own.locked(func() { name = own.principal })
+	return name
+}
+
 // checkPrincipal checks that a receipt names the principal of Options.Key, if the client has
 // learned it. If proven is set, the client learns it from this receipt.
 func (own *ownWrites) checkPrincipal(name string, proven bool) (err error) {
