@@ -209,21 +209,21 @@ func isPlainHTTP(endpoint string) bool {
 	return strings.HasPrefix(strings.TrimSpace(endpoint), "http://")
 }
 
-// newClient returns a client for the ledger.
+// newClient returns a client for the ledger. If o has a source of access keys, the client uses it.
 func (cn *connector) newClient(o client.Options) (*client.Client, error) {
 	r, err := cn.resolveTarget()
 	if err != nil {
 		return nil, err
 	}
+	keySource := o.Credentials.Key
 	if o, err = r.clientOptions(o); err != nil {
 		return nil, err
 	}
-	if o.Credentials, err = r.followCredentials(o.TLS != nil, func(err error) {
-		if err != nil {
-			fmt.Fprintf(cn.env.stderr, "scribe: warning: keeping the current credentials: %s\n", humanize.Line(err.Error()))
-		}
-	}); err != nil {
+	if o.Credentials, err = r.followCredentials(o.TLS != nil, cn.warnOfCredentials); err != nil {
 		return nil, err
+	}
+	if keySource != nil {
+		o.Credentials.Key = keySource
 	}
 	o.Measure = true
 	o.Regions = strings.Fields(strings.ReplaceAll(cmp.Or(cn.preferRegions, cn.connectionEnv(preferEnv)), ",", " "))
@@ -242,6 +242,13 @@ func (cn *connector) newClient(o client.Options) (*client.Client, error) {
 		return nil, &usageError{err.Error()}
 	}
 	return c, nil
+}
+
+// warnOfCredentials reports a change that has left the files of the credentials unusable.
+func (cn *connector) warnOfCredentials(err error) {
+	if err != nil {
+		fmt.Fprintf(cn.env.stderr, "scribe: warning: keeping the current credentials: %s\n", humanize.Line(err.Error()))
+	}
 }
 
 // selectLogin returns the context named by --context or its environment variable. Without a

@@ -79,18 +79,21 @@ func (gc *gatewayCmd) run(ctx context.Context) error {
 	if gc.opts.MaxCalls <= 0 || gc.opts.CallTimeout <= 0 {
 		return &usageError{"--max-calls and --call-timeout must be positive"}
 	}
-	c, err := gc.conn.newClient(client.Options{MaxResponseBytes: gateway.MaxNodeResponseBytes})
-	if err != nil {
-		return err
-	}
-	defer c.CloseIdleConnections()
 	gc.opts.AccessKey, err = gc.followAccessKey()
 	if err != nil {
 		return err
 	}
+	// With one source, the client has switched to a new access key by the time that a caller is admitted with it.
+	credentials := client.CredentialSource{Key: gc.opts.AccessKey}
+	c, err := gc.conn.newClient(client.Options{MaxResponseBytes: gateway.MaxNodeResponseBytes, Credentials: credentials})
+	if err != nil {
+		return err
+	}
+	defer c.CloseIdleConnections()
 	if err := gc.trust.apply(gc.env, gc.exit, c); err != nil {
 		return err
 	}
+	_ = gateway.PinKeyName(ctx, c) // Serve logs a failure, and keeps trying.
 	return gc.serve(ctx, c, address)
 }
 
@@ -109,7 +112,7 @@ func (gc *gatewayCmd) followAccessKey() (func(reread bool) string, error) {
 	if r.key == "" {
 		return nil, nil
 	}
-	source, err := r.followCredentials(false, func(error) {}) // The client reports an invalid file.
+	source, err := r.followCredentials(false, gc.conn.warnOfCredentials)
 	if err != nil || source.Key != nil {
 		return source.Key, err
 	}

@@ -145,14 +145,18 @@ func (s *server) writeBatch(ctx context.Context, c *call) (any, error) {
 
 // prepareWrite has the client pin a checkpoint before its first write. It then sends no write to a ledger
 // with another verifier key, and does not take the receipt of an earlier write for a new one.
+// prepareWrite also fails a call as a whole if the client would stop each of its writes.
 func (s *server) prepareWrite(ctx context.Context) error {
+	if err := s.client.CheckKeyName(ctx); err != nil {
+		return fmt.Errorf("%w%s", err, nothingWritten)
+	}
 	if s.hasPinned.Load() {
 		return nil
 	}
 	_, err := s.client.Checkpoint(ctx)
 	hasNoCheckpoint := client.IsCode(err, client.CodeNoRoute)
 	if err != nil && !hasNoCheckpoint {
-		return fmt.Errorf("%w; nothing was written", err)
+		return fmt.Errorf("%w%s", err, nothingWritten)
 	}
 	s.hasPinned.Store(true)
 	return nil

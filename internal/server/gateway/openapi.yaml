@@ -206,7 +206,7 @@ components:
       additionalProperties: false
       required: [idempotency_key, ops]
       properties:
-        idempotency_key: {type: string, description: "Repeat a batch only with the same idempotency key."}
+        idempotency_key: {type: string, description: "Repeat a batch only with the same idempotency key. Spaces around it are ignored."}
         ops: {type: array, items: {$ref: '#/components/schemas/Operation'}, description: "From 1 to 1000 operations."}
         position: {type: string, description: "From the get on which the batch depends. Without it, the conditions can miss a restore."}
     Operation:
@@ -390,7 +390,7 @@ components:
       required: [status, code, detail]
       properties:
         status: {type: integer, format: int32}
-        code: {type: string}
+        code: {type: string, description: "With restart_required, the gateway's access key has another name, and the call has written nothing."}
         detail: {type: string}
         outcome_unknown: {type: boolean, description: "A write may have been applied."}
         op_index: {type: integer, format: int32, description: "The operation that was rejected."}

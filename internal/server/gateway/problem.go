@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -16,10 +17,14 @@ const (
 	codeVerificationFailed client.Code = "verification_failed"
 	codeInconclusive       client.Code = "inconclusive"
 	codeUnavailable        client.Code = "unavailable"
+	codeRestartRequired    client.Code = "restart_required"
 	codeRequestTooLarge    client.Code = "request_too_large"
 	codeResponseTooLarge   client.Code = "response_too_large"
 	codeMethodNotAllowed   client.Code = "method_not_allowed"
 )
+
+// nothingWritten ends the error of a call that has sent no write.
+const nothingWritten = "; nothing was written"
 
 // A problem is the JSON form of an error.
 type problem struct {
@@ -57,11 +62,17 @@ func classify(err error) *problem {
 	p := &problem{Detail: err.Error(), OutcomeUnknown: errors.As(err, new(*client.OutcomeUnknownError))}
 	rejection, isResponse := errors.AsType[*client.Error](err)
 	isFromLedger := isResponse && rejection.Code != "" && rejection.Status >= http.StatusBadRequest
+	needsRestart := errors.Is(err, client.ErrKeyNameChanged)
+	if needsRestart {
+		p.Detail = describeRestart(p.Detail, p.OutcomeUnknown)
+	}
 	switch {
 	case client.Refused(err):
 		p.Status, p.Code = http.StatusBadGateway, codeVerificationFailed
 	case p.OutcomeUnknown:
 		p.Status, p.Code = http.StatusGatewayTimeout, client.CodeOutcomeUnknown
+	case needsRestart:
+		p.Status, p.Code = http.StatusServiceUnavailable, codeRestartRequired
 	case errors.Is(err, client.ErrInconclusive):
 		p.Status, p.Code = http.StatusServiceUnavailable, codeInconclusive
 	case isFromLedger:
@@ -75,6 +86,14 @@ func classify(err error) *problem {
 		p.Status, p.Code = http.StatusServiceUnavailable, codeUnavailable
 	}
 	return p
+}
+
+// describeRestart adds the remedy to the error of a write that a replaced access key has stopped.
+func describeRestart(cause string, isUnknown bool) string {
+	if isUnknown {
+		return cause + "; restart the gateway with an access key of the earlier name, and repeat the call"
+	}
+	return strings.TrimSuffix(cause, nothingWritten) + nothingWritten + "; restart the gateway"
 }
 
 // describeRejection copies the ledger's rejection, but only those facts about a key that are proven.

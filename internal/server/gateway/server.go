@@ -78,12 +78,14 @@ func newServer(c *client.Client, opts Options) *server {
 }
 
 // Serve serves the calls of c on listener until ctx is done, and then finishes the calls in progress.
-// c must have verifier keys.
+// c must have verifier keys. Serve pins the name of c's access key; see [client.Client.PinKeyName].
 func Serve(ctx context.Context, listener net.Listener, c *client.Client, opts Options) error {
 	if len(c.Verifiers()) == 0 {
 		return errors.New("the gateway requires a verifier key")
 	}
 	s := newServer(c, opts)
+	stopLearning := s.pinKeyName(ctx)
+	defer stopLearning()
 	longestCall := s.opts.CallTimeout + writeTimeout
 	port := httpserver.New(
 		&http.Server{Handler: s, ReadTimeout: longestCall, IdleTimeout: 30 * time.Minute, MaxHeaderBytes: 16 << 10},

@@ -3,6 +3,7 @@ package gateway
 import (
 	"context"
 	_ "embed"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -39,13 +40,22 @@ func (s *server) serveStatus(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// serveReadiness succeeds if the client can fetch and accept a current checkpoint.
+// serveReadiness succeeds if the client may send writes, and can fetch and accept a current checkpoint.
 func (s *server) serveReadiness(w http.ResponseWriter) {
 	_, err, _ := s.probes.Do("", func() (any, error) {
 		ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
 		defer cancel()
+		if err := s.client.CheckKeyName(ctx); err != nil {
+			return nil, err
+		}
 		return s.client.SizeBefore(ctx, time.Time{})
 	})
+	if errors.Is(err, client.ErrKeyNameChanged) {
+		s.opts.Logger.Error("not ready until restarted", "error", err)
+		sendProblem(w, newProblem(http.StatusServiceUnavailable, codeRestartRequired,
+			"the access key was replaced, so the gateway sends no writes; restart it; its log has the cause"))
+		return
+	}
 	if err != nil {
 		s.opts.Logger.Warn("not ready", "error", err)
 		sendProblem(w, newProblem(http.StatusServiceUnavailable, classify(err).Code,

@@ -19,6 +19,8 @@ type proxy struct {
 	*httptest.Server
 	node                                 atomic.Pointer[e2e.Process]
 	editQuery, editRequest, editResponse atomic.Pointer[edit]
+	// intercept, if set, handles each request, and may pass it to forward.
+	intercept atomic.Pointer[func(w http.ResponseWriter, r *http.Request, forward http.Handler)]
 }
 
 type edit func(body string) string
@@ -38,7 +40,7 @@ func (e *edit) apply(body io.ReadCloser) io.ReadCloser {
 func startProxy(t *testing.T, node *e2e.Process) *proxy {
 	p := new(proxy)
 	p.node.Store(node)
-	p.Server = httptest.NewServer(&httputil.ReverseProxy{
+	forward := &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.SetURL(&url.URL{Scheme: "http", Host: p.node.Load().Addr})
 			if edit := p.editQuery.Load(); edit != nil {
@@ -51,7 +53,14 @@ func startProxy(t *testing.T, node *e2e.Process) *proxy {
 			return nil
 		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) },
-	})
+	}
+	p.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if intercept := p.intercept.Load(); intercept != nil {
+			(*intercept)(w, r, forward)
+			return
+		}
+		forward.ServeHTTP(w, r)
+	}))
 	t.Cleanup(p.Close)
 	return p
 }
