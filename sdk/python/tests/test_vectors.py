@@ -36,9 +36,11 @@ TRANSFERS = TESTDATA / "transfers.json"  # see test_transfers.py
 AMOUNTS = TESTDATA / "transfer_amounts.json"  # see test_transfer_amounts.py
 SPANS = TESTDATA / "index_spans.json"
 CURSORS = TESTDATA / "cursor.json"
+EVIDENCE_PAGES = TESTDATA / "evidence_page.json"  # see test_evidence_page.py
 HINTS = TESTDATA / "hints.json"
 TIMES = TESTDATA / "times.json"
 PATHS = TESTDATA / "paths.json"
+IDEMPOTENCY_KEYS = TESTDATA / "idempotency_keys.json"  # see test_idempotency_keys.py
 
 
 def encode(data: bytes) -> str:
@@ -281,6 +283,8 @@ VECTORS = [
     pytest.param(path.stem, vector, id=f"{path.stem}: {vector['name']}")
     for path in sorted(TESTDATA.glob("*.json"))
     if path not in (SPANS, HINTS, CURSORS, PROOF_CHOICES, REREAD, TRANSFERS, AMOUNTS, TIMES, PATHS)
+    and path != IDEMPOTENCY_KEYS
+    and path != EVIDENCE_PAGES
     for vector in json.loads(path.read_bytes())
 ]
 

@@ -114,6 +114,7 @@ import {
   type BatchReceipt,
   type Claim,
   type Receipt,
+  checkKey,
   countWrites,
   prepareBatch,
   prepareOne,
@@ -783,9 +784,11 @@ export class Client extends Closable {
   }
 
   #send(call: Call, write: CheckedWrite, context: Context): Promise<Claim> {
-    return this.#calls.run(call, write.send, (send) =>
-      this.#prover ? sendChecked(this.#prover, { ...write, send }, context) : send(),
-    );
+    return this.#calls.run(call, write.send, async (send) => {
+      const { key } = call;
+      if (key.untrimmed || key.isUntrimmed) await checkKey(this.#transport, key, context);
+      return this.#prover ? sendChecked(this.#prover, { ...write, send }, context) : send();
+    });
   }
 }
 

@@ -16,6 +16,7 @@ import {
   type Claim,
   type WriteKey,
   parseBatchReceipt,
+  resolveKey,
   toBatchReceipt,
 } from "./writes.js";
 
@@ -66,6 +67,7 @@ export async function transact<T>(
   const findEarlier = async () =>
     key.isGenerated ? undefined : lookUp(transport, key, { signal }).catch(fail);
 
+  await resolveKey(transport, key, { signal }).catch(fail);
   let earlier = await findEarlier();
   for (let attempt = 1; !earlier; attempt++) {
     const context: Context = { signal };

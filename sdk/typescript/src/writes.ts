@@ -6,12 +6,13 @@ import {
   toBytes,
   toHex,
   toByteString,
+  toText,
 } from "./base/bytes.js";
 import { Fields } from "./base/fields.js";
 import { serializable } from "./base/serialize.js";
 import type { Hash } from "./base/sha256.js";
 import { formatNanos, parseNanos } from "./base/time.js";
-import { ProtocolError, checkArgument } from "./errors.js";
+import { ProtocolError, ServerError, checkArgument, hasCode } from "./errors.js";
 import type { Context, Request, Tracking, Transport, Upload } from "./http/transport.js";
 import { type Query, keyPath, toHeaderValue, withQuery } from "./http/url.js";
 import {
@@ -22,6 +23,7 @@ import {
   encodeOperation,
 } from "./operation.js";
 
+const MAX_KEY_BYTES = 64;
 const MAX_RECEIPT_BYTES = 64 << 20;
 const PLAIN_RECEIPT =
   /^\{"seq":(\d{1,15}),"time":"([^"]+)","leaf_hash":"([0-9a-f]{64})","key":"[^"\\]*","size":(\d{1,15})(?:,"principal":"([\w.@-]+)")?\}$/;
@@ -92,6 +94,10 @@ export interface WriteKey {
   isBrief: boolean;
   /** Set for a transaction, whose conflicts must not cancel a concurrent call with the key. */
   canRerun?: boolean;
+  /** The caller's spelling with its white space, until `resolveKey` has looked it up. */
+  untrimmed?: ByteString;
+  /** Set if `idempotencyKey` has white space, with which the ledger remembers it. */
+  isUntrimmed?: boolean;
 }
 
 export function randomKey(): ByteString {
@@ -100,9 +106,43 @@ export function randomKey(): ByteString {
 
 export function toWriteKey(key: string | undefined): WriteKey {
   if (key === undefined) return { idempotencyKey: randomKey(), isGenerated: true, isBrief: true };
-  const idempotencyKey = toHeaderValue("idempotencyKey", key, 64);
+  const idempotencyKey = toHeaderValue("idempotencyKey", key, MAX_KEY_BYTES);
   checkArgument(idempotencyKey, "idempotencyKey must not be empty");
-  return { idempotencyKey, isGenerated: false, isBrief: false };
+  const given = toByteString(key);
+  const canBeStored = given !== idempotencyKey && given.length <= MAX_KEY_BYTES;
+  const untrimmed = canBeStored ? given : undefined;
+  return { idempotencyKey, isGenerated: false, isBrief: false, untrimmed };
+}
+
+/**
+ * Gives a key its untrimmed spelling, if the ledger remembers a write under that spelling. See
+ * docs/reference/retries.md#white-space.
+ */
+export async function resolveKey(
+  transport: Transport,
+  key: WriteKey,
+  context: Context,
+): Promise<void> {
+  if (!key.untrimmed) return;
+  try {
+    await transport.get(keyPath("/v1/idempotency/", key.untrimmed), context);
+    key.idempotencyKey = key.untrimmed;
+    key.isUntrimmed = true;
+  } catch (error) {
+    // An older node has no lookup.
+    if (!hasCode(error, "idempotency_key_not_found", "no_route")) throw error;
+  }
+  key.untrimmed = undefined;
+}
+
+/** Stops a write that the ledger would apply again, because a header trims its key. */
+export async function checkKey(transport: Transport, key: WriteKey, context: Context) {
+  await resolveKey(transport, key, context);
+  if (!key.isUntrimmed) return;
+  const message =
+    `422 idempotency_mismatch: a write was applied under the idempotency key ` +
+    `${JSON.stringify(toText(key.idempotencyKey))} with its white space, so this request was not sent`;
+  throw serializable(new ServerError(message, { status: 422, code: "idempotency_mismatch" }));
 }
 
 export function countWrites(ops: readonly Operation[]): number {

@@ -36,6 +36,7 @@ class Call:
     def __init__(self, key: str, is_new_key: bool, rejections: int) -> None:
         self.key, self.is_new_key, self.rejections = key, is_new_key, rejections
         self.is_transaction = False
+        self.untrimmed_key: str | None = None  # the caller's spelling, until it is looked up
         self.may_be_applied = False  # refers to the current write
         self._began = time.monotonic()
 

@@ -235,6 +235,7 @@ async def transact(
     call = writes.begin_call(idempotency_key)
     call.is_transaction = True
     with writes.calls.keep_unknown(call.key, Exception):
+        await writes.resolve_key(call)
         return await _run_attempts(reads, writes, function, call, attempts, prove)
 
 

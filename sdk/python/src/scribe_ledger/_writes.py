@@ -18,6 +18,7 @@ from ._errors import (
     ServerError,
     VerificationError,
     outcome_unknown,
+    server_error,
 )
 from ._operations import Operation, encode_batch
 from ._own_writes import Pending
@@ -29,6 +30,7 @@ from ._wire import Params, Request, Response, build_target, parse_uint, parsing,
 from ._write_checks import WriteChecks, parse_claim
 
 _MAX_RECEIPT_BYTES = 1 << 20
+_MAX_KEY_BYTES = 64
 # Declares that the client can check a put that has inherited the subject of its key.
 INHERIT_HEADER = {"X-Scribe-Inherit-Subject": "1"}
 
@@ -38,7 +40,7 @@ def generate_idempotency_key() -> str:
 
 
 def clean_idempotency_key(key: str) -> str:
-    return clean_header(key, "idempotency_key", 64)
+    return clean_header(key, "idempotency_key", _MAX_KEY_BYTES)
 
 
 class Writes:
@@ -50,7 +52,35 @@ class Writes:
     def begin_call(self, idempotency_key: str | None) -> Call:
         """Start a call, with a generated key if there is none."""
         key = generate_idempotency_key() if idempotency_key is None else idempotency_key
-        return self.calls.begin(clean_idempotency_key(key), is_new_key=idempotency_key is None)
+        call = self.calls.begin(clean_idempotency_key(key), is_new_key=idempotency_key is None)
+        if key != call.key and len(key.encode()) <= _MAX_KEY_BYTES:
+            call.untrimmed_key = key
+        return call
+
+    async def resolve_key(self, call: Call) -> None:
+        """Give a call its untrimmed key, if the ledger remembers a write under that spelling.
+
+        See docs/reference/retries.md#white-space.
+        """
+        if call.untrimmed_key is None:
+            return
+        try:
+            if await self.find_outcome(call.untrimmed_key):
+                call.key = call.untrimmed_key
+        except ServerError as error:
+            if error.code != "no_route":  # An older node has no lookup.
+                raise
+        call.untrimmed_key = None
+
+    async def _check_key(self, call: Call) -> None:
+        """Stop a write that the ledger would apply again, because a header trims its key."""
+        await self.resolve_key(call)
+        if call.key != clean_idempotency_key(call.key):
+            message = (
+                f"422 idempotency_mismatch: a write was applied under the idempotency key "
+                f"{call.key!r} with its white space, so this request was not sent"
+            )
+            raise server_error(message, 422, "idempotency_mismatch")
 
     def begin_write(self, idempotency_key: str, *, may_repeat: bool) -> Pending:
         """Return what the client knows before the first attempt of a write."""
@@ -63,6 +93,7 @@ class Writes:
     ) -> Receipt:
         """Send a put or a delete. A spool replaces the value."""
         with self.calls.track(call):
+            await self._check_key(call)
             return await self._write(call, op, prove, spool)
 
     async def batch(
@@ -74,6 +105,7 @@ class Writes:
         position: str | None = None,
     ) -> Receipt:
         with self.calls.track(call):
+            await self._check_key(call)
             write = self.begin_write(call.key, may_repeat=not call.is_new_key)
             return await self.send_batch(call, write, ops, prove=prove, position=position)
 
