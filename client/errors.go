@@ -107,6 +107,7 @@ type Error struct {
 	// a condition or a bound is final. Other errors say nothing about the attempts of other clients.
 	Final bool
 
+	applied      string // the response's appliedHeader
 	retryAfter   time.Duration
 	rejections   uint64        // of the idempotency key, if Final is set
 	rejectionAge time.Duration // with CodeAttemptCancelled
@@ -228,6 +229,7 @@ func problemOf(a *response) *Error {
 	if s, err := strconv.Atoi(a.header.Get("Retry-After")); err == nil && s > 0 && s < 1<<20 {
 		e.retryAfter = time.Duration(s) * time.Second
 	}
+	e.applied = a.header.Get(appliedHeader)
 	return e
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
-	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // An IndexQuery selects the documents of an evidence file by their field values.
@@ -70,7 +69,7 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 	if err := p.via.closeTime(ctx, o.AsOfTime, Consistency{}); err != nil {
 		return nil, err
 	}
-	now, err := c.coverOwnWrites(ctx)
+	now, err := c.checkpoints.fetchCovering(ctx, c.direct(), &c.own)
 	if err != nil {
 		return nil, err
 	}
@@ -106,15 +105,6 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 		return nil, err
 	}
 	return c.trustFile(ctx, a)
-}
-
-// coverOwnWrites returns a current checkpoint that covers the client's receipts.
-func (c *Client) coverOwnWrites(ctx context.Context) (tlog.Checkpoint, error) {
-	now, err := c.checkpoints.fetchCurrent(ctx, c.direct())
-	if known := c.own.knownSize(); err == nil && known > now.Size {
-		return c.checkpoints.awaitCheckpoint(ctx, c.direct(), known)
-	}
-	return now, err
 }
 
 // wholeAnswer returns the statement as an evidence file. It fails if the statement covers only

@@ -271,7 +271,7 @@ func (c *Client) Get(ctx context.Context, key string, o GetOptions) (*Value, err
 
 func (via sender) getUnverified(ctx context.Context, key string, o GetOptions) (*Value, error) {
 	target := o.requestTarget(key)
-	a, err := via.do(ctx, &call{method: http.MethodGet, target: target, readsValue: true})
+	a, err := via.do(ctx, &call{method: http.MethodGet, target: target, readsValue: true, isCompared: true})
 	if err != nil {
 		return nil, err
 	}

@@ -123,7 +123,7 @@ func (via sender) fetchKeyPage(ctx context.Context, keys []string, o GetOptions,
 	if isShared {
 		q.addUint("max_value_size", maxSharedValueBytes)
 	}
-	r := &call{method: http.MethodPost, target: getPath + q.String(), header: binaryKeyList, once: isShared}
+	r := &call{method: http.MethodPost, target: getPath + q.String(), header: binaryKeyList, once: isShared, isCompared: true}
 	for _, key := range keys {
 		r.body = listwire.AppendKey(r.body, key)
 	}

@@ -63,20 +63,27 @@ type trail struct {
 	restart   string // the cursor or bound at which a query starts
 	place     string
 	mayRepeat bool
-	// supplement is the one that the query's proven pages cover. It is 0 for none, or else 1 plus its clear fields.
-	supplement uint64
+	index     provenIndex // of the query's proven pages so far
 
 	mu    sync.Mutex // A list that reads ahead has concurrent requests.
 	facts url.Values // the fields of the last X-Scribe-List
 }
 
-// checkSupplement notes the supplement that a page of a query covers. The first page's coverage holds only for
-// pages with the same supplement, so a later page without it is an error.
-func (t *trail) checkSupplement(index string, covered uint64) error {
-	if t.supplement != 0 && covered != t.supplement {
-		return redefinedError(index)
+// A provenIndex identifies the index that a page of a query is proven for.
+type provenIndex struct {
+	id         uint32 // 0 before the first page
+	supplement uint64 // 0 for none, or else 1 plus its clear fields
+}
+
+// checkIndex notes the index and the supplement that a page of a query covers. The first page's coverage
+// holds only for pages with the same ones, so a later page without them is an error.
+func (t *trail) checkIndex(name string, id uint32, supplement uint64) error {
+	isOtherIndex := t.index.id != 0 && id != t.index.id
+	lacksSupplement := t.index.supplement != 0 && supplement != t.index.supplement
+	if isOtherIndex || lacksSupplement {
+		return redefinedError(name)
 	}
-	t.supplement = covered
+	t.index = provenIndex{id, supplement}
 	return nil
 }
 

@@ -13,7 +13,8 @@ import (
 
 // Paging splits a query, a range or a history among calls, which may be in different processes and
 // languages. All of them read the state of the first. If a restore or a failover has lost that state,
-// the list fails with CodeHistoryChanged.
+// the list fails with CodeHistoryChanged. With Options.Verifiers, a proof of an older state fails with
+// ErrInconclusive.
 type Paging struct {
 	// After, if set, starts the list after the result with this cursor. It may be untrusted input. The
 	// cursor of another list fails with ErrInvalidCursor.
@@ -52,7 +53,7 @@ func (g Paging) begin(kind string, reverse bool, terms []string, seq **uint64, a
 // follow returns the sender of the requests of a list.
 func (p *pager) follow(via sender, t *trail) sender {
 	if p.After != "" {
-		via = via.requiring(p.at.anchor.String())
+		via = via.requiring(p.at.anchor.String()).continuing(p.at.size, p.at.anchor)
 	}
 	via.trail = t
 	return via
@@ -194,7 +195,7 @@ func (c *Client) pageQuery(ctx context.Context, name string, o QueryOptions, yie
 				return err
 			}
 		}
-		t.supplement = firstTrail.supplement
+		t.index = firstTrail.index
 	}
 	for e, err := range read(t, rest) {
 		if err == nil && isSkipping {

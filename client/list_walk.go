@@ -190,7 +190,7 @@ func (via sender) walkPages(ctx context.Context, limit, pageSize uint64, begin f
 func (via sender) fetchPage(
 	ctx context.Context, w walker, path, cursor string, limit uint64,
 ) (entries []*Entry, next string, err error) {
-	r := &call{method: http.MethodGet, target: path, header: acceptList}
+	r := &call{method: http.MethodGet, target: path, header: acceptList, isCompared: true}
 	if records, ok := w.(*recordsWalk); ok {
 		r.method, r.header, r.body = http.MethodPost, jsonRequest, records.body
 	}

@@ -29,6 +29,8 @@ func (via sender) fetchProof(ctx context.Context, key string, seq *uint64, consi
 		method: http.MethodGet,
 		target: keyPath("/verify/", key) + q.String(),
 		limit:  maxProofBytes,
+		// Another proof may have named that version.
+		isCompared: seq != nil,
 	})
 	if err != nil {
 		return nil, err

@@ -85,11 +85,8 @@ func (p *queryProver) readToPin(ctx context.Context, s *verify.IndexStatement) (
 	return x, p.age.checkAge(ctx, p.via, x.checkpoint)
 }
 
-// fetchAgain is like fetch, for a query that has already returned s. It also accepts the
-// checkpoint.
-func (p *queryProver) fetchAgain(
-	ctx context.Context, s *verify.IndexStatement, atLeast uint64,
-) (*verify.IndexStatement, error) {
+// fetchAgain is like fetch, for a query that has already returned a page. It also accepts the checkpoint.
+func (p *queryProver) fetchAgain(ctx context.Context, atLeast uint64) (*verify.IndexStatement, error) {
 	p.consistency = Consistency{}
 	next, err := p.fetch(ctx, atLeast)
 	if err != nil {
@@ -97,9 +94,6 @@ func (p *queryProver) fetchAgain(
 	}
 	if _, err := p.checkpoints.acceptCosigned(ctx, p.via, next.Note); err != nil {
 		return nil, err
-	}
-	if next.Definition.ID != s.Definition.ID {
-		return nil, redefinedError(p.want.Index)
 	}
 	return next, nil
 }

@@ -61,15 +61,12 @@ func (tp *timeProver) askSize(
 	return size, isAnswered, err
 }
 
-// proveSize returns the number of entries of an accepted checkpoint whose time is at or before t, with
-// whichever proof the client uses for that.
+// proveSize returns the number of entries whose time is at or before t, with whichever proof the client
+// uses for that. It counts those of an accepted checkpoint, or of a later one that a signed answer has.
 func (tp *timeProver) proveSize(ctx context.Context, via sender, t time.Time, under tlog.Checkpoint) (uint64, error) {
 	size, isAnswered, err := tp.askSize(ctx, via, t, Consistency{})
-	if err != nil {
-		return 0, err
-	}
-	if isAnswered {
-		return min(size, under.Size), nil
+	if err != nil || isAnswered {
+		return size, err
 	}
 	return tp.searchBundles(ctx, via, t, under)
 }

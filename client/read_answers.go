@@ -15,6 +15,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -44,6 +45,9 @@ func (ar answerReader) pages(
 			return fmt.Errorf("the server has stopped signing the pages; repeat the read: %w", declined.refusal)
 		}
 		if err != nil {
+			return err
+		}
+		if err := ar.checkpoints.admitPart(ctx, ar.via, s.Size, 0); err != nil {
 			return err
 		}
 		records := verify.Records(s.answer.results)
@@ -195,17 +199,20 @@ func (ar answerReader) query(ctx context.Context, name string, o *QueryOptions, 
 	erasures := ar.values.newErasureFinder(ar.via)
 	t := ar.via.trail
 	q.Cursor = []byte(t.restart)
-	var first *answer
+	isFirst := true
 	seen := make(map[uint64]bool) // a version with several rows can be on several pages
 	return ar.pages(ctx, q, o.Consistency, func(s *provenState, records []tlog.Record) (bool, error) {
-		if a := s.answer; first == nil {
-			first = a
-			o.OnCoverage(IndexCoverage{Uncovered: a.Uncovered, Exact: a.Exact, OnlyErased: a.isOnlyErased})
-		} else if !bytes.Equal(a.Definition, first.Definition) {
-			return false, redefinedError(name)
+		a := s.answer
+		definition, _, err := index.ParseDefinition(a.Definition)
+		if err != nil {
+			return false, invalidProof("document", "%w", err)
 		}
-		if err := t.checkSupplement(name, uint64(s.answer.Supplement)); err != nil {
+		if err := t.checkIndex(name, definition.ID, a.Supplement); err != nil {
 			return false, err
+		}
+		if isFirst {
+			isFirst = false
+			o.OnCoverage(IndexCoverage{Uncovered: a.Uncovered, Exact: a.Exact, OnlyErased: a.isOnlyErased})
 		}
 		t.beginPage(placeRow, string(s.answer.Question.Cursor), t.fact("distinct") == "")
 		records = slices.DeleteFunc(records, func(r tlog.Record) bool {

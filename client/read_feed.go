@@ -41,20 +41,23 @@ func (fp *feedProver) provenRun(
 // from signed answers, or those of all entries from the entry bundles. Either shows that no entry with the
 // prefix is omitted.
 type feedChecker struct {
-	prover     *feedProver
-	via        sender
-	erasures   *erasureFinder
-	prefix     []byte
-	values     bool            // values were requested
-	rows       bool            // index entries were requested
-	stored     bool            // entries were requested as they are stored
-	next       uint64          // every selected entry below this seq has been checked
-	end        uint64          // if not 0, no entry from this seq on will be checked
-	under      tlog.Checkpoint // accepted; replaced when it does not cover an entry
-	records    []tlog.Record   // proven; they include the selected entries from next up to covered
-	covered    uint64
-	proven     Proven       // of records
-	skipped    *tlog.Record // the last one that was not selected
+	prover   *feedProver
+	via      sender
+	erasures *erasureFinder
+	prefix   []byte
+	values   bool            // values were requested
+	rows     bool            // index entries were requested
+	stored   bool            // entries were requested as they are stored
+	next     uint64          // every selected entry below this seq has been checked
+	end      uint64          // if not 0, no entry from this seq on will be checked
+	under    tlog.Checkpoint // accepted; replaced when it does not cover an entry
+	records  []tlog.Record   // proven; they include the selected entries from next up to covered
+	covered  uint64
+	proven   Proven       // of records
+	skipped  *tlog.Record // the last one that was not selected
+	// reached is the position after the last entry that the caller of a watch has. A watch can outlast a
+	// restore, so it must prove that position again under each new origin.
+	reached    continuation
 	readsAhead bool
 	ahead      *prefetch[recordRun] // if not nil, the records from covered on
 }
@@ -78,6 +81,7 @@ func (f *feedChecker) check(ctx context.Context, e *Entry) error {
 		return err
 	}
 	f.advance()
+	f.reached = continuation{anchor: position.After(e.Seq, e.LeafHash), origin: f.proven.Checkpoint.Origin}
 	e.Proven = f.proven
 	e.Proven.AsOf = f.next
 	return nil
@@ -192,6 +196,9 @@ func (f *feedChecker) load(ctx context.Context, size uint64) error {
 		if err != nil {
 			return err
 		}
+		if err := f.prover.checkpoints.proveAnchor(ctx, f.via, &f.reached); err != nil {
+			return err
+		}
 		f.records, f.covered, f.proven = run.records, run.next, run.proven
 		return nil
 	})
@@ -238,6 +245,9 @@ func (fp *feedProver) listEntries(ctx context.Context, via sender, o EntriesOpti
 	if _, err := fp.checkpoints.startBoundedRead(ctx, via, o.Consistency); err != nil {
 		return err
 	}
+	if anchor, hasAnchor := position.Parse(o.After); hasAnchor {
+		via = via.continuing(0, anchor)
+	}
 	return fp.chooser.plan(via, o.readKind(), atNewest).run(ctx, func(choice proofChoice) error {
 		if choice.proof == signedAnswer {
 			return fp.answers.reader(via, choice).listChanges(ctx, o, yield)
@@ -273,6 +283,9 @@ func (fp *feedProver) listAndCheck(ctx context.Context, via sender, o EntriesOpt
 		}
 	}
 	if err := fp.age.checkAge(ctx, via, begun); err != nil {
+		return err
+	}
+	if err := fp.checkpoints.admitPart(ctx, via, begun.Size, 0); err != nil {
 		return err
 	}
 	feed := feedChecker{
@@ -326,9 +339,10 @@ func (fp *feedProver) listAndCheck(ctx context.Context, via sender, o EntriesOpt
 func (fp *feedProver) startWatch(ctx context.Context, via sender, o *WatchOptions) (*feedChecker, error) {
 	feed := &feedChecker{prover: fp, via: via, prefix: []byte(o.Prefix), values: !o.KeysOnly, rows: o.IndexRows}
 	feed.erasures = fp.values.newErasureFinder(via)
+	feed.reached.anchor, _ = position.Parse(o.After) // Without one, it is the start of the ledger.
 	if o.From == nil {
 		var err error
-		if feed.under, err = fp.checkpoints.fetchCurrent(ctx, via); err != nil {
+		if feed.under, err = fp.checkpoints.fetchCovering(ctx, via, fp.own); err != nil {
 			return nil, err
 		}
 		o.From = new(feed.under.Size)

@@ -63,9 +63,13 @@ func (kp *keyProver) listAllVersions(
 		records, err = w.start(ctx, choice)
 		return err
 	})
-	switch {
-	case err != nil:
+	if err != nil {
 		return proofRequestError("proving the key's versions", err)
+	}
+	if err := kp.checkpoints.admitPart(ctx, via, w.proven.AsOf, w.sel.before()); err != nil {
+		return err
+	}
+	switch {
 	case o.Before != nil && (len(records) == 0 || *o.Before == 0):
 		return kp.checkWritten(ctx, via, key, o.Consistency)
 	case len(records) == 0:

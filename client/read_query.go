@@ -79,17 +79,24 @@ func (p *queryProver) listPages(ctx context.Context, o *QueryOptions, yield func
 		return err
 	}
 	p.want.Size = min(x.asOf, cmp.Or(p.want.Size, x.asOf))
+	if err := p.checkpoints.admitPart(ctx, p.via, p.want.Size, 0); err != nil {
+		return err
+	}
+	// This proof has shown that its index is the current one, even if it is fetched again below.
+	if err := p.via.trail.checkIndex(p.want.Index, s.Definition.ID, supplementOf(s)); err != nil {
+		return err
+	}
 	p.via = p.via.withMinEntries(x.asOf)
 	proven := using(segmentProof).proven(p.want.Size, x.checkpoint) // A state proof gives the same guarantee.
 	o.Proven.extend(proven)
 	seen, count := make(map[uint64]bool), uint64(0)
 	for isFirst := true; ; isFirst = false {
 		if s.Claim.Size < p.want.Size && s.EndsInsideWrite() {
-			if s, err = p.fetchAgain(ctx, s, p.want.Size); err != nil {
+			if s, err = p.fetchAgain(ctx, p.want.Size); err != nil {
 				return err
 			}
 		}
-		if err := p.via.trail.checkSupplement(p.want.Index, supplementOf(s)); err != nil {
+		if err := p.via.trail.checkIndex(p.want.Index, s.Definition.ID, supplementOf(s)); err != nil {
 			return err
 		}
 		if isFirst {
@@ -116,7 +123,7 @@ func (p *queryProver) listPages(ctx context.Context, o *QueryOptions, yield func
 			return nil
 		}
 		p.limit = min(cmp.Or(o.PageSize, defaultPageSize), 2*p.limit) // some candidates were not results
-		if s, err = p.fetchAgain(ctx, s, s.AsOf); err != nil {
+		if s, err = p.fetchAgain(ctx, s.AsOf); err != nil {
 			return err
 		}
 	}

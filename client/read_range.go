@@ -101,6 +101,9 @@ func (rp *rangeProver) listPages(ctx context.Context, via sender, o RangeOptions
 		}
 
 		s := page.state
+		if err := rp.checkpoints.admitPart(ctx, via, s.Size, 0); err != nil {
+			return err
+		}
 		var live []tlog.Record
 		var hasRest bool
 		if live, rest, hasRest, err = s.pageOf(rest); err != nil {

@@ -42,7 +42,7 @@ func (rp *rangeProver) provenSize(
 		case err != nil:
 			return 0, err
 		case asOf.IsZero():
-			return p.AsOf, nil
+			return p.AsOf, rp.checkpoints.admitPart(ctx, via, p.AsOf, 0)
 		}
 		size, err := rp.times.searchBundles(ctx, via, asOf, p.Checkpoint)
 		return min(size, p.AsOf), err
@@ -58,6 +58,9 @@ func (rp *rangeProver) provenForward(
 	count := uint64(0)
 	for p, err := range rp.segments.proveRange(ctx, via, proof) {
 		if err != nil {
+			return err
+		}
+		if err := rp.checkpoints.admitPart(ctx, via, p.AsOf, 0); err != nil {
 			return err
 		}
 		o.Proven.extend(p.proven())

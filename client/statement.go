@@ -33,8 +33,9 @@ type StatementLine struct {
 	// server is an archive reader, or that one of them lacks a value that is not erased, such as one
 	// of 32 KiB or more. [Client.Entries] lists the whole batch.
 	Incomplete bool
-	// TransferKey is the key of the batch's first entry, if that is a transfer's record that the caller may
-	// read. It is set for a batch of any size.
+	// TransferKey is the key of the applied transfer whose record has this line's account and amount at
+	// this place, if the caller may read that record. In a batch of more than 100 entries, it is set only if
+	// the record is the first entry, as that of a payout is.
 	TransferKey string
 }
 

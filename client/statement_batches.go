@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
@@ -31,9 +30,6 @@ func (l *StatementLine) otherSeqs() (seqs []uint64) {
 
 // addOther adds a verified entry of the line's batch.
 func (l *StatementLine) addOther(e *Entry) {
-	if e.Seq == l.Entry.Batch.FirstSeq && e.ContentType == integer.TransferContentType {
-		l.TransferKey = e.Key
-	}
 	if l.isInLargeBatch() {
 		return
 	}
@@ -42,7 +38,8 @@ func (l *StatementLine) addOther(e *Entry) {
 	l.Incomplete = l.Incomplete || (e.Op == OpPut && !e.HasValue && !e.Erased)
 }
 
-// addOthers sets Others, Incomplete and TransferKey of a page of lines, with at most one request.
+// addOthers sets Others, Incomplete and TransferKey of a page of lines. That takes one request, unless a
+// transfer's record is large.
 func (c *Client) addOthers(ctx context.Context, lines []*StatementLine) error {
 	var seqs []uint64
 	for _, l := range lines {
@@ -76,7 +73,7 @@ func (c *Client) addOthers(ctx context.Context, lines []*StatementLine) error {
 			}
 		}
 	}
-	return nil
+	return nameTransfers(ctx, c.direct(), lines, entries)
 }
 
 // fetchIncluded returns the entries that the server shows for some ascending seqs, with the values and

@@ -62,7 +62,7 @@ type TransferResult struct {
 	Err      error         // with TransferUnknown
 
 	// AmountsUnproven accompanies TransferAppliedBefore if a client with Options.Verifiers has proven the
-	// record, but could not prove that the balances have moved by its amounts.
+	// record, but could not prove that the balances have moved by its amounts and within its bounds.
 	AmountsUnproven bool
 }
 

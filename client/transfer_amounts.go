@@ -1,12 +1,14 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"math/big"
 	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/internal/base/transfer"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -16,7 +18,7 @@ import (
 // An amountCheck compares an applied record with the entries that follow it.
 type amountCheck struct {
 	stored   *Value // the record's entry
-	adds     []recordedAdd
+	adds     []transfer.Add
 	firstSeq uint64   // of the first add's entry
 	bound    []*Entry // see bind
 
@@ -27,11 +29,7 @@ type amountCheck struct {
 // newAmountCheck returns the check of a value that is a valid record.
 func newAmountCheck(stored *Value) *amountCheck {
 	record, _ := parseTransferRecord(stored)
-	k := &amountCheck{stored: stored, adds: record.Adds, firstSeq: stored.Seq + 1}
-	if record.HasSubject {
-		k.firstSeq++
-	}
-	return k
+	return &amountCheck{stored: stored, adds: record.Adds, firstSeq: record.FirstAddSeq(stored.Seq)}
 }
 
 // bind keeps the leading entries that must be adds of the record's own batch.
@@ -46,29 +44,50 @@ func (k *amountCheck) bind(entries map[uint64]*Entry) {
 	}
 }
 
-// compare returns a *ProofError if a bound entry contradicts its add. balanceBefore returns a key's
-// balance before the batch, or nil if that is no integer. It need not read a value that equals guess.
-func (k *amountCheck) compare(balanceBefore func(key string, guess *big.Int) (*big.Int, error)) error {
-	written := make(map[string]*big.Int)
+// checkBalances returns a *ProofError if a bound entry is not a balance that its add allows. It needs no
+// preceding version, so a server cannot hide a breach by withholding one.
+func (k *amountCheck) checkBalances() error {
 	for i, e := range k.bound {
-		add, after := k.adds[i], balanceOfEntry(e)
-		if e.Key != add.Key || after == nil {
+		add, balance := &k.adds[i], balanceOfEntry(e)
+		if e.Key != add.Key || balance == nil {
 			return invalidProof("record", "the transfer in entry %d adds to %q, but entry %d does not", k.stored.Seq, add.Key, e.Seq)
 		}
-		want := new(big.Int).Sub(after, parseBalance(add.Amount))
+		if err := add.CheckBounds(balance); err != nil {
+			return invalidProof("value", "the transfer in entry %d has broken a bound of %q: %w", k.stored.Seq, add.Key, err)
+		}
+	}
+	return nil
+}
+
+// An openingBalance is the state of an account before a transfer's batch.
+type openingBalance struct {
+	balance *big.Int // nil if the value is no integer
+	isLive  bool
+}
+
+// checkChanges returns a *ProofError if a bound entry does not follow from its add and its account's
+// preceding version. checkBalances must have succeeded. opening need not read a value that equals guess.
+func (k *amountCheck) checkChanges(opening func(key string, guess *big.Int) (openingBalance, error)) error {
+	written := make(map[string]openingBalance)
+	for i, e := range k.bound {
+		add, after := &k.adds[i], balanceOfEntry(e)
+		want := new(big.Int).Sub(after, add.Change())
 		before, isWritten := written[e.Key]
 		if !isWritten {
 			var err error
-			before, err = balanceBefore(e.Key, want)
+			before, err = opening(e.Key, want)
 			if err != nil {
 				return err
 			}
 		}
-		if before == nil || before.Cmp(want) != 0 {
+		if before.balance == nil || before.balance.Cmp(want) != 0 {
 			return invalidProof("value", "the transfer in entry %d adds %s to %q, but its balance went from %v to %v",
-				k.stored.Seq, add.Amount, add.Key, before, after)
+				k.stored.Seq, add.Amount, add.Key, before.balance, after)
 		}
-		written[e.Key] = after
+		if add.IfExists && !before.isLive {
+			return invalidProof("record", "the transfer in entry %d requires that %q exists, but has created it", k.stored.Seq, add.Key)
+		}
+		written[e.Key] = openingBalance{balance: after, isLive: true}
 	}
 	k.isProven = len(k.bound) == len(k.adds)
 	return nil
@@ -88,11 +107,12 @@ func (c *Client) checkAmounts(ctx context.Context, checks []*amountCheck) {
 	}
 	preceding, readErr := c.readAmounts(ctx, checks)
 	for _, k := range checks {
-		err := readErr
-		if readErr == nil {
-			err = k.compare(func(key string, guess *big.Int) (*big.Int, error) {
-				x, err := c.writes.proveOperand(ctx, preceding[stateproof.KeyAt{Key: key, Before: k.firstSeq}], guess)
-				return x.balance, err
+		err := cmp.Or(k.checkBalances(), readErr)
+		if err == nil {
+			err = k.checkChanges(func(key string, guess *big.Int) (openingBalance, error) {
+				version := preceding[stateproof.KeyAt{Key: key, Before: k.firstSeq}]
+				x, err := c.writes.proveOperand(ctx, version, guess)
+				return openingBalance{balance: x.balance, isLive: isLive(version)}, err
 			})
 		}
 		if isVerdict(err) {

@@ -14,39 +14,11 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
+	"github.com/scribe-ledger/scribe/internal/base/transfer"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-const (
-	// transferDataSuffix follows the record's key in the key of data that has a subject.
-	transferDataSuffix = "/data"
-	transferSaltBytes  = 16
-	jsonNull           = "null"
-)
-
-// A transferRecord is the stored form of a transfer; see docs/reference/format/transfer.md.
-type transferRecord struct {
-	Outcome    TransferOutcome `json:"outcome"` // TransferApplied or TransferDeclined
-	Adds       []recordedAdd   `json:"adds"`
-	Reason     *recordedReason `json:"reason,omitempty"`
-	Data       json.RawMessage `json:"data,omitempty"`
-	HasSubject bool            `json:"has_subject,omitempty"`
-	Salt       string          `json:"salt"`
-}
-
-type recordedAdd struct {
-	Key      string `json:"key"`
-	Amount   string `json:"amount"`
-	Min      string `json:"min,omitempty"`
-	Max      string `json:"max,omitempty"`
-	IfExists bool   `json:"if_exists,omitempty"`
-}
-
-type recordedReason struct {
-	Code    Code   `json:"code"`
-	Key     string `json:"key"`
-	Balance string `json:"balance,omitempty"`
-}
+const jsonNull = "null"
 
 // A transferRequest is a valid Transfer with its data encoded.
 type transferRequest struct {
@@ -59,12 +31,12 @@ func newTransferRequest(t *Transfer) (*transferRequest, error) {
 	if t.Key == "" {
 		return nil, errors.New("its key is empty")
 	}
-	if strings.HasSuffix(t.Key, transferDataSuffix) {
-		return nil, fmt.Errorf("its key %q ends in %s, which is reserved for the data of transfers", t.Key, transferDataSuffix)
+	if strings.HasSuffix(t.Key, transfer.DataSuffix) {
+		return nil, fmt.Errorf("its key %q ends in %s, which is reserved for the data of transfers", t.Key, transfer.DataSuffix)
 	}
 	longestKey := t.Key
 	if t.Subject != "" {
-		longestKey += transferDataSuffix
+		longestKey += transfer.DataSuffix
 	}
 	if len(longestKey) > tlog.MaxKeyBytes {
 		return nil, fmt.Errorf("the key %.50q has more than %d bytes", longestKey, tlog.MaxKeyBytes)
@@ -135,7 +107,7 @@ func (t *Transfer) toAdds() ([]BatchOp, error) {
 	return ops, nil
 }
 
-func (t *transferRequest) dataKey() string { return t.key + transferDataSuffix }
+func (t *transferRequest) dataKey() string { return t.key + transfer.DataSuffix }
 
 // recordKeys returns the key of the record, and that of the data if the transfer has a subject.
 func (t *transferRequest) recordKeys() []string {
@@ -151,21 +123,21 @@ func (t *transferRequest) wrappedData() []byte { return fmt.Appendf(nil, `{"data
 
 // applyingOps returns the batch that moves the money. The adds are its last operations.
 func (t *transferRequest) applyingOps() []BatchOp {
-	return append(t.recordOps(transferRecord{Outcome: TransferApplied}), t.adds...)
+	return append(t.recordOps(transfer.Record{Outcome: transfer.Applied}), t.adds...)
 }
 
 // decliningOps returns the batch that records a decline.
 func (t *transferRequest) decliningOps(reason DeclineReason) []BatchOp {
-	recorded := &recordedReason{Code: reason.Code, Key: reason.Key, Balance: decimalOrEmpty(reason.Balance)}
-	return t.recordOps(transferRecord{Outcome: TransferDeclined, Reason: recorded})
+	recorded := &transfer.Reason{Code: string(reason.Code), Key: reason.Key, Balance: decimalOrEmpty(reason.Balance)}
+	return t.recordOps(transfer.Record{Outcome: transfer.Declined, Reason: recorded})
 }
 
 // recordOps completes record with the transfer's content. It returns the record's put, followed by
 // that of the data if the transfer has a subject.
-func (t *transferRequest) recordOps(record transferRecord) []BatchOp {
+func (t *transferRequest) recordOps(record transfer.Record) []BatchOp {
 	record.Adds = t.recordedAdds()
 	record.HasSubject = t.subject != ""
-	var salt [transferSaltBytes]byte
+	var salt [transfer.SaltBytes]byte
 	rand.Read(salt[:]) // never fails (crypto/rand)
 	record.Salt = hex.EncodeToString(salt[:])
 	if !record.HasSubject && string(t.data) != jsonNull {
@@ -179,10 +151,10 @@ func (t *transferRequest) recordOps(record transferRecord) []BatchOp {
 	return ops
 }
 
-func (t *transferRequest) recordedAdds() []recordedAdd {
-	adds := make([]recordedAdd, len(t.adds))
+func (t *transferRequest) recordedAdds() []transfer.Add {
+	adds := make([]transfer.Add, len(t.adds))
 	for i, op := range t.adds {
-		adds[i] = recordedAdd{Key: op.Key, Amount: op.Amount.String(), Min: decimalOrEmpty(op.Min), Max: decimalOrEmpty(op.Max),
+		adds[i] = transfer.Add{Key: op.Key, Amount: op.Amount.String(), Min: decimalOrEmpty(op.Min), Max: decimalOrEmpty(op.Max),
 			IfExists: op.If == IfExists()}
 	}
 	return adds
@@ -228,60 +200,36 @@ func (t *transferRequest) resultOf(stored, dataEntry *Value) (TransferResult, er
 	switch {
 	case !isSame:
 		result.Existing = stored
-	case record.Outcome == TransferApplied:
+	case record.Outcome == transfer.Applied:
 		result.Outcome = TransferAppliedBefore
 	default:
 		result.Outcome = TransferDeclined
-		result.Reason = DeclineReason{Code: record.Reason.Code, Key: record.Reason.Key, Balance: parseBalance(record.Reason.Balance)}
+		result.Reason = DeclineReason{Code: Code(record.Reason.Code), Key: record.Reason.Key, Balance: parseBalance(record.Reason.Balance)}
 	}
 	return result, nil
 }
 
 // parseTransferRecord returns the record in v, and reports false for a foreign value.
-func parseTransferRecord(v *Value) (record *transferRecord, isRecord bool) {
-	if v.ContentType != integer.TransferContentType || v.SubjectID != "" {
+func parseTransferRecord(v *Value) (_ *transfer.Record, isRecord bool) {
+	if !transfer.HasRecordType(v.ContentType, v.SubjectID) {
 		return nil, false
 	}
-	record = new(transferRecord)
-	if err := json.Unmarshal(v.Data, record); err != nil {
-		return nil, false
-	}
-	return record, record.isValid()
+	record, err := transfer.Parse(v.Data)
+	return record, err == nil
 }
-
-// isValid reports whether r follows the rules of the format. Its adds need no check, because they
-// are only compared with valid ones.
-func (r *transferRecord) isValid() bool {
-	salt, err := hex.DecodeString(r.Salt)
-	if err != nil || len(salt) != transferSaltBytes {
-		return false
-	}
-	if r.HasSubject && r.hasData() {
-		return false
-	}
-	if r.Reason == nil {
-		return r.Outcome == TransferApplied
-	}
-	isKnownCode := slices.Contains([]Code{CodeBoundViolated, CodeIntegerOverflow, CodeKeyNotFound}, r.Reason.Code)
-	namesAdd := slices.ContainsFunc(r.Adds, func(add recordedAdd) bool { return add.Key == r.Reason.Key })
-	isShortestForm := decimalOrEmpty(parseBalance(r.Reason.Balance)) == r.Reason.Balance
-	return r.Outcome == TransferDeclined && isKnownCode && namesAdd && isShortestForm
-}
-
-func (r *transferRecord) hasData() bool { return r.Data != nil && string(r.Data) != jsonNull }
 
 // isSameAdds reports whether two lists differ at most in the order of adds to different keys. It sorts both.
-func isSameAdds(a, b []recordedAdd) bool {
-	byKey := func(x, y recordedAdd) int { return strings.Compare(x.Key, y.Key) }
+func isSameAdds(a, b []transfer.Add) bool {
+	byKey := func(x, y transfer.Add) int { return strings.Compare(x.Key, y.Key) }
 	slices.SortStableFunc(a, byKey)
 	slices.SortStableFunc(b, byKey)
 	return slices.Equal(a, b)
 }
 
 // isSameData reports whether the stored data is that of the transfer, as far as it can still be read.
-func (t *transferRequest) isSameData(record *transferRecord, dataEntry *Value) (bool, error) {
+func (t *transferRequest) isSameData(record *transfer.Record, dataEntry *Value) (bool, error) {
 	switch {
-	case !record.HasSubject && !record.hasData():
+	case !record.HasSubject && record.Data == nil:
 		return string(t.data) == jsonNull, nil
 	case !record.HasSubject:
 		return jsonfilter.IsSameDocument(record.Data, t.data), nil

@@ -12,40 +12,43 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/internal/base/transfer"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
+// readTable decodes a table that all clients share.
+func readTable(t *testing.T, name string, table any) {
+	text, err := os.ReadFile("../sdk/testdata/" + name)
+	testkit.NoError(t, err)
+	testkit.NoError(t, json.Unmarshal(text, table))
+}
+
 func TestTransferVectors(t *testing.T) {
-	text, err := os.ReadFile("../sdk/testdata/transfers.json")
-	if err != nil {
-		t.Fatal(err)
-	}
 	var vectors []struct {
 		Name    string
 		Request struct {
-			Adds []recordedAdd
+			Adds []transfer.Add
 			Data string
 		}
 		ContentType string `json:"content_type"`
 		Record      string
 		Want        TransferOutcome
-		Reason      recordedReason
+		Reason      transfer.Reason
 	}
-	if err := json.Unmarshal(text, &vectors); err != nil {
-		t.Fatal(err)
-	}
+	readTable(t, "transfers.json", &vectors)
 	for _, v := range vectors {
-		transfer := Transfer{Key: "transfers/1", Data: json.RawMessage(v.Request.Data)}
+		requested := Transfer{Key: "transfers/1", Data: json.RawMessage(v.Request.Data)}
 		for _, add := range v.Request.Adds {
-			transfer.Adds = append(transfer.Adds, TransferAdd{Key: add.Key, Amount: parseBalance(add.Amount),
+			requested.Adds = append(requested.Adds, TransferAdd{Key: add.Key, Amount: parseBalance(add.Amount),
 				Min: parseBalance(add.Min), Max: parseBalance(add.Max), IfExists: add.IfExists})
 		}
-		request, err := newTransferRequest(&transfer)
+		request, err := newTransferRequest(&requested)
 		if err != nil {
 			t.Fatalf("%s: %v", v.Name, err)
 		}
 		got, err := request.resultOf(&Value{Data: []byte(v.Record), ContentType: v.ContentType}, nil)
-		reason := recordedReason{Code: got.Reason.Code, Key: got.Reason.Key, Balance: decimalOrEmpty(got.Reason.Balance)}
+		reason := transfer.Reason{Code: string(got.Reason.Code), Key: got.Reason.Key, Balance: decimalOrEmpty(got.Reason.Balance)}
 		if err != nil || got.Outcome != v.Want || reason != v.Reason {
 			t.Errorf("%s: got %s with %+v and %v, want %s with %+v", v.Name, got.Outcome, reason, err, v.Want, v.Reason)
 		}
@@ -53,37 +56,62 @@ func TestTransferVectors(t *testing.T) {
 }
 
 func TestAmountVectors(t *testing.T) {
-	text, err := os.ReadFile("../sdk/testdata/transfer_amounts.json")
-	if err != nil {
-		t.Fatal(err)
-	}
 	var vectors []struct {
 		Name, Principal, Want string
 		Time                  int64
-		Adds                  []recordedAdd
+		Withheld              bool
+		Adds                  []transfer.Add
 		Entries               []*struct {
 			Key, Principal, Value, Previous string
 			ContentType                     string `json:"content_type"`
 			Time                            int64
 		}
 	}
-	if err := json.Unmarshal(text, &vectors); err != nil {
-		t.Fatal(err)
-	}
+	readTable(t, "transfer_amounts.json", &vectors)
 	for _, v := range vectors {
-		entries, preceding := make(map[uint64]*Entry), make(map[string]*big.Int)
+		entries, preceding := make(map[uint64]*Entry), make(map[string]openingBalance)
 		for i, e := range slices.Backward(v.Entries) {
 			if e != nil {
 				entries[uint64(i)] = &Entry{Key: e.Key, Value: []byte(e.Value), HasValue: true, ContentType: e.ContentType,
 					Time: time.UnixMicro(e.Time), Principal: e.Principal}
-				preceding[e.Key] = parseOperand([]byte(cmp.Or(e.Previous, "0")), false).balance
+				preceding[e.Key] = openingBalance{parseOperand([]byte(cmp.Or(e.Previous, "0")), false).balance, e.Previous != ""}
 			}
 		}
 		k := &amountCheck{stored: &Value{Time: time.UnixMicro(v.Time), Principal: v.Principal}, adds: v.Adds}
 		k.bind(entries)
-		err := k.compare(func(key string, _ *big.Int) (*big.Int, error) { return preceding[key], nil })
+		err := k.checkBalances()
+		if err == nil && !v.Withheld {
+			err = k.checkChanges(func(key string, _ *big.Int) (openingBalance, error) { return preceding[key], nil })
+		}
 		if Refused(err) != (v.Want == "contradicted") || k.isProven != (v.Want == "proven") {
 			t.Errorf("%s: proven %v with %v, want %s", v.Name, k.isProven, err, v.Want)
+		}
+	}
+}
+
+func TestStatementTransferVectors(t *testing.T) {
+	var vectors []struct {
+		Name, Want string
+		Batch      Batch
+		Line       struct {
+			Seq         uint64
+			Key, Amount string
+		}
+		Records []struct {
+			Seq         uint64
+			Key, Value  string
+			ContentType string `json:"content_type"`
+		}
+	}
+	readTable(t, "statement_transfers.json", &vectors)
+	for _, v := range vectors {
+		entries := make(map[uint64]*Entry)
+		for _, r := range v.Records {
+			entries[r.Seq] = &Entry{Seq: r.Seq, Key: r.Key, ContentType: r.ContentType, Value: []byte(r.Value), HasValue: true}
+		}
+		line := &StatementLine{Seq: v.Line.Seq, Amount: parseBalance(v.Line.Amount), Entry: &Entry{Key: v.Line.Key, Batch: v.Batch}}
+		if err := nameTransfers(t.Context(), sender{}, []*StatementLine{line}, entries); err != nil || line.TransferKey != v.Want {
+			t.Errorf("%s: got %q and %v, want %q", v.Name, line.TransferKey, err, v.Want)
 		}
 	}
 }

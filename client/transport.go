@@ -54,6 +54,8 @@ type call struct {
 	// readsValue indicates that the response can be "erased".
 	readsValue bool
 	isQuery    bool // the response can be "index not found", whatever the target
+	// isCompared indicates a read whose response a verifying client compares with an earlier proof.
+	isCompared bool
 	// lastsLong is an error code that each endpoint may return only once, because retries are futile.
 	lastsLong Code
 	// check, if set, validates a 2xx response. Its error becomes the error of the attempt.

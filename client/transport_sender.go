@@ -3,10 +3,13 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strconv"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/base/position"
 	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // A sender sends the requests of one call. A verified call can need many, such as for a consistency
@@ -19,6 +22,8 @@ type sender struct {
 	// position, if set, makes each request fail with CodeHistoryChanged unless the ledger's history
 	// contains it.
 	position string
+	// continued, if set, is what an earlier call has fixed for the list that the requests belong to.
+	continued *continuation
 	// trail, if set, learns what the responses say about a list.
 	trail *trail
 	// filter, if set, will drop some entries of a proven list, which therefore need no values.
@@ -72,8 +77,15 @@ func (via sender) withMinEntries(entries uint64) sender {
 }
 
 // requiring returns a sender whose requests require a position. An empty one requires nothing.
-func (via sender) requiring(position string) sender {
-	via.position = position
+func (via sender) requiring(at string) sender {
+	via.position = at
+	return via
+}
+
+// continuing returns the sender of a list that continues in a state, or in any state if size is 0. The
+// list's history must have the anchor.
+func (via sender) continuing(size uint64, anchor position.Position) sender {
+	via.continued = &continuation{size: size, anchor: anchor}
 	return via
 }
 
@@ -103,7 +115,39 @@ func (via sender) do(ctx context.Context, r *call) (*response, error) {
 	if via.isLocal() {
 		return via.doLocally(ctx, r)
 	}
-	return via.d.do(ctx, r)
+	return via.doCurrently(ctx, r)
+}
+
+// doCurrently sends a request that is not part of a local read. Only an archive reader can then lag, and
+// it says how many entries it has. Its true response may contradict what another server has proven, so it
+// must not reach that comparison.
+func (via sender) doCurrently(ctx context.Context, r *call) (*response, error) {
+	// The caller of a stale request handles a server that lags.
+	if !r.isCompared || strings.Contains(r.target, "consistency=") {
+		return via.d.do(ctx, r)
+	}
+	pin := via.d.guard.verifiedPin()
+	a, err := via.d.do(ctx, r)
+	var reported string
+	if rejection, isResponse := err.(*Error); isResponse && isNotFound(err) {
+		reported = rejection.applied
+	} else if err == nil {
+		reported = a.header.Get(appliedHeader)
+	}
+	if size, isKnown := parseApplied(reported); isKnown && size < pin.Size {
+		seen := tlog.Checkpoint{Origin: pin.Origin, Size: size}
+		return nil, &RollbackError{Pinned: pin, Seen: seen, Err: errors.New("an archive reader has served a part of the call")}
+	}
+	return a, err
+}
+
+// appliedHeader has the last seq of a server that may lag.
+const appliedHeader = "X-Scribe-Applied"
+
+// parseApplied returns the number of entries that an appliedHeader reports.
+func parseApplied(text string) (size uint64, isKnown bool) {
+	lastSeq, err := strconv.ParseUint(text, 10, 63)
+	return lastSeq + 1, err == nil
 }
 
 // doLocally sends a request as a stale read. If the server lacks entries that another server has
@@ -124,11 +168,11 @@ func (via sender) doLocally(ctx context.Context, r *call) (*response, error) {
 	a, err := via.d.do(ctx, &stale)
 	lags := isNotFound(err) || IsCode(err, CodeNoRoute, CodeBadRequest)
 	if err == nil && !r.unread {
-		lastApplied, parseErr := strconv.ParseUint(a.header.Get("X-Scribe-Applied"), 10, 64)
-		lags = parseErr == nil && lastApplied+1 < via.local.entries
+		size, isKnown := parseApplied(a.header.Get(appliedHeader))
+		lags = isKnown && size < via.local.entries
 	}
 	if lags {
-		return via.d.do(ctx, r)
+		return via.doCurrently(ctx, r)
 	}
 	return a, err
 }

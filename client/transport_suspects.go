@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // A ledger applies a proven write before the client can reject its checkpoint. After one untrusted
@@ -25,6 +27,8 @@ type guard interface {
 	checkEndpoint(ctx context.Context, via sender) error
 	// reread takes over a replaced key file and an accepted loss.
 	reread()
+	// verifiedPin returns the pin of a client with verifier keys, and otherwise the zero value.
+	verifiedPin() tlog.Checkpoint
 }
 
 // suspectEndpoints makes every endpoint a suspect. That voids the checks in flight.

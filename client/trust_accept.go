@@ -76,6 +76,14 @@ func (ca *checkpointAcceptor) checkEndpoint(ctx context.Context, via sender) err
 	return err
 }
 
+// verifiedPin implements guard.
+func (ca *checkpointAcceptor) verifiedPin() tlog.Checkpoint {
+	if !ca.verifiesReads() {
+		return tlog.Checkpoint{}
+	}
+	return ca.history.pinned()
+}
+
 // acceptRereading gives a rejected checkpoint a second chance if the operator has changed the files.
 func (ca *checkpointAcceptor) acceptRereading(ctx context.Context, via sender, note string) (tlog.Checkpoint, error) {
 	given, resets := ca.currentKeys().Given, ca.history.resets.Load()

@@ -71,6 +71,15 @@ func (ca *checkpointAcceptor) fetchCurrent(ctx context.Context, via sender) (tlo
 	return ca.history.pinned(), err
 }
 
+// fetchCovering is like fetchCurrent, but the result also covers the client's receipts.
+func (ca *checkpointAcceptor) fetchCovering(ctx context.Context, via sender, own *ownWrites) (tlog.Checkpoint, error) {
+	pin, err := ca.fetchCurrent(ctx, via)
+	if known := own.receiptSize(); err == nil && known > pin.Size {
+		return ca.awaitCheckpoint(ctx, via, known)
+	}
+	return pin, err
+}
+
 // fetchCurrentNote returns the note for fetchCurrent, without verifying it.
 func (via sender) fetchCurrentNote(ctx context.Context) (string, error) {
 	a, err := via.do(ctx, &call{

@@ -82,10 +82,17 @@ func (via sender) fetchConsistency(ctx context.Context, from, to uint64) ([]merk
 func (c *Client) ConsistencyProof(
 	ctx context.Context, from, to uint64,
 ) (root merkle.Hash, proof []merkle.Hash, err error) {
+	return c.direct().fetchConsistencyWithRoot(ctx, from, to)
+}
+
+// fetchConsistencyWithRoot implements Client.ConsistencyProof.
+func (via sender) fetchConsistencyWithRoot(
+	ctx context.Context, from, to uint64,
+) (root merkle.Hash, proof []merkle.Hash, err error) {
 	var q query
 	q.addUint("from", from)
 	q.addUint("to", to)
-	a, err := c.do(ctx, &call{method: "GET", target: "/v1/proof/consistency" + q.String(), limit: maxProofBytes})
+	a, err := via.do(ctx, &call{method: "GET", target: "/v1/proof/consistency" + q.String(), limit: maxProofBytes})
 	if err != nil {
 		return root, nil, err
 	}

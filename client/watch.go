@@ -78,6 +78,7 @@ type watch struct {
 	o           WatchOptions
 	yield       func(*Entry) bool
 	yieldBatch  func([]*Entry) bool // replaces yield in WatchBatches
+	requested   uint64              // o.From, if the watch starts earlier because that is inside a batch
 	batchEnd    uint64              // the seq after the batch that was yielded last
 	feed        *feedChecker        // nil without verifier keys
 	begun       bool                // a node has accepted the watch
@@ -145,6 +146,10 @@ func (w *watch) start(ctx context.Context) (err error) {
 	}
 	if w.callbackErr != nil {
 		return err
+	}
+	if IsCode(err, CodeHistoryChanged) && !errors.Is(err, ErrWatchedLostTail) {
+		// The client has disproven the position, which the node had not rejected.
+		return fmt.Errorf("client: %w: %w", ErrWatchedLostTail, err)
 	}
 	return proofRequestError("watching the ledger's entries", err)
 }

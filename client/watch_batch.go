@@ -13,8 +13,8 @@ import (
 // other entry alone. It never yields part of a batch because of a failure. The cluster must be at
 // feature level 5, and batches from before that level arrive as single entries.
 //
-// If From is inside a batch, the watch starts with that batch's first entry. To resume without
-// repeating an entry, set WatchOptions.After to the [Entry.Position] of the last entry of the last
+// If From is inside a batch, the watch starts with that batch's first entry. It yields no other entry below
+// From. To resume without repeating an entry, set WatchOptions.After to the [Entry.Position] of the last entry of the last
 // slice.
 //
 // With Options.Verifiers, the client proves the entries, and proves that no entry of the batch is
@@ -53,12 +53,13 @@ func (f localFilter) selectFrom(entries []*Entry, unreadable *unreadableValues) 
 	return matching
 }
 
-// alignToBatch adopts the start of the batch that contains the requested seq.
+// alignToBatch adopts the start of the batch that contains the requested seq. That is the server's claim,
+// which handleBatch checks.
 func (w *watch) alignToBatch(from uint64) {
 	if w.yieldBatch == nil || w.begun || w.o.After != "" || w.o.From == nil || from >= *w.o.From {
 		return
 	}
-	w.o.From = &from
+	w.requested, w.o.From = *w.o.From, &from
 	if w.feed != nil {
 		w.feed.next = from
 	}
@@ -91,8 +92,13 @@ func (w *watch) handleBatch(ctx context.Context, entries []*Entry) (more bool, e
 		return false, &ProtocolError{Path: watchPath, Problem: fmt.Sprintf("got an event with entry %d, want %d or later", first.Seq, from)}
 	}
 	end := max(last.Batch.FirstSeq+last.Batch.Count, last.Seq+1)
+	startsEarly := first.Seq < w.requested
+	if startsEarly && (end <= w.requested || first.Batch.FirstSeq > first.Seq) {
+		return false, &ProtocolError{Path: watchPath,
+			Problem: fmt.Sprintf("got an event with entry %d, whose batch does not have entry %d", first.Seq, w.requested)}
+	}
 	if w.feed != nil {
-		if err := w.feed.checkBatch(ctx, entries, end); err != nil {
+		if err := w.feed.checkBatch(ctx, entries, end, startsEarly); err != nil {
 			return false, err
 		}
 	}
@@ -107,7 +113,10 @@ func (w *watch) handleBatch(ctx context.Context, entries []*Entry) (more bool, e
 
 // checkBatch verifies that entries are all the selected entries below end. After an error, f is
 // unchanged, so that the event can be checked again.
-func (f *feedChecker) checkBatch(ctx context.Context, entries []*Entry, end uint64) (err error) {
+//
+// With startsEarly, only the claimed batch justifies some of the entries, so all its proven entries must
+// have one time.
+func (f *feedChecker) checkBatch(ctx context.Context, entries []*Entry, end uint64, startsEarly bool) (err error) {
 	next := *f
 	for _, e := range entries {
 		if err := next.check(ctx, e); err != nil {
@@ -116,6 +125,14 @@ func (f *feedChecker) checkBatch(ctx context.Context, entries []*Entry, end uint
 	}
 	if err := next.skipTo(ctx, end); err != nil {
 		return err
+	}
+	first, last := entries[0], entries[len(entries)-1]
+	lastTime := last.Time.UnixMicro()
+	if next.skipped != nil && next.skipped.Seq > last.Seq {
+		lastTime = next.skipped.Time
+	}
+	if startsEarly && lastTime != first.Time.UnixMicro() {
+		return invalidProof("record", "the entries from %d up to %d cannot be one batch", first.Seq, end)
 	}
 	*f = next
 	return nil

@@ -18,11 +18,12 @@ type readState struct {
 	head    *headers
 	backend readBackend
 
-	age        clock.Staleness // age of the state that a stale read sees
-	isCurrent  bool            // the read has passed a barrier
-	localOnly  bool            // the read is served without contacting any other member
-	stale      bool            // the read is stale, and appliedSeq is set
-	appliedSeq uint64          // last seq that was applied before the stale read
+	age       clock.Staleness // age of the state that a stale read sees
+	isCurrent bool            // the read has passed a barrier
+	localOnly bool            // the read is served without contacting any other member
+
+	hasAppliedSeq bool   // the read is stale, or that of an archive reader
+	appliedSeq    uint64 // last seq that was applied before that read
 }
 
 // readBackend is the part of Backend that readState uses.
@@ -55,7 +56,11 @@ func (rs *readState) awaitConsistencyAt(q *query, times []int64) error {
 	if !want.stale {
 		err := rs.passBarrier(times)
 		rs.isCurrent = err == nil
-		return err
+		if err != nil || !isArchive(rs.backend) {
+			return err
+		}
+		// A client may have a later proof from another server, and must not take this response for a lie.
+		return rs.addAppliedHeader()
 	}
 	if node, ok := rs.backend.(capability.StaleReadChecker); ok {
 		if err := node.CheckStaleReads(); err != nil {
@@ -91,14 +96,14 @@ func (rs *readState) passBarrier(times []int64) error {
 	return nil
 }
 
-// addAppliedHeader reports the last applied seq for a stale read. It is called before the read, so
+// addAppliedHeader reports the last applied seq for a read that can lag. It is called before the read, so
 // the data is at least that recent.
 func (rs *readState) addAppliedHeader() error {
 	next := rs.backend.NextSeq()
 	if next == 0 {
 		return rs.checkAvailable()
 	}
-	rs.appliedSeq, rs.stale = next-1, true
+	rs.appliedSeq, rs.hasAppliedSeq = next-1, true
 	rs.head.addUint("X-Scribe-Applied", rs.appliedSeq)
 	return nil
 }

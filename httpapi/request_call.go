@@ -304,7 +304,7 @@ func (c *call) sendProblem(p *problem) {
 		c.resp.head.add("Allow", p.allow)
 	}
 	c.read.addStalenessHeader()
-	if c.read.stale {
+	if c.read.hasAppliedSeq {
 		c.resp.head.addUint("X-Scribe-Applied", c.read.appliedSeq)
 	}
 	if p.hasSeq {

@@ -47,6 +47,14 @@ func Descends(first, origin string) bool {
 	return origin == first || strings.HasPrefix(origin, truncateOrigin(first)+"/")
 }
 
+// IsSuccessor reports whether origin has the form that NextOrigin gives. A ledger whose origin does not
+// has never been restored, and has never failed over.
+func IsSuccessor(origin string) bool {
+	slash := strings.LastIndex(origin, "/")
+	cluster := origin[slash+1:]
+	return slash > 0 && len(cluster) == clusterDigits && strings.Trim(cluster, "0123456789abcdef") == ""
+}
+
 // Precedes reports whether one of the verifiers is for a later origin, meaning an origin that
 // extends the given one.
 func Precedes(origin string, verifiers []string) bool {

@@ -36,11 +36,15 @@ func newBooksCommand(run *runner, out *printer) *cobra.Command {
 		Short: "Prove a trial balance, and find changes without a transfer",
 		Long: `Books proves that each balance at the end of a period equals its opening balance
 plus its applied transfers. A transfer counts only if the adds in its record sum
-to 0, and match the entries that follow the record.
+to 0, match the entries that follow the record, and have kept their bounds.
 
 The command names every other change of a balance, with its writer, and prints
 the trial balance. It exits with 1 after a finding, or if an account cannot be
 read. That is not a failed verification: the ledger has recorded what was done.
+
+A record that was deleted or overwritten lets its id pay twice. The command warns
+of that on standard error, and of accounts whose total does not open at 0.
+Warnings do not change the exit status.
 
 ` + periodTrustHelp,
 		Example: `  scribe pay transfers/1 accounts/bank accounts/ann 100
@@ -81,6 +85,7 @@ func (bc *booksCmd) run(ctx context.Context, c *client.Client, _ []string) (err 
 	if err := out.Flush(); err != nil {
 		return err
 	}
+	bc.reader.noteEnd(result.MayLackEnd)
 	bc.out.noteSigned(client.Proven{Signed: result.IsSigned})
 	bc.noteEmptyPrefixes(result)
 	return verdictOfBooks(result)
@@ -115,7 +120,30 @@ func verdictOfBooks(b *books.TrialBalance) error {
 	return nil
 }
 
+// describeFinding returns the text of a finding, without its kind.
+func describeFinding(f books.Finding) string {
+	text := f.Problem
+	if f.Key != "" {
+		text = humanize.Key(f.Key) + ": " + text
+	}
+	if s := f.Source; s != nil {
+		text += fmt.Sprintf(" (seq %d, %s, writer %s)", s.Seq, formatBookTime(s.Time), humanize.Key(humanize.OrDash(s.Writer)))
+	}
+	return text
+}
+
 func (bc *booksCmd) printFinding(out io.Writer, f books.Finding) {
+	switch {
+	case f.Kind == books.Warning:
+		bc.reader.trust.warn("%s", describeFinding(f))
+	case bc.out.json:
+		encodeFinding(out, f)
+	default:
+		fmt.Fprintf(out, "%s  %s\n", f.Kind, describeFinding(f))
+	}
+}
+
+func encodeFinding(out io.Writer, f books.Finding) {
 	doc := struct {
 		Kind books.Kind `json:"kind"`
 		humanize.JSONKey
@@ -125,16 +153,10 @@ func (bc *booksCmd) printFinding(out io.Writer, f books.Finding) {
 		Time    string  `json:"time,omitempty"`
 		Writer  string  `json:"writer,omitempty"`
 	}{Kind: f.Kind, JSONKey: humanize.KeyJSON(f.Key), Problem: f.Problem, Amount: formatAmount(f.Amount)}
-	line := fmt.Sprintf("%s  %s: %s", f.Kind, humanize.Key(f.Key), f.Problem)
-	if e := f.Entry; e != nil {
-		doc.Seq, doc.Time, doc.Writer = &e.Seq, formatBookTime(e.Time), e.Principal
-		line += fmt.Sprintf(" (seq %d, %s, writer %s)", e.Seq, doc.Time, humanize.Key(humanize.OrDash(e.Principal)))
+	if s := f.Source; s != nil {
+		doc.Seq, doc.Time, doc.Writer = &s.Seq, formatBookTime(s.Time), s.Writer
 	}
-	if bc.out.json {
-		_ = json.NewEncoder(out).Encode(doc)
-		return
-	}
-	fmt.Fprintln(out, line)
+	_ = json.NewEncoder(out).Encode(doc)
 }
 
 // accountColumns are the amounts of a books.Account.

@@ -52,27 +52,13 @@ func (r *periodReader) begin(ctx context.Context, c *client.Client) (p books.Per
 	if !r.trust.keyed {
 		r.trust.warn("trusting the verifier key that the server presents; get it from the ledger's operator for --verifier-key")
 	}
-	return p, checkArchiveCovers(ctx, c, p)
+	return p, nil
 }
 
-// checkArchiveCovers fails if the client reads an archive that may lack the period's last entries. The
-// next period would otherwise take their changes into its opening balances, unchecked.
-func checkArchiveCovers(ctx context.Context, c *client.Client, p books.Period) error {
-	if p.To.IsZero() {
-		return nil
+// noteEnd warns if the result may lack the period's last entries.
+func (r *periodReader) noteEnd(mayLackEnd bool) {
+	if mayLackEnd {
+		r.trust.warn("no proven entry follows the period, so the result is complete only if the ledger has been idle since; " +
+			"repeat the command after the next write")
 	}
-	all, err := c.SizeBefore(ctx, time.Time{})
-	if err != nil {
-		return err
-	}
-	end, err := c.SizeBefore(ctx, p.To)
-	if err != nil || end < all {
-		return err
-	}
-	server, err := c.Health(ctx)
-	if err != nil || server.Role != "reader" {
-		return err
-	}
-	return errors.New("the archive has no entry after the period, so it may lack the period's end; " +
-		"wait for the next upload, choose an earlier --to-time, or ask a node")
 }

@@ -74,6 +74,7 @@ func (sc *statementCmd) run(ctx context.Context, c *client.Client, args []string
 	if _, err := sc.reader.trust.remember(ctx, c); err != nil {
 		return err
 	}
+	sc.reader.noteEnd(s.MayLackEnd)
 	sc.out.noteSigned(client.Proven{Signed: s.IsSigned})
 	write, flush := sc.startRows()
 	if err := write(statementRow{Kind: "opening", Time: formatBookTime(period.From), Balance: formatAmount(s.Opening)}); err != nil {

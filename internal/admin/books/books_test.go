@@ -1,8 +1,10 @@
 package books
 
 import (
+	"cmp"
 	"fmt"
 	"math/big"
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,7 +14,7 @@ import (
 )
 
 // parseEntry parses "KEY=VALUE", "KEY deleted", "KEY erased", or a record as "KEY OUTCOME ACCOUNT:AMOUNT...".
-// The outcome "subject" is "applied" with a subject.
+// The outcome "subject" is "applied" with a subject. An amount can be followed by further fields of its add.
 func parseEntry(text string) *client.Entry {
 	e := &client.Entry{Op: client.OpPut, HasValue: true}
 	if key, value, isPut := strings.Cut(text, "="); isPut {
@@ -30,11 +32,12 @@ func parseEntry(text string) *client.Entry {
 		var adds []string
 		for _, add := range words[2:] {
 			key, amount, _ := strings.Cut(add, ":")
-			adds = append(adds, fmt.Sprintf(`{"key":%q,"amount":%q}`, key, amount))
+			amount, fields, _ := strings.Cut(amount, ",")
+			adds = append(adds, fmt.Sprintf(`{"key":%q,"amount":%q,%s}`, key, amount, cmp.Or(fields, `"min":null`)))
 		}
 		e.ContentType = integer.TransferContentType
-		e.Value = fmt.Appendf(nil, `{"outcome":%q,"has_subject":%v,"adds":[%s]}`,
-			strings.Replace(words[1], "subject", "applied", 1), words[1] == "subject", strings.Join(adds, ","))
+		e.Value = fmt.Appendf(nil, `{"outcome":%q,"has_subject":%v,"adds":[%s],"salt":"%032d"}`,
+			strings.Replace(words[1], "subject", "applied", 1), words[1] == "subject", strings.Join(adds, ","), 0)
 	}
 	return e
 }
@@ -63,6 +66,14 @@ func TestJournal(t *testing.T) {
 		{"a record without adds", pay + "; " + pay + "; a/x=30; a/y=70; " + pay, "record 0, record 4", 1},
 		{"an unbalanced record", "a/t1 applied a/x:-1 a/y:70; a/x=99; a/y=70", "record 0, change 1, change 2", 0},
 		{"an invalid amount", "a/t1 applied a/x:1e3 a/y:-1e3", "record 0", 0},
+		{"balances at their bounds", `a/t1 applied a/x:-70,"min":"30" a/y:70,"max":"70"; a/x=30; a/y=70`, "", 1},
+		{"a broken minimum", `a/t1 applied a/x:-70,"min":"31" a/y:70; a/x=30; a/y=70`, "record 0, change 1, change 2", 0},
+		{"a broken maximum", `a/t1 applied a/x:-70 a/y:70,"max":"69"; a/x=30; a/y=70`, "record 0, change 1, change 2", 0},
+		{"a bound in another letter case", `a/t1 applied a/x:-70,"Min":"31" a/y:70; a/x=30; a/y=70`, "", 1},
+		{"required accounts", `a/y=0; a/t1 applied a/x:-70,"if_exists":true a/y:70,"if_exists":true; a/x=30; a/y=70`, "", 1},
+		{"a created account", `a/t1 applied a/x:-70 a/y:70,"if_exists":true; a/x=30; a/y=70`, "record 0, change 1, change 2", 0},
+		{"a deleted account", `a/y=0; a/y deleted; a/t1 applied a/x:-70 a/y:70,"if_exists":true; a/x=30; a/y=70`, "record 2, change 3, change 4", 0},
+		{"an account of an earlier add", `a/t1 applied a/y:-70 a/y:70,"if_exists":true; a/y=-70; a/y=0`, "", 1},
 		{"a paid decline", "a/t1 declined a/x:-70 a/y:70; a/x=30; a/y=70", "change 1, change 2", 0},
 		{"a record elsewhere", "a/u applied a/x:-70 a/y:70; a/x=30; a/y=70", "change 1, change 2", 0},
 		{"an outside account", "a/t1 applied b/x:-70 a/y:70; b/x=-70; a/y=70", "unreadable 0", 1},
@@ -72,7 +83,7 @@ func TestJournal(t *testing.T) {
 		var findings []string
 		j := journal{accountPrefixes: prefixSet{"a/"}, recordPrefixes: prefixSet{"a/t"},
 			accounts: map[string]*Account{}, unreadable: map[string]bool{},
-			report: func(f Finding) { findings = append(findings, fmt.Sprint(f.Kind, " ", f.Entry.Seq)) }}
+			report: func(f Finding) { findings = append(findings, fmt.Sprint(f.Kind, " ", f.Source.Seq)) }}
 		j.setOpening(parseEntry("a/x=100"))
 		for seq, text := range strings.Split(c.entries, "; ") {
 			e := parseEntry(text)
@@ -91,23 +102,23 @@ func TestJournal(t *testing.T) {
 	}
 }
 
-func TestLongStatement(t *testing.T) {
-	for _, count := range []uint64{chunkLines, chunkLines + 1, 2*chunkLines + 1} {
-		s := new(Statement)
-		for seq := count; seq > 0; seq-- {
-			testkit.NoError(t, s.addOlder(Line{Seq: seq, Amount: new(big.Int), Balance: new(big.Int).SetUint64(seq)}))
+func TestSpool(t *testing.T) {
+	for _, count := range []uint64{0, chunkItems, chunkItems + 1, 2*chunkItems + 1} {
+		var s spool[Finding]
+		var want, forward, backward []uint64
+		for seq := range count {
+			want = append(want, seq)
+			testkit.NoError(t, s.add(Finding{Source: &Source{Seq: seq, Writer: "app"}, Amount: new(big.Int).SetUint64(seq)}))
 		}
-		var last uint64
-		testkit.NoError(t, s.VisitLines(func(line Line) error {
-			last++
-			if line.Seq != last || line.Balance.Uint64() != last || line.Amount == nil {
-				return fmt.Errorf("line %d is %v", last, line)
-			}
+		testkit.NoError(t, s.visit(func(f Finding) { forward = append(forward, f.Source.Seq) }))
+		testkit.NoError(t, s.visitBackward(func(f Finding) error {
+			backward = append(backward, f.Amount.Uint64())
 			return nil
 		}))
-		if last != count || s.Closing.Uint64() != count || (s.file != nil) != (count > chunkLines) {
-			t.Errorf("%d of %d lines end with %v, using the file %v", last, count, s.Closing, s.file)
+		slices.Reverse(backward)
+		if !slices.Equal(forward, want) || !slices.Equal(backward, want) || (s.file != nil) != (count > chunkItems) {
+			t.Errorf("%d items give %d forward and %d backward, using the file %v", count, len(forward), len(backward), s.file)
 		}
-		testkit.NoError(t, s.Close())
+		testkit.NoError(t, s.close())
 	}
 }

@@ -1,6 +1,7 @@
 package books
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -12,24 +13,24 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// A Period has the entries that were written at or after From, and before To. A zero time is unbounded.
-type Period struct{ From, To time.Time }
-
 // Options select the books to check.
 type Options struct {
 	Period
 	Accounts, Records []string      // prefixes
-	Report            func(Finding) // called for each finding, as it is found
+	Report            func(Finding) // called for each finding, usually as it is found
 }
 
 // A TrialBalance is the result of Check.
 type TrialBalance struct {
 	Accounts         []*Account // in key order
 	Transfers        uint64     // those that count
-	Findings         uint64     // other than Unreadable ones
+	Findings         uint64     // of the kinds OtherChange and BadRecord
 	IsComplete       bool       // nothing was Unreadable
 	FirstSeq, EndSeq uint64     // the period has the entries [FirstSeq, EndSeq)
 	IsSigned         bool       // see client.Proven.Signed
+	// MayLackEnd indicates that the period has ended, but that no proven entry follows it. The ledger may
+	// have been idle, or a server or a proxy may withhold the period's last entries.
+	MayLackEnd bool
 }
 
 // Total returns the sums of all accounts.
@@ -45,36 +46,75 @@ func (b *TrialBalance) Total() *Account {
 	return total
 }
 
-// A checker is one run of Check.
-type checker struct {
-	journal
-	client *client.Client
-	result TrialBalance
-}
-
 // Check computes the trial balance of a period with a verifying client. A finding is not an error.
 func Check(ctx context.Context, c *client.Client, o Options) (*TrialBalance, error) {
-	k := &checker{client: c, journal: journal{accounts: make(map[string]*Account), unreadable: make(map[string]bool)}}
 	allowed, err := c.KeyPrefixes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	isForbidden := func(prefix string) bool { return len(allowed) > 0 && !prefixSet(allowed).covers(prefix) }
+	var result *TrialBalance
+	// held has the findings of an attempt that may be discarded.
+	var held spool[Finding]
+	defer held.close()
+	end, err := readPeriod(ctx, c, o.Period, func(end periodEnd) (err error) {
+		holdErr := held.close()
+		attempt := o
+		if end.mayMove {
+			attempt.Report = func(f Finding) {
+				if holdErr == nil {
+					holdErr = held.add(f)
+				}
+			}
+		}
+		result, err = newChecker(c, attempt, allowed).run(ctx, o.From, end.size)
+		return cmp.Or(err, holdErr)
+	})
+	if err != nil {
+		return nil, err
+	}
+	result.MayLackEnd = end.mayMove
+	return result, held.visit(o.Report)
+}
+
+// A checker is one attempt of Check.
+type checker struct {
+	journal
+	client       *client.Client
+	replacements replacementFinder
+	result       TrialBalance
+}
+
+// newChecker returns a checker for an access key with the allowed prefixes, and reports the prefixes that
+// it cannot read.
+func newChecker(c *client.Client, o Options, allowed prefixSet) *checker {
+	k := &checker{client: c, journal: journal{accounts: make(map[string]*Account), unreadable: make(map[string]bool)}}
+	isForbidden := func(prefix string) bool { return len(allowed) > 0 && !allowed.covers(prefix) }
 	lacksRecords := slices.ContainsFunc(o.Records, isForbidden)
 	k.report = func(f Finding) {
 		if f.Kind == OtherChange && lacksRecords {
 			return // A forbidden record may explain it, and the result is incomplete anyway.
 		}
-		if f.Kind != Unreadable {
+		if f.Kind == OtherChange || f.Kind == BadRecord {
 			k.result.Findings++
 		}
 		o.Report(f)
 	}
+	k.replacements = replacementFinder{client: c, report: k.report}
 	k.accountPrefixes = k.selectReadable(o.Accounts, allowed)
 	k.recordPrefixes = k.selectReadable(o.Records, allowed)
 	k.result.IsSigned = len(allowed) > 0
-	if err := k.locatePeriod(ctx, o.Period); err != nil {
-		return nil, fmt.Errorf("find the entries of the period: %w", err)
+	return k
+}
+
+// run checks the entries from a time on, among the ledger's first size entries.
+func (k *checker) run(ctx context.Context, from time.Time, size uint64) (*TrialBalance, error) {
+	k.result.EndSeq = size
+	if !from.IsZero() {
+		first, err := k.client.SizeBefore(ctx, from)
+		if err != nil {
+			return nil, fmt.Errorf("find the start of the period: %w", err)
+		}
+		k.result.FirstSeq = min(first, size) // The proof may be of a later state.
 	}
 	if err := k.readBalances(ctx, k.result.FirstSeq, k.setOpening); err != nil {
 		return nil, fmt.Errorf("read the opening balances: %w", err)
@@ -88,6 +128,12 @@ func Check(ctx context.Context, c *client.Client, o Options) (*TrialBalance, err
 	k.result.Accounts = slices.SortedFunc(maps.Values(k.accounts), func(a, b *Account) int { return strings.Compare(a.Key, b.Key) })
 	k.result.Transfers = k.transfers
 	k.result.IsComplete = len(k.unreadable) == 0
+	k.result.IsSigned = k.result.IsSigned || k.replacements.isSigned
+	// The opening balances are not checked, but transfers alone would have left their sum at 0.
+	if opening := &k.result.Total().Opening; k.result.IsComplete && opening.Sign() != 0 {
+		k.report(Finding{Kind: Warning, Problem: fmt.Sprintf("the accounts open with a total of %v instead of 0; "+
+			"check the earlier periods, and that --accounts covers all accounts", opening)})
+	}
 	return &k.result, nil
 }
 
@@ -117,17 +163,6 @@ func (s prefixSet) withoutOverlaps() (distinct prefixSet) {
 		}
 	}
 	return distinct
-}
-
-func (k *checker) locatePeriod(ctx context.Context, p Period) (err error) {
-	if !p.From.IsZero() {
-		k.result.FirstSeq, err = k.client.SizeBefore(ctx, p.From)
-		if err != nil {
-			return err
-		}
-	}
-	k.result.EndSeq, err = k.client.SizeBefore(ctx, p.To)
-	return err
 }
 
 // readBalances visits the live versions of the accounts among the ledger's first size entries.
@@ -182,10 +217,15 @@ func (k *checker) postEntries(ctx context.Context) error {
 		}
 		if oldest == nil {
 			k.closeTransfer()
-			return nil
+			return k.replacements.flush(ctx)
 		}
 		k.result.IsSigned = k.result.IsSigned || oldest.head.Proven.Signed
 		k.post(oldest.head)
+		if k.recordPrefixes.covers(oldest.head.Key) {
+			if err := k.replacements.note(ctx, oldest.head); err != nil {
+				return err
+			}
+		}
 		if err := oldest.advance(k.result.EndSeq); err != nil {
 			return err
 		}

@@ -3,10 +3,13 @@
 //
 // [Check] reads the opening balances, and then the period's records and balances in seq order
 // (check.go). It passes them to a journal, which does the accounting without I/O (journal.go).
-// [ReadStatement] lists the changes of one account.
+// replaced.go finds the records that the period has deleted or overwritten. [ReadStatement] lists the
+// changes of one account. Both reports get their state from readPeriod (period.go).
 //
 // # Invariants
 //
+//   - All parts of a report describe one state. For a period that had ended, that state has every entry
+//     of the period that the client has seen by the end of the report.
 //   - In a complete result, every change of a balance belongs to a counted transfer or is reported.
 //   - An account's opening balance, debits, credits and other changes add up to its closing balance.
 //   - Memory grows with the number of accounts, but not with that of transfers, findings or lines.

@@ -1,15 +1,16 @@
 package books
 
 import (
-	"encoding/json"
 	"fmt"
 	"math/big"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/internal/base/transfer"
 )
 
 // An Account is one line of a trial balance.
@@ -18,6 +19,8 @@ type Account struct {
 	Opening, Closing big.Int
 	Debits, Credits  big.Int // the sums of the counted transfers' negative and positive adds
 	Other            big.Int // the sum of all other changes
+
+	isLive bool // the key's newest version so far is a put
 }
 
 // A Kind classifies a Finding.
@@ -30,16 +33,27 @@ const (
 	BadRecord Kind = "record"
 	// Unreadable is a key or a prefix that makes the result incomplete.
 	Unreadable Kind = "unreadable"
+	// Warning is something that the operator should know, although the books can be proven.
+	Warning Kind = "warning"
 )
 
-// A Finding is something that keeps the books from being proven.
+// A Finding is a Warning, or something that keeps the books from being proven.
 type Finding struct {
 	Kind    Kind
-	Key     string
+	Key     string // empty if the finding is about the whole result
 	Problem string
-	Entry   *client.Entry // nil for a prefix
-	Amount  *big.Int      // of an OtherChange
+	Source  *Source  // nil unless the finding is about an entry
+	Amount  *big.Int // of an OtherChange
 }
+
+// A Source identifies the entry of a Finding.
+type Source struct {
+	Seq    uint64
+	Time   time.Time
+	Writer string
+}
+
+func sourceOf(e *client.Entry) *Source { return &Source{e.Seq, e.Time, e.Principal} }
 
 // A prefixSet selects the keys that start with any of its prefixes.
 type prefixSet []string
@@ -62,19 +76,16 @@ type journal struct {
 // An openTransfer is an applied record whose following entries are still being read.
 type openTransfer struct {
 	record   *client.Entry
-	adds     []recordedAdd
+	adds     []transfer.Add
 	firstSeq uint64 // of the entry of the first add
+	invalid  error  // why the value is no record, although it says that it was applied
 	changes  []change
 }
 
-type recordedAdd struct {
-	Key    string `json:"key"`
-	Amount string `json:"amount"`
-}
-
 type change struct {
-	entry  *client.Entry
-	amount *big.Int
+	entry           *client.Entry
+	amount, balance *big.Int
+	wasLive         bool // the key had a live version
 }
 
 // balanceOf returns the balance that an entry leaves, and whether its value is an integer. Anything else
@@ -99,9 +110,9 @@ func (j *journal) updateBalance(e *client.Entry) (_ change, isAccount bool) {
 	if !j.accountPrefixes.covers(e.Key) {
 		return change{}, false
 	}
-	isTransferData := j.recordPrefixes.covers(e.Key) && strings.HasSuffix(e.Key, "/data")
+	isTransferData := j.recordPrefixes.covers(e.Key) && strings.HasSuffix(e.Key, transfer.DataSuffix)
 	if e.Op == client.OpPut && !e.HasValue && !isTransferData {
-		j.reportUnreadable(e.Key, e, "its value cannot be read")
+		j.reportUnreadable(e.Key, sourceOf(e), "its value cannot be read")
 	}
 	balance, isInteger := balanceOf(e)
 	account := j.accounts[e.Key]
@@ -112,15 +123,16 @@ func (j *journal) updateBalance(e *client.Entry) (_ change, isAccount bool) {
 		account = &Account{Key: strings.Clone(e.Key)}
 		j.accounts[account.Key] = account
 	}
-	amount := new(big.Int).Sub(balance, &account.Closing)
+	c := change{entry: e, amount: new(big.Int).Sub(balance, &account.Closing), balance: balance, wasLive: account.isLive}
 	account.Closing.Set(balance)
-	return change{e, amount}, true
+	account.isLive = e.Op == client.OpPut
+	return c, true
 }
 
-func (j *journal) reportUnreadable(key string, e *client.Entry, problem string) {
+func (j *journal) reportUnreadable(key string, source *Source, problem string) {
 	if !j.unreadable[key] {
 		j.unreadable[strings.Clone(key)] = true
-		j.report(Finding{Kind: Unreadable, Key: key, Entry: e, Problem: problem})
+		j.report(Finding{Kind: Unreadable, Key: key, Source: source, Problem: problem})
 	}
 }
 
@@ -144,25 +156,17 @@ func (j *journal) post(e *client.Entry) {
 
 // parseRecord returns nil unless e is the record of an applied transfer with one of the accounts.
 func (j *journal) parseRecord(e *client.Entry) *openTransfer {
-	if e.ContentType != integer.TransferContentType || e.SubjectID != "" || !j.recordPrefixes.covers(e.Key) {
+	if !transfer.HasRecordType(e.ContentType, e.SubjectID) || !j.recordPrefixes.covers(e.Key) {
 		return nil
 	}
-	var record struct {
-		Outcome    client.TransferOutcome `json:"outcome"`
-		Adds       []recordedAdd          `json:"adds"`
-		HasSubject bool                   `json:"has_subject"`
-	}
-	if json.Unmarshal(e.Value, &record) != nil || record.Outcome != client.TransferApplied {
+	record, err := transfer.Parse(e.Value)
+	if record.Outcome != transfer.Applied {
 		return nil
 	}
-	if !slices.ContainsFunc(record.Adds, func(add recordedAdd) bool { return j.accountPrefixes.covers(add.Key) }) {
+	if !slices.ContainsFunc(record.Adds, func(add transfer.Add) bool { return j.accountPrefixes.covers(add.Key) }) {
 		return nil // It belongs to other books, such as those of another currency.
 	}
-	t := &openTransfer{record: e, adds: record.Adds, firstSeq: e.Seq + 1}
-	if record.HasSubject {
-		t.firstSeq++ // The data has an entry of its own.
-	}
-	return t
+	return &openTransfer{record: e, adds: record.Adds, firstSeq: record.FirstAddSeq(e.Seq), invalid: err}
 }
 
 // closeTransfer counts the open transfer, or reports it and its changes.
@@ -173,7 +177,7 @@ func (j *journal) closeTransfer() {
 	}
 	j.open = nil
 	if problem := t.findProblem(j.accountPrefixes); problem != "" {
-		j.report(Finding{Kind: BadRecord, Key: t.record.Key, Entry: t.record, Problem: problem})
+		j.report(Finding{Kind: BadRecord, Key: t.record.Key, Source: sourceOf(t.record), Problem: problem})
 		for _, c := range t.changes {
 			j.postOther(c)
 		}
@@ -189,28 +193,34 @@ func (j *journal) closeTransfer() {
 	}
 	for _, add := range t.adds {
 		if !j.accountPrefixes.covers(add.Key) {
-			j.reportUnreadable(add.Key, t.record, "it is not among the accounts that were read, but "+humanize.Key(t.record.Key)+" adds to it")
+			j.reportUnreadable(add.Key, sourceOf(t.record), "it is not among the accounts that were read, but "+humanize.Key(t.record.Key)+" adds to it")
 		}
 	}
 }
 
 // findProblem returns the reason why the transfer does not count, or "".
 func (t *openTransfer) findProblem(accounts prefixSet) string {
+	if t.invalid != nil {
+		return t.invalid.Error()
+	}
 	sum := new(big.Int)
 	changes := t.changes
 	for i, add := range t.adds {
-		amount, err := integer.Parse([]byte(add.Amount))
-		if err != nil {
-			return fmt.Sprintf("its amount %.50q is not an integer", add.Amount)
-		}
-		sum.Add(sum, amount.Big())
+		amount := add.Change()
+		sum.Add(sum, amount)
 		if !accounts.covers(add.Key) {
 			continue
 		}
 		seq := t.firstSeq + uint64(i)
 		isAtPlace := len(changes) > 0 && changes[0].entry.Seq == seq && changes[0].entry.Key == add.Key
-		if !isAtPlace || changes[0].amount.Cmp(amount.Big()) != 0 {
+		if !isAtPlace || changes[0].amount.Cmp(amount) != 0 {
 			return fmt.Sprintf("it adds %s to %s, but entry %d does not", add.Amount, humanize.Key(add.Key), seq)
+		}
+		if err := add.CheckBounds(changes[0].balance); err != nil {
+			return fmt.Sprintf("it has broken a bound of %s: %v", humanize.Key(add.Key), err)
+		}
+		if add.IfExists && !changes[0].wasLive {
+			return fmt.Sprintf("it requires that %s exists, but has created it", humanize.Key(add.Key))
 		}
 		changes = changes[1:]
 	}
@@ -230,6 +240,6 @@ func (j *journal) postOther(c change) {
 	}
 	account := j.accounts[c.entry.Key]
 	account.Other.Add(&account.Other, c.amount)
-	j.report(Finding{Kind: OtherChange, Key: c.entry.Key, Entry: c.entry, Amount: c.amount,
+	j.report(Finding{Kind: OtherChange, Key: c.entry.Key, Source: sourceOf(c.entry), Amount: c.amount,
 		Problem: fmt.Sprintf("it changes by %+d without a transfer", c.amount)})
 }

@@ -3,6 +3,8 @@ package reconcile
 import (
 	"slices"
 	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/base/transfer"
 )
 
 // An operator submits the transfers with a subject after the others. A transfer must not overtake one of
@@ -17,10 +19,10 @@ type deferredAdds struct {
 	mins, maxes         map[string]bool // the bounds that occur
 }
 
-func (a transferAdd) isDebit() bool { return strings.HasPrefix(a.Amount, "-") }
+func isDebit(a transfer.Add) bool { return strings.HasPrefix(a.Amount, "-") }
 
 // place returns the final group of the next transfer, given the group of its record alone.
-func (d deferredAccounts) place(adds []transferAdd, group TransferGroup) TransferGroup {
+func (d deferredAccounts) place(adds []transfer.Add, group TransferGroup) TransferGroup {
 	if group == GroupPay && slices.ContainsFunc(adds, d.mustWait) {
 		group = GroupAfterSubject
 	}
@@ -32,14 +34,14 @@ func (d deferredAccounts) place(adds []transferAdd, group TransferGroup) Transfe
 	return group
 }
 
-func (d deferredAccounts) record(add transferAdd) {
+func (d deferredAccounts) record(add transfer.Add) {
 	earlier := d[add.Key]
 	if earlier == nil {
 		earlier = &deferredAdds{mayCreate: !add.IfExists, mins: map[string]bool{}, maxes: map[string]bool{}}
 		d[add.Key] = earlier
 	}
-	earlier.hasDebit = earlier.hasDebit || add.isDebit()
-	earlier.hasCredit = earlier.hasCredit || !add.isDebit()
+	earlier.hasDebit = earlier.hasDebit || isDebit(add)
+	earlier.hasCredit = earlier.hasCredit || !isDebit(add)
 	if add.Min != "" {
 		earlier.mins[add.Min] = true
 	}
@@ -49,14 +51,14 @@ func (d deferredAccounts) record(add transferAdd) {
 }
 
 // mustWait reports whether add cannot safely overtake the deferred adds of its account.
-func (d deferredAccounts) mustWait(add transferAdd) bool {
+func (d deferredAccounts) mustWait(add transfer.Add) bool {
 	earlier := d[add.Key]
 	if earlier == nil {
 		return false
 	}
 	needsEarlier := (add.Min != "" && earlier.hasCredit) || (add.Max != "" && earlier.hasDebit) || (add.IfExists && earlier.mayCreate)
 	bounds, own := earlier.maxes, add.Max
-	if add.isDebit() {
+	if isDebit(add) {
 		bounds, own = earlier.mins, add.Min
 	}
 	// If add has kept the same bound after the earlier adds, they keep it in the other order too.

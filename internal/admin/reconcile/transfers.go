@@ -6,6 +6,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/internal/base/transfer"
 )
 
 // A TransferGroup says what an operator can do with a lost transfer.
@@ -25,26 +26,10 @@ const (
 // A Transfer is the content of a lost transfer, in the form that scribe pay reads.
 type Transfer struct {
 	Key  string          `json:"key"`
-	Adds []transferAdd   `json:"adds"`
+	Adds []transfer.Add  `json:"adds"`
 	Data json.RawMessage `json:"data,omitempty"`
 	// Withheld is the group, unless that is GroupPay. The field makes scribe pay reject the transfer.
 	Withheld TransferGroup `json:"withheld,omitempty"`
-}
-
-type transferAdd struct {
-	Key      string `json:"key"`
-	Amount   string `json:"amount"`
-	Min      string `json:"min,omitempty"`
-	Max      string `json:"max,omitempty"`
-	IfExists bool   `json:"if_exists,omitempty"`
-}
-
-// transferRecord is specified in docs/reference/format/transfer.md.
-type transferRecord struct {
-	Outcome    client.TransferOutcome `json:"outcome"`
-	Adds       []transferAdd          `json:"adds"`
-	Data       json.RawMessage        `json:"data"`
-	HasSubject bool                   `json:"has_subject"`
 }
 
 // describeTransfers sets Row.Transfer for each record of w whose write has not reached the ledger.
@@ -55,10 +40,10 @@ func describeTransfers(w *write, deferred deferredAccounts) {
 		if !isRecord || isInLedger {
 			continue
 		}
-		var record transferRecord
+		record, err := transfer.Parse(r.Value)
 		group := GroupReview
-		if err := json.Unmarshal(r.Value, &record); err == nil {
-			group = deferred.place(record.Adds, record.classify(r, w.rows[i+1:]))
+		if err == nil {
+			group = deferred.place(record.Adds, classifyTransfer(record, r, w.rows[i+1:]))
 		}
 		r.Transfer = &Transfer{Key: r.Key(), Adds: record.Adds, Data: record.Data}
 		if group != GroupPay {
@@ -67,12 +52,12 @@ func describeTransfers(w *write, deferred deferredAccounts) {
 	}
 }
 
-// classify returns the group of the record in row r. following is the rest of r's write.
-func (t *transferRecord) classify(r *Row, following []*Row) TransferGroup {
+// classifyTransfer returns the group of the record in row r. following is the rest of r's write.
+func classifyTransfer(t *transfer.Record, r *Row, following []*Row) TransferGroup {
 	switch {
-	case t.Outcome == client.TransferDeclined, r.State == Declined:
+	case t.Outcome == transfer.Declined, r.State == Declined:
 		return GroupDeclined
-	case t.Outcome != client.TransferApplied, !t.hasMovedMoney(following):
+	case !hasMovedMoney(t, following):
 		// Any writer can store such a value, and name balances that its access key cannot change.
 		return GroupReview
 	case r.Since != nil && r.Since.Op == client.OpDelete:
@@ -88,14 +73,14 @@ func (t *transferRecord) classify(r *Row, following []*Row) TransferGroup {
 }
 
 // hasMovedMoney reports whether the rows that follow the record are the results of its adds.
-func (t *transferRecord) hasMovedMoney(following []*Row) bool {
+func hasMovedMoney(t *transfer.Record, following []*Row) bool {
 	if t.HasSubject && len(following) > 0 {
 		following = following[1:] // the data
 	}
 	if len(t.Adds) < 2 || len(following) < len(t.Adds) {
 		return false
 	}
-	return slices.EqualFunc(t.Adds, following[:len(t.Adds)], func(add transferAdd, r *Row) bool {
+	return slices.EqualFunc(t.Adds, following[:len(t.Adds)], func(add transfer.Add, r *Row) bool {
 		return add.Key == r.Key() && integer.IsBalance(r.ContentType)
 	})
 }

@@ -12,11 +12,12 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/internal/base/transfer"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 func TestTransferGroups(t *testing.T) {
-	const adds = `"adds":[{"key":"a","amount":"-1"},{"key":"b","amount":"1"}]}`
+	const adds = `"adds":[{"key":"a","amount":"-1"},{"key":"b","amount":"1"}],"salt":"000102030405060708090a0b0c0d0e0f"}`
 	const applied = `{"outcome":"applied",` + adds
 	both := []string{"a", "b"}
 	for name, tc := range map[string]struct {
@@ -27,13 +28,14 @@ func TestTransferGroups(t *testing.T) {
 	}{
 		"applied":               {applied, Row{}, both, GroupPay},
 		"appended":              {applied, Row{State: Reconciled}, both, ""},
-		"declined":              {`{"outcome":"declined",` + adds, Row{}, both, GroupDeclined},
+		"declined":              {`{"outcome":"declined","reason":{"code":"key_not_found","key":"a"},` + adds, Row{}, both, GroupDeclined},
 		"declined when retried": {applied, Row{State: Declined}, both, GroupDeclined},
 		"subject":               {`{"outcome":"applied","has_subject":true,` + adds, Row{}, []string{"t/data", "a", "b"}, GroupSubject},
 		"no adds":               {applied, Row{}, nil, GroupReview},
 		"other adds":            {applied, Row{}, []string{"c", "b"}, GroupReview},
 		"deleted since":         {applied, Row{Since: &client.Entry{Op: client.OpDelete}}, both, GroupReview},
 		"binary key":            {applied, Row{Origin: Origin{KeyB64: []byte{0xff}}}, both, GroupReview},
+		"another letter case":   {`{"Outcome":"applied",` + adds, Row{}, both, GroupReview},
 		"not JSON":              {"{", Row{}, both, GroupReview},
 	} {
 		row := &tc.row
@@ -54,7 +56,7 @@ func TestTransferGroups(t *testing.T) {
 }
 
 // applyAdds returns the balances after a transfer between two accounts, and whether its conditions hold.
-func applyAdds(balances map[string]int, adds []transferAdd) (map[string]int, bool) {
+func applyAdds(balances map[string]int, adds []transfer.Add) (map[string]int, bool) {
 	number := func(text string) int {
 		n, _ := strconv.Atoi(text)
 		return n
@@ -75,11 +77,11 @@ func TestDeferringSubjectsDeclinesNothing(t *testing.T) {
 	pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
 	overtakes := 0
 	for range 5000 {
-		var first, later [][]transferAdd
+		var first, later [][]transfer.Add
 		balances, deferred := map[string]int{}, deferredAccounts{}
 		for range 12 {
 			amount, accounts := pick("1", "2", "5"), random.Perm(4)
-			adds := []transferAdd{{Key: strconv.Itoa(accounts[0]), Amount: "-" + amount, Min: pick("", "0", "0", "-2")},
+			adds := []transfer.Add{{Key: strconv.Itoa(accounts[0]), Amount: "-" + amount, Min: pick("", "0", "0", "-2")},
 				{Key: strconv.Itoa(accounts[1]), Amount: amount, Max: pick("", "", "4", "6"), IfExists: random.IntN(4) == 0}}
 			var isApplied bool
 			balances, isApplied = applyAdds(balances, adds)

@@ -57,6 +57,7 @@ var layers = []map[string]string{
 		"internal/base/condition":    "vfs",
 		"internal/base/listwire":     "merkle wire",
 		"internal/base/position":     "merkle",
+		"internal/base/transfer":     "integer",
 		"internal/cluster/bootstrap": "raft vfs",
 		"internal/cluster/transport": "backoff logflow quota raft socket",
 		"internal/security/access":   "wire",
@@ -95,7 +96,7 @@ var layers = []map[string]string{
 		"internal/security/verify":  "access erasure evidence index merkle sign stateproof system tlog",
 	},
 	{
-		"client":                       "access backoff certs cosig erasure evidence integer jsonfilter listwire merkle percent plaintext position reload route sign stateproof system threshold tlog trust verify",
+		"client":                       "access backoff certs cosig erasure evidence index integer jsonfilter listwire merkle percent plaintext position reload route sign stateproof system threshold tlog transfer trust verify",
 		"internal/storage/extractfile": "merkle tlog wire",
 		"internal/storage/thintail":    "merkle segfile sstable vfs wire",
 		"internal/storage/keyfilter":   "merkle stateproof tlog",
@@ -153,7 +154,7 @@ var layers = []map[string]string{
 			segfile sign sstable stateproof system tlog trust vfs wire`,
 		"internal/admin/auditfeed": "client merkle sstable tlog",
 		"internal/admin/calljson":  "client humanize integer opfield",
-		"internal/admin/books":     "client humanize integer",
+		"internal/admin/books":     "client humanize integer transfer",
 		"internal/admin/bulk":      "access client datafile erasure history integer tlog vfs",
 		"internal/admin/failback":  "client identity merkle raft recovery transport",
 		"internal/admin/fsck": `access archive bootstrap command discovery erasure humanize identity index keybackup ledger
@@ -162,7 +163,7 @@ var layers = []map[string]string{
 			manifest objstore raft segfile sstable thintail tlog vfs wal`,
 		"internal/admin/lake":      "client history objstore spool tlog vfs",
 		"internal/admin/migrate":   "access client humanize spool system tlog",
-		"internal/admin/reconcile": "access client command erasure index integer manifest merkle percent recovery system tlog",
+		"internal/admin/reconcile": "access client command erasure index integer manifest merkle percent recovery system tlog transfer",
 		"internal/storage/readonly": `access archive clock condition erasure index ledger merkle metricset
 			nodeapi objstore raft sign stateproof subject tier tlog vfs`,
 	},
@@ -332,7 +333,7 @@ func TestOnlyLakeImportsParquet(t *testing.T) {
 // TestPureCores checks that the protocols, trees and codecs use no clock, network or file.
 func TestPureCores(t *testing.T) {
 	pure := []string{
-		"raft", "merkle", "tlog", "ledger/command", "ledger/manifest", "internal/base/wire", "internal/base/hashindex", "internal/base/integer",
+		"raft", "merkle", "tlog", "ledger/command", "ledger/manifest", "internal/base/wire", "internal/base/hashindex", "internal/base/integer", "internal/base/transfer",
 		"internal/base/position", "internal/cluster/bootstrap", "internal/security/erasure", "internal/server/request",
 	}
 	// These parse times and addresses or name a duration, and need the packages that define those types.

@@ -1,0 +1,133 @@
+package books
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/transfer"
+)
+
+// Only its record keeps an id from paying twice. A set of all ids would grow with the transfers, and miss
+// the records of earlier periods. The changes under the records' prefixes are therefore taken in pages, and
+// one read of the state before each page shows which of its keys had a record.
+
+const (
+	// maxPageChanges is the number of keys that one request can read.
+	maxPageChanges = 1000
+	// maxPageBytes limits the replaced values that are in memory together, unless there is only one.
+	maxPageBytes = 16 << 20
+)
+
+// A recordChange is a put or a delete under the records' prefixes.
+type recordChange struct {
+	key                string
+	source             Source
+	isDelete, isRecord bool
+}
+
+// A replacementFinder warns of the records that a period has deleted or overwritten.
+type replacementFinder struct {
+	client *client.Client
+	report func(Finding)
+
+	page     []recordChange
+	isSigned bool // a read rests on a signed answer
+	hasEnded bool // a read has failed, and a warning has said so
+}
+
+// note takes the period's next entry under the records' prefixes. flush must follow the last one.
+func (f *replacementFinder) note(ctx context.Context, e *client.Entry) error {
+	if strings.HasSuffix(e.Key, transfer.DataSuffix) {
+		return nil // It cannot be a record's key, and reading it could need the key store.
+	}
+	f.page = append(f.page, recordChange{key: e.Key, source: *sourceOf(e), isDelete: e.Op == client.OpDelete,
+		isRecord: transfer.HasRecordType(e.ContentType, e.SubjectID)})
+	if len(f.page) < maxPageChanges {
+		return nil
+	}
+	return f.flush(ctx)
+}
+
+// flush reports the changes of the page that replace a record.
+func (f *replacementFinder) flush(ctx context.Context) error {
+	page := f.page
+	f.page = nil
+	if len(page) == 0 || f.hasEnded {
+		return nil
+	}
+	records := make(map[string]uint64) // the seq of each key's record
+	err := f.readRecordsBefore(ctx, page, records)
+	if isVerdict := client.Refused(err) || errors.Is(err, client.ErrInconclusive); isVerdict || ctx.Err() != nil {
+		return err
+	}
+	if err != nil {
+		// The trial balance does not depend on this read, which can need older segments than the period has.
+		f.hasEnded = true
+		f.report(Finding{Kind: Warning, Problem: fmt.Sprintf(
+			"cannot check whether the entries from seq %d on have replaced a record: %v", page[0].source.Seq, err)})
+		return nil
+	}
+	for _, change := range page {
+		if seq, hasRecord := records[change.key]; hasRecord {
+			f.report(change.warnOfReplacing(seq))
+		}
+		delete(records, change.key)
+		if change.isRecord {
+			records[change.key] = change.source.Seq
+		}
+	}
+	return nil
+}
+
+func (c *recordChange) warnOfReplacing(recordSeq uint64) Finding {
+	verb := "overwritten"
+	if c.isDelete {
+		verb = "deleted"
+	}
+	return Finding{Kind: Warning, Key: c.key, Source: &c.source,
+		Problem: fmt.Sprintf("its record in entry %d was %s, which lets the id pay twice", recordSeq, verb)}
+}
+
+// readRecordsBefore adds the records that the keys of a page had before its first change.
+func (f *replacementFinder) readRecordsBefore(ctx context.Context, page []recordChange, records map[string]uint64) error {
+	size := page[0].source.Seq
+	if size == 0 {
+		return nil
+	}
+	distinct := make(map[string]bool)
+	for _, change := range page {
+		distinct[change.key] = true
+	}
+	return f.readRecords(ctx, slices.Sorted(maps.Keys(distinct)), size, records)
+}
+
+// readRecords adds the records that some keys have among the ledger's first size entries.
+func (f *replacementFinder) readRecords(ctx context.Context, keys []string, size uint64, records map[string]uint64) error {
+	o := client.GetOptions{Version: client.AsOfSeq(size - 1)}
+	if len(keys) > 1 {
+		o.MaxBytes = maxPageBytes
+	}
+	read, err := f.client.GetMany(ctx, keys, o)
+	if errors.Is(err, client.ErrTooLarge) && len(keys) > 1 {
+		half := len(keys) / 2
+		if err := f.readRecords(ctx, keys[:half], size, records); err != nil {
+			return err
+		}
+		return f.readRecords(ctx, keys[half:], size, records)
+	}
+	if err != nil {
+		return err
+	}
+	f.isSigned = f.isSigned || read.Proven.Signed
+	for i, v := range read.Values {
+		if v != nil && transfer.HasRecordType(v.ContentType, v.SubjectID) {
+			records[keys[i]] = v.Seq
+		}
+	}
+	return nil
+}

@@ -1,0 +1,132 @@
+package transfer
+
+import (
+	"cmp"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/scribe-ledger/scribe/internal/base/integer"
+)
+
+// declineCodes are the codes that a Reason can have.
+var declineCodes = []string{"bound_violated", "integer_overflow", "key_not_found"}
+
+// Parse decodes a record. Names are case-sensitive, unknown fields are ignored, null means omitted, and
+// of two fields with one name the last counts.
+//
+// It returns an error for a foreign value, together with the fields that it could read. Those can describe
+// the value to an operator, but must decide nothing.
+func Parse(value []byte) (*Record, error) {
+	r := new(Record)
+	if !utf8.Valid(value) {
+		return r, errors.New("it is not valid UTF-8")
+	}
+	var p parser
+	fields := p.object(value, "value")
+	p.decode(fields, "outcome", &r.Outcome)
+	p.decode(fields, "has_subject", &r.HasSubject)
+	p.decode(fields, "salt", &r.Salt)
+	r.Data = fields["data"]
+	var adds []json.RawMessage
+	p.require(fields, "adds", &adds)
+	for _, add := range adds {
+		r.Adds = append(r.Adds, p.add(add))
+	}
+	if reason := fields["reason"]; reason != nil {
+		r.Reason = p.reason(reason)
+	}
+	return r, cmp.Or(p.err, r.check())
+}
+
+// check returns an error if the fields of r contradict the format or each other.
+func (r *Record) check() error {
+	salt, saltErr := hex.DecodeString(r.Salt)
+	switch {
+	case saltErr != nil || len(salt) != SaltBytes:
+		return fmt.Errorf("its salt is not %d bytes in hex", SaltBytes)
+	case r.HasSubject && r.Data != nil:
+		return errors.New("it has both data and a subject")
+	case r.Outcome == Applied && r.Reason == nil:
+		return nil
+	case r.Outcome != Declined || r.Reason == nil:
+		return errors.New("it is neither applied without a reason nor declined with one")
+	case !slices.Contains(declineCodes, r.Reason.Code):
+		return fmt.Errorf("its reason %.50q is unknown", r.Reason.Code)
+	case !slices.ContainsFunc(r.Adds, func(add Add) bool { return add.Key == r.Reason.Key }):
+		return errors.New("its reason names none of its adds")
+	}
+	return nil
+}
+
+// An object has the fields of a JSON object that are not null. Decoding into a struct would instead ignore
+// the case of names, and merge a repeated field with the earlier one.
+type object map[string]json.RawMessage
+
+// A parser keeps the first error, and continues with the other fields.
+type parser struct{ err error }
+
+func (p *parser) fail(format string, args ...any) {
+	if p.err == nil {
+		p.err = fmt.Errorf(format, args...)
+	}
+}
+
+func (p *parser) object(text []byte, name string) object {
+	var fields object
+	if json.Unmarshal(text, &fields) != nil || fields == nil {
+		p.fail("its %s is not a JSON object", name)
+	}
+	for field, value := range fields {
+		if string(value) == "null" {
+			delete(fields, field)
+		}
+	}
+	return fields
+}
+
+// decode decodes a field, unless it is omitted.
+func (p *parser) decode(fields object, name string, into any) {
+	if value := fields[name]; value != nil && json.Unmarshal(value, into) != nil {
+		p.fail("its field %s has the wrong type", name)
+	}
+}
+
+func (p *parser) require(fields object, name string, into any) {
+	if fields[name] == nil {
+		p.fail("it lacks the field %s", name)
+	}
+	p.decode(fields, name, into)
+}
+
+// number returns the text of a number, or "" if the field is omitted.
+func (p *parser) number(fields object, name string) (text string) {
+	p.decode(fields, name, &text)
+	n, err := integer.Parse([]byte(text))
+	if isShortest := err == nil && n.String() == text; fields[name] != nil && !isShortest {
+		p.fail("its %s %.50q is not an integer in its shortest form", name, text)
+	}
+	return text
+}
+
+func (p *parser) add(text []byte) Add {
+	fields := p.object(text, "add")
+	add := Add{Amount: p.number(fields, "amount"), Min: p.number(fields, "min"), Max: p.number(fields, "max")}
+	p.require(fields, "key", &add.Key)
+	p.decode(fields, "if_exists", &add.IfExists)
+	if add.Amount == "" {
+		p.fail("an add lacks its amount")
+	}
+	return add
+}
+
+func (p *parser) reason(text []byte) *Reason {
+	fields := p.object(text, "reason")
+	reason := &Reason{Balance: p.number(fields, "balance")}
+	p.require(fields, "code", &reason.Code)
+	p.require(fields, "key", &reason.Key)
+	return reason
+}

@@ -1,0 +1,91 @@
+package transfer
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/big"
+
+	"github.com/scribe-ledger/scribe/internal/base/integer"
+)
+
+const (
+	// DataSuffix follows the record's key in the key of data that has a subject.
+	DataSuffix = "/data"
+	// SaltBytes is the size of a record's salt.
+	SaltBytes = 16
+)
+
+// The outcomes that a record can have.
+const (
+	Applied  = "applied"
+	Declined = "declined"
+)
+
+// A Record is the stored form of a transfer. Encode it with json.Marshal, and decode it with Parse.
+type Record struct {
+	Outcome    string          `json:"outcome"`
+	Adds       []Add           `json:"adds"`
+	Reason     *Reason         `json:"reason,omitempty"`
+	Data       json.RawMessage `json:"data,omitempty"` // nil for null
+	HasSubject bool            `json:"has_subject,omitempty"`
+	Salt       string          `json:"salt"`
+}
+
+// An Add is a debit or a credit. Its numbers are in their shortest decimal form, and an absent bound is empty.
+type Add struct {
+	Key      string `json:"key"`
+	Amount   string `json:"amount"`
+	Min      string `json:"min,omitempty"`
+	Max      string `json:"max,omitempty"`
+	IfExists bool   `json:"if_exists,omitempty"`
+}
+
+// A Reason identifies the add for which a transfer was declined.
+type Reason struct {
+	Code    string `json:"code"`
+	Key     string `json:"key"`
+	Balance string `json:"balance,omitempty"`
+}
+
+// HasRecordType reports whether a version can be a record, which is never encrypted.
+func HasRecordType(contentType, subjectID string) bool {
+	return contentType == integer.TransferContentType && subjectID == ""
+}
+
+// FirstAddSeq returns the seq at which the first add belongs, if the record is the entry recordSeq.
+func (r *Record) FirstAddSeq(recordSeq uint64) uint64 {
+	if r.HasSubject {
+		return recordSeq + 2 // The data has an entry of its own.
+	}
+	return recordSeq + 1
+}
+
+// Claims reports whether the record in the entry recordSeq says that the entry seq has changed a key by
+// that amount.
+func (r *Record) Claims(recordSeq, seq uint64, key string, amount *big.Int) bool {
+	first := r.FirstAddSeq(recordSeq)
+	if r.Outcome != Applied || seq < first || seq-first >= uint64(len(r.Adds)) {
+		return false
+	}
+	add := r.Adds[seq-first]
+	return add.Key == key && add.Amount == amount.String()
+}
+
+// Change returns the amount of an add of a valid record.
+func (a *Add) Change() *big.Int { return toBig(a.Amount) }
+
+// CheckBounds returns an error if the ledger would not have let the add leave that balance.
+func (a *Add) CheckBounds(balance *big.Int) error {
+	if a.Min != "" && balance.Cmp(toBig(a.Min)) < 0 {
+		return fmt.Errorf("the balance %v is below its minimum of %s", balance, a.Min)
+	}
+	if a.Max != "" && balance.Cmp(toBig(a.Max)) > 0 {
+		return fmt.Errorf("the balance %v is above its maximum of %s", balance, a.Max)
+	}
+	return nil
+}
+
+func toBig(number string) *big.Int {
+	n, _ := new(big.Int).SetString(number, 10) // Parse has checked it.
+	return n
+}
