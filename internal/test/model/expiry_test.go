@@ -53,7 +53,7 @@ type expiryWorld struct {
 	savedAt time.Time
 }
 
-func TestExpiryModel(t *testing.T) { runSeeds(t, expirySituations, runExpirySeed) }
+func TestExpiryModel(t *testing.T) { runSeeds(t, defaultSeeds, expirySituations, runExpirySeed) }
 
 func runExpirySeed(t *testing.T, seed uint64, reached map[string]int) {
 	w := newExpiryWorld(t, seed, reached)

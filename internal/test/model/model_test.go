@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
@@ -17,7 +18,7 @@ const (
 var (
 	onlySeed  = flag.Uint64("seed", 0, "run only this seed")
 	firstSeed = flag.Uint64("from", 1, "the first seed")
-	seedCount = flag.Uint64("seeds", defaultSeeds, "the number of seeds")
+	seedCount = flag.Uint64("seeds", 0, "the number of seeds; each test has its own default")
 )
 
 // An action is an operation or a check.
@@ -76,16 +77,16 @@ func TestModel(t *testing.T) {
 	for _, a := range slices.Concat(operations, checks) {
 		required = append(required, a.name)
 	}
-	runSeeds(t, required, runSeed)
+	runSeeds(t, defaultSeeds, required, runSeed)
 }
 
 // runSeeds runs the seeds that the flags select. The default seeds must reach all that is required.
-func runSeeds(t *testing.T, required []string, run func(t *testing.T, seed uint64, reached map[string]int)) {
-	first, count := *firstSeed, *seedCount
+func runSeeds(t *testing.T, defaultCount uint64, required []string, run func(t *testing.T, seed uint64, reached map[string]int)) {
+	first, count := *firstSeed, cmp.Or(*seedCount, defaultCount)
 	if *onlySeed != 0 {
 		first, count = *onlySeed, 1
 	}
-	reached, finished := map[string]int{}, 0
+	reached, finished := map[string]int{}, uint64(0)
 	for seed := first; seed < first+count; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -99,7 +100,7 @@ func runSeeds(t *testing.T, required []string, run func(t *testing.T, seed uint6
 			})
 		})
 	}
-	if first != 1 || finished < defaultSeeds || t.Failed() {
+	if first != 1 || finished < defaultCount || t.Failed() {
 		return
 	}
 	for _, name := range required {

@@ -48,8 +48,9 @@ type world struct {
 	isLikeEmbedded bool
 }
 
-// newWorld starts a ledger. The adjustments can change the configuration that the seed has drawn.
-func newWorld(t *testing.T, seed uint64, reached map[string]int, adjustments ...func(*world)) *world {
+// newEmptyWorld starts an unprotected ledger. The adjustments can change the configuration that the
+// seed has drawn.
+func newEmptyWorld(t *testing.T, seed uint64, reached map[string]int, adjustments ...func(*world)) *world {
 	w := &world{t: t, ctx: t.Context(), rand: rand.New(rand.NewPCG(seed, 0)), reached: reached,
 		oracle: oracle{}, backup: backupState{store: newStore("backup")}, audits: map[string]*audit.State{}}
 	w.wallOffset = new(atomic.Int64)
@@ -66,6 +67,12 @@ func newWorld(t *testing.T, seed uint64, reached map[string]int, adjustments ...
 	w.logf("%+.24v", w.config)
 	w.server = w.newServer()
 	w.start(w.server)
+	return w
+}
+
+// newWorld is like newEmptyWorld, and also connects the clients. It protects every other ledger.
+func newWorld(t *testing.T, seed uint64, reached map[string]int, adjustments ...func(*world)) *world {
+	w := newEmptyWorld(t, seed, reached, adjustments...)
 	w.plain = w.connect(w)
 	if seed%2 == 0 {
 		w.protect(seed)

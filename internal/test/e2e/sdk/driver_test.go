@@ -53,6 +53,7 @@ import (
 //	evidence  prefix, start, end, history, as_of_time, from_time,       the records; writes the page
 //	          to_time, path
 //	check_evidence  path, verify                                        the records
+//	relayed   call, a dishonest.Call                                    a dishonest.Result
 //
 // as_of is the last seq that a read sees. Each of ops has op (put, delete or check), key, value,
 // if_seq and if_absent. A transfer is one transaction that reads and writes two keys with decimal
@@ -85,6 +86,7 @@ func TestSDK(t *testing.T) {
 		"lists":         sdkLists,
 		"bank":          sdkBank,
 		"expiry":        sdkExpiry,
+		"dishonest":     sdkDishonestRelay,
 		"past-time":     sdkPastTime,
 		"forged":        func(t *testing.T) { sdkForged(t, false) },
 		"forged-json":   func(t *testing.T) { sdkForged(t, true) },

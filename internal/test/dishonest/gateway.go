@@ -1,0 +1,237 @@
+package dishonest
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"net/http"
+	"strconv"
+
+	"github.com/scribe-ledger/scribe/internal/admin/calljson"
+	"github.com/scribe-ledger/scribe/internal/server/gateway"
+	"github.com/scribe-ledger/scribe/internal/server/httpserver/servertest"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+)
+
+// gatewayRoutes has the route of each call that the gateway offers.
+var gatewayRoutes = map[Op]string{
+	GetMany: "/verified/get", History: "/verified/history", Range: "/verified/range", Query: "/verified/query",
+	Entries: "/verified/entries", Batch: "/verified/batch", Pay: "/verified/transfer",
+}
+
+// A Gateway is the Client for the routes of scribe gateway.
+type Gateway struct {
+	GoClient
+	server    *gatewayServer
+	transport *http.Transport
+	batches   int
+}
+
+// A gatewayServer adapts gateway.Serve to servertest.Server.
+type gatewayServer struct {
+	serve func(net.Listener) error
+	stop  context.CancelFunc
+}
+
+func (s *gatewayServer) Serve(l net.Listener) error { return s.serve(l) }
+
+func (s *gatewayServer) Close() error {
+	s.stop()
+	return nil
+}
+
+// Open implements Client.
+func (g *Gateway) Open(id Identity) {
+	if g.server != nil {
+		g.transport.CloseIdleConnections()
+		g.server.stop()
+	}
+	g.GoClient.Open(id)
+	c := g.c
+	ctx, stop := context.WithCancel(g.T.Context())
+	g.server = &gatewayServer{stop: stop, serve: func(l net.Listener) error {
+		return gateway.Serve(ctx, l, c, gateway.Options{Logger: slog.New(slog.DiscardHandler)})
+	}}
+	g.transport = &http.Transport{DialContext: servertest.Serve(g.T, g.server).DialContext}
+}
+
+// Supports implements Client.
+func (g *Gateway) Supports(c Call) bool {
+	hasTime := !c.AsOfTime.IsZero() || !c.FromTime.IsZero() || !c.ToTime.IsZero()
+	return gatewayRoutes[c.Op] != "" && !hasTime && !c.Stale && (c.Op != History || c.AsOf == nil)
+}
+
+// A fields is a JSON object of a request. The gateway takes a null for an omitted field.
+type fields = map[string]any
+
+func decimal[N int64 | uint64](n *N) *string {
+	if n == nil {
+		return nil
+	}
+	return new(fmt.Sprint(*n))
+}
+
+func (w *Write) toFields() fields {
+	f := fields{"key": w.Key}
+	switch w.Op {
+	case "put":
+		f["value"], f["no_subject"] = w.Value, true
+	case "add":
+		f["amount"], f["min"], f["max"] = decimal(&w.Amount), decimal(w.Min), decimal(w.Max)
+	}
+	return f
+}
+
+func (g *Gateway) toRequest(c *Call) fields {
+	var asOf *uint64
+	if c.AsOf != nil {
+		asOf = new(*c.AsOf + 1)
+	}
+	request := fields{"after": c.After, "limit": cmp.Or(c.Limit, 1000), "keys_only": c.KeysOnly}
+	switch c.Op {
+	case GetMany:
+		return fields{"keys": c.Keys, "as_of": asOf}
+	case History:
+		maps.Copy(request, fields{"key": c.Key, "reverse": c.Reverse})
+	case Range:
+		maps.Copy(request, fields{"prefix": c.Prefix, "as_of": asOf, "reverse": c.Reverse})
+	case Query:
+		maps.Copy(request, fields{"index": c.Index, "eq": []string{c.Eq}, "history": c.History, "as_of": asOf, "reverse": c.Reverse})
+	case Entries:
+		request["prefix"] = c.Prefix
+		if c.From != nil && *c.From > 0 { // The route starts only at a position.
+			request["after"] = g.Relay.ledger.entries[*c.From-1].Position()
+		}
+	case Batch:
+		return g.toBatchRequest(c.Writes)
+	case Pay:
+		return toTransferRequest(c.Transfers)
+	}
+	return request
+}
+
+func (g *Gateway) toBatchRequest(writes []Write) fields {
+	var ops []fields
+	for _, w := range writes {
+		op := w.toFields()
+		op["op"], op["if_match"] = w.Op, decimal(w.IfSeq)
+		if w.IfAbsent {
+			op["if_none_match"] = "*"
+		}
+		ops = append(ops, op)
+	}
+	g.batches++
+	return fields{"idempotency_key": fmt.Sprint("batch-", g.batches), "ops": ops}
+}
+
+func toTransferRequest(transfers []Transfer) fields {
+	var list []fields
+	for _, t := range transfers {
+		var adds []fields
+		for _, w := range t.Adds {
+			add := w.toFields()
+			add["if_exists"] = w.IfExists
+			adds = append(adds, add)
+		}
+		list = append(list, fields{"key": t.Key, "adds": adds})
+	}
+	return fields{"transfers": list}
+}
+
+// A gatewayProblem is the body of an error.
+type gatewayProblem struct {
+	Code, Detail string
+	Proven       *calljson.Proven
+}
+
+func (p *gatewayProblem) toFailure() Failure {
+	switch {
+	case p == nil || p.Code == "":
+		return Failure{}
+	case p.Code == "verification_failed":
+		return Failure{Violation, p.Detail}
+	case p.Proven != nil:
+		return Failure{Rejected, p.Detail}
+	}
+	return Failure{Failed, p.Detail}
+}
+
+type gatewayEntry struct {
+	Key, Op, Position string
+	Seq               uint64
+	Value             *string
+	Found, Erased     bool
+	KeyMissing        bool `json:"key_missing"`
+}
+
+// A gatewayResponse has the fields of all routes.
+type gatewayResponse struct {
+	gatewayProblem
+	Entries, Values []gatewayEntry
+	More, Repeated  bool
+	Cursor          string
+	Coverage        *Coverage
+	FirstSeq        *uint64 `json:"first_seq"`
+	Balances        []string
+	Results         []struct {
+		Outcome         string
+		Seq             uint64
+		AmountsUnproven bool `json:"amounts_unproven"`
+		Error           *gatewayProblem
+	}
+}
+
+// Do implements Client.
+func (g *Gateway) Do(c Call) Result {
+	body, err := json.Marshal(g.toRequest(&c))
+	testkit.NoError(g.T, err)
+	sent, err := (&http.Client{Transport: g.transport}).Post("http://localhost"+gatewayRoutes[c.Op], "application/json", bytes.NewReader(body))
+	testkit.NoError(g.T, err)
+	defer sent.Body.Close()
+	var response gatewayResponse
+	testkit.NoError(g.T, json.NewDecoder(sent.Body).Decode(&response))
+	failure := response.toFailure()
+	switch {
+	case failure.Error == "":
+		return g.toResult(&c, &response)
+	case len(c.Transfers) == 1:
+		return Result{Outcomes: []Outcome{{Outcome: "unknown", Failure: failure}}}
+	}
+	return Result{Failure: failure}
+}
+
+func (g *Gateway) toResult(c *Call, response *gatewayResponse) Result {
+	r := Result{Coverage: response.Coverage, IsPartial: response.More, Seq: response.FirstSeq, Repeated: response.Repeated}
+	if p := response.Proven; p != nil {
+		r.Claim = Claim{Checkpoint: p.Size, AsOf: p.AsOf}
+	}
+	found := filter(response.Values, func(e gatewayEntry) bool { return e.Found })
+	for _, e := range append(response.Entries, found...) {
+		if e.KeyMissing {
+			return Result{Failure: Failure{Failed, "the server lacks the key of a value"}}
+		}
+		r.Items = append(r.Items, Item{Key: e.Key, Seq: e.Seq, Deleted: e.Op == "delete", Value: e.Value, Erased: e.Erased})
+	}
+	if c.isFeed() {
+		r.Next = response.Cursor
+	}
+	if last := len(r.Items) - 1; last >= 0 && c.isFeed() {
+		r.Items[last].Cursor = response.Entries[last].Position
+	} else if last >= 0 {
+		r.Items[last].Cursor = response.Cursor
+	}
+	for _, text := range response.Balances {
+		balance, err := strconv.ParseInt(text, 10, 64)
+		testkit.NoError(g.T, err)
+		r.Balances = append(r.Balances, balance)
+	}
+	for _, o := range response.Results {
+		r.Outcomes = append(r.Outcomes, Outcome{o.Outcome, o.Seq, o.AmountsUnproven, o.Error.toFailure()})
+	}
+	return r
+}
