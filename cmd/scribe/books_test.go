@@ -51,7 +51,8 @@ func TestBooksAndStatement(t *testing.T) {
 		check(books+period, exitOK, "100 -70 0 0 30 s/a/ann", "0 -70 70 0 0 total of 3 accounts and 1 transfer OK")
 		check("books --accounts s/ --accounts s/a/ --records s/t/ --json --to-time "+planted, exitOK, `"transfers":2,"findings":0`, completeness)
 		check(books, exitConflict, "s/a/ann: it changes by +1000", "writer worker", "0 -170 170 1005 1005 total", "2 findings")
-		check(books+" --from-time 2999-01-01T00:00:00Z", exitOK, "1005 0 0 0 1005 total", "has not ended")
+		check(books+" --from-time 2999-01-01T00:00:00Z", exitOK, "1005 0 0 0 1005 total", "has not ended",
+			"warning: the accounts open with a total of 1005")
 		check(books+" --to-time 2999-01-01T00:00:00Z", exitConflict, "2 findings")
 		check("books --accounts s/a/ann --records s/t/"+period, exitFailure, "unreadable s/a/shop", "incomplete")
 		check("books --accounts s/typo/ --records s/t/", exitNotFound, "check --accounts")
@@ -69,4 +70,34 @@ func TestBooksAndStatement(t *testing.T) {
 	check(books+" --accounts s/typo/ --to-time "+planted, exitOK, "no account has the prefix s/typo/")
 	cli.env[keyFromEnv] = admin
 	check("statement other/x --csv", exitOK, ",-1,-1,'=SUM(1),")
+}
+
+func TestReportsWarnOnStandardError(t *testing.T) {
+	_, cli := newNodeCLI(t)
+	cli.warns = true
+	pay := func() { cli.mustRun("pay", "t/order-7", "a/ann", "a/till", "70") }
+	pay()
+	cli.mustRun("del", "t/order-7")
+	pay()
+	verifier := strings.TrimSpace(cli.mustRun("checkpoint", "--verifier-key"))
+	end := time.Now().Format(time.RFC3339Nano)
+	const books, replaced, idle = "books --accounts a/ --records t/", "t/order-7: its record in entry", "no proven entry follows"
+	check := func(command string, wantWarnings ...string) {
+		t.Helper()
+		code, out, stderr := cli.run(append(strings.Fields(command), "--verifier-key", verifier)...)
+		if code != exitOK || strings.Contains(out, "warning") || strings.Count(stderr, "warning: ") != len(wantWarnings) {
+			t.Errorf("%s: got status %d and\n%s%s", command, code, out, stderr)
+		}
+		for _, text := range wantWarnings {
+			if !strings.Contains(stderr, text) {
+				t.Errorf("%s: %q is not in %s", command, text, stderr)
+			}
+		}
+	}
+	check(books, replaced)
+	check(books+" --json --to-time "+end, replaced, idle)
+	check("statement a/ann --to-time "+end, idle)
+	cli.mustRun("put", "later", "1")
+	check(books+" --to-time "+end, replaced)
+	check("statement a/ann --to-time " + end)
 }

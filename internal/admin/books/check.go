@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/position"
 )
 
 // Options select the books to check.
@@ -196,11 +197,19 @@ func (f *feed) advance(endSeq uint64) (err error) {
 	return err
 }
 
+// isInPeriod reports whether entries of the period follow a position. It ends a feed whose prefix has no
+// later entry, which would otherwise be proven up to the end of the ledger.
+func (k *checker) isInPeriod(reached string) bool {
+	at, _ := position.Parse(reached) // The client has made it.
+	return at.Size < k.result.EndSeq
+}
+
 // postEntries merges the entries of all prefixes by seq, and posts them.
 func (k *checker) postEntries(ctx context.Context) error {
 	var feeds []*feed
 	for _, prefix := range slices.Concat(k.accountPrefixes, k.recordPrefixes).withoutOverlaps() {
-		next, stop := iter.Pull2(k.client.Entries(ctx, client.EntriesOptions{Prefix: prefix, From: k.result.FirstSeq, ReadAhead: true}))
+		o := client.EntriesOptions{Prefix: prefix, From: k.result.FirstSeq, ReadAhead: true, OnSkip: k.isInPeriod}
+		next, stop := iter.Pull2(k.client.Entries(ctx, o))
 		defer stop()
 		f := &feed{next: next}
 		if err := f.advance(k.result.EndSeq); err != nil {

@@ -154,7 +154,7 @@ var layers = []map[string]string{
 			segfile sign sstable stateproof system tlog trust vfs wire`,
 		"internal/admin/auditfeed": "client merkle sstable tlog",
 		"internal/admin/calljson":  "client humanize integer opfield",
-		"internal/admin/books":     "client humanize integer transfer",
+		"internal/admin/books":     "client humanize integer position transfer",
 		"internal/admin/bulk":      "access client datafile erasure history integer tlog vfs",
 		"internal/admin/failback":  "client identity merkle raft recovery transport",
 		"internal/admin/fsck": `access archive bootstrap command discovery erasure humanize identity index keybackup ledger

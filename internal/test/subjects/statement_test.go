@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -271,5 +272,47 @@ func TestStatementNamesTransfers(t *testing.T) {
 		if want := []string{" 1 false", "t/payout-98 0 true", "t/payout-97 99 false"}; !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	})
+}
+
+// The record of such a payout is too large to be part of a proof.
+func TestLargePayoutsKeepTheirNames(t *testing.T) {
+	withEachPayer(t, func(t *testing.T, n *caller, o, _ client.Options) {
+		var gets atomic.Int64
+		c := n.connect(o, transportFunc(func(r *http.Request) (*http.Response, error) {
+			if r.URL.Path == "/v1/get" {
+				gets.Add(1)
+			}
+			return n.http.Transport.RoundTrip(r)
+		}))
+		var want []string
+		payOut := func(sellers int64) {
+			payout := client.Transfer{Key: fmt.Sprint("t/payout-", len(want)), Data: strings.Repeat("x", 32<<10),
+				Adds: []client.TransferAdd{{Key: "t/acct", Amount: big.NewInt(-sellers)}}}
+			for i := range sellers {
+				payout.Adds = append(payout.Adds, client.TransferAdd{Key: fmt.Sprint("t/seller-", i), Amount: big.NewInt(1)})
+			}
+			wantOutcome(t, c, payout, client.TransferApplied)
+			want = slices.Insert(want, 0, payout.Key)
+		}
+		wantNames := func(wantGets int64) {
+			gets.Store(0)
+			lines, err := readStatement(t, c, client.StatementOptions{})
+			testkit.NoError(t, err)
+			var got []string
+			for _, l := range lines {
+				got = append(got, l.TransferKey)
+			}
+			if !slices.Equal(got, want) || gets.Load() != wantGets {
+				t.Errorf("got %q with %d reads of records, want %q with %d", got, gets.Load(), want, wantGets)
+			}
+		}
+		payOut(1)
+		payOut(500)
+		payOut(500)
+		wantNames(1)
+		n.commit(deleting("t/payout-0"), putting("t/payout-1", "{}", ""))
+		payOut(500)
+		wantNames(2)
 	})
 }

@@ -1,0 +1,174 @@
+package subjects
+
+import (
+	"errors"
+	"fmt"
+	"math/big"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/admin/books"
+	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+)
+
+// payIDs makes a transfer of 1 for each id from first up to end.
+func (c *caller) payIDs(first, end int) {
+	var transfers []client.Transfer
+	for id := first; id < end; id++ {
+		transfers = append(transfers, client.Transfer{Key: fmt.Sprint("t/paid/", id),
+			Adds: []client.TransferAdd{{Key: "t/acct/bank", Amount: big.NewInt(-1)}, {Key: "t/acct/ann", Amount: big.NewInt(1)}}})
+	}
+	results, err := c.connect(client.Options{Key: c.secret}, nil).SubmitTransfers(c.t.Context(), transfers)
+	testkit.NoError(c.t, err)
+	for _, r := range results {
+		testkit.NoError(c.t, r.Err)
+	}
+}
+
+// checkBooks checks a period through a transport, and returns each finding as its kind and its key.
+func (c *caller) checkBooks(p books.Period, via http.RoundTripper) (result *books.TrialBalance, findings []string, err error) {
+	o := books.Options{Period: p, Accounts: []string{"t/acct/"}, Records: []string{"t/paid/"}}
+	o.Report = func(f books.Finding) { findings = append(findings, strings.TrimSpace(fmt.Sprint(f.Kind, " ", f.Key))) }
+	result, err = books.Check(c.t.Context(), c.connect(client.Options{Key: c.secret, Verifiers: c.verifiers()}, via), o)
+	return result, findings, err
+}
+
+func deleting(key string) client.BatchOp { return client.BatchOp{Op: client.OpDelete, Key: key} }
+
+func TestBooksFindReplacedRecordsAcrossPages(t *testing.T) {
+	root := startNode(t).as("root", "admin", "")
+	app := root.as("app", "writer", `,"tenant":"t"`)
+	app.payIDs(0, 2)
+	// The replaced values of one page do not fit in memory together.
+	var large []string
+	for i := range 17 {
+		large = append(large, fmt.Sprint("t/paid/note-", i))
+		app.commit(putting(large[i], strings.Repeat("x", 1<<20), ""))
+	}
+	app.commit(client.BatchOp{Op: client.OpPut, Key: "t/paid/2/data", Value: []byte("{}"), ContentType: integer.TransferContentType})
+	from := time.Now()
+	app.commit(deleting("t/paid/0"), deleting("t/paid/2/data"))
+	for _, key := range large {
+		app.commit(deleting(key))
+	}
+	app.payIDs(2, 1002)
+	app.commit(putting("t/paid/1", "{}", ""), deleting("t/paid/2"), deleting("t/paid/1001"))
+	app.commit(deleting("t/paid/1"))
+	app.payIDs(2, 3)
+
+	want := []string{"warning t/paid/0", "warning t/paid/1", "warning t/paid/2", "warning t/paid/1001"}
+	for _, c := range []*caller{root, app} {
+		result, findings, err := c.checkBooks(books.Period{From: from}, nil)
+		testkit.NoError(t, err)
+		if !slices.Equal(findings, want) || result.Findings != 0 || result.Transfers != 1001 {
+			t.Errorf("got %q and %d transfers, want %q", findings, result.Transfers, want)
+		}
+	}
+}
+
+func TestBooksPassWithoutTheEarlierRecords(t *testing.T) {
+	c := startNode(t)
+	c.payIDs(0, 1)
+	from := time.Now()
+	c.payIDs(1, 2)
+	var hasListedEntries, hasFailed atomic.Bool
+	failingOnce := transportFunc(func(r *http.Request) (*http.Response, error) {
+		if r.URL.Path == "/v1/entries" {
+			hasListedEntries.Store(true)
+		}
+		if r.URL.Path == "/v1/proof/state" && hasListedEntries.Load() && !hasFailed.Swap(true) {
+			return nil, errors.New("the connection has failed")
+		}
+		return c.http.Transport.RoundTrip(r)
+	})
+	result, findings, err := c.checkBooks(books.Period{From: from}, failingOnce)
+	testkit.NoError(t, err)
+	if !slices.Equal(findings, []string{"warning"}) || !result.IsComplete || result.Transfers != 1 {
+		t.Errorf("got %q and %+v", findings, result)
+	}
+}
+
+func TestBooksOfAPastPeriodDoNotReadLaterEntries(t *testing.T) {
+	c := startNode(t)
+	c.payIDs(0, 3)
+	period := books.Period{To: time.Now()}
+	countBundles := func() (bundles int64) {
+		var count atomic.Int64
+		_, findings, err := c.checkBooks(period, transportFunc(func(r *http.Request) (*http.Response, error) {
+			if strings.HasPrefix(r.URL.Path, "/tile/entries/") {
+				count.Add(1)
+			}
+			return c.http.Transport.RoundTrip(r)
+		}))
+		if err != nil || len(findings) > 0 {
+			t.Fatal(findings, err)
+		}
+		return count.Load()
+	}
+	addOtherEntries := func(thousands int) {
+		for range thousands {
+			c.commit(slices.Repeat([]client.BatchOp{putting("other", "x", "")}, 1000)...)
+		}
+	}
+	addOtherEntries(8)
+	early := countBundles()
+	addOtherEntries(24)
+	// Four times the entries add two steps to the search for the period's end.
+	if late := countBundles(); late > early+2 {
+		t.Errorf("the period takes %d bundles of 32,000 later entries, and %d of 8,000", late, early)
+	}
+}
+
+// The node's clock is behind, so entries are still added to a period that has ended for the client.
+func TestReportsStartAgainOnceIfTheEndMoves(t *testing.T) {
+	c := startNode(t, func(o *node.Options, _ *httpapi.Options) {
+		o.Wall = func() time.Time { return time.Now().Add(-time.Hour) }
+	})
+	// A report asks for the server's role after each proof of an end that no entry follows.
+	movingEnd := func(moves int) transportFunc {
+		return func(r *http.Request) (*http.Response, error) {
+			if r.URL.Path == "/health" && moves > 0 {
+				moves--
+				c.commit(adding("t/acct/eve", 1))
+			}
+			return c.http.Transport.RoundTrip(r)
+		}
+	}
+	c.commit(adding("t/acct/eve", 1))
+	period := books.Period{To: time.Now()}
+	readStatement := func(via http.RoundTripper) (*books.Statement, error) {
+		return books.ReadStatement(t.Context(), c.connect(client.Options{Verifiers: c.verifiers()}, via), "t/acct/eve", period)
+	}
+
+	result, findings, err := c.checkBooks(period, movingEnd(1))
+	testkit.NoError(t, err)
+	if want := []string{"change t/acct/eve", "change t/acct/eve"}; !slices.Equal(findings, want) || result.Findings != 2 || !result.MayLackEnd {
+		t.Errorf("got %q and %+v, want each change once", findings, result)
+	}
+	s, err := readStatement(movingEnd(1))
+	testkit.NoError(t, err)
+	defer s.Close()
+	lines := 0
+	testkit.NoError(t, s.VisitLines(func(books.Line) error {
+		lines++
+		return nil
+	}))
+	if lines != 3 || s.Closing.Int64() != 3 || !s.MayLackEnd {
+		t.Errorf("got %d lines and %+v, want each change once", lines, s)
+	}
+
+	if _, findings, err := c.checkBooks(period, movingEnd(2)); !errors.Is(err, client.ErrInconclusive) || len(findings) > 0 {
+		t.Errorf("the books give %q and %v", findings, err)
+	}
+	if _, err := readStatement(movingEnd(2)); !errors.Is(err, client.ErrInconclusive) {
+		t.Errorf("the statement gives %v", err)
+	}
+}
