@@ -1,20 +1,18 @@
 """Serves the scenario suite. internal/test/e2e/sdk/driver_test.go defines the protocol."""
 
 import asyncio
-import inspect
 import json
 import shutil
 import sys
 import traceback
 from base64 import b64decode, b64encode
 from collections.abc import AsyncIterable
-from datetime import datetime
 from pathlib import Path
 from typing import Any
 
 import scribe_ledger as scribe
-
-Fields = dict[str, Any]
+from driver_support import Fields, parse_time, result_of
+from relayed import RelayedCall
 
 IS_ASYNC = "--async" in sys.argv
 ERROR_KINDS: list[tuple[type[Exception], str]] = [
@@ -35,10 +33,6 @@ ERROR_KINDS: list[tuple[type[Exception], str]] = [
 ]
 RENAMED = {"from": "from_seq", "as_of_time": "as_of", "count": "limit", "flush": "flush_interval"}
 TIMES = ["as_of_time", "from_time", "to_time"]
-
-
-async def result_of(call: Any) -> Any:
-    return await call if inspect.isawaitable(call) else call
 
 
 async def list_of(items: Any) -> list[Any]:
@@ -65,13 +59,6 @@ def to_arguments(fields: Fields) -> Fields:
             value = " and ".join(f"({text})" for text in value)
         arguments[RENAMED.get(name, name)] = value
     return arguments
-
-
-def parse_time(text: str) -> datetime:
-    """Parse RFC 3339. Python 3.10 needs a numeric offset and exactly six fractional digits."""
-    text = text.replace("Z", "+00:00")
-    seconds, _, fraction = text[:-6].partition(".")
-    return datetime.fromisoformat(f"{seconds}.{fraction:0<6.6}{text[-6:]}")
 
 
 def encode_entry(entry: scribe.Entry | None) -> Fields | None:
@@ -115,6 +102,9 @@ class Driver:
     async def accept_loss(self, _: Fields) -> Fields:
         await result_of(self.client.accept_loss())
         return {}
+
+    async def relayed(self, fields: Fields) -> Fields:
+        return await RelayedCall(self.client, fields["call"]).run()
 
     async def get(self, fields: Fields) -> Fields | None:
         return encode_entry(await result_of(self.client.get(**to_arguments(fields))))

@@ -1,0 +1,275 @@
+"""Serves the driver's op "relayed", for the search with a dishonest relay.
+
+internal/test/dishonest/call.go defines a call and its result, and goclient.go has the same mapping
+for the Go client.
+"""
+
+import io
+from collections.abc import AsyncGenerator, Callable
+from contextlib import aclosing, closing
+from datetime import timedelta
+from typing import Any
+
+import scribe_ledger as scribe
+from driver_support import Fields, parse_time, result_of
+from scribe_ledger._cursor import INVALID as INVALID_CURSOR
+
+# The methods of the client that each op calls.
+COVERED_METHODS = {
+    "get": ["get"],
+    "get_stream": ["get_stream"],
+    "get_many": ["get_many"],
+    "history": ["history"],
+    "range": ["range"],
+    "query": ["query"],
+    "entries": ["entries"],
+    "watch": ["watch"],
+    "watch_batches": ["watch_batches"],
+    "statement": ["statement"],
+    "evidence": ["evidence"],
+    "put": ["put"],
+    "put_stream": ["put_stream"],
+    "delete": ["delete"],
+    "add": ["add"],
+    "batch": ["batch"],
+    "transact": ["transact"],
+    "pay": ["transfer", "transfer_many"],
+    "erase": ["erase"],
+}
+
+_TIMES = "as_of_time", "from_time", "to_time"
+_RENAMED = {"from": "from_seq", "as_of_time": "as_of"}
+_AS_OF = "as_of", "as_of_time"
+_PERIOD = "from_time", "to_time"
+_PAGING = "after", "keys_only", "limit", "page_size"
+_WATCH = "prefix", "from", "after", "keys_only", "limit"
+_OPERATIONS = {"put": scribe.Put, "add": scribe.Add, "delete": scribe.Delete, "check": scribe.Check}
+_REJECTIONS = scribe.ConditionFailedError, scribe.AddRejectedError, scribe.NotFoundError
+
+
+class RelayedCall:
+    """One call of a blocking or an asyncio client."""
+
+    def __init__(self, client: Any, call: Fields) -> None:
+        self._client = client
+        times = {name: parse_time(call[name]) for name in _TIMES if name in call}
+        self._call: Fields = call | times
+        self._items: list[Fields] = []
+        self._result: Fields = {"items": self._items}
+
+    async def run(self) -> Fields:
+        """Return the result. An exception that is not the package's own propagates."""
+        op = self._call["op"]
+        try:
+            await getattr(self, f"_{op}")()
+        except scribe.ScribeError as error:
+            self._result |= _to_failure(error)
+            # The rejection of a transaction is about its reads.
+            is_write = "writes" in self._call and op != "transact"
+            if is_write and isinstance(error, _REJECTIONS):
+                self._result["error"] = "rejected"
+            elif isinstance(error, scribe.ErasedError):
+                self._result["error"] = "erased"
+        except ValueError as error:
+            if str(error) != INVALID_CURSOR:
+                raise
+            self._result |= _to_failure(error)
+        return self._result
+
+    def _select(self, *names: str) -> Fields:
+        """Return the named fields that the call has, as keyword arguments."""
+        return {_RENAMED.get(name, name): self._call[name] for name in names if name in self._call}
+
+    def _add_values(self, entries: list[scribe.Entry | None]) -> None:
+        for entry in filter(None, entries):
+            if entry.key_missing:
+                raise scribe.ServerError("the server lacks the key of a value")
+            self._items.append(_to_item(entry))
+
+    def _add_listed(self, entry: scribe.Entry) -> None:
+        self._items.append(_to_item(entry) | {"cursor": entry.cursor})
+
+    def _add_fed(self, entry: scribe.Entry, event: int = 0) -> None:
+        self._items.append(_to_item(entry) | {"cursor": entry.position, "event": event})
+
+    async def _get(self) -> None:
+        entry = await result_of(self._client.get(**self._select("key", "stale", *_AS_OF)))
+        self._add_values([entry])
+
+    async def _get_stream(self) -> None:
+        stream = await result_of(self._client.get_stream(**self._select("key", "stale", *_AS_OF)))
+        if stream:
+            with stream:
+                self._items.append(_to_item(stream.entry) | {"value": stream.read().decode()})
+
+    async def _get_many(self) -> None:
+        read = self._client.get_many(**self._select("keys", "stale", *_AS_OF))
+        self._add_values(await result_of(read))
+
+    async def _history(self) -> None:
+        arguments = self._select("key", "as_of", "reverse", *_PERIOD, *_PAGING)
+        await _visit(self._client.history(**arguments), self._add_listed)
+
+    async def _range(self) -> None:
+        arguments = self._select("prefix", "reverse", "stale", *_AS_OF, *_PAGING)
+        await _visit(self._client.range(**arguments), self._add_listed)
+
+    async def _query(self) -> None:
+        arguments = self._select("index", "history", "reverse", "stale", *_AS_OF, *_PAGING)
+        eq = self._call.get("eq", "")
+        results = self._client.query(eq=eq, on_coverage=self._set_coverage, **arguments)
+        await _visit(results, self._add_listed)
+
+    def _set_coverage(self, coverage: scribe.IndexCoverage) -> None:
+        self._result["coverage"] = {"uncovered": coverage.uncovered, "exact": coverage.exact}
+
+    async def _entries(self) -> None:
+        entries = self._client.entries(**self._select("prefix", "from", *_PAGING))
+        await _visit(entries, self._add_fed)
+
+    async def _watch(self) -> None:
+        if "limit" in self._call:
+            await _visit(self._client.watch(**self._select(*_WATCH)), self._add_fed)
+
+    async def _watch_batches(self) -> None:
+        def add_event(entries: list[scribe.Entry]) -> None:
+            event = self._items[-1]["event"] + 1 if self._items else 0
+            for entry in entries:
+                self._add_fed(entry, event)
+
+        if "limit" in self._call:
+            await _visit(self._client.watch_batches(**self._select(*_WATCH)), add_event)
+
+    async def _statement(self) -> None:
+        def add_line(line: scribe.StatementLine) -> None:
+            details = {"amount": line.amount, "transfer": line.transfer_key}
+            self._items.append(_to_item(line.entry) | details)
+
+        arguments = self._select("key", "limit", *_PERIOD)
+        if "as_of" in self._call:
+            arguments["before"] = self._call["as_of"] + 1
+        await _visit(self._client.statement(**arguments), add_line)
+
+    async def _evidence(self) -> None:
+        arguments = self._select("prefix", "index", "eq", "history")
+        as_of_time = self._call.get("as_of_time")
+        file = await result_of(self._client.evidence(as_of_time=as_of_time, **arguments))
+        self._result["checkpoint"] = file.checkpoint.size
+        if isinstance(file.claim, scribe.IndexClaim):
+            self._result["as_of"] = file.claim.size
+            self._set_coverage(file.claim.coverage)
+        else:
+            self._result["end"] = (file.claim.as_of_time + timedelta(microseconds=1)).isoformat()
+        self._items.extend(_to_item(entry) for entry in file.records)
+
+    async def _write(self, method: Callable[..., Any], arguments: Fields) -> None:
+        self._set_receipt(await result_of(method(**arguments, **self._select("prove"))))
+
+    def _set_receipt(self, receipt: scribe.Receipt) -> None:
+        self._result |= _to_claim(receipt.proven)
+        self._result |= {"seq": receipt.seq, "repeated": receipt.repeated}
+        self._result["balances"] = receipt.balances
+
+    async def _put(self) -> None:
+        await self._write(self._client.put, _to_arguments(self._call["writes"][0]))
+
+    async def _put_stream(self) -> None:
+        arguments = _to_arguments(self._call["writes"][0])
+        arguments["source"] = io.BytesIO(arguments.pop("value").encode())
+        await self._write(self._client.put_stream, arguments)
+
+    async def _delete(self) -> None:
+        await self._write(self._client.delete, _to_arguments(self._call["writes"][0]))
+
+    async def _add(self) -> None:
+        await self._write(self._client.add, _to_arguments(self._call["writes"][0]))
+
+    async def _batch(self) -> None:
+        ops = [_OPERATIONS[write["op"]](**_to_arguments(write)) for write in self._call["writes"]]
+        await self._write(self._client.batch, {"ops": ops})
+
+    async def _transact(self) -> None:
+        """Read each key by itself, so that the relay can answer them from different states."""
+        keys, write = self._call["keys"], self._call["writes"][0]
+
+        def blocking(tx: scribe.Transaction) -> None:
+            self._items.clear()
+            for key in keys:
+                self._add_values(tx.get_many([key]))
+            tx.put(write["key"], write.get("value", ""), no_subject=True)
+
+        async def suspending(tx: scribe.AsyncTransaction) -> None:
+            self._items.clear()
+            for key in keys:
+                self._add_values(await tx.get_many([key]))
+            tx.put(write["key"], write.get("value", ""), no_subject=True)
+
+        function = suspending if isinstance(self._client, scribe.AsyncClient) else blocking
+        done = self._client.transact(function, attempts=10, **self._select("prove"))
+        self._set_receipt((await result_of(done)).receipt)
+
+    async def _pay(self) -> None:
+        transfers = [_to_transfer(transfer) for transfer in self._call["transfers"]]
+        if len(transfers) > 1:
+            results = await result_of(self._client.transfer_many(transfers))
+        else:
+            try:
+                results = [
+                    await result_of(self._client.transfer(transfers[0].key, transfers[0].adds))
+                ]
+            except scribe.ScribeError as error:
+                results = [scribe.TransferResult("unknown", error=error)]
+        self._result["outcomes"] = [_to_outcome(result) for result in results]
+
+    async def _erase(self) -> None:
+        receipt = await result_of(self._client.erase(self._call["key"]))
+        self._result["seq"] = receipt.seq
+
+
+async def _visit(items: Any, add: Callable[[Any], None]) -> None:
+    """Pass on each item as it arrives, so that a later error does not discard it."""
+    if isinstance(items, AsyncGenerator):
+        async with aclosing(items):
+            async for item in items:
+                add(item)
+        return
+    with closing(items):
+        for item in items:
+            add(item)
+
+
+def _to_arguments(write: Fields) -> Fields:
+    defaults: dict[str, Fields] = {"put": {"value": "", "no_subject": True}, "add": {"amount": 0}}
+    fields = {name: value for name, value in write.items() if name != "op"}
+    return defaults.get(write["op"], {}) | fields
+
+
+def _to_transfer(transfer: Fields) -> scribe.Transfer:
+    adds = [scribe.Add(**_to_arguments(add | {"op": "add"})) for add in transfer["adds"]]
+    return scribe.Transfer(transfer["key"], adds)
+
+
+def _to_claim(proven: scribe.Proven | None) -> Fields:
+    if not proven:
+        return {}
+    as_of = proven.as_of if proven.guarantee == "current" else None
+    return {"checkpoint": proven.checkpoint.size, "as_of": as_of}
+
+
+def _to_item(entry: scribe.Entry) -> Fields:
+    item = {"key": entry.key, "seq": entry.seq, "deleted": entry.deleted, "erased": entry.erased}
+    value = None if entry.value is None else entry.value.decode()
+    return item | {"value": value} | _to_claim(entry.proven)
+
+
+def _to_outcome(result: scribe.TransferResult) -> Fields:
+    outcome = {"outcome": result.outcome, "seq": result.seq}
+    failure = _to_failure(result.error) if result.error else {}
+    return outcome | {"amounts_unproven": result.amounts_unproven} | failure
+
+
+def _to_failure(error: Exception) -> Fields:
+    cause = error.__cause__ if isinstance(error, scribe.OutcomeUnknownError) else error
+    is_violation = isinstance(cause, scribe.VerificationError)
+    message = f"{type(error).__name__}: {error}"
+    return {"error": "violation" if is_violation else "failed", "message": message}
