@@ -54,6 +54,8 @@ func TestCorruption(t *testing.T) {
 	if len(segments) != 4 || len(logs) < 3 {
 		t.Fatal(segments, logs)
 	}
+	// The nodes remove old log files in the background, so only the last ones are in both directories.
+	middleLog := logs[len(logs)-2]
 	for name, tc := range map[string]struct {
 		inject func(t *testing.T, mem *vfs.Mem)
 		kind   string
@@ -120,19 +122,19 @@ func TestCorruption(t *testing.T) {
 		}, KindSegmentRecord, "MANIFEST", ""},
 		"another history's manifest": {func(t *testing.T, mem *vfs.Mem) { write(t, mem, "MANIFEST", read(t, other.mem, "MANIFEST")) },
 			KindSegmentWrong, segments[0], ""},
-		"log file missing": {func(t *testing.T, mem *vfs.Mem) { remove(t, mem, logs[1]) }, KindLog, logs[1], ""},
+		"log file missing": {func(t *testing.T, mem *vfs.Mem) { remove(t, mem, middleLog) }, KindLog, middleLog, ""},
 		"log that ends before the manifest": {func(t *testing.T, mem *vfs.Mem) {
 			rewriteManifest(t, mem, func(s *manifest.State) { s.AppliedIndex += 10_000 })
 		}, KindLogGap, "wal", "promised"},
-		"log file cut": {func(t *testing.T, mem *vfs.Mem) { truncate(t, mem, logs[1], 4096) }, KindLog, logs[1], ""},
+		"log file cut": {func(t *testing.T, mem *vfs.Mem) { truncate(t, mem, middleLog, 4096) }, KindLog, middleLog, ""},
 		"hole in the log": {func(t *testing.T, mem *vfs.Mem) {
-			edit(t, mem, logs[1], used(t, mem, path.Base(logs[1]))/2&^7, func(b []byte) { clear(b) })
-		}, KindLog, logs[1], "log's entries"},
+			edit(t, mem, middleLog, used(t, mem, path.Base(middleLog))/2&^7, func(b []byte) { clear(b) })
+		}, KindLog, middleLog, "log's entries"},
 		"hole in the newest log file": {func(t *testing.T, mem *vfs.Mem) {
 			edit(t, mem, logs[len(logs)-1], 512, func(b []byte) { clear(b) })
 		}, KindLog, logs[len(logs)-1], "log's entries"},
-		"log of another history": {func(t *testing.T, mem *vfs.Mem) { write(t, mem, logs[1], read(t, other.mem, logs[1])) },
-			KindLog, logs[1], ""},
+		"log of another history": {func(t *testing.T, mem *vfs.Mem) { write(t, mem, middleLog, read(t, other.mem, middleLog)) },
+			KindLog, middleLog, ""},
 		"no log": {func(t *testing.T, mem *vfs.Mem) {
 			for _, name := range list(t, mem, "wal", "") {
 				remove(t, mem, name)
