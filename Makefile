@@ -295,8 +295,9 @@ sim-indexes: ## compare index queries with scans under faults for a fortieth of 
 	$(GO) test $(SIM)/regional -run '^TestIndexes$$' -count 1 -timeout 0 -seeds $$(($(SEEDS) / 4))
 
 .PHONY: sim-model
-sim-model: ## check the claims "complete", "erased" and "tampered" for a tenth of SEEDS (2000)
-	$(GO) test ./internal/test/model -count 1 -timeout 0 -seeds $$(($(SEEDS) / 10))
+sim-model: ## check the claims "complete", "erased" and "tampered" for a tenth of SEEDS (2000), and a dishonest relay for half
+	$(GO) test ./internal/test/model -count 1 -timeout 0 -seeds $$(($(SEEDS) / 10)) -skip TestDishonestRelay
+	$(GO) test ./internal/test/model -count 1 -timeout 0 -seeds $$(($(SEEDS) / 2)) -run TestDishonestRelay
 
 .PHONY: metamorphic
 metamorphic: ## run OPS (10000) random operations on differently configured ledgers and compare the results

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
@@ -102,5 +103,25 @@ func TestWatchRejectsABatchThatIsStretchedToItsStart(t *testing.T) {
 			}
 			break
 		}
+	}
+}
+
+func TestSizeCoversTheClientsOwnWrites(t *testing.T) {
+	c := startNode(t)
+	old := c.want(200, "GET /checkpoint?current=1").body
+	replaysCheckpoint := false
+	proxy := transportFunc(func(r *http.Request) (*http.Response, error) {
+		if r.URL.Path != "/checkpoint" || !replaysCheckpoint {
+			return c.http.Transport.RoundTrip(r)
+		}
+		replaysCheckpoint = false
+		return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(old)), ContentLength: -1}, nil
+	})
+	verifying := c.connect(client.Options{Verifiers: c.verifiers()}, proxy)
+	receipt, err := verifying.Put(t.Context(), "a", []byte("1"), client.PutOptions{})
+	testkit.NoError(t, err)
+	replaysCheckpoint = true
+	if size, err := verifying.SizeBefore(t.Context(), time.Time{}); err != nil || size <= receipt.Seq {
+		t.Errorf("got %d and %v after writing entry %d", size, err, receipt.Seq)
 	}
 }

@@ -150,5 +150,6 @@ func Bugs() []Bug {
 		{Number: 133, What: "data destroyed despite a legal hold"},
 		{Number: 134, What: "a majority that can commit but cannot elect, because its syncs outlast a timer"},
 		{Number: 135, What: "a member that waits for a source that is down, although another has the data"},
+		{Number: 136, What: "a verified result that a relay has made false"},
 	}
 }

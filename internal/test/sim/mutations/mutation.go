@@ -111,5 +111,6 @@ func All() []Mutation {
 		ownershipMutations(),
 		privacyMutations(),
 		claimMutations(),
+		dishonestRelayMutations(),
 	)
 }
