@@ -34,6 +34,8 @@ PROOF_CHOICES = TESTDATA / "proof_choice.json"  # see test_proof_choice.py
 REREAD = TESTDATA / "reread.json"  # see test_trust_rules.py
 TRANSFERS = TESTDATA / "transfers.json"  # see test_transfers.py
 AMOUNTS = TESTDATA / "transfer_amounts.json"  # see test_transfer_amounts.py
+ANCHORS = TESTDATA / "anchors.json"  # see test_continuations.py
+STATEMENT_TRANSFERS = TESTDATA / "statement_transfers.json"  # see test_statement.py
 SPANS = TESTDATA / "index_spans.json"
 CURSORS = TESTDATA / "cursor.json"
 EVIDENCE_PAGES = TESTDATA / "evidence_page.json"  # see test_evidence_page.py
@@ -283,8 +285,7 @@ VECTORS = [
     pytest.param(path.stem, vector, id=f"{path.stem}: {vector['name']}")
     for path in sorted(TESTDATA.glob("*.json"))
     if path not in (SPANS, HINTS, CURSORS, PROOF_CHOICES, REREAD, TRANSFERS, AMOUNTS, TIMES, PATHS)
-    and path != IDEMPOTENCY_KEYS
-    and path != EVIDENCE_PAGES
+    and path not in (IDEMPOTENCY_KEYS, EVIDENCE_PAGES, ANCHORS, STATEMENT_TRANSFERS)
     for vector in json.loads(path.read_bytes())
 ]
 

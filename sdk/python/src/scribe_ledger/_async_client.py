@@ -798,6 +798,8 @@ class AsyncClient:
         The whole iteration sees one state of the ledger. `filter` is an expression on JSON values,
         such as "amount > 10". The times select entries written from one to before the other.
         `after` is the `Entry.cursor` of a result of the same call, and may be untrusted input.
+        A verifying client then raises InconclusiveError if the server proves an older state than
+        the cursor's. If a restore has lost that state, ServerError has the code history_changed.
         """
         check_as_of(as_of)
         keys = KeyRange.of(prefix, start, end)
@@ -878,7 +880,11 @@ class AsyncClient:
         stale: bool = False,
         max_staleness: float | timedelta | None = None,
     ) -> AsyncGenerator[Entry, None]:
-        """Iterate in seq order over puts and deletes, from a seq or after an `Entry.position`."""
+        """Iterate in seq order over puts and deletes, from a seq or after an `Entry.position`.
+
+        If a restore has lost the position, ServerError has the code history_changed. A verifying
+        client proves the position itself.
+        """
         listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)
         first = _first_seq(from_seq, after) or 0
         read = partial(self._reads.entries, to_bytes(prefix, "prefix"), first, after, listing)
@@ -921,8 +927,8 @@ class AsyncClient:
     ) -> AsyncGenerator[list[Entry], None]:
         """Like `watch`, but yield the selected entries of a batch together, and others alone.
 
-        A `from_seq` inside a batch selects all of it. `limit` counts the lists. To resume, pass
-        the last entry's `position` as `after`.
+        A `from_seq` inside a batch selects all of it, and no other entry below `from_seq` is
+        yielded. `limit` counts the lists. To resume, pass the last entry's `position` as `after`.
         """
         listing, first = Listing(filter, None, None, keys_only, limit), _first_seq(from_seq, after)
         prefix = to_bytes(prefix, "prefix")

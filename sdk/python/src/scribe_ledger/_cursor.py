@@ -5,6 +5,7 @@ from base64 import urlsafe_b64decode, urlsafe_b64encode
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
+from dataclasses import dataclass
 from hashlib import sha256
 from typing import NamedTuple
 from urllib.parse import parse_qsl
@@ -50,15 +51,32 @@ def decode_cursor(terms: Terms, text: str) -> Cursor:
     raise ValueError(INVALID)
 
 
+@dataclass(slots=True)
+class Continuation:
+    """What an earlier call has fixed for a list. A verifying client holds the list to it."""
+
+    anchor: str  # a position that the ledger's history must contain
+    size: int = 0  # of the list's state; a feed has none
+    origin: str = ""  # under which the anchor is proven; empty until then
+
+
+class ProvenIndex(NamedTuple):
+    """The index that a page of a query is proven for."""
+
+    id: int
+    supplement: int  # 0 for none, or 1 plus its clear fields
+
+
 class Trail:
     """Follows the requests and pages of one list."""
 
-    def __init__(self, required: str | None, restart: bytes = b"") -> None:
-        self.required = required  # a position that the ledger's history must contain
+    def __init__(self, continued: Continuation | None, restart: bytes = b"") -> None:
+        self.continued = continued
+        self.required = continued.anchor if continued else None  # The server checks this position.
         self.restart = restart  # the cursor or bound at which a query starts
         self.facts: dict[str, str] = {}  # the fields of the last X-Scribe-List
         self.place = b""
-        self.supplement = 0  # of the query's proven pages: 0 for none, or 1 plus its clear fields
+        self.index: ProvenIndex | None = None  # of the query's proven pages so far
         self._may_repeat = False
 
     def observe(self, header: str | None) -> None:
@@ -69,14 +87,16 @@ class Trail:
         text = self.facts.get(name, "")
         return int(text) if text.isdecimal() and len(text) < 19 else 0
 
-    def check_supplement(self, covered: int) -> None:
-        """Note the supplement that a page of a query covers.
+    def check_index(self, covered: ProvenIndex) -> None:
+        """Note the index and the supplement that a page of a query covers.
 
-        The first page's coverage holds only for pages with the same supplement.
+        The first page's coverage holds only for pages with the same ones.
         """
-        if self.supplement not in (0, covered):
+        if self.index and self.index.id != covered.id:
+            raise UnprovableError("the index was replaced during the query; repeat it")
+        if self.index and self.index.supplement not in (0, covered.supplement):
             raise UnprovableError("the index was rebuilt during the query; repeat it")
-        self.supplement = covered
+        self.index = covered
 
     def begin_page(self, kind: bytes, start: bytes, may_repeat: bool = False) -> None:
         """Note a page of a query, and the cursor or bound that has selected it.

@@ -6,6 +6,8 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from ._consistency import Consistency
+from ._continuations import Continuations
+from ._cursor import Continuation
 from ._errors import (
     ScribeError,
     VerificationError,
@@ -34,6 +36,14 @@ class Run(NamedTuple):
 ProveRun = Callable[[int, int, Checkpoint], Awaitable[Run]]
 
 
+class FeedProvers(NamedTuple):
+    """Prove the records of a feed, their erasures, and the position that the feed has reached."""
+
+    prove_run: ProveRun
+    subjects: Subjects
+    continuations: Continuations
+
+
 class Feed:
     """Checks entries that arrive in seq order.
 
@@ -43,16 +53,15 @@ class Feed:
 
     def __init__(
         self,
-        prove_run: ProveRun,
-        subjects: Subjects,
+        provers: FeedProvers,
         under: Checkpoint,
         prefix: bytes,
         first: int,
+        continued: Continuation,
         listing: Listing,
         consistency: Consistency,
     ) -> None:
-        self._prove_run = prove_run
-        self._subjects = subjects
+        self._prove_run, self._subjects, self._continuations = provers
         self._under = under
         self._prefix = prefix
         self._listing = listing
@@ -61,6 +70,10 @@ class Feed:
         self._records: deque[Record] = deque()  # has all selected entries from _next to _covered
         self._covered = first
         self._choice: Choice | None = None  # the proof of _records
+        self._passed: Record | None = None  # the last one that has left _records
+        # The position after the caller's last entry. A watch can outlast a restore, so it must
+        # prove that position again under each new origin.
+        self._reached = continued
 
     async def check(self, entry: Entry) -> Entry:
         if not (record := await self._seek(entry.seq)) or not self._selects(record):
@@ -72,6 +85,7 @@ class Feed:
             self._subjects, entry, record, proven, self._listing, self._consistency, upcoming
         )
         self._advance()
+        self._reached = Continuation(record.position, origin=self._under.origin)
         return checked
 
     def rewind(self, seq: int) -> None:
@@ -83,14 +97,24 @@ class Feed:
         self._under = replace(self._under, size=0)
         self.rewind(self._next)
 
-    async def check_batch(self, entries: list[Entry], end: int) -> list[Entry]:
-        """Check that entries are all the selected ones before end."""
-        first = self._next
+    async def check_batch(
+        self, entries: list[Entry], end: int, *, starts_early: bool
+    ) -> list[Entry]:
+        """Check that entries are all the selected ones before end.
+
+        With `starts_early`, only the claimed batch justifies some of the entries, so all its proven
+        records must have one time.
+        """
+        first, reached = self._next, self._reached
         try:
             checked = [await self.check(entry) for entry in entries]
             await self.skip_to(end)
+            # Times never decrease, so the first and the last record decide.
+            has_one_time = self._passed and self._passed.time == checked[0].time
+            require(has_one_time or not starts_early, "the entries of an event cannot be one batch")
         except ScribeError:
             self.rewind(first)
+            self._reached = reached
             raise
         return checked
 
@@ -124,7 +148,7 @@ class Feed:
             await self._load(size or seq)
             while self._records and self._records[0].seq < seq:
                 require(not self._selects(self._records[0]), "the list omits an entry")
-                self._records.popleft()
+                self._passed = self._records.popleft()
             self._next = min(seq, self._covered)
 
     async def _load(self, size: int) -> None:
@@ -132,6 +156,7 @@ class Feed:
         if self._next < self._covered:
             return
         run = await self._prove_run(self._next, size, self._under)
+        await self._continuations.prove_anchor(self._reached, self._consistency)
         self._records = deque(run.records)
         self._covered = run.end
         self._under = run.under
@@ -140,7 +165,7 @@ class Feed:
     def _advance(self) -> None:
         self._next += 1
         if self._records and self._records[0].seq < self._next:
-            self._records.popleft()
+            self._passed = self._records.popleft()
 
     def _selects(self, record: Record) -> bool:
         return record.is_client and record.key.startswith(self._prefix)

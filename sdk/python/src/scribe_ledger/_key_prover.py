@@ -9,6 +9,7 @@ from itertools import accumulate
 from typing import NamedTuple
 
 from ._consistency import Consistency
+from ._continuations import Continuations
 from ._encoding import AsOf, size_at
 from ._errors import require
 from ._own_writes import OwnWrites
@@ -41,12 +42,14 @@ class KeyProver:
         segments: SegmentProver,
         trust: Trust,
         own: OwnWrites,
+        continuations: Continuations,
     ) -> None:
         self._driver = driver
         self._questions = questions
         self._segments = segments
         self._trust = trust
         self._own = own
+        self._continuations = continuations
 
     async def prove_version(self, key: bytes, as_of: AsOf, consistency: Consistency) -> Newest:
         """Prove the version that is newest, or was at a seq or time."""
@@ -146,6 +149,7 @@ class KeyProver:
         first = await self._driver.obtain(
             "history", point_of(as_of), consistency, attempt, declined
         )
+        await self._continuations.admit_part(first.selected.proven.as_of, as_of, consistency)
         pages = self._follow_history(first, question, own_seq, consistency, declined)
         async with aclosing(pages):
             async for page in pages:

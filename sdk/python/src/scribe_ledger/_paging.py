@@ -6,7 +6,17 @@ from dataclasses import replace
 from datetime import datetime
 
 from ._consistency import Consistency
-from ._cursor import INVALID, PAGE, ROW, Cursor, Terms, Trail, decode_cursor, following
+from ._cursor import (
+    INVALID,
+    PAGE,
+    ROW,
+    Continuation,
+    Cursor,
+    Terms,
+    Trail,
+    decode_cursor,
+    following,
+)
 from ._encoding import AsOf, KeyRange, seq_after
 from ._indexes import OnCoverage
 from ._proofs.binary import Search
@@ -24,6 +34,7 @@ class _Pager:
         self._asked = self.as_of = as_of
         self.after = None if after is None else decode_cursor(self._terms, after)
         self.size, self.anchor = 0, None
+        self.continued = self.after and Continuation(self.after.anchor, self.after.size)
         if self.after:
             self.size, self.anchor = self.after.size, self.after.anchor
             if isinstance(as_of, int) and self.size > as_of + 1:
@@ -60,7 +71,7 @@ def list_history(
     reads: Reads, key: bytes, as_of: AsOf, listing: Listing, reverse: bool, after: str | None
 ) -> StartList:
     pager = _Pager("history", reverse, (key,), as_of, after)
-    last, trail = pager.after.seq if pager.after else -1, Trail(pager.anchor)
+    last, trail = pager.after.seq if pager.after else -1, Trail(pager.continued)
 
     def end_at(newest: Entry) -> None:
         if not pager.size:  # The state of a history ends with its newest version.
@@ -93,7 +104,7 @@ def list_range(
     reads: Reads, keys: KeyRange, as_of: AsOf, listing: Listing, reverse: bool, after: str | None
 ) -> StartList:
     pager = _Pager("range", reverse, (keys.start, keys.end), as_of, after)
-    trail = Trail(pager.anchor)
+    trail = Trail(pager.continued)
     if pager.after:
         if not (last := pager.after.place) or last not in keys:
             raise ValueError(INVALID)
@@ -140,14 +151,14 @@ def list_query(
         )
 
     async def read(consistency: Consistency) -> Entries:
-        skipping, trail = pager.after, Trail(pager.anchor, restart)
+        skipping, trail = pager.after, Trail(pager.continued, restart)
         if restart:  # Only the first page counts the uncovered documents.
-            first_trail = Trail(pager.anchor)
+            first_trail = Trail(pager.continued)
             async with aclosing(
                 start(first_trail, Listing(keys_only=True, limit=1), consistency)
             ) as first:
                 await anext(first, None)
-            trail.supplement = first_trail.supplement
+            trail.index = first_trail.index
         async with aclosing(start(trail, listing, consistency)) as entries:
             async for entry in entries:
                 if not skipping:

@@ -5,9 +5,11 @@ from functools import partial
 
 from ._answers import Answers
 from ._consistency import LINEARIZABLE, Consistency
+from ._continuations import Continuations
+from ._cursor import Continuation
 from ._encoding import KeyRange, to_micros
 from ._errors import UnprovableError, require
-from ._feed import Feed, Run
+from ._feed import Feed, FeedProvers, Run
 from ._proof_choice import Choice, point_of
 from ._proof_driver import Declined, ProofDriver
 from ._proofs.answer import SignedAnswer
@@ -37,6 +39,7 @@ class ProvenChanges:
         sizes: SizeProver,
         reads: Reads,
         subjects: Subjects,
+        continuations: Continuations,
     ) -> None:
         self._driver = driver
         self._answers = answers
@@ -45,6 +48,7 @@ class ProvenChanges:
         self._sizes = sizes
         self._reads = reads
         self._subjects = subjects
+        self._continuations = continuations
 
     async def read(
         self,
@@ -62,6 +66,7 @@ class ProvenChanges:
         keys = KeyRange.of(prefix, "", "")
         limit, values = listing.first_page_size, not listing.keys_only
         as_of: int | None = None
+        continued = Continuation(after or "start")
 
         def list_run(run: list[Record], page: Listing) -> Entries:
             return self._reads.entries(prefix, run[0].seq, None, page, consistency)
@@ -76,7 +81,7 @@ class ProvenChanges:
                     return skipped
                 first = max(from_seq, skipped[0])
             if choice.proof == "bundles":
-                return self._list_checked(prefix, first, after, listing, consistency)
+                return self._list_checked(prefix, first, after, continued, listing, consistency)
             question = Question(as_of, changes=(keys, first), limit=limit, values=values)
             answer = await self._answers.ask(choice, question, consistency, position=after)
             if isinstance(answer, Declined):
@@ -92,6 +97,7 @@ class ProvenChanges:
                 async for entry in found:
                     yield entry
                 return
+            await self._continuations.prove_anchor(continued, consistency)
             answer, proven = found
             page = Selected(answer.results, proven, answer.shown)
             async for entry in join_values(self._subjects, page, list_run, listing, consistency):
@@ -108,12 +114,14 @@ class ProvenChanges:
         under: Checkpoint,
         prefix: bytes,
         first: int,
+        continued: Continuation,
         listing: Listing,
         consistency: Consistency,
     ) -> Feed:
         """Return a checker for the entries with a prefix that a server sends from a seq on."""
         prove_run = partial(self._prove_run, KeyRange.of(prefix, "", ""), consistency)
-        return Feed(prove_run, self._subjects, under, prefix, first, listing, consistency)
+        provers = FeedProvers(prove_run, self._subjects, self._continuations)
+        return Feed(provers, under, prefix, first, continued, listing, consistency)
 
     async def prove_unchanged(
         self, keys: KeyRange, since: int, end: int, under: Checkpoint
@@ -136,11 +144,13 @@ class ProvenChanges:
         prefix: bytes,
         from_seq: int,
         after: str | None,
+        continued: Continuation,
         listing: Listing,
         consistency: Consistency,
     ) -> Entries:
         size, pin = await self._sizes.prove_size(None, consistency)
-        feed = self.open_feed(pin, prefix, from_seq, listing, consistency)
+        await self._continuations.prove_anchor(continued, consistency)
+        feed = self.open_feed(pin, prefix, from_seq, continued, listing, consistency)
         async for entry in self._reads.entries(prefix, from_seq, after, listing, consistency):
             yield await feed.check(entry)
         await feed.skip_to(size)

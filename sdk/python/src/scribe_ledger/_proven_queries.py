@@ -5,7 +5,8 @@ from datetime import datetime
 
 from ._answers import Answers
 from ._consistency import Consistency
-from ._cursor import ROW, current_trail, following
+from ._continuations import Continuations
+from ._cursor import ROW, ProvenIndex, current_trail, following
 from ._errors import ScribeError, ServerError, UnprovableError, VerificationError, require
 from ._indexes import OnCoverage
 from ._proof_choice import CONSENTED_ANSWER, Choice, point_of
@@ -25,8 +26,6 @@ from ._subjects import Subjects
 from ._values import MISSING_KEY_CODES, read_listed, read_value
 from ._wire import Params
 
-_REPLACED = "the index was replaced during the query"
-
 
 class ProvenQueries:
     """`reads` fetches the values that a proof omits, and does not verify them."""
@@ -39,6 +38,7 @@ class ProvenQueries:
         sizes: SizeProver,
         reads: Reads,
         subjects: Subjects,
+        continuations: Continuations,
     ) -> None:
         self._driver = driver
         self._answers = answers
@@ -46,6 +46,7 @@ class ProvenQueries:
         self._sizes = sizes
         self._reads = reads
         self._subjects = subjects
+        self._continuations = continuations
 
     async def read(
         self, question: Question, needed: Period, on_coverage: OnCoverage, consistency: Consistency
@@ -80,13 +81,14 @@ class ProvenQueries:
     ) -> Entries:
         """Yield the results of a first signed answer, and those of the following pages."""
         trail = current_trail()
+        await self._continuations.admit_part(first.shown.size, question.as_of, consistency)
+        trail.check_index(ProvenIndex(first.definition.id, first.supplement))
         if on_coverage:
             on_coverage(replace(first.coverage, only_erased=self._answers.is_only_erased(first)))
         proven = choice.to_proven(first.shown.checkpoint, first.shown.size)
         page, rest = first, question
         returned: set[int] = set()
         while True:
-            trail.check_supplement(page.supplement)
             trail.begin_page(ROW, rest.cursor, may_repeat="distinct" not in trail.facts)
             new = [record for record in page.results if record.seq not in returned]
             returned.update(record.seq for record in new)
@@ -103,7 +105,7 @@ class ProvenQueries:
             rest = replace(question, as_of=first.shown.size - 1, cursor=page.cursor)
             page = await self._ask_next_page(rest, consistency)
             require(page.shown.size == first.shown.size, "the proof covers too few entries")
-            require(page.definition == first.definition, _REPLACED)
+            trail.check_index(ProvenIndex(page.definition.id, page.supplement))
 
     async def _list_keys(
         self,
@@ -173,6 +175,8 @@ class ProvenQueries:
         request = QueryRequest(question.search, question.values, as_of, paging, needed)
         page, proven = await self._pages.prove_first(request, consistency)
         first = proof = page.answer
+        await self._continuations.admit_part(proven.as_of, as_of, consistency)
+        trail.check_index(_index_of(first))
         if on_coverage and is_empty:
             on_coverage(IndexCoverage(0, True))
         elif on_coverage:
@@ -182,7 +186,6 @@ class ProvenQueries:
         while not is_empty:
             continues = getattr(proof.covered, near) == (edge or getattr(first.span, near))
             require(continues, "a page does not continue the previous one")
-            trail.check_supplement(0 if proof.clear is None else proof.clear + 1)
             trail.begin_page(ROW, edge, may_repeat=any(row.has_siblings for row in proof.matches))
             by_seq = {row[0].seq: row for row in page.rows}
             rows: Rows = []
@@ -207,7 +210,7 @@ class ProvenQueries:
             rest = replace(request, as_of=first.size - 1, paging=paging)
             page = await self._pages.fetch_page(rest, consistency, first.as_of)
             proof = page.answer
-            require(proof.definition == first.definition, _REPLACED)
+            trail.check_index(_index_of(proof))
 
     async def _confirm_only_erased(
         self, question: Question, proof: Answer, consistency: Consistency
@@ -253,3 +256,7 @@ class ProvenQueries:
             )
         entry = replace(entry, batch=batch)
         return entry if record.plain_type else replace(entry, content_type="")
+
+
+def _index_of(proof: Answer) -> ProvenIndex:
+    return ProvenIndex(proof.definition.id, 0 if proof.clear is None else proof.clear + 1)

@@ -4,6 +4,7 @@ from dataclasses import replace
 from datetime import datetime
 
 from ._consistency import Consistency
+from ._continuations import Continuations
 from ._encoding import AsOf, KeyRange
 from ._errors import require
 from ._proof_choice import Choice, point_of
@@ -33,6 +34,7 @@ class ProvenRanges:
         sizes: SizeProver,
         reads: Reads,
         subjects: Subjects,
+        continuations: Continuations,
     ) -> None:
         self._driver = driver
         self._questions = questions
@@ -40,6 +42,7 @@ class ProvenRanges:
         self._sizes = sizes
         self._reads = reads
         self._subjects = subjects
+        self._continuations = continuations
 
     async def read(
         self, keys: KeyRange, as_of: AsOf, listing: Listing, reverse: bool, consistency: Consistency
@@ -74,6 +77,7 @@ class ProvenRanges:
                     async for entry in found:
                         yield _mark_signed(entry) if has_signed_size else entry
                 return
+            await self._continuations.admit_part(found.proven.as_of, as_of, consistency)
             has_signed_size = has_signed_size or isinstance(as_of, datetime)
             span, records = found.results.find_range(keys, reverse)
             first_size = first_size or found.proven.as_of
@@ -98,6 +102,7 @@ class ProvenRanges:
         # The proof of a range takes a seq, and the separate proofs of a reverse one must share it.
         if reverse or isinstance(as_of, datetime):
             size, _ = await self._sizes.count(as_of, consistency)
+            await self._continuations.admit_part(size, as_of, consistency)
             if size == 0:
                 return
             as_of = size - 1
@@ -107,6 +112,7 @@ class ProvenRanges:
             return
         limit = listing.first_page_size
         async for page in self._segments.prove_range(choice, keys, as_of, limit, consistency):
+            await self._continuations.admit_part(page.proven.as_of, as_of, consistency)
             async for entry in self._list_live(page, keys, listing, reverse, consistency):
                 yield entry
 

@@ -13,6 +13,7 @@ from datetime import datetime
 
 from ._access import excusing_replacement
 from ._consistency import LINEARIZABLE, Consistency
+from ._cursor import Continuation
 from ._encoding import AsOf, KeyRange, seq_after
 from ._errors import InconclusiveError, ScribeError, ServerError, UnprovableError, require
 from ._filter import apply_filter, compile_selector, without_filter
@@ -204,10 +205,11 @@ class ProvenReads(Reads):
         unreadable = UnreadableValues(is_endless=True)
         select = compile_selector(self._transport, listing, unreadable)
         unfiltered = without_filter(listing)
-        pin = await self._sizes.prove_end(LINEARIZABLE)
+        pin = await self._sizes.prove_end(LINEARIZABLE, covers_receipts=from_seq is None)
         if from_seq is None:  # A start that the server names could skip entries.
             from_seq = pin.size
-        feed = self._changes.open_feed(pin, prefix, from_seq, unfiltered, LINEARIZABLE)
+        continued = Continuation(after or "start")
+        feed = self._changes.open_feed(pin, prefix, from_seq, continued, unfiltered, LINEARIZABLE)
         params: Params = {"prefix": prefix, "keys_only": unfiltered.keys_only}
         params |= {"whole_batches": whole_batches}
         events = watch(self._transport, params, from_seq, after, callbacks, feed)

@@ -62,12 +62,16 @@ class SizeProver:
         choice = await self._driver.choose_first("size_at_time", "time", consistency)
         return choice.proof == "bundles"
 
-    async def prove_end(self, consistency: Consistency) -> Checkpoint:
-        """Return a checkpoint of all committed entries, after which a watch can start."""
+    async def prove_end(self, consistency: Consistency, *, covers_receipts: bool) -> Checkpoint:
+        """Return a checkpoint of all committed entries, after which a watch can start.
+
+        Without `covers_receipts`, a replayed checkpoint could precede the client's own writes.
+        """
 
         async def attempt(choice: Choice) -> Checkpoint | Declined:
             if choice.proof != "answer":
-                return await self._trust.fetch_current(consistency)
+                source = self._own if covers_receipts else self._trust
+                return await source.fetch_current(consistency)
             found = await self._ask(choice, None, consistency)
             return found if isinstance(found, Declined) else found[1]
 

@@ -8,6 +8,7 @@ from ._answer_log import AnswerLog
 from ._answers import Answers
 from ._appended import AppendedChecks
 from ._attached import Attached
+from ._continuations import Continuations
 from ._coverage import Coverage
 from ._evidence_read import Comparison
 from ._evidence_request import EvidenceChecks
@@ -67,16 +68,19 @@ class Verification:
         age = AgeCheck(driver, records, inclusions, plain, max_age)
         coverage = Coverage(driver, trust, own, records, states.view, age)
         segments = SegmentProver(fetcher, trust, records, coverage)
+        continuations = Continuations(fetcher, trust)
         questions = Questions(answers, states, trust, own, access, records, age)
 
         # One component for each kind of read.
-        keys = KeyProver(driver, questions, segments, trust, own)
+        keys = KeyProver(driver, questions, segments, trust, own, continuations)
         places = PlaceProver(driver, questions, keys)
         sizes = SizeProver(transport, driver, answers, trust, own, records, age)
-        ranges = ProvenRanges(driver, questions, segments, sizes, plain, subjects)
+        ranges = ProvenRanges(driver, questions, segments, sizes, plain, subjects, continuations)
         pages = QueryPages(driver, fetcher, trust, states, coverage, subjects.erasures)
-        queries = ProvenQueries(driver, answers, pages, sizes, plain, subjects)
-        changes = ProvenChanges(driver, answers, trust, records, sizes, plain, subjects)
+        queries = ProvenQueries(driver, answers, pages, sizes, plain, subjects, continuations)
+        changes = ProvenChanges(
+            driver, answers, trust, records, sizes, plain, subjects, continuations
+        )
 
         self.own = own
         self.log = log

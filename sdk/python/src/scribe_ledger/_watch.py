@@ -66,7 +66,9 @@ class Checker(Protocol):
 
     def rewind(self, seq: int) -> None: ...
     def forget(self) -> None: ...
-    async def check_batch(self, entries: list[Entry], end: int) -> list[Entry]: ...
+    async def check_batch(
+        self, entries: list[Entry], end: int, *, starts_early: bool
+    ) -> list[Entry]: ...
     async def check(self, entry: Entry) -> Entry: ...
     async def check_erasure(
         self, claimed: Erasure, status: str, upcoming: Iterable[str]
@@ -167,6 +169,7 @@ class _Cursor:
 
     def __init__(self, seq: int | None, position: str | None, is_whole: bool) -> None:
         self._seq, self._position, self._is_whole = seq, position, is_whole
+        self._requested = seq or 0  # Only the batch that has this seq may start before it.
         self._batch_end = 0  # No later event may have entries of a batch that was yielded.
         # The point after the last event. A node moves the cursor further, past entries that the
         # credentials cannot see.
@@ -200,10 +203,18 @@ class _Cursor:
 
     async def take(self, entries: list[Entry], checker: Checker | None) -> list[Entry]:
         """Check the entries of an event, and move past them."""
-        last = entries[-1]
+        first, last = entries[0], entries[-1]
+        starts_early = first.seq < self._requested
+        if starts_early and not (first.batch and self._requested < first.batch.end_seq):
+            raise ProtocolError(
+                f"the watch has an event with entry {first.seq}, whose batch does not have the "
+                f"requested entry {self._requested}"
+            )
         if self._is_whole and last.batch:
             if checker:
-                entries = await checker.check_batch(entries, last.batch.end_seq)
+                entries = await checker.check_batch(
+                    entries, last.batch.end_seq, starts_early=starts_early
+                )
             self._batch_end = last.batch.end_seq
         elif checker:
             entries = [await checker.check(last)]

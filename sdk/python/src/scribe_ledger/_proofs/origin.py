@@ -4,6 +4,12 @@ import re
 from collections.abc import Collection
 
 _RESTORE_SUFFIXES = re.compile(r"(/[0-9a-f]{8}){1,28}$")
+_SUCCESSOR = re.compile(r".+/[0-9a-f]{8}")
+
+
+def is_successor(origin: str) -> bool:
+    """Report whether origin has the form that a restore or a failover gives it."""
+    return bool(_SUCCESSOR.fullmatch(origin))
 
 
 def descends(ancestor: str, origin: str) -> bool:

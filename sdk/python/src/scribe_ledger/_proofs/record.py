@@ -68,7 +68,7 @@ class Record(NamedTuple):
 
     @property
     def position(self) -> str:
-        return f"{self.seq}-{self.leaf[:8].hex()}"
+        return format_position(self.seq, self.leaf)
 
     def is_before(self, key: bytes) -> bool:
         """Report whether the record sorts before all versions of key in a segment."""
@@ -137,6 +137,11 @@ class Record(NamedTuple):
             batch=batch,
             expired=claim.expired,
         )
+
+
+def format_position(seq: int, leaf: bytes) -> str:
+    """Return the position after the entry with a leaf hash."""
+    return f"{seq}-{leaf[:8].hex()}"
 
 
 def parse_record(data: bytes) -> Record:
