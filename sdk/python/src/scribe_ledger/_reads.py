@@ -134,7 +134,9 @@ class Reads:
         """Return what the server claims about a version, also if the client verifies."""
         target = build_target("/v1/kv/", key, {"seq": seq} | as_of_param(as_of))
         limit = MAX_VALUE_BYTES if sink else MAX_RESPONSE_BYTES
-        request = Request("GET", target, limit=limit, sink=sink, reads_status=_GONE)
+        request = Request(
+            "GET", target, limit=limit, sink=sink, is_compared=True, reads_status=_GONE
+        )
         try:
             response = await self._transport.send(request, consistency)
         except NotFoundError:
@@ -180,6 +182,7 @@ class Reads:
                 build_target("/v1/get", params=params),
                 headers | {"Content-Type": "application/json"},
                 json.dumps({"keys_b64": [b64encode(key).decode() for key in wanted]}).encode(),
+                is_compared=True,
             )
             response = await self._transport.send(request, consistency)
             with parsing("response to /v1/get"):
@@ -360,7 +363,8 @@ class Reads:
         start = trail.restart
         async with UnreadableValues() as unreadable:
             while True:
-                request = Request("GET", build_target(path, key, params), position_header(position))
+                target = build_target(path, key, params)
+                request = Request("GET", target, position_header(position), is_compared=True)
                 response = await self._transport.send(request, consistency)
                 is_filtered = "X-Scribe-Filtered" in response.headers
                 with parsing(f"page of {path}"):

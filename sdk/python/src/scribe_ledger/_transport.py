@@ -18,6 +18,7 @@ from ._cursor import current_trail
 from ._errors import (
     CannotSignError,
     ProtocolError,
+    RollbackError,
     ScribeError,
     ServerError,
     UnavailableError,
@@ -43,6 +44,7 @@ _MIN_RETENTION = 600
 _MAX_PROBLEM_BYTES = 1 << 20
 _MIN_BYTES_PER_SECOND = 16 << 10
 _LARGE_BODY = 1 << 20
+_NOT_FOUND = 404
 _EARLY_REJECTION_TIMEOUT = 2
 _WATCH_SILENCE = 30  # three heartbeats
 # A rotation without overlap invalidates a secret just before the new one reaches its file.
@@ -82,6 +84,8 @@ class FailedCheckError(LinkError):
 class Guard(Protocol):
     """The trust of a verifying client, as far as it decides where a request may go."""
 
+    @property
+    def size(self) -> int: ...
     async def check_endpoint(self, endpoint: int) -> None: ...
     def reread(self) -> None: ...
 
@@ -163,6 +167,8 @@ class Transport:
         self._generation = 0
 
     async def send(self, request: Request, consistency: Consistency = LINEARIZABLE) -> Response:
+        if self.guard and request.is_compared:
+            request.least_size = max(request.least_size, self.guard.size)
         if consistency.endpoint is not None:
             return await self._send_once(consistency.endpoint, request)
         request.retries_signers = consistency.retries_signers
@@ -201,14 +207,15 @@ class Transport:
         size = consistency.least_size()
         try:
             response = await self._send(stale)
+        except RollbackError:
+            return None
         except ServerError as error:
             # Only the leader can sort new entries, whereas a state proof has a local substitute.
             needs_leader = error.code == "proof_unavailable" and request.target != "/v1/proof/state"
             if needs_leader or error.code in _LAG_CODES:
                 return None
             raise
-        applied = parse_digits(response.headers.get("X-Scribe-Applied", ""))
-        return None if applied is not None and applied + 1 < size else response
+        return None if _is_behind(response.headers, size) else response
 
     async def _send(self, request: Request) -> Response:
         """Try the endpoints in rounds, until one gives a final response."""
@@ -358,6 +365,13 @@ class Transport:
             return stream
         is_success = 200 <= exchange.status < 300
         try:
+            has_result = is_success or exchange.status in (_NOT_FOUND, request.reads_status)
+            if has_result and _is_behind(exchange.headers, request.least_size):
+                # Its true response may contradict a proof, so it must not reach that comparison.
+                raise RollbackError(
+                    f"the read needs {request.least_size} entries, but a server that has fewer has "
+                    "served a part of it; retry once it has caught up, or use another node"
+                )
             if not is_success and exchange.status != request.reads_status:
                 body = await self._read_body(exchange, _MAX_PROBLEM_BYTES, None)
                 text = self.credentials.redact(body.decode(errors="replace"))
@@ -467,6 +481,15 @@ class Transport:
     def check_open(self) -> None:
         if self._is_closed:
             raise RuntimeError("the client is closed")
+
+
+def _is_behind(headers: httpx.Headers, size: int) -> bool:
+    """Report whether a server states that it has fewer entries.
+
+    A node states its size in a stale read, and an archive reader in every read.
+    """
+    applied = parse_digits(headers.get("X-Scribe-Applied", "")) if size else None
+    return applied is not None and applied + 1 < size
 
 
 def _is_final_check(error: Exception) -> bool:

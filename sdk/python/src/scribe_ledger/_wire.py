@@ -52,6 +52,9 @@ class Request:
     retries_signers: bool = True  # as in Consistency
     is_stream: bool = False
     is_watch: bool = False
+    # A verifying client compares the response with a proof that another server may have sent.
+    is_compared: bool = False
+    least_size: int = 0  # A server that reports fewer entries is behind, whatever it responds.
     reads_status: int = 200  # The status of an error that is returned like a success.
     # Validates a successful response. Its error becomes the error of the attempt.
     check: Callable[[Response], None] | None = None
