@@ -9,8 +9,9 @@ import pytest
 from test_transfers import Wallet, admin, alter_batches, node, on_path, outcomes, verified, wallet
 
 from proxy import Call, problem
-from scribe_ledger import Add, Put, Transfer, VerificationError
+from scribe_ledger import Add, OutcomeUnknownError, Put, Transfer, VerificationError
 from scribe_ledger._balances import parse_balance
+from scribe_ledger._place_prover import Place
 from scribe_ledger._proofs.record import PUT, Record
 from scribe_ledger._transfer_amounts import Amounts, Balance
 
@@ -26,17 +27,35 @@ def to_record(seq: int, fields: dict[str, Any], value: bytes) -> Record:
     return Record(PUT, seq, fields["time"], key, kind, writer, len(value), digest, b"")
 
 
+def provide_previous(amounts: Amounts, values: dict[bytes, bytes | None]) -> None:
+    """Prove the preceding versions, and show the values that their hashes do not confirm."""
+    versions: dict[Place, Record | None] = dict.fromkeys(amounts.places)
+    for place in versions:
+        if (value := values[place.key]) is not None:
+            fields = {"key": place.key.decode(), "content_type": "", "principal": "", "time": 0}
+            versions[place] = to_record(0, fields, value)
+    amounts.infer_opening(versions)
+    for key, balance in amounts.opening.items():
+        if balance is None:
+            amounts.opening[key] = parse_balance(values[key] or b"")
+
+
 @pytest.mark.parametrize("vector", VECTORS, ids=lambda vector: vector["name"])
 def test_vectors(vector: dict[str, Any]) -> None:
     stored = json.dumps({"outcome": "applied", "adds": vector["adds"], "salt": "0" * 32}).encode()
     record = to_record(0, vector | {"key": "t", "content_type": RECORD_TYPE}, stored)
     amounts, entries = Amounts(record.to_entry(stored, None)), {}
+    previous: dict[bytes, bytes | None] = {}
     for seq, fields in enumerate(vector["entries"], 1):
         if fields:
-            value, previous = fields["value"].encode(), (fields["previous"] or "0").encode()
+            value = fields["value"].encode()
             entries[seq] = Balance(to_record(seq, fields, value), parse_balance(value))
-            amounts.opening.setdefault(fields["key"].encode(), parse_balance(previous))
+            previous.setdefault(
+                fields["key"].encode(), fields["previous"] and fields["previous"].encode()
+            )
     amounts.bind(entries)
+    if not vector.get("withheld"):
+        provide_previous(amounts, previous)
     verdict = amounts.compare()
     if vector["want"] == "contradicted":
         assert isinstance(verdict, VerificationError)
@@ -59,6 +78,23 @@ def test_altered_amounts_fail_the_redelivery(wallet: Wallet, subject: str | None
     assert not any(result.amounts_unproven for result in results)
     assert results[1].error
     assert isinstance(results[1].error.__cause__, VerificationError)
+
+
+@verified
+@pytest.mark.parametrize(
+    ("cents", "payee", "dropped"), [(170, "shop", b',"min":"0"'), (1, "eve", b',"if_match":"*"')]
+)
+def test_dropped_conditions_fail_the_redelivery(
+    wallet: Wallet, cents: int, payee: str, dropped: bytes
+) -> None:
+    wallet.proxy.handle = lambda call: alter_batches(
+        call, lambda b: b.replace(dropped, b"")
+    ).forward()
+    for _ in range(2):
+        with pytest.raises(OutcomeUnknownError) as raised:
+            wallet.pay(1, cents, payee)
+        assert isinstance(raised.value.__cause__, VerificationError)
+        wallet.proxy.handle = Call.forward
 
 
 @pytest.mark.parametrize("wallet", ["unlimited"], indirect=True)

@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable
 from datetime import datetime
 from decimal import Decimal
-from typing import Any, Literal, NamedTuple
+from typing import Any, NamedTuple
 
 OTHER = object()  # the result of a failed conversion, which equals nothing
 
@@ -22,6 +22,7 @@ _TIME = re.compile(
 )
 # An escape sequence. Its group matches half of a surrogate pair, which a node reads as U+FFFD.
 _ESCAPE = re.compile(r"\\(?:u[dD][89abAB]..\\u[dD][c-fC-F]..|(u[dD][89a-fA-F][0-9a-fA-F]{2})|.)")
+_SPACES = " ", "\t", "\r", "\n"
 _ORDERINGS = {"<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
 
 
@@ -30,13 +31,25 @@ class Instant(NamedTuple):
     nanoseconds: int
 
 
-def parse_json(value: bytes, duplicate: Literal["first", "last"] = "first") -> Any:
-    """Parse a value with exact numbers. Raise ValueError if it is not JSON.
+def parse_json(value: bytes) -> Any:
+    """Parse a value with exact numbers, as a filter does. Raise ValueError if it is not JSON.
 
-    duplicate selects which of an object's fields with the same name counts.
+    Of two fields with one name, the first counts.
     """
     text = value.decode(errors="surrogateescape").removeprefix("\ufeff").strip()
-    return _DECODERS[duplicate].decode(replace_lone_surrogates(text))
+    return _FIRST_WINS.decode(replace_lone_surrogates(text))
+
+
+def parse_strict_json(value: bytes) -> Any:
+    """Like `parse_json`, but for nothing else than JSON in UTF-8, of any depth.
+
+    Of two fields with one name, the last counts.
+    """
+    text = replace_lone_surrogates(value.decode())
+    try:
+        return _LAST_WINS.decode(text)
+    except RecursionError:  # The clients in other languages can write deeper values.
+        return _parse_without_recursion(text)
 
 
 def replace_lone_surrogates(text: str) -> str:
@@ -99,6 +112,69 @@ def is_same_json(left: Any, right: Any) -> bool:
     return True
 
 
+def _parse_without_recursion(text: str) -> Any:
+    top: list[Any] = []
+    unclosed: list[Any] = [top]  # the arrays and objects around the offset `at`
+    at = _skip_space(text, 0)
+    while True:
+        parent = unclosed[-1]
+        if isinstance(parent, dict):
+            name, at = _take_name(text, at)
+            value, at = _begin_value(text, at)
+            parent[name] = value
+        else:
+            value, at = _begin_value(text, at)
+            parent.append(value)
+        if isinstance(value, list | dict):
+            unclosed.append(value)
+            if not _is_closed_at(text, at, value):
+                continue
+        while len(unclosed) > 1 and _is_closed_at(text, at, unclosed[-1]):
+            unclosed.pop()
+            at = _skip_space(text, at + 1)
+        if len(unclosed) == 1:
+            break
+        at = _skip_separator(text, at, ",")
+    if at < len(text):
+        raise ValueError("text follows the JSON value")
+    return top[0]
+
+
+def _begin_value(text: str, at: int) -> tuple[Any, int]:
+    """Return a scalar, or an array or object that is still empty, and the next token's offset."""
+    value: Any
+    if text.startswith("[", at):
+        value, end = [], at + 1
+    elif text.startswith("{", at):
+        value, end = {}, at + 1
+    else:
+        value, end = _LAST_WINS.raw_decode(text, at)
+    return value, _skip_space(text, end)
+
+
+def _take_name(text: str, at: int) -> tuple[str, int]:
+    name, at = _begin_value(text, at)
+    if not isinstance(name, str):
+        raise ValueError("the name of a field is not a string")
+    return name, _skip_separator(text, at, ":")
+
+
+def _is_closed_at(text: str, at: int, container: object) -> bool:
+    return text.startswith("]" if isinstance(container, list) else "}", at)
+
+
+def _skip_separator(text: str, at: int, separator: str) -> int:
+    if not text.startswith(separator, at):
+        raise ValueError(f"expected {separator!r} at offset {at}")
+    return _skip_space(text, at + 1)
+
+
+def _skip_space(text: str, at: int) -> int:
+    while text.startswith(_SPACES, at):
+        at += 1
+    return at
+
+
 def _reject_constant(name: str) -> None:
     raise ValueError(f"{name} is not JSON")
 
@@ -112,4 +188,5 @@ def _new_decoder(to_object: Callable[[list[tuple[str, Any]]], Any]) -> json.JSON
     )
 
 
-_DECODERS = {"first": _new_decoder(lambda pairs: dict(reversed(pairs))), "last": _new_decoder(dict)}
+_FIRST_WINS = _new_decoder(lambda pairs: dict(reversed(pairs)))
+_LAST_WINS = _new_decoder(dict)

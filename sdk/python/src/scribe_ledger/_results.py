@@ -220,7 +220,7 @@ class TransferResult(Serializable):
         existing: Only for a conflict: the stored entry, unless it is erased or unreadable.
         error: Only if the outcome is unknown: what `transfer` would have raised.
         amounts_unproven: Only for "applied_before" in a verifying client: the record is proven,
-            but not that the balances have changed by its amounts.
+            but not that the balances have changed by its amounts and within its bounds.
     """
 
     outcome: Literal["applied", "applied_before", "declined", "conflict", "unknown"]

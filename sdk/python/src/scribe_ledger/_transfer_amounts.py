@@ -1,4 +1,4 @@
-"""Checks that an earlier call has moved the amounts that its record claims.
+"""Checks that an earlier call has moved the amounts that its record claims, within its bounds.
 
 See "The amounts of an earlier call" in docs/reference/format/transfer.md.
 """
@@ -20,7 +20,7 @@ from ._proofs.answer import MAX_INCLUDED
 from ._proofs.record import PUT, Record
 from ._results import Entry
 from ._shared_read import SharedRead
-from ._transfer_records import parse_amounts
+from ._transfer_records import AddTerms, parse_applied_adds
 
 
 class Balance(NamedTuple):
@@ -35,9 +35,11 @@ class Amounts:
 
     def __init__(self, record: Entry) -> None:
         self._record = record
-        self.seqs, self._adds = parse_amounts(record)
+        self._adds = parse_applied_adds(record)
+        self.seqs = range(min(self._adds), max(self._adds) + 1)
         self._bound: list[Balance] = []
         self.opening: dict[bytes, int | None] = {}  # the balances before `seqs`, as far as known
+        self._absent: set[bytes] = set()  # the keys that provably had no live version then
         self.error: ScribeError | None = None
 
     def bind(self, entries: Mapping[int, Balance]) -> None:
@@ -59,13 +61,14 @@ class Amounts:
     def infer_opening(self, versions: Mapping[Place, Record | None]) -> list[int]:
         """Set the opening balances that hashes confirm, and return the seqs of the others."""
         unread = []
-        for (record, value), (_, amount) in zip(self._bound, self._adds, strict=False):
+        for record, value in self._bound:
             if record.key in self.opening:
                 continue
             version = versions[Place(self.seqs.start, record.key)]
-            expected = (value or 0) - amount
+            expected = (value or 0) - self._adds[record.seq].amount
             if not version or version.op != PUT:
                 self.opening[record.key] = 0
+                self._absent.add(record.key)
             elif version.digest == sha256(b"%d" % expected).digest():
                 self.opening[record.key] = expected
             else:
@@ -80,21 +83,41 @@ class Amounts:
 
     def compare(self) -> bool | ScribeError:
         """Report whether all amounts are proven, or return the error of a failed verification."""
-        if self.error:
-            return self.error
-        balances = self.opening.copy()
+        balances, absent = self.opening.copy(), self._absent.copy()
         matches = 0
-        for (record, value), (key, amount) in zip(self._bound, self._adds, strict=False):
-            before = balances.get(record.key)
-            change = None if value is None or before is None else value - before
-            if record.key != key or change not in (None, amount):
+        for entry in self._bound:
+            seq, key = entry.record.seq, entry.record.key
+            before = balances.get(key)
+            if breach := _find_breach(self._adds[seq], entry, before, was_absent=key in absent):
                 return VerificationError(
-                    f"the balance in entry {record.seq} contradicts the transfer's record in entry "
-                    f"{self._record.seq}"
+                    f"the balance in entry {seq} contradicts the transfer's record in entry "
+                    f"{self._record.seq}: {breach}"
                 )
-            matches += change is not None
-            balances[key] = value
-        return matches == len(self._adds)
+            matches += before is not None and entry.value is not None
+            balances[key] = entry.value
+            absent.discard(key)
+        return self.error or matches == len(self._adds)
+
+
+def _find_breach(
+    add: AddTerms, entry: Balance, before: int | None, *, was_absent: bool
+) -> str | None:
+    """Return how a bound entry contradicts its add, if it does.
+
+    The key and the bounds need no preceding version, so withholding one cannot hide their breach.
+    """
+    record, after = entry
+    if record.key != add.key.encode():
+        return "it has another key"
+    if add.if_exists and was_absent:
+        return "the add has created a key that had to exist"
+    if after is None:
+        return None
+    if not add.can_leave(after):
+        return "it is outside the bounds of the add"
+    if before is not None and after - before != add.amount:
+        return "it has changed by another amount"
+    return None
 
 
 class AmountChecks:

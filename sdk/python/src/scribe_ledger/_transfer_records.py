@@ -7,8 +7,7 @@ from dataclasses import KW_ONLY, dataclass
 from typing import Any, Literal, NamedTuple
 
 from ._encoding import Key, check_subject, encode_key
-from ._errors import ProtocolError
-from ._json_values import is_same_json, parse_json, replace_lone_surrogates
+from ._json_values import is_same_json, parse_strict_json, replace_lone_surrogates
 from ._operations import INT128, Add, Operation, Put, PutOrRead, encode_json
 from ._results import DeclineReason, Entry, check_readable
 
@@ -37,7 +36,7 @@ class Verdict(NamedTuple):
     reason: DeclineReason | None = None
 
 
-class _Terms(NamedTuple):
+class AddTerms(NamedTuple):
     """The content of an add."""
 
     key: str
@@ -46,11 +45,17 @@ class _Terms(NamedTuple):
     max: int | None
     if_exists: bool
 
+    def can_leave(self, balance: int) -> bool:
+        """Report whether a balance is within the bounds."""
+        is_too_low = self.min is not None and balance < self.min
+        is_too_high = self.max is not None and balance > self.max
+        return not is_too_low and not is_too_high
+
 
 class _Stored(NamedTuple):
     """A valid record. Only a decline has a reason."""
 
-    adds: list[_Terms]
+    adds: list[AddTerms]
     reason: DeclineReason | None
     data: Any
     has_subject: bool
@@ -105,12 +110,9 @@ class TransferRequest:
 
         Raise ScribeError if the data cannot be compared now.
         """
-        try:
-            stored = _parse_record(record)
-            if not stored or not self._has_same_content(stored, data):
-                return Verdict("conflict")
-        except RecursionError:
-            raise ProtocolError("the data of the transfer is nested too deeply") from None
+        stored = _parse_record(record)
+        if not stored or not self._has_same_content(stored, data):
+            return Verdict("conflict")
         return Verdict("declined" if stored.reason else "applied_before", stored.reason)
 
     def _wrap_data(self) -> bytes:
@@ -133,7 +135,7 @@ class TransferRequest:
 
     def _has_same_content(self, stored: _Stored, data: Entry | None) -> bool:
         adds = [
-            _Terms(a.key.decode(), a.amount, a.min, a.max, bool(a.if_exists)) for a in self.adds
+            AddTerms(a.key.decode(), a.amount, a.min, a.max, bool(a.if_exists)) for a in self.adds
         ]
         if _sort_by_key(adds) != _sort_by_key(stored.adds):
             return False
@@ -157,13 +159,16 @@ def has_record_type(entry: Entry) -> bool:
     return entry.content_type == _CONTENT_TYPE and not entry.subject_id
 
 
-def parse_amounts(record: Entry) -> tuple[range, list[tuple[bytes, int]]]:
-    """Return the seqs at which a valid record's adds belong, and their keys and amounts."""
+def parse_applied_adds(record: Entry) -> dict[int, AddTerms]:
+    """Return a record's adds by the seqs at which they belong.
+
+    A decline and a foreign value have none.
+    """
     stored = _parse_record(record)
-    assert stored
-    first = record.seq + (2 if stored.has_subject else 1)
-    adds = [(add.key.encode(), add.amount) for add in stored.adds]
-    return range(first, first + len(adds)), adds
+    if not stored or stored.reason:
+        return {}
+    first = record.seq + (2 if stored.has_subject else 1)  # The data has an entry of its own.
+    return dict(enumerate(stored.adds, first))
 
 
 def _encode_data(data: Any) -> bytes:
@@ -202,13 +207,13 @@ def _encode_add(add: Add) -> bytes:
     return fields + (b',"if_exists":true}' if add.if_exists else b"}")
 
 
-def _sort_by_key(adds: list[_Terms]) -> list[_Terms]:
+def _sort_by_key(adds: list[AddTerms]) -> list[AddTerms]:
     """The sort is stable, so the adds to one key keep their order."""
     return sorted(adds, key=lambda add: add.key)
 
 
 def _parse(value: bytes | None) -> Any:
-    return parse_json(value or b"", duplicate="last")
+    return parse_strict_json(value or b"")
 
 
 def _drop_nulls(fields: Any) -> dict[str, Any]:
@@ -226,7 +231,7 @@ def _parse_record(entry: Entry) -> _Stored | None:
         fields = _drop_nulls(_parse(entry.value))
         is_declined = {"applied": False, "declined": True}[fields["outcome"]]
         reason = _parse_reason(_drop_nulls(fields["reason"])) if "reason" in fields else None
-        adds = [_parse_add(_drop_nulls(add)) for add in fields["adds"]]
+        adds = _parse_adds(fields["adds"])
         stored = _Stored(adds, reason, fields.get("data"), _parse_flag(fields, "has_subject"))
         has_salt = bool(_SALT.fullmatch(fields["salt"]))
     except (ValueError, LookupError, TypeError):
@@ -237,11 +242,17 @@ def _parse_record(entry: Entry) -> _Stored | None:
     return stored if is_valid else None
 
 
-def _parse_add(fields: dict[str, Any]) -> _Terms:
+def _parse_adds(listed: Any) -> list[AddTerms]:
+    if not isinstance(listed, list):
+        raise TypeError("the adds are not an array")
+    return [_parse_add(_drop_nulls(add)) for add in listed]
+
+
+def _parse_add(fields: dict[str, Any]) -> AddTerms:
     key, amount = _parse_key(fields), _parse_number(fields["amount"])
     least = _parse_number(fields["min"]) if "min" in fields else None
     most = _parse_number(fields["max"]) if "max" in fields else None
-    return _Terms(key, amount, least, most, _parse_flag(fields, "if_exists"))
+    return AddTerms(key, amount, least, most, _parse_flag(fields, "if_exists"))
 
 
 def _parse_reason(fields: dict[str, Any]) -> DeclineReason:

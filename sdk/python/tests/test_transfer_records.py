@@ -1,0 +1,95 @@
+"""The parser of records accepts all data that a client can write, and nothing but strict JSON."""
+
+from datetime import datetime, timezone
+
+import pytest
+
+from scribe_ledger import Add, Entry, Transfer
+from scribe_ledger._json_values import is_same_json, parse_strict_json
+from scribe_ledger._transfer_records import TransferRequest, parse_applied_adds
+
+DEPTH = 9_999  # With the record's own object, that is the limit of the Go client.
+HEAD = b'{"outcome":"applied","adds":[{"key":"a","amount":"-1"},{"key":"b","amount":"1"}],'
+SALT = b'"salt":"%b"}' % (b"0" * 32)
+DATA = {
+    "deep arrays": b"[" * DEPTH + b"]" * DEPTH,
+    "deep objects": b'{"a":' * DEPTH + b"1" + b"}" * DEPTH,
+    "a long integer": b"9" * 100_000,
+    "huge exponents": b"[1e999999,1e-2147483648,1e99999999999999999999999]",
+    "lone surrogates": rb'{"\ud800":"\udc00\ud800\\ud800"}',
+    "separators": '"\u2028\u0085\x7f"'.encode(),
+}
+
+
+def to_entry(value: bytes) -> Entry:
+    now = datetime.now(timezone.utc)
+    return Entry("t", 1, now, value, len(value), content_type="application/json;kind=transfer")
+
+
+def compare(value: bytes, data: object = None) -> str:
+    request = TransferRequest(Transfer("t", [Add("a", -1), Add("b", 1)], data=data))
+    return request.compare(to_entry(value)).outcome
+
+
+def nest(text: bytes) -> bytes:
+    return b"[" * DEPTH + text + b"]" * DEPTH
+
+
+@pytest.mark.parametrize("name", DATA)
+def test_any_data_leaves_a_record_valid(name: str) -> None:
+    assert list(parse_applied_adds(to_entry(HEAD + b'"data":%b,' % DATA[name] + SALT))) == [2, 3]
+    assert compare(HEAD + b'"unknown":%b,' % DATA[name] + SALT) == "applied_before"
+
+
+def test_written_data_equals_itself() -> None:
+    deep: object = 1
+    for _ in range(800):
+        deep = [deep]
+    for data in deep, 10**4000, 1.7e308, 5e-324, {"\ud800": "\udc00\\ud800"}:
+        request = TransferRequest(Transfer("t", [Add("a", -1), Add("b", 1)], data=data))
+        assert compare(request.build_batch(None)[0].value, data) == "applied_before"
+
+
+@pytest.mark.parametrize(
+    "value",
+    [
+        HEAD + b'"unknown":"\xff",' + SALT,
+        HEAD + b'"unknown":"\xed\xa0\x80",' + SALT,
+        HEAD + b'"unknown":NaN,' + SALT,
+        HEAD + SALT + "\u00a0".encode(),
+        b"\x0c" + HEAD + SALT,
+    ],
+)
+def test_lenient_json_is_a_foreign_value(value: bytes) -> None:
+    assert compare(value) == "conflict"
+
+
+@pytest.mark.parametrize(
+    "text", [b'{ "a" : [ ] , "b":{},\n"a":[1.0, "]", null ,{"c":true}] }', b"[[],[[]],{}]", b'"x"']
+)
+def test_depth_does_not_change_a_value(text: bytes) -> None:
+    value = parse_strict_json(nest(text))
+    for _ in range(DEPTH):
+        [value] = value
+    assert is_same_json(value, parse_strict_json(text))
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        b"[1,]",
+        b"[,]",
+        b"[1 2]",
+        b'{"a":1,}',
+        b'{"a"}',
+        b"{1:1}",
+        b"{[]:1}",
+        b"[}",
+        b"[",
+        b"]",
+        b"01",
+    ],
+)
+def test_depth_does_not_hide_an_error(text: bytes) -> None:
+    with pytest.raises(ValueError, match=r"(?i)expect|name|follows"):
+        parse_strict_json(nest(text))
