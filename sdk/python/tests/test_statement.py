@@ -1,16 +1,31 @@
 """Account statements."""
 
+import json
 import os
 from base64 import b64encode
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
-from datetime import timedelta
+from datetime import datetime, timedelta, timezone
+from pathlib import Path
+from typing import Any
+from unittest.mock import AsyncMock, Mock
 
 import httpx
 import pytest
 
 from proxy import Call, Proxy, Reply, problem
-from scribe_ledger import Add, Client, Delete, Put, StatementLine, VerificationError
+from scribe_ledger import (
+    Add,
+    Batch,
+    Client,
+    Delete,
+    Entry,
+    Put,
+    StatementLine,
+    VerificationError,
+    _statement,
+)
+from scribe_ledger._io import run
 from scribe_ledger._proofs.answer import encode_request
 from scribe_ledger._proofs.binary import encode
 from scribe_ledger._proofs.stateproof import View
@@ -19,6 +34,7 @@ from scribe_ledger.testing import Node, run_node
 ADMIN = "scribe_" + "b" * 51 + "a"
 BATCHES = "/v1/proof/answer?values=1"
 MOST = 2**127 - 1
+VECTORS = json.loads((Path(__file__).parents[2] / "testdata/statement_transfers.json").read_bytes())
 
 
 @pytest.fixture(scope="module")
@@ -156,3 +172,53 @@ def test_lines_name_their_transfer(
     lines = list(verified.statement(key))
     assert [line.transfer_key for line in lines] == [*want, outside if secret == ADMIN else None]
     assert (lines[0].others, lines[0].incomplete) == ((), True)
+
+
+@pytest.mark.parametrize("vector", VECTORS, ids=lambda vector: vector["name"])
+def test_transfer_vectors(vector: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
+    now, fields = datetime.now(timezone.utc), vector["line"]
+    entry = Entry(fields["key"], fields["seq"], now, b"", 0, batch=Batch(**vector["batch"]))
+    line = StatementLine(entry.seq, now, fields["amount"] and int(fields["amount"]), 0, entry)
+    records = {
+        r["seq"]: Entry(r["key"], r["seq"], now, r["value"].encode(), 0, False, r["content_type"])
+        for r in vector["records"]
+    }
+    monkeypatch.setattr(_statement, "_fetch_included", AsyncMock(return_value=records))
+    [completed] = run(_statement._add_others(Mock(), None, [line]))
+    assert completed.transfer_key == vector["want"]
+
+
+@pytest.mark.parametrize("verifies", [False, True])
+def test_large_records_share_requests(
+    node: Node, admin: Client, proxy: Proxy, prefix: str, secret: str, verifies: bool
+) -> None:
+    key, names = prefix + "acct", [f"{prefix}t/{i}" for i in range(4)]
+
+    def pay(name: str, payees: int) -> None:
+        adds = [Add(key, -payees), *[Add(prefix + "payee", 1)] * payees]
+        assert admin.transfer(name, adds, data="x" * (32 << 10)).outcome == "applied"
+
+    def check_statement(want: list[str] | list[None], gets: int) -> None:
+        proxy.calls.clear()
+        assert [line.transfer_key for line in client.statement(key)] == want[::-1]
+        assert sum(call.target.startswith("/v1/get") for call in proxy.calls) == gets
+
+    def alter_records(call: Call) -> Reply:
+        reply = call.forward()
+        if call.target.startswith("/v1/get"):
+            reply.body = reply.body.replace(b"xxxx", b"yyyy")
+        return reply
+
+    for name, payees in zip(names, (1, 150, 1, 1500), strict=True):
+        pay(name, payees)
+    proxy.has_state_proofs = True
+    verify = node.verifier_key if verifies else None
+    with Client(proxy.url, verify=verify, access_key=secret) as client:
+        check_statement(names, gets=1)
+        admin.delete(names[0])
+        admin.delete(names[1])
+        check_statement(names, gets=1)
+        pay(names[1], 2)  # The state of this record has neither of the deleted ones.
+        check_statement([*names, names[1]], gets=2)
+        proxy.handle = alter_records
+        check_statement([None] * 5, gets=5)

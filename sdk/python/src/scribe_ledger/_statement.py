@@ -23,7 +23,7 @@ from ._proofs.stateproof import View
 from ._reads import Listing, Reads, take
 from ._results import Entry
 from ._serializable import Serializable
-from ._transfer_records import has_record_type
+from ._statement_transfers import Change, name_transfers
 from ._transport import Transport
 from ._wire import Request
 
@@ -43,8 +43,9 @@ class StatementLine(Serializable):
     server is an archive reader, or that one of them lacks a value that is not erased, such as one
     of 32 KiB or more. `entries` lists the whole batch.
 
-    `transfer_key` is the key of the transfer's record with which the batch starts, whatever its
-    size. It is None for any other batch, and if the caller cannot read that record.
+    `transfer_key` is the key of the applied transfer whose record has this line's account and
+    amount at this place, if the caller may read that record. In a batch of more than 100 entries,
+    it is set only if the record is the first entry, as that of a payout is.
     """
 
     seq: int
@@ -139,14 +140,19 @@ async def _add_others(
         require(not sees_all or len(others) == len(wanted), "a batch lacks an entry")
         fits = all((e.time, e.principal) == (own.time, own.principal) for e in others)
         require(fits, "an entry cannot be in the batch of its line")
-        first = own if own.seq == batch.first_seq else found.get(batch.first_seq)
-        transfer_key = first.key if first and has_record_type(first) else None
-        if batch.count > _MAX_BATCH:
-            return replace(line, incomplete=True, transfer_key=transfer_key)
         lacks_value = any(e.value is None and not e.deleted and not e.erased for e in others)
-        return replace(line, others=others, incomplete=lacks_value, transfer_key=transfer_key)
+        return replace(line, others=others, incomplete=lacks_value)
 
-    return list(map(complete, lines))
+    lines = list(map(complete, lines))
+    changes = (Change(e.entry, e.amount, e.others) for e in lines if e.amount is not None)
+    names = await name_transfers(Reads(transport), changes)
+    return [_hide_large_batch(replace(line, transfer_key=names.get(line.seq))) for line in lines]
+
+
+def _hide_large_batch(line: StatementLine) -> StatementLine:
+    """Drop the first entry of a large batch, which was read only to find the line's transfer."""
+    is_large = line.entry.batch and line.entry.batch.count > _MAX_BATCH
+    return replace(line, others=(), incomplete=True) if is_large else line
 
 
 async def _fetch_included(
