@@ -5,6 +5,7 @@ import { createInterface } from "node:readline";
 import { pipeline } from "node:stream/promises";
 import * as scribe from "scribe-ledger";
 import { accessKeyFile, tlsFetch, trustFile, verifierKeyFile } from "scribe-ledger/node";
+import { relay } from "./relayed.mjs";
 
 const KINDS = [
   [scribe.AddRejectedError, "add_rejected"],
@@ -91,6 +92,7 @@ const operations = {
     });
     return {};
   },
+  relayed: (r) => relay(client, r.call),
   accept_loss: () => client.acceptLoss().then(() => ({})),
   put: (r) =>
     client

@@ -1,0 +1,245 @@
+// Makes the calls of the search with a dishonest relay. internal/test/dishonest/call.go defines the
+// JSON forms of a call and a result, and goclient.go has the same mapping for the Go client.
+
+import { Blob } from "node:buffer";
+import * as scribe from "scribe-ledger";
+
+/** The subject that is erased with `allPrefixes`. Without tenants, both forms have the same effect. */
+const ALL_PREFIXES_SUBJECT = "ann";
+const TRANSACTION_ATTEMPTS = 10;
+
+const toText = (bytes) => Buffer.from(bytes).toString();
+const defined = (fields) =>
+  Object.fromEntries(Object.entries(fields).filter(([, v]) => v !== undefined));
+
+const asOf = (c) => ({ asOf: c.as_of, asOfTime: c.as_of_time });
+const reading = (c) => ({ ...asOf(c), stale: c.stale });
+const period = (c) => ({ fromTime: c.from_time, toTime: c.to_time });
+const paging = (c) => ({
+  after: c.after,
+  limit: c.limit,
+  pageSize: c.page_size,
+  keysOnly: c.keys_only,
+});
+const watching = (c) => ({
+  prefix: c.prefix,
+  from: c.from,
+  after: c.after,
+  limit: c.limit,
+  keysOnly: c.keys_only,
+});
+const condition = (w) => defined({ ifSeq: w.if_seq, ifAbsent: w.if_absent, ifExists: w.if_exists });
+const bounds = (w) => defined({ min: w.min, max: w.max });
+const putting = (c) => ({ ...condition(c.writes[0]), prove: c.prove, noSubject: true });
+
+function toBatchOp(w) {
+  return {
+    op: w.op,
+    key: w.key,
+    ...condition(w),
+    ...(w.op === "put" && { value: w.value ?? "", noSubject: true }),
+    ...(w.op === "add" && { amount: w.amount ?? 0, ...bounds(w) }),
+  };
+}
+
+function toTransfer({ key, adds }) {
+  const toAdd = (w) => ({ key: w.key, amount: w.amount ?? 0, ...bounds(w), ifExists: w.if_exists });
+  return { key, adds: adds.map(toAdd) };
+}
+
+function toItem(entry) {
+  const isReadable = !entry.erased && !entry.keyMissing;
+  const value = isReadable ? entry.value : undefined;
+  return {
+    key: entry.key,
+    seq: entry.seq,
+    deleted: entry.op === "delete",
+    value: value instanceof Uint8Array ? toText(value) : undefined,
+    erased: entry.erased,
+    checkpoint: entry.checkpoint?.size,
+  };
+}
+
+/** Only the cursor states the size of a list's state. It follows the byte with the cursor's version. */
+function toListItem(entry) {
+  const { cursor } = entry;
+  const size = cursor && Buffer.from(cursor, "base64url").readBigUInt64BE(1);
+  return { ...toItem(entry), cursor, as_of: size };
+}
+
+const toFeedItem = (entry) => ({ ...toItem(entry), cursor: entry.position });
+const toCoverage = ({ uncovered, exact }) => ({ uncovered, exact });
+
+/** A receipt does not name its checkpoint. With `prove`, one that covers its entries is accepted. */
+function toReceipt(c, receipt) {
+  const seq = receipt.firstSeq ?? receipt.seq;
+  return {
+    seq,
+    checkpoint: c.prove ? seq + BigInt(receipt.count ?? 1) : undefined,
+    repeated: receipt.repeated,
+    balances: receipt.balances ?? (receipt.balance === undefined ? undefined : [receipt.balance]),
+  };
+}
+
+/** Returns the time one microsecond later. */
+function nextMicrosecond(time) {
+  const micros = BigInt(Date.parse(time.slice(0, 19) + "Z")) * 1000n + BigInt(time.slice(20, 26));
+  const next = micros + 1n;
+  const seconds = new Date(Number(next / 1000n)).toISOString().slice(0, 19);
+  return `${seconds}.${String(next % 1_000_000n).padStart(6, "0")}Z`;
+}
+
+async function collect(result, list, convert) {
+  for await (const listed of list) result.items.push(convert(listed));
+}
+
+function addVersion(result, version) {
+  if (version) result.items.push(toItem(version));
+}
+
+/** Each call adds to `result` as it proceeds, so that an error keeps what was yielded before. */
+const CALLS = {
+  async get(client, c, result) {
+    addVersion(result, await client.get(c.key, reading(c)));
+  },
+  async get_stream(client, c, result) {
+    const version = await client.getStream(c.key, reading(c));
+    if (!version) return;
+    const chunks = [];
+    for await (const chunk of version.value) chunks.push(chunk);
+    result.items.push({ ...toItem(version), value: toText(Buffer.concat(chunks)) });
+  },
+  async get_many(client, c, result) {
+    const versions = await client.getMany(c.keys, reading(c));
+    if (versions.some((version) => version?.keyMissing))
+      throw new scribe.ScribeError("the server lacks the key of a value");
+    for (const version of versions) addVersion(result, version);
+  },
+  history(client, c, result) {
+    const options = { ...reading(c), ...period(c), ...paging(c), reverse: c.reverse };
+    return collect(result, client.history(c.key, options), toListItem);
+  },
+  range(client, c, result) {
+    const options = { ...reading(c), ...paging(c), prefix: c.prefix, reverse: c.reverse };
+    return collect(result, client.range(options), toListItem);
+  },
+  query(client, c, result) {
+    const onCoverage = (coverage) => (result.coverage = toCoverage(coverage));
+    const terms = { eq: c.eq ?? "", history: c.history, reverse: c.reverse };
+    const options = { ...reading(c), ...paging(c), ...terms, onCoverage };
+    return collect(result, client.query(c.index, options), toListItem);
+  },
+  entries(client, c, result) {
+    const options = { ...paging(c), prefix: c.prefix, from: c.from };
+    return collect(result, client.entries(options), toFeedItem);
+  },
+  async watch(client, c, result) {
+    if (c.limit) await collect(result, client.watch(watching(c)), toFeedItem);
+  },
+  async watch_batches(client, c, result) {
+    if (!c.limit) return;
+    let event = 0;
+    for await (const entries of client.watchBatches(watching(c))) {
+      for (const entry of entries) result.items.push({ ...toFeedItem(entry), event });
+      event++;
+    }
+  },
+  statement(client, c, result) {
+    const before = c.as_of === undefined ? undefined : c.as_of + 1;
+    const lines = client.statement(c.key, { ...period(c), before, limit: c.limit });
+    return collect(result, lines, ({ entry, amount, transferKey }) => ({
+      ...toItem(entry),
+      amount,
+      transfer: transferKey,
+    }));
+  },
+  async evidence(client, c, result) {
+    const selection = c.index ? { index: c.index, eq: c.eq ?? "" } : { prefix: c.prefix };
+    const options = { ...selection, history: c.history, asOfTime: c.as_of_time };
+    const { claim, records, checkpoint } = await client.evidence(options);
+    result.checkpoint = checkpoint.size;
+    if (c.index) Object.assign(result, { as_of: claim.size, coverage: toCoverage(claim.coverage) });
+    else result.end = claim.toTime ?? nextMicrosecond(claim.asOfTime);
+    result.items = records.map(toItem);
+  },
+  async put(client, c, result) {
+    const [{ key, value = "" }] = c.writes;
+    Object.assign(result, toReceipt(c, await client.put(key, value, putting(c))));
+  },
+  async put_stream(client, c, result) {
+    const [{ key, value = "" }] = c.writes;
+    Object.assign(result, toReceipt(c, await client.putStream(key, new Blob([value]), putting(c))));
+  },
+  async delete(client, c, result) {
+    const [w] = c.writes;
+    const options = { ...condition(w), prove: c.prove };
+    Object.assign(result, toReceipt(c, await client.delete(w.key, options)));
+  },
+  async add(client, c, result) {
+    const [w] = c.writes;
+    const options = { ...bounds(w), prove: c.prove };
+    Object.assign(result, toReceipt(c, await client.add(w.key, w.amount ?? 0, options)));
+  },
+  async batch(client, c, result) {
+    const receipt = await client.batch(c.writes.map(toBatchOp), { prove: c.prove });
+    Object.assign(result, toReceipt(c, receipt));
+  },
+  async transact(client, c, result) {
+    // Each key is read by itself, so that the relay can answer them from different states.
+    const body = async (tx) => {
+      result.items = [];
+      for (const key of c.keys) addVersion(result, (await tx.getMany([key]))[0]);
+      tx.put(c.writes[0].key, c.writes[0].value ?? "", { noSubject: true });
+    };
+    const options = { prove: c.prove, attempts: TRANSACTION_ATTEMPTS };
+    Object.assign(result, toReceipt(c, (await client.transact(body, options)).receipt));
+  },
+  async pay(client, c, result) {
+    const transfers = c.transfers.map(toTransfer);
+    const toUnknown = (error) => ({ outcome: "unknown", error });
+    const results =
+      transfers.length === 1
+        ? [await client.transfer(transfers[0].key, transfers[0].adds).catch(toUnknown)]
+        : await client.transferMany(transfers);
+    result.outcomes = results.map(({ outcome, seq, amountsUnproven, error }) => ({
+      outcome,
+      seq,
+      amounts_unproven: amountsUnproven,
+      ...(error && toFailure(error)),
+    }));
+  },
+  async erase(client, c, result) {
+    const options = { allPrefixes: c.key === ALL_PREFIXES_SUBJECT };
+    const { seq, checkpoint } = await client.erase(c.key, options);
+    Object.assign(result, { seq, checkpoint: checkpoint.size });
+  },
+};
+
+/** Throws an error again unless it is one of the SDK's own. */
+function toFailure(error) {
+  if (!(error instanceof scribe.ScribeError)) throw error;
+  const cause = error instanceof scribe.OutcomeUnknownError ? error.cause : error;
+  const isViolation = cause instanceof scribe.VerificationError;
+  if (cause !== error && !isViolation) return { ...toFailure(cause), message: error.message };
+  return { error: isViolation ? "violation" : "failed", message: error.message };
+}
+
+/** Reports whether an error states something about the keys of a write. */
+function isRejection(error) {
+  const kinds = [scribe.ConditionFailedError, scribe.AddRejectedError];
+  return kinds.some((kind) => error instanceof kind) || error.code === "key_not_found";
+}
+
+/** Makes one call, and returns its result. */
+export async function relay(client, call) {
+  const result = { items: [] };
+  try {
+    await CALLS[call.op](client, call, result);
+  } catch (error) {
+    Object.assign(result, toFailure(error));
+    // The rejection of a transaction is about its reads, and not about `writes`.
+    if (call.writes && call.op !== "transact" && isRejection(error)) result.error = "rejected";
+    if (error instanceof scribe.ErasedError) result.error = "erased";
+  }
+  return result;
+}

@@ -1,0 +1,39 @@
+// The search with a dishonest relay (internal/test/dishonest) must reach every verified call.
+
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { Client } from "scribe-ledger";
+import { expect, test } from "vitest";
+import { PACKAGE, REPOSITORY } from "./harness.js";
+
+/** The other members of the client, by the reason why the search does not call them. */
+const UNCOVERED = {
+  "sends no request of its own, or only changes what the client trusts":
+    "acceptLoss close usesSignedAnswers",
+  "only encodes the argument of a covered method": "putJson",
+  "returns the server's claim, as its documentation says":
+    "describeSubject indexes plaintextVersions subjects tenant tenants uncovered",
+  "is an operator's request, whose response has no proof": `addIndex closeTenant createTenant
+    dropIndex expire hold holdTenant issueAccessKey rebuildIndex release releaseTenant resumeExpiry
+    revokeAccessKey setRetention`,
+  "is verified, but is not among the calls that the search makes with an SDK":
+    "audited checkpoint erasureReceipt prove subjectRecords writer",
+};
+
+const driver = readFileSync(join(PACKAGE, "test/relayed.mjs"), "utf8");
+const findAll = (pattern: RegExp, text: string) =>
+  [...new Set(Array.from(text.matchAll(pattern), ([, name]) => name))].sort();
+
+test("every method of the client is covered by the relayed driver, or has a reason", () => {
+  const covered = findAll(/\bclient\.(\w+)\(/g, driver);
+  const uncovered = Object.values(UNCOVERED).flatMap((names) => names.split(/\s+/));
+  const existing = Object.getOwnPropertyNames(Client.prototype).filter((n) => n !== "constructor");
+  expect([...covered, ...uncovered].sort()).toEqual(existing.sort());
+});
+
+test("the relayed driver has every call of the search", () => {
+  const source = readFileSync(join(REPOSITORY, "internal/test/dishonest/call.go"), "utf8");
+  const names = findAll(/(\w+)/g, /LibraryOps = \[\]Op\{([^}]+)\}/.exec(source)?.[1] ?? "");
+  const ops = names.map((name) => new RegExp(`\\b${name} +Op = "(\\w+)"`).exec(source)?.[1]);
+  expect(findAll(/^ {2}(?:async )?(\w+)\(client, c, result\)/gm, driver)).toEqual(ops.sort());
+});
