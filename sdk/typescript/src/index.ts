@@ -108,7 +108,7 @@ export type {
 export type { Path, PathInput } from "./trace.js";
 export type { TransactOptions, TransactResult } from "./transact.js";
 export type { Transaction } from "./transaction.js";
-export type { DeclineReason } from "./transfer/record.js";
+export type { DeclineReason } from "./transfer/parse.js";
 export type { Transfer, TransferAdd, TransferOptions } from "./transfer/request.js";
 export type { TransferResult } from "./transfer/result.js";
 export type { Confirmation } from "./verify/audit.js";

@@ -5,7 +5,7 @@ import { type ByteString, toText } from "./base/bytes.js";
 import { compare } from "./base/keyrange.js";
 import { serializable } from "./base/serialize.js";
 import { toNanos } from "./base/time.js";
-import { Entry, type Listed } from "./entry.js";
+import { type Batch, Entry, type Listed } from "./entry.js";
 import { check, checkArgument, hasCode } from "./errors.js";
 import type { Context, Transport } from "./http/transport.js";
 import { type FilterOptions, type Seq, toSeq } from "./options.js";
@@ -14,8 +14,8 @@ import { timeParameter } from "./http/url.js";
 import { GUARANTEES } from "./proven/choice.js";
 import { failProof } from "./proven/failure.js";
 import type { Using } from "./proven/prover.js";
-import type { Reader } from "./reader.js";
-import { RECORD_TYPE } from "./transfer/record.js";
+import { PlainReader, type Reader } from "./reader.js";
+import { type Line, type Shown, findTransfers } from "./transfer/lines.js";
 import { envelopeOf } from "./verify/envelope.js";
 import { verifyStatus } from "./verify/erasure.js";
 import { isExpiry } from "./verify/expiry.js";
@@ -43,7 +43,11 @@ export interface StatementLine {
   balance?: bigint;
   /** The version of the account. */
   entry: Entry;
-  /** The key of the transfer's record, if the batch begins with one that the caller may read. */
+  /**
+   * The key of the applied transfer whose record has this line's account and amount at this place, if
+   * the caller may read that record. In a batch of more than 100 entries, it is set only if the
+   * record is the first entry, as that of a payout is.
+   */
   transferKey?: string;
   /** The other entries of `entry.batch` that the caller may read, with their values. */
   others: Entry[];
@@ -100,36 +104,49 @@ function toBalance(listed: Listed | undefined): bigint | undefined {
 }
 
 /** Returns the seqs of the other entries of a batch. Of one that is too large, only the first counts. */
-function otherSeqs({ batch, record }: Listed): bigint[] {
+export function otherSeqs(own: bigint, batch: Batch | undefined): bigint[] {
   if (!batch) return [];
   const length = batch.count > MAX_BATCH ? 1 : batch.count;
   const seqs = Array.from({ length }, (_, i) => batch.firstSeq + BigInt(i));
-  return seqs.filter((seq) => seq !== record.seq);
+  return seqs.filter((seq) => seq !== own);
 }
 
 async function toLines(source: Source, page: Change[], context: Context): Promise<StatementLine[]> {
-  const seqs = [...new Set(page.flatMap(([own]) => otherSeqs(own)))].sort(compare);
+  const seqs = [...new Set(page.flatMap(([own]) => otherSeqs(own.record.seq, own.batch)))].sort(
+    compare,
+  );
   const found = seqs.length > 0 ? await fetchIncluded(source, seqs, context) : undefined;
   const seesAll = found && source.prover && !source.prover.access.scope.hasPrefixes;
-  return page.map(([own, older]) => {
-    const [wanted, { record, batch }, entry] = [otherSeqs(own), own, new Entry(own)];
+  const lines = page.map(([own, older]): Line => {
+    const { record, batch } = own;
+    const wanted = otherSeqs(record.seq, batch);
     const shown = wanted.flatMap((seq) => found?.get(seq) ?? []);
     check(!seesAll || shown.length === wanted.length, "a batch lacks an entry");
     check(
       shown.every(({ record: r }) => r.time === record.time && r.principal === record.principal),
       "an entry cannot be in the batch of its line",
     );
-    const others = batch && batch.count <= MAX_BATCH ? shown : [];
-    const first = [own, ...shown].find((listed) => listed.record.seq === batch?.firstSeq)?.record;
-    const isTransfer = first?.contentType === RECORD_TYPE;
     const [balance, preceding] = [toBalance(own), toBalance(older)];
+    const amount =
+      balance === undefined || preceding === undefined ? undefined : balance - preceding;
+    return { seq: record.seq, key: record.key, amount, shown };
+  });
+  const plain = new PlainReader(source.transport);
+  const transferKeys = await findTransfers(
+    lines,
+    async (keys, seq) => (await plain.fetchMany(keys, { seq }, context)).listed,
+  );
+  return page.map(([own], i) => {
+    const [{ batch }, { amount, shown }, transferKey] = [own, lines[i], transferKeys[i]];
+    const entry = new Entry(own);
+    const others = batch && batch.count <= MAX_BATCH ? shown : [];
     return serializable({
       seq: entry.seq,
       time: entry.time,
-      amount: balance === undefined || preceding === undefined ? undefined : balance - preceding,
-      balance,
+      amount,
+      balance: toBalance(own),
       entry,
-      ...(isTransfer && { transferKey: toText(first.key) }),
+      ...(transferKey !== undefined && { transferKey }),
       others: others.map((other) => new Entry({ ...other, batch })),
       incomplete:
         (batch?.count ?? 0) > (found ? MAX_BATCH : 1) ||
@@ -158,14 +175,14 @@ async function fetchIncluded({ transport, prover }: Source, seqs: bigint[], cont
     const status = value && verifyStatus(record, toText(value));
     if (status) erasedThrough.set(status.subjectId, status.erasedThrough);
   }
-  const found = new Map<bigint, Listed>();
+  const found = new Map<bigint, Shown>();
   for (const record of records) {
     const [listed, envelope] = [await shown.state.withValue(record), envelopeOf(record)];
     const through = erasedThrough.get(envelope?.subjectId ?? "") ?? 0;
     if (envelope && envelope.generation <= through)
       listed.subject ??= { id: envelope.subjectId, erased: true, expired: isExpiry(through) };
     const checkpoint = prover?.trust.pin;
-    found.set(record.seq, { ...listed, ...(prover && GUARANTEES.inclusion), checkpoint });
+    found.set(record.seq, { ...listed, record, ...(prover && GUARANTEES.inclusion), checkpoint });
   }
   return found;
 }

@@ -18,25 +18,34 @@ interface AmountsVector {
   name: string;
   time: number;
   principal: string;
-  adds: { key: string; amount: string }[];
+  adds: { key: string; amount: string; min?: string; max?: string; if_exists?: boolean }[];
   entries: (EntryVector | null)[];
+  withheld?: boolean;
   want: string;
 }
 
-function toFollowing(entry: EntryVector | null) {
+function toFollowing(entry: EntryVector | null, isWithheld = false) {
   if (!entry) return undefined;
+  const previous = entry.previous === null ? null : balanceOf(entry.previous);
   return {
     ...entry,
     contentType: entry.content_type,
     time: BigInt(entry.time),
     balance: balanceOf(entry.value),
-    previous: balanceOf(entry.previous ?? "0"),
+    previous: isWithheld ? undefined : previous,
   };
 }
 
 test.each(loadVectors<AmountsVector>("transfer_amounts"))("vector: $name", (vector) => {
-  const adds = vector.adds.map(({ key, amount }) => ({ key, amount: BigInt(amount) }));
+  const adds = vector.adds.map(({ key, amount, min, max, if_exists = false }) => ({
+    key,
+    amount: BigInt(amount),
+    min: min === undefined ? min : BigInt(min),
+    max: max === undefined ? max : BigInt(max),
+    ifExists: if_exists,
+  }));
   const record = { time: BigInt(vector.time), principal: vector.principal, adds };
-  const bound = selectBound(record, vector.entries.map(toFollowing));
+  const entries = vector.entries.map((entry) => toFollowing(entry, vector.withheld));
+  const bound = selectBound(record, entries);
   expect(evaluateAmounts(record, bound)).toBe(vector.want);
 });

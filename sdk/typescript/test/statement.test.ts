@@ -10,7 +10,10 @@ import {
   type StatementOptions,
 } from "scribe-ledger";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { Ledger, collect, tampering } from "./harness.js";
+import { toByteString, toBytes } from "../dist/base/bytes.js";
+import { otherSeqs } from "../dist/statement.js";
+import { type Shown, findTransfers } from "../dist/transfer/lines.js";
+import { Ledger, collect, loadVectors, tampering } from "./harness.js";
 
 const ledger = new Ledger().withErasure();
 const keyOf = (name: string) => readFileSync(join(ledger.dir, name), "utf8").trim();
@@ -118,6 +121,66 @@ describe.each(["admin", "tenant"])("%s", (name) => {
         : fetch(url, request),
     );
     expect(await read(declined, "a/single")).toEqual(["1234567=1234567 ..."]);
+  });
+});
+
+interface TransferVector {
+  name: string;
+  batch: { first_seq: number; count: number };
+  line: { seq: number; key: string; amount: string | null };
+  records: { seq: number; key: string; content_type: string; value: string }[];
+  want: string | null;
+}
+
+test.each(loadVectors<TransferVector>("statement_transfers"))("vector: $name", async (v) => {
+  const seq = BigInt(v.line.seq);
+  const wanted = otherSeqs(seq, { firstSeq: BigInt(v.batch.first_seq), count: v.batch.count });
+  const entries = v.records.map((r) => ({
+    record: { seq: BigInt(r.seq), key: r.key, contentType: r.content_type },
+    value: toBytes(r.value),
+  }));
+  const shown = entries.filter(({ record }) => wanted.includes(record.seq)) as Shown[];
+  const amount = v.line.amount === null ? undefined : BigInt(v.line.amount);
+  const line = { seq, key: toByteString(v.line.key), amount, shown };
+  expect(await findTransfers([line], () => expect.unreachable())).toEqual([v.want ?? undefined]);
+});
+
+describe("large payouts", () => {
+  const keys = ["deleted", "wide", "replaced", "long", "last"].map((name) => `a/payouts/${name}`);
+  const readNames = async (client: Client) =>
+    (await collect(client.statement("a/seller"))).map((line) => line.transferKey).reverse();
+
+  beforeAll(async () => {
+    const admin = connect("admin");
+    for (const key of keys) {
+      const count = key.endsWith("long") ? 1 : 1200;
+      const others = Array.from({ length: count }, (_, i) => ({ key: `a/s/${i}`, amount: 1 }));
+      const adds = [...others, { key: "a/seller", amount: 5 }, { key: "a/x", amount: -5 - count }];
+      await admin.transfer(key, adds, { data: count === 1 ? "x".repeat(32 << 10) : null });
+      if (key.endsWith("deleted")) await admin.delete(key);
+      if (key.endsWith("replaced")) await admin.put(key, "another value");
+    }
+  });
+
+  test.each(["admin", "tenant", "unverified"])("keep their names: %s", async (name) => {
+    let reads = 0;
+    const counting: Fetch = (url, init) => {
+      if (url.includes("/v1/get")) reads++;
+      return fetch(url, init);
+    };
+    const client =
+      name === "unverified"
+        ? new Client(ledger.url, { accessKey: keyOf("admin"), fetch: counting })
+        : connect(name, counting);
+    expect(await readNames(client)).toEqual(keys);
+    // The live records share a request. The replaced one and the deleted one each need their own.
+    expect(reads).toBe(3);
+  });
+
+  test("get no name from an altered record", async () => {
+    const edit = (body: string) => body.replaceAll("a/s/0", "a/s/9").replaceAll("eyJv", "eyJw");
+    const names = await readNames(connect("admin", tampering(/\/v1\/get/, edit)));
+    expect(names).toEqual(keys.map(() => undefined));
   });
 });
 

@@ -139,6 +139,47 @@ test.each(loadVectors<RecordVector>("transfers"))("vector: $name", async (vector
   expect(result.existing?.text()).toBe(vector.want === "conflict" ? vector.record : undefined);
 });
 
+const nested = (depth: number) => "[".repeat(depth) + "]".repeat(depth);
+
+// Each row has the data of a record as another client may write it, and that of the redelivery.
+test.each([
+  ["the deepest data of a request", nested(1999), JSON.parse(nested(1999)), "applied_before"],
+  ["deeper data than any request has", nested(9999), [], "conflict"],
+  ["a huge integer", "9".repeat(5000), BigInt("9".repeat(5000)), "applied_before"],
+  ["a huge exponent", "1e400", 10n ** 400n, "applied_before"],
+  ["half of a surrogate pair", '{"\\ud800":"\\udc00"}', { "\ud800": "\udc00" }, "applied_before"],
+])("a record with %s is still a record", async (_, stored, data: unknown, outcome) => {
+  const adds = [ann, shop].map((key) => ({ key, amount: 0 }));
+  const fields = { outcome: "applied", adds: adds.map(({ key }) => ({ key, amount: "0" })) };
+  const value = `${JSON.stringify(fields).slice(0, -1)},"data":${stored},"salt":"${"0".repeat(32)}"}`;
+  await admin.batch([
+    { op: "put", key: id, value, contentType: "application/json;kind=transfer" },
+    ...adds.map((add) => ({ op: "add", ...add }) as const),
+  ]);
+  expect((await collect(admin.statement(shop)))[0].transferKey).toBe(id);
+  expect((await admin.transfer(id, adds, { data })).outcome).toBe(outcome);
+});
+
+test.each([
+  ["minimum", { min: 0 }, { min: "0" }],
+  ["maximum", { max: -2 }, { max: "-2" }],
+  ["ifExists", { ifExists: true }, { if_exists: true }],
+])("an earlier call that has broken its %s has an unknown outcome", async (_, bound, recorded) => {
+  const adds = [
+    { key: ann, amount: "-1", ...recorded },
+    { key: shop, amount: "1" },
+  ];
+  const value = JSON.stringify({ outcome: "applied", adds, salt: "0".repeat(32) });
+  await admin.batch([
+    { op: "put", key: id, value, contentType: "application/json;kind=transfer" },
+    { op: "add", key: ann, amount: -1 },
+    { op: "add", key: shop, amount: 1 },
+  ]);
+  const error = await failure(admin.transfer(id, [{ key: ann, amount: -1, ...bound }, pay(1)[1]]));
+  expect(error).toBeInstanceOf(OutcomeUnknownError);
+  expect((error as Error).cause).toBeInstanceOf(VerificationError);
+});
+
 test("an invalid transfer is rejected before anything is sent", async () => {
   const client = new Client(ledger.url, { fetch: () => expect.unreachable() });
   const deep: unknown = JSON.parse("[".repeat(2001) + "]".repeat(2001));

@@ -1,13 +1,13 @@
 // Compares a record with the entries that follow it:
 // docs/reference/format/transfer.md#the-amounts-of-an-earlier-call.
 
-import { type Balance, hasCommitment } from "../balance.js";
+import { type Addition, type Balance, applyAddition, hasCommitment } from "../balance.js";
 
 /** What an applied record claims. The adds are in the record's order. */
 export interface Claimed {
   time: bigint;
   principal: string;
-  adds: { key: string; amount: bigint }[];
+  adds: (Addition & { key: string; ifExists: boolean })[];
 }
 
 /** A proven entry after a record. A balance is undefined if the server has not provided it. */
@@ -17,8 +17,8 @@ export interface Following {
   time: bigint;
   principal: string;
   balance?: Balance;
-  /** The balance of the key's preceding version. */
-  previous?: Balance;
+  /** The balance of the key's preceding version, or null if it has no live one. */
+  previous?: Balance | null;
 }
 
 export type Finding = "proven" | "unproven" | "contradicted";
@@ -36,12 +36,19 @@ export function selectBound<F extends Following>(record: Claimed, entries: (F | 
 
 /** Compares a record's adds with the entries that are bound to it. */
 export function evaluateAmounts({ adds }: Claimed, bound: Following[]): Finding {
-  let matches = 0;
-  for (const [i, { key, balance, previous }] of bound.entries()) {
-    if (key !== adds[i].key) return "contradicted";
-    if (typeof balance !== "bigint" || typeof previous !== "bigint") continue;
-    if (balance - previous !== adds[i].amount) return "contradicted";
-    matches++;
-  }
-  return matches === adds.length ? "proven" : "unproven";
+  const findings = bound.map((entry, i) => evaluateAdd(adds[i], entry));
+  if (findings.includes("contradicted")) return "contradicted";
+  return findings.length === adds.length && !findings.includes("unproven") ? "proven" : "unproven";
+}
+
+function evaluateAdd(add: Claimed["adds"][number], { key, balance, previous }: Following): Finding {
+  if (key !== add.key) return "contradicted";
+  if (balance === undefined) return "unproven";
+  // The bounds need no preceding version, so a server cannot hide a breach by withholding that.
+  const isAllowed =
+    typeof balance === "bigint" && applyAddition(balance - add.amount, add) === balance;
+  if (!isAllowed) return "contradicted";
+  if (previous === undefined) return "unproven";
+  if (previous === null && add.ifExists) return "contradicted";
+  return applyAddition(previous ?? 0n, add) === balance ? "proven" : "contradicted";
 }

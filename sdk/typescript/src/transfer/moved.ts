@@ -114,7 +114,11 @@ async function readPrevious(
   }
   const versions = await provePlaces(prover, places, context);
   await mapConcurrently([...places.entries()], MAX_CONCURRENT_PROOFS, async ([i, place]) => {
-    place.entry.previous = await readBalance(prover, versions[i], place.expected, context);
+    const version = versions[i];
+    const isLive = version?.op === "put";
+    place.entry.previous = isLive
+      ? await readBalance(prover, version, place.expected, context)
+      : null;
   });
 }
 

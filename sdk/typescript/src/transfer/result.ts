@@ -2,7 +2,7 @@ import { serializable } from "../base/serialize.js";
 import type { Entry, Guarantee } from "../entry.js";
 import { OutcomeUnknownError, ScribeError, ServerError, messageOf } from "../errors.js";
 import type { BatchReceipt } from "../writes.js";
-import type { DeclineReason } from "./record.js";
+import type { DeclineReason } from "./parse.js";
 
 interface Recorded {
   /** The seq of the entry under the transfer's key. */
@@ -18,7 +18,8 @@ type Outcomes =
   | ({ outcome: "applied"; receipt: BatchReceipt } & Recorded)
   /**
    * An earlier call with the same content has moved it. With `amountsUnproven`, a verifying client
-   * has proven the record, but could not match it with changes of the balances.
+   * has proven the record, but could not prove that the balances have moved by its amounts and
+   * within its bounds.
    */
   | ({ outcome: "applied_before"; amountsUnproven?: boolean } & Recorded)
   /** No call with this key moves money, not even after a top-up. */

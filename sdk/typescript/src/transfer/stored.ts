@@ -1,6 +1,7 @@
 // Takes the results of transfers from their records: steps 1 and 4 of
 // docs/reference/format/transfer.md#the-call.
 
+import { toByteString } from "../base/bytes.js";
 import { Entry, type Listed } from "../entry.js";
 import { VerificationError } from "../errors.js";
 import type { Context } from "../http/transport.js";
@@ -8,7 +9,8 @@ import type { Reader } from "../reader.js";
 import type { Finding } from "./amounts.js";
 import type { Settled } from "./ledger.js";
 import { type AppliedRecord, checkAmounts } from "./moved.js";
-import { evaluateRecord, parseAdds } from "./record.js";
+import { type TransferRecord, firstAddSeq } from "./parse.js";
+import { evaluateRecord } from "./record.js";
 import { type TransferRequest, keysOf } from "./request.js";
 import { type Decided, toOutcomeUnknown } from "./result.js";
 import type { Sender } from "./sender.js";
@@ -34,12 +36,14 @@ export async function readResults(
       continue;
     }
     const { record, data } = read.value;
-    const settled = record && evaluate(requests[index], record, data);
-    results.push(settled);
-    const result = settled && "value" in settled ? settled.value : undefined;
-    if (prover && record && result?.outcome === "applied_before") {
-      applied.push({ index, result, record: toApplied(requests[index], record) });
+    const evaluated = record && evaluate(requests[index], record, data);
+    if (!evaluated || "error" in evaluated) {
+      results.push(evaluated);
+      continue;
     }
+    const { result, claimed } = evaluated.value;
+    results.push({ value: result });
+    if (claimed) applied.push({ index, result, record: claimed });
   }
   if (!prover) return results;
 
@@ -68,11 +72,12 @@ async function readStored(
   }));
 }
 
+/** Returns the result of a transfer and, if an earlier call has applied it, what its record claims. */
 function evaluate(
   request: TransferRequest,
   listed: Listed,
   data: Listed | undefined,
-): Settled<Decided> {
+): Settled<{ result: Decided; claimed?: AppliedRecord }> {
   const record = new Entry(listed);
   let verdict;
   try {
@@ -83,13 +88,17 @@ function evaluate(
   const { seq, proven, signed } = record;
   const hasExisting = verdict.outcome === "conflict" && record.value !== undefined;
   const guarantee = { ...(proven && { proven }), ...(signed && { signed }) };
-  return { value: { ...verdict, seq, ...guarantee, ...(hasExisting && { existing: record }) } };
+  const recorded = { seq, ...guarantee, ...(hasExisting && { existing: record }) };
+  if (verdict.outcome !== "applied_before")
+    return { value: { result: { ...verdict, ...recorded } } };
+  const claimed = toApplied(verdict.record, listed);
+  return { value: { result: { outcome: verdict.outcome, ...recorded }, claimed } };
 }
 
-function toApplied(request: TransferRequest, listed: Listed): AppliedRecord {
+function toApplied(record: TransferRecord, listed: Listed): AppliedRecord {
   const { seq, time, principal } = listed.record;
-  const firstSeq = seq + BigInt(keysOf(request).length);
-  return { time, principal, firstSeq, adds: parseAdds(listed) };
+  const adds = record.adds.map((add) => ({ ...add, key: toByteString(add.key) }));
+  return { time, principal, firstSeq: firstAddSeq(record, seq), adds };
 }
 
 function applyFinding(result: Decided, finding: Settled<Finding>): Settled<Decided> {

@@ -1,0 +1,72 @@
+// Finds the transfers of a statement's lines: docs/reference/format/answer.md#the-transfer-of-a-line.
+//
+// A batch can have several records, as after `scribe reconcile`, and its extent is only the server's
+// claim. A line therefore names a transfer only if the record itself has the line's account and
+// amount at the line's place.
+
+import { type ByteString, toByteString, toText } from "../base/bytes.js";
+import { sha256 } from "../base/sha256.js";
+import type { Listed } from "../entry.js";
+import type { LedgerRecord } from "../verify/record.js";
+import { RECORD_TYPE, firstAddSeq, parseRecord } from "./parse.js";
+
+/** An entry whose record came with a proof. */
+export type Shown = Listed & { record: LedgerRecord };
+
+export interface Line {
+  seq: bigint;
+  key: ByteString;
+  amount: bigint | undefined;
+  /** The other entries that were read for the line, by ascending seq. */
+  shown: Shown[];
+}
+
+/** Returns the unverified versions of some of the first keys, as of a seq. */
+export type ReadValues = (keys: ByteString[], seq: bigint) => Promise<(Listed | null)[]>;
+
+/** Returns the key of each line's transfer, if it has one. The lines are newest first. */
+export async function findTransfers(
+  lines: Line[],
+  read: ReadValues,
+): Promise<(string | undefined)[]> {
+  const candidates = lines.map(findCandidate);
+  const distinct = new Set(candidates.filter((entry) => entry !== undefined));
+  const values = await readValues([...distinct], read);
+  const records = new Map([...values].map(([entry, value]) => [entry, parseRecord(value)]));
+  return lines.map(({ seq, key, amount }, i) => {
+    const entry = candidates[i];
+    const record = entry && records.get(entry);
+    if (!record || record.reason) return undefined;
+    const place = seq - firstAddSeq(record, entry.record.seq);
+    const add = place < 0n ? undefined : record.adds.at(Number(place));
+    const isClaimed = add && toByteString(add.key) === key && add.amount === amount;
+    return isClaimed ? toText(entry.record.key) : undefined;
+  });
+}
+
+/** Returns the last entry before a line that has the type of a record. An encrypted one does not. */
+function findCandidate({ seq, amount, shown }: Line): Shown | undefined {
+  if (amount === undefined) return undefined;
+  return shown.findLast(({ record }) => record.seq < seq && record.contentType === RECORD_TYPE);
+}
+
+/** Returns the values of entries. Those that are too large for a proof share their requests. */
+async function readValues(entries: Shown[], read: ReadValues): Promise<Map<Shown, Uint8Array>> {
+  const values = new Map<Shown, Uint8Array>();
+  for (const entry of entries) {
+    if (entry.value) values.set(entry, entry.value);
+  }
+  let unread = entries.filter((entry) => !values.has(entry));
+  while (unread.length > 0) {
+    const keys = unread.map(({ record }) => record.key);
+    const versions = await read(keys, unread[0].record.seq);
+    for (const [i, version] of versions.entries()) {
+      const value = version?.value;
+      if (value && sha256(value) === unread[i].record.valueHash) values.set(unread[i], value);
+    }
+    // The others did not fit in the response, or were replaced before its state. An honest server
+    // always returns the newest, so asking for that again would never end.
+    unread = unread.slice(1).filter((entry) => !values.has(entry));
+  }
+  return values;
+}
