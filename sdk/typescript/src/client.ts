@@ -318,7 +318,8 @@ export class Client extends Closable {
 
   /**
    * Is like `watch`, but yields the selected entries of a batch together, and any other entry alone.
-   * If `from` is inside a batch, it starts with that whole batch. `limit` counts arrays.
+   * If `from` is inside a batch, it starts with that whole batch, and yields no other entry below
+   * `from`. `limit` counts arrays.
    */
   watchBatches(options: WatchOptions = {}): AsyncGenerator<Entry[], void> {
     return this.#watch(options, true);

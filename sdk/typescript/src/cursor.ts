@@ -6,7 +6,7 @@ import { type KeyRange, contains, rangeOfKey } from "./base/keyrange.js";
 import { sha256 } from "./base/sha256.js";
 import { type Listed, positionOf } from "./entry.js";
 import { UnprovableError, checkArgument } from "./errors.js";
-import type { Context, ListObserver } from "./http/transport.js";
+import type { Context, ListObserver, ProvenIndex } from "./http/transport.js";
 import type { Search } from "./indexes.js";
 import { type CursorOption, type HistoryOptions, type QueryOptions, seqAfter } from "./options.js";
 import { type Listing, PlainReader, type Reader } from "./reader.js";
@@ -71,8 +71,8 @@ export class Trail implements ListObserver {
   private anchor?: string;
   private place = "";
   private mayRepeat = false;
-  /** That of the query's proven pages: 0 for none, or 1 plus its clear fields. */
-  supplement = 0;
+  /** That of the query's proven pages so far. */
+  index?: ProvenIndex;
   readonly after?: Cursor;
   readonly selector: Selector;
   readonly context: Context;
@@ -88,7 +88,8 @@ export class Trail implements ListObserver {
     checkArgument(!size || size - 1n <= (asked.seq ?? size), INVALID);
     [this.size, this.anchor] = [size, anchor];
     this.selector = size ? { seq: size - 1n } : asked;
-    this.context = { ...context, position: anchor, trail: this };
+    const continued = this.after && { size: this.after.size, anchor: this.after.anchor };
+    this.context = { ...context, position: anchor, continued, trail: this };
   }
 
   observe(header: string | null): void {
@@ -96,13 +97,16 @@ export class Trail implements ListObserver {
   }
 
   /**
-   * Notes the supplement that a page of a query covers. The first page's coverage holds only for
-   * pages with the same supplement.
+   * Notes the index and the supplement that a page of a query covers. The first page's coverage holds
+   * only for pages with the same ones.
    */
-  checkSupplement(covered: number): void {
-    if (this.supplement !== 0 && covered !== this.supplement)
+  checkIndex(covered: ProvenIndex): void {
+    const { id, supplement } = this.index ?? covered;
+    if (covered.id !== id)
+      throw new UnprovableError("the index was replaced during the query; repeat it");
+    if (supplement !== 0 && covered.supplement !== supplement)
       throw new UnprovableError("the index was rebuilt during the query; repeat it");
-    this.supplement = covered;
+    this.index = covered;
   }
 
   /** Notes a page of an unverified list, and the server's cursor that has selected it. */
@@ -209,8 +213,10 @@ export function withCursors(reader: Reader, options: HistoryOptions & QueryOptio
       // Only the first page counts the uncovered documents.
       if (restart) {
         const first = begin();
+        // The two reads prove the anchor only once.
+        first.context.continued = trail.context.continued;
         await read(first, { pageSize: 1, keysOnly: true })[Symbol.asyncIterator]().next();
-        trail.supplement = first.supplement;
+        trail.index = first.index;
       }
       if (trail.after) listing = widen(listing, options, restart ? MIN_REPLAY_PAGE : undefined);
       for await (const listed of read(trail, listing, restart)) {

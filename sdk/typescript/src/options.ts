@@ -94,7 +94,11 @@ export interface ListOptions extends FilterOptions, ReadOptions {
 }
 
 export interface CursorOption {
-  /** The `cursor` of a result of the same call. It may come from an untrusted source. */
+  /**
+   * The `cursor` of a result of the same call. It may come from an untrusted source. If a restore has
+   * lost the cursor's state, the list throws a ServerError with `history_changed`. With `verify`, a
+   * proof of an older state throws an InconclusiveError.
+   */
   after?: string;
 }
 
@@ -156,7 +160,10 @@ export interface FeedOptions {
   prefix?: Data;
   /** The first seq. */
   from?: Seq;
-  /** The `position` of the last entry that the caller has. Unlike `from`, it detects a restore. */
+  /**
+   * The `position` of the last entry that the caller has. Unlike `from`, it detects a restore, with a
+   * ServerError with `history_changed`. A verifying client proves that the ledger has the position.
+   */
   after?: string;
 }
 

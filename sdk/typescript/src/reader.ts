@@ -21,7 +21,7 @@ import {
 } from "./history.js";
 import type { Exchange } from "./http/exchange.js";
 import { checkApplied } from "./http/problem.js";
-import { type Context, MAX_PROBLEM_BYTES, type Transport } from "./http/transport.js";
+import { type Context, MAX_PROBLEM_BYTES, type Request, type Transport } from "./http/transport.js";
 import { type Query, isDotSegment, keyPath, selectorQuery, withQuery } from "./http/url.js";
 import { type Search, parseCoverage, searchQuery } from "./indexes.js";
 import type { Listing } from "./listoptions.js";
@@ -126,9 +126,7 @@ export class PlainReader implements Reader {
       await checkNotErased(exchange);
       return { ...parseHeaders(key, exchange), value: await exchange.bytes() };
     };
-    return this.transport
-      .send({ path: valuePath(key, target), readsStatus: GONE }, context, read)
-      .catch(nullIfNotFound);
+    return this.transport.send(valueRequest(key, target), context, read).catch(nullIfNotFound);
   }
 
   async getStream(
@@ -158,7 +156,7 @@ export class PlainReader implements Reader {
       return { ...parseHeaders(key, exchange), exchange };
     };
     return this.transport
-      .send({ path: valuePath(key, target), staysOpen: true, readsStatus: GONE }, context, read)
+      .send({ ...valueRequest(key, target), staysOpen: true }, context, read)
       .catch(nullIfNotFound);
   }
 
@@ -323,7 +321,7 @@ export class PlainReader implements Reader {
     query = { ...query, ...listing.query, limit: listing.pageSize };
     for (;;) {
       const { body, headers } = await this.transport.send(
-        { path: withQuery(path, query) },
+        { path: withQuery(path, query), isCompared: true },
         context,
         async (exchange) => ({
           body: await exchange.bytes(),
@@ -357,6 +355,7 @@ export class PlainReader implements Reader {
       path: withQuery("/v1/get", selectorQuery(selector)),
       headers: { "content-type": "application/json" },
       body: toBytes(JSON.stringify({ keys_b64: keys.map((key) => btoa(key)) })),
+      isCompared: true,
     };
     const page = Fields.parse(
       await this.transport.send(request, context, (exchange) => exchange.bytes()),
@@ -382,11 +381,12 @@ export function checkOrder(holds: unknown): asserts holds {
     );
 }
 
-function valuePath(key: ByteString, target: Target): string {
-  return withQuery(
+function valueRequest(key: ByteString, target: Target): Request {
+  const path = withQuery(
     keyPath("/v1/kv/", key),
     target.isExact ? { seq: target.seq } : selectorQuery(target),
   );
+  return { path, readsStatus: GONE, isCompared: true };
 }
 
 /** Throws an ErasedError if the response to a read reports an erasure. */

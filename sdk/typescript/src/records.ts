@@ -90,7 +90,8 @@ async function* listPages(
       plaintext_keys: plaintextKeys,
     };
     const path = withQuery("/v1/subjects/records", query);
-    const request = { method: "POST" as const, path, headers: { "content-type": JSON_TYPE }, body };
+    const headers = { "content-type": JSON_TYPE };
+    const request = { method: "POST" as const, path, headers, body, isCompared: true };
     const reply = await transport.send(request, context, async (exchange) => ({
       page: Fields.parse(await exchange.bytes()),
       headers: exchange.response.headers,

@@ -49,6 +49,7 @@ export async function* watch(
 ): AsyncGenerator<Listed[]> {
   const { prefix, query, wholeBatches, checker, onInterrupt, onErasure, onExpiry } = request;
   let { from, after } = request;
+  const requested = from ?? 0n;
   const adopt = (position: string | null) => {
     if (position && seqAfter(position) === from) after = position;
   };
@@ -89,7 +90,7 @@ export async function* watch(
       from ??= start;
       if (from === undefined) throw new ProtocolError("a watch lacks X-Scribe-From");
       if (wholeBatches && !hasBegun && !after && start !== undefined && start < from) {
-        from = start; // The requested seq is inside a batch.
+        from = start; // The server claims that the requested seq is inside a batch.
         checker?.rewind(start);
       }
       adopt(received.get("x-scribe-position"));
@@ -142,7 +143,10 @@ export async function* watch(
           checkOrder(claimed[0].record.seq >= from && claimed[0].record.seq >= eventEnd);
           const end =
             wholeBatches && batch ? batch.firstSeq + BigInt(batch.count) : record.seq + 1n;
-          const entries = checker ? await checker.verifyEvent(claimed, end) : claimed;
+          const startsEarly = claimed[0].record.seq < requested;
+          // Only the batch that contains the requested seq may start before it.
+          checkOrder(!startsEarly || end > requested);
+          const entries = checker ? await checker.verifyEvent(claimed, end, startsEarly) : claimed;
           [from, after, eventEnd] = [record.seq + 1n, positionOf(record.seq, record.leaf), end];
           // Other credentials could see more of this batch, which must not be yielded twice.
           delivered = end > from ? { from: end } : { from, after };

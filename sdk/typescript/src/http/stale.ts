@@ -1,5 +1,5 @@
 import { parseUint } from "../base/fields.js";
-import { VerificationError, hasCode, isNotFound } from "../errors.js";
+import { RollbackError, VerificationError, hasCode, isNotFound } from "../errors.js";
 import type { Exchange } from "./exchange.js";
 import { withQuery } from "./url.js";
 
@@ -27,6 +27,26 @@ export function linearizable<Context extends { stale?: Staleness }>(context: Con
   return { ...context, stale: undefined };
 }
 
+/** Returns the number of entries that a server which may lag says it has. */
+function reportedSize({ headers }: Response): bigint | undefined {
+  const applied = parseUint(headers.get("x-scribe-applied") ?? "");
+  return applied === undefined ? undefined : applied + 1n;
+}
+
+/**
+ * Rejects the response to a linearizable read if its server lacks pinned entries. Only an archive
+ * reader can. Its true response may contradict what another server has proven, and so must not reach
+ * that comparison.
+ */
+export function checkNotBehind(response: Response, pinned: bigint): void {
+  const size = reportedSize(response);
+  const describesState = response.ok || [404, 410].includes(response.status);
+  if (!describesState || size === undefined || size >= pinned) return;
+  throw new RollbackError(
+    `the server is behind: an archive reader with ${size} entries has served a part of the call, but the pinned checkpoint has ${pinned}`,
+  );
+}
+
 /**
  * Sends a request as a stale read. In a verified read, it repeats the request as a linearizable one
  * if the member lacks entries that the client knows.
@@ -48,11 +68,11 @@ export async function sendStale<
   });
   try {
     const result = await transport.send<T | typeof LAGS>(
-      { ...request, path },
+      { ...request, path, isCompared: false },
       linearizable(context),
       (exchange) => {
-        const applied = parseUint(exchange.response.headers.get("x-scribe-applied") ?? "");
-        if (applied === undefined || applied + 1n >= (minSize ?? 0n)) return read(exchange);
+        const size = reportedSize(exchange.response);
+        if (size === undefined || size >= (minSize ?? 0n)) return read(exchange);
         exchange.close();
         return LAGS;
       },

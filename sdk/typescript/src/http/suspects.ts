@@ -16,6 +16,8 @@ import { isTemporary } from "./problem.js";
 
 /** The trust of a verifying client, as far as it decides where a request may go. */
 export interface Guard {
+  /** The number of entries that the pin covers. */
+  readonly size: bigint;
   /** Accepts the current checkpoint of the endpoint that the context names. */
   refresh(context: CallOptions & { endpoint: number }): Promise<unknown>;
   /** Takes over a replaced key file and an accepted loss, unless that would have to wait. */

@@ -4,6 +4,7 @@ import { isBrowser } from "../base/runtime.js";
 import {
   OutcomeUnknownError,
   ProtocolError,
+  RollbackError,
   ServerError,
   UnavailableError,
   VerificationError,
@@ -28,7 +29,7 @@ import {
   rejectStrayStatement,
 } from "./problem.js";
 import { fetchWithoutRedirects } from "./redirect.js";
-import { type Staleness, sendStale } from "./stale.js";
+import { type Staleness, checkNotBehind, sendStale } from "./stale.js";
 import { FailedCheck, type Guard, explainChecks, isFailedCheck, isFinalCheck } from "./suspects.js";
 import { isCompressible } from "./truncation.js";
 import { isPlain, parseEndpoint, toHeaderValue } from "./url.js";
@@ -56,11 +57,28 @@ export interface TransportOptions {
   onHint?: (text: string) => void;
 }
 
+/** Identifies the index that a page of a query is proven for. */
+export interface ProvenIndex {
+  id: bigint;
+  /** 0 for none, or 1 plus its clear fields. */
+  supplement: number;
+}
+
+/** What an earlier call has fixed for a list. */
+export interface Continuation {
+  /** The number of entries in the list's state, or 0 for a feed. */
+  readonly size: bigint;
+  /** A position that the list's history must contain. */
+  readonly anchor: string;
+  /** The origin under which the anchor is proven, once it is. */
+  origin?: string;
+}
+
 /** Follows the responses and pages of one list. `Trail` implements it. */
 export interface ListObserver {
   observe(header: string | null): void;
   claimsOnlyErased(): boolean;
-  checkSupplement(covered: number): void;
+  checkIndex(index: ProvenIndex): void;
   beginPage(cursor?: string): void;
   beginProvenPage(size: bigint, bound?: string, mayRepeat?: boolean): void;
 }
@@ -69,6 +87,8 @@ export interface ListObserver {
 export interface Context extends CallOptions {
   /** A position that the ledger's history must contain. */
   position?: string;
+  /** Set if the call continues a list. A verifying client must prove that, unlike `position`. */
+  continued?: Continuation;
   trail?: ListObserver;
   stale?: Staleness;
   /** The index of the only endpoint to ask. It gets one attempt. */
@@ -108,6 +128,8 @@ export interface Request {
   write?: { idempotencyKey?: ByteString; isBrief: boolean } & Tracking;
   /** Set for a write that fails unless the client accepts the ledger's checkpoint. */
   isProven?: boolean;
+  /** Set for a read whose response a verifying client compares with another one's proof. */
+  isCompared?: boolean;
   /** Set if the caller takes over the exchange of a successful response, and closes it. */
   staysOpen?: boolean;
   /** A status of an error that is passed to `read` like a success. */
@@ -234,6 +256,7 @@ export class Transport {
           // Also after a cancellation: the caller may never wait long enough for the watchdog.
           this.avoid(exchange.endpoint);
           signal?.throwIfAborted();
+          if (error instanceof RollbackError) throw error;
           failures.set(exchange.endpoint, error);
           const isLast = context.endpoint !== undefined || (upload && !upload.canRepeat());
           if (isLast) throw unavailable(failures);
@@ -327,6 +350,7 @@ export class Transport {
       headers["x-scribe-rejections"] = String(write.rejections);
     if (write?.isBrief) headers["x-scribe-idempotency-retention"] = this.retention();
     const body = upload?.open(exchange) ?? (request.body as BodyInit | undefined);
+    const pinned = request.isCompared ? this.guard?.size : undefined;
     const stopWatchdog = this.watchdog.monitor(exchange, upload?.canRepeat.bind(upload));
     try {
       const response = (exchange.response = await this.fetch(exchange, path, {
@@ -337,6 +361,7 @@ export class Transport {
       if (response.status < 500 && isOutdated()) throw new Error(OUTDATED);
       checkForm(method ?? "GET", path, response);
       exchange.checkBody = (received) => checkForm(method ?? "GET", path, response, received);
+      if (pinned) checkNotBehind(response, pinned);
       const hint = response.headers.get("x-scribe-hint");
       if (hint) this.onHint?.(hint);
       if (isIgnored("unreadable_times", response.headers)) this.warnOfOlderTimes();

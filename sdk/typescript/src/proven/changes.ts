@@ -1,11 +1,10 @@
 // Proves which entries follow a seq, and how many entries a state has.
 
 import type { ByteString } from "../base/bytes.js";
-import { check } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import { rangeOfPrefix } from "../verify/extract.js";
 import type { LedgerRecord, Selector } from "../verify/record.js";
-import { closeTime } from "./checkpoints.js";
+import { checkCovered, closeTime } from "./checkpoints.js";
 import { type Obtained, type ProofDriver, requestOf } from "./driver.js";
 import type { Using } from "./prover.js";
 import { MAX_RUN, min } from "./records.js";
@@ -44,7 +43,7 @@ export function proveChanges(
         limit: Number(MAX_RUN),
       } as const;
       const { records, hasMore, state } = await prover.answers.ask(read, question, context);
-      check(state.size >= to, "no signed checkpoint covers an entry that the server has shown");
+      checkCovered(state.size, to);
       return { records, end: hasMore ? records[records.length - 1].seq + 1n : state.size };
     },
     async bundles() {

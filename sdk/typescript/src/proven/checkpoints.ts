@@ -1,6 +1,6 @@
 // Fetches checkpoints. The caller must verify them.
 
-import { hasCode } from "../errors.js";
+import { RollbackError, hasCode } from "../errors.js";
 import { checkApplied } from "../http/problem.js";
 import type { Context, Transport } from "../http/transport.js";
 import { timeParameter, withQuery } from "../http/url.js";
@@ -22,6 +22,17 @@ export async function fetchCheckpoint(
     return exchange.bytes(MAX_PROOF_BYTES);
   });
   return parseCheckpoint(new TextDecoder().decode(note));
+}
+
+/**
+ * Throws unless a signed size covers the entries that a response has shown. That is no violation,
+ * because the signature may come from another server, which lags.
+ */
+export function checkCovered(signed: bigint, shown: bigint): void {
+  if (signed >= shown) return;
+  throw new RollbackError(
+    `the server is behind: no signed checkpoint covers entry ${shown - 1n}, which it has shown`,
+  );
 }
 
 /**

@@ -1,19 +1,20 @@
 import { type ByteString, EMPTY } from "../base/bytes.js";
 import { type Listed, positionOf } from "../entry.js";
 import { check } from "../errors.js";
-import type { Context } from "../http/transport.js";
+import type { Context, Continuation } from "../http/transport.js";
 import type { Erasure } from "../options.js";
 import { verifyStatus } from "../verify/erasure.js";
 import { isExpiry, wasErased } from "../verify/expiry.js";
 import { type LedgerRecord, isClientRecord, isSystemRecord } from "../verify/record.js";
 import type { Changes } from "./changes.js";
 import type { ProofGuarantee } from "./choice.js";
+import { type AnchorProver, proveAnchor } from "./continuation.js";
 import type { Obtained } from "./driver.js";
 import { type RestOfPage, subjectsOf } from "./erasures.js";
 import { type NeededValues, verifyListed } from "./listvalues.js";
 import type { Using } from "./prover.js";
 
-export type FeedProver = Using<"trust" | "erasures">;
+export type FeedProver = AnchorProver & Using<"erasures">;
 
 /** Verifies entries that arrive in seq order, and that none is omitted. A step can be repeated. */
 export class FeedChecker {
@@ -21,6 +22,15 @@ export class FeedChecker {
   private ahead: LedgerRecord[] = [];
   /** The guarantee of the page that `ahead` comes from. */
   private guarantee?: ProofGuarantee;
+  /** The origin under which that page is proven. */
+  private origin?: string;
+  /** The last record that has left `ahead`. */
+  private passed?: LedgerRecord;
+  /**
+   * The position of the last entry that the caller has. A watch can outlast a restore, so it must
+   * prove that position again under each new origin.
+   */
+  private reached?: Continuation;
   private readonly prefix: ByteString;
   private end: bigint;
   private mayPinLostEntries = false;
@@ -35,6 +45,7 @@ export class FeedChecker {
   ) {
     this.prefix = start.prefix;
     this.end = start.from;
+    this.reached = context.continued;
   }
 
   /** Verifies that an entry is the next one with the prefix. */
@@ -44,12 +55,17 @@ export class FeedChecker {
     const isNeeded = (r: LedgerRecord) => this.isSelected(r) && !this.needed.isExcluded?.(r);
     const rest = () => subjectsOf(this.ahead.filter(isNeeded).reverse());
     const proven = await verifyListed(this.prover, listed, record, this.needed, this.context, rest);
-    this.ahead.pop();
+    this.passed = this.ahead.pop();
+    this.markReached(record);
     return { ...proven, ...this.guarantee, checkpoint: this.prover.trust.pin };
   }
 
-  /** Verifies that the entries of an event are all the next ones below `end`. */
-  async verifyEvent(entries: Listed[], end: bigint): Promise<Listed[]> {
+  /**
+   * Verifies that the entries of an event are all the next ones below `end`. With `startsEarly`, only
+   * the claimed batch justifies some of them, so all its proven records must have one time.
+   */
+  async verifyEvent(entries: Listed[], end: bigint, startsEarly: boolean): Promise<Listed[]> {
+    const { reached } = this;
     const start = this.ahead.at(-1)?.seq ?? this.end;
     try {
       const verified: Listed[] = [];
@@ -57,9 +73,13 @@ export class FeedChecker {
         if (await this.isProvable(listed)) verified.push(await this.verify(listed));
       }
       await this.skipTo(end);
+      // Times never decrease, so the first and the last record decide.
+      const hasOneTime = verified.length === 0 || verified[0].record.time === this.passed?.time;
+      check(!startsEarly || hasOneTime, "the entries of an event cannot be one batch");
       return verified;
     } catch (error) {
       this.rewind(start);
+      this.reached = reached;
       throw error;
     }
   }
@@ -98,6 +118,7 @@ export class FeedChecker {
     }
     const { subjectId, erasedThrough } = verifyStatus(record, status);
     check(erasedThrough > 0, "the status erases nothing");
+    this.markReached(record);
     const expired = isExpiry(erasedThrough);
     return { subjectId, erasedThrough, expired, seq, position: positionOf(seq, record.leaf) };
   }
@@ -108,16 +129,25 @@ export class FeedChecker {
    */
   async skipTo(seq: bigint, reach = seq): Promise<void> {
     for (;;) {
-      for (let r; (r = this.ahead.at(-1)) && r.seq < seq; this.ahead.pop())
+      for (let r = this.ahead.at(-1); r && r.seq < seq; r = this.ahead.at(-1)) {
         check(isSystemRecord(r) || !this.isSelected(r), "the list omits an entry");
+        this.passed = this.ahead.pop();
+      }
       if (this.end >= reach) return;
       if (this.mayPinLostEntries) await this.prover.trust.refresh(this.context);
       this.mayPinLostEntries = false;
       const { result, guarantee } = await this.provePage(this.end, reach);
+      const origin = this.prover.trust.pin?.origin;
+      await proveAnchor(this.prover, this.reached, this.context);
+      this.origin = origin;
       this.ahead = result.records.reverse();
       this.end = result.end;
       this.guarantee = guarantee;
     }
+  }
+
+  private markReached({ seq, leaf }: LedgerRecord): void {
+    this.reached = { size: 0n, anchor: positionOf(seq, leaf), origin: this.origin };
   }
 
   /** Reports whether an entry's page can have it. A signed answer has only puts and deletes. */

@@ -83,8 +83,12 @@ export async function fetchInclusion(
   context: Context,
 ): Promise<Included> {
   const path = withQuery(keyPath("/verify/", key), { seq });
-  const fetch = async () =>
-    verifyInclusion(await transport.get(path, context, MAX_PROOF_BYTES), key, seq);
+  // Another server may have named that version.
+  const request = { path, isCompared: true };
+  const fetch = async () => {
+    const body = await transport.send(request, context, (open) => open.bytes(MAX_PROOF_BYTES));
+    return verifyInclusion(body, key, seq);
+  };
   const included = await trust.fetchAccepted(fetch, context);
   freshness.rememberTime(included.record);
   return included;

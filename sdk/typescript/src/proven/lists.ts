@@ -9,6 +9,7 @@ import { type LedgerRecord, type Selector, isSystemRecord } from "../verify/reco
 import type { State } from "../verify/stateproof/state.js";
 import { proveChanges, proveSize, searchSizeAt } from "./changes.js";
 import type { ReadKind } from "./choice.js";
+import { type AnchorProver, admitPart, continueFeed } from "./continuation.js";
 import { Declined, ProofDriver, type ProvenList, requestOf } from "./driver.js";
 import { FeedChecker, type FeedProver } from "./feed.js";
 import { type ListQuestion, type Page, withValues } from "./listvalues.js";
@@ -59,7 +60,7 @@ export async function* proveList(
   yield* driver.obtainList(requestOf(question.kind, selectorOf(question)), {
     answer: () => listAnswers(prover, question.kind, question, context),
     state() {
-      const pages = followPages(prover, rest, () => proveStatePage(prover, rest, context));
+      const pages = followPages(prover, rest, () => proveStatePage(prover, rest, context), context);
       return listPages(prover, question, pages, context);
     },
     segments() {
@@ -79,6 +80,8 @@ export function proveEntries(
   listing: Listing,
   context: Context,
 ): AsyncGenerator<Listed> {
+  const continued = continueFeed(feed.after);
+  context = { ...context, continued };
   const driver = new ProofDriver(prover.access, context);
   const { prefix } = feed;
   const read = feed.withSegments ? "records" : "changes";
@@ -86,11 +89,11 @@ export function proveEntries(
     answer() {
       const keys = rangeOfPrefix(prefix);
       const q = { kind: "changes", from: feed.from, ...keys, ...toPaging({}, listing) } as const;
-      const position = feed.after === "start" ? undefined : feed.after;
-      return listAnswers(prover, read, q, { ...context, position });
+      return listAnswers(prover, read, q, { ...context, position: continued?.anchor });
     },
     async *bundles(): AsyncGenerator<Listed, undefined> {
       const size = await proveSize(prover, driver, {}, context);
+      await admitPart(prover, { size, bound: undefined }, context);
       const provePage = (from: bigint, to: bigint) =>
         proveChanges(prover, driver, { read, prefix, from, to }, context);
       const checker = new FeedChecker(prover, provePage, feed, listing, context);
@@ -107,13 +110,13 @@ function selectorOf({ asOf, time }: ListQuestion): Selector {
 }
 
 function listAnswers(
-  prover: Using<"answers" | "known" | "plain" | "erasures">,
+  prover: AnchorProver & Using<"answers" | "known" | "plain" | "erasures">,
   read: ReadKind,
   question: ListQuestion,
   context: Context,
 ): ProvenList {
   const rest = { ...question };
-  const pages = followPages(prover, rest, () => prover.answers.ask(read, rest, context));
+  const pages = followPages(prover, rest, () => prover.answers.ask(read, rest, context), context);
   return listPages(prover, question, pages, context);
 }
 
@@ -137,16 +140,18 @@ async function* listPages(
 
 /** Yields all pages from the state of the first one. It advances `rest` after each. */
 async function* followPages(
-  { known }: Using<"known">,
+  prover: AnchorProver & Using<"known">,
   rest: ListQuestion,
   provePage: () => Promise<StatePage | Declined>,
+  context: Context,
 ): Pages {
   while (rest.asOf !== 0n) {
     const checkNotLost =
-      rest.kind === "history" ? known.own.expect(rest.key, selectorOf(rest)) : undefined;
+      rest.kind === "history" ? prover.known.own.expect(rest.key, selectorOf(rest)) : undefined;
     const page = await provePage();
     if (page instanceof Declined) return page;
     const { records, state } = page;
+    await admitPart(prover, { size: state.size, bound: rest.asOf }, context);
     checkNotLost?.(records.at(0));
     yield { records, state, size: state.size };
     if (!page.hasMore) return;

@@ -1,13 +1,19 @@
 // Verified queries of an index. Each page is a proof, which has the values too.
 
-import { toExactText } from "../base/bytes.js";
+import { toExactText, toText } from "../base/bytes.js";
 import type { Listed } from "../entry.js";
 import { check } from "../errors.js";
 import type { Context, Transport } from "../http/transport.js";
 import { type Query, withQuery } from "../http/url.js";
 import { type Search, searchQuery } from "../indexes.js";
 import type { Listing } from "../listoptions.js";
-import { type IndexRow, type Span, definitionKey, toCoverage } from "../verify/definition.js";
+import {
+  type IndexRow,
+  type Span,
+  definitionKey,
+  parseDefinition,
+  toCoverage,
+} from "../verify/definition.js";
 import { MAX_EVIDENCE_BYTES } from "../verify/document.js";
 import { envelopeOf } from "../verify/envelope.js";
 import { markExpired } from "../verify/expiredrows.js";
@@ -18,6 +24,7 @@ import type { Question } from "../verify/stateproof/answer.js";
 import { type QueryPage, findQueryPage } from "../verify/stateproof/query.js";
 import type { State } from "../verify/stateproof/state.js";
 import { proveSize } from "./changes.js";
+import { type AnchorProver, admitPart } from "./continuation.js";
 import { confirmCoverage } from "./coverage.js";
 import { Declined, ProofDriver, type ProvenList, requestOf } from "./driver.js";
 import type { Covering } from "./freshness.js";
@@ -78,26 +85,28 @@ async function* listProvenPages(
   const request = { ...search, atMost: atMost === 0n ? 1n : atMost, paging };
   const fetch = (atLeast?: bigint) =>
     provePage(prover, driver.forStep(), request, atLeast, context);
-  let { proof } = await prover.freshness.proveCurrent(
+  const first = await prover.freshness.proveCurrent(
     fetch,
     request.atMost,
     context,
     changesOf(request),
   );
+  await admitPart(prover, { size: first.size, bound: atMost }, context);
+  let { proof } = first;
   if (atMost === 0n) {
     search.onCoverage?.(toCoverage(0, true));
     return;
   }
   if (search.onCoverage) search.onCoverage(await confirmCoverage(prover, search, proof, context));
-  const { span, definition, query } = proof;
+  const { span, query } = proof;
   const returned = new Set<bigint>();
   for (;;) {
+    context.trail?.checkIndex({ id: proof.definition.id, supplement: (proof.clear ?? -1) + 1 });
     const part: Span = proof.page ?? span;
     check(
       part[near] === (bound || span[near]),
       "a page of the query does not continue the previous one",
     );
-    context.trail?.checkSupplement((proof.clear ?? -1) + 1);
     context.trail?.beginProvenPage(
       query.size,
       bound,
@@ -118,20 +127,23 @@ async function* listProvenPages(
     const next = { ...request, atMost: query.size, paging: { ...paging, [near]: bound } };
     proof = await provePage(prover, driver.forStep(), next, proof.asOf, context);
     check(proof.query.size === query.size, "a page covers fewer entries than the first");
-    check(proof.definition.id === definition.id, "the index was replaced during the query");
   }
 }
 
 async function* listAnswers(
-  prover: Using<"answers" | "plain" | "erasures">,
+  prover: AnchorProver & Using<"answers" | "plain" | "erasures">,
   q: QueryQuestion,
   context: Context,
 ): ProvenList {
   let page = await prover.answers.ask("query", q, context);
-  const [first, asOf, returned] = [page.query, page.state.size, new Set<bigint>()];
-  q.onCoverage?.(first?.coverage ?? toCoverage());
+  const [asOf, returned] = [page.state.size, new Set<bigint>()];
+  await admitPart(prover, { size: asOf, bound: q.asOf }, context);
+  q.onCoverage?.(page.query?.coverage ?? toCoverage());
   for (;;) {
-    context.trail?.checkSupplement(page.query?.supplement ?? 0);
+    if (page.query) {
+      const { id } = parseDefinition(toText(page.query.text));
+      context.trail?.checkIndex({ id, supplement: page.query.supplement });
+    }
     context.trail?.beginProvenPage(asOf, q.cursor);
     const records = page.records.filter(({ seq }) => !returned.has(seq));
     const rows: ProvenRow[] = [];
@@ -143,7 +155,6 @@ async function* listAnswers(
     if (!page.query?.cursor || asOf === 0n) return;
     q = { ...q, time: undefined, asOf, cursor: page.query.cursor };
     page = await prover.answers.ask("query", q, context);
-    check(page.query?.text === first?.text, "the index was replaced during the query");
   }
 }
 

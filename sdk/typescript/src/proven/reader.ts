@@ -27,6 +27,7 @@ import {
 import { type WatchRequest, watch } from "../watch.js";
 import { proveChanges } from "./changes.js";
 import { closeTime } from "./checkpoints.js";
+import { continueFeed } from "./continuation.js";
 import { Declined, type Obtained, ProofDriver, requestOf } from "./driver.js";
 import { returnIfErased } from "./erasures.js";
 import { failProof, proofFailure } from "./failure.js";
@@ -159,7 +160,7 @@ export class ProvenReader implements Reader {
     try {
       await this.beginRead(context);
       await prover.access.load(context);
-      // A start that the server names could skip entries.
+      // A start that the server names could skip entries, or precede the client's own writes.
       const from = request.from ?? (await prover.known.currentCheckpoint(context)).size;
       const { prefix } = request;
       const read = request.withSegments ? "records" : "changes";
@@ -168,7 +169,8 @@ export class ProvenReader implements Reader {
         const driver = new ProofDriver(prover.access, context);
         return proveChanges(prover, driver, { read, prefix, from, to }, context);
       };
-      const checker = new FeedChecker(prover, provePage, { prefix, from }, listing, context);
+      const checking = { ...context, continued: continueFeed(request.after) };
+      const checker = new FeedChecker(prover, provePage, { prefix, from }, listing, checking);
       yield* watch(prover.transport, { ...request, from, checker }, context);
     } catch (error) {
       throw proofFailure(error);

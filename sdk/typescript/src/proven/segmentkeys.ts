@@ -8,6 +8,7 @@ import { isDotSegment, keyPath, selectorQuery, withQuery } from "../http/url.js"
 import { verifyLatest } from "../verify/latest.js";
 import { type HistoryPage, verifyHistory } from "../verify/range.js";
 import { type LedgerRecord, type Selector, isSelected, isVersionOf } from "../verify/record.js";
+import { admitPart } from "./continuation.js";
 import type { Using } from "./prover.js";
 import { MAX_PAGE_BYTES } from "./records.js";
 import { repeatIfRetired } from "./retired.js";
@@ -58,6 +59,7 @@ export async function* proveVersions(
     atMostOf(selector),
     context,
   );
+  await admitPart(prover, { size, bound: atMostOf(selector) }, context);
   let records = [...later.filter((record) => isVersionOf(record, key)).reverse(), ...proof.records];
   let rest = proof.from < size ? proof.from : size;
   for (let isFirst = true; ;) {

@@ -8,6 +8,7 @@ import { type RangeClaim, keepNewest, verifyRange } from "../verify/range.js";
 import { isVersionIn } from "../verify/record.js";
 import type { Question } from "../verify/stateproof/answer.js";
 import { proveSize } from "./changes.js";
+import { admitPart } from "./continuation.js";
 import type { ProofDriver } from "./driver.js";
 import type { Page } from "./listvalues.js";
 import type { Using } from "./prover.js";
@@ -47,6 +48,7 @@ async function* proveForward(
   };
   const fetchFirst = (atLeast?: bigint) => fetch({ start, end, atMost }, atLeast);
   const { proof, later, size } = await prover.freshness.proveCurrent(fetchFirst, atMost, context);
+  await admitPart(prover, { size, bound: atMost }, context);
   for (let page = proof; ;) {
     const versions = [...page.records, ...later.filter((record) => isVersionIn(record, page))];
     yield { records: keepNewest(versions).filter((record) => record.op === "put"), size };
@@ -63,6 +65,7 @@ async function* proveBackward(
   context: Context,
 ): AsyncGenerator<Page, undefined> {
   const size = await proveSize(prover, driver, { seq: q.asOf && q.asOf - 1n }, context);
+  await admitPart(prover, { size, bound: q.asOf }, context);
   if (size === 0n) return;
   let [count, end] = [0, q.end];
   const proveFrom = async (start: ByteString) => {

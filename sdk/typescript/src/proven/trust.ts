@@ -36,7 +36,7 @@ import { type Policy, findShortfall } from "../verify/policy.js";
 import type { TrustState } from "../verify/state.js";
 import type { StateProof } from "../verify/stateproof/codec.js";
 import { inOrder, isNewer } from "./acceptance.js";
-import { CURRENT, PUBLISHED, fetchCheckpoint } from "./checkpoints.js";
+import { CURRENT, PUBLISHED, checkCovered, fetchCheckpoint } from "./checkpoints.js";
 import { type Hint, canLink, verifyAcrossOrigins, verifySameTree } from "./lineage.js";
 import { isPutBack, judgeStoredPin } from "./reread.js";
 import { RetiredSignerError, repeatIfRetired } from "./retired.js";
@@ -308,12 +308,12 @@ export class Trust {
     await this.stored?.discardPin(pinnedNote);
   }
 
-  /** Returns an accepted checkpoint of at least `size` entries. */
+  /** Returns an accepted checkpoint of at least `size` entries, or throws a RollbackError. */
   async cover(size: bigint, context: Context): Promise<Checkpoint> {
     if (this.pin && this.pin.size >= size) return this.witnessed(this.pin, context);
     const pin = await this.refresh(context);
     if (pin.size < size && context.stale) return this.cover(size, linearizable(context));
-    check(pin.size >= size, "no signed checkpoint covers an entry that the server has shown");
+    checkCovered(pin.size, size);
     return pin;
   }
 

@@ -11,6 +11,11 @@ export function descends(first: string, origin: string): boolean {
   return origin === first || toByteString(origin).startsWith(stem + "/");
 }
 
+/** Reports whether an origin has the form that a restore or a failover gives it. */
+export function isSuccessor(origin: string): boolean {
+  return /[^]\/[0-9a-f]{8}$/.test(origin);
+}
+
 /** Reports whether `origin` is not among the trusted ones, but belongs to the ledger of one. */
 export function isAcrossRestore(origin: string, trusted: readonly string[]): boolean {
   const leadsTo = (from: string, to: string) => descends(from.replace(RESTORE_SUFFIXES, ""), to);
