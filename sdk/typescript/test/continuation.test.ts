@@ -267,6 +267,32 @@ describe("a restored ledger, behind a relay that drops positions", () => {
   });
   afterAll(() => ledger.remove());
 
+  test("a stale list proves an anchor that the member's checkpoint does not cover", async () => {
+    const { read, terms } = LISTS.range;
+    const { cursor = "" } = kept.get("range false") ?? {};
+    const admin = connect(ledger, "state");
+    const { note } = await admin.checkpoint();
+    let proof: Response | undefined;
+    // The member keeps its checkpoint and its first proof.
+    const member: Fetch = async (url, init) => {
+      if (/\/checkpoint.*consistency=stale/.test(url)) return new Response(note);
+      if (!url.includes("/v1/proof/state")) return fetch(url, init);
+      proof ??= await fetch(url, init);
+      const body = await proof.arrayBuffer();
+      proof = new Response(body, proof);
+      return new Response(body, proof);
+    };
+    const resume = async (after: string) => {
+      const entries = await collect(read(connect(ledger, "state", member), { after, stale: true }));
+      return entries.map(({ seq }) => seq);
+    };
+    const want = await resume(cursor);
+    await admin.put("b/end", "");
+    const [{ position: anchor }] = await collect(admin.history("b/end"));
+    const later = encodeCursor(terms(false), { ...decodeCursor(terms(false), cursor), anchor });
+    expect(await resume(later)).toEqual(want);
+  });
+
   describe.each(MODES)("%s", (mode) => {
     test.each(CASES)("a $name proves its anchor, reverse: $reverse", async ({ name, reverse }) => {
       const urls: string[] = [];

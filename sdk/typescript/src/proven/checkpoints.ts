@@ -30,9 +30,7 @@ export async function fetchCheckpoint(
  */
 export function checkCovered(signed: bigint, shown: bigint): void {
   if (signed >= shown) return;
-  throw new RollbackError(
-    `the server is behind: no signed checkpoint covers entry ${shown - 1n}, which it has shown`,
-  );
+  throw new RollbackError(`the server is behind: no signed checkpoint covers entry ${shown - 1n}`);
 }
 
 /**

@@ -7,7 +7,7 @@
 
 import type { Hash } from "../base/sha256.js";
 import { positionOf } from "../entry.js";
-import { InconclusiveError, RollbackError, ServerError, check } from "../errors.js";
+import { InconclusiveError, ServerError, check } from "../errors.js";
 import type { Context, Continuation } from "../http/transport.js";
 import { withQuery } from "../http/url.js";
 import { seqAfter } from "../options.js";
@@ -59,12 +59,8 @@ export async function proveAnchor(
   let { pin } = prover.trust;
   if (!continued || !pin || pin.origin === continued.origin || !isSuccessor(pin.origin)) return;
   const size = seqAfter(continued.anchor) ?? 0n;
-  if (pin.size < size) pin = await prover.trust.refresh(context);
-  if (pin.size < size) {
-    throw new RollbackError(
-      `the server is behind, or was rolled back: it shows ${pin.size} entries, but the list continues after ${size}`,
-    );
-  }
+  // An anchor is usually the ledger's end, which the checkpoint of a stale read need not cover.
+  if (pin.size < size) pin = await prover.trust.cover(size, context);
   const seq = size - 1n;
   const leaf = await proveLeaf(prover, seq, pin, context);
   const tagOf = (position: string) => position.split("-")[1];
