@@ -50,7 +50,7 @@ func (ca *checkpointAcceptor) proveAnchor(ctx context.Context, via sender, k *co
 		return nil
 	}
 	if pin.Size < k.anchor.Size {
-		pin, err = ca.fetchCurrent(ctx, via)
+		pin, err = ca.fetchCurrent(ctx, via.throughLeader())
 		if err != nil {
 			return err
 		}

@@ -47,6 +47,9 @@ func (via sender) fetchProof(ctx context.Context, key string, seq *uint64, consi
 func (ip *inclusionProver) proveClaim(
 	ctx context.Context, via sender, claim Claim, consistency Consistency,
 ) (*Evidence, error) {
+	if claim.Seq != nil { // Another server may have named it.
+		via = via.withMinEntries(max(via.minEntries, *claim.Seq+1))
+	}
 	p, err := via.fetchProof(ctx, claim.Key, claim.Seq, consistency)
 	if err != nil {
 		return nil, err

@@ -19,6 +19,8 @@ type sender struct {
 	d *dispatcher
 	// local, if set, makes each request a stale read, so that the call does not need the leader.
 	local *localRead
+	// minEntries is the number of entries that a server must have applied to serve the requests.
+	minEntries uint64
 	// position, if set, makes each request fail with CodeHistoryChanged unless the ledger's history
 	// contains it.
 	position string
@@ -42,9 +44,8 @@ type sender struct {
 
 // A localRead is a read that one replica serves without the leader.
 type localRead struct {
-	want    Consistency
-	signed  sign.Time // proves the age of the read; see checkpointAcceptor.startBoundedRead
-	entries uint64    // number of entries that a server must have applied to serve the read
+	want   Consistency
+	signed sign.Time // proves the age of the read; see checkpointAcceptor.startBoundedRead
 }
 
 // direct returns the sender of a call without further rules.
@@ -66,14 +67,10 @@ func (via sender) throughLeader() sender {
 }
 
 // withMinEntries returns a sender whose requests need a server that has applied that many entries.
-// Only a local read can reach a server that has not.
+// Only a replica in a local read, or an archive reader, can lack them.
 func (via sender) withMinEntries(entries uint64) sender {
-	if !via.isLocal() {
-		return via
-	}
-	read := *via.local
-	read.entries = entries
-	return via.locally(read)
+	via.minEntries = entries
+	return via
 }
 
 // requiring returns a sender whose requests require a position. An empty one requires nothing.
@@ -126,7 +123,8 @@ func (via sender) doCurrently(ctx context.Context, r *call) (*response, error) {
 	if !r.isCompared || strings.Contains(r.target, "consistency=") {
 		return via.d.do(ctx, r)
 	}
-	pin := via.d.guard.verifiedPin()
+	needed := via.d.guard.verifiedPin()
+	needed.Size = max(needed.Size, via.minEntries)
 	a, err := via.d.do(ctx, r)
 	var reported string
 	if rejection, isResponse := err.(*Error); isResponse && isNotFound(err) {
@@ -134,9 +132,9 @@ func (via sender) doCurrently(ctx context.Context, r *call) (*response, error) {
 	} else if err == nil {
 		reported = a.header.Get(appliedHeader)
 	}
-	if size, isKnown := parseApplied(reported); isKnown && size < pin.Size {
-		seen := tlog.Checkpoint{Origin: pin.Origin, Size: size}
-		return nil, &RollbackError{Pinned: pin, Seen: seen, Err: errors.New("an archive reader has served a part of the call")}
+	if size, isKnown := parseApplied(reported); isKnown && size < needed.Size {
+		seen := tlog.Checkpoint{Origin: needed.Origin, Size: size}
+		return nil, &RollbackError{Pinned: needed, Seen: seen, Err: errors.New("an archive reader has served a part of the call")}
 	}
 	return a, err
 }
@@ -169,7 +167,7 @@ func (via sender) doLocally(ctx context.Context, r *call) (*response, error) {
 	lags := isNotFound(err) || IsCode(err, CodeNoRoute, CodeBadRequest)
 	if err == nil && !r.unread {
 		size, isKnown := parseApplied(a.header.Get(appliedHeader))
-		lags = isKnown && size < via.local.entries
+		lags = isKnown && size < via.minEntries
 	}
 	if lags {
 		return via.doCurrently(ctx, r)

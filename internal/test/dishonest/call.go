@@ -86,6 +86,8 @@ type Call struct {
 	FromTime time.Time `json:"from_time,omitzero"`
 	ToTime   time.Time `json:"to_time,omitzero"`
 	Stale    bool      `json:"stale,omitzero"`
+	// InclusionOnly settles for the proof that each version is in the ledger. Only the Go client gets it.
+	InclusionOnly bool `json:"inclusion_only,omitzero"`
 
 	From     *uint64 `json:"from,omitzero"`
 	After    string  `json:"after,omitzero"` // a cursor, or the position of a feed

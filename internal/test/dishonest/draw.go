@@ -102,6 +102,7 @@ func (d *drawer) drawKey(c *Call) { c.Key = pick(d.Rand, documentKeys) }
 func (d *drawer) drawGet(c *Call) {
 	d.drawKey(c)
 	d.drawState(c)
+	c.InclusionOnly = d.oneIn(4)
 }
 
 func (d *drawer) drawGetMany(c *Call) {

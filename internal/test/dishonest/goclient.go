@@ -100,7 +100,7 @@ func (g *goCall) dispatch() error {
 func (g *goCall) consistency() client.Consistency { return client.Consistency{Stale: g.Stale} }
 
 func (g *goCall) getOptions() client.GetOptions {
-	o := client.GetOptions{Consistency: g.consistency()}
+	o := client.GetOptions{Consistency: g.consistency(), InclusionOnly: g.InclusionOnly}
 	if g.AsOf != nil {
 		o.Version = client.AsOfSeq(*g.AsOf)
 	} else if !g.AsOfTime.IsZero() {

@@ -21,6 +21,8 @@ var (
 		"It also says nothing about whether a write was rejected, or whether a value is still available"}
 	claimedSubjectRecords = limit{"client/subject_records.go",
 		"That the list is complete is the server's claim"}
+	onlyIncluded = limit{"docs/reference/proofs.md",
+		"proves only that the version is in the ledger. The version may not be the newest"}
 	chosenEnd = limit{"docs/reference/format/evidence.md",
 		"The node chooses the end if the request has none, and may move a requested end (such as a future one) earlier"}
 	forgedCursor = limit{"docs/reference/format/cursor.md",
@@ -28,7 +30,7 @@ var (
 )
 
 var limits = []limit{olderState, unprovenReceipt, repeatedReceipt, rejectedAndApplied, unprovenAmounts, claimedBatch,
-	readableAfterErasure, claimedSubjectRecords, chosenEnd, forgedCursor}
+	readableAfterErasure, claimedSubjectRecords, onlyIncluded, chosenEnd, forgedCursor}
 
 // excuses returns its argument. It marks the condition under which the limit applies.
 func (limit) excuses(applies bool) bool { return applies }

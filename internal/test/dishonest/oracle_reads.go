@@ -63,6 +63,9 @@ func (tr *trial) judgeRead() error {
 	case k != nil:
 		return nil
 	}
+	if onlyIncluded.excuses(tr.call.InclusionOnly && tr.behavior != forwarding) {
+		tr.known = 0
+	}
 	if err := tr.findState(tr.describes); err != nil {
 		return err
 	}

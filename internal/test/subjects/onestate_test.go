@@ -39,32 +39,52 @@ func TestCursorOfAnUnverifiedListContinuesWithProofs(t *testing.T) {
 	}
 }
 
+// A proxy replays the first page of a dropped index with the same name, which is true of the cursor's state.
 func TestContinuedQueryKeepsTheIndexOfItsCoverage(t *testing.T) {
 	c := startNode(t)
 	plain := c.connect(client.Options{}, nil)
 	c.awaitIndex(plain.AddIndex(t.Context(), byCustomer()))
+	var last uint64
 	for n := range 4 {
-		c.commit(putting(fmt.Sprint("t/", n), fmt.Sprintf(`{"customer":42,"n":%d}`, n), ""))
+		last = c.putForSeq(fmt.Sprint("t/", n), fmt.Sprintf(`{"customer":42,"n":%d}`, n))
 	}
-	o := client.QueryOptions{Eq: []string{"42"}, Limit: 3, PageSize: 1, Paging: client.Paging{Cursor: new(string)}}
-	verifying := c.connect(client.Options{Verifiers: c.verifiers()}, nil)
-	for _, err := range verifying.Query(t.Context(), "i", o) {
-		testkit.NoError(t, err)
-	}
-	o.After = *o.Cursor
-	o.OnCoverage = func(client.IndexCoverage) {
-		testkit.NoError(t, plain.DropIndex(t.Context(), "i"))
-		c.awaitIndex(plain.AddIndex(t.Context(), byCustomer()))
-	}
-	var failure error
-	for e, err := range verifying.Query(t.Context(), "i", o) {
-		if e != nil {
-			t.Errorf("got %s from another index", e.Key)
+	var kept *http.Response
+	var keptBody []byte
+	isReplayDue := false
+	proxy := transportFunc(func(r *http.Request) (_ *http.Response, err error) {
+		isQuery := strings.HasPrefix(r.URL.Path, "/v1/proof/index/")
+		switch {
+		case isQuery && kept == nil:
+			kept, err = c.http.Transport.RoundTrip(r)
+			testkit.NoError(t, err)
+			keptBody, err = io.ReadAll(kept.Body)
+			testkit.NoError(t, errors.Join(err, kept.Body.Close()))
+		case isQuery && isReplayDue:
+			isReplayDue = false
+		default:
+			return c.http.Transport.RoundTrip(r)
 		}
-		failure = err
+		kept.Body = io.NopCloser(bytes.NewReader(keptBody))
+		return kept, nil
+	})
+	query := func(o client.QueryOptions) (failure error) {
+		o.Eq, o.AsOfSeq, o.KeysOnly = []string{"42"}, &last, true
+		for _, err := range c.connect(client.Options{Verifiers: c.verifiers()}, proxy).Query(t.Context(), "i", o) {
+			failure = err
+		}
+		return failure
 	}
-	if failure == nil || client.Refused(failure) {
-		t.Errorf("got %v", failure)
+	testkit.NoError(t, query(client.QueryOptions{Limit: 1}))
+	testkit.NoError(t, plain.DropIndex(t.Context(), "i"))
+	c.awaitIndex(plain.AddIndex(t.Context(), byCustomer()))
+	var cursor string
+	testkit.NoError(t, query(client.QueryOptions{Limit: 3, PageSize: 1, Paging: client.Paging{Cursor: &cursor}}))
+
+	rest := client.QueryOptions{Paging: client.Paging{After: cursor}}
+	testkit.NoError(t, query(rest))
+	isReplayDue = true
+	if err := query(rest); !errors.Is(err, client.ErrUnprovable) || client.Refused(err) {
+		t.Errorf("got %v", err)
 	}
 }
 

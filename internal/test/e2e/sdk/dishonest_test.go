@@ -106,7 +106,7 @@ func (d relayedDriver) Open(id dishonest.Identity) {
 
 // Supports implements dishonest.Client.
 func (d relayedDriver) Supports(c dishonest.Call) bool {
-	return slices.Contains(dishonest.LibraryOps, c.Op)
+	return slices.Contains(dishonest.LibraryOps, c.Op) && !c.InclusionOnly
 }
 
 // Do implements dishonest.Client.

@@ -32,7 +32,7 @@ func dishonestRelayMutations() []Mutation {
 		mutation("earlier-record-unchecked", "the books miss a replaced record of an earlier page or period", model,
 			Edit{File: "internal/admin/books/replaced.go", In: "func (f *replacementFinder) readRecordsBefore(", Old: "size == 0", New: "size >= 0"}),
 		{Bug: 129, Name: "lagging-archive-accused", What: "a true value from an archive that lags is called a violation",
-			Edits: []Edit{{File: "client/transport_sender.go", In: "func (via sender) doCurrently(", Old: "size < pin.Size", New: "size < 1"}},
+			Edits: []Edit{{File: "client/transport_sender.go", In: "func (via sender) doCurrently(", Old: "size < needed.Size", New: "size < 1"}},
 			Tests: []string{model}, SkipSim: noHTTP},
 	}
 }
