@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -56,8 +55,8 @@ func (ca *checkpointAcceptor) proveAnchor(ctx context.Context, via sender, k *co
 		}
 	}
 	if pin.Size < k.anchor.Size {
-		claimed := tlog.Checkpoint{Origin: pin.Origin, Size: k.anchor.Size}
-		return &RollbackError{Pinned: claimed, Seen: pin, Err: errors.New("the list continues after the end of the ledger")}
+		return fmt.Errorf("%w: the list continues after entry %d, but the server has only %d entries; "+
+			"it lags, or the ledger has lost that entry", ErrInconclusive, k.anchor.Size-1, pin.Size)
 	}
 	seq := k.anchor.Size - 1
 	leaf, err := via.proveLeaf(ctx, seq, pin)
@@ -66,7 +65,7 @@ func (ca *checkpointAcceptor) proveAnchor(ctx context.Context, via sender, k *co
 	}
 	if position.After(seq, leaf) != k.anchor {
 		return &Error{Endpoint: via.d.describe(), Status: http.StatusConflict, Code: CodeHistoryChanged,
-			Detail: fmt.Sprintf("the position belongs to another history of the ledger: entry %d is now a different entry", seq)}
+			Detail: fmt.Sprintf("its proof shows that the position belongs to another history: entry %d is now a different entry", seq)}
 	}
 	k.origin = pin.Origin
 	return nil

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -47,7 +48,8 @@ type ErasureReceipt struct {
 	// Remains describes what stays readable. Only an erasure sets it, and it is a claim too.
 	Remains *Remains
 
-	document string
+	document      string
+	isFromArchive bool // an archive reader has served it, so it may lack a later erasure
 }
 
 // CheckErasureReceipt verifies a receipt of erasure offline. One of the verifier keys must have
@@ -167,14 +169,27 @@ func (vc *valueChecker) checkContent(ctx context.Context, via sender, claimed co
 	}
 	// A node that serves stale reads may lag behind the node that reported the value as erased.
 	receipt, err := vc.fetchErasureReceipt(ctx, via.throughLeader(), claimed.SubjectID)
+	rejection, isResponse := errors.AsType[*Error](err)
 	switch {
+	case IsCode(err, CodeSubjectNotFound) && isResponse && rejection.applied != "":
+		return false, archiveLacksErasureError(r)
 	case IsCode(err, CodeSubjectNotFound, CodeNoRoute):
 		return false, invalidProof("status", "the server calls entry %d erased, but has no receipt: %v", r.Seq, err)
 	case err != nil:
 		return false, proofRequestError("proving the erasure", err)
 	}
 	vc.rememberReceipt(envelope.Key.Subject, receipt, era)
-	return receipt.Expired, receipt.checkCovers(r)
+	err = receipt.checkCovers(r)
+	if err != nil && receipt.isFromArchive {
+		return false, archiveLacksErasureError(r)
+	}
+	return receipt.Expired, err
+}
+
+// archiveLacksErasureError is no violation, because a server that is further may have reported the erasure.
+func archiveLacksErasureError(r *tlog.Record) error {
+	return fmt.Errorf("%w: entry %d was reported as erased, but an archive reader lacks that erasure; "+
+		"repeat the call, or ask a node", ErrInconclusive, r.Seq)
 }
 
 // ErasureReceipt returns a receipt for the newest erasure or expiry of the subject with the given id.
@@ -206,7 +221,12 @@ func (vc *valueChecker) fetchErasureReceipt(
 	if err != nil {
 		return nil, err
 	}
-	return vc.acceptErasureReceipt(ctx, via, a.body, id.String())
+	receipt, err := vc.acceptErasureReceipt(ctx, via, a.body, id.String())
+	if err != nil {
+		return nil, err
+	}
+	receipt.isFromArchive = a.header.Get(appliedHeader) != ""
+	return receipt, nil
 }
 
 // acceptErasureReceipt verifies the receipt for a subject, and accepts its checkpoint.

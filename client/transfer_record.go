@@ -240,6 +240,7 @@ func (t *transferRequest) isSameData(record *transfer.Record, dataEntry *Value) 
 		// The key store may be restored, and the data may then turn out to differ.
 		return false, fmt.Errorf("client: cannot compare the data in %q, because the key store lacks its subject's key", t.dataKey())
 	default:
-		return dataEntry.Subject == t.subject && jsonfilter.IsSameDocument(dataEntry.Data, t.wrappedData()), nil
+		data, isWrapped := transfer.UnwrapData(dataEntry.Data)
+		return dataEntry.Subject == t.subject && isWrapped && jsonfilter.IsSameDocument(data, t.data), nil
 	}
 }

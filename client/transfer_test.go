@@ -126,6 +126,22 @@ func TestTransferDataHasNoLoneSurrogates(t *testing.T) {
 	}
 }
 
+// Package json accepts data of this depth, but not the record or the wrapper around it.
+func TestTransferWithTheDeepestDataIsNoConflict(t *testing.T) {
+	const maxDepth = 10_000
+	adds := []TransferAdd{{Key: "a", Amount: big.NewInt(-1)}, {Key: "b", Amount: big.NewInt(1)}}
+	data := json.RawMessage(strings.Repeat("[", maxDepth) + strings.Repeat("]", maxDepth))
+	for _, subject := range []string{"", "ann"} {
+		request, err := newTransferRequest(&Transfer{Key: "t", Adds: adds, Data: data, Subject: subject})
+		testkit.NoError(t, err)
+		record := &Value{Data: request.applyingOps()[0].Value, ContentType: integer.TransferContentType}
+		got, err := request.resultOf(record, &Value{Data: request.wrappedData(), Subject: subject})
+		if err != nil || got.Outcome != TransferAppliedBefore {
+			t.Errorf("with the subject %q: got %s and %v", subject, got.Outcome, err)
+		}
+	}
+}
+
 func TestGroupPlaces(t *testing.T) {
 	places := []stateproof.KeyAt{{}, {}, {Before: 1}, {Before: 1 + maxPlaceGap}}
 	for offset := uint64(0); offset <= stateproof.MaxFollowing+1; offset++ {

@@ -79,8 +79,13 @@ func (qc *indexQueryCmd) run(ctx context.Context, c *client.Client, args []strin
 		mayOmit = !v.IsComplete() && !v.OnlyErased
 		qc.out.noteOmissions(args[0], v)
 	}
-	if err := qc.out.printEntries(c.Query(ctx, args[0], qc.opts), nil); err != nil || !mayOmit {
+	qc.opts.Proven = new(client.Proven)
+	if err := qc.out.printEntries(c.Query(ctx, args[0], qc.opts), nil); err != nil {
 		return err
+	}
+	qc.out.noteEarlierState(qc.opts.AsOfSeq, qc.opts.Proven)
+	if !mayOmit {
+		return nil
 	}
 	indexes, _ := c.Indexes(ctx) // the explanation is optional
 	for _, x := range indexes {

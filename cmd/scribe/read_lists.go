@@ -140,7 +140,12 @@ func (rc *rangeCmd) run(ctx context.Context, c *client.Client, args []string) (e
 	rc.opts.KeysOnly = rc.opts.KeysOnly || !rc.out.json
 	rc.opts.Paging = rc.paging.begin(rc.out, rc.opts.Limit)
 	defer rc.paging.report(rc.out, &err)
-	return rc.out.printEntries(c.Range(ctx, rc.opts), nil)
+	rc.opts.Proven = new(client.Proven)
+	if err := rc.out.printEntries(c.Range(ctx, rc.opts), nil); err != nil {
+		return err
+	}
+	rc.out.noteEarlierState(rc.opts.AsOfSeq, rc.opts.Proven)
+	return nil
 }
 
 // entriesCmd implements scribe entries.

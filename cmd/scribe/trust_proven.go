@@ -47,6 +47,14 @@ func (pr *printer) noteSigned(p client.Proven) {
 	}
 }
 
+// noteEarlierState warns if a verified read as of lastSeq, which may be nil, has described an earlier state.
+func (pr *printer) noteEarlierState(lastSeq *uint64, p *client.Proven) {
+	if lastSeq != nil && p.Guarantee == client.Current && p.AsOf <= *lastSeq {
+		fmt.Fprintf(pr.stderr, "scribe: warning: the server has not reached entry %d, so the result is that of its first %d entries\n",
+			*lastSeq, p.AsOf)
+	}
+}
+
 // listedEntry is the JSON form of an entry in a list. It states whether the list rests on a signed answer.
 type listedEntry struct {
 	*client.Entry

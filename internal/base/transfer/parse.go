@@ -1,11 +1,13 @@
 package transfer
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"unicode/utf8"
 
@@ -76,16 +78,55 @@ func (p *parser) fail(format string, args ...any) {
 }
 
 func (p *parser) object(text []byte, name string) object {
-	var fields object
-	if json.Unmarshal(text, &fields) != nil || fields == nil {
+	fields, err := decodeObject(text)
+	if err != nil {
 		p.fail("its %s is not a JSON object", name)
 	}
-	for field, value := range fields {
+	return fields
+}
+
+// decodeObject decodes each field by itself. Package json limits the depth of a value, and a record is one
+// level deeper than the deepest data that a client accepts.
+func decodeObject(text []byte) (object, error) {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	if first, err := decoder.Token(); err != nil || first != json.Delim('{') {
+		return nil, errors.New("no object")
+	}
+	fields := object{}
+	for decoder.More() {
+		token, err := decoder.Token()
+		if err != nil {
+			return nil, err
+		}
+		var value json.RawMessage
+		if err := decoder.Decode(&value); err != nil {
+			return nil, err
+		}
+		name, _ := token.(string) // The decoder has rejected any other token.
+		fields[name] = value
 		if string(value) == "null" {
-			delete(fields, field)
+			delete(fields, name)
 		}
 	}
-	return fields
+	if last, err := decoder.Token(); err != nil || last != json.Delim('}') {
+		return nil, errors.New("no end of the object")
+	}
+	if _, err := decoder.Token(); err != io.EOF {
+		return nil, errors.New("text after the object")
+	}
+	return fields, nil
+}
+
+// UnwrapData returns the data in the value of the entry that holds it for a subject, and reports whether
+// that value is an object without other fields.
+func UnwrapData(value []byte) (data json.RawMessage, isWrapped bool) {
+	fields, err := decodeObject(value)
+	data = fields["data"]
+	delete(fields, "data")
+	if data == nil {
+		data = json.RawMessage("null")
+	}
+	return data, err == nil && len(fields) == 0
 }
 
 // decode decodes a field, unless it is omitted.

@@ -63,6 +63,9 @@ func (s *server) readKeys(ctx context.Context, c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := checkReached(request.AsOf, read.Proven); err != nil {
+		return nil, err
+	}
 	proven, err := c.stateGuarantee(read.Proven)
 	if err != nil {
 		return nil, err

@@ -43,6 +43,9 @@ func (s *server) readRange(ctx context.Context, c *call) (any, error) {
 	if err := b.collect(s.client.Range(ctx, o)); err != nil {
 		return nil, err
 	}
+	if err := checkReached(r.AsOf, b.proven); err != nil {
+		return nil, err
+	}
 	return b.finish()
 }
 
@@ -140,6 +143,9 @@ func (s *server) readQuery(ctx context.Context, c *call) (any, error) {
 		b.page.Coverage = &coverage{Complete: v.IsComplete(), Uncovered: v.Uncovered, Exact: v.Exact, OnlyErased: v.OnlyErased}
 	}
 	if err := b.collect(s.client.Query(ctx, r.Index, o)); err != nil {
+		return nil, err
+	}
+	if err := checkReached(r.AsOf, b.proven); err != nil {
 		return nil, err
 	}
 	// A proof that leaves out the index's supplement cannot even count what the result omits.

@@ -254,7 +254,7 @@ components:
       properties:
         keys: {type: array, items: {type: string}}
         keys_b64: {type: array, items: {type: string}}
-        as_of: {type: integer, format: int64, description: "Read the state with this many entries, at least 1. The default is the newest state."}
+        as_of: {type: integer, format: int64, description: "Read the state with this many entries, at least 1. If the server has fewer, the call is inconclusive. The default is the newest state."}
     GetResponse:
       type: object
       additionalProperties: true
@@ -292,7 +292,7 @@ components:
         start_b64: {type: string, format: byte}
         end: {type: string, description: "Exclusive."}
         end_b64: {type: string, format: byte}
-        as_of: {type: integer, format: int64, description: "Read the state with this many entries, at least 1. The default is the newest state."}
+        as_of: {type: integer, format: int64, description: "Read the state with this many entries, at least 1. If the server has fewer, the call is inconclusive. The default is the newest state."}
         after: {type: string, description: "The cursor of the preceding page."}
         reverse: {type: boolean}
         limit: {type: integer, format: int32, description: "At most 1000. The default is 100."}
@@ -317,7 +317,7 @@ components:
         from: {type: string, description: "The lower bound of the next field."}
         to: {type: string, description: "Its exclusive upper bound."}
         history: {type: boolean, description: "Include replaced and deleted versions."}
-        as_of: {type: integer, format: int64, description: "Read the state with this many entries, at least 1. The default is the newest state."}
+        as_of: {type: integer, format: int64, description: "Read the state with this many entries, at least 1. If the server has fewer, the call is inconclusive. The default is the newest state."}
         after: {type: string, description: "The cursor of the preceding page."}
         reverse: {type: boolean}
         limit: {type: integer, format: int32, description: "At most 1000. The default is 100."}

@@ -208,6 +208,10 @@ func (g *Gateway) Do(c Call) Result {
 func (g *Gateway) toResult(c *Call, response *gatewayResponse) Result {
 	r := Result{Coverage: response.Coverage, IsPartial: response.More, Seq: response.FirstSeq, Repeated: response.Repeated}
 	if p := response.Proven; p != nil {
+		if c.AsOf != nil && p.AsOf != nil && *p.AsOf != *c.AsOf+1 {
+			// The libraries leave this comparison to their caller.
+			g.T.Errorf("%v: the gateway has read the state of %d entries", c, *p.AsOf)
+		}
 		r.Claim = Claim{Checkpoint: p.Size, AsOf: p.AsOf}
 	}
 	found := filter(response.Values, func(e gatewayEntry) bool { return e.Found })
