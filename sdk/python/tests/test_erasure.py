@@ -202,6 +202,69 @@ def test_altered_value(
 def test_false_erasure(
     kind: str | None, receipts: dict[str, scribe.ErasureReceipt], proxy: Proxy, deceived: Client
 ) -> None:
+    proxy.handle = claim_erasure(kind, receipts)
+    reads = reads_of(deceived, "lie/live") + reads_of(deceived, "lie/plain")
+    if kind:
+        reads.append(lambda: deceived.erase("alice"))
+    for read in reads:
+        with pytest.raises(VerificationError):
+            read()
+
+
+@pytest.mark.parametrize(
+    ("kind", "error"),
+    [
+        (None, scribe.RollbackError),
+        ("an earlier generation", scribe.RollbackError),
+        ("another subject", VerificationError),
+        ("another ledger", VerificationError),
+    ],
+)
+def test_an_archive_reader_may_lack_an_erasure(
+    kind: str | None,
+    error: type[Exception],
+    receipts: dict[str, scribe.ErasureReceipt],
+    proxy: Proxy,
+    deceived: Client,
+) -> None:
+    proxy.handle = report_applied(claim_erasure(kind, receipts), lambda _: True)
+    for read in reads_of(deceived, "lie/live"):
+        with pytest.raises(error):
+            read()
+    for read in reads_of(deceived, "lie/plain"):
+        with pytest.raises(VerificationError):
+            read()
+
+
+@pytest.mark.parametrize("kind", [None, "an earlier generation"])
+def test_a_stale_read_does_not_take_a_node_for_an_archive_reader(
+    kind: str | None, receipts: dict[str, scribe.ErasureReceipt], proxy: Proxy, deceived: Client
+) -> None:
+    lie = claim_erasure(kind, receipts)
+    proxy.handle = report_applied(lie, lambda call: "consistency=stale" in call.target)
+    with pytest.raises(VerificationError):
+        deceived.get("lie/live", stale=True)
+    assert "consistency=" not in [c for c in proxy.calls if "/erasure/" in c.target][-1].target
+
+
+def report_applied(
+    handle: Callable[[Call], Reply], is_selected: Callable[[Call], bool]
+) -> Callable[[Call], Reply]:
+    """Add X-Scribe-Applied to the responses to the selected requests for a receipt."""
+
+    def add_header(call: Call) -> Reply:
+        reply = handle(call)
+        if "/proof/erasure/" in call.target and is_selected(call):
+            reply.headers["X-Scribe-Applied"] = "1000000"  # It has all pinned entries.
+        return reply
+
+    return add_header
+
+
+def claim_erasure(
+    kind: str | None, receipts: dict[str, scribe.ErasureReceipt]
+) -> Callable[[Call], Reply]:
+    """Return a handler that calls every value erased, and has one of the receipts or none."""
     subject_id = receipts["an earlier generation"].subject_id
 
     def lie(call: Call) -> Reply:
@@ -227,13 +290,7 @@ def test_false_erasure(
             reply.body = json.dumps(page).encode()
         return reply
 
-    proxy.handle = lie
-    reads = reads_of(deceived, "lie/live") + reads_of(deceived, "lie/plain")
-    if kind:
-        reads.append(lambda: deceived.erase("alice"))
-    for read in reads:
-        with pytest.raises(VerificationError):
-            read()
+    return lie
 
 
 @pytest.mark.parametrize(("old", "new"), [("alice", ""), ("alice", "carol"), ("true", "fake")])

@@ -24,6 +24,7 @@ class ServerError(ScribeError):
     retry_after: int = 0
     _rejections: int | None = None  # of the idempotency key
     _rejection_age: float = 0  # the seconds since the last one, with attempt_cancelled
+    _states_size: bool = False  # The response has X-Scribe-Applied, so its server may lag.
 
     @property
     def final(self) -> bool:

@@ -11,7 +11,14 @@ from ._admin import fetch_pages, parse_optional_time, parse_remains
 from ._consistency import LINEARIZABLE, Consistency
 from ._encoding import check_subject
 from ._erasure_prover import ErasureProver
-from ._errors import ErasedError, ServerError, UnprovableError, VerificationError, require
+from ._errors import (
+    ErasedError,
+    RollbackError,
+    ServerError,
+    UnprovableError,
+    VerificationError,
+    require,
+)
 from ._proof_fetcher import ProofFetcher
 from ._proofs.envelope import SubjectClaim
 from ._proofs.erasure import check_erased, check_receipt
@@ -93,28 +100,46 @@ class Subjects:
             receipt, pending_reason=reason, destroy_at=destroy_at, left=left, remains=remains
         )
 
-    @repeat_if_retired
     async def fetch_receipt(self, subject_id: str, consistency: Consistency) -> ErasureReceipt:
-        target = f"/v1/proof/erasure/{_check_id(subject_id)}"
-        if self._trust:
-            body = await self._fetcher.fetch(target, consistency, limit=_MAX_RECEIPT_BYTES)
-        else:
-            request = Request("GET", target, limit=_MAX_RECEIPT_BYTES)
-            body = (await self._transport.send(request, consistency)).body
-        receipt = await self._accept(body.decode(errors="replace"), consistency)
-        require(receipt.subject_id == subject_id, "the receipt is that of another subject")
+        receipt, _ = await self._fetch_receipt(subject_id, consistency)
         return receipt
 
-    async def _require_receipt(self, subject_id: str, consistency: Consistency) -> ErasureReceipt:
-        """Return the receipt of an erasure that the server has claimed."""
+    @repeat_if_retired
+    async def _fetch_receipt(
+        self, subject_id: str, consistency: Consistency
+    ) -> tuple[ErasureReceipt, bool]:
+        """Return a receipt, and whether its server has stated its size because it may lag."""
+        target = f"/v1/proof/erasure/{_check_id(subject_id)}"
+        request = Request("GET", target, limit=_MAX_RECEIPT_BYTES)
+        send = self._fetcher.send if self._trust else self._transport.send
+        response = await send(request, consistency)
+        receipt = await self._accept(response.body.decode(errors="replace"), consistency)
+        require(receipt.subject_id == subject_id, "the receipt is that of another subject")
+        return receipt, bool(response.headers.get("X-Scribe-Applied"))
+
+    async def _require_receipt(
+        self, subject_id: str, generation: int, consistency: Consistency
+    ) -> ErasureReceipt:
+        """Return the receipt for a generation that a server has called erased.
+
+        Raise RollbackError if an archive reader lacks that erasure. The caller must check that the
+        receipt of a node covers it.
+        """
+        # A node that serves stale reads may lag behind the one that has reported the erasure. In a
+        # linearizable read, only an archive reader states its size.
+        current = consistency._replace(is_stale=False, max_staleness=None, least_size=None)
         try:
-            receipt = await self.fetch_receipt(subject_id, consistency)
+            receipt, is_from_archive = await self._fetch_receipt(subject_id, current)
         except ServerError as error:
+            if error.code == "subject_not_found" and error._states_size:
+                raise _archive_lacks_erasure(subject_id) from error
             if error.code not in ("subject_not_found", "no_route"):
                 raise
             problem = f"the server has no receipt for the erasure of subject {subject_id}"
             raise VerificationError(f"invalid proof: {problem}") from error
         self.erasures.remember(receipt.checkpoint, subject_id, receipt.erased_through)
+        if is_from_archive and receipt.erased_through < generation:
+            raise _archive_lacks_erasure(subject_id)
         return receipt
 
     async def prove_erased(
@@ -144,7 +169,7 @@ class Subjects:
         if is_proven():
             return SubjectClaim(erased=True, expired=claim.expired)
         # The node is an older one, or the erasure is newer than the pin.
-        receipt = await self._require_receipt(subject_id, consistency)
+        receipt = await self._require_receipt(subject_id, generation, consistency)
         check_erased(record, subject_id, receipt.erased_through)
         return SubjectClaim(erased=True, expired=receipt.expired)
 
@@ -164,7 +189,7 @@ class Subjects:
             await self.erasures.refresh(subject_id, upcoming, consistency)
         if is_shown_by(self.erasures.recall(subject_id)):
             return
-        receipt = await self._require_receipt(subject_id, consistency)
+        receipt = await self._require_receipt(subject_id, claimed.erased_through, consistency)
         require(is_shown_by(receipt.erased_through), "no receipt has the erasure")
 
     async def _accept(self, text: str, consistency: Consistency) -> ErasureReceipt:
@@ -192,6 +217,14 @@ def to_target(name: str | None, subject_id: str | None, tenant: str | None) -> d
     if tenant is not None:
         target["tenant"] = tenant
     return target
+
+
+def _archive_lacks_erasure(subject_id: str) -> RollbackError:
+    """This is no violation, because a server that is further may have reported the erasure."""
+    return RollbackError(
+        f"subject {subject_id} was reported as erased, but an archive reader lacks that erasure; "
+        "repeat the call, or ask a node"
+    )
 
 
 def _check_id(subject_id: str) -> str:

@@ -171,6 +171,7 @@ def parse_problem(status: int, headers: Mapping[str, str], text: str) -> ServerE
     tag = headers.get("ETag", "").removeprefix("W/").strip('"')  # A proxy may weaken it.
     error.seq = parse_digits(headers.get("X-Scribe-Seq") or tag)
     error.retry_after = parse_digits(headers.get("Retry-After", "")) or 0
+    error._states_size = bool(headers.get("X-Scribe-Applied"))
     return error
 
 
