@@ -1,5 +1,7 @@
 """The parser of records accepts all data that a client can write, and nothing but strict JSON."""
 
+import sys
+from dataclasses import replace
 from datetime import datetime, timezone
 
 import pytest
@@ -8,7 +10,7 @@ from scribe_ledger import Add, Entry, Transfer
 from scribe_ledger._json_values import is_same_json, parse_strict_json
 from scribe_ledger._transfer_records import TransferRequest, parse_applied_adds
 
-DEPTH = 9_999  # With the record's own object, that is the limit of the Go client.
+DEPTH = 10_000  # the limit for a field's value
 HEAD = b'{"outcome":"applied","adds":[{"key":"a","amount":"-1"},{"key":"b","amount":"1"}],'
 SALT = b'"salt":"%b"}' % (b"0" * 32)
 DATA = {
@@ -39,6 +41,45 @@ def nest(text: bytes) -> bytes:
 def test_any_data_leaves_a_record_valid(name: str) -> None:
     assert list(parse_applied_adds(to_entry(HEAD + b'"data":%b,' % DATA[name] + SALT))) == [2, 3]
     assert compare(HEAD + b'"unknown":%b,' % DATA[name] + SALT) == "applied_before"
+
+
+def to_nested_list(depth: int) -> object:
+    data: object = []
+    for _ in range(depth - 1):
+        data = [data]
+    return data
+
+
+def redeliver(stored: bytes, data: object, subject: str | None) -> str:
+    adds = [Add("a", -1), Add("b", 1)]
+    request = TransferRequest(Transfer("t", adds, data=data, subject=subject))
+    if not subject:
+        return request.compare(to_entry(HEAD + b'"data":%b,' % stored + SALT)).outcome
+    wrapped = replace(to_entry(b'{"data":%b}' % stored), subject=subject)
+    return request.compare(to_entry(HEAD + b'"has_subject":true,' + SALT), wrapped).outcome
+
+
+@pytest.mark.parametrize("subject", [None, "ann"])
+def test_the_deepest_data_is_compared_or_rejected(subject: str | None) -> None:
+    assert redeliver(nest(b""), [], subject) == "conflict"
+    overridden = b'{"a":%b,"a":1}' % nest(b"")[1:-1]
+    assert redeliver(overridden, {"a": 1}, subject) == "applied_before"
+    try:
+        outcome = redeliver(nest(b""), to_nested_list(DEPTH), subject)
+    except ValueError as error:  # How deep json can encode depends on the interpreter.
+        outcome = str(error)
+    assert outcome in ("applied_before", "the data of a transfer is nested too deeply")
+
+
+def test_no_interpreter_writes_deeper_data() -> None:
+    limit = sys.getrecursionlimit()
+    sys.setrecursionlimit(2 * DEPTH)
+    try:
+        with pytest.raises(ValueError, match="nested too deeply"):
+            redeliver(b"1", to_nested_list(DEPTH + 1), None)
+    finally:
+        sys.setrecursionlimit(limit)
+    assert redeliver(b"1", ['"' + "[" * DEPTH, *[[]] * DEPTH], None) == "conflict"
 
 
 def test_written_data_equals_itself() -> None:

@@ -6,6 +6,7 @@ import re
 from collections.abc import Callable
 from datetime import datetime
 from decimal import Decimal
+from itertools import accumulate
 from typing import Any, NamedTuple
 
 OTHER = object()  # the result of a failed conversion, which equals nothing
@@ -22,6 +23,8 @@ _TIME = re.compile(
 )
 # An escape sequence. Its group matches half of a surrogate pair, which a node reads as U+FFFD.
 _ESCAPE = re.compile(r"\\(?:u[dD][89abAB]..\\u[dD][c-fC-F]..|(u[dD][89a-fA-F][0-9a-fA-F]{2})|.)")
+_STRING_OR_BRACKET = re.compile(rb'"[^"\\]*(?:\\.[^"\\]*)*"|[\[\]{}]')
+_DEPTH_CHANGES = {b"[": 1, b"{": 1, b"]": -1, b"}": -1}
 _SPACES = " ", "\t", "\r", "\n"
 _ORDERINGS = {"<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
 
@@ -110,6 +113,14 @@ def is_same_json(left: Any, right: Any) -> bool:
         elif isinstance(left, dict | list) or left != right:
             return False
     return True
+
+
+def is_deeper_than(text: bytes, depth: int) -> bool:
+    """Report whether valid JSON has more than `depth` levels of arrays and objects."""
+    if text.count(b"[") + text.count(b"{") <= depth:
+        return False
+    steps = (_DEPTH_CHANGES.get(token[0], 0) for token in _STRING_OR_BRACKET.finditer(text))
+    return any(level > depth for level in accumulate(steps))
 
 
 def _parse_without_recursion(text: str) -> Any:

@@ -7,13 +7,15 @@ from dataclasses import KW_ONLY, dataclass
 from typing import Any, Literal, NamedTuple
 
 from ._encoding import Key, check_subject, encode_key
-from ._json_values import is_same_json, parse_strict_json, replace_lone_surrogates
+from ._json_values import is_deeper_than, is_same_json, parse_strict_json, replace_lone_surrogates
 from ._operations import INT128, Add, Operation, Put, PutOrRead, encode_json
 from ._results import DeclineReason, Entry, check_readable
 
 _CONTENT_TYPE = "application/json;kind=transfer"
 _DATA_SUFFIX = b"/data"
 _DECLINE_CODES = "bound_violated", "integer_overflow", "key_not_found"
+_MAX_DATA_DEPTH = 10_000
+_TOO_DEEP = "the data of a transfer is nested too deeply"
 _SALT = re.compile(r"[0-9a-fA-F]{32}")
 _SHORTEST_INTEGER = re.compile(r"0|-?[1-9][0-9]{0,38}")
 
@@ -75,10 +77,7 @@ class TransferRequest:
         self.adds = list(transfer.adds)
         _check_adds(self.key, self.adds)
         self.accounts = [add.key for add in self.adds]
-        try:
-            self._data = _encode_data(transfer.data)
-        except RecursionError:
-            raise ValueError("the data of a transfer is nested too deeply") from None
+        self._data = _encode_data(transfer.data)
         self.subject = transfer.subject
         if self.subject is not None:
             check_subject(self.subject)
@@ -174,8 +173,15 @@ def parse_applied_adds(record: Entry) -> dict[int, AddTerms]:
 def _encode_data(data: Any) -> bytes:
     if data is None:
         return b"null"
+    try:
+        text = encode_json(data)
+    except RecursionError:
+        raise ValueError(_TOO_DEEP) from None
+    # The interpreter's own limit depends on its version and settings, and can exceed the format's.
+    if is_deeper_than(text, _MAX_DATA_DEPTH):
+        raise ValueError(_TOO_DEEP)
     # SQL engines reject a whole export if one value has half of a surrogate pair.
-    return replace_lone_surrogates(encode_json(data).decode()).encode()
+    return replace_lone_surrogates(text.decode()).encode()
 
 
 def _check_adds(key: bytes, adds: list[Add]) -> None:
