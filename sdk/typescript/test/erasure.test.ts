@@ -7,6 +7,7 @@ import {
   type ErasureReceipt,
   type Fetch,
   InvalidArgumentError,
+  RollbackError,
   UnprovableError,
   VerificationError,
   type Version,
@@ -188,34 +189,61 @@ describe("a lying server", () => {
     }
   });
 
+  /** Calls every value erased, and serves one of the receipts, as a node or as an archive reader. */
+  const claimingErasure =
+    (kind: string, isArchive = false): Fetch =>
+    async (url, init) => {
+      const id = earlier.subjectId;
+      if (url.includes("/proof/erasure/")) {
+        // A node states its size only in a stale read. Both have all pinned entries.
+        const statesSize = isArchive || url.includes("consistency=stale");
+        const applied: Record<string, string> = statesSize ? { "x-scribe-applied": "1000000" } : {};
+        if (receipts[kind]) return new Response(receipts[kind], { headers: applied });
+        const headers = { ...applied, "content-type": "application/problem+json" };
+        return new Response('{"code":"subject_not_found"}', { status: 404, headers });
+      }
+      if (url.includes("/proof/")) return fetch(url.replace("&value=1", ""), init);
+      const response = await fetch(url, init);
+      if (url.includes("/v1/kv/")) {
+        const headers = { ...Object.fromEntries(response.headers), "x-scribe-subject-id": id };
+        return new Response(await response.text(), { status: 410, headers });
+      }
+      if (!/\/v1\/(range|history|entries)/.test(url)) return response;
+      const page = (await response.json()) as { entries: object[] };
+      const erased = {
+        subject_id: id,
+        erased: true,
+        value: undefined,
+        subject: undefined,
+        salt: undefined,
+      };
+      return Response.json({ entries: page.entries.map((entry) => ({ ...entry, ...erased })) });
+    };
+
+  test.each([
+    ["none", RollbackError],
+    ["an earlier generation", RollbackError],
+    ["another subject", VerificationError],
+    ["another ledger", VerificationError],
+  ])("is told from an archive reader that lags, with the receipt of %s", async (kind, error) => {
+    const client = verifying(jsonOnly(claimingErasure(kind, true)));
+    for (const read of reads(client, "lie/live")) await expect(read()).rejects.toThrow(error);
+    for (const read of reads(client, "lie/plain"))
+      await expect(read()).rejects.toThrow(VerificationError);
+  });
+
+  test.each(["none", "an earlier generation"])(
+    "is not taken for an archive reader in a stale read, with the receipt of %s",
+    async (kind) => {
+      const client = verifying(jsonOnly(claimingErasure(kind)));
+      await expect(client.get("lie/live", { stale: true })).rejects.toThrow(VerificationError);
+    },
+  );
+
   test.each(["none", "an earlier generation", "another subject", "another ledger"])(
     "cannot claim an erasure with the receipt of %s",
     async (kind) => {
-      const id = earlier.subjectId;
-      const lying: Fetch = async (url, init) => {
-        if (url.includes("/proof/erasure/")) {
-          if (receipts[kind]) return new Response(receipts[kind]);
-          const headers = { "content-type": "application/problem+json" };
-          return new Response('{"code":"subject_not_found"}', { status: 404, headers });
-        }
-        if (url.includes("/proof/")) return fetch(url.replace("&value=1", ""), init);
-        const response = await fetch(url, init);
-        if (url.includes("/v1/kv/")) {
-          const headers = { ...Object.fromEntries(response.headers), "x-scribe-subject-id": id };
-          return new Response(await response.text(), { status: 410, headers });
-        }
-        if (!/\/v1\/(range|history|entries)/.test(url)) return response;
-        const page = (await response.json()) as { entries: object[] };
-        const erased = {
-          subject_id: id,
-          erased: true,
-          value: undefined,
-          subject: undefined,
-          salt: undefined,
-        };
-        return Response.json({ entries: page.entries.map((entry) => ({ ...entry, ...erased })) });
-      };
-      const client = verifying(jsonOnly(lying));
+      const client = verifying(jsonOnly(claimingErasure(kind)));
       for (const read of ["lie/live", "lie/plain"].flatMap((key) => reads(client, key))) {
         await expect(read()).rejects.toThrow(VerificationError);
       }

@@ -1,5 +1,9 @@
-import { ErasedError, VerificationError, check, hasCode } from "../errors.js";
-import type { Context, Transport } from "../http/transport.js";
+import { toText } from "../base/bytes.js";
+import { ErasedError, RollbackError, VerificationError, check, hasCode } from "../errors.js";
+import type { Exchange } from "../http/exchange.js";
+import { errorOfResponse, rejectStrayStatement } from "../http/problem.js";
+import { linearizable } from "../http/stale.js";
+import { type Context, MAX_PROBLEM_BYTES, type Transport } from "../http/transport.js";
 import {
   type SubjectClaim,
   envelopeOf,
@@ -17,6 +21,14 @@ import type { Trust } from "./trust.js";
 
 /** Returns the subjects of the rest of a page, whose statuses are worth fetching early. */
 export type RestOfPage = () => string[];
+
+/** Compares proven statuses with an erasure that a response has reported. */
+interface ReportedErasure {
+  /** Reports whether a status makes a receipt unnecessary. */
+  suffices: (status: ProvenStatus) => boolean;
+  /** Reports whether a status precedes the erasure. */
+  isEarlier: (status: ProvenStatus) => boolean;
+}
 
 /** Turns the server's claim of an erasure into a result, which the caller must prove. */
 export function returnIfErased(error: unknown): ErasedError {
@@ -77,15 +89,19 @@ export class Erasures {
     const generation = verifySubjectId(record, { id: subjectId })?.generation ?? Infinity;
     const suffices = ({ erasedThrough }: ProvenStatus) =>
       generation <= erasedThrough && isExpiry(erasedThrough) === !!claim.expired;
-    const status = await this.proveStatus(subjectId, suffices, rest, context);
+    const isEarlier = ({ erasedThrough }: ProvenStatus) => erasedThrough < generation;
+    const status = await this.proveStatus(subjectId, { suffices, isEarlier }, rest, context);
     check(generation <= status.erasedThrough, "the value was written after the proven erasure");
     return toClaim(subjectId, status);
   }
 
-  /** Returns a proven status that suffices or, failing that, the one in the subject's receipt. */
+  /**
+   * Returns a proven status that suffices or, failing that, the one in the subject's receipt. It
+   * throws a RollbackError if an archive reader has no receipt, or only an earlier one.
+   */
   async proveStatus(
     subjectId: string,
-    suffices: (status: ProvenStatus) => boolean,
+    { suffices, isEarlier }: ReportedErasure,
     rest: RestOfPage | undefined,
     context: Context,
   ): Promise<ProvenStatus> {
@@ -98,16 +114,35 @@ export class Erasures {
     }
     const status = statuses.get(subjectId);
     if (suffices(status)) return status;
-    // The status is newer than the pin, or the node predates the route for many subjects.
-    const fetch = async () => verifyErasure(parseProof(await this.fetch(subjectId, context)));
-    const erasure = await this.trust.fetchAccepted(fetch, context);
+    // The status is newer than the pin, or the node predates the route for many subjects. A node
+    // that serves stale reads may lag behind the one that has reported the erasure.
+    const current = linearizable(context);
+    const erasure = await this.trust.fetchAccepted(
+      () => this.fetchReceipt(subjectId, current),
+      current,
+    );
     check(erasure.subjectId === subjectId, "the receipt is that of another subject");
-    return statuses.addReceipt(erasure);
+    const received = statuses.addReceipt(erasure);
+    if (erasure.isFromArchive && isEarlier(received)) throw archiveLacksErasure(subjectId);
+    return received;
   }
 
-  private async fetch(subjectId: string, context: Context): Promise<Uint8Array> {
+  /** Returns a receipt whose checkpoint is not accepted yet. `context` must be linearizable. */
+  private async fetchReceipt(subjectId: string, context: Context) {
+    const path = `/v1/proof/erasure/${subjectId}`;
+    const read = async (exchange: Exchange) => {
+      const { ok, status, headers } = exchange.response;
+      // In a linearizable read, only an archive reader states its size.
+      const isFromArchive = !!headers.get("x-scribe-applied");
+      const body = await exchange.bytes(ok ? MAX_PROOF_BYTES : MAX_PROBLEM_BYTES);
+      if (ok) return { body, isFromArchive };
+      const error = errorOfResponse(status, headers, toText(body));
+      if (isFromArchive && error.code === "subject_not_found") throw archiveLacksErasure(subjectId);
+      throw rejectStrayStatement(path, error);
+    };
+    let served;
     try {
-      return await this.transport.get(`/v1/proof/erasure/${subjectId}`, context, MAX_PROOF_BYTES);
+      served = await this.transport.send({ path, readsStatus: 404 }, context, read);
     } catch (cause) {
       if (!hasCode(cause, "subject_not_found", "no_route")) throw cause;
       throw new VerificationError(
@@ -115,7 +150,16 @@ export class Erasures {
         { cause },
       );
     }
+    const erasure = await verifyErasure(parseProof(served.body));
+    return { ...erasure, isFromArchive: served.isFromArchive };
   }
+}
+
+/** This is no violation, because a server that is further may have reported the erasure. */
+function archiveLacksErasure(subjectId: string): RollbackError {
+  return new RollbackError(
+    `subject ${subjectId} was reported as erased, but an archive reader lacks that erasure; repeat the call, or ask a node`,
+  );
 }
 
 export function subjectsOf(records: LedgerRecord[]): string[] {

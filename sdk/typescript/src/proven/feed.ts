@@ -103,7 +103,7 @@ export class FeedChecker {
       // A signed answer has no statuses, so the subject's newest status proves the erasure.
       const receipt = await this.prover.erasures.proveStatus(
         claimed.subjectId,
-        (proven) => seq <= proven.seq,
+        { suffices: (proven) => seq <= proven.seq, isEarlier: (proven) => proven.seq < seq },
         rest,
         this.context,
       );
