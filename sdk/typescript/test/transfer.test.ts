@@ -160,6 +160,49 @@ test.each([
   expect((await admin.transfer(id, adds, { data })).outcome).toBe(outcome);
 });
 
+describe.each([undefined, "ann"])(
+  "a record with the deepest data and the subject %s",
+  (subject) => {
+    const adds = () => [ann, shop].map((key) => ({ key, amount: 0 }));
+    const redeliver = (data: unknown, client = admin) =>
+      client.transfer(id, adds(), { data, ...(subject && { subject }) });
+
+    /** Writes a transfer as another client would. `unknown` is the value of an unknown field. */
+    async function store(data: string, unknown = "null") {
+      const listed = JSON.stringify(adds().map(({ key }) => ({ key, amount: "0" })));
+      const last = subject ? '"has_subject":true' : `"data":${data}`;
+      const value = `{"outcome":"applied","adds":${listed},"salt":"${"0".repeat(32)}","x":${unknown},${last}}`;
+      const wrapped = {
+        key: `${id}/data`,
+        value: `{"data":${data}}`,
+        contentType: "application/json",
+      };
+      await admin.batch([
+        { op: "put", key: id, value, contentType: "application/json;kind=transfer" },
+        ...(subject ? [{ op: "put", ...wrapped, subject } as const] : []),
+        ...adds().map((add) => ({ op: "add", ...add }) as const),
+      ]);
+    }
+
+    test("is a conflict for other data, and its own data is not sent", async () => {
+      await store(nested(10_000));
+      for (const other of [[], JSON.parse(nested(2000))])
+        expect((await redeliver(other)).outcome).toBe("conflict");
+      const offline = new Client(ledger.url, { fetch: () => expect.unreachable() });
+      const error = await failure(redeliver(JSON.parse(nested(10_000)), offline));
+      expect(error).toEqual(new InvalidArgumentError("a transfer's data is nested too deeply"));
+    });
+
+    test("is no conflict if the deep part does not count", async () => {
+      const deep = nested(9999).replace("[]", String.raw`["]\"\\"]`);
+      await store(`{"a":${deep},"a":1.0,"b":"[\\"","c":${nested(1999)}}`, nested(10_000));
+      const data = { a: 1, b: '["', c: JSON.parse(nested(1999)) as unknown };
+      expect((await redeliver(data)).outcome).toBe("applied_before");
+      expect((await redeliver({ ...data, a: 2 })).outcome).toBe("conflict");
+    });
+  },
+);
+
 test.each([
   ["minimum", { min: 0 }, { min: "0" }],
   ["maximum", { max: -2 }, { max: "-2" }],

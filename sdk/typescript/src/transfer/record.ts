@@ -7,6 +7,7 @@ import { compare, toKey } from "../base/keyrange.js";
 import { type Entry, checkReadable } from "../entry.js";
 import { JSON_TYPE, type Operation, newOperation } from "../operation.js";
 import { randomKey } from "../writes.js";
+import { parseStoredJson } from "./deep.js";
 import { type DeclineReason, RECORD_TYPE, type TransferRecord, parseRecord } from "./parse.js";
 import type { RequestedAdd, TransferRequest } from "./request.js";
 
@@ -110,14 +111,12 @@ function hasSameData(request: TransferRequest, stored: Entry, dataEntry?: Entry)
   return dataEntry.subject === erasable.subject && isSameJson(data, parseExactValue(dataEntry));
 }
 
-/**
- * Parses a value without rounding its numbers. It returns undefined if the value is not JSON, or is
- * nested more deeply than the data of any valid request.
- */
+/** Parses a value of any depth without rounding its numbers. It returns undefined if it is not JSON. */
 function parseExactValue({ value }: Entry): Json | undefined {
   try {
-    return parseJson((value && toExactText(value)) ?? "", "last");
-  } catch {
-    return undefined;
+    return parseStoredJson((value && toExactText(value)) ?? "");
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
   }
 }

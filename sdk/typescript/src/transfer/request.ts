@@ -10,6 +10,7 @@ import { checkSubject, stringify } from "../operation.js";
 import { checkArray, checkOptions } from "../options.js";
 
 const DATA_SUFFIX = "/data";
+const TOO_DEEP = "a transfer's data is nested too deeply";
 /** Matches a JSON escape of a backslash, of a surrogate pair or, in its group, of half a pair. */
 const ESCAPE = /\\\\|\\ud[89ab]..\\ud[c-f]..|(\\ud[89a-f]..)/gi;
 
@@ -76,17 +77,27 @@ export function keysOf({ key, erasable }: TransferRequest): ByteString[] {
 }
 
 function encodeData(data: unknown): string {
+  let text;
+  try {
+    text = stringify(data ?? null);
+  } catch (error) {
+    throw isStackOverflow(error) ? new InvalidArgumentError(TOO_DEEP) : error;
+  }
   // SQL engines reject JSON that has half of a surrogate pair.
-  const text = stringify(data ?? null).replace(ESCAPE, (escape, half) =>
-    half ? "\ufffd" : escape,
-  );
+  text = text.replace(ESCAPE, (escape, half) => (half ? "\ufffd" : escape));
   try {
     // A redelivery must be able to parse the record, in which the data is one level deeper.
     parseJson(`[${text}]`, "last");
   } catch {
-    throw new InvalidArgumentError("a transfer's data is nested too deeply");
+    throw new InvalidArgumentError(TOO_DEEP);
   }
   return text;
+}
+
+/** Reports whether the engine has thrown `error` for too deep a recursion. Firefox has its own name. */
+function isStackOverflow(error: unknown): boolean {
+  const { name, message = "" } = (error ?? {}) as Partial<Error>;
+  return name === "InternalError" || (name === "RangeError" && message.includes("call stack"));
 }
 
 function parseAdd(add: TransferAdd): RequestedAdd {
