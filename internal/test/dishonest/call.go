@@ -48,25 +48,33 @@ const (
 	Transact     Op = "transact" // reads Keys, and then makes Writes
 	Pay          Op = "pay"      // one of Transfers as a single call, or several as a list
 	Erase        Op = "erase"    // the subject Key
+
+	Audited        Op = "audited"         // reads Key, and asks about the auditor Eq
+	SubjectRecords Op = "subject_records" // of the subject Key
+	ErasureReceipt Op = "erasure_receipt" // of the subject with the id Key
+	BulkWrite      Op = "bulk_write"      // Writes, with a Writer
 )
 
 // LibraryOps are the calls that every client library has.
 var LibraryOps = []Op{Get, GetStream, GetMany, History, Range, Query, Entries, Watch, WatchBatches, Statement, Evidence,
-	Put, PutStream, Delete, Add, Batch, Transact, Pay, Erase}
+	Put, PutStream, Delete, Add, Batch, Transact, Pay, Erase, Audited, SubjectRecords, ErasureReceipt, BulkWrite}
+
+// The calls of TypeScriptOps.
+const (
+	Verify     Op = "verify" // the newest version of Key, which may be a delete
+	Checkpoint Op = "checkpoint"
+)
+
+// TypeScriptOps are the calls that the Go client and the TypeScript SDK have, but the Python SDK lacks.
+var TypeScriptOps = []Op{Verify, Checkpoint}
 
 // The calls that only the Go client and the commands have.
 const (
-	Verify          Op = "verify"
 	VerifyLatest    Op = "verify_latest"
 	VerifyRange     Op = "verify_range"
 	SizeBefore      Op = "size_before" // ToTime
-	Checkpoint      Op = "checkpoint"
 	KeyPrefixes     Op = "key_prefixes"
-	Audited         Op = "audited"         // reads Key, and asks about the auditor Eq
-	SubjectRecords  Op = "subject_records" // of the subject Key
-	ErasureReceipt  Op = "erasure_receipt" // of the subject with the id Key
-	BulkWrite       Op = "bulk_write"      // Writes, with a Writer
-	Books           Op = "books"           // a period
+	Books           Op = "books" // a period
 	PeriodStatement Op = "period_statement"
 )
 

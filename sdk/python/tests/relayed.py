@@ -35,6 +35,10 @@ COVERED_METHODS = {
     "transact": ["transact"],
     "pay": ["transfer", "transfer_many"],
     "erase": ["erase"],
+    "audited": ["audited"],
+    "subject_records": ["subject_records"],
+    "erasure_receipt": ["erasure_receipt"],
+    "bulk_write": ["writer"],
 }
 
 _TIMES = "as_of_time", "from_time", "to_time"
@@ -224,6 +228,31 @@ class RelayedCall:
     async def _erase(self) -> None:
         receipt = await result_of(self._client.erase(self._call["key"]))
         self._result["seq"] = receipt.seq
+
+    async def _erasure_receipt(self) -> None:
+        receipt = await result_of(self._client.erasure_receipt(self._call["key"]))
+        self._result |= {"seq": receipt.seq, "checkpoint": receipt.checkpoint.size}
+
+    async def _subject_records(self) -> None:
+        records = self._client.subject_records(self._call["key"])
+        await _visit(records, lambda entry: self._items.append(_to_item(entry)))
+
+    async def _audited(self) -> None:
+        entry = await result_of(self._client.get(self._call["key"]))
+        if not entry:
+            raise scribe.ServerError("the key to ask about has no live version")
+        audited = await result_of(self._client.audited(entry.proven, self._call["eq"]))
+        self._result |= _to_claim(entry.proven) | {"audited": audited.entries}
+
+    async def _bulk_write(self) -> None:
+        outcomes: list[scribe.Receipt | scribe.ServerError] = []
+        writer = self._client.writer(lambda _, result: outcomes.append(result), flush_interval=None)
+        await result_of(writer.put(**_to_arguments(self._call["writes"][0])))
+        await result_of(writer.flush())
+        [outcome] = outcomes
+        if isinstance(outcome, scribe.ServerError):
+            raise outcome
+        self._set_receipt(outcome)
 
 
 async def _visit(items: Any, add: Callable[[Any], None]) -> None:

@@ -20,11 +20,9 @@ UNVERIFIED_METHODS = {
         "add_index close_tenant create_tenant drop_index expire hold hold_tenant issue_access_key "
         "rebuild_index release release_tenant resume_expiry revoke_access_key set_retention"
     ),
-    "proves its entries, but which ones it lists is the server's claim": (
-        "plaintext_versions subject_records"
+    "only calls the covered method history, for keys that are the server's claim": (
+        "plaintext_versions"
     ),
-    "returns receipts without a proof": "writer",
-    "is verified, but the search has this call only for the Go client": "audited erasure_receipt",
 }
 
 

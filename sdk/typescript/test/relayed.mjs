@@ -213,6 +213,42 @@ const CALLS = {
     const { seq, checkpoint } = await client.erase(c.key, options);
     Object.assign(result, { seq, checkpoint: checkpoint.size });
   },
+  async erasure_receipt(client, c, result) {
+    const { seq, checkpoint } = await client.erasureReceipt(c.key);
+    Object.assign(result, { seq, checkpoint: checkpoint.size });
+  },
+  subject_records(client, c, result) {
+    return collect(result, client.subjectRecords(c.key), toItem);
+  },
+  async audited(client, c, result) {
+    const version = await client.get(c.key);
+    if (!version) throw new scribe.ScribeError("the key to ask about has no live version");
+    const { entries } = await client.audited(version, c.eq);
+    Object.assign(result, { checkpoint: version.checkpoint.size, audited: entries });
+  },
+  async bulk_write(client, c, result) {
+    const [w] = c.writes;
+    let outcome;
+    const onResult = (reported) => (outcome = reported);
+    const writer = client.writer({ onResult, flushIntervalMs: Infinity });
+    await writer.put(w.key, w.value ?? "", { ...condition(w), noSubject: true });
+    await writer.flush();
+    if (outcome.error) throw outcome.error;
+    result.seq = outcome.seq;
+  },
+  async checkpoint(client, c, result) {
+    const { size } = await client.checkpoint();
+    Object.assign(result, { seq: size, checkpoint: size });
+  },
+  async verify(client, c, result) {
+    // `prove` needs a seq. Unlike a get, the history also names a delete or an erased version.
+    for await (const newest of client.history(c.key, { limit: 1 })) {
+      const { erased, value } = toItem(newest);
+      const expected = defined({ erased, value });
+      const { entry, checkpoint } = await client.prove(c.key, newest.seq, expected);
+      result.items.push({ ...toItem(entry), checkpoint: checkpoint.size });
+    }
+  },
 };
 
 /** Throws an error again unless it is one of the SDK's own. */

@@ -11,13 +11,13 @@ const UNCOVERED = {
   "sends no request of its own, or only changes what the client trusts":
     "acceptLoss close usesSignedAnswers",
   "only encodes the argument of a covered method": "putJson",
+  "only calls the covered method history, for keys that are the server's claim":
+    "plaintextVersions",
   "returns the server's claim, as its documentation says":
-    "describeSubject indexes plaintextVersions subjects tenant tenants uncovered",
+    "describeSubject indexes subjects tenant tenants uncovered",
   "is an operator's request, whose response has no proof": `addIndex closeTenant createTenant
     dropIndex expire hold holdTenant issueAccessKey rebuildIndex release releaseTenant resumeExpiry
     revokeAccessKey setRetention`,
-  "is verified, but is not among the calls that the search makes with an SDK":
-    "audited checkpoint erasureReceipt prove subjectRecords writer",
 };
 
 const driver = readFileSync(join(PACKAGE, "test/relayed.mjs"), "utf8");
@@ -33,7 +33,8 @@ test("every method of the client is covered by the relayed driver, or has a reas
 
 test("the relayed driver has every call of the search", () => {
   const source = readFileSync(join(REPOSITORY, "internal/test/dishonest/call.go"), "utf8");
-  const names = findAll(/(\w+)/g, /LibraryOps = \[\]Op\{([^}]+)\}/.exec(source)?.[1] ?? "");
+  const lists = findAll(/(?:Library|TypeScript)Ops = \[\]Op\{([^}]+)\}/g, source);
+  const names = findAll(/(\w+)/g, lists.join());
   const ops = names.map((name) => new RegExp(`\\b${name} +Op = "(\\w+)"`).exec(source)?.[1]);
   expect(findAll(/^ {2}(?:async )?(\w+)\(client, c, result\)/gm, driver)).toEqual(ops.sort());
 });

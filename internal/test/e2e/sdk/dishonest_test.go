@@ -35,25 +35,31 @@ func sdkDishonestRelay(t *testing.T) {
 		if l.command == nil {
 			continue
 		}
+		ops := dishonest.LibraryOps
+		if l.name == "typescript" {
+			ops = slices.Concat(ops, dishonest.TypeScriptOps)
+		}
 		t.Run(l.name, func(t *testing.T) {
 			for seed := *firstSeed; seed < *firstSeed+*seedCount; seed++ {
-				t.Run(fmt.Sprint(seed), func(t *testing.T) { searchWithDriver(t, l.newDriver(t), seed) })
+				t.Run(fmt.Sprint(seed), func(t *testing.T) { searchWithDriver(t, l.newDriver(t), ops, seed) })
 			}
 		})
 	}
 }
 
-func searchWithDriver(t *testing.T, d *driver, seed uint64) {
+func searchWithDriver(t *testing.T, d *driver, ops []dishonest.Op, seed uint64) {
 	node := &restorableNode{t: t, masterKey: e2e.NewMasterKeyFile(t)}
 	node.start("")
 	relay := dishonest.NewRelay()
 	server := httptest.NewServer(relay)
 	t.Cleanup(server.Close)
+	reached := map[string]int{}
 	dishonest.Search(t, dishonest.Options{
 		Environment: dishonest.Environment{Node: node, Restore: node.restore},
-		Seed:        seed, Steps: dishonestStepsPerSeed, Relay: relay, Client: relayedDriver{d, server.URL},
-		Reached: map[string]int{}, IsVerbose: *seedCount == 1,
+		Seed:        seed, Steps: dishonestStepsPerSeed, Relay: relay, Client: relayedDriver{d, server.URL, ops},
+		Reached: reached, IsVerbose: *seedCount == 1,
 	})
+	t.Logf("reached: %v", reached)
 }
 
 // A restorableNode sends requests to a node, or to the one that was restored in its place.
@@ -89,6 +95,7 @@ func (n *restorableNode) RoundTrip(r *http.Request) (*http.Response, error) {
 type relayedDriver struct {
 	*driver
 	relayURL string
+	ops      []dishonest.Op // the calls that the SDK has
 }
 
 // Open implements dishonest.Client. It gives the client its pin in a state file.
@@ -106,7 +113,7 @@ func (d relayedDriver) Open(id dishonest.Identity) {
 
 // Supports implements dishonest.Client.
 func (d relayedDriver) Supports(c dishonest.Call) bool {
-	return slices.Contains(dishonest.LibraryOps, c.Op) && !c.InclusionOnly
+	return slices.Contains(d.ops, c.Op) && !c.InclusionOnly
 }
 
 // Do implements dishonest.Client.
