@@ -57,9 +57,10 @@ type feedChecker struct {
 	skipped  *tlog.Record // the last one that was not selected
 	// reached is the position after the last entry that the caller of a watch has. A watch can outlast a
 	// restore, so it must prove that position again under each new origin.
-	reached    continuation
-	readsAhead bool
-	ahead      *prefetch[recordRun] // if not nil, the records from covered on
+	reached     continuation
+	startsAtEnd bool // the watch starts at the end of under, and not at a seq that the caller has chosen
+	readsAhead  bool
+	ahead       *prefetch[recordRun] // if not nil, the records from covered on
 }
 
 // check verifies that e is the next selected entry. After an error that is not a verification
@@ -151,6 +152,20 @@ func (f *feedChecker) skipAndReport(ctx context.Context, seq uint64, o *EntriesO
 		}
 	}
 	return true, nil
+}
+
+// begin notes the position that the first response of a watch reports for its start, if any. f may be nil.
+//
+// The end of the ledger is a seq of one history. Nobody can predict the entry that a restore puts there, so
+// a false or missing position only makes the watch fail under a new origin.
+func (f *feedChecker) begin(reported string) {
+	if f == nil || !f.startsAtEnd {
+		return
+	}
+	f.reached = continuation{anchor: position.Position{Size: f.under.Size}, origin: f.under.Origin}
+	if at, _ := position.Parse(reported); at.Size == f.under.Size {
+		f.reached.anchor = at
+	}
 }
 
 // rewind continues at an earlier entry, and loads the records again. f may be nil.
@@ -346,6 +361,7 @@ func (fp *feedProver) startWatch(ctx context.Context, via sender, o *WatchOption
 			return nil, err
 		}
 		o.From = new(feed.under.Size)
+		feed.startsAtEnd = true
 	}
 	feed.next = *o.From
 	return feed, nil

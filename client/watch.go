@@ -266,6 +266,7 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 	w.o.From = cmp.Or(w.o.From, &from)
 	w.adoptPosition(resp.Header.Get("X-Scribe-Position"))
 	if !w.begun {
+		w.feed.begin(w.o.After)
 		w.begun, w.delivered = true, resumePoint{*w.o.From, w.o.After}
 	}
 	reportBeyondEnd(resp.Header, w.o.BeyondEnd)

@@ -43,7 +43,7 @@ func (s *server) readRange(ctx context.Context, c *call) (any, error) {
 	if err := b.collect(s.client.Range(ctx, o)); err != nil {
 		return nil, err
 	}
-	if err := checkReached(r.AsOf, b.proven); err != nil {
+	if err := b.checkReached(r.AsOf); err != nil {
 		return nil, err
 	}
 	return b.finish()
@@ -145,7 +145,7 @@ func (s *server) readQuery(ctx context.Context, c *call) (any, error) {
 	if err := b.collect(s.client.Query(ctx, r.Index, o)); err != nil {
 		return nil, err
 	}
-	if err := checkReached(r.AsOf, b.proven); err != nil {
+	if err := b.checkReached(r.AsOf); err != nil {
 		return nil, err
 	}
 	// A proof that leaves out the index's supplement cannot even count what the result omits.

@@ -117,6 +117,16 @@ func (b *pageBuilder) add(e *client.Entry) {
 	b.proven.Signed = b.proven.Signed || wasSigned
 }
 
+// checkReached is checkReached for a list.
+func (b *pageBuilder) checkReached(asOf *int64) error {
+	err := checkReached(asOf, b.proven)
+	if err != nil && b.fields.After != "" {
+		// The client has read the cursor's state, so repeating the call would not help.
+		return badRequest("the cursor is from an earlier state than as_of; repeat the call that returned it")
+	}
+	return err
+}
+
 // finish returns the page with its guarantee.
 func (b *pageBuilder) finish() (_ *page, err error) {
 	if len(b.page.Entries) == 0 && b.proven.Guarantee == client.Unverified {

@@ -97,6 +97,7 @@ export async function* watch(
       const serving = received.get("x-scribe-cluster");
       if (delivered && serving !== cluster) checker?.enterCluster(delivered.from);
       cluster = serving;
+      if (!hasBegun) checker?.begin(after);
       hasBegun = true;
       delivered ??= { from, after };
 

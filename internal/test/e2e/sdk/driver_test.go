@@ -86,6 +86,7 @@ func TestSDK(t *testing.T) {
 		"lists":         sdkLists,
 		"bank":          sdkBank,
 		"expiry":        sdkExpiry,
+		"idle-watch":    sdkIdleWatch,
 		"dishonest":     sdkDishonestRelay,
 		"past-time":     sdkPastTime,
 		"forged":        func(t *testing.T) { sdkForged(t, false) },

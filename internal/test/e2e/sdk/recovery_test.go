@@ -3,12 +3,16 @@
 package sdk
 
 import (
+	"encoding/base64"
 	"net/http"
+	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // A recovery takes clients through the loss of a ledger's newest entries. Each client has two trust
@@ -119,4 +123,75 @@ func sdkRestore(t *testing.T) {
 		r.open(d, "late", newKey, node.URL(""))
 		d.wantError(get, "verification inconclusive")
 	})
+}
+
+// sdkIdleWatch restores the ledger under a watch that began at its end, and has delivered nothing yet. A
+// proxy then drops the watch's cursor.
+func sdkIdleWatch(t *testing.T) {
+	forEachLanguage(t, func(t *testing.T, d *driver) {
+		if a := watchAcrossRestore(t, d, 0); a.Kind != "" || !strings.Contains(string(a.OK), base64.StdEncoding.EncodeToString([]byte("p/first"))) {
+			t.Errorf("after a restore that has lost nothing: %v", a)
+		}
+		if a := watchAcrossRestore(t, d, 5); a.Code != string(client.CodeHistoryChanged) {
+			t.Errorf("after a restore that has lost the watch's start: %v", a)
+		}
+	})
+}
+
+// watchAcrossRestore returns the first event of that watch. The restore loses some entries.
+func watchAcrossRestore(t *testing.T, d *driver, lostEntries int) sdkAnswer {
+	dir, node := t.TempDir(), e2e.Start(t, e2e.Options{})
+	backup, data, keyFile, stateFile := filepath.Join(dir, "backup"), filepath.Join(dir, "data"), filepath.Join(dir, "key"), filepath.Join(dir, "trust")
+	saveKey := func() { testkit.NoError(t, os.WriteFile(keyFile, []byte(node.VerifierKeys()[0]), 0o600)) }
+	putOthers := func(count int) {
+		for range count {
+			node.Put("other", "1")
+		}
+	}
+	putOthers(1)
+	node.AwaitSigned()
+	saveKey()
+	node.CLI(0, "backup", backup)
+	putOthers(lostEntries)
+
+	g, hasBegun, isRestored := startGateway(t, node), make(chan struct{}), make(chan struct{})
+	watches := 0
+	g.use(roundTripFunc(func(r *http.Request) (*http.Response, error) {
+		if r.URL.Path == "/v1/watch" {
+			watches++
+		}
+		if watches > 1 {
+			<-isRestored
+			query := r.URL.Query()
+			query.Del("cursor")
+			r.URL.Host, r.URL.RawQuery = node.Addr, query.Encode()
+		}
+		response, err := http.DefaultTransport.RoundTrip(r)
+		if err == nil && watches == 1 && r.URL.Path == "/v1/watch" {
+			response.Body.Close()
+			response.Body = http.NoBody // The connection breaks after the headers.
+			close(hasBegun)
+		}
+		return response, err
+	}))
+	d.open(sdkRequest{"verify_file": keyFile, "state_file": stateFile}, g.url)
+	answer := make(chan sdkAnswer, 1)
+	go func() { answer <- d.call(sdkRequest{"op": "watch", "prefix": []byte("p/"), "count": 1}) }()
+	select {
+	case <-hasBegun:
+	case a := <-answer:
+		return a
+	}
+
+	node.Kill()
+	node.CLI(0, "restore", backup, data)
+	node = e2e.Start(t, e2e.Options{Dir: data})
+	node.Put("p/first", "1")
+	putOthers(lostEntries + 1)
+	node.Put("p/second", "1")
+	node.AwaitSigned()
+	saveKey()
+	node.CLI(0, "trust", "accept-loss", "--verifier-key", keyFile, "--state", stateFile)
+	close(isRestored)
+	return <-answer
 }

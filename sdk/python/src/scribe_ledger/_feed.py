@@ -8,6 +8,7 @@ from typing import NamedTuple
 from ._consistency import Consistency
 from ._continuations import Continuations
 from ._cursor import Continuation
+from ._encoding import seq_after
 from ._errors import (
     ScribeError,
     VerificationError,
@@ -87,6 +88,17 @@ class Feed:
         self._advance()
         self._reached = Continuation(record.position, origin=self._under.origin)
         return checked
+
+    def begin(self, reported: str | None) -> None:
+        """Note the position that the first response of a watch reports for its start, if any.
+
+        It replaces only the placeholder of a watch that starts at the end of the ledger. Nobody can
+        predict the entry that a restore puts there, so a false or missing position only makes the
+        watch fail under a new origin.
+        """
+        is_placeholder = bool(self._reached.origin)
+        if is_placeholder and reported and seq_after(reported) == self._under.size:
+            self._reached.anchor = reported
 
     def rewind(self, seq: int) -> None:
         """Continue at an entry, and load the records again."""

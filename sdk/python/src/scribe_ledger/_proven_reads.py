@@ -24,7 +24,7 @@ from ._key_prover import KeyProver
 from ._proof_choice import Choice, ReadPoint, point_of
 from ._proof_driver import Declined, ProofDriver
 from ._proofs.binary import Question, Search
-from ._proofs.record import PUT, Record
+from ._proofs.record import PUT, Record, format_position
 from ._proven_changes import ProvenChanges
 from ._proven_queries import ProvenQueries
 from ._proven_ranges import ProvenRanges
@@ -206,9 +206,11 @@ class ProvenReads(Reads):
         select = compile_selector(self._transport, listing, unreadable)
         unfiltered = without_filter(listing)
         pin = await self._sizes.prove_end(LINEARIZABLE, covers_receipts=from_seq is None)
+        continued = Continuation(after or "start")
         if from_seq is None:  # A start that the server names could skip entries.
             from_seq = pin.size
-        continued = Continuation(after or "start")
+            placeholder = format_position(pin.size - 1, bytes(8)) if pin.size else "start"
+            continued = Continuation(placeholder, origin=pin.origin)
         feed = self._changes.open_feed(pin, prefix, from_seq, continued, unfiltered, LINEARIZABLE)
         params: Params = {"prefix": prefix, "keys_only": unfiltered.keys_only}
         params |= {"whole_batches": whole_batches}

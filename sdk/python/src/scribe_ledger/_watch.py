@@ -64,6 +64,7 @@ class ErasureCallbacks(NamedTuple):
 class Checker(Protocol):
     """Proves the events of a watch."""
 
+    def begin(self, reported: str | None) -> None: ...
     def rewind(self, seq: int) -> None: ...
     def forget(self) -> None: ...
     async def check_batch(
@@ -115,6 +116,8 @@ async def watch(
                 former, cluster = cluster, exchange.headers.get("X-Scribe-Cluster")
                 if checker and has_begun and cluster != former:
                     checker.forget()
+                if checker and not has_begun:
+                    checker.begin(cursor.position)
                 has_begun = True
                 unread: deque[bytes] = deque()
                 async with aclosing(_read_lines(transport, exchange, unread)) as lines, unreadable:
@@ -174,6 +177,10 @@ class _Cursor:
         # The point after the last event. A node moves the cursor further, past entries that the
         # credentials cannot see.
         self._delivered: tuple[int, str | None] | None = None
+
+    @property
+    def position(self) -> str | None:
+        return self._position
 
     @property
     def params(self) -> Params:

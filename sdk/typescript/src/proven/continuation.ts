@@ -25,6 +25,12 @@ export function continueFeed(after: string | undefined): Continuation | undefine
   return after === undefined || after === "start" ? undefined : { size: 0n, anchor: after };
 }
 
+/** Returns what a watch fixes by starting at a checkpoint. Its anchor is a placeholder so far. */
+export function continueAtEnd(end: { size: bigint; origin: string }): Continuation | undefined {
+  if (end.size === 0n) return undefined;
+  return { size: 0n, anchor: positionOf(end.size - 1n, "0".repeat(16)), origin: end.origin };
+}
+
 /**
  * Throws unless a proven part of a list belongs to the state and the history that the list
  * continues, if any. The part covers the first `size` entries, and was requested for at most

@@ -2,7 +2,7 @@ import { type ByteString, EMPTY } from "../base/bytes.js";
 import { type Listed, positionOf } from "../entry.js";
 import { check } from "../errors.js";
 import type { Context, Continuation } from "../http/transport.js";
-import type { Erasure } from "../options.js";
+import { type Erasure, seqAfter } from "../options.js";
 import { verifyStatus } from "../verify/erasure.js";
 import { isExpiry, wasErased } from "../verify/expiry.js";
 import { type LedgerRecord, isClientRecord, isSystemRecord } from "../verify/record.js";
@@ -81,6 +81,19 @@ export class FeedChecker {
       this.rewind(start);
       this.reached = reached;
       throw error;
+    }
+  }
+
+  /**
+   * Notes the position that the first response of a watch reports for its start, if any. It replaces
+   * only the placeholder of a watch that starts at the end of the ledger. Nobody can predict the entry
+   * that a restore puts there, so a false or missing position only makes the watch fail under a new
+   * origin.
+   */
+  begin(reported: string | undefined): void {
+    const { reached } = this;
+    if (reached?.origin && reported && seqAfter(reported) === seqAfter(reached.anchor)) {
+      reached.anchor = reported;
     }
   }
 

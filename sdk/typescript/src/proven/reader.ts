@@ -27,7 +27,7 @@ import {
 import { type WatchRequest, watch } from "../watch.js";
 import { proveChanges } from "./changes.js";
 import { closeTime } from "./checkpoints.js";
-import { continueFeed } from "./continuation.js";
+import { continueAtEnd, continueFeed } from "./continuation.js";
 import { Declined, type Obtained, ProofDriver, requestOf } from "./driver.js";
 import { returnIfErased } from "./erasures.js";
 import { failProof, proofFailure } from "./failure.js";
@@ -161,7 +161,13 @@ export class ProvenReader implements Reader {
       await this.beginRead(context);
       await prover.access.load(context);
       // A start that the server names could skip entries, or precede the client's own writes.
-      const from = request.from ?? (await prover.known.currentCheckpoint(context)).size;
+      let { from } = request;
+      let continued = continueFeed(request.after);
+      if (from === undefined) {
+        const end = await prover.known.currentCheckpoint(context);
+        from = end.size;
+        continued = continueAtEnd(end);
+      }
       const { prefix } = request;
       const read = request.withSegments ? "records" : "changes";
       // A watch can outlast the reason for which a proof was declined, so each page starts afresh.
@@ -169,7 +175,7 @@ export class ProvenReader implements Reader {
         const driver = new ProofDriver(prover.access, context);
         return proveChanges(prover, driver, { read, prefix, from, to }, context);
       };
-      const checking = { ...context, continued: continueFeed(request.after) };
+      const checking = { ...context, continued };
       const checker = new FeedChecker(prover, provePage, { prefix, from }, listing, checking);
       yield* watch(prover.transport, { ...request, from, checker }, context);
     } catch (error) {
