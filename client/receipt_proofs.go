@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"slices"
-	"sync"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
@@ -59,7 +58,7 @@ type writeProofs struct {
 	mode proofMode
 	view heldView
 
-	mu            sync.Mutex
+	verification  flightGroup
 	entries, keys *provenState // verified; may be nil
 }
 
@@ -88,8 +87,12 @@ func (c *Client) requestProofs(r *call) *writeProofs {
 
 // verifyAttached verifies the proofs that came with a receipt, unless another write has done so.
 func (wc *writeChecker) verifyAttached(ctx context.Context, p *writeProofs) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	// Verifying can take a request, and a write that waits for it must still end with its context.
+	return p.verification.do(ctx, "", func() error { return wc.verifyAttachedOnce(ctx, p) })
+}
+
+// verifyAttachedOnce implements verifyAttached. Calls for the same proofs must not be concurrent.
+func (wc *writeChecker) verifyAttachedOnce(ctx context.Context, p *writeProofs) error {
 	if len(p.Answer) == 0 {
 		return nil
 	}

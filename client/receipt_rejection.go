@@ -61,6 +61,11 @@ func (wc *writeChecker) sendChecked(
 		since = wc.own.knownSize()
 		err = wc.checkRejection(ctx, send(), ops, since)
 	}
+	if errors.Is(err, errRejectionOutdated) && wc.via.d.hasUsedArchive.Load() {
+		// Only a member rejects writes, and the proven state may be older than the member's.
+		err = fmt.Errorf("%w: the server rejected the write, and an archive reader that may lag "+
+			"has served the key's state; send writes only to members", ErrInconclusive)
+	}
 	if err != nil && (unknown || isVerdict(err) || errors.As(err, new(*OutcomeUnknownError))) {
 		return wc.own.unknownOutcome(w, err)
 	}

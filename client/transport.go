@@ -31,6 +31,9 @@ type dispatcher struct {
 	// rejected.
 	needsSignature func() bool
 
+	// hasUsedArchive indicates that an archive reader has responded to a linearizable request.
+	hasUsedArchive atomic.Bool
+
 	guard guard
 	// isCleared has an element for each endpoint. It is nil until the endpoints become suspects.
 	isCleared atomic.Pointer[[]atomic.Bool]

@@ -120,11 +120,14 @@ func (via sender) do(ctx context.Context, r *call) (*response, error) {
 // must not reach that comparison.
 func (via sender) doCurrently(ctx context.Context, r *call) (*response, error) {
 	// The caller of a stale request handles a server that lags.
-	if !r.isCompared || strings.Contains(r.target, "consistency=") {
+	if strings.Contains(r.target, "consistency=") {
 		return via.d.do(ctx, r)
 	}
-	needed := via.d.guard.verifiedPin()
-	needed.Size = max(needed.Size, via.minEntries)
+	var needed tlog.Checkpoint
+	if r.isCompared {
+		needed = via.d.guard.verifiedPin()
+		needed.Size = max(needed.Size, via.minEntries)
+	}
 	a, err := via.d.do(ctx, r)
 	var reported string
 	if rejection, isResponse := err.(*Error); isResponse && isNotFound(err) {
@@ -132,6 +135,10 @@ func (via sender) doCurrently(ctx context.Context, r *call) (*response, error) {
 	} else if err == nil {
 		reported = a.header.Get(appliedHeader)
 	}
+	if reported == "" {
+		return a, err
+	}
+	via.d.hasUsedArchive.Store(true)
 	if size, isKnown := parseApplied(reported); isKnown && size < needed.Size {
 		seen := tlog.Checkpoint{Origin: needed.Origin, Size: size}
 		return nil, &RollbackError{Pinned: needed, Seen: seen, Err: errors.New("an archive reader has served a part of the call")}

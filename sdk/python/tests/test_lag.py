@@ -5,7 +5,13 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from proxy import Call, Proxy, Reply, problem
-from scribe_ledger import Client, RollbackError, VerificationError
+from scribe_ledger import (
+    Client,
+    InconclusiveError,
+    OutcomeUnknownError,
+    RollbackError,
+    VerificationError,
+)
 from scribe_ledger.testing import Node
 
 LARGE = bytes(32 << 10)  # No proof has this value.
@@ -61,3 +67,23 @@ def test_a_stale_read_asks_again_for_an_inclusion_proof(
     entry = verified.get(prefix, seq=seq, stale=True)
     assert entry
     assert entry.value == b"1"
+
+
+@pytest.mark.parametrize(
+    ("headers", "kind"),
+    [({"X-Scribe-Applied": "1000000"}, InconclusiveError), ({}, VerificationError)],
+)
+def test_the_state_of_an_archive_reader_contradicts_no_rejection(
+    verified: Client, proxy: Proxy, prefix: str, headers: dict[str, str], kind: type[Exception]
+) -> None:
+    def reject_writes(call: Call) -> Reply:
+        if call.method == "PUT":
+            return problem(412, "precondition_failed")
+        reply = call.forward()
+        reply.headers.update(headers)
+        return reply
+
+    proxy.handle = reject_writes
+    with pytest.raises(OutcomeUnknownError) as raised:
+        verified.put(prefix, "1", if_absent=True)
+    assert isinstance(raised.value.__cause__, kind)

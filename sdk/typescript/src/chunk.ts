@@ -164,7 +164,7 @@ async function verifyOutcomes(
     const [{ op, idempotencyKey, digest = digestOf(op) }, outcome] = [chunk.items[i], outcomes[i]];
     if (outcome instanceof ServerError) {
       if (isRejection(outcome) && !(await isJustified(prover, outcome, [op], known, context)))
-        throw unjustified();
+        throw unjustified(prover);
       continue;
     }
     const pending = { idempotencyKey, known, era: chunk.era ?? 0, mayRepeat: false };

@@ -239,6 +239,21 @@ describe("a ledger with one history", () => {
       await expect(read(reporting("9999"))).rejects.toThrow(VerificationError);
     }
   });
+
+  test("does not hold the state of an archive reader against a rejection", async () => {
+    const rejecting: Fetch = async (url, init) => {
+      if (init.method !== "PUT") return fetch(url, init);
+      const headers = { "content-type": "application/problem+json" };
+      return new Response('{"code":"precondition_failed"}', { status: 412, headers });
+    };
+    const causeOf = (send: Fetch) =>
+      connect(ledger, "state", send)
+        .put("a/new", "1", { ifAbsent: true })
+        .catch((error: unknown) => (error as Error).cause);
+    const withArchive = settingHeader(/proof/, "x-scribe-applied", "9999", rejecting);
+    expect(await causeOf(withArchive)).toBeInstanceOf(InconclusiveError);
+    expect(await causeOf(rejecting)).toBeInstanceOf(VerificationError);
+  });
 });
 
 describe("a restored ledger, behind a relay that drops positions", () => {

@@ -124,6 +124,7 @@ class Transport:
         self._generations = [0] * len(endpoints)  # Each failover increases that of the ledger.
         self._generation = 0
         self.guard: Guard | None = None
+        self.has_used_archive = False  # An archive reader has responded to a linearizable request.
         # Each call of `suspect_endpoints` starts a new set, which voids the checks in flight.
         self._suspects: set[int] = set()
         self._is_closed = False
@@ -364,6 +365,8 @@ class Transport:
                 raise
             return stream
         is_success = 200 <= exchange.status < 300
+        if "X-Scribe-Applied" in exchange.headers and "consistency=" not in request.target:
+            self.has_used_archive = True
         try:
             has_result = is_success or exchange.status in (_NOT_FOUND, request.reads_status)
             if has_result and _is_behind(exchange.headers, request.least_size):

@@ -151,7 +151,7 @@ class WriteBuffer:
             if isinstance(outcome, Claim):
                 await checks.check_receipt(before._replace(idempotency_key=key), op, outcome)
             elif not await checks.is_justified(outcome, [op], checks.own.size_before(before)):
-                raise unjustified(outcome)
+                raise unjustified(outcome, self._writes.transport)
 
     def _clear(self) -> None:
         self._items: list[tuple[Operation, str, bytes]] = []  # with the idempotency key and line

@@ -236,7 +236,7 @@ class Writes:
                 if await self.checks.is_justified(rejection, ops, since):
                     raise rejection
                 if since is not None:
-                    raise unjustified(rejection)
+                    raise unjustified(rejection, self.transport)
             except (VerificationError, InconclusiveError) as error:
                 if not request.is_write:
                     raise
@@ -249,7 +249,14 @@ class Writes:
         return outcome_unknown(cause, write.idempotency_key)
 
 
-def unjustified(rejection: ServerError) -> VerificationError:
+def unjustified(rejection: ServerError, transport: Transport) -> ScribeError:
+    """Return the error for a rejection that the key's proven state does not justify."""
+    if transport.has_used_archive:
+        # Only a member rejects writes, and the proven state may be older than the member's.
+        return InconclusiveError(
+            "the server rejected the write, and an archive reader that may lag has served the "
+            "key's state; send writes only to members"
+        )
     return VerificationError(f"the key's proven state contradicts the rejection {rejection}")
 
 

@@ -33,6 +33,11 @@ function reportedSize({ headers }: Response): bigint | undefined {
   return applied === undefined ? undefined : applied + 1n;
 }
 
+/** Reports whether an archive reader has served a linearizable read. A node states no size then. */
+export function isFromArchive(path: string, response: Response): boolean {
+  return !path.includes("consistency=") && reportedSize(response) !== undefined;
+}
+
 /**
  * Rejects the response to a linearizable read if its server lacks pinned entries. Only an archive
  * reader can. Its true response may contradict what another server has proven, and so must not reach

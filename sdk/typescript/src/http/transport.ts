@@ -29,7 +29,7 @@ import {
   rejectStrayStatement,
 } from "./problem.js";
 import { fetchWithoutRedirects } from "./redirect.js";
-import { type Staleness, checkNotBehind, sendStale } from "./stale.js";
+import { type Staleness, checkNotBehind, isFromArchive, sendStale } from "./stale.js";
 import { FailedCheck, type Guard, explainChecks, isFailedCheck, isFinalCheck } from "./suspects.js";
 import { isCompressible } from "./truncation.js";
 import { isPlain, parseEndpoint, toHeaderValue } from "./url.js";
@@ -162,6 +162,8 @@ export class Transport {
   readonly generations = new Generations();
   readonly onHint?: (text: string) => void;
   guard?: Guard;
+  /** Whether an archive reader has responded to a linearizable request. */
+  hasUsedArchive = false;
   private preferred = 0;
   private hasWarnedOfOlderTimes = false;
   /** Each call of `suspectEndpoints` starts a new set, which voids the checks in flight. */
@@ -361,6 +363,7 @@ export class Transport {
       if (response.status < 500 && isOutdated()) throw new Error(OUTDATED);
       checkForm(method ?? "GET", path, response);
       exchange.checkBody = (received) => checkForm(method ?? "GET", path, response, received);
+      this.hasUsedArchive ||= isFromArchive(path, response);
       if (pinned) checkNotBehind(response, pinned);
       const hint = response.headers.get("x-scribe-hint");
       if (hint) this.onHint?.(hint);

@@ -93,7 +93,7 @@ export class FeedChecker {
   begin(reported: string | undefined): void {
     const { reached } = this;
     if (reached?.origin && reported && seqAfter(reported) === seqAfter(reached.anchor)) {
-      reached.anchor = reported;
+      this.reached = { ...reached, anchor: reported };
     }
   }
 

@@ -88,7 +88,7 @@ export async function sendChecked(
         await prover.trust.load(context);
         if (!(await isJustified(prover, error, ops, since, context))) {
           if (since === undefined) continue;
-          throw unjustified();
+          throw unjustified(prover);
         }
       } catch (failure) {
         const isVerdict =
@@ -229,7 +229,14 @@ function forgetLostEntries({ trust }: Using<"trust">, pending: PendingWrite): vo
   if (pending.era !== trust.era) pending.known = 0n;
 }
 
-export function unjustified(): VerificationError {
+/** Returns the error for a rejection that the key's proven state does not justify. */
+export function unjustified({ transport }: Using<"transport">): Error {
+  if (transport.hasUsedArchive) {
+    // Only a member rejects writes, and the proven state may be older than the member's.
+    return new InconclusiveError(
+      "the server rejected the write, and an archive reader that may lag has served the key's state; send writes only to members",
+    );
+  }
   return new VerificationError(
     "verification failed: the server rejected the write, but the key's proven state allows it",
   );
