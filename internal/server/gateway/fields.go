@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"unicode/utf8"
@@ -82,6 +83,16 @@ func lastSeqOf(asOf *int64) (*uint64, error) {
 		return nil, badRequest("as_of must be at least 1; omit it to read the newest state")
 	}
 	return new(uint64(*asOf - 1)), nil
+}
+
+// pinState moves the pin up to the state asOf, which may be nil, if the ledger has reached that state. Some
+// proofs end at the pin or at the last published checkpoint, and either may be older.
+func (s *server) pinState(ctx context.Context, asOf *int64) error {
+	if asOf == nil || s.client.Pin().Size >= uint64(*asOf) {
+		return nil
+	}
+	_, err := s.client.CurrentCheckpoint(ctx)
+	return err
 }
 
 // checkReached returns an error if a read has described an earlier state than its as_of, which may be nil. A

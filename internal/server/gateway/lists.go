@@ -38,6 +38,9 @@ func (s *server) readRange(ctx context.Context, c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := s.pinState(ctx, r.AsOf); err != nil {
+		return nil, err
+	}
 	o := client.RangeOptions{Prefix: prefix, Start: start, End: end, AsOfSeq: lastSeq, Reverse: r.Reverse,
 		KeysOnly: r.KeysOnly, Limit: b.readLimit(), Paging: b.paging(), Proven: &b.proven}
 	if err := b.collect(s.client.Range(ctx, o)); err != nil {
@@ -132,6 +135,9 @@ func (s *server) readQuery(ctx context.Context, c *call) (any, error) {
 	}
 	b, err := c.beginPage(ctx, r.pageFields)
 	if err != nil {
+		return nil, err
+	}
+	if err := s.pinState(ctx, r.AsOf); err != nil {
 		return nil, err
 	}
 	o := client.QueryOptions{From: r.From, To: r.To, History: r.History, AsOfSeq: lastSeq, Reverse: r.Reverse,
