@@ -49,12 +49,13 @@ func ReadPages(t *testing.T) map[string]string {
 // without a prompt are output and are skipped.
 func ShellBlocks(t *testing.T) map[string][]ShellBlock {
 	fenced := regexp.MustCompile("(?m)^(?:<!-- test:(\\S+) -->\n| *<!-- untested: (.+) -->\n)? *```(?:console|sh|bash|shell)\n((?s).*?)```")
+	command := regexp.MustCompile(`(?m)^.*<<'END'\n(?s:.*?)^END$|^.+$`) // A here-document belongs to its command.
 	blocks := map[string][]ShellBlock{}
 	for page, text := range ReadPages(t) {
 		places := fenced.FindAllStringIndex(text, -1)
 		for i, m := range fenced.FindAllStringSubmatch(text, -1) {
 			b := ShellBlock{At: 1 + strings.Count(text[:places[i][0]], "\n"), Test: m[1], Reason: m[2]}
-			for line := range strings.Lines(strings.ReplaceAll(m[3], "\\\n", "")) {
+			for _, line := range command.FindAllString(strings.ReplaceAll(m[3], "\\\n", ""), -1) {
 				line, prompt := strings.CutPrefix(strings.TrimSpace(line), "$ ")
 				if line != "" && line[0] != '#' && prompt == strings.HasPrefix(strings.TrimSpace(m[3]), "$ ") {
 					b.Lines = append(b.Lines, line)
