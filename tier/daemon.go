@@ -71,7 +71,8 @@ type Daemon struct {
 	uploadFailures  uint64               // total count
 
 	disk              ledger.DiskUsage // zero without Options.Watermark
-	sharesDisk        bool             // the last result of Options.SharesDisk
+	isStoreOnDisk     bool             // the last result of Options.SharesDisk
+	sharesDisk        bool             // an upload takes the space that an eviction frees
 	commitAtLastRound uint64           // see isQuorumStranded
 	nextEarlyRound    time.Time        // the earliest start of a round for the watermark
 
@@ -123,7 +124,7 @@ func New(host *Host, opts Options, seed1, seed2 uint64) *Daemon {
 	}
 	t.uploader = objstore.NewUploader(t.opts.Store, up)
 	t.heat = newHeat()
-	t.sharesDisk = opts.Private
+	t.isStoreOnDisk, t.sharesDisk = opts.Private, opts.Private
 	t.fenced.Store(opts.Backup)
 	t.metrics = newMetrics(t)
 	return t

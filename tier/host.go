@@ -46,6 +46,8 @@ type Host struct {
 	// ReleaseSpace deletes the log's preallocated files, and reports whether there were any.
 	MissingBytes func() uint64
 	ReleaseSpace func() bool
+	// HasQuota reports whether the node has less space than its file system reports. It may be nil.
+	HasQuota func() bool
 	// IsLogBlocked reports whether the log is waiting for disk space. It may be nil.
 	IsLogBlocked func() bool
 	// AreUploadsUrgent reports, on the leader, whether another member needs objects so that it can

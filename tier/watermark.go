@@ -61,14 +61,24 @@ func (t *Daemon) locateStore() {
 	if t.opts.SharesDisk == nil {
 		return
 	}
-	sharesDisk := t.opts.SharesDisk()
+	isStoreOnDisk := t.opts.SharesDisk()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.sharesDisk = sharesDisk
+	t.isStoreOnDisk = isStoreOnDisk
+}
+
+// updateSharesDisk decides whether uploads take the node's own space. A quota need not cover a store
+// outside the data directory, so the node then keeps its watermark. The caller must not hold mu.
+func (t *Daemon) updateSharesDisk() {
+	mayBeOutsideQuota := !t.opts.Private && t.host.HasQuota != nil && t.host.HasQuota()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.sharesDisk = t.isStoreOnDisk && !mayBeOutsideQuota
 }
 
 // measureDisk updates t.disk and the result of NeedsUploads. The caller must not hold mu.
 func (t *Daemon) measureDisk() {
+	t.updateSharesDisk()
 	if !t.opts.Watermark {
 		return
 	}

@@ -15,6 +15,10 @@ var ErrTooLarge = errors.New("vfs: file is too large")
 // another purpose.
 var ErrReserved = errors.New("vfs: the space is reserved")
 
+// ErrUnknownSpace is returned by Space for a file system that reports a total size of 0, such as a
+// tmpfs without a limit. Its figure for the free space means nothing.
+var ErrUnknownSpace = errors.New("vfs: the file system does not report its size")
+
 // IsNoSpace reports whether err means that the disk, the quota or the maximum file size is
 // exhausted. The call may succeed once space is freed.
 func IsNoSpace(err error) bool {

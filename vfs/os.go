@@ -159,6 +159,9 @@ func (OS) Space(dir string) (Space, error) {
 		s, err = spaceOf(dir)
 		return err
 	})
+	if err == nil && s.Total == 0 {
+		s, err = Space{}, ErrUnknownSpace
+	}
 	return s, pathError("statfs", dir, err)
 }
 

@@ -39,7 +39,8 @@ type FS interface {
 	// directory. It returns false if that is known to be impossible, in which case a write to a
 	// preallocated range can fail for lack of space.
 	DisableCopyOnWrite(name string) bool
-	// Space returns the free and total space of dir's file system.
+	// Space returns the free and total space of dir's file system. The result is a hint, because
+	// most quotas do not show in it. After an error, callers must assume that there is space.
 	Space(dir string) (Space, error)
 }
 

@@ -173,6 +173,9 @@ func (p *process) prepareJoin() (*joiner, error) {
 // a failback or a failure that needs a rebuild. It returns errStop on a signal.
 func (p *process) run(life *lifecycle.Process) error {
 	opts := nodeOptions(p.config, p.addrs, p.logs.Logger, p.registry)
+	if p.tier != nil {
+		opts.FS = p.tier.disk
+	}
 	if want, used := p.config.Storage.BlockBytes, int64(opts.Ledger.BlockBytes); want > used {
 		p.logs.Warn("storage.block_bytes exceeds the maximum block size; using the maximum", "configured", config.FormatSize(want),
 			"used", config.FormatSize(used))

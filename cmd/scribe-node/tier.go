@@ -4,12 +4,15 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"math"
 	"path/filepath"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
+	"github.com/scribe-ledger/scribe/internal/storage/diskspace"
 	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -24,6 +27,9 @@ type coldTier struct {
 	ranges *objstore.Ranges
 	cache  *objstore.RangeCache // may be nil
 	lock   io.Closer            // locks the cache directory; nil without a cache
+	// disk is the data directory's file system. The cache and the node share it, because they share
+	// any quota.
+	disk *diskspace.Meter
 }
 
 // openTier opens the configured store without contacting it, or returns nil if there is none. Store
@@ -44,6 +50,8 @@ func openTier(c config.Config, logger *slog.Logger, registry prometheus.Register
 		return nil, nil
 	}
 	t := &coldTier{store: store, former: openFormerStore(c)}
+	t.disk = diskspace.NewMeter(vfs.NewOS(), diskspace.Options{Dir: c.Node.DataDir, Skip: node.UnmeteredDirs(),
+		Reclaim: func() { t.cache.Trim() }, Logger: logger})
 	if c.Tier.CacheBytes > 0 {
 		if err := t.openCache(c, logger, registry); err != nil {
 			logger.Warn("cannot open range cache; object store reads are not cached on disk", "error", err)
@@ -72,7 +80,7 @@ func openFormerStore(c config.Config) objstore.Store {
 // openCache opens the range cache. The cache has its own lock because it is opened before the node
 // locks the data directory, which another process may be using.
 func (t *coldTier) openCache(c config.Config, logger *slog.Logger, registry prometheus.Registerer) error {
-	dir, fsys := filepath.Join(c.Node.DataDir, "cache"), vfs.NewOS()
+	dir, fsys := filepath.Join(c.Node.DataDir, "cache"), t.disk
 	if err := fsys.MkdirAll(dir); err != nil {
 		return err
 	}
@@ -80,7 +88,17 @@ func (t *coldTier) openCache(c config.Config, logger *slog.Logger, registry prom
 	if err != nil {
 		return err
 	}
-	cache, err := objstore.OpenRangeCache(objstore.RangeCacheOptions{FS: fsys, Dir: dir, MaxBytes: cacheSize(c, fsys),
+	size := cacheSize(c, fsys)
+	limit := func() int64 {
+		if c.Archive.ReadOnly {
+			fsys.Refresh(false) // An archive reader has no node that would do so.
+		}
+		if !fsys.IsLimited() {
+			return math.MaxInt64
+		}
+		return cacheSize(c, fsys)
+	}
+	cache, err := objstore.OpenRangeCache(objstore.RangeCacheOptions{FS: fsys, Dir: dir, MaxBytes: size, LimitBytes: limit,
 		ReserveBytes: func() int64 { return cacheReserve(c, fsys) }, Logger: logger, Registerer: registry})
 	if err != nil {
 		return errors.Join(err, lock.Close())

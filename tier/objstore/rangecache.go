@@ -21,6 +21,8 @@ type RangeCacheOptions struct {
 	Dir string // required; created if missing; must not be shared
 	// MaxBytes limits the disk space used. The default is 1 GiB and the minimum is 1 MiB.
 	MaxBytes int64
+	// LimitBytes, if set, lowers MaxBytes for a disk whose size can change.
+	LimitBytes func() int64
 	// MaxRanges limits the in-memory index, at about 150 bytes per range. The default is 262,144.
 	MaxRanges int
 	// ReserveBytes returns the disk space that must remain free. The cache does not grow into the

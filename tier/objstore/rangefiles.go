@@ -135,22 +135,22 @@ type movedRange struct {
 // up to a quarter of a file. The caller must hold writing.
 func (c *RangeCache) evictFiles() ([]movedRange, error) {
 	var moved []movedRange
-	left := c.fileBytes / 4
+	left, limit := c.fileBytes/4, c.limitBytes()
 	for {
 		c.mu.Lock()
-		over := c.bytes+c.fileBytes > c.opts.MaxBytes || len(c.index) >= c.opts.MaxRanges
+		over := c.bytes+c.fileBytes > limit || len(c.index) >= c.opts.MaxRanges
 		none := len(c.files) == 0
 		c.mu.Unlock()
 		if !over {
-			lacks, err := c.lacksSpace()
 			switch {
-			case err != nil:
-				return nil, err
-			case !lacks:
+			case !c.lacksSpace(c.fileBytes):
 				return moved, nil
 			case none:
 				return nil, fmt.Errorf("%w: %s needs %d bytes beyond the reserve", vfs.ErrReserved, c.opts.Dir, c.fileBytes)
 			}
+		}
+		if none && c.fileBytes > limit {
+			return nil, fmt.Errorf("%w: a file of %d bytes exceeds the share of %s in the disk", vfs.ErrReserved, c.fileBytes, c.opts.Dir)
 		}
 		if none {
 			return nil, fmt.Errorf("%w: all space in %s is held by files that are still being read", vfs.ErrReserved, c.opts.Dir)
@@ -159,13 +159,40 @@ func (c *RangeCache) evictFiles() ([]movedRange, error) {
 	}
 }
 
-// lacksSpace reports whether another file would use the disk's reserve.
-func (c *RangeCache) lacksSpace() (bool, error) {
+// lacksSpace reports whether n more bytes would use the disk's reserve. A disk that cannot be
+// measured sets no limit.
+func (c *RangeCache) lacksSpace(n int64) bool {
+	reserve := uint64(max(0, c.opts.ReserveBytes()))
 	space, err := c.opts.FS.Space(c.opts.Dir)
-	if err != nil {
-		return false, fmt.Errorf("free space of %s: %w", c.opts.Dir, err)
+	return err == nil && space.Total > 0 && space.Free < reserve+uint64(n)
+}
+
+// limitBytes returns the space that the cache may use at present.
+func (c *RangeCache) limitBytes() int64 {
+	if c.opts.LimitBytes == nil {
+		return c.opts.MaxBytes
 	}
-	return space.Free < uint64(max(0, c.opts.ReserveBytes()))+uint64(c.fileBytes), nil
+	return min(c.opts.MaxBytes, c.opts.LimitBytes())
+}
+
+// Trim evicts the oldest files while the cache exceeds LimitBytes or uses the disk's reserve. It is
+// for a disk that has turned out to be smaller than it seemed. It does nothing while a range is
+// being added.
+func (c *RangeCache) Trim() {
+	if c == nil || !c.writing.TryLock() {
+		return
+	}
+	defer c.writing.Unlock()
+	limit := c.limitBytes()
+	for {
+		c.mu.Lock()
+		isOver, hasFiles := c.bytes > limit, len(c.files) > 0 && !c.closed
+		c.mu.Unlock()
+		if !hasFiles || (!isOver && !c.lacksSpace(0)) {
+			return
+		}
+		c.dropOldest(nil, new(int64))
+	}
 }
 
 // dropOldest evicts the oldest file and appends its recently used ranges to moved, up to *left

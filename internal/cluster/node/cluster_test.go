@@ -44,6 +44,8 @@ type machine struct {
 	suspended map[string]bool
 	hook      vfs.Hook // a hook for disk operations; may be nil
 	down      bool     // it lost power during a step, so its later actions have no effect
+
+	reported *vfs.Space // replaces the disk's true figures; may be nil
 }
 
 // A packet is a message, a request or a bulk payload in flight.
@@ -168,6 +170,9 @@ func (c *cluster) tryOpen(m *machine) (err error) {
 	m.opts.FS, m.opts.Network, m.opts.Seed, m.opts.Registerer = m.fsys, &testNetwork{c: c, from: m.id}, c.seed, prometheus.NewRegistry()
 	if m.hook != nil {
 		m.opts.FS = vfs.NewInject(m.fsys, m.hook)
+	}
+	if m.reported != nil {
+		m.opts.FS = misreportingFS{m.opts.FS, *m.reported}
 	}
 	m.node, err = Open(m.opts)
 	return err

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/storage/diskspace"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -34,6 +35,10 @@ const (
 	ownCommandBytes = 4 << 10
 )
 
+// UnmeteredDirs returns the subdirectories of a data directory that hold the default object store
+// and key store. They are the diskspace.Options.Skip of a node.
+func UnmeteredDirs() []string { return []string{"cold", "subject-keys"} }
+
 // minFreeBytes returns the constant of that name, unless a test has lowered it.
 func (o *Options) minFreeBytes() int64 {
 	return int64(o.thresholds.Value("node.minFreeBytes", minFreeBytes))
@@ -47,7 +52,8 @@ func (o *Options) minFreeBytes() int64 {
 // than the reserve is free, and recovers when the free space exceeds the reserve by one eighth. The
 // log releases its unneeded files before the disk is declared low.
 type diskSpace struct {
-	opts *Options
+	opts  *Options
+	meter *diskspace.Meter // beneath opts.FS, whose Space it corrects for a quota
 
 	known   atomic.Bool // the file system has reported its free space
 	free    atomic.Int64
@@ -132,6 +138,7 @@ func (d *diskMonitor) refreshFreeSpace(reclaim func() bool) {
 	s.written.Store(0)
 	s.refreshedAt, s.refreshed = now, true
 	d.descriptors.record(d.descriptors.probe())
+	s.meter.Refresh(s.low.Load() || d.logFull.Load())
 	d.refreshUsage() // The reserve depends on it.
 	free, need, hysteresis, err := d.measureSpace()
 	// Delete scratch files before the reserve is reached, because writes continue until the next
@@ -144,12 +151,10 @@ func (d *diskMonitor) refreshFreeSpace(reclaim func() bool) {
 		d.refreshUsage()
 		free, need, hysteresis, err = d.measureSpace()
 	}
-	if err != nil {
-		return
-	}
+	// After an error all figures are 0, so that a disk does not stay low on an outdated estimate.
 	s.free.Store(free)
 	s.reserve.Store(need)
-	s.known.Store(true)
+	s.known.Store(err == nil)
 	s.missing.Store(max(0, need+hysteresis-free))
 	low := free < need+hysteresis
 	if s.low.Swap(low) == low {
@@ -219,8 +224,12 @@ func (d *diskMonitor) describeLowDisk() string {
 	if !d.space.low.Load() {
 		return ""
 	}
-	return fmt.Sprintf("%d bytes are free on the disk of node %d, which reserves %d for segments and its log",
+	text := fmt.Sprintf("%d bytes are free on the disk of node %d, which reserves %d for segments and its log",
 		d.space.free.Load(), d.opts.NodeID, d.space.reserve.Load())
+	if d.space.meter.IsLimited() {
+		text += " (its file system reports more but rejects allocations, as under a quota)"
+	}
+	return text
 }
 
 // logBytesNeeded returns the log space needed for a batch of count client commands with a total of

@@ -11,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/writeplan"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
+	"github.com/scribe-ledger/scribe/internal/storage/diskspace"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/raft"
@@ -38,7 +39,9 @@ func newNode(opts Options) *Node {
 		isManual: opts.Manual, pending: map[queryID]*pendingQuery{}}
 	n.queries.lastNumber.Store(newRand(&opts).Uint64())
 	n.backupTime.wakeup = make(chan struct{}, 1)
-	n.opts.FS = vfs.RetrySyncs(opts.FS, n.descriptors.wait)
+	n.space.meter = diskspace.NewMeter(opts.FS, diskspace.Options{Dir: opts.Dir, Skip: UnmeteredDirs(), Now: opts.Now,
+		Logger: opts.Logger})
+	n.opts.FS = vfs.RetrySyncs(n.space.meter, n.descriptors.wait)
 	return n
 }
 
@@ -277,6 +280,7 @@ func (n *Node) openTier() {
 		AppliedTerm:    n.applied.term.Load,
 		FreeBytes:      n.space.spareBytes,
 		MissingBytes:   func() uint64 { return uint64(n.space.missing.Load()) },
+		HasQuota:       n.space.meter.IsLimited,
 		ReleaseSpace:   func() bool { return n.log.RemoveSpares() > 0 },
 		NumberedNames:  func() bool { return n.status.Load().Members.Level >= identity.LevelSegmentNames },
 		RestoredFrom:   n.identity.IsRestoredFrom,

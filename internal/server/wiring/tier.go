@@ -9,6 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/storage/diskspace"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -45,8 +46,7 @@ func TierOptions(c config.Config, store objstore.Store, ranges *objstore.Ranges)
 		FetchReads: OrNone(c.Tier.Policy.FetchReads), LockWanted: c.Tier.Backend == "s3" && c.Tier.S3.ObjectLock}
 	o.Watermark = c.Tier.Policy.Watermark
 	if c.Tier.Backend == "dir" {
-		folder := cmp.Or(c.Tier.Dir, config.ColdDir(c.Node.DataDir))
-		o.SharesDisk = func() bool { return mayShareDevice(folder, c.Node.DataDir) }
+		o.SharesDisk = newSharesDisk(c)
 	}
 	if prefixes, named := c.Regions.Kept(c.Node.Region); named {
 		o.Region = &tier.RegionRule{Prefixes: prefixes}
@@ -57,9 +57,17 @@ func TierOptions(c config.Config, store objstore.Store, ranges *objstore.Ranges)
 	return o
 }
 
-// mayShareDevice reports whether two directories are on the same device, or that is unknown.
-func mayShareDevice(a, b string) bool {
-	deviceA, _, isKnownA := fileID(a)
-	deviceB, _, isKnownB := fileID(b)
-	return !isKnownA || !isKnownB || deviceA == deviceB
+// newSharesDisk returns the tier.Options.SharesDisk of a folder store. In doubt it reports false,
+// because a missing watermark can stop writes, whereas a needless one only costs space.
+func newSharesDisk(c config.Config) func() bool {
+	folder := cmp.Or(c.Tier.Dir, config.ColdDir(c.Node.DataDir))
+	neighbor := &diskspace.Neighbor{FS: vfs.NewOS(), Dir: c.Node.DataDir, Other: folder}
+	return func() bool {
+		nodeDevice, _, isNodeKnown := fileID(c.Node.DataDir)
+		storeDevice, _, isStoreKnown := fileID(folder)
+		if !isNodeKnown || !isStoreKnown {
+			return c.Tier.Private() || neighbor.SharesSpace(false)
+		}
+		return neighbor.SharesSpace(nodeDevice == storeDevice)
+	}
 }

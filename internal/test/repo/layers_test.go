@@ -65,6 +65,7 @@ var layers = []map[string]string{
 		"internal/server/httpserver": "backoff metricset socket",
 		"internal/server/jsonenc":    "merkle",
 		"ledger/manifest":            "hashindex merkle wire",
+		"internal/storage/diskspace": "vfs",
 		"segfile":                    "vfs",
 		"tlog":                       "merkle",
 		"wal":                        "metricset raft vfs",
@@ -140,7 +141,7 @@ var layers = []map[string]string{
 		"internal/cluster/regions":  "humanize membership nodeapi raft transport wire",
 	},
 	{
-		"internal/cluster/node": `access archive bootstrap catchup checklist clock command condition datadir
+		"internal/cluster/node": `access archive bootstrap catchup checklist clock command condition datadir diskspace
 			erasure failover identity index keystore ledger manifest membership merkle metricset nodeapi objstore ownership raft regions retention sign
 			signer stateproof stepwise subject threshold tier tlog vfs wal wire writeplan`,
 		"internal/cluster/recovery": `bootstrap command humanize identity ledger manifest merkle nodeapi
@@ -177,7 +178,7 @@ var layers = []map[string]string{
 			identity manifest raft runbook vfs`,
 		"internal/cluster/lifecycle": `archive backup config datadir discovery failover identity keybackup node objstore ownership recovery
 			tier vfs wal`,
-		"internal/server/wiring": `backup capability config datadir diag failover feed httpapi identity ledger masterkey membership node
+		"internal/server/wiring": `backup capability config datadir diag diskspace failover feed httpapi identity ledger masterkey membership node
 			objstore regions segfile sign signer stateproof subject tier tlog trust vfs wal`,
 	},
 	{
@@ -193,7 +194,7 @@ var layers = []map[string]string{
 		"cmd/scribe-cluster": "certs client config identity signer vfs",
 		"cmd/scribe-demo":    "client",
 		"cmd/scribe-node": `access archive awskms backoff backup bootstrap capability certs client clock
-			condition config console datadir diag discovery doctor erasure failover feed httpapi httpserver humanize identity index ledger
+			condition config console datadir diag discovery diskspace doctor erasure failover feed httpapi httpserver humanize identity index ledger
 			lifecycle logflow masterkey merkle node nodeapi objopen objstore quota raft readlog readonly recovery
 			plaintext reload sign signer socket subject tier transport vfs wiring witness`,
 	},
