@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	mathrand "math/rand/v2"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -18,6 +17,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/internal/base/route"
 	"github.com/scribe-ledger/scribe/internal/base/threshold"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -72,8 +72,8 @@ type Options struct {
 	// retries.
 	Rounds int
 	// AttemptTimeout limits one attempt, including reading the response. The default is 1 minute.
-	// The context limits the whole call. A hanging endpoint is abandoned sooner if another
-	// responds.
+	// A name lookup has its own limit of 20 s, unless HTTPClient is set. The context limits the
+	// whole call. A hanging endpoint is abandoned sooner if another responds.
 	AttemptTimeout time.Duration
 	// MinBackoff is the wait after the first round. It doubles each round up to MaxBackoff, and
 	// half of each wait is random. A server's Retry-After is honoured up to MaxBackoff. The
@@ -287,7 +287,7 @@ func newTransport(secure *tls.Config) *http.Transport {
 	return &http.Transport{
 		Proxy: http.ProxyFromEnvironment,
 		// A dead host must not use up the attempt.
-		DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext,
+		DialContext: dial.Dialer{Timeout: dialTimeout}.DialContext,
 		// The digest covers the bytes as stored.
 		DisableCompression: true,
 		// Calls share requests anyway, and a request costs both sides half as much again over HTTP/2.

@@ -166,7 +166,7 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 		if slices.Contains(hanging, endpoint) {
 			// No other endpoint has served the call, so the last round retries this one if it
 			// responds again, and does not abandon it.
-			if attempt/n < rounds-1 || d.probe(ctx, endpoint, probeTime(ctx, len(spare))) != nil {
+			if attempt/n < rounds-1 || d.probeLastResort(ctx, endpoint, probeTime(ctx, len(spare))) != nil {
 				continue
 			}
 			spare = nil

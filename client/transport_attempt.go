@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 )
 
 // attempt sends a call to one endpoint. It gives up early if that endpoint hangs and one of the
@@ -25,7 +27,7 @@ func (d *dispatcher) attempt(ctx context.Context, endpoint string, spare []strin
 		defer leave(nil)
 		defer d.guardAttempt(ctx, endpoint, spare, r, leave)()
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, d.opts.AttemptTimeout, timeoutError("no complete response within "+d.opts.AttemptTimeout.String()))
+	ctx, cancel := dial.WithTimeoutCause(ctx, d.opts.AttemptTimeout, timeoutError("no complete response within "+d.opts.AttemptTimeout.String()))
 	defer cancel()
 	resp, err := d.sendRequest(ctx, endpoint, r)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 )
 
 // probeInterval is how long a request waits before it probes its endpoint. It is also the timeout
@@ -114,12 +115,28 @@ func probeTime(ctx context.Context, spare int) time.Duration {
 
 // probe checks whether a node is running. Concurrent probes of one endpoint share a request, and a
 // success is reused briefly, so that many idle watches cost no more than a few.
+//
+// The limit includes the name lookup, so that a call moves to an endpoint that responds sooner. The
+// lookup and the connection outlast the probe, and serve the next one.
 func (d *dispatcher) probe(ctx context.Context, endpoint string, limit time.Duration) error {
-	if d.liveness.hasRespondedWithin(endpoint, limit/4) {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+	return d.sendProbe(ctx, endpoint, limit/4)
+}
+
+// probeLastResort is like probe, but waits for a slow name lookup. It is for a call that has no other
+// endpoint left.
+func (d *dispatcher) probeLastResort(ctx context.Context, endpoint string, limit time.Duration) error {
+	ctx, cancel := dial.WithTimeout(ctx, limit)
+	defer cancel()
+	return d.sendProbe(ctx, endpoint, limit/4)
+}
+
+// sendProbe requests /livez, unless that has succeeded within maxAge.
+func (d *dispatcher) sendProbe(ctx context.Context, endpoint string, maxAge time.Duration) error {
+	if d.liveness.hasRespondedWithin(endpoint, maxAge) {
+		return nil
+	}
 	return d.probes.do(ctx, "probe "+endpoint, func() error {
 		resp, err := d.sendRequest(ctx, endpoint, &call{method: http.MethodGet, target: "/livez"})
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -155,7 +156,7 @@ func (c *Cosigner) sendDueRequests(end time.Time) (lacks string, wait time.Durat
 
 // runRequest sends one request and records the result.
 func (c *Cosigner) runRequest(a *request) {
-	ctx, cancel := context.WithTimeout(c.ctx, c.o.Timeout)
+	ctx, cancel := dial.WithTimeout(c.ctx, c.o.Timeout)
 	defer cancel()
 	w := &c.o.Policy.Witnesses[a.witness]
 	var proof []merkle.Hash

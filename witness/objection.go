@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
@@ -13,7 +14,7 @@ import (
 // different ones. It describes one such conflict, or returns "" if no responding witness has one. A
 // restored ledger calls it before signing anything under its old origin.
 func (c *Cosigner) Objection(ctx context.Context, last sign.Signed) string {
-	ctx, cancel := context.WithTimeout(ctx, c.o.Timeout)
+	ctx, cancel := dial.WithTimeout(ctx, c.o.Timeout)
 	defer cancel()
 	same := &request{old: last.Size, size: last.Size, note: last.Note}
 	objections := make([]string, len(c.o.Policy.Witnesses))

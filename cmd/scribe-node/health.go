@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/internal/security/certs"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
@@ -117,9 +118,18 @@ type healthReport struct {
 // fetchHealth sends one request, bypassing proxies.
 func fetchHealth(url string, transport *http.Transport) (r healthReport, err error) {
 	transport.DisableKeepAlives = true
-	client := http.Client{Transport: transport, Timeout: healthTimeout,
+	if transport.DialContext == nil {
+		transport.DialContext = dial.Dialer{}.DialContext
+	}
+	ctx, cancel := dial.WithTimeout(context.Background(), healthTimeout)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return r, err
+	}
+	client := http.Client{Transport: transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	resp, err := client.Get(url)
+	resp, err := client.Do(req)
 	if err != nil {
 		return r, err
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/server/config"
@@ -69,7 +70,7 @@ func joinContacts(c config.Config, own ...string) (contacts []*contact, err erro
 
 // refreshContacts fetches the status of all contacts concurrently.
 func refreshContacts(ctx context.Context, contacts []*contact) {
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	ctx, cancel := dial.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	var wg sync.WaitGroup
 	for _, c := range contacts {

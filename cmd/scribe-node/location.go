@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/transport"
@@ -27,9 +28,9 @@ func (p *process) locationOptions(opts *node.Options) datadir.LocationOptions {
 // instanceAt returns the instance of the member at a raft address, or 0 if none responds. This
 // process does not serve its raft port yet, so it cannot mistake itself for that member.
 func (p *process) instanceAt(addr string) uint64 {
-	ctx, cancel := context.WithTimeout(context.Background(), originalTimeout)
+	ctx, cancel := dial.WithTimeout(context.Background(), originalTimeout)
 	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	conn, err := dial.TCP(ctx, addr)
 	if err != nil {
 		return 0
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/doctor"
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
@@ -114,7 +115,7 @@ type clusterView struct {
 // queryOne makes one call to one node, and waits for at most memberTimeout.
 func queryOne[T any](ctx context.Context, url string, o client.Options,
 	call func(*client.Client, context.Context) (*T, error)) (*T, error) {
-	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
+	ctx, cancel := dial.WithTimeout(ctx, memberTimeout)
 	defer cancel()
 	c, err := client.New([]string{url}, o)
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/doctor"
 	"github.com/scribe-ledger/scribe/internal/base/diag"
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
@@ -77,7 +78,7 @@ func (e *factCollector) collectFacts(ctx context.Context) (f doctor.Facts, err e
 	}
 	localNamed := e.where.ConfigFile != "" || e.where.Dir != ""
 	if e.env.findLocalNode(&e.where) {
-		ctx, cancel := context.WithTimeout(ctx, e.options.Timeout)
+		ctx, cancel := dial.WithTimeout(ctx, e.options.Timeout)
 		defer cancel()
 		f.Local = doctor.ReadLocal(ctx, e.where)
 	}

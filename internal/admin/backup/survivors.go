@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
@@ -68,7 +69,7 @@ func (s *Survivors) outage() error {
 }
 
 func (s *Survivors) examineArchive(ctx context.Context, store, backup objstore.Store, p *archive.Published) error {
-	limited, cancel := context.WithTimeout(ctx, survivorTimeout)
+	limited, cancel := dial.WithTimeout(ctx, survivorTimeout)
 	defer cancel()
 	if latest, err := archive.ReadLatest(limited, store); err != nil || latest.LedgerID != p.Identity.LedgerID {
 		return err
@@ -98,7 +99,7 @@ func (t archiveTree) RootAt(size uint64) (merkle.Hash, error) {
 }
 
 func (s *Survivors) examineKeyStore(ctx context.Context, store objstore.Store, ledgerID string) error {
-	limited, cancel := context.WithTimeout(ctx, survivorTimeout)
+	limited, cancel := dial.WithTimeout(ctx, survivorTimeout)
 	defer cancel()
 	switch owner, err := ownership.Read(limited, store); {
 	case err == nil && owner.Ledger != ledgerID:

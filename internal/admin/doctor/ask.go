@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 )
 
 const (
@@ -58,7 +59,7 @@ func (o Options) newClient(n *Node) (c *client.Client, withheld bool, err error)
 // that member, so a hanging node does not delay the others. Members that must not get the access
 // key are then queried through the other members.
 func Ask(outer context.Context, endpoints []string, o Options) []Node {
-	ctx, cancel := context.WithTimeout(outer, o.Timeout)
+	ctx, cancel := dial.WithTimeout(outer, o.Timeout)
 	defer cancel()
 	var (
 		mu    sync.Mutex // guards the slice, not the nodes in it

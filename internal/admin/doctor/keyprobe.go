@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
 )
 
@@ -16,7 +17,7 @@ const probePollPause = 100 * time.Millisecond
 // ProbeKeys has the nodes probe their key service, and updates their Health with the result. It
 // skips those that offer no probe, such as older versions, and takes at most o.Timeout.
 func ProbeKeys(ctx context.Context, nodes []Node, o Options) {
-	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
+	ctx, cancel := dial.WithTimeout(ctx, o.Timeout)
 	defer cancel()
 	var asked sync.WaitGroup
 	for _, n := range distinctNodes(nodes) {

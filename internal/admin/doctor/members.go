@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 )
 
 // memberTimeout limits the wait for all other members.
@@ -30,7 +31,7 @@ func AskMembers(ctx context.Context, relay Relay, self uint64, scheme string) Fa
 	if own.Status == nil {
 		return Facts{Nodes: []Node{own}, IsInMember: true}
 	}
-	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
+	ctx, cancel := dial.WithTimeout(ctx, memberTimeout)
 	defer cancel()
 	others := slices.DeleteFunc(slices.Clone(own.Status.Members), func(m client.Member) bool { return m.NodeID == self })
 	nodes := make([]Node, len(others))

@@ -19,6 +19,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/diag"
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 )
 
 const debugRoute = "/v1/admin/debug/"
@@ -107,7 +108,7 @@ func (p *packer) addNode(ctx context.Context, folder string, n *Node, o Options)
 	} else if o.CPUSeconds > 0 {
 		parts = append(parts, [2]string{"cpu.pprof", fmt.Sprintf("%scpu?seconds=%d", debugRoute, o.CPUSeconds)})
 	}
-	ctx, cancel := context.WithTimeout(ctx, o.Timeout+time.Duration(o.CPUSeconds)*time.Second)
+	ctx, cancel := dial.WithTimeout(ctx, o.Timeout+time.Duration(o.CPUSeconds)*time.Second)
 	defer cancel()
 	c, withheld, err := o.newClient(n)
 	if err != nil {

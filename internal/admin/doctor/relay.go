@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 )
 
 // RelayURL returns the base URL under which the node at via serves another member's diagnostics.
@@ -17,7 +18,7 @@ func RelayURL(via string, member uint64) string {
 // relayWithheld completes the nodes that responded without the access key, by querying them through
 // a node that accepted it.
 func (o Options) relayWithheld(ctx context.Context, nodes []*Node) {
-	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
+	ctx, cancel := dial.WithTimeout(ctx, o.Timeout)
 	defer cancel()
 	direct := slices.DeleteFunc(slices.Clone(nodes), func(n *Node) bool { return n.Status == nil })
 	var asked sync.WaitGroup

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 )
@@ -123,7 +124,7 @@ func (r *execution) awaitCaughtUp(ctx context.Context, l *Lost) error {
 	}
 	defer to.CloseIdleConnections()
 	return r.retryUntil(ctx, fmt.Sprintf("node %d has caught up", l.NodeID), func() error {
-		ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+		ctx, cancel := dial.WithTimeout(ctx, queryTimeout)
 		defer cancel()
 		switch has, err := to.Status(ctx); {
 		case err != nil:

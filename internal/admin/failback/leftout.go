@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/transport"
 	"github.com/scribe-ledger/scribe/raft"
@@ -99,7 +100,7 @@ func (s *LeaderSearch) evaluate(seen []sighting) (_ *Objection, isFinal bool) {
 // askMember tries both schemes, because the membership does not record whether a member uses TLS.
 // The Raft port reveals a running member whose HTTP address is unknown or out of reach.
 func (s *LeaderSearch) askMember(ctx context.Context, m raft.Member) sighting {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	ctx, cancel := dial.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	var plain, secure sighting
 	var cluster string
@@ -132,7 +133,7 @@ func (s *LeaderSearch) readHealth(ctx context.Context, url string) sighting {
 		return sighting{}
 	}
 	var wantsCertificate atomic.Bool
-	direct := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{
+	direct := &http.Transport{DialContext: dial.Dialer{}.DialContext, DisableKeepAlives: true, TLSClientConfig: &tls.Config{
 		// The request carries no secret, and a response can only prevent the recovery. With
 		// verification, a missing CA file would make a healthy cluster look lost.
 		InsecureSkipVerify: true,
@@ -162,7 +163,7 @@ func (s *LeaderSearch) readHealth(ctx context.Context, url string) sighting {
 // readClusterID returns the cluster of the node at a Raft address. It returns "" if there is no
 // node, or if the port requires TLS.
 func readClusterID(ctx context.Context, addr string) string {
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	conn, err := dial.TCP(ctx, addr)
 	if err != nil {
 		return ""
 	}
@@ -178,8 +179,13 @@ func readClusterID(ctx context.Context, addr string) string {
 // speaksTLS reports whether a server presents a certificate at addr. Nothing is sent to it.
 func speaksTLS(ctx context.Context, addr string) bool {
 	errPresented := errors.New("the server has presented a certificate")
-	dialer := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true,
-		VerifyConnection: func(tls.ConnectionState) error { return errPresented }}}
-	_, err := dialer.DialContext(ctx, "tcp", addr)
-	return errors.Is(err, errPresented)
+	conn, err := dial.TCP(ctx, addr)
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	host, _, _ := net.SplitHostPort(addr) // validated by the dial
+	secure := tls.Client(conn, &tls.Config{ServerName: host, InsecureSkipVerify: true,
+		VerifyConnection: func(tls.ConnectionState) error { return errPresented }})
+	return errors.Is(secure.HandshakeContext(ctx), errPresented)
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -55,11 +56,11 @@ type Contact struct {
 }
 
 // QueryNode queries one node for its rejoin state.
-func QueryNode(ctx context.Context, dial Dial, addr string) (c *Contact, err error) {
-	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+func QueryNode(ctx context.Context, connect Dial, addr string) (c *Contact, err error) {
+	ctx, cancel := dial.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	for _, former := range []bool{false, true} {
-		to, dialErr := dial(addr, former)
+		to, dialErr := connect(addr, former)
 		if dialErr != nil {
 			return nil, dialErr
 		}
@@ -109,7 +110,7 @@ func (c *Contact) MissedFailover(present string) (*identity.Failover, error) {
 
 // Inspect queries the cluster for the failovers that led to it. If c reaches a fenced node, Inspect
 // continues with the surviving cluster.
-func Inspect(ctx context.Context, c *client.Client, dial Dial) (*Survey, error) {
+func Inspect(ctx context.Context, c *client.Client, connect Dial) (*Survey, error) {
 	first, err := queryState(ctx, c)
 	if err != nil {
 		return nil, err
@@ -117,7 +118,7 @@ func Inspect(ctx context.Context, c *client.Client, dial Dial) (*Survey, error) 
 	var fenced *Contact
 	if first.Fenced != nil {
 		fenced = first
-		if first, err = findSurvivor(ctx, dial, first); err != nil {
+		if first, err = findSurvivor(ctx, connect, first); err != nil {
 			return nil, err
 		}
 		c = first.client
@@ -133,7 +134,7 @@ func Inspect(ctx context.Context, c *client.Client, dial Dial) (*Survey, error) 
 	if status.ClusterID != first.ClusterID {
 		return nil, errors.New("the endpoints belong to two clusters; name only members of the surviving one")
 	}
-	s := &Survey{Reserved: first.Reserved, client: c, dial: dial, members: status.Members}
+	s := &Survey{Reserved: first.Reserved, client: c, dial: connect, members: status.Members}
 	s.Ledger = recovery.TailLedger{ID: first.LedgerID, ClusterID: first.ClusterID, Size: status.TreeSize, RootAt: s.rootAt}
 	s.learnFailovers(ctx, first)
 	if fenced != nil && fenced.HTTPAddr != "" {
@@ -236,11 +237,11 @@ const maxHops = 16
 
 // findSurvivor returns a member of the cluster that excluded the fenced node, or of a successor of
 // that cluster.
-func findSurvivor(ctx context.Context, dial Dial, fenced *Contact) (*Contact, error) {
+func findSurvivor(ctx context.Context, connect Dial, fenced *Contact) (*Contact, error) {
 	for f, hops := fenced.Fenced, 0; f != nil && hops < maxHops; hops++ {
 		var next *identity.Failover
 		for _, m := range f.Members {
-			switch c, err := QueryNode(ctx, dial, m.HTTPAddr); {
+			switch c, err := QueryNode(ctx, connect, m.HTTPAddr); {
 			case err != nil || c.LedgerID != fenced.LedgerID:
 			case c.Fenced == nil && c.hasSeen(f.Cluster):
 				return c, nil

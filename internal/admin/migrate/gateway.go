@@ -12,6 +12,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 )
 
 // gatewayTimeout limits the wait for a response, and for more of its body.
@@ -27,7 +29,8 @@ type gateway struct {
 
 func newGateway(url string, o EtcdOptions) *gateway {
 	return &gateway{url: url, user: o.User, password: o.Password, http: &http.Client{
-		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: o.TLS, IdleConnTimeout: 30 * time.Second},
+		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: dial.Dialer{}.DialContext,
+			TLSClientConfig: o.TLS, IdleConnTimeout: 30 * time.Second},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/internal/cluster/transport"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -69,7 +70,7 @@ func (f *Finder) sendMessage(conn net.Conn, m message) error {
 
 // exchangeCards makes a call that the core has scheduled.
 func (f *Finder) exchangeCards(ctx context.Context, addr string) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := dial.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	answer, err := f.callPeer(ctx, addr, message{})
 	f.metrics.calls.Inc()
@@ -110,7 +111,7 @@ var errBeyondLoopback = errors.New("this node listens on loopback and does not c
 func (f *Finder) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if f.o.Bound.Addr().IsLoopback() && config.Loopback(f.o.Self.Addr) && !config.Loopback(addr) {
 		host, _, _ := net.SplitHostPort(addr) // validated by the core
-		ips, err := f.o.Resolver.LookupNetIP(ctx, "ip", host)
+		ips, err := f.lookUpPeer(ctx, host)
 		if err != nil {
 			return nil, err
 		}
@@ -121,7 +122,15 @@ func (f *Finder) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if f.o.Guard != nil {
 		return f.o.Guard.DialAny(ctx, addr)
 	}
-	return new(net.Dialer).DialContext(ctx, "tcp", addr)
+	return dial.TCP(ctx, addr)
+}
+
+// lookUpPeer resolves the host of a call, without using up the call's timeout.
+func (f *Finder) lookUpPeer(ctx context.Context, host string) ([]netip.Addr, error) {
+	defer dial.PauseTimeouts(ctx)()
+	ctx, cancel := context.WithTimeout(ctx, dial.LookupTimeout)
+	defer cancel()
+	return f.o.Resolver.LookupNetIP(ctx, "ip", host)
 }
 
 // Guest serves an incoming call. It is a transport.Guest.

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 )
 
 // Resolver is the subset of *net.Resolver that discovery uses.
@@ -23,8 +25,6 @@ const (
 	// Intervals between lookups of a name.
 	seekLookups   = 500 * time.Millisecond
 	memberLookups = 10 * time.Second
-	// lookupTimeout gives the resolver time to try its second server.
-	lookupTimeout = 12 * time.Second
 )
 
 // listLoop periodically passes the seeds and DNS results to the core.
@@ -59,7 +59,7 @@ type records struct {
 // provided that at least one other name has records. A failed lookup could hide any number of
 // nodes.
 func (f *Finder) buildListing(ctx context.Context) (l Listing, aliases []string) {
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	ctx, cancel := context.WithTimeout(ctx, dial.LookupTimeout)
 	defer cancel()
 	answers := make([]records, len(f.o.DNS))
 	var wg sync.WaitGroup

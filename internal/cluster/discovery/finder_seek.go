@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
@@ -82,7 +83,7 @@ func (f *Finder) Seek(ctx context.Context, s Seeker) (Outcome, error) {
 }
 
 func (f *Finder) requestJoin(ctx context.Context, addr, httpAddr string) (*nodeapi.JoinResult, error) {
-	ctx, cancel := context.WithTimeout(ctx, joinTimeout+callTimeout)
+	ctx, cancel := dial.WithTimeout(ctx, joinTimeout+callTimeout)
 	defer cancel()
 	answer, err := f.callPeer(ctx, addr, message{Join: &joinRequest{httpAddr}})
 	switch {

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -58,7 +59,7 @@ func (b *NoticeBoard) HasRead() bool { return b == nil || b.hasRead.Load() }
 func (b *NoticeBoard) Step(ctx context.Context) (worked bool) {
 	if !b.opts.IsManual {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, noticeTimeout)
+		ctx, cancel = dial.WithTimeout(ctx, noticeTimeout)
 		defer cancel()
 	}
 	didPost := b.postIfDue(ctx)

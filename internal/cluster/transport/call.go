@@ -10,6 +10,8 @@ import (
 	"net"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 )
 
 // A call is one request and its reply on a dedicated connection, between nodes that need not be in
@@ -60,7 +62,7 @@ func (t *Transport) Call(to uint64, addr string, payload []byte, done func(reply
 }
 
 func (t *Transport) doCall(to uint64, addr string, payload []byte) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(t.ctx, t.o.HandshakeTimeout)
+	ctx, cancel := dial.WithTimeout(t.ctx, t.o.HandshakeTimeout)
 	defer cancel()
 	conn, err := t.o.Dial(ctx, addr)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/internal/base/socket"
 )
 
@@ -31,7 +32,7 @@ type link struct {
 // dial opens a connection to a peer. It returns a *rejectedError if either side rejects the
 // handshake, or a network error.
 func (t *Transport) dial(ctx context.Context, s *stream, addr string) (*link, error) {
-	dialCtx, cancel := context.WithTimeout(ctx, t.o.DialTimeout)
+	dialCtx, cancel := dial.WithTimeout(ctx, t.o.DialTimeout)
 	defer cancel()
 	raw, err := t.o.Dial(dialCtx, addr)
 	if no := asRejection(err); no != nil {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -74,7 +75,7 @@ const (
 // OpenLobby starts serving queries.
 func OpenLobby(o LobbyOptions) *Lobby {
 	if o.Dial == nil {
-		o.Dial = dialTCP
+		o.Dial = dial.TCP
 	}
 	l := &Lobby{o: o, conns: make(map[net.Conn]struct{})}
 	l.SetAgreed("")
@@ -90,7 +91,7 @@ func (l *Lobby) SetAgreed(agreed string) {
 
 // Query returns the identity of the node at addr.
 func (l *Lobby) Query(ctx context.Context, id uint64, addr string) (Presence, error) {
-	ctx, cancel := context.WithTimeout(ctx, lobbyTimeout)
+	ctx, cancel := dial.WithTimeout(ctx, lobbyTimeout)
 	defer cancel()
 	conn, err := l.o.Dial(ctx, addr)
 	if err != nil {
@@ -214,9 +215,4 @@ func (l *Lobby) Close() error {
 	}
 	l.wg.Wait()
 	return listener.SetDeadline(time.Time{})
-}
-
-func dialTCP(ctx context.Context, addr string) (net.Conn, error) {
-	var d net.Dialer
-	return d.DialContext(ctx, "tcp", addr)
 }

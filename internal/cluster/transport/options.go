@@ -13,6 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -95,7 +96,7 @@ type Options struct {
 	BackoffMax time.Duration
 	// Seed seeds the jitter. Zero selects a random seed.
 	Seed uint64
-	// DialTimeout bounds the opening of a connection. Default 1 s.
+	// DialTimeout bounds the opening of a connection, excluding the name lookup. Default 1 s.
 	DialTimeout time.Duration
 	// HandshakeTimeout bounds TLS and hello, on both sides. Default 3 s.
 	HandshakeTimeout time.Duration
@@ -172,7 +173,7 @@ func (o Options) withDefaults() (Options, error) {
 		}
 	}
 	if o.Dial == nil {
-		o.Dial = dialTCP
+		o.Dial = dial.TCP
 	}
 	if o.Seed == 0 {
 		o.Seed = rand.Uint64()

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"syscall"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 )
 
 // memberProtocol is the ALPN protocol under which both sides exchange auth frames after the TLS
@@ -81,7 +83,7 @@ func (m *Members) Secure(ctx context.Context, raw net.Conn) (net.Conn, error) {
 	return secure, c.runAcceptor()
 }
 
-// connectTimeout limits the TCP connect. ctx limits the handshake.
+// connectTimeout limits the TCP connect, excluding the name lookup. ctx limits the handshake.
 const connectTimeout = time.Second
 
 // Dial connects to a member and verifies its certificate against the host in addr.
@@ -114,7 +116,7 @@ func (m *Members) dialOnce(ctx context.Context, addr string, checkHost bool) (ne
 	if err != nil {
 		return nil, err
 	}
-	d := net.Dialer{Timeout: connectTimeout}
+	d := dial.Dialer{Timeout: connectTimeout}
 	conn, err := d.DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 )
 
@@ -262,7 +263,7 @@ func (s *Source) explainFailedAttempt(d delivery) *failure {
 
 // fetch makes one attempt to get the keys. text is the content of the file, if there is one.
 func (s *Source) fetch(ctx context.Context, text string) delivery {
-	ctx, cancel := context.WithTimeoutCause(ctx, Timeout, fmt.Errorf("no response within %v", Timeout))
+	ctx, cancel := dial.WithTimeoutCause(ctx, Timeout, fmt.Errorf("no response within %v", Timeout))
 	defer cancel()
 	origin := s.opts.File
 	if origin == "" {

@@ -26,6 +26,7 @@ var layers = []map[string]string{
 		"internal/admin/bulk/spool": "",
 		"internal/base/backoff":     "",
 		"internal/base/checklist":   "",
+		"internal/base/dial":        "",
 		"internal/base/integer":     "",
 		"internal/base/hashindex":   "",
 		"internal/base/humanize":    "",
@@ -44,7 +45,6 @@ var layers = []map[string]string{
 		"internal/base/tally":       "",
 		"internal/base/threshold":   "",
 		"internal/base/watchdog":    "",
-		"internal/security/awskms":  "",
 		"internal/base/wire":        "",
 		"internal/server/admission": "",
 		"internal/server/console":   "",
@@ -59,9 +59,10 @@ var layers = []map[string]string{
 		"internal/base/position":     "merkle",
 		"internal/base/transfer":     "integer",
 		"internal/cluster/bootstrap": "raft vfs",
-		"internal/cluster/transport": "backoff logflow quota raft socket",
+		"internal/cluster/transport": "backoff dial logflow quota raft socket",
 		"internal/security/access":   "wire",
-		"internal/security/certs":    "plaintext reload",
+		"internal/security/awskms":   "dial",
+		"internal/security/certs":    "dial plaintext reload",
 		"internal/server/httpserver": "backoff metricset socket",
 		"internal/server/jsonenc":    "merkle",
 		"ledger/manifest":            "hashindex merkle wire",
@@ -97,7 +98,7 @@ var layers = []map[string]string{
 		"internal/security/verify":  "access erasure evidence index merkle sign stateproof system tlog",
 	},
 	{
-		"client":                       "access backoff certs cosig erasure evidence index integer jsonfilter listwire merkle percent plaintext position reload route sign stateproof system threshold tlog transfer trust verify",
+		"client":                       "access backoff certs cosig dial erasure evidence index integer jsonfilter listwire merkle percent plaintext position reload route sign stateproof system threshold tlog transfer trust verify",
 		"internal/storage/extractfile": "merkle tlog wire",
 		"internal/storage/thintail":    "merkle segfile sstable vfs wire",
 		"internal/storage/keyfilter":   "merkle stateproof tlog",
@@ -107,12 +108,12 @@ var layers = []map[string]string{
 		"internal/server/config":       "bootstrap objstore plaintext sign",
 		"ledger/command":               "access checklist erasure index integer manifest merkle sign tlog wire",
 		"tier/archive":                 "keyindex manifest merkle objstore sign tlog vfs wire",
-		"tier/objstore/s3store":        "objstore",
-		"witness":                      "cosig merkle metricset sign",
+		"tier/objstore/s3store":        "dial objstore",
+		"witness":                      "cosig dial merkle metricset sign",
 	},
 	{
 		"internal/admin/bulk/datafile": "client erasure humanize spool system xlsx",
-		"internal/security/masterkey":  "backoff plaintext subject",
+		"internal/security/masterkey":  "backoff dial plaintext subject",
 		"internal/server/request":      "access command erasure integer jsonfilter listwire opfield tlog",
 		"internal/storage/keybackup":   "archive erasure manifest objstore subject vfs",
 		"internal/storage/objopen":     "config folder objstore reload s3store vfs",
@@ -124,8 +125,8 @@ var layers = []map[string]string{
 		"internal/cluster/catchup": `ledger manifest merkle metricset nodeapi quota raft vfs
 			wire`,
 		"internal/cluster/datadir":    "archive bootstrap checklist command identity index ledger merkle nodeapi raft sign vfs wal",
-		"internal/cluster/discovery":  "bootstrap config metricset nodeapi raft transport vfs wire",
-		"internal/cluster/failover":   "access condition humanize identity ledger merkle metricset nodeapi objstore raft vfs",
+		"internal/cluster/discovery":  "bootstrap config dial metricset nodeapi raft transport vfs wire",
+		"internal/cluster/failover":   "access condition dial humanize identity ledger merkle metricset nodeapi objstore raft vfs",
 		"internal/cluster/membership": "humanize identity nodeapi raft wire",
 		"internal/cluster/writeplan":  "access command erasure index ledger merkle nodeapi subject tlog wire",
 		"internal/security/signer": `clock command condition cosig identity ledger merkle metricset nodeapi
@@ -157,24 +158,24 @@ var layers = []map[string]string{
 		"internal/admin/calljson":  "client humanize integer opfield",
 		"internal/admin/books":     "client humanize integer position transfer",
 		"internal/admin/bulk":      "access client datafile erasure history integer tlog vfs",
-		"internal/admin/failback":  "client identity merkle raft recovery transport",
+		"internal/admin/failback":  "client dial identity merkle raft recovery transport",
 		"internal/admin/fsck": `access archive bootstrap command discovery erasure humanize identity index keybackup ledger
 			manifest merkle objstore ownership raft signer sstable subject thintail tlog vfs wal`,
 		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger
 			manifest objstore raft segfile sstable thintail tlog vfs wal`,
 		"internal/admin/lake":      "client history objstore spool tlog vfs",
-		"internal/admin/migrate":   "access client humanize spool system tlog",
+		"internal/admin/migrate":   "access client dial humanize spool system tlog",
 		"internal/admin/reconcile": "access client command erasure index integer manifest merkle percent recovery system tlog transfer",
 		"internal/storage/readonly": `access archive clock condition erasure index ledger merkle metricset
 			nodeapi objstore raft sign stateproof subject tier tlog vfs`,
 	},
 	{
 		"internal/server/gateway": "calljson client erasure httpapi httpserver humanize position tlog",
-		"internal/admin/backup": `archive checklist client erasure humanize identity keybackup ledger manifest merkle node objstore
+		"internal/admin/backup": `archive checklist client dial erasure humanize identity keybackup ledger manifest merkle node objstore
 			ownership readonly segfile sign subject system tier tlog vfs`,
 	},
 	{
-		"internal/admin/doctor": `bootstrap certs checklist client condition config diag fsck humanize
+		"internal/admin/doctor": `bootstrap certs checklist client condition config diag dial fsck humanize
 			identity manifest raft runbook vfs`,
 		"internal/cluster/lifecycle": `archive backup config datadir discovery failover identity keybackup node objstore ownership recovery
 			tier vfs wal`,
@@ -188,13 +189,13 @@ var layers = []map[string]string{
 	{
 		"embedded/embeddedtest": "client embedded",
 		"cmd/scribe": `access archive audit auditfeed awskms backoff backup books bootstrap bulk calljson certs checklist client
-			config cosig datafile diag doctor erasure evidence failback fsck gateway history httpapi httpserver humanize identity index inspect integer jsonfilter keybackup lake masterkey migrate objopen
+			config cosig datafile diag dial doctor erasure evidence failback fsck gateway history httpapi httpserver humanize identity index inspect integer jsonfilter keybackup lake masterkey migrate objopen
 			objstore plaintext position readlog readonly reconcile recovery reload segfile sign sstable subject system tlog trust vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config identity signer vfs",
 		"cmd/scribe-demo":    "client",
 		"cmd/scribe-node": `access archive awskms backoff backup bootstrap capability certs client clock
-			condition config console datadir diag discovery diskspace doctor erasure failover feed httpapi httpserver humanize identity index ledger
+			condition config console datadir diag dial discovery diskspace doctor erasure failover feed httpapi httpserver humanize identity index ledger
 			lifecycle logflow masterkey merkle node nodeapi objopen objstore quota raft readlog readonly recovery
 			plaintext reload sign signer socket subject tier transport vfs wiring witness`,
 	},

@@ -3,13 +3,13 @@ package s3store
 import (
 	"cmp"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
@@ -121,7 +121,7 @@ func (o Options) lockMode() types.ObjectLockMode {
 // header timeout and relies on each request's deadline, because some servers assemble a large
 // object before responding. Compression is disabled because ranges refer to the stored bytes.
 func newTransport(timeout time.Duration) *http.Transport {
-	dialer := &net.Dialer{Timeout: min(timeout, 5*time.Second), KeepAlive: 15 * time.Second}
+	dialer := dial.Dialer{Timeout: min(timeout, 5*time.Second), KeepAlive: 15 * time.Second}
 	return &http.Transport{
 		Proxy:                 http.ProxyFromEnvironment,
 		DialContext:           dialer.DialContext,

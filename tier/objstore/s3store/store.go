@@ -18,6 +18,7 @@ import (
 	"github.com/aws/smithy-go/middleware"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
@@ -25,12 +26,12 @@ import (
 type Store struct {
 	opts         Options
 	client       *s3.Client
-	signing      atomic.Pointer[aws.CredentialsCache] // replaced by SetCredentials
-	refresh      atomic.Pointer[func()]               // set by SetRefresh
-	isRefreshing atomic.Bool                          // refresh is running
-	prefix       string                               // key prefix; empty or ending with a slash
-	slots        *semaphore.Weighted                  // one per body or part in flight
-	idle         interface{ CloseIdleConnections() }  // nil if the caller provided the transport
+	signing      atomic.Pointer[renewingCredentials] // replaced by SetCredentials
+	refresh      atomic.Pointer[func()]              // set by SetRefresh
+	isRefreshing atomic.Bool                         // refresh is running
+	prefix       string                              // key prefix; empty or ending with a slash
+	slots        *semaphore.Weighted                 // one per body or part in flight
+	idle         interface{ CloseIdleConnections() } // nil if the caller provided the transport
 
 	ifMatchForm  atomic.Int32         // the form of If-Match that has succeeded; see putIfMatch
 	probeTurn    *semaphore.Weighted  // held while hasSafeParts is determined
@@ -84,7 +85,10 @@ func New(opts Options) (*Store, error) {
 // chain is reloaded.
 func (s *Store) SetCredentials(id, secret, token string) {
 	o := Options{Region: s.opts.Region, AccessKeyID: id, SecretAccessKey: secret, SessionToken: token, Timeout: s.opts.Timeout}
-	s.signing.Store(aws.NewCredentialsCache(credentials{o.credentialsProvider()}))
+	load := func() aws.CredentialsProvider { return aws.NewCredentialsCache(credentials{o.credentialsProvider()}) }
+	if replaced := s.signing.Swap(newRenewingCredentials(load)); replaced != nil {
+		replaced.stop()
+	}
 }
 
 // SetRefresh sets a function that is called before a request is signed, unless it is still running.
@@ -168,8 +172,13 @@ func (c *defaultChain) loadProvider(ctx context.Context) (aws.CredentialsProvide
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.found == nil {
+		client := awshttp.NewBuildableClient().WithTimeout(c.timeout).WithTransportOptions(func(t *http.Transport) {
+			t.DialContext = dial.Dialer{Timeout: awshttp.DefaultDialConnectTimeout}.DialContext
+		})
 		conf, err := awsconfig.LoadDefaultConfig(ctx, awsconfig.WithRegion(c.region),
-			awsconfig.WithHTTPClient(awshttp.NewBuildableClient().WithTimeout(c.timeout)),
+			awsconfig.WithHTTPClient(client),
+			// With a window, the SDK would drop credentials that are still valid.
+			awsconfig.WithCredentialsCacheOptions(func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = 0 }),
 			awsconfig.WithLogger(logging.Nop{})) // the default logs to stderr; the error has what matters
 		if err != nil {
 			return nil, err
@@ -179,8 +188,9 @@ func (c *defaultChain) loadProvider(ctx context.Context) (aws.CredentialsProvide
 	return c.found, nil
 }
 
-// Close closes idle connections.
+// Close closes idle connections, and stops renewing the credentials until the next request.
 func (s *Store) Close() error {
+	s.signing.Load().stop()
 	if s.idle != nil {
 		s.idle.CloseIdleConnections()
 	}
