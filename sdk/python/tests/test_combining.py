@@ -9,6 +9,7 @@ from test_transfers import BATCH, LIST, on_path, outcomes
 
 from proxy import Call, Proxy, Reply
 from scribe_ledger import Add, AddRejectedError, AsyncClient, Client, TransferResult, _combiner
+from scribe_ledger._shared_read import SharedRead
 from scribe_ledger.testing import Node
 
 NEVER = 120  # seconds
@@ -129,3 +130,42 @@ def test_threads_share_a_request(node: Node, proxy: Proxy, prefix: str) -> None:
         gate.opened.set()
         assert outcomes([call.result() for call in calls]) == ["applied"] * 8
     assert list_writes(proxy) == [BATCH, LIST]
+
+
+@pytest.mark.parametrize("is_read", [True, False])
+def test_only_a_read_stops_with_its_last_caller(is_read: bool) -> None:
+    async def main() -> None:
+        started, released = asyncio.Event(), asyncio.Event()
+        finished = []
+
+        async def send(items: list[int]) -> list[int]:
+            started.set()
+            await released.wait()
+            finished.extend(items)
+            return items
+
+        async def alone() -> int:
+            await asyncio.sleep(0)
+            return 0
+
+        async with AsyncClient("http://127.0.0.1:1") as client:
+            layer = client._transport.io
+            if is_read:
+                combiner = SharedRead(layer, lambda items, _: send(items))._combiner
+            else:
+                combiner = _combiner.Combiner(layer, send)  # type: ignore[arg-type]
+            for leaving in 1, 2:
+                started.clear()
+                released.clear()
+                finished.clear()
+                calls = [asyncio.create_task(combiner.run(i, alone)) for i in range(3)]
+                await started.wait()
+                for call in calls[-leaving:]:
+                    call.cancel()
+                await asyncio.sleep(0.01)
+                released.set()
+                await asyncio.gather(*calls, return_exceptions=True)
+                await asyncio.sleep(0.01)
+                assert finished == ([] if is_read and leaving == 2 else [1, 2])
+
+    asyncio.run(main())

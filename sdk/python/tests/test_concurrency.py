@@ -171,6 +171,24 @@ os.wait()
     assert b"a writer failed at exit with 1 unconfirmed writes" in output
 
 
+@pytest.mark.parametrize("interval", [None, 0.01])
+def test_flush_at_exit_gives_up(interval: float | None) -> None:
+    """With an interval, a flush in the background holds the writer's lock."""
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        script = f"""
+import time, scribe_ledger
+scribe_ledger._writer._EXIT_SECONDS = 0.5
+client = scribe_ledger.Client({url_of(silent)!r}, timeout=600)
+writers = [client.writer(flush_interval={interval}) for _ in range(50)]
+for i, writer in enumerate(writers): writer.put(f"k{{i}}", "")
+time.sleep(0.2)
+"""
+        command = [sys.executable, "-c", script]
+        output = subprocess.check_output(command, stderr=subprocess.STDOUT, timeout=15).decode()
+    assert output.count("with 1 unconfirmed writes: gave up after 0.5 s without progress") == 50
+    assert "their keys are 'k49'" in output
+
+
 def test_failed_put_abandons_no_earlier_write(node: Node, proxy: Proxy, prefix: str) -> None:
     """The earlier writes of a module's writer belong to tasks that have already succeeded."""
     proxy.handle = lambda _: problem(503, "no_leader")

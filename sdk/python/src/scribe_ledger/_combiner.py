@@ -7,8 +7,11 @@ checkpoint only to the pin of its request, so the later one would need a consist
 A group's request runs in a task or thread of its own, so any member can be cancelled or interrupted
 without affecting the others. Every wait is bounded. A group overtakes a slow request, and members
 whose shared request is slow continue alone.
+
+A shared read stops when its last member has left. A shared write is never interrupted.
 """
 
+import math
 import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
@@ -17,8 +20,9 @@ from typing import Generic, TypeVar
 
 from ._errors import ScribeError
 from ._fork import STATE_LOCK
-from ._io import IO
+from ._io import IO, Timer
 from ._list_wire import ListSize
+from ._time_limit import TimeLimit, TimeLimitReached
 
 T = TypeVar("T")
 R = TypeVar("R")
@@ -40,6 +44,15 @@ class _Group(Generic[T, R]):
         self.size = ListSize()
         self.results: dict[object, R] = {}
         self.done = layer.create_event()
+        self.job: Timer | None = None  # sends the request
+        self.is_sending = False
+        self.limit = TimeLimit(math.inf)
+
+    def stop(self) -> None:
+        """Interrupt the request. A thread finishes its current attempt, and makes no other."""
+        self.limit.expire()
+        if self.job and self.is_sending:
+            self.job.cancel()
 
     @property
     def extra_wait(self) -> float:
@@ -55,7 +68,10 @@ class _Group(Generic[T, R]):
 class Combiner(Generic[T, R]):
     """`send` returns one result for each item. Safe for concurrent use."""
 
-    def __init__(self, layer: IO, send: Callable[[list[T]], Awaitable[list[R]]]) -> None:
+    def __init__(
+        self, layer: IO, send: Callable[[list[T]], Awaitable[list[R]]], *, is_read: bool = False
+    ) -> None:
+        self._is_read = is_read
         self._io = layer
         self._send = send
         self._last: _Group[T, R] | None = None  # guarded by STATE_LOCK
@@ -80,13 +96,16 @@ class Combiner(Generic[T, R]):
             return await self._run_alone(group, alone)
         try:
             if group is not last:
-                self._io.spawn(partial(self._dispatch, group, last))
+                group.job = self._io.spawn(partial(self._dispatch, group, last))
             await self._await_results(group)
             return group.results.pop(ticket, None)
         finally:
             # A call that is cancelled before its group's request must not be sent.
             with STATE_LOCK:
                 del group.items[ticket]
+                is_deserted = not group.items and not group.is_open
+            if is_deserted and self._is_read:
+                group.stop()
 
     def _get_active_group(self) -> _Group[T, R] | None:
         """Return the newest group, unless it has ended or is another process's or event loop's."""
@@ -138,7 +157,11 @@ class Combiner(Generic[T, R]):
 
     async def _send_group(self, group: _Group[T, R], items: dict[object, T]) -> None:
         # After a failure, or if the client was closed, each member gets its own error alone.
-        with suppress(ScribeError, RuntimeError):
-            results = await self._send(list(items.values())) if items else []
-            group.results = dict(zip(items, results, strict=True))
-        group.done.set()
+        group.is_sending = True
+        try:
+            with suppress(ScribeError, RuntimeError, TimeLimitReached), group.limit.enforce():
+                results = await self._send(list(items.values())) if items else []
+                group.results = dict(zip(items, results, strict=True))
+        finally:
+            group.is_sending = False
+            group.done.set()

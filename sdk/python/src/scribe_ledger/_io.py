@@ -20,6 +20,7 @@ from typing import Any, Generic, NamedTuple, Protocol, TypeVar, cast
 import httpx
 
 from ._route import Route
+from ._time_limit import limit_wait
 
 T = TypeVar("T")
 Job = Callable[[], Coroutine[Any, Any, None]]
@@ -28,6 +29,7 @@ OnSocket = Callable[[Any], None] | None  # receives the socket that carries a re
 
 _MAX_IDLE = 128  # transports
 _MAX_WAITING = 128  # requests of an event loop that await their response headers
+_LOCK_WAIT = 60.0  # seconds
 
 
 class Exchange(NamedTuple):
@@ -40,7 +42,7 @@ class Exchange(NamedTuple):
 
 
 class Timer(Protocol):
-    def cancel(self) -> None: ...
+    def cancel(self) -> object: ...
 
 
 class Event(Protocol):
@@ -63,7 +65,8 @@ class IO(Protocol):
 
     def call_later(self, seconds: float, job: Job) -> Timer: ...
 
-    def spawn(self, job: Job) -> None: ...
+    def spawn(self, job: Job) -> Timer:
+        """Start a job. Cancelling it interrupts a task, but not a thread that has begun."""
 
     def create_lock(self) -> Lock: ...
 
@@ -103,7 +106,9 @@ class _ThreadLock:
         self._lock = threading.RLock()  # A signal handler must not wait for its own thread.
 
     async def __aenter__(self) -> None:
-        self._lock.acquire()
+        is_held = self._lock.acquire(blocking=False)
+        while not is_held:  # The holder's progress may extend the time limit.
+            is_held = self._lock.acquire(timeout=limit_wait(_LOCK_WAIT))
 
     async def __aexit__(self, *_: object) -> None:
         self._lock.release()
@@ -257,10 +262,11 @@ class AsyncIO:
     def call_later(self, seconds: float, job: Job) -> Timer:
         return asyncio.get_running_loop().call_later(seconds, self.spawn, job)
 
-    def spawn(self, job: Job) -> None:
+    def spawn(self, job: Job) -> Timer:
         task = asyncio.create_task(job())
         self._jobs.add(task)
         task.add_done_callback(self._jobs.discard)
+        return task
 
     def create_lock(self) -> Lock:
         return asyncio.Lock()
@@ -322,7 +328,7 @@ class BlockingIO:
         return Exchange(response.status_code, response.headers, read, close)
 
     async def sleep(self, seconds: float) -> None:
-        time.sleep(seconds)  # noqa: ASYNC251
+        time.sleep(limit_wait(seconds))  # noqa: ASYNC251
 
     async def call_blocking(self, function: Callable[[], T]) -> T:
         return function()
@@ -334,8 +340,8 @@ class BlockingIO:
             timer.start()
         return timer
 
-    def spawn(self, job: Job) -> None:
-        self.call_later(0, job)
+    def spawn(self, job: Job) -> Timer:
+        return self.call_later(0, job)
 
     def create_lock(self) -> Lock:
         return _ThreadLock()

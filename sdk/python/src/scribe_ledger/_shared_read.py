@@ -21,7 +21,9 @@ class SharedRead(Generic[T, R]):
         self, layer: IO, read: Callable[[list[T], Consistency], Awaitable[list[R]]]
     ) -> None:
         self._read = read
-        self._combiner: Combiner[T, R | ScribeError] = Combiner(layer, self._read_combined)
+        self._combiner: Combiner[T, R | ScribeError] = Combiner(
+            layer, self._read_combined, is_read=True
+        )
 
     async def run(
         self, items: list[T], outage: Outage, consistency: Consistency = LINEARIZABLE

@@ -34,6 +34,7 @@ from ._foreign import check_form
 from ._io import IO, Exchange, withhold_body
 from ._route import Route
 from ._streams import Spool, Upload
+from ._time_limit import TimeLimit, limit_wait
 from ._watchdog import HangError, Watchdog
 from ._wire import TOO_LARGE, Request, Response, parse_digits, parse_problem, position_header
 
@@ -128,6 +129,7 @@ class Transport:
         # Each call of `suspect_endpoints` starts a new set, which voids the checks in flight.
         self._suspects: set[int] = set()
         self._is_closed = False
+        self.exit_limit: TimeLimit | None = None  # of the writers' final flush, once it has begun
         self._last_hint = ""  # every page of a list repeats its hint
 
     async def close(self) -> None:
@@ -337,7 +339,8 @@ class Transport:
 
     async def _attempt(self, endpoint: int, request: Request) -> Response:
         self.check_open()
-        timeouts = dict.fromkeys(("connect", "read", "write", "pool"), self._timeout)
+        timeout = limit_wait(self._timeout, parts=len(self.endpoints))
+        timeouts = dict.fromkeys(("connect", "read", "write", "pool"), timeout)
         if self.guard and self._generations[endpoint] < self._generation:
             # Such an endpoint gets no request for a checkpoint, which would cause this otherwise.
             self.guard.reread()

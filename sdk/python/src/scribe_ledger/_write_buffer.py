@@ -41,6 +41,10 @@ class WriteBuffer:
     def __len__(self) -> int:
         return len(self._items)
 
+    def list_keys(self, most: int) -> list[bytes]:
+        """Return the keys of the first operations. Another thread may be sending them."""
+        return [op.key for op, _, _ in self._items[:most]]
+
     def can_add(self, op: Operation) -> bool:
         """Report whether op can be sent together with the buffered operations."""
         is_full = len(self._items) >= _MAX_OPS or self._size + len(op.value) > _MAX_BYTES
@@ -59,6 +63,8 @@ class WriteBuffer:
         """Send the first operations, as many as fit a request, and remove them."""
         try:
             outcomes = await self._send_fitting()
+            if limit := self._writes.transport.exit_limit:
+                limit.restart()
             unknown, self._unknown = self._unknown, max(self._unknown, len(outcomes))
             ops = [op for op, _, _ in self._items[: len(outcomes)]]
             await self._check(ops, outcomes)

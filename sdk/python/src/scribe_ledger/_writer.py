@@ -18,6 +18,7 @@ from ._errors import OutcomeUnknownError, ScribeError, ServerError, UnavailableE
 from ._io import BlockingIO, Timer, run
 from ._operations import NO_JSON, Delete, Operation, Put
 from ._results import Receipt
+from ._time_limit import TimeLimit, TimeLimitReached
 from ._transport import LOG, Transport
 from ._write_buffer import Result, WriteBuffer
 from ._write_checks import Claim
@@ -26,6 +27,9 @@ from ._writes import Writes
 OnResult = Callable[[str, Receipt | ServerError], object]
 
 _MAX_VALUE_BYTES = 47 << 20  # In base64, it fits the 64 MiB of a line.
+# The final flush must report its failure within the 30 s after which process managers usually kill.
+_EXIT_SECONDS = 20.0
+_MAX_REPORTED_KEYS = 10
 
 # The writers that owe their caller a result or an error, with the process that they belong to.
 _unfinished: dict["AsyncWriter", int] = {}
@@ -169,12 +173,30 @@ class AsyncWriter:
             await self._flush_or_print()
 
     async def _flush_or_print(self) -> None:
+        """Flush at exit. Until one succeeds, the flushes of a client share a time limit."""
+        transport = self._transport
+        transport.exit_limit = limit = transport.exit_limit or TimeLimit(_EXIT_SECONDS)
         try:
-            await self.flush()
+            with limit.enforce():
+                await self.flush()
+        except TimeLimitReached:
+            _unfinished.pop(self, None)
+            self._print_failure(f"gave up after {_EXIT_SECONDS:g} s without progress")
         except Exception as error:
-            unsent = f" with {len(self._buffer)} unconfirmed writes" if self._buffer else ""
-            message = f"scribe_ledger: a writer failed at exit{unsent}: {error}"
-            print(message, file=sys.stderr, flush=True)
+            self._print_failure(str(error))
+        if not self._buffer and not limit.is_reached:
+            transport.exit_limit = None
+
+    def _print_failure(self, cause: str) -> None:
+        message = f"scribe_ledger: a writer failed at exit: {cause}"
+        if count := len(self._buffer):
+            keys = [f"{decode_key(k)!r:.200}" for k in self._buffer.list_keys(_MAX_REPORTED_KEYS)]
+            more = f" and {count - len(keys)} more" if count > len(keys) else ""
+            message = (
+                f"scribe_ledger: a writer failed at exit with {count} unconfirmed writes: {cause}; "
+                f"their keys are {', '.join(keys)}{more}"
+            )
+        print(message, file=sys.stderr, flush=True)
 
     def _schedule_flush(self) -> None:
         self._transport.check_open()
