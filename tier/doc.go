@@ -12,7 +12,8 @@
 //
 // Last, it reconciles the digest lists that accompany large segments (digests.go).
 //
-// Revocations of access keys are published without waiting for the policy (revocation.go).
+// Revocations of access keys and higher feature levels are published without waiting for the policy
+// (revocation.go).
 //
 // The log decides what belongs in the store. Every member refills the store with the recorded objects
 // that it lacks, as after a change of store (gaps.go).

@@ -35,6 +35,7 @@ type published struct {
 	term     uint64          // term in which this leader published or read it
 	manifest string          // manifest object name; empty if nothing is published
 	objects  map[string]bool // segment object names
+	level    uint16          // the feature level at the seal point
 	keys     []byte          // the encoded access keys
 	// windowParts holds the object names of a split idempotency window, which only a backup has.
 	windowParts []string
@@ -198,8 +199,13 @@ func WithKeyChanges(l *ledger.Ledger, state *manifest.State) (*manifest.State, e
 
 // WithLevel returns the state to publish, including the feature level at its seal point.
 func WithLevel(state *manifest.State) (*manifest.State, error) {
+	return archive.WithLevel(state, levelOf(state))
+}
+
+// levelOf returns the feature level at the seal point of state.
+func levelOf(state *manifest.State) uint16 {
 	members, _ := raft.ParseMembership(state.Members) // a state without members has level 0
-	return archive.WithLevel(state, members.Level)
+	return members.Level
 }
 
 // readPublished reads the state that `latest` references. A corrupt state is treated as empty, so
@@ -254,7 +260,7 @@ func (t *Daemon) selectState(was published, candidate *manifest.State) (state, n
 
 // newPublished describes s, whose manifest object has the given name.
 func newPublished(s *manifest.State, name string) published {
-	out := published{size: s.TreeSize, manifest: name, keys: s.Access, objects: make(map[string]bool, len(s.Segments))}
+	out := published{size: s.TreeSize, manifest: name, keys: s.Access, level: levelOf(s), objects: make(map[string]bool, len(s.Segments))}
 	for i := range s.Segments {
 		out.objects[s.Segments[i].Object.Name] = true
 	}

@@ -13,6 +13,9 @@ import (
 // the tiering policy. It seals the memtable that contains the revocation, and then starts a request
 // that uploads and publishes everything. The leader detects an unpublished revocation by comparing
 // these states with the ledger, so a new leader continues the work.
+//
+// A higher feature level is published in the same way. A restore has the level of the published state,
+// and would otherwise lack the features that the operator relies on, such as fencing the original.
 
 // revocationRetry is the time between attempts while the store fails. It does not grow, because
 // readers accept the revoked key until an attempt succeeds.
@@ -23,10 +26,13 @@ type revocations struct {
 	// through is the size that the archive must reach, or 0. seen is the newest revision of the
 	// access keys for which the daemon was woken. Neither requires Daemon.mu.
 	through, seen atomic.Uint64
+	// levelThrough is like through, for the feature level.
+	levelThrough atomic.Uint64
 
-	compared keyComparison // the last one; repeating it would give the same result
-	request  *request      // the latest attempt, or nil
-	began    time.Time     // when that attempt began
+	compared      keyComparison   // the last one; repeating it would give the same result
+	comparedLevel levelComparison // likewise
+	request       *request        // the latest attempt, or nil
+	began         time.Time       // when that attempt began
 }
 
 // A keyComparison identifies the inputs from which revocations.through is derived.
@@ -36,13 +42,46 @@ type keyComparison struct {
 	sealed    *manifest.State
 }
 
-// publishRevocations starts a request if the archive lacks a revocation that is sealed. The caller
-// must hold mu.
+// A levelComparison identifies the inputs from which revocations.levelThrough is derived.
+type levelComparison struct {
+	level, published uint16
+	sealed           *manifest.State
+}
+
+// urgentSize returns the size that the archive must reach without waiting for the policy, or 0.
+func (r *revocations) urgentSize() uint64 { return max(r.through.Load(), r.levelThrough.Load()) }
+
+// compareLevels sets levelThrough if a published or sealed state has a lower feature level than the
+// cluster. The caller must hold mu.
+func (t *Daemon) compareLevels() {
+	r, l, was := &t.revocations, t.host.Ledger(), &t.archive.published
+	c := levelComparison{t.host.Status().Members.Level, was.level, l.Candidate()}
+	// A seal captures the level only if there is an entry to seal.
+	canSeal := l.NextSeq() > was.size
+	if c == r.comparedLevel || !t.archive.known || !canSeal {
+		return
+	}
+	r.comparedLevel = c
+	isPublishedLower := was.size > 0 && was.level < c.level
+	isSealedLower := c.sealed != nil && c.sealed.TreeSize > was.size && levelOf(c.sealed) < c.level
+	isSealedCurrent := c.sealed != nil && c.sealed.TreeSize > was.size && !isSealedLower
+	switch {
+	case isSealedCurrent && (isPublishedLower || r.levelThrough.Load() > 0):
+		r.levelThrough.Store(c.sealed.TreeSize)
+	case isPublishedLower || isSealedLower:
+		r.levelThrough.Store(l.NextSeq())
+		t.host.WakeRaftLoop()
+	}
+}
+
+// publishRevocations starts a request if the archive lacks a revocation or a feature level that is
+// sealed. The caller must hold mu.
 func (t *Daemon) publishRevocations(now time.Time) {
 	r, l, was := &t.revocations, t.host.Ledger(), &t.archive.published
 	if !t.IsLeader() || !t.access.usable {
 		r.through.Store(0)
-		r.compared = keyComparison{}
+		r.levelThrough.Store(0)
+		r.compared, r.comparedLevel = keyComparison{}, levelComparison{}
 		return
 	}
 	c := keyComparison{l.Access().Revision(), was.manifest, l.Candidate()}
@@ -53,9 +92,11 @@ func (t *Daemon) publishRevocations(now time.Time) {
 			t.host.WakeRaftLoop()
 		}
 	}
-	switch through := r.through.Load(); {
+	t.compareLevels()
+	switch through := r.urgentSize(); {
 	case was.size >= through:
 		r.through.Store(0)
+		r.levelThrough.Store(0)
 		r.request = nil
 	case c.sealed != nil && c.sealed.TreeSize >= through && r.mayRetry(now):
 		if t.running[jobPublish] == 0 {
@@ -85,5 +126,5 @@ func (t *Daemon) revocationSeals() []ledger.MaintenanceCommand {
 	if revision := l.Access().Revision(); t.revocations.seen.Swap(revision) != revision {
 		t.Wake()
 	}
-	return l.DueSealsThrough(t.revocations.through.Load())
+	return l.DueSealsThrough(t.revocations.urgentSize())
 }

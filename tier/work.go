@@ -49,7 +49,7 @@ func (t *Daemon) Woken() <-chan struct{} { return t.wake }
 func (t *Daemon) Wait() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(t.requests) > 0 || (t.revocations.through.Load() > 0 && t.revocations.request == nil) {
+	if len(t.requests) > 0 || (t.revocations.urgentSize() > 0 && t.revocations.request == nil) {
 		return t.host.Heartbeat
 	}
 	return min(t.opts.Interval, pollInterval)

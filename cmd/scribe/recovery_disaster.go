@@ -42,6 +42,8 @@ original's stores and backup, and exit with 1 until every step is done.
 
 From feature level 9, a restored cluster also records the declaration in the
 archive, once it owns that. The original's members stop serving when they read it.
+An original below level 9 is never fenced, and must be stopped by hand. The
+command says on standard error whether it fences.
 
 Never run it in a rehearsal, where all of this would damage production. The
 command itself takes nothing over. It needs the admin role.`,
@@ -77,6 +79,14 @@ func (dc *disasterCmd) show(ctx context.Context, c *client.Client, _ []string) e
 
 func (dc *disasterCmd) declareLost(ctx context.Context, c *client.Client, _ []string) error {
 	const action = "declares that the original cluster will never run again, which a rehearsal must not do"
+	s, err := c.Status(ctx)
+	switch {
+	case err != nil:
+		// The declaration may still succeed.
+		fmt.Fprintf(dc.out.stderr, "scribe: warning: cannot tell whether this fences the original (%s); %s\n", oneLine(err.Error()), neverFenced)
+	case s.Checklist != nil:
+		fmt.Fprintf(dc.out.stderr, "scribe: %s\n", describeDeclarationFence(s))
+	}
 	if err := dc.prompt.confirmChange(dc.yes, action); err != nil {
 		return err
 	}

@@ -37,7 +37,8 @@ func newRestoreCommand(env *environment, out *printer, exit *exitPolicy) *cobra.
 		Long: `Restore creates DIR as the data directory of a single-node ledger, with
 everything that the backup or cold tier at SOURCE has published. Every segment
 is verified. No server is needed, SOURCE is only read, and the restored node
-does not depend on it. Other nodes can join afterwards.
+does not depend on it. Other nodes can join afterwards. A restore does not
+fence the original: see scribe disaster declare-lost.
 
 The ledger keeps its access keys, and continues with a new signing key and
 origin. On its first start with the master key, the node moves the backup's

@@ -38,6 +38,8 @@ it while the owner runs.`,
 		Short: "Make this cluster the owner of its archive and key store",
 		Long: `Take hands the stores that the queried node is configured with over to its
 cluster. The former owner can then only read them, and its data stays intact.
+It keeps serving, unless this cluster is a restore that has declared its original
+lost: taking the archive then fences the owner. The command says which applies.
 
 Its segments and subject keys are kept for seven days. --discard-former ends that
 wait, and drops the archive's entries that this ledger lacks, after it has said
@@ -73,6 +75,7 @@ func (sc *storeCmd) take(ctx context.Context, c *client.Client, _ []string) erro
 		return fmt.Errorf("find the entries and erasures that would be dropped: %w", err)
 	}
 	sc.printLosses(found)
+	sc.printFence(ctx, c, found.Stores)
 	if err := sc.prompt.confirmChange(sc.yes, action); err != nil {
 		return err
 	}
@@ -81,6 +84,18 @@ func (sc *storeCmd) take(ctx context.Context, c *client.Client, _ []string) erro
 		return err
 	}
 	return sc.print(stores)
+}
+
+// printFence says whether the takeover stops the current owner from serving.
+func (sc *storeCmd) printFence(ctx context.Context, c *client.Client, stores []client.StoreOwner) {
+	s, err := c.Status(ctx)
+	if err != nil {
+		fmt.Fprintf(sc.out.stderr, "scribe: warning: cannot tell whether this stops the current owner from serving: %s\n", oneLine(err.Error()))
+		return
+	}
+	if text := describeTakeoverFence(s, stores); text != "" {
+		fmt.Fprintf(sc.out.stderr, "scribe: %s\n", text)
+	}
 }
 
 // printLosses says what the takeover will drop.

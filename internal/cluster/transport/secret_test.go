@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -163,7 +164,7 @@ func TestSecretsOverAChangingConnection(t *testing.T) {
 	a := start(t, 1, func(o *Options) {
 		o.VerifyPeer, o.Level = verifyName, levelSecrets
 		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-			conn, err := dialTCP(ctx, addr)
+			conn, err := dial.TCP(ctx, addr)
 			if err != nil || plain.Load() {
 				return conn, err
 			}

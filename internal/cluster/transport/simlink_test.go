@@ -6,6 +6,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 )
 
 // A simLink simulates a network link shared by connections, with limited bandwidth, latency, and
@@ -16,7 +18,7 @@ type simLink struct {
 	loss  float64       // packet loss probability
 	again time.Duration // retransmission delay
 
-	// connect opens the underlying connection. The default is dialTCP.
+	// connect opens the underlying connection. The default is dial.TCP.
 	connect func(context.Context, string) (net.Conn, error)
 
 	mu   sync.Mutex
@@ -33,7 +35,7 @@ const (
 func (l *simLink) dial(ctx context.Context, addr string) (net.Conn, error) {
 	connect := l.connect
 	if connect == nil {
-		connect = dialTCP
+		connect = dial.TCP
 	}
 	conn, err := connect(ctx, addr)
 	if err != nil {

@@ -150,10 +150,8 @@ def test_only_a_read_stops_with_its_last_caller(is_read: bool) -> None:
 
         async with AsyncClient("http://127.0.0.1:1") as client:
             layer = client._transport.io
-            if is_read:
-                combiner = SharedRead(layer, lambda items, _: send(items))._combiner
-            else:
-                combiner = _combiner.Combiner(layer, send)  # type: ignore[arg-type]
+            read = SharedRead[int, int](layer, lambda items, _: send(items))
+            combiner = read._combiner if is_read else _combiner.Combiner(layer, send)
             for leaving in 1, 2:
                 started.clear()
                 released.clear()

@@ -1,0 +1,37 @@
+package node
+
+import (
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/tier"
+	"github.com/scribe-ledger/scribe/tier/archive"
+)
+
+// TestHigherLevelIsPublished checks that the archive gets a new feature level although the policy
+// would wait for days, and that it then comes to rest.
+func TestHigherLevelIsPublished(t *testing.T) {
+	c := newTierCluster(t, 3, func(o *tier.Options) { o.MinAge = 100 * time.Hour }, nil)
+	c.fill(1)
+	c.mustTier(c.leader(), false)
+	publishedLevel := func() uint16 {
+		p, err := archive.Read(t.Context(), c.store)
+		if err != nil {
+			t.Fatal(err)
+		}
+		members, _ := raft.ParseMembership(p.State.Members)
+		return members.Level
+	}
+	if level := publishedLevel(); level != 0 {
+		t.Fatalf("the archive starts at level %d", level)
+	}
+	c.levels = map[uint64]uint16{1: identity.Level, 2: identity.Level, 3: identity.Level}
+	c.until("the archive has the level", func() bool { return publishedLevel() == identity.Level })
+	size := c.latest().TreeSize
+	c.tick(300)
+	if now := c.latest().TreeSize; now != size {
+		t.Errorf("the archive has grown from %d to %d entries without a write", size, now)
+	}
+}
