@@ -19,6 +19,12 @@ import (
 
 // Options configures an API. A zero field selects the documented default.
 type Options struct {
+	// SharedSettings holds, by name, the settings that should be the same on all members. /health shows
+	// them to operators.
+	SharedSettings map[string]string
+	// FailingJobs reports the failing background work of the process around the backend. It may be nil.
+	FailingJobs func() []nodeapi.ConditionReport
+
 	// Backend returns the node to serve. It is called once per request, so that a read barrier and
 	// the read after it use the same node even if the node is replaced in between. It is required.
 	Backend func() Backend

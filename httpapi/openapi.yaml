@@ -3631,6 +3631,14 @@ components:
         code: {$ref: '#/components/schemas/Condition'}
         writes_rejected: {type: boolean}
         runbook: {type: string}
+        failing_jobs:
+          type: array
+          description: The message of each optional background job that keeps failing. Their code is job_failing.
+          items: {type: string}
+        settings:
+          type: object
+          description: The settings that should be the same on all members, by name. A path is only set or unset.
+          additionalProperties: {type: string}
         key_probe:
           type: string
           enum: [available, running, finished]
@@ -3708,6 +3716,7 @@ components:
       properties:
         segment: {type: string}
         what: {type: string, enum: [file, object, upload]}
+        remedy: {type: string, description: 'With the code segment_hidden, the shell command that removes only the delete markers'}
         problem: {type: string}
         code: {$ref: '#/components/schemas/Condition'}
         runbook: {type: string}

@@ -45,6 +45,10 @@ type healthJSON struct {
 
 	// Conditions has one entry for each code that applies. Detail repeats the most urgent one.
 	Conditions []conditionJSON `json:"conditions,omitempty"`
+	// FailingJobs has the message of every problem with the code job_failing.
+	FailingJobs []string `json:"failing_jobs,omitempty"`
+	// Settings is Options.SharedSettings.
+	Settings map[string]string `json:"settings,omitempty"`
 	// KeyProbe is set if the node has a key service that may be probed. See probeKeys.
 	KeyProbe string `json:"key_probe,omitempty"`
 
@@ -96,6 +100,7 @@ type corruptCopyJSON struct {
 	Problem string         `json:"problem"`
 	Code    condition.Code `json:"code,omitempty"`
 	Runbook string         `json:"runbook,omitempty"`
+	Remedy  string         `json:"remedy,omitempty"` // a shell command
 }
 
 // isNeededForQuorum reports whether the healthy voters, including this node, are a bare majority.
@@ -154,14 +159,18 @@ func (h healthHandler) getHealth(c *call) error {
 	}
 	body.KeyProbe = keyProbe
 	body.Runbook = runbook.For(body.Code).LinkFor(body.Detail)
+	body.Settings = h.opt.SharedSettings
 	for _, p := range n.problems() {
+		if p.Code == condition.JobFailing {
+			body.FailingJobs = append(body.FailingJobs, p.Message)
+		}
 		if !slices.ContainsFunc(body.Conditions, func(c conditionJSON) bool { return c.Code == p.Code }) {
 			body.Conditions = append(body.Conditions, conditionJSON{p.Code, p.Message, runbook.For(p.Code).Link()})
 		}
 	}
 	for _, d := range s.Damaged {
 		body.Damaged = append(body.Damaged,
-			corruptCopyJSON{d.Segment, d.What, d.Problem, d.Code, runbook.ForCopy(d.What, d.Code).Link()})
+			corruptCopyJSON{d.Segment, d.What, d.Problem, d.Code, runbook.ForCopy(d.What, d.Code).Link(), d.Remedy})
 	}
 	body.Tier, body.Signing = tierHealthOf(n.tier), signingOf(n.signing)
 	if problem := now.Warning(); problem != "" {
@@ -214,7 +223,11 @@ type nodeConditions struct {
 }
 
 func readConditions(b StatusReporter, opt *Options) *nodeConditions {
-	return &nodeConditions{b.Status(), b.TierStatus(), b.SigningStatus(), b.Clock(), opt.Access()}
+	n := &nodeConditions{b.Status(), b.TierStatus(), b.SigningStatus(), b.Clock(), opt.Access()}
+	if opt.FailingJobs != nil {
+		n.node.Problems = slices.Concat(n.node.Problems, opt.FailingJobs())
+	}
+	return n
 }
 
 // health returns the HTTP status and the response body, without its sections. A node that serves

@@ -249,10 +249,15 @@ func (s *keyFilters) storeProofBlocks() (worked, wasMissing bool) {
 			next = b
 		}
 	}
+	if next == nil {
+		s.l.jobs.Forget(proofBlocksJob)
+	}
 	if next == nil || s.l.opts.Now().Before(s.blockRetry.at) {
 		return false, next != nil
 	}
-	if err := next.store(s.l.closing); err != nil {
+	err := next.store(s.l.closing)
+	s.l.jobs.Record(proofBlocksJob, s.l.opts.Now(), err)
+	if err != nil {
 		next.failures++
 		pause := min(max(2*s.blockRetry.pause, time.Second), maxProofBlockRetry)
 		s.blockRetry = filterRetry{at: s.l.opts.Now().Add(pause), pause: pause}

@@ -109,6 +109,9 @@ func (s *keyFilters) run() {
 // step implements FilterStep. isWaiting reports that a filter waits for disk space or a backoff.
 func (s *keyFilters) step() (worked, isWaiting bool, err error) {
 	t, isWaiting, err := s.nextTable()
+	s.l.jobs.Record(filterFilesJob, s.l.opts.Now(), err)
+	defer s.l.retainRetried(filterJob, s.retries)
+	defer s.l.retainRetried(indexListJob, s.index.listRetries)
 	if err != nil {
 		return false, false, err
 	}
@@ -128,6 +131,7 @@ func (s *keyFilters) step() (worked, isWaiting bool, err error) {
 		return true, false, nil
 	}
 	s.retries[segment] = s.retries[segment].next(s.l.opts.Now())
+	s.l.jobs.RecordItem(filterJob, segment.ID(), s.l.opts.Now(), err)
 	s.l.metrics.filterFailures.Inc()
 	s.l.opts.Logger.Warn("cannot build the key filter of a segment; proofs and lookups read the segment instead",
 		"segment", segment.ID(), "error", err, "retry_in", s.retries[segment].pause)

@@ -48,6 +48,9 @@ func (x *keyIndex) step() (worked, isWaiting bool, err error) {
 	}
 	batch, isWaiting := x.nextBatch()
 	if len(batch) == 0 {
+		if !isWaiting {
+			l.jobs.Forget(keyIndexJob)
+		}
 		return false, isWaiting, nil
 	}
 	for i, in := range batch {
@@ -62,6 +65,7 @@ func (x *keyIndex) step() (worked, isWaiting bool, err error) {
 		}
 	}
 	err = x.update(batch)
+	l.jobs.Record(keyIndexJob, l.opts.Now(), err)
 	if err == nil || l.closing.Err() != nil {
 		x.retry = filterRetry{}
 		x.updatedAt = l.opts.Now()
@@ -137,6 +141,7 @@ func (x *keyIndex) prepareList(segment tlog.Descriptor) (isStored bool, _ error)
 	defer t.release()
 	list, err := x.owner.obtainList(l.closing, t, x.owner.paceOf(t), false)
 	if err == nil {
+		l.jobs.RecordItem(indexListJob, segment.ID(), l.opts.Now(), nil)
 		err := list.file.Close()
 		return err == nil, err
 	}
@@ -148,6 +153,7 @@ func (x *keyIndex) prepareList(segment tlog.Descriptor) (isStored bool, _ error)
 	if errors.Is(err, errListMissing) {
 		return false, nil // The leader scans the segment for all members.
 	}
+	l.jobs.RecordItem(indexListJob, segment.ID(), l.opts.Now(), err)
 	x.reportFailure("cannot get the digest list of a segment; lookups ask its filter instead",
 		"segment", segment.ID(), "error", err, "retry_in", retry.pause)
 	return false, err

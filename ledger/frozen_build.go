@@ -110,7 +110,9 @@ func (s *extracts) startMerge(c *scopeChain, record ExtractRecorder) {
 	if inputs := c.links[from:end]; len(inputs) > 1 {
 		c.isMerging = true
 		s.tasks.Go(func() {
-			if err := s.build(c, &x, inputs, nil, record); err != nil && s.l.closing.Err() == nil {
+			err := s.build(c, &x, inputs, nil, record)
+			s.l.jobs.Record(extractMergeJob, s.l.opts.Now(), err)
+			if err != nil && s.l.closing.Err() == nil {
 				s.l.metrics.extractFailures.Inc()
 				s.l.opts.Logger.Warn("cannot merge extracts; retrying later", "scope", c.id, "error", err)
 				_ = s.l.pause(shortScopeLifetime) // fails only if the ledger closes

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/checklist"
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -21,6 +22,8 @@ import (
 // each activity to a component that owns its own fields. See the package comment for the lock
 // order.
 type Ledger struct {
+	jobs condition.Jobs // see FailingJobs
+
 	opts    Options
 	metrics *metrics
 	cache   *sstable.BlockCache

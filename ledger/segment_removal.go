@@ -24,6 +24,11 @@ func (c *compactor) removeObsolete() (worked bool, err error) {
 	if c.l.rebuilding.Load() {
 		return false, nil
 	}
+	defer func() {
+		if !worked { // The progress with one file must not hide the failure of another.
+			c.l.jobs.Record(removalJob, c.l.opts.Now(), err)
+		}
+	}()
 	worked, err = c.renameObsolete()
 	if worked {
 		return true, nil // the next call reports any error again

@@ -53,6 +53,7 @@ type Daemon struct {
 	needsUploads atomic.Bool
 	// fetchProblem is the last problem that checkBackup has logged. Only checkBackup uses it.
 	fetchProblem string
+	jobs         condition.Jobs // see jobs.go
 
 	mu          sync.Mutex // guards the fields below; never held during store or disk I/O
 	rand        *rand.Rand

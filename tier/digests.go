@@ -17,7 +17,7 @@ import (
 
 // The leader uploads a digest list with each large segment, from which other members build the
 // segment's key filter and their key index. The log does not record lists, and readers verify them. A
-// missing list costs only a scan of the segment, so its failure fails no upload and is no health problem.
+// missing list costs only a scan of the segment, so its failure fails no upload and is only a notice.
 // The scrubber replaces corrupt lists (scrubdigests.go).
 
 // digestState schedules reconcileDigestLists.
@@ -111,6 +111,7 @@ func (t *Daemon) nextDigestLists(now time.Time) *task {
 	}
 	hasList := func(r manifest.Recorded) bool { return r.Object.Exists() && t.needsDigestList(r) }
 	if !slices.ContainsFunc(t.host.Ledger().Recorded(), hasList) {
+		t.jobs.Forget(digestListsJob)
 		return nil
 	}
 	t.digests.isListMissing = false
@@ -123,6 +124,7 @@ func (t *Daemon) finishDigestLists(ctx context.Context, err error) {
 	defer t.mu.Unlock()
 	now := t.host.Now()
 	if err == nil || ctx.Err() != nil {
+		t.jobs.Forget(digestListsJob)
 		t.digests.backoff = backoff{until: now.Add(t.opts.DeleteAfter / sweepsPerDeleteAfter)}
 		return
 	}
@@ -132,6 +134,7 @@ func (t *Daemon) finishDigestLists(ctx context.Context, err error) {
 	t.digests.until = now.Add(d)
 	isRoutine := errors.Is(err, errOtherPublication) || errors.Is(err, ledger.ErrNoSegment)
 	if !isRoutine {
+		t.jobs.Record(digestListsJob, now, err)
 		t.metrics.errors[jobDigests].Inc()
 		t.host.Logger.Warn("cannot update the digest lists in the object store; will retry", "error", err, "retry_in", d)
 	}

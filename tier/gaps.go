@@ -50,6 +50,7 @@ func (t *Daemon) findGaps(ctx context.Context, objects []manifest.Recorded) (map
 	if err != nil {
 		return nil, fmt.Errorf("check that the store has all segments: %w", err)
 	}
+	t.jobs.Forget(listingJob) // The listing of a publication counts too.
 	for _, r := range t.replaceGaps(objects, missing, pages) {
 		t.scrubber.recheckRefilled(ctx, r)
 	}

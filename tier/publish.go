@@ -107,6 +107,7 @@ func (t *Daemon) publishTime(ctx context.Context, size uint64) {
 	if note != "" {
 		err = archive.PublishTime(ctx, t.opts.Store, note)
 	}
+	t.jobs.Record(signedTimeJob, t.host.Now(), err)
 	if err != nil && ctx.Err() == nil {
 		t.host.Logger.Warn("failed to publish signed time; will retry next round", "error", err)
 	}
@@ -178,6 +179,7 @@ func (t *Daemon) publishNewest(ctx context.Context, was published, known bool, c
 // their segments are corrupt, the state is published without them.
 func (t *Daemon) withKeyChanges(state *manifest.State) (*manifest.State, error) {
 	out, err := WithKeyChanges(t.host.Ledger(), state)
+	t.jobs.Record(keyChangesJob, t.host.Now(), err)
 	if err != nil {
 		t.host.Logger.Warn("failed to read key changes; publishing archive without them", "error", err)
 		return archive.WithKeyChanges(state, nil)

@@ -64,10 +64,11 @@ func (t *Daemon) recheckArchive() {
 	}
 }
 
-// runListing looks for gaps. A failure is only logged, because the leader's next check of the archive
-// reports it.
+// runListing looks for gaps. A failure is only a notice, because the leader's next check of the archive
+// reports it too.
 func (t *Daemon) runListing(ctx context.Context) {
 	_, err := t.findGaps(ctx, t.host.Ledger().Objects())
+	t.jobs.Record(listingJob, t.host.Now(), err)
 	if err == nil || ctx.Err() != nil {
 		return
 	}

@@ -54,6 +54,7 @@ func (t *Daemon) classifySegments(ctx context.Context) {
 			verdicts[rangeOf(p)] = v
 		}
 	}
+	t.jobs.Record(placementJob, t.host.Now(), failed)
 	if failed != nil && ctx.Err() == nil {
 		t.host.Logger.Warn("failed to read segment keys for regions.placement; will retry", "error", failed)
 	}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -38,6 +39,7 @@ type Scrubber struct {
 	log     *slog.Logger
 	seed    uint64 // selects where the first passes start
 	metrics *scrubMetrics
+	jobs    condition.Jobs // see jobs.go
 
 	ctx      context.Context // for Step's work; canceled when the node stops
 	cancel   context.CancelFunc

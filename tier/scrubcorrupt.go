@@ -8,6 +8,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -16,13 +17,14 @@ type corruptObject struct {
 	recorded      manifest.Recorded
 	file          string
 	corruption    *vfs.CorruptError
-	fileRequested bool      // the segment's file is being fetched from another member
-	deleted       bool      // by this node, which must re-upload it even if it loses leadership
-	locked        bool      // retention prevented deleting the object or a trial upload
-	trialAt       time.Time // last successful trial upload; see scrubtrial.go
-	retryAt       time.Time // next repair attempt; if zero, when the object is next read
-	recheckAt     time.Time // next read by a follower
-	listed        string    // ETag in the last listing; see scrubpresence.go
+	fileRequested bool             // the segment's file is being fetched from another member
+	deleted       bool             // by this node, which must re-upload it even if it loses leadership
+	locked        bool             // retention prevented deleting the object or a trial upload
+	trialAt       time.Time        // last successful trial upload; see scrubtrial.go
+	retryAt       time.Time        // next repair attempt; if zero, when the object is next read
+	recheckAt     time.Time        // next read by a follower
+	listed        string           // ETag in the last listing; see scrubpresence.go
+	markers       objstore.Markers // that hide the object; see scrubmarker.go
 }
 
 // updateCorrupt marks an object as corrupt and edits its repair state.
@@ -157,7 +159,12 @@ func (s *Scrubber) appendCorruptObjects(out []nodeapi.Damage, isLeader bool) []n
 		if b.corruption != nil {
 			problem = nodeapi.Line(b.corruption.Error())
 		}
-		out = append(out, nodeapi.Damage{Segment: id, What: whatObject, Problem: problem, Code: condition.Corrupt})
+		damage := nodeapi.Damage{Segment: id, What: whatObject, Problem: problem, Code: condition.Corrupt}
+		if b.markers.Command != "" {
+			damage.Code, damage.Remedy = condition.SegmentHidden, b.markers.Command
+			damage.Problem += "; " + describeMarkers(b.markers)
+		}
+		out = append(out, damage)
 	}
 	return out
 }

@@ -89,6 +89,7 @@ func (s *Scrubber) scrubDigestList(ctx context.Context, r manifest.Recorded, pac
 // finishListCheck schedules another check of a list if err is not nil, and otherwise clears the suspicion.
 func (s *Scrubber) finishListCheck(id string, err error) {
 	now := s.host.Now()
+	s.jobs.RecordItem(listScrubJob, id, now, err)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err == nil {

@@ -56,6 +56,7 @@ func (s *Scrubber) checkFile(ctx context.Context, c ledger.Copy, pace pacer) (*n
 	if ended := ctx.Err(); ended != nil || err == nil || errors.Is(err, ledger.ErrNoSegment) || errors.Is(err, ledger.ErrClosed) {
 		s.unwatchFinding(what, f)
 		if ended == nil && err == nil {
+			s.jobs.RecordFinal(fileScrubJob, c.ID, nil)
 			s.metrics.copies.WithLabelValues(what).Inc()
 		}
 		if ended == nil && errors.Is(err, ledger.ErrNoSegment) {
@@ -71,13 +72,17 @@ func (s *Scrubber) checkFile(ctx context.Context, c ledger.Copy, pace pacer) (*n
 	}
 	if c.Meta && vfs.IsCorrupt(err) {
 		s.renewMeta(ctx, f)
+	} else if !vfs.IsCorrupt(err) && !errors.Is(err, ledger.ErrRebuilt) {
+		s.jobs.RecordItem(fileScrubJob, c.ID, s.host.Now(), err)
 	}
 	return f, nil
 }
 
 // renewMeta refetches a corrupt meta tail from its object.
 func (s *Scrubber) renewMeta(ctx context.Context, f *nodeapi.ScrubFinding) {
-	switch err := s.host.Ledger().RenewMeta(ctx, f.Segment); {
+	err := s.host.Ledger().RenewMeta(ctx, f.Segment)
+	s.jobs.RecordItem(fileScrubJob, f.Segment, s.host.Now(), err)
+	switch {
 	case err == nil || errors.Is(err, ledger.ErrNoSegment):
 		s.recordRepair(whatMeta, f, nodeapi.FromStore)
 	default:

@@ -84,6 +84,9 @@ func (s *Scrubber) scrubObject(r manifest.Recorded) {
 // state is unknown.
 func (s *Scrubber) checkObject(ctx context.Context, r manifest.Recorded, pace pacer) (*nodeapi.ScrubFinding, error) {
 	corruption, err := s.confirmCorruption(ctx, r.Object, pace)
+	if ctx.Err() == nil {
+		s.recordObjectRead(r, err)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -99,7 +102,11 @@ func (s *Scrubber) checkObject(ctx context.Context, r manifest.Recorded, pace pa
 	s.watchFinding(whatObject, f)
 	s.describeCorruption(f, corruption)
 	s.reportCorruption(whatObject, f, corruption)
+	markers := s.findMarkers(ctx, r.Object, corruption)
 	s.repairObject(ctx, r, f, corruption, pace)
+	if s.noteMarkers(objectID(r), markers) {
+		s.addReason(f, describeMarkers(markers))
+	}
 	return f, nil
 }
 

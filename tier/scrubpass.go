@@ -90,6 +90,10 @@ func (p *scrubPass) readObjects(ctx context.Context) error {
 			return ctx.Err()
 		}
 		if err != nil {
+			if p.runsPasses() {
+				p.recordUnreadable(r, err) // The retries confirm the failure, or end its report.
+				notify(p.wake)
+			}
 			if first == nil {
 				first = fmt.Errorf("scrub: %w", objstore.Unavailable(r.Object.Name, err))
 			}
@@ -101,6 +105,7 @@ func (p *scrubPass) readObjects(ctx context.Context) error {
 			continue
 		}
 		streak = nil
+		p.clearUnreadable(objectID(r))
 		p.out.Objects++
 		if f != nil {
 			p.found = append(p.found, passFinding{whatObject, f})

@@ -25,7 +25,9 @@ import (
 // freeStranded runs before a round is planned. latest must have passed checkOwner. The caller must not
 // hold mu.
 func (t *Daemon) freeStranded(ctx context.Context, latest archive.Latest) {
-	if err := t.withLogSpace(func() error { return t.host.Ledger().RelistObjects(ctx) }); err != nil {
+	err := t.withLogSpace(func() error { return t.host.Ledger().RelistObjects(ctx) })
+	t.jobs.Record(relistingJob, t.host.Now(), err)
+	if err != nil {
 		t.host.Logger.Warn("failed to switch to a recorded object; will retry", "error", err)
 	}
 	t.mu.Lock()

@@ -3,6 +3,7 @@ package tier
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/ledger"
@@ -17,6 +18,7 @@ func (t *Daemon) planThinnings() {
 		disk.CrowdedBytes = disk.TotalBytes
 	}
 	t.thinnings = t.host.Ledger().DueThinnings(disk, t.archive.published.size)
+	t.jobs.Retain(thinningJob, func(id string) bool { return slices.Contains(t.thinnings, id) })
 }
 
 // nextThinning returns the next thinning. It counts as an eviction, of a part of the tail.
@@ -38,8 +40,10 @@ func (t *Daemon) thinTail(ctx context.Context, id string) {
 	defer done()
 	err := t.withLogSpace(func() error { return t.host.Ledger().Thin(ctx, id) })
 	if err == nil || errors.Is(err, ledger.ErrNoSegment) || ctx.Err() != nil {
+		t.jobs.RecordItem(thinningJob, id, t.host.Now(), nil)
 		return
 	}
+	t.jobs.RecordItem(thinningJob, id, t.host.Now(), err)
 	t.metrics.errors[jobEvict].Inc()
 	t.host.Logger.Warn("failed to thin a metadata tail; will retry", "segment", id, "error", err)
 	if vfs.IsCorrupt(err) {

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
@@ -36,6 +37,7 @@ type auditFile struct {
 	name    string
 	sizeMB  int
 	logger  *slog.Logger
+	jobs    condition.Jobs
 	events  chan httpapi.AuditEvent
 	reopens chan struct{}
 	stop    chan struct{} // closed to stop the writer
@@ -116,7 +118,9 @@ func (f *auditFile) writeLoop() {
 			f.writeSuppressedCount()
 		case <-f.reopens:
 			before := f.out
-			if err := f.open(); err != nil {
+			err := f.open()
+			f.jobs.RecordFinal(condition.Job{Goal: "reopen access.audit_file"}, "", err)
+			if err != nil {
 				f.logger.Error("cannot reopen audit file; continuing with the old one", "file", f.name, "error", err)
 				continue
 			}

@@ -98,8 +98,11 @@ func (p *process) makeFirstKey(ctx context.Context, secret access.Secret) {
 // done or the error is errKeyNotNeeded. The parameter what describes the key in log messages.
 func (p *process) addKey(ctx context.Context, what, principal string, change func(*access.Table) (access.Change, error)) bool {
 	var logged time.Time
+	job := condition.Job{Goal: "create " + what}
+	defer p.logs.jobs.Forget(job)
 	for {
 		err := p.slot.backend().ChangeKeys(ctx, principal, change)
+		p.logs.jobs.Record(job, time.Now(), err)
 		switch {
 		case err == nil:
 			return true

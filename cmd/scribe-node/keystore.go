@@ -70,7 +70,9 @@ func (p *process) reloadKeyStore(c config.Config) {
 	if reload.IsStream(p.config.Erasure.MasterKeyFile) {
 		return
 	}
-	if err := p.keyStore.Source.Reload(); err != nil {
+	err := p.keyStore.Source.Reload()
+	p.recordReload("the master keys", err)
+	if err != nil {
 		p.logs.Error("cannot reload the master keys; keeping the current ones", "error", err)
 		return
 	}

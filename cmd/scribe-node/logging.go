@@ -7,10 +7,12 @@ import (
 	"os"
 	"path/filepath"
 	"sync/atomic"
+	"time"
 
 	"github.com/DeRuina/timberjack"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/diag"
 	"github.com/scribe-ledger/scribe/internal/base/logflow"
 	"github.com/scribe-ledger/scribe/internal/server/config"
@@ -24,6 +26,7 @@ type logging struct {
 	file   *logFile
 	queue  *logflow.Queue // in front of the file or standard error
 	recent *diag.Recorder // recent lines and the settings, for scribe debug
+	jobs   condition.Jobs // the reloads and the key creations of the process
 }
 
 // newLogging sets up logging. It returns a *config.Error if the log file is not writable, because
@@ -107,6 +110,7 @@ type logFile struct {
 	settings     config.Log
 	reopenWanted atomic.Bool // the next Write reopens the file first
 	reopenFailed func(error)
+	jobs         condition.Jobs
 	out          atomic.Pointer[timberjack.Logger]
 }
 
@@ -128,9 +132,13 @@ func (f *logFile) open() error {
 
 func (f *logFile) Write(line []byte) (int, error) {
 	if f.reopenWanted.Swap(false) {
-		if err := f.open(); err != nil {
+		err := f.open()
+		f.jobs.RecordFinal(condition.Job{Goal: "reopen log.file"}, "", err)
+		if err != nil {
 			f.reopenFailed(err)
 		}
 	}
-	return f.out.Load().Write(line)
+	n, err := f.out.Load().Write(line)
+	f.jobs.Record(condition.Job{Goal: "write log.file"}, time.Now(), err)
+	return n, err
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/admin/doctor"
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/lifecycle"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/server/config"
@@ -28,6 +29,9 @@ func nodeOptions(c config.Config, a *addresses, logger *slog.Logger, registry pr
 func (p *process) apiOptions() httpapi.Options {
 	opts := wiring.APIOptions(p.config)
 	opts.Backend, opts.Access = p.slot.backend, p.access.healthReport
+	opts.SharedSettings = sharedSettings(p.config)
+	cold := p.tier
+	opts.FailingJobs = func() []condition.Report { return p.failingJobs(cold) }
 	opts.Logger, opts.Registerer, opts.Gatherer = p.logs.Logger, p.registry, p.registry
 	opts.Console, opts.Diagnose = console.Lookup, p.diagnose
 	if p.keyStore != nil {

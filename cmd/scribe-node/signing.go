@@ -49,6 +49,7 @@ func checkNoClusterKey(fsys vfs.FS, dir string) error {
 // previous keys.
 func (p *process) rereadKeys(before []*sign.Key) []*sign.Key {
 	keys, err := wiring.ReloadSigningKeys(vfs.NewOS(), p.config, p.keyFiles, p.logs.Logger)
+	p.recordReload("the signing keys", err)
 	if err != nil {
 		p.logs.Error("cannot reload signing keys; keeping the current ones", "error", err)
 		return before

@@ -6,9 +6,11 @@ import (
 	"log/slog"
 	"math"
 	"path/filepath"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
@@ -30,6 +32,9 @@ type coldTier struct {
 	// disk is the data directory's file system. The cache and the node share it, because they share
 	// any quota.
 	disk *diskspace.Meter
+
+	jobs     condition.Jobs
+	isClosed atomic.Bool
 }
 
 // openTier opens the configured store without contacting it, or returns nil if there is none. Store
@@ -54,6 +59,7 @@ func openTier(c config.Config, logger *slog.Logger, registry prometheus.Register
 		Reclaim: func() { t.cache.Trim() }, Logger: logger})
 	if c.Tier.CacheBytes > 0 {
 		if err := t.openCache(c, logger, registry); err != nil {
+			t.jobs.RecordFinal(condition.Job{Goal: "open the disk cache of evicted segments until the next start"}, "", err)
 			logger.Warn("cannot open range cache; object store reads are not cached on disk", "error", err)
 		}
 	}
@@ -150,6 +156,7 @@ func (t *coldTier) close() error {
 	if t == nil {
 		return nil
 	}
+	t.isClosed.Store(true)
 	err := errors.Join(t.ranges.Close(), t.cache.Close())
 	if t.lock != nil {
 		err = errors.Join(err, t.lock.Close())

@@ -117,4 +117,5 @@ type Damage struct {
 	What    string // "file", "object", or "upload" for an object that could not be uploaded
 	Problem string
 	Code    Condition
+	Remedy  string // the shell command that removes the delete markers of a hidden object, or empty
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -41,6 +42,8 @@ type RangeCacheOptions struct {
 //
 // It is safe for concurrent use and starts no goroutines.
 type RangeCache struct {
+	jobs condition.Jobs
+
 	opts      RangeCacheOptions
 	fileBytes int64
 	metrics   *cacheMetrics
@@ -186,7 +189,19 @@ func (c *RangeCache) Offer(o *SealedObject, data []byte, off int64) {
 	defer c.writing.Unlock()
 	if err := c.addRange(id, data); err != nil {
 		c.pauseAdmission(err)
+		return
 	}
+	c.jobs.Forget(cacheWriteJob)
+}
+
+var cacheWriteJob = condition.Job{Goal: "write the disk cache of evicted segments"}
+
+// FailingJobs reports whether writes to the cache keep failing, other than for lack of space. c may be nil.
+func (c *RangeCache) FailingJobs() []condition.Report {
+	if c == nil {
+		return nil
+	}
+	return c.jobs.Reports()
 }
 
 // pauseAdmission stops admitting ranges for cachePause.
@@ -200,6 +215,7 @@ func (c *RangeCache) pauseAdmission(err error) {
 		return
 	}
 	c.metrics.errors.Inc()
+	c.jobs.Record(cacheWriteJob, c.opts.Now(), err)
 	c.opts.Logger.Warn("failed to write range cache", "error", err)
 }
 

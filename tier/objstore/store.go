@@ -101,6 +101,19 @@ type HiddenLister interface {
 	DeleteHidden(ctx context.Context, key string) error
 }
 
+// A MarkerFinder can explain why an object of a versioned bucket is missing.
+type MarkerFinder interface {
+	// FindMarkers returns the delete markers that hide an object, or the zero value if there are none, or
+	// if their removal is known not to expose a version of the given size. It changes nothing.
+	FindMarkers(ctx context.Context, key string, size int64) (Markers, error)
+}
+
+// Markers describes the delete markers that hide an object.
+type Markers struct {
+	VersionIDs []string // newest first
+	Command    string   // a shell command that removes these markers and no version
+}
+
 // Limits common to all stores.
 const (
 	MaxReplaceBytes = 4 << 20 // largest object that Replace accepts

@@ -58,7 +58,9 @@ func (d *diagnosis) checkSections() {
 			}
 		}
 		for _, bad := range h.Damaged {
-			if (bad.What != "upload" || h.Tier.Problem == "") && !h.hasSameCause(bad.Code) {
+			if bad.Code == condition.SegmentHidden {
+				d.reportHidden(n, bad.Segment, bad.Remedy)
+			} else if (bad.What != "upload" || h.Tier.Problem == "") && !h.hasSameCause(bad.Code) {
 				tell(Warning, runbook.ForCopy(bad.What, bad.Code), bad.What+" of segment "+bad.Segment+": ", bad.Problem)
 			}
 		}
@@ -195,6 +197,12 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 		return "the archive lacks segments, so it may not be restorable", []Step{
 			{"Keep the previous store, start all members, and upload the segments that they have", "scribe tier" + at},
 			{"Copy any others from the previous store or a backup", "scribe tier copy OLD_STORE NEW_STORE --segments-only"}}
+	case runbook.ArchiveUnreadable:
+		return "the archive has unreadable segments, so it cannot be restored", []Step{
+			{"Remove any lifecycle rule that moves objects to an archival storage class, and bring them back to a readable class; " +
+				"or correct the permissions. Delete no object, and evict nothing. Then check", "scribe scrub" + at}}
+	case runbook.JobFailing:
+		return "a background job keeps failing", []Step{{"Remove the cause. The notice ends when the job next succeeds; see its log, on its machine", logCommand}}
 	case runbook.BucketIgnored:
 		return "a bucket is configured, but ignored", []Step{
 			{`Set tier.backend = "s3", or remove the bucket and prefix from tier.s3, and restart the node`, "systemctl restart scribe"}}

@@ -15,7 +15,8 @@ func Diagnose(f Facts) Report {
 	// findings of equal urgency keep this order.
 	for _, check := range []func(){
 		d.checkClusters, d.checkCopies, d.checkAddresses, d.checkLocal, d.checkAccess, d.checkNoResponse, d.checkDetails, d.checkMajority,
-		d.checkRegions, d.checkAbsent, d.checkMembers, d.checkSections, d.checkKeyProbes, d.checkSteps, d.checkExpiry, d.checkUpgrade,
+		d.checkRegions, d.checkAbsent, d.checkMembers, d.checkSections, d.checkJobs, d.checkSettings,
+		d.checkKeyProbes, d.checkSteps, d.checkExpiry, d.checkUpgrade,
 	} {
 		check()
 	}

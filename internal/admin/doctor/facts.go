@@ -48,6 +48,8 @@ type Health struct {
 		Section
 	}
 	Conditions         []Section
+	FailingJobs        []string          `json:"failing_jobs"`
+	Settings           map[string]string // nil for an older version
 	Clock, Certificate Section
 	ClusterCertificate Section `json:"cluster_certificate"`
 	Signing            struct {
@@ -57,6 +59,7 @@ type Health struct {
 	}
 	Damaged []struct {
 		Segment, What string
+		Remedy        string // a shell command; only for a hidden segment
 		Section
 	}
 }

@@ -57,6 +57,8 @@ const (
 
 	ArchiveIncomplete Code = "archive_incomplete" // it lacks objects that the log has recorded
 	BucketIgnored     Code = "bucket_ignored"     // tier.s3 names a bucket, but tier.backend is not "s3"
+	ArchiveUnreadable Code = "archive_unreadable" // it has a segment, but does not deliver it
+	SegmentHidden     Code = "segment_hidden"     // a delete marker hides a segment
 )
 
 // Conditions of the key store, which holds the keys of subjects.
@@ -91,6 +93,9 @@ const IndexStalled Code = "index_stalled"
 // CompactionStuck indicates that a compaction keeps failing, or does not fit on the disk.
 const CompactionStuck Code = "compaction_stuck"
 
+// JobFailing indicates that optional background work keeps failing. See Jobs.
+const JobFailing Code = "job_failing"
+
 // Other is a problem that has no code of its own.
 const Other Code = "other"
 
@@ -102,10 +107,11 @@ var All = []Code{
 	Fenced, FailoverPending, FailoverSwitch, FailoverVoid, LeaseExpired,
 	FencedByRecovery, RecoveryVoid,
 	StoreUnavailable, StoreIsBackup, StoreIsPrivate, SweepHeld, ArchiveOverdue, ArchiveIncomplete, BucketIgnored,
+	ArchiveUnreadable, SegmentHidden,
 	ErasurePending, KeyStoreUnavailable, KeyStoreNotShared, KeyStoreAtRisk, SubjectKeysMissing,
 	MasterKeyUnavailable, SigningKeyLocked, SigningKeyNotWrapped,
 	NotSigned, FewKeyHolders, CertificateExpiring, CertificateExpired, AuditGap, ReadLogUnavailable,
-	IndexStalled, CompactionStuck, Other,
+	IndexStalled, CompactionStuck, JobFailing, Other,
 }
 
 // IsInformational reports whether a node with this condition is still "ok": its data is readable,
@@ -114,7 +120,7 @@ func (c Code) IsInformational() bool {
 	switch c {
 	case StoreIsPrivate, StoreIsBackup: // no store is configured for the node to write to
 		return true
-	case SweepHeld, CertificateExpiring, SigningKeyNotWrapped, BucketIgnored:
+	case SweepHeld, CertificateExpiring, SigningKeyNotWrapped, BucketIgnored, JobFailing:
 		return true
 	}
 	return false

@@ -12,48 +12,52 @@ type Heading string
 
 // The sections that health reports and doctor findings link to.
 const (
-	MajorityLost     Heading = "A majority is lost"
-	AddressesChanged Heading = "All addresses changed"
-	FullDisk         Heading = "A full disk"
-	StalledDisk      Heading = "A stalled disk"
-	WrongClock       Heading = "A wrong clock"
-	DamagedDisk      Heading = "A damaged disk"
-	StoreAway        Heading = "The store is away"
-	ArchiveGaps      Heading = "The archive is incomplete"
-	BucketIgnored    Heading = "The bucket is ignored"
-	SweepHeld        Heading = "The sweep is held"
-	OtherOwner       Heading = "Another cluster owns a store"
-	KeyStore         Heading = "The key store cannot be used"
-	KeyStoreSettings Heading = "The key store is in the wrong place"
-	KeysMissing      Heading = "Subject keys are missing"
-	KeyService       Heading = "The key service is unavailable"
-	KeyWrapping      Heading = "A signing key is locked or not wrapped"
-	DisksEmpty       Heading = "The disks are empty"
-	Restore          Heading = "A restore elsewhere"
-	StepsRemain      Heading = "Steps remain after a disaster"
-	ExpiryLate       Heading = "Values do not expire"
-	MemberDown       Heading = "A member is down"
-	DoesNotStart     Heading = "A node does not start"
-	NotReady         Heading = "A node is not ready"
-	Refused          Heading = "The cluster refuses a node"
-	TwoClusters      Heading = "Two clusters answer"
-	Copied           Heading = "A data directory is a copy"
-	Upgrade          Heading = "An upgrade is not finished"
-	RegionBehind     Heading = "A region is behind"
-	RegionLayout     Heading = "Votes and regions"
-	Failover         Heading = "A fail-over"
-	Recovered        Heading = "A node is fenced by a recovery"
-	IndexStalled     Heading = "An index is not built"
-	CompactionStuck  Heading = "A compaction is stuck"
-	OpenFiles        Heading = "Too many open files"
-	NotSigned        Heading = "Checkpoints are not signed"
-	FewKeyHolders    Heading = "Too few members hold the signing key"
-	Certificate      Heading = "A certificate expires"
-	OpenPort         Heading = "A port is open"
-	AuditGaps        Heading = "The audit file has gaps"
-	ReadLog          Heading = "The read log cannot be written"
-	CannotAsk        Heading = "A node cannot be asked"
-	Other            Heading = "Any other fault"
+	MajorityLost      Heading = "A majority is lost"
+	AddressesChanged  Heading = "All addresses changed"
+	FullDisk          Heading = "A full disk"
+	StalledDisk       Heading = "A stalled disk"
+	WrongClock        Heading = "A wrong clock"
+	DamagedDisk       Heading = "A damaged disk"
+	StoreAway         Heading = "The store is away"
+	ArchiveGaps       Heading = "The archive is incomplete"
+	ArchiveUnreadable Heading = "The archive is unreadable"
+	SegmentHidden     Heading = "A delete marker hides a segment"
+	JobFailing        Heading = "A background job keeps failing"
+	SettingsDiffer    Heading = "Members have different settings"
+	BucketIgnored     Heading = "The bucket is ignored"
+	SweepHeld         Heading = "The sweep is held"
+	OtherOwner        Heading = "Another cluster owns a store"
+	KeyStore          Heading = "The key store cannot be used"
+	KeyStoreSettings  Heading = "The key store is in the wrong place"
+	KeysMissing       Heading = "Subject keys are missing"
+	KeyService        Heading = "The key service is unavailable"
+	KeyWrapping       Heading = "A signing key is locked or not wrapped"
+	DisksEmpty        Heading = "The disks are empty"
+	Restore           Heading = "A restore elsewhere"
+	StepsRemain       Heading = "Steps remain after a disaster"
+	ExpiryLate        Heading = "Values do not expire"
+	MemberDown        Heading = "A member is down"
+	DoesNotStart      Heading = "A node does not start"
+	NotReady          Heading = "A node is not ready"
+	Refused           Heading = "The cluster refuses a node"
+	TwoClusters       Heading = "Two clusters answer"
+	Copied            Heading = "A data directory is a copy"
+	Upgrade           Heading = "An upgrade is not finished"
+	RegionBehind      Heading = "A region is behind"
+	RegionLayout      Heading = "Votes and regions"
+	Failover          Heading = "A fail-over"
+	Recovered         Heading = "A node is fenced by a recovery"
+	IndexStalled      Heading = "An index is not built"
+	CompactionStuck   Heading = "A compaction is stuck"
+	OpenFiles         Heading = "Too many open files"
+	NotSigned         Heading = "Checkpoints are not signed"
+	FewKeyHolders     Heading = "Too few members hold the signing key"
+	Certificate       Heading = "A certificate expires"
+	OpenPort          Heading = "A port is open"
+	AuditGaps         Heading = "The audit file has gaps"
+	ReadLog           Heading = "The read log cannot be written"
+	CannotAsk         Heading = "A node cannot be asked"
+	Other             Heading = "Any other fault"
 )
 
 // Link returns the path of the runbook with the heading's anchor.
@@ -102,6 +106,12 @@ func For(code condition.Code) Heading {
 		return StoreAway
 	case condition.ArchiveIncomplete:
 		return ArchiveGaps
+	case condition.ArchiveUnreadable:
+		return ArchiveUnreadable
+	case condition.SegmentHidden:
+		return SegmentHidden
+	case condition.JobFailing:
+		return JobFailing
 	case condition.BucketIgnored:
 		return BucketIgnored
 	case condition.SweepHeld:
@@ -151,6 +161,9 @@ func ForTier(code condition.Code) Heading {
 func ForCopy(what string, code condition.Code) Heading {
 	if what == "upload" {
 		return ForTier(code)
+	}
+	if code == condition.SegmentHidden {
+		return SegmentHidden
 	}
 	return DamagedDisk
 }

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -51,14 +52,14 @@ func (s *Dir) Update(edit func(*identity.Record)) error {
 
 // pruneMovedAddresses removes the pre-recovery addresses that the committed configuration has
 // replaced.
-func (s *Dir) pruneMovedAddresses(st *raft.Status) {
+func (s *Dir) pruneMovedAddresses(st *raft.Status) error {
 	was := s.recovered.Load()
 	if was == nil || st == nil || st.MembersPending {
-		return
+		return nil
 	}
 	next := was.Settled(st.Members)
 	if next == was {
-		return
+		return nil
 	}
 	err := s.Update(func(id *identity.Record) {
 		settled := *next
@@ -67,17 +68,18 @@ func (s *Dir) pruneMovedAddresses(st *raft.Status) {
 	})
 	if err != nil {
 		s.opts.Logger.Warn("failed to record the new addresses of members; will retry", "error", err)
-		return
+		return err
 	}
 	s.recovered.Store(next)
+	return nil
 }
 
 // updateContacts records the other members in IDENTITY. It skips the write if they are the initial
 // members, which IDENTITY already lists. A node needs these contacts to find its peers if the
 // membership has been trimmed from its log and its manifest is unreadable.
-func (s *Dir) updateContacts(st *raft.Status) {
+func (s *Dir) updateContacts(st *raft.Status) error {
 	if st.MembersPending || st.Removed || len(st.Members.Members) == 0 {
-		return
+		return nil
 	}
 	others := func(members []identity.Member) (out []identity.Member) {
 		for _, m := range members {
@@ -99,11 +101,13 @@ func (s *Dir) updateContacts(st *raft.Status) {
 	}
 	s.mu.Unlock()
 	if slices.Equal(known, contacts) {
-		return
+		return nil
 	}
-	if err := s.Update(func(id *identity.Record) { id.Contacts = contacts }); err != nil {
+	err := s.Update(func(id *identity.Record) { id.Contacts = contacts })
+	if err != nil {
 		s.opts.Logger.Debug("failed to record the other members; will retry", "error", err)
 	}
+	return err
 }
 
 // MarkLevel durably records that the directory may contain data of the given feature level. It must
@@ -138,10 +142,8 @@ func (s *Dir) Moved(m raft.Member) raft.Member { return s.recovered.Load().Moved
 
 // NoteMembers records what has changed in the committed membership: the members' addresses, and this
 // node's location. Only one goroutine may call it. Failures are retried by the next call.
-func (s *Dir) NoteMembers(st *raft.Status) {
-	s.pruneMovedAddresses(st)
-	s.updateContacts(st)
-	s.location.update(st)
+func (s *Dir) NoteMembers(st *raft.Status) error {
+	return errors.Join(s.pruneMovedAddresses(st), s.updateContacts(st), s.location.update(st))
 }
 
 // MarkRequestedLevel marks the directory for the level that the raft loop has requested.

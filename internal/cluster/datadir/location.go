@@ -104,31 +104,33 @@ func (k *locationKeeper) begin(id *identity.Record, isNew bool) {
 	k.current = locationOf(k.opts, id)
 	k.current.Disaster = k.findDisaster(id, isNew)
 	if isNew || k.recorded.IsUnstartedIn(id.ClusterID) || k.recorded.RaftAddr == k.current.RaftAddr {
-		k.record(k.current)
+		_ = k.record(k.current) // update tries again.
 		return
 	}
 	moving := k.recorded
 	moving.MovingTo, moving.Disaster = k.current.RaftAddr, k.current.Disaster
-	k.record(moving)
+	_ = k.record(moving) // update supersedes it.
 }
 
 // update records the location once the committed membership has this node's address.
-func (k *locationKeeper) update(st *raft.Status) {
+func (k *locationKeeper) update(st *raft.Status) error {
 	if m, ok := st.Members.Get(k.opts.NodeID); ok && m.RaftAddr == k.current.RaftAddr && !st.MembersPending {
-		k.record(k.current)
+		return k.record(k.current)
 	}
+	return nil
 }
 
 // record writes a location. A failure is not fatal, so that a node starts on a full disk.
-func (k *locationKeeper) record(l identity.Location) {
+func (k *locationKeeper) record(l identity.Location) error {
 	if l == k.recorded || l.ClusterID == "" {
-		return
+		return nil
 	}
 	if err := l.Write(k.opts.FS, k.opts.Dir); err != nil {
 		k.opts.Logger.Debug("failed to record the directory's location; will retry", "error", err)
-		return
+		return err
 	}
 	k.recorded = l
+	return nil
 }
 
 // RejectCopy handles a peer's report that this node's identity is in use at another address, and

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -45,6 +46,8 @@ type PulseHost struct {
 // A PulseTracker increments and sends this member's pulse, and remembers those of the other
 // members. It is safe for concurrent use, except that calls of Step must not overlap.
 type PulseTracker struct {
+	Jobs condition.Jobs
+
 	host PulseHost
 
 	// Owned by Step.
@@ -116,7 +119,9 @@ func (t *PulseTracker) increment(members raft.Membership) {
 	next := t.ownPulse()
 	next.Count++
 	stored := append(t.retainOthers(members), next)
-	if err := stored.Write(t.host.FS, t.host.Dir); err != nil {
+	err := stored.Write(t.host.FS, t.host.Dir)
+	t.Jobs.Record(condition.Job{Goal: "save the pulse that a recovery needs to fence members"}, t.host.Now(), err)
+	if err != nil {
 		// The member keeps sending the previous count, which is durable.
 		t.host.Logger.Debug("cannot save the pulse; will retry", "error", err)
 		return

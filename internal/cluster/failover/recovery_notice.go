@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -23,6 +24,8 @@ const (
 	noticeTimeout = 5 * time.Second
 )
 
+var postJob = condition.Job{Goal: "post the recovery in the archive, which fences the former members"}
+
 // NoticeOptions configures a NoticeBoard.
 type NoticeOptions struct {
 	Archive objstore.Store
@@ -38,6 +41,8 @@ type NoticeOptions struct {
 // members from there. A cluster whose members all run makes no requests. Calls of Step must not
 // overlap.
 type NoticeBoard struct {
+	Jobs condition.Jobs
+
 	agent *Agent
 	opts  NoticeOptions
 
@@ -74,10 +79,13 @@ func (b *NoticeBoard) postIfDue(ctx context.Context) (worked bool) {
 	}
 	r := b.agent.recoveryToPost()
 	if r == nil {
+		b.Jobs.Forget(postJob)
 		return false
 	}
 	b.postedAt = host.Now()
-	if err := b.post(ctx, r); err != nil {
+	err := b.post(ctx, r)
+	b.Jobs.Record(postJob, host.Now(), err)
+	if err != nil {
 		host.Logger.Debug("cannot post the recovery in the archive; will retry", "error", err)
 		return true
 	}

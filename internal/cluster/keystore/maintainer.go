@@ -46,6 +46,7 @@ type Host struct {
 type Maintainer struct {
 	Keys  *subject.Keys // nil without a key store
 	Tasks Tasks
+	Jobs  condition.Jobs // the outcomes of the repeated tasks
 
 	host     *Host
 	checker  *keyStoreChecker

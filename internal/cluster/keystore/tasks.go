@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -53,7 +54,7 @@ func (m *Maintainer) newTasks() Tasks {
 	}
 	e := m.eraser
 	repeat := func(attempt func(context.Context) error, goal string, failure *atomic.Pointer[error]) Task {
-		return &repeatedTask{host: m.host, keys: m.Keys, attempt: attempt, goal: goal, failure: failure}
+		return &repeatedTask{host: m.host, keys: m.Keys, attempt: attempt, goal: goal, failure: failure, jobs: &m.Jobs}
 	}
 	tasks.CheckMaster = repeat(e.checkMaster, "open the key store", &e.masterFailure)
 	tasks.Resume = repeat(e.resume, "complete an erasure", &e.resumeFailure)
@@ -73,6 +74,7 @@ type repeatedTask struct {
 	attempt func(context.Context) error
 	goal    string                 // completes "cannot"
 	failure *atomic.Pointer[error] // of the last attempt, or nil
+	jobs    *condition.Jobs
 
 	next  stepwise.Timer
 	pause time.Duration
@@ -103,9 +105,11 @@ func (t *repeatedTask) Run(ctx context.Context) {
 	if err == nil || ctx.Err() != nil || isReported {
 		t.pause = interval
 		t.failure.Store(nil)
+		t.jobs.Forget(condition.Job{Goal: t.goal})
 	} else {
 		t.pause = min(max(2*t.pause, interval), maxEraserPause)
 		t.failure.Store(&err)
+		t.jobs.Record(condition.Job{Goal: t.goal}, t.host.Now(), err)
 		t.host.CountFailure()
 		t.host.Logger.Warn("cannot "+t.goal, "error", err, "retry_in", t.pause)
 	}

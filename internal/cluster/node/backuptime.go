@@ -71,7 +71,9 @@ func (n *Node) advanceBackupTime(at time.Time) {
 	if micros == b.saved || n.FeatureLevel() < identity.LevelBackupTime || n.Err() != nil {
 		return
 	}
-	if err := vfs.WriteFileAtomic(n.opts.FS, n.opts.Dir, identity.BackupTimeName, n.encodeBackupTime()); err != nil {
+	err := vfs.WriteFileAtomic(n.opts.FS, n.opts.Dir, identity.BackupTimeName, n.encodeBackupTime())
+	n.jobs.Record(backupTimeJob, n.opts.Now(), err)
+	if err != nil {
 		n.opts.Logger.Debug("cannot save the time of the last backup; will retry", "error", err)
 		return
 	}

@@ -62,7 +62,11 @@ func (n *Node) recordChecklist() (worked bool) {
 		}
 		return done
 	}
-	if n.pendingDisaster().Cluster == "" || !r.next.IsDue(n.opts.Now()) {
+	if n.pendingDisaster().Cluster == "" {
+		n.jobs.Forget(checklistJob) // Another member may have recorded the list.
+		return false
+	}
+	if !r.next.IsDue(n.opts.Now()) {
 		return false
 	}
 	// The cluster's first signing key decides whether clients need a new verifier key.
@@ -85,6 +89,7 @@ func (n *Node) recordChecklist() (worked bool) {
 // finishChecklistAttempt schedules the next attempt. It does so after a success too, because a follower
 // learns the outcome before it has applied the command.
 func (n *Node) finishChecklistAttempt(err error) {
+	n.jobs.Record(checklistJob, n.opts.Now(), err)
 	if err != nil {
 		n.opts.Logger.Debug("cannot record the steps after the restore or recovery; will retry", "error", err)
 	}

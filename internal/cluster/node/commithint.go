@@ -10,6 +10,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -38,6 +39,7 @@ type commitHint struct {
 	log         *wal.Log
 	descriptors *descriptorMonitor
 	identity    *datadir.Dir
+	jobs        *condition.Jobs
 
 	// Owned by the log writer, and by Close once the log writer has stopped.
 	file      vfs.File // nil before the first write
@@ -50,7 +52,7 @@ func (h *commitHint) isDue(index uint64, now time.Time) bool {
 	return index > h.index && (now.Sub(h.writtenAt) >= commitHintInterval || now.Before(h.writtenAt))
 }
 
-// write records that index is committed. Errors are only logged, because a missing hint is
+// write records that index is committed. A failure is only a notice, because a missing hint is
 // harmless.
 func (h *commitHint) write(index uint64, now time.Time) {
 	h.writtenAt = now
@@ -65,6 +67,7 @@ func (h *commitHint) write(index uint64, now time.Time) {
 	if err == nil {
 		_, err = h.file.WriteAt(encodeCommitHint(cluster, raft.Position{Index: index, Term: term}), 0)
 	}
+	h.jobs.Record(commitHintJob, now, err)
 	if err != nil {
 		h.opts.Logger.Debug("failed to write the commit hint", "error", err)
 		return

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/raft"
@@ -38,6 +39,7 @@ type logCleaner struct {
 	disk       *diskMonitor
 	fail       func(error)
 
+	jobs      condition.Jobs
 	wakeup    chan struct{} // capacity 1
 	compacted atomic.Uint64 // the core needs no entries up to this index; set by the raft loop
 
@@ -87,7 +89,8 @@ func (c *logCleaner) refreshFreeSpace() { c.disk.refreshFreeSpace(c.reclaimSpace
 
 // updateIdentity brings the IDENTITY file up to date with the membership and the feature level.
 func (c *logCleaner) updateIdentity() {
-	c.identity.NoteMembers(c.status.Load())
+	err := c.identity.NoteMembers(c.status.Load())
+	c.jobs.Record(membersJob, c.opts.Now(), err)
 	if err := c.identity.MarkRequestedLevel(); err != nil && !vfs.IsShortage(err) {
 		c.fail(err)
 	}
@@ -96,6 +99,7 @@ func (c *logCleaner) updateIdentity() {
 // prepareNextFile preallocates the next log file and reports whether one is ready.
 func (c *logCleaner) prepareNextFile() bool {
 	if c.log.Prepared() {
+		c.jobs.Forget(preallocationJob)
 		c.disk.recordAllocation(nil)
 		return true
 	}
@@ -103,10 +107,12 @@ func (c *logCleaner) prepareNextFile() bool {
 	if err == nil {
 		if err = c.log.Prepare(); err != nil && !vfs.IsShortage(err) {
 			// If the error is fatal, the log's Err reports it and Append returns it again.
+			c.jobs.Record(preallocationJob, c.opts.Now(), err)
 			c.opts.Logger.Warn("failed to preallocate the next log file; will retry", "error", err)
 			return false
 		}
 	}
+	c.jobs.Forget(preallocationJob) // The disk monitor reports a shortage.
 	c.disk.recordAllocation(err)
 	return err == nil
 }
@@ -135,7 +141,9 @@ func (c *logCleaner) removeFilesThrough(index uint64) bool {
 	if index <= c.trimmed {
 		return false
 	}
-	if err := c.log.Trim(index); err != nil {
+	err := c.log.Trim(index)
+	c.jobs.Record(logTrimJob, c.opts.Now(), err)
+	if err != nil {
 		c.opts.Logger.Warn("failed to remove old log files; will retry", "error", err)
 		c.flushes = c.flushes[:0]
 		return false

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/catchup"
 	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
@@ -28,6 +29,9 @@ import (
 // Open sets all fields. They do not change afterwards, except through their own synchronization.
 // The package documentation describes the components.
 type Node struct {
+	jobs       condition.Jobs // of the tasks that are methods of Node, and of the commit hint
+	jobSources jobSources
+
 	opts    Options
 	rand    *rand.Rand // used by Open, then by the fetcher during a rebuild, then by the raft loop
 	lock    io.Closer  // the lock on the data directory

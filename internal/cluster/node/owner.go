@@ -121,6 +121,10 @@ func (n *Node) admitKeyStore(ctx context.Context) (hasFormer bool, err error) {
 func keeperTask(name string, keeper func(*Node) *ownership.Keeper) task {
 	return task{
 		name: name,
+		failures: failureRoute{
+			jobs:  func(n *Node) []condition.Report { return keeper(n).FailingJobs() },
+			codes: []condition.Code{condition.StoreUnavailable, condition.KeyStoreUnavailable},
+		},
 		step: func(d Driver) (bool, error) {
 			return d.runStatefulStep(func() bool { return keeper(d.n).Step(d.n.owners.ctx) })
 		},

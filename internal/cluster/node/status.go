@@ -29,6 +29,7 @@ func (n *Node) Status() nodeapi.Status {
 	s.LastBackup, s.BackupAge = n.lastBackup()
 	s.Checklist = n.checklistStatus()
 	s.Expiry = n.expiryStatus()
+	s.Problems = append(s.Problems, n.failingJobs()...)
 	return s
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/keystore"
@@ -16,8 +17,9 @@ import (
 // the wakeup or the end of the pause. In manual mode the caller runs the step at any time, so the step
 // itself must check whether its work is due, by Options.Now.
 type task struct {
-	name string
-	step func(Driver) (worked bool, err error)
+	name     string
+	step     func(Driver) (worked bool, err error)
+	failures failureRoute
 	// wakeup returns a channel that receives when there may be new work. It may be nil.
 	wakeup func(*Node) <-chan struct{}
 	// pause returns how long to wait for a wakeup, or 0 if there is no limit. It runs between steps.
@@ -42,77 +44,91 @@ type task struct {
 
 // allTasks returns every background task of a node. Both the goroutines and AllSteps derive from it.
 func allTasks() []task {
+	stopsNode := viaCodes(condition.DiskError, condition.DiskFull, condition.Corrupt, condition.CatchingUp)
 	return []task{
-		{name: "turn", step: Driver.Turn, loop: func(n *Node) { n.loop.run() }},
-		{name: "persist", step: Driver.PersistStep, loop: func(n *Node) { n.writer.run() }},
-		{name: "apply", step: Driver.ApplyStep, loop: func(n *Node) { n.applier.run() }},
+		{name: "turn", step: Driver.Turn, loop: func(n *Node) { n.loop.run() }, failures: stopsNode},
+		{name: "persist", step: Driver.PersistStep, loop: func(n *Node) { n.writer.run() }, failures: stopsNode},
+		{name: "apply", step: Driver.ApplyStep, loop: func(n *Node) { n.applier.run() }, failures: stopsNode},
 		{
 			name: "clean", step: Driver.CleanLogStep,
-			wakeup: func(n *Node) <-chan struct{} { return n.cleaner.wakeup },
-			pause:  func(n *Node) time.Duration { return n.cleaner.pause() },
+			failures: viaJobs(func(n *Node) []condition.Report { return n.cleaner.jobs.Reports() }),
+			wakeup:   func(n *Node) <-chan struct{} { return n.cleaner.wakeup },
+			pause:    func(n *Node) time.Duration { return n.cleaner.pause() },
 		},
-		{name: "flush", step: Driver.FlushStep, isRunByLedger: true},
-		{name: "compact", step: Driver.CompactStep, isRunByLedger: true},
+		{name: "flush", step: Driver.FlushStep, isRunByLedger: true, failures: viaCodes(condition.DiskError, condition.DiskFull)},
+		{name: "compact", step: Driver.CompactStep, isRunByLedger: true, failures: viaCodes(condition.CompactionStuck)},
 		{
 			name: "fetch", step: Driver.FetchStep, isStateless: true, isLowPriority: true,
-			wakeup: func(n *Node) <-chan struct{} { return n.copier.FetchWoken() },
-			pause:  func(n *Node) time.Duration { return n.copier.FetchWait() },
+			failures: viaCodes(condition.CatchingUp, condition.Corrupt),
+			wakeup:   func(n *Node) <-chan struct{} { return n.copier.FetchWoken() },
+			pause:    func(n *Node) time.Duration { return n.copier.FetchWait() },
 		},
 		{
 			name: "serve", step: Driver.ServeStep, isStateless: true, isLowPriority: true,
-			wakeup: func(n *Node) <-chan struct{} { return n.copier.ServeWoken() },
-			pause:  func(n *Node) time.Duration { return n.copier.ServeWait() },
+			failures: viaCodes(condition.CatchingUp), // of the member that is served
+			wakeup:   func(n *Node) <-chan struct{} { return n.copier.ServeWoken() },
+			pause:    func(n *Node) time.Duration { return n.copier.ServeWait() },
 		},
 		// Each store has a task, so that one that hangs does not cost this cluster the other.
 		keeperTask("own", func(n *Node) *ownership.Keeper { return n.owners.archive }),
 		keeperTask("own-keys", func(n *Node) *ownership.Keeper { return n.owners.keys }),
 		{
 			name: "pulse", step: Driver.PulseStep,
-			pause: func(*Node) time.Duration { return failover.PulsePause },
+			failures: viaJobs(func(n *Node) []condition.Report { return n.pulses.Jobs.Reports() }),
+			pause:    func(*Node) time.Duration { return failover.PulsePause },
 		},
 		{
 			name: "notice", step: Driver.NoticeStep,
+			failures: viaJobs(func(n *Node) []condition.Report { return n.notices.Jobs.Reports() }),
 			isNeeded: func(n *Node) bool { return n.notices != nil },
 			pause:    func(*Node) time.Duration { return noticePause },
 		},
 		{
 			name: "tier", step: Driver.TierStep,
+			failures: viaJobs(func(n *Node) []condition.Report { return n.tier.FailingJobs() }),
 			isNeeded: func(n *Node) bool { return n.tier != nil },
 			wakeup:   func(n *Node) <-chan struct{} { return n.tier.Woken() },
 			pause:    func(n *Node) time.Duration { return n.tier.Wait() },
 		},
 		{
 			name: "sign", step: Driver.SignStep,
-			wakeup: func(n *Node) <-chan struct{} { return n.signer.Woken() },
-			pause:  (*Node).signerPause,
+			failures: viaCodes(condition.NotSigned, condition.SigningKeyLocked),
+			wakeup:   func(n *Node) <-chan struct{} { return n.signer.Woken() },
+			pause:    (*Node).signerPause,
 		},
 		{
 			name: "backfill", step: Driver.BackfillStep,
-			wakeup: func(n *Node) <-chan struct{} { return n.backfiller.wakeup },
-			pause:  func(n *Node) time.Duration { return n.backfiller.pause() },
+			failures: viaCodes(condition.IndexStalled),
+			wakeup:   func(n *Node) <-chan struct{} { return n.backfiller.wakeup },
+			pause:    func(n *Node) time.Duration { return n.backfiller.pause() },
 		},
 		{
 			name: "scrub", step: Driver.ScrubStep,
-			wakeup: func(n *Node) <-chan struct{} { return n.scrubber.Woken() },
-			pause:  func(n *Node) time.Duration { return n.scrubber.Wait() },
+			failures: viaJobs(func(n *Node) []condition.Report { return n.scrubber.FailingJobs() }),
+			wakeup:   func(n *Node) <-chan struct{} { return n.scrubber.Woken() },
+			pause:    func(n *Node) time.Duration { return n.scrubber.Wait() },
 		},
 		{
 			name: "filters", step: Driver.filterStep,
-			wakeup: func(n *Node) <-chan struct{} { return n.ledger.FilterBuilder().Woken() },
-			pause:  func(n *Node) time.Duration { return n.ledger.FilterBuilder().Wait() },
+			failures: viaJobs(func(n *Node) []condition.Report { return n.ledger.FailingJobs() }),
+			wakeup:   func(n *Node) <-chan struct{} { return n.ledger.FilterBuilder().Woken() },
+			pause:    func(n *Node) time.Duration { return n.ledger.FilterBuilder().Wait() },
 		},
 		{
 			name: "checklist", step: statefulStep((*Node).recordChecklist), after: caughtUp,
-			pause: (*Node).checklistPause,
+			failures: viaJobs(func(n *Node) []condition.Report { return n.jobs.Reports() }),
+			pause:    (*Node).checklistPause,
 		},
 		{
 			name: "backup-time", step: statefulStep((*Node).shareBackupTime), after: caughtUp,
-			wakeup: func(n *Node) <-chan struct{} { return n.backupTime.wakeup },
-			pause:  func(n *Node) time.Duration { return n.backupTime.timer.Remaining(n.opts.Now()) },
+			failures: viaCodes(condition.JobFailing), // through Node.jobs
+			wakeup:   func(n *Node) <-chan struct{} { return n.backupTime.wakeup },
+			pause:    func(n *Node) time.Duration { return n.backupTime.timer.Remaining(n.opts.Now()) },
 		},
 		keyStoreTask("restore-keys", caughtUp, func(t *keystore.Tasks) keystore.Task { return t.Restore }),
 		keyStoreTask("survey-holders", (*Node).Ready, func(t *keystore.Tasks) keystore.Task { return t.Survey }),
-		keyStoreTask("check-master", (*Node).Ready, func(t *keystore.Tasks) keystore.Task { return t.CheckMaster }),
+		keyStoreTask("check-master", (*Node).Ready, func(t *keystore.Tasks) keystore.Task { return t.CheckMaster }).
+			reporting((*Node).failingKeyStoreJobs), // and those of the tasks below
 		keyStoreTask("resume-erasures", (*Node).Ready, func(t *keystore.Tasks) keystore.Task { return t.Resume }),
 		keyStoreTask("sweep-keys", (*Node).Ready, func(t *keystore.Tasks) keystore.Task { return t.Sweep }),
 		keyStoreTask("search-keys", (*Node).Ready, func(t *keystore.Tasks) keystore.Task { return t.Search }),
@@ -135,6 +151,7 @@ func keyStoreTask(name string, after func(*Node) <-chan struct{}, choose func(*k
 	of := func(n *Node) keystore.Task { return choose(&n.keyStore.Tasks) }
 	return task{
 		name: name, after: after,
+		failures: viaCodes(condition.KeyStoreUnavailable, condition.KeyStoreNotShared, condition.ErasurePending),
 		step:     statefulStep(func(n *Node) bool { return n.stepKeyStoreTask(of(n)) }),
 		isNeeded: func(n *Node) bool { return of(n) != nil },
 		wakeup:   func(n *Node) <-chan struct{} { return of(n).Woken() },
@@ -175,6 +192,12 @@ func (n *Node) signerPause() time.Duration {
 		return time.Second // the signer's last pause may have been very short
 	}
 	return n.signer.Wait()
+}
+
+// reporting returns the task with jobs added to its failureRoute.
+func (t task) reporting(jobs func(*Node) []condition.Report) task {
+	t.failures.jobs = jobs
+	return t
 }
 
 func (t task) isNeededBy(n *Node) bool { return t.isNeeded == nil || t.isNeeded(n) }

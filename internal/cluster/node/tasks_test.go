@@ -103,6 +103,14 @@ func TestManualStepsLeaveNoGoroutine(t *testing.T) {
 	})
 }
 
+func TestEveryTaskReportsItsFailures(t *testing.T) {
+	for _, task := range allTasks() {
+		if task.failures.jobs == nil && len(task.failures.codes) == 0 {
+			t.Errorf("task %s has no failureRoute, so doctor would miss its failures", task.name)
+		}
+	}
+}
+
 // TestOnlyRequestsStartOtherGoroutines finds the goroutines that start only in rare states, which an idle
 // node does not show.
 func TestOnlyRequestsStartOtherGoroutines(t *testing.T) {

@@ -150,7 +150,7 @@ func (n *Node) createComponents() {
 		identity: n.identity, rebuilder: n.rebuilder, fail: n.fail,
 	}
 	n.commitHint = &commitHint{
-		opts: &n.opts, log: n.log, descriptors: n.descriptors, identity: n.identity,
+		opts: &n.opts, log: n.log, descriptors: n.descriptors, identity: n.identity, jobs: &n.jobs,
 	}
 	n.cleaner = &logCleaner{
 		opts: &n.opts, log: n.log, status: &n.status, rebuilding: &n.rebuilding, space: &n.space,

@@ -3,9 +3,11 @@ package ownership
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -56,6 +58,7 @@ type Keeper struct {
 	opts        Options
 	state       atomic.Pointer[State] // never nil
 	heldSession atomic.Uint64         // of held
+	jobs        condition.Jobs
 
 	turn         chan struct{} // holds a token during a check, which guards the fields below
 	held         Record        // the newest record that gave the store to this cluster
@@ -270,10 +273,25 @@ func (k *Keeper) write(ctx context.Context, was, next Record) (Record, error) {
 		k.isRetained = errors.Is(err, objstore.ErrLocked)
 		if k.isRetained {
 			k.host.Logger.Warn("the bucket's default retention keeps every version of the owner record; "+
-				"replace it with tier.s3.object_lock, or expire noncurrent versions with a lifecycle rule", "store", k.StoreName())
+				"replace it with tier.s3.object_lock, or expire the noncurrent versions of only that record with a lifecycle rule",
+				"store", k.StoreName())
+			err = nil // Nothing is retried, and a lifecycle rule may do the work.
 		} else if err != nil {
 			k.host.Logger.Debug("cannot delete old versions of the owner record", "error", err)
 		}
+		k.jobs.Record(k.trimJob(), k.host.Now(), err)
 	}
 	return now, nil
+}
+
+func (k *Keeper) trimJob() condition.Job {
+	return condition.Job{Goal: "delete old versions of the owner record in " + k.StoreName()}
+}
+
+// FailingJobs reports the optional work that keeps failing. State has the failures of the checks.
+func (k *Keeper) FailingJobs() []condition.Report {
+	if len(k.jobs.Reports()) > 0 && k.host.Role() != Leading {
+		k.jobs.Forget(k.trimJob()) // Only the leader would try again.
+	}
+	return slices.Concat(k.jobs.Reports(), k.watch.jobs.Reports())
 }

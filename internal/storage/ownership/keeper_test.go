@@ -477,6 +477,31 @@ func TestRetainedVersionsAreReportedOnce(t *testing.T) {
 	}
 }
 
+// A failingTrimmer cannot delete old versions while err is set.
+type failingTrimmer struct {
+	objstore.Store
+	err error
+}
+
+func (s *failingTrimmer) DeleteOldVersions(context.Context, string) error { return s.err }
+
+func TestFailingDeletionOfVersionsIsReported(t *testing.T) {
+	w := newWorld(t)
+	m, store := w.start(member{cluster: "a"}), &failingTrimmer{Store: w.store}
+	m.opts.Store = store
+	for _, store.err = range []error{objstore.ErrAccessDenied, nil} {
+		for range 4 * trimEvery {
+			w.now = w.now.Add(MaxPeriod)
+			if err := m.Check(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := m.FailingJobs(); (len(got) > 0) != (store.err != nil) {
+			t.Errorf("with the error %v, the reports are %v", store.err, got)
+		}
+	}
+}
+
 func TestNewFollowerWaitsForTheSession(t *testing.T) {
 	w := newWorld(t)
 	leader, follower := w.start(member{cluster: "a"}), w.start(member{cluster: "a"})

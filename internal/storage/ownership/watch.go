@@ -7,6 +7,7 @@ import (
 	"path"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -31,6 +32,7 @@ type mark struct {
 type ownerWatch struct {
 	host *Host
 	file string
+	jobs *condition.Jobs
 	mark
 	saved   mark  // the content of the file
 	loadErr error // why the file could not be read, unless hold has superseded its content since
@@ -44,7 +46,7 @@ type ownerWatch struct {
 }
 
 func newOwnerWatch(host *Host, opts Options) ownerWatch {
-	w := ownerWatch{host: host, file: MarkPrefix + string(opts.Kind), mark: mark{Store: opts.Store.Name()}}
+	w := ownerWatch{host: host, file: MarkPrefix + string(opts.Kind), jobs: new(condition.Jobs), mark: mark{Store: opts.Store.Name()}}
 	w.load()
 	return w
 }
@@ -93,13 +95,16 @@ func (w *ownerWatch) hold(session Session) {
 
 // save writes the mark if it has changed. After a failure, the next call tries again.
 func (w *ownerWatch) save() {
+	job := condition.Job{Goal: "write " + w.file + " in the data directory"}
 	if w.mark == w.saved {
+		w.jobs.Forget(job)
 		return
 	}
 	b, err := json.MarshalIndent(w.mark, "", "  ")
 	if err == nil {
 		err = vfs.WriteFileAtomic(w.host.FS, w.host.Dir, w.file, append(b, '\n'))
 	}
+	w.jobs.Record(job, w.host.Now(), err)
 	if err != nil {
 		w.host.Logger.Debug("cannot record the store's owner in the data directory; will retry", "error", err)
 		return

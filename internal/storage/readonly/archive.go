@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -62,6 +63,7 @@ type Archive struct {
 	confirmed atomic.Pointer[time.Time]      // when current was last known to be the latest
 
 	time atomic.Pointer[signedTime] // nil until one has been read
+	jobs condition.Jobs
 
 	refreshMu sync.Mutex     // held during Refresh
 	latest    archive.Latest // identifies the current publication; guarded by refreshMu

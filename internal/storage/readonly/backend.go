@@ -246,6 +246,7 @@ func (a *Archive) Status() nodeapi.Status {
 	if err := a.subjects.KeyServiceProblem(); err != nil {
 		s.Problems = []condition.Report{{Code: condition.MasterKeyUnavailable, Message: err.Error()}}
 	}
+	s.Problems = append(s.Problems, a.jobs.Reports()...)
 	if t := a.failure.Load(); t != nil {
 		s.WarningCode = condition.StoreUnavailable
 		s.Warning = fmt.Sprintf("newer publications cannot be served, since %s: %v",

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/sign"
@@ -31,6 +32,7 @@ func (a *Archive) refreshTime(ctx context.Context) {
 		return
 	}
 	note, err := archive.ReadTime(ctx, a.store)
+	a.jobs.Record(condition.Job{Goal: "read the archive's signed timestamp"}, a.opts.Now(), err)
 	if err != nil && ctx.Err() == nil {
 		a.opts.Logger.Warn("cannot read the archive's signed timestamp; reads with max_staleness may be rejected", "error", err)
 	}

@@ -81,13 +81,13 @@ var layers = []map[string]string{
 		"internal/storage/memtable": "merkle tally tlog",
 		"sign":                      "merkle tlog",
 		"sstable":                   "merkle segfile tally tlog vfs wire",
-		"tier/objstore":             "backoff merkle metricset segfile tlog vfs wire",
+		"tier/objstore":             "backoff condition merkle metricset segfile tlog vfs wire",
 	},
 	{
 		"internal/security/erasure":  "system tlog wire",
 		"internal/security/trust":    "merkle plaintext reload sign tlog vfs",
 		"internal/storage/folder":    "objstore vfs watchdog",
-		"internal/storage/ownership": "merkle objstore stepwise vfs",
+		"internal/storage/ownership": "condition merkle objstore stepwise vfs",
 		"internal/storage/index":     "access jsonfilter system tlog",
 	},
 	{
