@@ -14,7 +14,7 @@ func descriptorMutations() []Mutation {
 			Tests: []string{"./internal/cluster/node"}},
 		{Bug: 100, Name: "failed-open-is-failed-sync", What: "a failure to open a directory counts as a failed sync",
 			Edits: []Edit{{File: "internal/cluster/node/wiring.go", In: "func newNode(",
-				Old: "opts.FS, n.descriptors.wait", New: "opts.FS, nil"}},
+				Old: "n.space.meter, n.descriptors.wait", New: "n.space.meter, nil"}},
 			Tests: []string{"./internal/cluster/node"}},
 		{Bug: 100, Name: "failed-open-ends-install", What: "a snapshot installation is left incomplete",
 			Edits: []Edit{{File: "internal/cluster/node/open.go", In: "func (n *Node) open(",
