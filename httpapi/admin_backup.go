@@ -43,10 +43,10 @@ func (h adminHandler) sendBackup(c *call) error {
 	if err := c.admitRead(); err != nil { // before the work of a snapshot
 		return err
 	}
-	if err := h.backups.acquire(); err != nil {
+	if err := h.backups.acquire(c.req.origin.Caller); err != nil {
 		return err
 	}
-	defer h.backups.release()
+	defer h.backups.release(c.req.origin.Caller)
 	if has.SubjectKeys && c.backend.Erasure().Revision > 0 { // before the snapshot, which then has the entry
 		if err := (subjectHandler{backend: c.backend}).recordKeyBackup(c); err != nil {
 			return err

@@ -79,10 +79,10 @@ func (h adminHandler) sendTail(c *call, r Rejoiner) error {
 	if err != nil {
 		return err
 	}
-	if err := h.backups.acquire(); err != nil {
+	if err := h.backups.acquire(c.req.origin.Caller); err != nil {
 		return err
 	}
-	defer h.backups.release()
+	defer h.backups.release(c.req.origin.Caller)
 	c.req.liftHeaderDeadline()
 	tail, err := r.Tail(c.req.Context(), c.req.rawKey, from)
 	if err != nil {

@@ -16,14 +16,15 @@ import (
 
 // API is the HTTP handler. It is safe for concurrent use and does not need to be closed.
 type API struct {
-	opt      Options
-	router   *httprouter.Router
-	budget   *quota.Budget
-	scans    *scanQueue
-	evidence *evidenceLimits
-	metrics  *metrics
-	fixed    fixedHeaders
-	ids      requestIDs
+	opt       Options
+	router    *httprouter.Router
+	budget    *quota.Budget
+	scans     *scanQueue
+	coldReads *quota.Slots // see limit_coldreads.go
+	evidence  *evidenceLimits
+	metrics   *metrics
+	fixed     fixedHeaders
+	ids       requestIDs
 
 	erasedRuns erasedRuns
 	ownOrigin  ownOrigin
@@ -50,6 +51,7 @@ type API struct {
 	calls     sync.Pool // of *call
 	chunkPool sync.Pool // of *[readChunkSize]byte
 	inFlight  atomic.Int64
+	admitted  atomic.Uint64 // numbers the requests
 	// the backend that has passed a read barrier since it started; nil if none
 	synced atomic.Pointer[authBackend]
 }
@@ -99,6 +101,7 @@ func newAPI(opt Options, needs map[string][]access.Permission) *API {
 	a.chunkPool.New = func() any { return new([readChunkSize]byte) }
 	a.metrics = newMetrics(a)
 	a.scans = newScanQueue(&a.opt)
+	a.coldReads = quota.NewSlotsPerCaller(coldReadsPerCaller)
 	a.evidence = newEvidenceLimits(opt.Registerer, opt.MaxRequestMemory)
 	a.callers = newRateLimits(opt, a.metrics)
 	a.closing, a.cancelClosing = context.WithCancel(context.Background())
@@ -120,7 +123,8 @@ func newAPI(opt Options, needs map[string][]access.Permission) *API {
 // registerRoutes adds all routes to the router. Every GET route also serves HEAD.
 func (a *API) registerRoutes() {
 	opt := &a.opt
-	kv := bind(kvHandler{opt: opt, chunkPool: &a.chunkPool, keyChanges: new(keyChangeCache)}.withBackend)
+	kv := bind(kvHandler{opt: opt, chunkPool: &a.chunkPool, keyChanges: new(keyChangeCache),
+		writes: newWriteLimits()}.withBackend)
 	lists := bind(listHandler{}.withBackend)
 	proofs := bind(proofHandler{opt: opt, evidence: a.evidence}.withBackend)
 	streams := bind(newStreamHandler(a.closing, opt, a.budget).withBackend)

@@ -35,6 +35,7 @@ type kvHandler struct {
 	opt        *Options
 	chunkPool  *sync.Pool // shared read buffers
 	keyChanges *keyChangeCache
+	writes     writeLimits
 }
 
 func (h kvHandler) withBackend(b Backend) kvHandler {

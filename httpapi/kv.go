@@ -35,6 +35,9 @@ func (h kvHandler) getKey(c *call) error {
 			sel = ledger.Selector{}
 		}
 	}
+	if err := c.admitLookup(key); err != nil {
+		return err
+	}
 	e, err := h.backend.Peek(key, sel)
 	if c.auth.isIndexKey(key) {
 		return hiddenIndexKey()
@@ -281,13 +284,12 @@ func (h kvHandler) commitCommand(c *call, cmd *ledger.Command) (ledger.Receipt, 
 		return ledger.Receipt{}, err
 	}
 	if len(cmd.Ops) > maxKeysPerTimeout {
-		if err := prepareKeys(c.req.Context(), h.backend, c.auth.newestKeys(), h.opt.RequestTimeout, cmd); err != nil {
+		if err := prepareKeys(c.req.withOrigin(c.req.Context()), h.backend, c.auth.newestKeys(), h.opt.RequestTimeout, cmd); err != nil {
 			return ledger.Receipt{}, err
 		}
 	}
 	defer c.usage.expansion.release()
-	rc, err := h.backend.Write(c.req.deadlineContext(), cmd)
-	return rc, c.explainRejection(cmd, err)
+	return h.writeSingle(c, cmd)
 }
 
 // completeCommand sets the fields of cmd that depend on the caller and on the headers of ri.

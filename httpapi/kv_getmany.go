@@ -71,9 +71,12 @@ func (h listHandler) getMany(c *call) error {
 		return err
 	}
 	if len(keys) > maxPointKeys && (len(keys) > maxSmallPointKeys || maxValue > smallBytes) {
-		if err := c.admitScan(); err != nil {
-			return err
-		}
+		err = c.admitScan()
+	} else {
+		err = c.admitLookup(keys...)
+	}
+	if err != nil {
+		return err
 	}
 	w := listWriter{c: c, binary: prefersMediaType(c.req.Header, listwire.MediaType), asJSON: asJSON,
 		capacity: smallBytes, buf: c.resp.out[:0]}
@@ -128,7 +131,7 @@ func (w *listWriter) addVersions(r EntryReader, keys [][]byte, size, maxValue ui
 	if !w.binary {
 		w.buf = append(appendReadPoint(w.buf, at), `,"entries":[`...)
 	}
-	comma, versions, n := "", feed.NewPeeker(r, keys, size, maxLookupTime), 0
+	comma, versions, n := "", feed.NewPeeker(w.c.req.Request.Context(), r, keys, size, maxLookupTime), 0
 	for ; versions.HasNext() && !w.sent; n, comma = n+1, "," {
 		if w.c.turn.mustWait(0) {
 			if err := w.c.turn.wait(); err != nil {

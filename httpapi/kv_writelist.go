@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"net/http"
 	"slices"
@@ -52,7 +53,10 @@ func (h kvHandler) writeList(c *call) error {
 	}
 	var results []ledger.Result
 	if len(commands) > 0 {
-		results = h.backend.WriteAll(c.req.deadlineContext(), commands)
+		err = c.writeInTurn(h.writes.listed, len(commands), func(ctx context.Context) { results = h.backend.WriteAll(ctx, commands) })
+	}
+	if err != nil {
+		return err
 	}
 	c.usage.expansion.release() // before the response, which the client may be slow to read
 	c.resp.out = c.resp.out[:0]

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,15 +21,18 @@ import (
 
 const mediaNDJSON = "application/x-ndjson"
 
-// A concurrencyLimit caps the number of open requests of one kind.
+// A concurrencyLimit caps the number of open requests of one kind. See quota.HasCapacity.
 type concurrencyLimit struct {
 	kind string // plural noun, for messages and the metric name
 	max  int
-	open atomic.Int64
+
+	mu     sync.Mutex
+	open   atomic.Int64 // changed under mu
+	openBy map[quota.Caller]int
 }
 
 func newConcurrencyLimit(kind string, maxOpen int, reg prometheus.Registerer) *concurrencyLimit {
-	s := &concurrencyLimit{kind: kind, max: maxOpen}
+	s := &concurrencyLimit{kind: kind, max: maxOpen, openBy: make(map[quota.Caller]int)}
 	if reg != nil {
 		reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "scribe_http_open_" + kind,
 			Help: fmt.Sprintf("Number of open %s (limit %d).", kind, maxOpen)}, func() float64 { return float64(s.open.Load()) }))
@@ -36,15 +40,26 @@ func newConcurrencyLimit(kind string, maxOpen int, reg prometheus.Registerer) *c
 	return s
 }
 
-func (s *concurrencyLimit) acquire() error {
-	if s.open.Add(1) > int64(s.max) {
-		s.release()
+func (s *concurrencyLimit) acquire(who quota.Caller) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !quota.HasCapacity(s.max, int(s.open.Load()), s.openBy[who]) {
 		return overloaded(fmt.Sprintf("this node already has the maximum of %d open %s", s.max, s.kind))
 	}
+	s.open.Add(1)
+	s.openBy[who]++
 	return nil
 }
 
-func (s *concurrencyLimit) release() { s.open.Add(-1) }
+func (s *concurrencyLimit) release(who quota.Caller) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.open.Add(-1)
+	s.openBy[who]--
+	if s.openBy[who] == 0 {
+		delete(s.openBy, who)
+	}
+}
 
 func overloaded(detail string) *problem {
 	return &problem{status: http.StatusServiceUnavailable, code: codeOverloaded, detail: detail}

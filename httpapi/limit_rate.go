@@ -80,6 +80,7 @@ type usage struct {
 	bytes     int64       // transferred but not yet charged
 	claim     quota.Claim // memory reserved for processing the request
 	expansion expansion
+	coldRead  coldReadSlot
 }
 
 // admitAddress applies the per-address limits.
@@ -93,15 +94,20 @@ func (u *usage) admitAddress() error {
 	return err
 }
 
-// admitCaller applies the per-caller limits. If who is nil, the caller is the client's address.
-func (u *usage) admitCaller(who *access.Principal) error {
+// identify returns the caller of the request. If who is nil, the caller is the client's address.
+func (u *usage) identify(who *access.Principal) quota.Caller {
+	if who != nil {
+		return u.callers.Named(who.Name)
+	}
+	return u.callers.At(u.req.clientAddr())
+}
+
+// admitCaller applies the per-caller limits.
+func (u *usage) admitCaller() error {
 	if u.callers.caller == nil {
 		return nil
 	}
-	u.caller.id = u.callers.At(u.req.clientAddr())
-	if who != nil {
-		u.caller.id = u.callers.Named(who.Name)
-	}
+	u.caller.id = u.req.origin.Caller
 	err := u.callers.caller.admitRequest(u.req.start, u.caller.id)
 	u.caller.admitted = err == nil
 	return err

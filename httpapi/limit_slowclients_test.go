@@ -214,11 +214,16 @@ func TestStreamsDoNotFillProposalQueue(t *testing.T) {
 			go api.ServeHTTP(httptest.NewRecorder(), streamOf(strings.NewReader(body)))
 		}
 		synctest.Wait()
+		ofOneCaller := b.waiting.Load()
+		for range 2 {
+			go api.ServeHTTP(httptest.NewRecorder(), from("192.0.2.2", streamOf(strings.NewReader(body))))
+		}
+		synctest.Wait()
 		concurrent := b.waiting.Load()
 		close(b.open)
 		synctest.Wait()
-		if concurrent != 2048 || b.waiting.Load() != 16*512 {
-			t.Errorf("%d concurrent commands, %d in total", concurrent, b.waiting.Load())
+		if ofOneCaller != 1536 || concurrent != 2048 || b.waiting.Load() != 18*512 {
+			t.Errorf("%d concurrent commands of one caller, %d of two, and %d in total", ofOneCaller, concurrent, b.waiting.Load())
 		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/server/admission"
 )
 
@@ -22,7 +23,8 @@ const (
 type turnQueue interface {
 	IsOpen() bool
 	Len() int
-	Wait(ctx context.Context) error
+	LenOf(quota.Caller) int
+	Wait(context.Context, quota.Caller) error
 	Charge(d time.Duration)
 }
 
@@ -68,11 +70,14 @@ type scanTurn struct {
 func (c *call) admitScan() error {
 	q := c.turn.queue
 	c.turn.end()
+	if err := c.admitColdScan(); err != nil {
+		return err
+	}
 	if q.IsOpen() {
 		c.turn.began = time.Now()
 		return nil
 	}
-	if q.Len() >= q.limit {
+	if !quota.HasCapacity(q.limit, q.Len(), q.LenOf(c.req.origin.Caller)) {
 		q.rejected.Inc()
 		return overloaded(fmt.Sprintf("this node already has %d scans waiting (limits.max_queued_scans); try again", q.limit))
 	}
@@ -92,11 +97,17 @@ func (c *call) admitScan() error {
 // without waiting.
 func (t *scanTurn) mustWait(valueSize int) bool {
 	t.steps += 1 + valueSize/stepBytes
+	if t.isAbandoned() {
+		return true
+	}
 	if t.steps < stepsPerCheck {
 		return false
 	}
 	return t.checkClock()
 }
+
+// isAbandoned reports whether the client has disconnected. Each further entry can cost a read from the store.
+func (t *scanTurn) isAbandoned() bool { return t.req.Request.Context().Err() != nil }
 
 func (t *scanTurn) checkClock() (mustWait bool) {
 	t.steps = 0
@@ -124,8 +135,11 @@ func (t *scanTurn) yield() error {
 
 // wait waits for the next turn. It fails if the client disconnects or loses access.
 func (t *scanTurn) wait() error {
+	if err := t.req.Request.Context().Err(); err != nil {
+		return err
+	}
 	queued := time.Now()
-	err := t.queue.Wait(t.req.Context())
+	err := t.queue.Wait(t.req.Context(), t.req.origin.Caller)
 	t.began = time.Now()
 	t.queue.waits.Observe(t.began.Sub(queued).Seconds())
 	return err

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 )
 
 // closedQueue is a turnQueue that is never open, and starts scans only once start is closed.
@@ -21,7 +23,9 @@ func (*closedQueue) IsOpen() bool         { return false }
 func (*closedQueue) Charge(time.Duration) {}
 func (q *closedQueue) Len() int           { return int(q.waiting.Load()) }
 
-func (q *closedQueue) Wait(ctx context.Context) error {
+func (q *closedQueue) LenOf(quota.Caller) int { return q.Len() }
+
+func (q *closedQueue) Wait(ctx context.Context, _ quota.Caller) error {
 	q.waits.Add(1)
 	q.waiting.Add(1)
 	defer q.waiting.Add(-1)

@@ -68,8 +68,11 @@ func (h proofHandler) readStateOptions(c *call) (opts ledger.StateProofOptions, 
 // proofProgress returns a function that charges for the memory of a proof, and lets a scan take turns.
 func (c *call) proofProgress(isScan bool) func(ledger.EvidenceSize) error {
 	return func(size ledger.EvidenceSize) error {
-		if err := c.chargeStateProof(size); err != nil || !isScan {
+		if err := c.chargeStateProof(size); err != nil {
 			return err
+		}
+		if !isScan {
+			return c.req.Request.Context().Err() // Each further key can cost a read from the store.
 		}
 		return c.turn.yield()
 	}
@@ -97,9 +100,12 @@ func (h proofHandler) proveState(c *call) error {
 		return err
 	}
 	if isStateScan(&opts.Request) {
-		if err := c.admitScan(); err != nil {
-			return err
-		}
+		err = c.admitScan()
+	} else {
+		err = c.admitLookup(opts.Keys...)
+	}
+	if err != nil {
+		return err
 	}
 	defer c.usage.expansion.release()
 	if node, ok := h.backend.(capability.WriteCounter); ok && opts.Following > 0 {

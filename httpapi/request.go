@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/internal/base/logflow"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 )
@@ -23,10 +24,11 @@ type requestInfo struct {
 	opt   *Options
 
 	route  *route
-	rawKey string     // undecoded target after the route's prefix; the whole path if no route matched
-	id     []byte     // request ID, printable ASCII
-	start  time.Time  // when handling began
-	addr   netip.Addr // cached by clientAddr
+	rawKey string       // undecoded target after the route's prefix; the whole path if no route matched
+	id     []byte       // request ID, printable ASCII
+	start  time.Time    // when handling began
+	addr   netip.Addr   // cached by clientAddr
+	origin quota.Origin // set once the caller is known
 
 	key []byte // scratch space, reused across requests
 }
@@ -89,12 +91,17 @@ func (ri *requestInfo) parseQuery() (query, error) {
 // waitContext returns a context that ends with Context, or when RequestTimeout expires.
 func (ri *requestInfo) waitContext() (context.Context, context.CancelFunc) {
 	ri.liftHeaderDeadline() // the wait may outlast the header deadline
-	return context.WithTimeout(ri.Context(), ri.opt.RequestTimeout)
+	return context.WithTimeout(ri.withOrigin(ri.Context()), ri.opt.RequestTimeout)
+}
+
+// withOrigin returns a context whose work waits in the node's pools as part of this request.
+func (ri *requestInfo) withOrigin(ctx context.Context) context.Context {
+	return quota.WithOrigin(ctx, ri.origin)
 }
 
 // deadlineContext returns the context for a write or a read barrier.
 func (ri *requestInfo) deadlineContext() deadlineOnlyContext {
-	return deadlineOnlyContext{Context: ri.Request.Context(), deadline: time.Now().Add(ri.opt.RequestTimeout)}
+	return deadlineOnlyContext{Context: ri.Request.Context(), deadline: time.Now().Add(ri.opt.RequestTimeout), origin: ri.origin}
 }
 
 func (ri *requestInfo) shortWaitContext() (context.Context, context.CancelFunc) {
@@ -112,6 +119,15 @@ func (ri *requestInfo) interruptRead() {
 type deadlineOnlyContext struct {
 	context.Context // the request's context, for its values
 	deadline        time.Time
+	origin          quota.Origin
+}
+
+// Value implements context.Context. It has the effect of quota.WithOrigin, without an allocation.
+func (c deadlineOnlyContext) Value(key any) any {
+	if key == (quota.OriginKey{}) {
+		return c.origin
+	}
+	return c.Context.Value(key)
 }
 
 // Done implements context.Context.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/logflow"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/base/threshold"
 	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
@@ -63,7 +64,8 @@ func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.R
 		start: time.Now(), id: a.ids.appendFor(c.req.id[:0], r), key: c.req.key}
 	c.auth = authorization{req: &c.req, backend: c.backend, synced: &a.synced}
 	c.usage = usage{req: &c.req, callers: &a.callers, closing: a.closing, claim: a.budget.Claim(),
-		expansion: expansion{ctx: r.Context(), claim: a.budget.Expansion(a.opt.RequestTimeout), maxMemory: a.opt.MaxRequestMemory}}
+		expansion: expansion{ctx: r.Context(), claim: a.budget.Expansion(a.opt.RequestTimeout), maxMemory: a.opt.MaxRequestMemory},
+		coldRead:  coldReadSlot{slots: a.coldReads, req: &c.req}}
 	c.body = bodyReader{req: &c.req, auth: &c.auth, usage: &c.usage, chunkPool: &a.chunkPool}
 	c.read = readState{req: &c.req, auth: &c.auth, head: &c.resp.head, backend: c.backend}
 	c.subjects = decrypter{req: &c.req, auth: &c.auth, read: &c.read, backend: c.backend}
@@ -128,13 +130,22 @@ func (a *API) admitRequest(c *call) error {
 		return err
 	}
 	err := a.authorizeCall(c)
-	if err := c.usage.admitCaller(c.auth.principal); err != nil {
+	c.setOrigin(quota.Origin{Caller: c.usage.identify(c.auth.principal), Request: a.admitted.Add(1)})
+	if err := c.usage.admitCaller(); err != nil {
 		return err
 	}
 	if err != nil && c.req.Header["Authorization"] != nil {
 		return c.usage.throttleInvalidKey(err)
 	}
 	return err
+}
+
+// setOrigin limits the request to its caller's share of the node's pools.
+func (c *call) setOrigin(o quota.Origin) {
+	c.req.origin = o
+	c.usage.claim.SetCaller(o.Caller)
+	c.usage.expansion.claim.SetCaller(o.Caller)
+	c.resp.unsent.SetCaller(o.Caller)
 }
 
 // authorizeCall returns an error if the caller is not allowed to use the route.
@@ -218,6 +229,7 @@ func (a *API) finishCall(c *call) {
 		}
 	}
 	c.turn.end()
+	c.usage.coldRead.release()
 	c.usage.claim.Release()
 	c.resp.unsent.Release()
 	c.usage.releaseLimits()

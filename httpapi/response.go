@@ -97,6 +97,7 @@ func (rw *responseWriter) writeHeader(status int) {
 func (rw *responseWriter) setStatus(status int) {
 	rw.status = status
 	rw.req.lease.responding.Store(true)
+	rw.usage.coldRead.release()
 }
 
 // checkLease returns an error if no more data may be sent, and marks the response as cut. The

@@ -66,10 +66,10 @@ func (h streamHandler) serveStream(c *call) error {
 	if err != nil {
 		return err
 	}
-	if err := h.streams.acquire(); err != nil {
+	if err := h.streams.acquire(c.req.origin.Caller); err != nil {
 		return err
 	}
-	defer h.streams.release()
+	defer h.streams.release(c.req.origin.Caller)
 	if c.req.ProtoMajor < 2 {
 		_ = s.conn.EnableFullDuplex()
 		c.resp.head.add("Connection", "close") // the body may not be read to the end

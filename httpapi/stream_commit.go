@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"golang.org/x/sync/semaphore"
 
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
@@ -295,12 +295,12 @@ const maxStreamCommands = 4 * maxGroupCommands
 
 // streamCommands shares the node's proposal queue among streams.
 type streamCommands struct {
-	capacity *semaphore.Weighted
+	capacity *quota.Slots
 	inFlight prometheus.Gauge
 }
 
 func newStreamCommands(reg prometheus.Registerer) *streamCommands {
-	s := &streamCommands{capacity: semaphore.NewWeighted(maxStreamCommands), inFlight: prometheus.NewGauge(prometheus.GaugeOpts{
+	s := &streamCommands{capacity: quota.NewSlots(maxStreamCommands), inFlight: prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "scribe_http_stream_commands", Help: fmt.Sprintf("Stream commands waiting to commit (limit %d).",
 			maxStreamCommands)})}
 	if reg != nil {
@@ -316,18 +316,18 @@ func (s *writeStream) writeAll(commands []*ledger.Command) ([]ledger.Result, err
 	for _, cmd := range commands {
 		c.req.setSubjectRules(cmd, c.auth.tenant())
 	}
-	if err := prepareKeys(s.intake, s.h.backend, c.auth.newestKeys(), s.h.opt.RequestTimeout, commands...); err != nil {
+	if err := prepareKeys(c.req.withOrigin(s.intake), s.h.backend, c.auth.newestKeys(), s.h.opt.RequestTimeout, commands...); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(s.intake, s.h.opt.RequestTimeout)
 	defer cancel()
-	if all.capacity.Acquire(ctx, int64(n)) != nil {
+	if all.capacity.Acquire(ctx, c.req.origin, int64(n)) != nil {
 		if s.intake.Err() != nil {
 			return nil, ledger.ErrClosed
 		}
 		return nil, overloaded("too many writes from other streams are waiting to commit")
 	}
-	defer all.capacity.Release(int64(n))
+	defer all.capacity.Release(c.req.origin, int64(n))
 	all.inFlight.Add(float64(n))
 	defer all.inFlight.Sub(float64(n))
 	if err := c.auth.reauthorize(); err != nil {

@@ -32,7 +32,7 @@ type streamChunk struct {
 
 // readLoop runs the reader.
 func (s *writeStream) readLoop() {
-	body := bodyBuffer{s: s, claim: new(s.h.budget.Claim())}
+	body := bodyBuffer{s: s, claim: s.newClaim()}
 	err := s.runRecovered(body.readAll)
 	body.buf = nil
 	body.claim.Release()
@@ -182,7 +182,7 @@ func (b *bodyBuffer) emitChunk(n, ops int) error {
 		s.releaseChunk(p)
 		return budgetExhausted()
 	}
-	b.claim = new(b.s.h.budget.Claim())
+	b.claim = b.s.newClaim()
 	whole, rest := b.buf[:n], b.buf[n:]
 	if cap(b.buf) > bodyChunkSize { // hand over a large buffer instead of copying it
 		b.buf = make([]byte, 0, bodyChunkSize)
@@ -216,4 +216,11 @@ func (s *writeStream) admitOp(op *ledger.WriteOp, limits request.Limits, barrier
 		_, err = subjectKeys(s.h.backend)
 	}
 	return err
+}
+
+// newClaim returns an empty claim for a part of the stream's body.
+func (s *writeStream) newClaim() *quota.Claim {
+	claim := s.h.budget.Claim()
+	claim.SetCaller(s.c.req.origin.Caller)
+	return &claim
 }

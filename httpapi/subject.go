@@ -125,6 +125,9 @@ func subjectProblem(err error) *problem {
 				"you have read the key since; unless the write uses the erased data, match " + seq + request.ErasedTagSuffix +
 				" instead of the seq (in Go, client.IfErased), or use a transaction"}
 	}
+	if errors.Is(err, subject.ErrBusy) {
+		return overloaded(subject.ErrBusy.Error() + "; send fewer new subjects at a time, or try again")
+	}
 	if store, ok := errors.AsType[*subject.StoreError](err); ok {
 		return &problem{status: http.StatusServiceUnavailable, code: codeKeyStore, cause: err,
 			detail: "cannot use the key store: " + store.Err.Error()}

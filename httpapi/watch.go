@@ -49,10 +49,10 @@ func (h streamHandler) serveWatch(c *call) error {
 	if err := w.admitValues(); err != nil {
 		return err
 	}
-	if err := h.watches.acquire(); err != nil {
+	if err := h.watches.acquire(c.req.origin.Caller); err != nil {
 		return err
 	}
-	defer h.watches.release()
+	defer h.watches.release(c.req.origin.Caller)
 	media := mediaNDJSON
 	if w.sse {
 		media = mediaEventStream

@@ -173,7 +173,7 @@ func (s *extracts) write(out *extractSink, x *stateproof.Extract, inputs []*stor
 		pool = s.largeBuilds
 	}
 	pool <- struct{}{}
-	defer pool.release()
+	defer func() { <-pool }()
 	for _, input := range inputs {
 		r, release, err := s.open(input)
 		defer release()

@@ -61,7 +61,7 @@ func sizeOfChain(links []*storedExtract) uint64 {
 // extracts holds the chains of all scopes. It is safe for concurrent use.
 type extracts struct {
 	l                        *Ledger
-	smallBuilds, largeBuilds workerPool
+	smallBuilds, largeBuilds chan struct{}  // one token for each running build
 	tasks                    sync.WaitGroup // started under mu, and not once the ledger is closing
 
 	mu          sync.Mutex
@@ -72,7 +72,7 @@ type extracts struct {
 }
 
 func newExtracts(l *Ledger) *extracts {
-	return &extracts{l: l, smallBuilds: make(workerPool, 16), largeBuilds: make(workerPool, 2)}
+	return &extracts{l: l, smallBuilds: make(chan struct{}, 16), largeBuilds: make(chan struct{}, 2)}
 }
 
 func (s *extracts) close() {

@@ -129,7 +129,7 @@ func newLedger(opts Options) *Ledger {
 	l.views.onReplace = l.filters.wake
 	l.segments = &segments{opts: &l.opts, dir: l.dir, files: l.files, corruption: l.corruption, cache: l.cache, closing: l.closing,
 		visits: l.visits, partition: &l.partition, copies: copiesFor(opts, l.dir), views: &l.views, rebuilder: derivedRebuilder{tree: &l.tree},
-		budget: budgetFor(opts), filters: l.filters, workers: make(workerPool, maxColdWorkers)}
+		budget: budgetFor(opts), filters: l.filters, workers: &workerPool{size: maxColdWorkers}}
 	l.prover = prover{ledger: l, tree: &l.tree, segments: l.segments}
 	return l
 }

@@ -19,21 +19,38 @@ const (
 	maxShares = 8
 )
 
-// A workerPool holds one token per running worker. A nil pool has no limit.
-type workerPool chan struct{}
-
-func (p workerPool) tryAcquire() bool {
-	select {
-	case p <- struct{}{}:
-		return true
-	default:
-		return p == nil
-	}
+// A workerPool limits the goroutines that concurrent calls add, and divides them equally among those
+// calls. A nil pool has no limit.
+type workerPool struct {
+	size           int64
+	workers, calls atomic.Int64
 }
 
-func (p workerPool) release() {
+// join counts a call until it calls leave.
+func (p *workerPool) join() (leave func()) {
+	if p == nil {
+		return func() {}
+	}
+	p.calls.Add(1)
+	return func() { p.calls.Add(-1) }
+}
+
+// isWithinShare reports whether a call may have this many workers.
+func (p *workerPool) isWithinShare(workers int64) bool {
+	return p == nil || (workers-1)*p.calls.Load() < p.size
+}
+
+func (p *workerPool) tryAcquire() bool {
+	if p == nil || p.workers.Add(1) <= p.size {
+		return true
+	}
+	p.release()
+	return false
+}
+
+func (p *workerPool) release() {
 	if p != nil {
-		<-p
+		p.workers.Add(-1)
 	}
 }
 
@@ -71,8 +88,8 @@ func (s *segments) forShares(n int, isCold bool, do func(from, to int) error) er
 // also stop when the ledger closes.
 //
 // The caller runs tasks itself and never waits for the pool. Calls may therefore nest, and they
-// make progress while the pool is exhausted.
-func (s *segments) runTasks(n, width int, pool workerPool, do func(i int) error) error {
+// make progress while the pool is exhausted. Workers beyond the call's share of the pool end after their task.
+func (s *segments) runTasks(n, width int, pool *workerPool, do func(i int) error) error {
 	if width == 1 || s.opts.Manual {
 		for i := range n {
 			if err := do(i); err != nil {
@@ -100,14 +117,23 @@ func (s *segments) runTasks(n, width int, pool workerPool, do func(i int) error)
 		}
 		return err == nil
 	}
-	for running, more := 1, true; more; more = runNext() {
-		for left := n - int(started.Load()); left > 1 && running < width && pool.tryAcquire(); left-- {
-			running++
-			workers.Go(func() {
-				defer pool.release()
-				for runNext() {
-				}
-			})
+	leave := pool.join()
+	defer leave()
+	var running atomic.Int64 // the workers of this call
+	work := func() {
+		defer pool.release()
+		defer running.Add(-1)
+		for runNext() && pool.isWithinShare(running.Load()) {
+		}
+	}
+	canAddWorker := func() bool {
+		wanted := running.Load() + 1
+		return wanted < int64(width) && pool.isWithinShare(wanted)
+	}
+	for more := true; more; more = runNext() {
+		for left := n - int(started.Load()); left > 1 && canAddWorker() && pool.tryAcquire(); left-- {
+			running.Add(1)
+			workers.Go(work)
 		}
 	}
 	workers.Wait()

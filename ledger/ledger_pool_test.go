@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
@@ -224,9 +225,35 @@ func TestPeekManyOverlaps(t *testing.T) {
 		if _, err := r.l.PeekMany(keys, r.l.NextSeq(), func() bool { return false }); !errors.Is(err, errUnavailable) {
 			t.Errorf("without the store: %v", err)
 		}
-		if n := len(r.l.segments.workers); n != 0 {
+		if n := r.l.segments.workers.workers.Load(); n != 0 {
 			t.Errorf("%d workers were not released", n)
 		}
+	})
+}
+
+func TestLateCallGetsItsShareOfTheWorkers(t *testing.T) {
+	withEvicted(t, func(t *testing.T, _ *roundStore, r *replica) {
+		const roundTrip = time.Second
+		read := func(blocks int) {
+			err := r.l.segments.runTasks(blocks, maxOverlap, r.l.segments.workers, func(int) error {
+				time.Sleep(roundTrip)
+				return nil
+			})
+			if err != nil {
+				t.Error(err)
+			}
+		}
+		var longCall sync.WaitGroup
+		longCall.Go(func() { read(50 * maxOverlap) })
+		time.Sleep(roundTrip / 2)
+
+		began := time.Now()
+		read(2 * maxColdWorkers)
+		// Half of the workers take four round trips, after one in which the long call returns them.
+		if took := time.Since(began); took > 5*roundTrip {
+			t.Errorf("the later call took %v", took)
+		}
+		longCall.Wait()
 	})
 }
 

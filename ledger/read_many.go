@@ -92,3 +92,20 @@ func (s *segments) peekCold(v *view, keys [][]byte, maxSeq uint64, found []*Entr
 	}
 	return found, s.unlessClosed(err)
 }
+
+// IsStoreBusy reports whether a further read from the object store would have to wait for others.
+func (l *Ledger) IsStoreBusy() bool {
+	cold, ok := l.opts.Cold.(interface{ IsBusy() bool })
+	return ok && cold.IsBusy()
+}
+
+// NeedsStore reports whether finding the newest version of key takes a read from the object store.
+func (l *Ledger) NeedsStore(key []byte) bool {
+	v, err := l.acquire()
+	if err != nil {
+		return false
+	}
+	defer v.release()
+	_, err = v.getWith(key, l.published.Load()-1, sstable.GetOptions{LeaveLarge: true, CachedOnly: true})
+	return err == sstable.ErrNotCached
+}

@@ -29,7 +29,7 @@ type segments struct {
 	views      *views
 	rebuilder  derivedRebuilder
 	filters    *keyFilters
-	workers    workerPool                              // shared by all concurrent reads from the object store
+	workers    *workerPool                             // shared by all concurrent reads from the object store
 	tiles      [cachedTiles]atomic.Pointer[cachedTile] // of thin segments, by index modulo cachedTiles
 	keptTiles  keptTiles
 }

@@ -53,6 +53,9 @@ func (c *Cold) Fetch(ctx context.Context, o manifest.Object, off, n uint64) (io.
 	return &coldBody{r, o.Name}, nil
 }
 
+// IsBusy reports whether a further read of a range would have to wait for others.
+func (c *Cold) IsBusy() bool { return c.ranges.IsBusy() }
+
 // ReadTile implements ledger.TileStore. It shares the deadline, the retries and the circuit breaker of
 // the other cold reads.
 func (c *Cold) ReadTile(index uint64, dst []merkle.Hash) error {

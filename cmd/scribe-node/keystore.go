@@ -20,7 +20,7 @@ func openKeyStore(c config.Config, logger *slog.Logger) (*wiring.KeyStore, error
 	if !c.Erasure.HasMasterKey() {
 		return nil, nil
 	}
-	objects, err := objopen.Store(c.KeyStore(), objopen.Options{AwaitDir: c.Archive.ReadOnly})
+	objects, err := objopen.Store(c.KeyStore(), objopen.Options{AwaitDir: c.Archive.ReadOnly, Parallel: objopen.KeyStoreParallel})
 	if err != nil {
 		return nil, &config.Error{Source: "configuration", Key: "erasure." + c.Erasure.Backend, Problem: err.Error()}
 	}

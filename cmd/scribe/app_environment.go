@@ -132,7 +132,7 @@ func (env *environment) openKeyStore(ctx context.Context, url string, archive ob
 	if record.IsComplete() {
 		objects, err = keybackup.Opener(env.openBucket).Store(archive, record.Place)
 	} else {
-		objects, err = objopen.Store(c.KeyStore(), objopen.Options{Patient: true, AwaitDir: true})
+		objects, err = objopen.Store(c.KeyStore(), objopen.Options{Patient: true, AwaitDir: true, Parallel: objopen.KeyStoreParallel})
 	}
 	if err != nil {
 		return nil, err

@@ -202,6 +202,9 @@ func (r *Ranges) fetchShared(ctx context.Context, o *SealedObject, off, n int64)
 	}
 }
 
+// IsBusy reports whether the requests in flight have reached their limit.
+func (r *Ranges) IsBusy() bool { return len(r.slots) == cap(r.slots) }
+
 // Failing returns the error that opened the circuit breaker for the store or for any object, if it
 // occurred in the last minute.
 func (r *Ranges) Failing() error { return r.circuit.openCause(r.opts.Now()) }

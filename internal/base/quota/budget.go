@@ -27,14 +27,36 @@ type Budget struct {
 
 	mu            sync.Mutex
 	large, unread int64
-	waiters       []*waiter // oldest first
-	uploads       []*Claim  // oldest first
-	overdrawn     *Claim    // the expansion, if any, whose bytes exceed its held.all
+	callers       map[Caller]holding // those that hold anything
+	waiters       []*waiter          // oldest first
+	uploads       []*Claim           // oldest first
+	overdrawn     *Claim             // the expansion, if any, whose bytes exceed its held.all
 }
 
 // charge is the number of bytes that a claim counts against each of three limits: the whole budget,
 // the share for large claims, and the share for unread responses.
 type charge struct{ all, large, unread int64 }
+
+// A holding is what the claims of one caller count against the shares for large claims, unread
+// responses and expansions.
+type holding struct{ large, unread, expanded int64 }
+
+// largePerCaller returns how much the large claims of one caller may hold. The rest is what that caller
+// leaves of the share for unread responses, so its own responses leave it half of the budget.
+func (b *Budget) largePerCaller() int64 {
+	return b.limit.large - (b.limit.unread - callerShare(b.limit.unread))
+}
+
+// addHolding changes the holding of a caller. The caller of the method must hold mu.
+func (b *Budget) addHolding(who Caller, change holding) {
+	h := b.callers[who]
+	h = holding{h.large + change.large, h.unread + change.unread, h.expanded + change.expanded}
+	if h == (holding{}) {
+		delete(b.callers, who)
+	} else {
+		b.callers[who] = h
+	}
+}
 
 // waiter is a claim waiting to grow by n bytes.
 type waiter struct {
@@ -45,7 +67,8 @@ type waiter struct {
 
 // NewBudget returns a budget of size bytes whose claims wait for at most the given duration.
 func NewBudget(size int64, wait time.Duration) *Budget {
-	return &Budget{limit: charge{all: size, large: size - size/16, unread: size/2 - size/16}, wait: wait}
+	return &Budget{limit: charge{all: size, large: size - size/16, unread: size/2 - size/16}, wait: wait,
+		callers: make(map[Caller]holding)}
 }
 
 // Held returns the total bytes held by all claims, including expansions.

@@ -78,6 +78,7 @@ func TestConcurrentClaims(t *testing.T) {
 					case 1:
 						c.BeginUpload(func() {})
 					}
+					c.SetCaller(Caller(i % 3))
 					for range 3 {
 						if n := int64(1) << r.IntN(22); c.Grow(t.Context(), n) {
 							<-time.After(time.Duration(r.IntN(3)) * time.Second / 4)
@@ -93,8 +94,67 @@ func TestConcurrentClaims(t *testing.T) {
 			})
 		}
 		requests.Wait()
-		if b.Held() != 0 || b.large != 0 || b.unread != 0 || len(b.uploads)+len(b.waiters) != 0 {
+		if b.Held() != 0 || b.large != 0 || b.unread != 0 || len(b.uploads)+len(b.waiters)+len(b.callers) != 0 {
 			t.Errorf("%+v", b)
+		}
+	})
+}
+
+func claimOf(who Caller, c Claim) *Claim {
+	c.SetCaller(who)
+	return &c
+}
+
+// TestCallerLeavesMemoryToOthers fills each share, with many claims of one caller and with a single one.
+func TestCallerLeavesMemoryToOthers(t *testing.T) {
+	kinds := map[string]func(*Budget) Claim{
+		"bodies":     (*Budget).Claim,
+		"responses":  (*Budget).Unread,
+		"expansions": func(b *Budget) Claim { return b.Expansion(time.Second) },
+	}
+	synctest.Test(t, func(t *testing.T) {
+		for name, kind := range kinds {
+			b := NewBudget(256*mib, time.Second)
+			for claimOf(1, kind(b)).Grow(t.Context(), mib) {
+			}
+			if !claimOf(2, kind(b)).Grow(t.Context(), 14*mib) {
+				t.Errorf("%s: one caller has taken %d bytes", name, b.Held())
+			}
+			if name == "bodies" {
+				continue // One body may need the whole share.
+			}
+			b = NewBudget(256*mib, time.Second)
+			largest, own, other := claimOf(1, kind(b)), claimOf(1, kind(b)), claimOf(2, kind(b))
+			for range 300 {
+				if !largest.Grow(t.Context(), mib) {
+					t.Fatalf("%s: a single claim is rejected", name)
+				}
+			}
+			if !own.Grow(t.Context(), 14*mib) || !other.Grow(t.Context(), 14*mib) {
+				t.Errorf("%s: one request has taken the whole share", name)
+			}
+			for _, c := range []*Claim{largest, own, other} {
+				c.Release()
+			}
+			if b.Held() != 0 || len(b.callers) != 0 {
+				t.Errorf("%s: %+v", name, b)
+			}
+		}
+	})
+}
+
+// TestCallerEvictsItsOwnUpload checks that uploads which reach their caller's share do not wait for each
+// other, and do not evict a newer upload of another caller.
+func TestCallerEvictsItsOwnUpload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := NewBudget(256*mib, time.Second)
+		older, newer, other := claimOf(1, b.Claim()), claimOf(1, b.Claim()), claimOf(2, b.Claim())
+		older.BeginUpload(t.Fail)
+		newer.BeginUpload(func() { go newer.Release() })
+		other.BeginUpload(t.Fail)
+		fits := older.Grow(t.Context(), 113*mib) && newer.Grow(t.Context(), 113*mib) && other.Grow(t.Context(), mib)
+		if !fits || !older.Grow(t.Context(), mib) {
+			t.Error("no capacity")
 		}
 	})
 }

@@ -11,6 +11,7 @@ type Claim struct {
 	wait        time.Duration // limit for each wait
 	unread      bool
 	isExpansion bool
+	caller      Caller // 0 if the claim is not limited to a caller's share
 
 	// The budget's mutex guards the remaining fields while the claim is waiting, and whenever it is
 	// not small (see isSmall).
@@ -26,6 +27,9 @@ func (b *Budget) Claim() Claim { return Claim{budget: b, wait: b.wait} }
 // Unread returns an empty claim for bytes that are held until a client reads them. One goroutine
 // may shrink it while another grows it.
 func (b *Budget) Unread() Claim { return Claim{budget: b, wait: b.wait, unread: true} }
+
+// SetCaller limits an empty claim to the shares of one request and one caller.
+func (c *Claim) SetCaller(who Caller) { c.caller = who }
 
 // Grow adds n bytes to the claim, waiting if necessary. If there is no capacity, it returns false
 // and leaves the claim unchanged.
@@ -87,11 +91,35 @@ func (c *Claim) chargeWith(n int64) charge {
 	if c.isSmall(n) {
 		return charge{all: min(bytes, b.ceilingFor(bytes))}
 	}
-	large := min(bytes, b.limit.large)
 	if c.unread {
-		return charge{all: large, large: large, unread: min(bytes, b.limit.unread)}
+		// A response that exceeds its share is in memory already, so it need not exclude all others.
+		large := min(bytes, c.shareOf(b.limit.large))
+		return charge{all: large, large: large, unread: min(bytes, c.shareOf(b.limit.unread))}
 	}
+	large := min(bytes, b.limit.large)
 	return charge{all: large, large: large}
+}
+
+// shareOf returns how much of a share of the budget the claim may hold.
+func (c *Claim) shareOf(limit int64) int64 {
+	if c.caller == 0 {
+		return limit
+	}
+	return requestShare(limit)
+}
+
+// exceedsCallerShare reports whether the claim's caller would hold too much with these additional bytes.
+// A caller's only claim never does, so that every request within the size limits can be served.
+func (c *Claim) exceedsCallerShare(large, unread int64) bool {
+	if c.caller == 0 || (large <= 0 && unread <= 0) {
+		return false
+	}
+	b := c.budget
+	h := b.callers[c.caller]
+	if h.large == c.held.large {
+		return false
+	}
+	return h.large+large > b.largePerCaller() || (unread > 0 && h.unread+unread > callerShare(b.limit.unread))
 }
 
 // tryResize changes the claim by n bytes if capacity allows. The caller must hold the budget's
@@ -105,12 +133,16 @@ func (c *Claim) tryResize(n int64) bool {
 		to.all, to.large = min(to.all, c.held.all), min(to.large, c.held.large)
 	}
 	large, unread := to.large-c.held.large, to.unread-c.held.unread
-	if (large > 0 && b.large+large > b.limit.large) || (unread > 0 && b.unread+unread > b.limit.unread) ||
-		!b.tryAcquire(to.all-c.held.all, b.ceilingFor(c.bytes+n)) {
+	exceedsShare := (large > 0 && b.large+large > b.limit.large) || (unread > 0 && b.unread+unread > b.limit.unread)
+	if exceedsShare || c.exceedsCallerShare(large, unread) {
+		return false
+	}
+	if !b.tryAcquire(to.all-c.held.all, b.ceilingFor(c.bytes+n)) {
 		return false
 	}
 	if large != 0 || unread != 0 {
 		b.large, b.unread = b.large+large, b.unread+unread
+		b.addHolding(c.caller, holding{large: large, unread: unread})
 	}
 	c.bytes, c.held = c.bytes+n, to
 	return true

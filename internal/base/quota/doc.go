@@ -1,5 +1,5 @@
-// Package quota limits resource use. It provides per-caller limits ([Rates] and [Open]), a shared
-// memory budget ([Budget]) and a bandwidth limiter ([Bandwidth]). It starts no goroutines.
+// Package quota limits resource use. It provides per-caller limits ([Rates] and [Open]), pools that
+// callers share ([Slots] and [Budget]) and a bandwidth limiter ([Bandwidth]). It starts no goroutines.
 //
 // # Per-caller limits
 //
@@ -18,6 +18,11 @@
 // Both types are safe for concurrent use, and a nil *Rates or *Open imposes no limit. The calling
 // code supplies the time and does the waiting.
 //
+// # Shared pools
+//
+// Neither a slot nor memory can be taken back from its holder. One caller therefore never gets all
+// of a pool, and waiters take turns by [Origin]; see [Queue].
+//
 // # Memory budget
 //
 // A Budget limits the total bytes held by all requests, so that slow clients cannot starve the
@@ -34,6 +39,8 @@
 //     single response exceeds that share.
 //   - Uploads never wait for each other: when an older one cannot grow, the newest is evicted.
 //   - A claim that needs more than its share takes the whole share.
+//   - With [Claim.SetCaller], a response or an expansion has three quarters of its share, and a caller
+//     has seven eighths. The same amount stays free for other callers' large claims.
 //   - Expansions share an additional half of the budget's size, which one at a time may overdraw.
 //     They never delay other claims.
 //   - Freed capacity goes to the oldest waiter that it can satisfy. Every wait is bounded.

@@ -15,13 +15,9 @@ func (b *Budget) Expansion(wait time.Duration) Claim {
 
 // tryExpand is tryResize for an expansion. The caller must hold the budget's mutex.
 func (c *Claim) tryExpand(n int64) bool {
-	b := c.budget
-	others := b.expanded.Load() - c.bytes
-	if b.overdrawn != nil && b.overdrawn != c {
-		others -= b.overdrawn.bytes - b.overdrawn.held.all
-	}
-	switch fits := others+c.bytes+n <= b.limit.all/2; {
-	case fits:
+	b, before := c.budget, c.held.all
+	switch {
+	case c.fitsExpansionShare(c.bytes + n):
 		c.held.all = c.bytes + n
 		if b.overdrawn == c {
 			b.overdrawn = nil
@@ -33,5 +29,22 @@ func (c *Claim) tryExpand(n int64) bool {
 	}
 	c.bytes += n
 	b.expanded.Add(n)
+	b.addHolding(c.caller, holding{expanded: c.held.all - before})
 	return true
+}
+
+// fitsExpansionShare reports whether the expansion can have this size without an overdraft.
+func (c *Claim) fitsExpansionShare(bytes int64) bool {
+	b := c.budget
+	if bytes <= c.held.all {
+		return true
+	}
+	share := b.limit.all / 2
+	others := b.expanded.Load() - c.bytes
+	if b.overdrawn != nil && b.overdrawn != c {
+		others -= b.overdrawn.bytes - b.overdrawn.held.all
+	}
+	ofCaller := b.callers[c.caller].expanded - c.held.all + bytes
+	isWithinCallerShare := c.caller == 0 || ofCaller <= callerShare(share)
+	return others+bytes <= share && bytes <= c.shareOf(share) && isWithinCallerShare
 }

@@ -41,13 +41,22 @@ func (c *Claim) EndUpload() bool {
 	return !evicted
 }
 
-// evictFor frees capacity for w by evicting newer uploads, newest first. It stops once w fits
-// alongside the claims whose duration depends on a client. All other claims end on their own, so w
-// simply waits for them. The caller must hold mu.
+// evictFor frees capacity for w by evicting newer uploads. The caller must hold mu.
 func (b *Budget) evictFor(w *waiter) {
-	excess := b.unread + w.claim.chargeWith(w.n).large - b.limit.large
+	if who := w.claim.caller; who != 0 {
+		capacity := b.largePerCaller() - b.callers[who].unread
+		b.evictAmong(w, capacity, func(u *Claim) bool { return u.caller == who })
+	}
+	b.evictAmong(w, b.limit.large-b.unread, func(*Claim) bool { return true })
+}
+
+// evictAmong evicts the competing uploads that are newer than w, newest first, until the rest and w fit
+// in capacity. That excludes only unread responses, whose duration depends on a client. All other claims
+// end on their own, so w simply waits for them.
+func (b *Budget) evictAmong(w *waiter, capacity int64, competes func(*Claim) bool) {
+	excess := w.claim.chargeWith(w.n).large - capacity
 	for _, u := range b.uploads {
-		if u != w.claim && !u.evicted {
+		if u != w.claim && !u.evicted && competes(u) {
 			excess += u.held.large
 		}
 	}
@@ -55,7 +64,7 @@ func (b *Budget) evictFor(w *waiter) {
 		if excess <= 0 || u == w.claim {
 			return
 		}
-		if !u.evicted { // evict even an empty upload: it would take the freed capacity
+		if !u.evicted && competes(u) { // evict even an empty upload: it would take the freed capacity
 			u.evicted, excess = true, excess-u.held.large
 			b.rejected.Add(1)
 			u.interrupt()

@@ -92,19 +92,37 @@ func (s *submitter) awaitAdmission(ctx context.Context, proposals ...*proposal) 
 	s.applyBackpressure(ctx, size)
 }
 
+// A write of at least largeWriteBytes waits up to maxFlushWait for the flusher.
+const (
+	largeWriteBytes = 1 << 20
+	maxFlushWait    = 5 * time.Second
+)
+
 // applyBackpressure delays the caller while the ledger's flusher is behind. The caller has nothing
 // queued yet, so the raft loop and other clients are not delayed.
+//
+// A few large writes can fill the memtables despite one delay each, and all writes would then be blocked.
+// A large write therefore waits until the flusher has caught up.
 func (s *submitter) applyBackpressure(ctx context.Context, bytes int) {
 	d := s.ledger.WriteDelay(bytes)
 	if d == 0 {
 		return
 	}
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done(): // the caller checks ctx itself
-	case <-s.lifecycle.ended:
+	timeout := maxFlushWait
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout = min(timeout, time.Until(deadline)/2)
+	}
+	for began := time.Now(); d > 0; d = s.ledger.WriteDelay(bytes) {
+		select {
+		case <-time.After(d):
+		case <-ctx.Done(): // the caller checks ctx itself
+			return
+		case <-s.lifecycle.ended:
+			return
+		}
+		if bytes < largeWriteBytes || !s.ledger.IsFlushing() || time.Since(began) >= timeout {
+			return
+		}
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -34,7 +35,8 @@ type Copy struct {
 // OpenCopy lists the copy in objects, which may be empty.
 func OpenCopy(ctx context.Context, objects objstore.Store) (*Copy, error) {
 	allow := func(context.Context) error { return nil }
-	c := &Copy{store: store{objects: objects, now: time.Now, breaker: objstore.NewBreaker(), checkWrite: allow, checkDestroy: allow}, keys: make(map[erasure.KeyID]struct{}),
+	c := &Copy{store: store{objects: objects, now: time.Now, breaker: objstore.NewBreaker(),
+		readSlots: quota.NewSlots(readSlots), writeSlots: quota.NewSlots(writeSlots), checkWrite: allow, checkDestroy: allow}, keys: make(map[erasure.KeyID]struct{}),
 		tombstones: make(map[erasure.SubjectID]uint32), orders: make(map[erasure.SubjectID]uint32), erasures: make(map[erasure.SubjectID]uint32)}
 	for name, err := range c.store.list(ctx, keyringPrefix) {
 		if err != nil {

@@ -136,7 +136,7 @@ func (s *store) hiddenKeys(ctx context.Context, id erasure.SubjectID) (keys []er
 	if !ok {
 		return nil, nil
 	}
-	objects, err := request(ctx, s, readTimeout, func(ctx context.Context) ([]string, error) {
+	objects, err := request(ctx, s, s.readSlots, readTimeout, func(ctx context.Context) ([]string, error) {
 		objects, err := lister.ListHidden(ctx, subjectPrefix(id))
 		if errors.Is(err, objstore.ErrAccessDenied) {
 			return nil, nil
@@ -157,7 +157,7 @@ func (s *store) abandonedPuts(ctx context.Context, id erasure.SubjectID, through
 	if strings.HasPrefix(s.objects.Name(), "s3://") {
 		return nil, nil
 	}
-	page, err := request(ctx, s, readTimeout, func(ctx context.Context) (objstore.UploadPage, error) {
+	page, err := request(ctx, s, s.readSlots, readTimeout, func(ctx context.Context) (objstore.UploadPage, error) {
 		return s.objects.Uploads(ctx, subjectPrefix(id), objstore.Upload{}, 0)
 	})
 	return slices.DeleteFunc(page.Uploads, func(u objstore.Upload) bool {

@@ -17,6 +17,9 @@ var (
 	ErrCorrupt = errors.New("authentication failed")
 	// ErrUnknown indicates that a subject has neither a key nor a status.
 	ErrUnknown = errors.New("nothing was written for this subject, or the key store has lost its key; names are compared exactly, including letter case")
+	// ErrBusy indicates that a deadline has passed while a request waited for other requests to the store.
+	// It implies nothing about the store.
+	ErrBusy = errors.New("too many requests are waiting for the key store")
 	// ErrHold indicates that a legal hold prevents an erasure.
 	ErrHold = errors.New("the subject is under a legal hold; release it with scribe subject release")
 	// ErrSameMaster indicates that a rotation has no new master key to switch to.

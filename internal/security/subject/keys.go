@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
@@ -140,7 +141,8 @@ func New(o Options) *Keys {
 	}
 	o.Retry.MaxDelay = cmp.Or(o.Retry.MaxDelay, maxRetryDelay)
 	k := &Keys{ledger: o.Ledger, owner: o.Owner, master: o.Master, service: o.KeyService, isArchive: o.IsArchive, cache: newCache(),
-		store:      store{objects: o.Objects, retry: o.Retry, now: o.Now, breaker: objstore.NewBreaker(), checkWrite: o.CheckWrite, checkDestroy: o.CheckDestroy},
+		store: store{objects: o.Objects, retry: o.Retry, now: o.Now, breaker: objstore.NewBreaker(),
+			readSlots: quota.NewSlots(readSlots), writeSlots: quota.NewSlots(writeSlots), checkWrite: o.CheckWrite, checkDestroy: o.CheckDestroy},
 		checkStore: o.CheckStore, checkRotation: o.CheckRotation, checkLoss: o.CheckLoss, access: o.Access, level: o.Level,
 		loading: make(semaphore, 1), index: keyIndex{o.Index, o.Now, make(semaphore, 1)}}
 	if k.owner == nil {

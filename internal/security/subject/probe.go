@@ -46,7 +46,7 @@ func (k *Keys) WithProbe(ctx context.Context, use func(*Probe) error) (err error
 	if locking, ok := k.store.objects.(objstore.Locking); ok {
 		// Querying the object lock needs its own permission, so an error is ignored. In that case,
 		// a default retention still makes the deletion of the probe fail.
-		switch isLocked, err := request(ctx, &k.store, readTimeout, locking.LockAvailable); {
+		switch isLocked, err := request(ctx, &k.store, k.store.readSlots, readTimeout, locking.LockAvailable); {
 		case isLocked:
 			return errRetains
 		case errors.Is(err, errHung):
@@ -63,7 +63,7 @@ func (k *Keys) WithProbe(ctx context.Context, use func(*Probe) error) (err error
 	if err := k.store.putUnchecked(ctx, object, content); err != nil {
 		return err
 	}
-	overwrites, err := request(ctx, &k.store, writeTimeout, func(ctx context.Context) (bool, error) {
+	overwrites, err := request(ctx, &k.store, k.store.writeSlots, writeTimeout, func(ctx context.Context) (bool, error) {
 		return objstore.ProbeOverwrite(ctx, k.store.objects, object, content)
 	})
 	if overwrites {

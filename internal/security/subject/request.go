@@ -1,11 +1,13 @@
 package subject
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/base/watchdog"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -28,11 +30,19 @@ const (
 	cancelTime = 250 * time.Millisecond
 )
 
+// These many requests to the store can be in flight. Changes have their own slots, because they can be
+// much slower than reads. The sum is below the limit of an S3 client on its connections, and the slots
+// for changes are within objopen.KeyStoreParallel, so a request waits nowhere else.
+const (
+	readSlots  = 128
+	writeSlots = 2 * maxRequests
+)
+
 var errHung = errors.New("it does not respond")
 
 // request calls the store, and retries temporary failures. It returns in time even if call ignores
 // its context, so call must not share variables with the caller.
-func request[T any](ctx context.Context, s *store, timeout time.Duration, call func(context.Context) (T, error)) (result T, _ error) {
+func request[T any](ctx context.Context, s *store, slots *quota.Slots, timeout time.Duration, call func(context.Context) (T, error)) (result T, _ error) {
 	ctx, cancel := enforceDeadline(ctx)
 	defer cancel()
 	retry := s.retry
@@ -40,7 +50,7 @@ func request[T any](ctx context.Context, s *store, timeout time.Duration, call f
 		retry.Sleep, retry.Random = stepwise.Sleep, func() float64 { return 0.5 }
 	}
 	err := retry.Do(ctx, func(ctx context.Context) (err error) {
-		result, err = attempt(ctx, s, timeout, call)
+		result, err = attempt(ctx, s, slots, timeout, call)
 		return err
 	})
 	if errors.Is(err, objstore.ErrNoBucket) {
@@ -51,24 +61,39 @@ func request[T any](ctx context.Context, s *store, timeout time.Duration, call f
 
 // attempt makes one request. Only requests without a response open the circuit breaker, because
 // other failures delay nobody.
-func attempt[T any](ctx context.Context, s *store, timeout time.Duration, call func(context.Context) (T, error)) (zero T, _ error) {
+func attempt[T any](ctx context.Context, s *store, slots *quota.Slots, timeout time.Duration, call func(context.Context) (T, error)) (zero T, _ error) {
 	if stepwise.IsStepped(ctx) {
 		// A simulated clock does not advance during a request, so none can hang.
 		return call(ctx)
 	}
-	began := time.Now()
-	isProbe, err := s.breaker.Allow(began)
+	isProbe, err := s.breaker.Allow(time.Now())
 	if err != nil {
 		return zero, err
 	}
-	parent, wait := ctx, timeout
-	if isProbe { // it continues without the caller, so that a slow response still closes the breaker
-		parent, wait = context.Background(), slowTime
-	}
-	waiting, cancel := context.WithTimeout(ctx, wait)
+	// The timeout includes the wait for a slot, because the permission for a change is valid only so long.
+	queued := time.Now()
+	waiting, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	if !isProbe {
+		origin := quota.OriginOf(ctx)
+		if err := slots.Acquire(waiting, origin, 1); err != nil {
+			return zero, s.explainWait(err)
+		}
+		defer slots.Release(origin, 1)
+		// The breaker may have opened during the wait.
+		isProbe, err = s.breaker.Allow(time.Now())
+		if err != nil {
+			return zero, err
+		}
+	}
+	began, parent := time.Now(), ctx
+	if isProbe { // it continues without the caller, so that a slow response still closes the breaker
+		parent = context.Background()
+		waiting, cancel = context.WithTimeout(waiting, slowTime)
+		defer cancel()
+	}
 	result, err := watchdog.Run(waiting, &s.watchdog, cancelTime, func() (T, error) {
-		ctx, cancel := context.WithTimeout(parent, timeout)
+		ctx, cancel := context.WithDeadline(parent, queued.Add(timeout))
 		defer cancel()
 		result, err := call(ctx)
 		if err != nil && ctx.Err() != nil { // it ended without a response
@@ -82,11 +107,35 @@ func attempt[T any](ctx context.Context, s *store, timeout time.Duration, call f
 	} else if err != watchdog.ErrAbandoned {
 		return result, err
 	}
-	if time.Since(began) < slowTime {
+	ran, waited := time.Since(began), began.Sub(queued)
+	if ran < waited {
+		// The queue has used up most of the time, so the store has had no fair chance to respond.
+		return zero, s.explainWait(context.Cause(waiting))
+	}
+	if ran < slowTime {
 		return zero, fmt.Errorf("%w in time: %w", errHung, context.Cause(ctx))
 	}
 	s.breaker.RecordFailure(time.Now(), errHung)
 	return zero, errHung
+}
+
+// explainWait returns the error of a request whose context has ended with cause, because of a wait for
+// a slot.
+func (s *store) explainWait(cause error) error {
+	if !errors.Is(cause, context.DeadlineExceeded) {
+		return cause
+	}
+	// A store that hangs keeps all slots occupied too.
+	return cmp.Or(s.breaker.Failing(time.Now()), fmt.Errorf("%w: %w", ErrBusy, cause))
+}
+
+// explainTimeout returns the error of a caller whose context has ended while others worked for it.
+func (s *store) explainTimeout(ctx context.Context) error {
+	who := quota.OriginOf(ctx).Caller
+	if s.writeSlots.IsWaiting(who) || s.readSlots.IsWaiting(who) {
+		return s.explainWait(context.Cause(ctx))
+	}
+	return context.Cause(ctx)
 }
 
 // enforceDeadline returns a context that is done at the deadline of ctx. The context of a request may

@@ -3,10 +3,14 @@ package subject
 import (
 	"context"
 	"errors"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/quota"
+	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
@@ -50,6 +54,42 @@ func TestReadsFailFastWhileStoreHangs(t *testing.T) {
 		time.Sleep(readTimeout)
 		if _, err := m.readKey(t.Context(), v.envelope.Key); err != nil || m.Failing() != nil {
 			t.Errorf("after the store has resumed: %v, %v", err, m.Failing())
+		}
+	})
+}
+
+// TestQueueIsNoFailureOfTheStore sends a healthy store more changes than it can make within their timeout.
+func TestQueueIsNoFailureOfTheStore(t *testing.T) {
+	m := newMember(t, newMemLedger(), newMemStore())
+	synctest.Test(t, func(t *testing.T) {
+		const latency = 1500 * time.Millisecond
+		change := func(o quota.Origin) (took time.Duration, _ error) {
+			began := time.Now()
+			err := m.store.do(quota.WithOrigin(t.Context(), o), func(ctx context.Context) error {
+				return stepwise.Sleep(ctx, latency)
+			})
+			return time.Since(began), err
+		}
+		var load sync.WaitGroup
+		var rejected atomic.Int64
+		for range 20 * writeSlots {
+			load.Go(func() {
+				took, err := change(quota.Origin{Caller: 1})
+				if err != nil {
+					rejected.Add(1)
+				}
+				if took > writeTimeout || (err != nil && !errors.Is(err, ErrBusy)) {
+					t.Errorf("%v after %v", err, took)
+				}
+			})
+		}
+		synctest.Wait()
+		if took, err := change(quota.Origin{Caller: 2}); err != nil || took != latency {
+			t.Errorf("another caller gets %v after %v", err, took)
+		}
+		load.Wait()
+		if rejected.Load() == 0 || m.Failing() != nil || m.RecentFailure() != nil {
+			t.Errorf("%d changes were rejected, and the store is blamed: %v, %v", rejected.Load(), m.Failing(), m.RecentFailure())
 		}
 	})
 }

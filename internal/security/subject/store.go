@@ -6,6 +6,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/base/watchdog"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -23,7 +24,8 @@ type store struct {
 	breaker  *objstore.Breaker
 	watchdog watchdog.Watchdog
 	// Reads and writes are tracked apart, because a store can reject only one of them.
-	reads, writes lastFailure
+	reads, writes         lastFailure
+	readSlots, writeSlots *quota.Slots
 
 	checkWrite, checkDestroy func(context.Context) error
 }
@@ -37,12 +39,12 @@ func (s *store) wrapError(err error) error {
 
 // do is request for a change of the store.
 func (s *store) do(ctx context.Context, call func(context.Context) error) error {
-	_, err := request(ctx, s, writeTimeout, func(ctx context.Context) (struct{}, error) { return struct{}{}, call(ctx) })
+	_, err := request(ctx, s, s.writeSlots, writeTimeout, func(ctx context.Context) (struct{}, error) { return struct{}{}, call(ctx) })
 	return s.writes.record(s.now(), err)
 }
 
 func (s *store) get(ctx context.Context, object string) ([]byte, error) {
-	content, err := request(ctx, s, readTimeout, func(ctx context.Context) ([]byte, error) {
+	content, err := request(ctx, s, s.readSlots, readTimeout, func(ctx context.Context) ([]byte, error) {
 		content, _, err := objstore.ReadAll(ctx, s.objects, object, maxObjectBytes)
 		return content, err
 	})
@@ -53,7 +55,7 @@ func (s *store) get(ctx context.Context, object string) ([]byte, error) {
 func (s *store) permitWrite(ctx context.Context) error { return s.wrapError(s.checkWrite(ctx)) }
 
 func (s *store) head(ctx context.Context, object string) (objstore.Object, error) {
-	return request(ctx, s, readTimeout, func(ctx context.Context) (objstore.Object, error) { return s.objects.Head(ctx, object) })
+	return request(ctx, s, s.readSlots, readTimeout, func(ctx context.Context) (objstore.Object, error) { return s.objects.Head(ctx, object) })
 }
 
 // has reports whether an object exists.
@@ -101,7 +103,7 @@ func (s *store) list(ctx context.Context, prefix string) iter.Seq2[string, error
 		}
 		for next := ""; ; {
 			after := next
-			page, err := request(ctx, s, timeout, func(ctx context.Context) (objstore.Page, error) {
+			page, err := request(ctx, s, s.readSlots, timeout, func(ctx context.Context) (objstore.Page, error) {
 				return s.objects.List(ctx, prefix, after, 0)
 			})
 			if s.reads.record(s.now(), err) != nil {

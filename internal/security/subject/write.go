@@ -151,7 +151,7 @@ func (k *Keys) awaitForWrite(ctx context.Context, r *keyring, name string) (*Key
 		})
 		select {
 		case <-ctx.Done():
-			return nil, k.store.wrapError(context.Cause(ctx))
+			return nil, k.store.wrapError(k.store.explainTimeout(ctx))
 		case result := <-chosen:
 			mayPredateWrite := i == 0 && !isOwnChoice
 			if result.Err != nil && mayPredateWrite {

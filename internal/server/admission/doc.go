@@ -6,7 +6,7 @@
 // has nothing else to run and has polled the network.
 //
 //	if !q.IsOpen() {
-//		err = q.Wait(ctx)
+//		err = q.Wait(ctx, caller)
 //	}
 //	// work for up to Slice, then
 //	q.Charge(elapsed)
@@ -17,7 +17,7 @@
 //
 // # Invariants
 //
-//   - Waiting scans start in arrival order.
+//   - Callers take turns, and the waiting scans of each start in arrival order.
 //   - Scans are not starved: while other work keeps every processor busy, they get about a quarter
 //     of the processor time.
 //   - A Queue runs one goroutine, and only while scans wait.

@@ -1,12 +1,13 @@
 package admission
 
 import (
-	"container/list"
 	"context"
 	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 )
 
 const (
@@ -32,7 +33,7 @@ type Queue struct {
 	typical  atomic.Int64 // moving average of the charges, in nanoseconds
 
 	mu          sync.Mutex
-	waiters     list.List // of chan struct{}, oldest first
+	waiters     quota.Queue[chan struct{}]
 	dispatching bool
 	closed      bool
 }
@@ -64,6 +65,13 @@ func (q *Queue) Close() {
 // Len returns the number of waiting scans.
 func (q *Queue) Len() int { return int(q.length.Load()) }
 
+// LenOf returns the number of waiting scans of one caller.
+func (q *Queue) LenOf(who quota.Caller) int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.waiters.LenOf(who)
+}
+
 // IsOpen reports whether a scan may work without calling Wait.
 func (q *Queue) IsOpen() bool { return q.Len() == 0 && q.unqueued.Load() < int64(unqueuedWork) }
 
@@ -75,11 +83,11 @@ func (q *Queue) Charge(d time.Duration) {
 	q.typical.Store(old + (cost-old)/8) // an average can afford to lose a concurrent update
 }
 
-// Wait blocks until it is the caller's turn. It returns ctx.Err() if ctx ends first.
-func (q *Queue) Wait(ctx context.Context) error {
+// Wait blocks until it is the turn of a scan of who. It returns ctx.Err() if ctx ends first.
+func (q *Queue) Wait(ctx context.Context, who quota.Caller) error {
 	started := make(chan struct{})
 	q.mu.Lock()
-	place := q.waiters.PushBack(started)
+	place := q.waiters.Push(quota.Origin{Caller: who}, started)
 	q.length.Add(1)
 	if !q.dispatching {
 		q.dispatching = true
@@ -115,14 +123,13 @@ func scansPerRound(round, typical time.Duration, procs int) int {
 	return max(1, int(share/max(typical, time.Microsecond)))
 }
 
-// startScans starts the n oldest scans and reports whether more are waiting. If none is, the
+// startScans starts the next n scans and reports whether more are waiting. If none is, the
 // dispatcher must exit.
 func (q *Queue) startScans(n int) (more bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for range min(n, q.waiters.Len()) {
-		started, _ := q.waiters.Remove(q.waiters.Front()).(chan struct{}) // the list holds no other type
-		close(started)
+		close(q.waiters.Pop())
 	}
 	q.unqueued.Store(0)
 	q.length.Store(int64(q.waiters.Len()))

@@ -22,7 +22,7 @@ func TestScansStartInArrivalOrder(t *testing.T) {
 		canceled, cancel := context.WithCancel(t.Context())
 		for i, ctx := range []context.Context{t.Context(), canceled, t.Context(), t.Context()} {
 			go func() {
-				if err := q.Wait(ctx); err == nil {
+				if err := q.Wait(ctx, 0); err == nil {
 					started <- i
 				} else if i != 1 || !errors.Is(err, context.Canceled) {
 					t.Errorf("scan %d: %v", i, err)
@@ -91,7 +91,7 @@ func TestNetworkOvertakesScans(t *testing.T) {
 	q := NewQueue()
 	for range scans {
 		running.Go(func() {
-			if err := q.Wait(t.Context()); err != nil {
+			if err := q.Wait(t.Context(), 0); err != nil {
 				t.Error(err)
 			}
 			q.Charge(maxRound)
@@ -118,7 +118,7 @@ func TestBlockedScansHoldNothing(t *testing.T) {
 	started.Add(200)
 	for range 200 {
 		running.Go(func() {
-			if err := q.Wait(t.Context()); err != nil {
+			if err := q.Wait(t.Context(), 0); err != nil {
 				t.Error(err)
 			}
 			started.Done()

@@ -1,6 +1,7 @@
 package feed
 
 import (
+	"context"
 	"time"
 
 	"github.com/scribe-ledger/scribe/ledger"
@@ -21,6 +22,7 @@ const (
 
 // A Peeker calls PeekLive for a list of keys in order. With a BatchSource, it looks ahead.
 type Peeker struct {
+	ctx      context.Context
 	source   Source
 	keys     [][]byte // not yet returned
 	size     uint64
@@ -29,13 +31,13 @@ type Peeker struct {
 	isBegun  bool
 }
 
-// NewPeeker returns a Peeker of keys among the first size entries. After timeout, it only returns
-// the keys that it has already looked up, but always the first one.
-func NewPeeker(l Source, keys [][]byte, size uint64, timeout time.Duration) *Peeker {
-	return &Peeker{source: l, keys: keys, size: size, deadline: time.Now().Add(timeout)}
+// NewPeeker returns a Peeker of keys among the first size entries. After timeout, or once ctx is done,
+// it only returns the keys that it has already looked up, but always the first one.
+func NewPeeker(ctx context.Context, l Source, keys [][]byte, size uint64, timeout time.Duration) *Peeker {
+	return &Peeker{ctx: ctx, source: l, keys: keys, size: size, deadline: time.Now().Add(timeout)}
 }
 
-func (p *Peeker) isLate() bool { return time.Until(p.deadline) <= 0 }
+func (p *Peeker) isLate() bool { return time.Until(p.deadline) <= 0 || p.ctx.Err() != nil }
 
 // HasNext reports whether Next may be called.
 func (p *Peeker) HasNext() bool {

@@ -33,7 +33,7 @@ func TestPeekerLooksAhead(t *testing.T) {
 	}
 	for timeout, want := range map[time.Duration][]int{time.Hour: {64, 256, 80}, 0: {64}} {
 		source, n, total := new(batchRecorder), 0, 0
-		for p := NewPeeker(source, keys, 1, timeout); p.HasNext(); n++ {
+		for p := NewPeeker(t.Context(), source, keys, 1, timeout); p.HasNext(); n++ {
 			e, err := p.Next()
 			testkit.NoError(t, err)
 			if !slices.Equal(e.Key, keys[n]) {

@@ -68,6 +68,12 @@ func (b Backend) OpenSnapshot(ctx context.Context) (httpapi.Snapshot, error) {
 // Resized implements feed.Notifier.
 func (b Backend) Resized() <-chan struct{} { return b.Ledger().Resized() }
 
+// IsStoreBusy calls the ledger's method.
+func (b Backend) IsStoreBusy() bool { return b.Ledger().IsStoreBusy() }
+
+// NeedsStore calls the ledger's method.
+func (b Backend) NeedsStore(key []byte) bool { return b.Ledger().NeedsStore(key) }
+
 // PeekMany implements feed.BatchSource.
 func (b Backend) PeekMany(keys [][]byte, size uint64, isLate func() bool) ([]*ledger.Entry, error) {
 	return b.Ledger().PeekMany(keys, size, isLate)

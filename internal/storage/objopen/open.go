@@ -27,10 +27,16 @@ type Options struct {
 	// Patient makes a bucket wait as long as its server asks, and repeat a request several times. It
 	// is meant for commands. By default a request is repeated once, because a client may be waiting.
 	Patient bool
+	// Parallel limits the bodies that a bucket's client sends at a time. The default suits the parts of segments.
+	Parallel int
 	// Now is the clock for retention and for the folder store's objects. The default is the system
 	// clock.
 	Now func() time.Time
 }
+
+// KeyStoreParallel is Options.Parallel for a key store. Its objects are tiny, and package subject has its
+// own limit on requests.
+const KeyStoreParallel = 64
 
 // Store returns the configured store, or nil for backend none. An error that wraps
 // objstore.ErrInvalid indicates a configuration mistake.
@@ -62,7 +68,8 @@ func Close(s objstore.Store) error {
 func s3Options(s config.S3, opts Options) s3store.Options {
 	o := s3store.Options{Bucket: s.Bucket, Prefix: s.Prefix, Region: s.Region, Endpoint: s.Endpoint,
 		PathStyle: s.PathStyle, AccessKeyID: s.AccessKeyID, SecretAccessKey: s.SecretAccessKey.Reveal(),
-		StorageClass: s.StorageClass, Encryption: s.SSE, KMSKeyID: s.SSEKMSKeyID, PartBytes: s.PartBytes, Now: opts.Now}
+		StorageClass: s.StorageClass, Encryption: s.SSE, KMSKeyID: s.SSEKMSKeyID, PartBytes: s.PartBytes,
+		Parallel: opts.Parallel, Now: opts.Now}
 	o.Retry = retryPolicy(opts.Patient)
 	if s.ObjectLock {
 		o.LockMode, o.Retention = s.ObjectLockMode, s.ObjectLockRetention

@@ -116,6 +116,15 @@ func (a *Archive) Peek(key []byte, sel ledger.Selector) (*ledger.Entry, error) {
 	return readCurrent(a, func(e *publication) (*ledger.Entry, error) { return e.ledger.Peek(key, sel) })
 }
 
+// IsStoreBusy is like Ledger.IsStoreBusy.
+func (a *Archive) IsStoreBusy() bool { return a.ranges.IsBusy() }
+
+// NeedsStore is like Ledger.NeedsStore, as of the publication.
+func (a *Archive) NeedsStore(key []byte) bool {
+	needs, _ := readCurrent(a, func(e *publication) (bool, error) { return e.ledger.NeedsStore(key), nil })
+	return needs
+}
+
 // PeekMany is like Ledger.PeekMany, as of the publication.
 func (a *Archive) PeekMany(keys [][]byte, size uint64, isLate func() bool) ([]*ledger.Entry, error) {
 	return readCurrent(a, func(e *publication) ([]*ledger.Entry, error) { return e.ledger.PeekMany(keys, size, isLate) })

@@ -34,7 +34,7 @@ func Run(t testing.TB, env []string, name string, args ...string) (code int, std
 }
 
 // WantOutput runs a CLI command once and checks its exit status and output.
-func WantOutput(t *testing.T, env []string, status int, command string, texts ...string) {
+func WantOutput(t testing.TB, env []string, status int, command string, texts ...string) {
 	t.Helper()
 	code, out, errs := Run(t, env, "scribe", strings.Fields(command)...)
 	t.Logf("scribe %s\n%s%s", command, errs, out)

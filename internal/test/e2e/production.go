@@ -23,7 +23,7 @@ type Production struct {
 	Backup string       // URL of the backup
 	HTTP   *http.Client // trusts the cluster's CA
 
-	t      *testing.T
+	t      testing.TB
 	name   string // of the cluster, and the prefix of its archive and key store
 	bucket string
 	files  string   // directory of certificates and keys
@@ -33,7 +33,7 @@ type Production struct {
 
 // NewProduction creates the CA, the master key and the access key "admin". Nodes and commands reach
 // s3 at endpoint, which is its own or that of a proxy.
-func NewProduction(t *testing.T, s3 *s3test.Server, endpoint string) *Production {
+func NewProduction(t testing.TB, s3 *s3test.Server, endpoint string) *Production {
 	t.Helper()
 	p := NewProductionWithoutS3(t)
 	p.bucket = s3.Bucket
@@ -47,7 +47,7 @@ func NewProduction(t *testing.T, s3 *s3test.Server, endpoint string) *Production
 
 // NewProductionWithoutS3 is like NewProduction for a single node, which has no archive and keeps the
 // key store on its disk.
-func NewProductionWithoutS3(t *testing.T) *Production {
+func NewProductionWithoutS3(t testing.TB) *Production {
 	t.Helper()
 	p := &Production{name: "payments", t: t, files: NewCA(t), addrs: FreePorts(t, 8)}
 	p.HTTP = ClientTrusting(t, p.files, false)

@@ -19,7 +19,8 @@ import (
 // A StoreProxy forwards requests to an S3 server, counts them, and simulates outages.
 type StoreProxy struct {
 	URL      string
-	IsDown   atomic.Bool // while set, the proxy closes the connection of each new request
+	IsDown   atomic.Bool  // while set, the proxy closes the connection of each new request
+	Delay    atomic.Int64 // in nanoseconds, of each request and of each MiB of a response
 	Requests atomic.Int64
 	// DataReads counts the reads of the ledger's data, and DataBytes their responses. Listings and the
 	// objects that describe the archive do not count.
@@ -30,7 +31,7 @@ type StoreProxy struct {
 }
 
 // StartStoreProxy starts a proxy for the S3 server at endpoint. It stops when the test ends.
-func StartStoreProxy(t *testing.T, endpoint string) *StoreProxy {
+func StartStoreProxy(t testing.TB, endpoint string) *StoreProxy {
 	t.Helper()
 	target, err := url.Parse(endpoint)
 	testkit.NoError(t, err)
@@ -41,6 +42,7 @@ func StartStoreProxy(t *testing.T, endpoint string) *StoreProxy {
 		if isDataRead(response.Request) {
 			p.DataBytes.Add(max(response.ContentLength, 0))
 		}
+		time.Sleep(time.Duration(p.Delay.Load() * (response.ContentLength >> 20)))
 		return nil
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -48,6 +50,7 @@ func StartStoreProxy(t *testing.T, endpoint string) *StoreProxy {
 		if p.IsDown.Load() {
 			panic(http.ErrAbortHandler)
 		}
+		time.Sleep(time.Duration(p.Delay.Load()))
 		if isDataRead(r) {
 			p.DataReads.Add(1)
 			p.awaitTrip()

@@ -17,14 +17,14 @@ func MemberTLS(dir, name, mode string) []string {
 }
 
 // NewCA creates a CA with the CLI.
-func NewCA(t *testing.T) (dir string) {
+func NewCA(t testing.TB) (dir string) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "certs")
 	IssueCert(t, dir, "ca")
 	return dir
 }
 
-func IssueCert(t *testing.T, dir string, args ...string) {
+func IssueCert(t testing.TB, dir string, args ...string) {
 	t.Helper()
 	if code, _, errs := Run(t, nil, "scribe", append(append([]string{"certs"}, args...), "--dir", dir, "--overwrite")...); code != 0 {
 		t.Fatalf("scribe certs %v: exit status %d, %s", args, code, errs)
@@ -37,7 +37,7 @@ func TLSOptions(dir, name string) Options {
 }
 
 // StartTLS is like start for a node that serves HTTPS.
-func StartTLS(t *testing.T, o Options) *Process {
+func StartTLS(t testing.TB, o Options) *Process {
 	t.Helper()
 	const line = "  API      https://"
 	s := Launch(t, o)
@@ -47,7 +47,7 @@ func StartTLS(t *testing.T, o Options) *Process {
 
 // ClientTrusting returns a client that trusts the CA in dir. Unless keep is set, each request uses
 // a new connection.
-func ClientTrusting(t *testing.T, dir string, keep bool) *http.Client {
+func ClientTrusting(t testing.TB, dir string, keep bool) *http.Client {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(dir, "ca.pem"))
 	if err != nil {

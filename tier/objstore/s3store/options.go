@@ -37,8 +37,8 @@ type Options struct {
 	// PartBytes is the multipart upload threshold and part size, from 5 MiB to 64 MiB. The default
 	// is 8 MiB.
 	PartBytes int64
-	// Parallel limits the bodies and parts in flight across all callers. The default is 4 and the
-	// maximum is 64.
+	// Parallel limits the bodies and parts in flight across all callers, except for the owner record.
+	// The default is 4 and the maximum is 64.
 	Parallel int
 	// PartTries is the number of attempts per part. The default is 3.
 	PartTries int

@@ -102,7 +102,9 @@ func (s *Store) Replace(ctx context.Context, key string, body objstore.Body, ifM
 // putOne creates an object in one request.
 func (s *Store) putOne(ctx context.Context, op, key string, body objstore.Body, opts objstore.PutOptions, c condition,
 ) (objstore.Object, error) {
-	if body.Size <= s.opts.PartBytes { // a larger body would keep small puts waiting for too long
+	// A larger body would keep small puts waiting for too long. The owner record is written by one request
+	// at a time, and its lease would expire behind slow uploads.
+	if body.Size <= s.opts.PartBytes && key != objstore.OwnerName {
 		if err := s.slots.Acquire(ctx, 1); err != nil {
 			return objstore.Object{}, s.classifyError(ctx, op, key, err)
 		}

@@ -1,0 +1,124 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"github.com/scribe-ledger/scribe/internal/base/listwire"
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+// from returns r as a request of another caller. An unprotected ledger tells callers apart by address.
+func from(address string, r *http.Request) *http.Request {
+	r.RemoteAddr = address + ":1"
+	return r
+}
+
+// stalledBackend has a busy store with the keys that start with "cold", and holds their reads and all
+// writes until open is closed.
+type stalledBackend struct {
+	queueCountingBackend
+	reads atomic.Int64
+}
+
+func newStalledBackend() *stalledBackend {
+	return &stalledBackend{queueCountingBackend: queueCountingBackend{model: newModel(), open: make(chan struct{})}}
+}
+
+func (b *stalledBackend) IsStoreBusy() bool          { return true }
+func (b *stalledBackend) NeedsStore(key []byte) bool { return strings.HasPrefix(string(key), "cold") }
+
+func (b *stalledBackend) Peek(key []byte, sel ledger.Selector) (*ledger.Entry, error) {
+	if b.NeedsStore(key) {
+		b.reads.Add(1)
+		<-b.open
+	}
+	return b.model.Peek(key, sel)
+}
+
+func (b *stalledBackend) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
+	return ledger.Receipt{}, b.WriteAll(ctx, []*ledger.Command{cmd})[0].Err
+}
+
+func TestCallersShareABusyStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newStalledBackend()
+		b.put("hot", "v")
+		api := New(Options{Backend: Always(b)})
+		read := func(ctx context.Context, address, key string) int {
+			response := httptest.NewRecorder()
+			api.ServeHTTP(response, from(address, httptest.NewRequestWithContext(ctx, "GET", "/v1/kv/"+key, nil)))
+			return response.Code
+		}
+		wantReads := func(when string, want int64) {
+			t.Helper()
+			synctest.Wait()
+			if got := b.reads.Load(); got != want {
+				t.Errorf("%s, the store has had %d reads, want %d", when, got, want)
+			}
+		}
+		flood, disconnect := context.WithCancel(t.Context())
+		for range 4 * coldReadsPerCaller {
+			go read(flood, "192.0.2.1", "cold")
+		}
+		wantReads("during one caller's flood", coldReadsPerCaller)
+		if status := read(t.Context(), "192.0.2.1", "hot"); status != http.StatusOK {
+			t.Errorf("its local read has the status %d", status)
+		}
+		go read(t.Context(), "192.0.2.2", "cold")
+		wantReads("after another caller's read", coldReadsPerCaller+1)
+		disconnect()
+		synctest.Wait()
+		close(b.open)
+		wantReads("after the first caller has gone", coldReadsPerCaller+1)
+	})
+}
+
+func TestListsAndLargeWritesLetOthersPass(t *testing.T) {
+	list := func(n int) *http.Request {
+		var body []byte
+		for range n {
+			body = listwire.AppendWrite(body, &listwire.Write{Kind: listwire.Put, Key: []byte("k")})
+		}
+		r := httptest.NewRequest("POST", "/v1/stream", strings.NewReader(string(body)))
+		r.Header.Set("Content-Type", listwire.WritesMediaType)
+		return r
+	}
+	put := func(size int) *http.Request {
+		return httptest.NewRequest("PUT", "/v1/kv/k", strings.NewReader(strings.Repeat("v", size)))
+	}
+	for name, c := range map[string]struct {
+		request               func(int) *http.Request
+		size, count           int
+		wantPending, wantDone int64
+	}{
+		"lists":        {list, listwire.MaxWrites, 48, 14 * listwire.MaxWrites, 48 * listwire.MaxWrites},
+		"large writes": {put, largeWriteBytes, 40, maxLargeBytes / largeWriteBytes, 40},
+		"small writes": {put, largeWriteBytes - 1, 40, 40, 40},
+		"many writes":  {put, 1, maxSingleWrites + 10, maxSingleWrites, maxSingleWrites},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := newStalledBackend()
+				api := New(Options{Backend: Always(b)})
+				for range c.count {
+					go api.ServeHTTP(httptest.NewRecorder(), c.request(c.size))
+				}
+				synctest.Wait()
+				go api.ServeHTTP(httptest.NewRecorder(), from("192.0.2.2", c.request(1)))
+				synctest.Wait()
+				pending := b.waiting.Load()
+				close(b.open)
+				synctest.Wait()
+				if done := b.waiting.Load(); pending != c.wantPending+1 || done != c.wantDone+1 {
+					t.Errorf("%d concurrent writes, %d in total", pending, done)
+				}
+			})
+		})
+	}
+}
