@@ -22,8 +22,13 @@ var ErrUnknownSpace = errors.New("vfs: the file system does not report its size"
 // IsNoSpace reports whether err means that the disk, the quota or the maximum file size is
 // exhausted. The call may succeed once space is freed.
 func IsNoSpace(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EFBIG) ||
-		errors.Is(err, ErrReserved)
+	return IsExhausted(err) || errors.Is(err, syscall.EFBIG) || errors.Is(err, ErrReserved)
+}
+
+// IsExhausted reports whether err means that the disk or a quota is full. Unlike IsNoSpace, it
+// excludes the limit on one file's size and the caller's own reserve, which say nothing about that.
+func IsExhausted(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
 // IsNoDescriptor reports whether err means that the process or system is out of file descriptors.

@@ -11,7 +11,7 @@ import (
 func (m *Meter) allocate(name string, size int64, call func() error) error {
 	edges := m.probeEdges.Load()
 	err := call()
-	if !isExhausted(err) || !m.covers(name) {
+	if !vfs.IsExhausted(err) || !m.covers(name) {
 		return err
 	}
 	if m.hasProbedSince(edges) {
@@ -19,7 +19,7 @@ func (m *Meter) allocate(name string, size int64, call func() error) error {
 		defer m.probing.Unlock()
 		err = call()
 	}
-	if isExhausted(err) {
+	if vfs.IsExhausted(err) {
 		m.recordFailure(size, err)
 	}
 	return err
@@ -30,7 +30,7 @@ func (m *Meter) allocate(name string, size int64, call func() error) error {
 func (m *Meter) flush(name string, call func() error) error {
 	edges := m.probeEdges.Load()
 	err := call()
-	if isExhausted(err) && m.covers(name) && !m.hasProbedSince(edges) {
+	if vfs.IsExhausted(err) && m.covers(name) && !m.hasProbedSince(edges) {
 		m.recordFailure(0, err)
 	}
 	return err

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/scribe-ledger/scribe/vfs"
@@ -115,12 +114,6 @@ func (m *Meter) covers(name string) bool {
 	}
 	first, _, _ := strings.Cut(filepath.ToSlash(rest), "/")
 	return first != ".." && !slices.Contains(m.opts.Skip, first)
-}
-
-// isExhausted reports whether err means that the disk or a quota is full. Unlike vfs.IsNoSpace, it
-// excludes the limit on one file's size and the caller's own reserve, which say nothing about that.
-func isExhausted(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
 // recordFailure sets or lowers the limit after an allocation of about size bytes has failed with
