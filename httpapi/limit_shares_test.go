@@ -97,7 +97,7 @@ func TestListsAndLargeWritesLetOthersPass(t *testing.T) {
 		size, count           int
 		wantPending, wantDone int64
 	}{
-		"lists":        {list, listwire.MaxWrites, 48, 14 * listwire.MaxWrites, 48 * listwire.MaxWrites},
+		"lists":        {list, listwire.MaxWrites, 48, listedWritesPerCaller, 48 * listwire.MaxWrites},
 		"large writes": {put, largeWriteBytes, 40, maxLargeBytes / largeWriteBytes, 40},
 		"small writes": {put, largeWriteBytes - 1, 40, 40, 40},
 		"many writes":  {put, 1, maxSingleWrites + 10, maxSingleWrites, maxSingleWrites},

@@ -15,6 +15,8 @@ const (
 	// maxListedWrites limits the uncommitted writes of all lists to half of the node's proposal queue.
 	// A few dozen lists would otherwise fill that queue, which then rejects every caller's writes.
 	maxListedWrites = 16 * listwire.MaxWrites
+	// listedWritesPerCaller is enough to keep the log busy. More would only lengthen other callers' wait.
+	listedWritesPerCaller = 4 * listwire.MaxWrites
 	// maxSingleWrites limits one caller's other uncommitted writes to seven eighths of that queue.
 	maxSingleWrites = 7 << 10
 	// largeWriteBytes is the size from which a write counts against maxLargeBytes.
@@ -31,8 +33,11 @@ type writeLimits struct {
 }
 
 func newWriteLimits() writeLimits {
-	return writeLimits{listed: quota.NewSlots(maxListedWrites), large: quota.NewSlotsPerCaller(maxLargeBytes),
-		single: quota.NewOpen(maxSingleWrites)}
+	return writeLimits{
+		listed: quota.NewSlotsWithShare(maxListedWrites, listedWritesPerCaller),
+		large:  quota.NewSlotsPerCaller(maxLargeBytes),
+		single: quota.NewOpen(maxSingleWrites),
+	}
 }
 
 // writeSingle writes a command that is not part of a list or a stream.

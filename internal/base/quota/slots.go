@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// Slots is a semaphore that no caller can monopolize. One caller holds at most seven eighths of the
-// slots, and waiters take turns as in a [Queue]. It is safe for concurrent use.
+// Slots is a semaphore that no caller can monopolize. One caller holds at most a share of the slots,
+// and waiters take turns as in a [Queue]. It is safe for concurrent use.
 type Slots struct {
 	size, share int64
 
@@ -22,14 +22,15 @@ type slotRequest struct {
 	granted chan struct{}
 }
 
-// NewSlots returns a pool of size slots.
-func NewSlots(size int64) *Slots {
-	return &Slots{size: size, share: callerShare(size), heldBy: make(map[Caller]int64)}
-}
+// NewSlots returns a pool of size slots, of which one caller holds at most seven eighths.
+func NewSlots(size int64) *Slots { return NewSlotsWithShare(size, callerShare(size)) }
 
 // NewSlotsPerCaller returns a pool in which each caller has n slots of its own.
-func NewSlotsPerCaller(n int64) *Slots {
-	return &Slots{size: math.MaxInt64, share: n, heldBy: make(map[Caller]int64)}
+func NewSlotsPerCaller(n int64) *Slots { return NewSlotsWithShare(math.MaxInt64, n) }
+
+// NewSlotsWithShare returns a pool of size slots, of which one caller holds at most share.
+func NewSlotsWithShare(size, share int64) *Slots {
+	return &Slots{size: size, share: share, heldBy: make(map[Caller]int64)}
 }
 
 // Acquire waits for n slots, which must not exceed a caller's share. If ctx ends first, it acquires
