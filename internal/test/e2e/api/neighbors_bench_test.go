@@ -32,7 +32,7 @@ const (
 	bulkScans     = 30_000 // of 8 KiB, more than one measurement reads
 )
 
-// neighbors is a production cluster with the tenants shop and bulk, whose older entries are only in S3.
+// neighbors is a production cluster with the tenants shop and bulk.
 type neighbors struct {
 	*e2e.Production
 	s3       *e2e.StoreProxy
@@ -45,6 +45,7 @@ type neighborLoad struct {
 	name       string
 	workers    int
 	storeDelay time.Duration
+	isCold     bool // the load reads from S3
 	// work is repeated by each worker, with a client of its own.
 	work func(ctx context.Context, bulk *client.Client) error
 }
@@ -59,7 +60,7 @@ func BenchmarkNeighbors(b *testing.B) {
 		{name: "quiet-slow-store", storeDelay: storeDelay},
 		{name: "new-subjects", workers: 8, storeDelay: storeDelay, work: loadSubjects},
 		{name: "slow-download", workers: 1, work: n.downloadSlowly},
-		{name: "cold-reads", workers: 256, storeDelay: storeDelay, work: readColdValue},
+		{name: "cold-reads", workers: 256, storeDelay: storeDelay, isCold: true, work: readColdValue},
 		{name: "payment-lists", workers: 48, work: payList},
 		{name: "large-values", workers: 3, work: putLargeValue},
 	}
@@ -91,12 +92,18 @@ func startNeighbors(b *testing.B) *neighbors {
 	n.verifier = n.scribe(b, n.urls, "checkpoint", "--key")
 	n.fill(b, "shop", "orders", shopOrders, 100)
 	n.fill(b, "bulk", "scans", bulkScans, 8<<10)
+	n.fill(b, "bulk", "documents", bulkDocuments, 1<<20)
+	return n
+}
+
+// evict leaves the entries so far only in S3. It compacts first, because the output of a later compaction
+// would be local again.
+func (n *neighbors) evict(b *testing.B) {
 	n.scribe(b, n.urls, "seal")
+	n.scribe(b, n.urls, "compact")
 	for _, url := range n.urls {
 		n.scribe(b, []string{url}, "tier", "evict")
 	}
-	n.fill(b, "bulk", "documents", bulkDocuments, 1<<20)
-	return n
 }
 
 func (n *neighbors) scribe(b *testing.B, urls []string, args ...string) string {
@@ -144,6 +151,9 @@ func (n *neighbors) term(b *testing.B) uint64 {
 }
 
 func (n *neighbors) measure(b *testing.B, load neighborLoad) {
+	if load.isCold {
+		n.evict(b)
+	}
 	shop := n.newClient(b, "shop", n.verifier)
 	probes := map[string]func(context.Context) error{
 		"pay": func(ctx context.Context) error {
@@ -194,7 +204,11 @@ func (n *neighbors) measure(b *testing.B, load neighborLoad) {
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(float64(done.Load()), "load-calls")
 	b.ReportMetric(float64(failed.Load()), "load-failures")
-	b.ReportMetric(float64(n.s3.DataReads.Load()-storeReads), "store-reads")
+	storeReads = n.s3.DataReads.Load() - storeReads
+	b.ReportMetric(float64(storeReads), "store-reads")
+	if load.isCold && storeReads < int64(load.workers) {
+		b.Errorf("the load has read the store only %d times", storeReads)
+	}
 	if now := n.term(b); now != term {
 		b.Errorf("the term has changed from %d to %d", term, now)
 	}
