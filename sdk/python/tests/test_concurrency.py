@@ -189,6 +189,25 @@ time.sleep(0.2)
     assert "their keys are 'k49'" in output
 
 
+@pytest.mark.parametrize(
+    ("ending", "status"), [("atexit.register(client.close)", 0), ("with writer: sys.exit()", 1)]
+)
+def test_close_during_exit_gives_up(ending: str, status: int) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        script = f"""
+import atexit, sys, scribe_ledger
+scribe_ledger._writer._EXIT_SECONDS = 0.5
+client = scribe_ledger.Client({url_of(silent)!r}, timeout=600)
+writer = client.writer(flush_interval=None)
+writer.put("k", "")
+{ending}
+"""
+        command = [sys.executable, "-c", script]
+        ended = subprocess.run(command, capture_output=True, text=True, timeout=30, check=False)
+    assert ended.returncode == status
+    assert ended.stderr.count("gave up after 0.5 s without progress; their keys are 'k'") == 1
+
+
 def test_failed_put_abandons_no_earlier_write(node: Node, proxy: Proxy, prefix: str) -> None:
     """The earlier writes of a module's writer belong to tasks that have already succeeded."""
     proxy.handle = lambda _: problem(503, "no_leader")

@@ -5,6 +5,7 @@ import inspect
 import math
 import os
 import sys
+import threading
 import time
 from collections import deque
 from collections.abc import Callable
@@ -88,13 +89,18 @@ class AsyncWriter:
     ) -> None:
         """Flush, as a file does, unless a flush has just found the ledger unreachable."""
         self._has_ended = True
-        if self in _unfinished or not isinstance(error, UnavailableError | OutcomeUnknownError):
-            await self.flush()
+        if isinstance(error, SystemExit):
+            has_flushed = await self._flush_or_print()
+            self._transport.exit_limit = None  # The program may catch the exception, and continue.
+            if not has_flushed:
+                raise SystemExit(error.code or 1)
+        elif self in _unfinished or not isinstance(error, UnavailableError | OutcomeUnknownError):
+            await self._flush_at_end()
 
     async def aclose(self) -> None:
         """Flush, and accept no more operations."""
         self._has_ended = True
-        await self.flush()
+        await self._flush_at_end()
 
     async def put(
         self,
@@ -172,20 +178,36 @@ class AsyncWriter:
         if self._pid in _exiting:
             await self._flush_or_print()
 
-    async def _flush_or_print(self) -> None:
-        """Flush at exit. Until one succeeds, the flushes of a client share a time limit."""
+    async def _flush_at_end(self) -> None:
+        """Flush for a block or a close, which an exit handler may have ended or called."""
+        main = threading.main_thread()
+        is_in_exit_handler = threading.current_thread() is main and not main.is_alive()
+        if is_in_exit_handler:
+            await self._flush_or_print()
+        else:
+            await self.flush()
+
+    async def _flush_or_print(self) -> bool:
+        """Flush at exit, and return whether that has succeeded.
+
+        Until one succeeds, the flushes of a client share a time limit.
+        """
         transport = self._transport
         transport.exit_limit = limit = transport.exit_limit or TimeLimit(_EXIT_SECONDS)
+        failure = None
         try:
             with limit.enforce():
                 await self.flush()
         except TimeLimitReached:
             _unfinished.pop(self, None)
-            self._print_failure(f"gave up after {_EXIT_SECONDS:g} s without progress")
+            failure = f"gave up after {_EXIT_SECONDS:g} s without progress"
         except Exception as error:
-            self._print_failure(str(error))
+            failure = str(error)
+        if failure is not None:
+            self._print_failure(failure)
         if not self._buffer and not limit.is_reached:
             transport.exit_limit = None
+        return failure is None
 
     def _print_failure(self, cause: str) -> None:
         message = f"scribe_ledger: a writer failed at exit: {cause}"
@@ -262,7 +284,7 @@ async def flush_writers(transport: Transport) -> None:
     async with AsyncExitStack() as flushes:
         for writer in reversed(_list_unfinished()):
             if writer._transport is transport:
-                flushes.push_async_callback(writer.flush)
+                flushes.push_async_callback(writer._flush_at_end)
 
 
 def _list_unfinished() -> list[AsyncWriter]:
