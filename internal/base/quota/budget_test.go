@@ -145,6 +145,21 @@ func TestCallerLeavesMemoryToOthers(t *testing.T) {
 
 // TestCallerEvictsItsOwnUpload checks that uploads which reach their caller's share do not wait for each
 // other, and do not evict a newer upload of another caller.
+func TestOneDownloadLeavesMemoryForTheLargestValue(t *testing.T) {
+	b := NewBudget(256<<20, time.Millisecond)
+	grow := func(who Caller, n int64) bool {
+		claim := b.Unread()
+		claim.SetCaller(who)
+		return claim.Grow(t.Context(), n)
+	}
+	if !grow(1, 120<<20) || !grow(2, 64<<20) {
+		t.Error("two copies of 32 MiB do not fit beside a download")
+	}
+	if grow(3, 1<<20) {
+		t.Error("responses can take the memory of writes")
+	}
+}
+
 func TestCallerEvictsItsOwnUpload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := NewBudget(256*mib, time.Second)

@@ -122,6 +122,24 @@ func (c *Claim) exceedsCallerShare(large, unread int64) bool {
 	return h.large+large > b.largePerCaller() || (unread > 0 && h.unread+unread > callerShare(b.limit.unread))
 }
 
+// fitsUnreadShare reports whether n more bytes fit the share for unread responses. Whatever one other
+// caller holds, a quarter of the budget remains. That is enough to decrypt the largest value.
+func (c *Claim) fitsUnreadShare(n int64) bool {
+	b := c.budget
+	if b.unread+n <= b.limit.unread {
+		return true
+	}
+	if c.caller == 0 {
+		return false
+	}
+	for who, h := range b.callers {
+		if who != c.caller && b.unread-h.unread+n <= b.limit.all/4 {
+			return true
+		}
+	}
+	return false
+}
+
 // tryResize changes the claim by n bytes if capacity allows. The caller must hold the budget's
 // mutex unless the claim is and remains small.
 func (c *Claim) tryResize(n int64) bool {
@@ -133,7 +151,7 @@ func (c *Claim) tryResize(n int64) bool {
 		to.all, to.large = min(to.all, c.held.all), min(to.large, c.held.large)
 	}
 	large, unread := to.large-c.held.large, to.unread-c.held.unread
-	exceedsShare := (large > 0 && b.large+large > b.limit.large) || (unread > 0 && b.unread+unread > b.limit.unread)
+	exceedsShare := (large > 0 && b.large+large > b.limit.large) || (unread > 0 && !c.fitsUnreadShare(unread))
 	if exceedsShare || c.exceedsCallerShare(large, unread) {
 		return false
 	}

@@ -40,7 +40,8 @@
 //   - Uploads never wait for each other: when an older one cannot grow, the newest is evicted.
 //   - A claim that needs more than its share takes the whole share.
 //   - With [Claim.SetCaller], a response or an expansion has three quarters of its share, and a caller
-//     has seven eighths. The same amount stays free for other callers' large claims.
+//     has seven eighths. The same amount stays free for other callers' large claims. Beside one
+//     caller's responses, those of the others may always take a quarter of the budget.
 //   - Expansions share an additional half of the budget's size, which one at a time may overdraw.
 //     They never delay other claims.
 //   - Freed capacity goes to the oldest waiter that it can satisfy. Every wait is bounded.
