@@ -15,6 +15,7 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -231,6 +232,10 @@ func classifyError(err error, write bool) *problem {
 	case errors.Is(err, tlog.ErrTreeMismatch):
 		return &problem{status: http.StatusInternalServerError, code: codeCorrupt, cause: err,
 			detail: "the stored data does not match the hashes in the ledger tree"}
+	case errors.As(err, &corrupt) && corrupt.Reason == objstore.ReasonMissing:
+		return &problem{status: http.StatusInternalServerError, code: codeCorrupt, cause: err,
+			detail: "the object store does not find the file " + path.Base(corrupt.File) +
+				", which was deleted or is hidden by a delete marker; scribe doctor has the remedy"}
 	case errors.As(err, &corrupt):
 		// The client gets the file name and offset so that it can report them, but not the
 		// directory.

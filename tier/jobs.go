@@ -25,6 +25,8 @@ var (
 	fileScrubJob   = condition.Job{Goal: "scrub or repair a local file"}
 	// objectAccessJob replaces objectScrubJob if the store responds, but withholds the object.
 	objectAccessJob = condition.Job{Goal: "scrub an unreadable object, so a restore would fail", Code: condition.ArchiveUnreadable}
+	// publishedAccessJob is the same for the published state.
+	publishedAccessJob = condition.Job{Goal: "read the published state, so a restore would fail", Code: condition.ArchiveUnreadable}
 )
 
 // FailingJobs reports the optional jobs that keep failing. t may be nil.
@@ -53,6 +55,9 @@ func (s *Scrubber) FailingJobs() []condition.Report {
 	}
 	// A failure counts only while this node will repeat the attempt.
 	readsAll := s.ReadsObjects()
+	if !readsAll {
+		s.jobs.Forget(publishedAccessJob)
+	}
 	hasObject, hasFile := make(map[string]bool), make(map[string]bool)
 	objects := s.host.Ledger().Objects()
 	s.mu.Lock()

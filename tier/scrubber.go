@@ -53,6 +53,8 @@ type Scrubber struct {
 	limit   quota.Bandwidth // rate limit for Step
 	files   schedule
 	objects schedule
+	// publishedAt is when the published state is next checked, or zero.
+	publishedAt time.Time
 	// corruptObjects holds the corrupt objects that are not yet repaired, by segment ID.
 	corruptObjects map[string]*corruptObject
 	// retrying is the segment whose object repair Step is retrying, or "".

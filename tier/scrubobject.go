@@ -56,6 +56,9 @@ func (s *Scrubber) objectStep(now time.Time) bool {
 	if !ok {
 		return false
 	}
+	if i == 0 {
+		s.schedulePublished(now) // once in each pass
+	}
 	s.scrubObject(objects[i])
 	s.scrubDigestList(s.ctx, objects[i], s.throttleRead)
 	return true

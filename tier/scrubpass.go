@@ -118,5 +118,8 @@ func (p *scrubPass) readObjects(ctx context.Context) error {
 		return first
 	}
 	p.found = append(p.found, unread...)
+	if f := p.scrubPublished(ctx); f != nil {
+		p.found = append(p.found, passFinding{whatObject, f})
+	}
 	return nil
 }

@@ -27,7 +27,7 @@ import (
 // shows the same corruption. Corruption in transit would differ between reads.
 
 var (
-	errFileRequested = errors.New("the segment file is being fetched from a member to rebuild the object")
+	errFileRequested = errors.New("rebuilding the object takes the segment file from a member")
 	errFenced        = errors.New("this cluster does not own the archive")
 )
 

@@ -70,7 +70,7 @@ func (s *Scrubber) Step() (worked bool) {
 		return false
 	}
 	return s.repairStep(now) || s.suspectStep(now) || s.recheckStep(now) || s.suspectListStep(now) ||
-		(s.runsPasses() && (s.presenceStep(now) || s.unreadableStep(now) || s.fileStep(now) || s.objectStep(now)))
+		(s.runsPasses() && (s.presenceStep(now) || s.unreadableStep(now) || s.publishedStep(now) || s.fileStep(now) || s.objectStep(now)))
 }
 
 // Woken returns a channel that is signaled when there may be work.

@@ -181,7 +181,7 @@ func (sc *scrubCmd) run(ctx context.Context, c *client.Client, _ []string) error
 		return &statusError{exitCorrupt, "values that have a subject may be unreadable; see the finding about the key store"}
 	}
 	if bad > 0 {
-		return &statusError{exitCorrupt, humanize.Count(bad, "copy is", "copies are") + " corrupt and not repaired"}
+		return &statusError{exitCorrupt, humanize.Count(bad, "copy is", "copies are") + " corrupt, missing or unreadable, and not repaired"}
 	}
 	return nil
 }

@@ -100,7 +100,7 @@ func TestScrubFindings(t *testing.T) {
 			500, "")
 		code, out, stderr := c.run("scrub")
 		if code != want || !strings.Contains(out, "segments/a.seg") || !strings.Contains(out, "checksum") ||
-			(want == exitCorrupt) != strings.Contains(stderr, "1 copy is corrupt and not repaired") {
+			(want == exitCorrupt) != strings.Contains(stderr, "1 copy is corrupt, missing or unreadable, and not repaired") {
 			t.Errorf("%s: exit %d, %s%s", findings, code, out, stderr)
 		}
 		if strings.Contains(findings, "true") != strings.Contains(out, "from peer 2") {

@@ -168,7 +168,11 @@ func TestScrubOfHealthyNodes(t *testing.T) {
 		if uint64(counted) != r.Bytes {
 			t.Fatalf("node %d: the metrics count %v bytes, but %d were read", m.id, counted, r.Bytes)
 		}
-		if got := c.store.Count(objstore.OpGet) - gets; got != int64(len(recorded)) {
+		wantGets := int64(len(recorded))
+		if n == c.leader() {
+			wantGets += 5 // "latest", the identity, the manifest, the checkpoint and a tile
+		}
+		if got := c.store.Count(objstore.OpGet) - gets; got != wantGets {
 			t.Fatalf("node %d: %d requests for %d objects", m.id, got, len(recorded))
 		}
 	}
@@ -390,7 +394,7 @@ func TestScrubIgnoresTransientCorruption(t *testing.T) {
 	n := c.node(1)
 	gets := 0
 	c.faults = func(r objstore.Request) objstore.Fault {
-		if r.Op == objstore.OpGet {
+		if r.Op == objstore.OpGet && strings.HasPrefix(r.Key, "segments/") {
 			if gets++; gets%2 == 1 {
 				return objstore.Fault{Kind: objstore.Flipped, At: 1000}
 			}

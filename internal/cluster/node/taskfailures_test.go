@@ -62,6 +62,34 @@ func TestUnreadableObjectIsReportedAndKept(t *testing.T) {
 	}
 }
 
+func TestUnreadablePublishedStateIsReported(t *testing.T) {
+	for _, folder := range []string{"manifests/", "checkpoints/", "tiles/"} {
+		c := newScrubCluster(t, 1, 2, nil, nil)
+		n := c.node(1)
+		isReportedAfterRetry := func() bool {
+			c.now = c.now.Add(2 * time.Minute)
+			for range 10 {
+				_, err := n.Driver().ScrubStep()
+				testkit.NoError(t, err)
+			}
+			return slices.Contains(problemCodes(n), condition.ArchiveUnreadable)
+		}
+		c.faults = func(r objstore.Request) objstore.Fault {
+			if r.Op == objstore.OpGet && strings.HasPrefix(r.Key, folder) {
+				return objstore.Fault{Kind: objstore.Refused}
+			}
+			return objstore.Fault{}
+		}
+		if f := c.scrubOneFinding(n); !strings.Contains(f.Reason, folder) || !isReportedAfterRetry() {
+			t.Errorf("%s: the finding is %+v, and the problems are %v", folder, f, n.Status().Problems)
+		}
+		c.faults = nil
+		if isReportedAfterRetry() {
+			t.Errorf("%s: the report remains although the objects are readable", folder)
+		}
+	}
+}
+
 // A markedStore claims that a delete marker hides every object that it is asked about.
 type markedStore struct{ objstore.Store }
 
