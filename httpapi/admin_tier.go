@@ -155,6 +155,8 @@ func coldProblem(err error) *problem {
 	p := &problem{status: http.StatusBadGateway, code: codeCold, cause: err,
 		detail: "the requested data is in the object store, which is unavailable; local data is still served"}
 	switch {
+	case errors.Is(err, objstore.ErrQueued):
+		return overloaded("this node has too many reads of the object store in flight, and this one has waited too long; try again")
 	case errors.As(err, &unavailable):
 		p.retryAfter = unavailable.RetryAfter
 		if unavailable.Timeout {

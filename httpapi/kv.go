@@ -35,7 +35,7 @@ func (h kvHandler) getKey(c *call) error {
 			sel = ledger.Selector{}
 		}
 	}
-	if err := c.admitLookup(key); err != nil {
+	if err := c.admitVersion(key, sel); err != nil {
 		return err
 	}
 	e, err := h.backend.Peek(key, sel)

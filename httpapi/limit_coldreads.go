@@ -4,12 +4,13 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/base/quota"
+	"github.com/scribe-ledger/scribe/ledger"
 )
 
 // The ledger reads evicted segments through one pool of requests to the object store, and does not know
 // for whom it reads. The API therefore shares that pool. While the pool is full, each caller's further
 // reads that may need it wait here, so that the pool's own queue stays short for the other callers.
-// Writes and reads of local or cached keys never wait here, because a stalled store must not stop them.
+// A read or write of local or cached keys never waits here, because a stalled store must not stop it.
 
 // coldReadsPerCaller is seven eighths of the default of objstore.RangesOptions.InFlight.
 const coldReadsPerCaller = 56
@@ -36,8 +37,46 @@ func (c *call) admitLookup(keys ...[]byte) error {
 	return c.usage.coldRead.acquire()
 }
 
-// admitColdScan waits until the caller may start a scan. Any scan can reach an evicted segment.
-func (c *call) admitColdScan() error {
+// admitVersion waits until the caller may read a version of key. Any but the newest can be evicted.
+func (c *call) admitVersion(key []byte, sel ledger.Selector) error {
+	if sel.Kind != ledger.Newest {
+		return c.admitColdRead()
+	}
+	return c.admitLookup(key)
+}
+
+// admitConditions waits until the caller may look up the keys on which cmd depends.
+func (c *call) admitConditions(cmd *ledger.Command) error {
+	if _, isBusy := c.busyStore(); !isBusy {
+		return nil
+	}
+	var keys [][]byte
+	for i := range cmd.Ops {
+		if cmd.Ops[i].DependsOnKey() {
+			keys = append(keys, cmd.Ops[i].Key)
+		}
+	}
+	for _, check := range cmd.Checks {
+		keys = append(keys, check.Key)
+	}
+	if err := c.admitLookup(keys...); err != nil {
+		return err
+	}
+	return c.auth.reauthorize() // The caller may have lost access during the wait.
+}
+
+// admitRoute waits until the caller may use a route that can reach an evicted segment whatever it is
+// asked. The routes that name keys wait only if those keys need the store.
+func (c *call) admitRoute() error {
+	switch c.req.route.class {
+	case classHistory, classRange, classEntries, classQuery, classRangeProof, classEvidence:
+		return c.admitColdRead()
+	}
+	return nil
+}
+
+// admitColdRead waits until the caller may start a read that can reach any segment.
+func (c *call) admitColdRead() error {
 	if _, isBusy := c.busyStore(); !isBusy {
 		return nil
 	}
@@ -64,7 +103,7 @@ func (s *coldReadSlot) acquire() error {
 	if err := s.req.Context().Err(); err != nil {
 		return err
 	}
-	return overloaded("too many of your reads are waiting for the object store; send fewer at a time")
+	return overloaded("too many of your reads are waiting for the object store, so nothing was done; send fewer at a time")
 }
 
 // release frees the slot, if any. A response does so when it starts, because its client may be slow.

@@ -79,6 +79,37 @@ func TestCallersShareABusyStore(t *testing.T) {
 	})
 }
 
+func TestEveryColdRequestWaitsForItsCallersShare(t *testing.T) {
+	for request, needsStore := range map[string]bool{
+		"GET /v1/kv/hot?seq=0":      true,
+		"GET /verify/cold":          true,
+		"GET /v1/proof/latest/cold": true,
+		"GET /v1/entries?limit=1":   true,
+		"GET /v1/history/hot":       true,
+		"GET /v1/proof/range":       true,
+		"DELETE /v1/kv/cold":        true,
+		"GET /v1/kv/hot":            false,
+		"GET /v1/proof/consistency": false,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newStalledBackend()
+			defer close(b.open)
+			b.put("hot", "v")
+			api := New(Options{Backend: Always(b)})
+			for range coldReadsPerCaller {
+				go api.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/v1/kv/cold", nil))
+			}
+			synctest.Wait()
+			method, target, _ := strings.Cut(request, " ")
+			response := httptest.NewRecorder()
+			api.ServeHTTP(response, httptest.NewRequest(method, target, nil))
+			if hasWaited := strings.Contains(response.Body.String(), "waiting for the object store"); hasWaited != needsStore {
+				t.Errorf("%s: %d %s", request, response.Code, response.Body)
+			}
+		})
+	}
+}
+
 func TestListsAndLargeWritesLetOthersPass(t *testing.T) {
 	list := func(n int) *http.Request {
 		var body []byte

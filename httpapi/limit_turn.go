@@ -70,7 +70,7 @@ type scanTurn struct {
 func (c *call) admitScan() error {
 	q := c.turn.queue
 	c.turn.end()
-	if err := c.admitColdScan(); err != nil {
+	if err := c.admitColdRead(); err != nil {
 		return err
 	}
 	if q.IsOpen() {

@@ -47,6 +47,9 @@ func (h kvHandler) writeSingle(c *call, cmd *ledger.Command) (rc ledger.Receipt,
 		return rc, overloaded("too many of your writes are waiting to commit; nothing was applied")
 	}
 	defer h.writes.single.Leave(who)
+	if err := c.admitConditions(cmd); err != nil {
+		return rc, err
+	}
 	write := func(ctx context.Context) { rc, err = h.backend.Write(ctx, cmd) }
 	if err := c.writeInTurn(h.writes.large, largeSlotsOf(cmd), write); err != nil {
 		return rc, err

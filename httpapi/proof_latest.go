@@ -95,6 +95,9 @@ func (h proofHandler) proveLatest(c *call) error {
 	if err != nil {
 		return err
 	}
+	if err := c.admitLookup(key); err != nil {
+		return err
+	}
 	if extras.since > h.backend.NextSeq() {
 		extras.since = 0 // the client finds out why when it asks for a consistency proof
 	}

@@ -137,7 +137,10 @@ func (a *API) admitRequest(c *call) error {
 	if err != nil && c.req.Header["Authorization"] != nil {
 		return c.usage.throttleInvalidKey(err)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return c.admitRoute()
 }
 
 // setOrigin limits the request to its caller's share of the node's pools.

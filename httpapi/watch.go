@@ -224,6 +224,10 @@ func (w *watchStream) followEntries() error {
 
 // sendSpan sends the matching entries of a span, leaving the last chunk buffered.
 func (w *watchStream) sendSpan(s feed.Span) error {
+	defer w.c.usage.coldRead.release()
+	if err := w.admitCatchUp(s.First); err != nil {
+		return err
+	}
 	w.out.walk = walkFeed(w.c, w.h.backend, s.First, s.End, &w.filter, w.out.values)
 	w.collectUnreadableSeqs()
 	defer func() {
@@ -231,7 +235,11 @@ func (w *watchStream) sendSpan(s feed.Span) error {
 		w.out.walk = nil
 	}()
 	for w.next = s.First; w.next < s.End; {
+		if err := w.admitCatchUp(w.next); err != nil {
+			return err
+		}
 		err := w.encodeChunk(s.End)
+		w.c.usage.coldRead.release() // The client may be slow to read the chunk.
 		w.endBatchEvent(w.next)
 		w.addUnreadableEvents()
 		if len(w.out.buf) >= watchChunkSize || w.next < s.End || w.isLongWalk(s.First, s.End) {
@@ -245,6 +253,14 @@ func (w *watchStream) sendSpan(s feed.Span) error {
 		}
 	}
 	return nil
+}
+
+// admitCatchUp waits until the watch may read from seq. A watch that keeps up reads no evicted segment.
+func (w *watchStream) admitCatchUp(seq uint64) error {
+	if seq+watchScanLimit >= w.h.backend.NextSeq() {
+		return nil
+	}
+	return w.c.admitColdRead()
 }
 
 // pollHeartbeat sends a heartbeat if one is due. It fails if the server is closing.

@@ -66,7 +66,7 @@ func (r *Ranges) recordOutcome(o *SealedObject, err error) error {
 		return &UnavailableError{Object: o.Name, Err: errClosed}
 	}
 	u := Unavailable(o.Name, err)
-	if !errors.Is(err, errQueued) {
+	if !errors.Is(err, ErrQueued) {
 		r.circuit.recordFailure(o.Name, r.opts.Now(), u.Err)
 	}
 	if u.Timeout {
@@ -85,12 +85,12 @@ func (r *Ranges) canceledError(ctx context.Context, o *SealedObject) error {
 	return Unavailable(o.Name, ContextError("get", o.Name, ctx.Err()))
 }
 
-// errQueued means that a request timed out because it waited behind other requests. It does not
+// ErrQueued means that a request timed out because it waited behind other requests. It does not
 // count as a store failure.
-var errQueued = errors.New("too many requests in flight")
+var ErrQueued = errors.New("too many requests in flight")
 
 // withSlot acquires a slot and calls request, which must release the slot. If the request times out
-// after running for less time than it was queued, the error is errQueued.
+// after running for less time than it was queued, the error is ErrQueued.
 func (r *Ranges) withSlot(ctx context.Context, o *SealedObject, request func() error) error {
 	begun := r.opts.Now()
 	err := r.acquireSlot(ctx, o)
@@ -100,7 +100,7 @@ func (r *Ranges) withSlot(ctx context.Context, o *SealedObject, request func() e
 	sent := r.opts.Now()
 	err = request()
 	if errors.Is(err, context.DeadlineExceeded) && r.opts.Now().Sub(sent) < sent.Sub(begun) {
-		err = ContextError("get", o.Name, fmt.Errorf("%w: %w", errQueued, context.DeadlineExceeded))
+		err = ContextError("get", o.Name, fmt.Errorf("%w: %w", ErrQueued, context.DeadlineExceeded))
 	}
 	return err
 }
@@ -111,7 +111,7 @@ func (r *Ranges) acquireSlot(ctx context.Context, o *SealedObject) error {
 	case r.slots <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		return ContextError("get", o.Name, fmt.Errorf("%w: %w", errQueued, ctx.Err()))
+		return ContextError("get", o.Name, fmt.Errorf("%w: %w", ErrQueued, ctx.Err()))
 	}
 }
 
