@@ -13,14 +13,17 @@ const (
 	// maxColdWorkers limits the goroutines that all calls together add for reads from the object
 	// store. It is below the store's own limit on requests, which leaves capacity for single reads.
 	maxColdWorkers = 56
+	// maxNarrowTasks is the most tasks of a call that takes any free workers, and has no share. Nested
+	// calls are mostly that narrow, and would otherwise shrink the share of the call that they serve.
+	maxNarrowTasks = 16
 	// minShare is the least number of local reads that is worth a goroutine.
 	minShare = 8
 	// maxShares limits the goroutines among which one call divides local reads.
 	maxShares = 8
 )
 
-// A workerPool limits the goroutines that concurrent calls add, and divides them equally among those
-// calls. A nil pool has no limit.
+// A workerPool limits the goroutines that concurrent calls add, and divides them equally among the
+// calls that have joined. A nil pool has no limit.
 type workerPool struct {
 	size           int64
 	workers, calls atomic.Int64
@@ -117,18 +120,22 @@ func (s *segments) runTasks(n, width int, pool *workerPool, do func(i int) error
 		}
 		return err == nil
 	}
-	leave := pool.join()
+	var sharing *workerPool // nil for a narrow call
+	if n > maxNarrowTasks {
+		sharing = pool
+	}
+	leave := sharing.join()
 	defer leave()
 	var running atomic.Int64 // the workers of this call
 	work := func() {
 		defer pool.release()
 		defer running.Add(-1)
-		for runNext() && pool.isWithinShare(running.Load()) {
+		for runNext() && sharing.isWithinShare(running.Load()) {
 		}
 	}
 	canAddWorker := func() bool {
 		wanted := running.Load() + 1
-		return wanted < int64(width) && pool.isWithinShare(wanted)
+		return wanted < int64(width) && sharing.isWithinShare(wanted)
 	}
 	for more := true; more; more = runNext() {
 		for left := n - int(started.Load()); left > 1 && canAddWorker() && pool.tryAcquire(); left-- {
