@@ -20,7 +20,7 @@ func coldTierMutations() []Mutation {
 		{Bug: 72, Name: "queue-timeout-is-down",
 			What: "reads that time out in the local queue count as a store outage",
 			Edits: []Edit{{File: "tier/objstore/rangerequest.go", In: "func (r *Ranges) recordOutcome(",
-				Old: "if !errors.Is(err, errQueued) {", New: "if err != nil {"}},
+				Old: "if !errors.Is(err, ErrQueued) {", New: "if err != nil {"}},
 			Tests: []string{"./tier/objstore"}, SkipSim: noStoreLatency},
 		{Bug: 72, Name: "eviction-gives-up", What: "one file that cannot be evicted stops all evictions",
 			Edits: []Edit{{File: "tier/eviction.go", In: "func (t *Daemon) evictFile(",

@@ -49,7 +49,7 @@ func httpServerMutations() []Mutation {
 				Old: "size/2 - size/16", New: "size"}},
 			Tests: []string{"./internal/base/quota"}, SkipSim: noHTTP},
 		{Bug: 107, Name: "oldest-upload-evicted", What: "the oldest uploads are evicted first",
-			Edits: []Edit{{File: "internal/base/quota/upload.go", In: "func (b *Budget) evictFor(",
+			Edits: []Edit{{File: "internal/base/quota/upload.go", In: "func (b *Budget) evictAmong(",
 				Old: "slices.Backward", New: "slices.All"}},
 			Tests: []string{"./internal/base/quota"}, SkipSim: noHTTP},
 	}
