@@ -216,6 +216,9 @@ func (a *app) prepareCommand(cmd *cobra.Command, _ []string) error {
 		a.out.status.attach(a.env, a.out)
 		go a.out.status.run(cmd.Context(), cmd.CommandPath(), a.env.statusTicks)
 	}
+	if a.env.log != nil && keepsRunning(cmd) {
+		a.env.log.attach(a.env, a.out, cmd.Annotations[logFormatKey])
+	}
 	return a.checkGlobalFlags(cmd)
 }
 

@@ -37,6 +37,7 @@ type environment struct {
 	readSecret  func() ([]byte, error)               // reads from the terminal without echo
 	interrupted <-chan struct{}                      // closed when a signal arrives
 	statusTicks <-chan time.Time                     // paces the status line; nil disables it
+	log         *stderrLog                           // queues stderr for a command that keeps running; nil disables that
 
 	answerKeeper *client.Client // the client that was given --answer-log, if any
 	drainTime    atomic.Int64   // the nanoseconds that a server needs to finish its calls after a signal

@@ -50,7 +50,8 @@ finishes the calls in progress and exits.`,
   scribe gateway --verifier-key ledger.pub --state app.trust --listen 127.0.0.1:0
   scribe gateway --verifier-key ledger.pub --state app.trust --access-key-file app.key
   scribe gateway --probe`,
-		Args: cobra.NoArgs,
+		Args:        cobra.NoArgs,
+		Annotations: map[string]string{logFormatKey: logAsJSON},
 		// runner.withClient would give all calls one start time, so that an old rejection canceled them.
 		RunE: func(cmd *cobra.Command, _ []string) error { return gc.run(cmd.Context()) },
 	}
@@ -138,5 +139,7 @@ func (gc *gatewayCmd) serve(ctx context.Context, c *client.Client, address netip
 		return err
 	}
 	gc.opts.Logger = slog.New(slog.NewJSONHandler(gc.env.stderr, nil))
+	gc.opts.DroppedLogLines = gc.env.log.countDropped
+	gc.opts.AnswerLog = gc.trust.answerLog
 	return gateway.Serve(ctx, listener, c, gc.opts)
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"log"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -16,9 +17,12 @@ import (
 func main() {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	stderr := openStderr()
+	log.SetOutput(stderr)
 	env := &environment{
 		stdin:      os.Stdin,
-		stderr:     os.Stderr,
+		stderr:     stderr,
+		log:        &stderrLog{redirectLibraries: log.SetOutput},
 		getenv:     os.Getenv,
 		environ:    os.Environ(),
 		isTerminal: func(f any) bool { file, ok := f.(*os.File); return ok && term.IsTerminal(int(file.Fd())) },
@@ -32,5 +36,7 @@ func main() {
 		loginFile = filepath.Join(dir, "scribe", "login.json")
 	}
 	a := newApp(env, os.Stdout, loginFile)
-	os.Exit(superviseCommand(signals, os.Stderr, &env.drainTime, func(ctx context.Context) int { return a.run(ctx, os.Args[1:]) }))
+	code := superviseCommand(signals, stderr, &env.drainTime, func(ctx context.Context) int { return a.run(ctx, os.Args[1:]) })
+	env.log.flush(signals)
+	os.Exit(code)
 }

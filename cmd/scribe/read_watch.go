@@ -58,7 +58,8 @@ With --json, the line is that of an erasure, with "expired":true.`,
 		Example: `  scribe watch --from 0 --limit 1
   scribe watch orders/ --json
   scribe watch --from-time 2026-03-01 --where user.id:42`,
-		Args: cobra.MaximumNArgs(1),
+		Args:        cobra.MaximumNArgs(1),
+		Annotations: map[string]string{logFormatKey: logAsText},
 	}
 	cmd.Flags().StringVar(&wc.opts.Prefix, "prefix", "", "include only keys with this prefix")
 	cmd.Flags().StringVar(&wc.from, "from", "", "start at this `SEQ` (default the next new entry)")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"os"
 	"regexp"
 	"strconv"
 	"time"
@@ -21,7 +22,7 @@ type metrics struct {
 	failures  prometheus.Counter
 }
 
-func newMetrics(calls, turns chan struct{}) *metrics {
+func newMetrics(opts Options, calls, turns chan struct{}) *metrics {
 	registry := prometheus.NewRegistry()
 	m := &metrics{
 		handler: promhttp.HandlerFor(registry, promhttp.HandlerOpts{DisableCompression: true}),
@@ -41,7 +42,26 @@ func newMetrics(calls, turns chan struct{}) *metrics {
 		occupancy("scribe_gateway_calls_in_flight", "Calls in progress.", calls),
 		occupancy("scribe_gateway_large_calls_in_flight", "Lists and large calls that have their turn.", turns),
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	if opts.DroppedLogLines != nil {
+		registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "scribe_log_dropped_lines_total", Help: "Log lines lost because standard error stalled or failed."},
+			func() float64 { return float64(opts.DroppedLogLines()) }))
+	}
+	if opts.AnswerLog != "" {
+		registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "scribe_gateway_answer_log_bytes", Help: "Size of the answer log, without its rotated files."},
+			func() float64 { return measureFile(opts.AnswerLog) }))
+	}
 	return m
+}
+
+// measureFile returns the size of a file, or 0 if it is missing, as between a rotation and the next answer.
+func measureFile(name string) float64 {
+	info, err := os.Stat(name)
+	if err != nil {
+		return 0
+	}
+	return float64(info.Size())
 }
 
 var traceparent = regexp.MustCompile(`^[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$`)

@@ -27,6 +27,10 @@ type Options struct {
 	MaxCalls    int           // in progress at a time; the default is DefaultMaxCalls
 	CallTimeout time.Duration // the default is DefaultCallTimeout
 	Logger      *slog.Logger  // gets a line for each call; the default is slog.Default()
+
+	// The remaining fields only feed metrics, and are optional.
+	DroppedLogLines func() uint64 // counts the lines that Logger has lost
+	AnswerLog       string        // the file in which the client keeps signed answers
 }
 
 const (
@@ -64,7 +68,7 @@ func newServer(c *client.Client, opts Options) *server {
 		calls:  make(chan struct{}, opts.MaxCalls),
 		turns:  make(chan struct{}, largeTurns),
 	}
-	s.metrics = newMetrics(s.calls, s.turns)
+	s.metrics = newMetrics(opts, s.calls, s.turns)
 	s.routes = map[string]route{
 		routePrefix + "transfer": s.submitTransfers,
 		routePrefix + "batch":    s.writeBatch,

@@ -190,7 +190,7 @@ var layers = []map[string]string{
 		"embedded/embeddedtest": "client embedded",
 		"cmd/scribe": `access archive audit auditfeed awskms backoff backup books bootstrap bulk calljson certs checklist client
 			config cosig datafile diag dial doctor erasure evidence failback fsck gateway history httpapi httpserver humanize identity index inspect integer jsonfilter keybackup lake masterkey migrate objopen
-			objstore plaintext position readlog readonly reconcile recovery reload segfile sign sstable subject system tlog trust vfs
+			logflow objstore plaintext position readlog readonly reconcile recovery reload segfile sign sstable subject system tlog trust vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config identity signer vfs",
 		"cmd/scribe-demo":    "client",
