@@ -7,14 +7,11 @@ import (
 	"fmt"
 	"math/big"
 	"slices"
-	"strings"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/calljson"
-	"github.com/scribe-ledger/scribe/internal/admin/reconcile"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 )
@@ -107,7 +104,7 @@ func (pc *payCmd) run(ctx context.Context, c *client.Client, args []string) erro
 	if _, err := pc.trust.applyToWrite(ctx, pc.env, pc.exit, c); err != nil {
 		return err
 	}
-	results, err := c.SubmitTransfers(ctx, list.transfers)
+	results, err := c.SubmitTransfers(ctx, list.Transfers)
 	if invalid, ok := errors.AsType[*client.InvalidTransferError](err); ok {
 		err = list.locateError(invalid.Index, fmt.Errorf("invalid transfer: %w", invalid.Err))
 	}
@@ -115,50 +112,46 @@ func (pc *payCmd) run(ctx context.Context, c *client.Client, args []string) erro
 		return fmt.Errorf("%w; nothing was written", err)
 	}
 	for i := range results {
-		if err := pc.out.printTransfer(list.transfers[i].Key, &results[i]); err != nil {
+		if err := pc.out.printTransfer(list.Transfers[i].Key, &results[i]); err != nil {
 			return err
 		}
 	}
 	return list.summarize(results)
 }
 
-// A transferList is the input of scribe pay.
-type transferList struct {
-	transfers []client.Transfer
-	lines     []int // the line on which each transfer starts; nil for the transfer of the arguments
-	withheld  int   // the transfers in the output of scribe reconcile that must not be submitted
-}
+// A transferList is the input of scribe pay. Lines is nil for the transfer of the arguments.
+type transferList calljson.TransferFile
 
 // locateError adds the line of the transfer with the given index to err, if the list is from a file.
 func (l *transferList) locateError(index int, err error) error {
-	if l.lines == nil {
+	if l.Lines == nil {
 		return err
 	}
-	return fmt.Errorf("line %d: %w", l.lines[index], err)
+	return fmt.Errorf("line %d: %w", l.Lines[index], err)
 }
 
 // readTransfers returns the transfer that the arguments describe, or those of the file that they name.
 func (pc *payCmd) readTransfers(args []string) (*transferList, error) {
 	if len(args) > 1 {
 		transfer, err := pc.parseArguments(args[0], args[1], args[2], args[3])
-		return &transferList{transfers: []client.Transfer{transfer}}, err
+		return &transferList{Transfers: []client.Transfer{transfer}}, err
 	}
 	data, err := pc.env.awaitFile(args)
 	if err != nil {
 		return nil, err
 	}
-	list, err := parseTransfers(plaintext.Decode(data))
+	list, err := calljson.ParseTransfers(plaintext.Decode(data))
 	if err != nil {
 		return nil, fmt.Errorf("%w; nothing was written", err)
 	}
-	if list.withheld > 0 {
+	if list.Withheld > 0 {
 		fmt.Fprintf(pc.env.stderr, "scribe: warning: skipping %s (declined, with or after a subject, or to review); "+
-			"scribe reconcile --transfers DIR lists them\n", humanize.Count(list.withheld, "transfer", "transfers"))
+			"scribe reconcile --transfers DIR lists them\n", humanize.Count(list.Withheld, "transfer", "transfers"))
 	}
-	if len(list.transfers) == 0 {
+	if len(list.Transfers) == 0 {
 		return nil, errors.New("the input has no transfers; nothing was written")
 	}
-	return list, nil
+	return (*transferList)(list), nil
 }
 
 func (pc *payCmd) parseArguments(key, from, to, amountText string) (client.Transfer, error) {
@@ -181,91 +174,6 @@ func (pc *payCmd) parseArguments(key, from, to, amountText string) (client.Trans
 		transfer.Data = json.RawMessage(pc.data)
 	}
 	return transfer, nil
-}
-
-// parseTransfers parses a sequence of JSON objects, which are transfers or lines of scribe reconcile.
-// An error starts with the line on which the invalid object starts.
-func parseTransfers(text string) (*transferList, error) {
-	if line := findInvalidUTF8(text); line != 0 {
-		return nil, fmt.Errorf("line %d: the transfers are not valid UTF-8", line)
-	}
-	list := new(transferList)
-	line := 1
-	for {
-		rest := strings.TrimLeft(text, " \t\r\n")
-		if rest == "" {
-			return list, nil
-		}
-		line += strings.Count(text[:len(text)-len(rest)], "\n")
-		object, err := readJSONValue(rest, line)
-		if err != nil {
-			return nil, fmt.Errorf("line %d: %w", line, err)
-		}
-		if err := list.addObject(object, line); err != nil {
-			return nil, fmt.Errorf("line %d: %w", line, err)
-		}
-		line += strings.Count(rest[:len(object)], "\n")
-		text = rest[len(object):]
-	}
-}
-
-// findInvalidUTF8 returns the number of the first line that is not valid UTF-8, or 0.
-func findInvalidUTF8(text string) int {
-	number := 0
-	for line := range strings.Lines(text) {
-		number++
-		if !utf8.ValidString(line) {
-			return number
-		}
-	}
-	return 0
-}
-
-// readJSONValue returns the value with which text starts, on firstLine. A syntax error on a later line
-// names that line, although the mistake may be earlier, as with a missing brace.
-func readJSONValue(text string, firstLine int) (json.RawMessage, error) {
-	var value json.RawMessage
-	err := json.NewDecoder(strings.NewReader(text)).Decode(&value)
-	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		accepted := text[:max(syntax.Offset-1, 0)]
-		if line := firstLine + strings.Count(accepted, "\n"); line != firstLine {
-			return nil, fmt.Errorf("%w on line %d", err, line)
-		}
-	}
-	return value, err
-}
-
-// addObject adds the transfer of an object, if that object has one to submit.
-func (l *transferList) addObject(object []byte, line int) error {
-	var fields map[string]json.RawMessage
-	_ = json.Unmarshal(object, &fields) // addTransfer rejects anything but an object
-	isRow := fields["leaf_hash"] != nil && fields["state"] != nil
-	isSummary := fields["former_cluster"] != nil || (fields["dir"] != nil && fields["files"] != nil)
-	if !isRow && !isSummary {
-		return l.addTransfer(object, line)
-	}
-	if fields["transfer"] == nil {
-		return nil
-	}
-	var lost reconcile.Transfer
-	if err := json.Unmarshal(fields["transfer"], &lost); err != nil {
-		return err
-	}
-	if lost.Withheld != "" {
-		l.withheld++
-		return nil
-	}
-	return l.addTransfer(fields["transfer"], line)
-}
-
-func (l *transferList) addTransfer(object []byte, line int) error {
-	transfer, err := calljson.ParseTransfer(object)
-	if err != nil {
-		return err
-	}
-	l.transfers = append(l.transfers, transfer)
-	l.lines = append(l.lines, line)
-	return nil
 }
 
 // printTransfer prints one line, whose first word is the outcome.
@@ -329,6 +237,6 @@ func (l *transferList) summarize(results []client.TransferResult) error {
 			return r.Outcome == client.TransferDeclined || r.Outcome == client.TransferConflict
 		})
 		return fmt.Errorf("%w for %d of %d transfers (declined: %d, conflicts: %d); the first is on line %d",
-			errNotTransferred, declined+conflicts, len(results), declined, conflicts, l.lines[first])
+			errNotTransferred, declined+conflicts, len(results), declined, conflicts, l.Lines[first])
 	}
 }

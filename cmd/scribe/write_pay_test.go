@@ -57,7 +57,7 @@ func TestPayErrorsNameTheLine(t *testing.T) {
 	// Four lines hold one transfer, and a row of scribe reconcile that has none.
 	const start = "\ufeff\r\n" + `{"key":"t/1",` + "\r\n" + adds + "}\n" + `{"leaf_hash":"","state":"missing"}` + "\n"
 	for rest, want := range map[string]string{
-		`{"kee":1}`:      "line 5: json: unknown field",
+		`{"kee":1}`:      "line 5: unknown field",
 		"\n[]":           "line 6: unexpected JSON array",
 		"{\n\n":          "line 5: unexpected EOF",
 		"{\n\n?}":        "on line 7;",

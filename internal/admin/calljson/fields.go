@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/big"
+	"reflect"
 	"regexp"
 	"strings"
 
@@ -23,12 +24,15 @@ func (n *nullable[T]) UnmarshalJSON(data []byte) error {
 	return json.Unmarshal(data, &n.value)
 }
 
+// DescribeJSON implements Scalar.
+func (*nullable[T]) DescribeJSON() string { return describeType(reflect.TypeFor[T]()) }
+
 // jsonEscape matches an escape sequence. Its group matches half of a surrogate pair.
 var jsonEscape = regexp.MustCompile(`(?i)\\(?:ud[89ab]..\\ud[c-f]..|(ud[89a-f]..)|.)`)
 
-// CheckSurrogates rejects a JSON text with half of a surrogate pair. Package json would replace that
+// checkSurrogates rejects a JSON text with half of a surrogate pair. Package json would replace that
 // with U+FFFD, so that different keys became the same one.
-func CheckSurrogates(text []byte) error {
+func checkSurrogates(text []byte) error {
 	if !bytes.Contains(text, []byte(`\ud`)) && !bytes.Contains(text, []byte(`\uD`)) {
 		return nil
 	}
@@ -43,16 +47,6 @@ func CheckSurrogates(text []byte) error {
 		}
 		text = text[end:]
 	}
-}
-
-// exactText is a JSON string that passes CheckSurrogates.
-type exactText string
-
-func (t *exactText) UnmarshalJSON(data []byte) error {
-	if err := CheckSurrogates(data); err != nil {
-		return err
-	}
-	return json.Unmarshal(data, (*string)(t))
 }
 
 // An Integer is an optional number of an add, as a flag or in JSON.
@@ -79,9 +73,9 @@ func (v *Integer) String() string {
 func (*Integer) Type() string { return "integer" }
 
 // UnmarshalJSON accepts an integer or a string. It rejects null, which would remove a bound.
-func (v *Integer) UnmarshalJSON(data []byte) error {
-	if err := v.Set(strings.Trim(string(data), `"`)); err != nil {
-		return fmt.Errorf("%.50s is %w", data, err)
-	}
-	return nil
+func (v *Integer) UnmarshalJSON(data []byte) error { return v.Set(strings.Trim(string(data), `"`)) }
+
+// DescribeJSON implements Scalar.
+func (*Integer) DescribeJSON() string {
+	return "a decimal integer of at most 128 bits (a number or a string)"
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"math"
 	"strconv"
 	"strings"
@@ -45,19 +44,22 @@ func (m *batchIfMatch) UnmarshalJSON(data []byte) error {
 	return err
 }
 
+// DescribeJSON implements Scalar.
+func (*batchIfMatch) DescribeJSON() string { return `a seq (an integer), "SEQ-erased" or "*"` }
+
 // opFields are the fields of an operation of any kind.
 type opFields struct {
-	Op          client.Op           `json:"op"`
-	Key         exactText           `json:"key"`
-	KeyB64      []byte              `json:"key_b64"`
-	Value       *exactText          `json:"value"`
-	ValueB64    []byte              `json:"value_b64"`
-	ContentType string              `json:"content_type"`
-	Subject     nullable[exactText] `json:"subject"`
-	NoSubject   bool                `json:"no_subject"`
-	JSON        json.RawMessage     `json:"json"`
-	IfMatch     *batchIfMatch       `json:"if_match"`
-	IfNoneMatch string              `json:"if_none_match"`
+	Op          client.Op        `json:"op"`
+	Key         string           `json:"key"`
+	KeyB64      []byte           `json:"key_b64"`
+	Value       *string          `json:"value"`
+	ValueB64    []byte           `json:"value_b64"`
+	ContentType string           `json:"content_type"`
+	Subject     nullable[string] `json:"subject"`
+	NoSubject   bool             `json:"no_subject"`
+	JSON        json.RawMessage  `json:"json"`
+	IfMatch     *batchIfMatch    `json:"if_match"`
+	IfNoneMatch string           `json:"if_none_match"`
 	checkFields
 	addFields
 }
@@ -69,13 +71,39 @@ type addFields struct {
 	Max    Integer `json:"max"`
 }
 
-func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
-	var w opFields
-	err = opfield.Decode(d, &w)
-	if mistyped, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return op, fmt.Errorf("unexpected JSON %s: an operation is an object of strings, except that a seq is an integer", mistyped.Value)
+// findOmittedNulls returns the fields of an operation in which a null counts as omitted.
+func findOmittedNulls(object value) opfield.Set {
+	var kind string
+	var seen opfield.Set
+	for name, v := range object.members() {
+		field := opfield.Lookup([]byte(strings.ToLower(name)))
+		if field == opfield.Op {
+			kind = v.unquote()
+		}
+		seen |= field
 	}
+	return opfield.OmittedNulls(kind, seen, seen)
+}
+
+// ParseOperation parses one operation that a program has encoded. An error therefore names no line.
+func ParseOperation(text []byte) (client.BatchOp, error) {
+	in := input{rest: text, line: 1}
+	in.skip(whiteSpace)
+	object, err := in.readValue()
 	if err != nil {
+		return client.BatchOp{}, err
+	}
+	return parseOperation(object)
+}
+
+func parseOperation(object value) (op client.BatchOp, err error) {
+	var omitted opfield.Set
+	if object.isObject() {
+		omitted = findOmittedNulls(object)
+	}
+	d := decoder{omitsNull: func(name string) bool { return omitted&opfield.Lookup([]byte(name)) != 0 }}
+	var w opFields
+	if err := d.decode(object, "an operation", &w); err != nil {
 		return op, err
 	}
 	switch {
@@ -105,10 +133,10 @@ func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 	case w.IfNoneMatch != "" && (w.IfNoneMatch != "*" || w.IfMatch != nil):
 		return op, errors.New(`if_none_match must be "*" and cannot be combined with if_match`)
 	}
-	op = client.BatchOp{Op: w.Op, Key: string(w.Key) + string(w.KeyB64), Value: w.ValueB64, ContentType: w.ContentType, NoSubject: w.NoSubject,
+	op = client.BatchOp{Op: w.Op, Key: w.Key + string(w.KeyB64), Value: w.ValueB64, ContentType: w.ContentType, NoSubject: w.NoSubject,
 		Amount: w.Amount.Int, Min: w.Min.Int, Max: w.Max.Int}
 	if w.Subject.present {
-		op.Subject = string(*w.Subject.value)
+		op.Subject = *w.Subject.value
 	}
 	if w.Value != nil {
 		op.Value = []byte(*w.Value)

@@ -1,7 +1,6 @@
 package calljson
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,43 +10,118 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
-// ParseTransfer parses a transfer. It rejects unknown fields, which could be mistyped bounds.
-func ParseTransfer(object []byte) (client.Transfer, error) {
-	decoder := json.NewDecoder(bytes.NewReader(object))
-	decoder.DisallowUnknownFields()
-	var fields struct {
-		Key  exactText `json:"key"`
-		Adds []struct {
-			Key      exactText `json:"key"`
-			IfExists bool      `json:"if_exists"`
-			Amount   Integer   `json:"amount"`
-			Min      Integer   `json:"min"`
-			Max      Integer   `json:"max"`
-		} `json:"adds"`
-		Data     json.RawMessage     `json:"data"`
-		Subject  nullable[exactText] `json:"subject"`
-		Withheld string              `json:"withheld"`
+// A TransferFile is the content of a file for scribe pay.
+type TransferFile struct {
+	Transfers []client.Transfer
+	Lines     []int // the line on which each transfer starts
+	Withheld  int   // the transfers in the output of scribe reconcile that must not be submitted
+}
+
+// ParseTransfers parses a sequence of JSON objects, which are transfers or lines of scribe reconcile.
+// An error starts with the line on which the invalid object starts.
+func ParseTransfers(text string) (*TransferFile, error) {
+	in := input{rest: []byte(text), line: 1}
+	if line := findInvalidUTF8(in.rest); line != 0 {
+		return nil, fmt.Errorf("line %d: the transfers are not valid UTF-8", line)
 	}
-	err := decoder.Decode(&fields)
-	if mistyped, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return client.Transfer{}, fmt.Errorf("unexpected JSON %s: give one object after another, as scribe pay --help shows", mistyped.Value)
+	file := new(TransferFile)
+	for in.skip(whiteSpace) {
+		object, err := in.readValue()
+		if err != nil {
+			return nil, err
+		}
+		if err := file.addObject(object); err != nil {
+			return nil, locateError(object.line, err)
+		}
 	}
+	return file, nil
+}
+
+// reportFields are the fields of a line of scribe reconcile --json that scribe pay reads.
+type reportFields struct {
+	LeafHash      value `json:"leaf_hash"`
+	State         value `json:"state"`
+	FormerCluster value `json:"former_cluster"`
+	Dir           value `json:"dir"`
+	Files         value `json:"files"`
+	Transfer      value `json:"transfer"`
+}
+
+// isReport reports whether an object is a row or a summary of scribe reconcile. An object with adds is
+// not, because skipping it would drop a transfer that an edit has merged into such a line.
+func isReport(object value) bool {
+	has := make(map[string]bool)
+	for name := range object.members() {
+		has[strings.ToLower(name)] = true
+	}
+	isRow := has["leaf_hash"] && has["state"]
+	isSummary := has["former_cluster"] || (has["dir"] && has["files"])
+	return (isRow || isSummary) && !has["adds"]
+}
+
+// addObject adds the transfer of an object, if that object has one to submit.
+func (f *TransferFile) addObject(object value) error {
+	if object.isArray() {
+		return errors.New("unexpected JSON array: give one object after another, as scribe pay --help shows")
+	}
+	line := object.line
+	isInReport := object.isObject() && isReport(object)
+	if isInReport {
+		var report reportFields
+		lenient := decoder{ignoresUnknown: true} // Later versions may report more.
+		if err := lenient.decode(object, "a row", &report); err != nil {
+			return err
+		}
+		if report.Transfer.text == nil {
+			return nil
+		}
+		object = report.Transfer
+	}
+	var fields transferFields
+	if err := new(decoder).decode(object, "a transfer", &fields); err != nil {
+		return err
+	}
+	if isInReport && fields.Withheld != "" {
+		f.Withheld++
+		return nil
+	}
+	transfer, err := fields.toTransfer()
 	if err != nil {
-		return client.Transfer{}, err
+		return err
 	}
+	f.Transfers = append(f.Transfers, transfer)
+	f.Lines = append(f.Lines, line)
+	return nil
+}
+
+type transferFields struct {
+	Key  string `json:"key"`
+	Adds []struct {
+		Key      string  `json:"key"`
+		IfExists bool    `json:"if_exists"`
+		Amount   Integer `json:"amount"`
+		Min      Integer `json:"min"`
+		Max      Integer `json:"max"`
+	} `json:"adds"`
+	Data     json.RawMessage  `json:"data"`
+	Subject  nullable[string] `json:"subject"`
+	Withheld string           `json:"withheld"`
+}
+
+func (fields *transferFields) toTransfer() (client.Transfer, error) {
 	if fields.Withheld != "" {
 		return client.Transfer{}, fmt.Errorf("scribe reconcile has withheld it as %.20q; submit only the files named pay-*", fields.Withheld)
 	}
-	transfer := client.Transfer{Key: string(fields.Key), Data: fields.Data}
+	transfer := client.Transfer{Key: fields.Key, Data: fields.Data}
 	if fields.Subject.present {
 		if fields.Subject.value == nil || *fields.Subject.value == "" {
 			return client.Transfer{}, errors.New("the subject is empty or null; omit it to store data that cannot be erased")
 		}
-		transfer.Subject = string(*fields.Subject.value)
+		transfer.Subject = *fields.Subject.value
 	}
 	for _, add := range fields.Adds {
 		transfer.Adds = append(transfer.Adds,
-			client.TransferAdd{Key: string(add.Key), Amount: add.Amount.Int, Min: add.Min.Int, Max: add.Max.Int, IfExists: add.IfExists})
+			client.TransferAdd{Key: add.Key, Amount: add.Amount.Int, Min: add.Min.Int, Max: add.Max.Int, IfExists: add.IfExists})
 	}
 	return transfer, nil
 }

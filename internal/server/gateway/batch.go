@@ -17,9 +17,9 @@ import (
 )
 
 type batchRequest struct {
-	IdempotencyKey string          `json:"idempotency_key"`
-	Ops            list[operation] `json:"ops"`
-	Position       string          `json:"position"`
+	IdempotencyKey string      `json:"idempotency_key"`
+	Ops            []operation `json:"ops"`
+	Position       string      `json:"position"`
 }
 
 // An operation has those fields of scribe batch that a plain schema can describe. Encoding it drops the
@@ -33,9 +33,9 @@ type operation struct {
 	ContentType      string      `json:"content_type,omitzero"`
 	Subject          *string     `json:"subject,omitzero"`
 	NoSubject        bool        `json:"no_subject,omitzero"`
-	Amount           *string     `json:"amount,omitzero"`
-	Min              *string     `json:"min,omitzero"`
-	Max              *string     `json:"max,omitzero"`
+	Amount           amount      `json:"amount,omitzero"`
+	Min              amount      `json:"min,omitzero"`
+	Max              amount      `json:"max,omitzero"`
 	IfMatch          *versionTag `json:"if_match,omitzero"`
 	IfNoneMatch      string      `json:"if_none_match,omitzero"`
 	IfUnchangedSince *uint64     `json:"if_unchanged_since,omitzero"`
@@ -49,6 +49,17 @@ type operation struct {
 
 // A versionTag is always a string in a request, whereas scribe batch takes a seq as a number.
 type versionTag string
+
+func (t *versionTag) UnmarshalText(text []byte) error {
+	if _, ok := calljson.ParseVersionTag(string(text)); !ok {
+		return errors.New("invalid version tag")
+	}
+	*t = versionTag(text)
+	return nil
+}
+
+// DescribeJSON implements calljson.Scalar.
+func (*versionTag) DescribeJSON() string { return `a string of the form "SEQ", "SEQ-erased" or "*"` }
 
 func (t versionTag) MarshalJSON() ([]byte, error) {
 	if seq, err := strconv.ParseUint(string(t), 10, 64); err == nil {
@@ -68,17 +79,17 @@ type batchResponse struct {
 	Proven    *calljson.Proven `json:"proven"`
 }
 
-// check rejects an operation for which the parser or the client has no fitting error.
-func (op *operation) check() error {
-	if op.IfMatch != nil {
-		if _, ok := calljson.ParseVersionTag(string(*op.IfMatch)); !ok {
-			return errors.New(`if_match must be "SEQ", "SEQ-erased" or "*"`)
+func (op *operation) toClient() (client.BatchOp, error) {
+	if op.Subject != nil { // Neither the parser nor the client has a fitting error for an invalid name.
+		if err := erasure.CheckName(*op.Subject); err != nil {
+			return client.BatchOp{}, err
 		}
 	}
-	if op.Subject != nil {
-		return erasure.CheckName(*op.Subject)
+	text, err := json.Marshal(op)
+	if err != nil {
+		return client.BatchOp{}, err
 	}
-	return nil
+	return calljson.ParseOperation(text)
 }
 
 // toOps validates the request and returns its operations.
@@ -89,20 +100,13 @@ func (r *batchRequest) toOps() ([]client.BatchOp, error) {
 	if err := cmp.Or(checkCount("ops", len(r.Ops)), checkPosition("position", r.Position)); err != nil {
 		return nil, err
 	}
-	for i := range r.Ops {
-		if err := r.Ops[i].check(); err != nil {
+	ops := make([]client.BatchOp, len(r.Ops))
+	for i := range ops {
+		var err error
+		ops[i], err = r.Ops[i].toClient()
+		if err != nil {
 			return nil, badRequest("op %d: %v", i, err)
 		}
-	}
-	var text strings.Builder
-	encoder := json.NewEncoder(&text)
-	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(r.Ops); err != nil {
-		return nil, err
-	}
-	ops, err := calljson.ParseBatch(text.String())
-	if err != nil {
-		return nil, badRequest("%v", err)
 	}
 	return ops, nil
 }

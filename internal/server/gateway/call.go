@@ -3,14 +3,10 @@ package gateway
 import (
 	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/calljson"
@@ -34,27 +30,8 @@ func (c *call) decode(ctx context.Context, fields any) error {
 	if err != nil {
 		return err
 	}
-	if !utf8.Valid(body) {
-		return badRequest("the request is not valid UTF-8; use the fields that end in _b64 for binary data")
-	}
-	if !bytes.HasPrefix(bytes.TrimSpace(body), []byte("{")) {
-		return badRequest("the request must be a JSON object")
-	}
-	if err := calljson.CheckSurrogates(body); err != nil {
+	if err := calljson.DecodeRequest(body, fields, maxItems); err != nil {
 		return badRequest("%v", err)
-	}
-	decoder := json.NewDecoder(bytes.NewReader(body))
-	decoder.DisallowUnknownFields() // An unknown field could be a mistyped bound.
-	err = decoder.Decode(fields)
-	if mistyped, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		name := mistyped.Field[strings.LastIndex(mistyped.Field, ".")+1:]
-		return badRequest("%s cannot be a JSON %.50s; /openapi.yaml has its type", name, mistyped.Value)
-	}
-	if err != nil {
-		return badRequest("invalid request: %.200s", err)
-	}
-	if len(bytes.TrimSpace(body[decoder.InputOffset():])) > 0 {
-		return badRequest("unexpected text after the request")
 	}
 	return nil
 }

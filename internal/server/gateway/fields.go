@@ -1,9 +1,7 @@
 package gateway
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"unicode/utf8"
 
@@ -13,40 +11,16 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// A list is an array of a request. It checks its length while it is decoded, because a megabyte of empty
-// objects would take a hundred times that in memory.
-type list[T any] []T
-
-func (l *list[T]) UnmarshalJSON(text []byte) error {
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.DisallowUnknownFields()
-	if len(text) > smallRequestBytes {
-		var elements []skipped
-		if err := json.Unmarshal(text, &elements); err != nil {
-			return err
-		}
-		if len(elements) > maxItems {
-			return fmt.Errorf("an array has more than %d elements", maxItems)
-		}
-	}
-	return decoder.Decode((*[]T)(l))
-}
-
-// skipped accepts any JSON value, and takes no memory.
-type skipped struct{}
-
-func (*skipped) UnmarshalJSON([]byte) error { return nil }
-
 // An amount is an integer in a string. A JSON number is rejected, because it may have been rounded, and
 // because JavaScript encodes NaN as null, which would remove a bound.
 type amount struct{ value calljson.Integer }
 
-func (a *amount) UnmarshalText(text []byte) error {
-	if err := a.value.Set(string(text)); err != nil {
-		return fmt.Errorf("%.50q is %w", text, err)
-	}
-	return nil
-}
+func (a *amount) UnmarshalText(text []byte) error { return a.value.Set(string(text)) }
+
+func (a amount) MarshalText() ([]byte, error) { return []byte(a.value.String()), nil }
+
+// DescribeJSON implements calljson.Scalar.
+func (*amount) DescribeJSON() string { return "a string with a decimal integer of at most 128 bits" }
 
 // joinKey returns a key or a bound that is given as text or as base64.
 func joinKey(field, text string, decoded []byte) (string, error) {

@@ -10,9 +10,9 @@ import (
 )
 
 type getRequest struct {
-	Keys    list[string] `json:"keys"`
-	KeysB64 list[[]byte] `json:"keys_b64"`
-	AsOf    *int64       `json:"as_of"`
+	Keys    []string `json:"keys"`
+	KeysB64 [][]byte `json:"keys_b64"`
+	AsOf    *int64   `json:"as_of"`
 }
 
 type getResponse struct {

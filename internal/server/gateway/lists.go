@@ -111,13 +111,13 @@ func (s *server) countFittingVersions(ctx context.Context, key string, o client.
 }
 
 type queryRequest struct {
-	Index   string        `json:"index"`
-	Eq      list[*string] `json:"eq"`
-	From    string        `json:"from"`
-	To      string        `json:"to"`
-	History bool          `json:"history"`
-	AsOf    *int64        `json:"as_of"`
-	Reverse bool          `json:"reverse"`
+	Index   string    `json:"index"`
+	Eq      []*string `json:"eq"`
+	From    string    `json:"from"`
+	To      string    `json:"to"`
+	History bool      `json:"history"`
+	AsOf    *int64    `json:"as_of"`
+	Reverse bool      `json:"reverse"`
 	pageFields
 }
 

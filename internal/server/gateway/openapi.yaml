@@ -5,7 +5,8 @@ info:
   description: |
     The verified calls of `scribe gateway`. The only success is 200.
 
-    In a request, a null field counts as omitted, and an unknown field is an error. Responses may gain
+    In a request, a null field counts as omitted, and an unknown field is an error. So is a field that
+    is repeated with a different value, which can be null. Responses may gain
     fields. Amounts are decimal integers in strings. A key or value that is not UTF-8 is in the field
     with the suffix `_b64`, in place of the plain field.
 

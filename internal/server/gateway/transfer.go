@@ -10,7 +10,7 @@ import (
 )
 
 type transferRequest struct {
-	Transfers list[transfer] `json:"transfers"`
+	Transfers []transfer `json:"transfers"`
 }
 
 type transfer struct {
