@@ -184,8 +184,13 @@ lint-java: ## lint all Java files (needs Debian's checkstyle)
 	checkstyle -c .ci/checkstyle.xml $$(git ls-files -co --exclude-standard '*.java')
 
 .PHONY: test-java
-test-java: $(BIN)/versitygw ## test the generated Java clients, and the Java example while the leader and the gateway are killed (needs JDK 17 and Maven)
+test-java: $(BIN)/versitygw ## test the generated Java clients, and the Java example while the leader and the gateway are killed (needs JDK 17, Maven, supervisord and logrotate)
 	$(GO) test -tags java -count 1 -timeout 20m $(E2E)/java
+
+HOST_DURATION ?= 10m
+.PHONY: test-java-host
+test-java-host: $(BIN)/versitygw ## let the Java example pay for HOST_DURATION under supervisord and logrotate (test-java has a short version)
+	$(GO) test -tags java -count 1 -timeout 0 -v $(E2E)/java -run '^TestPaymentsExample$$/^host$$' -host-duration $(HOST_DURATION)
 
 # The console's bundle is committed, so only a change to the console or the SDK needs Node.js.
 CONSOLE_MAKE = TEST_SCRIBE_NODE=$(abspath $(BIN))/scribe-node $(MAKE) -C internal/server/console/web

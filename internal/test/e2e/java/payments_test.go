@@ -27,12 +27,14 @@ const (
 )
 
 func TestPaymentsExample(t *testing.T) {
-	classPath := buildExample(t)
+	project := buildExample(t)
+	classPath := classPathOf(project)
 	t.Run("guide", func(t *testing.T) { testExampleGuide(t, classPath) })
 	t.Run("kills", func(t *testing.T) { testPaymentsUnderKills(t, classPath) })
+	t.Run("host", func(t *testing.T) { testPaymentsOnHost(t, project) })
 }
 
-// buildExample builds a copy of the example as its guide does, and returns the class path.
+// buildExample builds a copy of the example as its guide does, and returns its directory.
 func buildExample(t *testing.T) string {
 	root := t.TempDir()
 	for _, dir := range []string{exampleDir, filepath.Dir(gatewayDocument)} {
@@ -41,7 +43,7 @@ func buildExample(t *testing.T) string {
 	project := filepath.Join(root, exampleDir)
 	testkit.NoError(t, os.RemoveAll(filepath.Join(project, "target")))
 	runMaven(t, project, "compile")
-	return classPathOf(project)
+	return project
 }
 
 // testExampleGuide compares the output for the guide's input with the output that the guide shows.

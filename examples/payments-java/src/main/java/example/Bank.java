@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.function.Supplier;
 import org.springframework.http.HttpStatus;
 import org.springframework.http.client.JdkClientHttpRequestFactory;
 import org.springframework.web.client.HttpClientErrorException;
@@ -25,14 +26,16 @@ import org.springframework.web.client.HttpClientErrorException;
 final class Bank {
     private static final String BALANCES = "balances/";
 
+    private final AccessKey accessKey;
     private final VerifiedApi gateway;
 
-    Bank(String gatewayUrl, String accessKey) {
+    Bank(String gatewayUrl, AccessKey accessKey) {
+        this.accessKey = accessKey;
         JdkClientHttpRequestFactory requests = new JdkClientHttpRequestFactory();
         requests.setReadTimeout(Duration.ofSeconds(30)); // longer than the gateway's --call-timeout
         ApiClient client = new ApiClient(ApiClient.buildRestClientBuilder().requestFactory(requests).build());
         client.setBasePath(gatewayUrl);
-        client.setBearerToken(accessKey);
+        client.setBearerToken(accessKey::secret);
         gateway = new VerifiedApi(client);
     }
 
@@ -41,7 +44,7 @@ final class Bank {
         Operation create = new Operation().op("add").key(BALANCES + name).amount("0").ifNoneMatch("*");
         BatchRequest request = new BatchRequest().idempotencyKey(UUID.randomUUID().toString()).addOpsItem(create);
         try {
-            Retries.call(() -> gateway.batch(request));
+            call(() -> gateway.batch(request));
         } catch (HttpClientErrorException error) {
             boolean exists = error.getStatusCode() == HttpStatus.PRECONDITION_FAILED;
             if (!exists) {
@@ -62,7 +65,7 @@ final class Bank {
         TransferAdd credit = new TransferAdd().key(BALANCES + payee).amount(Long.toString(cents)).ifExists(true);
         Transfer transfer = new Transfer().key("payments/" + id).adds(List.of(debit, credit));
         TransferRequest request = new TransferRequest().addTransfersItem(transfer);
-        return Retries.call(() -> gateway.transfer(request)).getResults().get(0);
+        return call(() -> gateway.transfer(request)).getResults().get(0);
     }
 
     /** Returns the balance of every account. */
@@ -71,12 +74,16 @@ final class Bank {
         RangeRequest request = new RangeRequest().prefix(BALANCES);
         Page page;
         do {
-            page = Retries.call(() -> gateway.range(request));
+            page = call(() -> gateway.range(request));
             for (LedgerEntry entry : page.getEntries()) {
                 balances.put(entry.getKey().substring(BALANCES.length()), new BigInteger(entry.getValue()));
             }
             request.setAfter(page.getCursor());
         } while (page.getMore());
         return balances;
+    }
+
+    private <T> T call(Supplier<T> request) throws InterruptedException {
+        return Retries.call(() -> accessKey.call(request));
     }
 }

@@ -2,9 +2,7 @@ package example;
 
 import gateway.model.DeclineReason;
 import gateway.model.TransferResult;
-import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Scanner;
 
@@ -13,12 +11,12 @@ public final class Main {
     private Main() {
     }
 
-    public static void main(String[] args) throws IOException, InterruptedException {
+    public static void main(String[] args) throws InterruptedException {
         if (args.length != 2) {
             System.err.println("usage: example.Main GATEWAY_URL ACCESS_KEY_FILE < COMMANDS");
             System.exit(2);
         }
-        Bank bank = new Bank(args[0], Files.readString(Path.of(args[1])).strip());
+        Bank bank = new Bank(args[0], new AccessKey(Path.of(args[1])));
         Scanner input = new Scanner(System.in, StandardCharsets.UTF_8);
         while (input.hasNextLine()) {
             runCommand(bank, input.nextLine().strip());
