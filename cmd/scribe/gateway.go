@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"os"
 	"runtime/debug"
 	"strings"
 
@@ -140,6 +141,18 @@ func (gc *gatewayCmd) serve(ctx context.Context, c *client.Client, address netip
 	}
 	gc.opts.Logger = slog.New(slog.NewJSONHandler(gc.env.stderr, nil))
 	gc.opts.DroppedLogLines = gc.env.log.countDropped
-	gc.opts.AnswerLog = gc.trust.answerLog
+	if gc.trust.answerLog != "" {
+		gc.opts.AnswerLogBytes = gc.measureAnswerLog
+	}
 	return gateway.Serve(ctx, listener, c, gc.opts)
+}
+
+// measureAnswerLog returns the size of the answer log, or 0 if it is missing, as between a rotation and
+// the next answer.
+func (gc *gatewayCmd) measureAnswerLog() int64 {
+	info, err := os.Stat(gc.trust.answerLog)
+	if err != nil {
+		return 0
+	}
+	return info.Size()
 }

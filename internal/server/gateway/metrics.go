@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
-	"os"
 	"regexp"
 	"strconv"
 	"time"
@@ -47,21 +46,12 @@ func newMetrics(opts Options, calls, turns chan struct{}) *metrics {
 			Name: "scribe_log_dropped_lines_total", Help: "Log lines lost because standard error stalled or failed."},
 			func() float64 { return float64(opts.DroppedLogLines()) }))
 	}
-	if opts.AnswerLog != "" {
+	if opts.AnswerLogBytes != nil {
 		registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "scribe_gateway_answer_log_bytes", Help: "Size of the answer log, without its rotated files."},
-			func() float64 { return measureFile(opts.AnswerLog) }))
+			func() float64 { return float64(opts.AnswerLogBytes()) }))
 	}
 	return m
-}
-
-// measureFile returns the size of a file, or 0 if it is missing, as between a rotation and the next answer.
-func measureFile(name string) float64 {
-	info, err := os.Stat(name)
-	if err != nil {
-		return 0
-	}
-	return float64(info.Size())
 }
 
 var traceparent = regexp.MustCompile(`^[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$`)

@@ -30,7 +30,7 @@ type Options struct {
 
 	// The remaining fields only feed metrics, and are optional.
 	DroppedLogLines func() uint64 // counts the lines that Logger has lost
-	AnswerLog       string        // the file in which the client keeps signed answers
+	AnswerLogBytes  func() int64  // measures the client's answer log
 }
 
 const (
