@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/base/position"
 )
 
 type rangeRequest struct {
@@ -161,55 +159,4 @@ func (s *server) readQuery(ctx context.Context, c *call) (any, error) {
 		b.proven = client.Proven{Guarantee: client.Included, Checkpoint: b.proven.Checkpoint}
 	}
 	return b.finish()
-}
-
-type entriesRequest struct {
-	Prefix    string `json:"prefix"`
-	PrefixB64 []byte `json:"prefix_b64"`
-	pageFields
-}
-
-func (s *server) readEntries(ctx context.Context, c *call) (any, error) {
-	var r entriesRequest
-	if err := c.decode(ctx, &r); err != nil {
-		return nil, err
-	}
-	prefix, err := joinKey("prefix", r.Prefix, r.PrefixB64)
-	if err != nil {
-		return nil, err
-	}
-	if err := checkPosition("after", r.After); err != nil {
-		return nil, err
-	}
-	b, err := c.beginPage(ctx, r.pageFields)
-	if err != nil {
-		return nil, err
-	}
-	o := client.EntriesOptions{After: r.After, Prefix: prefix, KeysOnly: r.KeysOnly, Limit: b.readLimit(), Proven: &b.proven}
-	reached := r.After
-	o.OnSkip = func(skipped string) bool {
-		reached = skipped
-		// Without this limit, a call that cannot pass all other keys' entries in time would never advance.
-		b.page.More = time.Since(c.began) > s.opts.CallTimeout/4
-		return !b.page.More
-	}
-	if err := b.collect(s.client.Entries(ctx, o)); err != nil {
-		return nil, err
-	}
-	b.endFeed(reached)
-	return b.finish()
-}
-
-// endFeed sets the cursor of a page of entries to the position after its last entry, or to reached if that is later.
-func (b *pageBuilder) endFeed(reached string) {
-	b.page.Cursor = reached
-	end, _ := position.Parse(reached) // The empty text is the start.
-	if n := len(b.page.Entries); n > 0 && b.page.Entries[n-1].Seq >= end.Size {
-		last := &b.page.Entries[n-1]
-		b.page.Cursor = last.Position
-		end.Size = last.Seq + 1
-	}
-	if b.page.More {
-		b.proven.AsOf = end.Size
-	}
 }

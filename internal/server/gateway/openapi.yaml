@@ -332,12 +332,16 @@ components:
         prefix_b64: {type: string, format: byte}
         limit: {type: integer, format: int32, description: "At most 1000. The default is 100."}
         keys_only: {type: boolean, description: "Omit the values."}
+        erasures: {type: boolean, description: "Report the erasures. A consumer that keeps the values of subjects needs this. The limit applies to them separately."}
+        expiries: {type: boolean, description: "Report the expiries of values among the erasures."}
+        whole_batches: {type: boolean, description: "Never end a page inside a batch. A page with one batch can exceed the limit."}
     Page:
       type: object
       additionalProperties: true
       required: [entries, more, proven]
       properties:
         entries: {type: array, items: {$ref: '#/components/schemas/LedgerEntry'}}
+        erasures: {type: array, items: {$ref: '#/components/schemas/Erasure'}, description: "In seq order, if entries was called with erasures or expiries. Each is proven, but not that none is omitted."}
         more: {type: boolean, description: "Whether the list continues after this page."}
         cursor: {type: string, description: "The after of the next call. It is set if more is, and for entries also at the end."}
         coverage: {$ref: '#/components/schemas/Coverage'}
@@ -363,6 +367,26 @@ components:
         erased: {type: boolean, description: "The value is absent, because it was erased or has expired."}
         expired: {type: boolean, description: "Accompanies erased if the value has outlived its retention."}
         key_missing: {type: boolean, description: "The value is absent, and the node claims that the key store lacks its encryption key. No proof can show that."}
+        batch: {$ref: '#/components/schemas/EntryBatch'}
+    EntryBatch:
+      type: object
+      description: With whole_batches, the batch that has appended an entry, if any. Its extent is the node's claim.
+      additionalProperties: true
+      required: [first_seq, count]
+      properties:
+        first_seq: {type: integer, format: int64}
+        count: {type: integer, format: int64, description: "Includes the entries that the prefix or the access key hides."}
+    Erasure:
+      type: object
+      description: Drop the values that have this subject_id and a lower seq.
+      additionalProperties: true
+      required: [subject_id, seq, time, position]
+      properties:
+        subject_id: {type: string}
+        seq: {type: integer, format: int64, description: "Of the entry that records the erasure. With signed completeness, the seq, time and position can be the node's claim."}
+        time: {type: string, description: "RFC 3339."}
+        position: {type: string}
+        expired: {type: boolean, description: "Only the subject's older values have expired. Read the values that you keep again, and drop those that are erased."}
     Coverage:
       type: object
       description: States whether a query may omit documents.

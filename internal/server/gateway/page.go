@@ -19,6 +19,7 @@ type pageFields struct {
 
 type page struct {
 	Entries  []entry          `json:"entries"`
+	Erasures []erasureEvent   `json:"erasures,omitzero"`
 	More     bool             `json:"more"`
 	Cursor   string           `json:"cursor,omitempty"`
 	Coverage *coverage        `json:"coverage,omitempty"`
@@ -35,6 +36,8 @@ type entry struct {
 	Size      uint64    `json:"size"`
 	Principal string    `json:"principal,omitempty"`
 	content
+
+	Batch client.Batch `json:"batch,omitzero"` // only with whole_batches; the node's claim
 }
 
 type coverage struct {

@@ -89,7 +89,7 @@ func findAll(pattern, text string) (found []string) {
 
 func TestEveryGatewayRouteIsCovered(t *testing.T) {
 	documented := findAll(`(?m)^  (/verified/\w+):`, readRepositoryFile(t, "internal/server/gateway/openapi.yaml"))
-	if covered := slices.Sorted(maps.Values(gatewayRoutes)); !slices.Equal(documented, covered) {
+	if covered := slices.Compact(slices.Sorted(maps.Values(gatewayRoutes))); !slices.Equal(documented, covered) {
 		t.Errorf("the gateway has the routes %v, and the search covers %v", documented, covered)
 	}
 }

@@ -10,18 +10,22 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"slices"
 	"strconv"
 
+	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/calljson"
 	"github.com/scribe-ledger/scribe/internal/server/gateway"
 	"github.com/scribe-ledger/scribe/internal/server/httpserver/servertest"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
-// gatewayRoutes has the route of each call that the gateway offers.
+// gatewayRoutes has the route of each call that the gateway offers. A poll for erasures stands
+// for Watch, and one for whole batches too for WatchBatches.
 var gatewayRoutes = map[Op]string{
 	GetMany: "/verified/get", History: "/verified/history", Range: "/verified/range", Query: "/verified/query",
 	Entries: "/verified/entries", Batch: "/verified/batch", Pay: "/verified/transfer",
+	Watch: "/verified/entries", WatchBatches: "/verified/entries",
 }
 
 // A Gateway is the Client for the routes of scribe gateway.
@@ -102,17 +106,29 @@ func (g *Gateway) toRequest(c *Call) fields {
 		maps.Copy(request, fields{"prefix": c.Prefix, "as_of": asOf, "reverse": c.Reverse})
 	case Query:
 		maps.Copy(request, fields{"index": c.Index, "eq": []string{c.Eq}, "history": c.History, "as_of": asOf, "reverse": c.Reverse})
-	case Entries:
-		request["prefix"] = c.Prefix
-		if c.From != nil && *c.From > 0 { // The route starts only at a position.
-			request["after"] = g.Relay.ledger.entries[*c.From-1].Position()
-		}
+	case Entries, Watch, WatchBatches:
+		maps.Copy(request, fields{"prefix": c.Prefix, "after": g.startOfFeed(c), "erasures": c.Op != Entries, "whole_batches": c.Op == WatchBatches})
 	case Batch:
 		return g.toBatchRequest(c.Writes)
 	case Pay:
 		return toTransferRequest(c.Transfers)
 	}
 	return request
+}
+
+// startOfFeed returns the position that precedes a feed, because the route cannot start at a seq.
+func (g *Gateway) startOfFeed(c *Call) string {
+	if c.From == nil {
+		return c.After
+	}
+	entries, from := g.Relay.ledger.entries, *c.From
+	if c.Op == WatchBatches && entries[from].Batch.Count > 0 {
+		from = entries[from].Batch.FirstSeq
+	}
+	if from == 0 {
+		return ""
+	}
+	return entries[from-1].Position()
 }
 
 func (g *Gateway) toBatchRequest(writes []Write) fields {
@@ -167,12 +183,14 @@ type gatewayEntry struct {
 	Value             *string
 	Found, Erased     bool
 	KeyMissing        bool `json:"key_missing"`
+	Batch             client.Batch
 }
 
 // A gatewayResponse has the fields of all routes.
 type gatewayResponse struct {
 	gatewayProblem
 	Entries, Values []gatewayEntry
+	Erasures        []client.Erasure
 	More, Repeated  bool
 	Cursor          string
 	Coverage        *Coverage
@@ -223,6 +241,10 @@ func (g *Gateway) toResult(c *Call, response *gatewayResponse) Result {
 	}
 	if c.isFeed() {
 		r.Next = response.Cursor
+		g.checkErasures(c, response.Erasures)
+	}
+	if c.Op == WatchBatches {
+		numberEvents(response.Entries, r.Items)
 	}
 	if last := len(r.Items) - 1; last >= 0 && c.isFeed() {
 		r.Items[last].Cursor = response.Entries[last].Position
@@ -238,4 +260,24 @@ func (g *Gateway) toResult(c *Call, response *gatewayResponse) Result {
 		r.Outcomes = append(r.Outcomes, Outcome{o.Outcome, o.Seq, o.AmountsUnproven, o.Error.toFailure()})
 	}
 	return r
+}
+
+// checkErasures fails the test if the gateway reports the erasure of a subject that has no erased value.
+func (g *Gateway) checkErasures(c *Call, erasures []client.Erasure) {
+	for _, reported := range erasures {
+		isErased := func(e *client.Entry) bool { return e.SubjectID == reported.SubjectID && e.Erased }
+		if !slices.ContainsFunc(g.Relay.ledger.entries, isErased) {
+			g.T.Errorf("%v: the gateway reports the erasure of %s", c, reported.SubjectID)
+		}
+	}
+}
+
+// numberEvents sets the event of each item of a page, as a consumer would derive it from the batches.
+func numberEvents(entries []gatewayEntry, items []Item) {
+	for i := 1; i < len(items); i++ {
+		items[i].Event = items[i-1].Event
+		if batch := entries[i].Batch; batch.Count == 0 || batch != entries[i-1].Batch {
+			items[i].Event++
+		}
+	}
 }

@@ -86,5 +86,11 @@ func (tr *trial) judgeEvents(events []entryList) error {
 			return fmt.Errorf("entry %d is not in event %d", item.Seq, item.Event)
 		}
 	}
+	if n := len(tr.result.Items); n > 0 {
+		last := tr.result.Items[n-1]
+		if seqs := events[last.Event].seqs(); last.Seq != seqs[len(seqs)-1] {
+			return fmt.Errorf("the feed ends inside event %d", last.Event)
+		}
+	}
 	return nil
 }

@@ -213,7 +213,12 @@ func (r *Relay) forward(server http.RoundTripper, in *request) (exchange, error)
 	target.Scheme, target.Host = "http", "localhost"
 	if in.isWatch() {
 		// The stream ends with the last entry, so that it can be recorded like any response.
-		target.RawQuery += "&until=" + strconv.FormatUint(r.ledger.sizeOf(server), 10)
+		query, end := target.Query(), r.ledger.sizeOf(server)
+		if requested, err := strconv.ParseUint(query.Get("until"), 10, 64); err == nil {
+			end = min(end, requested)
+		}
+		query.Set("until", strconv.FormatUint(end, 10))
+		target.RawQuery = query.Encode()
 	}
 	ctx, cancel := context.WithTimeout(r.ledger.t.Context(), requestTimeout)
 	defer cancel()
