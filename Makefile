@@ -149,7 +149,7 @@ test-sdk: build ## lint and test the SDKs, and run the scenario suite with every
 	  -verdict $(abspath sdk/typescript/test/verdict.mjs)
 
 .PHONY: test-frameworks
-test-frameworks: build ## run the SDKs in Celery, gunicorn, uWSGI and Next.js (needs Python, Node.js and gcc)
+test-frameworks: build ## run the SDKs in Celery, gunicorn, uWSGI, Next.js and workerd (needs Python, Node.js and gcc)
 	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) test-frameworks; done
 
 SQL_TOOLS := $(BIN)/sql-tools

@@ -4,7 +4,7 @@ export TEST_SCRIBE_NODE
 BIN := node_modules/.bin
 EXAMPLE := ../../examples/audit-trail
 SOURCES := $(shell find src -name '*.ts')
-FRAMEWORKS := $(wildcard frameworks/*.ts frameworks/site/*.mjs) frameworks/site/app
+FRAMEWORKS := $(wildcard frameworks/*.ts frameworks/*.mjs frameworks/site/*.mjs) frameworks/site/app
 
 .PHONY: tools page lint format test test-frameworks bench
 
@@ -40,7 +40,7 @@ frameworks/node_modules/.installed: frameworks/package.json frameworks/package-l
 	cd frameworks && npm ci --ignore-scripts --no-audit --no-fund
 	touch $@
 
-test-frameworks: tools frameworks/node_modules/.installed ## build and serve a Next.js application
+test-frameworks: tools frameworks/node_modules/.installed ## serve a Next.js application and a Cloudflare Worker
 	$(BIN)/vitest run --dir frameworks
 
 bench: tools ## measure bulk writes and verified reads

@@ -43,6 +43,8 @@ export class Chunk {
   known?: bigint;
   /** The era of the pin in which `known` holds. */
   era?: number;
+  /** Set during a request, and afterwards if the host has abandoned the request. */
+  isSending = false;
   /** The prefix of the idempotency keys of the operations. */
   private readonly name = randomKey();
   /**
@@ -80,6 +82,19 @@ export class ChunkSender {
 
   /** Returns the outcomes of as many of a chunk's first operations as fit into a request. */
   async send(chunk: Chunk, context: CallOptions): Promise<(Outcome | OutcomeUnknownError)[]> {
+    if (chunk.isSending) for (const item of chunk.items) item.mayBeApplied = true;
+    chunk.isSending = true;
+    try {
+      return await this.sendFitting(chunk, context);
+    } finally {
+      chunk.isSending = false;
+    }
+  }
+
+  private async sendFitting(
+    chunk: Chunk,
+    context: CallOptions,
+  ): Promise<(Outcome | OutcomeUnknownError)[]> {
     const { prover, transport } = this;
     await prover?.trust.loadOnce(context);
     chunk.known ??= prover?.known.size ?? 0n;
@@ -128,7 +143,7 @@ export class ChunkSender {
       if (items.length === 1)
         return [mayBeApplied ? new OutcomeUnknownError(idempotencyKey, cause) : cause];
       this.maxLength = body.length / 2;
-      return this.send(chunk, context);
+      return this.sendFitting(chunk, context);
     }
   }
 }

@@ -19,6 +19,8 @@ import { trackWriter, untrackWriter } from "./unflushed.js";
 
 /** In base64 and with its key, a value of this size fits into a line of a stream. */
 const MAX_VALUE_BYTES = 47 << 20;
+/** A timer that is this late may have ended with the host's request that started it. */
+const MAX_TIMER_LAG_MS = 1000;
 
 /** The outcome of one operation: its seq, or the reason why the ledger appended nothing. */
 export type WriterResult =
@@ -51,13 +53,14 @@ export class Writer extends Closable {
   readonly #options: WriterOptions;
   readonly #intervalMs: number;
   #timer?: ReturnType<typeof setTimeout>;
-  #background?: Promise<void>;
+  /** When the timer should fire, on the clock of `performance.now`. */
+  #timerDue = 0;
   /** The failure of the last background request, until a call throws it or a retry succeeds. */
   #failure?: { error: unknown };
   /** The first rejection, or error of `onResult`, that no call has thrown yet. */
   #rejection?: { error: unknown };
-  /** The number of running or waiting calls of `#drain` that send all chunks. */
-  #fullDrains = 0;
+  /** Identifies the latest call of `#drain` that sends all chunks, until it has ended. */
+  #fullDrain?: symbol;
   /** The operation of the latest call, unless that was a flush. */
   #latest?: Operation;
   /** That operation, if its call threw. It has its own chunk, which the timer does not send. */
@@ -115,7 +118,7 @@ export class Writer extends Closable {
   /** @internal Sends all but the last `keep` chunks in the background. */
   startFlush(keep = 0): void {
     const { signal } = this.#options;
-    this.#background = this.#drain(keep, signal).catch((error: unknown) => {
+    void this.#drain(keep, signal, (error) => {
       this.#failure = { error };
       // A timer would inherit the context in which the framework rejects requests.
       if (isControlFlow(error)) return;
@@ -125,13 +128,11 @@ export class Writer extends Closable {
 
   async #flush(signal?: AbortSignal): Promise<void> {
     this.#latest = this.#repeatable = undefined;
-    try {
-      await this.#drain(0, signal);
-    } catch (error) {
+    await this.#drain(0, signal, (error) => {
       // The caller now decides whether the remaining operations are sent again.
       this.#stopFlushing();
       throw error;
-    }
+    });
     this.#throwUnreported();
   }
 
@@ -157,16 +158,32 @@ export class Writer extends Closable {
   }
 
   #scheduleFlush(): void {
-    if (this.#timer) return;
+    const now = performance.now();
+    if (this.#timer && now < this.#timerDue + MAX_TIMER_LAG_MS) return;
     trackWriter(this, this.#sender.transport);
     if (this.#intervalMs === Infinity) return;
-    this.#timer = setTimeout(() => {
-      this.#timer = undefined;
-      // Overlapping retries would keep the process alive throughout an outage.
-      if (this.#fullDrains === 0) this.startFlush(this.#repeatable ? 1 : 0);
-    }, this.#intervalMs);
+    const delayMs = this.#timer ? 0 : this.#intervalMs;
+    clearTimeout(this.#timer);
+    const timer = setTimeout(() => {
+      // In a Cloudflare Worker, one request cannot clear the timer of another.
+      if (this.#timer === timer) void this.#flushOnTimer();
+    }, delayMs);
     // The end of the program flushes too, and need not wait for the timer.
-    this.#timer.unref?.();
+    timer.unref?.();
+    this.#timer = timer;
+    this.#timerDue = now + delayMs;
+  }
+
+  async #flushOnTimer(): Promise<void> {
+    this.#timer = undefined;
+    const drain = this.#fullDrain;
+    if (drain) {
+      // Overlapping retries would keep the process alive throughout an outage.
+      await this.#mutex.waitForTasks();
+      const isAbandoned = this.#fullDrain === drain;
+      if (!isAbandoned) return;
+    }
+    this.startFlush(this.#repeatable ? 1 : 0);
   }
 
   #stopFlushing(): void {
@@ -178,12 +195,12 @@ export class Writer extends Closable {
   /** Starts to send the closed chunks, so that the server works while the next one is filled. */
   async #sendClosed(): Promise<void> {
     const op = this.#latest;
-    await this.#background;
+    await this.#mutex.waitForTasks();
     if (isControlFlow(this.#failure?.error)) {
       // The error may belong to another caller, so this one makes its own attempt.
       this.#failure = undefined;
       this.startFlush(1);
-      await this.#background;
+      await this.#mutex.waitForTasks();
     }
     if (op === this.#latest && (this.#rejection ?? this.#failure)) this.#repeatable = op;
     this.#throwUnreported();
@@ -198,20 +215,35 @@ export class Writer extends Closable {
     if (unreported) throw unreported.error;
   }
 
-  #drain(keep: number, signal?: AbortSignal): Promise<void> {
-    if (keep === 0) this.#fullDrains++;
-    const drained = this.#mutex.run(async () => {
-      while (this.#chunks.length > keep) {
-        const [chunk] = this.#chunks;
-        const outcomes = await this.#sender.send(chunk, { signal });
-        const items = chunk.items.splice(0, outcomes.length);
-        if (chunk.items.length === 0) this.#chunks.shift();
-        this.#failure = undefined;
-        items.forEach(({ op }, i) => this.#report(op, outcomes[i]));
+  /** Sends all but the last `keep` chunks. `onError` runs before the next drain can begin. */
+  #drain(
+    keep: number,
+    signal: AbortSignal | undefined,
+    onError: (error: unknown) => void,
+  ): Promise<void> {
+    const drain = Symbol();
+    if (keep === 0) this.#fullDrain = drain;
+    return this.#mutex.run(async () => {
+      try {
+        while (this.#chunks.length > keep) await this.#sendFirstChunk(signal);
+        if (this.#chunks.length === 0) this.#stopFlushing();
+      } catch (error) {
+        onError(error);
+      } finally {
+        if (this.#fullDrain === drain) this.#fullDrain = undefined;
       }
-      if (this.#chunks.length === 0) this.#stopFlushing();
     });
-    return keep === 0 ? drained.finally(() => this.#fullDrains--) : drained;
+  }
+
+  async #sendFirstChunk(signal?: AbortSignal): Promise<void> {
+    const [chunk] = this.#chunks;
+    const [first] = chunk.items;
+    const outcomes = await this.#sender.send(chunk, { signal });
+    if (chunk.items[0] !== first) return; // Another drain has taken over the mutex.
+    const items = chunk.items.splice(0, outcomes.length);
+    if (chunk.items.length === 0) this.#chunks.shift();
+    this.#failure = undefined;
+    items.forEach(({ op }, i) => this.#report(op, outcomes[i]));
   }
 
   #report(op: Operation, outcome: Outcome | OutcomeUnknownError): void {

@@ -1,3 +1,5 @@
+import { acquireLease } from "./lease.js";
+
 /** Options that every call accepts. */
 export interface CallOptions {
   /** Cancels the call, which rejects with the signal's reason, or with an OutcomeUnknownError. */
@@ -47,24 +49,51 @@ export function backoff(n: number, minMs: number, maxMs: number): number {
   return (Math.min(maxMs, minMs * 2 ** (n - 1)) * (1 + Math.random())) / 2;
 }
 
-/** Runs tasks one at a time, in order. */
+/**
+ * Runs tasks one at a time, in order. A task that the host has abandoned loses its place when its
+ * lease expires. The host could merely have delayed it, so a task for which an overlap would be
+ * unsafe checks the shared state again before it changes that.
+ */
 export class Mutex {
-  private last: Promise<unknown> = Promise.resolve();
-  private tasks = 0;
+  /** The function that wakes each task. The first task holds the mutex. */
+  private readonly queue = new Set<() => void>();
 
   /** Whether a task is running or waiting. */
   get isHeld(): boolean {
-    return this.tasks > 0;
+    return this.queue.size > 0;
   }
 
   async run<T>(task: () => Promise<T>, signal?: AbortSignal): Promise<T> {
-    const previous = this.last;
-    this.tasks++;
-    const result = abortable(previous, signal)
-      .then(task)
-      .finally(() => this.tasks--);
-    this.last = Promise.allSettled([previous, result]).then(() => undefined);
-    return result;
+    for (;;) {
+      let wake!: () => void;
+      const woken = new Promise<void>((resolve) => (wake = resolve));
+      const endLease = acquireLease(() => this.leave(wake));
+      if (!this.isHeld) wake();
+      this.queue.add(wake);
+      try {
+        await abortable(woken, signal);
+        const hasExpired = !this.queue.has(wake);
+        if (!hasExpired) return await task();
+      } finally {
+        endLease();
+      }
+    }
+  }
+
+  /** Waits until the tasks so far have ended or are found to be abandoned. */
+  async waitForTasks(): Promise<void> {
+    if (this.isHeld) await this.run(() => Promise.resolve());
+  }
+
+  private leave(wake: () => void): void {
+    const [holder] = this.queue;
+    this.queue.delete(wake);
+    if (wake !== holder) {
+      wake(); // If its lease has expired by mistake, the task joins the queue again.
+      return;
+    }
+    const [next] = this.queue;
+    if (this.isHeld) next();
   }
 }
 

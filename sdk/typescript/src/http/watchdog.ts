@@ -1,3 +1,4 @@
+import { Mutex } from "../base/async.js";
 import { Exchange } from "./exchange.js";
 
 /** How long a request waits before its endpoint is probed, and the timeout of that probe. */
@@ -5,10 +6,15 @@ const PROBE_MS = 1000;
 
 type Liveness = "responds" | "fails" | "hangs";
 
+/** The probes of one endpoint. Concurrent requests share the one in flight. */
+interface Probes {
+  readonly mutex: Mutex;
+  latest?: { liveness: Liveness };
+}
+
 /** Detects endpoints that hang. A request that is merely slow keeps its whole timeout. */
 export class Watchdog {
-  /** The probes in flight, which concurrent requests share. */
-  private readonly probes = new Map<string, Promise<Liveness>>();
+  private readonly probes = new Map<string, Probes>();
 
   constructor(
     private readonly endpoints: readonly string[],
@@ -39,11 +45,14 @@ export class Watchdog {
   }
 
   probe(endpoint: string): Promise<Liveness> {
-    const probe =
-      this.probes.get(endpoint) ??
-      this.sendProbe(endpoint).finally(() => this.probes.delete(endpoint));
-    this.probes.set(endpoint, probe);
-    return probe;
+    const probes = this.probes.get(endpoint) ?? { mutex: new Mutex() };
+    this.probes.set(endpoint, probes);
+    const outdated = probes.latest;
+    return probes.mutex.run(async () => {
+      if (!probes.latest || probes.latest === outdated)
+        probes.latest = { liveness: await this.sendProbe(endpoint) };
+      return probes.latest.liveness;
+    });
   }
 
   private async sendProbe(endpoint: string): Promise<Liveness> {

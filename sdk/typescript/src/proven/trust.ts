@@ -154,7 +154,9 @@ export class Trust {
 
   /** The holder of the mutex may be the caller itself, which has sent a request. */
   async rereadIfIdle(): Promise<void> {
-    if (!this.mutex.isHeld) await this.reread({});
+    // Only a waiter finds out that the host has abandoned the holder.
+    if (this.mutex.isHeld) void this.mutex.waitForTasks();
+    else await this.reread({});
   }
 
   /** Takes over a replaced key file and an accepted loss. Unusable files change nothing. */
@@ -209,7 +211,9 @@ export class Trust {
         await this.signers.verify(seen, this.pin, context);
         const shortfall = this.policy && (await findShortfall(this.policy, seen));
         if (shortfall) return shortfall;
-        if (this.pin) await this.verifyConsistent(this.pin, seen, context, hint);
+        const { pin } = this;
+        if (pin) await this.verifyConsistent(pin, seen, context, hint);
+        if (this.pin !== pin) continue; // Another task has taken over the mutex.
         if (!this.pin || isNewer(seen, this.pin)) this.pin = seen;
         // If another client has saved first, its keys and pin must accept the checkpoint too.
         const state = { pin: this.pin, keys: this.signers.keys, accepted: this.losses };

@@ -4,8 +4,12 @@
 // arrive during a request form the next group, because overlapping requests each need a further proof
 // that links their checkpoints. Sharing is only an attempt: a call whose group fails or stalls sends
 // its own request, with its own retries and error.
+//
+// The first call in the queue starts the next group. A dispatcher that served all calls would stop
+// with the host's request that had started it: see base/lease.ts.
 
 import { abortable } from "../base/async.js";
+import { acquireLease } from "../base/lease.js";
 
 const MAX_GROUP = 256;
 /** How long a request in flight can delay the next group. */
@@ -22,13 +26,16 @@ interface Member<T, R> {
   item: T;
   /** Ends the member's wait. Only the first call has an effect. */
   deliver: (result?: R) => void;
+  /** Makes the member start the next group. Only the first call has an effect. */
+  lead: () => void;
   /** Resolves when the member's call has returned. */
   done: Promise<void>;
 }
 
 export class Combiner<T, R> {
   private readonly queue = new Set<Member<T, R>>();
-  private isDispatching = false;
+  /** When the latest group has started, and the `done` of each of its members. */
+  private latest?: { startedAt: number; calls: Promise<void>[] };
   private callsInProgress = 0;
 
   constructor(private readonly share: Share<T, R>) {}
@@ -37,41 +44,59 @@ export class Combiner<T, R> {
   async run(item: T, sendAlone: () => Promise<R>, signal?: AbortSignal): Promise<R> {
     signal?.throwIfAborted();
     let deliver!: (result?: R) => void;
+    let lead!: () => void;
     let finish!: () => void;
     const shared = new Promise<R | undefined>((resolve) => (deliver = resolve));
+    const isFirst = new Promise<void>((resolve) => (lead = resolve));
     const done = new Promise<void>((resolve) => (finish = resolve));
-    const member = { item, deliver, done };
-    this.queue.add(member);
+    const member = { item, deliver, lead, done };
+    const endLease = acquireLease(() => {
+      this.callsInProgress--;
+      if (this.queue.delete(member)) this.appointLeader();
+      deliver();
+      finish();
+    });
     this.callsInProgress++;
-    if (!this.isDispatching) void this.dispatch();
+    this.queue.add(member);
+    // Calls that have started together join the group before this continues.
+    void isFirst.then(() => this.dispatch(member));
+    if (this.queue.size === 1) lead();
     try {
       const result = await abortable(shared, signal);
       return result ?? (await sendAlone());
     } finally {
-      this.queue.delete(member);
-      this.callsInProgress--;
-      finish();
+      endLease();
     }
   }
 
-  /** Starts groups until the queue is empty. */
-  private async dispatch(): Promise<void> {
-    this.isDispatching = true;
-    await Promise.resolve(); // Calls that have started together join the first group.
-    while (this.queue.size > 0) {
-      const group = [...this.queue].slice(0, MAX_GROUP);
-      for (const member of group) this.queue.delete(member);
-      await waitAtMost(this.serve(group), MAX_DELAY_MS);
+  private appointLeader(): void {
+    const [first] = this.queue;
+    if (this.queue.size > 0) first.lead();
+  }
+
+  /** Starts the next group, unless its leader withdraws while the previous group is in flight. */
+  private async dispatch(leader: Member<T, R>): Promise<void> {
+    if (this.latest) {
+      const { startedAt, calls } = this.latest;
+      const delayMs = Math.min(startedAt + MAX_DELAY_MS - performance.now(), MAX_DELAY_MS);
+      if (delayMs > 0) await waitAtMost(Promise.all(calls), delayMs);
     }
-    this.isDispatching = false;
+    if (!this.queue.has(leader)) return;
+    const group = [...this.queue].slice(0, MAX_GROUP);
+    for (const member of group) this.queue.delete(member);
+    this.latest = { startedAt: performance.now(), calls: group.map(({ done }) => done) };
+    this.appointLeader();
+    await this.serve(group);
   }
 
   /** Runs the request of a group, and returns when all of its calls have. */
   private async serve(group: Member<T, R>[]): Promise<void> {
     if (group.length === 1) {
       group[0].deliver();
-      return group[0].done;
+      return;
     }
+    // The host may end the leader's request before the other members have their results.
+    const endLease = acquireLease(() => group.forEach(({ deliver }) => deliver()));
     // No member's signal may cancel the request of the others.
     const controller = new AbortController();
     const items = group.map(({ item }) => item);
@@ -79,7 +104,7 @@ export class Combiner<T, R> {
     for (const [i, { deliver }] of group.entries()) results[i].then(deliver, () => deliver());
     const done = Promise.all(group.map((member) => member.done));
     await waitAtMost(done, STALL_MS + STALL_MS_PER_CALL * this.callsInProgress);
-    for (const { deliver } of group) deliver();
+    endLease();
     controller.abort();
   }
 }
