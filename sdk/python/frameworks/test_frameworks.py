@@ -109,3 +109,34 @@ gevent.monkey.patch_all()
 application.record("a")
 """)
     assert list_names(client, "events/") == ["a"]
+
+
+@pytest.mark.parametrize("before", ["pass", "put('early'); events.flush()", "put('early')"])
+def test_writer_after_late_patching(client: Client, before: str) -> None:
+    """The timer flushes while the program writes, and no fork has renewed the writer."""
+    script = f"""
+import application, gevent.monkey, time
+events = application.ledger.writer(flush_interval=0.02)
+put = lambda name: events.put(f"events/{{name}}", "")
+{before}
+gevent.monkey.patch_all()
+for i in range(300):
+    put(i)
+    if i % 50 == 49: events.flush()
+    time.sleep(0.002)
+"""
+    command = [sys.executable, "-W", "ignore", "-c", script]
+    ended = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT, check=False)
+    assert (ended.returncode, ended.stderr) == (0, "")
+    assert set(list_names(client, "events/")) - {"early"} == {str(i) for i in range(300)}
+
+
+def test_late_patching_replaces_blocking_connections(client: Client) -> None:
+    run_script("""
+import application, gevent.monkey, signal
+signal.alarm(20)
+application.ledger.put("early", "")
+gevent.monkey.patch_all()
+gevent.spawn_later(0.5, application.ledger.put, "late", "")
+next(application.ledger.watch("late", from_seq=0))
+""")

@@ -135,10 +135,12 @@ def test_cancelled_writer_flushes(node: Node, prefix: str) -> None:
         "if not os.fork(): put('b'); next(client.watch(prefix + 'b', from_seq=0)); os._exit(0)\n"
         "w.put('other/' + prefix, ''); w.flush(); os.wait()",
         # A child that ends with os._exit flushes its own writes, and only those.
+        "w = create(); put('a')\nif not os.fork(): os._exit(put('b') or 0)\nos.wait()",
         "w = create(); put('a')\nif not os.fork(): put('b'); os._exit(3)\n"
         "assert os.waitstatus_to_exitcode(os.wait()[1]) == 3",
         # An RQ worker imports the job's module after the fork.
         "import sys; sys.modules['rq'] = sys; w = create(); put('ab'); os._exit(0)",
+        "import sys; sys.modules['rq'] = sys; w = create(); os._exit(put('ab') or 0)",
     ],
 )
 def test_writes_at_exit_and_after_fork(node: Node, prefix: str, steps: str) -> None:

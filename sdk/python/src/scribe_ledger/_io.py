@@ -10,6 +10,7 @@ Both use httpx transports directly, which follow no redirect and read no proxy v
 import asyncio
 import importlib
 import os
+import socket
 import threading
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator
@@ -102,13 +103,27 @@ class _Link(Generic[T]):
 
 
 class _ThreadLock:
+    """Excludes other threads, and other greenlets once gevent has patched the process."""
+
     def __init__(self) -> None:
+        self._renew()
+
+    def _renew(self) -> None:
         self._lock = threading.RLock()  # A signal handler must not wait for its own thread.
+        self._implementation = threading.Lock
 
     async def __aenter__(self) -> None:
-        is_held = self._lock.acquire(blocking=False)
-        while not is_held:  # The holder's progress may extend the time limit.
-            is_held = self._lock.acquire(timeout=limit_wait(_LOCK_WAIT))
+        while True:
+            lock = self._lock
+            is_held = lock.acquire(blocking=False)
+            while not is_held:  # The holder's progress may extend the time limit.
+                is_held = lock.acquire(timeout=limit_wait(_LOCK_WAIT))
+            if lock is self._lock:
+                if self._implementation is threading.Lock:
+                    return
+                # A lock that predates the patching admits every greenlet of the holder's thread.
+                self._renew()
+            lock.release()
 
     async def __aexit__(self, *_: object) -> None:
         self._lock.release()
@@ -291,11 +306,20 @@ def _load_lazy_modules() -> None:
         importlib.import_module(name)
 
 
+def _get_socket_owner() -> tuple[int, int | None]:
+    """Return the process, and under gevent the thread, in which a new socket would work.
+
+    A socket that predates gevent's patching would block all greenlets.
+    """
+    is_patched = socket.socket.__module__.startswith("gevent.")
+    return os.getpid(), threading.get_native_id() if is_patched else None
+
+
 class BlockingIO:
     def __init__(self, route: Route) -> None:
         _load_lazy_modules()
         self._credentials = route.credentials
-        self._pool = _Pool(lambda: _Link(httpx.HTTPTransport, route), os.getpid)
+        self._pool = _Pool(lambda: _Link(httpx.HTTPTransport, route), _get_socket_owner)
 
     def wrap_body(self, chunks: Iterator[bytes]) -> Iterator[bytes]:
         return chunks

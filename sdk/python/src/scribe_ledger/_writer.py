@@ -237,6 +237,7 @@ class AsyncWriter:
             self._timer.cancel()
 
     async def _flush_in_background(self) -> None:
+        self._reset_after_fork()  # Under gevent, a child can inherit the parent's timer.
         async with self._lock:
             if self._due is None:
                 return
@@ -300,8 +301,12 @@ def _register_exit(pid: int) -> None:
     if signals := sys.modules.get("celery.signals"):
         # After this signal, the parent may terminate the worker at any time.
         signals.worker_process_shutdown.connect(lambda **_: _flush_at_exit(), weak=False)
-    may_be_forked = pid != _IMPORTING_PID or any(name in sys.modules for name in _FORKING_PACKAGES)
-    if may_be_forked:
+    _wrap_os_exit_if_forked()  # A server that forks in C may run no hook of `register_at_fork`.
+
+
+def _wrap_os_exit_if_forked() -> None:
+    has_forking_package = any(name in sys.modules for name in _FORKING_PACKAGES)
+    if os.getpid() != _IMPORTING_PID or has_forking_package:
         _wrap_os_exit()
 
 
@@ -332,3 +337,9 @@ def _flush_at_exit() -> None:
         writer._lock = layer.create_lock()
     for writer in writers:
         run(writer._flush_or_print())
+
+
+# The first write would be too late: `os._exit(work())` looks up the function before `work` runs.
+_wrap_os_exit_if_forked()
+if sys.platform != "win32":
+    os.register_at_fork(after_in_child=_wrap_os_exit)
