@@ -82,11 +82,12 @@ func WithStateFile(name string) Option {
 		if name == "" {
 			return errors.New("WithStateFile needs a file name")
 		}
-		if s.stateFile, err = filepath.Abs(name); err != nil {
+		stored, err := trust.Load(name)
+		if err != nil {
 			return err
 		}
-		stored, err := trust.Load(s.stateFile)
 		s.isPinned = s.isPinned || len(stored.Keys.Current) > 0
+		s.stateFile, err = filepath.Abs(name)
 		return err
 	}
 }

@@ -17,6 +17,7 @@ import (
 // printer writes results to standard output, as text or JSON, and progress to standard error.
 type printer struct {
 	stdout, stderr io.Writer
+	reserved       io.Writer // standard output, once it carries a result; see reserveStdout
 	isTerminal     func(any) bool
 	json           bool // set by --json
 	hasNotedSigned bool

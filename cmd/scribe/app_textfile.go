@@ -5,14 +5,12 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
-	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // privateKeyMark is the prefix of a private signing key.
@@ -78,9 +76,4 @@ func (env *environment) withTextStream(name string, read func(io.Reader) error) 
 		in = f
 	}
 	return read(transform.NewReader(in, unicode.BOMOverride(transform.Nop)))
-}
-
-// writeFile atomically replaces a file with one that only its owner can read.
-func writeFile(files vfs.FS, name string, data []byte) error {
-	return vfs.WriteFileAtomic(vfs.Portable(files), filepath.ToSlash(filepath.Dir(name)), filepath.Base(name), data)
 }

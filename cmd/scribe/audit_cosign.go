@@ -4,9 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,7 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/audit"
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
-	"github.com/scribe-ledger/scribe/vfs"
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 	"github.com/scribe-ledger/scribe/witness"
 )
 
@@ -37,14 +35,14 @@ the public key. Give the public key to those who rely on the audit.`,
 			return &usageError{"--to FILE is required, for the private key"}
 		}
 		ac.exit.started = true
-		file, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+		target, err := userfile.ResolvePrivate(to)
 		if err != nil {
 			return err
 		}
-		_, err = fmt.Fprintln(file, key.Secret())
-		if err = errors.Join(err, vfs.SyncFile(file), file.Close()); err != nil {
-			return errors.Join(err, os.Remove(to))
-		} else if ac.out.json {
+		if err := target.Create(userfile.Bytes([]byte(key.Secret() + "\n"))); err != nil {
+			return err
+		}
+		if ac.out.json {
 			return json.NewEncoder(ac.out.stdout).Encode(map[string]string{"auditor": key.Verifier()})
 		}
 		_, err = fmt.Fprintln(ac.out.stdout, key.Verifier())

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/admin/audit"
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -33,7 +34,8 @@ func (ac *auditCmd) newPersistentAuditor(state *audit.State, sources trust.Sourc
 	k.given.Keys = sources.Keys()
 	k.opts.Reread = k.rereadKeys
 	if ac.flags.state != "" {
-		k.opts.Catalog, k.opts.Lies = ac.flags.state+".catalog", ac.flags.state+".lies"
+		file := resolveState(ac.flags.state)
+		k.opts.Catalog, k.opts.Lies = file+".catalog", file+".lies"
 		k.opts.Save = k.saveState
 	}
 	if state != nil {
@@ -41,6 +43,16 @@ func (ac *auditCmd) newPersistentAuditor(state *audit.State, sources trust.Sourc
 	}
 	k.Auditor = audit.New(state, k.opts)
 	return k
+}
+
+// resolveState returns the path that the names of the files beside a state file start with. If the
+// name is unusable, loading the state reports that.
+func resolveState(name string) string {
+	target, err := userfile.ResolvePrivate(name)
+	if err != nil {
+		return name
+	}
+	return target.Path
 }
 
 func (k *persistentAuditor) saveState(s *audit.State) error {

@@ -18,6 +18,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 	"github.com/scribe-ledger/scribe/internal/base/reload"
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 	"github.com/scribe-ledger/scribe/internal/security/certs"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -278,7 +279,7 @@ func (cs *contextStore) writeLogin(l savedLogin, file string) error {
 	if err := vfs.Portable(cs.env.fs).MkdirAll(filepath.Dir(file)); err != nil {
 		return err
 	}
-	return writeFile(cs.env.fs, file, append(text, '\n'))
+	return userfile.WritePrivate(file, append(text, '\n'))
 }
 
 // logoutCmd implements scribe logout.
@@ -307,8 +308,13 @@ func (lc *logoutCmd) run(*cobra.Command, []string) error {
 	lc.exit.started = true
 	done := "there was no login"
 	if lc.contexts.loginFile != "" {
+		target, _ := userfile.Resolve(lc.contexts.loginFile) // An unusable link can still be removed.
 		switch err := lc.env.fs.Remove(lc.contexts.loginFile); {
 		case err == nil:
+			if target.Exists() && target.Path != lc.contexts.loginFile {
+				// Other users or machines may share the file.
+				fmt.Fprintf(lc.env.stderr, "scribe: warning: removed only a link; the login is still in %s\n", target.Path)
+			}
 			done = "forgotten"
 		case !errors.Is(err, fs.ErrNotExist):
 			return err

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"strings"
@@ -18,6 +19,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/diag"
 	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
@@ -202,19 +204,24 @@ role or higher.`,
 
 func (dc *debugCmd) run(ctx context.Context, _ *client.Client, args []string) error {
 	name := append(args, time.Now().UTC().Format("scribe-debug-20060102-150405.tar.gz"))[0]
-	report := dc.out.stdout
 	switch {
 	case dc.collector.options.CPUSeconds < 0 || dc.collector.options.CPUSeconds > diag.MaxCPUSeconds:
 		return &usageError{fmt.Sprintf("--cpu-seconds must be from 0 to %d", diag.MaxCPUSeconds)}
 	case name == "-" && (dc.out.json || dc.env.isTerminal(dc.out.stdout)):
 		return &usageError{"cannot write the archive to standard output with --json or on a terminal; specify a file"}
-	case name == "-":
-		report = dc.env.stderr
 	}
-	contents, err := dc.writeBundle(ctx, name)
+	var contents doctor.Contents
+	err := dc.out.writeResult(name, func(w io.Writer) (err error) {
+		contents, err = dc.writeBundle(ctx, w)
+		return err
+	}, userfile.Target.Create)
+	if errors.As(err, new(*fs.PathError)) {
+		return fmt.Errorf("%w; specify another file", err)
+	}
 	if err != nil {
 		return err
 	}
+	report := dc.out.stdout
 	if dc.out.json {
 		return json.NewEncoder(report).Encode(struct {
 			File string `json:"file"`
@@ -229,21 +236,8 @@ func (dc *debugCmd) run(ctx context.Context, _ *client.Client, args []string) er
 	return err
 }
 
-// writeBundle writes the debug archive to name. It removes the file on failure.
-func (dc *debugCmd) writeBundle(ctx context.Context, name string) (contents doctor.Contents, err error) {
-	out := dc.out.stdout
-	if name != "-" {
-		var file *os.File
-		if file, err = os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600); err != nil {
-			return contents, fmt.Errorf("%w; specify another file", err)
-		}
-		defer func() {
-			if err = cmp.Or(err, file.Close()); err != nil {
-				err = errors.Join(err, os.Remove(name))
-			}
-		}()
-		out = file
-	}
+// writeBundle writes the debug archive to out.
+func (dc *debugCmd) writeBundle(ctx context.Context, out io.Writer) (contents doctor.Contents, err error) {
 	facts, err := dc.collector.collectFacts(ctx)
 	if err != nil {
 		return contents, err

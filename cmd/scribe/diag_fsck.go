@@ -16,6 +16,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/admin/fsck"
 	"github.com/scribe-ledger/scribe/internal/admin/inspect"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -154,14 +155,17 @@ func (fc *fsckCmd) checkArchive(ctx context.Context, opts fsck.BucketOptions) (*
 	if fc.stateFile == "" {
 		return fsck.CheckBucket(ctx, opts)
 	}
-	file := filepath.ToSlash(fc.stateFile)
-	last, err := fsck.LoadState(fc.env.fs, file)
+	target, err := userfile.ResolvePrivate(fc.stateFile)
+	if err != nil {
+		return nil, err
+	}
+	last, err := fsck.LoadState(vfs.NewOS(), filepath.ToSlash(target.Path))
 	if err != nil {
 		return nil, err
 	}
 	if last.Runs == 0 {
 		// The first run can take hours, so an unwritable file must fail now.
-		if err := last.Save(fc.env.fs, file); err != nil {
+		if err := fc.saveState(last); err != nil {
 			return nil, err
 		}
 	}
@@ -169,7 +173,18 @@ func (fc *fsckCmd) checkArchive(ctx context.Context, opts fsck.BucketOptions) (*
 	if next == nil {
 		return report, err
 	}
-	return report, next.Save(fc.env.fs, file)
+	return report, fc.saveState(next)
+}
+
+func (fc *fsckCmd) saveState(s *fsck.State) error {
+	data, err := s.Encode()
+	if err != nil {
+		return err
+	}
+	if err := userfile.WritePrivate(fc.stateFile, data); err != nil {
+		return fmt.Errorf("write the state file: %w", err)
+	}
+	return nil
 }
 
 // reportResult prints the report and returns the error that determines the exit status.

@@ -14,6 +14,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 )
 
 // evidenceCmd implements scribe evidence.
@@ -34,7 +35,8 @@ that they are complete. Anyone who has the ledger's verifier key or its
 fingerprint can check the file with scribe verify --proof FILE, without a server.
 
 FILE.html is a page that opens offline, checks itself and can be printed.
-FILE.json has the same content for programs.
+FILE.json has the same content for programs. Standard output, for -, and a pipe
+with another name get JSON.
 
 By default, the file has the newest version of each key that is not deleted.
 --history selects every put and delete instead. Only versions written in the
@@ -69,7 +71,7 @@ before it writes the file. It trusts and remembers the ledger as scribe verify d
 	f.StringArrayVar(&ec.opts.Display.Totals, "total", nil, "show the exact sum of the JSON field at `PATH`; repeat it for more fields")
 	f.BoolVar(&ec.opts.Neighbors, "neighbors", false, "use the format that older verifiers read, which reveals neighboring records")
 	f.StringVar(&ec.opts.Auditor, "auditor", "", "wait for the auditor with the public `KEY_OR_FILE`, and include its confirmation")
-	f.StringVarP(&ec.output, "output", "o", "", "write to `FILE`, which must end in .html or .json")
+	f.StringVarP(&ec.output, "output", "o", "", "write to `FILE`, which must end in .html or .json, or - for standard output")
 	ec.query.register(cmd)
 	cmd.MarkFlagsMutuallyExclusive("as-of-time", "from-time")
 	cmd.MarkFlagsMutuallyExclusive("as-of-time", "to-time")
@@ -87,7 +89,7 @@ func (ec *evidenceCmd) run(ctx context.Context, c *client.Client, _ []string) (e
 		return &usageError{"select the keys with --prefix, --start or --end; --prefix '' selects all keys; or select documents with --index"}
 	case ec.output == "":
 		return &usageError{"name the file to write with -o FILE.html or -o FILE.json"}
-	case !isPageName(ec.output) && !strings.EqualFold(filepath.Ext(ec.output), ".json"):
+	case !isPageName(ec.output) && !strings.EqualFold(filepath.Ext(ec.output), ".json") && !isStream(ec.output):
 		return &usageError{fmt.Sprintf("cannot tell the form of %q: the name must end in .html or .json", ec.output)}
 	}
 	if err := evidence.CheckTotals(ec.opts.Display.Totals); err != nil {
@@ -205,7 +207,7 @@ func (es evidenceSaver) save(f *client.EvidenceFile, name, auditorKey string) (e
 		return err
 	}
 	es.noteRevealed(f)
-	if err := writeFile(es.trust.env.fs, name, data); err != nil {
+	if err := es.out.replaceResult(name, userfile.Bytes(data)); err != nil {
 		return fmt.Errorf("cannot write %s: %w", name, err)
 	}
 	r := evidenceReport{file: f, name: name, policy: es.trust.flags.policy != "", trusted: es.trust.keyed}

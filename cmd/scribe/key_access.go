@@ -83,10 +83,7 @@ name and role admin.`,
 
 func (kc *keyNewCmd) run(_ *cobra.Command, args []string) error {
 	kc.exit.started = true
-	if err := checkNotExists(args[0]); err != nil {
-		return err
-	}
-	if err := kc.env.writeSecret(args[0], client.DrawSecret()); err != nil {
+	if err := writeSecret(args[0], client.DrawSecret()); err != nil {
 		return err
 	}
 	return kc.out.printResult(struct {
@@ -170,7 +167,7 @@ func (kc *keyAddCmd) run(ctx context.Context, c *client.Client, args []string) (
 			return kc.addForCertificate(ctx, c)
 		}
 	}
-	return issueKey(kc.env, kc.out, kc.to, func(secret string) (client.AccessKey, string, error) {
+	return issueKey(kc.out, kc.to, func(secret string) (client.AccessKey, string, error) {
 		kc.key.Secret = secret
 		made, err := c.AddKey(ctx, kc.key)
 		return made, describePermissions(made), err
@@ -229,7 +226,7 @@ func (kc *keyRotateCmd) run(ctx context.Context, c *client.Client, args []string
 	if kc.to.file != "" && !reload.IsStream(kc.to.file) {
 		previous, _ = client.ReadKey(kc.to.file) // the file need not exist
 	}
-	return issueKey(kc.env, kc.out, kc.to, func(secret string) (client.AccessKey, string, error) {
+	return issueKey(kc.out, kc.to, func(secret string) (client.AccessKey, string, error) {
 		r, err := c.RotateKey(ctx, args[0], secret, wait)
 		// Update the login only if an admin key was rotated. If the user named the wrong key, the
 		// login may hold the last copy of an admin key, which must not be overwritten.

@@ -53,7 +53,7 @@ func (kc *keyRecoverCmd) run(_ *cobra.Command, args []string) error {
 	}
 	_, err := kc.env.fs.Stat(path.Join(dir, identity.AdminKeyName))
 	replaces := err == nil
-	err = issueKey(kc.env, kc.out, kc.to, func(secret string) (client.AccessKey, string, error) {
+	err = issueKey(kc.out, kc.to, func(secret string) (client.AccessKey, string, error) {
 		hash, err := access.HashSecret(secret)
 		if err != nil {
 			return client.AccessKey{}, "", err

@@ -61,10 +61,7 @@ func (sc *signingKeygenCmd) run(_ *cobra.Command, args []string) error {
 		return err
 	}
 	sc.exit.started = true
-	if err := checkNotExists(args[1]); err != nil {
-		return err
-	}
-	if err := sc.env.writeSecret(args[1], key.Secret()); err != nil {
+	if err := writeSecret(args[1], key.Secret()); err != nil {
 		return err
 	}
 	return sc.out.printResult(struct {

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -70,7 +69,7 @@ key, which is null if the key has no value. An entry whose value was erased has
 		},
 	}
 	gc.cmd = cmd
-	cmd.Flags().StringVarP(&gc.output, "output", "o", "", "write the value to `FILE`")
+	cmd.Flags().StringVarP(&gc.output, "output", "o", "", "write the value to `FILE`, or - for standard output")
 	cmd.Flags().StringVar(&gc.seq, "seq", "", "read the version with exactly this seq")
 	cmd.Flags().StringVar(&gc.asOfSeq, "as-of-seq", "", "read the newest version at or before this seq")
 	cmd.Flags().StringVar(&gc.asOfTime, "as-of-time", "", "read the newest version at or before `TIME`, such as "+timeForms)
@@ -120,7 +119,7 @@ func (gc *getCmd) run(ctx context.Context, c *client.Client, args []string) erro
 		_, err = gc.out.stdout.Write(v.Data)
 		return err
 	}
-	return writeOutput(gc.output, v.Data)
+	return gc.out.overwriteResult(gc.output, v.Data)
 }
 
 // valueJSON is the JSON form of a version.
@@ -166,7 +165,7 @@ func (gc *getCmd) printVersion(key string, v *client.Value, output string) error
 	doc := toValueJSON(key, v)
 	if output == "" {
 		doc.setValue(v.Data)
-	} else if err := writeOutput(output, v.Data); err != nil {
+	} else if err := gc.out.overwriteResult(output, v.Data); err != nil {
 		return err
 	}
 	return gc.out.printResult(doc, "")
@@ -203,11 +202,6 @@ func optionalSeq(flag, text string) (*uint64, error) {
 	}
 	n, err := parseSeq(flag, text)
 	return &n, err
-}
-
-// writeOutput writes a file in place rather than by renaming, because it may be a device or a pipe.
-func writeOutput(name string, data []byte) error {
-	return os.WriteFile(name, data, 0o666)
 }
 
 func (gc *getCmd) noteEarlierState(p *client.Proven) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
@@ -12,7 +13,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/admin/failback"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
-	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // openSource opens the tail at a member's URL, in a stopped member's data directory, or in a file.
@@ -56,7 +56,7 @@ func newRegionTailCommand(run *runner, env *environment, conn *connector, out *p
 		Long: `Tail writes the end of a member's history to a new file, for use with scribe
 reconcile --from FILE. It reads the data directory of a stopped member or
 queries a fenced one, and needs no other node. The file contains all values
-unencrypted.
+unencrypted. FILE can be - for standard output.
 
 For a member that has not learned of the failover, set --from-seq to the size of
 the ledger at the failover, or to any smaller number.`,
@@ -71,7 +71,7 @@ the ledger at the failover, or to any smaller number.`,
 }
 
 func (rc *regionTailCmd) run(ctx context.Context, _ *client.Client, args []string) error {
-	if _, err := rc.env.fs.Stat(args[1]); err == nil {
+	if _, err := rc.env.fs.Stat(args[1]); err == nil && !isStream(args[1]) {
 		return fmt.Errorf("%s already exists; specify a new file", args[1])
 	}
 	stored, err := rc.fenced.openSource(ctx, args[0], "")
@@ -91,7 +91,11 @@ func (rc *regionTailCmd) run(ctx context.Context, _ *client.Client, args []strin
 		return err
 	}
 	defer r.Close()
-	h, err := recovery.SaveTail(vfs.Portable(rc.env.fs), filepath.ToSlash(args[1]), r)
+	var h *recovery.TailHeader
+	err = rc.out.replaceResult(args[1], func(w io.Writer) (err error) {
+		h, err = recovery.CheckTail(io.TeeReader(r, w))
+		return err
+	})
 	if err != nil {
 		return err
 	}

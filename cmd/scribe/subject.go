@@ -186,7 +186,7 @@ An expiry leaves newer values readable. To confirm that a person was erased, add
 		if *requiresErasure && r.Expired {
 			return explainExpiryReceipt(r)
 		}
-		if err := saveReceipt(r, *output); err != nil {
+		if err := out.saveReceipt(r, *output); err != nil {
 			return err
 		}
 		verdict := "erased"

@@ -99,6 +99,9 @@ func (ec *eraseCmd) run(ctx context.Context, c *client.Client, args []string) er
 	if len(args) == 0 {
 		return ec.replayList(ctx, c)
 	}
+	if err := ec.out.reserveStdout(ec.output); err != nil {
+		return err
+	}
 	subject := ec.subject.parse(args[0])
 	err := ec.eraseSubject(ctx, c, subject)
 	isUnclear := client.IsCode(err, client.CodeSubjectNotFound) || isAmbiguousName(err)
@@ -131,7 +134,7 @@ func (ec *eraseCmd) eraseSubject(ctx context.Context, c *client.Client, subject 
 	} else if err != nil {
 		return err
 	}
-	if err := saveReceipt(r, ec.output); err != nil {
+	if err := ec.out.saveReceipt(r, ec.output); err != nil {
 		return fmt.Errorf("the subject was erased, but its receipt was not saved: %w; run the command again for another", err)
 	}
 	// The summary of r.Remains would repeat the indexes, which have lines of their own below.

@@ -1,20 +1,17 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // maxSweepTime limits the request that ends a restore, which lists the whole key store.
@@ -38,7 +35,7 @@ within the time in which you must complete an erasure.`,
 			return err
 		}
 		var objects int
-		if err := replaceFile(args[0], func(w io.Writer) (err error) {
+		if err := out.replaceResult(args[0], func(w io.Writer) (err error) {
 			objects, err = c.BackUpKeyStore(ctx, w)
 			return err
 		}); err != nil {
@@ -46,32 +43,6 @@ within the time in which you must complete an erasure.`,
 		}
 		return out.printResult(map[string]int{"objects": objects}, "%s written to %s", humanize.Count(objects, "object", "objects"), args[0])
 	})
-}
-
-// replaceFile is like writeFile for content that is streamed. It writes a pipe or a device in place.
-func replaceFile(name string, write func(io.Writer) error) error {
-	if target, err := filepath.EvalSymlinks(name); err == nil {
-		name = target
-	}
-	if old, err := os.Stat(name); err == nil && !old.Mode().IsRegular() {
-		f, err := os.OpenFile(name, os.O_WRONLY, 0)
-		if err != nil {
-			return err
-		}
-		return errors.Join(write(f), f.Close())
-	}
-	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*.partial")
-	if err != nil {
-		return err
-	}
-	files := vfs.Portable(vfs.NewOS())
-	if err = cmp.Or(write(f), vfs.SyncFile(f), f.Close()); err == nil {
-		err = files.Rename(f.Name(), name)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	return files.SyncDir(filepath.ToSlash(filepath.Dir(name)))
 }
 
 func newKeyStoreRestoreCommand(run *runner, env *environment, out *printer) *cobra.Command {

@@ -37,7 +37,7 @@ admin or a backup key, that output includes the retentions of all tenants.`,
 			list = c.HeldSubjects(ctx)
 		}
 		if cmd.Flags().Changed("output") {
-			return replaceFile(*output, func(w io.Writer) error { return writeSavedList(ctx, c, w, true) })
+			return out.replaceResult(*output, func(w io.Writer) error { return writeSavedList(ctx, c, w, true) })
 		}
 		if out.json && !*onlyHeld {
 			return writeSavedList(ctx, c, out.stdout, false)

@@ -69,11 +69,11 @@ func explainExpiryReceipt(r *client.ErasureReceipt) error {
 }
 
 // saveReceipt writes a receipt to a file, unless name is empty.
-func saveReceipt(r *client.ErasureReceipt, name string) error {
+func (pr *printer) saveReceipt(r *client.ErasureReceipt, name string) error {
 	if name == "" {
 		return nil
 	}
-	return writeOutput(name, r.JSON())
+	return pr.overwriteResult(name, r.JSON())
 }
 
 // printErasure prints what a receipt states, and a conclusion that starts with verdict. signed

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 	"github.com/scribe-ledger/scribe/internal/security/cosig"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/sign"
@@ -91,6 +92,9 @@ func (t *trustFlags) configure(env *environment, exit *exitPolicy, c *client.Cli
 	sources, policy, err := loadTrust(env, exit, t.keys, t.policy)
 	if err != nil {
 		return err
+	}
+	if t.answerLog == userfile.Stdout {
+		return &usageError{"--answer-log needs a file, and - means standard output"}
 	}
 	if err := errors.Join(c.SetVerifiers(sources.Fixed...), c.KeepAnswers(t.answerLog)); err != nil {
 		return err

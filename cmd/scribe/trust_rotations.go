@@ -9,6 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/sign"
@@ -30,7 +31,7 @@ type rotation struct {
 
 // readRotations returns the rotations of a state file, or none if they cannot be read.
 func readRotations(file string) (list []rotation) {
-	b, err := readLimited(file+rotationsSuffix, maxSettingsBytes)
+	b, err := readLimited(resolveState(file)+rotationsSuffix, maxSettingsBytes)
 	if err != nil || json.Unmarshal([]byte(plaintext.Decode(b)), &list) != nil {
 		return nil
 	}
@@ -72,7 +73,11 @@ func recordRotations(ctx context.Context, c *client.Client, file string) error {
 	defer lock.Close()
 	list := append(readRotations(file), found...)
 	b, _ := json.Marshal(list[max(0, len(list)-2*trust.MaxChanges):]) // Strings and numbers always encode.
-	return trust.Store(file+rotationsSuffix, b)
+	target, err := userfile.ResolvePrivate(file)
+	if err != nil {
+		return err
+	}
+	return target.Sibling(rotationsSuffix).ReplaceLocked(userfile.Bytes(b))
 }
 
 func (r rotation) isOf(change sign.Change) bool {

@@ -157,6 +157,9 @@ With --verifier-key, --policy or --proof, the exit status is 5 if verification f
 }
 
 func (vc *verifyCmd) run(ctx context.Context, c *client.Client, args []string) error {
+	if err := vc.out.reserveStdout(vc.flags.save, vc.flags.saveValue); err != nil {
+		return err
+	}
 	vc.flags.opts.HasValue = vc.cmd.Flags().Changed("value")
 	switch {
 	case !isRangeProof(vc.cmd):
@@ -229,7 +232,7 @@ func (vc *verifyCmd) saveEvidence(ctx context.Context, c *client.Client, e *clie
 			return fmt.Errorf("cannot save the proof: %w", err)
 		}
 		_, note, _ := strings.Cut(text, "\n\n")
-		if err := writeOutput(v.save, []byte(text+trust.ChainLine(note, vc.trust.keyChanges(ctx, c)))); err != nil {
+		if err := vc.out.overwriteResult(v.save, []byte(text+trust.ChainLine(note, vc.trust.keyChanges(ctx, c)))); err != nil {
 			return err
 		}
 	}
@@ -245,7 +248,7 @@ func (vc *verifyCmd) saveEvidence(ctx context.Context, c *client.Client, e *clie
 	if !e.ValueChecked {
 		return fmt.Errorf("cannot save the value: entry %d is a delete", e.Record.Seq)
 	}
-	return writeOutput(v.saveValue, e.Value)
+	return vc.out.overwriteResult(v.saveValue, e.Value)
 }
 
 // checkValue checks the value of a portable proof.

@@ -233,7 +233,7 @@ func (vc *verifyCmd) saveLatest(ctx context.Context, c *client.Client, key strin
 	case f.Records[0].Erased:
 		err = errEncryptedValue(&f.Records[0])
 	default:
-		err = writeOutput(flags.saveValue, f.Records[0].Value)
+		err = vc.out.overwriteResult(flags.saveValue, f.Records[0].Value)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(key), err)

@@ -3,21 +3,18 @@ package bulk
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/bulk/datafile"
 	"github.com/scribe-ledger/scribe/internal/admin/history"
 	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // ExportOptions configures an export.
@@ -170,38 +167,35 @@ func (o *ExportOptions) writeRecords(ctx context.Context, c *client.Client, out 
 // ExportFile runs Export into the named file. A regular file is created or replaced atomically. An
 // export that lacks values does not replace a file, which may be their last copy.
 func ExportFile(ctx context.Context, c *client.Client, name string, o ExportOptions) (int64, error) {
-	if target, err := filepath.EvalSymlinks(name); err == nil {
-		name = target
-	}
-	mode, exists := os.FileMode(0o666), false
-	if old, err := os.Stat(name); err == nil {
-		mode, exists = old.Mode(), true
-	}
-	if !mode.IsRegular() { // a pipe or a device must not be replaced
-		f, err := os.OpenFile(name, os.O_WRONLY, 0)
-		if err != nil {
-			return 0, err
-		}
-		n, err := Export(ctx, c, f, o)
-		return n, errors.Join(err, f.Close())
-	}
-	f, err := os.OpenFile(name+"."+rand.Text()[:8]+".partial", os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode.Perm())
+	target, err := userfile.Resolve(name)
 	if err != nil {
 		return 0, err
 	}
-	n, err := Export(ctx, c, f, o)
-	var incomplete error
-	if isIncomplete(err) {
-		if exists {
-			name += ".incomplete"
-		}
-		incomplete, err = fmt.Errorf("%s is incomplete: %w", name, err), nil
+	if target.IsStream() {
+		var n int64
+		err := target.Overwrite(func(w io.Writer) (err error) {
+			n, err = Export(ctx, c, w, o)
+			return err
+		})
+		return n, err
 	}
-	if err = errors.Join(err, vfs.SyncFile(f), f.Close()); err == nil {
-		err = os.Rename(f.Name(), name)
-	}
+	draft, err := target.NewDraft(target.Mode())
 	if err != nil {
-		return 0, errors.Join(err, os.Remove(f.Name()))
+		return 0, err
+	}
+	n, err := Export(ctx, c, draft, o)
+	if err != nil && !isIncomplete(err) {
+		return 0, errors.Join(err, draft.Discard())
+	}
+	var incomplete error
+	if err != nil {
+		if target.Exists() {
+			target = target.Sibling(".incomplete")
+		}
+		incomplete = fmt.Errorf("%s is incomplete: %w", target.Path, err)
+	}
+	if err := draft.Commit(target); err != nil {
+		return 0, err
 	}
 	return n, incomplete
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"path"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -64,16 +63,12 @@ func LoadState(fsys vfs.FS, name string) (*State, error) {
 	return s, nil
 }
 
-// Save atomically replaces a state file.
-func (s *State) Save(fsys vfs.FS, name string) error {
+// Encode returns the content of a state file.
+func (s *State) Encode() ([]byte, error) {
 	var body bytes.Buffer
 	if err := gob.NewEncoder(&body).Encode(s); err != nil {
-		return err
+		return nil, err
 	}
 	sum := sha256.Sum256(body.Bytes())
-	data := bytes.Join([][]byte{[]byte(stateMagic), sum[:], body.Bytes()}, nil)
-	if err := vfs.WriteFileAtomic(fsys, path.Dir(name), path.Base(name), data); err != nil {
-		return fmt.Errorf("write the state file: %w", err)
-	}
-	return nil
+	return bytes.Join([][]byte{[]byte(stateMagic), sum[:], body.Bytes()}, nil), nil
 }

@@ -59,9 +59,16 @@ func (s *nightlyStore) run() *Report {
 	r, next, err := CheckIncrementally(s.t.Context(), BucketOptions{Store: s}, last)
 	testkit.NoError(s.t, err)
 	if next != nil {
-		testkit.NoError(s.t, next.Save(s.disk, "state"))
+		s.save(next)
 	}
 	return r
+}
+
+func (s *nightlyStore) save(state *State) {
+	s.t.Helper()
+	data, err := state.Encode()
+	testkit.NoError(s.t, err)
+	testkit.NoError(s.t, vfs.WriteFileAtomic(s.disk, ".", "state", data))
 }
 
 func (s *nightlyStore) runClean() *Report {
@@ -221,7 +228,7 @@ func TestTileTreeDropsTiles(t *testing.T) {
 func TestUnusableStateFile(t *testing.T) {
 	s := newNightlyStore(t)
 	makeBucket(t, s.Store, 1)
-	testkit.NoError(t, (&State{Archive: "another", Runs: 3, Size: 5}).Save(s.disk, "state"))
+	s.save(&State{Archive: "another", Runs: 3, Size: 5})
 	saved, err := vfs.ReadFile(s.disk, "state", maxStateBytes)
 	testkit.NoError(t, err)
 	if r := s.runClean(); r.Notices != 1 || r.Checked.Entries != r.Entries {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 )
 
 // These limits keep a file within what scribe pay accepts.
@@ -79,7 +81,7 @@ func (f *TransferFiles) writeFile(group TransferGroup) error {
 		return nil
 	}
 	name := filepath.Join(f.Dir, fmt.Sprintf("%s-%06d.ndjson", group, len(f.Names[group])+1))
-	if err := os.WriteFile(name, lines.text, 0o600); err != nil {
+	if err := userfile.WritePrivate(name, lines.text); err != nil {
 		return err
 	}
 	f.Names[group] = append(f.Names[group], name)

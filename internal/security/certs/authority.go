@@ -17,6 +17,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 )
 
 // Role is the purpose of a certificate.
@@ -152,32 +154,18 @@ func writeKeyPair(dir, name string, der []byte, key crypto.Signer, overwrite boo
 		block pem.Block
 	}{{name + "-key.pem", pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}}, {name + ".pem", pem.Block{Type: "CERTIFICATE", Bytes: der}}}
 	for _, f := range files {
+		// Checking both names first keeps the old pair intact if one is unusable.
+		if _, err := userfile.ResolvePrivate(filepath.Join(dir, f.name)); err != nil {
+			return err
+		}
 		if _, err := os.Lstat(filepath.Join(dir, f.name)); err == nil && !overwrite {
 			return fmt.Errorf("%s already exists; use --overwrite to replace it", filepath.Join(dir, f.name))
 		}
 	}
 	for _, f := range files {
-		if err := replaceFile(dir, f.name, pem.EncodeToMemory(&f.block)); err != nil {
+		if err := userfile.WritePrivate(filepath.Join(dir, f.name), pem.EncodeToMemory(&f.block)); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// replaceFile atomically replaces a file with one that only its owner can read. A node may be
-// reading the old one.
-func replaceFile(dir, name string, data []byte) error {
-	f, err := os.CreateTemp(dir, name+".new-") // mode 0600
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	err = errors.Join(err, f.Close())
-	if err == nil {
-		err = os.Rename(f.Name(), filepath.Join(dir, name))
-	}
-	if err != nil {
-		_ = os.Remove(f.Name()) // best effort; err is reported
-	}
-	return err
 }

@@ -9,20 +9,25 @@ import (
 	"io"
 	"io/fs"
 	"math/rand/v2"
-	"path/filepath"
 	"runtime"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // Load reads a state file. It returns the zero State if the file does not exist. An invalid file is
 // an error, because ignoring it would mean trusting the server again.
-func Load(name string) (State, error) { return load(vfs.NewOS(), name) }
-
-func load(files vfs.FS, name string) (State, error) {
+func Load(name string) (State, error) {
 	var b []byte
-	err := retryShared(func() (err error) { b, err = vfs.ReadFile(files, name, MaxBytes); return err })
+	err := retryShared(func() error {
+		target, err := userfile.ResolvePrivate(name)
+		if err != nil {
+			return err
+		}
+		b, err = vfs.ReadFile(vfs.NewOS(), target.Path, MaxBytes)
+		return err
+	})
 	if errors.Is(err, fs.ErrNotExist) {
 		return State{}, nil
 	}
@@ -52,11 +57,13 @@ func FileError(name string, err error, removal string) error {
 }
 
 // Store atomically and durably replaces a file with data. The caller must hold its lock.
-func Store(name string, data []byte) error { return store(vfs.Portable(vfs.NewOS()), name, data) }
-
-func store(files vfs.FS, name string, data []byte) error {
+func Store(name string, data []byte) error {
 	return retryShared(func() error {
-		return vfs.WriteFileAtomic(files, filepath.ToSlash(filepath.Dir(name)), filepath.Base(name), data)
+		target, err := userfile.ResolvePrivate(name)
+		if err != nil {
+			return err
+		}
+		return target.ReplaceLocked(userfile.Bytes(data))
 	})
 }
 
@@ -74,10 +81,18 @@ func retryShared(do func() error) error {
 func jitter() time.Duration { return time.Duration(1+rand.IntN(20)) * time.Millisecond }
 
 // Lock waits for exclusive write access to a file. The operating system releases the lock if the
-// process dies. The lock file, name.lock, is never removed.
+// process dies. The lock file, name.lock, is beside the target of a link and is never removed.
 func Lock(ctx context.Context, name string) (io.Closer, error) {
+	var target userfile.Target
+	err := retryShared(func() (err error) {
+		target, err = userfile.ResolvePrivate(name)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
 	for {
-		lock, err := vfs.NewOS().Lock(name + ".lock")
+		lock, err := target.TryLock()
 		if !errors.Is(err, vfs.ErrLocked) {
 			return lock, err
 		}

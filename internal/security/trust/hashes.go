@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -37,7 +38,13 @@ func (s subtree) children() (left, right subtree) {
 	return subtree{s.low, k}, subtree{s.low + k, s.width - k}
 }
 
-func (h SharedHashes) name() string { return h.StateFile + ".hashes" }
+func (h SharedHashes) open(flag int) (*os.File, error) {
+	target, err := userfile.ResolvePrivate(h.StateFile)
+	if err != nil {
+		return nil, err
+	}
+	return target.OpenSibling(".hashes", flag)
+}
 
 // Publish appends the hashes of a multi-proof of records in a tree of the given size. The proof need
 // not be verified.
@@ -86,7 +93,7 @@ func (h SharedHashes) FindPath(a, b tlog.Checkpoint) ([]merkle.Hash, bool) {
 }
 
 func (h SharedHashes) appendToFile(nodes []byte) {
-	f, err := os.OpenFile(h.name(), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	f, err := h.open(os.O_WRONLY | os.O_CREATE | os.O_APPEND)
 	if err != nil {
 		return
 	}
@@ -97,16 +104,24 @@ func (h SharedHashes) appendToFile(nodes []byte) {
 	}
 	isTorn := info.Size()%nodeBytes != 0
 	if isTorn || info.Size() > maxHashFileBytes {
-		// Windows cannot truncate a file through a handle that only appends.
-		err = os.Truncate(h.name(), 0)
+		err = h.truncate()
 	}
 	if err == nil {
 		_, _ = f.Write(nodes)
 	}
 }
 
+// truncate empties the file. Windows cannot do that through a handle that only appends.
+func (h SharedHashes) truncate() error {
+	f, err := h.open(os.O_WRONLY | os.O_TRUNC)
+	if err != nil {
+		return err
+	}
+	return f.Close()
+}
+
 func (h SharedHashes) readRecent() map[subtree]merkle.Hash {
-	f, err := os.Open(h.name())
+	f, err := h.open(os.O_RDONLY)
 	if err != nil {
 		return nil
 	}

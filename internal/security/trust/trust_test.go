@@ -16,7 +16,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
-	"github.com/scribe-ledger/scribe/vfs"
 )
 
 const origin = "ledger.test"
@@ -118,32 +117,6 @@ func FuzzParse(f *testing.F) {
 			t.Errorf("%s is read back as %+v, %v", s.Encode(), again, err)
 		}
 	})
-}
-
-// syncFails is a file system on which every Sync fails.
-type syncFails struct{ vfs.FS }
-
-type syncFailsFile struct{ vfs.File }
-
-var errSync = errors.New("sync failed")
-
-func (s syncFails) Create(name string) (vfs.File, error) {
-	f, err := s.FS.Create(name)
-	return syncFailsFile{f}, err
-}
-
-func (syncFailsFile) Sync() error { return errSync }
-
-func TestFailedWriteKeepsTheFile(t *testing.T) {
-	keys, _, _ := rotations(t)
-	name := filepath.Join(t.TempDir(), "state")
-	testkit.NoError(t, Store(name, State{Pin: signedNote(t, 1, keys[0])}.Encode()))
-	if err := store(syncFails{vfs.NewOS()}, name, State{Pin: signedNote(t, 2, keys[0])}.Encode()); !errors.Is(err, errSync) {
-		t.Error(err)
-	}
-	if s, err := Load(name); err != nil || s.Pin.Size != 1 {
-		t.Errorf("%+v, %v", s, err)
-	}
 }
 
 func TestLockWaitsForItsContext(t *testing.T) {

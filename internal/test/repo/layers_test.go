@@ -52,6 +52,9 @@ var layers = []map[string]string{
 		"vfs":                       "",
 	},
 	{
+		"internal/base/userfile": "vfs",
+	},
+	{
 		"internal/admin/bulk/xlsx":   "spool",
 		"internal/base/condition":    "vfs",
 		"internal/base/listwire":     "merkle wire",
@@ -61,7 +64,7 @@ var layers = []map[string]string{
 		"internal/cluster/transport": "backoff dial logflow quota raft socket",
 		"internal/security/access":   "wire",
 		"internal/security/awskms":   "dial",
-		"internal/security/certs":    "dial plaintext reload",
+		"internal/security/certs":    "dial plaintext reload userfile",
 		"internal/server/admission":  "quota",
 		"internal/server/httpserver": "backoff metricset socket",
 		"internal/server/jsonenc":    "merkle",
@@ -85,7 +88,7 @@ var layers = []map[string]string{
 	},
 	{
 		"internal/security/erasure":  "system tlog wire",
-		"internal/security/trust":    "merkle plaintext reload sign tlog vfs",
+		"internal/security/trust":    "merkle plaintext reload sign tlog userfile vfs",
 		"internal/storage/folder":    "objstore vfs watchdog",
 		"internal/storage/ownership": "condition merkle objstore stepwise vfs",
 		"internal/storage/index":     "access jsonfilter system tlog",
@@ -157,7 +160,7 @@ var layers = []map[string]string{
 		"internal/admin/auditfeed": "client merkle sstable tlog",
 		"internal/admin/calljson":  "client humanize integer opfield",
 		"internal/admin/books":     "client humanize integer position transfer",
-		"internal/admin/bulk":      "access client datafile erasure history integer tlog vfs",
+		"internal/admin/bulk":      "access client datafile erasure history integer tlog userfile",
 		"internal/admin/failback":  "client dial identity merkle raft recovery transport",
 		"internal/admin/fsck": `access archive bootstrap command discovery erasure humanize identity index keybackup ledger
 			manifest merkle objstore ownership raft signer sstable subject thintail tlog vfs wal`,
@@ -165,7 +168,7 @@ var layers = []map[string]string{
 			manifest objstore raft segfile sstable thintail tlog vfs wal`,
 		"internal/admin/lake":      "client history objstore spool tlog vfs",
 		"internal/admin/migrate":   "access client dial humanize spool system tlog",
-		"internal/admin/reconcile": "access client command erasure index integer manifest merkle percent recovery system tlog transfer",
+		"internal/admin/reconcile": "access client command erasure index integer manifest merkle percent recovery system tlog transfer userfile",
 		"internal/storage/readonly": `access archive clock condition erasure index ledger merkle metricset
 			nodeapi objstore raft sign stateproof subject tier tlog vfs`,
 	},
@@ -190,7 +193,7 @@ var layers = []map[string]string{
 		"embedded/embeddedtest": "client embedded",
 		"cmd/scribe": `access archive audit auditfeed awskms backoff backup books bootstrap bulk calljson certs checklist client
 			config cosig datafile diag dial doctor erasure evidence failback fsck gateway history httpapi httpserver humanize identity index inspect integer jsonfilter keybackup lake masterkey migrate objopen
-			logflow objstore plaintext position readlog readonly reconcile recovery reload segfile sign sstable subject system tlog trust vfs
+			logflow objstore plaintext position readlog readonly reconcile recovery reload segfile sign sstable subject system tlog trust userfile vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config identity signer vfs",
 		"cmd/scribe-demo":    "client",
@@ -280,7 +283,7 @@ func TestFileAccessGoesThroughVFS(t *testing.T) {
 		"vfs", "internal/base/socket",
 		// These work on the operator's files or on the network, not on a node's data.
 		"cmd", "client", "httpapi", "internal/admin", "internal/security/certs",
-		"internal/base/reload", "internal/storage/objopen", "internal/storage/readonly",
+		"internal/base/reload", "internal/base/userfile", "internal/storage/objopen", "internal/storage/readonly",
 		"internal/cluster/discovery/finder_udp.go", "internal/cluster/discovery/sockopt_unix.go",
 		"embedded/open.go",                   // reads the memory limit
 		"internal/server/config/readfile.go", // the configuration may be a pipe
