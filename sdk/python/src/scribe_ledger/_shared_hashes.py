@@ -11,13 +11,14 @@ missing, corrupt or forged file costs a request and nothing else.
 import os
 import struct
 from contextlib import suppress
+from io import FileIO
 from pathlib import Path
 
 from ._errors import VerificationError
 from ._proofs import merkle
 from ._proofs.binary import Proof
 from ._results import Checkpoint
-from ._statefile import open_private
+from ._state_target import resolve_target
 
 _NODE = struct.Struct(">QQ32s")  # the first leaf of a subtree, its number of leaves, and its hash
 _READ_BYTES = 2048 * _NODE.size
@@ -28,7 +29,7 @@ class SharedHashes:
     """Safe for concurrent use. It neither locks nor syncs its file, so no call waits for long."""
 
     def __init__(self, state_path: Path) -> None:
-        self._path = f"{state_path}.hashes"
+        self._state_path = state_path
 
     def publish(self, proof: Proof) -> None:
         """Append the hashes of a proof, which need not be verified."""
@@ -36,12 +37,16 @@ class SharedHashes:
         gaps = merkle.list_gaps(sorted(leaves), proof.checkpoint.size) if leaves else []
         nodes = [_NODE.pack(*gap, digest) for gap, digest in zip(gaps, proof.hashes, strict=False)]
         nodes += (_NODE.pack(seq, 1, leaf) for seq, leaf in leaves.items())
-        with suppress(OSError), open(self._path, "ab", buffering=0, opener=open_private) as file:
+        self.append(b"".join(nodes))
+
+    def append(self, nodes: bytes) -> None:
+        """Append encoded hashes, unless the file cannot be written."""
+        with suppress(OSError), self._open("a") as file:
             size = file.tell()
             is_torn = size % _NODE.size != 0
             if size > _MAX_BYTES or is_torn:
                 file.truncate(0)
-            file.write(b"".join(nodes)[-_READ_BYTES:])
+            file.write(nodes[-_READ_BYTES:])
 
     def find_path(self, old: Checkpoint, new: Checkpoint) -> list[bytes] | None:
         """Return a valid consistency proof, if the recent hashes have one."""
@@ -54,8 +59,12 @@ class SharedHashes:
             return None
         return path
 
+    def _open(self, mode: str) -> FileIO:
+        target = resolve_target(self._state_path)
+        return FileIO(f"{target.path}.hashes", mode, opener=target.open_sibling)
+
     def _read_recent(self) -> dict[tuple[int, int], bytes]:
-        with open(self._path, "rb", buffering=0) as file:
+        with self._open("r") as file:
             size = file.seek(0, os.SEEK_END)
             file.seek(max(0, size - size % _NODE.size - _READ_BYTES))
             data = file.read(_READ_BYTES)

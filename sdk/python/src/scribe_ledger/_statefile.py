@@ -12,6 +12,7 @@ from ._errors import StateFileError, VerificationError
 from ._fork import hiding_from_children
 from ._io import IO
 from ._proofs.state import State, encode_state, parse_state
+from ._state_target import Target, resolve_target
 from ._streams import write_all
 from ._transport import backoff
 
@@ -54,13 +55,15 @@ else:
 
 class StateFile:
     def __init__(self, name: FileName) -> None:
+        if os.fspath(name) == "-":
+            raise StateFileError("a state file must be a regular file, and - means standard output")
         self.path = Path(name).absolute()
         self._parse = lru_cache(maxsize=1)(parse_state)  # Most reads find the file unchanged.
 
     def load(self) -> State | None:
         """Return the state, or None if the file does not exist. An invalid file is an error."""
         try:
-            return self._parse(read_text(self.path, _MAX_BYTES))
+            return self._parse(read_text(resolve_target(self.path).path, _MAX_BYTES))
         except FileNotFoundError:
             return None
         except OSError as error:
@@ -93,29 +96,33 @@ class StateFile:
         )
 
     def _try_swap(self, expected: State | None, state: State, keeps_audit: bool) -> State:
-        with hiding_from_children(self._open_lock) as lock:
+        target = resolve_target(self.path)
+        with hiding_from_children(lambda: _open_lock(target)) as lock:
             _lock(lock.fileno())
             try:
                 found = self.load()
                 if found and found != expected:
                     return found
-                self._store(replace(state, audit=found.audit if found and keeps_audit else None))
+                audit = found.audit if found and keeps_audit else None
+                _store(target, replace(state, audit=audit))
                 return state
             finally:
                 _unlock(lock.fileno())
 
-    def _open_lock(self) -> FileIO:
-        return FileIO(f"{self.path}.lock", "a", opener=open_private)
 
-    def _store(self, state: State) -> None:
-        temporary = Path(f"{self.path}.tmp")
-        temporary.unlink(missing_ok=True)
-        # A forked child could flush its copy of a buffer into the file.
-        with FileIO(temporary, "x", opener=open_private) as file:
-            write_all(file, encode_state(state))
-            os.fsync(file.fileno())
-        temporary.replace(self.path)
-        _sync_directory(self.path.parent)
+def _open_lock(target: Target) -> FileIO:
+    return FileIO(f"{target.path}.lock", "a", opener=target.open_sibling)
+
+
+def _store(target: Target, state: State) -> None:
+    temporary = Path(f"{target.path}.tmp")
+    temporary.unlink(missing_ok=True)
+    # A forked child could flush its copy of a buffer into the file.
+    with FileIO(temporary, "x", opener=target.open_sibling) as file:
+        write_all(file, encode_state(state))
+        os.fsync(file.fileno())
+    temporary.replace(target.path)
+    _sync_directory(target.path.parent)
 
 
 def open_private(name: str, flags: int) -> int:

@@ -1,28 +1,34 @@
 // The file of shared hashes: docs/reference/format/trust.md#shared-hashes. It is neither locked nor
 // synced, because its content is only a hint.
 
-import { open, truncate } from "node:fs/promises";
+import { constants } from "node:fs/promises";
 import { HASH_NODE_BYTES, type HashLog } from "../proven/store.js";
+import { openSibling, resolveTarget } from "./target.js";
 
 const RECENT_BYTES = 2048 * HASH_NODE_BYTES;
 const MAX_BYTES = 1 << 20;
 
-export function hashFile(path: string): HashLog {
+/** Returns the hashes beside the trust file with the given name. */
+export function hashFile(name: string): HashLog {
+  const open = async (flags: number) => openSibling(await resolveTarget(name), ".hashes", flags);
   return {
     async append(nodes) {
-      const file = await open(path, "a", 0o600);
+      const file = await open(constants.O_WRONLY | constants.O_CREAT | constants.O_APPEND);
       try {
         const { size } = await file.stat();
         const isTorn = size % HASH_NODE_BYTES !== 0;
         // Windows cannot truncate a file through a handle that only appends.
-        if (size > MAX_BYTES || isTorn) await truncate(path, 0);
+        if (size > MAX_BYTES || isTorn) {
+          const emptied = await open(constants.O_WRONLY | constants.O_TRUNC);
+          await emptied.close();
+        }
         await file.write(nodes.subarray(-RECENT_BYTES));
       } finally {
         await file.close();
       }
     },
     async readRecent() {
-      const file = await open(path, "r");
+      const file = await open(constants.O_RDONLY);
       try {
         const { size } = await file.stat();
         const start = Math.max(0, size - (size % HASH_NODE_BYTES) - RECENT_BYTES);

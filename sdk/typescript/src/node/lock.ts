@@ -2,8 +2,9 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { type FileHandle, constants, open } from "node:fs/promises";
+import { type FileHandle, constants } from "node:fs/promises";
 import { sleep } from "../base/async.js";
+import { type Target, hasErrno, openSibling } from "./target.js";
 
 /** The flag with which `open` takes an exclusive lock, on the systems that have one. */
 const O_EXLOCK: Partial<Record<string, number>> = {
@@ -15,22 +16,18 @@ const O_EXLOCK: Partial<Record<string, number>> = {
 };
 
 /** Waits for an exclusive lock. Closing the handle releases it, and so does the process's exit. */
-export async function lockFile(path: string, signal?: AbortSignal): Promise<FileHandle> {
+export async function lockFile(target: Target, signal?: AbortSignal): Promise<FileHandle> {
   const flags = constants.O_RDWR | constants.O_CREAT;
   const exclusive = O_EXLOCK[process.platform];
-  if (!exclusive) return flock(await open(path, flags, 0o600), signal);
+  if (!exclusive) return flock(await openSibling(target, ".lock", flags), signal);
   for (;;) {
     try {
-      return await open(path, flags | exclusive | constants.O_NONBLOCK, 0o600);
+      return await openSibling(target, ".lock", flags | exclusive | constants.O_NONBLOCK);
     } catch (error) {
       if (!hasErrno(error, "EAGAIN") && !hasErrno(error, "EBUSY")) throw error;
       await sleep(1 + 20 * Math.random(), signal);
     }
   }
-}
-
-export function hasErrno(error: unknown, code: string): boolean {
-  return (error as { code?: string } | undefined)?.code === code;
 }
 
 /** Runs flock(1) on the open file. The lock belongs to that, and so outlasts the child. */

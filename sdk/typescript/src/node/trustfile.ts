@@ -1,22 +1,24 @@
-import { open, readFile, rename, rm, stat } from "node:fs/promises";
+import { type FileHandle, constants, open, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import type { TrustStore } from "../proven/store.js";
 import { MAX_STATE_BYTES } from "../verify/state.js";
 import { hashFile } from "./hashfile.js";
-import { hasErrno, lockFile } from "./lock.js";
+import { lockFile } from "./lock.js";
+import { type Target, hasErrno, openSibling, resolveTarget } from "./target.js";
 
 /** Returns a store in a file, which Go clients and `scribe --state` can use at the same time. */
 export function trustFile(path: string): TrustStore {
-  const name = resolve(path);
+  const name = path === "-" ? path : resolve(path); // resolveTarget rejects "-".
   return {
     name,
-    hashes: hashFile(name + ".hashes"),
-    load: () => load(name),
+    hashes: hashFile(name),
+    load: async () => load(await resolveTarget(name)),
     async update(change, signal) {
-      const lock = await lockFile(name + ".lock", signal);
+      const target = await resolveTarget(name);
+      const lock = await lockFile(target, signal);
       try {
-        const next = change(await load(name));
-        if (next !== undefined) await replace(name, next);
+        const next = change(await load(target));
+        if (next !== undefined) await replace(target, next);
       } finally {
         await lock.close();
       }
@@ -24,7 +26,7 @@ export function trustFile(path: string): TrustStore {
   };
 }
 
-async function load(path: string): Promise<Uint8Array | undefined> {
+async function load({ path }: Target): Promise<Uint8Array | undefined> {
   try {
     if ((await stat(path)).size > MAX_STATE_BYTES) throw new Error("it is too large");
     return await readFile(path);
@@ -35,16 +37,16 @@ async function load(path: string): Promise<Uint8Array | undefined> {
 }
 
 /** Replaces a file atomically and durably. */
-async function replace(path: string, text: string): Promise<void> {
-  const temporary = path + ".tmp";
+async function replace(target: Target, text: string): Promise<void> {
+  const temporary = target.path + ".tmp";
   await rm(temporary, { force: true });
-  await sync(temporary, "wx", text);
-  await rename(temporary, path);
-  if (process.platform !== "win32") await sync(dirname(path), "r");
+  const flags = constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL;
+  await syncAndClose(await openSibling(target, ".tmp", flags), text);
+  await rename(temporary, target.path);
+  if (process.platform !== "win32") await syncAndClose(await open(dirname(target.path), "r"));
 }
 
-async function sync(path: string, flags: string, text?: string): Promise<void> {
-  const file = await open(path, flags, 0o600);
+async function syncAndClose(file: FileHandle, text?: string): Promise<void> {
   try {
     if (text !== undefined) await file.writeFile(text);
     await file.sync();
