@@ -94,25 +94,6 @@ func (env *environment) parseTimeFlag(flag, text string) (time.Time, error) {
 	return t, nil
 }
 
-// parseTime parses a date with an optional time of day. Seconds and the zone are optional. A date
-// alone means midnight.
-func parseTime(text string, zone *time.Location) (t time.Time, local, ok bool) {
-	text = strings.ToUpper(strings.TrimSpace(text))
-	if date := len(time.DateOnly); len(text) > date && text[date] == ' ' {
-		text = text[:date] + "T" + text[date+1:]
-	}
-	text = strings.NewReplacer(" ", "", "UTC", "Z").Replace(text)
-	for _, clock := range []string{"T15:04:05", "T15:04"} {
-		for _, offset := range []string{"Z07:00", "Z0700", "Z07", ""} {
-			if t, err := time.ParseInLocation(time.DateOnly+clock+offset, text, zone); err == nil {
-				return t, offset == "", true
-			}
-		}
-	}
-	t, err := time.ParseInLocation(time.DateOnly, text, zone)
-	return t, true, err == nil
-}
-
 // resolvePrefix returns the prefix given either as an argument or with --prefix.
 func resolvePrefix(flag string, args []string) (string, error) {
 	switch {

@@ -5,6 +5,22 @@ import (
 	"time"
 )
 
+func TestDateStartsAtItsFirstInstant(t *testing.T) {
+	for _, name := range []string{"UTC", "Europe/Paris", "America/Santiago", "America/Havana", "Atlantic/Azores", "Asia/Beirut", "Asia/Amman"} {
+		zone, err := time.LoadLocation(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for day := time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC); day.Year() < 2026; day = day.AddDate(0, 0, 1) {
+			date := day.Format(time.DateOnly)
+			start, _, _ := parseTime(date, zone)
+			if start.Format(time.DateOnly) != date || start.Add(-time.Second).Format(time.DateOnly) >= date {
+				t.Errorf("%s in %s starts at %v", date, name, start)
+			}
+		}
+	}
+}
+
 func TestParseTime(t *testing.T) {
 	for text, want := range map[string]string{
 		"2026-12-18":                  "2026-12-17T23:00:00Z local",
