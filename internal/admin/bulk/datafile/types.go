@@ -43,7 +43,7 @@ type columnType struct {
 	named      Type       // empty if the type is inferred
 	candidates []notation // those that fit all cells so far; none for text
 	hasValues  bool
-	currency   string // the first currency symbol, or unit of a number format
+	currency   string // the first currency, or unit of a number format
 
 	ambiguities   []ambiguity // at most one for each pair of candidates
 	hasOtherCells bool        // some cell does not look like a date with a two-digit year
@@ -84,8 +84,18 @@ func (n notation) isEvident(text string, stored xlsx.Value) bool {
 	return stored.Kind == xlsx.Date || (stored.Text == "" && strings.Trim(text, "0123456789") != "")
 }
 
-// observe drops the candidates that do not fit a cell.
-func (c *columnType) observe(text string, stored xlsx.Value, line int) {
+// readCell returns the trimmed text of a cell. In a column that is named a number, it separates a
+// currency that has letters. Inference does not, because EUR 5 could as well be an identifier.
+func (c *columnType) readCell(cell string) (text, currencyName string) {
+	text = strings.TrimSpace(cell)
+	if c.named == Number {
+		currencyName, text = cutCurrencyName(text)
+	}
+	return text, currencyName
+}
+
+// observe drops the candidates that do not fit a cell, which readCell has split.
+func (c *columnType) observe(text, currencyName string, stored xlsx.Value, line int) {
 	if isMissing(text) && stored.Text == "" {
 		return
 	}
@@ -94,7 +104,7 @@ func (c *columnType) observe(text string, stored xlsx.Value, line int) {
 		return
 	}
 	c.hasValues = true
-	if symbol := cmp.Or(stored.Unit, strings.TrimFunc(text, func(c rune) bool { return !isCurrency(c) })); symbol != "" {
+	if symbol := cmp.Or(stored.Unit, currencyName, strings.TrimFunc(text, func(c rune) bool { return !isCurrency(c) })); symbol != "" {
 		c.currency = cmp.Or(c.currency, symbol)
 		if symbol != c.currency {
 			c.candidates = nil
@@ -172,7 +182,7 @@ func (t *table) isTyped(i int) bool {
 }
 
 var typeExamples = map[Type]string{
-	Number:  "one decimal mark and at most one currency or unit per column, as in 1,234.50",
+	Number:  "one decimal mark and at most one currency or unit per column, and no mark such as DR, CR or k, as in 1,234.50 EUR",
 	Date:    "one order per column, as in 2026-04-30 or 30/04/2026; a two-digit year needs separators, and --century 2000 or similar",
 	Boolean: "true, false, yes, no, 1 or 0",
 }
@@ -180,13 +190,14 @@ var typeExamples = map[Type]string{
 // observeTypes narrows the types by a row. It fails if a cell lacks the type named for its column.
 func (t *table) observeTypes(r row) error {
 	for i := range t.types {
-		c, text := &t.types[i], strings.TrimSpace(r.cell(i))
+		c := &t.types[i]
+		text, currencyName := c.readCell(r.cell(i))
 		t.hasDecimalComma = t.hasDecimalComma || needsDecimalComma(text)
 		if t.Format == XLSX && c.named == "" && r.value(i).Text == "" && !isMissing(text) { // the workbook declares it no number
 			c.candidates = slices.DeleteFunc(c.candidates, func(n notation) bool { return n.of == Number })
 			c.hasValues = true
 		}
-		c.observe(text, r.value(i), r.line)
+		c.observe(text, currencyName, r.value(i), r.line)
 		if len(c.candidates) == 0 && t.isTyped(i) {
 			return fmt.Errorf("line %d: %s in the column %q is not a %s: expected %s; correct the cell or --types, or use --skip-lines %s",
 				r.line, quoteExcerpt(r.cell(i)), t.fields[i], c.named, typeExamples[c.named], r.lines())
@@ -263,7 +274,8 @@ func (t *table) finishTypes() error {
 
 // appendTyped appends the JSON value of a cell in a converted column.
 func (t *table) appendTyped(b []byte, r row, i int) (_ []byte, err error) {
-	text, n := strings.TrimSpace(r.cell(i)), t.types[i].candidates[0]
+	text, _ := t.types[i].readCell(r.cell(i))
+	n := t.types[i].candidates[0]
 	value := n.parseCell(text, r.value(i))
 	switch {
 	case value == "" && isMissing(text):
