@@ -90,7 +90,8 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 		}
 	}
 	if err != nil {
-		return nil, withCause(ctx, endpoint, fmt.Errorf("client: %w", err))
+		err = withCause(ctx, endpoint, fmt.Errorf("client: %w", err))
+		return nil, dial.WithProxy(err, d.opts.HTTPClient.Transport, req)
 	}
 	if !r.probe {
 		d.renewal.recordStatus(accessKey, resp.StatusCode)
@@ -151,10 +152,10 @@ func (d *dispatcher) readResponse(endpoint string, r *call, resp *http.Response)
 		if a.status == http.StatusBadRequest && strings.HasPrefix(a.header.Get("X-Scribe-Ignored"), "prove") {
 			return nil, fmt.Errorf("%w: %w", errOlderNode, problemOf(a))
 		}
-		return nil, r.rejectStrayStatement(problemOf(a))
+		return nil, r.rejectStrayStatement(d.withProxy(problemOf(a), resp.Request))
 	}
 	if err := r.checkForm(a); err != nil {
-		return nil, err
+		return nil, dial.WithProxy(err, d.opts.HTTPClient.Transport, resp.Request)
 	}
 	return a, nil
 }
@@ -187,4 +188,15 @@ func readBody(resp *http.Response, limit int64) ([]byte, error) {
 		return nil, ErrTooLarge
 	}
 	return buf.Bytes(), nil
+}
+
+// withProxy adds the web proxy of req, if any, to an error response that did not come from the ledger.
+func (d *dispatcher) withProxy(e *Error, req *http.Request) *Error {
+	if e.Code != "" {
+		return e
+	}
+	if proxy := dial.DescribeProxy(d.opts.HTTPClient.Transport, req); proxy != "" {
+		e.Detail = strings.TrimSpace(cmp.Or(e.Detail, e.Title) + " (" + proxy + ")")
+	}
+	return e
 }

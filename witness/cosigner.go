@@ -65,7 +65,7 @@ func New(o Options) *Cosigner {
 		o.Published = func() sign.Signed { return sign.Signed{} }
 	}
 	if o.Transport == nil {
-		o.Transport = newTransport()
+		o.Transport = dial.ProxyNamer{Transport: newTransport()}
 	}
 	c := &Cosigner{o: o, client: &http.Client{Transport: o.Transport, CheckRedirect: noRedirects}, updated: make(chan struct{}, 1),
 		scheduler: newScheduler(o.Policy)}

@@ -129,15 +129,19 @@ func (o Options) queryNode(ctx context.Context, n *Node, visit func([]string)) {
 // explainFailure describes a failed request and reports whether the access key or TLS caused it.
 func (o Options) explainFailure(err error, withheld bool) (text string, barred bool) {
 	var answer *client.Error
+	var proxied *dial.ProxyError
 	switch refused := errors.As(err, &answer); {
 	case refused && answer.Status == http.StatusUnauthorized && withheld:
 		return "the access key was not sent because the connection has no TLS; use https://, or --key-in-clear", true
 	case refused && answer.Status == http.StatusUnauthorized:
 		return "no valid access key was given; pass a maintainer, operator or admin key with --access-key-file", true
-	case refused && answer.Status == http.StatusForbidden:
+	case refused && answer.Code == client.CodeForbidden: // A proxy's 403 has no code.
 		return "the access key's role is insufficient; pass a maintainer, operator or admin key with --access-key-file", true
 	case o.TLSAdvice != nil && o.TLSAdvice(err) != "":
 		return err.Error() + o.TLSAdvice(err), true
+	case errors.As(err, &proxied):
+		text, barred = o.explainFailure(proxied.Err, withheld)
+		return text + " (" + proxied.Proxy + ")", barred
 	case errors.Is(err, context.DeadlineExceeded):
 		return "no response within " + o.Timeout.String(), false
 	case refused:

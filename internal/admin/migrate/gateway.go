@@ -29,8 +29,8 @@ type gateway struct {
 
 func newGateway(url string, o EtcdOptions) *gateway {
 	return &gateway{url: url, user: o.User, password: o.Password, http: &http.Client{
-		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: dial.Dialer{}.DialContext,
-			TLSClientConfig: o.TLS, IdleConnTimeout: 30 * time.Second},
+		Transport: dial.ProxyNamer{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: dial.Dialer{}.DialContext,
+			TLSClientConfig: o.TLS, IdleConnTimeout: 30 * time.Second}},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 }

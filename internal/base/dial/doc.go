@@ -13,5 +13,7 @@
 //     recent. Only the first connection to a name therefore waits for a dead name server. A lookup
 //     that answers promptly always decides, so this is no cache.
 //
+// The package also names the web proxy of a failed request; see [DescribeProxy].
+//
 // All functions are safe for concurrent use.
 package dial

@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
+	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
@@ -75,6 +76,10 @@ func (s *Store) classifyError(ctx context.Context, op, key string, err error) er
 		e.Err = fmt.Errorf("%w: %w", cause, summarizeResponse(status, api))
 	default:
 		e.Err = summarizeResponse(status, api)
+	}
+	// S3 gives each response an ID, so one without may be the proxy's own.
+	if resp.Response.Header.Get("X-Amz-Request-Id") == "" {
+		e.Err = dial.WithProxy(e.Err, s.transport, resp.Response.Request)
 	}
 	return e
 }

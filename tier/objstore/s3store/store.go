@@ -31,6 +31,7 @@ type Store struct {
 	isRefreshing atomic.Bool                         // refresh is running
 	prefix       string                              // key prefix; empty or ending with a slash
 	slots        *semaphore.Weighted                 // one per body or part in flight
+	transport    http.RoundTripper                   // the default one; nil with Options.Transport
 	idle         interface{ CloseIdleConnections() } // nil if the caller provided the transport
 
 	ifMatchForm  atomic.Int32         // the form of If-Match that has succeeded; see putIfMatch
@@ -57,7 +58,8 @@ func New(opts Options) (*Store, error) {
 	round := opts.Transport
 	if round == nil {
 		t := newTransport(opts.Timeout)
-		round, s.idle = t, t
+		round, s.idle = dial.ProxyNamer{Transport: t}, t
+		s.transport = t
 	}
 	s.SetCredentials(opts.AccessKeyID, opts.SecretAccessKey, opts.SessionToken)
 	o := s3.Options{
