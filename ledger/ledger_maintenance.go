@@ -102,7 +102,7 @@ func (l *Ledger) Installed() (through uint64, err error) {
 }
 
 // WaitInstalled waits until Installed reaches through. It returns early with the context's error,
-// ErrClosed, or a permanent flusher error (a full disk, corruption or divergence).
+// ErrClosed, or a flusher error that is permanent (a full disk, corruption or divergence) or has lasted 20 s.
 func (l *Ledger) WaitInstalled(ctx context.Context, through uint64) error {
 	return l.waitFor(ctx, l.flusher.worker, func() bool {
 		installed, _ := l.Installed()

@@ -34,6 +34,8 @@ type worker struct {
 
 	mu  *sync.Mutex // progress.mu, because err is read together with the progress
 	err error       // error from the last step; guarded by mu
+	// failingSince is the time of the first of the consecutive failures; guarded by mu.
+	failingSince time.Time
 
 	wakeup chan struct{} // capacity 1
 	stop   <-chan struct{}
@@ -163,6 +165,9 @@ func isWaiting(err error) bool {
 func (w *worker) setError(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if err != nil && w.err == nil {
+		w.failingSince = time.Now()
+	}
 	if err != nil || w.err != nil {
 		w.err = err
 		w.changed()

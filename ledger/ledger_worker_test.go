@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"testing"
@@ -9,6 +10,27 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 )
+
+func TestWaitEndsIfTheWorkerKeepsFailing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &Ledger{opts: Options{}.withDefaults(), stop: make(chan struct{}), progress: progress{changed: make(chan struct{})}}
+		defer close(l.stop)
+		failure := errors.New("no such directory")
+		w := newWorker(l, func() (bool, error) { return true, failure })
+		go w.run(prometheus.NewCounter(prometheus.CounterOpts{Name: "failures"}))
+		w.wake()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		began := time.Now()
+		// The second call stands for a client's retry, which must not wait again.
+		for range 2 {
+			err := l.waitFor(ctx, w, func() bool { return false })
+			if waited := time.Since(began); !errors.Is(err, failure) || waited < maxFailingWait || waited > maxFailingWait+retryMax {
+				t.Errorf("after %v: %v", waited, err)
+			}
+		}
+	})
+}
 
 // TestWorkerBackoff checks that the backoff doubles up to its limit regardless of wakeups, and
 // resets after a successful step.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/checklist"
 	"github.com/scribe-ledger/scribe/internal/security/access"
@@ -39,19 +40,23 @@ func (p *progress) broadcast() {
 	p.changed = make(chan struct{})
 }
 
+// maxFailingWait is how long a worker can keep failing before callers stop waiting for it.
+const maxFailingWait = 20 * time.Second
+
 // waitFor waits until done returns true, calling it again after every change. It returns early if
-// the ledger closes (ErrClosed) or if the given worker has a permanent error. If ctx ends, it
+// the ledger closes (ErrClosed) or if the given worker has a permanent error or keeps failing. If ctx ends, it
 // returns the worker's last error, or the context's error if the worker has not failed.
 func (l *Ledger) waitFor(ctx context.Context, by *worker, done func() bool) error {
 	for {
 		// Load the channel before calling done, so that no change is missed.
 		l.progress.mu.Lock()
 		err, changed := by.err, l.progress.changed
+		isStuck := err != nil && time.Since(by.failingSince) >= maxFailingWait
 		l.progress.mu.Unlock()
 		switch {
 		case done():
 			return nil
-		case isPermanent(err):
+		case isPermanent(err), isStuck:
 			return err
 		}
 		select {
