@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -31,6 +32,8 @@ type Log struct {
 	spares  sparePool
 	owner   Owner // set by Open
 	inPlace bool  // new files are overwritten in place; set by Open
+
+	countsNames atomic.Bool // the file system has reported that a file has a name
 
 	prepareMu    sync.Mutex // serializes Prepare
 	appendMu     sync.Mutex // held during Append, Reset and Close; guards buf and batchEntries

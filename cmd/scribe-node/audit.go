@@ -2,10 +2,12 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"net/netip"
+	"os"
 	"sync/atomic"
 	"time"
 
@@ -50,8 +52,10 @@ type auditFile struct {
 	problem        atomic.Pointer[string]    // the last write error; nil after a successful write
 	writingSince   atomic.Pointer[time.Time] // start of the write in progress; nil if there is none
 
-	out  io.WriteCloser // owned by the writer goroutine, as is torn
-	torn bool           // the last line was written partially
+	// The writer goroutine owns these fields.
+	out     io.WriteCloser
+	written os.FileInfo // of the file after the last write; nil if unknown
+	torn    bool        // the last line was written partially
 }
 
 // openAudit opens the audit file. It returns nil if name is empty, and a *config.Error if the file
@@ -117,14 +121,7 @@ func (f *auditFile) writeLoop() {
 		case <-tick.C:
 			f.writeSuppressedCount()
 		case <-f.reopens:
-			before := f.out
-			err := f.open()
-			f.jobs.RecordFinal(condition.Job{Goal: "reopen access.audit_file"}, "", err)
-			if err != nil {
-				f.logger.Error("cannot reopen audit file; continuing with the old one", "file", f.name, "error", err)
-				continue
-			}
-			_ = before.Close()
+			f.switchFile()
 		case <-f.stop:
 			for range len(f.events) {
 				f.writeLine(<-f.events)
@@ -134,6 +131,24 @@ func (f *auditFile) writeLoop() {
 			return
 		}
 	}
+}
+
+// switchFile closes the file, and opens the one that now has its name.
+func (f *auditFile) switchFile() {
+	before := f.out
+	err := f.open()
+	f.jobs.RecordFinal(condition.Job{Goal: "reopen access.audit_file"}, "", err)
+	if err != nil {
+		f.logger.Error("cannot reopen audit file; continuing with the old one", "file", f.name, "error", err)
+		return
+	}
+	_ = before.Close()
+}
+
+// isReplaced reports whether the file of the last write has lost its name.
+func (f *auditFile) isReplaced() bool {
+	now, err := os.Stat(f.name)
+	return errors.Is(err, os.ErrNotExist) || (err == nil && f.written != nil && !os.SameFile(now, f.written))
 }
 
 // writeSuppressedCount writes the number of lines suppressed since the last report.
@@ -155,11 +170,15 @@ func (f *auditFile) writeLine(event any) {
 		f.recordWriteError(err)
 		return
 	}
+	f.writingSince.Store(new(time.Now()))
+	if f.isReplaced() {
+		f.switchFile()
+	}
 	if f.torn {
 		line = append([]byte{'\n'}, line...)
 	}
-	f.writingSince.Store(new(time.Now()))
 	n, err := f.out.Write(append(line, '\n'))
+	f.written, _ = os.Stat(f.name) // The write may have rotated the file.
 	f.writingSince.Store(nil)
 	if err != nil {
 		f.torn = f.torn || n > 0

@@ -157,6 +157,19 @@ func TestAuditRotation(t *testing.T) {
 	testkit.Await(t, "the fault is over", func() bool { return f.healthMessage() == "" })
 }
 
+func TestDeletedAuditFileIsOpenedAgain(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "audit.log")
+	f := newAudit(t, name)
+	f.recordEvent(httpapi.AuditEvent{Event: httpapi.AuditAdmin, Principal: "op", RequestID: "before"})
+	testkit.Await(t, "the first line is written", func() bool { return len(auditLines(t, name)) == 1 })
+	testkit.NoError(t, os.Remove(name))
+	f.recordEvent(httpapi.AuditEvent{Event: httpapi.AuditAdmin, Principal: "op", RequestID: "after"})
+	f.close()
+	if lines := auditLines(t, name); len(lines) != 1 || lines[0].RequestID != "after" {
+		t.Errorf("the new file has %+v", lines)
+	}
+}
+
 func TestAuditRejectsUnwritableFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {

@@ -22,8 +22,9 @@ const (
 )
 
 // logCleaner preallocates the next log file and removes the files whose entries are in segments, so
-// that the log writer does not have to wait for either task. It also monitors free disk space and
-// keeps the IDENTITY file up to date. It is woken by ticks, and by writes that fill a log file or
+// that the log writer does not have to wait for either task. It also monitors free disk space,
+// notices a deleted log, and keeps the IDENTITY file up to date.
+// It is woken by ticks, and by writes that fill a log file or
 // use much space.
 //
 // Unflushed entries are always kept. Flushed entries let a lagging member catch up without a
@@ -59,6 +60,10 @@ func (c *logCleaner) step() (worked bool, err error) {
 	}
 	if c.rebuilding.Load() {
 		return false, nil
+	}
+	if err := c.log.CheckDeleted(); err != nil {
+		c.fail(err)
+		return false, err
 	}
 	c.refreshFreeSpace()
 	c.updateIdentity()

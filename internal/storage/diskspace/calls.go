@@ -192,3 +192,6 @@ func (f *file) StartSync(off, n int64) error {
 
 // Close closes the file. NFS can report a full quota only then.
 func (f *file) Close() error { return f.m.flush(f.name, f.File.Close) }
+
+// CountNames lets vfs.CountNames reach the underlying file.
+func (f *file) CountNames() (int, error) { return vfs.CountNames(f.File) }
