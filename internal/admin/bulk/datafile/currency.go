@@ -10,7 +10,7 @@ import (
 
 // These patterns split an amount around the word that precedes or follows its digits.
 var (
-	leadingWord  = regexp.MustCompile(`^([-+−(\s\pZ]*)(\pL+[$./]?)([-+−(\s\pZ]*\d.*)$`)
+	leadingWord  = regexp.MustCompile(`^([-+−(\s\pZ]*)(\pL+(?:/\.?|[$.])?)((?:[-+−(\s\pZ]+[.,]?)?\d.*)$`)
 	trailingWord = regexp.MustCompile(`^(.*\d[-)\s\pZ]*)(\pL+[$.]?)([-)\s\pZ]*)$`)
 )
 
@@ -18,7 +18,8 @@ var (
 // must have no word that changes an amount, such as DR, CR, k or M.
 var localCurrencies = []string{
 	"a$", "au$", "c$", "ca$", "hk$", "mx$", "nt$", "nz$", "r$", "s$", "us$", "s/",
-	"din", "fr", "ft", "kč", "kn", "kr", "ksh", "lei", "r", "rm", "rp", "rs", "sfr", "zł", "грн", "лв", "руб", "円", "元", "원",
+	"din", "fr", "ft", "kč", "kn", "kr", "ksh", "lei", "r", "rm", "rp", "rs", "sfr", "tl", "zł", "грн", "лв", "руб", "円", "元", "원",
+	"mru", "sle", "ved", "ves", "xcg", "zwg", // ISO 4217 codes that are newer than package currency
 }
 
 // cutCurrencyName removes a currency that is written with letters from trimmed text, such as EUR, R$ or
