@@ -16,9 +16,17 @@ func parseTime(text string, zone *time.Location) (t time.Time, local, ok bool) {
 	text = strings.NewReplacer(" ", "", "UTC", "Z").Replace(text)
 	for _, clock := range []string{"T15:04:05", "T15:04"} {
 		for _, offset := range []string{"Z07:00", "Z0700", "Z07", ""} {
-			if t, err := time.ParseInLocation(time.DateOnly+clock+offset, text, zone); err == nil {
-				return t, offset == "", true
+			layout := time.DateOnly + clock + offset
+			t, err := time.ParseInLocation(layout, text, zone)
+			if err != nil {
+				continue
 			}
+			wall, _ := time.Parse(layout, text)
+			if t.Day() != wall.Day() {
+				// A clock change skips this time, and the earlier offset has put it on the day before.
+				_, t = t.ZoneBounds()
+			}
+			return t, offset == "", true
 		}
 	}
 	day, err := time.Parse(time.DateOnly, text)

@@ -17,6 +17,9 @@ func TestDateStartsAtItsFirstInstant(t *testing.T) {
 			if start.Format(time.DateOnly) != date || start.Add(-time.Second).Format(time.DateOnly) >= date {
 				t.Errorf("%s in %s starts at %v", date, name, start)
 			}
+			if midnight, _, _ := parseTime(date+" 00:00", zone); midnight.Before(start) {
+				t.Errorf("00:00 of %s in %s is %v", date, name, midnight)
+			}
 		}
 	}
 }
