@@ -2,9 +2,16 @@ package main
 
 import (
 	"io"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/base/userfile"
 )
+
+// isStdout reports whether a result's name means standard output. Opening such a name would replace the file
+// that standard output is redirected to, or mix the result with the command's report.
+func isStdout(name string) bool {
+	return slices.Contains([]string{userfile.Stdout, "/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"}, name)
+}
 
 // reserveStdout prepares for results with the given file names. If one of them is -, everything else
 // that the command prints goes to standard error from now on. A command that prints or prompts before
@@ -12,7 +19,7 @@ import (
 func (pr *printer) reserveStdout(names ...string) error {
 	var isTaken bool
 	for _, name := range names {
-		if name != userfile.Stdout {
+		if !isStdout(name) {
 			continue
 		}
 		if isTaken {
@@ -36,7 +43,7 @@ func (pr *printer) resultStream() io.Writer {
 
 // writeResult writes a result to standard output for -, and otherwise by calling write.
 func (pr *printer) writeResult(name string, content userfile.Content, write func(userfile.Target, userfile.Content) error) error {
-	if name == userfile.Stdout {
+	if isStdout(name) {
 		return content(pr.resultStream())
 	}
 	target, err := userfile.Resolve(name)
@@ -53,9 +60,6 @@ func (pr *printer) overwriteResult(name string, data []byte) error {
 
 // replaceResult atomically replaces a file with a result that only its owner can read.
 func (pr *printer) replaceResult(name string, content userfile.Content) error {
-	if name == "/dev/stdout" { // The file that standard output is redirected to must not be replaced.
-		name = userfile.Stdout
-	}
 	return pr.writeResult(name, content, func(target userfile.Target, content userfile.Content) error {
 		return target.Replace(userfile.Private, content)
 	})
@@ -64,5 +68,5 @@ func (pr *printer) replaceResult(name string, content userfile.Content) error {
 // isStream reports whether a result of this name goes to standard output, a pipe or a device.
 func isStream(name string) bool {
 	target, err := userfile.Resolve(name)
-	return name == userfile.Stdout || err == nil && target.IsStream()
+	return isStdout(name) || (err == nil && target.IsStream())
 }

@@ -158,7 +158,7 @@ func (o *exportFlags) resolveHistory() error {
 
 // resolveFormat sets the output format and shape, and rejects flags that would have no effect.
 func (o *exportFlags) resolveFormat(json bool) error {
-	if o.output == "/dev/stdout" { // do not replace the file that stdout is redirected to
+	if isStdout(o.output) {
 		o.output = "-"
 	}
 	if err := o.applyFileName(); err != nil {
