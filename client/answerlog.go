@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"os"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 )
 
@@ -60,7 +60,7 @@ func (l *answerLog) keep(s *stateproof.Statement, signatures string) error {
 
 // append opens the file for each line, so that it can be rotated and shared.
 func (l *answerLog) append(line []byte) error {
-	f, err := os.OpenFile(l.file, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	f, err := userfile.OpenForAppend(l.file)
 	if err != nil {
 		return fmt.Errorf("client: cannot keep signed answers: %w", err)
 	}

@@ -36,6 +36,10 @@ func (ac *auditCmd) newPersistentAuditor(state *audit.State, sources trust.Sourc
 	if ac.flags.state != "" {
 		file := resolveState(ac.flags.state)
 		k.opts.Catalog, k.opts.Lies = file+".catalog", file+".lies"
+		if target, err := userfile.Resolve(file); err == nil && target.IsForeign() {
+			// The state's owner could not open the catalog that root has written, so root uses a temporary one.
+			k.opts.Catalog = ""
+		}
 		k.opts.Save = k.saveState
 	}
 	if state != nil {

@@ -8,10 +8,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -289,7 +289,7 @@ func (s *answerAudit) reportLie(f Finding, line []byte) error {
 	if s.a.opts.Lies == "" || s.a.opts.Lies == f.File {
 		return nil
 	}
-	file, err := os.OpenFile(s.a.opts.Lies, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	file, err := userfile.OpenForAppend(s.a.opts.Lies)
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@
 package userfile
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -26,21 +27,18 @@ func rootOpenFlags() int {
 	return syscall.O_NOFOLLOW
 }
 
-// assign gives a new file to o, unless o is nil.
+// assign gives a new file to o, unless o is nil or the system forbids that.
 func (o *owner) assign(f *os.File) error {
 	if o == nil {
 		return nil
 	}
 	err := f.Chown(o.uid, o.gid)
-	if err == nil {
+	// Root lacks this privilege in many containers and on some file systems. It is then a user like any other.
+	isUnprivileged := errors.Is(err, syscall.EPERM) || errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported)
+	if err == nil || isUnprivileged {
 		return nil
 	}
-	// Some file systems and containers forbid the call. That matters only if the user would change.
-	info, statErr := f.Stat()
-	if statErr == nil && ownerToKeep(info).uid == o.uid {
-		return nil
-	}
-	return fmt.Errorf("cannot keep user %d as the owner: %w; run as that user", o.uid, err)
+	return fmt.Errorf("cannot keep user %d as the owner: %w", o.uid, err)
 }
 
 // adopt is assign for a file that may have existed. It never gives away a file that has content or

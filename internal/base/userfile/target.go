@@ -43,7 +43,7 @@ func Resolve(name string) (Target, error) {
 		t = Target{Path: name, info: info}
 	}
 	if t.Exists() {
-		t.isStream = isUnnamed || !t.info.Mode().IsRegular() && !t.info.IsDir()
+		t.isStream = isUnnamed || (!t.info.Mode().IsRegular() && !t.info.IsDir())
 		t.owner = ownerToKeep(t.info)
 	}
 	for _, link := range links {
@@ -64,7 +64,7 @@ func ResolvePrivate(name string) (Target, error) {
 	if err != nil {
 		return Target{}, err
 	}
-	if t.isStream || t.Exists() && t.info.IsDir() {
+	if t.isStream || (t.Exists() && t.info.IsDir()) {
 		return Target{}, fmt.Errorf("a state or key file must be a regular file, and %s is not; specify another file", name)
 	}
 	return t, nil
@@ -143,6 +143,9 @@ func (t *Target) admitLink(name string, link fs.FileInfo) error {
 
 // Exists reports whether the file existed when it was resolved.
 func (t Target) Exists() bool { return t.info != nil }
+
+// IsForeign reports whether the process runs as root, and the file is another user's.
+func (t Target) IsForeign() bool { return t.owner != nil && t.owner.uid != 0 }
 
 // IsStream reports whether the target is a pipe or a device, which is written to and never replaced.
 func (t Target) IsStream() bool { return t.isStream }

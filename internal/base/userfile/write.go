@@ -103,6 +103,18 @@ func (t Target) Overwrite(content Content) error {
 	return errors.Join(content(f), f.Close())
 }
 
+// OpenForAppend opens a private log by the rules of Resolve, and creates the file if necessary.
+func OpenForAppend(name string) (*os.File, error) {
+	t, err := Resolve(name)
+	if err != nil {
+		return nil, err
+	}
+	if t.isStream {
+		return os.OpenFile(t.Path, os.O_WRONLY|os.O_APPEND, 0)
+	}
+	return t.openFile(os.O_WRONLY|os.O_APPEND|os.O_CREATE, Private)
+}
+
 // OpenSibling opens the private file beside the target whose name has the suffix, such as its lock.
 // A file that root creates gets the target's owner, and root does not follow a link of that name.
 func (t Target) OpenSibling(suffix string, flag int) (*os.File, error) {

@@ -21,6 +21,21 @@ var writers = map[string]func(Target, Content) error{
 	"Overwrite":     Target.Overwrite,
 }
 
+func TestRootAppendsThroughNoForeignLink(t *testing.T) {
+	t.Chdir(t.TempDir())
+	must(t, errors.Join(os.WriteFile("file", []byte("old"), 0o600), os.Symlink("file", "link")))
+	f, err := OpenForAppend("link")
+	must(t, err)
+	must(t, f.Close())
+	if os.Geteuid() != 0 {
+		return
+	}
+	must(t, os.Lchown("link", 4001, 4001))
+	if _, err := OpenForAppend("link"); err == nil {
+		t.Error("root follows another user's link to its own file")
+	}
+}
+
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {

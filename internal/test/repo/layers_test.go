@@ -101,7 +101,7 @@ var layers = []map[string]string{
 		"internal/security/verify":  "access erasure evidence index merkle sign stateproof system tlog",
 	},
 	{
-		"client":                       "access backoff certs cosig dial erasure evidence index integer jsonfilter listwire merkle percent plaintext position reload route sign stateproof system threshold tlog transfer trust verify",
+		"client":                       "access backoff certs cosig dial erasure evidence index integer jsonfilter listwire merkle percent plaintext position reload route sign stateproof system threshold tlog transfer trust userfile verify",
 		"internal/storage/extractfile": "merkle tlog wire",
 		"internal/storage/thintail":    "merkle segfile sstable vfs wire",
 		"internal/storage/keyfilter":   "merkle stateproof tlog",
@@ -156,7 +156,7 @@ var layers = []map[string]string{
 		"httpapi": `access admission capability checklist clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter listwire logflow
 			identity index integer ledger manifest merkle metricset nodeapi objstore percent position privacy quota readlog request retention runbook sign stateproof subject system threshold tlog trust vfs`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
-			segfile sign sstable stateproof system tlog trust vfs wire`,
+			segfile sign sstable stateproof system tlog trust userfile vfs wire`,
 		"internal/admin/auditfeed": "client merkle sstable tlog",
 		"internal/admin/calljson":  "client humanize integer opfield",
 		"internal/admin/books":     "client humanize integer position transfer",

@@ -42,9 +42,9 @@ else:
             return
         try:
             os.fchown(descriptor, owner.st_uid, owner.st_gid)
-        except OSError:
-            # Some file systems and containers forbid the call. Only a change of user matters.
-            if owner.st_uid != found.st_uid:
+        except OSError as error:
+            # Root lacks this privilege in many containers, and is then a user like any other.
+            if error.errno not in {errno.EPERM, errno.EINVAL, errno.ENOTSUP, errno.ENOSYS}:
                 raise
 
 

@@ -75,8 +75,9 @@ async function assignIfNew(file: FileHandle, owner: Stats): Promise<void> {
   try {
     await file.chown(owner.uid, owner.gid);
   } catch (error) {
-    // Some file systems and containers forbid the call. Only a change of user matters.
-    if (owner.uid !== found.uid) throw error;
+    // Root lacks this privilege in many containers, and is then a user like any other.
+    const { code = "" } = error as { code?: string };
+    if (!["EPERM", "EINVAL", "ENOTSUP", "ENOSYS"].includes(code)) throw error;
   }
 }
 
