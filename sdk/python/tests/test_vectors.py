@@ -36,6 +36,7 @@ TRANSFERS = TESTDATA / "transfers.json"  # see test_transfers.py
 AMOUNTS = TESTDATA / "transfer_amounts.json"  # see test_transfer_amounts.py
 ANCHORS = TESTDATA / "anchors.json"  # see test_continuations.py
 STATEMENT_TRANSFERS = TESTDATA / "statement_transfers.json"  # see test_statement.py
+STATE_FILES = TESTDATA / "state_files.json"  # see test_state_files.py
 SPANS = TESTDATA / "index_spans.json"
 CURSORS = TESTDATA / "cursor.json"
 EVIDENCE_PAGES = TESTDATA / "evidence_page.json"  # see test_evidence_page.py
@@ -285,7 +286,7 @@ VECTORS = [
     pytest.param(path.stem, vector, id=f"{path.stem}: {vector['name']}")
     for path in sorted(TESTDATA.glob("*.json"))
     if path not in (SPANS, HINTS, CURSORS, PROOF_CHOICES, REREAD, TRANSFERS, AMOUNTS, TIMES, PATHS)
-    and path not in (IDEMPOTENCY_KEYS, EVIDENCE_PAGES, ANCHORS, STATEMENT_TRANSFERS)
+    and path not in (IDEMPOTENCY_KEYS, EVIDENCE_PAGES, ANCHORS, STATEMENT_TRANSFERS, STATE_FILES)
     for vector in json.loads(path.read_bytes())
 ]
 
