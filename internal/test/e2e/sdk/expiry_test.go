@@ -70,6 +70,9 @@ func sdkExpiry(t *testing.T) {
 
 	before := make(map[string]int32) // requests, by language, access key and read
 	measure := func(t *testing.T, d *driver, wantValues int) {
+		// The first read after the expiries also pays for a checkpoint that covers them, so it is not counted.
+		d.open(sdkRequest{"verify": verify, "access_key": tenantKey}, server.URL)
+		d.wantEvents(prefixRequest("range", eventPrefix), wantValues)
 		for keyName, secret := range map[string]string{"tenant": tenantKey, "unlimited": adminKey} {
 			for readName, read := range eventReads(t.TempDir()) {
 				// A new client remembers no erasure.
