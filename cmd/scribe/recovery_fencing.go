@@ -16,7 +16,7 @@ import (
 
 const neverFenced = "an original below feature level 9 is never fenced, and must be stopped by hand"
 
-// describeDeclarationFence says whether scribe disaster declare-lost fences the original of the
+// describeDeclarationFence describes whether scribe disaster declare-lost fences the original of the
 // cluster with status s, which must have a checklist.
 func describeDeclarationFence(s *client.Status) string {
 	archive, hasArchive := findArchiveOwner(s.Stores)
@@ -39,7 +39,7 @@ func describeDeclarationFence(s *client.Status) string {
 		oneLine(archive.Store), neverFenced)
 }
 
-// describeTakeoverFence says whether scribe store take stops the current owner of stores from serving.
+// describeTakeoverFence describes whether scribe store take stops the current owner of stores from serving.
 // It returns "" if the cluster with status s takes nothing from another cluster.
 func describeTakeoverFence(s *client.Status, stores []client.StoreOwner) string {
 	isForeign := func(o client.StoreOwner) bool { return !o.Owned && (o.IsReader || o.Cluster != s.ClusterID) }

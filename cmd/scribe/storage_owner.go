@@ -86,7 +86,7 @@ func (sc *storeCmd) take(ctx context.Context, c *client.Client, _ []string) erro
 	return sc.print(stores)
 }
 
-// printFence says whether the takeover stops the current owner from serving.
+// printFence prints whether the takeover stops the current owner from serving.
 func (sc *storeCmd) printFence(ctx context.Context, c *client.Client, stores []client.StoreOwner) {
 	s, err := c.Status(ctx)
 	if err != nil {

@@ -15,7 +15,7 @@ const (
 	LookupTimeout = 20 * time.Second
 	// slowLookup is the time after which a dial tries the name's previous addresses.
 	slowLookup = 200 * time.Millisecond
-	// maxAddressAge is how long the addresses of a lookup can stand in for a slow one.
+	// maxAddressAge is how long the addresses of a lookup can be used during a slow one.
 	maxAddressAge = 5 * time.Minute
 )
 
