@@ -1,5 +1,6 @@
 // Package socket reduces the cost of TCP connections. It limits the kernel's send buffer for slow
-// readers, and reads and writes without notifying the Go scheduler of each system call.
+// readers, and reads and writes without notifying the Go scheduler of each system call. It also polls a
+// connection that no goroutine reads.
 //
 // Package net's sockets never block, but the runtime treats each call on them as potentially
 // blocking: it wakes its monitor thread in an idle process, and starts another thread if a write

@@ -52,6 +52,7 @@ var layers = []map[string]string{
 		"vfs":                       "",
 	},
 	{
+		"internal/base/httppool": "socket",
 		"internal/base/userfile": "vfs",
 	},
 	{
@@ -101,7 +102,7 @@ var layers = []map[string]string{
 		"internal/security/verify":  "access erasure evidence index merkle sign stateproof system tlog",
 	},
 	{
-		"client":                       "access backoff certs cosig dial erasure evidence index integer jsonfilter listwire merkle percent plaintext position reload route sign stateproof system threshold tlog transfer trust userfile verify",
+		"client":                       "access backoff certs cosig dial erasure evidence httppool index integer jsonfilter listwire merkle percent plaintext position reload route sign stateproof system threshold tlog transfer trust userfile verify",
 		"internal/storage/extractfile": "merkle tlog wire",
 		"internal/storage/thintail":    "merkle segfile sstable vfs wire",
 		"internal/storage/keyfilter":   "merkle stateproof tlog",
