@@ -47,8 +47,8 @@ func isCommonPath(path string) bool {
 	switch path {
 	case "/v1/batch", "/v1/proof/answer", "/v1/proof/state", "/v1/proof/consistency":
 		return true
-	case "/v1/proof/access":
-		// A client requests this only once, but its connection would never return to the fast path.
+	case "/v1/proof/access", "/checkpoint/key", "/livez":
+		// A client requests these rarely, but its connection would never return to the fast path.
 		return true
 	}
 	_, isKey := keyFromPath(path)

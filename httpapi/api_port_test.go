@@ -20,7 +20,8 @@ func rawRequest(method, target, field, body string) string {
 // through net/http.
 func FuzzBothWays(f *testing.F) {
 	for _, target := range []string{"/v1/kv/a", "/a", "/a?seq=0", "/a?seq=x&other", "/v1/kv/", "/v1/kv/%00/..", "/v1/kv/" + strings.Repeat("%01", 900),
-		"/v1/erasable/a", "/verify/a", "/v1/proof/latest/a?tail=1&value=1", "/v1/proof/consistency?from=1"} {
+		"/v1/erasable/a", "/verify/a", "/v1/proof/latest/a?tail=1&value=1", "/v1/proof/consistency?from=1",
+		"/livez", "/checkpoint/key"} {
 		for i, field := range []string{"Accept: */*", `If-None-Match: "0"`, `If-Match: "7"`, "Range: bytes=1-2", "Range: bytes=99999-",
 			"Content-Type: text/html", "Content-Encoding: gzip", "Idempotency-Key: k", "X-Request-Id: mine", "Origin: https://a.example",
 			"X-Scribe-Subject: ann", "X-Scribe-Subject:"} {
