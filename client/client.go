@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
-	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/internal/base/route"
 	"github.com/scribe-ledger/scribe/internal/base/threshold"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -248,7 +247,7 @@ func parseEndpoint(text string) (string, error) {
 
 func (o Options) withDefaults() Options {
 	if o.HTTPClient == nil {
-		o.HTTPClient = &http.Client{Transport: newTransport(o.TLS), CheckRedirect: rejectRedirect}
+		o.HTTPClient = &http.Client{Transport: newDefaultTransport(o.TLS), CheckRedirect: rejectRedirect}
 	}
 	if o.Rounds <= 0 {
 		o.Rounds = 4
@@ -281,27 +280,12 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-const dialTimeout = 3 * time.Second
-
-func newTransport(secure *tls.Config) *http.Transport {
-	return &http.Transport{
-		Proxy: http.ProxyFromEnvironment,
-		// A dead host must not use up the attempt.
-		DialContext: dial.Dialer{Timeout: dialTimeout}.DialContext,
-		// The digest covers the bytes as stored.
-		DisableCompression: true,
-		// Calls share requests anyway, and a request costs both sides half as much again over HTTP/2.
-		ForceAttemptHTTP2:   secure != nil && slices.Contains(secure.NextProtos, "h2"),
-		MaxIdleConns:        256,
-		MaxIdleConnsPerHost: 256,
-		IdleConnTimeout:     90 * time.Second,
-		TLSHandshakeTimeout: 10 * time.Second,
-		TLSClientConfig:     secure.Clone(), // The transport modifies it.
-	}
+// CloseIdleConnections closes the connections that no call is using, including those of probes that
+// have outlived their calls.
+func (c *Client) CloseIdleConnections() {
+	c.probes.stopAll()
+	c.opts.HTTPClient.CloseIdleConnections()
 }
-
-// CloseIdleConnections closes the connections that no call is using.
-func (c *Client) CloseIdleConnections() { c.opts.HTTPClient.CloseIdleConnections() }
 
 // ErrClosed indicates that an embedded ledger has been closed or has stopped after a failure. A call
 // whose transport returns ErrClosed is not retried, and that attempt counts as not sent.

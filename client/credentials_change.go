@@ -10,7 +10,7 @@ import (
 // a list that was sent for one cannot be compared with a proof that was made for the other.
 type credential struct {
 	accessKey string
-	tls       *configuredTransport // nil if the TLS settings are fixed
+	tls       *defaultTransport // nil if the TLS settings are fixed
 }
 
 func (d *dispatcher) currentCredential() credential {

@@ -39,7 +39,7 @@ func startRenewal(opts *Options) *renewal {
 	if source.TLS != nil {
 		if config := source.TLS(false); config != nil {
 			opts.TLS, r.transport = config, &renewingTransport{source: source.TLS}
-			r.transport.current.Store(&configuredTransport{newTransport(config), config})
+			r.transport.current.Store(newDefaultTransport(config))
 		}
 	}
 	return r
@@ -108,22 +108,16 @@ func (r *renewal) renewTLS() bool {
 // finish on their connections.
 type renewingTransport struct {
 	source  func(rejected bool) *tls.Config
-	current atomic.Pointer[configuredTransport]
+	current atomic.Pointer[defaultTransport]
 }
 
-// A configuredTransport is a transport and the settings that it was created from.
-type configuredTransport struct {
-	*http.Transport
-	config *tls.Config
-}
-
-func (t *renewingTransport) currentTransport(rejected bool) *configuredTransport {
+func (t *renewingTransport) currentTransport(rejected bool) *defaultTransport {
 	old := t.current.Load()
 	config := t.source(rejected)
 	if config == nil || config == old.config {
 		return old
 	}
-	if t.current.CompareAndSwap(old, &configuredTransport{newTransport(config), config}) {
+	if t.current.CompareAndSwap(old, newDefaultTransport(config)) {
 		old.CloseIdleConnections()
 	}
 	return t.current.Load()

@@ -198,9 +198,10 @@
 //
 // # Concurrency
 //
-// A Client is safe for concurrent use. It starts no goroutine that outlives a call, apart from
-// those that net/http keeps for its connections. Keys are strings of arbitrary bytes. The caller
-// must not modify a value until the call that received it has returned.
+// A Client is safe for concurrent use. Only its connections and its probes have goroutines that
+// outlive a call. A probe continues for up to 5 seconds, so that its connection can be reused;
+// [Client.Close] and [Client.CloseIdleConnections] end it. Keys are strings of arbitrary bytes. The
+// caller must not modify a value until the call that received it has returned.
 //
 // # Files
 //

@@ -189,10 +189,7 @@ func (d *dispatcher) sentSecrets() []string {
 
 // certificateName returns the common name of the client's certificate, or "" if it is not known.
 func (d *dispatcher) certificateName() string {
-	transport, ok := d.opts.HTTPClient.Transport.(*http.Transport)
-	if renewing := d.renewal.transport; renewing != nil {
-		transport, ok = renewing.currentTransport(false).Transport, true
-	}
+	transport, ok := d.standardTransport().(*http.Transport)
 	if !ok || transport.TLSClientConfig == nil {
 		return ""
 	}

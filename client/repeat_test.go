@@ -26,11 +26,7 @@ func (f stubTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func (f stubTransport) client(t *testing.T, endpoints ...string) *Client {
-	c, err := New(endpoints, Options{HTTPClient: &http.Client{Transport: f}, MinBackoff: time.Millisecond})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
+	return newTestClient(t, endpoints, Options{HTTPClient: &http.Client{Transport: f}, MinBackoff: time.Millisecond})
 }
 
 func TestAbandonedEndpointIsRetriedAsLastResort(t *testing.T) {

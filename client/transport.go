@@ -25,7 +25,8 @@ type dispatcher struct {
 	renewal   *renewal
 	namePin   atomic.Pointer[namePin] // nil until PinKeyName
 	routing   routing
-	probes    flightGroup // probes and surveys in progress
+	probes    probeSet
+	surveys   flightGroup
 	liveness  liveness
 	// needsSignature, if set, reports whether a proof with an unsigned checkpoint would be
 	// rejected.

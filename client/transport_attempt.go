@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/base/dial"
+	"github.com/scribe-ledger/scribe/internal/base/httppool"
 )
 
 // attempt sends a call to one endpoint. It gives up early if that endpoint hangs and one of the
@@ -76,22 +78,11 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 	}
 	if r.key != "" {
 		req.Header.Set("Idempotency-Key", r.key)
-		disableAutoRetry(req)
 	}
-	var sent writeProgress
-	if strings.HasPrefix(endpoint, "https://") {
-		req = req.WithContext(sent.withTrace(req.Context()))
-	}
-	resp, err := d.opts.HTTPClient.Do(req)
-	if err != nil && sent.isIncomplete(ctx) {
-		err = d.diagnoseWriteError(ctx, endpoint, err)
-		if r.target != streamPath || !sent.headers.Load() { // A node applies stream lines as they arrive.
-			err = &unsentError{err}
-		}
-	}
+	resp, err := d.exchange(req, endpoint, r)
 	if err != nil {
 		err = withCause(ctx, endpoint, fmt.Errorf("client: %w", err))
-		return nil, dial.WithProxy(err, d.opts.HTTPClient.Transport, req)
+		return nil, dial.WithProxy(err, d.standardTransport(), req)
 	}
 	if !r.probe {
 		d.renewal.recordStatus(accessKey, resp.StatusCode)
@@ -104,6 +95,40 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 	r.trail.observe(resp.Header.Get("X-Scribe-List"))
 	d.opts.reportHint(resp.Header.Get("X-Scribe-Hint"))
 	return resp, nil
+}
+
+// exchange sends req, the request of r, on the transport that suits it. If a request over TLS was not
+// written, so that the server cannot have acted on it, the error is an *unsentError.
+func (d *dispatcher) exchange(req *http.Request, endpoint string, r *call) (*http.Response, error) {
+	ctx, isTLS := req.Context(), req.URL.Scheme == "https"
+	if pool := d.poolFor(req, r); pool != nil {
+		resp, err := pool.Do(req)
+		if incomplete, ok := errors.AsType[*httppool.IncompleteError](err); ok && isTLS {
+			err = r.classifyIncomplete(d.diagnoseWriteError(ctx, endpoint, err), incomplete.IsPartial)
+		}
+		return resp, err
+	}
+	if r.key != "" {
+		disableAutoRetry(req)
+	}
+	var sent writeProgress
+	if isTLS {
+		req = req.WithContext(sent.withTrace(ctx))
+	}
+	resp, err := d.opts.HTTPClient.Do(req)
+	if err != nil && sent.isIncomplete(ctx) {
+		err = r.classifyIncomplete(d.diagnoseWriteError(ctx, endpoint, err), sent.headers.Load())
+	}
+	return resp, err
+}
+
+// classifyIncomplete marks the error of a request that was not written completely as unsent, unless
+// the part that was written can take effect.
+func (r *call) classifyIncomplete(err error, isPartial bool) error {
+	if isPartial && r.target == streamPath { // A node applies stream lines as they arrive.
+		return err
+	}
+	return &unsentError{err}
 }
 
 // reportHint passes a hint, if there is one, to Options.Hint.
@@ -155,7 +180,7 @@ func (d *dispatcher) readResponse(endpoint string, r *call, resp *http.Response)
 		return nil, r.rejectStrayStatement(d.withProxy(problemOf(a), resp.Request))
 	}
 	if err := r.checkForm(a); err != nil {
-		return nil, dial.WithProxy(err, d.opts.HTTPClient.Transport, resp.Request)
+		return nil, dial.WithProxy(err, d.standardTransport(), resp.Request)
 	}
 	return a, nil
 }
@@ -195,7 +220,7 @@ func (d *dispatcher) withProxy(e *Error, req *http.Request) *Error {
 	if e.Code != "" {
 		return e
 	}
-	if proxy := dial.DescribeProxy(d.opts.HTTPClient.Transport, req); proxy != "" {
+	if proxy := dial.DescribeProxy(d.standardTransport(), req); proxy != "" {
 		e.Detail = strings.TrimSpace(cmp.Or(e.Detail, e.Title) + " (" + proxy + ")")
 	}
 	return e

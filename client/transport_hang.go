@@ -12,10 +12,11 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/base/dial"
+	"github.com/scribe-ledger/scribe/internal/base/route"
 )
 
-// probeInterval is how long a request waits before it probes its endpoint. It is also the timeout
-// of a probe.
+// probeInterval is how long a request waits before it probes its endpoint. It is also how long
+// it waits for the probe.
 const probeInterval = time.Second
 
 // errHangs ends an attempt whose endpoint fails a probe while another endpoint responds.
@@ -113,44 +114,52 @@ func probeTime(ctx context.Context, spare int) time.Duration {
 	return probeInterval
 }
 
-// probe checks whether a node is running. Concurrent probes of one endpoint share a request, and a
-// success is reused briefly, so that many idle watches cost no more than a few.
+// probe checks whether a node is running, and waits at most limit for the result. A success is reused
+// briefly, so that many idle watches cost no more than a few.
 //
-// The limit includes the name lookup, so that a call moves to an endpoint that responds sooner. The
-// lookup and the connection outlast the probe, and serve the next one.
+// The limit includes the name lookup, so that a call moves to an endpoint that responds sooner.
 func (d *dispatcher) probe(ctx context.Context, endpoint string, limit time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	return d.sendProbe(ctx, endpoint, limit/4)
-}
-
-// probeLastResort is like probe, but waits for a slow name lookup. It is for a call that has no other
-// endpoint left.
-func (d *dispatcher) probeLastResort(ctx context.Context, endpoint string, limit time.Duration) error {
-	ctx, cancel := dial.WithTimeout(ctx, limit)
-	defer cancel()
-	return d.sendProbe(ctx, endpoint, limit/4)
-}
-
-// sendProbe requests /livez, unless that has succeeded within maxAge.
-func (d *dispatcher) sendProbe(ctx context.Context, endpoint string, maxAge time.Duration) error {
-	if d.liveness.hasRespondedWithin(endpoint, maxAge) {
+	if d.liveness.hasRespondedWithin(endpoint, limit/4) {
 		return nil
 	}
-	return d.probes.do(ctx, "probe "+endpoint, func() error {
-		resp, err := d.sendRequest(ctx, endpoint, &call{method: http.MethodGet, target: "/livez"})
-		if err != nil {
-			return errors.Join(err, ctx.Err())
-		}
-		defer resp.Body.Close()
-		if resp.StatusCode >= http.StatusInternalServerError { // a proxy whose node is down
-			return &Error{Endpoint: endpoint, Status: resp.StatusCode}
-		}
-		if _, err = io.Copy(io.Discard, io.LimitReader(resp.Body, maxProblemText)); err == nil {
-			d.liveness.probedAt.Store(endpoint, time.Now())
-		}
-		return err
-	})
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	_, err := d.probes.awaitShared(ctx, endpoint+"/livez", d.livenessProbe(endpoint))
+	return err
+}
+
+// probeLastResort is like probe, for a call that has no other endpoint left. It waits for a slow name
+// lookup, and sends a new request.
+func (d *dispatcher) probeLastResort(ctx context.Context, endpoint string, limit time.Duration) error {
+	if d.liveness.hasRespondedWithin(endpoint, limit/4) {
+		return nil
+	}
+	ctx, cancel := dial.WithTimeout(ctx, limit)
+	defer cancel()
+	_, err := d.probes.awaitNew(ctx, endpoint+"/livez", d.livenessProbe(endpoint))
+	return err
+}
+
+func (d *dispatcher) livenessProbe(endpoint string) probeFunc {
+	return func(ctx context.Context) (route.Vitals, error) {
+		return route.Vitals{}, d.requestLiveness(ctx, endpoint)
+	}
+}
+
+// requestLiveness requests /livez, and records a success.
+func (d *dispatcher) requestLiveness(ctx context.Context, endpoint string) error {
+	resp, err := d.sendRequest(ctx, endpoint, &call{method: http.MethodGet, target: "/livez"})
+	if err != nil {
+		return errors.Join(err, ctx.Err())
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode >= http.StatusInternalServerError { // a proxy whose node is down
+		return &Error{Endpoint: endpoint, Status: resp.StatusCode}
+	}
+	if _, err = io.Copy(io.Discard, io.LimitReader(resp.Body, maxProblemText)); err == nil {
+		d.liveness.probedAt.Store(endpoint, time.Now())
+	}
+	return err
 }
 
 // spareEndpoints returns the endpoints that a call can move to from endpoint: all others, except

@@ -15,13 +15,14 @@ import (
 
 // slowHosts is a transport whose hosts behave according to their name prefix: "stopped" never
 // responds, "stuck" responds only to /livez, "slow" responds to everything else after 8 s, "far"
-// responds to everything after 8 s, and "cut" stops in the middle of a response.
+// responds to everything after 8 s, "busy" after 1 s, and "cut" stops in the middle of a response.
 type slowHosts struct{}
 
 func (slowHosts) RoundTrip(r *http.Request) (*http.Response, error) {
 	const never = 1000 * time.Hour
 	kind, probe := strings.TrimRight(r.URL.Host, "12"), r.URL.Path == "/livez"
-	delays := map[string]time.Duration{"stopped": never, "far": 8 * time.Second, "stuck": never, "slow": 8 * time.Second}
+	delays := map[string]time.Duration{"stopped": never, "far": 8 * time.Second, "stuck": never, "slow": 8 * time.Second,
+		"busy": time.Second}
 	if probe {
 		delays["stuck"], delays["slow"], delays["cut"] = 0, 0, never
 	}
@@ -42,11 +43,8 @@ func (slowHosts) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func among(t *testing.T, hosts string) *Client {
-	c, err := New(strings.Fields("http://"+strings.ReplaceAll(hosts, " ", " http://")), Options{HTTPClient: &http.Client{Transport: slowHosts{}}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
+	endpoints := strings.Fields("http://" + strings.ReplaceAll(hosts, " ", " http://"))
+	return newTestClient(t, endpoints, Options{HTTPClient: &http.Client{Transport: slowHosts{}}})
 }
 
 func TestHangingEndpointIsAbandoned(t *testing.T) {

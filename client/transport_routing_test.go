@@ -44,14 +44,12 @@ func onGlobe(t *testing.T, o Options, test func(g *globe)) {
 		g := &globe{t: t, places: map[string]*place{}}
 		var endpoints []string
 		for i, name := range []string{"ap1", "eu2", "eu1", "us1", "us2"} {
-			g.places[name] = &place{roundTrip: []time.Duration{150, 80, 81, 2, 3}[i] * time.Millisecond}
+			g.places[name] = &place{roundTrip: []time.Duration{149, 80, 81, 2, 3}[i] * time.Millisecond}
 			endpoints = append(endpoints, "https://"+name)
 		}
-		o.HTTPClient, o.Key = &http.Client{Transport: g}, "scribe_secret"
-		var err error
-		if g.Client, err = New(endpoints, o); err != nil {
-			t.Fatal(err)
-		}
+		// The wrapper hides the CloseIdleConnections method that g has from its client.
+		o.HTTPClient, o.Key = &http.Client{Transport: struct{ http.RoundTripper }{g}}, "scribe_secret"
+		g.Client = newTestClient(t, endpoints, o)
 		test(g)
 	})
 }

@@ -61,7 +61,7 @@ func (d *dispatcher) surveyIfDue(ctx context.Context, r *call) (join func()) {
 // survey.
 func (d *dispatcher) measureNow(ctx context.Context, want route.Class) {
 	// The call itself reports a cancelled context.
-	_ = d.probes.do(ctx, fmt.Sprint("survey ", want), func() error {
+	_ = d.surveys.do(ctx, fmt.Sprint("survey ", want), func() error {
 		var s *route.Survey
 		d.routing.withTable(func(t *route.Table, now time.Time) { s = t.StartSurvey(want, route.NoEndpoint, now) })
 		d.runSurvey(ctx, s)
@@ -89,7 +89,7 @@ func (d *dispatcher) guardAttempt(ctx context.Context, endpoint string, spare []
 // shouldLeave surveys the endpoints on behalf of all calls that wait for endpoint, and reports
 // whether they should abandon it.
 func (d *dispatcher) shouldLeave(ctx context.Context, endpoint string, want route.Class) bool {
-	return errLeave == d.probes.do(ctx, fmt.Sprint("suspect ", endpoint, want), func() (err error) {
+	return errLeave == d.surveys.do(ctx, fmt.Sprint("suspect ", endpoint, want), func() (err error) {
 		var s *route.Survey
 		d.routing.withTable(func(t *route.Table, now time.Time) { s = t.StartSurvey(want, slices.Index(d.endpoints, endpoint), now) })
 		d.runSurvey(ctx, s)
@@ -120,7 +120,9 @@ func (d *dispatcher) runSurvey(ctx context.Context, s *route.Survey) {
 			if at > 0 && !d.routing.on.Load() && backoff.Sleep(ctx, headStart) != nil {
 				return
 			}
-			v, err := d.fetchVitals(ctx, endpoint)
+			v, err := d.probes.awaitNew(ctx, endpoint+"/health", func(ctx context.Context) (route.Vitals, error) {
+				return d.fetchVitals(ctx, endpoint)
+			})
 			d.routing.withTable(func(_ *route.Table, now time.Time) {
 				if err == nil {
 					s.RecordResponse(at, v, now)

@@ -208,7 +208,8 @@ func (w *watch) newCall() *call {
 	q.addFlag("expiries", w.o.Expired != nil)
 	q.addFlag("whole_batches", w.yieldBatch != nil)
 	w.o.Filter.addTo(&q)
-	return &call{method: http.MethodGet, target: watchPath + q.String(), header: map[string]string{"Accept": mediaNDJSON}, limit: 1 << 20}
+	return &call{method: http.MethodGet, target: watchPath + q.String(), header: map[string]string{"Accept": mediaNDJSON},
+		limit: 1 << 20, unread: true}
 }
 
 // followWithCurrentCredential is like followNode, but opens a new stream whenever the credential is replaced.
