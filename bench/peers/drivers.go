@@ -51,6 +51,10 @@ func driverNamed(name string, members int, o Options, dir string) (driver, error
 func driverFor(r row, name string, o Options, dir string) (driver, error) {
 	d, err := driverNamed(name, r.members, o, dir)
 	loop, isLoop := d.(lean)
+	if systemOf(name) == "before" {
+		// The builds are comparable only if they do the same work, so no driver can tell them apart.
+		name = "scribe"
+	}
 	switch {
 	case r.isProof():
 		return wrk{dir: dir}, err
@@ -59,7 +63,7 @@ func driverFor(r row, name string, o Options, dir string) (driver, error) {
 	case r.name == "watch":
 		return catchUp(watchScribe), err
 	case r.isGo():
-		canVerify := name == "scribe" || systemOf(name) == "immudb" // The others make the plain call.
+		canVerify := systemOf(name) == "scribe" || systemOf(name) == "immudb" // The others make the plain call.
 		return goClients{system: systemOf(name), op: r.op(), verifies: r.isVerified() && canVerify, isBusy: r.op() != "put",
 			conns: loop.conns, clients: r.clients()}, err
 	case r.isVerified():

@@ -116,9 +116,10 @@ func pageEnd(l *load, key string) string {
 	return "g"
 }
 
-func (d goClients) connectScribe(l *load, urls []string) (callOf func(op string, verifies bool) call, disconnect func(), _ error) {
-	// An earlier build is measured with one request per call, as its own client would send them.
-	o := client.Options{TLS: l.tls, Key: l.token, NoSharing: d.system == "before"}
+// connectScribe creates clients that share nothing with those of other calls, as in a process of
+// their own. In particular, each client precomputes its own table for the verifier key.
+func (goClients) connectScribe(l *load, urls []string) (callOf func(op string, verifies bool) call, disconnect func(), _ error) {
+	o := client.Options{TLS: l.tls, Key: l.token}
 	plain, err := client.New(urls, o)
 	if err != nil {
 		return nil, nil, err

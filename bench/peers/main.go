@@ -40,7 +40,7 @@ func main() {
 	flag.StringVar(&o.Before, "before", "", "a second scribe-node `program`, measured as a peer")
 	flag.StringVar(&o.Bare, "bare", "", "the bare `program` (default: built from ../bare)")
 	flag.StringVar(&o.Profile, "profile", "", "`directory` for a CPU profile of each node and of the clients in each run; -scribe-node needs the build tag profile")
-	flag.BoolVar(&o.Follow, "follow", false, "read the new checkpoints, tiles and entry bundles of -scribe-node during the row put")
+	flag.BoolVar(&o.Follow, "follow", false, "read the new checkpoints, tiles and entry bundles of -scribe-node and -before during the row put")
 	flag.BoolVar(&o.Tenant, "tenant", false, "use a tenant's access key in the rows tls-* and go-*")
 	docs := flag.String("docs", "", "`directory` whose benchmarks.md gets the measured rows in its table and chart")
 	flag.Parse()

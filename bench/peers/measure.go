@@ -50,11 +50,11 @@ func (b *bench) measure(ctx context.Context, round int, r row, name string, l lo
 		err := b.measureCore(&s)
 		return s, cmp.Or(err, ctx.Err())
 	}
-	d, err := driverFor(r, name, b.Options, b.dir)
+	c := b.clusters[systemOf(name)]
+	d, err := b.driverOn(c, r, name)
 	if err != nil {
 		return s, err
 	}
-	c := b.clusters[systemOf(name)]
 	profiled := b.Profile != "" && c.name == "scribe"
 	var clientProfile bytes.Buffer
 	if profiled {
@@ -66,9 +66,6 @@ func (b *bench) measure(ctx context.Context, round int, r row, name string, l lo
 	var edges []usage
 	l.addrs, l.credentials = c.addrs, c.credentials
 	l.edge = func() { edges = append(edges, b.usage(c)) }
-	if b.Follow && c.name == "scribe" && r.name == "put" {
-		d = &tileReader{driver: d, node: c.procs[0], log: b.Log}
-	}
 	s.outcome, err = d.run(l)
 	if profiled {
 		pprof.StopCPUProfile()
@@ -91,6 +88,18 @@ func (b *bench) measure(ctx context.Context, round int, r row, name string, l lo
 	s.idleCPU, s.machineCPU = end.idle-begin.idle, end.machine-begin.machine
 	s.afterCPU = rested.server - end.server
 	return s, cmp.Or(begin.err, end.err, rested.err)
+}
+
+// driverOn is like driverFor, but adds the tileReader of -follow to the load on c.
+func (b *bench) driverOn(c *cluster, r row, name string) (driver, error) {
+	d, err := driverFor(r, name, b.Options, b.dir)
+	if err != nil {
+		return nil, err
+	}
+	if b.Follow && isNode(c.name) && r.name == "put" {
+		return &tileReader{driver: d, node: c.procs[0], log: b.Log}, nil
+	}
+	return d, nil
 }
 
 // usage is one reading of the CPU times. A sample holds the differences between two.
