@@ -23,8 +23,13 @@ func Answer(statement []byte, keys ...*Key) (string, error) {
 
 // CheckAnswer checks the result of Answer for an origin, as Open does. It may return ErrUnsigned or ErrKey.
 func CheckAnswer(statement []byte, signatures, origin string, verifiers ...string) error {
+	return (*KeyCache)(nil).CheckAnswer(statement, signatures, origin, verifiers...)
+}
+
+// CheckAnswer is like the function [CheckAnswer].
+func (kc *KeyCache) CheckAnswer(statement []byte, signatures, origin string, verifiers ...string) error {
 	if strings.Contains("\n"+signatures, "\n\n") { // The signed text would continue up to the empty line.
 		return ErrUnsigned
 	}
-	return checkSignatures(answerText(statement)+"\n"+signatures, origin, verifiers)
+	return kc.checkSignatures(answerText(statement)+"\n"+signatures, origin, verifiers)
 }

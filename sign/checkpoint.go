@@ -55,6 +55,11 @@ func signText(text string, keys ...*Key) (string, error) {
 // the form returned by Key.Verifier. It ignores signatures by other keys, but an invalid signature
 // by one of the verifiers is an error. It may return tlog.ErrMalformed, ErrUnsigned or ErrKey.
 func Open(text string, verifiers ...string) (tlog.Checkpoint, error) {
+	return (*KeyCache)(nil).Open(text, verifiers...)
+}
+
+// Open is like the function [Open].
+func (kc *KeyCache) Open(text string, verifiers ...string) (tlog.Checkpoint, error) {
 	c, signatures, err := tlog.ParseCheckpoint(text)
 	switch {
 	case err != nil:
@@ -62,17 +67,17 @@ func Open(text string, verifiers ...string) (tlog.Checkpoint, error) {
 	case signatures == "":
 		return tlog.Checkpoint{}, ErrUnsigned
 	}
-	if err := checkSignatures(text, c.Origin, verifiers); err != nil {
+	if err := kc.checkSignatures(text, c.Origin, verifiers); err != nil {
 		return tlog.Checkpoint{}, err
 	}
 	return c, nil
 }
 
 // checkSignatures checks that the note is signed by one of the verifiers for origin.
-func checkSignatures(text, origin string, verifiers []string) error {
+func (kc *KeyCache) checkSignatures(text, origin string, verifiers []string) error {
 	known := make([]note.Verifier, 0, len(verifiers))
 	for i, text := range verifiers {
-		v, err := newVerifier(strings.TrimSpace(text))
+		v, err := kc.verifier(strings.TrimSpace(text))
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrKey, err)
 		}

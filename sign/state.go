@@ -72,6 +72,13 @@ func (s *State) Generation(cluster string) uint64 {
 // nor Shown. Any other checkpoint is passed to compare, which checks it against this member's root.
 // Only errors from compare are returned.
 func (s *State) WithCheckpoint(text string, shown bool, size uint64, compare func(*tlog.Checkpoint) error) (*State, error) {
+	return (*KeyCache)(nil).WithCheckpoint(s, text, shown, size, compare)
+}
+
+// WithCheckpoint is like [State.WithCheckpoint].
+func (kc *KeyCache) WithCheckpoint(
+	s *State, text string, shown bool, size uint64, compare func(*tlog.Checkpoint) error,
+) (*State, error) {
 	if s == nil {
 		return s, nil
 	}
@@ -79,7 +86,7 @@ func (s *State) WithCheckpoint(text string, shown bool, size uint64, compare fun
 	for i, k := range s.Keys {
 		verifiers[i] = k.Verifier
 	}
-	c, err := Open(text, verifiers...)
+	c, err := kc.Open(text, verifiers...)
 	if err != nil || c.Origin != s.Origin || c.Size > size {
 		return s, nil
 	}

@@ -33,11 +33,16 @@ func (t Time) Sign(keys ...*Key) (string, error) { return signText(t.noteText(),
 // OpenTime parses a signed time and checks its signatures as Open does. It may return
 // tlog.ErrMalformed, ErrUnsigned or ErrKey.
 func OpenTime(note string, verifiers ...string) (Time, error) {
+	return (*KeyCache)(nil).OpenTime(note, verifiers...)
+}
+
+// OpenTime is like the function [OpenTime].
+func (kc *KeyCache) OpenTime(note string, verifiers ...string) (Time, error) {
 	t, ok := parseTime(note)
 	if !ok {
 		return Time{}, fmt.Errorf("%w: not a signed time", tlog.ErrMalformed)
 	}
-	if err := checkSignatures(note, t.Checkpoint.Origin, verifiers); err != nil {
+	if err := kc.checkSignatures(note, t.Checkpoint.Origin, verifiers); err != nil {
 		return Time{}, err
 	}
 	return t, nil

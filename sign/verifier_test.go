@@ -3,7 +3,11 @@ package sign
 import (
 	"bytes"
 	"crypto/ed25519"
+	"crypto/sha256"
 	"crypto/sha512"
+	"crypto/subtle"
+	"encoding/base64"
+	"fmt"
 	"math/big"
 	"math/rand/v2"
 	"slices"
@@ -26,12 +30,29 @@ func verifierFor(t testing.TB, public []byte) note.Verifier {
 	return v
 }
 
-// compareWithGo checks that both implementations give the same verdict, and returns it.
+// verifierWithTable is like verifierFor, but does not wait for uses before it builds the table.
+func verifierWithTable(t testing.TB, public []byte) note.Verifier {
+	v := verifierFor(t, public)
+	if fast, ok := v.(*fastVerifier); ok {
+		fast.buildTable()
+	}
+	return v
+}
+
+// compareWithGo checks that Go and the verifier, with and without a table, give the same verdict. It
+// returns that verdict.
 func compareWithGo(t *testing.T, public, message, signature []byte) bool {
 	t.Helper()
 	want := ed25519.Verify(public, message, signature)
 	if got := verifierFor(t, public).Verify(message, signature); got != want {
 		t.Fatalf("key %x, message %x, signature %x: valid is %v, but %v in Go", public, message, signature, got, want)
+	}
+	v := verifierWithTable(t, public)
+	if got := v.Verify(message, signature); got != want {
+		t.Fatalf("key %x, message %x, signature %x: valid is %v with a table, but %v in Go", public, message, signature, got, want)
+	}
+	if fast, ok := v.(*fastVerifier); ok && want && fast.uses.Load() > 0 {
+		t.Fatalf("key %x has a valid signature, but no table was used", public)
 	}
 	return want
 }
@@ -62,6 +83,76 @@ func unusualPoints() (points []knownPoint) {
 	return append(points, knownPoint{[]byte{0: 1, 31: 0x80}, scalar.New()})
 }
 
+// signWithPoints returns a signature that is valid apart from the points' components of small order,
+// and their encodings.
+func signWithPoints(key, nonce knownPoint, message []byte) []byte {
+	hash := sha512.Sum512(slices.Concat(nonce.encoded, key.encoded, message))
+	s, _ := scalar.NewFromBytesModOrderWide(hash[:])
+	s.Mul(s, key.secret)
+	s.Add(s, nonce.secret)
+	encoded, _ := s.MarshalBinary()
+	return slices.Concat(nonce.encoded, encoded)
+}
+
+// FuzzVerifierAgreesWithGo signs inside the target, because mutated bytes are almost never a valid
+// signature. It then flips bits of the key and the signature, and changes the signature's length.
+func FuzzVerifierAgreesWithGo(f *testing.F) {
+	points := unusualPoints()
+	const ordinary = 8 // has no component of small order
+	none := []byte{}
+	for i := range byte(len(points)) {
+		for message := range byte(8) {
+			f.Add(i, byte(ordinary), uint64(0), []byte{message}, none, false, int8(0))
+			f.Add(byte(1), i, uint64(0), []byte{message}, none, false, int8(0))
+		}
+		f.Add(i, i, uint64(i), none, none, false, int8(0))
+		f.Add(i, i, uint64(0), none, none, true, int8(0))
+		f.Add(i, i, uint64(0), none, []byte{i}, false, int8(0))
+	}
+	for _, extraBytes := range []int8{-64, -32, -1, 1, 64} {
+		f.Add(byte(ordinary), byte(ordinary), uint64(0), none, none, false, extraBytes)
+	}
+	f.Add(byte(ordinary), byte(ordinary), uint64(0), none, []byte{95: 0x80}, false, int8(0))
+
+	f.Fuzz(func(t *testing.T, keyIndex, nonceIndex byte, offset uint64, message, flips []byte, addsOrder bool, extraBytes int8) {
+		key := points[int(keyIndex)%len(points)].plus(offset)
+		signature := signWithPoints(key, points[int(nonceIndex)%len(points)], message)
+		if addsOrder {
+			signature = withOrderAdded(signature)
+		}
+		both := slices.Concat(key.encoded, signature)
+		subtle.XORBytes(both, both, flips)
+		public, signature := both[:ed25519.PublicKeySize], both[ed25519.PublicKeySize:]
+		resized := make([]byte, max(0, len(signature)+int(extraBytes)))
+		copy(resized, signature)
+		compareWithGo(t, public, message, resized)
+	})
+}
+
+// plus adds n times the base point. If n is 0, it keeps the encoding.
+func (p knownPoint) plus(n uint64) knownPoint {
+	if n == 0 {
+		return p
+	}
+	secret := scalar.NewFromUint64(n)
+	encoded := curve.CompressedEdwardsY(p.encoded)
+	point, _ := curve.NewEdwardsPoint().SetCompressedY(&encoded)
+	point.Add(point, curve.NewEdwardsPoint().Mul(curve.ED25519_BASEPOINT_POINT, secret))
+	sum, _ := point.MarshalBinary()
+	return knownPoint{sum, secret.Add(secret, p.secret)}
+}
+
+func TestVerifierRejectsKeysOfOtherLengths(t *testing.T) {
+	for _, length := range []int{0, 31, 33} {
+		encoded := append([]byte{algorithmEd25519}, make([]byte, length)...)
+		hash := sha256.Sum256(append([]byte("ledger\n"), encoded...))
+		key := fmt.Sprintf("ledger+%x+%s", hash[:4], base64.StdEncoding.EncodeToString(encoded))
+		if _, err := newVerifier(key); err == nil {
+			t.Errorf("a key of %d bytes is accepted", length)
+		}
+	}
+}
+
 func TestVerifierAgreesOnUnusualPoints(t *testing.T) {
 	verdicts := map[bool]int{}
 	points := unusualPoints()
@@ -69,12 +160,7 @@ func TestVerifierAgreesOnUnusualPoints(t *testing.T) {
 		for _, nonce := range points {
 			for i := range byte(8) { // Whether the small parts cancel depends on the hash modulo 8.
 				message := []byte{i}
-				hash := sha512.Sum512(slices.Concat(nonce.encoded, key.encoded, message))
-				s, _ := scalar.NewFromBytesModOrderWide(hash[:])
-				s.Mul(s, key.secret)
-				s.Add(s, nonce.secret)
-				encoded, _ := s.MarshalBinary()
-				verdicts[compareWithGo(t, key.encoded, message, slices.Concat(nonce.encoded, encoded))]++
+				verdicts[compareWithGo(t, key.encoded, message, signWithPoints(key, nonce, message))]++
 			}
 		}
 	}
@@ -124,9 +210,19 @@ func BenchmarkVerifier(b *testing.B) {
 		}
 	})
 	b.Run("voi", func(b *testing.B) {
-		v := verifierFor(b, public)
+		for b.Loop() {
+			verifierFor(b, public).Verify(message, signature)
+		}
+	})
+	b.Run("table", func(b *testing.B) {
+		v := verifierWithTable(b, public)
 		for b.Loop() {
 			v.Verify(message, signature)
+		}
+	})
+	b.Run("build-table", func(b *testing.B) {
+		for b.Loop() {
+			verifierWithTable(b, public)
 		}
 	})
 }

@@ -13,7 +13,7 @@ func signatureMutations() []Mutation {
 				Old: `case problem == "":`, New: "case key != nil:"}},
 			Tests: []string{"./internal/cluster/node"}},
 		{Bug: 88, Name: "older-checkpoint-shown", What: "a late checkpoint replaces a newer one",
-			Edits: []Edit{{File: "sign/state.go", In: "func (s *State) WithCheckpoint(",
+			Edits: []Edit{{File: "sign/state.go", In: "func (kc *KeyCache) WithCheckpoint(",
 				Old: "shown && c.Size >= s.Shown.Size", New: "shown"}},
 			Tests: []string{"./sign"}},
 		{Bug: 88, Name: "second-first-key",
