@@ -67,7 +67,7 @@ func ParseKey(secret string) (*Key, error) {
 	if err != nil {
 		return nil, ErrKey
 	}
-	return &Key{signer, &secret, verifier}, nil
+	return &Key{newFastSigner(signer, seed[1:]), &secret, verifier}, nil
 }
 
 // Origin returns the origin, which is the first line of the checkpoints that the key signs.
