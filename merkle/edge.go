@@ -46,6 +46,18 @@ func (e *Edge) Root() Hash {
 	return e.roots[bits.Len64(e.size)-1]
 }
 
+// MultiProof is like the [MultiProof] function for this tree.
+func (e *Edge) MultiProof(indexes []uint64, node NodeFunc) ([]Hash, error) {
+	return multiProof(indexes, e.size, func(lo, n uint64) (Hash, error) {
+		level := bits.Len64(n) - 1
+		isStored := lo+n == e.size && e.size&(1<<level) != 0
+		if isStored {
+			return e.roots[level], nil
+		}
+		return rangeRoot(lo, n, node)
+	})
+}
+
 // InclusionProof is like the [InclusionProof] function for this tree.
 func (e *Edge) InclusionProof(index uint64, node NodeFunc) ([]Hash, error) {
 	if index >= e.size {

@@ -70,6 +70,36 @@ func TestEdgeProves(t *testing.T) {
 	}
 }
 
+// A multi-proof from an Edge equals that of the plain function, and requests at most one node per hash.
+func TestEdgeMultiProof(t *testing.T) {
+	m := newMemTree(testLeaves(2000))
+	rapid.Check(t, func(t *rapid.T) {
+		size := rapid.Uint64Range(1, 2000).Draw(t, "size")
+		indexes := rapid.SliceOfN(rapid.Uint64Range(0, size-1), 1, 5).Draw(t, "indexes")
+		slices.Sort(indexes)
+		indexes = slices.Compact(indexes)
+		want, err := merkle.MultiProof(indexes, size, m.at(size))
+		if err != nil {
+			t.Fatal(err)
+		}
+		edge, err := merkle.NewEdge(size, m.at(size))
+		if err != nil {
+			t.Fatal(err)
+		}
+		requests := 0
+		got, err := edge.MultiProof(indexes, func(level uint, index uint64) (merkle.Hash, error) {
+			requests++
+			return m.at(size)(level, index)
+		})
+		if err != nil || !slices.Equal(got, want) || requests > len(want) {
+			t.Fatalf("%v of %d: %s from %d nodes, %v, want %s", indexes, size, got, requests, err, want)
+		}
+		if _, err := edge.MultiProof([]uint64{size}, m.at(size)); !errors.Is(err, merkle.ErrRange) {
+			t.Fatal(err)
+		}
+	})
+}
+
 // Requests for incomplete nodes fail without reading a tile.
 func TestNodesByRange(t *testing.T) {
 	leaves := testLeaves(300)

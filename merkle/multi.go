@@ -10,29 +10,36 @@ import (
 // right, so a gap of n leaves costs at most 2·log2(n)+1 hashes. It returns ErrRange unless indexes
 // is non-empty, strictly ascending and below size, and passes on errors from node.
 func MultiProof(indexes []uint64, size uint64, node NodeFunc) ([]Hash, error) {
+	return multiProof(indexes, size, func(lo, n uint64) (Hash, error) { return rangeRoot(lo, n, node) })
+}
+
+// A subtreeFunc returns the root of the subtree of the leaves [lo, lo+n).
+type subtreeFunc func(lo, n uint64) (Hash, error)
+
+func multiProof(indexes []uint64, size uint64, root subtreeFunc) ([]Hash, error) {
 	if err := checkIndexes(indexes, size); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrRange, err)
 	}
-	return appendMultiProof(make([]Hash, 0, multiProofLen(indexes, 0, size)), indexes, 0, size, node)
+	return appendMultiProof(make([]Hash, 0, multiProofLen(indexes, 0, size)), indexes, 0, size, root)
 }
 
 // appendMultiProof appends the proof for the subtree of the leaves [lo, lo+n), which contains all
 // of indexes.
-func appendMultiProof(proof []Hash, indexes []uint64, lo, n uint64, node NodeFunc) ([]Hash, error) {
+func appendMultiProof(proof []Hash, indexes []uint64, lo, n uint64, root subtreeFunc) ([]Hash, error) {
 	switch uint64(len(indexes)) {
 	case n:
 		return proof, nil
 	case 0:
-		h, err := rangeRoot(lo, n, node)
+		h, err := root(lo, n)
 		return append(proof, h), err
 	}
 	k := splitPoint(n)
 	left, _ := slices.BinarySearch(indexes, lo+k)
-	proof, err := appendMultiProof(proof, indexes[:left], lo, k, node)
+	proof, err := appendMultiProof(proof, indexes[:left], lo, k, root)
 	if err != nil {
 		return nil, err
 	}
-	return appendMultiProof(proof, indexes[left:], lo+k, n-k, node)
+	return appendMultiProof(proof, indexes[left:], lo+k, n-k, root)
 }
 
 // VerifyMulti checks a proof from MultiProof: that each of leaves is at the corresponding index in

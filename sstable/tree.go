@@ -135,7 +135,7 @@ func (t *Table) Inclusion(ordinal uint64) ([]merkle.Hash, error) {
 
 // MultiProof returns the merkle.MultiProof for the entries at ordinals under Info.Root.
 func (t *Table) MultiProof(ordinals []uint64) ([]merkle.Hash, error) {
-	return merkle.MultiProof(ordinals, t.props.Entries, t.treeNodes())
+	return t.edge.MultiProof(ordinals, t.treeNodes())
 }
 
 // LedgerNodes returns the nodes that were passed to Writer.SetLedgerNodes. It reads them from the
