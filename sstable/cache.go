@@ -19,7 +19,8 @@ import (
 // bypass the cache.
 //
 // The inner nodes of leaf tiles take far longer to compute than a block takes to read. They therefore
-// do not compete with blocks, but displace them, up to 1/innerShare of the cache.
+// do not compete with blocks, but displace them, up to 1/innerShare of the cache. Warming adds
+// inner nodes too, but displaces nothing (see warm.go).
 type BlockCache struct {
 	blocks    *otter.Cache[cacheKey, cacheValue]
 	inners    *otter.Cache[cacheKey, *merkle.Inner]
@@ -168,9 +169,21 @@ func (c *BlockCache) getInner(k cacheKey) (*merkle.Inner, bool) {
 func (c *BlockCache) putInner(k cacheKey, in *merkle.Inner) {
 	if c != nil && innerBytes <= c.maxBytes/cacheShare {
 		c.inners.Set(k, in)
-		c.blocks.SetMaximum(c.maxBytes - c.innersSize())
+		c.resizeBlocks()
 	}
 }
+
+// containsInner is like contains for the inner nodes of a tile.
+func (c *BlockCache) containsInner(k cacheKey) bool {
+	if c == nil {
+		return false
+	}
+	_, ok := c.inners.GetEntryQuietly(k)
+	return ok
+}
+
+// resizeBlocks gives blocks the capacity that inner nodes do not use.
+func (c *BlockCache) resizeBlocks() { c.blocks.SetMaximum(c.maxBytes - c.innersSize()) }
 
 func (c *BlockCache) innersSize() uint64 {
 	return min(uint64(c.inners.EstimatedSize())*innerBytes, c.maxBytes/innerShare)

@@ -21,13 +21,17 @@
 //     table and its source are closed.
 //   - The memory used by a [Writer] and by [Table.Verify] does not grow with the number of entries,
 //     except for the upper tree (one eighth of a byte per entry) and the filter of the retained
-//     idempotency keys (two bytes per key). A Writer spills the rest to its [Scratch].
+//     idempotency keys (two bytes per key). A Writer spills the rest to its [Scratch]. Its
+//     [WrittenTiles] are limited by the cache.
 //
 // The index and filters are partitioned, with several hundred blocks per partition. If the
 // partitions fit in Options.ResidentBytes, Open loads them all. Otherwise the table keeps only the
 // top level, about 50 bytes per partition, and reads partitions through the [BlockCache]. Leaf
 // hashes and the seq index are stored in small checksummed tiles that are read through the cache on
 // demand. Large values are read in pieces ([Table.OpenValue]) and bypass the cache.
+//
+// Proofs cache the inner nodes of the leaf tiles that they use. [WrittenTiles] and [Table.WarmTiles]
+// cache them in advance, in the cache's free capacity (see warm.go).
 //
 // Tables that share a [ResidentBudget] keep the indexes, upper trees and batch maps of only the
 // newest segments in memory. The others read them through the cache (see paged.go).

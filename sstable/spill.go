@@ -38,7 +38,8 @@ type spill struct {
 	tile    []byte // leaf hashes after the last complete tile
 	leaves  uint64
 	upper   merkle.Upper
-	parts   uint64 // bytes of parts written so far
+	written *WrittenTiles // may be nil
+	parts   uint64        // bytes of parts written so far
 }
 
 type bucket struct {
@@ -84,7 +85,7 @@ func (s *spill) add(leaf merkle.Hash, seq uint64) error {
 	if len(s.tile) < leafTileBytes {
 		return nil
 	}
-	s.upper.Append(merkle.RootOf(splitHashes(s.tile)))
+	s.upper.Append(s.written.hashTile(s.upper.Tiles(), s.tile))
 	err := s.writeScratch(s.tile, s.leaves*merkle.HashSize-leafTileBytes)
 	s.tile = s.tile[:0]
 	return err
@@ -170,6 +171,7 @@ func (s *spill) writeLeaves(w *segfile.Writer) error {
 		if err := s.readScratch(buf, i*leafTileBytes); err != nil {
 			return err
 		}
+		s.written.checkStored(i, buf)
 		if _, err := w.AppendRaw(buf); err != nil {
 			return err
 		}

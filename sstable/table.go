@@ -67,6 +67,7 @@ type Table struct {
 	visits     *atomic.Uint64 // see Options.Visits
 
 	subjectFences *resident[[]byte] // see getSubjectFences
+	nextWarmTile  uint64            // owned by WarmTiles
 }
 
 // Open validates the footer, the section table and the sections needed for lookups, and checks them

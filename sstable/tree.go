@@ -36,10 +36,15 @@ func (t *Table) treeNodes() merkle.NodeFunc {
 // treeTiles supplies a table's leaf tiles to proofs and caches their inner nodes.
 type treeTiles struct{ t *Table }
 
+// innerKey returns the cache key of a leaf tile's inner nodes.
+func (t *Table) innerKey(tile uint64) cacheKey {
+	return cacheKey{t.number, t.leaves.tileHandle(tile).Offset}
+}
+
 // Inner implements merkle.TileReader.
 func (r treeTiles) Inner(tile uint64) (*merkle.Inner, []merkle.Hash, error) {
 	t, at := r.t, r.t.leaves.tileHandle(tile).Offset
-	key := cacheKey{t.number, at}
+	key := t.innerKey(tile)
 	if in, ok := t.cache.getInner(key); ok {
 		return in, nil, nil
 	}

@@ -26,6 +26,8 @@ type WriterOptions struct {
 	Scratch Scratch
 	// IndexSubjects adds the sections for Table.FindSubjectSeqs.
 	IndexSubjects bool
+	// Tiles, if set, keeps the inner nodes of the leaf tiles for Table.AdoptTiles.
+	Tiles *WrittenTiles
 }
 
 // Scratch is a temporary file for one Writer. vfs.File implements it.
@@ -119,6 +121,7 @@ func newWriterAt(out io.Writer, start, first, last uint64, opts WriterOptions) (
 	opts.LargeValueBytes = min(opts.LargeValueBytes, maxLargeValueBytes)
 	w := &Writer{opts: opts, block: blockBuilder{firstSeq: first}, spill: newSpill(opts.Scratch, entries)}
 	w.props.Info = Info{ID: tlog.SegmentID(first, last), FirstSeq: first, LastSeq: last, Entries: entries}
+	w.spill.written = opts.Tiles
 	w.summaries = newSummaryBuilder(&w.props, w.spill, opts.BlockBytes)
 	var err error
 	w.out, err = segfile.NewWriter(out, segfile.WriterOptions{Compression: opts.Compression, Salt: saltOf(w.props.ID),
