@@ -16,7 +16,7 @@ func BenchmarkMerge(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		l.partition.Store(&partition{compactions: []manifest.Range{span}})
-		if _, err := l.compactor.writeCompaction(l.dir.segmentFile("merge")+temporarySuffix, span, inputs); err != nil {
+		if _, err := l.compactor.writeCompaction(l.dir.segmentFile("merge")+temporarySuffix, span, inputs, nil); err != nil {
 			b.Fatal(err)
 		}
 	}

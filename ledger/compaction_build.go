@@ -84,9 +84,11 @@ func (c *compactor) buildCompaction(span manifest.Range, id string, inputs []*ta
 	defer c.running.Store(nil)
 	began := c.l.opts.Now()
 	temporary := c.l.dir.segmentFile(id) + temporarySuffix
-	info, err := c.writeCompaction(temporary, span, inputs)
+	tiles := c.l.warmer.newWrittenTiles()
+	defer tiles.Discard()
+	info, err := c.writeCompaction(temporary, span, inputs, tiles)
 	if err == nil {
-		err = c.placeCompaction(temporary, span, info, inputs)
+		err = c.placeCompaction(temporary, span, info, inputs, tiles)
 	}
 	if err != nil {
 		// If the partial file cannot be removed now, the next attempt or the next Open removes it.
@@ -140,7 +142,8 @@ func (c *compactor) adoptFinished(span manifest.Range, id string, inputs []*tabl
 // placeCompaction renames the output of a finished compaction to its final name. It skips the
 // rename if the inputs have been replaced, because the name may then belong to a file of the new
 // state.
-func (c *compactor) placeCompaction(temporary string, span manifest.Range, info sstable.Info, inputs []*table) error {
+func (c *compactor) placeCompaction(temporary string, span manifest.Range, info sstable.Info, inputs []*table,
+	tiles *sstable.WrittenTiles) error {
 	c.l.manifestMu.Lock()
 	defer c.l.manifestMu.Unlock()
 	if !c.isStillNeeded(span, inputs) {
@@ -160,6 +163,7 @@ func (c *compactor) placeCompaction(temporary string, span manifest.Range, info 
 		t.release()
 		return sameDescriptor(recordedDescriptor(recorded), descriptorOf(info))
 	}
+	t.AdoptTiles(tiles)
 	c.addCompaction(&builtCompaction{span: span, table: t, info: info})
 	return nil
 }
@@ -196,7 +200,8 @@ func (c *compactor) isStillNeeded(span manifest.Range, inputs []*table) bool {
 }
 
 // writeCompaction writes the segment of a range to a temporary file and syncs it.
-func (c *compactor) writeCompaction(temporary string, span manifest.Range, inputs []*table) (info sstable.Info, err error) {
+func (c *compactor) writeCompaction(temporary string, span manifest.Range, inputs []*table,
+	tiles *sstable.WrittenTiles) (info sstable.Info, err error) {
 	if err := c.l.opts.FS.Remove(temporary); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return info, err
 	}
@@ -212,7 +217,9 @@ func (c *compactor) writeCompaction(temporary string, span manifest.Range, input
 	defer drop()
 	usage, _ := c.l.DiskUsage() // A disk that cannot be measured has no floor.
 	out := &yieldingWriter{l: c.l, span: span, floor: usage.floor, to: &pacedWriter{ledger: c.l, to: vfs.Appender{File: f}}}
-	w, err := sstable.NewWriter(out, span.FirstSeq, span.LastSeq, c.l.opts.writerOptions(flushBufferBytes, scratch))
+	opts := c.l.opts.writerOptions(flushBufferBytes, scratch)
+	opts.Tiles = tiles
+	w, err := sstable.NewWriter(out, span.FirstSeq, span.LastSeq, opts)
 	if err != nil {
 		return info, err
 	}

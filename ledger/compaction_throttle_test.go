@@ -55,7 +55,8 @@ func TestMergeRate(t *testing.T) {
 		many := make([]*table, doubleRateEvery)
 		for i := range many {
 			many[i] = new(table)
-			many[i].refs.Add(1) // so that the last view does not close it
+			many[i].refs.Add(1)          // so that the last view does not close it
+			many[i].obsolete.Store(true) // so that the warmer does not read it
 		}
 		l.updateView(func(v *view) { v.tables = many })
 		if got, want := write(t, p, pieces), (pieces+1)*each/2; got > want {

@@ -21,7 +21,7 @@
 //	apply        applying committed commands
 //	write        what decides a write: lookups, conditions, adds, idempotency and backpressure
 //	read         point reads, scans, histories and entries
-//	segment      flushing, opening, listing and removing segment files
+//	segment      flushing, opening, warming, listing and removing segment files
 //	compaction   planning, building, installing and abandoning compactions
 //	cold         segments in the object store: reading, eviction and fetching
 //	thin         the smaller metadata tails of old segments on a crowded disk
@@ -88,6 +88,8 @@
 //     SetMembers and Install.
 //   - flusher, compactor: each runs on its own goroutine, and so does the compactor's remover. With
 //     Options.Manual the owner calls FlushStep and CompactStep instead.
+//   - warmer: caches the inner nodes of local segments' leaf tiles, and removes the cached data of
+//     replaced segments. It runs on its own goroutine. With Options.Manual, nothing is warmed.
 //   - mover: runs in the caller of Evict, Fetch, FetchAll, Thin or RenewMeta, one call at a time. While
 //     it waits for the object store it holds no lock that a read, write or flush needs.
 //   - keyFilters: builds the key filter files and the key index, and downloads the missing proof

@@ -50,6 +50,7 @@ type Ledger struct {
 	applier   applier
 	flusher   flusher
 	compactor compactor
+	warmer    warmer
 	mover     mover
 	progress  progress
 	checks    rootChecks
@@ -92,6 +93,7 @@ func Open(opts Options) (*Ledger, error) {
 		close(l.flusher.done)
 		close(l.compactor.done)
 		close(l.compactor.remover.done)
+		close(l.warmer.done)
 	} else {
 		go l.flusher.run(l.metrics.flushFailures)
 		// Do not use vfs.Background. Compaction runs whenever there are writes, and a low-priority
@@ -99,6 +101,8 @@ func Open(opts Options) (*Ledger, error) {
 		// yields instead (see compactionYield).
 		go l.compactor.run(l.metrics.compactFailures)
 		go l.compactor.remover.run(l.metrics.compactFailures)
+		l.warmer.wake()
+		go l.warmer.run(nil) // its steps leave no failures to count
 	}
 	if opts.buildsFilters() && !opts.OwnerBuildsFilters {
 		go l.filters.run()
@@ -118,6 +122,7 @@ func newLedger(opts Options) *Ledger {
 	l.planner.space.Store(math.MaxInt64)
 	l.flusher = flusher{l: l, worker: newFlusher(l)}
 	l.compactor.l, l.compactor.worker = l, newCompactor(l)
+	l.warmer = warmer{l: l, worker: newWorker(l, l.warmer.step), isEnabled: !opts.Manual}
 	l.dir = &directory{fs: opts.FS, path: opts.Dir, cluster: opts.ClusterID, logger: opts.Logger}
 	l.compactor.remover = newRemover(l)
 	l.files = newFileRefs(func() {
@@ -126,10 +131,13 @@ func newLedger(opts Options) *Ledger {
 	})
 	l.corruption = &corruptionReporter{dir: l.dir, file: opts.OnCorruptFile, object: opts.OnCorruptObject}
 	l.filters, l.extracts = newKeyFilters(l), newExtracts(l)
-	l.views.onReplace = l.filters.wake
+	l.views.onReplace = func() {
+		l.filters.wake()
+		l.warmer.wake()
+	}
 	l.segments = &segments{opts: &l.opts, dir: l.dir, files: l.files, corruption: l.corruption, cache: l.cache, closing: l.closing,
 		visits: l.visits, partition: &l.partition, copies: copiesFor(opts, l.dir), views: &l.views, rebuilder: derivedRebuilder{tree: &l.tree},
-		budget: budgetFor(opts), filters: l.filters, workers: &workerPool{size: maxColdWorkers}}
+		budget: budgetFor(opts), filters: l.filters, warmer: &l.warmer, workers: &workerPool{size: maxColdWorkers}}
 	l.prover = prover{ledger: l, tree: &l.tree, segments: l.segments}
 	return l
 }
@@ -153,7 +161,7 @@ func (l *Ledger) open() error {
 	return l.loadState()
 }
 
-// Close stops the flusher and the compactor, and closes each segment after its last reader
+// Close stops the background goroutines, and closes each segment after its last reader
 // finishes. Unflushed entries remain in the log. Open iterators keep working, but other reads and
 // FlushStep return ErrClosed. Apply returns ErrClosed only for a command that needs to read the
 // ledger.
@@ -164,6 +172,7 @@ func (l *Ledger) Close() error {
 		<-l.flusher.done
 		<-l.compactor.done
 		<-l.compactor.remover.done
+		<-l.warmer.done
 		<-l.filters.done
 		l.filters.close()
 		l.extracts.close()

@@ -18,9 +18,9 @@ const (
 	retryMax = 5 * time.Second
 )
 
-// A worker is the background goroutine of the flusher, the compactor or its remover. When woken, it
-// runs steps until no work remains. After an error it backs off, ignoring wakeups, and retries. If it detects
-// divergence, it stops working and waits for the ledger to close.
+// A worker is the background goroutine of the flusher, the compactor, its remover or the warmer.
+// When woken, it runs steps until no work remains. After an error it backs off, ignoring wakeups, and
+// retries. If it detects divergence, it stops working and waits for the ledger to close.
 type worker struct {
 	// step performs one unit of work and reports whether there was any. After an error, the next
 	// call retries the same work.

@@ -29,6 +29,7 @@ type segments struct {
 	views      *views
 	rebuilder  derivedRebuilder
 	filters    *keyFilters
+	warmer     *warmer
 	workers    *workerPool                             // shared by all concurrent reads from the object store
 	tiles      [cachedTiles]atomic.Pointer[cachedTile] // of thin segments, by index modulo cachedTiles
 	keptTiles  keptTiles
@@ -190,6 +191,7 @@ func (t *table) readTree(tail uint64) (err error) {
 // and must remove t from the current view before releasing that lock.
 func (t *table) markObsolete() {
 	t.obsolete.Store(true)
+	t.owner.warmer.retire(t.Table) // now, because an iterator may keep t open for long
 	t.owner.files.markObsolete(tlog.SegmentID(t.first, t.last))
 }
 

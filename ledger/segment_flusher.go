@@ -75,7 +75,9 @@ func (f *flusher) step() (worked bool, err error) {
 func (f *flusher) buildSegment(s *sealed) error {
 	began := f.l.opts.Now()
 	id := tlog.SegmentID(s.mem.First(), s.last)
-	info, err := f.writeSegment(id, s)
+	tiles := f.l.warmer.newWrittenTiles()
+	defer tiles.Discard()
+	info, err := f.writeSegment(id, s, tiles)
 	if err != nil {
 		return fmt.Errorf("flush segment %s: %w", id, err)
 	}
@@ -83,6 +85,7 @@ func (f *flusher) buildSegment(s *sealed) error {
 	if err != nil {
 		return fmt.Errorf("flush segment %s: %w", id, err)
 	}
+	t.AdoptTiles(tiles)
 	f.l.progress.mu.Lock()
 	defer f.l.progress.mu.Unlock()
 	if s.recorded != nil {
@@ -106,7 +109,7 @@ func (f *flusher) buildSegment(s *sealed) error {
 }
 
 // writeSegment writes a segment to a temporary file, syncs and renames it, and syncs the directory.
-func (f *flusher) writeSegment(id string, s *sealed) (info sstable.Info, err error) {
+func (f *flusher) writeSegment(id string, s *sealed, tiles *sstable.WrittenTiles) (info sstable.Info, err error) {
 	name := path.Join(f.l.dir.segmentDir(), id+segmentSuffix)
 	temporary := name + temporarySuffix
 	if err := f.l.opts.FS.Remove(temporary); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -124,6 +127,7 @@ func (f *flusher) writeSegment(id string, s *sealed) (info sstable.Info, err err
 		}
 	}()
 	opts := f.l.opts.writerOptions(int(min(s.mem.Bytes(), flushBufferBytes)), nil)
+	opts.Tiles = tiles
 	if f.l.opts.thresholds.IsReached("sstable.MaxEntriesInMemory", int(s.last-s.mem.First()), sstable.MaxEntriesInMemory) {
 		scratch, drop, err := f.l.dir.createScratch(temporary, f.l.pause)
 		if err != nil {

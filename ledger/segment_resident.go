@@ -28,7 +28,7 @@ func (s *segments) tableOptions(expect *sstable.Info) sstable.Options {
 	return sstable.Options{Cache: s.cache, Visits: s.visits, ResidentBytes: s.opts.ResidentBytes, Budget: s.budget, Expect: expect}
 }
 
-// returnBudget returns t's memory to the budget, unless another ledger still shares it.
+// returnBudget returns t's memory to the budget and the cache, unless another ledger still shares it.
 func (t *table) returnBudget() {
 	if t.Table == nil {
 		return // the segment failed to open
@@ -40,4 +40,5 @@ func (t *table) returnBudget() {
 		}
 	}
 	t.ReleaseResident()
+	t.owner.warmer.retire(t.Table)
 }

@@ -47,6 +47,7 @@ func (l *Ledger) Install(s *Staging) error {
 		return err
 	}
 	l.rebuilding.Store(false)
+	l.warmer.wake() // it may have seen the new view while the ledger was still rebuilding
 	l.opts.Logger.Info("snapshot installed", "applied_index", marker.Index, "term", marker.Term, "entries", state.TreeSize,
 		"segments", len(state.Segments))
 	l.notify()
