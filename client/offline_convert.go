@@ -42,10 +42,10 @@ func convertError(err error) error {
 // converted applies convertError to the results of a call.
 func converted[T any](v T, err error) (T, error) { return v, convertError(err) }
 
-// openSigned is verify.CheckSignature. It returns an *UnsignedError, a *SignatureError or, for a
+// openSigned is verify.CheckSignatureWith. It returns an *UnsignedError, a *SignatureError or, for a
 // malformed signature line, a *ProofError.
-func openSigned(text string, seen tlog.Checkpoint, verifiers []string) error {
-	return convertError(verify.CheckSignature(text, seen, verifiers))
+func (t *trustedKeys) openSigned(text string, seen tlog.Checkpoint, verifiers []string) error {
+	return convertError(verify.CheckSignatureWith(&t.keyCache, text, seen, verifiers))
 }
 
 func trustedSigner(s SignedCheckpoint, named string, verifiers []string) (string, error) {

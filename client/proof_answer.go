@@ -11,7 +11,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
-	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -206,7 +205,8 @@ func (ap *answerProver) checkClaim(
 	}
 	if lines := a.SelectOnlyErased(w.Signatures); lines != "" && a.Uncovered > 0 {
 		origin := a.Checkpoint.Origin
-		a.isOnlyErased = sign.CheckAnswer(a.AppendOnlyErased(nil), lines, origin, ap.checkpoints.verifiersOf(origin)...) == nil
+		keys := ap.checkpoints.trustedKeys
+		a.isOnlyErased = keys.keyCache.CheckAnswer(a.AppendOnlyErased(nil), lines, origin, keys.verifiersOf(origin)...) == nil
 	}
 	a.results = results
 	a.byKey = make(map[stateproof.KeyAt]*tlog.Record, len(a.Question.Keys))
@@ -228,7 +228,7 @@ func (ap *answerProver) checkSignature(
 ) error {
 	keys, statement, origin := ap.checkpoints.trustedKeys, s.Append(nil), s.Checkpoint.Origin
 	isSignedBy := func(verifiers []string) bool {
-		return sign.CheckAnswer(statement, signatures, origin, verifiers...) == nil
+		return keys.keyCache.CheckAnswer(statement, signatures, origin, verifiers...) == nil
 	}
 	if isSignedBy(keys.verifiersOf(origin)) {
 		return nil

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/trust"
+	"github.com/scribe-ledger/scribe/sign"
 )
 
 // trustedKeys holds the verifier keys and the policy that a checkpoint must satisfy.
@@ -15,6 +16,8 @@ type trustedKeys struct {
 	now     func() time.Time
 	// onRestore is called when the keys show that the ledger was restored.
 	onRestore func()
+	// keyCache only speeds up the checks of signatures. It has no say in which keys are trusted.
+	keyCache sign.KeyCache
 
 	signersMu sync.Mutex    // guards the fields below; acquired before history.mu
 	sources   trust.Sources // where the caller has supplied keys

@@ -41,7 +41,7 @@ func (ca *checkpointAcceptor) checkSignature(
 
 // checkTrustedSigner checks that a key that is now trusted for a checkpoint's origin has signed it.
 func (t *trustedKeys) checkTrustedSigner(note string, seen tlog.Checkpoint) error {
-	return openSigned(note, seen, t.verifiersOf(seen.Origin))
+	return t.openSigned(note, seen, t.verifiersOf(seen.Origin))
 }
 
 // checkUnknownSigner follows the ledger's key changes, and checks a checkpoint again that only
@@ -124,7 +124,7 @@ var errRetiredSigner = errors.New("the signing key of the response has since bee
 func (ca *checkpointAcceptor) checkNotOvertaken(
 	ctx context.Context, via sender, note string, seen tlog.Checkpoint,
 ) error {
-	isSignedByRetiredKey := openSigned(note, seen, ca.currentKeys().Known()) == nil
+	isSignedByRetiredKey := ca.openSigned(note, seen, ca.currentKeys().Known()) == nil
 	if !isSignedByRetiredKey {
 		return nil
 	}

@@ -98,10 +98,10 @@ func (ca *checkpointAcceptor) checkTime(
 	if err != nil {
 		return sign.Time{}, invalidProof("time", "%w", err)
 	}
-	t, err := sign.OpenTime(string(note), ca.validVerifiers()...)
+	t, err := ca.keyCache.OpenTime(string(note), ca.validVerifiers()...)
 	if errors.Is(err, sign.ErrUnsigned) {
 		_ = ca.followKeys(ctx, via) // The retry below decides, even if a concurrent call applied the changes.
-		t, err = sign.OpenTime(string(note), ca.validVerifiers()...)
+		t, err = ca.keyCache.OpenTime(string(note), ca.validVerifiers()...)
 	}
 	if err != nil || t.Checkpoint.Origin != under.Origin {
 		return t, invalidProof("time", "the time is not signed by a trusted key for %s", under.Origin)

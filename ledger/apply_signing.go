@@ -29,7 +29,7 @@ func (l *Ledger) Signing() *sign.State { return l.signing.Load() }
 // if the checkpoint is new.
 func (a *applier) applySigned(s *command.Signed, res *Result) error {
 	was := a.l.signing.Load()
-	next, err := was.WithCheckpoint(s.Note, s.Shown, a.next, a.compareSigned)
+	next, err := a.l.keyCache.WithCheckpoint(was, s.Note, s.Shown, a.next, a.compareSigned)
 	if err != nil {
 		return err
 	}

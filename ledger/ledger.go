@@ -29,6 +29,8 @@ type Ledger struct {
 	cache   *sstable.BlockCache
 	visits  *atomic.Uint64 // entries that reads have visited in memtables and segments
 
+	keyCache sign.KeyCache // speeds up the check of each signed checkpoint
+
 	views                                    // the state visible to readers
 	tree      atomic.Pointer[tlog.Tree]      // replaced only by Install
 	partition atomic.Pointer[partition]      // segment layout according to the log; set by the applier

@@ -14,7 +14,12 @@ import (
 // CheckSignature checks that one of the verifier keys has signed a checkpoint, and that all
 // signatures by those keys are valid. It returns a *SignatureError.
 func CheckSignature(text string, seen tlog.Checkpoint, verifiers []string) error {
-	if _, err := sign.Open(text, verifiers...); err != nil {
+	return CheckSignatureWith(nil, text, seen, verifiers)
+}
+
+// CheckSignatureWith is like CheckSignature, but keeps the parsed keys in cache, which may be nil.
+func CheckSignatureWith(cache *sign.KeyCache, text string, seen tlog.Checkpoint, verifiers []string) error {
+	if _, err := cache.Open(text, verifiers...); err != nil {
 		return &SignatureError{seen, text, errors.As(err, new(*note.InvalidSignatureError)), err}
 	}
 	return nil

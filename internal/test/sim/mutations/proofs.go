@@ -53,7 +53,7 @@ func proofMutations() []Mutation {
 					Old: "p.ValueHash != r.ValueHash", New: "p.ValueHash == merkle.LeafHash(nil)"}},
 			Tests: []string{"./client"}, SkipSim: storageOnly},
 		{Bug: 47, Name: "any-signer", What: "a checkpoint signed by any key is accepted as the ledger's",
-			Edits: []Edit{{File: "internal/security/verify/signature.go", In: "func CheckSignature(",
+			Edits: []Edit{{File: "internal/security/verify/signature.go", In: "func CheckSignatureWith(",
 				Old: "return &SignatureError{",
 				New: `if _, by, _ := tlog.ParseCheckpoint(text); by != "" && !errors.As(err, new(*note.InvalidSignatureError)) {
 		return nil
