@@ -18,8 +18,8 @@ import (
 const algorithmEd25519 = 1
 
 // usesBeforeTable is the number of signatures that a verifier checks before it builds its table. The
-// table takes as long to build as about three checks, so a command that checks few does without it.
-const usesBeforeTable = 32
+// table pays for itself after about five checks, so a command that checks few does without it.
+const usesBeforeTable = 8
 
 // A fastVerifier checks signatures with curve25519-voi, which is faster than crypto/ed25519. That check
 // is the largest cost of a client's proven call. A verifier that is used often precomputes a table of
