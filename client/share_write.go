@@ -3,7 +3,6 @@ package client
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -104,11 +103,8 @@ func (c *Client) sendUnlisted(ctx context.Context, r *call) writeResult {
 	if err != nil {
 		return out
 	}
-	w := struct {
-		wireReceipt
-		*writeProofs
-	}{writeProofs: out.proofs}
-	if json.Unmarshal(a.body, &w) != nil {
+	w := receiptResponse{writeProofs: out.proofs}
+	if w.decode(a.body) != nil {
 		w.Seq = nil
 	}
 	c.expectPin(out.proofs)
