@@ -44,6 +44,11 @@ func (g *provenGrouper) noteCheckpoint() { g.group = provenGroup{} }
 
 // noteProposed adds the batch at the end of the log to the group.
 func (g *provenGrouper) noteProposed(batch []*proposal) {
+	for _, p := range batch {
+		if p.isProven {
+			g.signer.CountProvenWrite()
+		}
+	}
 	if g.group.isMixed || !areAllProven(batch) {
 		g.group.isMixed = true
 		return

@@ -48,6 +48,7 @@ type Daemon struct {
 	rootRequest envelope // the leader's latest unanswered request; kind 0 if none
 	round       *round
 	lastRound   time.Time // when the last round started
+	pacer       pacer
 	members     peerState
 	initialKey  initialKeyState
 	fetching    fetchState

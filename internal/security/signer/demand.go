@@ -16,7 +16,8 @@ import (
 // waiters tracks the callers that are waiting for a signature. On the leader, this includes callers
 // on other members.
 type waiters struct {
-	arrived atomic.Uint64 // demands since this member last started a round
+	arrived  atomic.Uint64 // demands since this member last started a round
+	proposed atomic.Uint64 // proven writes that this member has proposed since then
 
 	mu      sync.Mutex
 	changed chan struct{} // closed by notify; nil if there are no subscribers
@@ -54,20 +55,19 @@ func (w *waiters) addDemand(size uint64, until time.Time) {
 	}
 }
 
-// roundInterval returns the minimum time between rounds while callers are waiting. A round costs a
-// log entry, so a few callers must not slow down many writers. If there are about as many callers
-// as unsigned entries, however, the callers are the writers themselves, and the interval is
-// shorter.
-func (w *waiters) roundInterval(unsigned uint64) time.Duration {
-	if 2*w.arrived.Load() >= unsigned {
-		return time.Millisecond
-	}
-	return 10 * time.Millisecond
+// areMostlyWriters reports whether there are about as many callers as unsigned entries. The callers are
+// then the writers themselves.
+func (w *waiters) areMostlyWriters(unsigned uint64) bool {
+	return 2*w.arrived.Load() >= unsigned
 }
 
 // CountWaitingWrites notes that the next caller waits on behalf of the writers of that many entries,
 // which can shorten the interval between rounds.
 func (d *Daemon) CountWaitingWrites(entries uint64) { d.waiters.arrived.Add(entries) }
+
+// CountProvenWrite notes that this member has proposed a command whose caller will wait for a signature.
+// A batch is one command. Many such commands can lengthen the interval between rounds.
+func (d *Daemon) CountProvenWrite() { d.waiters.proposed.Add(1) }
 
 // SignSoon requests a checkpoint of all applied entries as if their writers were waiting for it, and
 // reports whether one is to be expected. None is if those entries are signed, or signing is stalled.

@@ -29,6 +29,9 @@ type round struct {
 // advanceRound advances the current round, or starts one if it is time to.
 func (d *Daemon) advanceRound(state *sign.State, st *raft.Status, now time.Time) (worked bool) {
 	r := d.round
+	if r != nil && r.proposed && isCovered(state, r.c.Size) {
+		d.pacer.recordRound(now.Sub(r.began))
+	}
 	if r != nil && (r.term != st.Term || r.changes != state.Changes || isCovered(state, r.c.Size)) {
 		r, d.round = nil, nil
 	}
@@ -53,6 +56,7 @@ func (d *Daemon) advanceRound(state *sign.State, st *raft.Status, now time.Time)
 		if !r.agreed {
 			return worked
 		}
+		d.pacer.recordRoots(now.Sub(r.began))
 		worked = true
 	}
 	if !r.proposed {
@@ -78,7 +82,7 @@ func (d *Daemon) shouldStartRound(state *sign.State, now time.Time) bool {
 		if d.opts.Unpaced {
 			return true
 		}
-		wait = d.waiters.roundInterval(size - state.Newest.Size)
+		wait = d.demandInterval(size - state.Newest.Size)
 	}
 	wait -= now.Sub(d.lastRound)
 	if wait > 0 && !d.lastRound.IsZero() {
@@ -88,10 +92,20 @@ func (d *Daemon) shouldStartRound(state *sign.State, now time.Time) bool {
 	return true
 }
 
+// demandInterval returns the minimum time between rounds while callers are waiting.
+func (d *Daemon) demandInterval(unsigned uint64) time.Duration {
+	if !d.waiters.areMostlyWriters(unsigned) {
+		// A round costs a log entry, so a few callers must not slow down many writers.
+		return maxRoundInterval
+	}
+	return d.pacer.interval(d.waiters.proposed.Load())
+}
+
 // newRound starts a round. It returns nil if the keys have changed since state was read.
 func (d *Daemon) newRound(state *sign.State, st *raft.Status, now time.Time) *round {
 	d.lastRound = now
 	d.waiters.arrived.Store(0)
+	d.pacer.recordWrites(d.waiters.proposed.Swap(0))
 	r := &round{term: st.Term, changes: state.Changes, began: now, c: tlog.Checkpoint{Origin: state.Origin}, roots: make(map[uint64]merkle.Hash)}
 	r.c.Size, r.c.Root = d.host.Ledger().Root()
 	if d.host.Ledger().Signing().Changes != r.changes {

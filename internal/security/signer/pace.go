@@ -1,0 +1,72 @@
+package signer
+
+import "time"
+
+const (
+	// While callers are waiting, rounds start between minRoundInterval and maxRoundInterval apart.
+	minRoundInterval = time.Millisecond
+	maxRoundInterval = 10 * time.Millisecond
+
+	// writesPerRound is the number of writes that justify an interval as long as a round. With fewer
+	// writes in a checkpoint, the next round starts as soon as the last has ended.
+	writesPerRound = 6
+	// congestionFactor is the longest interval as a multiple of the time that members queue for a processor.
+	congestionFactor = 10
+)
+
+// A pacer lets more proven writes share a checkpoint while the members are short of CPU time.
+//
+// A round costs every member a sync, several messages and a signature check, however few writes it covers.
+// If the processors are the bottleneck, fewer rounds therefore raise the throughput. Otherwise, a pause
+// only makes every writer wait, so a fixed interval would limit fast machines and slow disks alike.
+//
+// The pacer tells the two apart by the first step of a round, in which the leader collects the members'
+// roots. That step needs no disk, so its time beyond the fastest recent one is mostly spent in queues
+// for a processor. A pause shortens these queues, and thereby limits itself. A single member collects
+// no roots, and never pauses.
+type pacer struct {
+	fastest   time.Duration // the shortest recent time to collect roots; valid if hasSample
+	hasSample bool
+
+	// These are moving averages. The values of a single round would make long and short pauses alternate.
+	congestion time.Duration // the time beyond fastest
+	round      time.Duration // the duration of a round
+	writes     float64       // the proven writes that a round covers
+}
+
+// averagedRounds is roughly the number of rounds that a moving average reflects.
+const averagedRounds = 16
+
+// addSample moves an average towards a sample.
+func addSample[T time.Duration | float64](average *T, sample T) {
+	*average += (sample - *average) / averagedRounds
+}
+
+// recordWrites records the number of proven writes for which a round has started.
+func (p *pacer) recordWrites(writes uint64) { addSample(&p.writes, float64(writes)) }
+
+// recordRoots records how long a round took to collect the roots of a quorum.
+func (p *pacer) recordRoots(took time.Duration) {
+	if !p.hasSample || took < p.fastest {
+		p.fastest, p.hasSample = took, true
+	}
+	excess := took - p.fastest
+	// One stall must not slow down many later rounds.
+	addSample(&p.congestion, min(excess, maxRoundInterval))
+	// The network may have become slower permanently.
+	p.fastest += excess / 1024
+}
+
+// recordRound records how long a round took until its checkpoint was applied.
+func (p *pacer) recordRound(took time.Duration) { addSample(&p.round, min(took, maxRoundInterval)) }
+
+// interval returns the time from the start of the last round to that of the next, for which a number of
+// proven writes are waiting.
+func (p *pacer) interval(waiting uint64) time.Duration {
+	if waiting <= 1 {
+		// The averages may describe a load that has ended.
+		return minRoundInterval
+	}
+	forWrites := time.Duration(float64(p.round) * p.writes / writesPerRound)
+	return max(minRoundInterval, min(forWrites, congestionFactor*p.congestion, maxRoundInterval))
+}
