@@ -46,16 +46,44 @@ func (p *Proof) Text() (string, error) {
 		b = append(b64.AppendEncode(b, p.Path[i][:]), '\n')
 	}
 	text := string(append(append(b, '\n'), p.Checkpoint...))
-	if _, err := ParseProof(text); err != nil {
+	// These are the conditions of ParseProof that the encoding above does not meet by itself.
+	isExtraEmpty := p.Extra != nil && len(p.Extra) == 0
+	switch {
+	case len(text) > MaxProofBytes:
+		return "", malformedProof("%d bytes exceed the limit of %d", len(text), MaxProofBytes)
+	case isExtraEmpty:
+		return "", malformedProof("invalid extra data")
+	case len(p.Path) > maxPath:
+		return "", malformedProof("invalid hash %d", maxPath+1)
+	}
+	if err := p.checkCheckpoint(); err != nil {
 		return "", err
 	}
 	return text, nil
 }
 
+func malformedProof(format string, args ...any) error {
+	return fmt.Errorf("%w: proof: %s", ErrMalformed, fmt.Sprintf(format, args...))
+}
+
+// checkCheckpoint returns an error unless the proof's checkpoint is signed and covers its index.
+func (p *Proof) checkCheckpoint() error {
+	c, signatures, err := ParseCheckpoint(p.Checkpoint)
+	switch {
+	case err != nil:
+		return fmt.Errorf("proof: %w", err)
+	case signatures == "":
+		return malformedProof("the checkpoint is not signed")
+	case p.Index >= c.Size:
+		return malformedProof("index %d is out of range for a log of size %d", p.Index, c.Size)
+	}
+	return nil
+}
+
 // ParseProof parses the output of Text. It returns ErrMalformed for any other input.
 func ParseProof(text string) (Proof, error) {
 	malformed := func(format string, args ...any) (Proof, error) {
-		return Proof{}, fmt.Errorf("%w: proof: %s", ErrMalformed, fmt.Sprintf(format, args...))
+		return Proof{}, malformedProof(format, args...)
 	}
 	if len(text) > MaxProofBytes {
 		return malformed("%d bytes exceed the limit of %d", len(text), MaxProofBytes)
@@ -92,14 +120,8 @@ func ParseProof(text string) (Proof, error) {
 		}
 		p.Path = append(p.Path, merkle.Hash(h))
 	}
-	c, signatures, err := ParseCheckpoint(checkpoint)
-	switch {
-	case err != nil:
-		return Proof{}, fmt.Errorf("proof: %w", err)
-	case signatures == "":
-		return malformed("the checkpoint is not signed")
-	case p.Index >= c.Size:
-		return malformed("index %d is out of range for a log of size %d", p.Index, c.Size)
+	if err := p.checkCheckpoint(); err != nil {
+		return Proof{}, err
 	}
 	return p, nil
 }

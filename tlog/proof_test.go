@@ -150,3 +150,25 @@ func FuzzParseTlogProof(f *testing.F) {
 		}
 	})
 }
+
+// Text does not parse its result, so it must reject by itself what ParseProof would.
+func TestProofTextAtItsLimits(t *testing.T) {
+	checkpoint := "a\n1\n" + base64.StdEncoding.EncodeToString(make([]byte, 32)) + "\n\n— a " + base64.StdEncoding.EncodeToString(make([]byte, 68)) + "\n"
+	for name, tc := range map[string]struct {
+		proof   tlog.Proof
+		isValid bool
+	}{
+		"the longest path":     {tlog.Proof{Path: make([]merkle.Hash, 64)}, true},
+		"a longer path":        {tlog.Proof{Path: make([]merkle.Hash, 65)}, false},
+		"empty extra data":     {tlog.Proof{Extra: []byte{}}, false},
+		"too much extra data":  {tlog.Proof{Extra: make([]byte, tlog.MaxProofBytes)}, false},
+		"an index beyond size": {tlog.Proof{Index: 1}, false},
+	} {
+		tc.proof.Checkpoint = checkpoint
+		text, err := tc.proof.Text()
+		_, parseErr := tlog.ParseProof(text)
+		if (err == nil) != tc.isValid || (parseErr == nil) != tc.isValid {
+			t.Errorf("%s: Text returns %v, and ParseProof %v", name, err, parseErr)
+		}
+	}
+}
