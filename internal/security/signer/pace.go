@@ -10,8 +10,10 @@ const (
 	// writesPerRound is the number of writes that justify an interval as long as a round. With fewer
 	// writes in a checkpoint, the next round starts as soon as the last has ended.
 	writesPerRound = 6
-	// congestionFactor is the longest interval as a multiple of the time that members queue for a processor.
-	congestionFactor = 10
+	// ordinaryCongestion is the variation in a network's and a scheduler's delays that idle members show too.
+	ordinaryCongestion = 100 * time.Microsecond
+	// congestionFactor is the longest interval as a multiple of the congestion beyond that.
+	congestionFactor = 25
 )
 
 // A pacer lets more proven writes share a checkpoint while the members are short of CPU time.
@@ -68,5 +70,6 @@ func (p *pacer) interval(waiting uint64) time.Duration {
 		return minRoundInterval
 	}
 	forWrites := time.Duration(float64(p.round) * p.writes / writesPerRound)
-	return max(minRoundInterval, min(forWrites, congestionFactor*p.congestion, maxRoundInterval))
+	forCongestion := congestionFactor * (p.congestion - ordinaryCongestion)
+	return max(minRoundInterval, min(forWrites, forCongestion, maxRoundInterval))
 }

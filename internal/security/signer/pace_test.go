@@ -46,7 +46,7 @@ func TestPacingEndsWithTheCongestion(t *testing.T) {
 		rounds       int
 	}{
 		"after a stall":       {time.Second, 0, 40},
-		"on a slower network": {0, 2 * time.Millisecond, 4000},
+		"on a slower network": {0, 2 * time.Millisecond, 3000},
 	} {
 		p := pacer{round: time.Millisecond, writes: 64}
 		p.recordRoots(0)
