@@ -1,18 +1,10 @@
 package client
 
 import (
-	"bytes"
 	"encoding/json"
-	"strconv"
 	"strings"
 	"unicode/utf8"
-
-	"github.com/tidwall/gjson"
 )
-
-// maxScannedReceiptBytes limits the receipts that gjson reads, because its validation recurses without
-// a limit of its own. A receipt with a portable proof has 2 to 4 KB.
-const maxScannedReceiptBytes = 8 << 10
 
 // A receiptResponse is the response to a write that has a request of its own.
 type receiptResponse struct {
@@ -20,75 +12,62 @@ type receiptResponse struct {
 	*writeProofs
 }
 
-// decode is like json.Unmarshal. That function would take an eighth of a proven write's CPU time, so it
-// gets only the responses that scanReceipt declines.
+// decode is like json.Unmarshal. Nine tenths of a proven receipt are its proofs, which would cost
+// encoding/json an eighth of the write's CPU time. If they have the exact form in which a node writes them,
+// decode therefore cuts them off, and leaves only the other fields to encoding/json.
 func (r *receiptResponse) decode(body []byte) error {
-	if receipt, consistency, ok := scanReceipt(body); ok {
-		r.wireReceipt, r.Consistency = receipt, consistency
-		return nil
+	head, proof, ok := cutProof(string(body))
+	if !ok {
+		return json.Unmarshal(body, r)
 	}
-	return json.Unmarshal(body, r)
+	head, consistency := cutConsistency(head)
+	// If head is an object that lacks only its end, the fields that followed it were that object's.
+	if json.Unmarshal([]byte(head+"}"), r) != nil {
+		return json.Unmarshal(body, r)
+	}
+	r.Proof = proof
+	if consistency != nil {
+		r.Consistency = consistency
+	}
+	return nil
 }
 
-// scanReceipt decodes the usual form of a receipt. It declines anything for which gjson and
-// encoding/json could differ, such as another field, a null or an escaped code point.
-func scanReceipt(body []byte) (w wireReceipt, consistency []wireHash, ok bool) {
-	isPlain := len(body) <= maxScannedReceiptBytes && utf8.Valid(body) && !bytes.Contains(body, []byte(`\u`))
-	if !isPlain || !gjson.ValidBytes(body) {
-		return w, nil, false
+// cutProof cuts off the field "proof" and the end of the object. It reports false unless that field is
+// the last of several, and its only escapes are line breaks.
+func cutProof(body string) (head, proof string, ok bool) {
+	head, rest, hasProof := strings.Cut(body, `,"proof":"`)
+	escaped, isLast := strings.CutSuffix(rest, "\"}\n")
+	if !strings.HasPrefix(head, `{"`) || !hasProof || !isLast || !isStringContent(escaped) {
+		return "", "", false
 	}
-	document := gjson.ParseBytes(body)
-	if !document.IsObject() {
-		return w, nil, false
+	proof = strings.ReplaceAll(escaped, `\n`, "\n")
+	return head, proof, !strings.Contains(proof, `\`)
+}
+
+// cutConsistency cuts off the field "consistency", if fields ends with it and it has only strings
+// without escapes. Otherwise, it returns fields and nil.
+func cutConsistency(fields string) (head string, hashes []wireHash) {
+	head, rest, hasField := strings.Cut(fields, `,"consistency":["`)
+	list, isLast := strings.CutSuffix(rest, `"]`)
+	if !hasField || !isLast || strings.Contains(list, `\`) {
+		return fields, nil
 	}
-	ok = true
-	document.ForEach(func(name, value gjson.Result) bool {
-		switch name.Str {
-		case "key":
-			// The caller knows the key.
-		case "seq":
-			w.Seq = new(uint64)
-			*w.Seq, ok = scanUint(value)
-		case "size":
-			w.Size, ok = scanUint(value)
-		case "time":
-			w.Time, ok = scanString(value)
-		case "leaf_hash":
-			w.LeafHash, ok = scanString(value)
-		case "principal":
-			w.By, ok = scanString(value)
-		case "proof":
-			w.Proof, ok = scanString(value)
-		case "consistency":
-			consistency, ok = scanHashes(value)
-		default:
-			ok = false
+	hashes = make([]wireHash, 0, strings.Count(list, ",")+1)
+	for hash := range strings.SplitSeq(list, `","`) {
+		if !isStringContent(hash) {
+			return fields, nil
 		}
-		return ok
-	})
-	return w, consistency, ok
-}
-
-func scanUint(value gjson.Result) (_ uint64, ok bool) {
-	n, err := strconv.ParseUint(value.Raw, 10, 64)
-	return n, err == nil
-}
-
-// scanString returns a copy of a string, so that a receipt that the caller keeps does not hold the
-// whole response in memory.
-func scanString(value gjson.Result) (_ string, ok bool) {
-	return strings.Clone(value.Str), value.Type == gjson.String
-}
-
-func scanHashes(value gjson.Result) (hashes []wireHash, ok bool) {
-	if !value.IsArray() {
-		return nil, false
+		hashes = append(hashes, wireHash(hash))
 	}
-	hashes, ok = []wireHash{}, true
-	value.ForEach(func(_, element gjson.Result) bool {
-		hashes = append(hashes, wireHash(element.Str))
-		ok = element.Type == gjson.String
-		return ok
-	})
-	return hashes, ok
+	return head, hashes
+}
+
+// isStringContent reports whether text can be between the quotes of a JSON string, apart from its escapes.
+func isStringContent(text string) bool {
+	for i := range len(text) {
+		if text[i] < ' ' || text[i] == '"' {
+			return false
+		}
+	}
+	return utf8.ValidString(text)
 }

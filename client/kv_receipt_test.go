@@ -3,37 +3,38 @@ package client
 import (
 	"encoding/json"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// provenReceiptJSON returns a receipt as a node writes it, with further fields at its end.
-func provenReceiptJSON(more string) string {
-	return strings.TrimSuffix(receiptJSON, "}") +
-		`,"principal":"ann","consistency":["ab","cd"],"proof":"c2sp.org/tlog-proof@v1\nindex 1\n\n— a \"b\"\\\/\n"` + more + "}\n"
-}
+const (
+	consistencyField = `,"consistency":["ab","cd"]`
+	proofField       = `,"proof":"c2sp.org/tlog-proof@v1\nindex 1\n\n— a b\n"`
+)
 
-func TestOnlyUsualReceiptIsScanned(t *testing.T) {
-	padding := func(total int) string { return strings.Repeat(" ", total-len(provenReceiptJSON(""))) }
-	for more, want := range map[string]bool{
-		"": true, padding(maxScannedReceiptBytes): true, padding(maxScannedReceiptBytes + 1): false, `,"answer":"YQ=="`: false,
-	} {
-		if _, _, got := scanReceipt([]byte(provenReceiptJSON(more))); got != want {
-			t.Errorf("with %d more bytes, the receipt is scanned: %v, want %v", len(more), got, want)
-		}
+// receiptWith returns a receipt as a node writes it, with further fields at its end.
+func receiptWith(fields string) string { return strings.TrimSuffix(receiptJSON, "}") + fields + "}\n" }
+
+func TestProofsOfUsualReceiptAreCutOff(t *testing.T) {
+	head, proof, ok := cutProof(receiptWith(consistencyField + proofField))
+	head, hashes := cutConsistency(head)
+	if !ok || head+"}" != receiptJSON || !strings.HasSuffix(proof, "\n\n— a b\n") || !slices.Equal(hashes, []wireHash{"ab", "cd"}) {
+		t.Errorf("got %q, %q, %q, %v", head, hashes, proof, ok)
 	}
 }
 
 func FuzzReceiptDecodesAsWithEncodingJSON(f *testing.F) {
-	for _, more := range []string{"", ",", "}", `,"seq":2`, `,"SEQ":2`, `,"s\u0065q":2`, `,"seq":null`, `,"seq":"2"`, `,"seq":2.0`,
-		`,"seq":-0`, `,"size":1e2`, `,"size":18446744073709551616`, `,"time":1`, `,"proof":null`, `,"proof":"\ud800"`,
-		`,"proof":"` + "\xff" + `"`, `,"proof":"` + "\n" + `"`, `,"proof":"\b\f\r\t"`, `,"consistency":[]`, `,"consistency":[null]`,
-		`,"consistency":{}`, `,"consistency":[["a"]]`, `,"key":{"seq":[3]}`, `,"answer":"YQ=="`, `,"encrypted":true`} {
-		f.Add(provenReceiptJSON(more))
+	for _, field := range []string{"", ",", "}", `,"seq":"2"`, `,"PROOF":"a"`, `,"proof":null`, `,"proof":"\ud800"`, `,"proof":"\\n"`,
+		`,"proof":"a\"`, `,"proof":"` + "\xff" + `"`, `,"proof":"` + "\n" + `"`, `,"proof":"a","size":2,"key":"b"`, `,"key":"a`,
+		`,"consistency":[]`, `,"consistency":[""]`, `,"consistency":["a",null,"b"]`, `,"consistency":["\u0061"]`,
+		`,"consistency":["a"],"b":["c"]`, `,"key":{"seq":3`, `,"answer":"YQ=="`} {
+		f.Add(receiptWith(field))
+		f.Add(receiptWith(field + proofField))
+		f.Add(receiptWith(field + consistencyField + proofField))
+		f.Add(receiptWith(consistencyField + proofField + field))
 	}
-	for _, body := range []string{"", "null", "[]", " {} ", `"a"`, "{}{}"} {
-		f.Add(body)
-	}
+	f.Add("{" + proofField + "}\n")
 	f.Fuzz(func(t *testing.T, body string) {
 		got, want := receiptResponse{writeProofs: &writeProofs{}}, receiptResponse{writeProofs: &writeProofs{}}
 		gotErr, wantErr := got.decode([]byte(body)), json.Unmarshal([]byte(body), &want)

@@ -61,31 +61,20 @@ func (ip *inclusionProver) proveClaim(
 	return e, ip.acceptEvidence(ctx, via, e)
 }
 
-// acceptEvidence verifies and accepts the checkpoint of an internally valid proof.
+// acceptEvidence verifies and accepts the checkpoint of an internally valid proof, and adds those checks
+// to the evidence's steps.
 func (ip *inclusionProver) acceptEvidence(ctx context.Context, via sender, e *Evidence) error {
 	earlier := ip.checkpoints.history.pinned()
-	_, err := ip.checkpoints.accept(ctx, via, e.proof.Ledger.Checkpoint)
-	if errors.Is(err, errRetiredSigner) {
-		err = ip.proveAgain(ctx, via, e)
-	}
-	if errors.As(err, new(*UnwitnessedError)) {
-		err = ip.proveCosigned(ctx, via, e, err)
-	}
-	note := e.proof.Ledger.Checkpoint
-	var unsigned *UnsignedError
-	switch {
-	case errors.As(err, &unsigned) && len(unsigned.By) == 0:
-		if err := ip.coverUnsigned(ctx, via, e, unsigned); err != nil {
-			return err
-		}
-		e.addStep("signature", "none on this checkpoint, but the signed checkpoint of %d entries also covers the entry", e.Checkpoint.Size)
-	case err != nil:
+	isCovered, err := ip.acceptCheckpointOf(ctx, via, e)
+	if err != nil {
 		return err
-	case ip.checkpoints.verifiesReads():
-		e.addStep("signature", "by %s", strings.Join(trustedOf(note, ip.checkpoints.verifiersOf(e.Checkpoint.Origin)), ", "))
 	}
-	if ip.checkpoints.verifiesReads() {
-		e.markSigned()
+	switch {
+	case isCovered:
+		e.addStep("signature", "none on this checkpoint, but the signed checkpoint of %d entries also covers the entry", e.Checkpoint.Size)
+	case ip.checkpoints.verifiesReads():
+		signers := trustedOf(e.proof.Ledger.Checkpoint, ip.checkpoints.verifiersOf(e.Checkpoint.Origin))
+		e.addStep("signature", "by %s", strings.Join(signers, ", "))
 	}
 	if ip.checkpoints.verifiesReads() && ip.checkpoints.currentPolicy() != nil {
 		e.addStep("policy", "the checkpoint meets it")
@@ -96,8 +85,31 @@ func (ip *inclusionProver) acceptEvidence(ctx context.Context, via sender, e *Ev
 	} else {
 		e.addStep("history", "no earlier checkpoint is known")
 	}
-	ip.records.rememberTime(&e.Record)
 	return nil
+}
+
+// acceptCheckpointOf makes the checks of acceptEvidence without describing them. isCovered indicates that
+// the proof's checkpoint is unsigned, but a signed one covers the entry too.
+func (ip *inclusionProver) acceptCheckpointOf(ctx context.Context, via sender, e *Evidence) (isCovered bool, _ error) {
+	_, err := ip.checkpoints.accept(ctx, via, e.proof.Ledger.Checkpoint)
+	if errors.Is(err, errRetiredSigner) {
+		err = ip.proveAgain(ctx, via, e)
+	}
+	if errors.As(err, new(*UnwitnessedError)) {
+		err = ip.proveCosigned(ctx, via, e, err)
+	}
+	if unsigned, ok := errors.AsType[*UnsignedError](err); ok && len(unsigned.By) == 0 {
+		isCovered = true
+		err = ip.coverUnsigned(ctx, via, e, unsigned)
+	}
+	if err != nil {
+		return false, err
+	}
+	if ip.checkpoints.verifiesReads() {
+		e.markSigned()
+	}
+	ip.records.rememberTime(&e.Record)
+	return isCovered, nil
 }
 
 // coverUnsigned finds a signed checkpoint that covers an entry whose proof has an unsigned

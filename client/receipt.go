@@ -254,7 +254,7 @@ func (wc *writeChecker) proveReceipt(ctx context.Context, op *requestedOp, out *
 	if len(hashes) > 0 {
 		via = via.withConsistencyProof(proofs.view.pin, e.Checkpoint.Size, hashes)
 	}
-	if err := wc.inclusion.acceptEvidence(ctx, via, e); err != nil {
+	if _, err := wc.inclusion.acceptCheckpointOf(ctx, via, e); err != nil {
 		return err
 	}
 	if e.proof != p { // A newer proof replaced the receipt's.
