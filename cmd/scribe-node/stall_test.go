@@ -42,7 +42,10 @@ func TestStalledAuditFileDoesNotBlock(t *testing.T) {
 		f := newAudit(t, filepath.Join(t.TempDir(), "audit.log"))
 		synctest.Wait()
 		r, w := io.Pipe()
-		defer r.Close()
+		defer func() {
+			_ = r.Close()
+			<-f.done // The writer would create its file again while the directory is being removed.
+		}()
 		f.out = w
 		for range auditQueueSize {
 			f.recordEvent(httpapi.AuditEvent{Time: time.Now(), Event: httpapi.AuditRefused})
