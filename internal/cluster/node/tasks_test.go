@@ -57,7 +57,7 @@ func TestEveryGoroutineIsATask(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := openNode(t, optionsWithStores(t))
 		time.Sleep(time.Second)
-		want := map[string]int{"ledger": 3} // the flusher, the compactor and the compactor's remover
+		want := map[string]int{"ledger": 4} // the flusher, the compactor, the compactor's remover and the warmer
 		for _, task := range allTasks() {
 			if task.name != "restore-keys" && !task.isRunByLedger {
 				want["table"]++

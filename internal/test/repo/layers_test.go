@@ -284,7 +284,7 @@ func TestFileAccessGoesThroughVFS(t *testing.T) {
 		"vfs", "internal/base/socket",
 		// These work on the operator's files or on the network, not on a node's data.
 		"cmd", "client", "httpapi", "internal/admin", "internal/security/certs",
-		"internal/base/reload", "internal/base/userfile", "internal/storage/objopen", "internal/storage/readonly",
+		"internal/base/httppool", "internal/base/reload", "internal/base/userfile", "internal/storage/objopen", "internal/storage/readonly",
 		"internal/cluster/discovery/finder_udp.go", "internal/cluster/discovery/sockopt_unix.go",
 		"embedded/open.go",                   // reads the memory limit
 		"internal/server/config/readfile.go", // the configuration may be a pipe
