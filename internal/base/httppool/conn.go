@@ -134,17 +134,23 @@ func (c *conn) exchange(req *http.Request, message []byte) (*http.Response, erro
 	}
 	b := &body{conn: c, ctx: ctx, stopAbort: context.AfterFunc(ctx, c.abort)}
 	c.hasResponse = false
-	if n, err := c.stream.Write(message); err != nil {
+	written, writeErr := c.stream.Write(message)
+	if writeErr != nil && written == 0 {
 		b.finish(false)
-		return nil, &IncompleteError{Err: err, IsPartial: n > 0}
+		return nil, &IncompleteError{Err: writeErr}
 	}
+	// A server may reject a request by its headers, and close the connection while the body is written. The
+	// read does not wait then, because the connection is broken.
 	resp, err := c.readResponse(req)
+	if err != nil && writeErr != nil {
+		err = &IncompleteError{Err: writeErr, IsPartial: true}
+	}
 	if err != nil {
 		b.finish(false)
 		return nil, err
 	}
 	b.source = resp.Body
-	b.canReuse = !resp.Close && resp.StatusCode != http.StatusSwitchingProtocols
+	b.canReuse = writeErr == nil && !resp.Close && resp.StatusCode != http.StatusSwitchingProtocols
 	if resp.Body == http.NoBody {
 		b.finish(b.canReuse)
 	} else {

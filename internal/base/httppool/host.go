@@ -41,9 +41,13 @@ func (h *host) takeConn(ctx context.Context) (*conn, error) {
 	for {
 		c, d := h.takeIdleOrDial(ctx)
 		if d != nil {
-			return h.await(ctx, d)
+			var err error
+			if c, err = h.await(ctx, d); err != nil {
+				return nil, err
+			}
 		}
-		if c.isOpenAndSilent() {
+		// A connection that another request has just released may have been closed with that response.
+		if !c.isReused || c.isOpenAndSilent() {
 			return c, nil
 		}
 		c.close()

@@ -14,8 +14,12 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/socket"
 )
 
-// MaxBodyBytes is the size of the largest request body that a Pool sends.
-const MaxBodyBytes = 32 << 10
+const (
+	// MaxBodyBytes is the size of the largest request body that a Pool sends.
+	MaxBodyBytes = 32 << 10
+	// maxHeadBytes is the same for the target and the header values together.
+	maxHeadBytes = 16 << 10
+)
 
 // A Pool sends requests, and keeps their connections for later ones.
 type Pool struct {
@@ -33,10 +37,8 @@ func New(settings *http.Transport) *Pool {
 
 // CanSend reports whether Do treats req as the http.Transport would.
 func (p *Pool) CanSend(req *http.Request) bool {
-	isEmpty := req.Body == nil || req.Body == http.NoBody
-	isSmall := isEmpty || (req.ContentLength > 0 && req.ContentLength <= MaxBodyBytes)
 	needsPunycode := strings.ContainsFunc(req.URL.Host, func(c rune) bool { return c > unicode.MaxASCII })
-	if !socket.CanPoll || !isSmall || needsPunycode || p.mayNegotiate() || !isPlainHeader(req.Header) {
+	if !socket.CanPoll || !isSmall(req) || needsPunycode || p.mayNegotiate() || !isPlainHeader(req.Header) {
 		return false
 	}
 	if p.settings.Proxy == nil {
@@ -44,6 +46,18 @@ func (p *Pool) CanSend(req *http.Request) bool {
 	}
 	proxy, err := p.settings.Proxy(req)
 	return proxy == nil && err == nil
+}
+
+func isSmall(req *http.Request) bool {
+	headBytes := len(req.URL.Path) + len(req.URL.RawQuery)
+	for _, values := range req.Header {
+		for _, value := range values {
+			headBytes += len(value)
+		}
+	}
+	isEmpty := req.Body == nil || req.Body == http.NoBody
+	hasSmallBody := req.ContentLength > 0 && req.ContentLength <= MaxBodyBytes
+	return headBytes <= maxHeadBytes && (isEmpty || hasSmallBody)
 }
 
 // mayNegotiate reports whether a handshake could select a protocol other than HTTP/1.1.

@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -191,6 +192,30 @@ func TestWriteAvoidsConnectionThatServerHasLeft(t *testing.T) {
 	}
 }
 
+func TestWaitingRequestAvoidsConnectionThatServerHasLeft(t *testing.T) {
+	r := newRig(t)
+	p := r.open()
+	_ = p.Close()
+	r.awaitInput()
+	u, _ := url.Parse(r.url) // The rig built it.
+	left, _ := r.hostOf(u).takeIdleOrDial(t.Context())
+	r.beforeDial = func(ctx context.Context) {
+		if r.dials.Load() == 2 {
+			r.hostOf(u).release(left)
+			<-ctx.Done()
+		}
+	}
+	done := r.start(t.Context(), http.MethodPut)
+	select {
+	case got := <-done:
+		t.Fatal(got.err)
+	case p = <-r.accepted:
+		defer p.Close()
+	}
+	r.respond(p, okResponse)
+	r.wantOK(done)
+}
+
 func TestOnlyUnansweredReadOnReusedConnectionIsRepeated(t *testing.T) {
 	for _, tc := range []struct {
 		method, response     string
@@ -218,6 +243,35 @@ func TestOnlyUnansweredReadOnReusedConnectionIsRepeated(t *testing.T) {
 			r.wantOK(done)
 		} else if err := (<-done).err; err == nil || errors.As(err, new(*IncompleteError)) || r.dials.Load() != 1 {
 			t.Errorf("%+v: %v, after %d dials", tc, err, r.dials.Load())
+		}
+	}
+}
+
+// A brokenWriter reports that a write has failed halfway.
+type brokenWriter struct{ net.Conn }
+
+func (w brokenWriter) Write(b []byte) (int, error) {
+	n, _ := w.Conn.Write(b) // The server needs a request to respond to.
+	return n / 2, syscall.EPIPE
+}
+
+func TestPartlyWrittenRequest(t *testing.T) {
+	for _, response := range []string{okResponse, ""} {
+		r := newRig(t)
+		p := r.open()
+		u, _ := url.Parse(r.url) // The rig built it.
+		idle := r.hostOf(u).idle[0]
+		idle.stream = brokenWriter{idle.stream}
+		done := r.start(t.Context(), http.MethodPut)
+		r.respond(p, response)
+		_ = p.Close()
+		if response != "" {
+			r.wantOK(done)
+			continue
+		}
+		err := (<-done).err
+		if incomplete, ok := errors.AsType[*IncompleteError](err); !ok || !incomplete.IsPartial || r.dials.Load() != 1 {
+			t.Errorf("%v, after %d dials", err, r.dials.Load())
 		}
 	}
 }
@@ -343,14 +397,16 @@ func TestCanSend(t *testing.T) {
 		body     io.Reader
 		want     bool
 	}{
-		"the largest body":  {&http.Transport{}, "http://a", strings.NewReader(strings.Repeat("a", MaxBodyBytes)), true},
-		"a larger body":     {&http.Transport{}, "http://a", strings.NewReader(strings.Repeat("a", MaxBodyBytes+1)), false},
-		"an unknown length": {&http.Transport{}, "http://a", bufio.NewReader(strings.NewReader("a")), false},
-		"a web proxy":       {&http.Transport{Proxy: viaProxy}, "http://a", nil, false},
-		"HTTP/2":            {&http.Transport{ForceAttemptHTTP2: true}, "https://a", nil, false},
-		"only HTTP/1.1":     {&http.Transport{TLSClientConfig: &tls.Config{NextProtos: []string{"http/1.1"}}}, "https://a", nil, true},
-		"another protocol":  {&http.Transport{TLSClientConfig: &tls.Config{NextProtos: []string{"b"}}}, "https://a", nil, false},
-		"a Unicode name":    {&http.Transport{}, "http://ä.example", nil, false},
+		"the largest body":   {&http.Transport{}, "http://a", strings.NewReader(strings.Repeat("a", MaxBodyBytes)), true},
+		"a larger body":      {&http.Transport{}, "http://a", strings.NewReader(strings.Repeat("a", MaxBodyBytes+1)), false},
+		"an unknown length":  {&http.Transport{}, "http://a", bufio.NewReader(strings.NewReader("a")), false},
+		"a web proxy":        {&http.Transport{Proxy: viaProxy}, "http://a", nil, false},
+		"HTTP/2":             {&http.Transport{ForceAttemptHTTP2: true}, "https://a", nil, false},
+		"only HTTP/1.1":      {&http.Transport{TLSClientConfig: &tls.Config{NextProtos: []string{"http/1.1"}}}, "https://a", nil, true},
+		"another protocol":   {&http.Transport{TLSClientConfig: &tls.Config{NextProtos: []string{"b"}}}, "https://a", nil, false},
+		"the longest target": {&http.Transport{}, "http://a/?" + strings.Repeat("a", maxHeadBytes-1), nil, true},
+		"a longer target":    {&http.Transport{}, "http://a/?" + strings.Repeat("a", maxHeadBytes), nil, false},
+		"a Unicode name":     {&http.Transport{}, "http://ä.example", nil, false},
 	} {
 		req, err := http.NewRequest(http.MethodPut, tc.url, tc.body)
 		if err != nil {
