@@ -13,9 +13,21 @@ import (
 	"sync/atomic"
 )
 
-// isHandshake reports whether err is a failed TLS handshake: one side rejected the other's
-// certificate or version, or does not use TLS. In that case the server has not read a request.
+// isHandshake reports whether err, the error of an attempt, is a failed TLS handshake. In that case the
+// server has not read a request.
 func isHandshake(err error) bool {
+	if errors.As(err, new(*unsentError)) {
+		return isTLSRejection(err)
+	}
+	// A relay can send a malformed record at any time. The error has a connection only if it was the first.
+	record, isMalformed := errors.AsType[tls.RecordHeaderError](err)
+	isNotTLS := isMalformed && record.Conn != nil
+	return isNotTLS || errors.As(err, new(*tls.CertificateVerificationError)) || isHandshakeAlert(err)
+}
+
+// isTLSRejection reports whether err, the error of a request that was not written, indicates that one
+// side rejected the other's certificate or version, or does not use TLS.
+func isTLSRejection(err error) bool {
 	return errors.Is(err, http.ErrSchemeMismatch) || errors.As(err, new(*tls.CertificateVerificationError)) ||
 		errors.As(err, new(tls.RecordHeaderError)) || isHandshakeAlert(err)
 }
@@ -88,7 +100,7 @@ func (e *unsentError) Unwrap() error { return e.error }
 // error hides it. diagnoseWriteError therefore sends a request without a body, which can read the
 // alert.
 func (d *dispatcher) diagnoseWriteError(ctx context.Context, endpoint string, err error) error {
-	if isDial(err) || isHandshake(err) {
+	if isDial(err) || isTLSRejection(err) {
 		return err
 	}
 	var probe writeProgress
@@ -103,7 +115,7 @@ func (d *dispatcher) diagnoseWriteError(ctx context.Context, endpoint string, er
 	}
 	var was, is *url.Error
 	if errors.As(err, &was) && errors.As(refused, &is) {
-		if cause := cmp.Or(probe.findAlert(ctx), is.Err); isHandshake(cause) {
+		if cause := cmp.Or(probe.findAlert(ctx), is.Err); isTLSRejection(cause) {
 			return &url.Error{Op: was.Op, URL: was.URL, Err: cause}
 		}
 	}

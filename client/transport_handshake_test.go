@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httptrace"
@@ -113,4 +114,24 @@ func TestAlertBeforeFirstRequest(t *testing.T) {
 		}
 	}
 	t.Errorf("got %v, want the alert", err)
+}
+
+// A relay can send bytes that are not TLS at any time. After a request, they do not show that it was unsent.
+func TestBrokenRecordAfterRequest(t *testing.T) {
+	for _, garbage := range []string{"HTTP/1.1 504 Gateway Timeout\r\n\r\n", "\x17\x03\x07\x00\x10"} {
+		s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			_, _ = io.Copy(io.Discard, r.Body)
+			conn, _, err := http.NewResponseController(w).Hijack()
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			defer conn.Close()
+			_, _ = io.WriteString(conn.(*tls.Conn).NetConn(), garbage)
+		}))
+		c := newTestClient(t, []string{"https://" + s.Listener.Addr().String()}, Options{TLS: startServer(t, s, true), Rounds: 1})
+		if _, err := c.Put(t.Context(), "a", []byte("b"), PutOptions{}); !errors.As(err, new(*OutcomeUnknownError)) {
+			t.Errorf("after %q: %v", garbage, err)
+		}
+	}
 }

@@ -114,36 +114,32 @@ func probeTime(ctx context.Context, spare int) time.Duration {
 	return probeInterval
 }
 
-// probe checks whether a node is running, and waits at most limit for the result. A success is reused
-// briefly, so that many idle watches cost no more than a few.
-//
-// The limit includes the name lookup, so that a call moves to an endpoint that responds sooner.
+// probe checks whether a node is running, and waits at most limit for the result. The limit includes
+// the name lookup, so that a call moves to an endpoint that responds sooner.
 func (d *dispatcher) probe(ctx context.Context, endpoint string, limit time.Duration) error {
-	if d.liveness.hasRespondedWithin(endpoint, limit/4) {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	_, err := d.probes.awaitShared(ctx, endpoint+"/livez", d.livenessProbe(endpoint))
-	return err
+	return d.awaitLiveness(ctx, endpoint, limit/4)
 }
 
-// probeLastResort is like probe, for a call that has no other endpoint left. It waits for a slow name
-// lookup, and sends a new request.
+// probeLastResort is like probe, but waits for a slow name lookup. It is for a call that has no other
+// endpoint left.
 func (d *dispatcher) probeLastResort(ctx context.Context, endpoint string, limit time.Duration) error {
-	if d.liveness.hasRespondedWithin(endpoint, limit/4) {
-		return nil
-	}
 	ctx, cancel := dial.WithTimeout(ctx, limit)
 	defer cancel()
-	_, err := d.probes.awaitNew(ctx, endpoint+"/livez", d.livenessProbe(endpoint))
-	return err
+	return d.awaitLiveness(ctx, endpoint, limit/4)
 }
 
-func (d *dispatcher) livenessProbe(endpoint string) probeFunc {
-	return func(ctx context.Context) (route.Vitals, error) {
-		return route.Vitals{}, d.requestLiveness(ctx, endpoint)
+// awaitLiveness waits for a response to /livez. It reuses a success or a request from within maxAge, so
+// that many idle watches cost no more than a few.
+func (d *dispatcher) awaitLiveness(ctx context.Context, endpoint string, maxAge time.Duration) error {
+	if d.liveness.hasRespondedWithin(endpoint, maxAge) {
+		return nil
 	}
+	_, err := d.probes.await(ctx, endpoint+"/livez", maxAge, func(ctx context.Context) (route.Vitals, error) {
+		return route.Vitals{}, d.requestLiveness(ctx, endpoint)
+	})
+	return err
 }
 
 // requestLiveness requests /livez, and records a success.

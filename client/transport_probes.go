@@ -13,11 +13,10 @@ import (
 )
 
 const (
-	// probeTimeout limits a probe's request, which its callers wait for only briefly. While a shared
-	// request is lost, it delays the news that its endpoint is back, so the limit is not much longer.
+	// probeTimeout limits a probe's request, which its callers wait for only briefly.
 	probeTimeout = 5 * time.Second
-	// maxDetachedProbes limits the probes of one URL that can outlive their callers.
-	maxDetachedProbes = 4
+	// maxRunningProbes limits the probes of one URL. Another probe ends the oldest.
+	maxRunningProbes = 8
 )
 
 // A probeSet runs the requests that check on endpoints. Cancelling a request closes its connection, so a
@@ -29,6 +28,7 @@ type probeSet struct {
 }
 
 type probeRun struct {
+	began  time.Time
 	cancel context.CancelFunc
 	done   chan struct{}
 	vitals route.Vitals // valid once done is closed, as is err
@@ -38,52 +38,41 @@ type probeRun struct {
 // A probeFunc sends the request of a probe. Only a probe of /health returns vitals.
 type probeFunc func(context.Context) (route.Vitals, error)
 
-// awaitShared returns the result of the probe of url, and starts it with send unless it is running. It
+// await returns the result of a probe of url. It shares a probe that has started within maxAge, and
+// otherwise starts one with send. An older probe may have been lost in an outage that is over. await
 // waits until ctx ends, and starts again if the probe is stopped or times out before that.
-func (s *probeSet) awaitShared(ctx context.Context, url string, send probeFunc) (route.Vitals, error) {
+func (s *probeSet) await(ctx context.Context, url string, maxAge time.Duration, send probeFunc) (route.Vitals, error) {
+	earliest := time.Now().Add(-maxAge)
 	for ctx.Err() == nil {
-		run, _ := s.joinOrStart(ctx, url, 1, send)
-		if vitals, err := run.await(ctx); err != errProbeEnded {
-			return vitals, err
+		run := s.joinOrStart(ctx, url, earliest, send)
+		select {
+		case <-ctx.Done():
+		case <-run.done:
+			if run.err != errProbeEnded {
+				return run.vitals, run.err
+			}
 		}
 	}
 	return route.Vitals{}, ctx.Err()
 }
 
-// awaitNew is like awaitShared, for a caller that needs the endpoint's present state. A running probe
-// may report an earlier state, or be lost in an outage that is over. Beyond maxDetachedProbes, the
-// probe ends with ctx.
-func (s *probeSet) awaitNew(ctx context.Context, url string, send probeFunc) (route.Vitals, error) {
-	if run, isNew := s.joinOrStart(ctx, url, maxDetachedProbes, send); isNew {
-		if vitals, err := run.await(ctx); err != errProbeEnded {
-			return vitals, err
-		}
-	}
-	return send(ctx)
-}
-
 // errProbeEnded is the result of a probe that was stopped or timed out.
 var errProbeEnded = errors.New("the probe was ended")
 
-func (r *probeRun) await(ctx context.Context) (route.Vitals, error) {
-	select {
-	case <-ctx.Done():
-		return route.Vitals{}, ctx.Err()
-	case <-r.done:
-		return r.vitals, r.err
-	}
-}
-
-// joinOrStart starts a probe if fewer than limit are running for url. Otherwise, it returns the newest.
-func (s *probeSet) joinOrStart(ctx context.Context, url string, limit int, send probeFunc) (_ *probeRun, isNew bool) {
+// joinOrStart returns the newest probe of url, or a new one if that began before earliest.
+func (s *probeSet) joinOrStart(ctx context.Context, url string, earliest time.Time, send probeFunc) *probeRun {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if runs := s.running[url]; len(runs) >= limit {
-		return runs[len(runs)-1], false
+	runs := s.running[url]
+	if len(runs) > 0 && !runs[len(runs)-1].began.Before(earliest) {
+		return runs[len(runs)-1]
+	}
+	if len(runs) >= maxRunningProbes {
+		runs[len(runs)-maxRunningProbes].cancel() // Any older ones have been cancelled, and are about to end.
 	}
 	// Options.HTTPClient may depend on the context's values.
 	ctx, cancel := dial.WithTimeout(context.WithoutCancel(ctx), probeTimeout)
-	run := &probeRun{cancel: cancel, done: make(chan struct{})}
+	run := &probeRun{began: time.Now(), cancel: cancel, done: make(chan struct{})}
 	if s.running == nil {
 		s.running = make(map[string][]*probeRun)
 	}
@@ -99,7 +88,7 @@ func (s *probeSet) joinOrStart(ctx context.Context, url string, limit int, send 
 		defer s.mu.Unlock()
 		s.running[url] = slices.DeleteFunc(s.running[url], func(other *probeRun) bool { return other == run })
 	}()
-	return run, true
+	return run
 }
 
 // stopAll ends the running probes, and waits for them. A call that still needs one starts it again.

@@ -78,14 +78,35 @@ func TestHangIsDetectedAfterProbesAreStopped(t *testing.T) {
 	})
 }
 
-func TestDetachedProbesAreBounded(t *testing.T) {
+func TestRunningProbesAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hosts := &countingHosts{}
 		c := newTestClient(t, []string{"http://stopped"}, Options{HTTPClient: &http.Client{Transport: hosts}})
-		for i := range int32(maxDetachedProbes + 2) {
+		for i := range int32(maxRunningProbes + 2) {
 			err := c.probeLastResort(t.Context(), "http://stopped", time.Millisecond)
-			if n := hosts.inFlight.Load(); err == nil || n != min(i+1, maxDetachedProbes) {
+			if n := hosts.inFlight.Load(); err == nil || n != min(i+1, maxRunningProbes) {
 				t.Errorf("probe %d: %v, with %d requests in flight", i, err, n)
+			}
+		}
+	})
+}
+
+// A probe that was lost in an outage must not keep a later call from moving to the endpoint that is back.
+func TestLostProbeIsNotShared(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var hung atomic.Value
+		c := stubTransport(func(r *http.Request) (int, string, error) {
+			if r.URL.Host == hung.Load() {
+				<-r.Context().Done()
+				return 0, "", r.Context().Err()
+			}
+			return http.StatusOK, receiptJSON, nil
+		}).client(t, "http://a", "http://b")
+		for _, host := range []string{"a", "b"} {
+			hung.Store(host)
+			began := time.Now()
+			if err := c.Ping(t.Context()); err != nil || time.Since(began) != 2*time.Second {
+				t.Errorf("while %s hangs: %v after %v", host, err, time.Since(began))
 			}
 		}
 	})

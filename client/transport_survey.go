@@ -120,7 +120,7 @@ func (d *dispatcher) runSurvey(ctx context.Context, s *route.Survey) {
 			if at > 0 && !d.routing.on.Load() && backoff.Sleep(ctx, headStart) != nil {
 				return
 			}
-			v, err := d.probes.awaitNew(ctx, endpoint+"/health", func(ctx context.Context) (route.Vitals, error) {
+			v, err := d.probes.await(ctx, endpoint+"/health", 0, func(ctx context.Context) (route.Vitals, error) {
 				return d.fetchVitals(ctx, endpoint)
 			})
 			d.routing.withTable(func(_ *route.Table, now time.Time) {
