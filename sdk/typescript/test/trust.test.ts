@@ -1,13 +1,22 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:https";
+import {
+  type AddressInfo,
+  type Socket,
+  connect as connectTo,
+  createServer as createRelay,
+} from "node:net";
 import { join } from "node:path";
+import { pipeline } from "node:stream";
 import {
   Client,
   type Fetch,
   ForkError,
   InconclusiveError,
   LostTailError,
+  OutcomeUnknownError,
   RollbackError,
   StaleError,
   TrustStoreError,
@@ -309,6 +318,30 @@ test("a client certificate with prefixes gets signed answers over a private CA",
   expect(await collect(client.range())).toMatchObject([{ proven: "current" }]);
   expect(await client.get("orders/2")).toBeNull();
   await expect(new Client(ledger.url).put("orders/1", "")).rejects.toThrow(UnavailableError);
+});
+
+test("a write has an unknown outcome if the TLS stream breaks after it", async () => {
+  for (const args of [["ca"], ["node", "node1", "127.0.0.1"]])
+    await ledger.scribe("certs", ...args);
+  const pem = (name: string) => readFileSync(path(`certs/${name}.pem`));
+  let plain: Socket | undefined;
+  const server = createServer({ cert: pem("node1"), key: pem("node1-key") }, () => {
+    plain?.write("HTTP/1.1 504 Gateway Timeout\r\n\r\n");
+  });
+  const relay = createRelay((socket) => {
+    const upstream = connectTo((server.address() as AddressInfo).port, "127.0.0.1");
+    plain = socket;
+    pipeline(socket, upstream, socket, () => undefined);
+  });
+  await Promise.all([server, relay].map((s) => once(s.listen(0, "127.0.0.1"), "listening")));
+  try {
+    const url = `https://127.0.0.1:${(relay.address() as AddressInfo).port}`;
+    const client = new Client(url, { fetch: tlsFetch({ ca: pem("ca") }) });
+    await expect(client.put("a", "1")).rejects.toThrow(OutcomeUnknownError);
+  } finally {
+    relay.close();
+    server.close();
+  }
 });
 
 test("a response from before a rotation is stale", async () => {

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
 import { Agent, request } from "node:https";
 import { Readable, pipeline } from "node:stream";
-import { createSecureContext } from "node:tls";
+import { type TLSSocket, createSecureContext } from "node:tls";
 import { chunksOf, streamOf } from "../base/async.js";
 import { type Data, decodeFile } from "../base/bytes.js";
 import { checkArgument } from "../errors.js";
@@ -78,6 +78,19 @@ function loadPool(options: TlsOptions, previous?: Pool): Pool {
   return { pems, agent, certificateName: /^CN=(.*)$/m.exec(certificate?.subject ?? "")?.[1] };
 }
 
+/**
+ * Hides the code of a malformed TLS record that has arrived after the handshake. That code would
+ * suggest a failed handshake, although the server may have received the request.
+ */
+function explainBrokenStream(error: NodeJS.ErrnoException, socket: TLSSocket | null): Error {
+  const isMalformed = /^ERR_SSL_(?:WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)$/.test(
+    error.code ?? "",
+  );
+  return isMalformed && socket?.authorized
+    ? new Error(`the TLS stream is broken: ${error.message.trim()}`)
+    : error;
+}
+
 async function sendWith(
   agent: Agent,
   url: string,
@@ -90,7 +103,10 @@ async function sendWith(
       headers: headers as Record<string, string>,
       signal: signal ?? undefined,
     };
-    const outgoing = request(url, options, resolve).on("error", reject);
+    const outgoing = request(url, options, resolve);
+    outgoing.on("error", (error) => {
+      reject(explainBrokenStream(error, outgoing.socket as TLSSocket | null));
+    });
     if (body instanceof ReadableStream)
       pipeline(
         Readable.from(chunksOf(body as ReadableStream<Uint8Array>), { objectMode: false }),
