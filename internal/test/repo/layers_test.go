@@ -211,6 +211,7 @@ var testKits = []string{
 	"internal/storage/readonly/buckettest",
 	"internal/storage/s3test",
 	"internal/storage/storetest",
+	"internal/test/nodetest",
 	"internal/test/testkit",
 }
 
@@ -224,6 +225,8 @@ type sourceFile struct {
 	pkg     string
 	isTest  bool
 	imports []string
+
+	isExternalTest bool // its package's name ends in _test
 }
 
 func TestImportsFollowLayers(t *testing.T) {
@@ -241,14 +244,15 @@ func TestImportsFollowLayers(t *testing.T) {
 			t.Errorf("%s: package %s is not in the layer table", f.name, f.pkg)
 			continue
 		}
+		if f.isExternalTest {
+			// Nothing can import an external test, so it may use the layers that drive its package.
+			continue
+		}
 		names := used[f.pkg]
 		for _, imp := range f.imports {
 			dep, ok := strings.CutPrefix(imp, module)
 			if !ok || f.isTest && isUnder(dep, testKits) {
 				continue
-			}
-			if dep == "embedded" && f.isTest && strings.HasPrefix(path.Base(f.name), "example") {
-				continue // Package examples need a ledger to run against.
 			}
 			depLayer, ok := layerOf[dep]
 			switch {
@@ -416,6 +420,7 @@ func sourceFilesIn(t *testing.T, dir string) []sourceFile {
 			return err
 		}
 		f := sourceFile{name: name, pkg: path.Dir(name), isTest: strings.HasSuffix(name, "_test.go")}
+		f.isExternalTest = f.isTest && strings.HasSuffix(parsed.Name.Name, "_test")
 		for _, spec := range parsed.Imports {
 			imp, _ := strconv.Unquote(spec.Path.Value) // The parser has validated the literal.
 			f.imports = append(f.imports, imp)
