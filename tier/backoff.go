@@ -1,6 +1,9 @@
 package tier
 
 import (
+	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
@@ -42,6 +45,20 @@ type failure struct {
 func (s *failure) recordFailure(now time.Time, err error, random float64) time.Duration {
 	s.code, s.problem = condition.Of(err, condition.StoreUnavailable), nodeapi.Line(err.Error())
 	return s.backoff.recordFailure(now, err, random)
+}
+
+// summarizeFailures returns the problem of the first segment and the number of others, or the zero
+// Report.
+func summarizeFailures(failing map[string]*failure) condition.Report {
+	if len(failing) == 0 {
+		return condition.Report{}
+	}
+	first := failing[slices.Min(slices.Collect(maps.Keys(failing)))]
+	report := condition.Report{Code: first.code, Message: first.problem}
+	if len(failing) > 1 {
+		report.Message += fmt.Sprintf(" (and %d segments more)", len(failing)-1)
+	}
+	return report
 }
 
 // failureStreak is the set of segments that have failed since the last success.

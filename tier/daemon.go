@@ -3,17 +3,10 @@ package tier
 import (
 	"context"
 	"math/rand/v2"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
 
-	"github.com/scribe-ledger/scribe/internal/base/condition"
-	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/ledger/manifest"
-	"github.com/scribe-ledger/scribe/raft"
-	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
@@ -24,78 +17,30 @@ import (
 // Step schedules the next task. The raft loop calls Wants and PublishedMessage, which are
 // lock-free.
 type Daemon struct {
-	host     *Host
-	scrubber *Scrubber // the same node's scrubber
-	opts     Options
+	env
+
 	// unguarded is the store without the guard of opts.Store, which hides its optional methods.
 	unguarded objstore.Store
 	cold      *Cold
-	uploader  *objstore.Uploader
-	retry     objstore.Retry // for store requests
-	metrics   *metrics
-	wake      chan struct{}   // capacity 1
 	ctx       context.Context // parent of all tasks; canceled when the node stops
 	cancel    context.CancelFunc
+	nextRound time.Time // start of the next round; guarded by mu
 
-	// verified holds the uploads waiting to be recorded in the log. announced is the state that
-	// this node published as leader. The values that these two fields and checkedLatest point to
-	// are immutable.
-	verified  atomic.Pointer[[]*upload]
-	announced atomic.Pointer[published]
-	// fenced is set if the archive must not be modified, because it belongs to another cluster or
-	// is a backup. Reading it does not require mu.
-	fenced atomic.Bool
-	// checkedLatest is the newest publication verified to be a prefix of this ledger.
-	checkedLatest atomic.Pointer[archive.Latest]
-	// strandedUpload is the segment that uploadWithoutLog is uploading, or nil.
-	strandedUpload atomic.Pointer[manifest.Segment]
-	// needsUploads is the result of NeedsUploads.
-	needsUploads atomic.Bool
-	// fetchProblem is the last problem that checkBackup has logged. Only checkBackup uses it.
-	fetchProblem string
-	jobs         condition.Jobs // see jobs.go
-
-	mu          sync.Mutex // guards the fields below; never held during store or disk I/O
-	rand        *rand.Rand
-	running     [numJobs]int // tasks in progress, by job
-	nextRound   time.Time    // start of the next round
-	access      storeAccess
-	fencedOwner string // the archive's owner if that is another cluster, or empty
-	// last error per job; empty after a success; excludes per-segment errors
-	problems [numJobs]condition.Report
-	streaks  [numJobs]failureStreak
-
-	uploads         map[string]*upload   // by object name
-	uploadsDue      bool                 // an upload may be needed
-	compactingSince map[string]time.Time // by segment ID, when its upload first waited for a compaction
-	uploadBackoff   backoff              // applies to all uploads while the store is failing
-	uploadFailures  uint64               // total count
-
-	disk              ledger.DiskUsage // zero without Options.Watermark
-	isStoreOnDisk     bool             // the last result of Options.SharesDisk
-	sharesDisk        bool             // an upload takes the space that an eviction frees
-	commitAtLastRound uint64           // see isQuorumStranded
-	nextEarlyRound    time.Time        // the earliest start of a round for the watermark
-
-	heat             heat
-	evictions        []placement         // eviction candidates, in order
-	excessBytes      uint64              // local bytes in excess of Options.MaxLocalBytes
-	evictionFailures map[string]*failure // by segment ID, if the last eviction failed
-	fetches          []placement         // objects to fetch, in order
-	thinnings        []string            // IDs of the segments whose metadata tails to thin, in order
-	// verdicts holds the decisions of Options.Region so far. classifySegments replaces the map,
-	// which is otherwise immutable.
-	verdicts map[manifest.Range]verdict
-
-	archive     archiveState
-	gaps        gapState
-	lag         lagState
-	revocations revocations
-	sweep       sweepState
-	digests     digestState
-
-	requests    []*request // local and forwarded requests
-	lastRequest uint64     // number of the most recent local request
+	// The jobs. Each may use only those that are declared before it. The few events that travel the
+	// other way are the callbacks in newJobs.
+	owner       *ownerChecker
+	disk        *diskGauge
+	digests     *digestLists
+	uploads     *uploader
+	refills     *refiller
+	placement   *placer
+	archive     *publisher
+	sweep       *sweeper
+	requests    *requestQueue
+	lag         *lagLimiter
+	revocations *revocationTracker
+	stranded    *strandedUploader
+	backup      *backupFetcher
 }
 
 // retryBudget is the maximum burst of retries, and retryRefund is the fraction of a retry that each
@@ -108,34 +53,59 @@ const (
 // New returns a node's daemon without accessing the store. The seeds initialize its random number
 // generator.
 func New(host *Host, opts Options, seed1, seed2 uint64) *Daemon {
-	t := &Daemon{host: host, opts: opts.withDefaults(), cold: NewCold(opts.Store, opts.Ranges), wake: make(chan struct{}, 1),
-		rand: rand.New(rand.NewPCG(seed1, seed2)), uploads: make(map[string]*upload),
-		evictionFailures: make(map[string]*failure)}
-	t.unguarded, t.opts.Store = opts.Store, guardedStore{opts.Store, host}
+	t := &Daemon{
+		env:       env{host: host, opts: opts.withDefaults(), wake: make(chan struct{}, 1), rand: rand.New(rand.NewPCG(seed1, seed2))},
+		unguarded: opts.Store,
+		cold:      NewCold(opts.Store, opts.Ranges),
+	}
+	t.opts.Store = guardedStore{opts.Store, host}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.retry = objstore.Retry{Tries: 6, Budget: objstore.NewBudget(retryBudget, retryRefund), Random: t.randomFloat}
 	if host.Manual { // the clock does not advance during a step
 		t.retry.Sleep = func(ctx context.Context, _ time.Duration) error { return ctx.Err() }
 	}
-	up := objstore.UploaderOptions{Retry: t.retry, CheckOther: t.checkOther, OtherNames: host.NumberedNames}
-	if opts.UploadBytesPerSecond > 0 && !host.Manual {
-		burst := max(objstore.LimiterBytes, int(min(opts.UploadBytesPerSecond/8, 8<<20)))
-		up.Sent = rate.NewLimiter(rate.Limit(opts.UploadBytesPerSecond), burst)
-		up.Received = rate.NewLimiter(rate.Limit(opts.UploadBytesPerSecond), burst)
-	}
-	t.uploader = objstore.NewUploader(t.opts.Store, up)
-	t.heat = newHeat()
-	t.isStoreOnDisk, t.sharesDisk = opts.Private, opts.Private
 	t.fenced.Store(opts.Backup)
+	t.newJobs()
 	t.metrics = newMetrics(t)
 	return t
 }
 
-// randomFloat returns a random number in [0, 1).
-func (t *Daemon) randomFloat() float64 {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.rand.Float64()
+// newJobs creates the jobs and connects them.
+func (t *Daemon) newJobs() {
+	e := &t.env
+	t.owner = &ownerChecker{env: e, fence: t.fence}
+	t.disk = &diskGauge{env: e, isStoreOnDisk: t.opts.Private, sharesDisk: t.opts.Private}
+	t.digests = &digestLists{env: e, owner: t.owner}
+	t.uploads = &uploader{env: e, digests: t.digests, byName: make(map[string]*upload)}
+	t.uploads.objects = t.newObjectUploader()
+	t.refills = &refiller{env: e, objects: t.uploads.objects}
+	t.placement = &placer{env: e, owner: t.owner, disk: t.disk, refills: t.refills, heat: newHeat(),
+		evictionFailures: make(map[string]*failure)}
+	t.archive = &publisher{env: e, owner: t.owner, refills: t.refills}
+	t.sweep = &sweeper{env: e, owner: t.owner, uploads: t.uploads, refills: t.refills, archive: t.archive}
+	t.requests = &requestQueue{env: e, digests: t.digests, uploads: t.uploads, refills: t.refills, archive: t.archive}
+	t.lag = &lagLimiter{env: e, refills: t.refills, archive: t.archive}
+	t.revocations = &revocationTracker{env: e, archive: t.archive, requests: t.requests}
+	t.stranded = &strandedUploader{env: e, disk: t.disk, uploads: t.uploads}
+	t.backup = &backupFetcher{env: e, disk: t.disk}
+
+	t.refills.onFirstGap = t.archive.scheduleCheck // The store may have lost other objects too.
+	t.refills.onLastGapClosed = t.archive.schedule
+	t.refills.onUpload = t.requests.countAsUploaded
+	t.archive.revokedThrough = t.revocations.through.Load
+	t.requests.currentProblem = t.currentProblem
+}
+
+// newObjectUploader returns the writer of segments' objects. Uploads and refills share it, so that one
+// rate limit covers both.
+func (t *Daemon) newObjectUploader() *objstore.Uploader {
+	opts := objstore.UploaderOptions{Retry: t.retry, CheckOther: t.uploads.checkOther, OtherNames: t.host.NumberedNames}
+	if limit := t.opts.UploadBytesPerSecond; limit > 0 && !t.host.Manual {
+		burst := max(objstore.LimiterBytes, int(min(limit/8, 8<<20)))
+		opts.Sent = rate.NewLimiter(rate.Limit(limit), burst)
+		opts.Received = rate.NewLimiter(rate.Limit(limit), burst)
+	}
+	return objstore.NewUploader(t.opts.Store, opts)
 }
 
 // Cold returns the ledger's view of the store.
@@ -165,7 +135,4 @@ func (t *Daemon) Close() {
 
 // IsLeader reports whether this node is the leader and has applied an entry from its own term. Only
 // such a leader knows all recorded segments and objects.
-func (t *Daemon) IsLeader() bool {
-	st := t.host.Status()
-	return st.Role == raft.Leader && t.host.AppliedTerm() == st.Term
-}
+func (t *Daemon) IsLeader() bool { return t.isLeader() }

@@ -20,9 +20,12 @@ import (
 // missing list costs only a scan of the segment, so its failure fails no upload and is only a notice.
 // The scrubber replaces corrupt lists (scrubdigests.go).
 
-// digestState schedules reconcileDigestLists.
-type digestState struct {
-	backoff
+// digestLists uploads the digest lists, and reconciles those in the store with the recorded segments.
+type digestLists struct {
+	*env
+	owner *ownerChecker
+
+	backoff            // delays the next reconciliation
 	isListMissing bool // an upload has failed since the last reconciliation began
 }
 
@@ -45,21 +48,22 @@ func (c *Cold) FetchDigestList(ctx context.Context, segment tlog.Descriptor, off
 	return &coldBody{r, name}, nil
 }
 
-func (t *Daemon) needsDigestList(r manifest.Recorded) bool {
-	return t.host.Ledger().NeedsDigestList(manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq})
+// needsList reports whether a segment is large enough for a list. It does not require mu.
+func (j *digestLists) needsList(r manifest.Recorded) bool {
+	return j.host.Ledger().NeedsDigestList(manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq})
 }
 
-// addDigestList uploads the list of a segment whose object is not recorded yet, so that no member
+// addList uploads the list of a segment whose object is not recorded yet, so that no member
 // evicts the segment before its list exists.
-func (t *Daemon) addDigestList(ctx context.Context, g *manifest.Segment) {
+func (j *digestLists) addList(ctx context.Context, g *manifest.Segment) {
 	r := manifest.Recorded{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq, Root: g.Root}
-	if !t.needsDigestList(r) {
+	if !j.needsList(r) {
 		return
 	}
-	if err := t.uploadDigestList(ctx, r); err != nil {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		t.digests.isListMissing = true // reconcileDigestLists retries and reports
+	if err := j.uploadList(ctx, r); err != nil {
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		j.isListMissing = true // reconcile retries and reports
 	}
 }
 
@@ -67,10 +71,10 @@ func descriptorOfRecorded(r manifest.Recorded) tlog.Descriptor {
 	return tlog.Descriptor{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq, Entries: r.LastSeq - r.FirstSeq + 1, Root: r.Root}
 }
 
-// openDigestList returns this member's list of a segment, which may take a scan of the segment. The
+// openList returns this member's list of a segment, which may take a scan of the segment. The
 // caller must close the file when it has finished with the body.
-func (t *Daemon) openDigestList(ctx context.Context, r manifest.Recorded) (objstore.Body, io.Closer, error) {
-	file, err := t.host.Ledger().OpenDigestList(ctx, descriptorOfRecorded(r))
+func (j *digestLists) openList(ctx context.Context, r manifest.Recorded) (objstore.Body, io.Closer, error) {
+	file, err := j.host.Ledger().OpenDigestList(ctx, descriptorOfRecorded(r))
 	if err != nil {
 		return objstore.Body{}, nil, err
 	}
@@ -85,67 +89,71 @@ func (t *Daemon) openDigestList(ctx context.Context, r manifest.Recorded) (objst
 	return body, file, nil
 }
 
-func (t *Daemon) uploadDigestList(ctx context.Context, r manifest.Recorded) error {
-	body, file, err := t.openDigestList(ctx, r)
+func (j *digestLists) uploadList(ctx context.Context, r manifest.Recorded) error {
+	body, file, err := j.openList(ctx, r)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	if err := t.checkMounted(ctx); err != nil {
+	if err := j.checkMounted(ctx); err != nil {
 		return err
 	}
-	_, err = t.opts.Store.Put(ctx, objstore.DigestListName(r.FirstSeq, r.LastSeq, r.Root), body, objstore.PutOptions{})
+	_, err = j.opts.Store.Put(ctx, objstore.DigestListName(r.FirstSeq, r.LastSeq, r.Root), body, objstore.PutOptions{})
 	if errors.Is(err, objstore.ErrExists) {
 		return nil
 	}
 	return err
 }
 
-func (t *Daemon) nextDigestLists(now time.Time) *task {
-	node := sweeperFacts{isStoreUsable: t.access.usable, isLeader: t.IsLeader(), knowsPublication: t.archive.known}
+// reconcileNow ends the wait for the next reconciliation.
+func (j *digestLists) reconcileNow() { j.until = time.Time{} }
+
+// next returns a reconciliation if one is due.
+func (j *digestLists) next(archive publicationInForce, areUploadsIdle bool, now time.Time) *task {
+	node := sweeperFacts{isStoreUsable: j.access.usable, isLeader: j.isLeader(), knowsPublication: archive.isKnown}
 	// A list is missed only once its segment's object is recorded.
-	isEarly := t.digests.isListMissing && t.digests.failures == 0 && len(t.uploads) == 0
-	isDue := t.running[jobDigests] == 0 && (isEarly || !now.Before(t.digests.until))
+	isEarly := j.isListMissing && j.failures == 0 && areUploadsIdle
+	isDue := j.running[jobDigests] == 0 && (isEarly || !now.Before(j.until))
 	if !canSweep(node) || !isDue {
 		return nil
 	}
-	hasList := func(r manifest.Recorded) bool { return r.Object.Exists() && t.needsDigestList(r) }
-	if !slices.ContainsFunc(t.host.Ledger().Recorded(), hasList) {
-		t.jobs.Forget(digestListsJob)
+	hasList := func(r manifest.Recorded) bool { return r.Object.Exists() && j.needsList(r) }
+	if !slices.ContainsFunc(j.host.Ledger().Recorded(), hasList) {
+		j.jobs.Forget(digestListsJob)
 		return nil
 	}
-	t.digests.isListMissing = false
-	store := &checkedStore{Store: t.opts.Store, t: t, manifest: t.archive.published.manifest}
-	return &task{jobDigests, func(ctx context.Context) { t.finishDigestLists(ctx, t.reconcileDigestLists(ctx, store)) }}
+	j.isListMissing = false
+	store := &checkedStore{Store: j.opts.Store, owner: j.owner, manifest: archive.manifest}
+	return &task{jobDigests, func(ctx context.Context) { j.recordReconciliation(ctx, j.reconcile(ctx, store)) }}
 }
 
-func (t *Daemon) finishDigestLists(ctx context.Context, err error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	now := t.host.Now()
+func (j *digestLists) recordReconciliation(ctx context.Context, err error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	now := j.host.Now()
 	if err == nil || ctx.Err() != nil {
-		t.jobs.Forget(digestListsJob)
-		t.digests.backoff = backoff{until: now.Add(t.opts.DeleteAfter / sweepsPerDeleteAfter)}
+		j.jobs.Forget(digestListsJob)
+		j.backoff = backoff{until: now.Add(j.opts.DeleteAfter / sweepsPerDeleteAfter)}
 		return
 	}
 	// A retry may repeat the scan of an evicted segment, so the backoff grows longer than usual.
-	t.digests.failures++
-	d := objstore.Backoff{Base: time.Second, Max: time.Hour}.Delay(t.digests.failures, 0, t.rand.Float64())
-	t.digests.until = now.Add(d)
+	j.failures++
+	d := objstore.Backoff{Base: time.Second, Max: time.Hour}.Delay(j.failures, 0, j.rand.Float64())
+	j.until = now.Add(d)
 	isRoutine := errors.Is(err, errOtherPublication) || errors.Is(err, ledger.ErrNoSegment)
 	if !isRoutine {
-		t.jobs.Record(digestListsJob, now, err)
-		t.metrics.errors[jobDigests].Inc()
-		t.host.Logger.Warn("cannot update the digest lists in the object store; will retry", "error", err, "retry_in", d)
+		j.jobs.Record(digestListsJob, now, err)
+		j.metrics.errors[jobDigests].Inc()
+		j.host.Logger.Warn("cannot update the digest lists in the object store; will retry", "error", err, "retry_in", d)
 	}
 }
 
-// reconcileDigestLists uploads the lists that the store lacks, as after an upgrade, and deletes those of
+// reconcile uploads the lists that the store lacks, as after an upgrade, and deletes those of
 // compacted segments.
-func (t *Daemon) reconcileDigestLists(ctx context.Context, store objstore.Store) error {
+func (j *digestLists) reconcile(ctx context.Context, store objstore.Store) error {
 	var listed []objstore.Object
 	isStored := make(map[string]bool)
-	uploaded := t.host.Ledger().Objects() // before the listing, which then has the lists of their uploads
+	uploaded := j.host.Ledger().Objects() // before the listing, which then has the lists of their uploads
 	for page, err := range objstore.Pages(ctx, store, objstore.DigestListPrefix, "") {
 		if err != nil {
 			return err
@@ -156,35 +164,35 @@ func (t *Daemon) reconcileDigestLists(ctx context.Context, store objstore.Store)
 		isStored[o.Key] = true
 	}
 	var failures []error
-	if err := t.deleteDigestLists(ctx, listed); err != nil {
+	if err := j.deleteObsolete(ctx, listed); err != nil {
 		failures = append(failures, err)
 	}
 	for _, r := range uploaded {
-		if !t.IsLeader() || len(failures) >= objstore.StoreFails {
+		if !j.isLeader() || len(failures) >= objstore.StoreFails {
 			break
 		}
-		if !t.needsDigestList(r) || isStored[objstore.DigestListName(r.FirstSeq, r.LastSeq, r.Root)] {
+		if !j.needsList(r) || isStored[objstore.DigestListName(r.FirstSeq, r.LastSeq, r.Root)] {
 			continue
 		}
-		if err := t.uploadDigestList(ctx, r); err != nil {
+		if err := j.uploadList(ctx, r); err != nil {
 			failures = append(failures, err)
 		}
 	}
 	return errors.Join(failures...)
 }
 
-// deleteDigestLists deletes those of the listed objects that are lists of no recorded segment.
-func (t *Daemon) deleteDigestLists(ctx context.Context, listed []objstore.Object) error {
+// deleteObsolete deletes those of the listed objects that are lists of no recorded segment.
+func (j *digestLists) deleteObsolete(ctx context.Context, listed []objstore.Object) error {
 	isNeeded := make(map[string]bool)
-	for _, r := range t.host.Ledger().Recorded() {
+	for _, r := range j.host.Ledger().Recorded() {
 		isNeeded[objstore.DigestListName(r.FirstSeq, r.LastSeq, r.Root)] = true
 	}
 	for _, o := range listed {
-		isGarbage := objstore.IsDigestListName(o.Key) && !isNeeded[o.Key] && !t.isFormerOwners(o)
-		if !isGarbage || !t.IsLeader() {
+		isGarbage := objstore.IsDigestListName(o.Key) && !isNeeded[o.Key] && !j.isFormerOwners(o)
+		if !isGarbage || !j.isLeader() {
 			continue
 		}
-		if err := t.opts.Store.Delete(ctx, o.Key); err != nil && !errors.Is(err, objstore.ErrLocked) {
+		if err := j.opts.Store.Delete(ctx, o.Key); err != nil && !errors.Is(err, objstore.ErrLocked) {
 			return err
 		}
 	}

@@ -6,21 +6,36 @@
 //   - The Scrubber periodically rereads every copy and repairs corrupt ones from another copy. Its
 //     source files start with "scrub". All others belong to the daemon.
 //
-// The daemon schedules work in this order (work.go):
+// # The life of a segment
 //
-//	Daemon.Step → open the store → check archive ownership → upload → evict → fetch → publish → refill → sweep
+// The daemon itself only schedules (work.go) and reports (status.go). Each job is a type that owns its
+// state, and a sealed segment passes through these:
 //
-// Last, it reconciles the digest lists that accompany large segments (digests.go).
+//  1. The leader's uploader verifies the file, uploads it, reads it back, and proposes the object to
+//     the log (upload.go). chooseUpload decides when. A large segment also gets a digest list
+//     (digests.go).
+//  2. When all segments of a sealed state have objects, the leader's publisher writes the state's
+//     manifest, tiles and checkpoint (publish.go). The segment is now in the archive.
+//  3. Every member's placer evicts the segment's file, later thins the metadata that is left, and
+//     fetches the file again if it is read often (placement.go). planMoves decides this from the
+//     policy, the reads, and the free space that the diskGauge measures (watermark.go).
+//  4. If the store loses the object, as after a change of store, any member's refiller uploads it
+//     again (refill.go).
+//  5. A compaction replaces the segment with a larger one, which starts at step 1. Once no member needs
+//     the old object, the leader's sweeper deletes it (sweep.go).
 //
-// Revocations of access keys and higher feature levels are published without waiting for the policy
-// (revocation.go).
+// Three jobs make these steps happen before the policy would:
 //
-// The log decides what belongs in the store. Every member refills the store with the recorded objects
-// that it lacks, as after a change of store (gaps.go).
+//   - The requestQueue does so for an operator, or for a member whose disk is full (request.go).
+//   - The lagLimiter does so when the archive falls too far behind (lag.go).
+//   - The revocationTracker does so for a revoked access key or a higher feature level (revocation.go).
 //
-// The leader uploads, publishes,
-// sweeps and scrubs objects. Every member scrubs its own files and decides which to keep, by size
-// and read frequency or by its RegionRule. It evicts before its disk is full (watermark.go).
+// Two more jobs handle unusual situations. The strandedUploader frees a disk that is too full to wait
+// for the log (stranded.go). The backupFetcher copies segments out of a store that another cluster owns
+// (backupfetch.go).
+//
+// Before a job changes the store or relies on it, the ownerChecker confirms that this cluster owns the
+// archive (ownership.go). Otherwise Daemon.fence makes each job drop its plans.
 //
 // To learn whether a node may delete an object from the store, start with deletion.go.
 //
@@ -35,7 +50,7 @@
 //
 // The lock order is:
 //
-//	Scrubber.repairMu → Daemon.mu → Scrubber.mu
+//	Scrubber.repairMu → env.mu → Scrubber.mu
 //
 // Only repairMu is held during store or disk I/O.
 //

@@ -35,34 +35,26 @@ type gap struct {
 	failure
 }
 
-// gapState is this node's knowledge of the store's gaps. Daemon.mu guards it and the gaps.
-type gapState struct {
-	byName    map[string]*gap // by object name
-	listAt    time.Time       // when the store is next listed
-	uploading string          // name of the object that is being refilled, or empty
-	backoff                   // applies to all refills while the store is failing
-}
-
-// findGaps lists the store, updates t.gaps, and returns the names of the objects that the store
+// findGaps lists the store, updates the gaps, and returns the names of the objects that the store
 // lacks. objects is the result of an earlier call of Ledger.Objects.
-func (t *Daemon) findGaps(ctx context.Context, objects []manifest.Recorded) (map[string]bool, error) {
-	missing, pages, err := t.listMissing(ctx, objects)
+func (j *refiller) findGaps(ctx context.Context, objects []manifest.Recorded) (map[string]bool, error) {
+	missing, pages, err := j.listMissing(ctx, objects)
 	if err != nil {
 		return nil, fmt.Errorf("check that the store has all segments: %w", err)
 	}
-	t.jobs.Forget(listingJob) // The listing of a publication counts too.
-	for _, r := range t.replaceGaps(objects, missing, pages) {
-		t.scrubber.recheckRefilled(ctx, r)
+	j.jobs.Forget(listingJob) // The listing of a publication counts too.
+	for _, r := range j.replaceGaps(objects, missing, pages) {
+		j.scrubber.recheckRefilled(ctx, r)
 	}
 	return missing, nil
 }
 
 // listMissing returns the names of the objects that the store lacks, and the listing's page count.
-func (t *Daemon) listMissing(ctx context.Context, objects []manifest.Recorded) (missing map[string]bool, pages int, err error) {
+func (j *refiller) listMissing(ctx context.Context, objects []manifest.Recorded) (missing map[string]bool, pages int, err error) {
 	if len(objects) == 0 {
 		return nil, 1, nil
 	}
-	listed, pages, err := listSegmentObjects(ctx, t.opts.Store, t.retry)
+	listed, pages, err := listSegmentObjects(ctx, j.opts.Store, j.retry)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -72,7 +64,7 @@ func (t *Daemon) listMissing(ctx context.Context, objects []manifest.Recorded) (
 			continue
 		}
 		if len(missing) == 0 { // a listing can be stale, so it is trusted only after one confirmed gap
-			isPresent, err := hasObject(ctx, t.opts.Store, r.Object)
+			isPresent, err := hasObject(ctx, j.opts.Store, r.Object)
 			if err != nil {
 				return nil, 0, err
 			}
@@ -85,7 +77,7 @@ func (t *Daemon) listMissing(ctx context.Context, objects []manifest.Recorded) (
 	if len(missing) == 0 {
 		return nil, pages, nil
 	}
-	return missing, pages, t.scrubber.checkMounted(ctx)
+	return missing, pages, j.scrubber.checkMounted(ctx)
 }
 
 // hasObject reports whether store has an object with the recorded name and size.
@@ -101,18 +93,18 @@ func hasObject(ctx context.Context, store objstore.Store, o manifest.Object) (bo
 }
 
 // replaceGaps records the result of a listing and schedules the next one. It returns the objects
-// whose gaps another member or an operator has closed.
-func (t *Daemon) replaceGaps(objects []manifest.Recorded, missing map[string]bool, pages int) (closed []manifest.Recorded) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	now := t.host.Now()
+// whose gaps another member or an operator has closed. The caller must not hold mu.
+func (j *refiller) replaceGaps(objects []manifest.Recorded, missing map[string]bool, pages int) (closed []manifest.Recorded) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	now := j.host.Now()
 	gaps := make(map[string]*gap, len(missing))
 	for _, r := range objects {
 		name := r.Object.Name
-		known := t.gaps.byName[name]
+		known := j.byName[name]
 		switch {
 		case missing[name] && known == nil:
-			gaps[name] = &gap{recorded: r, since: now, isConfirmed: t.IsLeader()}
+			gaps[name] = &gap{recorded: r, since: now, isConfirmed: j.isLeader()}
 		case missing[name]:
 			known.isConfirmed = true
 			gaps[name] = known
@@ -120,36 +112,38 @@ func (t *Daemon) replaceGaps(objects []manifest.Recorded, missing map[string]boo
 			closed = append(closed, r)
 		}
 	}
-	if len(gaps) > 0 && len(t.gaps.byName) == 0 {
-		t.host.Logger.Warn("object store lacks recorded segments; uploading them again", "store", t.opts.Store.Name(),
+	if len(gaps) > 0 && len(j.byName) == 0 {
+		j.host.Logger.Warn("object store lacks recorded segments; uploading them again", "store", j.opts.Store.Name(),
 			"segments", len(gaps))
-		t.archive.checkAt = time.Time{} // the store may have lost other objects too
+		j.onFirstGap()
 	}
-	t.gaps.byName = gaps
+	j.byName = gaps
 	rounds := pages
 	if len(gaps) == 0 {
 		rounds *= presenceRounds
 	}
-	t.gaps.listAt = now.Add(time.Duration(rounds) * t.opts.Interval)
+	j.listAt = now.Add(time.Duration(rounds) * j.opts.Interval)
 	return closed
 }
 
-// confirmedGaps returns the confirmed gaps, in no order. The caller must hold mu, as for the
-// functions below.
-func (t *Daemon) confirmedGaps() []*gap {
-	if !t.access.usable {
+// confirmedGaps returns the confirmed gaps, in no order.
+func (j *refiller) confirmedGaps() []*gap {
+	if !j.access.usable {
 		return nil // the store is no longer listed
 	}
-	all := slices.Collect(maps.Values(t.gaps.byName))
+	all := slices.Collect(maps.Values(j.byName))
 	return slices.DeleteFunc(all, func(g *gap) bool { return !g.isConfirmed })
 }
 
 // hasGap reports whether the store is known to lack a recorded object.
-func (t *Daemon) hasGap(o manifest.Object) bool { return t.gaps.byName[o.Name] != nil }
+func (j *refiller) hasGap(o manifest.Object) bool { return j.byName[o.Name] != nil }
 
-// gapProblem describes the gaps, and the error of the one that has failed most often.
-func (t *Daemon) gapProblem() condition.Report {
-	gaps := t.confirmedGaps()
+// hasGaps reports whether the store is known to lack any recorded object.
+func (j *refiller) hasGaps() bool { return len(j.byName) > 0 }
+
+// problem describes the gaps, and the error of the one that has failed most often.
+func (j *refiller) problem() condition.Report {
+	gaps := j.confirmedGaps()
 	if len(gaps) == 0 {
 		return condition.Report{}
 	}
@@ -165,8 +159,8 @@ func (t *Daemon) gapProblem() condition.Report {
 }
 
 // addGaps counts the gaps as segments that are waiting for upload.
-func (t *Daemon) addGaps(st *nodeapi.TierStatus, now time.Time) {
-	for _, g := range t.confirmedGaps() {
+func (j *refiller) addGaps(st *nodeapi.TierStatus, now time.Time) {
+	for _, g := range j.confirmedGaps() {
 		st.Waiting++
 		st.WaitingBytes += g.recorded.Object.Bytes
 		st.WaitingAge = max(st.WaitingAge, now.Sub(g.since))

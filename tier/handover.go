@@ -13,7 +13,7 @@ import (
 // Admit returns an error unless the archive's contents let this cluster become the store's owner
 // without an operator. hasFormer reports whether another cluster has published there.
 func (t *Daemon) Admit(ctx context.Context) (hasFormer bool, err error) {
-	now, err := t.readLatest(ctx)
+	now, err := t.owner.readLatest(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -24,7 +24,7 @@ func (t *Daemon) Admit(ctx context.Context) (hasFormer bool, err error) {
 	// A partitioned region may have published more entries than the cluster that has replaced it.
 	mayLackEntries := hasFormer && t.host.FailedOver
 	if now.Version > 0 && !mayLackEntries {
-		if _, err := t.checkExtends(now.Manifest, now.TreeSize, now.Root); err != nil {
+		if _, err := t.owner.checkExtends(now.Manifest, now.TreeSize, now.Root); err != nil {
 			return hasFormer, err
 		}
 	}
@@ -51,7 +51,7 @@ func (t *Daemon) checkClaim(ctx context.Context) error {
 func (t *Daemon) CheckHandover(ctx context.Context, tree archive.HashReader, discard bool) error {
 	err := t.checkClaim(ctx)
 	if errors.Is(err, ownership.ErrUnprepared) { // a publication identifies the ledger too
-		if now, readErr := t.readLatest(ctx); readErr != nil || now.Version > 0 {
+		if now, readErr := t.owner.readLatest(ctx); readErr != nil || now.Version > 0 {
 			err = readErr
 		}
 	}
@@ -79,7 +79,7 @@ type Surplus struct{ FirstSeq, Entries uint64 }
 
 // FindSurplus compares the newest publication with this cluster's ledger, whose tree is given.
 func (t *Daemon) FindSurplus(ctx context.Context, tree archive.HashReader) (Surplus, error) {
-	now, err := t.readLatest(ctx)
+	now, err := t.owner.readLatest(ctx)
 	if err != nil {
 		return Surplus{}, err
 	}
@@ -129,6 +129,7 @@ func (t *Daemon) history(tree archive.HashReader) archive.History {
 func (t *Daemon) Reopen() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.access.backoff, t.sweep.backoff = backoff{}, backoff{}
+	t.access.backoff = backoff{}
+	t.sweep.endBackoff()
 	t.Wake()
 }

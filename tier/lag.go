@@ -53,6 +53,15 @@ func FindWrite(l *ledger.Ledger, seq uint64) (_ Write, found bool) {
 	return assumed, it.Err() != nil
 }
 
+// A lagLimiter tracks the oldest write that the archive lacks, and publishes it in time.
+type lagLimiter struct {
+	*env
+	refills *refiller
+	archive *publisher
+
+	lagState
+}
+
 // lagState is the leader's view of the oldest write that the archive lacks. Only Step changes it.
 type lagState struct {
 	published, size uint64 // the sizes of the archive and the ledger at the last search
@@ -61,76 +70,67 @@ type lagState struct {
 	dueSince        time.Time // since when a sealed write has been due for publication; zero if none is
 }
 
-// findUnpublishedWrite updates t.lag. It may read a segment, so the caller must not hold mu.
-func (t *Daemon) findUnpublishedWrite() {
-	t.mu.Lock()
-	lag, published := t.lag, t.archive.published.size
-	isTracked := t.IsLeader() && !t.access.readOnly && (t.archive.known || published > 0)
-	t.mu.Unlock()
-	switch size := t.host.Ledger().NextSeq(); {
+// findUnpublishedWrite updates the state. It may read a segment, so the caller must not hold mu.
+func (j *lagLimiter) findUnpublishedWrite() {
+	j.mu.Lock()
+	lag, published := j.lagState, j.archive.published.size
+	isTracked := j.isLeader() && !j.access.readOnly && (j.archive.known || published > 0)
+	j.mu.Unlock()
+	switch size := j.host.Ledger().NextSeq(); {
 	case !isTracked:
 		lag = lagState{}
 	case published != lag.published || (!lag.isFound && size != lag.size):
 		lag.published, lag.size = published, size
-		lag.oldest, lag.isFound = FindWrite(t.host.Ledger(), published)
+		lag.oldest, lag.isFound = FindWrite(j.host.Ledger(), published)
 	}
-	t.mu.Lock()
-	t.lag = lag
-	t.mu.Unlock()
+	j.mu.Lock()
+	j.lagState = lag
+	j.mu.Unlock()
 }
 
-// archiveLag returns the age of the oldest write that the archive lacks, or 0. The caller must hold
-// mu, as for the functions below.
-func (t *Daemon) archiveLag(now time.Time) time.Duration {
-	if !t.lag.isFound || t.lag.oldest.Seq < t.archive.published.size {
+// archiveLag returns the age of the oldest write that the archive lacks, or 0.
+func (j *lagLimiter) archiveLag(now time.Time) time.Duration {
+	if !j.isFound || j.oldest.Seq < j.archive.published.size {
 		return 0
 	}
-	return t.host.Overdue(now, t.lag.oldest.Seq, t.lag.oldest.Time, 0)
+	return j.host.Overdue(now, j.oldest.Seq, j.oldest.Time, 0)
 }
 
-// limitLag starts the uploads and the publication that the oldest unpublished write needs, without
-// waiting for a round. It leaves them a tenth of Options.MinAge.
-func (t *Daemon) limitLag(now time.Time) {
-	a, sealed := &t.archive, t.host.Ledger().Candidate()
-	if lag := t.archiveLag(now); lag == 0 || lag < t.opts.MinAge-t.opts.MinAge/10-pollInterval ||
-		sealed == nil || sealed.TreeSize <= t.lag.oldest.Seq {
-		t.lag.dueSince = time.Time{}
-	} else if t.lag.dueSince.IsZero() {
-		t.lag.dueSince = now
+// advance starts the publication that the oldest unpublished write needs, without waiting for a round.
+// It leaves the uploads and the publication a tenth of Options.MinAge.
+func (j *lagLimiter) advance(now time.Time) {
+	sealed, lag := j.host.Ledger().Candidate(), j.archiveLag(now)
+	isOldEnough := lag != 0 && lag >= j.opts.MinAge-j.opts.MinAge/10-pollInterval
+	isSealed := sealed != nil && sealed.TreeSize > j.oldest.Seq
+	if !isOldEnough || !isSealed {
+		j.dueSince = time.Time{}
+	} else if j.dueSince.IsZero() {
+		j.dueSince = now
 	}
-	if !t.isCatchingUp(now) {
-		return
-	}
-	t.uploadsDue = true
-	if t.running[jobPublish] == 0 && len(t.gaps.byName) == 0 { // with a gap, each step would retry
-		state, next, _ := t.selectState(a.published, a.candidate) // the next round reports an error
-		if state == nil {
-			a.candidate = next
-		} else if state.TreeSize > a.published.size {
-			a.due = true
-		}
+	if j.isCatchingUp(now) && !j.refills.hasGaps() { // with a gap, each step would retry
+		j.archive.scheduleIfComplete()
 	}
 }
 
 // isCatchingUp reports whether every segment is due because of the archive's lag.
-func (t *Daemon) isCatchingUp(now time.Time) bool {
-	if t.lag.dueSince.IsZero() {
+func (j *lagLimiter) isCatchingUp(now time.Time) bool {
+	if j.dueSince.IsZero() {
 		return false
 	}
 	// Without Options.MinAge, one round uploads all segments, and the next publishes them. Under steady
 	// writes, however, a compaction can replace them in between, round after round. Part of the grace
-	// of lagProblem is left for catching up, so that this causes no alert.
-	haveRoundsFailed := now.Sub(t.lag.dueSince) >= 2*t.opts.Interval+overdueAfter/2
-	return t.opts.MinAge > 0 || haveRoundsFailed
+	// of the problem report is left for catching up, so that this causes no alert.
+	haveRoundsFailed := now.Sub(j.dueSince) >= 2*j.opts.Interval+overdueAfter/2
+	return j.opts.MinAge > 0 || haveRoundsFailed
 }
 
-// lagProblem reports an archive that lags by more than Options.MinAge, and does not catch up.
-func (t *Daemon) lagProblem(now time.Time) condition.Report {
-	lag, grace := t.archiveLag(now), overdueAfter+2*t.opts.Interval
-	if t.lag.dueSince.IsZero() || now.Sub(t.lag.dueSince) < grace || lag <= max(t.opts.MinAge, grace) {
+// problem reports an archive that lags by more than Options.MinAge, and does not catch up.
+func (j *lagLimiter) problem(now time.Time) condition.Report {
+	lag, grace := j.archiveLag(now), overdueAfter+2*j.opts.Interval
+	if j.dueSince.IsZero() || now.Sub(j.dueSince) < grace || lag <= max(j.opts.MinAge, grace) {
 		return condition.Report{}
 	}
 	return condition.Report{Code: condition.ArchiveOverdue, Message: fmt.Sprintf(
 		"the archive lacks the entries from seq %d on, the oldest for %v, although tier.policy.min_age is %v",
-		t.lag.oldest.Seq, lag.Round(time.Second), t.opts.MinAge)}
+		j.oldest.Seq, lag.Round(time.Second), j.opts.MinAge)}
 }

@@ -26,11 +26,11 @@ func (t *Daemon) ScheduleRound(at time.Time) {
 
 // Evict evicts a segment's file if it is currently evictable.
 func (t *Daemon) Evict(ctx context.Context, segment string) {
-	t.evictFile(ctx, placement{id: segment}, nil)
+	t.placement.evictFile(ctx, placement{id: segment}, nil)
 }
 
 // UploadSegment uploads a segment even if this node is not the leader.
 func (t *Daemon) UploadSegment(ctx context.Context, g *manifest.Segment) error {
-	_, _, err := t.uploadFile(ctx, g)
+	_, _, err := t.uploads.uploadFile(ctx, g)
 	return err
 }

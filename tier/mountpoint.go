@@ -28,11 +28,6 @@ const (
 	ClaimJoined Claim = "joined"
 )
 
-// checkMounted returns an error if the store is a directory without a claim.
-func (t *Daemon) checkMounted(ctx context.Context) error {
-	return objstore.CheckMounted(ctx, t.opts.Store)
-}
-
 // checkClaimable returns an error if the directory has no claim and must not be claimed.
 func (t *Daemon) checkClaimable(ctx context.Context) error {
 	if t.opts.Claim == nil || t.opts.Private {

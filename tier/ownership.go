@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
@@ -34,21 +35,29 @@ func isForeign(err error) bool {
 		errors.As(err, new(*archive.ConflictError)) || errors.As(err, new(*ownership.Error))
 }
 
-// archiveIdentity returns the identity that the archive must have.
-func (t *Daemon) archiveIdentity() archive.Identity {
-	return archive.Identity{LedgerID: t.host.LedgerID, Origin: t.host.Ledger().Origin()}
+// An ownerChecker decides whether this cluster may change the archive. Its methods may run
+// concurrently.
+type ownerChecker struct {
+	*env
+	// fence stops all jobs, because a task of the given job has found that the archive is foreign. The
+	// caller must hold mu.
+	fence func(job, error)
+
+	// checkedLatest is the newest publication verified to be a prefix of this ledger. The value that it
+	// points to is immutable.
+	checkedLatest atomic.Pointer[archive.Latest]
 }
 
 // claimStore makes an empty store this ledger's archive. It fails if the store is the archive of
 // another ledger, cluster or history.
-func (t *Daemon) claimStore(ctx context.Context) error {
-	if err := archive.Claim(ctx, t.opts.Store, t.archiveIdentity()); err != nil {
+func (j *ownerChecker) claimStore(ctx context.Context) error {
+	if err := archive.Claim(ctx, j.opts.Store, j.archiveIdentity()); err != nil {
 		return err
 	}
-	if t.opts.Claimed != nil {
-		t.opts.Claimed()
+	if j.opts.Claimed != nil {
+		j.opts.Claimed()
 	}
-	_, err := t.checkOwner(ctx)
+	_, err := j.check(ctx)
 	if vfs.IsCorrupt(err) { // the next publication reports it
 		return nil
 	}
@@ -57,45 +66,45 @@ func (t *Daemon) claimStore(ctx context.Context) error {
 
 // readLatest reads `latest`, which must be this ledger's. The zero Latest means that nothing is
 // published.
-func (t *Daemon) readLatest(ctx context.Context) (archive.Latest, error) {
-	now, err := archive.ReadLatest(ctx, t.opts.Store)
+func (j *ownerChecker) readLatest(ctx context.Context) (archive.Latest, error) {
+	now, err := archive.ReadLatest(ctx, j.opts.Store)
 	if errors.Is(err, archive.ErrNothingPublished) {
 		return archive.Latest{}, nil
 	}
-	if own := t.archiveIdentity(); err == nil && now.LedgerID != own.LedgerID {
-		return now, &archive.ForeignError{Store: t.opts.Store.Name(), Has: archive.Identity{LedgerID: now.LedgerID}, Want: own}
+	if own := j.archiveIdentity(); err == nil && now.LedgerID != own.LedgerID {
+		return now, &archive.ForeignError{Store: j.opts.Store.Name(), Has: archive.Identity{LedgerID: now.LedgerID}, Want: own}
 	}
 	return now, err
 }
 
-// checkOwner returns the result of readLatest after checking two things: no other cluster owns the
+// check returns the result of readLatest after checking two things: no other cluster owns the
 // archive, and the published entries are a prefix of this ledger. If a check fails, it returns an
 // error for which isForeign reports true, or errNotTakenOver.
-func (t *Daemon) checkOwner(ctx context.Context) (archive.Latest, error) {
-	if owner := t.host.Ownership; owner != nil {
+func (j *ownerChecker) check(ctx context.Context) (archive.Latest, error) {
+	if owner := j.host.Ownership; owner != nil {
 		if err := owner.Check(ctx); err != nil {
 			return archive.Latest{}, err
 		}
 	}
-	now, err := t.readLatest(ctx)
+	now, err := j.readLatest(ctx)
 	if err != nil {
 		return archive.Latest{}, err
 	}
 	if now.Version == 0 { // nothing is published
 		return now, nil
 	}
-	if !now.Owner.Allows(t.host.ClusterID) {
-		now, err = t.takeOver(ctx, now)
+	if !now.Owner.Allows(j.host.ClusterID) {
+		now, err = j.takeOver(ctx, now)
 		if err != nil {
 			return archive.Latest{}, err
 		}
 	}
-	if seen := t.checkedLatest.Load(); seen != nil && *seen == now {
+	if seen := j.checkedLatest.Load(); seen != nil && *seen == now {
 		return now, nil
 	}
-	known, err := t.checkExtends(now.Manifest, now.TreeSize, now.Root)
+	known, err := j.checkExtends(now.Manifest, now.TreeSize, now.Root)
 	if err == nil && known {
-		t.checkedLatest.Store(&now)
+		j.checkedLatest.Store(&now)
 	}
 	return now, err
 }
@@ -103,10 +112,10 @@ func (t *Daemon) checkOwner(ctx context.Context) (archive.Latest, error) {
 // checkExtends returns an *archive.ConflictError unless the published entries are a prefix of this
 // ledger. known is false on a follower that has too few entries to decide. A leader has every
 // committed entry, so published entries beyond its own come from a different history. A deposed
-// leader may report a false conflict until it learns of the new term.
-func (t *Daemon) checkExtends(manifest string, size uint64, root merkle.Hash) (known bool, err error) {
-	isLeader := t.IsLeader() // read first, since a follower may catch up while the root is computed
-	own, err := t.host.Ledger().RootAt(size)
+// leader may report a false conflict until it learns of the new term. The caller must not hold mu.
+func (j *ownerChecker) checkExtends(manifest string, size uint64, root merkle.Hash) (known bool, err error) {
+	isLeader := j.isLeader() // read first, since a follower may catch up while the root is computed
+	own, err := j.host.Ledger().RootAt(size)
 	switch {
 	case errors.Is(err, merkle.ErrRange) && !isLeader:
 		return false, nil
@@ -115,26 +124,26 @@ func (t *Daemon) checkExtends(manifest string, size uint64, root merkle.Hash) (k
 	case err != nil && !errors.Is(err, merkle.ErrRange):
 		return false, fmt.Errorf("compute the root of %d entries: %w", size, err)
 	}
-	return true, &archive.ConflictError{Store: t.opts.Store.Name(), Object: manifest, Size: size, Published: root, Own: own}
+	return true, &archive.ConflictError{Store: j.opts.Store.Name(), Object: manifest, Size: size, Published: root, Own: own}
 }
 
 // takeOver names this cluster in `latest`, once it owns the store. Only the leader of a restored or
 // recovered cluster is allowed to do so. `latest` must still be the publication that the cluster
 // started from (Host.MayTakeOver). A takeover changes `latest`, so it can happen only once.
-func (t *Daemon) takeOver(ctx context.Context, now archive.Latest) (archive.Latest, error) {
-	own := t.host.ClusterID
-	if t.host.MayTakeOver(&now) {
-		if !t.IsLeader() {
+func (j *ownerChecker) takeOver(ctx context.Context, now archive.Latest) (archive.Latest, error) {
+	own := j.host.ClusterID
+	if j.host.MayTakeOver(&now) {
+		if !j.isLeader() {
 			return now, errNotTakenOver
 		}
 		// A partitioned region may have published more entries than this cluster has. That region
 		// must still lose ownership, or it would sweep objects that this cluster reads.
-		known, err := t.checkExtends(now.Manifest, now.TreeSize, now.Root)
-		if !known || (err != nil && !t.host.FailedOver) {
+		known, err := j.checkExtends(now.Manifest, now.TreeSize, now.Root)
+		if !known || (err != nil && !j.host.FailedOver) {
 			return now, cmp.Or(err, errNotTakenOver)
 		}
-		taken, err := archive.TakeOver(ctx, t.opts.Store, func(now archive.Latest) string {
-			if t.host.MayTakeOver(&now) {
+		taken, err := archive.TakeOver(ctx, j.opts.Store, func(now archive.Latest) string {
+			if j.host.MayTakeOver(&now) {
 				return own
 			}
 			return ""
@@ -145,24 +154,38 @@ func (t *Daemon) takeOver(ctx context.Context, now archive.Latest) (archive.Late
 		now = taken
 	}
 	if !now.Owner.Allows(own) {
-		return now, &archive.OwnerError{Store: t.opts.Store.Name(), Owner: now.Owner, Own: own}
+		return now, &archive.OwnerError{Store: j.opts.Store.Name(), Owner: now.Owner, Own: own}
 	}
 	return now, nil
 }
 
-// ownerCheckTimeout limits checkOwnerRetrying.
+// ownerCheckTimeout limits checkRetrying.
 const ownerCheckTimeout = 15 * time.Second
 
-// checkOwnerRetrying is like checkOwner but retries.
-func (t *Daemon) checkOwnerRetrying(ctx context.Context) (now archive.Latest, err error) {
-	if !t.host.Manual { // in manual mode the clock does not advance
+// checkRetrying is like check but retries.
+func (j *ownerChecker) checkRetrying(ctx context.Context) (now archive.Latest, err error) {
+	if !j.host.Manual { // in manual mode the clock does not advance
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, ownerCheckTimeout)
 		defer cancel()
 	}
-	err = t.retry.Do(ctx, func(ctx context.Context) (err error) {
-		now, err = t.checkOwner(ctx)
+	err = j.retry.Do(ctx, func(ctx context.Context) (err error) {
+		now, err = j.check(ctx)
 		return err
 	})
 	return now, err
+}
+
+// recordCheck records the result of an ownership check, and fences this node if its cluster does not
+// own the archive. It reports whether the caller may proceed.
+func (j *ownerChecker) recordCheck(isStopping bool, err error) bool {
+	if isStopping || !j.access.usable {
+		return false
+	}
+	if isForeign(err) {
+		j.fence(jobCheckOwner, err)
+		return false
+	}
+	j.recordResult(jobCheckOwner, err)
+	return true
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"maps"
+	"sync/atomic"
 	"time"
 
 	"github.com/scribe-ledger/scribe/ledger"
@@ -15,16 +16,28 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// archiveState is the leader's view of the published archive.
-type archiveState struct {
+// A publisher publishes the newest state whose segments all have objects. On a follower it only knows
+// the size of the archive, which the leader announces.
+type publisher struct {
+	*env
+	owner   *ownerChecker
+	refills *refiller
+	// revokedThrough returns the size that the archive must reach for a revocation, or 0. It does not
+	// require mu.
+	revokedThrough func() uint64
+
+	// announced is the state that this node published as leader. The value that it points to is
+	// immutable.
+	announced atomic.Pointer[published]
+
 	due        bool            // a publication may be needed
 	attempts   uint64          // publication attempts, successful or not
 	term       uint64          // term in which known applies
 	known      bool            // published was read from the store or written by this leader
 	published  published       // newest published state known to this node
-	candidate  *manifest.State // to publish once all its segments have objects; used only by the publish job
+	candidate  *manifest.State // to publish once all its segments have objects; belongs to a running task
 	checkAt    time.Time       // when the archive is next checked for lost objects
-	tileCursor int             // for archive.TileRepair; used only by the publish job
+	tileCursor int             // for archive.TileRepair; belongs to a running task
 	backoff
 }
 
@@ -41,111 +54,166 @@ type published struct {
 	windowParts []string
 }
 
-func (t *Daemon) nextPublication(now time.Time) *task {
-	a := &t.archive
-	if !t.IsLeader() {
-		a.known = false
+// A publicationInForce identifies the newest publication, for a job that deletes what it does not
+// reference.
+type publicationInForce struct {
+	isKnown  bool // this node has read or written it in the current term
+	manifest string
+}
+
+func (j *publisher) publicationInForce() publicationInForce {
+	return publicationInForce{isKnown: j.known, manifest: j.published.manifest}
+}
+
+// schedule makes the next step look for a state to publish.
+func (j *publisher) schedule() { j.due = true }
+
+// retryNow is like schedule, but does not wait after a failure. It does nothing during a publication.
+func (j *publisher) retryNow() {
+	if j.running[jobPublish] == 0 {
+		j.due, j.until = true, time.Time{}
+	}
+}
+
+// endBackoff forgets the failures so far.
+func (j *publisher) endBackoff() { j.backoff = backoff{} }
+
+// forgetPublished makes the next publication read the published state from the store.
+func (j *publisher) forgetPublished() { j.known = false }
+
+// startedAttempts returns the number of publications that have finished or are running.
+func (j *publisher) startedAttempts() uint64 { return j.attempts + uint64(j.running[jobPublish]) }
+
+// preferState makes sealed the next state to publish, unless a publication is running.
+func (j *publisher) preferState(sealed *manifest.State) {
+	if j.running[jobPublish] == 0 {
+		j.candidate = sealed
+	}
+}
+
+// scheduleIfComplete is like schedule if a larger state has all its objects, and no publication is
+// running.
+func (j *publisher) scheduleIfComplete() {
+	if j.running[jobPublish] > 0 {
+		return
+	}
+	state, next, _ := j.selectState(j.published, j.candidate) // the next round reports an error
+	if state == nil {
+		j.candidate = next
+	} else if state.TreeSize > j.published.size {
+		j.due = true
+	}
+}
+
+// learnFromLeader records the size of the archive that the leader has reported.
+func (j *publisher) learnFromLeader(size uint64, at time.Time) {
+	j.published = published{size: size, at: at}
+}
+
+// next returns a publication if one is due.
+func (j *publisher) next(now time.Time) *task {
+	if !j.isLeader() {
+		j.known = false
 		return nil
 	}
-	if term := t.host.Status().Term; a.term != term {
+	if term := j.host.Status().Term; j.term != term {
 		// A new leader reads the archive immediately, because the archive may lack a revocation.
-		a.term, a.known, a.due, a.backoff = term, false, true, backoff{}
+		j.term, j.known, j.due, j.backoff = term, false, true, backoff{}
 	}
-	if !a.due || t.running[jobPublish] > 0 || now.Before(a.until) {
+	if !j.due || j.running[jobPublish] > 0 || now.Before(j.until) {
 		return nil
 	}
-	a.due = false
-	was, known, candidate, term := a.published, a.known, a.candidate, a.term
-	return &task{jobPublish, func(ctx context.Context) { t.runPublication(ctx, was, known, candidate, term) }}
+	j.due = false
+	was, known, candidate, term := j.published, j.known, j.candidate, j.term
+	return &task{jobPublish, func(ctx context.Context) { j.runPublication(ctx, was, known, candidate, term) }}
 }
 
 // runPublication publishes the newest complete state and records the result.
-func (t *Daemon) runPublication(ctx context.Context, was published, known bool, candidate *manifest.State, term uint64) {
-	now, candidate, err := t.publishNewest(ctx, was, known, candidate)
-	if err == nil && now.size > 0 && t.host.SignedTime != nil {
-		t.publishTime(ctx, now.size)
+func (j *publisher) runPublication(ctx context.Context, was published, known bool, candidate *manifest.State, term uint64) {
+	now, candidate, err := j.publishNewest(ctx, was, known, candidate)
+	if err == nil && now.size > 0 && j.host.SignedTime != nil {
+		j.publishTime(ctx, now.size)
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	a := &t.archive
-	a.candidate = candidate // even after an error
-	a.attempts++
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.candidate = candidate // even after an error
+	j.attempts++
 	if ctx.Err() != nil && err != nil {
 		return
 	}
-	t.recordResult(jobPublish, err)
+	j.recordResult(jobPublish, err)
 	if err != nil {
-		a.due = true
-		a.checkAt = time.Time{} // the check may be what failed, or may repair the cause
-		d := a.recordFailure(t.host.Now(), err, t.rand.Float64())
+		j.due = true
+		j.checkAt = time.Time{} // the check may be what failed, or may repair the cause
+		d := j.recordFailure(j.host.Now(), err, j.rand.Float64())
 		if isForeign(err) {
-			t.fence(jobPublish, err)
+			j.owner.fence(jobPublish, err)
 			return
 		}
-		t.host.Logger.Warn("failed to publish archive; will retry", "error", err, "retry_in", d)
+		j.host.Logger.Warn("failed to publish archive; will retry", "error", err, "retry_in", d)
 		return
 	}
-	a.backoff = backoff{}
+	j.backoff = backoff{}
 	if now.size > was.size {
-		t.host.Logger.Info("archive published", "size", now.size, "segments", len(now.objects))
+		j.host.Logger.Info("archive published", "size", now.size, "segments", len(now.objects))
 	}
-	if a.term == term {
-		now.at = a.published.at
-		if now.size != a.published.size || !known {
-			now.at = t.host.TimeOfDay()
+	if j.term == term {
+		now.at = j.published.at
+		if now.size != j.published.size || !known {
+			now.at = j.host.TimeOfDay()
 		}
 		now.term = term
-		a.published, a.known = now, true
-		t.announced.Store(&now)
+		j.published, j.known = now, true
+		j.announced.Store(&now)
 	}
 }
 
 // publishTime publishes a signed time so that readers can determine how stale the archive is. A
 // failure blocks nothing else.
-func (t *Daemon) publishTime(ctx context.Context, size uint64) {
-	note, err := t.host.SignedTime(size)
+func (j *publisher) publishTime(ctx context.Context, size uint64) {
+	note, err := j.host.SignedTime(size)
 	if note != "" {
-		err = archive.PublishTime(ctx, t.opts.Store, note)
+		err = archive.PublishTime(ctx, j.opts.Store, note)
 	}
-	t.jobs.Record(signedTimeJob, t.host.Now(), err)
+	j.jobs.Record(signedTimeJob, j.host.Now(), err)
 	if err != nil && ctx.Err() == nil {
-		t.host.Logger.Warn("failed to publish signed time; will retry next round", "error", err)
+		j.host.Logger.Warn("failed to publish signed time; will retry next round", "error", err)
 	}
 }
 
 // publishNewest publishes at most one state, and returns the resulting published state and the next
 // candidate. was is the published state known to this leader. If known is false, the published
 // state is first read from the store.
-func (t *Daemon) publishNewest(ctx context.Context, was published, known bool, candidate *manifest.State,
+func (j *publisher) publishNewest(ctx context.Context, was published, known bool, candidate *manifest.State,
 ) (published, *manifest.State, error) {
-	latest, err := t.checkOwnerRetrying(ctx)
+	latest, err := j.owner.checkRetrying(ctx)
 	if err != nil {
 		return was, candidate, err
 	}
 	hasChanged := !known || latest.Manifest != was.manifest
 	if hasChanged {
-		now, err := t.readPublished(ctx, latest)
+		now, err := j.readPublished(ctx, latest)
 		if err != nil {
 			return was, candidate, err
 		}
 		was = now
 	}
-	isCheckDue := t.beginArchiveCheck(hasChanged)
+	isCheckDue := j.beginArchiveCheck(hasChanged)
 	if isCheckDue {
-		was, err = t.repairPublished(ctx, latest, was)
+		was, err = j.repairPublished(ctx, latest, was)
 		if err != nil {
 			return was, candidate, err
 		}
 	}
-	state, candidate, err := t.selectStoredState(ctx, was, candidate, isCheckDue)
+	state, candidate, err := j.selectStoredState(ctx, was, candidate, isCheckDue)
 	if state == nil || err != nil {
 		return was, candidate, err
 	}
-	note, err := t.host.Checkpoint(ctx, state.TreeSize)
+	note, err := j.host.Checkpoint(ctx, state.TreeSize)
 	if err != nil {
 		return was, candidate, err
 	}
-	state, err = t.withKeyChanges(state)
+	state, err = j.withKeyChanges(state)
 	if err != nil {
 		return was, candidate, err
 	}
@@ -153,16 +221,16 @@ func (t *Daemon) publishNewest(ctx context.Context, was published, known bool, c
 	if err != nil {
 		return was, candidate, err
 	}
-	p := archive.Publication{Identity: t.archiveIdentity(), Cluster: t.host.ClusterID, State: state, Checkpoint: []byte(note),
-		Tree: t.host.Ledger(), Retry: t.retry}
-	if t.host.Manual {
+	p := archive.Publication{Identity: j.archiveIdentity(), Cluster: j.host.ClusterID, State: state, Checkpoint: []byte(note),
+		Tree: j.host.Ledger(), Retry: j.retry}
+	if j.host.Manual {
 		p.Parallel = 1
 	}
-	err = archive.Publish(ctx, t.opts.Store, p)
+	err = archive.Publish(ctx, j.opts.Store, p)
 	if errors.Is(err, archive.ErrBehind) { // another leader published first
 		var now published
-		if latest, err = t.checkOwnerRetrying(ctx); err == nil {
-			now, err = t.readPublished(ctx, latest)
+		if latest, err = j.owner.checkRetrying(ctx); err == nil {
+			now, err = j.readPublished(ctx, latest)
 		}
 		if err == nil {
 			return now, candidate, nil
@@ -176,12 +244,12 @@ func (t *Daemon) publishNewest(ctx context.Context, was published, known bool, c
 }
 
 // withKeyChanges adds the ledger's key changes to state. If the changes cannot be read, as when
-// their segments are corrupt, the state is published without them.
-func (t *Daemon) withKeyChanges(state *manifest.State) (*manifest.State, error) {
-	out, err := WithKeyChanges(t.host.Ledger(), state)
-	t.jobs.Record(keyChangesJob, t.host.Now(), err)
+// their segments are corrupt, the state is published without them. It does not require mu.
+func (j *publisher) withKeyChanges(state *manifest.State) (*manifest.State, error) {
+	out, err := WithKeyChanges(j.host.Ledger(), state)
+	j.jobs.Record(keyChangesJob, j.host.Now(), err)
 	if err != nil {
-		t.host.Logger.Warn("failed to read key changes; publishing archive without them", "error", err)
+		j.host.Logger.Warn("failed to read key changes; publishing archive without them", "error", err)
 		return archive.WithKeyChanges(state, nil)
 	}
 	return out, nil
@@ -212,11 +280,11 @@ func levelOf(state *manifest.State) uint16 {
 
 // readPublished reads the state that `latest` references. A corrupt state is treated as empty, so
 // the next publication replaces it.
-func (t *Daemon) readPublished(ctx context.Context, latest archive.Latest) (published, error) {
+func (j *publisher) readPublished(ctx context.Context, latest archive.Latest) (published, error) {
 	if latest.Version == 0 {
 		return published{}, nil
 	}
-	p, err := archive.ReadVersion(ctx, t.opts.Store, latest)
+	p, err := archive.ReadVersion(ctx, j.opts.Store, latest)
 	if vfs.IsCorrupt(err) {
 		return published{manifest: latest.Manifest}, nil
 	}
@@ -233,14 +301,14 @@ func (t *Daemon) readPublished(ctx context.Context, latest archive.Latest) (publ
 // selectState returns the state to publish and the next candidate. The state to publish is the
 // newest complete one, or nil if no complete state differs from the published state. A state is
 // complete once all of its segments have objects. A candidate is kept until it is complete, because
-// under load the newest state is never complete.
-func (t *Daemon) selectState(was published, candidate *manifest.State) (state, next *manifest.State, err error) {
-	newest := t.host.Ledger().Candidate()
+// under load the newest state is never complete. selectState does not require mu.
+func (j *publisher) selectState(was published, candidate *manifest.State) (state, next *manifest.State, err error) {
+	newest := j.host.Ledger().Candidate()
 	for _, c := range []*manifest.State{newest, candidate} {
 		if c == nil {
 			continue
 		}
-		state, compacted, err := t.host.Ledger().Archive(c)
+		state, compacted, err := j.host.Ledger().Archive(c)
 		if err != nil {
 			return nil, candidate, err
 		}

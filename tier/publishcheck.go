@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/tier/archive"
@@ -15,38 +16,42 @@ import (
 // when it is elected, for each request, when a gap appears, and every checkRounds rounds.
 const checkRounds = 30
 
+// scheduleCheck makes the next publication check the archive.
+func (j *publisher) scheduleCheck() { j.checkAt = time.Time{} }
+
 // beginArchiveCheck reports whether the archive is due for a check, and if so schedules the next one.
-func (t *Daemon) beginArchiveCheck(hasChanged bool) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	now := t.host.Now()
-	if !hasChanged && now.Before(t.archive.checkAt) {
+// The caller must not hold mu.
+func (j *publisher) beginArchiveCheck(hasChanged bool) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	now := j.host.Now()
+	if !hasChanged && now.Before(j.checkAt) {
 		return false
 	}
-	t.archive.checkAt = now.Add(checkRounds * t.opts.Interval)
+	j.checkAt = now.Add(checkRounds * j.opts.Interval)
 	return true
 }
 
 // repairPublished writes the claim and the tiles that the store has lost. It returns was, or an empty
 // state if the state must be published again.
-func (t *Daemon) repairPublished(ctx context.Context, latest archive.Latest, was published) (published, error) {
-	if err := t.renewClaim(ctx); err != nil {
+func (j *publisher) repairPublished(ctx context.Context, latest archive.Latest, was published) (published, error) {
+	if err := j.renewClaim(ctx); err != nil {
 		return was, err
 	}
 	if latest.Version == 0 {
 		return was, nil
 	}
-	repair := archive.TileRepair{Tree: t.host.Ledger(), Size: latest.TreeSize, Retry: t.retry}
-	written, err := repair.Run(ctx, t.opts.Store, &t.archive.tileCursor)
+	repair := archive.TileRepair{Tree: j.host.Ledger(), Size: latest.TreeSize, Retry: j.retry}
+	written, err := repair.Run(ctx, j.opts.Store, &j.tileCursor)
 	if written > 0 {
-		t.host.Logger.Warn("object store lacked published tiles; uploaded them again", "tiles", written)
+		j.host.Logger.Warn("object store lacked published tiles; uploaded them again", "tiles", written)
 	}
 	if err != nil {
 		return was, err
 	}
 	names := []string{latest.Manifest, objstore.CheckpointNameAt(latest.TreeSize), objstore.CheckpointName}
 	for _, name := range append(names, was.windowParts...) {
-		isMissing, err := t.isMissing(ctx, name)
+		isMissing, err := j.isMissing(ctx, name)
 		if err != nil {
 			return was, err
 		}
@@ -58,21 +63,21 @@ func (t *Daemon) repairPublished(ctx context.Context, latest archive.Latest, was
 }
 
 // renewClaim claims a store that was emptied, unless it may be an unmounted folder.
-func (t *Daemon) renewClaim(ctx context.Context) error {
-	isMissing, err := t.isMissing(ctx, objstore.LedgerName)
+func (j *publisher) renewClaim(ctx context.Context) error {
+	isMissing, err := j.isMissing(ctx, objstore.LedgerName)
 	if err != nil || !isMissing {
 		return err
 	}
-	if err := t.scrubber.checkMounted(ctx); err != nil {
+	if err := j.scrubber.checkMounted(ctx); err != nil {
 		return err
 	}
-	return archive.Claim(ctx, t.opts.Store, t.archiveIdentity())
+	return archive.Claim(ctx, j.opts.Store, j.archiveIdentity())
 }
 
 // isMissing reports whether the store has no object with the given name.
-func (t *Daemon) isMissing(ctx context.Context, name string) (bool, error) {
-	err := t.retry.Do(ctx, func(ctx context.Context) error {
-		_, err := t.opts.Store.Head(ctx, name)
+func (j *publisher) isMissing(ctx context.Context, name string) (bool, error) {
+	err := j.retry.Do(ctx, func(ctx context.Context) error {
+		_, err := j.opts.Store.Head(ctx, name)
 		return err
 	})
 	if vfs.IsCorrupt(err) {
@@ -85,22 +90,23 @@ func (t *Daemon) isMissing(ctx context.Context, name string) (bool, error) {
 }
 
 // isWaitingForGaps reports whether the known gaps prevent the publication of state, in which case
-// another listing is pointless.
-func (t *Daemon) isWaitingForGaps(state *manifest.State, was published) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+// another listing is pointless. The caller must not hold mu.
+func (j *publisher) isWaitingForGaps(state *manifest.State, was published) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
 	missing := make(map[string]bool)
-	for name := range t.gaps.byName {
+	for name := range j.refills.byName {
 		missing[name] = true
 	}
-	return !t.canPublish(state, was, missing)
+	return !canPublish(state, was, missing, j.revokedThrough())
 }
 
 // canPublish reports whether state may replace was, in a store that lacks the missing objects.
-func (t *Daemon) canPublish(state *manifest.State, was published, missing map[string]bool) bool {
+// revokedThrough is the size that the archive must reach for a revocation, or 0.
+func canPublish(state *manifest.State, was published, missing map[string]bool, revokedThrough uint64) bool {
 	// Readers accept a revoked key until the next publication. A revocation therefore does not wait for
 	// a gap that the published state already has.
-	isRevoking := t.revocations.through.Load() > was.size
+	isRevoking := revokedThrough > was.size
 	return !slices.ContainsFunc(state.Segments, func(g manifest.Segment) bool {
 		isTolerated := isRevoking && was.objects[g.Object.Name]
 		return missing[g.Object.Name] && !isTolerated
@@ -109,22 +115,22 @@ func (t *Daemon) canPublish(state *manifest.State, was published, missing map[st
 
 // selectStoredState is like selectState, but returns no state whose objects the store lacks. If
 // mustList is set, it looks for gaps even if there is nothing to publish.
-func (t *Daemon) selectStoredState(ctx context.Context, was published, candidate *manifest.State, mustList bool,
+func (j *publisher) selectStoredState(ctx context.Context, was published, candidate *manifest.State, mustList bool,
 ) (state, next *manifest.State, err error) {
-	objects := t.host.Ledger().Objects() // read first, because a compaction may drop some of the state's
-	state, next, err = t.selectState(was, candidate)
+	objects := j.host.Ledger().Objects() // read first, because a compaction may drop some of the state's
+	state, next, err = j.selectState(was, candidate)
 	if err != nil {
 		return nil, next, err
 	}
-	isPublishable := state != nil && !t.isWaitingForGaps(state, was)
+	isPublishable := state != nil && !j.isWaitingForGaps(state, was)
 	if !isPublishable && !mustList {
 		return nil, next, nil
 	}
-	missing, err := t.findGaps(ctx, objects)
+	missing, err := j.refills.findGaps(ctx, objects)
 	if err != nil {
 		return nil, next, err
 	}
-	if state == nil || !t.canPublish(state, was, missing) {
+	if state == nil || !canPublish(state, was, missing, j.revokedThrough()) {
 		return nil, next, nil
 	}
 	return state, next, nil

@@ -14,9 +14,7 @@ func TestOnlyRevocationIsPublishedOverGap(t *testing.T) {
 		revocation uint64
 		want       bool
 	}{{"other", 0, true}, {"old", 0, false}, {"old", 10, false}, {"old", 11, true}, {"new", 11, false}} {
-		var d Daemon
-		d.revocations.through.Store(x.revocation)
-		if got := d.canPublish(state, was, map[string]bool{x.missing: true}); got != x.want {
+		if got := canPublish(state, was, map[string]bool{x.missing: true}, x.revocation); got != x.want {
 			t.Errorf("%+v: got %v", x, got)
 		}
 	}

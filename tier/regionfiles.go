@@ -21,26 +21,25 @@ func rangeOf(p *ledger.Placed) manifest.Range {
 }
 
 // classifySegments applies Options.Region to each segment that has an object but no verdict yet.
-// The caller must not hold mu.
-func (t *Daemon) classifySegments(ctx context.Context) {
-	t.mu.Lock()
-	rule, known := t.opts.Region, t.verdicts
-	t.mu.Unlock()
+func (j *placer) classifySegments(ctx context.Context) {
+	j.mu.Lock()
+	rule, known := j.opts.Region, j.verdicts
+	j.mu.Unlock()
 	if rule == nil {
 		return
 	}
-	placed := t.host.Ledger().Placements()
+	placed := j.host.Ledger().Placements()
 	verdicts := make(map[manifest.Range]verdict, len(placed))
-	end := t.host.Now().Add(classifyTimeLimit)
+	end := j.host.Now().Add(classifyTimeLimit)
 	// random start, so that a stalled object cannot use up every round
-	first := int(t.randomFloat() * float64(len(placed)))
+	first := int(j.randomFloat() * float64(len(placed)))
 	var failed error
 	for i := range placed {
 		p := &placed[(first+i)%len(placed)]
 		v, open := rule.classifyRange(p.MinKey, p.MaxKey)
 		v = cmp.Or(known[rangeOf(p)], v)
-		if v == undecided && p.Object.Exists() && ctx.Err() == nil && (!p.Cold || t.host.Now().Before(end)) {
-			switch has, err := t.host.Ledger().HasPrefix(rangeOf(p), open); {
+		if v == undecided && p.Object.Exists() && ctx.Err() == nil && (!p.Cold || j.host.Now().Before(end)) {
+			switch has, err := j.host.Ledger().HasPrefix(rangeOf(p), open); {
 			case errors.Is(err, ledger.ErrNoSegment): // compacted concurrently
 			case err != nil:
 				failed = err
@@ -54,54 +53,18 @@ func (t *Daemon) classifySegments(ctx context.Context) {
 			verdicts[rangeOf(p)] = v
 		}
 	}
-	t.jobs.Record(placementJob, t.host.Now(), failed)
+	j.jobs.Record(placementJob, j.host.Now(), failed)
 	if failed != nil && ctx.Err() == nil {
-		t.host.Logger.Warn("failed to read segment keys for regions.placement; will retry", "error", failed)
+		j.host.Logger.Warn("failed to read segment keys for regions.placement; will retry", "error", failed)
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.verdicts = verdicts
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.verdicts = verdicts
 }
 
-// verdictOn returns a segment's verdict from the last classifySegments. The caller must hold mu.
-func (t *Daemon) verdictOn(p *ledger.Placed) verdict {
-	return cmp.Or(t.verdicts[rangeOf(p)], undecided)
-}
-
-// planRegionMoves implements planMoves for a node with a RegionRule. The caller must hold mu.
-func (t *Daemon) planRegionMoves(placed []ledger.Placed, now time.Time) {
-	segments := make([]classifiedSegment, len(placed))
-	for i := range placed {
-		p := &placed[i]
-		g := classifiedSegment{placement: t.newPlacement(p, now), verdict: t.verdictOn(p), cold: p.Cold, evictable: t.canEvict(p)}
-		if s := t.evictionFailures[g.id]; s != nil {
-			g.failures = s.failures
-		}
-		segments[i] = g
-	}
-	planned, fetches := planByRule(segments, uint64(max(0, t.opts.MaxLocalBytes)), t.host.FreeBytes())
-	failures := make(map[string]*failure) // drops files that are no longer to be evicted
-	for _, e := range planned {
-		t.excessBytes += e.bytes
-		s := t.evictionFailures[e.id]
-		if s != nil {
-			failures[e.id] = s
-		}
-		if s == nil || !now.Before(s.until) {
-			t.evictions = append(t.evictions, e)
-		}
-	}
-	t.evictionFailures, t.fetches = failures, fetches
-}
-
-// regionPolicy implements LocalPolicy for a node with a RegionRule. A manifest has only key ranges,
-// so installing a snapshot fetches a segment only if the segment's key range proves that the rule
-// keeps that segment. Later rounds fetch the other kept segments, space permitting.
-func (t *Daemon) regionPolicy(must func(*manifest.Segment) bool) (localBytes uint64, keep func(*manifest.Segment) bool) {
-	return 1, func(g *manifest.Segment) bool {
-		v, _ := t.opts.Region.classifyRange(g.MinKey, g.MaxKey)
-		return must(g) || (v == kept && t.opts.MaxLocalBytes <= 0)
-	}
+// verdictOn returns a segment's verdict from the last classifySegments.
+func (j *placer) verdictOn(p *ledger.Placed) verdict {
+	return cmp.Or(j.verdicts[rangeOf(p)], undecided)
 }
 
 // addRegionGauges adds gauges that compare the local files with the rule.
@@ -114,7 +77,7 @@ func (m *metrics) addRegionGauges(t *Daemon) {
 			t.mu.Lock()
 			defer t.mu.Unlock()
 			for i := range placed {
-				if stateOf(t.verdictOn(&placed[i]), placed[i].Cold) == state {
+				if stateOf(t.placement.verdictOn(&placed[i]), placed[i].Cold) == state {
 					n++
 				}
 			}

@@ -10,22 +10,22 @@ const maxRequestWait = time.Hour
 const notLeading = "the node asked does not lead any more"
 
 // forwardToLeader sends a request to the leader.
-func (t *Daemon) forwardToLeader(r *request, leader uint64, now time.Time) {
+func (j *requestQueue) forwardToLeader(r *request, leader uint64, now time.Time) {
 	wait := maxRequestWait
 	if !r.deadline.IsZero() {
 		wait = min(wait, r.deadline.Sub(now))
 	}
-	msg := requestMessage{incarnation: t.host.Incarnation(), number: r.number, wait: wait}
-	if t.host.Send(leader, msg.encode()) {
-		r.askLeaderAt = now.Add(t.host.AnswerTimeout)
+	msg := requestMessage{incarnation: j.host.Incarnation(), number: r.number, wait: wait}
+	if j.host.Send(leader, msg.encode()) {
+		r.askLeaderAt = now.Add(j.host.AnswerTimeout)
 	}
 }
 
-// sendResponse sends a request's outcome to the requesting node. The caller must hold mu.
-func (t *Daemon) sendResponse(r *request) {
-	a := responseMessage{incarnation: r.originIncarnation, number: r.number, applied: t.host.AppliedIndex(),
-		published: t.archive.published.size, problem: r.problem}
-	t.host.Send(r.origin, a.encode())
+// sendResponse sends a request's outcome to the requesting node.
+func (j *requestQueue) sendResponse(r *request) {
+	a := responseMessage{incarnation: r.originIncarnation, number: r.number, applied: j.host.AppliedIndex(),
+		published: j.archive.published.size, problem: r.problem}
+	j.host.Send(r.origin, a.encode())
 }
 
 // ReceiveRequest handles a request from another node. isLeader indicates whether this node is the
@@ -42,7 +42,7 @@ func (t *Daemon) ReceiveRequest(host *Host, from uint64, payload []byte, isLeade
 	case t == nil:
 		problem = "the leader has no object store configured"
 	default:
-		problem = t.acceptRequest(from, msg)
+		problem = t.requests.acceptRequest(from, msg)
 	}
 	if problem != "" {
 		a := responseMessage{incarnation: msg.incarnation, number: msg.number, applied: host.AppliedIndex(), problem: problem}
@@ -52,26 +52,24 @@ func (t *Daemon) ReceiveRequest(host *Host, from uint64, payload []byte, isLeade
 }
 
 // acceptRequest starts a forwarded request. It does not restart a duplicate request. If the
-// original has ended, it sends the response again.
-func (t *Daemon) acceptRequest(from uint64, msg requestMessage) (problem string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for _, r := range t.requests {
+// original has ended, it sends the response again. The caller must not hold mu.
+func (j *requestQueue) acceptRequest(from uint64, msg requestMessage) (problem string) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, r := range j.list {
 		if r.origin == from && r.originIncarnation == msg.incarnation && r.number == msg.number {
 			if r.stage == stageEnded {
-				t.sendResponse(r)
+				j.sendResponse(r)
 			}
 			return ""
 		}
 	}
-	if len(t.requests) >= maxRequests {
-		return "too many tiering requests are in progress"
+	if j.isFull() {
+		return tooManyRequests
 	}
-	r := t.newRequest(false)
+	r := j.add(false, j.host.Now().Add(min(msg.wait, maxRequestWait)))
 	r.origin, r.originIncarnation, r.number = from, msg.incarnation, msg.number
-	r.deadline = t.host.Now().Add(min(msg.wait, maxRequestWait))
-	t.requests = append(t.requests, r)
-	t.Wake()
+	notify(j.wake)
 	return ""
 }
 
@@ -83,21 +81,26 @@ func (t *Daemon) ReceiveAnswer(payload []byte) error {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.archive.published.size < a.published {
-		t.archive.published = published{size: a.published, at: t.host.TimeOfDay()}
+	t.requests.acceptResponse(a)
+	t.Wake()
+	return nil
+}
+
+// acceptResponse moves a forwarded request on, because the leader has done its part or no longer leads.
+func (j *requestQueue) acceptResponse(a responseMessage) {
+	if j.archive.published.size < a.published {
+		j.archive.learnFromLeader(a.published, j.host.TimeOfDay())
 	}
-	for _, r := range t.requests {
+	for _, r := range j.list {
 		if r.origin != 0 || r.number != a.number || r.stage != stageFindLeader {
 			continue
 		}
 		if a.problem == notLeading { // retry with the next leader
-			r.askLeaderAt = t.host.Now().Add(t.host.Heartbeat)
+			r.askLeaderAt = j.host.Now().Add(j.host.Heartbeat)
 			break
 		}
 		r.stage, r.leaderApplied, r.problem = stageApply, a.applied, a.problem
 	}
-	t.Wake()
-	return nil
 }
 
 // PublishedMessage returns the archive status that the leader of term sends to the other members.
@@ -106,7 +109,7 @@ func (t *Daemon) PublishedMessage(term uint64) []byte {
 	if t == nil {
 		return nil
 	}
-	if now := t.announced.Load(); now != nil && now.term == term && now.size > 0 {
+	if now := t.archive.announced.Load(); now != nil && now.term == term && now.size > 0 {
 		return encodePublished(now.size, now.at)
 	}
 	return nil
@@ -127,6 +130,6 @@ func (t *Daemon) ReceivePublished(payload []byte) error {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.archive.published = published{size: size, at: at}
+	t.archive.learnFromLeader(size, at)
 	return nil
 }

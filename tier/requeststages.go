@@ -7,67 +7,64 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// advanceRequests advances each request as far as possible. All functions in this file require the
-// caller to hold mu.
-func (t *Daemon) advanceRequests(now time.Time) {
-	if len(t.requests) == 0 {
+// advanceAll advances each request as far as possible.
+func (j *requestQueue) advanceAll(now time.Time) {
+	if len(j.list) == 0 {
 		return
 	}
-	left := t.requests[:0]
-	for _, r := range t.requests {
-		for r.stage != stageEnded && t.advanceRequest(r, now) {
+	left := j.list[:0]
+	for _, r := range j.list {
+		for r.stage != stageEnded && j.advanceRequest(r, now) {
 		}
 		late := !r.deadline.IsZero() && now.After(r.deadline)
 		if late {
-			t.abandonRequest(r)
+			j.abandonRequest(r)
 		}
 		// Keep a finished forwarded request for a while in case its response was lost.
 		if r.stage != stageEnded || (r.origin != 0 && !late) {
 			left = append(left, r)
 		}
 	}
-	clear(t.requests[len(left):])
-	t.requests = left
+	clear(j.list[len(left):])
+	j.list = left
 }
 
 // advanceRequest moves a request to its next stage if the current one is complete.
-func (t *Daemon) advanceRequest(r *request, now time.Time) (moved bool) {
+func (j *requestQueue) advanceRequest(r *request, now time.Time) (moved bool) {
 	switch r.stage {
 	case stageFindLeader:
-		return t.findLeader(r, now)
+		return j.findLeader(r, now)
 	case stageUpload:
-		return t.awaitUploads(r, now)
+		return j.awaitUploads(r, now)
 	case stagePublish:
-		if t.IsLeader() && t.isRefilling() { // only a publication after the refills counts
-			r.attemptsBefore = t.archive.attempts + uint64(t.running[jobPublish])
+		if j.isLeader() && j.refills.isRefilling() { // only a publication after the refills counts
+			r.attemptsBefore = j.archive.startedAttempts()
 			return false
 		}
-		if t.IsLeader() && t.access.usable && t.archive.attempts <= r.attemptsBefore {
-			if t.running[jobPublish] == 0 { // retry a failed publication immediately
-				t.archive.due, t.archive.until = true, time.Time{}
-			}
+		if j.isLeader() && j.access.usable && j.archive.attempts <= r.attemptsBefore {
+			j.archive.retryNow()
 			return false
 		}
-		if p := t.problems[jobPublish].Message; r.problem == "" && t.IsLeader() && p != "" {
+		if p := j.problems[jobPublish].Message; r.problem == "" && j.isLeader() && p != "" {
 			r.problem = jobPublish.String() + ": " + p
 		}
-		r.problem = cmp.Or(r.problem, t.gapProblem().Message)
-		t.beginEvictions(r)
+		r.problem = cmp.Or(r.problem, j.refills.problem().Message)
+		r.beginEvictions()
 		return true
 	case stageApply:
-		if t.host.AppliedIndex() < r.leaderApplied {
+		if j.host.AppliedIndex() < r.leaderApplied {
 			return false
 		}
-		t.beginEvictions(r)
+		r.beginEvictions()
 		return true
 	case stageEvict:
-		if r.evictionsUnplanned && !t.access.usable && t.access.problem != "" {
-			r.evictionsUnplanned, r.problem = false, cmp.Or(r.problem, t.access.problem)
+		if r.evictions.isUnplanned && !j.access.usable && j.access.problem != "" {
+			r.evictions.isUnplanned, r.problem = false, cmp.Or(r.problem, j.access.problem)
 		}
-		if r.evictionsUnplanned || len(r.evictions) > 0 || t.running[jobEvict] > 0 {
+		if r.evictions.isPending() || j.running[jobEvict] > 0 {
 			return false
 		}
-		t.endRequest(r)
+		j.endRequest(r)
 		return true
 	}
 	return false
@@ -75,25 +72,23 @@ func (t *Daemon) advanceRequest(r *request, now time.Time) (moved bool) {
 
 // findLeader starts the upload stage if this node is the leader, and otherwise forwards the
 // request.
-func (t *Daemon) findLeader(r *request, now time.Time) (moved bool) {
-	st := t.host.Status()
-	patience := t.host.LeaderPatience
+func (j *requestQueue) findLeader(r *request, now time.Time) (moved bool) {
+	st := j.host.Status()
+	patience := j.host.LeaderPatience
 	switch {
-	case t.IsLeader():
-		r.stage, r.failuresBefore = stageUpload, t.uploadFailures
-		for _, g := range t.host.Ledger().Recorded() {
+	case j.isLeader():
+		r.stage, r.failuresBefore = stageUpload, j.uploads.failureCount
+		for _, g := range j.host.Ledger().Recorded() {
 			r.throughSeq = g.LastSeq + 1
 		}
-		t.uploadsDue, t.uploadBackoff = true, backoff{}
-		t.access.until, t.digests.until = time.Time{}, time.Time{}
-		for _, u := range t.uploads {
-			u.until = time.Time{}
-		}
+		j.access.until = time.Time{}
+		j.uploads.retryNow()
+		j.digests.reconcileNow()
 		return true
 	case st.Leader != 0:
 		r.leaderSeenAt = now
 	case now.Sub(r.leaderSeenAt) > patience:
-		t.abandonRequest(r)
+		j.abandonRequest(r)
 		return true
 	}
 	if st.Leader == 0 || st.Role == raft.Leader || now.Before(r.askLeaderAt) {
@@ -101,16 +96,16 @@ func (t *Daemon) findLeader(r *request, now time.Time) (moved bool) {
 	}
 	if r.origin != 0 { // the requesting node will find the new leader
 		r.problem = notLeading
-		t.endRequest(r)
+		j.endRequest(r)
 		return true
 	}
-	t.forwardToLeader(r, st.Leader, now)
+	j.forwardToLeader(r, st.Leader, now)
 	return false
 }
 
 // requestedThrough returns the seq below which segments are uploaded regardless of age.
-func (t *Daemon) requestedThrough() (through uint64) {
-	for _, r := range t.requests {
+func (j *requestQueue) requestedThrough() (through uint64) {
+	for _, r := range j.list {
 		if r.stage == stageUpload {
 			through = max(through, r.throughSeq)
 		}
@@ -120,39 +115,50 @@ func (t *Daemon) requestedThrough() (through uint64) {
 
 // awaitUploads ends the upload stage once all of the request's segments have objects or an upload
 // has failed.
-func (t *Daemon) awaitUploads(r *request, now time.Time) (moved bool) {
-	if !t.IsLeader() {
+func (j *requestQueue) awaitUploads(r *request, now time.Time) (moved bool) {
+	if !j.isLeader() {
 		r.stage, r.leaderSeenAt = stageFindLeader, now
 		return true
 	}
-	if !t.access.usable {
-		if t.running[jobOpen] > 0 || t.access.failures == 0 || !now.Before(t.access.until) {
+	if !j.access.usable {
+		if j.running[jobOpen] > 0 || j.access.failures == 0 || !now.Before(j.access.until) {
 			return false
 		}
-		r.problem = t.access.problem
-		t.beginEvictions(r)
+		r.problem = j.access.problem
+		r.beginEvictions()
 		return true
 	}
 	lacking := false
-	for _, g := range t.host.Ledger().Recorded() {
+	for _, g := range j.host.Ledger().Recorded() {
 		lacking = lacking || (!g.Object.Exists() && g.LastSeq < r.throughSeq)
 	}
 	if lacking {
-		if t.uploadFailures == r.failuresBefore { // a segment may have stopped waiting for its compaction
-			t.uploadsDue = true
+		if j.uploads.failureCount == r.failuresBefore { // a segment may have stopped waiting for its compaction
+			j.uploads.schedule()
 			return false
 		}
-		if t.running[jobUpload] > 0 || (t.uploadsDue && !now.Before(t.uploadBackoff.until)) {
+		if j.uploads.isActive(now) {
 			return false
 		}
-		r.problem = jobUpload.String() + ": " + cmp.Or(t.problemOf(jobUpload).Message, "not all segments have objects")
+		r.problem = jobUpload.String() + ": " + cmp.Or(j.uploads.problem().Message, "not all segments have objects")
 	}
-	t.recheckArchive()
+	j.archive.scheduleCheck()
+	j.refills.retryNow()
 	// Ignore a running publication, which may have started before the last object was recorded.
-	r.stage, r.attemptsBefore = stagePublish, t.archive.attempts+uint64(t.running[jobPublish])
+	r.stage, r.attemptsBefore = stagePublish, j.archive.startedAttempts()
 	return true
 }
 
 // beginEvictions starts the last stage. Evictions that were requested wait until the store is usable
 // or has a problem.
-func (t *Daemon) beginEvictions(r *request) { r.stage, r.evictionsUnplanned = stageEvict, r.evict }
+func (r *request) beginEvictions() { r.stage, r.evictions.isUnplanned = stageEvict, r.evict }
+
+// evictionBatches returns the evictions that requests are waiting for, oldest request first.
+func (j *requestQueue) evictionBatches() (batches []*evictionBatch) {
+	for _, r := range j.list {
+		if r.stage == stageEvict {
+			batches = append(batches, &r.evictions)
+		}
+	}
+	return batches
+}

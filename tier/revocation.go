@@ -21,10 +21,14 @@ import (
 // readers accept the revoked key until an attempt succeeds.
 const revocationRetry = 3 * time.Second
 
-// revocations is the leader's progress in publishing revocations.
-type revocations struct {
+// A revocationTracker is the leader's progress in publishing revocations.
+type revocationTracker struct {
+	*env
+	archive  *publisher
+	requests *requestQueue
+
 	// through is the size that the archive must reach, or 0. seen is the newest revision of the
-	// access keys for which the daemon was woken. Neither requires Daemon.mu.
+	// access keys for which the daemon was woken. Neither requires mu.
 	through, seen atomic.Uint64
 	// levelThrough is like through, for the feature level.
 	levelThrough atomic.Uint64
@@ -35,96 +39,97 @@ type revocations struct {
 	began         time.Time       // when that attempt began
 }
 
-// A keyComparison identifies the inputs from which revocations.through is derived.
+// A keyComparison identifies the inputs from which through is derived.
 type keyComparison struct {
 	revision  uint64
 	published string // name of the manifest object
 	sealed    *manifest.State
 }
 
-// A levelComparison identifies the inputs from which revocations.levelThrough is derived.
+// A levelComparison identifies the inputs from which levelThrough is derived.
 type levelComparison struct {
 	level, published uint16
 	sealed           *manifest.State
 }
 
-// urgentSize returns the size that the archive must reach without waiting for the policy, or 0.
-func (r *revocations) urgentSize() uint64 { return max(r.through.Load(), r.levelThrough.Load()) }
+// urgentSize returns the size that the archive must reach without waiting for the policy, or 0. It
+// does not require mu.
+func (j *revocationTracker) urgentSize() uint64 { return max(j.through.Load(), j.levelThrough.Load()) }
+
+// isWaitingForSeal reports whether something must be published, but no attempt has begun.
+func (j *revocationTracker) isWaitingForSeal() bool { return j.urgentSize() > 0 && j.request == nil }
 
 // compareLevels sets levelThrough if a published or sealed state has a lower feature level than the
-// cluster. The caller must hold mu.
-func (t *Daemon) compareLevels() {
-	r, l, was := &t.revocations, t.host.Ledger(), &t.archive.published
-	c := levelComparison{t.host.Status().Members.Level, was.level, l.Candidate()}
+// cluster.
+func (j *revocationTracker) compareLevels() {
+	l, was := j.host.Ledger(), &j.archive.published
+	c := levelComparison{j.host.Status().Members.Level, was.level, l.Candidate()}
 	// A seal captures the level only if there is an entry to seal.
 	canSeal := l.NextSeq() > was.size
-	if c == r.comparedLevel || !t.archive.known || !canSeal {
+	if c == j.comparedLevel || !j.archive.known || !canSeal {
 		return
 	}
-	r.comparedLevel = c
+	j.comparedLevel = c
 	isPublishedLower := was.size > 0 && was.level < c.level
 	isSealedLower := c.sealed != nil && c.sealed.TreeSize > was.size && levelOf(c.sealed) < c.level
 	isSealedCurrent := c.sealed != nil && c.sealed.TreeSize > was.size && !isSealedLower
 	switch {
-	case isSealedCurrent && (isPublishedLower || r.levelThrough.Load() > 0):
-		r.levelThrough.Store(c.sealed.TreeSize)
+	case isSealedCurrent && (isPublishedLower || j.levelThrough.Load() > 0):
+		j.levelThrough.Store(c.sealed.TreeSize)
 	case isPublishedLower || isSealedLower:
-		r.levelThrough.Store(l.NextSeq())
-		t.host.WakeRaftLoop()
+		j.levelThrough.Store(l.NextSeq())
+		j.host.WakeRaftLoop()
 	}
 }
 
-// publishRevocations starts a request if the archive lacks a revocation or a feature level that is
-// sealed. The caller must hold mu.
-func (t *Daemon) publishRevocations(now time.Time) {
-	r, l, was := &t.revocations, t.host.Ledger(), &t.archive.published
-	if !t.IsLeader() || !t.access.usable {
-		r.through.Store(0)
-		r.levelThrough.Store(0)
-		r.compared, r.comparedLevel = keyComparison{}, levelComparison{}
+// advance starts a request if the archive lacks a revocation or a feature level that is
+// sealed.
+func (j *revocationTracker) advance(now time.Time) {
+	l, was := j.host.Ledger(), &j.archive.published
+	if !j.isLeader() || !j.access.usable {
+		j.through.Store(0)
+		j.levelThrough.Store(0)
+		j.compared, j.comparedLevel = keyComparison{}, levelComparison{}
 		return
 	}
 	c := keyComparison{l.Access().Revision(), was.manifest, l.Candidate()}
-	if c != r.compared && c.revision > max(was.size, r.through.Load()) && t.archive.known {
-		r.compared = c
+	if c != j.compared && c.revision > max(was.size, j.through.Load()) && j.archive.known {
+		j.compared = c
 		if (was.size > 0 && l.RevokedSince(was.keys)) || (c.sealed != nil && l.RevokedSince(c.sealed.Access)) {
-			r.through.Store(c.revision)
-			t.host.WakeRaftLoop()
+			j.through.Store(c.revision)
+			j.host.WakeRaftLoop()
 		}
 	}
-	t.compareLevels()
-	switch through := r.urgentSize(); {
+	j.compareLevels()
+	switch through := j.urgentSize(); {
 	case was.size >= through:
-		r.through.Store(0)
-		r.levelThrough.Store(0)
-		r.request = nil
-	case c.sealed != nil && c.sealed.TreeSize >= through && r.mayRetry(now):
-		if t.running[jobPublish] == 0 {
-			t.archive.candidate = c.sealed // The request uploads all of its segments.
-		}
-		r.request, r.began = t.newRequest(false), now
-		t.requests = append(t.requests, r.request)
+		j.through.Store(0)
+		j.levelThrough.Store(0)
+		j.request = nil
+	case c.sealed != nil && c.sealed.TreeSize >= through && j.mayRetry(now):
+		j.archive.preferState(c.sealed) // The request uploads all of its segments.
+		j.request, j.began = j.requests.add(false, time.Time{}), now
 	}
 }
 
 // mayRetry reports whether another attempt may begin.
-func (r *revocations) mayRetry(now time.Time) bool {
-	if r.request == nil {
+func (j *revocationTracker) mayRetry(now time.Time) bool {
+	if j.request == nil {
 		return true
 	}
 	wait := pollInterval
-	if r.request.err != nil {
+	if j.request.err != nil {
 		wait = revocationRetry
 	}
-	return r.request.stage == stageEnded && now.Sub(r.began) >= wait
+	return j.request.stage == stageEnded && now.Sub(j.began) >= wait
 }
 
-// revocationSeals returns the command that seals an unpublished revocation, and wakes the daemon if
+// sealCommands returns the command that seals an unpublished revocation, and wakes the daemon if
 // the access keys have changed. It is lock-free.
-func (t *Daemon) revocationSeals() []ledger.MaintenanceCommand {
-	l := t.host.Ledger()
-	if revision := l.Access().Revision(); t.revocations.seen.Swap(revision) != revision {
-		t.Wake()
+func (j *revocationTracker) sealCommands() []ledger.MaintenanceCommand {
+	l := j.host.Ledger()
+	if revision := l.Access().Revision(); j.seen.Swap(revision) != revision {
+		notify(j.wake)
 	}
-	return l.DueSealsThrough(t.revocations.urgentSize())
+	return l.DueSealsThrough(j.urgentSize())
 }

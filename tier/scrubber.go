@@ -45,7 +45,7 @@ type Scrubber struct {
 	cancel   context.CancelFunc
 	wake     chan struct{} // capacity 1; wakes the goroutine that calls Step
 	passSlot chan struct{} // capacity 1; allows one Pass at a time
-	repairMu sync.Mutex    // held during object repair and file eviction; acquired before Daemon.mu and mu
+	repairMu sync.Mutex    // held during object repair and file eviction; acquired before env.mu and mu
 
 	listAt time.Time // when the store is next listed; owned by the caller of Step
 

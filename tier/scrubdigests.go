@@ -72,7 +72,7 @@ func (s *Scrubber) suspectListStep(now time.Time) bool {
 // scrubDigestList verifies a segment's list, replaces it if it is corrupt, and schedules a retry
 // after a failure. It returns a finding if the list was corrupt.
 func (s *Scrubber) scrubDigestList(ctx context.Context, r manifest.Recorded, pace pacer) *nodeapi.ScrubFinding {
-	if !s.daemon.needsDigestList(r) || s.daemon.fenced.Load() {
+	if !s.daemon.digests.needsList(r) || s.daemon.fenced.Load() {
 		s.finishListCheck(objectID(r), nil)
 		return nil
 	}
@@ -229,7 +229,7 @@ func (l *listReader) fetchChunk() error {
 // compareWithOwnList returns a problem if a stored list differs from this member's. All members
 // derive the same bytes from a segment.
 func (s *Scrubber) compareWithOwnList(ctx context.Context, r manifest.Recorded, stored storedList) (problem string, err error) {
-	own, file, err := s.daemon.openDigestList(ctx, r)
+	own, file, err := s.daemon.digests.openList(ctx, r)
 	if err != nil {
 		return "", err
 	}
@@ -243,7 +243,7 @@ func (s *Scrubber) compareWithOwnList(ctx context.Context, r manifest.Recorded, 
 // replaceDigestList uploads this member's list in place of a corrupt one. s.store rejects the change
 // unless this cluster owns the store.
 func (s *Scrubber) replaceDigestList(ctx context.Context, r manifest.Recorded, corrupt storedList) error {
-	body, file, err := s.daemon.openDigestList(ctx, r)
+	body, file, err := s.daemon.digests.openList(ctx, r)
 	if err != nil {
 		return fmt.Errorf("build the digest list: %w", err)
 	}

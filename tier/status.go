@@ -2,13 +2,9 @@ package tier
 
 import (
 	"cmp"
-	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
-	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // Status returns this node's view of its cold tier without blocking. If rebuilding is set, there is
@@ -19,8 +15,8 @@ func (t *Daemon) Status(rebuilding bool) nodeapi.TierStatus {
 	t.mu.Lock()
 	out.Report, out.Usable = t.access.report, t.access.usable
 	out.Published, out.PublishedAt = t.archive.published.size, t.archive.published.at
-	out.Lag = t.archiveLag(now)
-	t.addGaps(&out, now)
+	out.Lag = t.lag.archiveLag(now)
+	t.refills.addGaps(&out, now)
 	t.mu.Unlock()
 	problem := cmp.Or(t.Problems()...)
 	out.Code, out.Problem = problem.Code, problem.Message
@@ -59,19 +55,7 @@ func (t *Daemon) Problems() []condition.Report {
 	defer t.mu.Unlock()
 	held := t.sweep.held.report() // last, because a hold delays nothing else
 	held.Message = nodeapi.Line(held.Message)
-	return condition.Present(append(t.workProblems(), read, t.lagProblem(t.host.Now()), held)...)
-}
-
-// recordResult records a task's outcome for Status. A nil error means success. The caller must hold
-// mu.
-func (t *Daemon) recordResult(job job, err error) {
-	if err == nil {
-		t.problems[job] = condition.Report{}
-		return
-	}
-	t.problems[job] = condition.Report{Code: condition.Of(err, condition.StoreUnavailable),
-		Message: nodeapi.Line(err.Error())}
-	t.metrics.errors[job].Inc()
+	return condition.Present(append(t.workProblems(), read, t.lag.problem(t.host.Now()), held)...)
 }
 
 // currentProblem returns the first of workProblems, or the zero Report. The caller must hold mu.
@@ -98,35 +82,18 @@ func (t *Daemon) workProblems() (out []condition.Report) {
 			out = append(out, p)
 		}
 	}
-	return condition.Present(append(out, t.gapProblem())...)
+	return condition.Present(append(out, t.refills.problem())...)
 }
 
-// problemOf returns why a job is failing, or the zero Report. For per-segment failures it returns
-// the first segment's problem and the number of others. The caller must hold mu.
+// problemOf returns why a job is failing, or the zero Report. The caller must hold mu.
 func (t *Daemon) problemOf(job job) condition.Report {
-	if t.problems[job].Code != "" {
-		return t.problems[job]
-	}
-	failing := make(map[string]*failure)
 	switch job {
 	case jobUpload:
-		for name, u := range t.uploads {
-			if u.failures > 0 {
-				failing[name] = &u.failure
-			}
-		}
+		return t.uploads.problem()
 	case jobEvict:
-		failing = t.evictionFailures
+		return t.placement.evictionProblem()
 	}
-	if len(failing) == 0 {
-		return condition.Report{}
-	}
-	first := failing[slices.Min(slices.Collect(maps.Keys(failing)))]
-	report := condition.Report{Code: first.code, Message: first.problem}
-	if len(failing) > 1 {
-		report.Message += fmt.Sprintf(" (and %d segments more)", len(failing)-1)
-	}
-	return report
+	return t.problems[job]
 }
 
 // Damaged appends to out the corrupt objects and failed uploads known to this node. t may be nil.
@@ -139,17 +106,7 @@ func (t *Daemon) Damaged(out []nodeapi.Damage) []nodeapi.Damage {
 	if !t.IsLeader() {
 		return out
 	}
-	return t.appendFailedUploads(out)
-}
-
-func (t *Daemon) appendFailedUploads(out []nodeapi.Damage) []nodeapi.Damage {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, u := range t.uploads {
-		if u.failures > 0 && !u.verified {
-			out = append(out, nodeapi.Damage{Segment: tlog.SegmentID(u.segment.FirstSeq, u.segment.LastSeq), What: "upload",
-				Problem: u.problem, Code: u.code})
-		}
-	}
-	return out
+	return t.uploads.appendFailed(out)
 }

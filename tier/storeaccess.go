@@ -43,7 +43,7 @@ func (t *Daemon) openStore(ctx context.Context, token string) {
 	case !report.Usable():
 		problem = line
 	default:
-		if err = t.claimStore(ctx); err != nil {
+		if err = t.owner.claimStore(ctx); err != nil {
 			problem = objstore.Describe(err)
 		}
 	}
@@ -83,7 +83,7 @@ func (t *Daemon) openStore(ctx context.Context, token string) {
 // runPreflight tests the store's capabilities. It skips a store with another cluster's archive,
 // because the test writes to the store.
 func (t *Daemon) runPreflight(ctx context.Context, token string) (objstore.Report, error) {
-	if _, err := t.checkOwner(ctx); isForeign(err) {
+	if _, err := t.owner.check(ctx); isForeign(err) {
 		return objstore.Report{}, err
 	}
 	if err := t.checkClaimable(ctx); err != nil {

@@ -22,78 +22,86 @@ import (
 // The sweep keeps an object that is not recorded as it keeps the input of a compaction (deletion.go): until
 // the archive has a recorded object with the same entries, and every member's log has that record.
 
-// freeStranded runs before a round is planned. latest must have passed checkOwner. The caller must not
-// hold mu.
-func (t *Daemon) freeStranded(ctx context.Context, latest archive.Latest) {
-	err := t.withLogSpace(func() error { return t.host.Ledger().RelistObjects(ctx) })
-	t.jobs.Record(relistingJob, t.host.Now(), err)
+// A strandedUploader gives objects to the segments of a stranded member.
+type strandedUploader struct {
+	*env
+	disk    *diskGauge
+	uploads *uploader
+
+	commitAtLastRound uint64 // see isQuorumStranded
+}
+
+// freeSpace runs before a round is planned. latest must have passed the ownership check.
+func (j *strandedUploader) freeSpace(ctx context.Context, latest archive.Latest) {
+	err := j.withLogSpace(func() error { return j.host.Ledger().RelistObjects(ctx) })
+	j.jobs.Record(relistingJob, j.host.Now(), err)
 	if err != nil {
-		t.host.Logger.Warn("failed to switch to a recorded object; will retry", "error", err)
+		j.host.Logger.Warn("failed to switch to a recorded object; will retry", "error", err)
 	}
-	t.mu.Lock()
-	lacksSpace, isQuorumStranded := t.lacksSpace(), t.isQuorumStranded()
-	t.mu.Unlock()
+	j.mu.Lock()
+	lacksSpace, isQuorumStranded := j.disk.lacksSpace(), j.isQuorumStranded()
+	j.mu.Unlock()
 	if lacksSpace {
-		t.learnObjects(ctx, latest)
+		j.learnObjects(ctx, latest)
 		// One upload is enough, because its eviction starts the next round.
-		t.uploadWithoutLog(ctx, t.strandedSegments(), func() bool { return true })
+		j.uploadWithoutLog(ctx, j.strandedSegments(), func() bool { return true })
 	}
 	if isQuorumStranded {
 		// The snapshot that this leader serves then has objects, so the member needs only their tails.
-		commit := t.host.Status().Commit
-		t.uploadWithoutLog(ctx, t.segmentsWithoutObject(), func() bool { return t.host.Status().Commit != commit })
+		commit := j.host.Status().Commit
+		j.uploadWithoutLog(ctx, j.segmentsWithoutObject(), func() bool { return j.host.Status().Commit != commit })
 	}
 }
 
 // isQuorumStranded reports whether this leader has committed nothing since the last round, while a member
-// that needs uploads is waiting for a snapshot. The caller must hold mu.
-func (t *Daemon) isQuorumStranded() bool {
-	st := t.host.Status()
-	isStalled := st.Commit < st.Last && st.Commit == t.commitAtLastRound
-	t.commitAtLastRound = st.Commit
+// that needs uploads is waiting for a snapshot.
+func (j *strandedUploader) isQuorumStranded() bool {
+	st := j.host.Status()
+	isStalled := st.Commit < st.Last && st.Commit == j.commitAtLastRound
+	j.commitAtLastRound = st.Commit
 	awaitsSnapshot := func(p raft.PeerStatus) bool { return p.Active && p.State == raft.PeerSnapshot }
-	return st.Role == raft.Leader && isStalled && slices.ContainsFunc(st.Peers, awaitsSnapshot) && t.areUploadsUrgent()
+	return st.Role == raft.Leader && isStalled && slices.ContainsFunc(st.Peers, awaitsSnapshot) && j.disk.areUploadsUrgent()
 }
 
 // learnObjects lists the objects of the published archive. The archive has only recorded objects, so it
 // substitutes for their records.
-func (t *Daemon) learnObjects(ctx context.Context, latest archive.Latest) {
-	if latest.Version == 0 || t.IsLeader() {
+func (j *strandedUploader) learnObjects(ctx context.Context, latest archive.Latest) {
+	if latest.Version == 0 || j.isLeader() {
 		return
 	}
-	l := t.host.Ledger()
+	l := j.host.Ledger()
 	isUnknown := func(p ledger.Placed) bool { return !p.Object.Exists() && p.LastSeq < latest.TreeSize }
 	if !slices.ContainsFunc(l.Placements(), isUnknown) {
 		return
 	}
-	published, err := archive.ReadWithoutWindow(ctx, t.opts.Store, latest)
+	published, err := archive.ReadWithoutWindow(ctx, j.opts.Store, latest)
 	if err != nil {
-		t.host.Logger.Warn("failed to read the archive's objects for a full disk; will retry", "error", err)
+		j.host.Logger.Warn("failed to read the archive's objects for a full disk; will retry", "error", err)
 		return
 	}
-	err = t.withLogSpace(func() error { return l.ListPublishedObjects(published.State) })
+	err = j.withLogSpace(func() error { return l.ListPublishedObjects(published.State) })
 	if err != nil {
-		t.host.Logger.Warn("failed to list the archive's objects on a full disk; will retry", "error", err)
+		j.host.Logger.Warn("failed to list the archive's objects on a full disk; will retry", "error", err)
 	}
 }
 
-// segmentsWithoutObject returns the local segments that have no object.
-func (t *Daemon) segmentsWithoutObject() []ledger.Placed {
-	return slices.DeleteFunc(t.host.Ledger().Placements(), func(p ledger.Placed) bool { return p.Cold || p.Object.Exists() })
+// segmentsWithoutObject returns the local segments that have no object. It does not require mu.
+func (j *strandedUploader) segmentsWithoutObject() []ledger.Placed {
+	return slices.DeleteFunc(j.host.Ledger().Placements(), func(p ledger.Placed) bool { return p.Cold || p.Object.Exists() })
 }
 
 // strandedSegments returns the segments that this member could evict, if it did not wait in vain for their
 // objects. The smallest metadata tail comes first, because an eviction writes that tail before it frees
-// anything.
-func (t *Daemon) strandedSegments() []ledger.Placed {
-	isLogBlocked := t.host.IsLogBlocked != nil && t.host.IsLogBlocked()
-	t.mu.Lock()
-	canLearnRecords := !isLogBlocked && !t.disk.IsSnapshotWaiting
-	t.mu.Unlock()
-	stranded := slices.DeleteFunc(t.segmentsWithoutObject(), func(p ledger.Placed) bool {
+// anything. The caller must not hold mu.
+func (j *strandedUploader) strandedSegments() []ledger.Placed {
+	isLogBlocked := j.host.IsLogBlocked != nil && j.host.IsLogBlocked()
+	j.mu.Lock()
+	canLearnRecords := !isLogBlocked && !j.disk.usage.IsSnapshotWaiting
+	j.mu.Unlock()
+	stranded := slices.DeleteFunc(j.segmentsWithoutObject(), func(p ledger.Placed) bool {
 		// The leader uploads no input of a recorded compaction, and the output may not fit on this disk.
-		willBeRecorded := canLearnRecords && t.host.Ledger().LacksObject(&p.Segment)
-		return willBeRecorded || t.isPinned(&p)
+		willBeRecorded := canLearnRecords && j.host.Ledger().LacksObject(&p.Segment)
+		return willBeRecorded || j.opts.isPinned(&p)
 	})
 	slices.SortStableFunc(stranded, func(a, b ledger.Placed) int { return cmp.Compare(a.Bytes-a.DataBytes, b.Bytes-b.DataBytes) })
 	return stranded
@@ -101,23 +109,23 @@ func (t *Daemon) strandedSegments() []ledger.Placed {
 
 // uploadWithoutLog uploads segments and lists their objects in this member's manifest, until isEnough
 // reports true after an upload.
-func (t *Daemon) uploadWithoutLog(ctx context.Context, segments []ledger.Placed, isEnough func() bool) {
-	t.mu.Lock()
-	canFreeSpace := t.access.usable && !t.sharesDisk
-	t.mu.Unlock()
+func (j *strandedUploader) uploadWithoutLog(ctx context.Context, segments []ledger.Placed, isEnough func() bool) {
+	j.mu.Lock()
+	canFreeSpace := j.access.usable && !j.disk.sharesDisk
+	j.mu.Unlock()
 	if !canFreeSpace {
 		return
 	}
 	for _, g := range segments {
-		err := t.uploadAndList(ctx, &g.Segment)
+		err := j.uploadAndList(ctx, &g.Segment)
 		if ctx.Err() != nil || (err == nil && isEnough()) {
 			return
 		}
 		if err == nil || errors.Is(err, ledger.ErrNoSegment) { // compacted concurrently
 			continue
 		}
-		t.metrics.errors[jobUpload].Inc()
-		t.host.Logger.Warn("failed to upload a segment for a full disk; will retry", "segment", tlog.SegmentID(g.FirstSeq, g.LastSeq),
+		j.metrics.errors[jobUpload].Inc()
+		j.host.Logger.Warn("failed to upload a segment for a full disk; will retry", "segment", tlog.SegmentID(g.FirstSeq, g.LastSeq),
 			"error", err)
 		if !vfs.IsCorrupt(err) {
 			return // The others would fail in the same way.
@@ -125,16 +133,14 @@ func (t *Daemon) uploadWithoutLog(ctx context.Context, segments []ledger.Placed,
 	}
 }
 
-func (t *Daemon) uploadAndList(ctx context.Context, g *manifest.Segment) error {
-	t.strandedUpload.Store(g)
-	defer t.strandedUpload.Store(nil)
-	o, made, err := t.uploadFile(ctx, g)
+func (j *strandedUploader) uploadAndList(ctx context.Context, g *manifest.Segment) error {
+	o, made, err := j.uploads.uploadWithoutRecord(ctx, g)
 	if err != nil {
 		return err
 	}
-	t.metrics.uploads.Inc()
-	t.metrics.uploadedBytes.Add(float64(o.Bytes))
-	t.host.Logger.Info("segment uploaded and read back for a full disk", "segment", tlog.SegmentID(g.FirstSeq, g.LastSeq),
+	j.metrics.uploads.Inc()
+	j.metrics.uploadedBytes.Add(float64(o.Bytes))
+	j.host.Logger.Info("segment uploaded and read back for a full disk", "segment", tlog.SegmentID(g.FirstSeq, g.LastSeq),
 		"object", o.Name, "bytes", o.Bytes, "made", made)
-	return t.withLogSpace(func() error { return t.host.Ledger().ListVerifiedObject(*g, recordedObject(o)) })
+	return j.withLogSpace(func() error { return j.host.Ledger().ListVerifiedObject(*g, recordedObject(o)) })
 }

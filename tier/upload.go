@@ -4,11 +4,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -24,7 +28,7 @@ import (
 //
 // After a crash, the next leader starts from step 1 and finds the existing object.
 
-// upload is the state of one segment's upload. Daemon.mu guards its fields. The segment and name
+// upload is the state of one segment's upload. env.mu guards its fields. The segment and name
 // fields are immutable, and object is immutable once it is verified.
 type upload struct {
 	segment  manifest.Segment
@@ -35,179 +39,235 @@ type upload struct {
 	failure
 }
 
-// isDue reports whether a segment is old enough to upload, or a request, the archive or a member's
-// disk is waiting for it.
-func (t *Daemon) isDue(g *manifest.Segment, now time.Time) bool {
-	return t.host.Overdue(now, g.LastSeq, g.LastTime, t.opts.MinAge) >= 0 || g.LastSeq < t.requestedThrough() ||
-		t.isCatchingUp(now) || t.areUploadsUrgent()
+// An uploader makes the leader's uploads, and proposes their objects to the log. chooseUpload
+// (uploadplan.go) decides what it uploads next.
+type uploader struct {
+	*env
+	digests *digestLists
+	objects *objstore.Uploader
+
+	// verified holds the uploads waiting to be recorded in the log, and withoutLog is the segment that
+	// uploadWithoutRecord is uploading, or nil. The values that they point to are immutable.
+	verified   atomic.Pointer[[]*upload]
+	withoutLog atomic.Pointer[manifest.Segment]
+
+	byName          map[string]*upload   // by object name
+	isDue           bool                 // an upload may be needed
+	compactingSince map[string]time.Time // by segment ID, when its upload first waited for a compaction
+	storeBackoff    backoff              // applies to all uploads while the store is failing
+	streak          failureStreak
+	failureCount    uint64 // all failed attempts so far
 }
 
-// nextUpload returns the upload with the fewest failures, so that one that always fails does not
-// delay the others.
-func (t *Daemon) nextUpload(now time.Time) *task {
-	if !t.IsLeader() {
-		t.cancelUploads()
-		return nil
+// schedule makes the next step look for a segment to upload.
+func (j *uploader) schedule() { j.isDue = true }
+
+// retryNow is like schedule, and also ends all backoffs.
+func (j *uploader) retryNow() {
+	j.isDue, j.storeBackoff = true, backoff{}
+	for _, u := range j.byName {
+		u.until = time.Time{}
 	}
-	mayBeDue := t.uploadsDue || t.areUploadsUrgent()
-	if !mayBeDue || t.running[jobUpload] >= t.opts.Uploads || now.Before(t.uploadBackoff.until) {
-		return nil
-	}
-	// The oldest go first, so that new segments cannot starve the inputs of a stuck compaction.
-	waiting := append(t.host.Ledger().Untiered(), t.overdueCompactions(now)...)
-	slices.SortFunc(waiting, func(a, b manifest.Segment) int { return cmp.Compare(a.FirstSeq, b.FirstSeq) })
-	var next *upload // first upload with the fewest failures
-	for _, g := range waiting {
-		if !t.isDue(&g, now) {
-			continue
-		}
-		name := objstore.SegmentName(g.FirstSeq, g.LastSeq, g.Root)
-		u := t.uploads[name]
-		if u == nil {
-			u = &upload{segment: g, name: name}
-			t.uploads[name] = u
-		}
-		if !u.verified && u.cancel == nil && !now.Before(u.until) && (next == nil || u.failures < next.failures) {
-			next = u
-		}
-		if next != nil && next.failures == 0 {
-			break
-		}
-	}
-	if next == nil {
-		t.uploadsDue = false
-		return nil
-	}
-	ctx, cancel := context.WithCancel(t.ctx)
-	next.cancel = cancel
-	return &task{jobUpload, func(context.Context) { t.runUpload(ctx, next) }}
 }
 
-// compactionWait is how long the upload of a segment that is about to be compacted is deferred,
-// unless a compaction is known to be stuck.
-const compactionWait = time.Hour
+// isIdle reports whether no upload is in progress, failing or waiting for its record.
+func (j *uploader) isIdle() bool { return len(j.byName) == 0 }
 
-// overdueCompactions returns the segments that this node has seen waiting for a compaction for at
-// least compactionWait, or that cannot wait.
-func (t *Daemon) overdueCompactions(now time.Time) (late []manifest.Segment) {
-	cannotWait := t.isCatchingUp(now) || t.areUploadsUrgent() || len(t.host.Ledger().StuckCompactions()) > 0
-	compacting := make(map[string]time.Time)
-	for _, g := range t.host.Ledger().UntieredInMerges() {
+// isActive reports whether an upload is running, or could start immediately.
+func (j *uploader) isActive(now time.Time) bool {
+	return j.running[jobUpload] > 0 || (j.isDue && !now.Before(j.storeBackoff.until))
+}
+
+// next returns the next upload, or nil. The upload ends when parent is canceled. The caller must hold
+// mu.
+func (j *uploader) next(parent context.Context, demand uploadDemand, now time.Time) *task {
+	if !j.isLeader() {
+		j.cancelAll()
+		return nil
+	}
+	mayBeDue := j.isDue || demand.isUrgent
+	if !mayBeDue || j.running[jobUpload] >= j.opts.Uploads || now.Before(j.storeBackoff.until) {
+		return nil
+	}
+	demand.isCompactionStuck = len(j.host.Ledger().StuckCompactions()) > 0
+	chosen := chooseUpload(j.describeWaiting(now), demand)
+	if chosen == nil {
+		j.isDue = false
+		return nil
+	}
+	u := j.byName[chosen.name]
+	if u == nil {
+		u = &upload{segment: chosen.segment, name: chosen.name}
+		j.byName[u.name] = u
+	}
+	ctx, cancel := context.WithCancel(parent)
+	u.cancel = cancel
+	return &task{jobUpload, func(context.Context) { j.runUpload(ctx, u) }}
+}
+
+// describeWaiting gathers the facts about the segments that have no object, and notes since when each
+// has waited for a compaction.
+func (j *uploader) describeWaiting(now time.Time) (waiting []uploadFacts) {
+	for _, g := range j.host.Ledger().Untiered() {
+		waiting = append(waiting, j.describe(g, now))
+	}
+	compactingSince := make(map[string]time.Time)
+	for _, g := range j.host.Ledger().UntieredInMerges() {
 		id := tlog.SegmentID(g.FirstSeq, g.LastSeq)
-		since, known := t.compactingSince[id]
-		if !known {
+		since, isKnown := j.compactingSince[id]
+		if !isKnown {
 			since = now
 		}
-		compacting[id] = since
-		if now.Sub(since) >= compactionWait || cannotWait {
-			late = append(late, g)
-		}
+		compactingSince[id] = since
+		f := j.describe(g, now)
+		f.isCompacting, f.compactingFor = true, now.Sub(since)
+		waiting = append(waiting, f)
 	}
-	t.compactingSince = compacting
-	return late
+	j.compactingSince = compactingSince
+	return waiting
 }
 
-// cancelUploads cancels the uploads in progress, as when leadership is lost. Verified uploads are
+func (j *uploader) describe(g manifest.Segment, now time.Time) uploadFacts {
+	f := uploadFacts{
+		segment:     g,
+		name:        objstore.SegmentName(g.FirstSeq, g.LastSeq, g.Root),
+		isOldEnough: j.host.Overdue(now, g.LastSeq, g.LastTime, j.opts.MinAge) >= 0,
+	}
+	if u := j.byName[f.name]; u != nil {
+		f.isStarted = u.verified || u.cancel != nil
+		f.isBackingOff, f.failures = now.Before(u.until), u.failures
+	}
+	return f
+}
+
+// cancelAll cancels the uploads in progress, as when leadership is lost. Verified uploads are
 // kept, because their objects belong to recorded segments and are never swept.
-func (t *Daemon) cancelUploads() {
-	for _, u := range t.uploads {
+func (j *uploader) cancelAll() {
+	for _, u := range j.byName {
 		if u.cancel != nil {
 			u.cancel()
 		}
 	}
 }
 
+// discardAll is like cancelAll for a node that is fenced. It drops the verified uploads too, since the
+// archive's owner will delete their objects.
+func (j *uploader) discardAll() {
+	j.cancelAll()
+	maps.DeleteFunc(j.byName, func(_ string, u *upload) bool { return u.cancel == nil })
+	j.updateVerified()
+}
+
 // runUpload makes one attempt to upload a segment and records the outcome.
-func (t *Daemon) runUpload(ctx context.Context, u *upload) {
-	o, made, err := t.uploadFile(ctx, &u.segment)
-	t.mu.Lock()
-	defer t.mu.Unlock()
+func (j *uploader) runUpload(ctx context.Context, u *upload) {
+	o, made, err := j.uploadFile(ctx, &u.segment)
+	j.mu.Lock()
+	defer j.mu.Unlock()
 	ended := ctx.Err() != nil // this node lost leadership or is closing
 	u.cancel()
 	u.cancel = nil
 	id := tlog.SegmentID(u.segment.FirstSeq, u.segment.LastSeq)
 	switch {
-	case t.fencedOwner != "": // another cluster now owns the archive and will delete the object
-		delete(t.uploads, u.name)
+	case j.fencedOwner != "": // another cluster now owns the archive and will delete the object
+		delete(j.byName, u.name)
 	case err == nil:
 		u.object, u.verified = recordedObject(o), true
-		t.uploadBackoff, t.streaks[jobUpload], u.failure = backoff{}, nil, failure{}
-		t.updateVerified()
-		t.metrics.uploads.Inc()
-		t.metrics.uploadedBytes.Add(float64(o.Bytes))
-		t.host.Logger.Info("segment uploaded and read back", "segment", id, "object", o.Name, "bytes", o.Bytes,
+		j.storeBackoff, j.streak, u.failure = backoff{}, nil, failure{}
+		j.updateVerified()
+		j.metrics.uploads.Inc()
+		j.metrics.uploadedBytes.Add(float64(o.Bytes))
+		j.host.Logger.Info("segment uploaded and read back", "segment", id, "object", o.Name, "bytes", o.Bytes,
 			"made", made)
-		t.host.WakeRaftLoop()
+		j.host.WakeRaftLoop()
 	case errors.Is(err, ledger.ErrNoSegment): // compacted concurrently
-		delete(t.uploads, u.name)
+		delete(j.byName, u.name)
 	case ended:
 	default:
-		now := t.host.Now()
-		d := u.recordFailure(now, err, t.rand.Float64())
-		t.uploadFailures++
-		t.metrics.errors[jobUpload].Inc()
+		now := j.host.Now()
+		d := u.recordFailure(now, err, j.rand.Float64())
+		j.failureCount++
+		j.metrics.errors[jobUpload].Inc()
 		if errors.As(err, new(*vfs.CorruptError)) { // the file or object is corrupt, which is not a store failure
 			if errors.Is(err, objstore.ErrMismatch) { // still corrupt after a re-upload, so back off longer
-				d = objstore.Backoff{Base: time.Minute, Max: time.Hour}.Delay(u.failures, 0, t.rand.Float64())
+				d = objstore.Backoff{Base: time.Minute, Max: time.Hour}.Delay(u.failures, 0, j.rand.Float64())
 				u.until = now.Add(d)
 			}
-			t.host.Logger.Error("cannot upload segment", "segment", id, "error", err, "retry_in", d)
+			j.host.Logger.Error("cannot upload segment", "segment", id, "error", err, "retry_in", d)
 			break
 		}
-		if t.streaks[jobUpload].recordFailure(id, err) {
-			d = max(d, t.uploadBackoff.recordFailure(now, err, t.rand.Float64()))
+		if j.streak.recordFailure(id, err) {
+			d = max(d, j.storeBackoff.recordFailure(now, err, j.rand.Float64()))
 		}
-		t.host.Logger.Warn("upload failed; keeping segment locally and retrying", "segment", id, "error", err,
+		j.host.Logger.Warn("upload failed; keeping segment locally and retrying", "segment", id, "error", err,
 			"retry_in", d)
 	}
-	t.uploadsDue = true
+	j.isDue = true
 }
 
-// dropRecordedUploads drops uploads that the log has recorded or whose segments were compacted. The
-// caller must hold mu.
-func (t *Daemon) dropRecordedUploads() {
-	forgotten := false
-	for name, u := range t.uploads {
-		if u.cancel == nil && !t.host.Ledger().LacksObject(&u.segment) {
-			delete(t.uploads, name)
-			forgotten = true
-			if u.verified && t.IsLeader() {
-				t.noteRecorded(u.object.Name)
-			}
+// dropRecorded drops uploads that the log has recorded or whose segments were compacted. On the leader,
+// it returns the names of their verified objects.
+func (j *uploader) dropRecorded() (objects []string) {
+	hasDropped := false
+	for name, u := range j.byName {
+		if u.cancel != nil || j.host.Ledger().LacksObject(&u.segment) {
+			continue
+		}
+		delete(j.byName, name)
+		hasDropped = true
+		if u.verified && j.isLeader() {
+			objects = append(objects, u.object.Name)
 		}
 	}
-	if forgotten {
-		t.updateVerified()
+	if hasDropped {
+		j.updateVerified()
 	}
+	return objects
 }
 
-// updateVerified rebuilds the list of verified uploads for Wants. The caller must hold mu.
-func (t *Daemon) updateVerified() {
+// updateVerified rebuilds the list of verified uploads for recordCommands.
+func (j *uploader) updateVerified() {
 	var list []*upload
-	for _, u := range t.uploads {
+	for _, u := range j.byName {
 		if u.verified {
 			list = append(list, u)
 		}
 	}
 	slices.SortFunc(list, func(a, b *upload) int { return cmp.Compare(a.segment.FirstSeq, b.segment.FirstSeq) })
-	t.verified.Store(&list)
+	j.verified.Store(&list)
 }
 
-// Wants returns the commands that the daemon needs: the records of uploaded objects, and a seal for
-// a revocation. The leader's raft loop calls it. t may be nil.
-func (t *Daemon) Wants() (wants []ledger.MaintenanceCommand) {
-	if t == nil {
+// recordCommands returns the commands that record the verified uploads in the log. It is lock-free.
+func (j *uploader) recordCommands() (commands []ledger.MaintenanceCommand) {
+	list := j.verified.Load()
+	if list == nil {
 		return nil
 	}
-	wants = t.revocationSeals()
-	list := t.verified.Load()
-	if list == nil {
-		return wants
-	}
 	for _, u := range *list {
-		if t.host.Ledger().LacksObject(&u.segment) {
-			wants = append(wants, ledger.TieredCommand(u.segment, u.object))
+		if j.host.Ledger().LacksObject(&u.segment) {
+			commands = append(commands, ledger.TieredCommand(u.segment, u.object))
 		}
 	}
-	return wants
+	return commands
+}
+
+// problem returns why uploads are failing, or the zero Report.
+func (j *uploader) problem() condition.Report {
+	failing := make(map[string]*failure)
+	for name, u := range j.byName {
+		if u.failures > 0 {
+			failing[name] = &u.failure
+		}
+	}
+	return summarizeFailures(failing)
+}
+
+// appendFailed appends to out the uploads whose last attempt failed.
+func (j *uploader) appendFailed(out []nodeapi.Damage) []nodeapi.Damage {
+	for _, u := range j.byName {
+		if u.failures > 0 && !u.verified {
+			out = append(out, nodeapi.Damage{Segment: tlog.SegmentID(u.segment.FirstSeq, u.segment.LastSeq), What: "upload",
+				Problem: u.problem, Code: u.code})
+		}
+	}
+	return out
 }

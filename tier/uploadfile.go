@@ -17,9 +17,9 @@ import (
 
 // uploadFile verifies and uploads a segment's local file. made is false if the object already
 // existed.
-func (t *Daemon) uploadFile(ctx context.Context, g *manifest.Segment) (o objstore.SealedObject, made bool, err error) {
+func (j *uploader) uploadFile(ctx context.Context, g *manifest.Segment) (o objstore.SealedObject, made bool, err error) {
 	part := ledger.SegmentPart{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq, Root: g.Root, Bytes: g.Bytes}
-	file, err := t.host.Ledger().OpenSegment(part)
+	file, err := j.host.Ledger().OpenSegment(part)
 	if err != nil {
 		return o, false, err
 	}
@@ -29,21 +29,29 @@ func (t *Daemon) uploadFile(ctx context.Context, g *manifest.Segment) (o objstor
 		return o, false, err
 	}
 	sum, metaOffset, err := hashSegment(ctx, src, g)
-	if t.host.Ledger().RebuildDerived(part, err) {
+	if j.host.Ledger().RebuildDerived(part, err) {
 		sum, metaOffset, err = hashSegment(ctx, src, g)
 	}
 	if err != nil {
-		t.host.SegmentDamaged(err) // repairs the file if the error is corruption
+		j.host.SegmentDamaged(err) // repairs the file if the error is corruption
 		return o, false, fmt.Errorf("verify the file: %w", err)
 	}
-	if err := t.checkMounted(ctx); err != nil {
+	if err := j.checkMounted(ctx); err != nil {
 		return o, false, err
 	}
-	if o, made, err = t.uploader.Upload(ctx, SegmentFile(g, file, uint64(src.Size()), sum, metaOffset)); err != nil {
+	if o, made, err = j.objects.Upload(ctx, SegmentFile(g, file, uint64(src.Size()), sum, metaOffset)); err != nil {
 		return o, made, err
 	}
-	t.addDigestList(ctx, g)
-	return o, made, t.checkMounted(ctx)
+	j.digests.addList(ctx, g)
+	return o, made, j.checkMounted(ctx)
+}
+
+// uploadWithoutRecord is like uploadFile for a segment that has no upload of its own, because the log
+// will not record its object. Calls must not overlap.
+func (j *uploader) uploadWithoutRecord(ctx context.Context, g *manifest.Segment) (o objstore.SealedObject, made bool, err error) {
+	j.withoutLog.Store(g)
+	defer j.withoutLog.Store(nil)
+	return j.uploadFile(ctx, g)
 }
 
 // SegmentFile returns the upload description of a segment's file, whose meta tail starts at
@@ -98,16 +106,16 @@ func openSegment(src segfile.Source, g *manifest.Segment) (*sstable.Table, error
 
 // checkOther reads an object that another member uploaded from its own file, and checks that it is
 // the same segment.
-func (t *Daemon) checkOther(ctx context.Context, o objstore.SealedObject, _ objstore.SegmentMetadata) error {
+func (j *uploader) checkOther(ctx context.Context, o objstore.SealedObject, _ objstore.SegmentMetadata) error {
 	p, err := objstore.ParseSegmentName(o.Name)
 	if err != nil {
 		return err
 	}
-	g := t.segmentBeingUploaded(p.First())
+	g := j.segmentBeingUploaded(p.First())
 	if g == nil {
 		return fmt.Errorf("%s is not being uploaded", o.Name)
 	}
-	src, err := t.opts.Ranges.Open(o, nil)
+	src, err := j.opts.Ranges.Open(o, nil)
 	if err != nil {
 		return err
 	}
@@ -122,14 +130,15 @@ func (t *Daemon) checkOther(ctx context.Context, o objstore.SealedObject, _ objs
 	return nil
 }
 
-// segmentBeingUploaded returns the segment whose first object name this is, or nil.
-func (t *Daemon) segmentBeingUploaded(name string) *manifest.Segment {
-	if g := t.strandedUpload.Load(); g != nil && objstore.SegmentName(g.FirstSeq, g.LastSeq, g.Root) == name {
+// segmentBeingUploaded returns the segment whose first object name this is, or nil. The caller
+// must not hold mu.
+func (j *uploader) segmentBeingUploaded(name string) *manifest.Segment {
+	if g := j.withoutLog.Load(); g != nil && objstore.SegmentName(g.FirstSeq, g.LastSeq, g.Root) == name {
 		return g
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if u := t.uploads[name]; u != nil {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if u := j.byName[name]; u != nil {
 		return &u.segment
 	}
 	return nil

@@ -5,8 +5,8 @@ func diskFaultMutations() []Mutation {
 	return []Mutation{
 		{Bug: 72, Name: "compaction-never-overdue",
 			What: "segments wait indefinitely for a compaction that has an unreadable input object",
-			Edits: []Edit{{File: "tier/upload.go", In: "func (t *Daemon) overdueCompactions(",
-				Old: ">= compactionWait", New: ">= 1<<62"}},
+			Edits: []Edit{{File: "tier/uploadplan.go", In: "func isUploadDue(",
+				Old: "< compactionWait", New: "< 1<<62"}},
 			Tests: []string{"./tier", "./internal/cluster/node"}, SkipSim: smallFiles},
 		{Bug: 72, Name: "denial-is-transient",
 			What: "a member waits forever for a denied object that only it needs to apply a write",

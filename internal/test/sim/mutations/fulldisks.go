@@ -14,7 +14,7 @@ func fullDiskMutations() []Mutation {
 		mutation("time-stops-on-full-disk", "no tail becomes old enough to be thinned while writes are rejected", "",
 			Edit{File: "internal/cluster/node/maintenance.go", Old: "m.disks.isAnyDiskLow()", New: "false"}),
 		mutation("stranded-member-waits-for-log", "a full member evicts only the segments whose objects its log has recorded", rareTiming,
-			Edit{File: "tier/stranded.go", Old: "return willBeRecorded || t.isPinned(&p)", New: "return willBeRecorded || !p.Cold"}),
+			Edit{File: "tier/stranded.go", Old: "return willBeRecorded || j.opts.isPinned(&p)", New: "return willBeRecorded || !p.Cold"}),
 		mutation("stranded-quorum-waits-for-log", "a leader that cannot commit serves a snapshot that does not fit", rareTiming,
 			Edit{File: "tier/stranded.go", Old: "\tif isQuorumStranded {", New: "\tif isQuorumStranded && lacksSpace {"}),
 		mutation("ownership-waits-for-commit", "a restarted cluster with full logs never owns its store again", rareTiming,

@@ -14,7 +14,7 @@ func ownershipMutations() []Mutation {
 			Edit{File: decide, In: "func decide(", Old: " && f.isSessionKnown", New: ""},
 			Edit{File: "internal/storage/ownership/keeper.go", In: "func (k *Keeper) isOwn(", Old: " && k.host.Sessions.Has(r.Session)", New: ""}),
 		mutation(126, "former-objects-swept", "a takeover sweeps the objects of an owner that is only cut off",
-			Edit{File: "tier/sweep.go", In: "func (t *Daemon) isHeld(", Old: "t.isFormerOwners(o)", New: "false"}),
+			Edit{File: "tier/sweep.go", In: "func (j *sweeper) isHeld(", Old: "j.isFormerOwners(o)", New: "false"}),
 		mutation(126, "former-keys-destroyed", "a takeover destroys the subject keys of an owner that is only cut off",
 			Edit{File: "internal/storage/ownership/permission.go", In: "func (k *Keeper) KeptUntil(", Old: "!s.Record.keeps(written)", New: "true"}),
 	}
