@@ -34,106 +34,23 @@ const (
 	AuditAdmin   = "admin"   // any other administrative operation
 )
 
-// notAudited is the event of a route whose requests are audited only if they are rejected.
-const notAudited = ""
+// notAudited declares that a route's requests are audited only if they are rejected. It suits
+// reads of data, writes that the ledger itself records, and reports of status, which change nothing
+// and return no values.
+const notAudited = "-"
 
-// routeAuditEvents returns the audit event of each route, indexed like routePermissions. It must
-// list every route under /v1/admin/ and /cluster/, and every route with a method other than GET.
-func routeAuditEvents() map[string]string {
-	return map[string]string{
-		"GET /v1/admin/keys":                 AuditKey,
-		"POST /v1/admin/keys":                AuditKey,
-		"DELETE /v1/admin/keys/:name":        AuditKey,
-		"POST /v1/admin/keys/:name/rotate":   AuditKey,
-		"GET /v1/admin/tenants":              AuditKey,
-		"POST /v1/admin/tenants":             AuditKey,
-		"GET /v1/admin/tenants/:name":        AuditKey,
-		"POST /v1/admin/tenants/:name/close": AuditKey,
-
-		"POST /v1/admin/tenants/:name/hold":      AuditKey,
-		"POST /v1/admin/tenants/:name/release":   AuditKey,
-		"POST /v1/admin/tenants/:name/retention": AuditKey,
-
-		"POST /cluster/join":      AuditMember,
-		"POST /cluster/leave":     AuditMember,
-		"POST /cluster/promote":   AuditMember,
-		"POST /cluster/demote":    AuditMember,
-		"POST /cluster/transfer":  AuditMember,
-		"POST /cluster/failover":  AuditMember,
-		"POST /v1/admin/failback": AuditMember,
-
-		"POST /cluster/upgrade/confirm":  AuditAdmin,
-		"POST /v1/admin/seal":            AuditAdmin,
-		"POST /v1/admin/compact":         AuditAdmin,
-		"POST /v1/admin/tier":            AuditAdmin,
-		"POST /v1/admin/stores/take":     AuditAdmin,
-		"POST /v1/admin/checklist":       AuditAdmin,
-		"POST /v1/admin/scrub":           AuditAdmin,
-		"POST /v1/admin/backup/complete": AuditAdmin,
-		"POST /v1/admin/backup":          AuditAdmin,
-		"POST /v1/admin/signing/rotate":  AuditAdmin,
-		"POST /v1/admin/indexes":         AuditAdmin,
-		"DELETE /v1/admin/indexes/:name": AuditAdmin,
-		"GET /v1/admin/stores":           AuditAdmin,
-		"GET /v1/admin/failback":         AuditAdmin,
-		"GET /v1/admin/tail/:cluster":    AuditAdmin,
-		"GET /v1/admin/reconcile":        AuditAdmin,
-		"POST /v1/admin/reconcile":       AuditAdmin,
-
-		"GET /v1/admin/subjects":           AuditAdmin,
-		"POST /v1/admin/subjects/describe": AuditAdmin,
-		"POST /v1/admin/subjects/erase":    AuditAdmin,
-		"POST /v1/admin/subjects/hold":     AuditAdmin,
-		"POST /v1/admin/subjects/release":  AuditAdmin,
-		"POST /v1/admin/subjects/replay":   AuditAdmin,
-		"GET /v1/admin/keystore/backup":    AuditAdmin,
-		"POST /v1/admin/keystore/restore":  AuditAdmin,
-		"POST /v1/admin/keystore/rotate":   AuditAdmin,
-		"POST /v1/admin/keystore/sweep":    AuditAdmin,
-		"POST /v1/admin/keystore/loss":     AuditAdmin,
-
-		"POST /v1/admin/expiry":        AuditAdmin,
-		"POST /v1/admin/expiry/resume": AuditAdmin,
-
-		// the ledger itself records writes
-		"PUT /v1/erasable/*key": notAudited,
-		"PUT /v1/kv/*key":       notAudited,
-		"DELETE /v1/kv/*key":    notAudited,
-		"POST /v1/batch":        notAudited,
-		"POST /v1/stream":       notAudited,
-
-		"POST /v1/get":              notAudited, // a read
-		"POST /v1/audits":           notAudited, // The ledger keeps the principal.
-		"POST /v1/proof/audit":      notAudited,
-		"POST /v1/proof/answer":     notAudited,
-		"POST /v1/proof/extract":    notAudited,
-		"POST /v1/proof/state":      notAudited,
-		"POST /v1/proof/erasure":    notAudited,
-		"POST /v1/subjects/erased":  notAudited,
-		"POST /v1/subjects/records": notAudited,
-
-		// these change nothing and return no values
-		"GET /v1/admin/tier":         notAudited,
-		"GET /v1/admin/debug/:part":  notAudited,
-		"GET /cluster/status":        notAudited,
-		"GET /cluster/members":       notAudited,
-		"GET /cluster/relay/*target": notAudited,
-		"GET /cluster/diagnosis":     notAudited,
-		"GET /cluster/leader":        notAudited,
+// auditEventOf returns the audit event of a route, or "" if it has none. It panics if the route
+// must declare an event but does not, so that no event is named by default.
+func auditEventOf(spec routeSpec) string {
+	method, path, _ := strings.Cut(spec.pattern, " ")
+	mustDeclare := method != http.MethodGet || strings.HasPrefix(path, "/v1/admin/") || strings.HasPrefix(path, "/cluster/")
+	if mustDeclare && spec.audit == "" {
+		panic("httpapi: the route " + spec.pattern + " declares no audit event")
 	}
-}
-
-// auditEventOf returns the audit event of a route. It panics if routeAuditEvents must list the
-// route but does not, so that no event is named by default.
-func auditEventOf(method, path string) string {
-	if method == http.MethodHead {
-		method = http.MethodGet
+	if spec.audit == notAudited {
+		return ""
 	}
-	event, listed := routeAuditEvents()[method+" "+path]
-	if !listed && (method != http.MethodGet || strings.HasPrefix(path, "/v1/admin/") || strings.HasPrefix(path, "/cluster/")) {
-		panic("httpapi: routeAuditEvents does not list " + method + " " + path)
-	}
-	return event
+	return spec.audit
 }
 
 // maxAuditSubject limits the length of AuditEvent.About.
@@ -150,7 +67,7 @@ func (a *API) auditRequest(c *call, aborted bool) {
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusTooManyRequests:
 		event = AuditRefused
 	}
-	if event == notAudited {
+	if event == "" {
 		return
 	}
 	e := AuditEvent{Time: c.req.start.UTC(), Event: event, Address: c.req.clientAddr(),

@@ -12,9 +12,10 @@ import (
 // the name of its event.
 func TestAuditEventNames(t *testing.T) {
 	members := []string{"join", "leave", "promote", "demote", "transfer", "failover", "failback"}
-	for pattern, needs := range routePermissions() {
+	for pattern, spec := range declaredRoutes() {
+		needs := spec.needs
 		isPrivileged := slices.Contains(needs, access.Administer) || slices.Contains(needs, access.BackUp)
-		if _, listed := routeAuditEvents()[pattern]; !listed && !isPrivileged {
+		if spec.audit == "" && !isPrivileged {
 			continue
 		}
 		method, path, _ := strings.Cut(pattern, " ")
@@ -40,22 +41,17 @@ func TestAuditEventNames(t *testing.T) {
 			t.Errorf("%s is recorded as %q, want %q", pattern, got, want)
 		}
 	}
-	for pattern := range routeAuditEvents() {
-		if routePermissions()[pattern] == nil {
-			t.Errorf("%s is not a route", pattern)
-		}
-	}
 }
 
 func TestRouteWithoutAuditEventIsRejected(t *testing.T) {
-	for path, method := range map[string]string{"/v1/new": "POST", "/v1/admin/new": "GET", "/cluster/new": "HEAD"} {
+	for _, pattern := range []string{"POST /v1/new", "GET /v1/admin/new", "GET /cluster/new"} {
 		func() {
 			defer func() {
 				if recover() == nil {
-					t.Errorf("%s %s was added", method, path)
+					t.Errorf("%s was added", pattern)
 				}
 			}()
-			New(Options{Backend: Always(newModel())}).addRoute(path, &route{method: method})
+			New(Options{Backend: Always(newModel())}).addRoutes([]routeSpec{{pattern: pattern}})
 		}()
 	}
 }

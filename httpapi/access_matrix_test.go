@@ -165,8 +165,9 @@ var accessMatrix = []struct{ request, body, in string }{
 }
 
 // checkMatrix sends every request with every access key and returns the violations. If route is
-// set, it starts with the requests that resemble that route and stops at the first violation.
-func checkMatrix(t testing.TB, needs map[string][]access.Permission, route string) (wrong []string) {
+// set, that route requires needs instead of its declared permissions. The check then starts with
+// the requests that resemble the route, and stops at the first violation.
+func checkMatrix(t testing.TB, route string, needs []access.Permission) (wrong []string) {
 	rows := slices.Clone(accessMatrix)
 	if route != "" {
 		like, _, _ := strings.Cut(strings.ReplaceAll(route, ":", "*"), "*")
@@ -181,7 +182,7 @@ func checkMatrix(t testing.TB, needs map[string][]access.Permission, route strin
 	m.appendSegment()
 	ring := protectModel(t, m)
 	m.sealed = uint64(len(m.log))
-	api := newAPI(Options{Backend: Always(m)}, needs)
+	api := newAPIWithNeeds(m, route, needs)
 	shown := map[string]string{"no key": "", "wrong key": bearer("scribe_" + strings.Repeat("a", 52))}
 	for name, secret := range ring {
 		shown[name] = bearer(secret)
@@ -258,14 +259,13 @@ func findLeak(name string, ring keyring, p reply) string {
 
 // TestAccessMatrix tests every combination of role, route and prefix.
 func TestAccessMatrix(t *testing.T) {
-	for _, wrong := range checkMatrix(t, routePermissions(), "") {
+	for _, wrong := range checkMatrix(t, "", nil) {
 		t.Error(wrong)
 	}
 }
 
-// TestMatrixDetectsWrongPermissions substitutes every other permission into each row of
-// routePermissions, and checks that the matrix detects each substitution that changes which access
-// keys are allowed.
+// TestMatrixDetectsWrongPermissions substitutes every other permission into each route, and
+// checks that the matrix detects each substitution that changes which access keys are allowed.
 func TestMatrixDetectsWrongPermissions(t *testing.T) {
 	var holders []*access.Principal
 	for _, role := range access.Roles() {
@@ -281,16 +281,15 @@ func TestMatrixDetectsWrongPermissions(t *testing.T) {
 		return in + fmt.Sprint(slices.Contains(needs, access.Nothing))
 	}
 	injected := 0
-	for route, right := range routePermissions() {
+	for route, spec := range declaredRoutes() {
 		for hole := access.Permission(0); hole <= access.Provision; hole++ {
-			needs := routePermissions()
-			needs[route] = []access.Permission{hole}
+			needs := []access.Permission{hole}
 			// The handler of extracts requires prefixes, which only the roles with Inspect can have.
-			if lets(needs[route]) == lets(right) || route == "POST /v1/proof/extract" && hole == access.AnyKey {
+			if lets(needs) == lets(spec.needs) || route == "POST /v1/proof/extract" && hole == access.AnyKey {
 				continue
 			}
 			injected++
-			if checkMatrix(t, needs, route) == nil {
+			if checkMatrix(t, route, needs) == nil {
 				t.Errorf("the matrix does not detect that %q requires permission %d", route, hole)
 			}
 		}

@@ -11,11 +11,34 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
-// TestEveryRouteHasPermissions compares routePermissions with the router's own trees, so that it
+// declaredRoutes returns the declarations of all routes, by pattern.
+func declaredRoutes() map[string]routeSpec {
+	specs := make(map[string]routeSpec)
+	for _, spec := range newAPI(Options{Backend: Always(newModel())}).declareRoutes() {
+		specs[spec.pattern] = spec
+	}
+	return specs
+}
+
+// newAPIWithNeeds returns an API in which the route with the given pattern, if there is one, requires
+// needs instead of its declared permissions.
+func newAPIWithNeeds(m *model, pattern string, needs []access.Permission) *API {
+	api := newAPI(Options{Backend: Always(m)})
+	specs := api.declareRoutes()
+	for i := range specs {
+		if specs[i].pattern == pattern {
+			specs[i].needs = needs
+		}
+	}
+	api.addRoutes(specs)
+	return api
+}
+
+// TestEveryRouteHasPermissions compares the declarations with the router's own trees, so that it
 // finds routes however they were registered.
 func TestEveryRouteHasPermissions(t *testing.T) {
 	api := New(Options{Backend: Always(newModel())})
-	left := routePermissions()
+	declared, left := declaredRoutes(), declaredRoutes()
 	delete(left, unroutedPattern)
 	routes := 0
 	var walk func(method, path string, node reflect.Value)
@@ -27,8 +50,8 @@ func TestEveryRouteHasPermissions(t *testing.T) {
 			if method == http.MethodHead {
 				method = http.MethodGet
 			}
-			if _, ok := routePermissions()[method+" "+path]; !ok {
-				t.Errorf("%s %s is not in routePermissions", method, path)
+			if len(declared[method+" "+path].needs) == 0 {
+				t.Errorf("%s %s declares no permissions", method, path)
 			}
 			delete(left, method+" "+path)
 		}
@@ -45,18 +68,16 @@ func TestEveryRouteHasPermissions(t *testing.T) {
 		t.Errorf("the walk found %d routes only", routes)
 	}
 	if len(left) > 0 {
-		t.Errorf("permissions for routes that do not exist: %q", slices.Sorted(maps.Keys(left)))
+		t.Errorf("declared routes that the router lacks: %q", slices.Sorted(maps.Keys(left)))
 	}
 }
 
-// TestRouteWithoutPermissions checks that a route missing from the table is denied to everyone,
+// TestRouteWithoutPermissions checks that a route that declares none is denied to everyone,
 // even if the ledger is unprotected.
 func TestRouteWithoutPermissions(t *testing.T) {
-	for route := range routePermissions() {
-		needs := routePermissions()
-		delete(needs, route)
+	for route := range declaredRoutes() {
 		m := newModel()
-		api := newAPI(Options{Backend: Always(m)}, needs)
+		api := newAPIWithNeeds(m, route, nil)
 		request := strings.NewReplacer("*key", "a", ":name", "a").Replace(route)
 		if route == unroutedPattern {
 			request = "GET /v1/nothing"

@@ -26,31 +26,14 @@ import (
 // relayTimeout limits the wait for a member, in addition to the duration of a CPU profile.
 const relayTimeout = 5 * time.Second
 
-// relayedTypes lists the paths that can be relayed, with the media type of their responses. The
-// responding member cannot choose the type. None of these paths may need more than access.Operate.
-var relayedTypes = map[string]string{
-	"/health":                    "application/json",
-	"/cluster/status":            "application/json",
-	"/metrics":                   "application/json",
-	"/metrics/prometheus":        "text/plain; charset=utf-8",
-	"/v1/admin/debug/log":        "text/plain; charset=utf-8",
-	"/v1/admin/debug/config":     "text/plain; charset=utf-8",
-	"/v1/admin/debug/goroutines": "text/plain; charset=utf-8",
-	"/v1/admin/debug/heap":       "application/octet-stream",
-	"/v1/admin/debug/cpu":        "application/octet-stream",
-}
-
 // addRelayedRoutes creates the routes that ServeRelayed uses for a GET route, if it has any. They
 // are not in the router, so clients cannot reach them.
-func (a *API) addRelayedRoutes(pattern string, of *route) {
-	prefix, _, hasParam := strings.Cut(pattern, ":")
-	for path := range relayedTypes {
-		if of.method == http.MethodGet && (path == pattern || (hasParam && strings.HasPrefix(path, prefix))) {
-			rt := &route{class: of.class, method: of.method, handler: of.handler, path: pattern, params: of.params,
-				probe: true, relayed: true}
-			a.prepareRoute(rt, []access.Permission{access.Nothing})
-			a.relayedRoutes[path] = rt
-		}
+func (a *API) addRelayedRoutes(of routeSpec) {
+	for path := range of.relayedTypes {
+		rt := a.newRoute(http.MethodGet, routeSpec{pattern: of.pattern, class: of.class, handler: of.handler,
+			needs: anyOf(access.Nothing), params: of.params, probe: true, relayedTypes: of.relayedTypes})
+		rt.relayed = true
+		a.relayedRoutes[path] = rt
 	}
 }
 
@@ -59,10 +42,11 @@ func (a *API) relayRequest(c *call) error {
 	member, path, _ := strings.Cut(c.req.rawKey, "/")
 	path = "/" + path
 	id, err := strconv.ParseUint(member, 10, 64)
-	mediaType := relayedTypes[path]
-	if err != nil || mediaType == "" {
+	rt := a.relayedRoutes[path]
+	if err != nil || rt == nil {
 		return badRequest("expected a node id and the path of a status, metrics or debug route, as in /cluster/relay/2/health")
 	}
+	mediaType := rt.relayedTypes[path]
 	q, err := c.req.parseQuery()
 	if err != nil {
 		return err

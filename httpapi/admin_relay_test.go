@@ -43,10 +43,16 @@ func TestRelay(t *testing.T) {
 			t.Errorf("%s is served to a member: %q", path, got)
 		}
 	}
-	for path := range relayedTypes {
-		rt := member.relayedRoutes[path]
-		if rt == nil || !slices.ContainsFunc(member.permissionsFor(rt.method, rt.path), (&access.Principal{Role: access.Maintainer}).May) {
-			t.Errorf("%s has no route that a maintainer can use directly", path)
+	maintainer := &access.Principal{Role: access.Maintainer}
+	for pattern, spec := range declaredRoutes() {
+		for path := range spec.relayedTypes {
+			prefix, _, _ := strings.Cut(pattern, ":")
+			if member.relayedRoutes[path] == nil || !strings.HasPrefix("GET "+path, prefix) {
+				t.Errorf("%s is not a path of a GET route, but of %s", path, pattern)
+			}
+			if !slices.ContainsFunc(spec.needs, maintainer.May) {
+				t.Errorf("%s has no route that a maintainer can use directly", path)
+			}
 		}
 	}
 	for _, result := range []string{"", "\x00", "\x00\x00", "\x01\x2e", "\xff\xff"} {

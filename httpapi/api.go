@@ -33,8 +33,9 @@ type API struct {
 	keyRoutes      map[string]*route
 	fallbackRoutes map[string]*route
 	relayedRoutes  map[string]*route // by path; see ServeRelayed
+	portPaths      portPaths
+	homeLinks      map[string]string // the paths that / lists, by name
 
-	needs     map[string][]access.Permission // see routePermissions
 	callers   callers
 	logs      requestLogs
 	origins   *corsPolicy
@@ -57,13 +58,17 @@ type API struct {
 
 // New returns the handler for opt.Backend and registers its metrics. Like prometheus.MustRegister,
 // it panics if another API has already used the same Registerer.
-func New(opt Options) *API { return newAPI(opt, routePermissions()) }
+func New(opt Options) *API {
+	a := newAPI(opt)
+	a.addRoutes(a.declareRoutes())
+	return a
+}
 
-func newAPI(opt Options, needs map[string][]access.Permission) *API {
+// newAPI returns an API to which the routes have yet to be added.
+func newAPI(opt Options) *API {
 	opt = opt.withDefaults()
 	a := &API{
 		opt:            opt,
-		needs:          needs,
 		router:         httprouter.New(),
 		budget:         quota.NewBudget(opt.MaxInflightBytes, opt.BudgetWait),
 		fixed:          newFixedHeaders(),
@@ -71,6 +76,7 @@ func newAPI(opt Options, needs map[string][]access.Permission) *API {
 		keyRoutes:      make(map[string]*route),
 		fallbackRoutes: make(map[string]*route),
 		relayedRoutes:  make(map[string]*route),
+		homeLinks:      make(map[string]string),
 	}
 	a.leases.backend = opt.Backend
 	a.calls.New = func() any { return new(call) }
@@ -83,16 +89,14 @@ func newAPI(opt Options, needs map[string][]access.Permission) *API {
 	a.closing, a.cancelClosing = context.WithCancel(context.Background())
 	a.logs = newRequestLogs(&a.opt)
 	a.origins = newCORSPolicy(opt.Origins)
-	a.preflight = &route{class: classOther, method: http.MethodOptions, handler: servePreflight}
-	a.prepareRoute(a.preflight, []access.Permission{access.Nothing})
-	a.console = &route{class: classHome, method: http.MethodGet, handler: a.serveConsole}
-	a.prepareRoute(a.console, []access.Permission{access.Nothing})
+	public := anyOf(access.Nothing)
+	a.preflight = a.newRoute(http.MethodOptions, routeSpec{class: classOther, handler: servePreflight, needs: public})
+	a.console = a.newRoute(http.MethodGet, routeSpec{class: classHome, handler: a.serveConsole, needs: public})
 	// Only Lookup is used, which neither redirects nor cleans paths. These settings document that.
 	a.router.RedirectTrailingSlash = false
 	a.router.RedirectFixedPath = false
 	a.router.HandleMethodNotAllowed = false
 	a.router.HandleOPTIONS = false
-	a.registerRoutes()
 	return a
 }
 

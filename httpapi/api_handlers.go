@@ -186,6 +186,8 @@ type healthHandler struct {
 	budget   *quota.Budget
 	inFlight *atomic.Int64
 	draining *atomic.Bool
+
+	homeLinks map[string]string // complete once all routes have been added
 }
 
 func (h healthHandler) withBackend(b Backend) healthHandler {

@@ -35,38 +35,8 @@ func (h healthHandler) getHome(c *call) error {
 		c.resp.send(http.StatusOK, []byte(strings.ReplaceAll(homePage, `href=".`, `href="`+cmp.Or(prefix, "."))))
 		return nil
 	}
-	routes := map[string]string{
-		"kv":          "/v1/kv/{key}",
-		"get":         "/v1/get",
-		"history":     "/v1/history/{key}",
-		"range":       "/v1/range",
-		"indexes":     "/v1/index",
-		"query":       "/v1/index/{name}",
-		"batch":       "/v1/batch",
-		"entries":     "/v1/entries",
-		"watch":       "/v1/watch",
-		"stream":      "/v1/stream",
-		"verify":      "/verify/{key}",
-		"consistency": "/v1/proof/consistency",
-		"latest":      "/v1/proof/latest/{key}",
-		"complete":    "/v1/proof/range",
-		"evidence":    "/v1/proof/evidence",
-		"checkpoint":  "/checkpoint",
-		"tiles":       "/tile/{level}/{index}",
-		"manifest":    "/v1/manifest",
-		"segments":    "/v1/segments",
-		"seal":        "/v1/admin/seal",
-		"compact":     "/v1/admin/compact",
-		"tier":        "/v1/admin/tier",
-		"scrub":       "/v1/admin/scrub",
-		"keys":        "/v1/admin/keys",
-		"backup":      "/v1/admin/backup",
-		"openapi":     "/v1/openapi.yaml",
-		"cluster":     "/cluster/status",
-		"health":      "/health",
-		"metrics":     "/metrics",
-	}
-	for name, path := range routes {
+	routes := make(map[string]string, len(h.homeLinks))
+	for name, path := range h.homeLinks {
 		routes[name] = prefix + path
 	}
 	s := h.backend.Status()
@@ -77,6 +47,17 @@ func (h healthHandler) getHome(c *call) error {
 		ClusterID string            `json:"cluster_id"`
 		Routes    map[string]string `json:"routes"`
 	}{"Scribe Ledger", h.opt.Version, s.NodeID, s.ClusterID, routes})
+}
+
+// pathTemplate returns a router's path with its parameters in braces, as in /v1/kv/{key}.
+func pathTemplate(path string) string {
+	segments := strings.Split(path, "/")
+	for i, segment := range segments {
+		if name := strings.TrimLeft(segment, ":*"); name != segment {
+			segments[i] = "{" + name + "}"
+		}
+	}
+	return strings.Join(segments, "/")
 }
 
 // pathPrefix returns the path under which a proxy exposes this server, from X-Forwarded-Prefix.

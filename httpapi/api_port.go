@@ -3,6 +3,7 @@ package httpapi
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
@@ -14,6 +15,32 @@ type Port struct {
 	api *API
 }
 
+// portPaths holds the paths that get special treatment before a request is routed.
+type portPaths struct {
+	health, metrics []string // of the routes in these classes
+	common          []string // of the common routes without a parameter
+	commonPrefixes  []string // of the common routes that end in a catch-all parameter
+}
+
+// add records the path of a route.
+func (p *portPaths) add(path string, spec routeSpec) {
+	switch spec.class {
+	case classHealth:
+		p.health = append(p.health, path)
+	case classMetrics:
+		p.metrics = append(p.metrics, path)
+	}
+	if !spec.common {
+		return
+	}
+	prefix, _, hasCatchAll := strings.Cut(path, "*")
+	if hasCatchAll {
+		p.commonPrefixes = append(p.commonPrefixes, prefix)
+	} else {
+		p.common = append(p.common, path)
+	}
+}
+
 // Port returns the server that a node uses for the API. It extends opt with the API's rejection
 // responses and with a function that recognizes key paths.
 func (a *API) Port(opt httpserver.Options) Port {
@@ -21,7 +48,7 @@ func (a *API) Port(opt httpserver.Options) Port {
 	opt.NeedsTLS = fmt.Appendf(nil,
 		"HTTP/1.1 400 Bad Request\r\nCache-Control: no-store\r\nContent-Type: application/problem+json\r\n"+
 			"Content-Length: %d\r\nConnection: close\r\n\r\n%s", len(body), body)
-	opt.Common, opt.Full, opt.Registerer = isCommonPath, a.overflowHandler(), a.opt.Registerer
+	opt.Common, opt.Full, opt.Registerer = a.isCommonPath, a.overflowHandler(), a.opt.Registerer
 	return Port{httpserver.New(a.Server(), opt), a}
 }
 
@@ -35,25 +62,19 @@ func (p Port) Drain() {
 // Probes returns a handler that serves only the health routes.
 func (a *API) Probes() http.Handler {
 	mux := http.NewServeMux()
-	for _, path := range []string{"/livez", "/readyz", "/health"} {
+	for _, path := range a.portPaths.health {
 		mux.Handle("GET "+path, a)
 	}
 	return mux
 }
 
-// isCommonPath reports whether a path is that of a key, of a batch, or of a proof that verifying
-// clients request with their reads and writes.
-func isCommonPath(path string) bool {
-	switch path {
-	case "/v1/batch", "/v1/proof/answer", "/v1/proof/state", "/v1/proof/consistency":
-		return true
-	case "/v1/proof/access", "/checkpoint/key", "/livez":
-		// A client requests these rarely, but its connection would never return to the fast path.
+// isCommonPath reports whether a path is served on the port's fast path. See routeSpec.common.
+func (a *API) isCommonPath(path string) bool {
+	if _, isKey := keyFromPath(path); isKey {
 		return true
 	}
-	_, isKey := keyFromPath(path)
-	return isKey || strings.HasPrefix(path, erasablePrefix) ||
-		strings.HasPrefix(path, "/v1/proof/latest/") || strings.HasPrefix(path, "/verify/")
+	isPrefix := func(prefix string) bool { return strings.HasPrefix(path, prefix) }
+	return slices.Contains(a.portPaths.common, path) || slices.ContainsFunc(a.portPaths.commonPrefixes, isPrefix)
 }
 
 // overflowHandler returns the handler for connections above the connection limit. Health and
@@ -66,11 +87,11 @@ func (a *API) overflowHandler() http.HandlerFunc {
 			"connections, or raise limits.max_connections and the node's open file limit (ulimit -n)")
 	}
 	return func(w http.ResponseWriter, r *http.Request) {
-		switch path, _ := splitTarget(r); path {
-		case "/livez", "/readyz", "/health", "/metrics", "/metrics/prometheus":
+		path, _ := splitTarget(r)
+		if slices.Contains(a.portPaths.health, path) || slices.Contains(a.portPaths.metrics, path) {
 			a.ServeHTTP(w, r)
-		default:
-			a.serve(&rejection, path, w, r)
+			return
 		}
+		a.serve(&rejection, path, w, r)
 	}
 }

@@ -28,6 +28,7 @@ func FuzzBothWays(f *testing.F) {
 			f.Add(target, field, []uint16{0, 5, netBuffer, netBuffer + 1}[(i+len(target))%4])
 		}
 	}
+	isCommonPath := New(Options{Backend: Always(newModel())}).isCommonPath
 	f.Fuzz(func(t *testing.T, target, field string, size uint16) {
 		if path, _, _ := strings.Cut(target, "?"); !isCommonPath(path) || strings.Contains(target+field, "\n") {
 			return

@@ -1,184 +1,414 @@
 package httpapi
 
-import "net/http"
+import (
+	"slices"
 
-// registerRoutes adds all routes to the router. Every GET route also serves HEAD.
-func (a *API) registerRoutes() {
-	opt := &a.opt
-	kv := bind(kvHandler{opt: opt, chunkPool: &a.chunkPool, keyChanges: new(keyChangeCache),
-		writes: newWriteLimits()}.withBackend)
-	lists := bind(listHandler{}.withBackend)
-	proofs := bind(proofHandler{opt: opt, evidence: a.evidence}.withBackend)
-	streams := bind(newStreamHandler(a.closing, opt, a.budget).withBackend)
-	cluster := bind(clusterHandler{opt: opt}.withBackend)
-	admin := bind(adminHandler{opt: opt, closing: a.closing,
-		backups: newConcurrencyLimit("backups", maxBackups, opt.Registerer)}.withBackend)
-	keys := bind(keysHandler{}.withBackend)
-	indexes := bind(indexHandler{}.withBackend)
-	subjects := bind(subjectHandler{closing: a.closing}.withBackend)
-	tenants := bind(tenantHandler{subjects: subjectHandler{closing: a.closing}}.withBackend)
-	health := bind(healthHandler{opt: opt, metrics: a.metrics, budget: a.budget,
-		inFlight: &a.inFlight, draining: &a.draining}.withBackend)
+	"github.com/scribe-ledger/scribe/internal/security/access"
+)
 
-	get := func(path string, cl routeClass, h func(*call) error) {
-		a.addRoute(path, &route{class: cl, method: http.MethodGet, handler: h})
-		a.addRoute(path, &route{class: cl, method: http.MethodHead, handler: h})
+// Groups of query parameters that several routes share.
+const (
+	freshParams     = "consistency max_staleness"
+	versionParams   = "seq as_of_seq as_of_time"
+	conditionParams = "from_time to_time op where filter unreadable_times unreadable_paths json subject_id"
+	filterParams    = "prefix keys_only " + conditionParams
+	receiptParams   = "wait since prove view"
+	pageParams      = "limit cursor"
+)
+
+// declareRoutes returns the declarations of all routes. It creates the state that the routes of a
+// handler type share and registers its metrics, so it must be called only once for an API.
+func (a *API) declareRoutes() []routeSpec {
+	kv := kvHandler{opt: &a.opt, chunkPool: &a.chunkPool, keyChanges: new(keyChangeCache), writes: newWriteLimits()}
+	subjects := subjectHandler{closing: a.closing}
+	return slices.Concat(
+		kv.routes(),
+		listHandler{}.routes(),
+		newStreamHandler(a.closing, &a.opt, a.budget).routes(kv),
+		proofHandler{opt: &a.opt, evidence: a.evidence}.routes(),
+		indexHandler{}.routes(),
+		subjects.routes(),
+		tenantHandler{subjects: subjects}.routes(),
+		keysHandler{}.routes(),
+		adminHandler{opt: &a.opt, closing: a.closing,
+			backups: newConcurrencyLimit("backups", maxBackups, a.opt.Registerer)}.routes(),
+		clusterHandler{opt: &a.opt}.routes(),
+		healthHandler{opt: &a.opt, metrics: a.metrics, budget: a.budget,
+			inFlight: &a.inFlight, draining: &a.draining, homeLinks: a.homeLinks}.routes(),
+		a.ownRoutes(),
+	)
+}
+
+func (h kvHandler) routes() []routeSpec {
+	on := bind(h.withBackend)
+	return []routeSpec{
+		{pattern: "GET /v1/kv/*key", class: classKVGet, handler: on(kvHandler.getKey),
+			needs: anyOf(access.ReadStored), brief: true, common: true, homeName: "kv",
+			params: paramNames("proof stored", versionParams, freshParams)},
+		// Writes are not audited, because the ledger itself records them.
+		{pattern: "PUT /v1/kv/*key", class: classKVPut, handler: on(kvHandler.putKey),
+			needs: anyOf(access.Write), audit: notAudited, writes: true, brief: true, common: true,
+			params: paramNames(receiptParams)},
+		{pattern: "PUT /v1/erasable/*key", class: classKVPut, handler: on(kvHandler.putErasable),
+			needs: anyOf(access.Write), audit: notAudited, writes: true, brief: true, common: true,
+			params: paramNames(receiptParams)},
+		{pattern: "DELETE /v1/kv/*key", class: classKVDelete, handler: on(kvHandler.deleteKey),
+			needs: anyOf(access.Write), audit: notAudited, writes: true, common: true,
+			params: paramNames(receiptParams)},
+		{pattern: "POST /v1/batch", class: classBatch, handler: on(kvHandler.writeBatch),
+			needs: anyOf(access.Write), audit: notAudited, writes: true, batch: true, common: true, homeName: "batch",
+			params: paramNames(receiptParams)},
+		// The route reports only the caller's own writes.
+		{pattern: "GET /v1/idempotency/*key", class: classEntries, handler: on(kvHandler.getOutcome),
+			needs: anyOf(access.Write)},
+		{pattern: "GET /v1/proof/access", class: classVerify, handler: on(kvHandler.proveAccess),
+			needs: anyOf(access.Inspect), common: true,
+			params: paramNames("if_limited", freshParams)},
+		{pattern: "GET /v1/admin/reconcile", class: classAdmin, handler: on(kvHandler.listKeyedWrites),
+			needs: anyOf(access.Administer), audit: AuditAdmin,
+			params: paramNames("from key")},
+		{pattern: "POST /v1/admin/reconcile", class: classBatch, handler: on(kvHandler.writeReconciled),
+			needs: anyOf(access.Administer), audit: AuditAdmin, writes: true, batch: true},
 	}
-	monitor := func(path string, cl routeClass, h func(*call) error) {
-		a.addRoute(path, &route{class: cl, method: http.MethodGet, handler: h, lastKeys: lastKeysAlways})
-		a.addRoute(path, &route{class: cl, method: http.MethodHead, handler: h, lastKeys: lastKeysAlways})
+}
+
+func (h listHandler) routes() []routeSpec {
+	on := bind(h.withBackend)
+	return []routeSpec{
+		{pattern: "POST /v1/get", class: classGetMany, handler: on(listHandler.getMany),
+			needs: anyOf(access.ReadStored), audit: notAudited, homeName: "get",
+			params: paramNames("as_of_seq as_of_time json max_value_size", freshParams)},
+		// A result reveals the values of fields.
+		{pattern: "GET /v1/index/:name", class: classQuery, handler: on(listRoute(listHandler.queryIndex).serve),
+			needs: anyOf(access.ReadStored), homeName: "query",
+			params: paramNames("eq from to history uncovered reverse as_of_seq as_of_time",
+				filterParams, pageParams, freshParams)},
+
+		// These lists omit values unless the role can read them.
+		{pattern: "GET /v1/history/*key", class: classHistory, handler: on(listRoute(listHandler.listHistory).serve),
+			needs: anyOf(access.Inspect), homeName: "history",
+			params: paramNames("before reverse values as_of_seq as_of_time", conditionParams, pageParams, freshParams)},
+		{pattern: "GET /v1/range", class: classRange, handler: on(listRoute(listHandler.listRange).serve),
+			needs: anyOf(access.Inspect), homeName: "range",
+			params: paramNames("start end reverse as_of_seq as_of_time index_rows", filterParams, pageParams, freshParams)},
+		{pattern: "GET /v1/entries", class: classEntries, handler: on(listRoute(listHandler.listEntries).serve),
+			needs: anyOf(access.Inspect), homeName: "entries",
+			params: paramNames("from stored index_rows", filterParams, pageParams, freshParams)},
 	}
-	for _, rt := range []*route{
-		{class: classKVGet, method: http.MethodGet, handler: kv(kvHandler.getKey), brief: true},
-		{class: classKVGet, method: http.MethodHead, handler: kv(kvHandler.getKey)},
-		{class: classKVPut, method: http.MethodPut, handler: kv(kvHandler.putKey), writes: true, brief: true},
-		{class: classKVDelete, method: http.MethodDelete, handler: kv(kvHandler.deleteKey), writes: true},
-	} {
-		a.addRoute("/v1/kv/*key", rt)
-		a.keyRoutes[rt.method] = rt
-	}
-	a.erasable = &route{class: classKVPut, method: http.MethodPut, handler: kv(kvHandler.putErasable), writes: true, brief: true}
-	a.addRoute(erasablePrefix+"*key", a.erasable)
-	get("/v1/history/*key", classHistory, lists(listRoute(listHandler.listHistory).serve))
-	get("/v1/range", classRange, lists(listRoute(listHandler.listRange).serve))
-	a.addRoute("/v1/get", &route{class: classGetMany, method: http.MethodPost, handler: lists(listHandler.getMany)})
-	get("/v1/entries", classEntries, lists(listRoute(listHandler.listEntries).serve))
-	get("/v1/index", classManifest, indexes(indexHandler.listIndexes))
-	get("/v1/index/:name", classQuery, lists(listRoute(listHandler.queryIndex).serve))
-	a.addRoute("/v1/admin/indexes",
-		&route{class: classAdmin, method: http.MethodPost, handler: indexes(indexHandler.addIndex), writes: true})
-	a.addRoute("/v1/admin/indexes/:name",
-		&route{class: classAdmin, method: http.MethodDelete, handler: indexes(indexHandler.dropIndex), writes: true})
-	a.addRoute("/v1/batch", &route{class: classBatch, method: http.MethodPost, handler: kv(kvHandler.writeBatch),
-		writes: true, batch: true})
-	get("/v1/idempotency/*key", classEntries, kv(kvHandler.getOutcome))
-	get("/v1/watch", classWatch, streams(streamHandler.serveWatch))
-	writeList, serveStream := kv(kvHandler.writeList), streams(streamHandler.serveStream)
-	a.addRoute("/v1/stream", &route{class: classStream, method: http.MethodPost, writes: true, handler: func(c *call) error {
+}
+
+// routes declares watches and write streams. kv serves a stream whose body is a list of writes.
+func (h streamHandler) routes(kv kvHandler) []routeSpec {
+	on := bind(h.withBackend)
+	writeList, readStream := bind(kv.withBackend)(kvHandler.writeList), on(streamHandler.serveStream)
+	serveStream := func(c *call) error {
 		if isWriteList(c) {
 			return writeList(c)
 		}
-		return serveStream(c)
-	}})
-	get("/verify/*key", classVerify, proofs(proofHandler.proveInclusion))
-	get("/v1/proof/consistency", classConsistency, proofs(proofHandler.proveConsistency))
-	get("/v1/proof/latest/*key", classLatestProof, proofs(proofHandler.proveLatest))
-	a.addRoute("/v1/proof/state", &route{class: classStateProof, method: http.MethodPost, handler: proofs(proofHandler.proveState)})
-	a.addRoute("/v1/proof/answer", &route{class: classStateProof, method: http.MethodPost, handler: proofs(proofHandler.proveAnswer)})
-	get("/v1/audits", classVerify, proofs(proofHandler.listAudits))
-	a.addRoute("/v1/audits", &route{class: classVerify, method: http.MethodPost, handler: proofs(proofHandler.recordAudit)})
-	a.addRoute("/v1/proof/audit", &route{class: classEvidence, method: http.MethodPost, handler: proofs(proofHandler.proveAudit)})
-	get("/v1/proof/history/*key", classRangeProof, proofs(proofHandler.proveHistory))
-	a.addRoute("/v1/proof/extract", &route{class: classStateProof, method: http.MethodPost, handler: proofs(proofHandler.proveScope)})
-	get("/v1/proof/changes", classRangeProof, proofs(proofHandler.proveChanges))
-	get("/v1/proof/access", classVerify, kv(kvHandler.proveAccess))
-	get("/v1/proof/range", classRangeProof, proofs(proofHandler.proveRange))
-	get("/v1/proof/evidence", classEvidence, proofs(proofHandler.proveEvidence))
-	get("/v1/proof/index/:name", classRangeProof, proofs(proofHandler.proveIndex))
-	get("/v1/proof/erasure/:id", classVerify, subjects(subjectHandler.proveErasure))
-	a.addRoute("/v1/proof/erasure",
-		&route{class: classRangeProof, method: http.MethodPost, handler: subjects(subjectHandler.proveErasures)})
-	a.addRoute("/v1/subjects/erased",
-		&route{class: classGetMany, method: http.MethodPost, handler: subjects(subjectHandler.findErasedSubjects)})
-	a.addRoute("/v1/subjects/records", &route{class: classEntries, method: http.MethodPost, handler: subjects(subjectHandler.listRecords)})
-	get("/v1/admin/subjects", classAdmin, subjects(subjectHandler.listSubjects))
-	a.addRoute("/v1/admin/subjects/describe",
-		&route{class: classAdmin, method: http.MethodPost, handler: subjects(subjectHandler.describeSubject)})
-	get("/v1/admin/keystore/backup", classAdmin, subjects(subjectHandler.sendKeyStore))
-	for path, method := range map[string]func(subjectHandler, *call) error{
-		"/v1/admin/subjects/erase":   subjectHandler.eraseSubject,
-		"/v1/admin/subjects/hold":    subjectHandler.holdSubject,
-		"/v1/admin/subjects/release": subjectHandler.releaseSubject,
-		"/v1/admin/subjects/replay":  subjectHandler.replaySubject,
-		"/v1/admin/keystore/rotate":  subjectHandler.rotateMasterKey,
-		"/v1/admin/keystore/restore": subjectHandler.restoreKeyStore,
-		"/v1/admin/keystore/sweep":   subjectHandler.sweepKeyStore,
-		"/v1/admin/keystore/loss":    subjectHandler.recordKeyLoss,
-	} {
-		a.addRoute(path, &route{class: classAdmin, method: http.MethodPost, handler: subjects(method), writes: true})
+		return readStream(c)
 	}
-	get("/v1/manifest", classManifest, admin(adminHandler.getManifest))
-	get("/v1/segments", classManifest, admin(adminHandler.listSegments))
-	a.addRoute("/v1/admin/seal", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runSeal)})
-	a.addRoute("/v1/admin/compact",
-		&route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runCompaction)})
-	a.addRoute("/v1/admin/tier", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runTiering)})
-	monitor("/v1/admin/tier", classAdmin, admin(adminHandler.getTierStatus))
-	get("/v1/admin/stores", classAdmin, admin(adminHandler.inspectStores))
-	a.addRoute("/v1/admin/stores/take", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.takeStores)})
-	a.addRoute("/v1/admin/checklist", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.markChecklist)})
-	a.addRoute("/v1/admin/scrub",
-		&route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runScrub), repairs: true})
-	a.addRoute("/v1/admin/backup", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.sendBackup)})
-	a.addRoute("/v1/admin/backup/complete", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.confirmBackup)})
-	for _, method := range []string{http.MethodGet, http.MethodHead} {
-		a.addRoute("/v1/admin/tail/:cluster",
-			&route{class: classAdmin, method: method, handler: admin(withRejoiner(adminHandler.sendTail)),
-				lastKeys: lastKeysIfFenced})
-		a.addRoute("/v1/admin/failback",
-			&route{class: classAdmin, method: method, handler: admin(withRejoiner(adminHandler.serveFailback)), lastKeys: lastKeysWithoutLeader})
+	return []routeSpec{
+		// A watch omits values unless the role can read them.
+		{pattern: "GET /v1/watch", class: classWatch, handler: on(streamHandler.serveWatch),
+			needs: anyOf(access.Inspect), homeName: "watch",
+			params: paramNames("from until whole_batches erasures expiries cursor stored index_rows",
+				filterParams, freshParams)},
+		{pattern: "POST /v1/stream", class: classStream, handler: serveStream,
+			needs: anyOf(access.Write), audit: notAudited, writes: true, homeName: "stream",
+			params: paramNames("stop_on_error", receiptParams)},
 	}
-	a.addRoute("/v1/admin/failback",
-		&route{class: classAdmin, method: http.MethodPost,
-			handler: admin(withRejoiner(adminHandler.serveFailback)), lastKeys: lastKeysWithoutLeader})
-	get("/v1/admin/reconcile", classAdmin, kv(kvHandler.listKeyedWrites))
-	a.addRoute("/v1/admin/reconcile", &route{class: classBatch, method: http.MethodPost, handler: kv(kvHandler.writeReconciled),
-		writes: true, batch: true})
-	monitor("/v1/admin/debug/:part", classAdmin, admin(adminHandler.getDebugPart))
-	get("/v1/admin/keys", classAdmin, keys(keysHandler.listKeys))
-	a.addRoute("/v1/admin/keys",
-		&route{class: classAdmin, method: http.MethodPost, handler: keys(keysHandler.addKey), writes: true})
-	a.addRoute("/v1/admin/keys/:name",
-		&route{class: classAdmin, method: http.MethodDelete, handler: keys(keysHandler.revokeKey), writes: true})
-	a.addRoute("/v1/admin/keys/:name/rotate",
-		&route{class: classAdmin, method: http.MethodPost, handler: keys(keysHandler.rotateKey), writes: true})
-	get("/v1/admin/tenants", classAdmin, tenants(tenantHandler.listTenants))
-	get("/v1/admin/tenants/:name", classAdmin, tenants(tenantHandler.getTenant))
-	for path, method := range map[string]func(tenantHandler, *call) error{
-		"/v1/admin/tenants":                 tenantHandler.createTenant,
-		"/v1/admin/tenants/:name/close":     tenantHandler.closeTenant,
-		"/v1/admin/tenants/:name/hold":      tenantHandler.holdTenant,
-		"/v1/admin/tenants/:name/release":   tenantHandler.releaseTenant,
-		"/v1/admin/tenants/:name/retention": tenantHandler.setRetention,
-		"/v1/admin/expiry":                  tenantHandler.expireValues,
-		"/v1/admin/expiry/resume":           tenantHandler.resumeExpiry,
-	} {
-		a.addRoute(path, &route{class: classAdmin, method: http.MethodPost, handler: tenants(method), writes: true})
+}
+
+func (h proofHandler) routes() []routeSpec {
+	on := bind(h.withBackend)
+	return []routeSpec{
+		{pattern: "GET /verify/*key", class: classVerify, handler: on(proofHandler.proveInclusion),
+			needs: anyOf(access.Inspect), common: true, homeName: "verify",
+			params: paramNames(versionParams, freshParams)},
+		{pattern: "GET /v1/proof/consistency", class: classConsistency, handler: on(proofHandler.proveConsistency),
+			needs: anyOf(access.Inspect), common: true, homeName: "consistency",
+			params: paramNames("from to", freshParams)},
+		{pattern: "GET /v1/proof/latest/*key", class: classLatestProof, handler: on(proofHandler.proveLatest),
+			needs: anyOf(access.InspectNeighbors), common: true, homeName: "latest",
+			params: paramNames("as_of since tail value", versionParams, freshParams)},
+		{pattern: "GET /v1/proof/history/*key", class: classRangeProof, handler: on(proofHandler.proveHistory),
+			needs:  anyOf(access.InspectNeighbors),
+			params: paramNames("as_of limit", versionParams, freshParams)},
+		{pattern: "GET /v1/proof/range", class: classRangeProof, handler: on(proofHandler.proveRange),
+			needs: anyOf(access.InspectNeighbors), onlyPuts: true, homeName: "complete",
+			params: paramNames("prefix start end as_of as_of_seq as_of_time compact", pageParams, freshParams)},
+		{pattern: "GET /v1/proof/changes", class: classRangeProof, handler: on(proofHandler.proveChanges),
+			needs:  anyOf(access.Inspect),
+			params: paramNames("prefix from at_least as_of_time view", freshParams)},
+		// Values require ReadStored. Evidence that is not an extract requires InspectNeighbors.
+		{pattern: "GET /v1/proof/evidence", class: classEvidence, handler: on(proofHandler.proveEvidence),
+			needs: anyOf(access.Inspect), homeName: "evidence",
+			params: paramNames("extract total prefix start end history values as_of_time from_time to_time")},
+		// Rows reveal values.
+		{pattern: "GET /v1/proof/index/:name", class: classRangeProof, handler: on(proofHandler.proveIndex),
+			needs: anyOf(access.ReadStored),
+			params: paramNames("extract total eq from to history values as_of as_of_seq as_of_time",
+				"limit reverse start end supplement view current", freshParams)},
+		// The tail can contain any key. Values require ReadStored.
+		{pattern: "POST /v1/proof/state", class: classStateProof, handler: on(proofHandler.proveState),
+			needs: anyOf(access.InspectAll), audit: notAudited, common: true,
+			params: paramNames(freshParams, "following")},
+		// Values and queries require ReadStored.
+		{pattern: "POST /v1/proof/answer", class: classStateProof, handler: on(proofHandler.proveAnswer),
+			needs: anyOf(access.Inspect), audit: notAudited, common: true,
+			params: paramNames(freshParams, "values ledger_tree")},
+		{pattern: "POST /v1/proof/extract", class: classStateProof, handler: on(proofHandler.proveScope),
+			needs: anyOf(access.Inspect), audit: notAudited,
+			params: paramNames(freshParams)},
+
+		{pattern: "POST /v1/proof/audit", class: classEvidence, handler: on(proofHandler.proveAudit),
+			needs: anyOf(access.Inspect), audit: notAudited},
+		{pattern: "GET /v1/audits", class: classVerify, handler: on(proofHandler.listAudits),
+			needs:  anyOf(access.Inspect, access.Operate),
+			params: paramNames(freshParams)},
+		// The handler also requires ReadStored. The ledger itself records the principal.
+		{pattern: "POST /v1/audits", class: classVerify, handler: on(proofHandler.recordAudit),
+			needs: anyOf(access.InspectAll), audit: notAudited},
+
+		{pattern: "GET /checkpoint", class: classCheckpoint, handler: on(proofHandler.getCheckpoint),
+			needs: anyOf(access.Inspect), homeName: "checkpoint",
+			params: paramNames("current as_of_time", freshParams)},
+		{pattern: "GET /checkpoint/key", class: classCheckpoint, handler: on(proofHandler.getVerifierKeys),
+			needs: anyOf(access.Nothing), common: true},
+		{pattern: "GET /checkpoint/key/changes", class: classCheckpoint, handler: on(proofHandler.getKeyChanges),
+			needs:  anyOf(access.Inspect),
+			params: paramNames(freshParams)},
+		// Entry bundles contain keys, and require InspectAll.
+		{pattern: "GET /tile/*tile", class: classTile, handler: on(proofHandler.getTile),
+			needs: anyOf(access.Inspect), homeName: "tiles", homePath: "/tile/{level}/{index}",
+			params: paramNames(freshParams)},
 	}
-	monitor("/cluster/status", classCluster, cluster(clusterHandler.getStatus))
-	monitor("/cluster/members", classCluster, cluster(clusterHandler.getMembers))
-	monitor("/cluster/leader", classCluster, cluster(clusterHandler.getLeader))
-	monitor("/cluster/diagnosis", classCluster, a.getDiagnosis)
-	monitor("/cluster/relay/*target", classCluster, a.relayRequest)
-	for path, handler := range map[string]func(*call) error{
-		"/cluster/join":            cluster(clusterHandler.addMember),
-		"/cluster/leave":           cluster(clusterHandler.removeMember),
-		"/cluster/promote":         cluster(clusterHandler.promoteMember),
-		"/cluster/demote":          cluster(clusterHandler.demoteMember),
-		"/cluster/transfer":        cluster(clusterHandler.transferLeadership),
-		"/cluster/upgrade/confirm": cluster(clusterHandler.confirmUpgrade),
-	} {
-		a.addRoute(path, &route{class: classCluster, method: http.MethodPost, handler: handler, writes: true})
+}
+
+func (h indexHandler) routes() []routeSpec {
+	on := bind(h.withBackend)
+	return []routeSpec{
+		{pattern: "GET /v1/index", class: classManifest, handler: on(indexHandler.listIndexes),
+			needs: anyOf(access.Inspect, access.Operate), homeName: "indexes",
+			params: paramNames(freshParams)},
+		{pattern: "POST /v1/admin/indexes", class: classAdmin, handler: on(indexHandler.addIndex),
+			needs: anyOf(access.Administer), audit: AuditAdmin, writes: true},
+		{pattern: "DELETE /v1/admin/indexes/:name", class: classAdmin, handler: on(indexHandler.dropIndex),
+			needs: anyOf(access.Administer), audit: AuditAdmin, writes: true},
 	}
-	a.addRoute("/cluster/failover",
-		&route{class: classCluster, method: http.MethodPost, handler: cluster(clusterHandler.startFailover), lastKeys: lastKeysWithoutLeader})
-	get("/checkpoint", classCheckpoint, proofs(proofHandler.getCheckpoint))
-	get("/checkpoint/key", classCheckpoint, proofs(proofHandler.getVerifierKeys))
-	get("/checkpoint/key/changes", classCheckpoint, proofs(proofHandler.getKeyChanges))
-	a.addRoute("/v1/admin/signing/rotate",
-		&route{class: classAdmin, method: http.MethodPost, handler: keys(keysHandler.rotateSigningKey), writes: true})
-	get("/tile/*tile", classTile, proofs(proofHandler.getTile))
-	get("/health", classHealth, health(healthHandler.getHealth))
-	get("/livez", classHealth, health(healthHandler.getLiveness))
-	get("/readyz", classHealth, health(healthHandler.getReadiness))
-	monitor("/metrics", classMetrics, health(healthHandler.getMetricsSummary))
-	monitor("/metrics/prometheus", classMetrics, health(healthHandler.getMetricsText))
-	get("/v1/whoami", classHome, keys(keysHandler.describeCaller))
-	get("/v1/openapi.yaml", classHome, serveOpenAPI)
-	get("/", classHome, health(healthHandler.getHome))
-	for _, method := range append(knownMethods(), "") {
-		rt := &route{class: classOther, method: method, handler: a.serveUnrouted}
-		a.prepareRoute(rt, a.needs[unroutedPattern])
-		a.fallbackRoutes[method] = rt
+}
+
+func (h subjectHandler) routes() []routeSpec {
+	on := bind(h.withBackend)
+	return []routeSpec{
+		{pattern: "POST /v1/subjects/erased", class: classGetMany, handler: on(subjectHandler.findErasedSubjects),
+			needs: anyOf(access.Write), audit: notAudited},
+		// The list omits values unless the role can read them.
+		{pattern: "POST /v1/subjects/records", class: classEntries, handler: on(subjectHandler.listRecords),
+			needs: anyOf(access.Inspect), audit: notAudited,
+			params: paramNames("keys_only json indexed_only plaintext_keys", pageParams, freshParams)},
+		{pattern: "GET /v1/proof/erasure/:id", class: classVerify, handler: on(subjectHandler.proveErasure),
+			needs:  anyOf(access.Inspect),
+			params: paramNames(freshParams)},
+		{pattern: "POST /v1/proof/erasure", class: classRangeProof, handler: on(subjectHandler.proveErasures),
+			needs: anyOf(access.Inspect), audit: notAudited,
+			params: paramNames(freshParams)},
+
+		{pattern: "GET /v1/admin/subjects", class: classAdmin, handler: on(subjectHandler.listSubjects),
+			needs: anyOf(access.BackUp, access.ManageSubjects), audit: AuditAdmin,
+			params: paramNames("held", pageParams, freshParams)},
+		{pattern: "POST /v1/admin/subjects/describe", class: classAdmin, handler: on(subjectHandler.describeSubject),
+			needs: anyOf(access.Administer, access.ManageSubjects), audit: AuditAdmin},
+		{pattern: "POST /v1/admin/subjects/erase", class: classAdmin, handler: on(subjectHandler.eraseSubject),
+			needs: anyOf(access.Administer, access.ManageSubjects), audit: AuditAdmin, writes: true},
+		{pattern: "POST /v1/admin/subjects/hold", class: classAdmin, handler: on(subjectHandler.holdSubject),
+			needs: anyOf(access.Administer, access.ManageSubjects), audit: AuditAdmin, writes: true},
+		{pattern: "POST /v1/admin/subjects/release", class: classAdmin, handler: on(subjectHandler.releaseSubject),
+			needs: anyOf(access.Administer, access.ManageSubjects), audit: AuditAdmin, writes: true},
+		{pattern: "POST /v1/admin/subjects/replay", class: classAdmin, handler: on(subjectHandler.replaySubject),
+			needs: anyOf(access.Administer), audit: AuditAdmin, writes: true},
+
+		// The keys are wrapped, as in a backup.
+		{pattern: "GET /v1/admin/keystore/backup", class: classAdmin, handler: on(subjectHandler.sendKeyStore),
+			needs: anyOf(access.BackUp), audit: AuditAdmin},
+		{pattern: "POST /v1/admin/keystore/restore", class: classAdmin, handler: on(subjectHandler.restoreKeyStore),
+			needs: anyOf(access.Administer), audit: AuditAdmin, writes: true},
+		{pattern: "POST /v1/admin/keystore/rotate", class: classAdmin, handler: on(subjectHandler.rotateMasterKey),
+			needs: anyOf(access.Administer), audit: AuditAdmin, writes: true},
+		{pattern: "POST /v1/admin/keystore/sweep", class: classAdmin, handler: on(subjectHandler.sweepKeyStore),
+			needs: anyOf(access.Administer), audit: AuditAdmin, writes: true},
+		{pattern: "POST /v1/admin/keystore/loss", class: classAdmin, handler: on(subjectHandler.recordKeyLoss),
+			needs: anyOf(access.Administer), audit: AuditAdmin, writes: true,
+			params: paramNames("dry_run whole_store")},
+	}
+}
+
+func (h tenantHandler) routes() []routeSpec {
+	on := bind(h.withBackend)
+	return []routeSpec{
+		// A provisioner reaches only its own tenants and their keys.
+		{pattern: "GET /v1/admin/tenants", class: classAdmin, handler: on(tenantHandler.listTenants),
+			needs: anyOf(access.Provision), audit: AuditKey,
+			params: paramNames(pageParams, freshParams)},
+		{pattern: "POST /v1/admin/tenants", class: classAdmin, handler: on(tenantHandler.createTenant),
+			needs: anyOf(access.Provision), audit: AuditKey, writes: true},
+		{pattern: "GET /v1/admin/tenants/:name", class: classAdmin, handler: on(tenantHandler.getTenant),
+			needs: anyOf(access.Provision, access.ReadRetention), audit: AuditKey},
+		{pattern: "POST /v1/admin/tenants/:name/close", class: classAdmin, handler: on(tenantHandler.closeTenant),
+			needs: anyOf(access.Provision), audit: AuditKey, writes: true,
+			params: paramNames("cursor")},
+		{pattern: "POST /v1/admin/tenants/:name/hold", class: classAdmin, handler: on(tenantHandler.holdTenant),
+			needs: anyOf(access.Administer), audit: AuditKey, writes: true},
+		{pattern: "POST /v1/admin/tenants/:name/release", class: classAdmin, handler: on(tenantHandler.releaseTenant),
+			needs: anyOf(access.Administer), audit: AuditKey, writes: true},
+		{pattern: "POST /v1/admin/tenants/:name/retention", class: classAdmin,
+			handler: on(tenantHandler.setRetention),
+			needs:   anyOf(access.Administer), audit: AuditKey, writes: true},
+
+		{pattern: "POST /v1/admin/expiry", class: classAdmin, handler: on(tenantHandler.expireValues),
+			needs: anyOf(access.Expire), audit: AuditAdmin, writes: true},
+		{pattern: "POST /v1/admin/expiry/resume", class: classAdmin, handler: on(tenantHandler.resumeExpiry),
+			needs: anyOf(access.Administer), audit: AuditAdmin, writes: true},
+	}
+}
+
+func (h keysHandler) routes() []routeSpec {
+	on := bind(h.withBackend)
+	return []routeSpec{
+		{pattern: "GET /v1/whoami", class: classHome, handler: on(keysHandler.describeCaller),
+			needs: anyOf(access.Nothing)},
+		{pattern: "GET /v1/admin/keys", class: classAdmin, handler: on(keysHandler.listKeys),
+			needs: anyOf(access.Provision), audit: AuditKey, homeName: "keys",
+			params: paramNames(freshParams)},
+		// In an unprotected ledger, anyone can create the first key.
+		{pattern: "POST /v1/admin/keys", class: classAdmin, handler: on(keysHandler.addKey),
+			needs: anyOf(access.Provision), audit: AuditKey, writes: true},
+		{pattern: "DELETE /v1/admin/keys/:name", class: classAdmin, handler: on(keysHandler.revokeKey),
+			needs: anyOf(access.Provision), audit: AuditKey, writes: true},
+		{pattern: "POST /v1/admin/keys/:name/rotate", class: classAdmin, handler: on(keysHandler.rotateKey),
+			needs: anyOf(access.Provision), audit: AuditKey, writes: true},
+		{pattern: "POST /v1/admin/signing/rotate", class: classAdmin, handler: on(keysHandler.rotateSigningKey),
+			needs: anyOf(access.Administer), audit: AuditAdmin, writes: true},
+	}
+}
+
+func (h adminHandler) routes() []routeSpec {
+	on := bind(h.withBackend)
+	return []routeSpec{
+		{pattern: "GET /v1/manifest", class: classManifest, handler: on(adminHandler.getManifest),
+			needs: anyOf(access.InspectAll, access.Operate), homeName: "manifest"},
+		{pattern: "GET /v1/segments", class: classManifest, handler: on(adminHandler.listSegments),
+			needs: anyOf(access.InspectAll, access.Operate), homeName: "segments"},
+		{pattern: "POST /v1/admin/seal", class: classAdmin, handler: on(adminHandler.runSeal),
+			needs: anyOf(access.Operate), audit: AuditAdmin, homeName: "seal"},
+		{pattern: "POST /v1/admin/compact", class: classAdmin, handler: on(adminHandler.runCompaction),
+			needs: anyOf(access.Operate), audit: AuditAdmin, homeName: "compact",
+			params: paramNames("full")},
+		{pattern: "POST /v1/admin/scrub", class: classAdmin, handler: on(adminHandler.runScrub),
+			needs: anyOf(access.Operate), audit: AuditAdmin, repairs: true, homeName: "scrub"},
+		{pattern: "POST /v1/admin/tier", class: classAdmin, handler: on(adminHandler.runTiering),
+			needs: anyOf(access.Operate), audit: AuditAdmin, homeName: "tier",
+			params: paramNames("evict")},
+		{pattern: "GET /v1/admin/tier", class: classAdmin, handler: on(adminHandler.getTierStatus),
+			needs: anyOf(access.Operate), audit: notAudited, lastKeys: lastKeysAlways},
+		{pattern: "GET /v1/admin/stores", class: classAdmin, handler: on(adminHandler.inspectStores),
+			needs: anyOf(access.Administer), audit: AuditAdmin},
+		{pattern: "POST /v1/admin/stores/take", class: classAdmin, handler: on(adminHandler.takeStores),
+			needs: anyOf(access.Administer), audit: AuditAdmin,
+			params: paramNames("discard_former")},
+		{pattern: "POST /v1/admin/checklist", class: classAdmin, handler: on(adminHandler.markChecklist),
+			needs: anyOf(access.Administer), audit: AuditAdmin,
+			params: paramNames("mark")},
+
+		// A backup contains all stored values and the hashes of all secrets.
+		{pattern: "POST /v1/admin/backup", class: classAdmin, handler: on(adminHandler.sendBackup),
+			needs: anyOf(access.BackUp), audit: AuditAdmin, homeName: "backup"},
+		{pattern: "POST /v1/admin/backup/complete", class: classAdmin, handler: on(adminHandler.confirmBackup),
+			needs: anyOf(access.BackUp), audit: AuditAdmin},
+
+		{pattern: "GET /v1/admin/tail/:cluster", class: classAdmin, handler: on(withRejoiner(adminHandler.sendTail)),
+			needs: anyOf(access.Administer), audit: AuditAdmin, lastKeys: lastKeysIfFenced,
+			params: paramNames("from")},
+		{pattern: "GET /v1/admin/failback", class: classAdmin, handler: on(withRejoiner(adminHandler.serveFailback)),
+			needs: anyOf(access.Administer), audit: AuditAdmin, lastKeys: lastKeysWithoutLeader},
+		{pattern: "POST /v1/admin/failback", class: classAdmin, handler: on(withRejoiner(adminHandler.serveFailback)),
+			needs: anyOf(access.Administer), audit: AuditMember, lastKeys: lastKeysWithoutLeader},
+
+		{pattern: "GET /v1/admin/debug/:part", class: classAdmin, handler: on(adminHandler.getDebugPart),
+			needs: anyOf(access.Operate), audit: notAudited, lastKeys: lastKeysAlways,
+			params: paramNames("seconds"),
+			relayedTypes: map[string]string{
+				"/v1/admin/debug/log":        "text/plain; charset=utf-8",
+				"/v1/admin/debug/config":     "text/plain; charset=utf-8",
+				"/v1/admin/debug/goroutines": "text/plain; charset=utf-8",
+				"/v1/admin/debug/heap":       "application/octet-stream",
+				"/v1/admin/debug/cpu":        "application/octet-stream",
+			}},
+	}
+}
+
+func (h clusterHandler) routes() []routeSpec {
+	on := bind(h.withBackend)
+	return []routeSpec{
+		{pattern: "GET /cluster/status", class: classCluster, handler: on(clusterHandler.getStatus),
+			needs: anyOf(access.Operate), audit: notAudited, lastKeys: lastKeysAlways, homeName: "cluster",
+			relayedTypes: map[string]string{"/cluster/status": mediaJSON}},
+		{pattern: "GET /cluster/members", class: classCluster, handler: on(clusterHandler.getMembers),
+			needs: anyOf(access.Operate), audit: notAudited, lastKeys: lastKeysAlways},
+		{pattern: "GET /cluster/leader", class: classCluster, handler: on(clusterHandler.getLeader),
+			needs: anyOf(access.Operate), audit: notAudited, lastKeys: lastKeysAlways},
+
+		{pattern: "POST /cluster/join", class: classCluster, handler: on(clusterHandler.addMember),
+			needs: anyOf(access.AddMembers), audit: AuditMember, writes: true},
+		{pattern: "POST /cluster/leave", class: classCluster, handler: on(clusterHandler.removeMember),
+			needs: anyOf(access.Operate), audit: AuditMember, writes: true},
+		{pattern: "POST /cluster/promote", class: classCluster, handler: on(clusterHandler.promoteMember),
+			needs: anyOf(access.Operate), audit: AuditMember, writes: true},
+		{pattern: "POST /cluster/demote", class: classCluster, handler: on(clusterHandler.demoteMember),
+			needs: anyOf(access.Operate), audit: AuditMember, writes: true},
+		{pattern: "POST /cluster/transfer", class: classCluster, handler: on(clusterHandler.transferLeadership),
+			needs: anyOf(access.Operate), audit: AuditMember, writes: true},
+		{pattern: "POST /cluster/failover", class: classCluster, handler: on(clusterHandler.startFailover),
+			needs: anyOf(access.Administer), audit: AuditMember, lastKeys: lastKeysWithoutLeader},
+		{pattern: "POST /cluster/upgrade/confirm", class: classCluster, handler: on(clusterHandler.confirmUpgrade),
+			needs: anyOf(access.Operate), audit: AuditAdmin, writes: true},
+	}
+}
+
+func (h healthHandler) routes() []routeSpec {
+	on := bind(h.withBackend)
+	return []routeSpec{
+		// /health and /readyz show more detail to operators.
+		{pattern: "GET /health", class: classHealth, handler: on(healthHandler.getHealth),
+			needs: anyOf(access.Nothing), homeName: "health",
+			params:       paramNames("probe_keys"),
+			relayedTypes: map[string]string{"/health": mediaJSON}},
+		{pattern: "GET /readyz", class: classHealth, handler: on(healthHandler.getReadiness),
+			needs: anyOf(access.Nothing), probe: true},
+		{pattern: "GET /livez", class: classHealth, handler: on(healthHandler.getLiveness),
+			needs: anyOf(access.Nothing), probe: true, common: true},
+		{pattern: "GET /metrics", class: classMetrics, handler: on(healthHandler.getMetricsSummary),
+			needs: anyOf(access.Operate), lastKeys: lastKeysAlways, homeName: "metrics",
+			relayedTypes: map[string]string{"/metrics": mediaJSON}},
+		{pattern: "GET /metrics/prometheus", class: classMetrics, handler: on(healthHandler.getMetricsText),
+			needs: anyOf(access.Operate), lastKeys: lastKeysAlways,
+			relayedTypes: map[string]string{"/metrics/prometheus": "text/plain; charset=utf-8"}},
+		{pattern: "GET /", class: classHome, handler: on(healthHandler.getHome),
+			needs: anyOf(access.AnyKey)},
+	}
+}
+
+// ownRoutes returns the routes that belong to no handler type.
+func (a *API) ownRoutes() []routeSpec {
+	return []routeSpec{
+		{pattern: "GET /cluster/diagnosis", class: classCluster, handler: a.getDiagnosis,
+			needs: anyOf(access.Operate), audit: notAudited, lastKeys: lastKeysAlways},
+		{pattern: "GET /cluster/relay/*target", class: classCluster, handler: a.relayRequest,
+			needs: anyOf(access.Operate), audit: notAudited, lastKeys: lastKeysAlways,
+			params: paramNames("seconds probe_keys")},
+		{pattern: "GET /v1/openapi.yaml", class: classHome, handler: serveOpenAPI,
+			needs: anyOf(access.AnyKey), homeName: "openapi"},
+		{pattern: unroutedPattern, class: classOther, handler: a.serveUnrouted,
+			needs: anyOf(access.AnyKey)},
 	}
 }

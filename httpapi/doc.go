@@ -8,6 +8,10 @@
 // receives a call (request_call.go), which holds the state of the request: its authorization,
 // resource usage, body reader, read consistency and response writer.
 //
+// Each route is declared once, in api_routetable.go, with its handler, class, permissions, query
+// parameters and audit event. The declarations are grouped by handler type, and routeSpec
+// (api_route.go) explains their fields.
+//
 // A file's prefix names its subsystem:
 //
 //	api          the route table, options and the port

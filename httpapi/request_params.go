@@ -20,71 +20,6 @@ func serveOpenAPI(c *call) error {
 	return nil
 }
 
-// paramsOf returns the query parameters of a route, including the parameters that the route
-// explicitly rejects. Handlers never see other parameters. A test compares this list with
-// openapi.yaml, so every parameter that works is documented.
-func paramsOf(method, path string) []string {
-	const (
-		fresh      = " consistency max_staleness"
-		version    = " seq as_of_seq as_of_time"
-		conditions = " from_time to_time op where filter unreadable_times unreadable_paths json subject_id"
-		filters    = " prefix keys_only" + conditions
-		proofs     = " wait since prove view"
-		page       = " limit cursor"
-	)
-	if method == http.MethodHead {
-		method = http.MethodGet
-	}
-	return strings.Fields(map[string]string{
-		"GET /v1/kv/*key":                    "proof stored" + version + fresh,
-		"POST /v1/get":                       "as_of_seq as_of_time json max_value_size" + fresh,
-		"PUT /v1/kv/*key":                    proofs,
-		"PUT /v1/erasable/*key":              proofs,
-		"DELETE /v1/kv/*key":                 proofs,
-		"POST /v1/batch":                     proofs,
-		"POST /v1/admin/keystore/loss":       "dry_run whole_store",
-		"POST /v1/stream":                    "stop_on_error" + proofs,
-		"GET /v1/history/*key":               "before reverse values as_of_seq as_of_time" + conditions + page + fresh,
-		"GET /v1/range":                      "start end reverse as_of_seq as_of_time index_rows" + filters + page + fresh,
-		"GET /v1/index":                      fresh,
-		"GET /v1/index/:name":                "eq from to history uncovered reverse as_of_seq as_of_time" + filters + page + fresh,
-		"GET /v1/entries":                    "from stored index_rows" + filters + page + fresh,
-		"GET /v1/watch":                      "from until whole_batches erasures expiries cursor stored index_rows" + filters + fresh,
-		"GET /verify/*key":                   version + fresh,
-		"GET /v1/proof/consistency":          "from to" + fresh,
-		"GET /v1/proof/latest/*key":          "as_of since tail value" + version + fresh,
-		"POST /v1/proof/extract":             fresh,
-		"GET /v1/proof/changes":              "prefix from at_least as_of_time view" + fresh,
-		"POST /v1/proof/state":               fresh + " following",
-		"GET /v1/proof/history/*key":         "as_of limit" + version + fresh,
-		"GET /v1/proof/erasure/:id":          fresh,
-		"POST /v1/proof/erasure":             fresh,
-		"POST /v1/subjects/records":          "keys_only json indexed_only plaintext_keys" + page + fresh,
-		"GET /v1/admin/subjects":             "held" + page + fresh,
-		"GET /v1/proof/access":               "if_limited" + fresh,
-		"GET /v1/audits":                     fresh,
-		"POST /v1/proof/answer":              fresh + " values ledger_tree",
-		"GET /v1/proof/range":                "prefix start end as_of as_of_seq as_of_time compact" + page + fresh,
-		"GET /v1/proof/evidence":             "extract total prefix start end history values as_of_time from_time to_time",
-		"GET /v1/proof/index/:name":          "extract total eq from to history values as_of as_of_seq as_of_time limit reverse start end supplement view current" + fresh,
-		"GET /checkpoint":                    "current as_of_time" + fresh,
-		"GET /checkpoint/key/changes":        fresh,
-		"GET /tile/*tile":                    fresh,
-		"GET /v1/admin/debug/:part":          "seconds",
-		"GET /cluster/relay/*target":         "seconds probe_keys",
-		"GET /health":                        "probe_keys",
-		"GET /v1/admin/tail/:cluster":        "from",
-		"GET /v1/admin/reconcile":            "from key",
-		"GET /v1/admin/tenants":              page + fresh,
-		"POST /v1/admin/tenants/:name/close": "cursor",
-		"GET /v1/admin/keys":                 fresh,
-		"POST /v1/admin/compact":             "full",
-		"POST /v1/admin/stores/take":         "discard_former",
-		"POST /v1/admin/checklist":           "mark",
-		"POST /v1/admin/tier":                "evict",
-	}[method+" "+path])
-}
-
 // checkSelectors rejects a parameter that selects or orders entries on some routes if it is sent to
 // a list that does not support it, and ignoring it would answer a different question.
 func (ri *requestInfo) checkSelectors(q *query) error {
@@ -113,7 +48,7 @@ func (ri *requestInfo) selectsAll(p param) bool {
 	case "from":
 		return p.value == "" || p.value == "0"
 	case "op":
-		return p.value == "" || (strings.EqualFold(p.value, "put") && ri.route.path == "/v1/proof/range")
+		return p.value == "" || (strings.EqualFold(p.value, "put") && ri.route.onlyPuts)
 	case "prefix":
 		key, err := url.PathUnescape(ri.rawKey)
 		return p.value == "" || (err == nil && strings.HasSuffix(ri.route.path, "*key") && strings.HasPrefix(key, p.value))

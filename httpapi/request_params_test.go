@@ -10,14 +10,14 @@ import (
 )
 
 // TestEveryRouteIsDescribed compares routes and query parameters with openapi.yaml in both
-// directions. It relies on TestEveryRouteHasPermissions to show that routePermissions lists exactly
+// directions. It relies on TestEveryRouteHasPermissions to show that the declarations are exactly
 // the router's routes.
 func TestEveryRouteIsDescribed(t *testing.T) {
 	doc, err := openapi3.NewLoader().LoadFromData([]byte(openAPIText))
 	if err != nil {
 		t.Fatal(err)
 	}
-	left := routePermissions()
+	declared, left := declaredRoutes(), declaredRoutes()
 	delete(left, unroutedPattern)
 	for path, item := range doc.Paths.Map() {
 		short := path == "/{key}"
@@ -26,7 +26,8 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 		}
 		for method, op := range item.Operations() {
 			route := method + " " + path
-			if routePermissions()[route] == nil {
+			spec, isDeclared := declared[route]
+			if !isDeclared {
 				t.Errorf("%s is documented but not served", route)
 			}
 			if !short {
@@ -39,7 +40,7 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 				}
 			}
 			slices.Sort(described)
-			if known := slices.Sorted(slices.Values(paramsOf(method, path))); !slices.Equal(known, described) {
+			if known := slices.Sorted(slices.Values(spec.params)); !slices.Equal(known, described) {
 				t.Errorf("%s accepts %q, but %q are documented", route, known, described)
 			}
 		}
