@@ -53,6 +53,9 @@ type subjectListFormat struct {
 	isJSON     bool
 	hasHeader  bool
 	hasTenants bool // not by default in a pipe, where scripts parse the last column
+
+	// retentions become a field of the first status in JSON, because scripts take each line for a status.
+	retentions []client.SavedRetention
 }
 
 // write writes one line for each status.
@@ -70,13 +73,14 @@ func (f subjectListFormat) write(to io.Writer, list iter.Seq2[client.SubjectStat
 		if err := f.writeStatus(w, s); err != nil {
 			return err
 		}
+		f.retentions = nil
 	}
 	return w.Flush()
 }
 
 func (f subjectListFormat) writeStatus(w io.Writer, s client.SubjectStatus) error {
 	if f.isJSON {
-		return json.NewEncoder(w).Encode(s)
+		return json.NewEncoder(w).Encode(savedLine{s, f.retentions})
 	}
 	erased := describeErasure(s)
 	switch {

@@ -1,13 +1,12 @@
 package main
 
 import (
-	"bufio"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"slices"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -21,34 +20,36 @@ type savedLine struct {
 	Retentions []client.SavedRetention `json:"retentions,omitempty"`
 }
 
-// writeSavedList writes everything that scribe erase --replay repeats. The retentions are a field of the
-// first status, because scripts take each line for a status.
+// writeSavedList writes everything that scribe erase --replay repeats.
 func writeSavedList(ctx context.Context, c *client.Client, to io.Writer, isFile bool) error {
 	retentions, err := fetchRetentions(ctx, c)
 	if err != nil {
 		return err
 	}
-	w := bufio.NewWriter(to)
-	lines := json.NewEncoder(w)
-	for s, err := range c.Subjects(ctx) {
-		if err != nil {
-			return cmp.Or(err, w.Flush())
-		}
-		if err := lines.Encode(savedLine{s, retentions}); err != nil {
-			return err
-		}
-		retentions = nil
-	}
+	list := c.Subjects(ctx)
 	// Without any status, the retentions need a line of their own, which older versions replay without
 	// effect. The piped list of a ledger that makes no use of expiry stays empty.
 	usesExpiry := slices.ContainsFunc(retentions, func(r client.SavedRetention) bool { return r.Months > 0 })
 	if len(retentions) > 0 && (usesExpiry || isFile) {
-		marker := client.SubjectStatus{ID: erasure.SavedRetentionsMarker.String(), Marker: "retentions"}
-		if err := lines.Encode(savedLine{marker, retentions}); err != nil {
-			return err
+		list = withMarkerIfEmpty(list)
+	}
+	return subjectListFormat{isJSON: true, retentions: retentions}.write(to, list)
+}
+
+// withMarkerIfEmpty returns the statuses of list or, if it has none, the marker that carries the retentions.
+func withMarkerIfEmpty(list iter.Seq2[client.SubjectStatus, error]) iter.Seq2[client.SubjectStatus, error] {
+	return func(yield func(client.SubjectStatus, error) bool) {
+		isEmpty := true
+		for s, err := range list {
+			isEmpty = false
+			if !yield(s, err) {
+				return
+			}
+		}
+		if isEmpty {
+			yield(client.SubjectStatus{ID: erasure.SavedRetentionsMarker.String(), Marker: "retentions"}, nil)
 		}
 	}
-	return w.Flush()
 }
 
 func fetchRetentions(ctx context.Context, c *client.Client) ([]client.SavedRetention, error) {
