@@ -7,6 +7,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -83,7 +84,7 @@ func (p *queryProver) listPages(ctx context.Context, o *QueryOptions, yield func
 		return err
 	}
 	// This proof has shown that its index is the current one, even if it is fetched again below.
-	if err := p.via.trail.checkIndex(p.want.Index, s.Definition.ID, supplementOf(s)); err != nil {
+	if err := p.via.trail.checkIndex(p.want.Index, s.Definition.ID, index.SupplementNumber(s.Supplement)); err != nil {
 		return err
 	}
 	p.via = p.via.withMinEntries(x.asOf)
@@ -96,7 +97,7 @@ func (p *queryProver) listPages(ctx context.Context, o *QueryOptions, yield func
 				return err
 			}
 		}
-		if err := p.via.trail.checkIndex(p.want.Index, s.Definition.ID, supplementOf(s)); err != nil {
+		if err := p.via.trail.checkIndex(p.want.Index, s.Definition.ID, index.SupplementNumber(s.Supplement)); err != nil {
 			return err
 		}
 		if isFirst {
@@ -127,14 +128,6 @@ func (p *queryProver) listPages(ctx context.Context, o *QueryOptions, yield func
 			return err
 		}
 	}
-}
-
-// supplementOf identifies the supplement that s covers, as a signed answer does.
-func supplementOf(s *verify.IndexStatement) uint64 {
-	if !s.Supplement.Exists {
-		return 0
-	}
-	return 1 + uint64(s.Supplement.Clear)
 }
 
 // confirmOnlyErased has a member sign the server's hint that all uncovered documents are erased. A proof

@@ -7,6 +7,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sstable"
@@ -302,9 +303,7 @@ func (b *answerProver) readQuery() error {
 		s.Cursor = page.End
 	}
 	s.More, s.Uncovered, s.Exact = s.Cursor != nil, opts.Uncovered, opts.IsExact
-	if opts.Query.Supplement.Exists {
-		s.Supplement = 1 + uint64(opts.Query.Supplement.Clear)
-	}
+	s.Supplement = index.SupplementNumber(opts.Query.Supplement)
 	for i := 0; i < len(found.versions) && err == nil; i++ {
 		err = b.addResult(found.versions[i])
 	}

@@ -54,9 +54,7 @@ func (l *Ledger) selectAnswer(opts *QueryExtractOptions) (*stateproof.Extract, *
 	x := &stateproof.Extract{Kind: stateproof.ExtractQuery, History: q.History, Reverse: q.Reverse, Scope: opts.Scope,
 		Size: q.AsOf + 1, Until: cutoff.Time, Index: q.Index.Name, Definition: sha256.Sum256(q.Index.Encode(true)),
 		Eq: opts.Terms.Eq, From: opts.Terms.From, To: opts.Terms.To, Uncovered: opts.Uncovered, Exact: opts.IsExact, OnlyErased: opts.IsOnlyErased}
-	if q.Supplement.Exists {
-		x.Supplement = 1 + uint64(q.Supplement.Clear)
-	}
+	x.Supplement = index.SupplementNumber(q.Supplement)
 	if !bytes.Equal(page.Start, opts.Whole.Start) {
 		x.Start = page.Start
 	}

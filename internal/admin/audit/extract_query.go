@@ -76,7 +76,7 @@ func (c *extractCheck) findIndex() *auditedIndex {
 func (c *extractCheck) findSupplement(x *auditedIndex) index.Supplement {
 	for i, s := range x.Supplements {
 		isInForce := s.Declared < c.seq && (i+1 == len(x.Supplements) || x.Supplements[i+1].Declared >= c.Size)
-		if isInForce && uint64(s.Clear)+1 == c.Supplement {
+		if isInForce && index.SupplementNumber(s.Supplement) == c.Supplement {
 			return s.Supplement
 		}
 	}

@@ -25,6 +25,15 @@ type Supplement struct {
 	Clear int `json:"clear"`
 }
 
+// SupplementNumber returns the number that identifies s in signed answers and extracts, which is 0
+// for no supplement. It is not a method because package httpapi exports the methods of Supplement.
+func SupplementNumber(s Supplement) uint64 {
+	if !s.Exists {
+		return 0
+	}
+	return 1 + uint64(s.Clear)
+}
+
 // A tuple of a supplement can end early, with one of these symbols in place of a field's value.
 const (
 	absent = "\x00\x00\x00" // the field is missing, null or an empty array
