@@ -8,7 +8,8 @@ import (
 	"math/big"
 	"slices"
 	"strings"
-	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/integer"
@@ -306,19 +307,19 @@ func (t *Tail) lookUpKeys(ctx context.Context, writes []*write) (map[string]*key
 	return states, err
 }
 
-// forEachConcurrently calls do with each index below n, and returns the first error.
+// forEachConcurrently calls do with each index below n, even after a call has failed. It returns the
+// error of the lowest index, and not the earliest one, so that the error does not depend on timing.
 func forEachConcurrently(n int, do func(i int) error) error {
 	errs := make([]error, n)
-	slots := make(chan struct{}, lookupConcurrency)
-	var running sync.WaitGroup
+	var group errgroup.Group
+	group.SetLimit(lookupConcurrency)
 	for i := range n {
-		slots <- struct{}{}
-		running.Go(func() {
+		group.Go(func() error {
 			errs[i] = do(i)
-			<-slots
+			return nil
 		})
 	}
-	running.Wait()
+	_ = group.Wait() // errs has the errors
 	return cmp.Or(errs...)
 }
 
