@@ -5,11 +5,13 @@ import (
 	"context"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/catchup"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/tier"
 )
 
 // A Driver runs the steps of a node (steps.go), and starts operations without blocking. With
@@ -58,6 +60,18 @@ func (d Driver) Begin(cmd *ledger.Command, deadline time.Time) *Pending {
 		return &Pending{done: true, err: err}
 	}
 	return &Pending{write: a.proposals[0]}
+}
+
+// BeginCommand queues an encoded command, such as a seal, and does not wait for its outcome. A zero
+// deadline means no deadline.
+func (d Driver) BeginCommand(data []byte, deadline time.Time) *Pending {
+	return d.n.submitter.begin(newProposal(data), deadline)
+}
+
+// ProposeDirectly passes an encoded command to a leader's proposer, bypassing the queue as a
+// maintenance command does. It may be called only in manual mode.
+func (d Driver) ProposeDirectly(data []byte) error {
+	return d.n.loop.proposer.propose([]*proposal{newProposal(data)})
 }
 
 // BeginTree proposes an in-memory tree that covers the applied entries, for manual mode.
@@ -147,3 +161,42 @@ func (d Driver) QuickProbe() (soft raft.SoftState, applied uint64, rebuilding bo
 
 // LogReader returns the on-disk log. It may be called only in manual mode.
 func (d Driver) LogReader() raft.LogReader { return d.n.log }
+
+// QueuedEntries returns the committed entries that wait for the apply loop.
+func (d Driver) QueuedEntries() (entries []raft.Entry) {
+	queue := &d.n.applyQueue
+	queue.mu.Lock()
+	defer queue.mu.Unlock()
+	for _, b := range queue.batches {
+		entries = append(entries, b.entries...)
+	}
+	return entries
+}
+
+// Options returns the options in effect, including their defaults. Only a caller in manual mode may
+// modify them, between two steps.
+func (d Driver) Options() *Options { return &d.n.opts }
+
+// IsRemoved reports whether the node knows that it is no longer a member.
+func (d Driver) IsRemoved() bool { return d.n.health.removed.Load() }
+
+// IsDiskLow reports whether the node considers its disk full.
+func (d Driver) IsDiskLow() bool { return d.n.space.low.Load() }
+
+// DiskUsage returns the node's last measurement of its disk.
+func (d Driver) DiskUsage() ledger.DiskUsage { return d.n.space.lastUsage() }
+
+// BaseReserve returns the space that the node would keep free on a disk of the given size, without
+// the space for flushing the memtables.
+func (d Driver) BaseReserve(totalBytes uint64) int64 {
+	return baseReserve(&d.n.opts, d.n.log, totalBytes)
+}
+
+// TierDaemon returns the node's tier daemon, or nil without Options.Tier.
+func (d Driver) TierDaemon() *tier.Daemon { return d.n.tier }
+
+// Scrubber returns the node's scrubber.
+func (d Driver) Scrubber() *tier.Scrubber { return d.n.scrubber }
+
+// Copier returns the daemon that fetches and serves the node's snapshots and segments.
+func (d Driver) Copier() *catchup.Copier { return d.n.copier }

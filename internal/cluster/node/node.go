@@ -124,6 +124,9 @@ type Node struct {
 // Ledger returns the applied state, for reading.
 func (n *Node) Ledger() *ledger.Ledger { return n.ledger }
 
+// ID returns this node's ID within its cluster.
+func (n *Node) ID() uint64 { return n.opts.NodeID }
+
 // ClusterID returns the ID of the cluster that this node belongs to.
 func (n *Node) ClusterID() string { return n.identity.Record.ClusterID }
 
