@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"errors"
@@ -8,54 +8,56 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
 // newLedCluster returns a cluster of the newest level that node 1 leads.
-func newLedCluster(t *testing.T, size int, policy membership.Policy) (*cluster, *Node) {
-	c := newCluster(t, size, func(o *Options) { o.MembershipPolicy = policy })
-	c.upgradeAll()
-	c.awaitIntroductions()
-	c.tick(20) // the level is raised
-	return c, c.makeLeader(1)
+func newLedCluster(t *testing.T, size int, policy membership.Policy) (*nodetest.Cluster, *node.Node) {
+	c := nodetest.NewCluster(t, size, func(o *node.Options) { o.MembershipPolicy = policy })
+	c.UpgradeAll()
+	awaitIntroductions(c)
+	c.Tick(20) // the level is raised
+	return c, makeLeader(c, 1)
 }
 
-func (c *cluster) freezeDisk(id uint64) { c.member(id).suspended["persist"] = true }
+func freezeDisk(c *nodetest.Cluster, id uint64) { c.Member(id).Suspended["persist"] = true }
 
-func (c *cluster) change(op membership.Op, id uint64) error {
-	return c.awaitChange(c.leader().Driver().BeginChange(op, id, c.now.Add(time.Minute)))
+func change(c *nodetest.Cluster, op membership.Op, id uint64) error {
+	return c.AwaitChange(c.Leader().Driver().BeginChange(op, id, c.Now.Add(time.Minute)))
 }
 
 // expectRejection checks that a change is rejected because of a member's disk, and has no effect.
-func (c *cluster) expectRejection(op membership.Op, id, faulty uint64, cause string) {
-	c.t.Helper()
-	leader := c.leader()
+func expectRejection(c *nodetest.Cluster, op membership.Op, id, faulty uint64, cause string) {
+	c.T.Helper()
+	leader := c.Leader()
 	before := leader.Driver().Probe().Members
-	err := c.change(op, id)
+	err := change(c, op, id)
 	want := fmt.Sprintf("node %d cannot append: %s", faulty, cause)
 	if e, ok := errors.AsType[*nodeapi.ChangeError](err); !ok || e.Problem != nodeapi.Conflict || !strings.Contains(e.Reason, want) {
-		c.t.Fatalf("op %d of node %d: got %v, want %q", op, id, err, want)
+		c.T.Fatalf("op %d of node %d: got %v, want %q", op, id, err, want)
 	}
 	if after := leader.Driver().Probe().Members; !after.Equal(before) {
-		c.t.Fatalf("op %d of node %d changed the members to %+v", op, id, after)
+		c.T.Fatalf("op %d of node %d changed the members to %+v", op, id, after)
 	}
 }
 
 // diskFaults makes a member unable to append in each of the ways that the leader must notice.
 var diskFaults = []struct {
 	name, cause string
-	inject      func(c *cluster, id uint64)
+	inject      func(c *nodetest.Cluster, id uint64)
 }{
-	{"frozen while idle", "its disk has stalled", (*cluster).freezeDisk},
-	{"frozen for long", "its disk has stalled", func(c *cluster, id uint64) {
-		c.freezeDisk(id)
-		c.leader().Driver().Begin(put("key", "value"), c.now.Add(time.Second))
-		c.tick(100)
+	{"frozen while idle", "its disk has stalled", freezeDisk},
+	{"frozen for long", "its disk has stalled", func(c *nodetest.Cluster, id uint64) {
+		freezeDisk(c, id)
+		c.Leader().Driver().Begin(nodetest.Put("key", "value"), c.Now.Add(time.Second))
+		c.Tick(100)
 	}},
-	{"full", "its disk is full", func(c *cluster, id uint64) {
-		c.fillDisk(id)
-		c.tick(20)
+	{"full", "its disk is full", func(c *nodetest.Cluster, id uint64) {
+		fillDisk(c, id)
+		c.Tick(20)
 	}},
 }
 
@@ -65,14 +67,14 @@ func TestChangeWhileAFollowerCannotAppend(t *testing.T) {
 			c, leader := newLedCluster(t, 3, membership.Policy{})
 			fault.inject(c, 3)
 			for _, op := range []membership.Op{membership.Leave, membership.ForceLeave, membership.Demote} {
-				c.expectRejection(op, 2, 3, fault.cause)
+				expectRejection(c, op, 2, 3, fault.cause)
 			}
-			c.expectRejection(membership.Leave, 1, 3, fault.cause)
-			c.join(leader, 4, true)
-			if err := c.change(membership.Leave, 3); err != nil {
+			expectRejection(c, membership.Leave, 1, 3, fault.cause)
+			c.Join(leader, 4, true)
+			if err := change(c, membership.Leave, 3); err != nil {
 				t.Fatalf("removing the member that cannot append: %v", err)
 			}
-			c.mustWrite(leader, "key", "value")
+			c.MustWrite(leader, "key", "value")
 		})
 	}
 }
@@ -83,11 +85,11 @@ func TestChangeWhileTheLeaderCannotAppend(t *testing.T) {
 	for _, fault := range diskFaults {
 		t.Run(fault.name, func(t *testing.T) {
 			c, leader := newLedCluster(t, 2, membership.Policy{})
-			c.join(leader, 3, true)
-			c.lost = func(p packet) bool { return p.message.Kind == raft.MsgTimeoutNow }
+			c.Join(leader, 3, true)
+			c.Lost = func(p nodetest.Packet) bool { return p.Message.Kind == raft.MsgTimeoutNow }
 			fault.inject(c, 1)
-			c.expectRejection(membership.Leave, 2, 1, fault.cause)
-			c.expectRejection(membership.Promote, 3, 1, fault.cause) // only the outgoing voters lack a majority
+			expectRejection(c, membership.Leave, 2, 1, fault.cause)
+			expectRejection(c, membership.Promote, 3, 1, fault.cause) // only the outgoing voters lack a majority
 		})
 	}
 }
@@ -96,31 +98,31 @@ func TestPromotionOfALearnerThatCannotAppend(t *testing.T) {
 	for _, fault := range diskFaults {
 		t.Run(fault.name, func(t *testing.T) {
 			c, leader := newLedCluster(t, 3, membership.Policy{})
-			c.join(leader, 4, true)
-			c.kill(3)
+			c.Join(leader, 4, true)
+			c.Kill(3)
 			fault.inject(c, 4)
-			c.expectRejection(membership.Promote, 4, 4, fault.cause)
+			expectRejection(c, membership.Promote, 4, 4, fault.cause)
 		})
 	}
 }
 
 func TestTransferToAFrozenVoter(t *testing.T) {
 	c, leader := newLedCluster(t, 3, membership.Policy{})
-	c.freezeDisk(3)
-	c.mustWrite(leader, "key", "value")
-	c.tick(100)
-	c.expectRejection(membership.Transfer, 3, 3, "its disk has stalled")
+	freezeDisk(c, 3)
+	c.MustWrite(leader, "key", "value")
+	c.Tick(100)
+	expectRejection(c, membership.Transfer, 3, 3, "its disk has stalled")
 }
 
 // TestRemovalOfOneOfTwoVoters checks that a full voter may help to commit its own removal.
 func TestRemovalOfOneOfTwoVoters(t *testing.T) {
 	c, _ := newLedCluster(t, 2, membership.Policy{})
-	c.fillDisk(2)
-	c.tick(20)
-	c.freezeDisk(2)
-	c.expectRejection(membership.Leave, 2, 2, "its disk is full")
-	c.resume(2)
-	if err := c.change(membership.Leave, 2); err != nil {
+	fillDisk(c, 2)
+	c.Tick(20)
+	freezeDisk(c, 2)
+	expectRejection(c, membership.Leave, 2, 2, "its disk is full")
+	c.Resume(2)
+	if err := change(c, membership.Leave, 2); err != nil {
 		t.Error(err)
 	}
 }
@@ -129,25 +131,25 @@ func TestChangeOnEvenlySlowDisks(t *testing.T) {
 	for _, syncTicks := range []int{10, 20, 30} {
 		c, leader := newLedCluster(t, 3, membership.Policy{})
 		tickSlowly := func() {
-			for _, m := range c.nodes {
-				m.suspended["persist"] = true
+			for _, m := range c.Machines {
+				m.Suspended["persist"] = true
 			}
-			c.settle()
-			c.tick(syncTicks)
-			for _, m := range c.nodes {
-				if _, err := m.node.Driver().PersistStep(); err != nil {
+			c.Settle()
+			c.Tick(syncTicks)
+			for _, m := range c.Machines {
+				if _, err := m.Node.Driver().PersistStep(); err != nil {
 					t.Fatal(err)
 				}
 			}
-			leader.Driver().Begin(put("key", "value"), c.now.Add(time.Minute))
+			leader.Driver().Begin(nodetest.Put("key", "value"), c.Now.Add(time.Minute))
 		}
 		for range 4 {
 			tickSlowly()
 		}
-		if !leader.syncs.speed().isStalled {
+		if !leader.IsSyncStalled() {
 			t.Fatalf("syncs of %d ticks are not reported as a stall", syncTicks)
 		}
-		p := leader.Driver().BeginChange(membership.Leave, 2, c.now.Add(time.Minute))
+		p := leader.Driver().BeginChange(membership.Leave, 2, c.Now.Add(time.Minute))
 		for range 8 {
 			tickSlowly()
 		}
@@ -161,22 +163,22 @@ func TestChangeOnEvenlySlowDisks(t *testing.T) {
 func TestFrozenLeaderHandsOverToSlowVoters(t *testing.T) {
 	c, leader := newLedCluster(t, 3, membership.Policy{})
 	for range 15 {
-		leader.Driver().Begin(put("key", "value"), c.now.Add(time.Minute))
-		for _, m := range c.nodes {
-			c.freezeDisk(m.id)
+		leader.Driver().Begin(nodetest.Put("key", "value"), c.Now.Add(time.Minute))
+		for _, m := range c.Machines {
+			freezeDisk(c, m.ID)
 		}
-		c.settle()
-		c.tick(20)
-		for _, m := range c.nodes {
-			if m.node == leader {
+		c.Settle()
+		c.Tick(20)
+		for _, m := range c.Machines {
+			if m.Node == leader {
 				continue
 			}
-			if _, err := m.node.Driver().PersistStep(); err != nil {
+			if _, err := m.Node.Driver().PersistStep(); err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
-	if leader.status.Load().Role == raft.Leader {
+	if leader.RaftStatus().Role == raft.Leader {
 		t.Error("the frozen node still leads")
 	}
 }
@@ -184,11 +186,11 @@ func TestFrozenLeaderHandsOverToSlowVoters(t *testing.T) {
 // TestChangeWaitsForFirstAppendOfTerm checks that slow voters do not count as down under a new leader.
 func TestChangeWaitsForFirstAppendOfTerm(t *testing.T) {
 	c, _ := newLedCluster(t, 3, membership.Policy{})
-	c.hold = func(p packet) bool { return p.to == 2 && p.message.Kind == raft.MsgAppendReply }
-	p := c.makeLeader(2).Driver().BeginChange(membership.Leave, 3, c.now.Add(time.Minute))
-	c.tick(20)
-	c.hold = nil
-	if err := c.awaitChange(p); err != nil {
+	c.Hold = func(p nodetest.Packet) bool { return p.To == 2 && p.Message.Kind == raft.MsgAppendReply }
+	p := makeLeader(c, 2).Driver().BeginChange(membership.Leave, 3, c.Now.Add(time.Minute))
+	c.Tick(20)
+	c.Hold = nil
+	if err := c.AwaitChange(p); err != nil {
 		t.Error(err)
 	}
 }
@@ -199,26 +201,26 @@ func TestAutomaticChangesWhileAVoterCannotAppend(t *testing.T) {
 	for _, fault := range diskFaults {
 		t.Run(fault.name, func(t *testing.T) {
 			c, leader := newLedCluster(t, 3, membership.Policy{Voters: 3, ReplaceAfter: 10 * time.Second})
-			if err := c.addStandby(4, raftAddr(4)); err != nil {
+			if err := addStandby(c, 4, nodetest.RaftAddr(4)); err != nil {
 				t.Fatal(err)
 			}
 			before := leader.Driver().Probe().Members
 			fault.inject(c, 3)
-			c.tick(200)
-			c.kill(2)
-			c.tick(200)
-			last := leader.status.Load().Last
-			c.tick(200)
-			if st := leader.status.Load(); !st.Members.Equal(before) || st.Last != last {
+			c.Tick(200)
+			c.Kill(2)
+			c.Tick(200)
+			last := leader.RaftStatus().Last
+			c.Tick(200)
+			if st := leader.RaftStatus(); !st.Members.Equal(before) || st.Last != last {
 				t.Fatalf("the log grew from %d to %d, with the members %+v", last, st.Last, st.Members)
 			}
-			if detail := c.view(leader, 2).Detail; !strings.Contains(detail, "node 3 cannot append: "+fault.cause) {
+			if detail := viewOf(c, leader, 2).Detail; !strings.Contains(detail, "node 3 cannot append: "+fault.cause) {
 				t.Errorf("the dead voter's detail is %q", detail)
 			}
-			c.resume(3)
-			c.freeDisk(3)
-			c.until("the dead voter is replaced", func() bool {
-				st := leader.status.Load()
+			c.Resume(3)
+			c.FreeDisk(3)
+			c.Until("the dead voter is replaced", func() bool {
+				st := leader.RaftStatus()
 				return !st.MembersPending && st.Members.IsVoter(3) && st.Members.IsVoter(4) && !st.Members.IsVoter(2)
 			})
 		})
@@ -230,17 +232,17 @@ func TestStandbyThatCannotAppendIsPassedOver(t *testing.T) {
 	for _, fault := range diskFaults[1:] {
 		for _, isDead := range []bool{false, true} {
 			c, leader := newLedCluster(t, 3, membership.Policy{Voters: 3, ReplaceAfter: 10 * time.Second})
-			if err := errors.Join(c.addStandby(4, raftAddr(4)), c.addStandby(5, raftAddr(5))); err != nil {
+			if err := errors.Join(addStandby(c, 4, nodetest.RaftAddr(4)), addStandby(c, 5, nodetest.RaftAddr(5))); err != nil {
 				t.Fatal(err)
 			}
 			fault.inject(c, 4)
 			if isDead {
-				c.kill(3)
-			} else if err := c.change(membership.Demote, 3); err != nil {
+				c.Kill(3)
+			} else if err := change(c, membership.Demote, 3); err != nil {
 				t.Fatal(err)
 			}
-			c.tick(200)
-			if members := leader.status.Load().Members; members.IsVoter(4) || !members.IsVoter(5) {
+			c.Tick(200)
+			if members := leader.RaftStatus().Members; members.IsVoter(4) || !members.IsVoter(5) {
 				t.Errorf("%s, dead %v: %+v", fault.name, isDead, members)
 			}
 		}

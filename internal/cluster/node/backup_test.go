@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"context"
@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -16,56 +18,57 @@ import (
 // TestBackupIsNotWritten checks that a cluster restored from a read-only backup never modifies it,
 // and takes over the archive once the backup option is removed.
 func TestBackupIsNotWritten(t *testing.T) {
-	edit := func(o *Options) { o.Ledger.CompactFanIn = 2 }
-	old := newTierCluster(t, 1, nil, nil)
-	old.fill(3)
-	if _, err := old.runRound(old.leader(), false); err != nil {
+	edit := func(o *node.Options) { o.Ledger.CompactFanIn = 2 }
+	old := nodetest.NewTierCluster(t, 1, nil, nil)
+	old.Fill(3)
+	if _, err := old.RunRound(old.Leader(), false); err != nil {
 		t.Fatal(err)
 	}
-	p, err := archive.Read(context.Background(), old.store)
+	p, err := archive.Read(context.Background(), old.Store)
 	if err != nil {
 		t.Fatal(err)
 	}
-	names, latest := old.objects(), old.latest()
-	c := old.restoreCluster(p, func(o *tier.Options) { o.Backup = true }, edit)
-	c.writeMore()
-	for _, m := range c.nodes {
-		if _, err := c.runRound(m.node, true); !errors.Is(err, objstore.ErrUnavailable) || !strings.Contains(err.Error(), "tier.dir") {
-			t.Errorf("node %d: %v", m.id, err)
+	names, latest := old.Objects(), readLatest(old)
+	c := restoreCluster(old, p, func(o *tier.Options) { o.Backup = true }, edit)
+	writeMore(c)
+	for _, m := range c.Machines {
+		if _, err := c.RunRound(m.Node, true); !errors.Is(err, objstore.ErrUnavailable) || !strings.Contains(err.Error(), "tier.dir") {
+			t.Errorf("node %d: %v", m.ID, err)
 		}
 	}
-	c.scrub(c.leader())
-	c.tick(200)
-	if now := c.objects(); !slices.Equal(now, names) || c.latest() != latest {
-		t.Fatalf("the backup changed to %q and %+v from %q and %+v", now, c.latest(), names, latest)
+	c.Scrub(c.Leader())
+	c.Tick(200)
+	if now := c.Objects(); !slices.Equal(now, names) || readLatest(c) != latest {
+		t.Fatalf("the backup changed to %q and %+v from %q and %+v", now, readLatest(c), names, latest)
 	}
-	c.checkAll()
-	for _, m := range c.nodes {
-		c.kill(m.id)
-		m.opts.Tier.Backup = false
-		c.restart(m.id)
+	c.CheckAll()
+	for _, m := range c.Machines {
+		c.Kill(m.ID)
+		m.Options.Tier.Backup = false
+		c.Restart(m.ID)
 	}
-	c.until("the new cluster owns the archive", func() bool { return c.owner().Cluster == c.leader().ClusterID() })
-	c.fill(1)
-	if r, err := c.runRound(c.leader(), true); err != nil || r.Published <= latest.TreeSize {
+	c.Until("the new cluster owns the archive", func() bool { return archiveOwner(c).Cluster == c.Leader().ClusterID() })
+	c.Fill(1)
+	if r, err := c.RunRound(c.Leader(), true); err != nil || r.Published <= latest.TreeSize {
 		t.Fatalf("%+v, %v", r, err)
 	}
-	c.checkAll()
+	c.CheckAll()
 }
 
 // TestRestoreFromLiveBackup checks that a cluster restored from the archive of a running cluster
 // downloads all segments, without waiting for that cluster to publish again.
 func TestRestoreFromLiveBackup(t *testing.T) {
-	old := newTierCluster(t, 1, func(o *tier.Options) { o.DeleteAfter = time.Hour }, func(o *Options) { o.Ledger.CompactFanIn = 2 })
-	old.fill(3)
-	if _, err := old.runRound(old.leader(), false); err != nil {
+	old := nodetest.NewTierCluster(t, 1, func(o *tier.Options) { o.DeleteAfter = time.Hour },
+		func(o *node.Options) { o.Ledger.CompactFanIn = 2 })
+	old.Fill(3)
+	if _, err := old.RunRound(old.Leader(), false); err != nil {
 		t.Fatal(err)
 	}
-	p, err := archive.Read(context.Background(), old.store)
+	p, err := archive.Read(context.Background(), old.Store)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := old.restoreCluster(p, func(o *tier.Options) { o.Backup = true }, func(*Options) {})
-	c.until("all segments are downloaded", func() bool { return c.totalColdCount() == 0 })
-	c.checkAll()
+	c := restoreCluster(old, p, func(o *tier.Options) { o.Backup = true }, func(*node.Options) {})
+	c.Until("all segments are downloaded", func() bool { return totalColdCount(c) == 0 })
+	c.CheckAll()
 }

@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"errors"
@@ -14,6 +14,8 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -21,82 +23,51 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// trimEarly retains as little of the log as possible, and uses many small log files.
-func trimEarly(o *Options) {
-	o.KeepLogBytes = -1
-	o.WAL.FileBytes = 16 << 10
-	o.Ledger.BlockCacheBytes = 1
-	o.Ledger.CheckEvery = 64
-}
-
-// withoutCompaction is like trimEarly, but also disables compaction so that there are several
-// segments.
-func withoutCompaction(o *Options) {
-	trimEarly(o)
-	o.Ledger.CompactFanIn = -1
-}
-
-// fillSegments writes until the given number of new segments is installed on every running node.
-func (c *cluster) fillSegments(segments int) {
-	c.t.Helper()
-	lead := c.leader()
-	through, _ := lead.ledger.Installed()
-	for i := 0; segments > 0; i++ {
-		c.mustWrite(lead, fmt.Sprintf("k/%d", i%10), strings.Repeat(fmt.Sprint(through, i, "."), 200))
-		// compactions may reduce the number of segments in the meantime
-		if now, _ := lead.ledger.Installed(); now > through {
-			through = now
-			segments--
-		}
-	}
-	c.tick(3)
-}
-
 // newLaggingCluster returns a three-node cluster in which node 3 is down and needs a snapshot, and
 // the number of segments that node 3 has.
-func newLaggingCluster(t *testing.T) (c *cluster, had int) {
-	c = newCluster(t, 3, trimEarly)
-	c.leader()
-	if c.node(3).raft.core.SoftState().Leader == 3 {
+func newLaggingCluster(t *testing.T) (c *nodetest.Cluster, had int) {
+	c = nodetest.NewCluster(t, 3, nodetest.TrimEarly)
+	c.Leader()
+	if c.Node(3).Core().SoftState().Leader == 3 {
 		// A leader's log may be longer than those of the others.
-		c.awaitChange(c.node(3).Driver().BeginChange(membership.Transfer, 1, c.now.Add(time.Minute)))
+		c.AwaitChange(c.Node(3).Driver().BeginChange(membership.Transfer, 1, c.Now.Add(time.Minute)))
 	}
-	c.fillSegments(2)
-	c.awaitEqualLedgers()
-	had = len(c.node(3).ledger.Manifest().Segments)
-	last := c.node(3).log.LastIndex()
-	c.kill(3)
-	c.fillSegments(4)
-	if first := c.leader().log.FirstIndex(); first <= last+1 {
+	c.FillSegments(2)
+	c.AwaitEqualLedgers()
+	had = len(c.Node(3).Ledger().Manifest().Segments)
+	last := c.Node(3).Driver().LogReader().LastIndex()
+	c.Kill(3)
+	c.FillSegments(4)
+	if first := c.Leader().Driver().LogReader().FirstIndex(); first <= last+1 {
 		t.Fatalf("the log starts at %d, so node 3 can still get entry %d", first, last+1)
 	}
 	return c, had
 }
 
 // awaitCaughtUp waits until all running nodes have a state and identical ledgers.
-func (c *cluster) awaitCaughtUp() {
-	c.t.Helper()
-	c.until("every node has a state", func() bool {
-		return !slices.ContainsFunc(c.nodes, func(m *machine) bool { return m.node == nil || m.node.raft.core == nil })
+func awaitCaughtUp(c *nodetest.Cluster) {
+	c.T.Helper()
+	c.Until("every node has a state", func() bool {
+		return !slices.ContainsFunc(c.Machines, func(m *nodetest.Machine) bool { return m.Node == nil || m.Node.Driver().Probe().Rebuilding })
 	})
-	c.leader()
-	c.mustWrite(c.leader(), "last", "word")
-	c.awaitEqualLedgers()
-	for _, m := range c.nodes {
-		if m.node.Err() != nil {
-			c.t.Fatalf("node %d has failed: %v", m.id, m.node.Err())
+	c.Leader()
+	c.MustWrite(c.Leader(), "last", "word")
+	c.AwaitEqualLedgers()
+	for _, m := range c.Machines {
+		if m.Node.Err() != nil {
+			c.T.Fatalf("node %d has failed: %v", m.ID, m.Node.Err())
 		}
-		if got, err := c.read(m.node, "last"); err != nil || got != "word" {
-			c.t.Fatalf("node %d reads %q, %v", m.id, got, err)
+		if got, err := c.Read(m.Node, "last"); err != nil || got != "word" {
+			c.T.Fatalf("node %d reads %q, %v", m.ID, got, err)
 		}
-		it, err := m.node.ledger.Entries(ledger.EntriesOptions{})
+		it, err := m.Node.Ledger().Entries(ledger.EntriesOptions{})
 		if err != nil {
-			c.t.Fatal(err)
+			c.T.Fatal(err)
 		}
 		for it.Next() {
 		}
 		if err := it.Close(); err != nil {
-			c.t.Fatal(err)
+			c.T.Fatal(err)
 		}
 	}
 }
@@ -106,43 +77,43 @@ func (c *cluster) awaitCaughtUp() {
 // with the log after them.
 func TestClusterCatchesUp(t *testing.T) {
 	c, _ := newLaggingCluster(t)
-	c.restart(3)
-	n := c.node(3)
+	c.Restart(3)
+	n := c.Node(3)
 	has := make(map[string]bool)
-	for _, s := range n.ledger.Manifest().Segments {
+	for _, s := range n.Ledger().Manifest().Segments {
 		has[s.ID] = true
 	}
-	c.member(3).suspended["apply"] = true
-	c.until("the snapshot is ready to install", func() bool {
-		return n.writer.isAwaitingInstall()
+	c.Member(3).Suspended["apply"] = true
+	c.Until("the snapshot is ready to install", func() bool {
+		return n.IsAwaitingInstall()
 	})
-	for n.copier.Installed() == 0 {
+	for n.Driver().Copier().Installed() == 0 {
 		if _, err := n.Driver().ApplyStep(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if at := n.copier.Installed(); n.applied.index.Load() < at {
-		t.Errorf("applied index is %d after a snapshot at %d", n.applied.index.Load(), at)
+	if at := n.Driver().Copier().Installed(); n.AppliedIndex() < at {
+		t.Errorf("applied index is %d after a snapshot at %d", n.AppliedIndex(), at)
 	}
-	c.member(3).suspended["apply"] = false
-	c.awaitCaughtUp()
-	if got := counterValue(t, n, "scribe_node_snapshots_installed_total"); got != 1 {
+	c.Member(3).Suspended["apply"] = false
+	awaitCaughtUp(c)
+	if got := nodetest.CounterValue(t, n, "scribe_node_snapshots_installed_total"); got != 1 {
 		t.Errorf("installed %v snapshots, want 1", got)
 	}
 	missing := 0
-	for _, s := range n.ledger.Manifest().Segments {
+	for _, s := range n.Ledger().Manifest().Segments {
 		if !has[s.ID] {
 			missing += int(s.Bytes)
 		}
 	}
-	if got := int(counterValue(t, n, "scribe_node_snapshot_fetched_bytes_total")); got > missing+missing/10+4_000 {
+	if got := int(nodetest.CounterValue(t, n, "scribe_node_snapshot_fetched_bytes_total")); got > missing+missing/10+4_000 {
 		t.Errorf("%d bytes were fetched for %d that were missing", got, missing)
 	}
-	c.kill(3)
-	c.restart(3) // from the installed state
-	c.awaitCaughtUp()
+	c.Kill(3)
+	c.Restart(3) // from the installed state
+	awaitCaughtUp(c)
 	for _, name := range []string{"INSTALL", "REBUILD"} {
-		if _, err := c.member(3).fsys.Stat("data/" + name); err == nil {
+		if _, err := c.Member(3).FS.Stat("data/" + name); err == nil {
 			t.Errorf("%s was not removed", name)
 		}
 	}
@@ -152,39 +123,39 @@ func TestClusterCatchesUp(t *testing.T) {
 // which commit it and trim their logs. The old leader then receives a snapshot that contains the
 // write, so it can neither confirm nor retry it.
 func TestWriteInSnapshotIsUnknown(t *testing.T) {
-	c := newCluster(t, 3, trimEarly)
-	old := c.leader()
-	c.fillSegments(1)
-	id := old.opts.NodeID
-	c.lost = func(p packet) bool { return p.to == id }
-	write := old.Driver().Begin(put("w", "once"), c.now.Add(time.Hour))
-	c.settle()
-	c.lost = func(p packet) bool { return p.to == id || p.from == id }
-	var lead *Node
-	c.until("another leader", func() bool {
-		for _, m := range c.nodes {
-			if m.id != id && m.node.raft.core.SoftState().Leader == m.id {
-				lead = m.node
+	c := nodetest.NewCluster(t, 3, nodetest.TrimEarly)
+	old := c.Leader()
+	c.FillSegments(1)
+	id := old.ID()
+	c.Lost = func(p nodetest.Packet) bool { return p.To == id }
+	write := old.Driver().Begin(nodetest.Put("w", "once"), c.Now.Add(time.Hour))
+	c.Settle()
+	c.Lost = func(p nodetest.Packet) bool { return p.To == id || p.From == id }
+	var lead *node.Node
+	c.Until("another leader", func() bool {
+		for _, m := range c.Machines {
+			if m.ID != id && m.Node.Core().SoftState().Leader == m.ID {
+				lead = m.Node
 			}
 		}
 		return lead != nil
 	})
-	for i := 0; lead.log.FirstIndex() <= old.log.LastIndex()+1; i++ {
+	for i := 0; lead.Driver().LogReader().FirstIndex() <= old.Driver().LogReader().LastIndex()+1; i++ {
 		if i == 1000 {
 			t.Fatal("the log is not trimmed")
 		}
-		c.mustWrite(lead, fmt.Sprintf("k/%d", i%10), strings.Repeat(".", 500))
+		c.MustWrite(lead, fmt.Sprintf("k/%d", i%10), strings.Repeat(".", 500))
 	}
-	c.lost = nil
-	_, err := c.awaitOutcome(write)
+	c.Lost = nil
+	_, err := c.AwaitOutcome(write)
 	if !isUnavailable(err, nodeapi.OutcomeUnknown) {
 		t.Fatalf("got %v, want an unknown outcome", err)
 	}
-	c.awaitCaughtUp()
-	if n := counterValue(t, old, "scribe_node_snapshots_installed_total"); n != 1 {
+	awaitCaughtUp(c)
+	if n := nodetest.CounterValue(t, old, "scribe_node_snapshots_installed_total"); n != 1 {
 		t.Fatalf("installed %v snapshots, want 1", n)
 	}
-	it, err := lead.ledger.History([]byte("w"), 1<<40, true)
+	it, err := lead.Ledger().History([]byte("w"), 1<<40, true)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -201,7 +172,7 @@ func TestWriteInSnapshotIsUnknown(t *testing.T) {
 // while it fetches, installs and resets its log. The node must open and catch up every time.
 func TestClusterCatchesUpThroughCrashes(t *testing.T) {
 	c, _ := newLaggingCluster(t)
-	m := c.member(3)
+	m := c.Member(3)
 	const rounds = 40
 	count := int64(0) // the number of disk mutations in a complete catch-up
 	for round := range int64(rounds) {
@@ -209,12 +180,12 @@ func TestClusterCatchesUpThroughCrashes(t *testing.T) {
 		if round > 0 {
 			at = round * count / rounds
 		}
-		mem, mutations := m.fsys, int64(0)
+		mem, mutations := m.FS, int64(0)
 		keep := []vfs.Keep{vfs.KeepNone, vfs.KeepAll, vfs.KeepRandom}[round%3]
 		var image *vfs.Mem
-		c.seed++
-		m.opts.Seed, m.opts.Network, m.opts.Registerer = c.seed, &testNetwork{c: c, from: 3}, prometheus.NewRegistry()
-		m.opts.FS = vfs.NewInject(mem, func(op vfs.Op) vfs.Decision {
+		c.Seed++
+		m.Options.Seed, m.Options.Network, m.Options.Registerer = c.Seed, c.NetworkOf(3), prometheus.NewRegistry()
+		m.Options.FS = vfs.NewInject(mem, func(op vfs.Op) vfs.Decision {
 			if op.Kind.Mutates() {
 				if mutations == at {
 					image = mem.CrashClone(vfs.CrashOptions{Keep: keep, Rand: rand.New(rand.NewPCG(uint64(at), 1))})
@@ -224,30 +195,30 @@ func TestClusterCatchesUpThroughCrashes(t *testing.T) {
 			return vfs.Decision{}
 		})
 		var err error
-		if m.node, err = Open(m.opts); err != nil {
+		if m.Node, err = node.Open(m.Options); err != nil {
 			t.Fatal(err)
 		}
 		// Drop the node's messages after the crash. Otherwise the other members would rely on
 		// acknowledgements that are not on its disk.
-		c.lost = func(p packet) bool { return image != nil && p.from == 3 }
-		lead := c.leader()
-		c.until("the node crashes or catches up", func() bool {
-			return image != nil || m.node.Status().AppliedIndex == lead.Status().AppliedIndex
+		c.Lost = func(p nodetest.Packet) bool { return image != nil && p.From == 3 }
+		lead := c.Leader()
+		c.Until("the node crashes or catches up", func() bool {
+			return image != nil || m.Node.Status().AppliedIndex == lead.Status().AppliedIndex
 		})
-		c.lost = nil
+		c.Lost = nil
 		if image != nil {
-			c.wire = slices.DeleteFunc(c.wire, func(p packet) bool { return p.to == 3 || p.from == 3 })
-			m.fsys = image
-			c.restart(3)
-			if m.node.rebuilding.Load() {
-				t.Fatalf("round %d: the crash corrupted the state: %s", round, m.node.Status().Fault)
+			c.Wire = slices.DeleteFunc(c.Wire, func(p nodetest.Packet) bool { return p.To == 3 || p.From == 3 })
+			m.FS = image
+			c.Restart(3)
+			if m.Node.IsRebuilding() {
+				t.Fatalf("round %d: the crash corrupted the state: %s", round, m.Node.Status().Fault)
 			}
 		} else {
 			count = mutations
 		}
-		c.awaitCaughtUp()
-		c.kill(3)
-		c.fillSegments(2)
+		awaitCaughtUp(c)
+		c.Kill(3)
+		c.FillSegments(2)
 	}
 	if count < 50 {
 		t.Fatalf("catching up made only %d disk mutations", count)
@@ -342,40 +313,40 @@ func corruptions() []corruption {
 func TestClusterRebuilds(t *testing.T) {
 	for _, d := range corruptions() {
 		t.Run(d.name, func(t *testing.T) {
-			c := newCluster(t, 3, withoutCompaction)
-			c.leader()
-			c.fillSegments(4)
-			c.awaitEqualLedgers()
-			victim := c.follower().opts.NodeID
-			c.kill(victim)
-			c.fillSegments(1)
-			d.do(t, c.member(victim).fsys)
-			c.restart(victim)
-			n := c.node(victim)
+			c := nodetest.NewCluster(t, 3, nodetest.WithoutCompaction)
+			c.Leader()
+			c.FillSegments(4)
+			c.AwaitEqualLedgers()
+			victim := c.Follower().ID()
+			c.Kill(victim)
+			c.FillSegments(1)
+			d.do(t, c.Member(victim).FS)
+			c.Restart(victim)
+			n := c.Node(victim)
 			if st := n.Status(); !strings.Contains(st.Fault, "rebuilding from peers") || st.Ready {
 				t.Fatalf("the node is not rebuilding: %+v", st)
 			}
-			if _, err, done := n.Driver().Begin(put("k", "v"), c.now).Outcome(); !done || !isUnavailable(err, nodeapi.NotReady) {
+			if _, err, done := n.Driver().Begin(nodetest.Put("k", "v"), c.Now).Outcome(); !done || !isUnavailable(err, nodeapi.NotReady) {
 				t.Fatalf("write during a rebuild: %v", err)
 			}
-			if _, err, done := n.Driver().BeginBarrier(c.now).Outcome(); !done || !isUnavailable(err, nodeapi.NotReady) {
+			if _, err, done := n.Driver().BeginBarrier(c.Now).Outcome(); !done || !isUnavailable(err, nodeapi.NotReady) {
 				t.Fatalf("read during a rebuild: %v", err)
 			}
-			if _, err := n.ledger.Get([]byte("k/1"), ledger.Selector{}); !errors.Is(err, ledger.ErrRebuilding) {
+			if _, err := n.Ledger().Get([]byte("k/1"), ledger.Selector{}); !errors.Is(err, ledger.ErrRebuilding) {
 				t.Fatalf("local read during a rebuild: %v", err)
 			}
-			c.awaitCaughtUp()
+			awaitCaughtUp(c)
 			if st := n.Status(); st.Fault != "" {
 				t.Fatalf("fault is %q", st.Fault)
 			}
-			c.fillSegments(1)
-			c.awaitCaughtUp()
-			c.kill(victim)
-			c.restart(victim)
-			if c.node(victim).rebuilding.Load() {
+			c.FillSegments(1)
+			awaitCaughtUp(c)
+			c.Kill(victim)
+			c.Restart(victim)
+			if c.Node(victim).IsRebuilding() {
 				t.Fatal("the node is rebuilding again after a restart")
 			}
-			c.awaitCaughtUp()
+			awaitCaughtUp(c)
 		})
 	}
 }
@@ -387,73 +358,73 @@ func isUnavailable(err error, reason nodeapi.Reason) bool {
 
 // TestClusterRebuildsThroughCrashes repeatedly crashes a node during its rebuild.
 func TestClusterRebuildsThroughCrashes(t *testing.T) {
-	c := newCluster(t, 3, trimEarly)
-	c.leader()
-	c.fillSegments(4)
-	c.awaitEqualLedgers()
-	victim := c.follower().opts.NodeID
-	c.kill(victim)
-	c.fillSegments(1)
-	m := c.member(victim)
-	corruptFile(t, m.fsys, segmentNames(t, m.fsys)[0], 10, 100)
-	corruptFile(t, m.fsys, "data/MANIFEST", 50, 10_000)
+	c := nodetest.NewCluster(t, 3, nodetest.TrimEarly)
+	c.Leader()
+	c.FillSegments(4)
+	c.AwaitEqualLedgers()
+	victim := c.Follower().ID()
+	c.Kill(victim)
+	c.FillSegments(1)
+	m := c.Member(victim)
+	corruptFile(t, m.FS, segmentNames(t, m.FS)[0], 10, 100)
+	corruptFile(t, m.FS, "data/MANIFEST", 50, 10_000)
 	rnd := rand.New(rand.NewPCG(1, 1))
 	for range 40 {
-		c.restart(victim)
+		c.Restart(victim)
 		for range rnd.IntN(60) {
-			c.step(m)
-			c.deliver()
-			for _, o := range c.nodes {
+			c.Step(m)
+			c.Deliver()
+			for _, o := range c.Machines {
 				if o != m {
-					c.step(o)
+					c.Step(o)
 				}
 			}
 		}
 		keep := []vfs.Keep{vfs.KeepNone, vfs.KeepAll, vfs.KeepRandom}[rnd.IntN(3)]
-		m.fsys = m.fsys.CrashClone(vfs.CrashOptions{Keep: keep, Rand: rnd})
-		m.node = nil
-		c.wire = nil
+		m.FS = m.FS.CrashClone(vfs.CrashOptions{Keep: keep, Rand: rnd})
+		m.Node = nil
+		c.Wire = nil
 	}
-	c.restart(victim)
-	c.awaitCaughtUp()
+	c.Restart(victim)
+	awaitCaughtUp(c)
 }
 
 // TestDivergedReplicaRebuilds makes one follower apply an extra write, so that its segment root
 // differs from the agreed one. The follower fails and is rebuilt at its next start. The other
 // members are unaffected.
 func TestDivergedReplicaRebuilds(t *testing.T) {
-	c := newCluster(t, 3, trimEarly)
-	c.leader()
-	c.fillSegments(2)
-	victim := c.follower()
-	id := victim.opts.NodeID
-	c.mustWrite(c.leader(), "flipped", strings.Repeat("x", 100))
-	c.awaitEqualLedgers()
+	c := nodetest.NewCluster(t, 3, nodetest.TrimEarly)
+	c.Leader()
+	c.FillSegments(2)
+	victim := c.Follower()
+	id := victim.ID()
+	c.MustWrite(c.Leader(), "flipped", strings.Repeat("x", 100))
+	c.AwaitEqualLedgers()
 	// Simulate bad memory or a bug by applying a write on this node only.
 	data, err := command.EncodeWrite(&ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte("only here")}}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := victim.ledger.Apply(victim.ledger.AppliedIndex(), 1, data); err != nil {
+	if _, err := victim.Ledger().Apply(victim.Ledger().AppliedIndex(), 1, data); err != nil {
 		t.Fatal(err)
 	}
-	lead := c.leader()
-	want := len(lead.ledger.Manifest().Segments) + 2
-	for i := 0; len(lead.ledger.Manifest().Segments) < want; i++ {
-		c.mustWrite(lead, fmt.Sprint(i), strings.Repeat(".", 500))
+	lead := c.Leader()
+	want := len(lead.Ledger().Manifest().Segments) + 2
+	for i := 0; len(lead.Ledger().Manifest().Segments) < want; i++ {
+		c.MustWrite(lead, fmt.Sprint(i), strings.Repeat(".", 500))
 	}
-	c.until("the diverged node fails", func() bool { return victim.Err() != nil })
-	if !isDiverged(victim.Err()) {
+	c.Until("the diverged node fails", func() bool { return victim.Err() != nil })
+	if !node.IsDiverged(victim.Err()) {
 		t.Fatalf("got %v, want a DivergedError", victim.Err())
 	}
-	c.kill(id)
-	c.fillSegments(1)
-	c.restart(id)
-	if !c.node(id).rebuilding.Load() {
+	c.Kill(id)
+	c.FillSegments(1)
+	c.Restart(id)
+	if !c.Node(id).IsRebuilding() {
 		t.Fatal("the node is not rebuilding")
 	}
-	c.awaitCaughtUp()
-	if got, err := c.read(c.node(id), "flipped"); err != nil || got != strings.Repeat("x", 100) {
+	awaitCaughtUp(c)
+	if got, err := c.Read(c.Node(id), "flipped"); err != nil || got != strings.Repeat("x", 100) {
 		t.Fatalf("read after the rebuild: %q, %v", got, err)
 	}
 }
@@ -461,14 +432,14 @@ func TestDivergedReplicaRebuilds(t *testing.T) {
 // TestCorruptSegmentIsRepairedWhileServing checks that a repair does not take the node out of
 // service.
 func TestCorruptSegmentIsRepairedWhileServing(t *testing.T) {
-	c := newCluster(t, 3, withoutCompaction)
-	c.leader()
-	c.fillSegments(4)
-	c.awaitEqualLedgers()
-	victim := c.follower()
-	corruptFile(t, c.member(victim.opts.NodeID).fsys, segmentNames(t, c.member(victim.opts.NodeID).fsys)[1], 10, 100)
+	c := nodetest.NewCluster(t, 3, nodetest.WithoutCompaction)
+	c.Leader()
+	c.FillSegments(4)
+	c.AwaitEqualLedgers()
+	victim := c.Follower()
+	corruptFile(t, c.Member(victim.ID()).FS, segmentNames(t, c.Member(victim.ID()).FS)[1], 10, 100)
 	read := func() error {
-		it, err := victim.ledger.Entries(ledger.EntriesOptions{})
+		it, err := victim.Ledger().Entries(ledger.EntriesOptions{})
 		if err != nil {
 			return err
 		}
@@ -479,12 +450,12 @@ func TestCorruptSegmentIsRepairedWhileServing(t *testing.T) {
 	if err := read(); !vfs.IsCorrupt(err) {
 		t.Fatalf("got %v, want a corruption error", err)
 	}
-	c.until("the repair", func() bool { return read() == nil })
+	c.Until("the repair", func() bool { return read() == nil })
 	if victim.Err() != nil {
 		t.Fatal(victim.Err())
 	}
-	c.awaitCaughtUp()
-	names, err := c.member(victim.opts.NodeID).fsys.List("data/damaged")
+	awaitCaughtUp(c)
+	names, err := c.Member(victim.ID()).FS.List("data/damaged")
 	if err != nil || len(names) != 1 {
 		t.Fatalf("want one quarantined file, got %v, %v", names, err)
 	}
@@ -493,16 +464,16 @@ func TestCorruptSegmentIsRepairedWhileServing(t *testing.T) {
 // TestLogCorruptionCausesNoRebuild checks that a corrupt log is not rebuilt, because no other
 // member knows what this node has acknowledged.
 func TestLogCorruptionCausesNoRebuild(t *testing.T) {
-	c := newCluster(t, 3, trimEarly)
-	c.leader()
-	n := c.follower()
+	c := nodetest.NewCluster(t, 3, nodetest.TrimEarly)
+	c.Leader()
+	n := c.Follower()
 	for file, want := range map[string]bool{"data/wal/0000000000000001.log": false, "data/segments/x.seg": true,
 		"data/MANIFEST": true} {
-		if err := fmt.Errorf("apply: %w", &vfs.CorruptError{File: file}); n.rebuilder.isStateCorrupt(err) != want {
+		if err := fmt.Errorf("apply: %w", &vfs.CorruptError{File: file}); n.IsStateCorrupt(err) != want {
 			t.Errorf("corruption in %s: isStateCorrupt = %v", file, !want)
 		}
 	}
-	if n.rebuilder.isStateCorrupt(errors.New("of another kind")) || !n.rebuilder.isStateCorrupt(&ledger.DivergedError{}) {
+	if n.IsStateCorrupt(errors.New("of another kind")) || !n.IsStateCorrupt(&ledger.DivergedError{}) {
 		t.Error("isStateCorrupt must be true for divergence and false for unrelated errors")
 	}
 }
@@ -510,16 +481,16 @@ func TestLogCorruptionCausesNoRebuild(t *testing.T) {
 // TestSingleNodeIsNotRebuilt checks that a node without peers rejects a corrupt state and leaves it
 // unchanged.
 func TestSingleNodeIsNotRebuilt(t *testing.T) {
-	c := newCluster(t, 1, trimEarly)
-	c.leader()
-	c.fillSegments(4)
-	c.kill(1)
-	m := c.member(1)
-	corruptFile(t, m.fsys, "data/MANIFEST", 50, 10_000)
-	if err := c.tryOpen(m); !vfs.IsCorrupt(err) {
+	c := nodetest.NewCluster(t, 1, nodetest.TrimEarly)
+	c.Leader()
+	c.FillSegments(4)
+	c.Kill(1)
+	m := c.Member(1)
+	corruptFile(t, m.FS, "data/MANIFEST", 50, 10_000)
+	if err := c.TryOpen(m); !vfs.IsCorrupt(err) {
 		t.Fatalf("Open returned %v, want a corruption error", err)
 	}
-	if _, err := m.fsys.Stat("data/REBUILD"); err == nil {
+	if _, err := m.FS.Stat("data/REBUILD"); err == nil {
 		t.Fatal("the rebuild marker was written")
 	}
 }

@@ -1,76 +1,78 @@
-package node
+package node_test
 
 import (
 	"errors"
 	"fmt"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // beginChain enqueues a chain of puts.
-func beginChain(t *testing.T, n *Node, length int) []*proposal {
+func beginChain(t *testing.T, n *node.Node, length int) []*node.Proposal {
 	t.Helper()
 	cmds := make([]*ledger.Command, length)
 	for i := range cmds {
 		cmds[i] = &ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte("key"), Value: []byte{byte(i)}}}}
 	}
-	var a writeAttempt
-	if err := n.submitter.propose(t.Context(), &a, cmds, true, n.submitter.awaitAdmission); err != nil || a.failure != nil {
-		t.Fatal(err, a.failure)
+	chain, err := n.BeginChain(t.Context(), cmds)
+	if err != nil {
+		t.Fatal(err)
 	}
-	return a.proposals
+	return chain
 }
 
 // TestChainIsForwardedWhole checks that two chains that do not fit in one batch are sent as two
 // whole batches and applied in order.
 func TestChainIsForwardedWhole(t *testing.T) {
-	c := newCluster(t, 3, nil)
-	n := c.follower()
-	c.mustWrite(n, "key", "v")
-	const length = maxBatchProposals/2 + 1
+	c := nodetest.NewCluster(t, 3, nil)
+	n := c.Follower()
+	c.MustWrite(n, "key", "v")
+	const length = node.MaxBatchProposals/2 + 1
 	all := append(beginChain(t, n, length), beginChain(t, n, length)...)
 	if _, err := n.Driver().Turn(); err != nil {
 		t.Fatal(err)
 	}
-	if sent := n.loop.forwarder.inFlight; len(sent) != 2 || len(sent[0].batch) != length {
+	if sent := n.ForwardedBatchSizes(); len(sent) != 2 || sent[0] != length {
 		t.Fatalf("%d batches were sent, want two of %d writes", len(sent), length)
 	}
 	var last uint64
 	for i, p := range all {
-		c.until("an outcome", func() bool { return len(p.done) > 0 })
-		o := <-p.done
-		if o.err != nil || o.result.Receipt.FirstSeq <= last {
-			t.Fatalf("write %d, after seq %d: %+v", i, last, o)
+		c.Until("an outcome", func() bool { return p.IsDone() })
+		result, err := p.Outcome()
+		if err != nil || result.Receipt.FirstSeq <= last {
+			t.Fatalf("write %d, after seq %d: %+v, %v", i, last, result, err)
 		}
-		last = o.result.Receipt.FirstSeq
+		last = result.Receipt.FirstSeq
 	}
 }
 
 // TestChainIsNotRetried checks that a chain in a deposed leader's log is not retried with the next
 // leader, which could reorder its writes.
 func TestChainIsNotRetried(t *testing.T) {
-	c := newCluster(t, 3, nil)
-	n := c.leader()
-	c.mustWrite(n, "key", "v")
-	c.lost = func(p packet) bool { return p.from == n.opts.NodeID || p.to == n.opts.NodeID }
+	c := nodetest.NewCluster(t, 3, nil)
+	n := c.Leader()
+	c.MustWrite(n, "key", "v")
+	c.Lost = func(p nodetest.Packet) bool { return p.From == n.ID() || p.To == n.ID() }
 	chain := beginChain(t, n, 3)
-	c.tick(100)
-	c.lost = nil
-	c.mustWrite(c.leader(), "key", "later")
+	c.Tick(100)
+	c.Lost = nil
+	c.MustWrite(c.Leader(), "key", "later")
 	for i := range 3 { // overwrite every index of the chain
-		c.mustWrite(c.leader(), "other", fmt.Sprint(i))
+		c.MustWrite(c.Leader(), "other", fmt.Sprint(i))
 	}
 	for i, p := range chain {
-		c.until("an outcome", func() bool { return len(p.done) > 0 })
+		c.Until("an outcome", func() bool { return p.IsDone() })
 		var rejected *nodeapi.Unavailable
-		if o := <-p.done; !errors.As(o.err, &rejected) || rejected.Reason != nodeapi.NoLeader {
-			t.Errorf("write %d: %+v", i, o)
+		if result, err := p.Outcome(); !errors.As(err, &rejected) || rejected.Reason != nodeapi.NoLeader {
+			t.Errorf("write %d: %+v, %v", i, result, err)
 		}
 	}
-	if queued := n.queue.count.Load(); queued != 0 {
+	if queued := n.QueuedWrites(); queued != 0 {
 		t.Errorf("%d writes are still counted as queued", queued)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
@@ -22,25 +21,6 @@ func checkedPut(key string, size uint64) *ledger.Command {
 	cmd.Checks = []ledger.Check{{Key: []byte("a"), IsRange: true,
 		Condition: ledger.Condition{Kind: ledger.IfUnchanged, Seqs: []uint64{size}}}}
 	return cmd
-}
-
-// TestForwardedChecks checks that of two conflicting writes with the same lookups, one is applied.
-func TestForwardedChecks(t *testing.T) {
-	c := newCluster(t, 3, nil)
-	c.levels = map[uint64]uint16{1: identity.Level, 2: identity.Level, 3: identity.Level}
-	c.mustWrite(c.leader(), "first", "value")
-	n := c.follower()
-	c.until("the level rises", func() bool { return n.Status().Level >= ledger.LevelExtended })
-	c.awaitEqualLedgers()
-	size, deadline := n.Ledger().NextSeq(), c.now.Add(10*time.Second)
-	first, second := n.Driver().Begin(checkedPut("b", size), deadline), n.Driver().Begin(checkedPut("c", size), deadline)
-	if _, err := c.awaitOutcome(first); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := c.awaitOutcome(second); !errors.As(err, new(*ledger.PreconditionError)) {
-		t.Fatalf("the second write: %v", err)
-	}
-	c.awaitEqualLedgers()
 }
 
 // TestFirstWriteHasNewestLevel writes to a new cluster before its feature level has risen.

@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"bytes"
@@ -11,6 +11,8 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tier"
 )
@@ -24,54 +26,54 @@ const (
 // wallClocks holds the error of each node's wall clock.
 type wallClocks map[uint64]time.Duration
 
-func (w wallClocks) install(o *Options) {
+func (w wallClocks) install(o *node.Options) {
 	o.Wall = func() time.Time { return o.Now().Add(w[o.NodeID]) }
 }
 
-func isClockPacket(p packet) bool {
-	return len(p.request) > 0 && requestKind(p.request[0]) == requestClock
+func isClockPacket(p nodetest.Packet) bool {
+	return len(p.Request) > 0 && node.RequestKind(p.Request[0]) == node.RequestClock
 }
 
 // expectEntryTime writes through n and checks that the entry's timestamp is ahead of the test's
 // clock by the given duration.
-func (c *cluster) expectEntryTime(n *Node, ahead time.Duration) {
-	c.t.Helper()
-	if got := time.UnixMicro(c.mustWrite(n, "key", "").Time).Sub(c.now); (got - ahead).Abs() > time.Second {
-		c.t.Fatalf("the entry is %v ahead, want %v", got, ahead)
+func expectEntryTime(c *nodetest.Cluster, n *node.Node, ahead time.Duration) {
+	c.T.Helper()
+	if got := time.UnixMicro(c.MustWrite(n, "key", "").Time).Sub(c.Now); (got - ahead).Abs() > time.Second {
+		c.T.Fatalf("the entry is %v ahead, want %v", got, ahead)
 	}
 }
 
 func TestWriteDisplacedAfterDeadlineIsResolved(t *testing.T) {
-	c := newCluster(t, 3, nil)
-	old := c.leader()
-	id := old.opts.NodeID
-	c.lost = func(p packet) bool { return p.from == id || p.to == id }
-	p := old.Driver().Begin(put("key", ""), c.now.Add(time.Second))
-	c.settle()
-	c.member(id).suspended["tick"] = true
-	c.tick(30)
-	c.lost = nil
+	c := nodetest.NewCluster(t, 3, nil)
+	old := c.Leader()
+	id := old.ID()
+	c.Lost = func(p nodetest.Packet) bool { return p.From == id || p.To == id }
+	p := old.Driver().Begin(nodetest.Put("key", ""), c.Now.Add(time.Second))
+	c.Settle()
+	c.Member(id).Suspended["tick"] = true
+	c.Tick(30)
+	c.Lost = nil
 	var rejection *nodeapi.Unavailable
-	if _, err := c.awaitOutcome(p); !errors.As(err, &rejection) || rejection.Reason != nodeapi.NoLeader {
+	if _, err := c.AwaitOutcome(p); !errors.As(err, &rejection) || rejection.Reason != nodeapi.NoLeader {
 		t.Fatal(err)
 	}
 }
 
 func TestDeadlinesIgnoreClockJumps(t *testing.T) {
-	for name, leap := range map[string]func(*cluster, wallClocks){
-		"forward":          func(_ *cluster, w wallClocks) { w[1] = time.Hour },
-		"back":             func(_ *cluster, w wallClocks) { w[1] = -time.Hour },
-		"both clocks back": func(c *cluster, _ wallClocks) { c.now = c.now.Add(-time.Hour) },
+	for name, leap := range map[string]func(*nodetest.Cluster, wallClocks){
+		"forward":          func(_ *nodetest.Cluster, w wallClocks) { w[1] = time.Hour },
+		"back":             func(_ *nodetest.Cluster, w wallClocks) { w[1] = -time.Hour },
+		"both clocks back": func(c *nodetest.Cluster, _ wallClocks) { c.Now = c.Now.Add(-time.Hour) },
 	} {
 		walls := wallClocks{}
-		c := newCluster(t, 1, walls.install)
-		n := c.leader()
-		c.member(1).suspended["persist"] = true
-		p := n.Driver().Begin(put("key", ""), c.now.Add(2*time.Second))
-		c.tick(1)
+		c := nodetest.NewCluster(t, 1, walls.install)
+		n := c.Leader()
+		c.Member(1).Suspended["persist"] = true
+		p := n.Driver().Begin(nodetest.Put("key", ""), c.Now.Add(2*time.Second))
+		c.Tick(1)
 		leap(c, walls)
 		for _, want := range []bool{false, true} {
-			c.tick(15)
+			c.Tick(15)
 			if _, _, done := p.Outcome(); done != want {
 				t.Errorf("%s: done = %t", name, done)
 			}
@@ -84,19 +86,19 @@ func TestOneWrongClockDoesNotMoveLedgerTime(t *testing.T) {
 		for _, by := range []time.Duration{oneDay, tenYears, -oneDay, to1970} {
 			t.Run(fmt.Sprint(size, by), func(t *testing.T) {
 				walls := wallClocks{}
-				c := newCluster(t, size, walls.install)
-				lead := c.leader()
-				c.expectEntryTime(lead, 0)
-				for _, wrong := range []*Node{lead, c.follower()} {
-					walls[wrong.opts.NodeID] = by
-					c.expectEntryTime(lead, 0) // before any tick
-					c.tick(20)
-					c.expectEntryTime(lead, 0)
+				c := nodetest.NewCluster(t, size, walls.install)
+				lead := c.Leader()
+				expectEntryTime(c, lead, 0)
+				for _, wrong := range []*node.Node{lead, c.Follower()} {
+					walls[wrong.ID()] = by
+					expectEntryTime(c, lead, 0) // before any tick
+					c.Tick(20)
+					expectEntryTime(c, lead, 0)
 					if r := wrong.Clock(); r.Offset() != by || r.Warning() == "" {
 						t.Errorf("%+v", r)
 					}
 					clear(walls)
-					c.tick(20)
+					c.Tick(20)
 					if w := wrong.Clock().Warning(); w != "" {
 						t.Error(w)
 					}
@@ -109,37 +111,37 @@ func TestOneWrongClockDoesNotMoveLedgerTime(t *testing.T) {
 func TestLedgerFollowsWhenAllClocksJump(t *testing.T) {
 	for _, size := range []int{1, 2, 3} {
 		walls := wallClocks{1: to1970, 2: to1970, 3: to1970}
-		c := newCluster(t, size, walls.install)
+		c := nodetest.NewCluster(t, size, walls.install)
 		// boot without a clock, synchronize, and wake from sleep
 		for _, by := range []time.Duration{to1970, 0, oneDay} {
 			walls[1], walls[2], walls[3] = by, by, by
-			c.expectEntryTime(c.leader(), by)
-			c.tick(3)
+			expectEntryTime(c, c.Leader(), by)
+			c.Tick(3)
 		}
 	}
 }
 
 func TestNewLeaderWaitsForOtherClocks(t *testing.T) {
 	walls := wallClocks{}
-	c := newCluster(t, 3, walls.install)
-	c.lost = isClockPacket
+	c := nodetest.NewCluster(t, 3, walls.install)
+	c.Lost = isClockPacket
 	walls[1] = oneDay
-	if c.leader() != c.node(1) {
-		if err := c.awaitChange(c.leader().Driver().BeginChange(membership.Transfer, 1, time.Time{})); err != nil {
+	if c.Leader() != c.Node(1) {
+		if err := c.AwaitChange(c.Leader().Driver().BeginChange(membership.Transfer, 1, time.Time{})); err != nil {
 			t.Fatal(err)
 		}
 	}
-	c.leader().Driver().Begin(put("first", ""), time.Time{})
-	c.tick(1)
-	c.lost = nil
-	c.expectEntryTime(c.node(1), 0)
+	c.Leader().Driver().Begin(nodetest.Put("first", ""), time.Time{})
+	c.Tick(1)
+	c.Lost = nil
+	expectEntryTime(c, c.Node(1), 0)
 }
 
 func TestSilentClocksDoNotBlockWrites(t *testing.T) {
-	c := newCluster(t, 3, nil)
-	c.lost = isClockPacket
-	c.expectEntryTime(c.leader(), 0)
-	if w := c.leader().Clock().Warning(); w != "" {
+	c := nodetest.NewCluster(t, 3, nil)
+	c.Lost = isClockPacket
+	expectEntryTime(c, c.Leader(), 0)
+	if w := c.Leader().Clock().Warning(); w != "" {
 		t.Error(w)
 	}
 }
@@ -147,17 +149,17 @@ func TestSilentClocksDoNotBlockWrites(t *testing.T) {
 func TestAgesAdvanceWhenLedgerIsAhead(t *testing.T) {
 	walls := wallClocks{1: tenYears}
 	var log bytes.Buffer
-	c := newTierCluster(t, 1, func(o *tier.Options) { o.MinAge, o.MaxLocalBytes = 8*time.Second, 1 }, func(o *Options) {
+	c := nodetest.NewTierCluster(t, 1, func(o *tier.Options) { o.MinAge, o.MaxLocalBytes = 8*time.Second, 1 }, func(o *node.Options) {
 		walls.install(o)
 		o.Ledger.SealAge, o.Logger = 4*time.Second, slog.New(slog.NewTextHandler(&log, nil))
 	})
-	n := c.leader()
-	c.expectEntryTime(n, tenYears)
+	n := c.Leader()
+	expectEntryTime(c.Cluster, n, tenYears)
 	clear(walls)
 	for _, want := range []struct{ ticks, sealed, objects int }{{30, 0, 0}, {30, 1, 0}, {60, 1, 1}} {
-		c.tick(want.ticks)
-		if sealed := len(n.ledger.Recorded()); sealed != want.sealed || len(c.objects()) != want.objects || c.coldCount(n) != want.objects {
-			t.Fatalf("%d segments, %d of them cold, objects %v; want %+v", sealed, c.coldCount(n), c.objects(), want)
+		c.Tick(want.ticks)
+		if sealed := len(n.Ledger().Recorded()); sealed != want.sealed || len(c.Objects()) != want.objects || c.ColdCount(n) != want.objects {
+			t.Fatalf("%d segments, %d of them cold, objects %v; want %+v", sealed, c.ColdCount(n), c.Objects(), want)
 		}
 	}
 	if n.Clock().Fault() != clock.Ahead || strings.Count(log.String(), "is ahead of the clock") != 1 {
@@ -168,35 +170,35 @@ func TestAgesAdvanceWhenLedgerIsAhead(t *testing.T) {
 func TestAgesSurviveRestarts(t *testing.T) {
 	for _, ahead := range []time.Duration{0, tenYears} {
 		walls := wallClocks{1: ahead}
-		c := newTierCluster(t, 1, func(o *tier.Options) { o.MinAge = 8 * time.Second }, func(o *Options) {
+		c := nodetest.NewTierCluster(t, 1, func(o *tier.Options) { o.MinAge = 8 * time.Second }, func(o *node.Options) {
 			walls.install(o)
 			o.Ledger.SealAge = 4 * time.Second
 		})
-		c.expectEntryTime(c.leader(), ahead)
+		expectEntryTime(c.Cluster, c.Leader(), ahead)
 		clear(walls)
 		for range 6 {
-			if err := c.node(1).Close(); err != nil { // after a crash, uploads would wait for the store's lease
+			if err := c.Node(1).Close(); err != nil { // after a crash, uploads would wait for the store's lease
 				t.Fatal(err)
 			}
-			c.kill(1)
-			c.restart(1)
-			c.tick(20)
+			c.Kill(1)
+			c.Restart(1)
+			c.Tick(20)
 		}
-		if len(c.objects()) != 1 {
-			t.Errorf("%v ahead: objects %v", ahead, c.objects())
+		if len(c.Objects()) != 1 {
+			t.Errorf("%v ahead: objects %v", ahead, c.Objects())
 		}
 	}
 }
 
 func TestWriteLongAfterElectionDoesNotWaitForClocks(t *testing.T) {
-	c := newCluster(t, 3, nil)
-	c.lost = isClockPacket // like members of an older version
-	if err := c.awaitChange(c.leader().Driver().BeginChange(membership.Transfer, c.follower().opts.NodeID, time.Time{})); err != nil {
+	c := nodetest.NewCluster(t, 3, nil)
+	c.Lost = isClockPacket // like members of an older version
+	if err := c.AwaitChange(c.Leader().Driver().BeginChange(membership.Transfer, c.Follower().ID(), time.Time{})); err != nil {
 		t.Fatal(err)
 	}
-	c.tick(20)
-	p := c.leader().Driver().Begin(put("key", ""), time.Time{})
-	c.settle()
+	c.Tick(20)
+	p := c.Leader().Driver().Begin(nodetest.Put("key", ""), time.Time{})
+	c.Settle()
 	if _, err, done := p.Outcome(); !done || err != nil {
 		t.Errorf("done = %t: %v", done, err)
 	}

@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"bytes"
@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
@@ -15,11 +17,11 @@ import (
 )
 
 // killAll kills all nodes simultaneously. keep selects the unsynced data that survives.
-func (c *cluster) killAll(keep vfs.Keep) {
-	for _, m := range c.nodes {
-		disk := m.fsys.CrashClone(vfs.CrashOptions{Keep: keep})
-		c.kill(m.id)
-		m.fsys = disk
+func killAll(c *nodetest.Cluster, keep vfs.Keep) {
+	for _, m := range c.Machines {
+		disk := m.FS.CrashClone(vfs.CrashOptions{Keep: keep})
+		c.Kill(m.ID)
+		m.FS = disk
 	}
 }
 
@@ -27,14 +29,14 @@ func (c *cluster) killAll(keep vfs.Keep) {
 // applied everything that it had before, although the commit index in its log is older.
 func TestCommitHintSurvivesRestart(t *testing.T) {
 	for id := uint64(1); id <= 3; id++ {
-		c := newCluster(t, 3, nil)
-		c.awaitEqualLedgers()
-		c.mustWrite(c.leader(), "last", "word")
-		c.tick(10)
-		c.killAll(vfs.KeepAll)
-		c.restart(id)
-		c.settle()
-		n := c.node(id)
+		c := nodetest.NewCluster(t, 3, nil)
+		c.AwaitEqualLedgers()
+		c.MustWrite(c.Leader(), "last", "word")
+		c.Tick(10)
+		killAll(c, vfs.KeepAll)
+		c.Restart(id)
+		c.Settle()
+		n := c.Node(id)
 		if e, err := n.Ledger().Get([]byte("last"), ledger.Selector{}); err != nil || string(e.Value) != "word" {
 			t.Errorf("node %d reads %v, %v", id, e, err)
 		}
@@ -48,14 +50,14 @@ func TestCommitHintSurvivesRestart(t *testing.T) {
 // writes after the log's commit index are neither visible nor reported as absent until a majority
 // is running.
 func TestUndecidedWritesAfterPowerLoss(t *testing.T) {
-	c := newCluster(t, 3, nil)
-	c.awaitEqualLedgers()
-	c.mustWrite(c.leader(), "m/last", "word")
-	c.tick(10)
-	c.killAll(vfs.KeepNone)
-	c.restart(1)
-	c.settle()
-	n := c.node(1)
+	c := nodetest.NewCluster(t, 3, nil)
+	c.AwaitEqualLedgers()
+	c.MustWrite(c.Leader(), "m/last", "word")
+	c.Tick(10)
+	killAll(c, vfs.KeepNone)
+	c.Restart(1)
+	c.Settle()
+	n := c.Node(1)
 	if _, err := n.Ledger().Get([]byte("m/last"), ledger.Selector{}); err == nil {
 		t.Fatal("test setup: the write is already known to be committed")
 	}
@@ -72,9 +74,9 @@ func TestUndecidedWritesAfterPowerLoss(t *testing.T) {
 			t.Errorf("[%q, %q): %v", x.start, x.end, err)
 		}
 	}
-	c.restart(2)
-	c.restart(3)
-	c.awaitCaughtUp()
+	c.Restart(2)
+	c.Restart(3)
+	awaitCaughtUp(c)
 	if err := n.Undecided(nil, nil); err != nil {
 		t.Errorf("with a majority running: %v", err)
 	}
@@ -86,19 +88,19 @@ func TestUndecidedWritesAfterPowerLoss(t *testing.T) {
 // TestInvalidCommitHintIsIgnored checks that the hint is used only if the log contains exactly the
 // entry that it names.
 func TestInvalidCommitHintIsIgnored(t *testing.T) {
-	c := newCluster(t, 3, nil)
-	c.awaitEqualLedgers()
-	c.mustWrite(c.leader(), "last", "word")
-	c.tick(10)
-	c.killAll(vfs.KeepAll)
-	m := c.member(1)
-	name := "data/" + commitHintName
-	b, err := vfs.ReadFile(m.fsys, name, commitHintBytes)
+	c := nodetest.NewCluster(t, 3, nil)
+	c.AwaitEqualLedgers()
+	c.MustWrite(c.Leader(), "last", "word")
+	c.Tick(10)
+	killAll(c, vfs.KeepAll)
+	m := c.Member(1)
+	name := "data/" + node.CommitHintName
+	b, err := vfs.ReadFile(m.FS, name, node.CommitHintBytes)
 	if err != nil {
 		t.Fatal(err)
 	}
 	cluster := raft.ClusterID(b[8:24])
-	decoded, ok := decodeCommitHint(cluster, b)
+	decoded, ok := node.DecodeCommitHint(cluster, b)
 	if !ok {
 		t.Fatalf("%x does not decode", b)
 	}
@@ -106,28 +108,28 @@ func TestInvalidCommitHintIsIgnored(t *testing.T) {
 	beyond.Index += 100
 	another.Term++
 	for what, content := range map[string][]byte{
-		"past the end of the log": encodeCommitHint(cluster, beyond),
-		"another term":            encodeCommitHint(cluster, another),
-		"another cluster":         encodeCommitHint(raft.ClusterID{1}, decoded),
+		"past the end of the log": node.EncodeCommitHint(cluster, beyond),
+		"another term":            node.EncodeCommitHint(cluster, another),
+		"another cluster":         node.EncodeCommitHint(raft.ClusterID{1}, decoded),
 		"torn":                    append(bytes.Clone(b[:40]), make([]byte, 8)...),
 		"short":                   b[:20],
 		"long":                    append(bytes.Clone(b), 0),
 		"empty":                   {},
 	} {
-		if err := vfs.WriteFileAtomic(m.fsys, "data", commitHintName, content); err != nil {
+		if err := vfs.WriteFileAtomic(m.FS, "data", node.CommitHintName, content); err != nil {
 			t.Fatal(err)
 		}
-		c.restart(1)
-		if _, err := m.node.Ledger().Get([]byte("last"), ledger.Selector{}); err == nil {
+		c.Restart(1)
+		if _, err := m.Node.Ledger().Get([]byte("last"), ledger.Selector{}); err == nil {
 			t.Errorf("%s: the hint was used", what)
 		}
-		c.settle()
-		if commit := m.node.raft.core.Status().Commit; commit >= decoded.Index {
+		c.Settle()
+		if commit := m.Node.Core().Status().Commit; commit >= decoded.Index {
 			t.Errorf("%s: committed up to %d", what, commit)
 		}
-		disk := m.fsys.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll})
-		c.kill(1)
-		m.fsys = disk
+		disk := m.FS.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll})
+		c.Kill(1)
+		m.FS = disk
 	}
 }
 
@@ -135,23 +137,23 @@ func TestInvalidCommitHintIsIgnored(t *testing.T) {
 // than the node lists.
 func TestTooManyUndecidedKeys(t *testing.T) {
 	// A seal or a new log file would make the commit index durable.
-	c := newCluster(t, 3, func(o *Options) { o.Ledger.SealBytes, o.WAL.FileBytes = 1<<30, 10<<20 })
-	c.awaitEqualLedgers()
+	c := nodetest.NewCluster(t, 3, func(o *node.Options) { o.Ledger.SealBytes, o.WAL.FileBytes = 1<<30, 10<<20 })
+	c.AwaitEqualLedgers()
 	var w ledger.Command
-	for i := range maxUndecidedBytes/ledger.MaxKeyBytes + 1 {
+	for i := range node.MaxUndecidedBytes/ledger.MaxKeyBytes + 1 {
 		w.Ops = append(w.Ops, ledger.WriteOp{Op: tlog.OpPut, Key: fmt.Appendf(nil, "m/%0*d", ledger.MaxKeyBytes-2, i)})
 	}
-	if _, err := c.awaitOutcome(c.leader().Driver().Begin(&w, c.now.Add(time.Minute))); err != nil {
+	if _, err := c.AwaitOutcome(c.Leader().Driver().Begin(&w, c.Now.Add(time.Minute))); err != nil {
 		t.Fatal(err)
 	}
-	c.tick(10)
-	c.killAll(vfs.KeepNone)
-	c.restart(1)
-	c.settle()
-	if _, err := c.node(1).Ledger().Get(w.Ops[0].Key, ledger.Selector{}); err == nil {
+	c.Tick(10)
+	killAll(c, vfs.KeepNone)
+	c.Restart(1)
+	c.Settle()
+	if _, err := c.Node(1).Ledger().Get(w.Ops[0].Key, ledger.Selector{}); err == nil {
 		t.Fatal("test setup: the write is already known to be committed")
 	}
-	if err := c.node(1).Undecided([]byte("a"), []byte("b")); !errors.As(err, new(*nodeapi.Unavailable)) {
+	if err := c.Node(1).Undecided([]byte("a"), []byte("b")); !errors.As(err, new(*nodeapi.Unavailable)) {
 		t.Errorf("a range without an undecided write: got %v, want unavailable", err)
 	}
 }

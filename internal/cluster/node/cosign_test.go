@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"context"
@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
@@ -21,14 +23,14 @@ type fakeWitnesses struct {
 }
 
 // newCosignedCluster returns a cluster whose checkpoints are cosigned.
-func newCosignedCluster(t *testing.T, needed bool) (*cluster, *fakeWitnesses) {
+func newCosignedCluster(t *testing.T, needed bool) (*nodetest.Cluster, *fakeWitnesses) {
 	w := &fakeWitnesses{t: t, needed: needed}
-	c := newSigningCluster(t, 3, func(o *Options) {
+	c := newSigningCluster(t, 3, func(o *node.Options) {
 		w.now = o.Now
 		o.Signing.Cosign, o.Signing.CosignRequired = w.cosign, needed
 	})
-	w.key = testKey(t, c.node(1).ledger.Origin(), 7)
-	c.mustWrite(c.leader(), "key", "first")
+	w.key = node.NewTestKey(t, c.Node(1).Ledger().Origin(), 7)
+	c.MustWrite(c.Leader(), "key", "first")
 	return c, w
 }
 
@@ -55,9 +57,9 @@ func (w *fakeWitnesses) isCosigned(s sign.Signed) bool {
 
 // allShow reports whether every node shows a checkpoint that covers all its entries, with or
 // without the witness's signature as signed specifies.
-func (w *fakeWitnesses) allShow(c *cluster, signed bool) bool {
-	for _, m := range c.nodes {
-		if s := m.node.ledger.Signing(); s == nil || s.Shown.Size != m.node.ledger.NextSeq() || w.isCosigned(s.Shown) != signed {
+func (w *fakeWitnesses) allShow(c *nodetest.Cluster, signed bool) bool {
+	for _, m := range c.Machines {
+		if s := m.Node.Ledger().Signing(); s == nil || s.Shown.Size != m.Node.Ledger().NextSeq() || w.isCosigned(s.Shown) != signed {
 			return false
 		}
 	}
@@ -68,20 +70,20 @@ func (w *fakeWitnesses) allShow(c *cluster, signed bool) bool {
 // and obtains their signatures when they return, even without new writes.
 func TestOptionalWitnessesCatchUp(t *testing.T) {
 	c, w := newCosignedCluster(t, false)
-	c.until("all show a cosigned checkpoint", func() bool { return w.allShow(c, true) })
+	c.Until("all show a cosigned checkpoint", func() bool { return w.allShow(c, true) })
 	w.down = true
-	size := c.mustWrite(c.follower(), "key", "alone").FirstSeq + 1
-	c.mustCover(c.follower(), size)
-	c.until("all show a checkpoint without a cosignature", func() bool { return w.allShow(c, false) })
-	last := c.leader().log.LastIndex()
-	if c.tick(150); c.leader().log.LastIndex() != last {
-		t.Errorf("%d commands were logged while the witness was down", c.leader().log.LastIndex()-last)
+	size := c.MustWrite(c.Follower(), "key", "alone").FirstSeq + 1
+	mustCover(c, c.Follower(), size)
+	c.Until("all show a checkpoint without a cosignature", func() bool { return w.allShow(c, false) })
+	last := c.Leader().Driver().LogReader().LastIndex()
+	if c.Tick(150); c.Leader().Driver().LogReader().LastIndex() != last {
+		t.Errorf("%d commands were logged while the witness was down", c.Leader().Driver().LogReader().LastIndex()-last)
 	}
 	w.down = false
-	c.until("all show the checkpoint with a cosignature", func() bool { return w.allShow(c, true) })
-	last = c.leader().log.LastIndex()
-	if c.tick(150); c.leader().log.LastIndex() != last {
-		t.Errorf("%d commands were logged while idle", c.leader().log.LastIndex()-last)
+	c.Until("all show the checkpoint with a cosignature", func() bool { return w.allShow(c, true) })
+	last = c.Leader().Driver().LogReader().LastIndex()
+	if c.Tick(150); c.Leader().Driver().LogReader().LastIndex() != last {
+		t.Errorf("%d commands were logged while idle", c.Leader().Driver().LogReader().LastIndex()-last)
 	}
 }
 
@@ -89,42 +91,42 @@ func TestOptionalWitnessesCatchUp(t *testing.T) {
 // and that signing continues.
 func TestRequiredWitnesses(t *testing.T) {
 	c, w := newCosignedCluster(t, true)
-	c.until("all show a cosigned checkpoint", func() bool { return w.allShow(c, true) })
+	c.Until("all show a cosigned checkpoint", func() bool { return w.allShow(c, true) })
 	w.down = true
-	before := c.node(1).ledger.Signing().Shown
-	size := c.mustWrite(c.follower(), "key", "unseen").FirstSeq + 1
-	for _, n := range []*Node{c.leader(), c.follower()} {
-		if s, err := c.covering(n, size); !errors.Is(err, sign.ErrNoSigner) {
-			t.Errorf("node %d shows %+v, %v", n.opts.NodeID, s, err)
+	before := c.Node(1).Ledger().Signing().Shown
+	size := c.MustWrite(c.Follower(), "key", "unseen").FirstSeq + 1
+	for _, n := range []*node.Node{c.Leader(), c.Follower()} {
+		if s, err := covering(c, n, size); !errors.Is(err, sign.ErrNoSigner) {
+			t.Errorf("node %d shows %+v, %v", n.ID(), s, err)
 		}
 	}
-	c.tick(63) // the reason must remain after the entry is long overdue
-	if p := c.leader().SigningStatus().Problem; !strings.Contains(p, "w1 does not answer") {
+	c.Tick(63) // the reason must remain after the entry is long overdue
+	if p := c.Leader().SigningStatus().Problem; !strings.Contains(p, "w1 does not answer") {
 		t.Errorf("the leader reports the problem %q", p)
 	}
-	for _, m := range c.nodes {
-		if s := m.node.ledger.Signing(); s.Shown != before || s.Newest.Size < size {
-			t.Errorf("node %d: %+v", m.id, s)
+	for _, m := range c.Machines {
+		if s := m.Node.Ledger().Signing(); s.Shown != before || s.Newest.Size < size {
+			t.Errorf("node %d: %+v", m.ID, s)
 		}
 	}
 	w.down = false
-	c.until("all show the checkpoint", func() bool { return w.allShow(c, true) })
-	c.mustCover(c.follower(), size)
+	c.Until("all show the checkpoint", func() bool { return w.allShow(c, true) })
+	mustCover(c, c.Follower(), size)
 }
 
 // TestWitnessRequestsAreRateLimited checks that witnesses receive at most one checkpoint per
 // second, however many are signed.
 func TestWitnessRequestsAreRateLimited(t *testing.T) {
 	c, w := newCosignedCluster(t, false)
-	c.until("all show a cosigned checkpoint", func() bool { return w.allShow(c, true) })
+	c.Until("all show a cosigned checkpoint", func() bool { return w.allShow(c, true) })
 	w.calls = nil
-	signatures := c.leader().ledger.Signing().Newest.Size
+	signatures := c.Leader().Ledger().Signing().Newest.Size
 	for range 30 {
-		n := c.leader()
-		c.mustCover(n, c.mustWrite(n, "key", "v").FirstSeq+1)
-		c.tick(1)
+		n := c.Leader()
+		mustCover(c, n, c.MustWrite(n, "key", "v").FirstSeq+1)
+		c.Tick(1)
 	}
-	if n := c.leader().ledger.Signing().Newest.Size - signatures; n < 30 {
+	if n := c.Leader().Ledger().Signing().Newest.Size - signatures; n < 30 {
 		t.Errorf("only %d entries were signed", n)
 	}
 	for i := 1; i < len(w.calls); i++ {
@@ -141,18 +143,18 @@ func TestWitnessRequestsAreRateLimited(t *testing.T) {
 // leader signing continuously.
 func TestWitnessesAreCalledUnderLoad(t *testing.T) {
 	c, w := newCosignedCluster(t, false)
-	c.until("all show a cosigned checkpoint", func() bool { return w.allShow(c, true) })
-	n := c.leader()
-	before := n.ledger.Signing().Shown.Size
-	c.nodes[n.opts.NodeID-1].suspended["sign"] = true
+	c.Until("all show a cosigned checkpoint", func() bool { return w.allShow(c, true) })
+	n := c.Leader()
+	before := n.Ledger().Signing().Shown.Size
+	c.Machines[n.ID()-1].Suspended["sign"] = true
 	for range 30 {
-		n.Driver().BeginCovering(c.mustWrite(n, "key", "v").FirstSeq+1, time.Time{})
-		c.tick(1)
+		n.Driver().BeginCovering(c.MustWrite(n, "key", "v").FirstSeq+1, time.Time{})
+		c.Tick(1)
 		if _, err := n.Driver().SignStep(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if s := n.ledger.Signing(); s.Shown.Size == before {
+	if s := n.Ledger().Signing(); s.Shown.Size == before {
 		t.Errorf("%d entries are signed, and %d published", s.Newest.Size, s.Shown.Size)
 	}
 }
@@ -161,10 +163,10 @@ func TestWitnessesAreCalledUnderLoad(t *testing.T) {
 // later, and for its response.
 func TestCallerWaitsForWitnesses(t *testing.T) {
 	c, w := newCosignedCluster(t, true)
-	c.until("all show a cosigned checkpoint", func() bool { return w.allShow(c, true) })
-	n := c.follower()
-	p := n.Driver().BeginCovering(c.mustWrite(n, "key", "v").FirstSeq+1, time.Time{})
-	c.now = c.now.Add(1500 * time.Millisecond)
+	c.Until("all show a cosigned checkpoint", func() bool { return w.allShow(c, true) })
+	n := c.Follower()
+	p := n.Driver().BeginCovering(c.MustWrite(n, "key", "v").FirstSeq+1, time.Time{})
+	c.Now = c.Now.Add(1500 * time.Millisecond)
 	if _, err, done := p.Outcome(); done {
 		t.Errorf("the call completed early: %v", err)
 	}

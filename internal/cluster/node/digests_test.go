@@ -1,17 +1,18 @@
-package node
+package node_test
 
 import (
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 func TestDigestListsFollowTheSegments(t *testing.T) {
-	n, _, store := openLiveTiered(t, func(o *Options) {
+	n, _, store := openLiveTiered(t, func(o *node.Options) {
 		o.Ledger.SealBytes = 1 << 20
 		o.Tier.DeleteAfter = time.Second
 	})
@@ -36,7 +37,7 @@ func TestDigestListsFollowTheSegments(t *testing.T) {
 	if len(want) != segments {
 		t.Fatalf("the store has the lists %v", want)
 	}
-	testkit.Await(t, "the key index is built", func() bool { return n.ledger.IndexedSegments() == segments })
+	testkit.Await(t, "the key index is built", func() bool { return n.Ledger().IndexedSegments() == segments })
 
 	foreign := objstore.DigestListPrefix + "notes"
 	for _, name := range []string{foreign, objstore.DigestListName(0, 1, merkle.Hash{1})} {

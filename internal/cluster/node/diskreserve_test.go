@@ -1,17 +1,16 @@
-package node
+package node_test
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/segfile"
-	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // loggedLines collects log output.
@@ -31,27 +30,22 @@ func (l *loggedLines) count(text string) (n int) {
 	return n
 }
 
-func isDiskFull(err error) bool {
-	var rejected *nodeapi.Unavailable
-	return errors.As(err, &rejected) && rejected.Reason == nodeapi.DiskFull
-}
-
 // TestReserveIsKept writes until writes are rejected. The reserve and the space for the memtables
 // must then be free. The node's own work, including an election, must proceed within the reserve,
 // and writes must resume when there is space.
 func TestReserveIsKept(t *testing.T) {
 	var log loggedLines
 	const reserve = 20 << 20
-	c := newCluster(t, 1, func(o *Options) {
+	c := nodetest.NewCluster(t, 1, func(o *node.Options) {
 		o.DiskReserveBytes = reserve
 		o.WAL.FileBytes, o.Ledger.SealBytes, o.Ledger.SealAge = 1<<20, 12<<20, -1
 		o.Ledger.Compression = segfile.NoCompression
 		o.Logger = slog.New(slog.NewTextHandler(&log, nil))
 	})
-	m := c.member(1)
+	m := c.Member(1)
 	const disk = 80 << 20
-	m.fsys.SetLimit(disk)
-	n := c.leader()
+	m.FS.SetLimit(disk)
+	n := c.Leader()
 	value := strings.Repeat("x", 64<<10)
 	var err error
 	written := 0
@@ -59,13 +53,13 @@ func TestReserveIsKept(t *testing.T) {
 		if written++; written == 2000 {
 			t.Fatal("the disk is never full")
 		}
-		_, err = c.write(n, fmt.Sprintf("key-%04d", written), value)
-		c.now = c.now.Add(time.Millisecond)
+		_, err = c.Write(n, fmt.Sprintf("key-%04d", written), value)
+		c.Now = c.Now.Add(time.Millisecond)
 	}
-	if !isDiskFull(err) || !strings.Contains(err.Error(), "node 1") {
+	if !nodetest.IsDiskFull(err) || !strings.Contains(err.Error(), "node 1") {
 		t.Fatalf("on a full disk: %v", err)
 	}
-	space, _ := m.fsys.Space("data")
+	space, _ := m.FS.Space("data")
 	if unflushed := n.Ledger().UnflushedBytes(); unflushed < 4<<20 || int64(space.Free) < reserve+unflushed-2<<20 {
 		t.Errorf("%d bytes are free, of a reserve of %d, with %d to flush", space.Free, reserve, unflushed)
 	}
@@ -76,23 +70,23 @@ func TestReserveIsKept(t *testing.T) {
 	if log.count("low on disk space") != 1 || log.count("space again") != 0 {
 		t.Errorf("logged: %q", log.lines)
 	}
-	if n.metrics == nil || n.space.reserve.Load() < reserve || n.space.free.Load() <= 0 {
-		t.Errorf("free %d, reserve %d", n.space.free.Load(), n.space.reserve.Load())
+	if !n.HasMetrics() || n.ReserveBytes() < reserve || n.FreeBytes() <= 0 {
+		t.Errorf("free %d, reserve %d", n.FreeBytes(), n.ReserveBytes())
 	}
-	if got, err := c.read(n, "key-0001"); err != nil || got != value {
+	if got, err := c.Read(n, "key-0001"); err != nil || got != value {
 		t.Errorf("a read: %v", err)
 	}
 
 	// A seal uses the reserve. Flushing lets log files be removed, which frees space.
 	through, _ := n.Ledger().Root()
-	p := &Pending{write: newProposal(ledger.SealNow())}
-	if err := n.submitter.enqueue(p.write); err != nil {
+	p := n.Driver().BeginCommand(ledger.SealNow(), time.Time{})
+	if _, err, _ := p.Outcome(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.awaitOutcome(p); err != nil {
+	if _, err := c.AwaitOutcome(p); err != nil {
 		t.Fatalf("a seal: %v", err)
 	}
-	c.until("a flush", func() bool {
+	c.Until("a flush", func() bool {
 		installed, err := n.Ledger().Installed()
 		if err != nil {
 			t.Fatalf("flush inside the reserve: %v", err)
@@ -102,25 +96,25 @@ func TestReserveIsKept(t *testing.T) {
 
 	// Other programs fill the rest of the disk, and the power fails. The node must still start,
 	// become the leader and serve reads.
-	m.fsys.SetLimit(m.fsys.Used())
-	c.tick(11)
-	if _, err := c.write(n, "more", "x"); !isDiskFull(err) {
+	m.FS.SetLimit(m.FS.Used())
+	c.Tick(11)
+	if _, err := c.Write(n, "more", "x"); !nodetest.IsDiskFull(err) {
 		t.Fatalf("with no space at all: %v", err)
 	}
-	c.kill(1)
-	m.fsys.SetLimit(m.fsys.Used())
-	c.restart(1)
-	n = c.leader()
-	if got, err := c.read(n, "key-0001"); err != nil || got != value {
+	c.Kill(1)
+	m.FS.SetLimit(m.FS.Used())
+	c.Restart(1)
+	n = c.Leader()
+	if got, err := c.Read(n, "key-0001"); err != nil || got != value {
 		t.Errorf("a read after a restart with no space: %v", err)
 	}
-	if _, err := c.write(n, "more", "x"); !isDiskFull(err) {
+	if _, err := c.Write(n, "more", "x"); !nodetest.IsDiskFull(err) {
 		t.Errorf("after a restart with no space: %v", err)
 	}
 	log.lines = nil
-	m.fsys.SetLimit(4 * disk)
-	c.tick(11)
-	c.mustWrite(n, "more", value)
+	m.FS.SetLimit(4 * disk)
+	c.Tick(11)
+	c.MustWrite(n, "more", value)
 	if st := n.Status(); st.WritesFault+st.Warning != "" || !st.Members[0].Healthy {
 		t.Errorf("with space again: %+v", st)
 	}
@@ -132,12 +126,12 @@ func TestReserveIsKept(t *testing.T) {
 // TestReserveHysteresis checks that writes do not flap when the free space is close to the reserve.
 func TestReserveHysteresis(t *testing.T) {
 	const reserve = 8 << 20
-	c := newCluster(t, 1, func(o *Options) { o.DiskReserveBytes = reserve })
-	n, m := c.leader(), c.member(1)
+	c := nodetest.NewCluster(t, 1, func(o *node.Options) { o.DiskReserveBytes = reserve })
+	n, m := c.Leader(), c.Member(1)
 	short := func(free int64) bool {
-		m.fsys.SetLimit(m.fsys.Used() + free + n.Ledger().UnflushedBytes())
-		c.tick(11)
-		return n.space.low.Load()
+		m.FS.SetLimit(m.FS.Used() + free + n.Ledger().UnflushedBytes())
+		c.Tick(11)
+		return n.Driver().IsDiskLow()
 	}
 	if short(reserve) {
 		t.Error("the disk is low with the whole reserve free")
@@ -154,27 +148,25 @@ func TestReserveHysteresis(t *testing.T) {
 }
 
 func TestDefaultReserve(t *testing.T) {
-	c := newCluster(t, 1, nil)
-	n := c.leader()
+	c := nodetest.NewCluster(t, 1, nil)
+	n := c.Leader()
 	for total, want := range map[uint64]int64{
-		0: minFreeBytes + 64<<10, 100 << 20: minFreeBytes + 64<<10, 10 << 30: (10 << 30) / 100, 1 << 50: 1 << 30,
+		0: node.MinFreeBytes + 64<<10, 100 << 20: node.MinFreeBytes + 64<<10, 10 << 30: (10 << 30) / 100, 1 << 50: 1 << 30,
 	} {
-		if got := baseReserve(&n.opts, n.log, total); got != want {
+		if got := n.Driver().BaseReserve(total); got != want {
 			t.Errorf("reserve for a disk of %d bytes is %d, want %d", total, got, want)
 		}
 	}
 }
 
-// fillDisk leaves a node without free space, and freeDisk reverts that.
-func (c *cluster) fillDisk(id uint64) {
-	m := c.member(id)
-	m.fsys.SetLimit(m.fsys.Used())
+// fillDisk leaves a node without free space, and FreeDisk reverts that.
+func fillDisk(c *nodetest.Cluster, id uint64) {
+	m := c.Member(id)
+	m.FS.SetLimit(m.FS.Used())
 }
 
-func (c *cluster) freeDisk(id uint64) { c.member(id).fsys.SetLimit(0) }
-
 // healthyMembers returns the members that n reports as healthy.
-func healthyMembers(n *Node) (ids []uint64) {
+func healthyMembers(n *node.Node) (ids []uint64) {
 	for _, m := range n.Status().Members {
 		if m.Healthy {
 			ids = append(ids, m.NodeID)
@@ -187,33 +179,33 @@ func healthyMembers(n *Node) (ids []uint64) {
 // all nodes, and that its node catches up later. A second full disk, or a failed node, causes
 // rejections that name the full disks.
 func TestFollowerWithFullDisk(t *testing.T) {
-	c := newCluster(t, 3, nil)
-	lead := c.leader()
+	c := nodetest.NewCluster(t, 3, nil)
+	lead := c.Leader()
 	var others []uint64
 	for id := uint64(1); id <= 3; id++ {
-		if id != lead.opts.NodeID {
+		if id != lead.ID() {
 			others = append(others, id)
 		}
 	}
 	a, b := others[0], others[1]
-	c.tick(20)
-	c.fillDisk(a)
-	c.tick(20)
+	c.Tick(20)
+	fillDisk(c, a)
+	c.Tick(20)
 	for i := range 40 { // more than a log file
-		c.mustWrite(lead, fmt.Sprintf("key-%02d", i), strings.Repeat("x", 8<<10))
+		c.MustWrite(lead, fmt.Sprintf("key-%02d", i), strings.Repeat("x", 8<<10))
 	}
-	if lead = c.leader(); len(healthyMembers(lead)) != 2 {
+	if lead = c.Leader(); len(healthyMembers(lead)) != 2 {
 		t.Errorf("the leader reports %v as healthy, but the disk of node %d is full", healthyMembers(lead), a)
 	}
 	for _, id := range []uint64{a, b} {
-		for _, m := range c.node(id).Status().Members {
+		for _, m := range c.Node(id).Status().Members {
 			if m.Healthy == (m.NodeID == a) || (m.Detail != "") != (m.NodeID == a) {
 				t.Errorf("node %d reports node %d as healthy=%v, %q; the disk of node %d is full", id, m.NodeID, m.Healthy,
 					m.Detail, a)
 			}
 		}
 	}
-	if st := c.node(a).Status(); !strings.Contains(st.Warning, "disk is full") || st.WritesFault != "" {
+	if st := c.Node(a).Status(); !strings.Contains(st.Warning, "disk is full") || st.WritesFault != "" {
 		t.Errorf("node %d, whose disk is full: warning %q, writes %q", a, st.Warning, st.WritesFault)
 	}
 	if st := lead.Status(); st.WritesFault != "" {
@@ -222,8 +214,8 @@ func TestFollowerWithFullDisk(t *testing.T) {
 
 	rejected := func(what string, names ...uint64) {
 		t.Helper()
-		_, err := c.write(lead, "key", "value")
-		if !isDiskFull(err) {
+		_, err := c.Write(lead, "key", "value")
+		if !nodetest.IsDiskFull(err) {
 			t.Fatalf("%s: %v", what, err)
 		}
 		for _, id := range names {
@@ -232,24 +224,24 @@ func TestFollowerWithFullDisk(t *testing.T) {
 			}
 		}
 	}
-	c.fillDisk(b)
-	c.tick(20)
+	fillDisk(c, b)
+	c.Tick(20)
 	rejected("two full disks", a, b)
-	c.freeDisk(b)
-	c.tick(20)
-	c.mustWrite(lead, "key", "value")
-	c.pause(b)
-	c.tick(8) // the leader sees the node as inactive but has not stepped down yet
-	if lead.status.Load().Leader == lead.opts.NodeID {
+	c.FreeDisk(b)
+	c.Tick(20)
+	c.MustWrite(lead, "key", "value")
+	c.Pause(b)
+	c.Tick(8) // the leader sees the node as inactive but has not stepped down yet
+	if lead.RaftStatus().Leader == lead.ID() {
 		rejected("one full disk, and one node down", a)
 	}
-	c.resume(b)
-	c.freeDisk(a)
-	lead = c.leader()
-	c.tick(30)
-	c.mustWrite(c.leader(), "last", "value")
-	c.awaitEqualLedgers()
-	if got := healthyMembers(c.leader()); len(got) != 3 {
+	c.Resume(b)
+	c.FreeDisk(a)
+	lead = c.Leader()
+	c.Tick(30)
+	c.MustWrite(c.Leader(), "last", "value")
+	c.AwaitEqualLedgers()
+	if got := healthyMembers(c.Leader()); len(got) != 3 {
 		t.Errorf("healthy at the end: %v", got)
 	}
 }
@@ -257,64 +249,50 @@ func TestFollowerWithFullDisk(t *testing.T) {
 // TestLeaderWithFullDisk checks that a leader without space transfers leadership only to a node
 // that has space.
 func TestLeaderWithFullDisk(t *testing.T) {
-	c := newCluster(t, 3, nil)
-	lead := c.leader()
-	c.tick(20)
-	id := lead.opts.NodeID
+	c := nodetest.NewCluster(t, 3, nil)
+	lead := c.Leader()
+	c.Tick(20)
+	id := lead.ID()
 	full := id%3 + 1
-	c.fillDisk(full)
-	c.tick(20)
-	c.fillDisk(id)
-	c.until("a leader with space", func() bool {
-		n := c.leader()
-		return n.opts.NodeID != id && n.opts.NodeID != full
+	fillDisk(c, full)
+	c.Tick(20)
+	fillDisk(c, id)
+	c.Until("a leader with space", func() bool {
+		n := c.Leader()
+		return n.ID() != id && n.ID() != full
 	})
-	c.tick(20) // let the new leader receive the disk reports
-	if _, err := c.write(c.leader(), "key", "value"); !isDiskFull(err) {
+	c.Tick(20) // let the new leader receive the disk reports
+	if _, err := c.Write(c.Leader(), "key", "value"); !nodetest.IsDiskFull(err) {
 		t.Errorf("write with two of three disks full: %v", err)
 	}
-	c.freeDisk(full)
-	c.tick(20)
-	c.mustWrite(c.leader(), "key", "value")
+	c.FreeDisk(full)
+	c.Tick(20)
+	c.MustWrite(c.Leader(), "key", "value")
 }
 
 // TestFollowerLeavesSpaceForSegments checks that replication does not use up the space that a
 // follower needs to flush its memtables.
 func TestFollowerLeavesSpaceForSegments(t *testing.T) {
-	c := newCluster(t, 3, func(o *Options) {
+	c := nodetest.NewCluster(t, 3, func(o *node.Options) {
 		o.WAL.FileBytes, o.Ledger.SealBytes, o.DiskReserveBytes = 1<<20, 1<<30, 1
 	})
-	lead, n := c.leader(), c.follower()
-	m := c.member(n.opts.NodeID)
-	c.tick(20)
-	m.fsys.SetLimit(m.fsys.Used() + minFreeBytes + 8<<20)
+	lead, n := c.Leader(), c.Follower()
+	m := c.Member(n.ID())
+	c.Tick(20)
+	m.FS.SetLimit(m.FS.Used() + node.MinFreeBytes + 8<<20)
 	for i := range 12 << 20 / (64 << 10) {
-		c.mustWrite(lead, fmt.Sprintf("key-%03d", i), strings.Repeat("x", 64<<10))
+		c.MustWrite(lead, fmt.Sprintf("key-%03d", i), strings.Repeat("x", 64<<10))
 	}
-	space, _ := m.fsys.Space("data")
+	space, _ := m.FS.Space("data")
 	// The follower made its decision before the current and the next log file were filled.
-	if least := minFreeBytes + n.Ledger().UnflushedBytes() - 2*n.log.FileBytes(); int64(space.Free) < least || space.Free > minFreeBytes+8<<20 {
+	if least := node.MinFreeBytes + n.Ledger().UnflushedBytes() - 2*n.Log().FileBytes(); int64(space.Free) < least ||
+		space.Free > node.MinFreeBytes+8<<20 {
 		t.Errorf("%d bytes are free, want at least %d", space.Free, least)
 	}
-	if n.disk.awaitedBytes() == 0 || n.log.LastIndex() == lead.log.LastIndex() {
+	if n.AwaitedBytes() == 0 || n.Driver().LogReader().LastIndex() == lead.Driver().LogReader().LastIndex() {
 		t.Error("the follower's log is not waiting for space")
 	}
-	m.fsys.SetLimit(0)
-	c.tick(20)
-	c.awaitEqualLedgers()
-}
-
-// TestSpaceUnknown checks that a file system that does not report its free space is used until it
-// is full.
-func TestSpaceUnknown(t *testing.T) {
-	fsys := vfs.NewInject(vfs.NewMem(), func(op vfs.Op) vfs.Decision {
-		if op.Kind == vfs.OpSpace {
-			return vfs.Decision{Err: vfs.ErrInjected}
-		}
-		return vfs.Decision{}
-	})
-	n := openNode(t, testOptions(fsys))
-	if _, err := n.Write(t.Context(), put("key", "value")); err != nil {
-		t.Fatal(err)
-	}
+	m.FS.SetLimit(0)
+	c.Tick(20)
+	c.AwaitEqualLedgers()
 }

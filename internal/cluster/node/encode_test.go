@@ -27,7 +27,7 @@ func (s *submitter) encode(ctx context.Context, cmd *ledger.Command, indexes *in
 
 // TestChainOverColdKeys checks that each command of a chain gets its own lookups and subjects.
 func TestChainOverColdKeys(t *testing.T) {
-	disk, store := vfs.NewMem(), &fakeCold{held: map[string][]byte{}}
+	disk, store := vfs.NewMem(), &fakeCold{Held: map[string][]byte{}}
 	opts := testOptions(disk)
 	opts.KeyStore, opts.Heartbeat = keyStoreOn(t, newObjects(), "a"), time.Millisecond
 	opts.Ledger.Cold, opts.Ledger.BlockCacheBytes = store, -1
@@ -44,7 +44,7 @@ func TestChainOverColdKeys(t *testing.T) {
 	testkit.NoError(t, err)
 	file, err := segfile.Open(segfile.NewBytesSource(id, data))
 	testkit.NoError(t, err)
-	store.held[id] = data
+	store.Held[id] = data
 	o := manifest.Object{Name: id, Bytes: uint64(len(data)), SHA256: sha256.Sum256(data), MetaOffset: file.MetaOffset()}
 	_, err = n.submitter.submit(t.Context(), newProposal(ledger.TieredCommand(g, o).Data))
 	testkit.NoError(t, err)

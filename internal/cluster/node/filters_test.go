@@ -172,19 +172,6 @@ func TestFilterOfMinorityIsRebuilt(t *testing.T) {
 	}
 }
 
-func TestFilterIsBuiltBeforeEviction(t *testing.T) {
-	n, _, _ := openLiveTiered(t, func(o *Options) { o.Ledger.SealBytes = 1 << 20 })
-	sealLargeSegment(t, n)
-	if _, err := n.Tier(t.Context(), true); err != nil {
-		t.Fatal(err)
-	}
-	segments := n.ledger.Manifest().Segments
-	last := segments[len(segments)-1]
-	if _, ok := n.ledger.FilterRoots()[last.ID]; !ok || last.Tier != "cold" {
-		t.Fatalf("segment %+v has no filter, or is not evicted", last)
-	}
-}
-
 // A client that has seen an entry after the backup would reject the restored ledger.
 func TestNoFilterIsRecordedBetweenBackupAndNextWrite(t *testing.T) {
 	h := startFilterCluster(t, [3]vfs.FS{vfs.NewMem(), vfs.NewMem(), vfs.NewMem()})

@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"errors"
@@ -6,30 +6,32 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
 // delayAppends holds back the entries that are sent to n.
-func (c *cluster) delayAppends(n *Node) {
-	c.hold = func(p packet) bool { return p.to == n.opts.NodeID && p.message.Kind == raft.MsgAppend }
+func delayAppends(c *nodetest.Cluster, n *node.Node) {
+	c.Hold = func(p nodetest.Packet) bool { return p.To == n.ID() && p.Message.Kind == raft.MsgAppend }
 }
 
 // beginConfirmedWrite starts a write through a follower. On return, the leader has confirmed it and
 // the follower has not applied it.
-func beginConfirmedWrite(t *testing.T) (c *cluster, through *Node, w trackedWrite) {
+func beginConfirmedWrite(t *testing.T) (c *nodetest.Cluster, through *node.Node, w trackedWrite) {
 	t.Helper()
-	c = newCluster(t, 3, nil)
-	c.mustWrite(c.leader(), "before", "")
-	through = c.follower()
-	c.delayAppends(through)
-	w = c.beginWrite(through, "key")
-	c.settle()
+	c = nodetest.NewCluster(t, 3, nil)
+	c.MustWrite(c.Leader(), "before", "")
+	through = c.Follower()
+	delayAppends(c, through)
+	w = beginWrite(c, through, "key")
+	c.Settle()
 	if r, err, done := w.p.Outcome(); done {
 		t.Fatalf("the write completed with %+v, %v before the follower applied it", r, err)
 	}
-	if _, err := c.leader().Ledger().Get([]byte("key"), ledger.Selector{}); err != nil {
+	if _, err := c.Leader().Ledger().Get([]byte("key"), ledger.Selector{}); err != nil {
 		t.Fatalf("the leader has not applied the write: %v", err)
 	}
 	return c, through, w
@@ -39,8 +41,8 @@ func beginConfirmedWrite(t *testing.T) (c *cluster, through *Node, w trackedWrit
 // it cannot read yet.
 func TestFollowerAppliesBeforeAcknowledging(t *testing.T) {
 	c, through, w := beginConfirmedWrite(t)
-	c.hold = nil
-	c.settle()
+	c.Hold = nil
+	c.Settle()
 	if r, err, done := w.p.Outcome(); !done || err != nil || r.Count != 1 {
 		t.Fatalf("outcome %+v, %v, %v", r, err, done)
 	}
@@ -53,13 +55,13 @@ func TestFollowerAppliesBeforeAcknowledging(t *testing.T) {
 // write fail.
 func TestConfirmedWriteOfLostLeader(t *testing.T) {
 	c, through, w := beginConfirmedWrite(t)
-	for _, m := range c.nodes {
-		if m.node != through {
-			c.kill(m.id)
+	for _, m := range c.Machines {
+		if m.Node != through {
+			c.Kill(m.ID)
 		}
 	}
-	c.wire, c.hold = nil, nil
-	_, err := c.awaitOutcome(w.p)
+	c.Wire, c.Hold = nil, nil
+	_, err := c.AwaitOutcome(w.p)
 	var u *nodeapi.Unavailable
 	if !errors.As(err, &u) || u.Reason != nodeapi.OutcomeUnknown {
 		t.Errorf("got %v, want an unknown outcome", err)
@@ -70,7 +72,7 @@ func TestConfirmedWriteOfLostLeader(t *testing.T) {
 // cluster has committed.
 func TestWriteThroughLaggingFollower(t *testing.T) {
 	c, through, w := beginConfirmedWrite(t)
-	c.tick(localApplyTimeouts*through.opts.ElectionTicks + 2)
+	c.Tick(node.LocalApplyTimeouts*through.Driver().Options().ElectionTicks + 2)
 	if r, err, done := w.p.Outcome(); !done || err != nil || r.Count != 1 {
 		t.Errorf("outcome %+v, %v, %v", r, err, done)
 	}
@@ -80,12 +82,12 @@ func TestWriteThroughLaggingFollower(t *testing.T) {
 // leader's outcome.
 func TestWriteThroughRemovedNode(t *testing.T) {
 	c, through, w := beginConfirmedWrite(t)
-	if err := c.awaitChange(c.leader().Driver().BeginChange(membership.Leave, through.opts.NodeID, time.Time{})); err != nil {
+	if err := c.AwaitChange(c.Leader().Driver().BeginChange(membership.Leave, through.ID(), time.Time{})); err != nil {
 		t.Fatal(err)
 	}
-	c.until("the follower has no leader", func() bool { return through.Status().Leader == 0 })
+	c.Until("the follower has no leader", func() bool { return through.Status().Leader == 0 })
 	through.Refused(0, "it was removed from the cluster")
-	c.tick(1)
+	c.Tick(1)
 	if r, err, done := w.p.Outcome(); !done || err != nil || r.Count != 1 {
 		t.Errorf("outcome %+v, %v, %v", r, err, done)
 	}

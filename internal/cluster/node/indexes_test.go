@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -13,13 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
-	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -210,37 +207,5 @@ func TestSupplementsMayExceedTheLimitsOfOrdinaryRows(t *testing.T) {
 	batch.Ops = slices.Repeat(batch.Ops, 170)
 	if _, err := n.Write(t.Context(), batch); err != nil {
 		t.Error(err)
-	}
-}
-
-// TestBackfillWaitsForTheStore checks that a backfill of evicted segments warns while the object
-// store is unavailable, and then completes.
-func TestBackfillWaitsForTheStore(t *testing.T) {
-	var log bytes.Buffer
-	c := newTierCluster(t, 1, nil, func(o *Options) { o.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
-	c.fill(2)
-	n := c.leader()
-	if _, err := c.runRound(n, true); err != nil || c.coldCount(n) == 0 {
-		t.Fatalf("%d segments are evicted: %v", c.coldCount(n), err)
-	}
-	c.faults = func(objstore.Request) objstore.Fault { return objstore.Fault{Kind: objstore.Overloaded} }
-	if _, err := c.awaitOutcome(n.Driver().BeginIndexChange("", "all", new(define(t, "all", "", "a")), time.Time{})); err != nil {
-		t.Fatal(err)
-	}
-	c.until("a warning", func() bool { return strings.Contains(log.String(), "cannot index the existing documents") })
-	if x := n.ledger.Indexes().Find("all"); x.Ready || counterValue(t, n, "scribe_index_backfill_failures_total") == 0 {
-		t.Fatalf("without the store: %+v", x)
-	}
-	if s := n.Status(); s.WarningCode != condition.IndexStalled {
-		t.Errorf("without the store, the warning is %s: %s", s.WarningCode, s.Warning)
-	}
-	c.writeSome(1)
-	c.faults = nil
-	c.until("the index", func() bool { return n.ledger.Indexes().Building() == nil })
-	if s := n.Status(); s.Warning != "" {
-		t.Errorf("the warning remains: %s", s.Warning)
-	}
-	if x := n.ledger.Indexes().Find("all"); x.Outcomes[index.NotJSON] != uint64(len(c.wrote)) {
-		t.Errorf("the outcomes of %d documents are %v", len(c.wrote), x.Outcomes)
 	}
 }

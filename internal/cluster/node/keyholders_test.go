@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"bytes"
@@ -11,27 +11,29 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
 // restartSharing restarts a member with the signing options of a node without TLS. supplied is the
 // content of its signing.key_file.
-func (c *cluster) restartSharing(id uint64, edit func(*signer.Options), supplied ...*sign.Key) {
-	c.t.Helper()
-	c.kill(id)
-	m := c.member(id)
-	o := &m.opts.Signing
+func restartSharing(c *nodetest.Cluster, id uint64, edit func(*signer.Options), supplied ...*sign.Key) {
+	c.T.Helper()
+	c.Kill(id)
+	m := c.Member(id)
+	o := &m.Options.Signing
 	var own []string
 	for _, k := range o.Keys {
 		if !slices.Contains(supplied, k) {
 			own = append(own, k.Verifier())
 		}
 	}
-	sources, err := signer.OpenSources(m.fsys, m.opts.Dir, own)
+	sources, err := signer.OpenSources(m.FS, m.Options.Dir, own)
 	if err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
 	o.Sources, o.Plaintext = sources, true
 	o.Store = func(k *sign.Key) error {
@@ -41,66 +43,66 @@ func (c *cluster) restartSharing(id uint64, edit func(*signer.Options), supplied
 	if edit != nil {
 		edit(o)
 	}
-	c.restart(id)
+	c.Restart(id)
 }
 
 // newSharingCluster returns three members without TLS. It fails the test if a private key crosses
 // the network unencrypted.
-func newSharingCluster(t *testing.T, edit func(*signer.Options)) *cluster {
+func newSharingCluster(t *testing.T, edit func(*signer.Options)) *nodetest.Cluster {
 	t.Helper()
 	c := newSigningCluster(t, 3, nil)
-	c.upgradeAll()
-	c.lost = func(p packet) bool {
-		if bytes.Contains(p.request, []byte("PRIVATE+KEY")) {
-			t.Errorf("node %d sent a private key in the clear", p.from)
+	c.UpgradeAll()
+	c.Lost = func(p nodetest.Packet) bool {
+		if bytes.Contains(p.Request, []byte("PRIVATE+KEY")) {
+			t.Errorf("node %d sent a private key in the clear", p.From)
 		}
 		return false
 	}
-	for _, m := range c.nodes {
-		c.restartSharing(m.id, edit)
+	for _, m := range c.Machines {
+		restartSharing(c, m.ID, edit)
 	}
 	return c
 }
 
 // wantHolders checks, after enough time for a key to spread, which running members hold it.
-func (c *cluster) wantHolders(want ...uint64) {
-	c.t.Helper()
-	c.tick(80)
+func wantHolders(c *nodetest.Cluster, want ...uint64) {
+	c.T.Helper()
+	c.Tick(80)
 	var got []uint64
-	for _, m := range c.nodes {
-		if m.node != nil && m.node.signer.HasNewestKey() {
-			got = append(got, m.id)
+	for _, m := range c.Machines {
+		if m.Node != nil && m.Node.Signer().HasNewestKey() {
+			got = append(got, m.ID)
 		}
 	}
 	if !slices.Equal(got, want) {
-		c.t.Fatalf("nodes %v hold the signing key, want %v", got, want)
+		c.T.Fatalf("nodes %v hold the signing key, want %v", got, want)
 	}
 }
 
 func TestVotersGetGeneratedKey(t *testing.T) {
 	c := newSharingCluster(t, nil)
-	c.awaitSigning()
-	c.wantHolders(1, 2, 3)
-	c.join(c.leader(), 4, true)
-	c.restartSharing(4, nil)
-	c.wantHolders(1, 2, 3)
-	if h := c.node(4).SigningStatus().Holders; h != (nodeapi.KeyHolders{Voters: 3, Quorum: 2}) {
+	awaitSigning(c)
+	wantHolders(c, 1, 2, 3)
+	c.Join(c.Leader(), 4, true)
+	restartSharing(c, 4, nil)
+	wantHolders(c, 1, 2, 3)
+	if h := c.Node(4).SigningStatus().Holders; h != (nodeapi.KeyHolders{Voters: 3, Quorum: 2}) {
 		t.Errorf("%+v", h)
 	}
 
 	// The members that received the key pass it on, also after a restart.
-	generator := c.leader().opts.NodeID
-	c.kill(generator)
+	generator := c.Leader().ID()
+	c.Kill(generator)
 	others := slices.DeleteFunc([]uint64{1, 2, 3}, func(id uint64) bool { return id == generator })
 	for _, id := range others {
-		c.restartSharing(id, nil)
+		restartSharing(c, id, nil)
 	}
-	c.wantHolders(others...)
-	c.mustCover(c.leader(), c.mustWrite(c.leader(), "key", "v").FirstSeq+1)
-	if err := c.awaitChange(c.leader().Driver().BeginChange(membership.Promote, 4, time.Time{})); err != nil {
+	wantHolders(c, others...)
+	mustCover(c, c.Leader(), c.MustWrite(c.Leader(), "key", "v").FirstSeq+1)
+	if err := c.AwaitChange(c.Leader().Driver().BeginChange(membership.Promote, 4, time.Time{})); err != nil {
 		t.Fatal(err)
 	}
-	c.wantHolders(append(others, 4)...)
+	wantHolders(c, append(others, 4)...)
 }
 
 // TestHoldersRestrictKey checks that only a listed member generates the key, whoever leads, and
@@ -109,13 +111,13 @@ func TestHoldersRestrictKey(t *testing.T) {
 	for _, hasTLS := range []bool{false, true} {
 		for _, holders := range [][]uint64{{1}, {2}, {1, 3}} {
 			c := newSharingCluster(t, func(o *signer.Options) { o.Holders, o.Plaintext = holders, !hasTLS })
-			c.private = hasTLS
-			c.wantHolders(holders...)
-			c.wantHolders(holders...)
-			if h := c.leader().SigningStatus().Holders; h.Voters != len(holders) || (h.Problem != "") != (len(holders) == 1) {
+			c.Private = hasTLS
+			wantHolders(c, holders...)
+			wantHolders(c, holders...)
+			if h := c.Leader().SigningStatus().Holders; h.Voters != len(holders) || (h.Problem != "") != (len(holders) == 1) {
 				t.Errorf("holders %v: %+v", holders, h)
 			}
-			c.mustCover(c.leader(), c.mustWrite(c.leader(), "key", "v").FirstSeq+1)
+			mustCover(c, c.Leader(), c.MustWrite(c.Leader(), "key", "v").FirstSeq+1)
 		}
 	}
 }
@@ -124,17 +126,17 @@ func TestHoldersRestrictKey(t *testing.T) {
 // key over a connection without them.
 func TestKeyNeedsAuthenticatedPeer(t *testing.T) {
 	c := newSharingCluster(t, func(o *signer.Options) { o.Plaintext = false })
-	c.awaitSigning()
-	c.wantHolders(c.leader().opts.NodeID)
-	c.private = true
-	c.wantHolders(1, 2, 3)
+	awaitSigning(c)
+	wantHolders(c, c.Leader().ID())
+	c.Private = true
+	wantHolders(c, 1, 2, 3)
 }
 
 // TestKeyOfOlderVersion checks which keys spread after an upgrade from a version that did not
 // record their source.
 func TestKeyOfOlderVersion(t *testing.T) {
 	const origin = "example.com/ledger"
-	key := testKey(t, origin, 1)
+	key := node.NewTestKey(t, origin, 1)
 	for name, tc := range map[string]struct {
 		stored, supplied, want []uint64 // stored includes supplied
 	}{
@@ -144,21 +146,21 @@ func TestKeyOfOlderVersion(t *testing.T) {
 		"sent over TLS, unsupplied": {[]uint64{1, 2}, nil, []uint64{1, 2}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := newSigningCluster(t, 3, func(o *Options) {
+			c := newSigningCluster(t, 3, func(o *node.Options) {
 				if o.Ledger.Origin = origin; slices.Contains(tc.stored, o.NodeID) {
 					o.Signing.Keys = []*sign.Key{key}
 				}
 			})
-			c.awaitSigning()
-			for _, m := range c.nodes {
-				c.wantHolders(tc.stored...) // until the last member is upgraded
-				if slices.Contains(tc.supplied, m.id) {
-					c.restartSharing(m.id, nil, key)
+			awaitSigning(c)
+			for _, m := range c.Machines {
+				wantHolders(c, tc.stored...) // until the last member is upgraded
+				if slices.Contains(tc.supplied, m.ID) {
+					restartSharing(c, m.ID, nil, key)
 				} else {
-					c.restartSharing(m.id, nil)
+					restartSharing(c, m.ID, nil)
 				}
 			}
-			c.wantHolders(tc.want...)
+			wantHolders(c, tc.want...)
 		})
 	}
 }
@@ -167,33 +169,33 @@ func TestKeyOfOlderVersion(t *testing.T) {
 // TLS is turned off, even from its only remaining holder.
 func TestKeyReceivedOverTLSStays(t *testing.T) {
 	c := newSharingCluster(t, func(o *signer.Options) { o.Plaintext = false })
-	c.private = true
-	c.wantHolders(1, 2, 3)
-	c.private = false
-	receiver := c.follower().opts.NodeID
-	for _, m := range c.nodes {
-		if m.id != receiver {
-			m.opts.Signing.Keys = nil
+	c.Private = true
+	wantHolders(c, 1, 2, 3)
+	c.Private = false
+	receiver := c.Follower().ID()
+	for _, m := range c.Machines {
+		if m.ID != receiver {
+			m.Options.Signing.Keys = nil
 		}
-		c.restartSharing(m.id, nil)
+		restartSharing(c, m.ID, nil)
 	}
-	c.wantHolders(receiver)
+	wantHolders(c, receiver)
 }
 
 func TestNoKeyRequestsToOlderMembers(t *testing.T) {
 	c := newSigningCluster(t, 3, nil)
-	c.levels[3] = identity.LevelProofs - 1
-	c.lost = func(p packet) bool {
-		if p.to == 3 && len(p.request) > 0 && signer.IsKeyKind(p.request[0]) {
-			t.Errorf("node %d sent request %d to an older member", p.from, p.request[0])
+	c.Levels[3] = identity.LevelProofs - 1
+	c.Lost = func(p nodetest.Packet) bool {
+		if p.To == 3 && len(p.Request) > 0 && signer.IsKeyKind(p.Request[0]) {
+			t.Errorf("node %d sent request %d to an older member", p.From, p.Request[0])
 		}
 		return false
 	}
-	c.restartSharing(1, nil)
-	c.restartSharing(2, nil)
-	c.awaitSigning()
-	c.tick(80)
-	if p := c.node(1).SigningStatus().Holders.Problem; p != "" {
+	restartSharing(c, 1, nil)
+	restartSharing(c, 2, nil)
+	awaitSigning(c)
+	c.Tick(80)
+	if p := c.Node(1).SigningStatus().Holders.Problem; p != "" {
 		t.Errorf("during an upgrade: %s", p)
 	}
 }
@@ -202,38 +204,38 @@ func TestNoKeyRequestsToOlderMembers(t *testing.T) {
 // whether it is running, down, or unknown to the leader.
 func TestLastHolderStays(t *testing.T) {
 	c := newSigningCluster(t, 4, nil)
-	c.awaitSigning()
-	holder := c.leader().opts.NodeID
-	wantRejected := func(p *PendingChange) {
+	awaitSigning(c)
+	holder := c.Leader().ID()
+	wantRejected := func(p *node.PendingChange) {
 		t.Helper()
 		var rejected *nodeapi.ChangeError
-		if err := c.awaitChange(p); !errors.As(err, &rejected) || rejected.Problem != nodeapi.Conflict ||
+		if err := c.AwaitChange(p); !errors.As(err, &rejected) || rejected.Problem != nodeapi.Conflict ||
 			!strings.Contains(rejected.Reason, fmt.Sprintf("scribe leave %d --force", holder)) {
 			t.Fatalf("got %v, want a rejection", err)
 		}
 	}
-	wantRejected(c.follower().Driver().BeginChange(membership.Leave, holder, time.Time{}))
-	lead := c.makeLeader(c.follower().opts.NodeID)
-	if err := c.awaitChange(lead.changeSubmitter.begin(newChange(membership.Demote, holder), time.Time{})); err != nil {
+	wantRejected(c.Follower().Driver().BeginChange(membership.Leave, holder, time.Time{}))
+	lead := makeLeader(c, c.Follower().ID())
+	if err := c.AwaitChange(lead.Driver().BeginChange(membership.Demote, holder, time.Time{})); err != nil {
 		t.Fatal(err)
 	}
-	c.kill(holder)
+	c.Kill(holder)
 	wantRejected(lead.Driver().BeginChange(membership.Leave, holder, time.Time{}))
-	wantRejected(lead.Driver().BeginJoin(nodeapi.JoinRequest{NodeID: holder, Instance: 77, RaftAddr: raftAddr(holder)}, time.Time{}))
-	for _, m := range c.nodes {
-		if m.id != holder {
-			c.kill(m.id)
-			c.restart(m.id)
+	wantRejected(lead.Driver().BeginJoin(nodeapi.JoinRequest{NodeID: holder, Instance: 77, RaftAddr: nodetest.RaftAddr(holder)}, time.Time{}))
+	for _, m := range c.Machines {
+		if m.ID != holder {
+			c.Kill(m.ID)
+			c.Restart(m.ID)
 		}
 	}
-	wantRejected(c.leader().Driver().BeginChange(membership.Leave, holder, time.Time{}))
-	c.tick(20)
-	keyless := c.follower().opts.NodeID
-	if err := c.awaitChange(c.leader().Driver().BeginChange(membership.Leave, keyless, time.Time{})); err != nil {
+	wantRejected(c.Leader().Driver().BeginChange(membership.Leave, holder, time.Time{}))
+	c.Tick(20)
+	keyless := c.Follower().ID()
+	if err := c.AwaitChange(c.Leader().Driver().BeginChange(membership.Leave, keyless, time.Time{})); err != nil {
 		t.Fatal(err)
 	}
-	c.kill(keyless)
-	if err := c.awaitChange(c.follower().Driver().BeginChange(membership.ForceLeave, holder, time.Time{})); err != nil {
+	c.Kill(keyless)
+	if err := c.AwaitChange(c.Follower().Driver().BeginChange(membership.ForceLeave, holder, time.Time{})); err != nil {
 		t.Fatal(err)
 	}
 }

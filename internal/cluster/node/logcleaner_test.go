@@ -6,8 +6,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
-	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/wal"
 )
 
@@ -97,75 +95,4 @@ func TestFlushHistory(t *testing.T) {
 	if c.record(10_000, now) {
 		t.Fatal("a known index was recorded as new")
 	}
-}
-
-// TestClusterRetainsLog checks that a member that was briefly down catches up from the log although
-// the missed entries are in segments, and that the retained log is removed once it is too old.
-func TestClusterRetainsLog(t *testing.T) {
-	c := newCluster(t, 3, func(o *Options) {
-		trimEarly(o)
-		o.KeepLogBytes, o.KeepLogAge = 1<<20, time.Minute
-	})
-	c.leader()
-	away := c.follower().opts.NodeID
-	c.fillSegments(1)
-	next := c.node(away).log.LastIndex() + 1
-	c.kill(away)
-	c.fillSegments(2)
-	for _, m := range c.nodes {
-		if m.node != nil && m.node.log.FirstIndex() > next {
-			t.Fatalf("node %d has dropped entry %d", m.id, next)
-		}
-	}
-	c.restart(away)
-	c.awaitCaughtUp()
-	if n := counterValue(t, c.node(away), "scribe_node_snapshots_installed_total"); n != 0 {
-		t.Fatal("a snapshot was installed")
-	}
-	// The leader knows that all members have caught up, so it retains nothing.
-	c.fillSegments(1)
-	c.tick(20)
-	lead := c.leader()
-	if first, sealed := lead.log.FirstIndex(), lead.cleaner.compacted.Load(); first+200 < sealed || first < next {
-		t.Fatalf("the leader's log starts at %d with entries sealed up to %d", first, sealed)
-	}
-	c.kill(away)
-	c.tick(700) // more than a minute
-	c.fillSegments(1)
-	c.tick(20)
-	for _, m := range c.nodes {
-		if m.node != nil && m.node.log.FirstIndex() <= next {
-			t.Errorf("node %d still has entry %d", m.id, next)
-		}
-	}
-}
-
-// TestJoinsBySnapshot checks that a new member installs a snapshot and becomes a voter when the
-// start of the log has been trimmed.
-func TestJoinsBySnapshot(t *testing.T) {
-	c := newCluster(t, 3, trimEarly)
-	c.leader()
-	c.fillSegments(4)
-	c.awaitEqualLedgers()
-	m := c.addMachine(4)
-	trimEarly(&m.opts)
-	change := c.leader().Driver().BeginJoin(nodeapi.JoinRequest{NodeID: 4, RaftAddr: raftAddr(4), HTTPAddr: httpAddr(4)}, c.now.Add(time.Minute))
-	if err := c.awaitChange(change); err != nil {
-		t.Fatal(err)
-	}
-	var contacts []nodeapi.View
-	for id := range uint64(3) {
-		contacts = append(contacts, nodeapi.View{NodeID: id + 1, RaftAddr: raftAddr(id + 1)})
-	}
-	m.opts.Join = &datadir.JoinInfo{ClusterID: c.node(1).identity.Record.ClusterID, Members: contacts}
-	c.open(m)
-	c.until("node 4 votes", func() bool { return c.leader().raft.core.Status().Members.IsVoter(4) })
-	if n := counterValue(t, m.node, "scribe_node_snapshots_installed_total"); n != 1 {
-		t.Fatalf("installed %v snapshots, want 1", n)
-	}
-	c.awaitCaughtUp()
-	c.kill(4)
-	c.fillSegments(1)
-	c.restart(4)
-	c.awaitCaughtUp()
 }

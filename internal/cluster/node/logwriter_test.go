@@ -1,9 +1,12 @@
-package node
+package node_test
 
 import (
 	"slices"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap/bootstraptest"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -13,17 +16,18 @@ import (
 func TestVoteIsSentAfterSync(t *testing.T) {
 	for _, fails := range []bool{false, true} {
 		fault, armed := vfs.FailFrom(0, nil).Kinds(vfs.OpSync), false
-		c := &cluster{t: t}
-		opts := testOptions(vfs.NewInject(vfs.NewMem(), func(op vfs.Op) vfs.Decision {
+		c := &nodetest.Cluster{T: t}
+		opts := node.SmallOptions(vfs.NewInject(vfs.NewMem(), func(op vfs.Op) vfs.Decision {
 			if !armed {
 				return vfs.Decision{}
 			}
 			return fault.Hook(op)
 		}))
-		opts.Manual, opts.RaftAddr, opts.Network = true, raftAddr(1), &testNetwork{c: c, from: 1}
-		opts.Initial = []Founder{{NodeID: 1, RaftAddr: raftAddr(1)}, {NodeID: 2, RaftAddr: raftAddr(2)}, {NodeID: 3, RaftAddr: raftAddr(3)}}
-		writeAgreement(t, opts.FS, opts)
-		n, err := Open(opts)
+		opts.Manual, opts.RaftAddr, opts.Network = true, nodetest.RaftAddr(1), c.NetworkOf(1)
+		opts.Initial = []node.Founder{{NodeID: 1, RaftAddr: nodetest.RaftAddr(1)}, {NodeID: 2, RaftAddr: nodetest.RaftAddr(2)},
+			{NodeID: 3, RaftAddr: nodetest.RaftAddr(3)}}
+		nodetest.WriteAgreement(t, opts.FS, opts)
+		n, err := node.Open(opts)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -32,12 +36,12 @@ func TestVoteIsSentAfterSync(t *testing.T) {
 			t.Fatal(err)
 		}
 		voted := func() bool {
-			return slices.ContainsFunc(c.wire, func(p packet) bool {
-				return p.message.Kind == raft.MsgVoteReply && !p.message.Reject
+			return slices.ContainsFunc(c.Wire, func(p nodetest.Packet) bool {
+				return p.Message.Kind == raft.MsgVoteReply && !p.Message.Reject
 			})
 		}
 		armed = fails
-		n.Receive(raft.Message{Kind: raft.MsgVote, ClusterID: id, From: 2, To: 1, Instance: initialInstance(opts.Seed, 2), Term: 7})
+		n.Receive(raft.Message{Kind: raft.MsgVote, ClusterID: id, From: 2, To: 1, Instance: bootstraptest.Instance(opts.Seed, 2), Term: 7})
 		if _, err := n.Driver().Turn(); err != nil || voted() {
 			t.Fatalf("before the sync: voted %t, %v", voted(), err)
 		}

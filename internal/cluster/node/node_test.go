@@ -4,13 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap/bootstraptest"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 	"github.com/scribe-ledger/scribe/wal"
@@ -107,4 +111,45 @@ func TestWriteReadSealRestart(t *testing.T) {
 			t.Fatalf("key %d: %v, %v", i, e, err)
 		}
 	}
+}
+
+// writeAgreement records on fsys that the initial members in opts have agreed on their cluster.
+func writeAgreement(t testing.TB, fsys vfs.FS, opts Options) {
+	t.Helper()
+	bootstraptest.WriteAgreement(t, fsys, opts.Dir, opts.DataDir().Plan(), opts.Seed, opts.NodeID)
+}
+
+func raftAddr(id uint64) string { return fmt.Sprintf("node-%d:9001", id) }
+func httpAddr(id uint64) string { return fmt.Sprintf("node-%d:8001", id) }
+
+// counterValue returns the value of one of n's counters.
+func counterValue(t testing.TB, n *Node, name string) float64 {
+	t.Helper()
+	families, err := n.opts.Registerer.(*prometheus.Registry).Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range families {
+		if f.GetName() == name {
+			return f.Metric[0].Counter.GetValue()
+		}
+	}
+	t.Fatalf("metric %s not found", name)
+	return 0
+}
+
+// skipIfShort skips a test whose nodes run in one goroutine.
+func skipIfShort(t testing.TB) {
+	if testing.Short() {
+		t.Skip("the short tests are for the race detector, and this test runs in one goroutine")
+	}
+}
+
+func testKey(t testing.TB, origin string, seed byte) *sign.Key {
+	t.Helper()
+	k, err := sign.NewKey(origin, rand.NewChaCha8([32]byte{seed}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return k
 }

@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"errors"
@@ -8,7 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tier"
@@ -18,80 +20,80 @@ import (
 )
 
 func evictAndSweep(o *tier.Options) { o.MaxLocalBytes, o.DeleteAfter = 1, 2*time.Second }
-func compactPairs(o *Options)       { o.Ledger.CompactFanIn = 2 }
+func compactPairs(o *node.Options)  { o.Ledger.CompactFanIn = 2 }
 
 // newProduction returns a cluster that has published and evicted all its segments.
-func newProduction(t *testing.T) *tierCluster {
-	c := newTierCluster(t, 3, evictAndSweep, compactPairs)
-	c.writeMore()
-	c.publishAll()
+func newProduction(t *testing.T) *nodetest.TierCluster {
+	c := nodetest.NewTierCluster(t, 3, evictAndSweep, compactPairs)
+	writeMore(c)
+	publishAll(c)
 	return c
 }
 
-func (c *tierCluster) publishAll() {
-	c.t.Helper()
-	c.until("everything is compacted, published and evicted", func() bool {
-		lead := c.leader()
-		return c.allUploaded() && len(lead.ledger.RestoreCommands()) == 0 && lead.ledger.MergesDone() &&
-			lead.TierStatus().Published == lead.ledger.Candidate().TreeSize &&
-			c.onAllNodes(func(n *Node) bool { return n.TierStatus().LocalSegments == 0 })
+func publishAll(c *nodetest.TierCluster) {
+	c.T.Helper()
+	c.Until("everything is compacted, published and evicted", func() bool {
+		lead := c.Leader()
+		return c.AllUploaded() && len(lead.Ledger().RestoreCommands()) == 0 && lead.Ledger().MergesDone() &&
+			lead.TierStatus().Published == lead.Ledger().Candidate().TreeSize &&
+			c.OnAllNodes(func(n *node.Node) bool { return n.TierStatus().LocalSegments == 0 })
 	})
 }
 
-func (c *tierCluster) record() ownership.Record {
-	c.t.Helper()
-	r, err := ownership.Read(c.t.Context(), c.store)
+func readOwnerRecord(c *nodetest.TierCluster) ownership.Record {
+	c.T.Helper()
+	r, err := ownership.Read(c.T.Context(), c.Store)
 	if err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
 	return r
 }
 
-func (c *tierCluster) takeStores(discardFormer bool) {
-	c.t.Helper()
-	if _, err := c.leader().TakeStores(c.t.Context(), discardFormer); err != nil {
-		c.t.Fatal(err)
+func takeStores(c *nodetest.TierCluster, discardFormer bool) {
+	c.T.Helper()
+	if _, err := c.Leader().TakeStores(c.T.Context(), discardFormer); err != nil {
+		c.T.Fatal(err)
 	}
 }
 
 // restoreBeside returns a cluster that is restored with c's settings.
-func (c *tierCluster) restoreBeside() *tierCluster {
-	p, err := archive.Read(c.t.Context(), c.store)
+func restoreBeside(c *nodetest.TierCluster) *nodetest.TierCluster {
+	p, err := archive.Read(c.T.Context(), c.Store)
 	if err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
-	next := c.restoreCluster(p, evictAndSweep, compactPairs)
-	next.serial += 50_000
+	next := restoreCluster(c, p, evictAndSweep, compactPairs)
+	next.Serial += 50_000
 	return next
 }
 
 // copyBeside returns a cluster that runs on copies of c's disks and cannot reach c. Its machines have
 // other host names.
-func (c *tierCluster) copyBeside() *tierCluster {
-	next := newTierCluster(c.t, len(c.nodes), evictAndSweep, compactPairs)
-	next.store, next.serial, next.now, next.seed = c.store, c.serial+50_000, c.now, 1000
-	for i, m := range next.nodes {
-		m.fsys = c.nodes[i].fsys.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll})
-		m.opts.Tier.Store = &nodeStore{c.store, next, m}
-		m.opts.Tier.Ranges = objstore.NewRanges(c.store, objstore.RangesOptions{Inline: true, HedgeShare: -1, AheadBytes: -1})
-		m.opts.Location.Host = "copy-of-" + m.opts.Location.Host
-		next.open(m)
+func copyBeside(c *nodetest.TierCluster) *nodetest.TierCluster {
+	next := nodetest.NewTierCluster(c.T, len(c.Machines), evictAndSweep, compactPairs)
+	next.Store, next.Serial, next.Now, next.Seed = c.Store, c.Serial+50_000, c.Now, 1000
+	for i, m := range next.Machines {
+		m.FS = c.Machines[i].FS.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll})
+		m.Options.Tier.Store = next.ConnectStore(m, c.Store)
+		m.Options.Tier.Ranges = objstore.NewRanges(c.Store, objstore.RangesOptions{Inline: true, HedgeShare: -1, AheadBytes: -1})
+		m.Options.Location.Host = "copy-of-" + m.Options.Location.Host
+		next.Open(m)
 	}
 	return next
 }
 
-func (c *tierCluster) restartAll() {
-	for _, m := range c.nodes {
-		c.kill(m.id)
+func restartAll(c *nodetest.TierCluster) {
+	for _, m := range c.Machines {
+		c.Kill(m.ID)
 	}
-	for _, m := range c.nodes {
-		c.restart(m.id)
+	for _, m := range c.Machines {
+		c.Restart(m.ID)
 	}
 }
 
-func forEachSecondCluster(t *testing.T, test func(t *testing.T, production, second *tierCluster)) {
-	for name, start := range map[string]func(*tierCluster) *tierCluster{
-		"restore": (*tierCluster).restoreBeside, "copy": (*tierCluster).copyBeside,
+func forEachSecondCluster(t *testing.T, test func(t *testing.T, production, second *nodetest.TierCluster)) {
+	for name, start := range map[string]func(*nodetest.TierCluster) *nodetest.TierCluster{
+		"restore": restoreBeside, "copy": copyBeside,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -104,46 +106,47 @@ func forEachSecondCluster(t *testing.T, test func(t *testing.T, production, seco
 // A cluster that has run beside the owner changes nothing, even once the owner stops, until an
 // operator hands the store over.
 func TestSecondClusterOnlyReads(t *testing.T) {
-	forEachSecondCluster(t, func(t *testing.T, production, second *tierCluster) {
+	forEachSecondCluster(t, func(t *testing.T, production, second *nodetest.TierCluster) {
 		for range 80 {
-			production.tick(1)
-			second.tick(1)
+			production.Tick(1)
+			second.Tick(1)
 		}
-		objects, latest, record := production.objects(), production.latest(), production.record()
-		second.writeMore()
-		second.restartAll()
-		second.tick(200)
-		for _, m := range second.nodes {
-			if _, err := second.runRound(m.node, true); err == nil || !strings.Contains(err.Error(), "scribe store take") {
-				t.Errorf("a round on node %d: %v", m.id, err)
+		objects, latest, record := production.Objects(), readLatest(production), readOwnerRecord(production)
+		writeMore(second)
+		restartAll(second)
+		second.Tick(200)
+		for _, m := range second.Machines {
+			if _, err := second.RunRound(m.Node, true); err == nil || !strings.Contains(err.Error(), "scribe store take") {
+				t.Errorf("a round on node %d: %v", m.ID, err)
 			}
 		}
-		if !slices.Equal(production.objects(), objects) || production.latest() != latest || production.record().Version != record.Version {
-			t.Fatalf("the store was changed: it is owned by %+v", production.record())
+		if !slices.Equal(production.Objects(), objects) || readLatest(production) != latest ||
+			readOwnerRecord(production).Version != record.Version {
+			t.Fatalf("the store was changed: it is owned by %+v", readOwnerRecord(production))
 		}
-		second.checkAll()
+		second.CheckAll()
 
-		second.takeStores(false)
-		second.publishAll()
-		production.until("production reports the takeover", func() bool {
-			return production.onAllNodes(func(n *Node) bool { return !n.Status().Stores[0].Owned && !n.TierStatus().Usable })
+		takeStores(second, false)
+		publishAll(second)
+		production.Until("production reports the takeover", func() bool {
+			return production.OnAllNodes(func(n *node.Node) bool { return !n.Status().Stores[0].Owned && !n.TierStatus().Usable })
 		})
-		production.checkAll()
+		production.CheckAll()
 	})
 }
 
 // The owner sweeps objects that the other cluster references.
 func TestSecondClusterOutlivesItsObjects(t *testing.T) {
-	forEachSecondCluster(t, func(t *testing.T, production, second *tierCluster) {
-		first, value := production.objects()[0], production.wrote["key-00001"]
-		for slices.Contains(production.objects(), first) {
-			production.writeSome(8)
-			production.tick(1)
-			second.tick(1)
+	forEachSecondCluster(t, func(t *testing.T, production, second *nodetest.TierCluster) {
+		first, value := production.Objects()[0], production.Wrote["key-00001"]
+		for slices.Contains(production.Objects(), first) {
+			production.WriteSome(8)
+			production.Tick(1)
+			second.Tick(1)
 		}
-		for _, m := range second.nodes {
-			if e, err := m.node.ledger.Get([]byte("key-00001"), ledger.Selector{}); err != nil || string(e.Value) != value {
-				t.Errorf("node %d cannot read the first key: %v", m.id, err)
+		for _, m := range second.Machines {
+			if e, err := m.Node.Ledger().Get([]byte("key-00001"), ledger.Selector{}); err != nil || string(e.Value) != value {
+				t.Errorf("node %d cannot read the first key: %v", m.ID, err)
 			}
 		}
 	})
@@ -152,57 +155,57 @@ func TestSecondClusterOutlivesItsObjects(t *testing.T) {
 // An owner that was cut off while another cluster took over loses no object, and one command
 // returns the archive to it.
 func TestCutOffOwnerKeepsItsObjects(t *testing.T) {
-	forEachSecondCluster(t, func(t *testing.T, production, second *tierCluster) {
-		objects := production.objects()
-		second.writeMore()
-		second.writeMore()
-		second.publishAll()
-		production.now = production.now.Add(time.Minute) // also the store's clock
-		second.writeMore()
-		second.writeMore()
-		second.publishAll()
-		production.now = production.now.Add(time.Minute)
-		second.tick(100) // several sweeps
-		if s := second.leader().Status(); s.Stores[0].KeptUntil.IsZero() || s.Warning != "" || second.leader().TierStatus().Problem != "" {
+	forEachSecondCluster(t, func(t *testing.T, production, second *nodetest.TierCluster) {
+		objects := production.Objects()
+		writeMore(second)
+		writeMore(second)
+		publishAll(second)
+		production.Now = production.Now.Add(time.Minute) // also the store's clock
+		writeMore(second)
+		writeMore(second)
+		publishAll(second)
+		production.Now = production.Now.Add(time.Minute)
+		second.Tick(100) // several sweeps
+		if s := second.Leader().Status(); s.Stores[0].KeptUntil.IsZero() || s.Warning != "" || second.Leader().TierStatus().Problem != "" {
 			t.Fatalf("the wait is unknown, or counts as a problem: %+v", s)
 		}
 		for _, name := range objects {
-			if !slices.Contains(production.objects(), name) {
+			if !slices.Contains(production.Objects(), name) {
 				t.Fatalf("%s was deleted", name)
 			}
 		}
 
-		production.writeMore()
-		production.checkAll()
-		surplus := production.latest().TreeSize
+		writeMore(production)
+		production.CheckAll()
+		surplus := readLatest(production).TreeSize
 		for size := uint64(1); ; size, surplus = size+1, surplus-1 {
-			own, _ := production.leader().ledger.RootAt(size) // zero beyond its end
-			if other, _ := second.leader().ledger.RootAt(size); own != other {
+			own, _ := production.Leader().Ledger().RootAt(size) // zero beyond its end
+			if other, _ := second.Leader().Ledger().RootAt(size); own != other {
 				break
 			}
 		}
-		if found, err := production.leader().InspectStores(t.Context()); err != nil || found.Stores[0].SurplusEntries != surplus {
+		if found, err := production.Leader().InspectStores(t.Context()); err != nil || found.Stores[0].SurplusEntries != surplus {
 			t.Fatalf("want a surplus of %d entries: %+v, %v", surplus, found, err)
 		}
 		var conflict *nodeapi.ChangeError
-		if _, err := production.leader().TakeStores(t.Context(), false); !errors.As(err, &conflict) ||
+		if _, err := production.Leader().TakeStores(t.Context(), false); !errors.As(err, &conflict) ||
 			!strings.Contains(conflict.Reason, "--discard-former") || !strings.Contains(conflict.Reason, fmt.Sprint(" ", surplus, " entries")) {
 			t.Fatalf("a handover that drops publications needs no flag: %v", err)
 		}
-		production.takeStores(true)
-		if p, err := archive.Read(t.Context(), production.store); err != nil || p.Checkpoint.Size > production.leader().ledger.NextSeq() {
+		takeStores(production, true)
+		if p, err := archive.Read(t.Context(), production.Store); err != nil || p.Checkpoint.Size > production.Leader().Ledger().NextSeq() {
 			t.Fatalf("the archive after the handover: %+v, %v", p, err)
 		}
-		second.tick(200)
+		second.Tick(200)
 		for range 4 { // beyond everything that the other cluster published
-			production.writeMore()
+			writeMore(production)
 		}
-		production.publishAll()
-		production.now = production.now.Add(time.Minute)
-		production.until("the other cluster's objects are swept", func() bool {
-			return len(production.objects()) == len(production.leader().ledger.Recorded())
+		publishAll(production)
+		production.Now = production.Now.Add(time.Minute)
+		production.Until("the other cluster's objects are swept", func() bool {
+			return len(production.Objects()) == len(production.Leader().Ledger().Recorded())
 		})
-		production.checkAll()
+		production.CheckAll()
 	})
 }
 
@@ -211,24 +214,24 @@ func TestOwnershipSurvivesRestarts(t *testing.T) {
 	c := newProduction(t)
 	for name, event := range map[string]func(){
 		"the leader is lost": func() {
-			id := c.leader().opts.NodeID
-			c.kill(id)
-			c.tick(30)
-			c.restart(id)
+			id := c.Leader().ID()
+			c.Kill(id)
+			c.Tick(30)
+			c.Restart(id)
 		},
-		"all machines lose power": c.restartAll,
+		"all machines lose power": func() { restartAll(c) },
 		"all processes stop": func() {
-			for _, m := range c.nodes {
-				if err := m.node.Close(); err != nil {
+			for _, m := range c.Machines {
+				if err := m.Node.Close(); err != nil {
 					t.Fatal(err)
 				}
 			}
-			c.restartAll()
+			restartAll(c)
 		},
 	} {
 		event()
-		c.tick(80) // an election and a lease
-		if r := c.record(); r.KeepsFormer || r.Stopped || !c.onAllNodes(func(n *Node) bool { return n.TierStatus().Usable }) {
+		c.Tick(80) // an election and a lease
+		if r := readOwnerRecord(c); r.KeepsFormer || r.Stopped || !c.OnAllNodes(func(n *node.Node) bool { return n.TierStatus().Usable }) {
 			t.Fatalf("%s: the record is %+v\n%s", name, r, c)
 		}
 	}
@@ -237,19 +240,19 @@ func TestOwnershipSurvivesRestarts(t *testing.T) {
 // A cluster that has moved sweeps its older objects a week later, without a command.
 func TestWaitAfterAMoveEnds(t *testing.T) {
 	c := newProduction(t)
-	before := c.objects()
-	for _, m := range c.nodes {
-		m.opts.Location.Host = "new-" + m.opts.Location.Host
+	before := c.Objects()
+	for _, m := range c.Machines {
+		m.Options.Location.Host = "new-" + m.Options.Location.Host
 	}
-	c.restartAll()
-	c.writeMore()
-	c.writeMore()
-	c.publishAll()
-	c.now = c.now.Add(ownership.FormerRetention - time.Hour)
-	if c.tick(100); !slices.Contains(c.objects(), before[0]) {
+	restartAll(c)
+	writeMore(c)
+	writeMore(c)
+	publishAll(c)
+	c.Now = c.Now.Add(ownership.FormerRetention - time.Hour)
+	if c.Tick(100); !slices.Contains(c.Objects(), before[0]) {
 		t.Fatal("an object was swept during the wait")
 	}
-	c.now = c.now.Add(time.Hour)
-	c.until("the older objects are swept", func() bool { return len(c.objects()) == len(c.leader().ledger.Recorded()) })
-	c.checkAll()
+	c.Now = c.Now.Add(time.Hour)
+	c.Until("the older objects are swept", func() bool { return len(c.Objects()) == len(c.Leader().Ledger().Recorded()) })
+	c.CheckAll()
 }

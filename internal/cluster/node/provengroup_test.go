@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"errors"
@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -13,54 +15,54 @@ import (
 // groupingCluster is an idle cluster whose leader has proposed one command, and cannot commit it
 // until the test calls release. Its clock stands still unless the test ticks it.
 type groupingCluster struct {
-	*cluster
-	lead, other *Node
-	first       *Pending
+	*nodetest.Cluster
+	lead, other *node.Node
+	first       *node.Pending
 	firstIndex  uint64
 }
 
 func newGroupingCluster(t *testing.T, level uint16, first *ledger.Command) groupingCluster {
-	c := groupingCluster{cluster: newSigningCluster(t, 3, func(o *Options) { o.Signing.Unpaced = true })}
-	for id := range c.levels {
-		c.levels[id] = level
+	c := groupingCluster{Cluster: newSigningCluster(t, 3, func(o *node.Options) { o.Signing.Unpaced = true })}
+	for id := range c.Levels {
+		c.Levels[id] = level
 	}
-	c.awaitSigning()
-	c.tick(20)
-	c.lead, c.other = c.leader(), c.follower()
-	c.hold = func(p packet) bool { return p.from == c.lead.opts.NodeID }
+	awaitSigning(c.Cluster)
+	c.Tick(20)
+	c.lead, c.other = c.Leader(), c.Follower()
+	c.Hold = func(p nodetest.Packet) bool { return p.From == c.lead.ID() }
 	c.first = c.begin(c.lead, first)
-	c.firstIndex = c.lead.raft.core.Status().Last
+	c.firstIndex = c.lead.Core().Status().Last
 	return c
 }
 
-func (c groupingCluster) begin(n *Node, cmd *ledger.Command) *Pending {
+func (c groupingCluster) begin(n *node.Node, cmd *ledger.Command) *node.Pending {
 	p := n.Driver().Begin(cmd, time.Time{})
-	c.settle()
+	c.Settle()
 	return p
 }
 
 func (c groupingCluster) release() {
-	c.hold = nil
-	c.settle()
+	c.Hold = nil
+	c.Settle()
 }
 
 // wantProposed checks the number of log entries after the first command.
 func (c groupingCluster) wantProposed(want uint64) {
-	c.t.Helper()
-	if got := c.lead.raft.core.Status().Last - c.firstIndex; got != want {
-		c.t.Fatalf("the leader has proposed %d more commands, want %d", got, want)
+	c.T.Helper()
+	if got := c.lead.Core().Status().Last - c.firstIndex; got != want {
+		c.T.Fatalf("the leader has proposed %d more commands, want %d", got, want)
 	}
 }
 
-func (c groupingCluster) wantSeq(p *Pending, want uint64) {
-	c.t.Helper()
+func (c groupingCluster) wantSeq(p *node.Pending, want uint64) {
+	c.T.Helper()
 	if receipt, err, done := p.Outcome(); !done || err != nil || receipt.FirstSeq != want {
-		c.t.Fatalf("done %v, seq %d, error %v; want seq %d", done, receipt.FirstSeq, err, want)
+		c.T.Fatalf("done %v, seq %d, error %v; want seq %d", done, receipt.FirstSeq, err, want)
 	}
 }
 
 func provenPut(key string) *ledger.Command {
-	cmd := put(key, "v")
+	cmd := nodetest.Put(key, "v")
 	cmd.IsProven = true
 	return cmd
 }
@@ -75,7 +77,7 @@ func TestProvenWritesAreProposedWithTheCheckpoint(t *testing.T) {
 	c.wantSeq(local, 1)
 	c.wantSeq(forwarded, 2)
 	c.wantProposed(3)
-	if signed := c.lead.ledger.Signing().Newest.Size; signed != 1 {
+	if signed := c.lead.Ledger().Signing().Newest.Size; signed != 1 {
 		t.Errorf("the checkpoint covers %d entries, want only the first write", signed)
 	}
 }
@@ -83,7 +85,7 @@ func TestProvenWritesAreProposedWithTheCheckpoint(t *testing.T) {
 func TestPlainWriteIsNeverHeld(t *testing.T) {
 	c := newGroupingCluster(t, identity.Level, provenPut("a"))
 	held := c.begin(c.lead, provenPut("b"))
-	plain := c.begin(c.other, put("c", "v"))
+	plain := c.begin(c.other, nodetest.Put("c", "v"))
 	c.wantProposed(2)
 
 	// The signer may now wait for more plain writes, so a proven one can still join that checkpoint.
@@ -112,13 +114,13 @@ func TestTickReleasesHeldWrites(t *testing.T) {
 	c := newGroupingCluster(t, identity.Level, provenPut("a"))
 	c.begin(c.lead, provenPut("b"))
 	c.wantProposed(0)
-	c.tick(1)
+	c.Tick(1)
 	c.wantProposed(1)
 }
 
 // An older leader would not understand the mark, so a follower sends the write as a plain one.
 func TestForwardedWriteIsNotMarkedBeforeTheUpgrade(t *testing.T) {
-	c := newGroupingCluster(t, levelProvenBit-1, provenPut("a"))
+	c := newGroupingCluster(t, node.LevelProvenBit-1, provenPut("a"))
 	c.begin(c.other, provenPut("b"))
 	c.wantProposed(1)
 }

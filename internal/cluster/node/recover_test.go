@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"errors"
@@ -9,40 +9,29 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// recoverMember recovers the directory of a member that is down.
-func (c *cluster) recoverMember(id uint64, members ...Founder) *recovery.Recovery {
-	c.t.Helper()
-	r, err := recovery.Prepare(recovery.Options{FS: c.member(id).fsys, Dir: "data", Members: members})
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	if err := errors.Join(r.Do(), r.Close()); err != nil {
-		c.t.Fatal(err)
-	}
-	return r
-}
-
 // newStoppedCluster returns a three-node cluster whose nodes are all down and whose ledger is in
 // both segments and the log.
-func newStoppedCluster(t *testing.T) (c *cluster, size uint64, root merkle.Hash) {
+func newStoppedCluster(t *testing.T) (c *nodetest.Cluster, size uint64, root merkle.Hash) {
 	t.Helper()
-	c = newCluster(t, 3, withoutCompaction)
-	lead := c.leader()
-	c.awaitIntroductions()
-	c.writeSealed(lead, "sealed", 30)
+	c = nodetest.NewCluster(t, 3, nodetest.WithoutCompaction)
+	lead := c.Leader()
+	awaitIntroductions(c)
+	writeSealed(c, lead, "sealed", 30)
 	for i := range 10 {
-		c.mustWrite(lead, fmt.Sprintf("key %d", i), "in the log")
+		c.MustWrite(lead, fmt.Sprintf("key %d", i), "in the log")
 	}
-	c.tick(3)
-	size, root = c.node(1).Ledger().Root()
+	c.Tick(3)
+	size, root = c.Node(1).Ledger().Root()
 	for id := range uint64(3) {
-		c.kill(id + 1)
+		c.Kill(id + 1)
 	}
 	return c, size, root
 }
@@ -52,61 +41,61 @@ func newStoppedCluster(t *testing.T) (c *cluster, size uint64, root merkle.Hash)
 // cluster.
 func TestRecoverSingleSurvivor(t *testing.T) {
 	c, size, root := newStoppedCluster(t)
-	r := c.recoverMember(1)
+	r := c.RecoverMember(1)
 	s := r.Survivor
 	if s.Entries != size || s.Root != root || s.Unread != "" || s.Newest.IsZero() || len(r.Plan.Lost) != 2 || !r.Plan.Alone {
 		t.Errorf("%d entries, root %v, %q, newest %v, lost %v, of %d entries with root %v", s.Entries, s.Root, s.Unread, s.Newest,
 			r.Plan.Lost, size, root)
 	}
-	if id, err := identity.Read(c.member(1).fsys, "data"); err != nil || id.Format != identity.FormatOf(1) {
+	if id, err := identity.Read(c.Member(1).FS, "data"); err != nil || id.Format != identity.FormatOf(1) {
 		t.Errorf("%+v, %v: an older version would treat the directory as corrupt", id, err)
 	}
-	old := c.member(2)
-	c.restart(1)
-	n := c.leader()
+	old := c.Member(2)
+	c.Restart(1)
+	n := c.Leader()
 	if n.ClusterID() != r.Plan.ClusterID || n.ClusterID() == s.Identity.ClusterID || n.LedgerID() != s.Identity.ClusterID {
 		t.Errorf("cluster %s of ledger %s, before %s", n.ClusterID(), n.LedgerID(), s.Identity.ClusterID)
 	}
 	if got, gotRoot := n.Ledger().Root(); got != size || gotRoot != root {
 		t.Errorf("%d entries with root %v, not %d with %v", got, gotRoot, size, root)
 	}
-	c.mustWrite(n, "after", "the recovery")
+	c.MustWrite(n, "after", "the recovery")
 
-	c.restart(2) // from its old directory
+	c.Restart(2) // from its old directory
 	rejected := 0
-	c.edit = func(p packet) packet {
-		if p.message.ClusterID != (raft.ClusterID{}) && p.to == 1 {
-			if err := n.raft.core.Step(p.message); errors.Is(err, raft.ErrRejected) {
+	c.Edit = func(p nodetest.Packet) nodetest.Packet {
+		if p.Message.ClusterID != (raft.ClusterID{}) && p.To == 1 {
+			if err := n.Core().Step(p.Message); errors.Is(err, raft.ErrRejected) {
 				rejected++
 			}
 		}
 		return p
 	}
-	c.tick(30)
-	if st := old.node.Status(); st.Leader != 0 || rejected == 0 || n.Status().Leader != 1 {
+	c.Tick(30)
+	if st := old.Node.Status(); st.Leader != 0 || rejected == 0 || n.Status().Leader != 1 {
 		t.Errorf("the old member has leader %d and was rejected %d times", st.Leader, rejected)
 	}
-	c.edit = nil
-	c.kill(2)
+	c.Edit = nil
+	c.Kill(2)
 
-	c.nodes = c.nodes[:1]
-	c.join(n, 2, false)
-	c.awaitEqualLedgers()
+	c.Machines = c.Machines[:1]
+	c.Join(n, 2, false)
+	c.AwaitEqualLedgers()
 
 	for range 2 { // recover again, as a survivor of the second cluster, until there is nothing to do
-		c.kill(1)
-		c.kill(2)
-		again := c.recoverMember(1)
+		c.Kill(1)
+		c.Kill(2)
+		again := c.RecoverMember(1)
 		if again.Plan.Nothing {
 			break
 		}
 		if !slices.Equal(again.Survivor.Identity.Former(), []string{s.Identity.ClusterID}) {
 			t.Errorf("former clusters are %v", again.Survivor.Identity.Former())
 		}
-		c.restart(1)
-		c.mustWrite(c.leader(), "after", "the second recovery")
+		c.Restart(1)
+		c.MustWrite(c.Leader(), "after", "the second recovery")
 	}
-	if again := c.recoverMember(1); !again.Plan.Nothing {
+	if again := c.RecoverMember(1); !again.Plan.Nothing {
 		t.Errorf("a single-node cluster needs recovery: %+v", again.Plan)
 	}
 }
@@ -117,8 +106,8 @@ func TestRecoverWithCrash(t *testing.T) {
 	c, size, root := newStoppedCluster(t)
 	rnd := rand.New(rand.NewPCG(3, 4))
 	keeps := []vfs.Keep{vfs.KeepNone, vfs.KeepAll, vfs.KeepRandom}
-	m := c.member(1)
-	was := m.fsys
+	m := c.Member(1)
+	was := m.FS
 	var disks []*vfs.Mem
 	fsys := vfs.NewInject(was, vfs.OnOp(func(op vfs.Op) {
 		switch op.Kind {
@@ -145,10 +134,10 @@ func TestRecoverWithCrash(t *testing.T) {
 			finished++
 		}
 		if i%2 == 0 { // start the node without another recovery
-			m.fsys = disk.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll})
-			c.restart(1)
-			c.tick(30)
-			st := m.node.Status()
+			m.FS = disk.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll})
+			c.Restart(1)
+			c.Tick(30)
+			st := m.Node.Status()
 			switch recovered := id.Recovered != nil; {
 			case recovered && (st.Leader != 1 || st.TreeSize != size || st.Root != root):
 				t.Fatalf("disk %d: recovered, but status is %+v", i, st)
@@ -159,16 +148,16 @@ func TestRecoverWithCrash(t *testing.T) {
 			default:
 				before++
 			}
-			c.kill(1)
+			c.Kill(1)
 		}
-		m.fsys = disk
-		c.recoverMember(1)
-		c.restart(1)
-		c.tick(3)
-		if st := m.node.Status(); st.Leader != 1 || len(st.Members) != 1 || st.TreeSize != size || st.Root != root {
+		m.FS = disk
+		c.RecoverMember(1)
+		c.Restart(1)
+		c.Tick(3)
+		if st := m.Node.Status(); st.Leader != 1 || len(st.Members) != 1 || st.TreeSize != size || st.Root != root {
 			t.Fatalf("disk %d: status after a second recovery is %+v", i, st)
 		}
-		c.kill(1)
+		c.Kill(1)
 	}
 	t.Logf("%d disks: %d before, %d after, %d between", len(disks), before, after, finished)
 	if before == 0 || after == 0 || finished == 0 {
@@ -180,39 +169,39 @@ func TestRecoverWithCrash(t *testing.T) {
 // cluster must then record. One member starts late and is treated as down until then.
 func TestRecoverNewAddresses(t *testing.T) {
 	c, size, root := newStoppedCluster(t)
-	var list []Founder
+	var list []node.Founder
 	for id := range uint64(3) {
-		list = append(list, Founder{NodeID: id + 1, RaftAddr: fmt.Sprintf("moved-%d:9001", id+1)})
+		list = append(list, node.Founder{NodeID: id + 1, RaftAddr: fmt.Sprintf("moved-%d:9001", id+1)})
 	}
 	clusters := make(map[string]bool)
 	for i, f := range list {
 		shuffled := slices.Concat(list[i:], list[:i])
-		r := c.recoverMember(f.NodeID, shuffled...)
+		r := c.RecoverMember(f.NodeID, shuffled...)
 		clusters[r.Plan.ClusterID] = true
-		if again := c.recoverMember(f.NodeID, list...); !again.Plan.Nothing || again.Plan.ClusterID != r.Plan.ClusterID {
+		if again := c.RecoverMember(f.NodeID, list...); !again.Plan.Nothing || again.Plan.ClusterID != r.Plan.ClusterID {
 			t.Errorf("plan of a second recovery: %+v", again.Plan)
 		}
-		m := c.member(f.NodeID)
-		if err := c.tryOpen(m); err == nil || !strings.Contains(err.Error(), f.RaftAddr) {
+		m := c.Member(f.NodeID)
+		if err := c.TryOpen(m); err == nil || !strings.Contains(err.Error(), f.RaftAddr) {
 			t.Errorf("Open with the old addresses: %v", err)
 		}
-		m.opts.Initial, m.opts.RaftAddr = list, f.RaftAddr
+		m.Options.Initial, m.Options.RaftAddr = list, f.RaftAddr
 	}
 	if len(clusters) != 1 {
 		t.Fatalf("the members belong to %d clusters, want 1", len(clusters))
 	}
-	c.restart(1)
-	for _, p := range c.node(1).peers.current {
+	c.Restart(1)
+	for _, p := range c.Node(1).CurrentPeers() {
 		if p.RaftAddr != list[p.ID-1].RaftAddr {
 			t.Errorf("node %d is dialed at %s", p.ID, p.RaftAddr)
 		}
 	}
-	c.restart(2)
-	c.mustWrite(c.leader(), "with two", "of three")
-	c.restart(3)
-	c.until("all addresses are recorded", func() bool {
-		for _, m := range c.nodes {
-			for _, x := range m.node.Status().Members {
+	c.Restart(2)
+	c.MustWrite(c.Leader(), "with two", "of three")
+	c.Restart(3)
+	c.Until("all addresses are recorded", func() bool {
+		for _, m := range c.Machines {
+			for _, x := range m.Node.Status().Members {
 				if x.RaftAddr != list[x.NodeID-1].RaftAddr {
 					return false
 				}
@@ -220,17 +209,17 @@ func TestRecoverNewAddresses(t *testing.T) {
 		}
 		return true
 	})
-	c.until("the old addresses are pruned", func() bool {
-		for _, m := range c.nodes {
-			id, err := identity.Read(m.fsys, "data")
+	c.Until("the old addresses are pruned", func() bool {
+		for _, m := range c.Machines {
+			id, err := identity.Read(m.FS, "data")
 			if err != nil || slices.ContainsFunc(id.Recovered.Members, func(to identity.MovedMember) bool { return to.Was != "" }) {
 				return false
 			}
 		}
 		return true
 	})
-	if got, err := c.node(3).Ledger().RootAt(size); err != nil || got != root {
+	if got, err := c.Node(3).Ledger().RootAt(size); err != nil || got != root {
 		t.Errorf("the first %d entries have root %v, not %v: %v", size, got, root, err)
 	}
-	c.awaitEqualLedgers()
+	c.AwaitEqualLedgers()
 }

@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"errors"
@@ -7,22 +7,24 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // newStoppedSigners returns a cluster whose members are down and all have the signing key, with its
 // last signing state.
-func newStoppedSigners(t *testing.T) (*cluster, *sign.State) {
+func newStoppedSigners(t *testing.T) (*nodetest.Cluster, *sign.State) {
 	c := newSigningCluster(t, 3, nil)
-	c.private = true
-	c.awaitSigning()
-	c.mustCover(c.leader(), c.mustWrite(c.leader(), "key", "v").FirstSeq+1)
-	c.tick(20)
-	before := c.awaitSigning()
-	for _, m := range c.nodes {
-		c.kill(m.id)
+	c.Private = true
+	awaitSigning(c)
+	mustCover(c, c.Leader(), c.MustWrite(c.Leader(), "key", "v").FirstSeq+1)
+	c.Tick(20)
+	before := awaitSigning(c)
+	for _, m := range c.Machines {
+		c.Kill(m.ID)
 	}
 	return c, before
 }
@@ -43,35 +45,35 @@ func endorsedEnd(t *testing.T, before, after *sign.State) (end tlog.Checkpoint, 
 // The former origin ends where the survivor's log ended, even if writes precede the new key.
 func TestRecoveryEndorsesTheEndOfTheLog(t *testing.T) {
 	c, before := newStoppedSigners(t)
-	c.recoverMember(1)
-	m := c.member(1)
-	m.opts.Signing.Holders = []uint64{2} // delays the new key
-	c.restart(1)
-	c.mustWrite(c.leader(), "key", "later")
-	c.kill(1)
-	m.opts.Signing.Holders = nil
-	c.restart(1)
-	if end, ok := endorsedEnd(t, before, c.awaitSigning()); !ok || end != before.Shown.Checkpoint {
+	c.RecoverMember(1)
+	m := c.Member(1)
+	m.Options.Signing.Holders = []uint64{2} // delays the new key
+	c.Restart(1)
+	c.MustWrite(c.Leader(), "key", "later")
+	c.Kill(1)
+	m.Options.Signing.Holders = nil
+	c.Restart(1)
+	if end, ok := endorsedEnd(t, before, awaitSigning(c)); !ok || end != before.Shown.Checkpoint {
 		t.Errorf("got %+v, %t; want %+v", end, ok, before.Shown.Checkpoint)
 	}
 }
 
 func TestRecoveryWithoutEndorsement(t *testing.T) {
-	for name, prepare := range map[string]func(*cluster, *machine){
-		"no key": func(_ *cluster, m *machine) { m.opts.Signing.Keys = nil },
-		"copy": func(c *cluster, m *machine) {
-			r, err := recovery.Prepare(recovery.Options{FS: m.fsys, Dir: m.opts.Dir, FromCopy: true})
+	for name, prepare := range map[string]func(*nodetest.Cluster, *nodetest.Machine){
+		"no key": func(_ *nodetest.Cluster, m *nodetest.Machine) { m.Options.Signing.Keys = nil },
+		"copy": func(c *nodetest.Cluster, m *nodetest.Machine) {
+			r, err := recovery.Prepare(recovery.Options{FS: m.FS, Dir: m.Options.Dir, FromCopy: true})
 			if err != nil || errors.Join(r.Do(), r.Close()) != nil {
-				c.t.Fatal("cannot recover the copy", err)
+				c.T.Fatal("cannot recover the copy", err)
 			}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, before := newStoppedSigners(t)
-			c.recoverMember(1)
-			prepare(c, c.member(1))
-			c.restart(1)
-			if end, ok := endorsedEnd(t, before, c.awaitSigning()); ok {
+			c.RecoverMember(1)
+			prepare(c, c.Member(1))
+			c.Restart(1)
+			if end, ok := endorsedEnd(t, before, awaitSigning(c)); ok {
 				t.Errorf("the former key has endorsed %+v", end)
 			}
 		})
@@ -85,26 +87,26 @@ func TestMoveNeedsOneMember(t *testing.T) {
 		for _, chosen := range []uint64{1, 2, 3} {
 			t.Run(fmt.Sprint(keeps, chosen), func(t *testing.T) {
 				c, before := newStoppedSigners(t)
-				var list []Founder
-				for _, m := range c.nodes {
-					list = append(list, Founder{NodeID: m.id, RaftAddr: m.opts.RaftAddr})
+				var list []node.Founder
+				for _, m := range c.Machines {
+					list = append(list, node.Founder{NodeID: m.ID, RaftAddr: m.Options.RaftAddr})
 				}
 				wrong := slices.Clone(list)
 				wrong[0].RaftAddr = "elsewhere:1"
-				for _, m := range c.nodes {
-					c.recoverMember(m.id, wrong...)
-					c.recoverMember(m.id, list...)
-					if keeps && m.id == chosen {
-						m.opts.Signing.LastCheckpoint = before.Shown.Note
-					} else if !keeps && m.id != chosen {
-						m.opts.Signing.Keys = nil
+				for _, m := range c.Machines {
+					c.RecoverMember(m.ID, wrong...)
+					c.RecoverMember(m.ID, list...)
+					if keeps && m.ID == chosen {
+						m.Options.Signing.LastCheckpoint = before.Shown.Note
+					} else if !keeps && m.ID != chosen {
+						m.Options.Signing.Keys = nil
 					}
-					c.restart(m.id)
+					c.Restart(m.ID)
 				}
-				for began := c.now; c.now.Sub(began) < 15*time.Second; {
-					c.tick(10)
+				for began := c.Now; c.Now.Sub(began) < 15*time.Second; {
+					c.Tick(10)
 				}
-				after := c.awaitSigning()
+				after := awaitSigning(c)
 				if _, ok := endorsedEnd(t, before, after); ok == keeps || keeps != (after.Origin == before.Origin) {
 					t.Errorf("endorsed: %t, state %+v", ok, after)
 				}

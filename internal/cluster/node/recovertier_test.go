@@ -1,36 +1,38 @@
-package node
+package node_test
 
 import (
 	"strings"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 )
 
 // TestRecoverTakesOverArchive checks that a recovered cluster takes over the archive only if it has
 // all published entries.
 func TestRecoverTakesOverArchive(t *testing.T) {
 	for _, lagging := range []bool{false, true} {
-		c := newTierCluster(t, 3, nil, nil)
-		c.fill(1)
-		c.awaitEqualLedgers()
-		survivor := c.follower().opts.NodeID
+		c := nodetest.NewTierCluster(t, 3, nil, nil)
+		c.Fill(1)
+		c.AwaitEqualLedgers()
+		survivor := c.Follower().ID()
 		if lagging {
-			c.kill(survivor)
+			c.Kill(survivor)
 		}
-		c.fill(1)
-		if _, err := c.runRound(c.leader(), false); err != nil {
+		c.Fill(1)
+		if _, err := c.RunRound(c.Leader(), false); err != nil {
 			t.Fatal(err)
 		}
-		before := c.latest()
-		for _, m := range c.nodes {
-			if m.node != nil {
-				c.kill(m.id)
+		before := readLatest(c)
+		for _, m := range c.Machines {
+			if m.Node != nil {
+				c.Kill(m.ID)
 			}
 		}
-		c.recoverMember(survivor)
-		c.restart(survivor)
-		n := c.leader()
-		_, err := c.runRound(n, false)
-		now := c.latest()
+		c.RecoverMember(survivor)
+		c.Restart(survivor)
+		n := c.Leader()
+		_, err := c.RunRound(n, false)
+		now := readLatest(c)
 		if lagging {
 			if err == nil || !strings.Contains(err.Error(), "have diverged") || now != before {
 				t.Errorf("a lagging survivor left the archive at %+v, was %+v: %v", now, before, err)

@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"bytes"
@@ -10,6 +10,8 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -23,109 +25,89 @@ import (
 )
 
 // withColdStore gives the nodes an object store, but no tier daemon to fill it.
-func withColdStore(store objstore.Store) func(*Options) {
-	return func(o *Options) {
+func withColdStore(store objstore.Store) func(*node.Options) {
+	return func(o *node.Options) {
 		o.Ledger.Cold = tier.NewCold(store, objstore.NewRanges(store, objstore.RangesOptions{Inline: true}))
 		o.Ledger.CompactFanIn = -1
 	}
 }
 
 // upload uploads n's segments and records their objects in the log.
-func (c *cluster) upload(n *Node, store objstore.Store) {
-	c.t.Helper()
-	for _, g := range n.ledger.Untiered() {
+func upload(c *nodetest.Cluster, n *node.Node, store objstore.Store) {
+	c.T.Helper()
+	for _, g := range n.Ledger().Untiered() {
 		part := ledger.SegmentPart{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq, Root: g.Root, Bytes: g.Bytes}
-		f, err := n.ledger.OpenSegment(part)
+		f, err := n.Ledger().OpenSegment(part)
 		if err != nil {
-			c.t.Fatal(err)
+			c.T.Fatal(err)
 		}
 		src, err := segfile.NewFileSource(f.Name(), f.File)
 		if err != nil {
-			c.t.Fatal(err)
+			c.T.Fatal(err)
 		}
 		table, err := sstable.Open(src, sstable.Options{})
 		if err != nil {
-			c.t.Fatal(err)
+			c.T.Fatal(err)
 		}
 		o, _, err := objstore.NewUploader(store, objstore.UploaderOptions{}).Upload(context.Background(), objstore.SegmentFile{
 			SegmentMetadata: objstore.SegmentMetadata{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq, Entries: g.Entries, Root: g.Root,
 				MetaOffset: int64(table.MetaOffset())}, Bytes: f, Size: int64(f.Bytes)})
 		if err != nil {
-			c.t.Fatal(err)
+			c.T.Fatal(err)
 		}
 		f.Close()
 		w := ledger.TieredCommand(g, manifest.Object{Name: o.Name, Bytes: uint64(o.Bytes), SHA256: o.SHA256, MetaOffset: uint64(o.MetaOffset)})
-		if err := n.loop.proposer.propose([]*proposal{{data: w.Data, maintenanceKey: &w.Key}}); err != nil {
-			c.t.Fatal(err)
+		if err := n.ProposeMaintenance(w); err != nil {
+			c.T.Fatal(err)
 		}
 	}
-	c.settle()
+	c.Settle()
 }
 
 // publication returns n's newest state that can be published.
-func (c *cluster) publication(n *Node) archive.Publication {
-	c.t.Helper()
-	state, _, err := n.ledger.Archive(n.ledger.Candidate())
+func publication(c *nodetest.Cluster, n *node.Node) archive.Publication {
+	c.T.Helper()
+	state, _, err := n.Ledger().Archive(n.Ledger().Candidate())
 	if err != nil || state == nil {
-		c.t.Fatalf("no state to publish: %v", err)
+		c.T.Fatalf("no state to publish: %v", err)
 	}
-	text, err := n.ledger.Checkpoint(state.TreeSize)
+	text, err := n.Ledger().Checkpoint(state.TreeSize)
 	if err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
-	return archive.Publication{Identity: archive.Identity{LedgerID: n.LedgerID(), Origin: n.ledger.Origin()}, State: state,
-		Checkpoint: []byte(text), Tree: n.ledger, Parallel: 1}
+	return archive.Publication{Identity: archive.Identity{LedgerID: n.LedgerID(), Origin: n.Ledger().Origin()}, State: state,
+		Checkpoint: []byte(text), Tree: n.Ledger(), Parallel: 1}
 }
 
-func (c *cluster) publish(n *Node, store objstore.Store) error {
-	return archive.Publish(context.Background(), store, c.publication(n))
+func publish(c *nodetest.Cluster, n *node.Node, store objstore.Store) error {
+	return archive.Publish(context.Background(), store, publication(c, n))
 }
 
 // writeSealed writes count entries and waits until every node has them in a segment.
-func (c *cluster) writeSealed(n *Node, name string, count int) {
-	c.t.Helper()
+func writeSealed(c *nodetest.Cluster, n *node.Node, name string, count int) {
+	c.T.Helper()
 	for i := range count {
-		c.mustWrite(n, fmt.Sprintf("%s/%d", name, i%7), fmt.Sprintf("%s %d", name, i))
+		c.MustWrite(n, fmt.Sprintf("%s/%d", name, i%7), fmt.Sprintf("%s %d", name, i))
 	}
-	c.sealAll(n)
-}
-
-func (c *cluster) sealAll(n *Node) {
-	c.t.Helper()
-	p := &proposal{data: ledger.SealNow(), done: make(chan outcome, 1)}
-	if err := n.submitter.enqueue(p); err != nil {
-		c.t.Fatal(err)
-	}
-	c.until("a seal", func() bool {
-		for _, m := range c.nodes {
-			if m.node == nil {
-				continue
-			}
-			if through, _ := m.node.ledger.Installed(); through == 0 || len(m.node.ledger.BuiltRoots()) > 0 {
-				return false
-			}
-		}
-		return true
-	})
-	c.tick(3)
+	c.SealAll(n)
 }
 
 // newArchivedCluster returns a three-node cluster, its store and its published state.
-func newArchivedCluster(t *testing.T) (*cluster, *objstore.Mem, *archive.Published) {
+func newArchivedCluster(t *testing.T) (*nodetest.Cluster, *objstore.Mem, *archive.Published) {
 	t.Helper()
 	store := objstore.NewMem(objstore.MemOptions{})
-	c := newCluster(t, 3, withColdStore(store))
-	lead := c.leader()
+	c := nodetest.NewCluster(t, 3, withColdStore(store))
+	lead := c.Leader()
 	for i := range 3 {
-		c.writeSealed(lead, fmt.Sprintf("part %d", i), 20)
-		if _, err := c.awaitOutcome(lead.Driver().Begin(&ledger.Command{IdempotencyKey: fmt.Sprintf("once %d", i),
-			Ops: put("idempotent", fmt.Sprint(i)).Ops}, time.Time{})); err != nil {
+		writeSealed(c, lead, fmt.Sprintf("part %d", i), 20)
+		if _, err := c.AwaitOutcome(lead.Driver().Begin(&ledger.Command{IdempotencyKey: fmt.Sprintf("once %d", i),
+			Ops: nodetest.Put("idempotent", fmt.Sprint(i)).Ops}, time.Time{})); err != nil {
 			t.Fatal(err)
 		}
 	}
-	c.sealAll(lead)
-	c.upload(lead, store)
-	p := c.publication(lead)
+	c.SealAll(lead)
+	upload(c, lead, store)
+	p := publication(c, lead)
 	if err := archive.Claim(t.Context(), store, p.Identity); err != nil {
 		t.Fatal(err)
 	}
@@ -140,13 +122,13 @@ func newArchivedCluster(t *testing.T) (*cluster, *objstore.Mem, *archive.Publish
 }
 
 // newRestoredCluster returns a three-node cluster that is restored from a published state.
-func newRestoredCluster(t *testing.T, now time.Time, store objstore.Store, p *archive.Published) *cluster {
+func newRestoredCluster(t *testing.T, now time.Time, store objstore.Store, p *archive.Published) *nodetest.Cluster {
 	t.Helper()
-	c := newCluster(t, 3, func(o *Options) {
+	c := nodetest.NewCluster(t, 3, func(o *node.Options) {
 		withColdStore(store)(o)
 		o.Restore = p
 	})
-	c.now = now
+	c.Now = now
 	return c
 }
 
@@ -155,51 +137,52 @@ func newRestoredCluster(t *testing.T, now time.Time, store objstore.Store, p *ar
 // restored again.
 func TestRestoreCluster(t *testing.T) {
 	old, store, published := newArchivedCluster(t)
-	lead := old.leader()
+	lead := old.Leader()
 	want := map[string]string{}
 	for i := range 7 {
 		for part := range 3 {
 			key := fmt.Sprintf("part %d/%d", part, i)
-			value, err := old.read(lead, key)
+			value, err := old.Read(lead, key)
 			if err != nil {
 				t.Fatal(err)
 			}
 			want[key] = value
 		}
 	}
-	wasLedger, wasCluster, origin := lead.LedgerID(), lead.ClusterID(), lead.ledger.Origin()
+	wasLedger, wasCluster, origin := lead.LedgerID(), lead.ClusterID(), lead.Ledger().Origin()
 	for round := range 2 {
-		c := newRestoredCluster(t, old.now, store, published)
-		lead := c.leader()
-		if lead.LedgerID() != wasLedger || lead.ClusterID() == wasCluster || lead.ledger.Origin() != origin {
-			t.Fatalf("ledger %s in cluster %s, origin %s", lead.LedgerID(), lead.ClusterID(), lead.ledger.Origin())
+		c := newRestoredCluster(t, old.Now, store, published)
+		lead := c.Leader()
+		if lead.LedgerID() != wasLedger || lead.ClusterID() == wasCluster || lead.Ledger().Origin() != origin {
+			t.Fatalf("ledger %s in cluster %s, origin %s", lead.LedgerID(), lead.ClusterID(), lead.Ledger().Origin())
 		}
-		for _, m := range c.nodes {
-			if m.node.ClusterID() != lead.ClusterID() {
+		for _, m := range c.Machines {
+			if m.Node.ClusterID() != lead.ClusterID() {
 				t.Fatal("the initial members have different cluster IDs")
 			}
-			if root, err := m.node.ledger.RootAt(published.Checkpoint.Size); err != nil || root != published.Checkpoint.Root {
-				t.Fatalf("node %d has root %s, want the published %s: %v", m.id, root, published.Checkpoint.Root, err)
+			if root, err := m.Node.Ledger().RootAt(published.Checkpoint.Size); err != nil || root != published.Checkpoint.Root {
+				t.Fatalf("node %d has root %s, want the published %s: %v", m.ID, root, published.Checkpoint.Root, err)
 			}
-			if st := m.node.Status(); len(st.Members) != 3 || st.Members[0].RaftAddr != raftAddr(1) {
+			if st := m.Node.Status(); len(st.Members) != 3 || st.Members[0].RaftAddr != nodetest.RaftAddr(1) {
 				t.Fatalf("members are %+v", st.Members)
 			}
 		}
 		for key, value := range want {
-			if got, err := c.read(c.follower(), key); err != nil || got != value {
+			if got, err := c.Read(c.Follower(), key); err != nil || got != value {
 				t.Fatalf("%s is %q, was %q: %v", key, got, value, err)
 			}
 		}
-		r, err := c.awaitOutcome(lead.Driver().Begin(&ledger.Command{IdempotencyKey: "once 1", Ops: put("idempotent", "1").Ops}, time.Time{}))
+		r, err := c.AwaitOutcome(lead.Driver().Begin(&ledger.Command{IdempotencyKey: "once 1",
+			Ops: nodetest.Put("idempotent", "1").Ops}, time.Time{}))
 		if err != nil || !r.Replayed || r.FirstSeq >= published.Checkpoint.Size {
 			t.Fatalf("replay of a write from before the restore: %+v, %v", r, err)
 		}
-		c.until("all segments recorded, with objects", func() bool { return len(lead.ledger.RestoreCommands()) == 0 })
+		c.Until("all segments recorded, with objects", func() bool { return len(lead.Ledger().RestoreCommands()) == 0 })
 		name := fmt.Sprintf("restored %d", round)
-		c.writeSealed(lead, name, 20)
-		c.awaitEqualLedgers()
-		c.upload(lead, store)
-		if err := c.publish(lead, store); err != nil {
+		writeSealed(c, lead, name, 20)
+		c.AwaitEqualLedgers()
+		upload(c, lead, store)
+		if err := publish(c, lead, store); err != nil {
 			t.Fatal(err)
 		}
 		next, err := archive.Read(t.Context(), store)
@@ -208,25 +191,26 @@ func TestRestoreCluster(t *testing.T) {
 		}
 		want[name+"/3"] = name + " 17"
 		// A member joins and another loses power. The log starts at the restored seal point.
-		j := c.addMachine(4)
-		withColdStore(store)(&j.opts)
-		j.opts.Join = &datadir.JoinInfo{ClusterID: lead.ClusterID(), LedgerID: lead.LedgerID()}
-		for _, m := range c.nodes[:3] {
-			j.opts.Join.Members = append(j.opts.Join.Members, nodeapi.View{NodeID: m.id, RaftAddr: raftAddr(m.id)})
+		j := c.AddMachine(4)
+		withColdStore(store)(&j.Options)
+		j.Options.Join = &datadir.JoinInfo{ClusterID: lead.ClusterID(), LedgerID: lead.LedgerID()}
+		for _, m := range c.Machines[:3] {
+			j.Options.Join.Members = append(j.Options.Join.Members, nodeapi.View{NodeID: m.ID, RaftAddr: nodetest.RaftAddr(m.ID)})
 		}
-		if err := c.awaitChange(lead.Driver().BeginJoin(nodeapi.JoinRequest{NodeID: 4, RaftAddr: raftAddr(4), HTTPAddr: httpAddr(4)}, time.Time{})); err != nil {
+		if err := c.AwaitChange(lead.Driver().BeginJoin(nodeapi.JoinRequest{NodeID: 4, RaftAddr: nodetest.RaftAddr(4),
+			HTTPAddr: nodetest.HTTPAddr(4)}, time.Time{})); err != nil {
 			t.Fatal(err)
 		}
-		c.open(j)
-		c.kill(c.follower().opts.NodeID)
-		for _, m := range c.nodes {
-			if m.node == nil {
-				c.restart(m.id)
+		c.Open(j)
+		c.Kill(c.Follower().ID())
+		for _, m := range c.Machines {
+			if m.Node == nil {
+				c.Restart(m.ID)
 			}
 		}
-		c.awaitEqualLedgers()
-		if j.node.ledger.NextSeq() < next.Checkpoint.Size || j.node.LedgerID() != wasLedger {
-			t.Fatalf("the member that joined has %d entries of ledger %s", j.node.ledger.NextSeq(), j.node.LedgerID())
+		c.AwaitEqualLedgers()
+		if j.Node.Ledger().NextSeq() < next.Checkpoint.Size || j.Node.LedgerID() != wasLedger {
+			t.Fatalf("the member that joined has %d entries of ledger %s", j.Node.Ledger().NextSeq(), j.Node.LedgerID())
 		}
 		published = next
 	}
@@ -236,33 +220,33 @@ func TestRestoreCluster(t *testing.T) {
 // publish, and that the archive stays unchanged.
 func TestSurvivorConflicts(t *testing.T) {
 	old, store, published := newArchivedCluster(t)
-	survivor := old.leader()
+	survivor := old.Leader()
 	for i := range 10 {
-		old.mustWrite(survivor, fmt.Sprintf("unpublished/%d", i), "lost by the restore")
+		old.MustWrite(survivor, fmt.Sprintf("unpublished/%d", i), "lost by the restore")
 	}
-	c := newRestoredCluster(t, old.now, store, published)
-	lead := c.leader()
-	c.writeSealed(lead, "restored", 30)
-	c.upload(lead, store)
-	if err := c.publish(lead, store); err != nil {
+	c := newRestoredCluster(t, old.Now, store, published)
+	lead := c.Leader()
+	writeSealed(c, lead, "restored", 30)
+	upload(c, lead, store)
+	if err := publish(c, lead, store); err != nil {
 		t.Fatal(err)
 	}
 	after, err := archive.Read(t.Context(), store)
 	if err != nil {
 		t.Fatal(err)
 	}
-	old.writeSealed(survivor, "more", 60)
-	old.upload(survivor, store)
+	writeSealed(old, survivor, "more", 60)
+	upload(old, survivor, store)
 	var conflict *archive.ConflictError
-	if err := old.publish(survivor, store); !errors.As(err, &conflict) || conflict.Size != after.Checkpoint.Size {
+	if err := publish(old, survivor, store); !errors.As(err, &conflict) || conflict.Size != after.Checkpoint.Size {
 		t.Fatalf("publish by the survivor: got %v, want a conflict", err)
 	}
 	if now, err := archive.Read(t.Context(), store); err != nil || now.SHA256 != after.SHA256 {
 		t.Fatalf("published state: %+v, %v", now, err)
 	}
-	c.writeSealed(lead, "again", 10)
-	c.upload(lead, store)
-	if err := c.publish(lead, store); err != nil {
+	writeSealed(c, lead, "again", 10)
+	upload(c, lead, store)
+	if err := publish(c, lead, store); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -271,10 +255,10 @@ func TestSurvivorConflicts(t *testing.T) {
 // states, or none, get different cluster IDs.
 func TestDifferentStatesFormDifferentClusters(t *testing.T) {
 	old, store, first := newArchivedCluster(t)
-	lead := old.leader()
-	old.writeSealed(lead, "more", 10)
-	old.upload(lead, store)
-	if err := old.publish(lead, store); err != nil {
+	lead := old.Leader()
+	writeSealed(old, lead, "more", 10)
+	upload(old, lead, store)
+	if err := publish(old, lead, store); err != nil {
 		t.Fatal(err)
 	}
 	second, err := archive.Read(t.Context(), store)
@@ -283,8 +267,8 @@ func TestDifferentStatesFormDifferentClusters(t *testing.T) {
 	}
 	clusters := map[string]bool{lead.ClusterID(): true}
 	for _, p := range []*archive.Published{first, second} {
-		c := newRestoredCluster(t, old.now, store, p)
-		clusters[c.leader().ClusterID()] = true
+		c := newRestoredCluster(t, old.Now, store, p)
+		clusters[c.Leader().ClusterID()] = true
 	}
 	if len(clusters) != 3 {
 		t.Fatalf("clusters are %v", clusters)
@@ -296,8 +280,8 @@ func TestDifferentStatesFormDifferentClusters(t *testing.T) {
 // reject the directory, and must never create an empty ledger there.
 func TestCrashAtEveryStepOfRestore(t *testing.T) {
 	_, store, published := newArchivedCluster(t)
-	options := func(fsys vfs.FS, restore bool) Options {
-		opts := testOptions(fsys)
+	options := func(fsys vfs.FS, restore bool) node.Options {
+		opts := node.SmallOptions(fsys)
 		withColdStore(store)(&opts)
 		opts.Manual = true
 		if restore {
@@ -305,16 +289,16 @@ func TestCrashAtEveryStepOfRestore(t *testing.T) {
 		}
 		return opts
 	}
-	check := func(when string, n *Node) {
+	check := func(when string, n *node.Node) {
 		t.Helper()
 		defer n.Close()
-		if root, err := n.ledger.RootAt(published.Checkpoint.Size); err != nil || root != published.Checkpoint.Root ||
+		if root, err := n.Ledger().RootAt(published.Checkpoint.Size); err != nil || root != published.Checkpoint.Root ||
 			n.LedgerID() != published.Identity.LedgerID {
-			t.Fatalf("%s: ledger %s with %d entries: %v", when, n.LedgerID(), n.ledger.NextSeq(), err)
+			t.Fatalf("%s: ledger %s with %d entries: %v", when, n.LedgerID(), n.Ledger().NextSeq(), err)
 		}
-		p := n.Driver().Begin(put("more", "value"), time.Time{})
+		p := n.Driver().Begin(nodetest.Put("more", "value"), time.Time{})
 		for range 1000 {
-			if _, err := AllSteps().Without("compact", "fetch", "serve", "tier", "sign", "backfill", "scrub").Run(n); err != nil {
+			if _, err := node.AllSteps().Without("compact", "fetch", "serve", "tier", "sign", "backfill", "scrub").Run(n); err != nil {
 				t.Fatalf("%s: %v", when, err)
 			}
 			if _, err, done := p.Outcome(); done {
@@ -334,7 +318,7 @@ func TestCrashAtEveryStepOfRestore(t *testing.T) {
 			disks = append(disks, mem.CrashClone(vfs.CrashOptions{Keep: keep}))
 		}
 	})), true)
-	n, err := Open(opts)
+	n, err := node.Open(opts)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -342,7 +326,7 @@ func TestCrashAtEveryStepOfRestore(t *testing.T) {
 	rejected, empty := 0, 0
 	for i, disk := range disks {
 		when := fmt.Sprintf("crash %d", i)
-		n, err := Open(options(disk.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll}), true))
+		n, err := node.Open(options(disk.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll}), true))
 		if err != nil {
 			t.Fatalf("%s: %v", when, err)
 		}
@@ -353,14 +337,14 @@ func TestCrashAtEveryStepOfRestore(t *testing.T) {
 		for _, name := range names {
 			began = began || name != "LOCK"
 		}
-		n, err = Open(options(untouched, false))
+		n, err = node.Open(options(untouched, false))
 		var rejection *identity.RefusedError
 		switch {
 		case errors.As(err, &rejection) && began:
 			rejected++
 		case err != nil:
 			t.Fatalf("%s, without Options.Restore: %v", when, err)
-		case !began && n.ledger.NextSeq() == 0: // the restore had written nothing
+		case !began && n.Ledger().NextSeq() == 0: // the restore had written nothing
 			empty++
 			n.Close()
 		default:
@@ -376,13 +360,13 @@ func TestCrashAtEveryStepOfRestore(t *testing.T) {
 // directory remains usable for another attempt.
 func TestRestoreRejected(t *testing.T) {
 	_, store, published := newArchivedCluster(t)
-	try := func(edit func(*Options)) error {
+	try := func(edit func(*node.Options)) error {
 		fsys := vfs.NewMem()
-		opts := testOptions(fsys)
+		opts := node.SmallOptions(fsys)
 		withColdStore(store)(&opts)
 		opts.Restore, opts.Manual = published, true
 		edit(&opts)
-		n, err := Open(opts)
+		n, err := node.Open(opts)
 		if err != nil {
 			return err
 		}
@@ -390,38 +374,38 @@ func TestRestoreRejected(t *testing.T) {
 		return nil
 	}
 	var rejected *identity.RefusedError
-	for name, edit := range map[string]func(*Options){
-		"no store":       func(o *Options) { o.Ledger.Cold = nil },
-		"another origin": func(o *Options) { o.Ledger.Origin = "other" },
-		"a join":         func(o *Options) { o.Join = &datadir.JoinInfo{ClusterID: raft.ClusterID{1}.String()} },
+	for name, edit := range map[string]func(*node.Options){
+		"no store":       func(o *node.Options) { o.Ledger.Cold = nil },
+		"another origin": func(o *node.Options) { o.Ledger.Origin = "other" },
+		"a join":         func(o *node.Options) { o.Join = &datadir.JoinInfo{ClusterID: raft.ClusterID{1}.String()} },
 	} {
 		if err := try(edit); !errors.As(err, &rejected) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if err := try(func(*Options) {}); err != nil {
+	if err := try(func(*node.Options) {}); err != nil {
 		t.Error(err)
 	}
 	// A corrupt object is reported as such, and the next start retries the store.
 	fsys := vfs.NewMem()
-	opts := testOptions(fsys)
+	opts := node.SmallOptions(fsys)
 	withColdStore(store)(&opts)
 	opts.Restore, opts.Manual = published, true
 	name := published.State.Segments[0].Object.Name
 	var whole []byte
 	store.Tamper(name, func(b []byte) []byte { whole = bytes.Clone(b); b[len(b)-200] ^= 1; return b })
 	var corrupt *vfs.CorruptError
-	if _, err := Open(opts); !errors.As(err, &corrupt) {
+	if _, err := node.Open(opts); !errors.As(err, &corrupt) {
 		t.Fatal(err)
 	}
 	store.Tamper(name, func([]byte) []byte { return whole })
 	opts.Restore, opts.Seed = nil, 99
-	n, err := Open(opts)
+	n, err := node.Open(opts)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer n.Close()
-	if got := n.ledger.NextSeq(); got != published.Checkpoint.Size {
+	if got := n.Ledger().NextSeq(); got != published.Checkpoint.Size {
 		t.Fatal(got)
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"strings"
@@ -7,46 +7,48 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // reopen reopens m's node if it wants a rebuild, and reports whether it did.
-func (c *cluster) reopen(m *machine) bool {
-	c.t.Helper()
-	if m.node == nil || !m.node.NeedsRebuild() {
+func reopen(c *nodetest.Cluster, m *nodetest.Machine) bool {
+	c.T.Helper()
+	if m.Node == nil || !m.Node.NeedsRebuild() {
 		return false
 	}
-	if err := m.node.Close(); err != nil {
-		c.t.Errorf("close node %d: %v", m.id, err)
+	if err := m.Node.Close(); err != nil {
+		c.T.Errorf("close node %d: %v", m.ID, err)
 	}
-	c.restart(m.id)
+	c.Restart(m.ID)
 	return true
 }
 
 // rollBack restores a follower's directory from an older copy, which lacks the later writes and the
 // cluster's current feature level.
-func (c *cluster) rollBack() (lead *Node, m *machine) {
-	c.t.Helper()
-	lead = c.leader()
-	c.awaitIntroductions()
-	c.mustWrite(lead, "a", "1")
-	c.tick(5)
-	m = c.member(c.follower().opts.NodeID)
-	copied := m.fsys.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})
-	c.levels = make(map[uint64]uint16)
-	for _, x := range c.nodes {
-		c.levels[x.id] = identity.Level
+func rollBack(c *nodetest.Cluster) (lead *node.Node, m *nodetest.Machine) {
+	c.T.Helper()
+	lead = c.Leader()
+	awaitIntroductions(c)
+	c.MustWrite(lead, "a", "1")
+	c.Tick(5)
+	m = c.Member(c.Follower().ID())
+	copied := m.FS.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})
+	c.Levels = make(map[uint64]uint16)
+	for _, x := range c.Machines {
+		c.Levels[x.ID] = identity.Level
 	}
-	c.until("the cluster reaches the newest level", func() bool { return m.node.Status().Level == identity.Level })
+	c.Until("the cluster reaches the newest level", func() bool { return m.Node.Status().Level == identity.Level })
 	for range 5 {
-		c.mustWrite(lead, "b", "2")
+		c.MustWrite(lead, "b", "2")
 	}
-	c.tick(5)
-	c.kill(m.id)
-	m.fsys = copied
-	c.restart(m.id)
+	c.Tick(5)
+	c.Kill(m.ID)
+	m.FS = copied
+	c.Restart(m.ID)
 	return lead, m
 }
 
@@ -54,39 +56,39 @@ func (c *cluster) rollBack() (lead *Node, m *machine) {
 // must report it, and the member must return automatically as a voter with a new instance and all
 // entries.
 func TestRollback(t *testing.T) {
-	c := newCluster(t, 3, nil)
-	lead, m := c.rollBack()
-	before := m.node.Instance()
+	c := nodetest.NewCluster(t, 3, nil)
+	lead, m := rollBack(c)
+	before := m.Node.Instance()
 
 	var leaderReports, memberReports bool
-	c.until("the node is reopened", func() bool {
-		leaderReports = leaderReports || strings.Contains(c.statusOf(lead, m.id).Detail, "put back")
-		memberReports = memberReports || strings.Contains(m.node.Status().Fault, "put back")
-		return c.reopen(m)
+	c.Until("the node is reopened", func() bool {
+		leaderReports = leaderReports || strings.Contains(statusOf(c, lead, m.ID).Detail, "put back")
+		memberReports = memberReports || strings.Contains(m.Node.Status().Fault, "put back")
+		return reopen(c, m)
 	})
 	if !leaderReports || !memberReports {
 		t.Errorf("reported by the leader: %v, by the member: %v", leaderReports, memberReports)
 	}
-	if m.node.Instance() == before {
+	if m.Node.Instance() == before {
 		t.Error("the node kept its old instance")
 	}
-	if id, err := identity.Read(m.fsys, m.opts.Dir); err != nil || id.Format != identity.FormatOf(identity.Level) {
+	if id, err := identity.Read(m.FS, m.Options.Dir); err != nil || id.Format != identity.FormatOf(identity.Level) {
 		t.Errorf("%+v, %v: an older version could open the directory", id, err)
 	}
-	c.until("the node is a voter again", func() bool {
-		x, ok := lead.status.Load().Members.Get(m.id)
-		return ok && x.Role == raft.Voter && x.Instance == m.node.Instance() && m.node.Status().Ready
+	c.Until("the node is a voter again", func() bool {
+		x, ok := lead.RaftStatus().Members.Get(m.ID)
+		return ok && x.Role == raft.Voter && x.Instance == m.Node.Instance() && m.Node.Status().Ready
 	})
-	if st := m.node.Status(); st.Fault != "" || !c.statusOf(lead, m.id).Healthy {
+	if st := m.Node.Status(); st.Fault != "" || !statusOf(c, lead, m.ID).Healthy {
 		t.Errorf("the node did not become healthy: %+v", st)
 	}
-	c.awaitEqualLedgers()
-	if lead.Admit(m.id, before) == nil {
+	c.AwaitEqualLedgers()
+	if lead.Admit(m.ID, before) == nil {
 		t.Error("the old instance was admitted")
 	}
 }
 
-func (c *cluster) statusOf(n *Node, id uint64) (out nodeapi.View) {
+func statusOf(c *nodetest.Cluster, n *node.Node, id uint64) (out nodeapi.View) {
 	for _, m := range n.Status().Members {
 		if m.NodeID == id {
 			out = m
@@ -98,33 +100,33 @@ func (c *cluster) statusOf(n *Node, id uint64) (out nodeapi.View) {
 // TestRollbackWhileMemberIsDown covers the case in which the other voters are too few to demote the
 // member. The cluster must continue once a leader has replicated the missing entries to it.
 func TestRollbackWhileMemberIsDown(t *testing.T) {
-	c := newCluster(t, 3, nil)
-	lead := c.leader()
-	c.awaitIntroductions()
-	c.mustWrite(lead, "a", "1")
-	c.tick(5)
-	var others []*machine
-	for _, m := range c.nodes {
-		if m.node != lead {
+	c := nodetest.NewCluster(t, 3, nil)
+	lead := c.Leader()
+	awaitIntroductions(c)
+	c.MustWrite(lead, "a", "1")
+	c.Tick(5)
+	var others []*nodetest.Machine
+	for _, m := range c.Machines {
+		if m.Node != lead {
 			others = append(others, m)
 		}
 	}
-	copied := others[0].fsys.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})
-	c.mustWrite(lead, "b", "2")
-	c.tick(5)
-	c.kill(others[0].id)
-	c.kill(others[1].id)
-	others[0].fsys = copied
-	c.restart(others[0].id)
-	c.lost = func(p packet) bool {
-		if len(p.request) > 0 && requestKind(p.request[0]) == requestRollback {
+	copied := others[0].FS.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})
+	c.MustWrite(lead, "b", "2")
+	c.Tick(5)
+	c.Kill(others[0].ID)
+	c.Kill(others[1].ID)
+	others[0].FS = copied
+	c.Restart(others[0].ID)
+	c.Lost = func(p nodetest.Packet) bool {
+		if len(p.Request) > 0 && node.RequestKind(p.Request[0]) == node.RequestRollback {
 			t.Error("a rollback notice was sent to a member that is not known to support it")
 		}
 		return false
 	}
-	c.tick(60)
-	c.mustWrite(c.leader(), "c", "3")
-	if got, err := c.read(others[0].node, "b"); err != nil || got != "2" {
+	c.Tick(60)
+	c.MustWrite(c.Leader(), "c", "3")
+	if got, err := c.Read(others[0].Node, "b"); err != nil || got != "2" {
 		t.Errorf("reads %q, %v", got, err)
 	}
 }
@@ -133,81 +135,81 @@ func TestRollbackWhileMemberIsDown(t *testing.T) {
 // applied its demotion. The leader would ignore the new instance, which could then never learn of
 // the demotion.
 func TestRollbackWaitsForDemotion(t *testing.T) {
-	c := newCluster(t, 3, nil)
-	lead, m := c.rollBack()
+	c := nodetest.NewCluster(t, 3, nil)
+	lead, m := rollBack(c)
 
 	notified := 0
-	c.lost = func(p packet) bool {
-		if p.to == m.id && len(p.request) > 0 && requestKind(p.request[0]) == requestRollback && p.request[len(p.request)-1] == 1 {
+	c.Lost = func(p nodetest.Packet) bool {
+		if p.To == m.ID && len(p.Request) > 0 && node.RequestKind(p.Request[0]) == node.RequestRollback && p.Request[len(p.Request)-1] == 1 {
 			notified++
 		}
-		return p.to == m.id && p.message.Kind == raft.MsgAppend
+		return p.To == m.ID && p.Message.Kind == raft.MsgAppend
 	}
-	c.until("the node is notified to change its instance", func() bool { return c.reopen(m) || notified > 2 })
-	c.lost = nil
-	c.until("the node is a voter again", func() bool {
-		x, ok := lead.status.Load().Members.Get(m.id)
-		return !c.reopen(m) && ok && x.Role == raft.Voter && x.Instance == m.node.Instance() && m.node.Status().Ready
+	c.Until("the node is notified to change its instance", func() bool { return reopen(c, m) || notified > 2 })
+	c.Lost = nil
+	c.Until("the node is a voter again", func() bool {
+		x, ok := lead.RaftStatus().Members.Get(m.ID)
+		return !reopen(c, m) && ok && x.Role == raft.Voter && x.Instance == m.Node.Instance() && m.Node.Status().Ready
 	})
-	c.awaitEqualLedgers()
+	c.AwaitEqualLedgers()
 }
 
 // TestRollbackDuringLeaderChange partitions the leader as soon as it starts to demote a rolled-back
 // member. The next leader, which has not detected the rollback, must make the member a voter again.
 func TestRollbackDuringLeaderChange(t *testing.T) {
-	c := newCluster(t, 5, nil)
-	lead, m := c.rollBack()
+	c := nodetest.NewCluster(t, 5, nil)
+	lead, m := rollBack(c)
 
 	gone := false
-	c.lost = func(p packet) bool {
-		for _, o := range c.nodes {
-			if o.node != nil && o.node != lead && o != m && !gone {
-				x, _ := o.node.raft.core.Status().Members.Get(m.id)
+	c.Lost = func(p nodetest.Packet) bool {
+		for _, o := range c.Machines {
+			if o.Node != nil && o.Node != lead && o != m && !gone {
+				x, _ := o.Node.Core().Status().Members.Get(m.ID)
 				gone = x.Role == raft.DemotedVoter
 			}
 		}
-		return gone && (p.from == lead.opts.NodeID || p.to == lead.opts.NodeID)
+		return gone && (p.From == lead.ID() || p.To == lead.ID())
 	}
-	c.until("another leader", func() bool {
-		for _, o := range c.nodes {
-			if o.node != lead && o.node.raft.core.SoftState().Role == raft.Leader {
+	c.Until("another leader", func() bool {
+		for _, o := range c.Machines {
+			if o.Node != lead && o.Node.Core().SoftState().Role == raft.Leader {
 				return true
 			}
 		}
 		return false
 	})
-	c.lost = nil
-	c.until("the node is a voter again", func() bool {
-		x, ok := c.leader().status.Load().Members.Get(m.id)
-		return !c.reopen(m) && ok && x.Role == raft.Voter && x.Instance == m.node.Instance() && m.node.Status().Ready
+	c.Lost = nil
+	c.Until("the node is a voter again", func() bool {
+		x, ok := c.Leader().RaftStatus().Members.Get(m.ID)
+		return !reopen(c, m) && ok && x.Role == raft.Voter && x.Instance == m.Node.Instance() && m.Node.Status().Ready
 	})
-	c.awaitEqualLedgers()
+	c.AwaitEqualLedgers()
 }
 
 // withholdReclaim rolls a member back, and returns its first request for its ID, which is not delivered.
-func (c *cluster) withholdReclaim() (lead *Node, m *machine, first *confChange) {
-	lead, m = c.rollBack()
-	c.until("the node is reopened", func() bool { return c.reopen(m) })
-	c.lost = func(p packet) bool {
-		change, err := membership.ParseChange(p.request)
+func withholdReclaim(c *nodetest.Cluster) (lead *node.Node, m *nodetest.Machine, first *node.ConfChange) {
+	lead, m = rollBack(c)
+	c.Until("the node is reopened", func() bool { return reopen(c, m) })
+	c.Lost = func(p nodetest.Packet) bool {
+		change, err := membership.ParseChange(p.Request)
 		if err == nil {
-			first = &confChange{Change: change, from: p.from}
+			first = node.ReceivedChange(change, p.From)
 		}
 		return err == nil
 	}
-	c.until("the node requests its ID", func() bool { return first != nil })
+	c.Until("the node requests its ID", func() bool { return first != nil })
 	return lead, m, first
 }
 
 func TestLateReclaimDoesNotUndoRemoval(t *testing.T) {
-	c := newCluster(t, 3, nil)
-	lead, m, first := c.withholdReclaim()
-	if err := c.awaitChange(lead.Driver().BeginChange(membership.ForceLeave, m.id, time.Time{})); err != nil {
+	c := nodetest.NewCluster(t, 3, nil)
+	lead, m, first := withholdReclaim(c)
+	if err := c.AwaitChange(lead.Driver().BeginChange(membership.ForceLeave, m.ID, time.Time{})); err != nil {
 		t.Fatal(err)
 	}
-	lead.loop.confChanger.addChange(first)
-	c.tick(50)
-	if x, ok := lead.status.Load().Members.Get(m.id); ok {
+	lead.AddChange(first)
+	c.Tick(50)
+	if x, ok := lead.RaftStatus().Members.Get(m.ID); ok {
 		t.Fatalf("the removed node is a member again: %+v", x)
 	}
 }
@@ -215,14 +217,14 @@ func TestLateReclaimDoesNotUndoRemoval(t *testing.T) {
 // TestRollbackRetriesRejectedReclaim makes the leader reject the member's first request for its ID.
 // The leader remembers that outcome, but must not return it for the later requests.
 func TestRollbackRetriesRejectedReclaim(t *testing.T) {
-	c := newCluster(t, 3, nil)
-	lead, m, first := c.withholdReclaim()
-	c.lost = nil
-	lead.loop.confChanger.finishChange(first, &nodeapi.Unavailable{Reason: nodeapi.Overloaded})
+	c := nodetest.NewCluster(t, 3, nil)
+	lead, m, first := withholdReclaim(c)
+	c.Lost = nil
+	lead.FinishChange(first, &nodeapi.Unavailable{Reason: nodeapi.Overloaded})
 
-	c.until("the node is a voter again", func() bool {
-		x, ok := lead.status.Load().Members.Get(m.id)
-		return ok && x.Role == raft.Voter && x.Instance == m.node.Instance()
+	c.Until("the node is a voter again", func() bool {
+		x, ok := lead.RaftStatus().Members.Get(m.ID)
+		return ok && x.Role == raft.Voter && x.Instance == m.Node.Instance()
 	})
-	c.awaitEqualLedgers()
+	c.AwaitEqualLedgers()
 }

@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"bytes"
@@ -9,8 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/storage/keyindex"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/tier"
@@ -23,73 +25,73 @@ const whatDigests = "digests"
 
 // A listCluster has one segment with a digest list.
 type listCluster struct {
-	*tierCluster
+	*nodetest.TierCluster
 	segment tlog.Descriptor
 	name    string // of the list
 	intact  []byte
 }
 
-func newListCluster(t *testing.T, size int, tune func(*tier.Options), edit func(*Options)) *listCluster {
+func newListCluster(t *testing.T, size int, tune func(*tier.Options), edit func(*node.Options)) *listCluster {
 	t.Helper()
-	c := &listCluster{tierCluster: newTierCluster(t, size, tune, edit)}
-	c.upgradeAll()
-	c.until("the feature level has digest lists", func() bool {
-		return c.onAllNodes(func(n *Node) bool { return n.ledger.NeedsDigestList(manifest.Range{LastSeq: 999}) })
+	c := &listCluster{TierCluster: nodetest.NewTierCluster(t, size, tune, edit)}
+	c.UpgradeAll()
+	c.Until("the feature level has digest lists", func() bool {
+		return c.OnAllNodes(func(n *node.Node) bool { return n.Ledger().NeedsDigestList(manifest.Range{LastSeq: 999}) })
 	})
-	c.writeSome(1000)
-	c.until("the segment is recorded", func() bool { return len(c.leader().ledger.Recorded()) > 0 })
-	_, err := c.runRound(c.leader(), false)
+	c.WriteSome(1000)
+	c.Until("the segment is recorded", func() bool { return len(c.Leader().Ledger().Recorded()) > 0 })
+	_, err := c.RunRound(c.Leader(), false)
 	testkit.NoError(t, err)
-	c.until("all segments have objects", c.allUploaded)
-	r := c.leader().ledger.Objects()[0]
+	c.Until("all segments have objects", c.AllUploaded)
+	r := c.Leader().Ledger().Objects()[0]
 	c.segment = tlog.Descriptor{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq, Entries: r.LastSeq - r.FirstSeq + 1, Root: r.Root}
 	c.name = objstore.DigestListName(r.FirstSeq, r.LastSeq, r.Root)
-	c.intact, _, err = objstore.ReadAll(t.Context(), c.leader().opts.Tier.Store, c.name, 1<<20)
+	c.intact, _, err = objstore.ReadAll(t.Context(), c.Leader().Driver().Options().Tier.Store, c.name, 1<<20)
 	testkit.NoError(t, err)
 	return c
 }
 
 func (c *listCluster) isListIntact() bool {
-	defer c.suspendFaults()()
-	b, _, err := objstore.ReadAll(c.t.Context(), c.store, c.name, 1<<20)
+	defer c.SuspendFaults()()
+	b, _, err := objstore.ReadAll(c.T.Context(), c.Store, c.name, 1<<20)
 	return err == nil && bytes.Equal(b, c.intact)
 }
 
 func (c *listCluster) flipListBit() {
-	c.store.Tamper(c.name, func(b []byte) []byte { b[40] ^= 1; return b })
+	c.Store.Tamper(c.name, func(b []byte) []byte { b[40] ^= 1; return b })
 }
 
 // overwriteList stores other bytes under the list's name, with their own SHA-256.
 func (c *listCluster) overwriteList(b []byte) {
-	testkit.NoError(c.t, c.store.Delete(c.t.Context(), c.name))
-	_, err := c.store.Put(c.t.Context(), c.name, objstore.BytesBody(b), objstore.PutOptions{})
-	testkit.NoError(c.t, err)
+	testkit.NoError(c.T, c.Store.Delete(c.T.Context(), c.name))
+	_, err := c.Store.Put(c.T.Context(), c.name, objstore.BytesBody(b), objstore.PutOptions{})
+	testkit.NoError(c.T, err)
 }
 
 // downloadList makes n, which has evicted the segment, obtain the list without a local copy.
-func (c *listCluster) downloadList(n *Node) {
-	c.t.Helper()
-	_ = c.fsys(n).Remove(n.opts.Dir + "/filters/" + c.segment.ID() + ".digests") // if it has one
-	file, err := n.ledger.OpenDigestList(c.t.Context(), c.segment)
-	testkit.NoError(c.t, err)
-	testkit.NoError(c.t, file.Close())
+func (c *listCluster) downloadList(n *node.Node) {
+	c.T.Helper()
+	_ = c.FSOf(n).Remove(n.Driver().Options().Dir + "/filters/" + c.segment.ID() + ".digests") // if it has one
+	file, err := n.Ledger().OpenDigestList(c.T.Context(), c.segment)
+	testkit.NoError(c.T, err)
+	testkit.NoError(c.T, file.Close())
 }
 
 // scrubFor runs n's background scrubber while the clock advances by d.
-func (c *listCluster) scrubFor(n *Node, d time.Duration) {
-	for end := c.now.Add(d); c.now.Before(end); c.tick(10) {
-		for n.scrubber.Step() {
+func (c *listCluster) scrubFor(n *node.Node, d time.Duration) {
+	for end := c.Now.Add(d); c.Now.Before(end); c.Tick(10) {
+		for n.Driver().Scrubber().Step() {
 		}
 	}
 }
 
-func withoutScrubPasses(o *Options) { o.ScrubBytesPerSecond = -1 }
+func withoutScrubPasses(o *node.Options) { o.ScrubBytesPerSecond = -1 }
 
 func TestScrubReplacesCorruptDigestList(t *testing.T) {
 	c := newListCluster(t, 1, nil, nil)
-	lead := c.leader()
+	lead := c.Leader()
 	resize := func(size int) func() {
-		return func() { c.store.Tamper(c.name, func(b []byte) []byte { return append(b, make([]byte, 12)...)[:size] }) }
+		return func() { c.Store.Tamper(c.name, func(b []byte) []byte { return append(b, make([]byte, 12)...)[:size] }) }
 	}
 	corruptions := []func(){
 		c.flipListBit,
@@ -100,23 +102,23 @@ func TestScrubReplacesCorruptDigestList(t *testing.T) {
 		func() { c.overwriteList(make([]byte, len(c.intact))) },
 		func() { // Only the stored SHA-256 is wrong.
 			c.overwriteList([]byte("x"))
-			c.store.Tamper(c.name, func([]byte) []byte { return slices.Clone(c.intact) })
+			c.Store.Tamper(c.name, func([]byte) []byte { return slices.Clone(c.intact) })
 		},
 		func() { // The replacement needs a scan of the object.
-			c.evictAll(lead)
+			c.EvictAll(lead)
 			c.flipListBit()
 			c.downloadList(lead)
 		},
 	}
 	for i, corrupt := range corruptions {
-		c.expectCleanScrub()
+		c.ExpectCleanScrub()
 		corrupt()
-		f := c.scrubOneFinding(lead)
+		f := c.ScrubOneFinding(lead)
 		if !f.Repaired || !strings.HasSuffix(f.File, c.name) || !c.isListIntact() {
 			t.Fatalf("corruption %d is not repaired: %+v", i, f)
 		}
 	}
-	if got := repairCount(lead, whatDigests, "local_file"); got != len(corruptions) {
+	if got := nodetest.RepairCount(lead, whatDigests, "local_file"); got != len(corruptions) {
 		t.Errorf("%d repairs are counted, want %d", got, len(corruptions))
 	}
 }
@@ -128,13 +130,13 @@ func TestScrubReplacesDigestListInFolder(t *testing.T) {
 	testkit.NoError(t, err)
 	c := newListCluster(t, 1, func(o *tier.Options) { o.Store = store }, nil)
 	for i, corrupt := range []func(){
-		func() { flipBit(t, fsys, "store/"+c.name, int64(len(c.intact))+100) },
+		func() { nodetest.FlipBit(t, fsys, "store/"+c.name, int64(len(c.intact))+100) },
 		func() {
 			testkit.NoError(t, vfs.WriteFileAtomic(fsys, "store/digests", path.Base(c.name), c.intact[:100]))
 		},
 	} {
 		corrupt()
-		if f := c.scrubOneFinding(c.leader()); !f.Repaired {
+		if f := c.ScrubOneFinding(c.Leader()); !f.Repaired {
 			t.Fatalf("corruption %d: %+v", i, f)
 		}
 		got, _, err := objstore.ReadAll(t.Context(), store, c.name, 1<<20)
@@ -145,9 +147,9 @@ func TestScrubReplacesDigestListInFolder(t *testing.T) {
 }
 
 func TestLeaderReplacesDigestListUnasked(t *testing.T) {
-	c := newListCluster(t, 1, nil, func(o *Options) { o.ScrubObjectsInterval = 5 * time.Second })
+	c := newListCluster(t, 1, nil, func(o *node.Options) { o.ScrubObjectsInterval = 5 * time.Second })
 	c.flipListBit()
-	c.scrubFor(c.leader(), 15*time.Second)
+	c.scrubFor(c.Leader(), 15*time.Second)
 	if !c.isListIntact() {
 		t.Fatal("the list is still corrupt")
 	}
@@ -155,14 +157,14 @@ func TestLeaderReplacesDigestListUnasked(t *testing.T) {
 
 // TestMemberReplacesDigestListThatItRejects includes a list that only a member's filter shows to be wrong.
 func TestMemberReplacesDigestListThatItRejects(t *testing.T) {
-	c := newListCluster(t, 3, nil, func(o *Options) { o.ScrubBytesPerSecond, o.Ledger.KeyFilters = -1, true })
-	n := c.follower()
+	c := newListCluster(t, 3, nil, func(o *node.Options) { o.ScrubBytesPerSecond, o.Ledger.KeyFilters = -1, true })
+	n := c.Follower()
 	for worked := true; worked; {
 		var err error
-		worked, err = n.ledger.FilterStep()
+		worked, err = n.Ledger().FilterStep()
 		testkit.NoError(t, err)
 	}
-	c.evictAll(n)
+	c.EvictAll(n)
 	var otherKeys bytes.Buffer
 	testkit.NoError(t, keyindex.WriteList(&otherKeys, c.segment, func(add func(stateproof.KeyDigest)) error {
 		for size := keyindex.ListBytes(0); size < uint64(len(c.intact)); size += 12 {
@@ -185,20 +187,20 @@ func TestDigestListReplacementIsRetried(t *testing.T) {
 	for _, kind := range []objstore.FaultKind{objstore.Overloaded, objstore.AnswerLost} {
 		c := newListCluster(t, 1, nil, withoutScrubPasses)
 		c.flipListBit()
-		c.faults = func(r objstore.Request) objstore.Fault {
+		c.Faults = func(r objstore.Request) objstore.Fault {
 			if r.Key == c.name && (r.Op == objstore.OpPut || r.Op == objstore.OpComplete) {
 				return objstore.Fault{Kind: kind}
 			}
 			return objstore.Fault{}
 		}
-		if f := c.scrubOneFinding(c.leader()); f.Repaired {
+		if f := c.ScrubOneFinding(c.Leader()); f.Repaired {
 			t.Fatalf("fault %d: %+v", kind, f)
 		}
-		if c.leader().scrubber.HasCorruptObject(c.segment.ID()) {
+		if c.Leader().Driver().Scrubber().HasCorruptObject(c.segment.ID()) {
 			t.Error("the list prevents the segment's eviction")
 		}
-		c.faults = nil
-		c.scrubFor(c.leader(), 2*time.Minute)
+		c.Faults = nil
+		c.scrubFor(c.Leader(), 2*time.Minute)
 		if !c.isListIntact() {
 			t.Fatalf("fault %d: the list is still corrupt", kind)
 		}
@@ -226,7 +228,7 @@ func TestDigestListCorruptedInTransitIsKept(t *testing.T) {
 	store := new(noisyListStore)
 	c := newListCluster(t, 1, func(o *tier.Options) { store.Store, o.Store = o.Store, store }, nil)
 	store.c = c
-	c.expectCleanScrub()
+	c.ExpectCleanScrub()
 	if store.c != nil {
 		t.Fatal("the scrub did not read the list")
 	}
@@ -234,13 +236,13 @@ func TestDigestListCorruptedInTransitIsKept(t *testing.T) {
 
 func TestDigestListOfAnotherOwnerIsKept(t *testing.T) {
 	c := newListCluster(t, 1, nil, withoutScrubPasses)
-	n := c.leader()
-	c.evictAll(n)
+	n := c.Leader()
+	c.EvictAll(n)
 	c.flipListBit()
 	c.downloadList(n)
-	c.takeOver("000000000000000000000000000000c2")
-	c.until("the takeover is noticed", c.allReportTakeover)
-	c.onRequest = func(_ *machine, r objstore.Request, _ bool) {
+	takeOver(c.TierCluster, "000000000000000000000000000000c2")
+	c.Until("the takeover is noticed", func() bool { return allReportTakeover(c.TierCluster) })
+	c.OnRequest = func(_ *nodetest.Machine, r objstore.Request, _ bool) {
 		if r.Key == c.name && r.Op != objstore.OpGet {
 			t.Errorf("the cluster sends %s for another cluster's list", r.Op)
 		}

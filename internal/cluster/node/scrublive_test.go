@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"context"
@@ -9,6 +9,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -16,22 +19,35 @@ import (
 )
 
 // openLiveTiered returns a single node that runs with its goroutines and has uploaded its segments.
-func openLiveTiered(t *testing.T, edit func(*Options)) (*Node, *vfs.Mem, *objstore.Mem) {
+func openLiveTiered(t *testing.T, edit func(*node.Options)) (*node.Node, *vfs.Mem, *objstore.Mem) {
 	t.Helper()
 	fsys, store := vfs.NewMem(), objstore.NewMem(objstore.MemOptions{})
 	ranges := objstore.NewRanges(store, objstore.RangesOptions{})
 	t.Cleanup(func() { ranges.Close() })
-	opts := testOptions(fsys)
+	opts := nodetest.MemberOptions(fsys, 1)
+	opts.Heartbeat, opts.WAL.FileBytes, opts.Ledger.SealBytes = 5*time.Millisecond, 256<<10, 64<<10
 	opts.Ledger.CompactFanIn, opts.Registerer = -1, prometheus.NewRegistry()
 	opts.Tier = &tier.Options{Store: store, Ranges: ranges, Interval: 10 * time.Millisecond}
 	if edit != nil {
 		edit(&opts)
 	}
-	n := openNode(t, opts)
+	n, err := node.Open(opts)
+	testkit.NoError(t, err)
+	t.Cleanup(func() {
+		if err := n.Close(); err != nil && n.Err() == nil {
+			t.Error(err)
+		}
+	})
+	select {
+	case <-n.Ready():
+	case <-n.Failed():
+	}
+	// Wait as a request does. If the feature level rose after a seal, tiering would seal again.
+	n.AwaitLeader(t.Context())
 	ctx := context.Background()
 	for i := range 3 {
 		for range 3 {
-			if _, err := n.Write(ctx, put("k"+strings.Repeat("x", i), strings.Repeat("v", 2000))); err != nil {
+			if _, err := n.Write(ctx, nodetest.Put("k"+strings.Repeat("x", i), strings.Repeat("v", 2000))); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -42,7 +58,7 @@ func openLiveTiered(t *testing.T, edit func(*Options)) (*Node, *vfs.Mem, *objsto
 	if _, err := n.Tier(ctx, false); err != nil {
 		t.Fatal(err)
 	}
-	if got := len(n.ledger.Objects()); got != 3 {
+	if got := len(n.Ledger().Objects()); got != 3 {
 		t.Fatalf("%d segments have objects", got)
 	}
 	return n, fsys, store
@@ -51,9 +67,9 @@ func openLiveTiered(t *testing.T, edit func(*Options)) (*Node, *vfs.Mem, *objsto
 // TestScrubWaitsForRepairs checks that the repairs that Scrub starts are complete when it returns,
 // including that of an object whose file must be fetched first.
 func TestScrubWaitsForRepairs(t *testing.T) {
-	n, fsys, store := openLiveTiered(t, func(o *Options) { o.ScrubBytesPerSecond = -1 })
-	flipBit(t, fsys, n.ledger.Copies()[1].File, 100)
-	object := n.ledger.Objects()[2].Object.Name
+	n, fsys, store := openLiveTiered(t, func(o *node.Options) { o.ScrubBytesPerSecond = -1 })
+	nodetest.FlipBit(t, fsys, n.Ledger().Copies()[1].File, 100)
+	object := n.Ledger().Objects()[2].Object.Name
 	store.Tamper(object, func(b []byte) []byte { b[33] ^= 1; return b })
 	r, err := n.Scrub(context.Background())
 	if err != nil || len(r.Findings) != 2 {
@@ -73,18 +89,18 @@ func TestScrubWaitsForRepairs(t *testing.T) {
 // TestScrubRunsInBackground checks that the scrubber runs on its own and stops with the node, even
 // in the middle of a file.
 func TestScrubRunsInBackground(t *testing.T) {
-	n, fsys, _ := openLiveTiered(t, func(o *Options) { o.ScrubInterval = time.Millisecond })
-	flipBit(t, fsys, n.ledger.Copies()[1].File, 100)
+	n, fsys, _ := openLiveTiered(t, func(o *node.Options) { o.ScrubInterval = time.Millisecond })
+	nodetest.FlipBit(t, fsys, n.Ledger().Copies()[1].File, 100)
 	deadline := time.Now().Add(20 * time.Second)
-	for repairCount(n, whatFile, "object_store") == 0 {
+	for nodetest.RepairCount(n, nodetest.WhatFile, "object_store") == 0 {
 		if time.Now().After(deadline) {
 			t.Fatal("nothing is repaired")
 		}
 		time.Sleep(time.Millisecond)
 	}
 
-	slow, _, _ := openLiveTiered(t, func(o *Options) { o.ScrubBytesPerSecond = 1 })
-	for scrubCounter(slow, "bytes", whatFile) == 0 {
+	slow, _, _ := openLiveTiered(t, func(o *node.Options) { o.ScrubBytesPerSecond = 1 })
+	for nodetest.ScrubCounter(slow, "bytes", nodetest.WhatFile) == 0 {
 		time.Sleep(time.Millisecond)
 	}
 	done := make(chan error)

@@ -1,24 +1,25 @@
-package node
+package node_test
 
 import (
 	"cmp"
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
 // newSigningCluster returns a cluster whose members all support signatures and keep their signing
 // keys across restarts.
-func newSigningCluster(t *testing.T, size int, edit func(*Options)) *cluster {
+func newSigningCluster(t *testing.T, size int, edit func(*node.Options)) *nodetest.Cluster {
 	t.Helper()
-	c := newCluster(t, size, func(o *Options) {
+	c := nodetest.NewCluster(t, size, func(o *node.Options) {
 		o.Signing.Store = func(k *sign.Key) error {
 			o.Signing.Keys = append(slices.Clone(o.Signing.Keys), k)
 			return nil
@@ -27,25 +28,25 @@ func newSigningCluster(t *testing.T, size int, edit func(*Options)) *cluster {
 			edit(o)
 		}
 	})
-	c.levels = make(map[uint64]uint16)
-	for _, m := range c.nodes {
-		c.levels[m.id] = identity.Level
+	c.Levels = make(map[uint64]uint16)
+	for _, m := range c.Machines {
+		c.Levels[m.ID] = identity.Level
 	}
 	return c
 }
 
 // awaitSigning waits until all running nodes have a signed checkpoint and the same signing state.
-func (c *cluster) awaitSigning() *sign.State {
-	c.t.Helper()
+func awaitSigning(c *nodetest.Cluster) *sign.State {
+	c.T.Helper()
 	var now *sign.State
-	c.until("the ledger has a signing key", func() bool {
+	c.Until("the ledger has a signing key", func() bool {
 		now = nil
-		for _, m := range c.nodes {
-			if m.node == nil {
+		for _, m := range c.Machines {
+			if m.Node == nil {
 				continue
 			}
-			s := m.node.ledger.Signing()
-			if s.Inherited(m.node.ClusterID()) || s == nil || s.Shown.Note == "" || now != nil && !s.Equal(now) {
+			s := m.Node.Ledger().Signing()
+			if s.Inherited(m.Node.ClusterID()) || s == nil || s.Shown.Note == "" || now != nil && !s.Equal(now) {
 				return false
 			}
 			now = s
@@ -55,35 +56,26 @@ func (c *cluster) awaitSigning() *sign.State {
 	return now
 }
 
-func testKey(t testing.TB, origin string, seed byte) *sign.Key {
-	t.Helper()
-	k, err := sign.NewKey(origin, rand.NewChaCha8([32]byte{seed}))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return k
-}
-
 // covering requests a signed checkpoint through n.
-func (c *cluster) covering(n *Node, size uint64) (sign.Signed, error) {
-	c.t.Helper()
+func covering(c *nodetest.Cluster, n *node.Node, size uint64) (sign.Signed, error) {
+	c.T.Helper()
 	p := n.Driver().BeginCovering(size, time.Time{})
-	c.until("the outcome of BeginCovering", func() bool { _, _, done := p.Outcome(); return done })
+	c.Until("the outcome of BeginCovering", func() bool { _, _, done := p.Outcome(); return done })
 	s, err, _ := p.Outcome()
 	return s, err
 }
 
 // mustCover verifies a signed checkpoint as a client would, and checks that n has its root.
-func (c *cluster) mustCover(n *Node, size uint64) sign.Signed {
-	c.t.Helper()
-	s, err := c.covering(n, size)
+func mustCover(c *nodetest.Cluster, n *node.Node, size uint64) sign.Signed {
+	c.T.Helper()
+	s, err := covering(c, n, size)
 	if err != nil {
-		c.t.Fatalf("node %d: %v\n%+v\n%s", n.opts.NodeID, err, n.SigningStatus(), c)
+		c.T.Fatalf("node %d: %v\n%+v\n%s", n.ID(), err, n.SigningStatus(), c)
 	}
-	got, err := sign.Open(s.Note, n.ledger.Signing().Verifiers(0)...)
-	root, _ := n.ledger.RootAt(s.Size)
+	got, err := sign.Open(s.Note, n.Ledger().Signing().Verifiers(0)...)
+	root, _ := n.Ledger().RootAt(s.Size)
 	if err != nil || got != s.Checkpoint || got.Size < size || got.Root != root {
-		c.t.Fatalf("node %d: %+v, %v; want %d entries, and root %v", n.opts.NodeID, s, err, size, root)
+		c.T.Fatalf("node %d: %+v, %v; want %d entries, and root %v", n.ID(), s, err, size, root)
 	}
 	return s
 }
@@ -92,39 +84,39 @@ func (c *cluster) mustCover(n *Node, size uint64) sign.Signed {
 // demand and automatically, and logs nothing while idle.
 func TestClusterSigns(t *testing.T) {
 	c := newSigningCluster(t, 3, nil)
-	if s := c.awaitSigning(); len(s.Keys) != 1 || s.Changes != 1 || s.Origin != c.node(1).ledger.Origin() {
+	if s := awaitSigning(c); len(s.Keys) != 1 || s.Changes != 1 || s.Origin != c.Node(1).Ledger().Origin() {
 		t.Fatalf("%+v", s)
 	}
-	for i, n := range []*Node{c.leader(), c.follower(), c.follower()} {
-		size := c.mustWrite(n, "key", "v").FirstSeq + 1
-		if s := c.mustCover(n, size); s.Size < uint64(i+1) {
+	for i, n := range []*node.Node{c.Leader(), c.Follower(), c.Follower()} {
+		size := c.MustWrite(n, "key", "v").FirstSeq + 1
+		if s := mustCover(c, n, size); s.Size < uint64(i+1) {
 			t.Errorf("%+v", s)
 		}
 	}
-	c.mustWrite(c.follower(), "key", "nobody waits")
-	c.tick(10)
-	for _, m := range c.nodes {
-		if st := m.node.SigningStatus(); st.Shown != m.node.ledger.NextSeq() || st.Problem != "" {
-			t.Errorf("node %d, a second later: %+v", m.id, st)
+	c.MustWrite(c.Follower(), "key", "nobody waits")
+	c.Tick(10)
+	for _, m := range c.Machines {
+		if st := m.Node.SigningStatus(); st.Shown != m.Node.Ledger().NextSeq() || st.Problem != "" {
+			t.Errorf("node %d, a second later: %+v", m.ID, st)
 		}
 	}
-	last := c.leader().log.LastIndex()
-	if c.tick(100); c.leader().log.LastIndex() != last {
-		t.Errorf("%d commands were logged while idle", c.leader().log.LastIndex()-last)
+	last := c.Leader().Driver().LogReader().LastIndex()
+	if c.Tick(100); c.Leader().Driver().LogReader().LastIndex() != last {
+		t.Errorf("%d commands were logged while idle", c.Leader().Driver().LogReader().LastIndex()-last)
 	}
 }
 
 // makeLeader transfers leadership to node id.
-func (c *cluster) makeLeader(id uint64) *Node {
-	c.t.Helper()
-	c.until("another leader", func() bool {
-		lead := c.leader()
-		if lead.opts.NodeID != id {
-			_ = c.awaitChange(lead.Driver().BeginChange(membership.Transfer, id, time.Time{}))
+func makeLeader(c *nodetest.Cluster, id uint64) *node.Node {
+	c.T.Helper()
+	c.Until("another leader", func() bool {
+		lead := c.Leader()
+		if lead.ID() != id {
+			_ = c.AwaitChange(lead.Driver().BeginChange(membership.Transfer, id, time.Time{}))
 		}
-		return c.leader().opts.NodeID == id
+		return c.Leader().ID() == id
 	})
-	return c.node(id)
+	return c.Node(id)
 }
 
 // TestFollowerSignsForLeader checks that a leader without the signing key delegates to a member
@@ -132,30 +124,30 @@ func (c *cluster) makeLeader(id uint64) *Node {
 // wait.
 func TestFollowerSignsForLeader(t *testing.T) {
 	c := newSigningCluster(t, 3, nil)
-	c.awaitSigning()
-	holder := c.leader().opts.NodeID
-	lead := c.makeLeader(holder%3 + 1)
+	awaitSigning(c)
+	holder := c.Leader().ID()
+	lead := makeLeader(c, holder%3+1)
 	if lead.SigningStatus().HasKey {
 		t.Fatal("the signing key was sent over an insecure network")
 	}
-	c.mustCover(lead, c.mustWrite(lead, "key", "v").FirstSeq+1)
-	c.kill(holder)
-	size := c.mustWrite(lead, "key", "unsigned").FirstSeq + 1
-	for _, n := range []*Node{lead, c.follower()} {
-		began := c.now
-		if _, err := c.covering(n, size); !errors.Is(err, sign.ErrNoSigner) || c.now.Sub(began) > 1100*time.Millisecond {
-			t.Errorf("node %d: %v after %v", n.opts.NodeID, err, c.now.Sub(began))
+	mustCover(c, lead, c.MustWrite(lead, "key", "v").FirstSeq+1)
+	c.Kill(holder)
+	size := c.MustWrite(lead, "key", "unsigned").FirstSeq + 1
+	for _, n := range []*node.Node{lead, c.Follower()} {
+		began := c.Now
+		if _, err := covering(c, n, size); !errors.Is(err, sign.ErrNoSigner) || c.Now.Sub(began) > 1100*time.Millisecond {
+			t.Errorf("node %d: %v after %v", n.ID(), err, c.Now.Sub(began))
 		}
 		if _, err, done := n.Driver().BeginCovering(size, time.Time{}).Outcome(); !done || !errors.Is(err, sign.ErrNoSigner) {
-			t.Errorf("node %d: second call returned %v, done=%t; want an immediate error", n.opts.NodeID, err, done)
+			t.Errorf("node %d: second call returned %v, done=%t; want an immediate error", n.ID(), err, done)
 		}
 		if n.SigningStatus().Problem == "" {
-			t.Errorf("node %d reports no signing problem", n.opts.NodeID)
+			t.Errorf("node %d reports no signing problem", n.ID())
 		}
 	}
-	c.restart(holder)
-	c.until("the entry is signed", func() bool { return lead.ledger.Signing().Shown.Size >= size })
-	c.mustCover(c.node(holder), size)
+	c.Restart(holder)
+	c.Until("the entry is signed", func() bool { return lead.Ledger().Signing().Shown.Size >= size })
+	mustCover(c, c.Node(holder), size)
 	if p := lead.SigningStatus().Problem; p != "" {
 		t.Error(p)
 	}
@@ -165,27 +157,27 @@ func TestFollowerSignsForLeader(t *testing.T) {
 // can sign without the member that generated it.
 func TestSigningKeyIsShared(t *testing.T) {
 	c := newSigningCluster(t, 3, nil)
-	c.private = true
-	c.awaitSigning()
-	c.until("all have the key", func() bool {
-		return !slices.ContainsFunc(c.nodes, func(m *machine) bool { return !m.node.SigningStatus().HasKey })
+	c.Private = true
+	awaitSigning(c)
+	c.Until("all have the key", func() bool {
+		return !slices.ContainsFunc(c.Machines, func(m *nodetest.Machine) bool { return !m.Node.SigningStatus().HasKey })
 	})
-	c.kill(c.leader().opts.NodeID)
-	c.mustCover(c.leader(), c.mustWrite(c.leader(), "key", "v").FirstSeq+1)
+	c.Kill(c.Leader().ID())
+	mustCover(c, c.Leader(), c.MustWrite(c.Leader(), "key", "v").FirstSeq+1)
 }
 
 // TestProvidedKeyIsPreferred checks that the ledger's first signing key is the one that an operator
 // gave to any initial member.
 func TestProvidedKeyIsPreferred(t *testing.T) {
 	const origin = "example.com/ledger"
-	given := testKey(t, origin, 1)
+	given := node.NewTestKey(t, origin, 1)
 	for id := range uint64(3) {
-		c := newSigningCluster(t, 3, func(o *Options) {
+		c := newSigningCluster(t, 3, func(o *node.Options) {
 			if o.Ledger.Origin = origin; o.NodeID == id+1 {
 				o.Signing.Keys = []*sign.Key{given}
 			}
 		})
-		if s := c.awaitSigning(); len(s.Keys) != 1 || s.Keys[0].Verifier != given.Verifier() {
+		if s := awaitSigning(c); len(s.Keys) != 1 || s.Keys[0].Verifier != given.Verifier() {
 			t.Errorf("given to node %d: %+v", id+1, s)
 		}
 	}
@@ -195,13 +187,13 @@ func TestProvidedKeyIsPreferred(t *testing.T) {
 // because signed entries may have been lost. It keeps the old origin if it is given the newest
 // public checkpoint and has all the entries that it covers.
 func TestRecoveredLedgerHasAnotherOrigin(t *testing.T) {
-	for name, known := range map[string]func(c *cluster, last sign.Signed) string{
-		"no checkpoint":         func(*cluster, sign.Signed) string { return "" },
-		"checkpoint is covered": func(_ *cluster, last sign.Signed) string { return last.Note },
-		"checkpoint is ahead": func(c *cluster, last sign.Signed) string {
+	for name, known := range map[string]func(c *nodetest.Cluster, last sign.Signed) string{
+		"no checkpoint":         func(*nodetest.Cluster, sign.Signed) string { return "" },
+		"checkpoint is covered": func(_ *nodetest.Cluster, last sign.Signed) string { return last.Note },
+		"checkpoint is ahead": func(c *nodetest.Cluster, last sign.Signed) string {
 			last.Size++
-			for _, m := range c.nodes {
-				if keys := m.opts.Signing.Keys; len(keys) > 0 {
+			for _, m := range c.Machines {
+				if keys := m.Options.Signing.Keys; len(keys) > 0 {
 					note, _ := sign.Checkpoint(&last.Checkpoint, keys[0])
 					return note
 				}
@@ -211,26 +203,26 @@ func TestRecoveredLedgerHasAnotherOrigin(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newSigningCluster(t, 3, nil)
-			c.private = true
-			before := c.awaitSigning()
-			last := c.mustCover(c.leader(), c.mustWrite(c.leader(), "key", "v").FirstSeq+1)
-			c.tick(20)
-			for _, m := range c.nodes {
-				c.kill(m.id)
+			c.Private = true
+			before := awaitSigning(c)
+			last := mustCover(c, c.Leader(), c.MustWrite(c.Leader(), "key", "v").FirstSeq+1)
+			c.Tick(20)
+			for _, m := range c.Machines {
+				c.Kill(m.ID)
 			}
-			c.recoverMember(1)
-			m := c.member(1)
-			m.opts.Signing.LastCheckpoint = known(c, last)
-			c.restart(1)
-			after := c.awaitSigning()
+			c.RecoverMember(1)
+			m := c.Member(1)
+			m.Options.Signing.LastCheckpoint = known(c, last)
+			c.Restart(1)
+			after := awaitSigning(c)
 			keepsOrigin := name == "checkpoint is covered"
-			if keepsOrigin != (after.Origin == before.Origin) || after.Cluster != m.node.ClusterID() || after.Changes != 2 {
+			if keepsOrigin != (after.Origin == before.Origin) || after.Cluster != m.Node.ClusterID() || after.Changes != 2 {
 				t.Errorf("before %+v, after %+v", before, after)
 			}
-			if !keepsOrigin && (after.Origin != before.Origin+"/"+m.node.ClusterID()[:8] || after.Keys[0] == before.Keys[0]) {
+			if !keepsOrigin && (after.Origin != before.Origin+"/"+m.Node.ClusterID()[:8] || after.Keys[0] == before.Keys[0]) {
 				t.Errorf("%+v", after)
 			}
-			c.mustCover(m.node, c.mustWrite(m.node, "key", "v").FirstSeq+1)
+			mustCover(c, m.Node, c.MustWrite(m.Node, "key", "v").FirstSeq+1)
 		})
 	}
 }
@@ -239,18 +231,18 @@ func TestRecoveredLedgerHasAnotherOrigin(t *testing.T) {
 // entries, but does not satisfy a caller that waits for this cluster's signing key.
 func TestRecoveredLedgerWithoutAKey(t *testing.T) {
 	c := newSigningCluster(t, 3, nil)
-	c.awaitSigning()
-	last := c.mustCover(c.leader(), c.mustWrite(c.leader(), "key", "v").FirstSeq+1)
-	c.tick(20)
-	for _, m := range c.nodes {
-		c.kill(m.id)
+	awaitSigning(c)
+	last := mustCover(c, c.Leader(), c.MustWrite(c.Leader(), "key", "v").FirstSeq+1)
+	c.Tick(20)
+	for _, m := range c.Machines {
+		c.Kill(m.ID)
 	}
-	c.recoverMember(1)
-	c.member(1).opts.Signing.Holders = []uint64{2}
-	c.restart(1)
-	c.mustWrite(c.leader(), "key", "later")
-	c.mustCover(c.leader(), last.Size)
-	if s, err := c.covering(c.leader(), 0); !errors.Is(err, sign.ErrNoSigner) {
+	c.RecoverMember(1)
+	c.Member(1).Options.Signing.Holders = []uint64{2}
+	c.Restart(1)
+	c.MustWrite(c.Leader(), "key", "later")
+	mustCover(c, c.Leader(), last.Size)
+	if s, err := covering(c, c.Leader(), 0); !errors.Is(err, sign.ErrNoSigner) {
 		t.Errorf("got checkpoint %q and error %v, want ErrNoSigner", s.Note, err)
 	}
 }
@@ -259,15 +251,15 @@ func TestRecoveredLedgerWithoutAKey(t *testing.T) {
 // callers gave up because no member could sign.
 func TestCallersWaitForNewLeader(t *testing.T) {
 	c := newSigningCluster(t, 3, nil)
-	c.awaitSigning()
-	holder := c.leader().opts.NodeID
-	other := c.makeLeader(c.follower().opts.NodeID)
-	c.kill(holder)
-	size := c.mustWrite(other, "key", "v").FirstSeq + 1
-	if _, err := c.covering(other, size); !errors.Is(err, sign.ErrNoSigner) {
+	awaitSigning(c)
+	holder := c.Leader().ID()
+	other := makeLeader(c, c.Follower().ID())
+	c.Kill(holder)
+	size := c.MustWrite(other, "key", "v").FirstSeq + 1
+	if _, err := covering(c, other, size); !errors.Is(err, sign.ErrNoSigner) {
 		t.Fatalf("without the key: %v", err)
 	}
-	c.makeLeader(1 + 2 + 3 - holder - other.opts.NodeID)
+	makeLeader(c, 1+2+3-holder-other.ID())
 	if _, err, done := other.Driver().BeginCovering(size, time.Time{}).Outcome(); done {
 		t.Errorf("the caller did not wait for the new leader: %v", err)
 	}
@@ -277,20 +269,20 @@ func TestCallersWaitForNewLeader(t *testing.T) {
 // does not do so again after more has been signed.
 func TestLastCheckpointAppliesOnce(t *testing.T) {
 	c := newSigningCluster(t, 1, nil)
-	origin, m := c.awaitSigning().Origin, c.member(1)
+	origin, m := awaitSigning(c).Origin, c.Member(1)
 	for _, keeps := range []bool{true, false} {
-		last := c.mustCover(m.node, c.mustWrite(m.node, "key", "v").FirstSeq+1)
-		m.opts.Signing.LastCheckpoint = cmp.Or(m.opts.Signing.LastCheckpoint, last.Note)
-		c.kill(1)
-		r, err := recovery.Prepare(recovery.Options{FS: m.fsys, Dir: m.opts.Dir, FromCopy: true})
+		last := mustCover(c, m.Node, c.MustWrite(m.Node, "key", "v").FirstSeq+1)
+		m.Options.Signing.LastCheckpoint = cmp.Or(m.Options.Signing.LastCheckpoint, last.Note)
+		c.Kill(1)
+		r, err := recovery.Prepare(recovery.Options{FS: m.FS, Dir: m.Options.Dir, FromCopy: true})
 		if err != nil {
 			t.Fatal(err)
 		}
 		if err := errors.Join(r.Do(), r.Close()); err != nil {
 			t.Fatal(err)
 		}
-		c.restart(1)
-		if now := c.awaitSigning().Origin; keeps != (now == origin) {
+		c.Restart(1)
+		if now := awaitSigning(c).Origin; keeps != (now == origin) {
 			t.Fatalf("origin after recovery is %s", now)
 		}
 	}

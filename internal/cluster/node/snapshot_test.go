@@ -1,56 +1,59 @@
-package node
+package node_test
 
 import (
 	"fmt"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 )
 
 // newStaleLogCluster returns a three-node cluster in which a partitioned leader appended many
 // unreplicated entries and then installed a snapshot whose index is among them. Its log still
 // holds the stale entries after the snapshot, the log cleaner has trimmed those up to the snapshot,
 // and each entry is in its own log file.
-func newStaleLogCluster(t *testing.T) (c *cluster, id uint64) {
-	c = newCluster(t, 3, func(o *Options) {
-		trimEarly(o)
+func newStaleLogCluster(t *testing.T) (c *nodetest.Cluster, id uint64) {
+	c = nodetest.NewCluster(t, 3, func(o *node.Options) {
+		nodetest.TrimEarly(o)
 		o.WAL.FileBytes = 4 << 10
 	})
-	old := c.leader()
-	id = old.opts.NodeID
-	c.fillSegments(1)
-	c.awaitEqualLedgers()
-	c.lost = func(p packet) bool { return p.to == id || p.from == id }
+	old := c.Leader()
+	id = old.ID()
+	c.FillSegments(1)
+	c.AwaitEqualLedgers()
+	c.Lost = func(p nodetest.Packet) bool { return p.To == id || p.From == id }
 	for i := range 120 {
-		old.Driver().Begin(put(fmt.Sprint("never/", i), strings.Repeat("n", 3000)), c.now.Add(time.Hour))
-		c.settle()
+		old.Driver().Begin(nodetest.Put(fmt.Sprint("never/", i), strings.Repeat("n", 3000)), c.Now.Add(time.Hour))
+		c.Settle()
 	}
-	var lead *Node
-	c.until("another leader", func() bool {
-		for _, m := range c.nodes {
-			if m.id != id && m.node.raft.core.SoftState().Leader == m.id {
-				lead = m.node
+	var lead *node.Node
+	c.Until("another leader", func() bool {
+		for _, m := range c.Machines {
+			if m.ID != id && m.Node.Core().SoftState().Leader == m.ID {
+				lead = m.Node
 			}
 		}
 		return lead != nil
 	})
-	begun := old.applied.index.Load()
-	for i := 0; lead.log.FirstIndex() <= begun+1; i++ {
-		c.mustWrite(lead, fmt.Sprintf("k/%d", i%10), strings.Repeat(".", 3000))
+	begun := old.AppliedIndex()
+	for i := 0; lead.Driver().LogReader().FirstIndex() <= begun+1; i++ {
+		c.MustWrite(lead, fmt.Sprintf("k/%d", i%10), strings.Repeat(".", 3000))
 	}
-	c.lost = nil
-	m := c.member(id)
-	m.suspended["apply"] = true
-	c.until("the snapshot is ready to install", func() bool {
-		return old.writer.isAwaitingInstall()
+	c.Lost = nil
+	m := c.Member(id)
+	m.Suspended["apply"] = true
+	c.Until("the snapshot is ready to install", func() bool {
+		return old.IsAwaitingInstall()
 	})
-	m.suspended["apply"], m.suspended["persist"] = false, true // as on a full disk
-	c.until("the snapshot is installed", func() bool { return old.copier.Installed() > 0 })
-	at := old.copier.Installed()
-	if last := old.log.LastIndex(); last <= at {
+	m.Suspended["apply"], m.Suspended["persist"] = false, true // as on a full disk
+	c.Until("the snapshot is installed", func() bool { return old.Driver().Copier().Installed() > 0 })
+	at := old.Driver().Copier().Installed()
+	if last := old.Driver().LogReader().LastIndex(); last <= at {
 		t.Fatalf("the log ends at %d, before the snapshot at %d", last, at)
 	}
-	c.until("the log is trimmed", func() bool { return old.log.FirstIndex() == at+1 })
+	c.Until("the log is trimmed", func() bool { return old.Driver().LogReader().FirstIndex() == at+1 })
 	return c, id
 }
 
@@ -58,19 +61,19 @@ func newStaleLogCluster(t *testing.T) (c *cluster, id uint64) {
 // of its log, which still holds stale entries after the snapshot index.
 func TestStaleLogIsResetAfterCrash(t *testing.T) {
 	c, id := newStaleLogCluster(t)
-	c.kill(id)
-	c.restart(id)
-	c.awaitCaughtUp()
+	c.Kill(id)
+	c.Restart(id)
+	awaitCaughtUp(c)
 }
 
 // TestStaleLogIsResetWithoutMarker covers a directory in which an earlier version removed the
 // installation marker without resetting the log, and then failed to start.
 func TestStaleLogIsResetWithoutMarker(t *testing.T) {
 	c, id := newStaleLogCluster(t)
-	c.kill(id)
-	if err := c.member(id).fsys.Remove("data/INSTALL"); err != nil {
+	c.Kill(id)
+	if err := c.Member(id).FS.Remove("data/INSTALL"); err != nil {
 		t.Fatal(err)
 	}
-	c.restart(id)
-	c.awaitCaughtUp()
+	c.Restart(id)
+	awaitCaughtUp(c)
 }

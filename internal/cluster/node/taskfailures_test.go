@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"context"
@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-func problemCodes(n *Node) (codes []condition.Code) {
+func problemCodes(n *node.Node) (codes []condition.Code) {
 	for _, p := range n.Status().Problems {
 		codes = append(codes, p.Code)
 	}
@@ -27,10 +29,10 @@ func TestUnreadableObjectIsReportedAndKept(t *testing.T) {
 		objstore.Stalled: condition.JobFailing,
 	} {
 		t.Run(string(want), func(t *testing.T) {
-			c := newScrubCluster(t, 1, 3, nil, nil)
-			n := c.node(1)
-			name := n.ledger.Objects()[1].Object.Name
-			c.faults = func(r objstore.Request) objstore.Fault {
+			c := nodetest.NewScrubCluster(t, 1, 3, nil, nil)
+			n := c.Node(1)
+			name := n.Ledger().Objects()[1].Object.Name
+			c.Faults = func(r objstore.Request) objstore.Fault {
 				switch {
 				case r.Key == name && r.Op == objstore.OpGet:
 					return objstore.Fault{Kind: fault}
@@ -40,12 +42,12 @@ func TestUnreadableObjectIsReportedAndKept(t *testing.T) {
 				return objstore.Fault{}
 			}
 			scrubFor := func(d time.Duration) {
-				for end := c.now.Add(d); c.now.Before(end); c.now = c.now.Add(10 * time.Second) {
+				for end := c.Now.Add(d); c.Now.Before(end); c.Now = c.Now.Add(10 * time.Second) {
 					_, err := n.Driver().ScrubStep()
 					testkit.NoError(t, err)
 				}
 			}
-			c.scrubOneFinding(n)
+			c.ScrubOneFinding(n)
 			if slices.Contains(problemCodes(n), want) {
 				t.Error("a single failure is reported")
 			}
@@ -53,7 +55,7 @@ func TestUnreadableObjectIsReportedAndKept(t *testing.T) {
 			if s := n.Status(); !slices.Contains(problemCodes(n), want) || len(s.Damaged) > 0 || !s.Ready {
 				t.Errorf("problems %v, corrupt copies %v, ready %t", s.Problems, s.Damaged, s.Ready)
 			}
-			c.faults = nil
+			c.Faults = nil
 			scrubFor(10 * time.Minute)
 			if slices.Contains(problemCodes(n), want) {
 				t.Error("the report remains although the object is readable")
@@ -64,26 +66,26 @@ func TestUnreadableObjectIsReportedAndKept(t *testing.T) {
 
 func TestUnreadablePublishedStateIsReported(t *testing.T) {
 	for _, folder := range []string{"manifests/", "checkpoints/", "tiles/"} {
-		c := newScrubCluster(t, 1, 2, nil, nil)
-		n := c.node(1)
+		c := nodetest.NewScrubCluster(t, 1, 2, nil, nil)
+		n := c.Node(1)
 		isReportedAfterRetry := func() bool {
-			c.now = c.now.Add(2 * time.Minute)
+			c.Now = c.Now.Add(2 * time.Minute)
 			for range 10 {
 				_, err := n.Driver().ScrubStep()
 				testkit.NoError(t, err)
 			}
 			return slices.Contains(problemCodes(n), condition.ArchiveUnreadable)
 		}
-		c.faults = func(r objstore.Request) objstore.Fault {
+		c.Faults = func(r objstore.Request) objstore.Fault {
 			if r.Op == objstore.OpGet && strings.HasPrefix(r.Key, folder) {
 				return objstore.Fault{Kind: objstore.Refused}
 			}
 			return objstore.Fault{}
 		}
-		if f := c.scrubOneFinding(n); !strings.Contains(f.Reason, folder) || !isReportedAfterRetry() {
+		if f := c.ScrubOneFinding(n); !strings.Contains(f.Reason, folder) || !isReportedAfterRetry() {
 			t.Errorf("%s: the finding is %+v, and the problems are %v", folder, f, n.Status().Problems)
 		}
-		c.faults = nil
+		c.Faults = nil
 		if isReportedAfterRetry() {
 			t.Errorf("%s: the report remains although the objects are readable", folder)
 		}
@@ -98,31 +100,31 @@ func (markedStore) FindMarkers(_ context.Context, key string, _ int64) (objstore
 }
 
 func TestHiddenSegmentIsReportedWithItsRemedy(t *testing.T) {
-	c := newScrubCluster(t, 1, 2, func(o *tier.Options) { o.Store = markedStore{o.Store} }, nil)
-	n := c.node(1)
-	name := n.ledger.Objects()[0].Object.Name
+	c := nodetest.NewScrubCluster(t, 1, 2, func(o *tier.Options) { o.Store = markedStore{o.Store} }, nil)
+	n := c.Node(1)
+	name := n.Ledger().Objects()[0].Object.Name
 
-	testkit.NoError(t, c.store.Delete(t.Context(), name))
-	if f := c.scrubOneFinding(n); !f.Repaired || strings.Contains(f.Reason, "marker") {
+	testkit.NoError(t, c.Store.Delete(t.Context(), name))
+	if f := c.ScrubOneFinding(n); !f.Repaired || strings.Contains(f.Reason, "marker") {
 		t.Errorf("with a local file: %+v", f)
 	}
 
-	_, err := c.runRound(n, true)
+	_, err := c.RunRound(n, true)
 	testkit.NoError(t, err)
-	data, _, err := objstore.ReadAll(t.Context(), c.store, name, 1<<30)
+	data, _, err := objstore.ReadAll(t.Context(), c.Store, name, 1<<30)
 	testkit.NoError(t, err)
-	testkit.NoError(t, c.store.Delete(t.Context(), name))
-	if f := c.scrubOneFinding(n); !strings.Contains(f.Reason, "delete marker (version id m1)") {
+	testkit.NoError(t, c.Store.Delete(t.Context(), name))
+	if f := c.ScrubOneFinding(n); !strings.Contains(f.Reason, "delete marker (version id m1)") {
 		t.Errorf("without a local file: %+v", f)
 	}
-	c.until("the search for a file ends", func() bool { return len(n.Status().Damaged) < 2 })
+	c.Until("the search for a file ends", func() bool { return len(n.Status().Damaged) < 2 })
 	if d := n.Status().Damaged; len(d) != 1 || d[0].Code != condition.SegmentHidden || d[0].Remedy != "unhide "+name {
 		t.Errorf("the corrupt copies are %+v", d)
 	}
 
-	_, err = c.store.Put(t.Context(), name, objstore.BytesBody(data), objstore.PutOptions{})
+	_, err = c.Store.Put(t.Context(), name, objstore.BytesBody(data), objstore.PutOptions{})
 	testkit.NoError(t, err)
-	c.expectCleanScrub()
+	c.ExpectCleanScrub()
 	if d := n.Status().Damaged; len(d) > 0 {
 		t.Errorf("without the marker, the corrupt copies are %+v", d)
 	}

@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"context"
@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -30,14 +32,14 @@ var tierSteps = []string{
 
 // A stepper detects the steps of one segment as a cluster performs them.
 type stepper struct {
-	c    *tierCluster
+	c    *nodetest.TierCluster
 	lead uint64
 	seen []string
-	at   func(step string, m *machine)
+	at   func(step string, m *nodetest.Machine)
 }
 
 // reach reports a step the first time it occurs.
-func (s *stepper) reach(step string, m *machine) {
+func (s *stepper) reach(step string, m *nodetest.Machine) {
 	if !slices.Contains(s.seen, step) {
 		s.seen = append(s.seen, step)
 		s.at(step, m)
@@ -45,8 +47,8 @@ func (s *stepper) reach(step string, m *machine) {
 }
 
 func (s *stepper) watch() {
-	s.c.onRequest = func(m *machine, r objstore.Request, responded bool) {
-		if m.id != s.lead || !strings.HasPrefix(r.Key, objstore.SegmentPrefix) {
+	s.c.OnRequest = func(m *nodetest.Machine, r objstore.Request, responded bool) {
+		if m.ID != s.lead || !strings.HasPrefix(r.Key, objstore.SegmentPrefix) {
 			return
 		}
 		whole := r.Op == objstore.OpGet && r.Off == 0
@@ -63,21 +65,21 @@ func (s *stepper) watch() {
 			s.reach("meta tail is asked for", m)
 		}
 	}
-	s.c.before = func(m *machine, step string) {
-		n := m.node
+	s.c.Before = func(m *nodetest.Machine, step string) {
+		n := m.Node
 		switch {
-		case step == "turn" && m.id == s.lead && len(n.tier.Wants()) > 0:
+		case step == "turn" && m.ID == s.lead && len(n.Driver().TierDaemon().Wants()) > 0:
 			s.reach("propose", m)
-		case step == "apply" && n.hasQueuedObjectRecord() && m.id == s.lead:
+		case step == "apply" && hasQueuedObjectRecord(n) && m.ID == s.lead:
 			s.reach("apply on the leader", m)
-		case step == "apply" && n.hasQueuedObjectRecord() && slices.Contains(s.seen, "apply on the leader"):
+		case step == "apply" && hasQueuedObjectRecord(n) && slices.Contains(s.seen, "apply on the leader"):
 			s.reach("apply on a follower", m)
 		}
 	}
-	for _, m := range s.c.nodes {
-		inner := m.hook
-		m.hook = func(op vfs.Op) vfs.Decision {
-			if m.id == s.lead && !m.down && slices.Contains(s.seen, "apply on the leader") {
+	for _, m := range s.c.Machines {
+		inner := m.Hook
+		m.Hook = func(op vfs.Op) vfs.Decision {
+			if m.ID == s.lead && !m.Down && slices.Contains(s.seen, "apply on the leader") {
 				s.inspectOp(m, op)
 			}
 			return inner(op)
@@ -86,7 +88,7 @@ func (s *stepper) watch() {
 }
 
 // inspectOp identifies the steps of an eviction by the disk operations that start them.
-func (s *stepper) inspectOp(m *machine, op vfs.Op) {
+func (s *stepper) inspectOp(m *nodetest.Machine, op vfs.Op) {
 	name := path.Base(op.Name)
 	swapped := slices.Contains(s.seen, "meta tail is in place")
 	switch {
@@ -102,19 +104,15 @@ func (s *stepper) inspectOp(m *machine, op vfs.Op) {
 		s.reach("meta tail is in place", m)
 	case op.Kind == vfs.OpSyncDir && name == "segments" && swapped:
 		s.reach("meta tail is durable", m)
-	case removesSegment(op):
+	case nodetest.RemovesSegment(op):
 		s.reach("view is swapped, and the file is removed", m)
 	}
 }
 
 // hasQueuedObjectRecord reports whether the apply queue contains the record of a segment's object.
-func (n *Node) hasQueuedObjectRecord() bool {
-	n.applyQueue.mu.Lock()
-	defer n.applyQueue.mu.Unlock()
-	return slices.ContainsFunc(n.applyQueue.batches, func(b applyBatch) bool {
-		return slices.ContainsFunc(b.entries, func(e raft.Entry) bool {
-			return e.Kind == raft.EntryNormal && len(e.Data) > 0 && e.Data[0] == 6
-		})
+func hasQueuedObjectRecord(n *node.Node) bool {
+	return slices.ContainsFunc(n.Driver().QueuedEntries(), func(e raft.Entry) bool {
+		return e.Kind == raft.EntryNormal && len(e.Data) > 0 && e.Data[0] == 6
 	})
 }
 
@@ -122,7 +120,7 @@ func (n *Node) hasQueuedObjectRecord() bool {
 // No file may be evicted too early. In the end, the segment must have exactly one object, which all
 // nodes have recorded and use, with no data lost and nothing left over.
 func TestTierSteps(t *testing.T) {
-	skipIfShort(t)
+	nodetest.SkipIfShort(t)
 	var seen []string
 	for _, what := range []string{"nothing", "power cut", "end of the process", "another leader"} {
 		for _, step := range tierSteps {
@@ -143,65 +141,65 @@ func TestTierSteps(t *testing.T) {
 }
 
 func runTierSteps(t *testing.T, what, step string) *stepper {
-	c := newTierCluster(t, 3, func(o *tier.Options) { o.MaxLocalBytes = 1 }, nil)
-	lead := c.leader().opts.NodeID
-	s := &stepper{c: c, lead: lead, at: func(string, *machine) {}}
-	for _, m := range c.nodes { // upload nothing until the setup is complete
-		m.suspended["tier"] = true
+	c := nodetest.NewTierCluster(t, 3, func(o *tier.Options) { o.MaxLocalBytes = 1 }, nil)
+	lead := c.Leader().ID()
+	s := &stepper{c: c, lead: lead, at: func(string, *nodetest.Machine) {}}
+	for _, m := range c.Machines { // upload nothing until the setup is complete
+		m.Suspended["tier"] = true
 	}
-	c.fill(1)
+	c.Fill(1)
 	done := false
-	s.at = func(at string, m *machine) {
+	s.at = func(at string, m *nodetest.Machine) {
 		if at != step || what == "nothing" {
 			return
 		}
 		done = true
 		switch what {
 		case "power cut":
-			c.cutPower(m, vfs.KeepNone)
+			c.CutPower(m, vfs.KeepNone)
 		case "end of the process":
-			c.cutPower(m, vfs.KeepAll)
+			c.CutPower(m, vfs.KeepAll)
 		case "another leader":
-			c.deposeDuringStep(m)
+			deposeDuringStep(c, m)
 		}
 	}
-	for _, m := range c.nodes {
-		c.kill(m.id)
+	for _, m := range c.Machines {
+		c.Kill(m.ID)
 	}
 	s.watch()
-	for _, m := range c.nodes {
-		m.suspended["tier"] = true
-		c.restart(m.id)
-		m.suspended["tier"] = true
+	for _, m := range c.Machines {
+		m.Suspended["tier"] = true
+		c.Restart(m.ID)
+		m.Suspended["tier"] = true
 	}
-	first := c.leader()
-	if first.opts.NodeID != lead {
-		if err := c.awaitChange(first.Driver().BeginChange(membership.Transfer, lead, c.now.Add(1e10))); err != nil {
+	first := c.Leader()
+	if first.ID() != lead {
+		if err := c.AwaitChange(first.Driver().BeginChange(membership.Transfer, lead, c.Now.Add(1e10))); err != nil {
 			t.Fatal(err)
 		}
 	}
-	c.until("the leader is ready", func() bool { return c.node(lead).tier.IsLeader() })
-	for _, m := range c.nodes {
-		clear(m.suspended)
+	c.Until("the leader is ready", func() bool { return c.Node(lead).Driver().TierDaemon().IsLeader() })
+	for _, m := range c.Machines {
+		clear(m.Suspended)
 	}
-	c.tick(60)
+	c.Tick(60)
 	if what != "nothing" && !done {
 		t.Fatalf("step %q never occurred: %q", step, s.seen)
 	}
-	for _, m := range c.nodes {
-		if m.node == nil {
-			c.restart(m.id)
+	for _, m := range c.Machines {
+		if m.Node == nil {
+			c.Restart(m.ID)
 		}
 	}
-	c.until("everything is in the store and nowhere else", func() bool {
-		return c.allUploaded() && c.onAllNodes(func(n *Node) bool { return c.coldCount(n) == max(1, len(n.ledger.Recorded())) })
+	c.Until("everything is in the store and nowhere else", func() bool {
+		return c.AllUploaded() && c.OnAllNodes(func(n *node.Node) bool { return c.ColdCount(n) == max(1, len(n.Ledger().Recorded())) })
 	})
-	c.checkOneEach()
-	c.checkAll()
-	for _, m := range c.nodes {
-		names, err := m.fsys.List("data/segments")
+	c.CheckOneEach()
+	c.CheckAll()
+	for _, m := range c.Machines {
+		names, err := m.FS.List("data/segments")
 		if err != nil || slices.ContainsFunc(names, func(n string) bool { return path.Ext(n) != ".meta" }) {
-			t.Fatalf("node %d keeps %q, %v", m.id, names, err)
+			t.Fatalf("node %d keeps %q, %v", m.ID, names, err)
 		}
 	}
 	return s
@@ -209,53 +207,53 @@ func runTierSteps(t *testing.T, what, step string) *stepper {
 
 // deposeDuringStep makes the other nodes elect a leader and do all the work they can, while m is in
 // the middle of a step.
-func (c *tierCluster) deposeDuringStep(m *machine) {
-	c.pause(m.id)
-	deaf := func(p packet) bool { return p.to == m.id || p.from == m.id }
-	c.lost = deaf
-	c.tick(60)
-	c.lost = nil
-	c.resume(m.id)
+func deposeDuringStep(c *nodetest.TierCluster, m *nodetest.Machine) {
+	c.Pause(m.ID)
+	deaf := func(p nodetest.Packet) bool { return p.To == m.ID || p.From == m.ID }
+	c.Lost = deaf
+	c.Tick(60)
+	c.Lost = nil
+	c.Resume(m.ID)
 }
 
 // TestTierTwoUploaders checks that two nodes that both act as the leader and upload the same
 // segment, with interleaved requests, create a single object.
 func TestTierTwoUploaders(t *testing.T) {
-	c := newTierCluster(t, 3, nil, func(o *Options) {
+	c := nodetest.NewTierCluster(t, 3, nil, func(o *node.Options) {
 		// Each member's file differs, so the object comes from the faster uploader.
 		o.Ledger.BlockBytes = 2048 << (o.NodeID % 3)
 	})
-	for _, m := range c.nodes {
-		m.suspended["tier"] = true
+	for _, m := range c.Machines {
+		m.Suspended["tier"] = true
 	}
-	c.fill(3)
-	clear(c.nodes[0].suspended)
-	clear(c.nodes[1].suspended)
-	a, b := c.nodes[0].node, c.nodes[1].node
-	c.until("the stores are open", func() bool { return a.TierStatus().Usable && b.TierStatus().Usable })
+	c.Fill(3)
+	clear(c.Machines[0].Suspended)
+	clear(c.Machines[1].Suspended)
+	a, b := c.Machines[0].Node, c.Machines[1].Node
+	c.Until("the stores are open", func() bool { return a.TierStatus().Usable && b.TierStatus().Usable })
 	depth := 0
-	c.onRequest = func(m *machine, r objstore.Request, _ bool) {
+	c.OnRequest = func(m *nodetest.Machine, r objstore.Request, _ bool) {
 		if depth > 0 || !strings.HasPrefix(r.Key, objstore.SegmentPrefix) {
 			return
 		}
 		depth++
 		defer func() { depth-- }()
 		other := a
-		if m.node == a {
+		if m.Node == a {
 			other = b
 		}
-		for _, g := range other.ledger.Untiered()[:1] {
-			if err := other.tier.UploadSegment(context.Background(), &g); err != nil {
-				t.Errorf("node %d: %v", other.opts.NodeID, err)
+		for _, g := range other.Ledger().Untiered()[:1] {
+			if err := other.Driver().TierDaemon().UploadSegment(context.Background(), &g); err != nil {
+				t.Errorf("node %d: %v", other.ID(), err)
 			}
 		}
 	}
-	c.tick(30)
-	c.onRequest = nil
-	for _, m := range c.nodes {
-		clear(m.suspended)
+	c.Tick(30)
+	c.OnRequest = nil
+	for _, m := range c.Machines {
+		clear(m.Suspended)
 	}
-	c.until("objects", c.allUploaded)
-	c.checkOneEach()
-	c.checkAll()
+	c.Until("objects", c.AllUploaded)
+	c.CheckOneEach()
+	c.CheckAll()
 }

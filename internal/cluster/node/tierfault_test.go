@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"context"
@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -34,36 +36,36 @@ func TestTierFaults(t *testing.T) {
 	} {
 		t.Run(x.name, func(t *testing.T) {
 			t.Parallel()
-			c := newTierCluster(t, 3, func(o *tier.Options) { o.MaxLocalBytes = 40 << 10 }, nil)
-			c.fill(1)
-			c.until("the first object", c.allUploaded)
-			c.faults = x.faults
+			c := nodetest.NewTierCluster(t, 3, func(o *tier.Options) { o.MaxLocalBytes = 40 << 10 }, nil)
+			c.Fill(1)
+			c.Until("the first object", c.AllUploaded)
+			c.Faults = x.faults
 			for range 5 * 60 / 10 {
-				c.writeSome(2)
-				c.tick(10)
-				c.now = c.now.Add(9 * time.Second)
+				c.WriteSome(2)
+				c.Tick(10)
+				c.Now = c.Now.Add(9 * time.Second)
 			}
-			for _, m := range c.nodes {
-				if c.coldCount(m.node) > len(c.leader().ledger.Objects()) {
-					t.Fatalf("node %d has evicted more segments than have objects", m.id)
+			for _, m := range c.Machines {
+				if c.ColdCount(m.Node) > len(c.Leader().Ledger().Objects()) {
+					t.Fatalf("node %d has evicted more segments than have objects", m.ID)
 				}
 			}
-			for _, p := range c.leader().ledger.Placements() {
+			for _, p := range c.Leader().Ledger().Placements() {
 				if p.Object.Exists() {
-					c.checkObject(&p.Segment)
+					c.CheckObject(&p.Segment)
 				}
 			}
-			c.faults = nil
-			c.now = c.now.Add(2 * time.Minute) // longer than the maximum backoff
-			c.until("objects", c.allUploaded)
-			c.checkOneEachButUploads()
-			c.checkAll()
+			c.Faults = nil
+			c.Now = c.Now.Add(2 * time.Minute) // longer than the maximum backoff
+			c.Until("objects", c.AllUploaded)
+			checkOneEachButUploads(c)
+			c.CheckAll()
 			for range 12 { // an hour and a half
-				c.now = c.now.Add(7*time.Minute + 30*time.Second)
-				c.tick(10)
+				c.Now = c.Now.Add(7*time.Minute + 30*time.Second)
+				c.Tick(10)
 			}
-			c.checkOneEach()
-			c.checkNoScratch()
+			c.CheckOneEach()
+			checkNoScratch(c)
 		})
 	}
 }
@@ -71,9 +73,9 @@ func TestTierFaults(t *testing.T) {
 // TestUploadsBackOff checks that rejected uploads are retried with a growing delay, but at least
 // once per minute.
 func TestUploadsBackOff(t *testing.T) {
-	c := newTierCluster(t, 1, nil, nil)
+	c := nodetest.NewTierCluster(t, 1, nil, nil)
 	requests := 0
-	c.faults = func(r objstore.Request) objstore.Fault {
+	c.Faults = func(r objstore.Request) objstore.Fault {
 		if r.Op != objstore.OpPut && r.Op != objstore.OpBegin || !strings.HasPrefix(r.Key, objstore.SegmentPrefix) {
 			return objstore.Fault{}
 		}
@@ -82,37 +84,37 @@ func TestUploadsBackOff(t *testing.T) {
 		}
 		return objstore.Fault{Kind: objstore.Overloaded}
 	}
-	c.fill(1)
+	c.Fill(1)
 	for minute := range 10 {
 		before := requests
 		for range 60 {
-			c.tick(10)
+			c.Tick(10)
 		}
 		if n := requests - before; n == 0 || n > 60 || minute > 2 && n > 18 { // six attempts per upload
 			t.Errorf("minute %d: %d attempts", minute, n)
 		}
 	}
-	c.faults = nil
-	c.now = c.now.Add(time.Minute)
-	c.until("objects", c.allUploaded)
+	c.Faults = nil
+	c.Now = c.Now.Add(time.Minute)
+	c.Until("objects", c.AllUploaded)
 }
 
-func (c *tierCluster) checkOneEachButUploads() {
-	c.t.Helper()
+func checkOneEachButUploads(c *nodetest.TierCluster) {
+	c.T.Helper()
 	var want []string
-	for _, r := range c.leader().ledger.Recorded() {
+	for _, r := range c.Leader().Ledger().Recorded() {
 		want = append(want, r.Object.Name)
 	}
-	if got := c.objects(); !slices.Equal(got, want) {
-		c.t.Fatalf("the store has the objects\n%q, want the recorded\n%q", got, want)
+	if got := c.Objects(); !slices.Equal(got, want) {
+		c.T.Fatalf("the store has the objects\n%q, want the recorded\n%q", got, want)
 	}
 }
 
-func (c *tierCluster) checkNoScratch() {
-	c.t.Helper()
-	page, err := c.store.List(context.Background(), objstore.ScratchPrefix, "", 0)
+func checkNoScratch(c *nodetest.TierCluster) {
+	c.T.Helper()
+	page, err := c.Store.List(context.Background(), objstore.ScratchPrefix, "", 0)
 	if err != nil || len(page.Objects) > 0 {
-		c.t.Fatalf("scratch objects are left: %v, %v", page.Objects, err)
+		c.T.Fatalf("scratch objects are left: %v, %v", page.Objects, err)
 	}
 }
 
@@ -120,11 +122,11 @@ func (c *tierCluster) checkNoScratch() {
 // after the output is uploaded and published, whatever fails in between, and that unknown objects
 // are deleted once they are old enough.
 func TestTierSweepsCompactionInputs(t *testing.T) {
-	c := newTierCluster(t, 3, nil, func(o *Options) { o.Ledger.CompactFanIn = 2 })
+	c := nodetest.NewTierCluster(t, 3, nil, func(o *node.Options) { o.Ledger.CompactFanIn = 2 })
 	var rejected func(objstore.Request) bool
-	c.faults = func(r objstore.Request) objstore.Fault {
+	c.Faults = func(r objstore.Request) objstore.Fault {
 		if r.Op == objstore.OpDelete && strings.HasPrefix(r.Key, objstore.SegmentPrefix) {
-			c.checkDeletion(r.Key)
+			checkDeletion(c, r.Key)
 		}
 		if rejected != nil && rejected(r) {
 			return objstore.Fault{Kind: objstore.Refused}
@@ -132,13 +134,13 @@ func TestTierSweepsCompactionInputs(t *testing.T) {
 		return objstore.Fault{}
 	}
 	orphan := objstore.SegmentName(0, 0, [32]byte{7})
-	if _, err := c.store.Put(context.Background(), orphan, objstore.BytesBody([]byte("left over")), objstore.PutOptions{}); err != nil {
+	if _, err := c.Store.Put(context.Background(), orphan, objstore.BytesBody([]byte("left over")), objstore.PutOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	hours := func(n int) {
 		for range 3 * n {
-			c.now = c.now.Add(20 * time.Minute)
-			c.tick(20)
+			c.Now = c.Now.Add(20 * time.Minute)
+			c.Tick(20)
 		}
 	}
 	of := func(op objstore.Op, prefix string) func(objstore.Request) bool {
@@ -148,26 +150,26 @@ func TestTierSweepsCompactionInputs(t *testing.T) {
 		nil, of(objstore.OpPut, objstore.SegmentPrefix), nil, of(objstore.OpPut, objstore.ManifestPrefix), nil, of(objstore.OpGet, objstore.SegmentPrefix), nil,
 	} {
 		for range 16 {
-			c.writeSome(8)
+			c.WriteSome(8)
 		}
 		hours(1)
 		if rejected == nil {
-			c.until("objects", c.allUploaded)
+			c.Until("objects", c.AllUploaded)
 			continue
 		}
-		lead := c.leader()
-		if err := c.awaitChange(lead.Driver().BeginChange(membership.Transfer, c.follower().opts.NodeID, c.now.Add(10*time.Second))); err != nil {
+		lead := c.Leader()
+		if err := c.AwaitChange(lead.Driver().BeginChange(membership.Transfer, c.Follower().ID(), c.Now.Add(10*time.Second))); err != nil {
 			t.Fatal(err)
 		}
 		hours(3)
 	}
 	hours(4)
-	if n := c.store.Count(objstore.OpDelete); n == 0 {
+	if n := c.Store.Count(objstore.OpDelete); n == 0 {
 		t.Fatal("nothing was deleted")
 	}
-	c.checkOneEach()
-	c.checkNoScratch()
-	c.checkAll()
+	c.CheckOneEach()
+	checkNoScratch(c)
+	c.CheckAll()
 }
 
 // TestSweepDelaysInputDeletion checks that a compaction input is deleted only once the output
@@ -177,34 +179,34 @@ func TestTierSweepsCompactionInputs(t *testing.T) {
 // The store reports an earlier creation time for the output, as S3 does for a multipart upload,
 // whose time is that of its start.
 func TestSweepDelaysInputDeletion(t *testing.T) {
-	c := newTierCluster(t, 3, func(o *tier.Options) { o.DeleteAfter, o.Store = time.Hour, backdatedStore{o.Store} }, nil)
-	c.fill(3)
-	c.until("objects", c.allUploaded)
-	c.now = c.now.Add(24 * time.Hour)
-	c.tick(20)
-	inputs := c.objects()
-	for _, w := range c.leader().ledger.MergesLeft(true) {
-		if _, err := c.awaitOutcome(c.beginCommand(c.leader(), w.Data)); err != nil {
+	c := nodetest.NewTierCluster(t, 3, func(o *tier.Options) { o.DeleteAfter, o.Store = time.Hour, backdatedStore{o.Store} }, nil)
+	c.Fill(3)
+	c.Until("objects", c.AllUploaded)
+	c.Now = c.Now.Add(24 * time.Hour)
+	c.Tick(20)
+	inputs := c.Objects()
+	for _, w := range c.Leader().Ledger().MergesLeft(true) {
+		if _, err := c.AwaitOutcome(c.BeginCommand(c.Leader(), w.Data)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	c.until("the compacted segment is published", func() bool {
-		r := c.leader().ledger.Recorded()
-		return c.allUploaded() && c.published[r[0].Object.Name] && !slices.Contains(inputs, r[0].Object.Name)
+	c.Until("the compacted segment is published", func() bool {
+		r := c.Leader().Ledger().Recorded()
+		return c.AllUploaded() && c.Published[r[0].Object.Name] && !slices.Contains(inputs, r[0].Object.Name)
 	})
 	for range 5 {
-		c.now = c.now.Add(10 * time.Minute)
-		c.tick(20)
+		c.Now = c.Now.Add(10 * time.Minute)
+		c.Tick(20)
 	}
-	if left := c.objects(); len(left) < len(inputs)+1 {
+	if left := c.Objects(); len(left) < len(inputs)+1 {
 		t.Fatalf("inputs %q were deleted too early; remaining objects are %q", inputs, left)
 	}
 	for range 5 {
-		c.now = c.now.Add(10 * time.Minute)
-		c.tick(20)
+		c.Now = c.Now.Add(10 * time.Minute)
+		c.Tick(20)
 	}
-	c.checkOneEach()
-	c.checkAll()
+	c.CheckOneEach()
+	c.CheckAll()
 }
 
 // backdatedStore reports each segment object as ten hours older than it is.
@@ -220,34 +222,34 @@ func (s backdatedStore) Head(ctx context.Context, key string) (objstore.Object, 
 
 // checkDeletion checks the sweep invariant for an object that is about to be deleted: no member
 // needs it.
-func (c *tierCluster) checkDeletion(name string) {
-	c.t.Helper()
+func checkDeletion(c *nodetest.TierCluster, name string) {
+	c.T.Helper()
 	p, err := objstore.ParseSegmentName(name)
 	if err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
-	for _, m := range c.nodes {
-		if m.node == nil {
+	for _, m := range c.Machines {
+		if m.Node == nil {
 			continue
 		}
-		for _, r := range m.node.ledger.Recorded() {
+		for _, r := range m.Node.Ledger().Recorded() {
 			if r.Object.Name == name || objstore.SegmentName(r.FirstSeq, r.LastSeq, r.Root) == name {
-				c.t.Fatalf("node %d: %s is being deleted, but is or will be recorded", m.id, name)
+				c.T.Fatalf("node %d: %s is being deleted, but is or will be recorded", m.ID, name)
 			}
 		}
-		for _, g := range m.node.ledger.Placements() {
+		for _, g := range m.Node.Ledger().Placements() {
 			if g.Cold && g.Object.Name == name {
-				c.t.Errorf("node %d: %s is being deleted, but is in use", m.id, name)
+				c.T.Errorf("node %d: %s is being deleted, but is in use", m.ID, name)
 			}
 		}
 	}
-	for _, m := range c.nodes {
-		if m.node == nil || !m.node.tier.IsLeader() {
+	for _, m := range c.Machines {
+		if m.Node == nil || !m.Node.Driver().TierDaemon().IsLeader() {
 			continue
 		}
-		h, ok := m.node.ledger.SegmentContaining(manifest.Range{FirstSeq: p.FirstSeq, LastSeq: p.LastSeq})
-		if !ok || !h.Object.Exists() || c.published[name] {
-			c.t.Fatalf("%s is being deleted, but the compacted segment is not uploaded or not published", name)
+		h, ok := m.Node.Ledger().SegmentContaining(manifest.Range{FirstSeq: p.FirstSeq, LastSeq: p.LastSeq})
+		if !ok || !h.Object.Exists() || c.Published[name] {
+			c.T.Fatalf("%s is being deleted, but the compacted segment is not uploaded or not published", name)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"bytes"
@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/archive"
@@ -18,34 +21,34 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// latest reads the newest publication with faults suspended.
-func (c *tierCluster) latest() archive.Latest {
-	c.t.Helper()
-	defer c.suspendFaults()()
-	now, err := archive.ReadLatest(context.Background(), c.store)
+// readLatest reads the newest publication with faults suspended.
+func readLatest(c *nodetest.TierCluster) archive.Latest {
+	c.T.Helper()
+	defer c.SuspendFaults()()
+	now, err := archive.ReadLatest(context.Background(), c.Store)
 	if err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
 	return now
 }
 
-func (c *tierCluster) owner() archive.Owner { return c.latest().Owner }
+func archiveOwner(c *nodetest.TierCluster) archive.Owner { return readLatest(c).Owner }
 
 // takeOver makes another, fictitious cluster take over the archive.
-func (c *tierCluster) takeOver(cluster string) {
-	c.t.Helper()
-	defer c.suspendFaults()()
-	if _, err := archive.TakeOver(context.Background(), c.store, func(archive.Latest) string { return cluster }); err != nil {
-		c.t.Fatal(err)
+func takeOver(c *nodetest.TierCluster, cluster string) {
+	c.T.Helper()
+	defer c.SuspendFaults()()
+	if _, err := archive.TakeOver(context.Background(), c.Store, func(archive.Latest) string { return cluster }); err != nil {
+		c.T.Fatal(err)
 	}
 }
 
 // clearOwner removes the owner from the "latest" object, as an operator would.
-func (c *tierCluster) clearOwner() {
-	c.t.Helper()
-	b, o, err := objstore.ReadAll(context.Background(), c.store, objstore.LatestName, 1<<20)
+func clearOwner(c *nodetest.TierCluster) {
+	c.T.Helper()
+	b, o, err := objstore.ReadAll(context.Background(), c.Store, objstore.LatestName, 1<<20)
 	if err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
 	var left []string
 	for line := range strings.Lines(string(b)) {
@@ -54,14 +57,14 @@ func (c *tierCluster) clearOwner() {
 		}
 	}
 	text := strings.Replace(strings.Join(left, ""), ",\n}", "\n}", 1)
-	if _, err := c.store.Replace(context.Background(), objstore.LatestName, objstore.BytesBody([]byte(text)), o.ETag,
+	if _, err := c.Store.Replace(context.Background(), objstore.LatestName, objstore.BytesBody([]byte(text)), o.ETag,
 		objstore.PutOptions{}); err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
 }
 
-func (c *tierCluster) allReportTakeover() bool {
-	return c.onAllNodes(func(n *Node) bool {
+func allReportTakeover(c *nodetest.TierCluster) bool {
+	return c.OnAllNodes(func(n *node.Node) bool {
 		st := n.TierStatus()
 		return !st.Usable && strings.Contains(st.Problem, "belongs to cluster")
 	})
@@ -93,86 +96,86 @@ func TestArchiveTakenOver(t *testing.T) {
 		t.Run(when.name, func(t *testing.T) {
 			t.Parallel()
 			var log bytes.Buffer
-			c := newTierCluster(t, 3, func(o *tier.Options) { o.DeleteAfter = 5 * time.Second }, func(o *Options) {
+			c := nodetest.NewTierCluster(t, 3, func(o *tier.Options) { o.DeleteAfter = 5 * time.Second }, func(o *node.Options) {
 				o.Ledger.CompactFanIn = 2
 				if o.NodeID == 1 {
 					o.Logger = slog.New(slog.NewTextHandler(&log, nil))
 				}
 			})
-			c.writeSome(80)
-			c.until("a segment", func() bool { return len(c.leader().ledger.Recorded()) > 0 })
-			if r, err := c.runRound(c.leader(), false); err != nil || r.Published == 0 {
+			c.WriteSome(80)
+			c.Until("a segment", func() bool { return len(c.Leader().Ledger().Recorded()) > 0 })
+			if r, err := c.RunRound(c.Leader(), false); err != nil || r.Published == 0 {
 				t.Fatalf("%+v, %v", r, err)
 			}
 			taken := false
-			c.onRequest = func(_ *machine, r objstore.Request, responded bool) {
+			c.OnRequest = func(_ *nodetest.Machine, r objstore.Request, responded bool) {
 				if when.at != nil && !taken && !responded && when.at(r) {
 					taken = true
-					c.takeOver("another")
+					takeOver(c, "another")
 				}
 			}
 			for i := 0; when.at != nil && !taken; i++ {
 				if i > 300 {
 					t.Fatal("the request never occurred")
 				}
-				c.writeSome(8)
-				c.tick(1)
+				c.WriteSome(8)
+				c.Tick(1)
 			}
 			if when.at == nil {
-				c.takeOver("another")
+				takeOver(c, "another")
 			}
-			then := c.latest()
+			then := readLatest(c)
 			if then.Owner.Cluster != "another" {
 				t.Fatalf("the owner is %+v", then.Owner)
 			}
-			c.until("every node reports the takeover", c.allReportTakeover)
-			names := c.objects()
-			for _, m := range c.nodes {
-				m.node.tier.Tune(func(o *tier.Options) { o.MaxLocalBytes = 1 })
+			c.Until("every node reports the takeover", func() bool { return allReportTakeover(c) })
+			names := c.Objects()
+			for _, m := range c.Machines {
+				m.Node.Driver().TierDaemon().Tune(func(o *tier.Options) { o.MaxLocalBytes = 1 })
 			}
-			colds := c.totalColdCount()
-			c.writeSome(50)
-			for _, m := range c.nodes {
-				if _, err := c.runRound(m.node, true); !errors.Is(err, objstore.ErrUnavailable) {
-					t.Fatalf("node %d: %v", m.id, err)
+			colds := totalColdCount(c)
+			c.WriteSome(50)
+			for _, m := range c.Machines {
+				if _, err := c.RunRound(m.Node, true); !errors.Is(err, objstore.ErrUnavailable) {
+					t.Fatalf("node %d: %v", m.ID, err)
 				}
 			}
-			c.now = c.now.Add(2 * time.Hour)
-			c.tick(100)
-			if now := c.objects(); !slices.Equal(now, names) || c.latest() != then || c.totalColdCount() > colds {
-				t.Fatalf("%q, before %q; %+v, before %+v; %d and %d cold", now, names, c.latest(), then, c.totalColdCount(), colds)
+			c.Now = c.Now.Add(2 * time.Hour)
+			c.Tick(100)
+			if now := c.Objects(); !slices.Equal(now, names) || readLatest(c) != then || totalColdCount(c) > colds {
+				t.Fatalf("%q, before %q; %+v, before %+v; %d and %d cold", now, names, readLatest(c), then, totalColdCount(c), colds)
 			}
-			for _, m := range c.nodes {
-				if m.node.scrubber.ReadsObjects() {
-					t.Fatalf("node %d repairs objects", m.id)
+			for _, m := range c.Machines {
+				if m.Node.Driver().Scrubber().ReadsObjects() {
+					t.Fatalf("node %d repairs objects", m.ID)
 				}
-				if r, err := m.node.Scrub(context.Background()); err != nil || r.Objects > 0 {
-					t.Fatalf("node %d: %+v, %v", m.id, r, err)
+				if r, err := m.Node.Scrub(context.Background()); err != nil || r.Objects > 0 {
+					t.Fatalf("node %d: %+v, %v", m.ID, r, err)
 				}
 			}
-			c.checkAll()
+			c.CheckAll()
 			if n := strings.Count(log.String(), "not owned by this cluster"); n != 1 {
 				t.Errorf("the takeover was logged %d times, want 1:\n%s", n, &log)
 			}
-			c.onRequest = nil
-			c.clearOwner()
-			c.until("all is uploaded and published", func() bool {
-				lead := c.leader()
-				return c.allUploaded() && lead.TierStatus().Usable && lead.TierStatus().Published == lead.ledger.Candidate().TreeSize
+			c.OnRequest = nil
+			clearOwner(c)
+			c.Until("all is uploaded and published", func() bool {
+				lead := c.Leader()
+				return c.AllUploaded() && lead.TierStatus().Usable && lead.TierStatus().Published == lead.Ledger().Candidate().TreeSize
 			})
-			if got := c.owner().Cluster; got != c.leader().ClusterID() {
+			if got := archiveOwner(c).Cluster; got != c.Leader().ClusterID() {
 				t.Fatalf("the owner is %s", got)
 			}
-			c.until("evictions", func() bool { return c.onAllNodes(func(n *Node) bool { return c.coldCount(n) > 0 }) })
-			c.checkAll()
+			c.Until("evictions", func() bool { return c.OnAllNodes(func(n *node.Node) bool { return c.ColdCount(n) > 0 }) })
+			c.CheckAll()
 		})
 	}
 }
 
-func (c *tierCluster) totalColdCount() (n int) {
-	for _, m := range c.nodes {
-		if m.node != nil {
-			n += c.coldCount(m.node)
+func totalColdCount(c *nodetest.TierCluster) (n int) {
+	for _, m := range c.Machines {
+		if m.Node != nil {
+			n += c.ColdCount(m.Node)
 		}
 	}
 	return n
@@ -181,70 +184,70 @@ func (c *tierCluster) totalColdCount() (n int) {
 // TestFollowerChecksOwner checks that a follower verifies the archive's owner before every
 // requested eviction, and evicts nothing while it cannot.
 func TestFollowerChecksOwner(t *testing.T) {
-	c := newTierCluster(t, 3, nil, nil)
-	c.fill(3)
-	c.until("objects", c.allUploaded)
-	n := c.follower()
-	for _, m := range c.nodes {
-		m.node.tier.ScheduleRound(c.now.Add(100 * time.Hour))
+	c := nodetest.NewTierCluster(t, 3, nil, nil)
+	c.Fill(3)
+	c.Until("objects", c.AllUploaded)
+	n := c.Follower()
+	for _, m := range c.Machines {
+		m.Node.Driver().TierDaemon().ScheduleRound(c.Now.Add(100 * time.Hour))
 	}
-	c.onRequest = func(m *machine, r objstore.Request, responded bool) { // after the leader has finished
-		if m.node == n && r.Key == objstore.LatestName && !responded {
-			c.onRequest = nil
-			c.takeOver("another")
+	c.OnRequest = func(m *nodetest.Machine, r objstore.Request, responded bool) { // after the leader has finished
+		if m.Node == n && r.Key == objstore.LatestName && !responded {
+			c.OnRequest = nil
+			takeOver(c, "another")
 		}
 	}
-	if r, err := c.runRound(n, true); err == nil || !strings.Contains(err.Error(), "belongs to cluster another") || len(r.Evicted) > 0 {
+	if r, err := c.RunRound(n, true); err == nil || !strings.Contains(err.Error(), "belongs to cluster another") || len(r.Evicted) > 0 {
 		t.Fatalf("%+v, %v", r, err)
 	}
-	c.clearOwner()
-	c.until("the store is usable again", func() bool { return n.TierStatus().Usable })
-	for _, m := range c.nodes {
-		m.node.tier.ScheduleRound(c.now)
+	clearOwner(c)
+	c.Until("the store is usable again", func() bool { return n.TierStatus().Usable })
+	for _, m := range c.Machines {
+		m.Node.Driver().TierDaemon().ScheduleRound(c.Now)
 	}
-	c.faults = func(r objstore.Request) objstore.Fault {
+	c.Faults = func(r objstore.Request) objstore.Fault {
 		if r.Key == objstore.LatestName {
 			return objstore.Fault{Kind: objstore.Refused}
 		}
 		return objstore.Fault{}
 	}
-	n.tier.Tune(func(o *tier.Options) { o.MaxLocalBytes = 1 })
-	c.tick(100)
-	if r, err := c.runRound(n, true); !errors.Is(err, objstore.ErrUnavailable) || len(r.Evicted) > 0 || c.coldCount(n) > 0 {
+	n.Driver().TierDaemon().Tune(func(o *tier.Options) { o.MaxLocalBytes = 1 })
+	c.Tick(100)
+	if r, err := c.RunRound(n, true); !errors.Is(err, objstore.ErrUnavailable) || len(r.Evicted) > 0 || c.ColdCount(n) > 0 {
 		t.Fatalf("%+v, %v", r, err)
 	}
-	c.faults = nil
-	c.until("evictions", func() bool { return c.coldCount(n) >= 3 })
-	c.checkAll()
+	c.Faults = nil
+	c.Until("evictions", func() bool { return c.ColdCount(n) >= 3 })
+	c.CheckAll()
 }
 
 // TestSweepChecksOwner checks that a sweeping leader verifies the archive's owner before each page,
 // because an unknown object may belong to the next owner.
 func TestSweepChecksOwner(t *testing.T) {
-	c := newTierCluster(t, 1, nil, nil)
-	c.fill(2)
-	n := c.leader()
-	if _, err := c.runRound(n, false); err != nil {
+	c := nodetest.NewTierCluster(t, 1, nil, nil)
+	c.Fill(2)
+	n := c.Leader()
+	if _, err := c.RunRound(n, false); err != nil {
 		t.Fatal(err)
 	}
 	theirs := objstore.SegmentName(0, 0, [32]byte{7})
 	put := func() {
-		if _, err := c.store.Put(t.Context(), theirs, objstore.BytesBody([]byte("left over")), objstore.PutOptions{}); err != nil {
+		if _, err := c.Store.Put(t.Context(), theirs, objstore.BytesBody([]byte("left over")), objstore.PutOptions{}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	later := func() {
-		n.tier.ScheduleRound(c.now.Add(100 * time.Hour))
-		c.now = c.now.Add(2 * time.Hour)
-		c.tick(20)
+		n.Driver().TierDaemon().ScheduleRound(c.Now.Add(100 * time.Hour))
+		c.Now = c.Now.Add(2 * time.Hour)
+		c.Tick(20)
 	}
 	put()
-	if later(); slices.Contains(c.objects(), theirs) {
+	if later(); slices.Contains(c.Objects(), theirs) {
 		t.Fatal("the leftover object was not deleted")
 	}
-	c.takeOver("another")
+	takeOver(c, "another")
 	put()
-	if later(); !slices.Contains(c.objects(), theirs) || !c.allReportTakeover() {
+	if later(); !slices.Contains(c.Objects(), theirs) || !allReportTakeover(c) {
 		t.Fatalf("an object of the next owner was deleted; %+v", n.TierStatus())
 	}
 }
@@ -252,31 +255,31 @@ func TestSweepChecksOwner(t *testing.T) {
 // TestPublishFailureIsReported checks that the caller of a round, also on a follower, gets an error
 // if the archive cannot be published.
 func TestPublishFailureIsReported(t *testing.T) {
-	c := newTierCluster(t, 3, nil, nil)
-	c.fill(2)
-	c.until("objects", c.allUploaded)
-	c.faults = func(r objstore.Request) objstore.Fault {
+	c := nodetest.NewTierCluster(t, 3, nil, nil)
+	c.Fill(2)
+	c.Until("objects", c.AllUploaded)
+	c.Faults = func(r objstore.Request) objstore.Fault {
 		if strings.HasPrefix(r.Key, objstore.ManifestPrefix) {
 			return objstore.Fault{Kind: objstore.Refused}
 		}
 		return objstore.Fault{}
 	}
-	c.fill(1)
-	for _, n := range []*Node{c.leader(), c.follower()} {
-		if _, err := c.runRound(n, false); !errors.Is(err, objstore.ErrUnavailable) || !strings.Contains(err.Error(), "publish") {
+	c.Fill(1)
+	for _, n := range []*node.Node{c.Leader(), c.Follower()} {
+		if _, err := c.RunRound(n, false); !errors.Is(err, objstore.ErrUnavailable) || !strings.Contains(err.Error(), "publish") {
 			t.Fatal(err)
 		}
 	}
-	c.faults = nil
-	if r, err := c.runRound(c.follower(), false); err != nil || r.Published != c.leader().ledger.Candidate().TreeSize {
+	c.Faults = nil
+	if r, err := c.RunRound(c.Follower(), false); err != nil || r.Published != c.Leader().Ledger().Candidate().TreeSize {
 		t.Fatalf("%+v, %v", r, err) // immediately, without backoff
 	}
 }
 
 // mustReadArchive prepares o as a restoring start would.
-func mustReadArchive(t *testing.T, o *Options) {
+func mustReadArchive(t *testing.T, o *node.Options) {
 	var err error
-	if o.Restore, err = ReadArchive(t.Context(), *o); err != nil {
+	if o.Restore, err = node.ReadArchive(t.Context(), *o); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -284,125 +287,129 @@ func mustReadArchive(t *testing.T, o *Options) {
 // TestRestoredLeaderTakesArchive checks that the leader of a restored cluster takes over the archive
 // of a cluster that has stopped, and that a rejected restore does not.
 func TestRestoredLeaderTakesArchive(t *testing.T) {
-	old := newTierCluster(t, 1, nil, nil)
-	old.fill(2)
-	if _, err := old.runRound(old.leader(), false); err != nil {
+	old := nodetest.NewTierCluster(t, 1, nil, nil)
+	old.Fill(2)
+	if _, err := old.RunRound(old.Leader(), false); err != nil {
 		t.Fatal(err)
 	}
-	before := old.latest()
-	wrong := Options{Dir: "data", NodeID: 1, Tier: &tier.Options{Store: old.store}}
+	before := readLatest(old)
+	wrong := node.Options{Dir: "data", NodeID: 1, Tier: &tier.Options{Store: old.Store}}
 	wrong.Ledger.Origin = "another"
-	if _, err := ReadArchive(t.Context(), wrong); !errors.As(err, new(*identity.RefusedError)) || old.latest() != before {
+	if _, err := node.ReadArchive(t.Context(), wrong); !errors.As(err, new(*identity.RefusedError)) || readLatest(old) != before {
 		t.Fatal(err)
 	}
-	p, err := archive.Read(t.Context(), old.store)
+	p, err := archive.Read(t.Context(), old.Store)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := old.restoreCluster(p, func(*tier.Options) {}, func(o *Options) {
-		if old.latest() != before {
-			t.Fatalf("node %d changed the archive to %+v from %+v", o.NodeID, old.latest(), before)
+	c := restoreCluster(old, p, func(*tier.Options) {}, func(o *node.Options) {
+		if readLatest(old) != before {
+			t.Fatalf("node %d changed the archive to %+v from %+v", o.NodeID, readLatest(old), before)
 		}
 	})
-	c.until("the new cluster owns the archive", func() bool { return c.owner().Cluster == c.leader().ClusterID() })
-	after := c.latest()
+	c.Until("the new cluster owns the archive", func() bool { return archiveOwner(c).Cluster == c.Leader().ClusterID() })
+	after := readLatest(c)
 	if after.Version != before.Version+1 || after.Owner.Restored != before.ManifestSHA256 {
 		t.Fatalf("%+v", after)
 	}
-	old.until("the old cluster reports the takeover", old.allReportTakeover)
-	c.fill(2)
-	if r, err := c.runRound(c.leader(), true); err != nil || r.Published <= after.TreeSize {
+	old.Until("the old cluster reports the takeover", func() bool { return allReportTakeover(old) })
+	c.Fill(2)
+	if r, err := c.RunRound(c.Leader(), true); err != nil || r.Published <= after.TreeSize {
 		t.Fatalf("%+v, %v", r, err)
 	}
-	then := c.latest()
+	then := readLatest(c)
 	// The same members lose everything and are restored again.
-	again := c.restoreCluster(p, func(*tier.Options) {}, func(o *Options) {
+	again := restoreCluster(c, p, func(*tier.Options) {}, func(o *node.Options) {
 		o.Seed = 2
 		mustReadArchive(t, o)
 	})
-	again.until("the new cluster owns the archive", func() bool { return again.owner().Cluster == again.leader().ClusterID() })
-	if again.owner().Cluster == then.Owner.Cluster {
+	again.Until("the new cluster owns the archive", func() bool { return archiveOwner(again).Cluster == again.Leader().ClusterID() })
+	if archiveOwner(again).Cluster == then.Owner.Cluster {
 		t.Fatal("two clusters have the same ID")
 	}
-	again.until("the store is usable on all nodes", func() bool { return again.onAllNodes(func(n *Node) bool { return n.TierStatus().Usable }) })
-	again.fill(1)
-	if r, err := again.runRound(again.follower(), true); err != nil || r.Published <= then.TreeSize {
+	again.Until("the store is usable on all nodes", func() bool {
+		return again.OnAllNodes(func(n *node.Node) bool { return n.TierStatus().Usable })
+	})
+	again.Fill(1)
+	if r, err := again.RunRound(again.Follower(), true); err != nil || r.Published <= then.TreeSize {
 		t.Fatalf("%+v, %v", r, err)
 	}
-	c.until("the previous cluster reports the takeover", c.allReportTakeover)
-	again.checkAll()
+	c.Until("the previous cluster reports the takeover", func() bool { return allReportTakeover(c) })
+	again.CheckAll()
 }
 
 // TestTakeArchiveSingleNode restores a single node whose first start is interrupted after it
 // created its log, with and without another takeover before the next start.
 func TestTakeArchiveSingleNode(t *testing.T) {
-	old := newTierCluster(t, 1, nil, nil)
-	old.fill(2)
-	if _, err := old.runRound(old.leader(), false); err != nil {
+	old := nodetest.NewTierCluster(t, 1, nil, nil)
+	old.Fill(2)
+	if _, err := old.RunRound(old.Leader(), false); err != nil {
 		t.Fatal(err)
 	}
 	for _, between := range []bool{false, true} {
 		cuts := 0
-		c := newTierCluster(t, 1, nil, nil)
-		m := c.nodes[0]
-		c.kill(m.id)
-		c.store, m.fsys = old.store, vfs.NewMem()
-		m.opts.Tier.Store = &nodeStore{old.store, c, m}
-		m.opts.Tier.Ranges = objstore.NewRanges(old.store, objstore.RangesOptions{Inline: true, HedgeShare: -1, AheadBytes: -1})
-		hook := m.hook
-		m.hook = func(op vfs.Op) vfs.Decision {
-			if cuts++; strings.Contains(op.Name+op.NewName, identityName) {
-				return vfs.Decision{Err: errPowerCut}
+		c := nodetest.NewTierCluster(t, 1, nil, nil)
+		m := c.Machines[0]
+		c.Kill(m.ID)
+		c.Store, m.FS = old.Store, vfs.NewMem()
+		m.Options.Tier.Store = c.ConnectStore(m, old.Store)
+		m.Options.Tier.Ranges = objstore.NewRanges(old.Store, objstore.RangesOptions{Inline: true, HedgeShare: -1, AheadBytes: -1})
+		hook := m.Hook
+		m.Hook = func(op vfs.Op) vfs.Decision {
+			if cuts++; strings.Contains(op.Name+op.NewName, identity.FileName) {
+				return vfs.Decision{Err: nodetest.ErrPowerCut}
 			}
 			return hook(op)
 		}
-		mustReadArchive(t, &m.opts)
-		if err := c.tryOpen(m); !errors.Is(err, errPowerCut) {
+		mustReadArchive(t, &m.Options)
+		if err := c.TryOpen(m); !errors.Is(err, nodetest.ErrPowerCut) {
 			t.Fatalf("after %d changes: %v", cuts, err)
 		}
-		m.hook, m.fsys = hook, m.fsys.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll})
+		m.Hook, m.FS = hook, m.FS.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll})
 		if between {
-			c.takeOver("another")
+			takeOver(c, "another")
 		}
-		mustReadArchive(t, &m.opts)
-		c.open(m)
-		c.until("the new cluster owns the archive", func() bool { return c.owner().Cluster == c.leader().ClusterID() })
-		since := c.owner().Since
-		c.fill(1)
-		if r, err := c.runRound(c.leader(), true); err != nil || len(r.Evicted) == 0 || c.owner().Since != since {
+		mustReadArchive(t, &m.Options)
+		c.Open(m)
+		c.Until("the new cluster owns the archive", func() bool { return archiveOwner(c).Cluster == c.Leader().ClusterID() })
+		since := archiveOwner(c).Since
+		c.Fill(1)
+		if r, err := c.RunRound(c.Leader(), true); err != nil || len(r.Evicted) == 0 || archiveOwner(c).Since != since {
 			t.Fatalf("%+v, %v", r, err)
 		}
-		c.checkAll()
+		c.CheckAll()
 	}
-	old.until("the old cluster reports the takeover", old.allReportTakeover)
+	old.Until("the old cluster reports the takeover", func() bool { return allReportTakeover(old) })
 }
 
 // TestArchiveIsTakenOverOnce checks that a restored cluster takes over its archive once, and never
 // takes it back from a later owner.
 func TestArchiveIsTakenOverOnce(t *testing.T) {
-	old := newTierCluster(t, 1, nil, nil)
-	old.fill(2)
-	if _, err := old.runRound(old.leader(), false); err != nil {
+	old := nodetest.NewTierCluster(t, 1, nil, nil)
+	old.Fill(2)
+	if _, err := old.RunRound(old.Leader(), false); err != nil {
 		t.Fatal(err)
 	}
-	p, err := archive.Read(t.Context(), old.store)
+	p, err := archive.Read(t.Context(), old.Store)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := old.restoreCluster(p, func(*tier.Options) {}, func(*Options) {})
-	c.until("the restored cluster owns the archive", func() bool { return c.owner().Cluster == c.leader().ClusterID() })
-	c.takeOver("another")
-	then := c.latest()
-	c.until("the cluster reports the takeover", c.allReportTakeover)
-	for _, m := range c.nodes {
-		c.kill(m.id)
-		c.restart(m.id)
+	c := restoreCluster(old, p, func(*tier.Options) {}, func(*node.Options) {})
+	c.Until("the restored cluster owns the archive", func() bool { return archiveOwner(c).Cluster == c.Leader().ClusterID() })
+	takeOver(c, "another")
+	then := readLatest(c)
+	c.Until("the cluster reports the takeover", func() bool { return allReportTakeover(c) })
+	for _, m := range c.Machines {
+		c.Kill(m.ID)
+		c.Restart(m.ID)
 	}
-	c.tick(200)
-	if !c.allReportTakeover() || c.latest() != then {
-		t.Fatalf("%+v, was %+v", c.latest(), then)
+	c.Tick(200)
+	if !allReportTakeover(c) || readLatest(c) != then {
+		t.Fatalf("%+v, was %+v", readLatest(c), then)
 	}
-	if id := c.leader().identity.Record; id.Restored == nil || id.Restored.Version != p.Version || id.Restored.Manifest == (merkle.Hash{}) {
+	id, err := identity.Read(c.FSOf(c.Leader()), "data")
+	testkit.NoError(t, err)
+	if id.Restored == nil || id.Restored.Version != p.Version || id.Restored.Manifest == (merkle.Hash{}) {
 		t.Fatalf("%+v", id.Restored)
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"strings"
@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -13,102 +15,102 @@ import (
 
 // newPublishedCluster returns a cluster that has published three segments. It fails the test if a
 // later publication references an object that the store lacks.
-func newPublishedCluster(t *testing.T, size int) *tierCluster {
-	c := newTierCluster(t, size, nil, nil)
-	c.fill(3)
-	c.mustTier(c.leader(), false)
-	c.onRequest = func(m *machine, r objstore.Request, responded bool) {
+func newPublishedCluster(t *testing.T, size int) *nodetest.TierCluster {
+	c := nodetest.NewTierCluster(t, size, nil, nil)
+	c.Fill(3)
+	mustTier(c, c.Leader(), false)
+	c.OnRequest = func(m *nodetest.Machine, r objstore.Request, responded bool) {
 		isPublication := responded && r.Key == objstore.LatestName && r.Op != objstore.OpGet
-		if isPublication && m.opts.Tier.Store.(*nodeStore).Store == c.store && !c.isRestorable() {
+		if isPublication && m.Options.Tier.Store.(*nodetest.NodeStore).Store == c.Store && !isRestorable(c) {
 			t.Fatal("an incomplete archive was published")
 		}
 	}
 	return c
 }
 
-func (c *tierCluster) mustTier(n *Node, evict bool) {
-	c.t.Helper()
-	r, err := c.runRound(n, evict)
-	if err != nil || r.Waiting != 0 || !c.isRestorable() {
-		c.t.Fatalf("restorable: %v, after %+v, %v", c.isRestorable(), r, err)
+func mustTier(c *nodetest.TierCluster, n *node.Node, evict bool) {
+	c.T.Helper()
+	r, err := c.RunRound(n, evict)
+	if err != nil || r.Waiting != 0 || !isRestorable(c) {
+		c.T.Fatalf("restorable: %v, after %+v, %v", isRestorable(c), r, err)
 	}
 }
 
 // isRestorable reports whether the store has a published state with all of its segments.
-func (c *tierCluster) isRestorable() bool {
-	defer c.suspendFaults()()
-	p, err := archive.Read(c.t.Context(), c.store)
+func isRestorable(c *nodetest.TierCluster) bool {
+	defer c.SuspendFaults()()
+	p, err := archive.Read(c.T.Context(), c.Store)
 	if err != nil {
 		return false
 	}
 	for _, g := range p.State.Segments {
-		if _, err := c.store.Head(c.t.Context(), g.Object.Name); err != nil {
+		if _, err := c.Store.Head(c.T.Context(), g.Object.Name); err != nil {
 			return false
 		}
-		c.checkObject(&g)
+		c.CheckObject(&g)
 	}
 	return true
 }
 
 // loseObjects deletes the objects with a prefix, and returns them.
-func (c *tierCluster) loseObjects(prefix string) []objstore.Object {
-	c.t.Helper()
-	page, err := c.store.List(c.t.Context(), prefix, "", 0)
+func loseObjects(c *nodetest.TierCluster, prefix string) []objstore.Object {
+	c.T.Helper()
+	page, err := c.Store.List(c.T.Context(), prefix, "", 0)
 	if err != nil || len(page.Objects) == 0 {
-		c.t.Fatalf("no objects under %q: %v", prefix, err)
+		c.T.Fatalf("no objects under %q: %v", prefix, err)
 	}
 	for _, o := range page.Objects {
-		if err := c.store.Delete(c.t.Context(), o.Key); err != nil {
-			c.t.Fatal(err)
+		if err := c.Store.Delete(c.T.Context(), o.Key); err != nil {
+			c.T.Fatal(err)
 		}
 	}
 	return page.Objects
 }
 
 // replaceStore makes c.store a new store, which no member uses yet, and returns the previous one.
-func (c *tierCluster) replaceStore() objstore.Store {
-	previous := c.store
-	c.store = objstore.NewMem(objstore.MemOptions{Now: func() time.Time { return c.now }})
+func replaceStore(c *nodetest.TierCluster) objstore.Store {
+	previous := c.Store
+	c.Store = objstore.NewMem(objstore.MemOptions{Now: func() time.Time { return c.Now }})
 	return previous
 }
 
 // moveMember restarts a member with c.store.
-func (c *tierCluster) moveMember(m *machine) {
-	c.kill(m.id)
-	m.opts.Tier.Store.(*nodeStore).Store = c.store
-	m.opts.Tier.Moved = true
-	c.restart(m.id)
+func moveMember(c *nodetest.TierCluster, m *nodetest.Machine) {
+	c.Kill(m.ID)
+	m.Options.Tier.Store.(*nodetest.NodeStore).Store = c.Store
+	m.Options.Tier.Moved = true
+	c.Restart(m.ID)
 }
 
 func TestGapsAfterRollingChangeOfStore(t *testing.T) {
 	for _, size := range []int{1, 3} {
 		c := newPublishedCluster(t, size)
-		c.replaceStore()
-		for _, m := range c.nodes {
-			c.moveMember(m)
-			c.tick(40)
-			c.fill(1)
+		replaceStore(c)
+		for _, m := range c.Machines {
+			moveMember(c, m)
+			c.Tick(40)
+			c.Fill(1)
 		}
-		c.mustTier(c.leader(), true)
-		c.checkAll()
+		mustTier(c, c.Leader(), true)
+		c.CheckAll()
 	}
 }
 
 func TestGapsAreRefilledFromFormerStore(t *testing.T) {
 	c := newPublishedCluster(t, 1)
-	c.mustTier(c.leader(), true)
-	c.nodes[0].opts.Tier.Former = c.replaceStore()
-	c.moveMember(c.nodes[0])
-	c.until("a complete archive", c.isRestorable)
-	c.checkAll()
+	mustTier(c, c.Leader(), true)
+	c.Machines[0].Options.Tier.Former = replaceStore(c)
+	moveMember(c, c.Machines[0])
+	c.Until("a complete archive", func() bool { return isRestorable(c) })
+	c.CheckAll()
 }
 
 func TestGapsAreRefilledByFollower(t *testing.T) {
 	c := newPublishedCluster(t, 3)
-	c.mustTier(c.leader(), true)
-	c.loseObjects("")
-	c.until("a complete archive", c.isRestorable)
-	c.mustTier(c.leader(), false)
+	mustTier(c, c.Leader(), true)
+	loseObjects(c, "")
+	c.Until("a complete archive", func() bool { return isRestorable(c) })
+	mustTier(c, c.Leader(), false)
 }
 
 // TestGapsInPublishedArchive loses each kind of object of an idle ledger, with and without a request.
@@ -117,14 +119,14 @@ func TestGapsInPublishedArchive(t *testing.T) {
 		objstore.CheckpointPrefix, objstore.LatestName, objstore.LedgerName} {
 		t.Run(prefix, func(t *testing.T) {
 			c := newPublishedCluster(t, 1)
-			c.loseObjects(prefix)
-			c.mustTier(c.leader(), false)
-			lost := c.loseObjects(prefix)
-			c.tick(350)
-			if st := c.leader().TierStatus(); !c.isRestorable() || st.Problem != "" || st.Waiting != 0 {
-				t.Fatalf("restorable: %v: %+v", c.isRestorable(), st)
+			loseObjects(c, prefix)
+			mustTier(c, c.Leader(), false)
+			lost := loseObjects(c, prefix)
+			c.Tick(350)
+			if st := c.Leader().TierStatus(); !isRestorable(c) || st.Problem != "" || st.Waiting != 0 {
+				t.Fatalf("restorable: %v: %+v", isRestorable(c), st)
 			}
-			if _, err := c.store.Head(t.Context(), lost[len(lost)-1].Key); err != nil {
+			if _, err := c.Store.Head(t.Context(), lost[len(lost)-1].Key); err != nil {
 				t.Fatal(err)
 			}
 		})
@@ -132,52 +134,52 @@ func TestGapsInPublishedArchive(t *testing.T) {
 }
 
 // expectGaps checks that the leader reports the missing segments.
-func (c *tierCluster) expectGaps(segments int, cause string) {
-	c.t.Helper()
-	r, err := c.runRound(c.leader(), false)
+func expectGaps(c *nodetest.TierCluster, segments int, cause string) {
+	c.T.Helper()
+	r, err := c.RunRound(c.Leader(), false)
 	if err == nil || !strings.Contains(err.Error(), cause) || r.Waiting != segments {
-		c.t.Fatalf("%+v, %v", r, err)
+		c.T.Fatalf("%+v, %v", r, err)
 	}
-	st := c.leader().TierStatus()
+	st := c.Leader().TierStatus()
 	if st.Code != condition.ArchiveIncomplete || st.Waiting != segments || st.WaitingBytes == 0 {
-		c.t.Fatalf("%+v", st)
+		c.T.Fatalf("%+v", st)
 	}
 }
 
 func TestGapsWithoutSourceAreReported(t *testing.T) {
 	c := newPublishedCluster(t, 1)
-	c.mustTier(c.leader(), true)
-	c.loseObjects(c.objects()[1])
-	c.fill(1)
-	c.expectGaps(1, "scribe tier copy")
-	c.tick(600) // until the archive is overdue
-	before := c.store.Count(objstore.OpList)
-	c.tick(300)
-	if lists := c.store.Count(objstore.OpList) - before; lists > 50 {
+	mustTier(c, c.Leader(), true)
+	loseObjects(c, c.Objects()[1])
+	c.Fill(1)
+	expectGaps(c, 1, "scribe tier copy")
+	c.Tick(600) // until the archive is overdue
+	before := c.Store.Count(objstore.OpList)
+	c.Tick(300)
+	if lists := c.Store.Count(objstore.OpList) - before; lists > 50 {
 		t.Errorf("%d listings in 30 rounds", lists)
 	}
 }
 
 func TestGapsPreventEviction(t *testing.T) {
 	c := newPublishedCluster(t, 1)
-	c.faults = func(r objstore.Request) objstore.Fault {
+	c.Faults = func(r objstore.Request) objstore.Fault {
 		isRead := r.Op == objstore.OpGet || r.Op == objstore.OpHead || r.Op == objstore.OpList
 		if !isRead && r.Op != objstore.OpDelete && strings.HasSuffix(r.Key, ".seg") {
 			return objstore.Fault{Kind: objstore.Refused}
 		}
 		return objstore.Fault{}
 	}
-	lost := c.loseObjects(objstore.SegmentPrefix)
-	n := c.leader()
-	n.tier.Tune(func(o *tier.Options) { o.MaxLocalBytes = 1 })
-	c.tick(60)
-	c.expectGaps(len(lost), "denied access")
-	if cold := c.coldCount(n); cold != 0 {
+	lost := loseObjects(c, objstore.SegmentPrefix)
+	n := c.Leader()
+	n.Driver().TierDaemon().Tune(func(o *tier.Options) { o.MaxLocalBytes = 1 })
+	c.Tick(60)
+	expectGaps(c, len(lost), "denied access")
+	if cold := c.ColdCount(n); cold != 0 {
 		t.Fatalf("%d segments were evicted", cold)
 	}
-	c.faults = nil
-	c.mustTier(n, true)
-	if cold := c.coldCount(n); cold != len(lost) {
+	c.Faults = nil
+	mustTier(c, n, true)
+	if cold := c.ColdCount(n); cold != len(lost) {
 		t.Fatalf("%d segments were evicted after the repair", cold)
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"slices"
@@ -8,6 +8,8 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tier"
 )
@@ -18,42 +20,42 @@ import (
 func TestSweepWaitsForAbsentMember(t *testing.T) {
 	for _, remedy := range []string{"return", "leave"} {
 		t.Run(remedy, func(t *testing.T) {
-			c := newTierCluster(t, 3, func(o *tier.Options) { o.DeleteAfter = time.Hour }, nil)
+			c := nodetest.NewTierCluster(t, 3, func(o *tier.Options) { o.DeleteAfter = time.Hour }, nil)
 			hours := func(n int) {
 				for range 3 * n {
-					c.now = c.now.Add(20 * time.Minute)
-					c.tick(10)
+					c.Now = c.Now.Add(20 * time.Minute)
+					c.Tick(10)
 				}
 			}
-			c.fill(3)
-			absent := c.follower()
-			id := absent.opts.NodeID
-			if _, err := c.runRound(absent, true); err != nil || c.coldCount(absent) == 0 {
+			c.Fill(3)
+			absent := c.Follower()
+			id := absent.ID()
+			if _, err := c.RunRound(absent, true); err != nil || c.ColdCount(absent) == 0 {
 				t.Fatalf("nothing was evicted: %v", err)
 			}
-			leader := func() (n *Node) { // c.leader would wait for the absent member too
-				c.until("a leader", func() bool {
-					return !c.onAllNodes(func(x *Node) bool { n = x; return !x.tier.IsLeader() })
+			leader := func() (n *node.Node) { // c.leader would wait for the absent member too
+				c.Until("a leader", func() bool {
+					return !c.OnAllNodes(func(x *node.Node) bool { n = x; return !x.Driver().TierDaemon().IsLeader() })
 				})
 				return n
 			}
-			inputs := c.objects()
-			c.lost = func(p packet) bool { return p.from == id || p.to == id }
-			for _, w := range leader().ledger.MergesLeft(true) {
-				if _, err := c.awaitOutcome(c.beginCommand(leader(), w.Data)); err != nil {
+			inputs := c.Objects()
+			c.Lost = func(p nodetest.Packet) bool { return p.From == id || p.To == id }
+			for _, w := range leader().Ledger().MergesLeft(true) {
+				if _, err := c.AwaitOutcome(c.BeginCommand(leader(), w.Data)); err != nil {
 					t.Fatal(err)
 				}
 			}
 			hours(3)
-			restarted := leader().opts.NodeID // the next leader has no contact with the member at all
-			c.kill(restarted)
-			c.open(c.member(restarted))
+			restarted := leader().ID() // the next leader has no contact with the member at all
+			c.Kill(restarted)
+			c.Open(c.Member(restarted))
 			hours(3)
-			if left := c.objects(); slices.ContainsFunc(inputs, func(name string) bool { return !slices.Contains(left, name) }) {
+			if left := c.Objects(); slices.ContainsFunc(inputs, func(name string) bool { return !slices.Contains(left, name) }) {
 				t.Fatalf("of the inputs %q, the store has %q", inputs, left)
 			}
-			for key, value := range c.wrote {
-				if e, err := absent.ledger.Get([]byte(key), ledger.Selector{}); err != nil || string(e.Value) != value {
+			for key, value := range c.Wrote {
+				if e, err := absent.Ledger().Get([]byte(key), ledger.Selector{}); err != nil || string(e.Value) != value {
 					t.Fatalf("%s: %v", key, err)
 				}
 			}
@@ -61,16 +63,16 @@ func TestSweepWaitsForAbsentMember(t *testing.T) {
 				t.Errorf("the leader reports %s: %q", s.Code, s.Problem)
 			}
 			if remedy == "return" {
-				c.lost = nil
+				c.Lost = nil
 			} else {
-				c.kill(id)
-				if err := c.awaitChange(leader().Driver().BeginChange(membership.ForceLeave, id, c.now.Add(10*time.Second))); err != nil {
+				c.Kill(id)
+				if err := c.AwaitChange(leader().Driver().BeginChange(membership.ForceLeave, id, c.Now.Add(10*time.Second))); err != nil {
 					t.Fatal(err)
 				}
 			}
 			hours(2)
-			c.checkOneEach()
-			c.checkAll()
+			c.CheckOneEach()
+			c.CheckAll()
 			if s := leader().TierStatus(); s.Problem != "" {
 				t.Errorf("the leader still reports %q", s.Problem)
 			}

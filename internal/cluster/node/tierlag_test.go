@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"slices"
@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -14,10 +16,10 @@ import (
 // TestArchiveLagsAtMostMinAge writes steadily, so that compactions keep making old segments young.
 func TestArchiveLagsAtMostMinAge(t *testing.T) {
 	const minAge = 20 * time.Second
-	c := newTierCluster(t, 1, func(o *tier.Options) { o.MinAge, o.Interval = minAge, 10*time.Second }, func(o *Options) {
+	c := nodetest.NewTierCluster(t, 1, func(o *tier.Options) { o.MinAge, o.Interval = minAge, 10*time.Second }, func(o *node.Options) {
 		o.Ledger.SealAge, o.Ledger.CompactFanIn = 2*time.Second, 4
 	})
-	n := c.leader()
+	n := c.Leader()
 	type write struct {
 		size uint64
 		at   time.Time
@@ -25,14 +27,14 @@ func TestArchiveLagsAtMostMinAge(t *testing.T) {
 	var unpublished []write
 	var worst time.Duration
 	for range 90 {
-		c.writeSome(1)
-		unpublished = append(unpublished, write{n.ledger.NextSeq(), c.now})
-		c.tick(10)
+		c.WriteSome(1)
+		unpublished = append(unpublished, write{n.Ledger().NextSeq(), c.Now})
+		c.Tick(10)
 		st := n.TierStatus()
 		unpublished = slices.DeleteFunc(unpublished, func(w write) bool { return w.size <= st.Published })
 		var lag time.Duration
 		if len(unpublished) > 0 {
-			lag = c.now.Sub(unpublished[0].at)
+			lag = c.Now.Sub(unpublished[0].at)
 		}
 		if worst = max(worst, lag); (st.Lag-lag).Abs() > time.Second || st.Problem != "" {
 			t.Fatalf("the archive lags by %v, and the status is %+v", lag, st)
@@ -42,48 +44,48 @@ func TestArchiveLagsAtMostMinAge(t *testing.T) {
 		t.Errorf("the archive lagged by up to %v", worst)
 	}
 
-	c.tick(400) // the records of the last segments are no writes
-	size := n.ledger.NextSeq()
-	if c.tick(400); n.TierStatus().Lag != 0 || n.ledger.NextSeq() != size {
-		t.Errorf("an idle ledger grew from %d to %d entries: %+v", size, n.ledger.NextSeq(), n.TierStatus())
+	c.Tick(400) // the records of the last segments are no writes
+	size := n.Ledger().NextSeq()
+	if c.Tick(400); n.TierStatus().Lag != 0 || n.Ledger().NextSeq() != size {
+		t.Errorf("an idle ledger grew from %d to %d entries: %+v", size, n.Ledger().NextSeq(), n.TierStatus())
 	}
 }
 
 func TestOverdueArchiveIsReportedBesideItsCause(t *testing.T) {
-	c := newTierCluster(t, 1, func(o *tier.Options) { o.MinAge = 10 * time.Second }, nil)
-	n := c.leader()
+	c := nodetest.NewTierCluster(t, 1, func(o *tier.Options) { o.MinAge = 10 * time.Second }, nil)
+	n := c.Leader()
 	has := func(code condition.Code) bool {
 		return slices.ContainsFunc(n.Status().Problems, func(p condition.Report) bool { return p.Code == code })
 	}
-	c.tick(20)
-	c.faults = func(r objstore.Request) (f objstore.Fault) {
+	c.Tick(20)
+	c.Faults = func(r objstore.Request) (f objstore.Fault) {
 		if r.Op != objstore.OpGet && r.Op != objstore.OpHead && r.Op != objstore.OpList && strings.HasPrefix(r.Key, "segments/") {
 			f.Kind = objstore.Refused
 		}
 		return f
 	}
-	c.fill(1)
-	if c.tick(120); !has(condition.StoreUnavailable) || has(condition.ArchiveOverdue) {
+	c.Fill(1)
+	if c.Tick(120); !has(condition.StoreUnavailable) || has(condition.ArchiveOverdue) {
 		t.Fatalf("after the first failed upload: %+v", n.Status().Problems)
 	}
-	if c.tick(650); !has(condition.StoreUnavailable) || !has(condition.ArchiveOverdue) || n.TierStatus().Lag < time.Minute {
+	if c.Tick(650); !has(condition.StoreUnavailable) || !has(condition.ArchiveOverdue) || n.TierStatus().Lag < time.Minute {
 		t.Fatalf("after a minute: %+v, %+v", n.Status().Problems, n.TierStatus())
 	}
-	c.faults = nil
-	if c.tick(900); len(n.Status().Problems) > 0 {
+	c.Faults = nil
+	if c.Tick(900); len(n.Status().Problems) > 0 {
 		t.Errorf("after the outage: %+v", n.Status().Problems)
 	}
 }
 
 // TestArchiveAdvancesWithoutMinAge compacts the segments of each round before the next round.
 func TestArchiveAdvancesWithoutMinAge(t *testing.T) {
-	c := newTierCluster(t, 1, func(o *tier.Options) { o.MinAge, o.Interval = 0, 16*time.Second }, func(o *Options) {
+	c := nodetest.NewTierCluster(t, 1, func(o *tier.Options) { o.MinAge, o.Interval = 0, 16*time.Second }, func(o *node.Options) {
 		o.Ledger.SealAge, o.Ledger.CompactFanIn = time.Second, 4
 	})
 	for range 200 {
-		c.writeSome(1)
-		c.tick(10)
-		if status := c.leader().TierStatus(); status.Lag > 70*time.Second || status.Problem != "" {
+		c.WriteSome(1)
+		c.Tick(10)
+		if status := c.Leader().TierStatus(); status.Lag > 70*time.Second || status.Problem != "" {
 			t.Fatalf("the archive lags by %v: %s", status.Lag, status.Problem)
 		}
 	}

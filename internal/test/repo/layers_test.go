@@ -207,6 +207,7 @@ var layers = []map[string]string{
 
 // testKits are the packages that only tests and test harnesses may import.
 var testKits = []string{
+	"internal/cluster/bootstrap/bootstraptest",
 	"internal/server/httpserver/servertest",
 	"internal/storage/readonly/buckettest",
 	"internal/storage/s3test",
@@ -343,7 +344,8 @@ func TestOnlyLakeImportsParquet(t *testing.T) {
 // TestPureCores checks that the protocols, trees and codecs use no clock, network or file.
 func TestPureCores(t *testing.T) {
 	pure := []string{
-		"raft", "merkle", "tlog", "ledger/command", "ledger/manifest", "internal/base/wire", "internal/base/hashindex", "internal/base/integer", "internal/base/transfer",
+		"raft", "merkle", "tlog", "ledger/command", "ledger/manifest", "internal/base/wire", "internal/base/hashindex",
+"internal/base/integer", "internal/base/transfer",
 		"internal/base/position", "internal/cluster/bootstrap", "internal/security/erasure", "internal/server/request",
 	}
 	// These parse times and addresses or name a duration, and need the packages that define those types.
