@@ -67,14 +67,14 @@ func loseObjects(c *nodetest.TierCluster, prefix string) []objstore.Object {
 	return page.Objects
 }
 
-// replaceStore makes c.store a new store, which no member uses yet, and returns the previous one.
+// replaceStore makes c.Store a new store, which no member uses yet, and returns the previous one.
 func replaceStore(c *nodetest.TierCluster) objstore.Store {
 	previous := c.Store
 	c.Store = objstore.NewMem(objstore.MemOptions{Now: func() time.Time { return c.Now }})
 	return previous
 }
 
-// moveMember restarts a member with c.store.
+// moveMember restarts a member with c.Store.
 func moveMember(c *nodetest.TierCluster, m *nodetest.Machine) {
 	c.Kill(m.ID)
 	m.Options.Tier.Store.(*nodetest.NodeStore).Store = c.Store

@@ -33,7 +33,7 @@ func TestSweepWaitsForAbsentMember(t *testing.T) {
 			if _, err := c.RunRound(absent, true); err != nil || c.ColdCount(absent) == 0 {
 				t.Fatalf("nothing was evicted: %v", err)
 			}
-			leader := func() (n *node.Node) { // c.leader would wait for the absent member too
+			leader := func() (n *node.Node) { // c.Leader would wait for the absent member too
 				c.Until("a leader", func() bool {
 					return !c.OnAllNodes(func(x *node.Node) bool { n = x; return !x.Driver().TierDaemon().IsLeader() })
 				})
