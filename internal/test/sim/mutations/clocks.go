@@ -42,7 +42,7 @@ func clockMutations() []Mutation {
 			Edits: []Edit{{File: "tier/upload.go", In: "func (j *uploader) describe(",
 				Old: "j.host.Overdue(now, g.LastSeq, g.LastTime, j.opts.MinAge) >= 0",
 				New: "now.Sub(time.UnixMicro(g.LastTime)) >= j.opts.MinAge"}},
-			Tests: []string{"./internal/cluster/node"}},
+			Tests: []string{"./internal/cluster/node", "./tier"}},
 		{Bug: 95, Name: "nothing-inherited", What: "the age of entries resets at every restart",
 			Edits: []Edit{{File: "internal/cluster/clock/ages.go", In: "func (a *Ages) Inherit(",
 				Old: "a.inherited = size", New: "a.inherited = 0"}},

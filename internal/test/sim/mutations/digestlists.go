@@ -2,7 +2,7 @@ package mutations
 
 // digestListMutations covers the rules that keep a corrupt digest list from stopping anything.
 func digestListMutations() []Mutation {
-	const archive, node = "./tier/archive", "./internal/cluster/node"
+	const archive, tier = "./tier/archive", "./tier"
 	return []Mutation{
 		{Bug: 72, Name: "corrupt-list-fails-copy", What: "a corrupt digest list prevents the publication of a copy",
 			Edits: []Edit{{File: "tier/archive/copy.go",
@@ -15,10 +15,10 @@ func digestListMutations() []Mutation {
 		{Bug: 73, Name: "list-never-scrubbed", What: "the background scrub skips digest lists",
 			Edits: []Edit{{File: "tier/scrubobject.go",
 				Old: "s.scrubDigestList(s.ctx, objects[i], s.throttleRead)", New: ""}},
-			Tests: []string{node}, SkipSim: storageOnly},
+			Tests: []string{tier}, SkipSim: storageOnly},
 		{Bug: 73, Name: "rejected-list-stays", What: "a member leaves a digest list that it has rejected in the store",
 			Edits: []Edit{{File: "tier/scrubber.go",
 				Old: "d.cold.scrubber = s", New: ""}},
-			Tests: []string{node}, SkipSim: storageOnly},
+			Tests: []string{tier}, SkipSim: storageOnly},
 	}
 }

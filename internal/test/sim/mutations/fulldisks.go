@@ -3,7 +3,8 @@ package mutations
 // fullDiskMutations covers the ways in which a member gets out of a full disk (bug 80).
 func fullDiskMutations() []Mutation {
 	mutation := func(name, what, skipSim string, edit Edit) Mutation {
-		return Mutation{Bug: 80, Name: name, What: what, Edits: []Edit{edit}, Tests: []string{"./internal/cluster/node"}, SkipSim: skipSim}
+		return Mutation{Bug: 80, Name: name, What: what, Edits: []Edit{edit},
+			Tests: []string{"./tier", "./internal/cluster/node"}, SkipSim: skipSim}
 	}
 	return []Mutation{
 		mutation("no-space-for-evictions", "writes take the space that an eviction needs for its tail", "",

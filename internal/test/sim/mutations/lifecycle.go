@@ -91,7 +91,7 @@ func lifecycleMutations() []Mutation {
 			Edits: []Edit{{File: "internal/cluster/datadir/identity.go", In: "func (s *Dir) CanTakeOver(",
 				Old: "s.DescendsFrom(latest.Owner.Cluster)",
 				New: "false"}},
-			Tests: []string{"./internal/cluster/node"}, SkipSim: limitedRecovery},
+			Tests: []string{"./tier", "./internal/cluster/node"}, SkipSim: limitedRecovery},
 		{Bug: 71, Name: "one-connection", What: "heartbeats are queued behind appends",
 			Edits: []Edit{{File: "internal/cluster/transport/transport.go", In: "func (t *Transport) Send(",
 				Old: "if m.Kind.CarriesEntries() {", New: "if m.Kind == 0 {"}},
