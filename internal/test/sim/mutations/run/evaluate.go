@@ -154,6 +154,9 @@ const (
 	storagePattern = "^Test(CrashPoints|Faults|FullDisk|FlippedBits|TornTail|Metamorphic)$"
 )
 
+// steppedPackages run without -short, which would skip all of their tests that step a cluster.
+var steppedPackages = []string{"./internal/cluster/node", "./tier"}
+
 // maxReport limits the output reported for a run that cannot be evaluated.
 const maxReport = 4 << 10
 
@@ -167,8 +170,11 @@ func (r *runner) usesRapid(ctx context.Context, pkg string) (bool, error) {
 func (r *runner) runTests(v *verdict, pkg, overlay string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), r.testTimeout+time.Minute)
 	defer cancel()
-	args := []string{"test", "-overlay", overlay, "-ldflags=-w", "-json", "-vet=off", "-count=1", "-short", "-timeout",
+	args := []string{"test", "-overlay", overlay, "-ldflags=-w", "-json", "-vet=off", "-count=1", "-timeout",
 		r.testTimeout.String()}
+	if !slices.Contains(steppedPackages, pkg) {
+		args = append(args, "-short")
+	}
 	if r.first {
 		args = append(args, "-failfast")
 	}
