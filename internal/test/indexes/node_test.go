@@ -3,77 +3,56 @@ package indexes
 import (
 	"encoding/json"
 	"io"
-	"log/slog"
 	"net/http"
-	"os"
 	"strings"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
-	"github.com/scribe-ledger/scribe/internal/server/config"
-	"github.com/scribe-ledger/scribe/internal/server/httpserver"
-	"github.com/scribe-ledger/scribe/internal/server/wiring"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
-	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// A caller sends requests to a real node in this process.
-type caller struct {
+// An indexCaller is a client of a real node that has neither a key store nor a cold tier. It can also
+// send requests as text.
+type indexCaller struct {
 	*client.Client
 	t      *testing.T
+	server *nodetest.Server
 	http   *http.Client
 	secret string
 }
 
-func startNode(t *testing.T) *caller {
+func startIndexNode(t *testing.T) *indexCaller {
 	t.Parallel()
-	c, err := config.Load(nil, nil, os.ReadFile)
-	testkit.NoError(t, err)
-	c.Node.DataDir, c.Storage.WALFileBytes = "data", 128<<10
-	fsys, logger := vfs.NewMem(), slog.New(slog.DiscardHandler)
-	opts := wiring.NodeOptions(fsys, c)
-	opts.NodeID, opts.RaftAddr, opts.HTTPAddr, opts.Logger = 1, "", "", logger
-	opts.Signing, err = wiring.PrepareSigning(fsys, c, nil, logger)
-	testkit.NoError(t, err)
-	opts.Signing.Unpaced = true
-	n, err := node.Open(opts)
-	testkit.NoError(t, err)
-	api := wiring.APIOptions(c)
-	api.Backend, api.Logger = httpapi.Always(wiring.NewBackend(n)), logger
-	server := httpserver.ServePipes(httpapi.New(api).Server())
-	t.Cleanup(func() {
-		server.Stop(0)
-		testkit.NoError(t, n.Close())
-		server.Wait()
-	})
-	anonymous := (&caller{t: t, http: &http.Client{Transport: server}}).with(client.Options{})
-	_, err = anonymous.Put(t.Context(), "first", nil, client.PutOptions{}) // waits for the election
+	server := nodetest.Start(t, nodetest.ServerOptions{EditOptions: func(o *node.Options, _ *httpapi.Options) {
+		o.Signing.Unpaced = true
+	}})
+	anonymous := (&indexCaller{t: t, server: server, http: &http.Client{Transport: server.Transport}}).with(client.Options{})
+	_, err := anonymous.Put(t.Context(), "first", nil, client.PutOptions{})
 	testkit.NoError(t, err)
 	return anonymous
 }
 
 // with returns another caller of the same node.
-func (c *caller) with(o client.Options) *caller {
+func (c *indexCaller) with(o client.Options) *indexCaller {
 	o.HTTPClient = c.http
-	connected, err := client.New([]string{"http://localhost"}, o)
-	testkit.NoError(c.t, err)
-	return &caller{connected, c.t, c.http, o.Key}
+	return &indexCaller{c.server.Connect(o), c.t, c.server, c.http, o.Key}
 }
 
 // as creates an access key and returns its caller.
-func (c *caller) as(name, role string, prefixes ...string) *caller {
+func (c *indexCaller) as(name, role string, prefixes ...string) *indexCaller {
 	key, err := c.AddKey(c.t.Context(), client.NewAccessKey{AccessKey: client.AccessKey{Name: name, Role: role, Prefixes: prefixes}})
 	testkit.NoError(c.t, err)
 	return c.with(client.Options{Key: key.GeneratedSecret})
 }
 
 // send sends "METHOD target [body]", and returns the status and the body of the response.
-func (c *caller) send(request string) (int, string) {
+func (c *indexCaller) send(request string) (int, string) {
 	c.t.Helper()
 	words := append(strings.SplitN(request, " ", 3), "")
-	r, err := http.NewRequestWithContext(c.t.Context(), words[0], "http://localhost"+words[1], strings.NewReader(words[2]))
+	r, err := http.NewRequestWithContext(c.t.Context(), words[0], c.server.URL+words[1], strings.NewReader(words[2]))
 	testkit.NoError(c.t, err)
 	if r.Header.Set("Content-Type", "application/json"); c.secret != "" {
 		r.Header.Set("Authorization", "Bearer "+c.secret)
@@ -87,7 +66,7 @@ func (c *caller) send(request string) (int, string) {
 }
 
 // want is like send, but checks the status, and that the body has the given parts.
-func (c *caller) want(status int, request string, parts ...string) string {
+func (c *indexCaller) want(status int, request string, parts ...string) string {
 	c.t.Helper()
 	got, body := c.send(request)
 	for _, part := range append(parts, "") {
@@ -104,7 +83,7 @@ type listPage struct {
 }
 
 // pages returns all pages of a list.
-func (c *caller) pages(target string) (pages []listPage) {
+func (c *indexCaller) pages(target string) (pages []listPage) {
 	c.t.Helper()
 	for next := target; ; {
 		var p listPage
@@ -115,7 +94,7 @@ func (c *caller) pages(target string) (pages []listPage) {
 	}
 }
 
-func (c *caller) list(target string) (entries []*client.Entry) {
+func (c *indexCaller) list(target string) (entries []*client.Entry) {
 	c.t.Helper()
 	for _, p := range c.pages(target) {
 		entries = append(entries, p.Entries...)
@@ -124,7 +103,7 @@ func (c *caller) list(target string) (entries []*client.Entry) {
 }
 
 // wantKeys checks the keys of a list, which are separated by spaces.
-func (c *caller) wantKeys(target, want string) {
+func (c *indexCaller) wantKeys(target, want string) {
 	c.t.Helper()
 	var keys []string
 	for _, e := range c.list(target) {
@@ -136,7 +115,7 @@ func (c *caller) wantKeys(target, want string) {
 }
 
 // addIndex adds an index with fields such as "a" and "b:number", and waits until it is ready.
-func (c *caller) addIndex(name, prefix string, fields ...string) {
+func (c *indexCaller) addIndex(name, prefix string, fields ...string) {
 	d := client.IndexDefinition{Name: name, Prefix: prefix}
 	for _, f := range fields {
 		path, kind, _ := strings.Cut(f, ":")
@@ -149,7 +128,7 @@ func (c *caller) addIndex(name, prefix string, fields ...string) {
 }
 
 // putMany writes n documents in batches.
-func (c *caller) putMany(n int, document func(i int) (key, value string)) {
+func (c *indexCaller) putMany(n int, document func(i int) (key, value string)) {
 	var ops []client.BatchOp
 	for i := range n {
 		key, value := document(i)

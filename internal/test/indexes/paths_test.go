@@ -12,7 +12,7 @@ import (
 )
 
 func TestUnreadablePathsAreCountedOnce(t *testing.T) {
-	c := startNode(t)
+	c := startIndexNode(t)
 	c.addIndex("paths", "indexed/", "a.b")
 	values := []string{`{"a":[{"b":"y"},{"b":"x"}]}`, `{"a":{"b":"x"}}`, `{"a.b":"x"}`, `{}`, `{"a":{"b":"x"}}`}
 	for _, prefix := range []string{"d/", "indexed/"} {
@@ -49,7 +49,7 @@ func TestUnreadablePathsAreCountedOnce(t *testing.T) {
 }
 
 func TestUnreadablePathsAreCountedOnRequest(t *testing.T) {
-	c := startNode(t)
+	c := startIndexNode(t)
 	c.want(201, `PUT /v1/kv/other/1 {"a.b":1}`)
 	c.want(201, `PUT /v1/kv/own/1 {"a.b":1}`)
 	seq := c.list("/v1/range?prefix=own/")[0].Seq

@@ -15,7 +15,7 @@ import (
 )
 
 func TestIndexRoutes(t *testing.T) {
-	c := startNode(t)
+	c := startIndexNode(t)
 	c.want(200, "GET /v1/index", `{"indexes":[]}`)
 	c.want(201, `PUT /v1/kv/t/1 {"city":"New York","at":"2026-03-01T10:00:00+02:00"}`)
 	c.want(201, `PUT /v1/kv/t/2 {"city":"a+b","at":"2026-04-01"}`)
@@ -64,7 +64,7 @@ func TestIndexRoutes(t *testing.T) {
 var escapedRoot = percent.Encode(system.Root)
 
 func TestRootIsOrdinaryUntilClaimed(t *testing.T) {
-	c := startNode(t)
+	c := startIndexNode(t)
 	c.want(201, "PUT /v1/kv/"+escapedRoot+"x mine")
 	c.want(200, "GET /v1/kv/"+escapedRoot+"x", "mine")
 	c.wantKeys("/v1/range?start=g", system.Root+"x")
@@ -85,7 +85,7 @@ func countIndexEntries(t *testing.T, list iter.Seq2[*client.Entry, error]) (n in
 }
 
 func TestIndexEntriesAreHidden(t *testing.T) {
-	c, ctx := startNode(t), t.Context()
+	c, ctx := startIndexNode(t), t.Context()
 	c.addIndex("i", "", "a")
 	c.want(201, `PUT /v1/kv/k {"a":1}`)
 	c.want(201, `PUT /v1/kv/last x`)
@@ -108,7 +108,7 @@ func TestIndexEntriesAreHidden(t *testing.T) {
 		c.want(200, "GET /verify/"+percent.Encode(e.Key))
 	}
 	verifying := c.with(client.Options{Verifiers: strings.Fields(c.want(200, "GET /checkpoint/key"))})
-	for _, c := range []*caller{c, verifying} {
+	for _, c := range []*indexCaller{c, verifying} {
 		puts := &client.Filter{Op: client.OpPut}
 		got := []int{
 			countIndexEntries(t, c.Watch(ctx, client.WatchOptions{From: new(uint64)})),
@@ -125,7 +125,7 @@ func TestIndexEntriesAreHidden(t *testing.T) {
 }
 
 func TestRowsCauseNoConflict(t *testing.T) {
-	c := startNode(t)
+	c := startIndexNode(t)
 	c.addIndex("i", "", "a")
 	size := uint64(len(c.list("/v1/entries?")))
 	c.want(201, `PUT /v1/kv/a {"a":1}`)
@@ -142,7 +142,7 @@ func TestRowsCauseNoConflict(t *testing.T) {
 }
 
 func TestRowsLeakNothingToPrefixes(t *testing.T) {
-	admin := startNode(t).as("root", "admin")
+	admin := startIndexNode(t).as("root", "admin")
 	admin.addIndex("all", "", "v")
 	admin.addIndex("theirs", "b/", "v")
 	admin.addIndex("mine", "a/", "v")

@@ -17,7 +17,7 @@ func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choic
 
 // writeHistory puts and deletes a few keys, one of them often. It seals twice, and calls addIndexes
 // halfway.
-func writeHistory(c *caller, r *rand.Rand, value func() string, addIndexes func()) {
+func writeHistory(c *indexCaller, r *rand.Rand, value func() string, addIndexes func()) {
 	for round := range 8 {
 		c.putMany(25, func(i int) (string, string) { return fmt.Sprint("d/", i*3+r.IntN(3)), value() })
 		for range 12 {
@@ -34,7 +34,7 @@ func writeHistory(c *caller, r *rand.Rand, value func() string, addIndexes func(
 }
 
 func TestQueriesEqualScans(t *testing.T) {
-	c, r := startNode(t), rand.New(rand.NewPCG(41, 1))
+	c, r := startIndexNode(t), rand.New(rand.NewPCG(41, 1))
 	writeHistory(c, r, func() string {
 		padding := strings.Repeat("x", pick(r, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 20_000))
 		return fmt.Sprintf(`{"g":%d,"n":[%d,%d],"p":"%s"}`, pick(r, 0, 0, 0, 0, 1), pick(r, 1, 1, 1, 2, 3), r.IntN(5), padding)
@@ -83,7 +83,7 @@ func TestFiltersEqualScans(t *testing.T) {
 	odd := slices.Concat(texts, times, looseTimes, []string{`null`, `[]`, `{}`, `[[42]]`, `1e99999999999`})
 	for name, extra := range map[string][]string{"regular": nil, "irregular": odd} {
 		t.Run(name, func(t *testing.T) {
-			c, r := startNode(t), rand.New(rand.NewPCG(41, 2))
+			c, r := startIndexNode(t), rand.New(rand.NewPCG(41, 2))
 			values := map[string][]string{"o.s": append(texts, extra...), "n": slices.Concat(numbers, numbers, extra), "t": slices.Concat(times, times, extra)}
 			writeHistory(c, r, func() string {
 				return fmt.Sprintf(`{"o":{"%s":%s},"o":{"s":"a"},"n":%s,"t":%s}`, pick(r, "s", "s", "s", map[bool]string{true: "s", false: "x"}[extra == nil]),
@@ -139,7 +139,7 @@ func TestFiltersEqualScans(t *testing.T) {
 }
 
 func TestIndexedFiltersAnswerLikeScans(t *testing.T) {
-	c := startNode(t)
+	c := startIndexNode(t)
 	c.addIndex("i", "", "v")
 	c.want(201, `PUT /v1/kv/k {"v":["a"]}`)
 	c.want(201, `PUT /v1/kv/l {"v":"b c"}`)

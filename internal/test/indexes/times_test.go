@@ -22,7 +22,7 @@ const april = `at >= date("2026-04-01") and at < date("2026-05-01")`
 var paymentTimes = []string{`"2026-04-13T10:00:07Z"`, `"2026-04-13T10:00:07"`, `"2026-04-14T12:00:07+0200"`, `1776074407`, `null`,
 	`"2026-04-16 10:00:07+00"`, `"2026-05-01T10:00Z"`, `"2026-04-17T10:00Z"`, `"soon"`}
 
-func (c *caller) putPayments(key func(i int) string) {
+func (c *indexCaller) putPayments(key func(i int) string) {
 	c.putMany(len(paymentTimes), func(i int) (string, string) {
 		return key(i), fmt.Sprintf(`{"kind":"payment","at":%s}`, paymentTimes[i])
 	})
@@ -41,7 +41,7 @@ func count[T any](t *testing.T, list iter.Seq2[T, error], limit int) (n int) {
 }
 
 func TestUnreadableTimesAreCountedOnce(t *testing.T) {
-	c := startNode(t)
+	c := startIndexNode(t)
 	c.addIndex("kinds", "d/", "kind")
 	c.addIndex("times", "indexed/", "at:time")
 	c.putPayments(func(i int) string { return fmt.Sprint("d/", i) })
@@ -89,7 +89,7 @@ func TestUnreadableTimesAreCountedOnce(t *testing.T) {
 }
 
 func TestUnreadableTimesAfterAStreamedValue(t *testing.T) {
-	c := startNode(t)
+	c := startIndexNode(t)
 	large := fmt.Sprintf(`{"at":"2026-04-02","padding":"%s"}`, strings.Repeat("x", 9<<20))
 	c.want(201, "PUT /v1/kv/d/a "+large)
 	c.want(201, `PUT /v1/kv/d/b {"at":"soon"}`)
@@ -121,7 +121,7 @@ func (c *cutOnce) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestResumedWatchCountsUnreadableTimesOnce(t *testing.T) {
-	c := startNode(t)
+	c := startIndexNode(t)
 	c.want(201, `PUT /v1/kv/d/a {"at":"soon"}`)
 	c.want(201, `PUT /v1/kv/d/b {"at":"2026-04-02"}`)
 	c.http = &http.Client{Transport: &cutOnce{next: c.http.Transport}}
@@ -136,8 +136,8 @@ func TestResumedWatchCountsUnreadableTimesOnce(t *testing.T) {
 }
 
 // get returns the headers and the body of a response in the given media type.
-func (c *caller) get(target, media string) (http.Header, string) {
-	r, err := http.NewRequestWithContext(c.t.Context(), http.MethodGet, "http://localhost"+target, nil)
+func (c *indexCaller) get(target, media string) (http.Header, string) {
+	r, err := http.NewRequestWithContext(c.t.Context(), http.MethodGet, c.server.URL+target, nil)
 	testkit.NoError(c.t, err)
 	r.Header.Set("Accept", media)
 	r.Header.Set("Authorization", "Bearer "+c.secret)
@@ -150,7 +150,7 @@ func (c *caller) get(target, media string) (http.Header, string) {
 }
 
 func TestUnreadableTimesOverHTTP(t *testing.T) {
-	c := startNode(t)
+	c := startIndexNode(t)
 	c.addIndex("kinds", "", "kind")
 	c.putPayments(func(i int) string { return fmt.Sprint("other/", i) })
 	c.want(201, `PUT /v1/kv/own/1 {"kind":"payment","at":"soon"}`)

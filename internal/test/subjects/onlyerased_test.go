@@ -97,7 +97,7 @@ func testOnlyErased(t *testing.T, erased int) {
 	want("after the second erasure", nil, true)
 
 	lookups := new(atomic.Int64)
-	admin.serve(t, httpapi.New(httpapi.Options{Backend: httpapi.Always(lookupCounter{wiring.NewBackend(admin.node), lookups})}))
+	admin.serve(httpapi.New(httpapi.Options{Backend: httpapi.Always(lookupCounter{wiring.NewBackend(admin.node), lookups})}))
 	for range 2 {
 		admin.want(201, `PUT /v1/kv/t/new {"customer":5,"n":1}`)
 		lookups.Store(0)

@@ -133,7 +133,7 @@ func TestLaggingNodeCatchesUpWithANewTenant(t *testing.T) {
 	older, err := follower.Access()
 	testkit.NoError(t, err)
 	admin.want(201, `POST /v1/admin/tenants {"name":"acme"}`)
-	admin.serve(t, httpapi.New(httpapi.Options{Backend: httpapi.Always(follower)}))
+	admin.serve(httpapi.New(httpapi.Options{Backend: httpapi.Always(follower)}))
 	backend.writeOnEveryPath("acme/", true, func() { follower.older.Store(older) })
 
 	follower.barriers.Store(0)

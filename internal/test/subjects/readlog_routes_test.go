@@ -288,7 +288,7 @@ func (fixedTail) Tail(context.Context, string, uint64) (io.ReadCloser, error) {
 
 func TestReadLogCountsCopiesAsEverything(t *testing.T) {
 	log, n := new(memoryLog), startNode(t)
-	n.serve(t, httpapi.New(httpapi.Options{Backend: httpapi.Always(backendWithTail{wiring.NewBackend(n.node)}), ReadLog: log}))
+	n.serve(httpapi.New(httpapi.Options{Backend: httpapi.Always(backendWithTail{wiring.NewBackend(n.node)}), ReadLog: log}))
 	seq := n.putForSeq("k", "v")
 	for _, request := range copyRoutes {
 		log.isFull.Store(true)

@@ -117,7 +117,7 @@ func TestWatches(t *testing.T) {
 	c.lines("/v1/watch?from=0&prefix=u/4")().has("key_store_unavailable", `"resume"`).lacks("value")
 }
 
-func TestEncryptedValuesAreNotIndexed(t *testing.T) {
+func TestIndexesOmitEncryptedValues(t *testing.T) {
 	c := startNode(t)
 	c.want(201, `POST /v1/admin/indexes {"name":"city","prefix":"u/","fields":[{"path":"city"}]}`)
 	for !strings.Contains(c.want(200, "GET /v1/index").body, `"ready"`) {

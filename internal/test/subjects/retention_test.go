@@ -432,7 +432,7 @@ func TestLaggingNodeResumesExpiry(t *testing.T) {
 	n := r.admin.node
 	follower := &laggingScheduler{Backend: wiring.NewBackend(n), older: n.ExpirySchedule()}
 	testkit.NoError(t, n.Subjects().PauseExpiry(t.Context()))
-	r.admin.serve(t, httpapi.New(httpapi.Options{Backend: httpapi.Always(follower)}))
+	r.admin.serve(httpapi.New(httpapi.Options{Backend: httpapi.Always(follower)}))
 	r.admin.want(200, "POST /v1/admin/expiry/resume")
 	r.job.want(200, "POST /v1/admin/expiry")
 }

@@ -78,7 +78,7 @@ func TestTenantReadsOneValueOfEachSubject(t *testing.T) {
 	admin, shop, clinic := startTenants(t, func(_ *node.Options, o *httpapi.Options) { api = *o })
 	read := new(atomic.Int64)
 	api.Backend = httpapi.Always(countingBackend{wiring.NewBackend(admin.node), read})
-	admin.serve(t, httpapi.New(api))
+	admin.serve(httpapi.New(api))
 
 	var ann string
 	for range 2 { // in a segment, and in the memtable

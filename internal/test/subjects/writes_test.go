@@ -95,7 +95,7 @@ func TestNodeWithoutKeyStore(t *testing.T) {
 	c.wantList("GET /v1/range?keys_only=1", "a b first lost@")
 }
 
-func TestRetries(t *testing.T) {
+func TestRetriesWithSubjects(t *testing.T) {
 	c := startNode(t)
 	const key = "Idempotency-Key: once"
 	first := c.want(201, "PUT /v1/kv/k secret", of("ann"), key)
