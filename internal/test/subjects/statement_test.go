@@ -26,6 +26,8 @@ func putting(key, value, subject string) client.BatchOp {
 	return client.BatchOp{Op: client.OpPut, Key: key, Value: []byte(value), Subject: subject}
 }
 
+func deleting(key string) client.BatchOp { return client.BatchOp{Op: client.OpDelete, Key: key} }
+
 // commit writes a batch.
 func (c *caller) commit(ops ...client.BatchOp) {
 	c.t.Helper()

@@ -1,4 +1,4 @@
-package subjects
+package books_test
 
 import (
 	"errors"
@@ -16,8 +16,57 @@ import (
 	"github.com/scribe-ledger/scribe/internal/admin/books"
 	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
+
+// A caller uses a real node with one access key, or with none.
+type caller struct {
+	t      *testing.T
+	server *nodetest.Server
+	secret string
+}
+
+// startNode starts a node whose clock is behind by lag, and returns its anonymous caller.
+func startNode(t *testing.T, lag time.Duration) *caller {
+	t.Parallel()
+	server := nodetest.Start(t, nodetest.ServerOptions{EditOptions: func(o *node.Options, _ *httpapi.Options) {
+		o.Signing.Unpaced = true
+		o.Wall = func() time.Time { return time.Now().Add(-lag) }
+	}})
+	c := &caller{t: t, server: server}
+	c.commit(putting("first", ""))
+	return c
+}
+
+// connect returns a client that sends its requests through via, unless that is nil.
+func (c *caller) connect(verifiers []string, via http.RoundTripper) *client.Client {
+	if via == nil {
+		via = c.server.Transport
+	}
+	return c.server.Connect(client.Options{Key: c.secret, Verifiers: verifiers, Rounds: 1, HTTPClient: &http.Client{Transport: via}})
+}
+
+// verifiers returns the ledger's verifier keys.
+func (c *caller) verifiers() []string {
+	keys, err := c.server.Client.FetchVerifiers(c.t.Context())
+	testkit.NoError(c.t, err)
+	return keys
+}
+
+// as creates an access key and returns its caller.
+func (c *caller) as(key client.AccessKey) *caller {
+	created, err := c.connect(nil, nil).AddKey(c.t.Context(), client.NewAccessKey{AccessKey: key})
+	testkit.NoError(c.t, err)
+	return &caller{c.t, c.server, created.GeneratedSecret}
+}
+
+// commit writes a batch.
+func (c *caller) commit(ops ...client.BatchOp) {
+	c.t.Helper()
+	_, err := c.connect(nil, nil).Batch(c.t.Context(), ops, "")
+	testkit.NoError(c.t, err)
+}
 
 // payIDs makes a transfer of 1 for each id from first up to end.
 func (c *caller) payIDs(first, end int) {
@@ -26,7 +75,7 @@ func (c *caller) payIDs(first, end int) {
 		transfers = append(transfers, client.Transfer{Key: fmt.Sprint("t/paid/", id),
 			Adds: []client.TransferAdd{{Key: "t/acct/bank", Amount: big.NewInt(-1)}, {Key: "t/acct/ann", Amount: big.NewInt(1)}}})
 	}
-	results, err := c.connect(client.Options{Key: c.secret}, nil).SubmitTransfers(c.t.Context(), transfers)
+	results, err := c.connect(nil, nil).SubmitTransfers(c.t.Context(), transfers)
 	testkit.NoError(c.t, err)
 	for _, r := range results {
 		testkit.NoError(c.t, r.Err)
@@ -37,21 +86,33 @@ func (c *caller) payIDs(first, end int) {
 func (c *caller) checkBooks(p books.Period, via http.RoundTripper) (result *books.TrialBalance, findings []string, err error) {
 	o := books.Options{Period: p, Accounts: []string{"t/acct/"}, Records: []string{"t/paid/"}}
 	o.Report = func(f books.Finding) { findings = append(findings, strings.TrimSpace(fmt.Sprint(f.Kind, " ", f.Key))) }
-	result, err = books.Check(c.t.Context(), c.connect(client.Options{Key: c.secret, Verifiers: c.verifiers()}, via), o)
+	result, err = books.Check(c.t.Context(), c.connect(c.verifiers(), via), o)
 	return result, findings, err
+}
+
+type transportFunc func(*http.Request) (*http.Response, error)
+
+func (f transportFunc) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+
+func adding(key string, amount int64) client.BatchOp {
+	return client.BatchOp{Op: client.OpAdd, Key: key, Amount: big.NewInt(amount)}
+}
+
+func putting(key, value string) client.BatchOp {
+	return client.BatchOp{Op: client.OpPut, Key: key, Value: []byte(value)}
 }
 
 func deleting(key string) client.BatchOp { return client.BatchOp{Op: client.OpDelete, Key: key} }
 
 func TestBooksFindReplacedRecordsAcrossPages(t *testing.T) {
-	root := startNode(t).as("root", "admin", "")
-	app := root.as("app", "writer", `,"tenant":"t"`)
+	root := startNode(t, 0).as(client.AccessKey{Name: "root", Role: "admin"})
+	app := root.as(client.AccessKey{Name: "app", Role: "writer", Tenant: "t"})
 	app.payIDs(0, 2)
 	// The replaced values of one page do not fit in memory together.
 	var large []string
 	for i := range 17 {
 		large = append(large, fmt.Sprint("t/paid/note-", i))
-		app.commit(putting(large[i], strings.Repeat("x", 1<<20), ""))
+		app.commit(putting(large[i], strings.Repeat("x", 1<<20)))
 	}
 	app.commit(client.BatchOp{Op: client.OpPut, Key: "t/paid/2/data", Value: []byte("{}"), ContentType: integer.TransferContentType})
 	from := time.Now()
@@ -60,7 +121,7 @@ func TestBooksFindReplacedRecordsAcrossPages(t *testing.T) {
 		app.commit(deleting(key))
 	}
 	app.payIDs(2, 1002)
-	app.commit(putting("t/paid/1", "{}", ""), deleting("t/paid/2"), deleting("t/paid/1001"))
+	app.commit(putting("t/paid/1", "{}"), deleting("t/paid/2"), deleting("t/paid/1001"))
 	app.commit(deleting("t/paid/1"))
 	app.payIDs(2, 3)
 
@@ -75,7 +136,7 @@ func TestBooksFindReplacedRecordsAcrossPages(t *testing.T) {
 }
 
 func TestBooksPassWithoutTheEarlierRecords(t *testing.T) {
-	c := startNode(t)
+	c := startNode(t, 0)
 	c.payIDs(0, 1)
 	from := time.Now()
 	c.payIDs(1, 2)
@@ -87,7 +148,7 @@ func TestBooksPassWithoutTheEarlierRecords(t *testing.T) {
 		if r.URL.Path == "/v1/proof/state" && hasListedEntries.Load() && !hasFailed.Swap(true) {
 			return nil, errors.New("the connection has failed")
 		}
-		return c.http.Transport.RoundTrip(r)
+		return c.server.Transport.RoundTrip(r)
 	})
 	result, findings, err := c.checkBooks(books.Period{From: from}, failingOnce)
 	testkit.NoError(t, err)
@@ -97,7 +158,7 @@ func TestBooksPassWithoutTheEarlierRecords(t *testing.T) {
 }
 
 func TestBooksOfAPastPeriodDoNotReadLaterEntries(t *testing.T) {
-	c := startNode(t)
+	c := startNode(t, 0)
 	c.payIDs(0, 3)
 	period := books.Period{To: time.Now()}
 	countBundles := func() (bundles int64) {
@@ -106,7 +167,7 @@ func TestBooksOfAPastPeriodDoNotReadLaterEntries(t *testing.T) {
 			if strings.HasPrefix(r.URL.Path, "/tile/entries/") {
 				count.Add(1)
 			}
-			return c.http.Transport.RoundTrip(r)
+			return c.server.Transport.RoundTrip(r)
 		}))
 		if err != nil || len(findings) > 0 {
 			t.Fatal(findings, err)
@@ -115,7 +176,7 @@ func TestBooksOfAPastPeriodDoNotReadLaterEntries(t *testing.T) {
 	}
 	addOtherEntries := func(thousands int) {
 		for range thousands {
-			c.commit(slices.Repeat([]client.BatchOp{putting("other", "x", "")}, 1000)...)
+			c.commit(slices.Repeat([]client.BatchOp{putting("other", "x")}, 1000)...)
 		}
 	}
 	addOtherEntries(8)
@@ -129,9 +190,7 @@ func TestBooksOfAPastPeriodDoNotReadLaterEntries(t *testing.T) {
 
 // The node's clock is behind, so entries are still added to a period that has ended for the client.
 func TestReportsStartAgainOnceIfTheEndMoves(t *testing.T) {
-	c := startNode(t, func(o *node.Options, _ *httpapi.Options) {
-		o.Wall = func() time.Time { return time.Now().Add(-time.Hour) }
-	})
+	c := startNode(t, time.Hour)
 	// A report asks for the server's role after each proof of an end that no entry follows.
 	movingEnd := func(moves int) transportFunc {
 		return func(r *http.Request) (*http.Response, error) {
@@ -139,13 +198,13 @@ func TestReportsStartAgainOnceIfTheEndMoves(t *testing.T) {
 				moves--
 				c.commit(adding("t/acct/eve", 1))
 			}
-			return c.http.Transport.RoundTrip(r)
+			return c.server.Transport.RoundTrip(r)
 		}
 	}
 	c.commit(adding("t/acct/eve", 1))
 	period := books.Period{To: time.Now()}
 	readStatement := func(via http.RoundTripper) (*books.Statement, error) {
-		return books.ReadStatement(t.Context(), c.connect(client.Options{Verifiers: c.verifiers()}, via), "t/acct/eve", period)
+		return books.ReadStatement(t.Context(), c.connect(c.verifiers(), via), "t/acct/eve", period)
 	}
 
 	result, findings, err := c.checkBooks(period, movingEnd(1))
