@@ -1,0 +1,81 @@
+package httpapi_test
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/bulk"
+	"github.com/scribe-ledger/scribe/internal/admin/bulk/datafile"
+	"github.com/scribe-ledger/scribe/internal/admin/history"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+)
+
+func TestExportListsExpiriesApartFromErasures(t *testing.T) {
+	n := startNode(t)
+	verifiers := n.verifiers()
+	admin := n.as("root", "admin", "")
+	ann, bob := admin.put("t/1", "old", "ann"), admin.put("u/1", "old", "bob")
+	var exports []historyExport
+	for name, reader := range map[string]*caller{"admin": admin, "prefixes": admin.as("app", "reader", `,"prefixes":["t/"]`)} {
+		x := historyExport{name: name, client: n.connect(client.Options{Key: reader.secret, Verifiers: verifiers}, nil),
+			o: history.Options{Prefix: "t/", SubjectValues: true}, dir: t.TempDir()}
+		x.wantErasures(t)
+		exports = append(exports, x)
+	}
+	admin.replayMarkers()
+	admin.replayExpiry(ann, bob)
+	admin.put("t/2", "new", "ann")
+
+	describe := func(rows []history.Row) string {
+		var words []string
+		for _, row := range rows {
+			words = append(words, row.Op+":"+row.Omitted)
+		}
+		return strings.Join(words, " ")
+	}
+	for _, x := range exports {
+		fresh, extended := x.rows(t)
+		if describe(fresh) != "put:expired expiry: put:" || describe(extended) != "put: expiry: put:" || extended[1].SubjectID != ann {
+			t.Errorf("%s: a new export has %q, and the extended one %q", x.name, describe(fresh), describe(extended))
+		}
+	}
+	admin.admin(200, "erase", "ann")
+	for _, x := range exports {
+		x.wantErasures(t, ann)
+	}
+}
+
+func TestImportAfterExpiry(t *testing.T) {
+	n := startNode(t)
+	c := n.connect(client.Options{}, nil)
+	ann, bob := n.put("t/1", "old", "ann"), n.put("t/2", "old", "bob")
+	n.replayExpiry(ann)
+	n.replayStatus(bob, erasedThenExpired)
+	wantImport := func(input string, o bulk.ImportOptions, want bulk.Result) {
+		t.Helper()
+		o.Stdin = strings.NewReader(input)
+		got, err := bulk.Import(t.Context(), c, []string{"-"}, o)
+		if err != nil || got != want {
+			t.Errorf("%s: got %+v, %v; want %+v", input, got, err, want)
+		}
+	}
+
+	var listed strings.Builder
+	n.put("t/3", "new", "ann")
+	for e, err := range c.Range(t.Context(), client.RangeOptions{Prefix: "t/"}) {
+		testkit.NoError(t, err)
+		testkit.NoError(t, json.NewEncoder(&listed).Encode(e))
+	}
+	wantImport(listed.String(), bulk.ImportOptions{Prefix: "copy/"}, bulk.Result{Records: 1, Added: 1})
+
+	key, err := datafile.ParseTemplate("t/{id}")
+	testkit.NoError(t, err)
+	who, err := datafile.FieldTemplate("who")
+	testkit.NoError(t, err)
+	const people = `{"id":1,"who":"ann"}` + "\n" + `{"id":2,"who":"bob"}` + "\n"
+	wantImport(people, bulk.ImportOptions{File: datafile.ReadOptions{Key: key, Subject: who, Log: true}}, bulk.Result{Records: 2, Kept: 2})
+	wantImport(people, bulk.ImportOptions{File: datafile.ReadOptions{Key: key, Subject: who}}, bulk.Result{Records: 2, Updated: 1, Erased: 1})
+	n.wantValue("t/1", `{"id":1,"who":"ann"}`, "ann")
+}

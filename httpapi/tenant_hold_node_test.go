@@ -1,0 +1,77 @@
+package httpapi_test
+
+import (
+	"testing"
+
+	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+)
+
+func TestTenantHoldStopsEveryErasure(t *testing.T) {
+	admin, shop, clinic := startTenants(t)
+	admin.want(404, "POST /v1/admin/tenants/Shop/hold")
+	admin.want(200, "POST /v1/admin/tenants/shop/hold").has(`"hold":true`) // before the ledger's first subject
+	ann := admin.put("shop/1", "v", "ann")
+	admin.put("clinic/1", "v", "ann")
+	bob := admin.put("shop/2", "v", "bob")
+	admin.want(200, "POST /v1/admin/seal")
+
+	shop.admin(409, "erase", "ann").has("legal_hold", "scribe tenant release")
+	shop.admin(200, "release", "ann").has(`"hold":true`)
+	shop.admin(200, "describe", "ann").has(`"tenant_hold":true`)
+	shop.adminByID(409, "erase", ann)
+	admin.adminByID(409, "erase", ann)
+	admin.admin(409, "erase", "bob")
+	admin.want(409, `POST /v1/admin/subjects/erase {"subject":"ann","all_prefixes":true}`)
+	clinic.wantValue("clinic/1", "v", "ann")
+	clinic.admin(200, "erase", "ann")
+	admin.adminByID(404, "release", erasure.HoldMarker("shop").String())
+	admin.want(200, "POST /v1/admin/tenants/shop/close").has(`"erased":0`, `"tenant_hold":true`, ann, bob)
+	admin.wantList("GET /v1/range?prefix=shop/", "shop/1=v@ann shop/2=v@bob")
+
+	admin.want(200, "POST /v1/admin/tenants/shop/release").lacks("hold")
+	admin.want(200, "POST /v1/admin/tenants/shop/close").has(`"erased":2`)
+}
+
+func TestTenantHoldCoversSubjectsFromBeforeTheTenant(t *testing.T) {
+	admin := startNode(t).as("root", "admin", "")
+	ann := admin.put("acme/1", "v", "ann")
+	admin.put("other/1", "v", "bob")
+	admin.want(201, `POST /v1/admin/tenants {"name":"acme"}`)
+	admin.want(200, "POST /v1/admin/tenants/acme/hold")
+	admin.admin(409, "erase", "ann").has("the tenant acme")
+	admin.adminByID(409, "erase", ann)
+	admin.admin(200, "erase", "bob")
+}
+
+func TestReplayRestoresATenantHoldAndIsNotBlockedByIt(t *testing.T) {
+	admin, shop, clinic := startTenants(t)
+	marker := erasure.HoldMarker("shop").String()
+	admin.want(200, `POST /v1/admin/subjects/replay {"subject_id":"`+marker+`","erased_through":0,"hold":true}`)
+	ann := shop.put("shop/1", "v", "ann")
+	shop.admin(409, "erase", "ann")
+	admin.want(200, `POST /v1/admin/subjects/replay {"subject_id":"`+ann+`","erased_through":1}`)
+	shop.want(410, "GET /v1/kv/shop/1")
+
+	bob := clinic.put("clinic/1", "v", "bob")
+	admin.adminByID(200, "hold", bob)
+	admin.want(200, "GET /v1/admin/subjects?held=1").has(marker, `"tenant":"shop","marker":"tenant"`, bob, `"tenant":"clinic"`).lacks(ann)
+	clinic.want(200, "GET /v1/admin/subjects?held=1").has(bob).lacks(marker)
+}
+
+func TestTenantHoldAndRetentionWaitForTheUpgrade(t *testing.T) {
+	admin, shop, _ := startTenants(t, func(o *node.Options, _ *httpapi.Options) {
+		o.MembershipPolicy.InitialLevel = erasure.LevelRetention - 1
+	})
+	shop.put("shop/1", "v", "ann")
+	admin.want(400, "POST /v1/admin/tenants/shop/hold").has("level 8")
+	admin.want(400, `POST /v1/admin/tenants/shop/retention {"months":1}`).has("level 8")
+	admin.want(400, `POST /v1/admin/tenants {"name":"new","months":1}`).has("level 8")
+	admin.want(503, `POST /v1/admin/subjects/replay {"subject_id":"`+erasure.HoldMarker("shop").String()+`","erased_through":0,"hold":true}`).
+		has("scribe upgrade confirm")
+	admin.want(201, `POST /v1/admin/tenants {"name":"acme","if_absent":true,"creation_id":"a"}`)
+	admin.want(200, "GET /v1/kv/scribe/audit/keys/tenants/acme").lacks("creation_id", "retention")
+	admin.upgrade()
+	admin.want(200, "POST /v1/admin/tenants/shop/hold")
+}
