@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
@@ -27,20 +28,7 @@ func (c *caller) as(name, role, rest string) *caller {
 // open sends "METHOD target [body]" with headers of the form "Name: value".
 func (c *caller) open(request string, headers ...string) *http.Response {
 	c.t.Helper()
-	words := append(strings.SplitN(request, " ", 3), "")
-	r, err := http.NewRequestWithContext(c.t.Context(), words[0], c.url+words[1], strings.NewReader(words[2]))
-	testkit.NoError(c.t, err)
-	for _, line := range headers {
-		name, value, _ := strings.Cut(line, ": ")
-		r.Header.Add(name, value)
-	}
-	if r.Method == http.MethodPost && r.Header["Content-Type"] == nil {
-		r.Header.Set("Content-Type", "application/json")
-	}
-	if c.secret != "" {
-		r.Header.Set("Authorization", "Bearer "+c.secret)
-	}
-	response, err := c.http.Do(r)
+	response, err := c.http.Do(nodetest.NewServerRequest(c.t, c.url, c.secret, request, headers...))
 	testkit.NoError(c.t, err)
 	c.t.Cleanup(func() { response.Body.Close() })
 	return response

@@ -51,12 +51,7 @@ func (c *indexCaller) as(name, role string, prefixes ...string) *indexCaller {
 // send sends "METHOD target [body]", and returns the status and the body of the response.
 func (c *indexCaller) send(request string) (int, string) {
 	c.t.Helper()
-	words := append(strings.SplitN(request, " ", 3), "")
-	r, err := http.NewRequestWithContext(c.t.Context(), words[0], c.server.URL+words[1], strings.NewReader(words[2]))
-	testkit.NoError(c.t, err)
-	if r.Header.Set("Content-Type", "application/json"); c.secret != "" {
-		r.Header.Set("Authorization", "Bearer "+c.secret)
-	}
+	r := nodetest.NewServerRequest(c.t, c.server.URL, c.secret, request, "Content-Type: application/json")
 	response, err := c.http.Do(r)
 	testkit.NoError(c.t, err)
 	defer response.Body.Close()

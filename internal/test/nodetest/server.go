@@ -45,8 +45,11 @@ type ServerOptions struct {
 	// EditOptions changes the derived options, for what an operator cannot configure.
 	EditOptions func(*node.Options, *httpapi.Options)
 	// WrapBackend returns the backend of a request, given that of the node.
-	WrapBackend func(wiring.Backend) httpapi.Backend
+	WrapBackend func(ServerBackend) httpapi.Backend
 }
+
+// ServerBackend names the backend of a node for tests whose layer may not import package wiring.
+type ServerBackend = wiring.Backend
 
 // A Server is a running node, the only member of its cluster, with its HTTP API.
 type Server struct {
@@ -176,4 +179,24 @@ func (s *Server) Stop() {
 			testkit.NoError(s.t, s.ranges.Close())
 		}
 	})
+}
+
+// NewServerRequest converts "METHOD target [body]" to a request for the server at url. Each header
+// has the form "Name: value". secret is an access key, or empty for an anonymous request.
+func NewServerRequest(t testing.TB, url, secret, request string, headers ...string) *http.Request {
+	t.Helper()
+	words := append(strings.SplitN(request, " ", 3), "")
+	r, err := http.NewRequestWithContext(t.Context(), words[0], url+words[1], strings.NewReader(words[2]))
+	testkit.NoError(t, err)
+	for _, line := range headers {
+		name, value, _ := strings.Cut(line, ": ")
+		r.Header.Add(name, value)
+	}
+	if r.Method == http.MethodPost && r.Header["Content-Type"] == nil {
+		r.Header.Set("Content-Type", "application/json")
+	}
+	if secret != "" {
+		r.Header.Set("Authorization", "Bearer "+secret)
+	}
+	return r
 }
