@@ -1,4 +1,4 @@
-package httpapi_test
+package lake_test
 
 import (
 	"bytes"
@@ -17,6 +17,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/admin/bulk"
 	"github.com/scribe-ledger/scribe/internal/admin/history"
 	"github.com/scribe-ledger/scribe/internal/admin/lake"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
@@ -90,7 +91,7 @@ func TestExportListsOnlyErasuresOfItsSubjects(t *testing.T) {
 			for _, withValues := range []bool{false, true} {
 				exports = append(exports, historyExport{
 					name:   fmt.Sprintf("%s, verified %t, values %t", name, keys != nil, withValues),
-					client: n.connect(client.Options{Key: reader.secret, Verifiers: keys}, nil),
+					client: reader.connect(keys),
 					o:      history.Options{Prefix: "acme/events/", SubjectValues: withValues},
 					dir:    t.TempDir(),
 				})
@@ -135,7 +136,7 @@ func TestExportListsOnlyErasuresOfItsSubjects(t *testing.T) {
 
 func TestExportKeepsPendingErasuresOfOthersOutOfItsFiles(t *testing.T) {
 	n := startNode(t)
-	x := historyExport{client: n.connect(client.Options{}, nil), o: history.Options{Prefix: "a/"}, dir: t.TempDir()}
+	x := historyExport{client: n.connect(nil), o: history.Options{Prefix: "a/"}, dir: t.TempDir()}
 	ann := n.put("a/1", "v", "ann")
 	bob := n.put("b/1", "v", "bob")
 	n.setTakeover(time.Now())
@@ -164,4 +165,42 @@ func TestExportKeepsPendingErasuresOfOthersOutOfItsFiles(t *testing.T) {
 	n.admin(200, "hold", "bob")
 	n.admin(200, "release", "cy")
 	x.wantErasures(t, ann)
+}
+
+func TestExportListsExpiriesApartFromErasures(t *testing.T) {
+	n := startNode(t)
+	verifiers := n.verifiers()
+	admin := n.as("root", "admin", "")
+	ann, bob := admin.put("t/1", "old", "ann"), admin.put("u/1", "old", "bob")
+	var exports []historyExport
+	for name, reader := range map[string]*caller{"admin": admin, "prefixes": admin.as("app", "reader", `,"prefixes":["t/"]`)} {
+		x := historyExport{name: name, client: reader.connect(verifiers),
+			o: history.Options{Prefix: "t/", SubjectValues: true}, dir: t.TempDir()}
+		x.wantErasures(t)
+		exports = append(exports, x)
+	}
+	expired := erasure.Status{}.ExpiredThrough(0)
+	admin.replayStatus(erasure.PeriodMarker.String(), expired)
+	admin.replayStatus(erasure.HoldMarker("other").String(), erasure.Status{Hold: true})
+	admin.replayStatus(ann, expired)
+	admin.replayStatus(bob, expired)
+	admin.put("t/2", "new", "ann")
+
+	describe := func(rows []history.Row) string {
+		var words []string
+		for _, row := range rows {
+			words = append(words, row.Op+":"+row.Omitted)
+		}
+		return strings.Join(words, " ")
+	}
+	for _, x := range exports {
+		fresh, extended := x.rows(t)
+		if describe(fresh) != "put:expired expiry: put:" || describe(extended) != "put: expiry: put:" || extended[1].SubjectID != ann {
+			t.Errorf("%s: a new export has %q, and the extended one %q", x.name, describe(fresh), describe(extended))
+		}
+	}
+	admin.admin(200, "erase", "ann")
+	for _, x := range exports {
+		x.wantErasures(t, ann)
+	}
 }

@@ -8,44 +8,8 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/bulk"
 	"github.com/scribe-ledger/scribe/internal/admin/bulk/datafile"
-	"github.com/scribe-ledger/scribe/internal/admin/history"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
-
-func TestExportListsExpiriesApartFromErasures(t *testing.T) {
-	n := startNode(t)
-	verifiers := n.verifiers()
-	admin := n.as("root", "admin", "")
-	ann, bob := admin.put("t/1", "old", "ann"), admin.put("u/1", "old", "bob")
-	var exports []historyExport
-	for name, reader := range map[string]*caller{"admin": admin, "prefixes": admin.as("app", "reader", `,"prefixes":["t/"]`)} {
-		x := historyExport{name: name, client: n.connect(client.Options{Key: reader.secret, Verifiers: verifiers}, nil),
-			o: history.Options{Prefix: "t/", SubjectValues: true}, dir: t.TempDir()}
-		x.wantErasures(t)
-		exports = append(exports, x)
-	}
-	admin.replayMarkers()
-	admin.replayExpiry(ann, bob)
-	admin.put("t/2", "new", "ann")
-
-	describe := func(rows []history.Row) string {
-		var words []string
-		for _, row := range rows {
-			words = append(words, row.Op+":"+row.Omitted)
-		}
-		return strings.Join(words, " ")
-	}
-	for _, x := range exports {
-		fresh, extended := x.rows(t)
-		if describe(fresh) != "put:expired expiry: put:" || describe(extended) != "put: expiry: put:" || extended[1].SubjectID != ann {
-			t.Errorf("%s: a new export has %q, and the extended one %q", x.name, describe(fresh), describe(extended))
-		}
-	}
-	admin.admin(200, "erase", "ann")
-	for _, x := range exports {
-		x.wantErasures(t, ann)
-	}
-}
 
 func TestImportAfterExpiry(t *testing.T) {
 	n := startNode(t)
