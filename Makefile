@@ -88,14 +88,16 @@ SIM := ./internal/test/sim
 SUITES ?= cluster security storage regions keys docs api cli alerts
 
 # These packages and tests take the most CPU time, or need the S3 server, which is slow to build.
-SLOW_PACKAGES := $(SIM)/regional ./internal/test/model ./internal/test/subjects ./tier/objstore/s3store \
-  ./embedded ./internal/admin/fsck ./internal/admin/reconcile ./internal/test/migration ./internal/test/indexes \
-  ./bench/% ./examples/% $(E2E)/gateway
+SLOW_PACKAGES := $(SIM)/regional ./internal/test/model ./tier/objstore/s3store \
+  ./embedded ./internal/admin/fsck ./internal/admin/reconcile ./bench/% ./examples/% $(E2E)/gateway
 SLOW_TESTS := TestCrashAtEveryStepOfStart TestCrashAtEveryStepOfRestore TestFullMemberRecoversAfterOutage \
   TestLedgerOutgrowsUnequalDisks TestScrubRespectsRate TestSnapshotFitsSmallerDisk TestPortable \
   TestMatrixDetectsWrongPermissions TestCopyThroughThrottledBucket TestRestore TestRestoreErrors TestTierOnS3 \
   TestStrandedFollowerRecovers TestFullFollowerVotes TestFullFollowerPausesCompactionsForAWhile
-SLOW_PATTERN := ($(subst $() ,|,$(SLOW_TESTS)))
+# The tests in files named *_node_test.go start real nodes, and are slow as well.
+NODE_TEST_FILES := $(wildcard */*_node_test.go internal/*/*/*_node_test.go)
+NODE_TESTS := $(filter-out func,$(shell grep -ohE '^func Test[[:alnum:]_]+' $(NODE_TEST_FILES) /dev/null))
+SLOW_PATTERN := ($(subst $() ,|,$(SLOW_TESTS) $(NODE_TESTS)))
 
 ALL_PACKAGES = $(patsubst $(shell $(GO) list -m)/%,./%,$(shell $(GO) list ./...))
 CI_PACKAGES = $(filter-out $(E2E)/% $(SIM),$(ALL_PACKAGES)) $(E2E)/smoke $(E2E)/gateway
@@ -207,13 +209,14 @@ lint-console:
 test-console: lint-console build ## check that the console's bundle is current, lint it, and test it (needs Node.js, Chromium and curl)
 	@$(CONSOLE_MAKE) test
 
-# The packages with the most concurrency, slowest first. `make race` covers all packages.
+# The packages with the most concurrency, slowest first. `make race` covers all packages, and
+# also NODE_TESTS.
 CONCURRENT := ./internal/cluster/node ./httpapi ./ledger ./wal ./client ./tier ./witness \
   ./internal/base/... ./internal/cluster/... ./internal/security/... ./internal/server/...
 
 .PHONY: race-concurrent
 race-concurrent: $(BIN)/versitygw ## run the tests of the concurrent packages under the race detector
-	$(GO) test -race -short -timeout 20m $(CONCURRENT)
+	@$(GO) test -race -short -timeout 20m -skip '^($(subst $() ,|,$(NODE_TESTS)))$$' $(CONCURRENT)
 
 .PHONY: race
 race: $(BIN)/versitygw ## run all tests under the race detector

@@ -2,7 +2,7 @@ package mutations
 
 // dishonestRelayMutations covers the results that a relay without a key can falsify (bugs 129 and 136).
 func dishonestRelayMutations() []Mutation {
-	const model, subjects = "./internal/test/model", "./internal/test/subjects"
+	const model, api = "./internal/test/model", "./httpapi"
 	mutation := func(name, what, killer string, edit Edit) Mutation {
 		return Mutation{Bug: 136, Name: name, What: what, Edits: []Edit{edit}, Tests: []string{killer}, SkipSim: noHTTP}
 	}
@@ -12,15 +12,15 @@ func dishonestRelayMutations() []Mutation {
 		mutation("anchor-rests-on-server", "a feed continues from a position that a restore has lost", model,
 			Edit{File: "client/list_continuation.go", In: "func (ca *checkpointAcceptor) proveAnchor(",
 				Old: "position.After(seq, leaf) != k.anchor", New: "position.After(seq, leaf).Size == 0"}),
-		mutation("coverage-of-another-index", "a continued query takes its coverage from an index that was dropped", subjects,
+		mutation("coverage-of-another-index", "a continued query takes its coverage from an index that was dropped", api,
 			Edit{File: "client/list_cursor.go", In: "func (t *trail) checkIndex(", Old: "id != t.index.id", New: "false"}),
 		mutation("watch-starts-where-server-says", "a watch of whole batches repeats earlier batches", model,
 			Edit{File: "client/watch_batch.go", In: "func (w *watch) handleBatch(", Old: "first.Seq < w.requested", New: "false"}),
-		mutation("stretched-batch-accepted", "a watch takes entries of different times for the batch at its start", subjects,
+		mutation("stretched-batch-accepted", "a watch takes entries of different times for the batch at its start", api,
 			Edit{File: "client/watch_batch.go", In: "func (f *feedChecker) checkBatch(", Old: "lastTime = next.skipped.Time", New: ""}),
 		mutation("period-end-proven-once", "a report ends its period in a replayed state", model,
 			Edit{File: "internal/admin/books/period.go", In: "func readPeriod(", Old: "end.size == used.size", New: "end.size >= used.size"}),
-		mutation("size-ignores-own-writes", "a period ends before the client's own writes", subjects,
+		mutation("size-ignores-own-writes", "a period ends before the client's own writes", api,
 			Edit{File: "client/read_size.go", In: "func (c *Client) SizeBefore(", Old: "fetchCovering(ctx, via, &c.own)", New: "fetchCurrent(ctx, via)"}),
 		mutation("overdraft-proven", "a transfer that has broken its minimum is proven or counted", model,
 			Edit{File: "internal/base/transfer/record.go", In: "func (a *Add) CheckBounds(", Old: `a.Min != ""`, New: "false"}),
