@@ -3,46 +3,25 @@ package main
 import (
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"math/big"
-	"net/http/httptest"
 	"net/http/httptrace"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/httpapi"
-	"github.com/scribe-ledger/scribe/internal/cluster/node"
-	"github.com/scribe-ledger/scribe/internal/server/config"
-	"github.com/scribe-ledger/scribe/internal/server/wiring"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
-	"github.com/scribe-ledger/scribe/vfs"
-	"github.com/scribe-ledger/scribe/wal"
 )
 
 // newNodeCLI starts a node with an empty ledger in memory, and returns a client and a CLI for it.
 func newNodeCLI(t *testing.T) (*client.Client, *testCLI) {
 	t.Helper()
-	settings, err := config.Load(nil, nil, os.ReadFile)
-	testkit.NoError(t, err)
-	fsys := vfs.NewMem()
-	signing, err := wiring.PrepareSigning(fsys, settings, nil, slog.New(slog.DiscardHandler))
-	testkit.NoError(t, err)
-	n, err := node.Open(node.Options{FS: fsys, Dir: settings.Node.DataDir, NodeID: 1, RaftAddr: "127.0.0.1:9001", Signing: signing,
-		WAL: wal.Options{FileBytes: 1 << 20}})
-	testkit.NoError(t, err)
-	t.Cleanup(func() { testkit.NoError(t, n.Close()) })
-	<-n.Ready()
-	testkit.NoError(t, n.ConfirmUpgrade(t.Context()))
-	server := httptest.NewServer(httpapi.New(httpapi.Options{Backend: httpapi.Always(wiring.NewBackend(n))}))
-	t.Cleanup(server.Close)
-	c, err := client.New([]string{server.URL}, client.Options{})
-	testkit.NoError(t, err)
+	server := nodetest.Start(t, nodetest.ServerOptions{})
+	testkit.NoError(t, server.Node.ConfirmUpgrade(t.Context()))
 	_, cli := newTestCLI(t)
 	cli.env[endpointEnv] = server.URL
-	return c, cli
+	return server.Client, cli
 }
 
 // listChanges runs scribe history, and returns each version as amount=balance.

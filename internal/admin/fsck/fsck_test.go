@@ -12,8 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
@@ -25,13 +27,23 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-const testDir = "data"
+const testDir = nodetest.ServerDataDir
 
 // testDirectory is a data directory created by a real node.
 type testDirectory struct {
 	mem  *vfs.Mem
 	root string // ledger root of the entries in segments
 	size uint64
+}
+
+// startNode starts a node with small log files and blocks. edit changes its other options.
+func startNode(t testing.TB, mem *vfs.Mem, edit func(*node.Options)) *node.Node {
+	t.Helper()
+	return nodetest.Start(t, nodetest.ServerOptions{FS: mem, EditOptions: func(o *node.Options, _ *httpapi.Options) {
+		o.RaftAddr, o.Heartbeat, o.WAL.FileBytes = "127.0.0.1:9001", 5*time.Millisecond, 64<<10
+		o.Ledger.BlockBytes, o.Ledger.BlockCacheBytes = 1<<10, 1<<20
+		edit(o)
+	}}).Node
 }
 
 // makeDirectory runs a node that writes, deletes and seals, then closes it. salt is mixed into the
@@ -41,19 +53,11 @@ func makeDirectory(t testing.TB, salt string, during func(*vfs.Mem, int)) testDi
 	t.Helper()
 	mem := vfs.NewMem()
 	clock := int64(1_790_000_000_000_000)
-	n, err := node.Open(node.Options{FS: mem, Dir: testDir, NodeID: 1, Seed: 7, RaftAddr: "127.0.0.1:9001",
-		Heartbeat: 5 * time.Millisecond, Now: func() time.Time { return time.UnixMicro(clock) }, WAL: wal.Options{FileBytes: 64 << 10, SpareFiles: 1},
-		Ledger: ledger.Options{SealBytes: 1 << 30, CheckEvery: 64, BlockBytes: 1 << 10, BlockCacheBytes: 1 << 20,
-			CompactFanIn: -1}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer n.Close()
-	select {
-	case <-n.Ready():
-	case <-n.Failed():
-		t.Fatal(n.Err())
-	}
+	n := startNode(t, mem, func(o *node.Options) {
+		o.Seed, o.Now = 7, func() time.Time { return time.UnixMicro(clock) }
+		o.WAL.SpareFiles = 1
+		o.Ledger.SealBytes, o.Ledger.CheckEvery, o.Ledger.CompactFanIn = 1<<30, 64, -1
+	})
 	ctx := context.Background()
 	rng := rand.New(rand.NewPCG(1, uint64(len(salt))))
 	for i := range 330 {
@@ -261,14 +265,9 @@ func TestCrashIsNotCorruption(t *testing.T) {
 // corruption of a compacted segment is found.
 func TestCompaction(t *testing.T) {
 	mem := vfs.NewMem()
-	n, err := node.Open(node.Options{FS: mem, Dir: testDir, NodeID: 1, Seed: 8, Heartbeat: 5 * time.Millisecond,
-		WAL:    wal.Options{FileBytes: 64 << 10},
-		Ledger: ledger.Options{SealBytes: 4 << 10, CompactFanIn: 2, BlockBytes: 1 << 10, BlockCacheBytes: 1 << 20}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer n.Close()
-	<-n.Ready()
+	n := startNode(t, mem, func(o *node.Options) {
+		o.Seed, o.Ledger.SealBytes, o.Ledger.CompactFanIn = 8, 4<<10, 2
+	})
 	rng := rand.New(rand.NewPCG(5, 6))
 	var crashed []*vfs.Mem
 	merged := func() bool {

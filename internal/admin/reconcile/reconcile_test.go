@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -19,16 +18,14 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
-	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
-	"github.com/scribe-ledger/scribe/vfs"
-	"github.com/scribe-ledger/scribe/wal"
 )
 
 // Histories are written as words: "k=v" is a put, "k" a delete. A value that begins with L is too
@@ -91,33 +88,23 @@ func (f *fork) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func newFork(t *testing.T, common, lost, since string) *fork {
 	f := &fork{T: t}
-	master, err := subject.ParseMasterKeys([]byte(strings.Repeat("A", 43)))
-	f.must(err)
-	n, err := node.Open(node.Options{FS: vfs.NewMem(), Dir: "data", NodeID: 1, RaftAddr: "a:1", WAL: wal.Options{FileBytes: 1 << 20},
-		KeyStore: &subject.Store{Objects: objstore.NewMem(objstore.MemOptions{}), Master: func() *subject.MasterKeys { return master }}})
-	f.must(err)
-	t.Cleanup(func() { n.Close() })
-	<-n.Ready()
-	f.node = n
-	f.must(n.ConfirmUpgrade(t.Context()))
-	backend := struct {
-		httpapi.Reader
-		*node.Node
-	}{n.Ledger(), n}
-	server := httptest.NewServer(httpapi.New(httpapi.Options{MaxBatchBytes: largePadding, Backend: func() httpapi.Backend {
-		if f.older.Load() {
-			return unconfirmed{backend}
-		}
-		return backend
-	}}))
-	t.Cleanup(server.Close)
-	f.user, err = client.New([]string{server.URL}, client.Options{})
-	f.must(err)
+	server := nodetest.Start(t, nodetest.ServerOptions{
+		KeyStore:    objstore.NewMem(objstore.MemOptions{}),
+		EditOptions: func(_ *node.Options, api *httpapi.Options) { api.MaxBatchBytes = largePadding },
+		WrapBackend: func(backend nodetest.ServerBackend) httpapi.Backend {
+			if f.older.Load() {
+				return unconfirmed{backend}
+			}
+			return backend
+		},
+	})
+	f.node, f.user = server.Node, server.Client
+	f.must(f.node.ConfirmUpgrade(t.Context()))
 	f.write(common)
 	found := f.tailOf(lost)
 	f.write(since)
-	c, err := client.New([]string{server.URL}, client.Options{Rounds: 1, HTTPClient: &http.Client{Transport: f}})
-	f.must(err)
+	c := server.Connect(client.Options{Rounds: 1, HTTPClient: &http.Client{Transport: f}})
+	var err error
 	f.tail, err = Open(t.Context(), c, found, "")
 	f.must(err)
 	t.Cleanup(f.tail.Close)

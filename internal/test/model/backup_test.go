@@ -5,6 +5,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/backup"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
@@ -38,7 +39,8 @@ func (w *world) backUp() {
 // startFromBackup returns a server with a new disk and new stores.
 func (w *world) startFromBackup() *server {
 	s := w.newServer()
-	_, err := backup.Restore(w.ctx, w.backup.store, backup.RestoreOptions{FS: s.disk, Dir: dataDir, NodeID: 1, WALFileBytes: walFileBytes})
+	_, err := backup.Restore(w.ctx, w.backup.store, backup.RestoreOptions{FS: s.disk, Dir: nodetest.ServerDataDir, NodeID: 1,
+		WALFileBytes: nodetest.ServerWALFileBytes})
 	w.must(err)
 	w.start(s)
 	return s

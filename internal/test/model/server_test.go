@@ -2,10 +2,7 @@ package model
 
 import (
 	"fmt"
-	"log/slog"
 	"net/http"
-	"os"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -13,24 +10,19 @@ import (
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/server/config"
-	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-const (
-	dataDir      = "data"
-	serverURL    = "http://localhost" // never dialed
-	walFileBytes = 128 << 10          // in memory, the cost of a sync grows with the file
-)
+const serverURL = "http://localhost" // never dialed
 
 // A server is a real node whose disk, stores and connections are in memory.
 type server struct {
-	*httpserver.PipeServer
+	http.RoundTripper
 	disk              *vfs.Mem
 	name              string
 	archive, keyStore objstore.Store
@@ -66,49 +58,33 @@ func newStore(name string) objstore.Store {
 
 func (w *world) newServer() *server {
 	name := fmt.Sprintf("%08x", w.rand.Uint32())
-	s := &server{name: name, disk: vfs.NewMem(), archive: newStore("archive-" + name), keyStore: newStore("keys-" + name), stop: func() {}}
-	w.t.Cleanup(func() { s.stop() })
-	return s
+	return &server{name: name, disk: vfs.NewMem(), archive: newStore("archive-" + name), keyStore: newStore("keys-" + name), stop: func() {}}
 }
 
 // start returns once s has signed all its entries.
 func (w *world) start(s *server) {
-	c, err := config.Load(nil, nil, os.ReadFile)
-	w.must(err)
-	c.Node.DataDir, c.Storage.WALFileBytes = dataDir, walFileBytes
-	c.Storage.Compression, c.Storage.BlockBytes = w.config.compression, w.config.blockBytes
-	c.Node.Region = w.config.region
-	logger := slog.New(slog.NewTextHandler(&s.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	opts, api := wiring.NodeOptions(s.disk, c), wiring.APIOptions(c)
-	opts.NodeID, opts.RaftAddr, opts.HTTPAddr, opts.Logger = 1, "", "", logger
-	opts.Seed, opts.BackfillEntries = w.rand.Uint64(), w.config.backfillEntries
-	opts.Location.Host = s.name
-	if !w.isLikeEmbedded {
-		opts.Location.ClusterName = c.Cluster.Name
-	}
-	opts.Wall = func() time.Time { return time.Now().Add(time.Duration(w.wallOffset.Load())) }
-	opts.Signing, err = wiring.PrepareSigning(s.disk, c, nil, logger)
-	w.must(err)
+	o := nodetest.ServerOptions{FS: s.disk, Archive: s.archive, Log: &s.log, UsesPipes: true}
 	if len(w.config.subjects) > 0 {
-		master, err := subject.ParseMasterKeys([]byte(strings.Repeat("A", 43)))
-		w.must(err)
-		opts.KeyStore = &subject.Store{Objects: s.keyStore, Master: func() *subject.MasterKeys { return master }}
+		o.KeyStore = s.keyStore
 	}
-	ranges := objstore.NewRanges(s.archive, objstore.RangesOptions{})
-	opts.Tier = wiring.TierOptions(c, s.archive, ranges)
-	w.lowerNodeThresholds(&opts, &api)
-	n, err := node.Open(opts)
-	w.must(err)
-	api.Backend, api.Logger = httpapi.Always(backend{wiring.NewBackend(n), s}), logger
-	s.PipeServer = httpserver.ServePipes(httpapi.New(api).Server())
-	s.stop = func() {
-		s.stop = func() {}
-		s.Stop(time.Second)
-		w.must(n.Close())
-		w.must(ranges.Close())
-		s.Wait()
+	var clusterName string
+	o.EditConfig = func(c *config.Config) {
+		c.Storage.Compression, c.Storage.BlockBytes = w.config.compression, w.config.blockBytes
+		c.Node.Region = w.config.region
+		clusterName = c.Cluster.Name
 	}
-	<-n.Ready()
+	o.EditOptions = func(opts *node.Options, api *httpapi.Options) {
+		opts.Seed, opts.BackfillEntries = w.rand.Uint64(), w.config.backfillEntries
+		opts.Location.Host = s.name
+		if !w.isLikeEmbedded {
+			opts.Location.ClusterName = clusterName
+		}
+		opts.Wall = func() time.Time { return time.Now().Add(time.Duration(w.wallOffset.Load())) }
+		w.lowerNodeThresholds(opts, api)
+	}
+	o.WrapBackend = func(b wiring.Backend) httpapi.Backend { return backend{b, s} }
+	running := nodetest.Start(w.t, o)
+	s.RoundTripper, s.stop = running.Transport, running.Stop
 	testkit.AwaitSuccess(w.t, func() error {
 		_, err := w.connect(s).Document(w.ctx, "/checkpoint?current=1")
 		return err

@@ -17,6 +17,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 )
 
 // withTenant runs test in a world that has a tenant.
@@ -125,7 +126,7 @@ func TestExtractsAreReusedMergedAndRebuilt(t *testing.T) {
 		}
 		files := func() []string {
 			time.Sleep(time.Second)
-			names, err := w.server.disk.List(path.Join(dataDir, "extracts"))
+			names, err := w.server.disk.List(path.Join(nodetest.ServerDataDir, "extracts"))
 			w.must(err)
 			return names
 		}
@@ -148,7 +149,7 @@ func TestExtractsAreReusedMergedAndRebuilt(t *testing.T) {
 		if read("u/9"); !slices.Equal(files(), merged) {
 			w.t.Errorf("after a restart, the files are %v, want %v", files(), merged)
 		}
-		file, err := w.server.disk.OpenRW(path.Join(dataDir, "extracts", merged[0]))
+		file, err := w.server.disk.OpenRW(path.Join(nodetest.ServerDataDir, "extracts", merged[0]))
 		w.must(err)
 		_, err = file.WriteAt([]byte("corrupt"), 20)
 		w.must(errors.Join(err, file.Close()))
