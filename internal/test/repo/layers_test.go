@@ -345,7 +345,7 @@ func TestOnlyLakeImportsParquet(t *testing.T) {
 func TestPureCores(t *testing.T) {
 	pure := []string{
 		"raft", "merkle", "tlog", "ledger/command", "ledger/manifest", "internal/base/wire", "internal/base/hashindex",
-"internal/base/integer", "internal/base/transfer",
+		"internal/base/integer", "internal/base/transfer",
 		"internal/base/position", "internal/cluster/bootstrap", "internal/security/erasure", "internal/server/request",
 	}
 	// These parse times and addresses or name a duration, and need the packages that define those types.
