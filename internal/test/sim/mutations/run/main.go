@@ -35,6 +35,7 @@ type options struct {
 	from        int
 	to          int
 	list        bool
+	names       bool
 	first       bool
 	seeds       int
 	seedTimeout time.Duration
@@ -52,6 +53,7 @@ func parseFlags(args []string, errs io.Writer) (options, error) {
 	only := f.String("only", "", "comma-separated names of the mutations to run (default all)")
 	bugs := f.String("bugs", "", "range of bug numbers to run, such as 29-53 (default all)")
 	f.BoolVar(&o.list, "list", false, "list the mutations and their expected killers without running them")
+	f.BoolVar(&o.names, "names", false, "print only the names of the mutations, one on each line")
 	f.BoolVar(&o.first, "first", false, "stop at the first failing test, and simulate only the surviving mutants")
 	f.IntVar(&o.seeds, "seeds", 150, "number of simulator seeds per mutant")
 	f.DurationVar(&o.seedTimeout, "seed-timeout", time.Minute, "time limit for one seed")
@@ -86,6 +88,12 @@ func run(args []string, out, errs io.Writer) error {
 	chosen, err := selectMutations(&o)
 	if err != nil {
 		return err
+	}
+	if o.names {
+		for i := range chosen {
+			fmt.Fprintln(out, chosen[i].Name)
+		}
+		return nil
 	}
 	if o.list {
 		printTable(out, &o, chosen, func(i int) string { return describeExpected(&chosen[i]) })
