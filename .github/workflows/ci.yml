@@ -1,0 +1,32 @@
+# The checks of each change.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+jobs:
+  ci:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    # The scripts install Debian's packages as root.
+    container:
+      image: node:22-bookworm
+      options: --init
+    env:
+      # The checkout belongs to the runner's user, so git would reject it as root.
+      GIT_CONFIG_COUNT: "1"
+      GIT_CONFIG_KEY_0: safe.directory
+      GIT_CONFIG_VALUE_0: "*"
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the checks build earlier releases
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: .ci/run
