@@ -1,4 +1,4 @@
-# Developer tasks. Run `make` without arguments to list them.
+# Developer tasks. `make` lists the common ones, and `make help-all` lists all.
 SHELL := /bin/bash
 BIN   := .bin
 GO    ?= go
@@ -7,6 +7,8 @@ DATA  ?= scribe-data
 S3DATA ?= scribe-s3
 FUZZTIME ?= 60s
 SEEDS ?= 2000
+# The first seed of a simulation.
+FROM ?= 1
 OPS ?= 10000
 QUIET ?= 1h
 # Extra flags for `make bench-peers` and `make load`.
@@ -19,10 +21,20 @@ export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 export GORACE ?= atexit_sleep_ms=0
 # The interop module needs a newer Go than the main module. The go command downloads it.
 INTEROP_GO ?= GOTOOLCHAIN=go1.27.3 $(GO)
+# The programs that the checks install or build. Those on the caller's PATH take precedence.
+TOOLS := $(BIN)/tools
+export PATH := $(PATH):/usr/sbin:$(abspath $(TOOLS))
+
+COMMON_TARGETS := build run cluster lint test test-slow test-e2e test-sdk ci release-check nightly help-all
+FORMAT_HELP := sed -E 's/^\#\# (.*)/\n\1:/; s/^([a-z0-9-]+):.*\#\# /  \1\t/' | expand -t 22
 
 .PHONY: help
-help: ## list the targets
-	@grep -hE '^([a-z0-9-]+:.*)?## ' $(MAKEFILE_LIST) | sed -E 's/^## (.*)/\n\1:/; s/^(.*):.*## /  \1\t/' | expand -t 20
+help: ## list the common targets
+	@for target in $(COMMON_TARGETS); do grep -hE "^$$target:.*## " $(MAKEFILE_LIST); done | $(FORMAT_HELP)
+
+.PHONY: help-all
+help-all: ## list all targets
+	@grep -hE '^([a-z0-9-]+:.*)?## ' $(MAKEFILE_LIST) | $(FORMAT_HELP)
 
 ## Build and run
 
@@ -78,9 +90,28 @@ console: ## rebuild the web console's bundle, which scribe-node embeds (needs No
 clean: ## remove build outputs
 	rm -rf $(BIN) dist cover.out
 
+## Tiers of checks
+
+# Every check below belongs to one of these scripts, or docs/internals/testing.md lists it as manual.
+# TestEveryCheckHasATier in internal/test/repo enforces that.
+
+.PHONY: ci
+ci: ## run the checks that every change must pass
+	.ci/run
+
+.PHONY: release-check
+release-check: ## decide whether this commit can be released (needs root); CONTINUE=1 skips the stages that it has passed
+	.ci/release-check $(if $(CONTINUE),--continue)
+
+MINUTES ?= 60
+
+.PHONY: nightly
+nightly: ## search for new faults for MINUTES (60) with new seeds, fuzz targets and mutations
+	.ci/nightly $(MINUTES) $(NIGHT)
+
 ## Tests and checks
 
-# The Go tests have three tiers. `make test` is the quick one. `make test-slow` has the other tests that
+# The Go tests have three sizes. `make test` is the quick one. `make test-slow` has the other tests that
 # every change must pass, and `make test-long` has the rest.
 E2E := ./internal/test/e2e
 SIM := ./internal/test/sim
@@ -129,18 +160,21 @@ test-e2e: $(BIN)/versitygw ## run the remaining end-to-end suites, or those in S
 	$(GO) test -timeout 30m -p 2 -parallel 4 $(addprefix $(E2E)/,$(SUITES))
 
 .PHONY: test-long
-test-long: test-e2e ## run the remaining end-to-end and simulator tests
+test-long: test-e2e test-sim ## run the remaining end-to-end and simulator tests
+
+.PHONY: test-sim
+test-sim: ## run the simulator's tests at full size
 	$(GO) test -timeout 30m $(SIM)
 
 .PHONY: test-full
-test-full: test test-slow test-long ## run all three tiers of tests
+test-full: test test-slow test-long ## run the tests of all three sizes
 
 # Each SDK has its own Makefile, which installs pinned tools into the SDK's folder.
 SDKS := python typescript
 SDK_MAKE = TEST_SCRIBE_NODE=$(abspath $(BIN))/scribe-node $(MAKE) -C sdk/$$sdk
 
 .PHONY: sdk-tools
-sdk-tools:
+sdk-tools: ## install the SDKs' tools
 	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) tools; done
 
 .PHONY: test-sdk
@@ -162,12 +196,8 @@ $(SQL_TOOLS)/stamp: $(E2E)/sql/requirements.txt sdk/python/requirements-dev.txt
 	$(@D)/bin/pip install --quiet --disable-pip-version-check --no-compile $(addprefix -r ,$^) -e sdk/python
 	touch $@
 
-.PHONY: bench-payments
-bench-payments: build $(SQL_TOOLS)/stamp ## measure a tenant's transfers into one account beside PostgreSQL (needs Python and Debian's postgresql)
-	$(GO) run ./bench/features payments -tenant -node $(BIN)/scribe-node -python $(SQL_TOOLS)/bin/python
-
 .PHONY: lint-sql
-lint-sql: $(SQL_TOOLS)/stamp
+lint-sql: $(SQL_TOOLS)/stamp ## lint and type-check the Python scripts outside the SDK
 	$(SQL_TOOLS)/bin/ruff check --no-cache --config sdk/python/pyproject.toml $(SQL_SCRIPTS) $(E2E)/sql $(E2E)/docs
 	$(SQL_TOOLS)/bin/ruff format --no-cache --config sdk/python/pyproject.toml --check $(SQL_SCRIPTS) $(E2E)/sql $(E2E)/docs
 	$(SQL_TOOLS)/bin/mypy --strict --cache-dir $(SQL_TOOLS)/mypy $(SQL_SCRIPTS)
@@ -177,7 +207,7 @@ test-sql: lint-sql $(BIN)/versitygw ## test the exchange of data with Parquet re
 	$(GO) test -tags sql -count 1 -parallel 4 $(E2E)/sql
 
 .PHONY: test-spark
-test-spark: $(SQL_TOOLS)/stamp ## compare a Parquet export in Spark and fastparquet (needs Python and Java 17; not in CI)
+test-spark: $(SQL_TOOLS)/stamp ## compare a Parquet export in Spark and fastparquet (needs Python and Java 17)
 	$(SQL_TOOLS)/bin/pip install --quiet --disable-pip-version-check --no-compile -r $(E2E)/sql/requirements-spark.txt
 	$(GO) test -tags sql -count 1 $(E2E)/sql -run '^TestReadersFindEveryValue$$' -readers pyspark,fastparquet
 
@@ -198,11 +228,11 @@ test-java-host: $(BIN)/versitygw ## let the Java example pay for HOST_DURATION u
 CONSOLE_MAKE = TEST_SCRIBE_NODE=$(abspath $(BIN))/scribe-node $(MAKE) -C internal/server/console/web
 
 .PHONY: console-tools
-console-tools:
+console-tools: ## install the console's tools
 	@$(CONSOLE_MAKE) tools
 
 .PHONY: lint-console
-lint-console:
+lint-console: ## check that the console's bundle is current, and lint its sources
 	@$(CONSOLE_MAKE) check lint
 
 .PHONY: test-console
@@ -225,31 +255,51 @@ race: $(BIN)/versitygw ## run all tests under the race detector
 .PHONY: check
 check: lint portable test-dist race ## run the linters, the cross builds, the packaging tests and all tests under the race detector
 
-.PHONY: release-check
-release-check: ## run the checks that are too slow for .ci/run, with large, years, routine, disaster and race-concurrent (needs gcc, Python, Node.js, JDK 17, Maven, strace, micromamba and user namespaces)
-	.ci/release-check
-
-# The two halves of the first stage of .ci/run and .ci/release-check. One mostly downloads, and the other compiles.
+# The two halves of the first stage of .ci/run. One mostly downloads, and the other compiles.
 .PHONY: ci-tools ci-programs
-ci-tools:
+ci-tools: ## install the tools of .ci/run
 	.ci/install-packages
 	$(MAKE) -j1 sdk-tools console-tools $(SQL_TOOLS)/stamp
 
-ci-programs:
+ci-programs: ## build the programs of .ci/run
 	$(MAKE) -j1 build $(BIN)/versitygw
+
+.PHONY: release-tools
+release-tools: $(addprefix tool-,helm kube-apiserver kubectl minio prometheus promtool vault weed) ## install the further tools of the release check
+	@[ "$$(id -u)" = 0 ] || { echo "the release check needs root, to create namespaces and mount file systems" >&2; exit 1; }
+	.ci/install-packages --release
+
+tool-%:
+	@.ci/install-tool $* $(abspath $(TOOLS))
+
+$(TOOLS)/etcd: bench/peers/go.mod # the version that the benchmark compares with
+	$(GO) build -C bench/peers -o $(abspath $@) go.etcd.io/etcd/server/v3
 
 .PHONY: lint
 lint: format vet staticcheck ## run gofmt, go vet and staticcheck
 
 .PHONY: format
-format:
+format: ## check that gofmt would change nothing
 	@out=$$(gofmt -l $$(git ls-files -co --exclude-standard '*.go')); \
 	  if [ -n "$$out" ]; then echo "not formatted (gofmt -w):"; echo "$$out"; exit 1; fi
 
 .PHONY: vet
-vet:
+vet: ## run go vet
 	$(GO) vet -tags $(TAGS) ./...
 	$(GO) vet -C bench/cold ./...
+
+.PHONY: lint-scripts
+lint-scripts: $(BIN)/actionlint ## lint the shell scripts and the GitHub workflows (needs shellcheck)
+	shellcheck -x $$(git grep --untracked -lE '^#(!.*[/ ](ba)?sh$$| shellcheck shell=)' -- ':!*.md' ':!*.go')
+	$(BIN)/actionlint
+
+$(BIN)/actionlint: internal/tools/go.mod
+	$(GO) build -C internal/tools -o $(abspath $@) github.com/rhysd/actionlint/cmd/actionlint
+
+.PHONY: test-bench
+test-bench: ## test the benchmarks that are modules of their own
+	$(GO) test -C bench/peers -timeout 20m ./...
+	$(GO) test -C bench/cold ./...
 
 .PHONY: test-dist
 test-dist: ## vet and test the packaging module
@@ -262,7 +312,7 @@ portable: ## check that the command-line client and package embedded build for W
 	GOOS=darwin $(GO) build -gcflags 'all=-l -dwarf=false' ./cmd/scribe ./embedded
 
 .PHONY: staticcheck
-staticcheck: $(BIN)/staticcheck
+staticcheck: $(BIN)/staticcheck ## run staticcheck
 	$(BIN)/staticcheck -tags $(TAGS) ./...
 
 $(BIN)/staticcheck: internal/tools/go.mod
@@ -274,53 +324,59 @@ $(BIN)/versitygw: internal/tools/go.mod # the S3 server for tests, which also bu
 	$(GO) build -C internal/tools -o ../../$(BIN)/versitygw github.com/versity/versitygw/cmd/versitygw
 	@touch $@
 
-.PHONY: cover
-cover: ## report test coverage
-	$(GO) test -coverprofile=cover.out ./... && $(GO) tool cover -func=cover.out | tail -1
-
 ## Simulations
 
 .PHONY: sim
-sim: sim-seeds sim-operator sim-bank sim-indexes sim-model ## simulate SEEDS (2000) clusters under faults and as many under an operator, and check each Raft property 10,000 times
-	$(GO) test ./raft -run TestProperty -rapid.checks=10000 -timeout 30m
+sim: sim-seeds sim-operator sim-bank sim-indexes sim-model sim-raft ## run the six simulations below, starting at seed FROM (1)
 
 .PHONY: sim-seeds
-sim-seeds:
+sim-seeds: ## simulate SEEDS (2000) clusters under faults
 	@mkdir -p $(BIN)
 	$(GO) build -o $(BIN)/scribe-sim ./internal/test/sim/run
-	$(BIN)/scribe-sim -seeds $(SEEDS)
+	$(BIN)/scribe-sim -from $(FROM) -seeds $(SEEDS)
 
 .PHONY: sim-operator
 sim-operator: ## simulate an operator's mistakes, failovers and restores for SEEDS (2000) seeds
-	$(GO) test $(SIM)/regional -run '^TestOperator$$' -count 1 -timeout 0 -seeds $(SEEDS)
+	$(GO) test $(SIM)/regional -run '^TestOperator$$' -count 1 -timeout 0 -from $(FROM) -seeds $(SEEDS)
 
 .PHONY: sim-bank
 sim-bank: ## simulate concurrent transactions under faults for a tenth of SEEDS (2000)
-	$(GO) test $(SIM)/regional -run '^TestBank$$' -count 1 -timeout 0 -seeds $(SEEDS)
+	$(GO) test $(SIM)/regional -run '^TestBank$$' -count 1 -timeout 0 -from $(FROM) -seeds $(SEEDS)
 
 .PHONY: sim-indexes
 sim-indexes: ## compare index queries with scans under faults for a fortieth of SEEDS (2000)
-	$(GO) test $(SIM)/regional -run '^TestIndexes$$' -count 1 -timeout 0 -seeds $$(($(SEEDS) / 4))
+	$(GO) test $(SIM)/regional -run '^TestIndexes$$' -count 1 -timeout 0 -from $(FROM) -seeds $$(($(SEEDS) / 4))
 
 .PHONY: sim-model
 sim-model: ## check the claims "complete", "erased" and "tampered" for a tenth of SEEDS (2000), and a dishonest relay for half
-	$(GO) test ./internal/test/model -count 1 -timeout 0 -seeds $$(($(SEEDS) / 10)) -skip TestDishonestRelay
-	$(GO) test ./internal/test/model -count 1 -timeout 0 -seeds $$(($(SEEDS) / 2)) -run TestDishonestRelay
+	$(GO) test ./internal/test/model -count 1 -timeout 0 -from $(FROM) -seeds $$(($(SEEDS) / 10)) -skip TestDishonestRelay
+	$(GO) test ./internal/test/model -count 1 -timeout 0 -from $(FROM) -seeds $$(($(SEEDS) / 2)) -run TestDishonestRelay
+
+.PHONY: sim-raft
+sim-raft: ## check each property of Raft in 10,000 random cases
+	$(GO) test ./raft -run TestProperty -count 1 -timeout 30m -rapid.checks=10000
 
 .PHONY: metamorphic
-metamorphic: ## run OPS (10000) random operations on differently configured ledgers and compare the results
-	$(GO) test $(SIM) -run '^TestMetamorphic$$' -v -timeout 60m -args -metamorphic.ops $(OPS)
+metamorphic: ## run OPS (10000) random operations of seed FROM (1) on differently configured ledgers and compare the results
+	$(GO) test $(SIM) -run '^TestMetamorphic$$' -v -timeout 60m -args -metamorphic.seed $(FROM) -metamorphic.ops $(OPS)
 
 .PHONY: mutants
-mutants: ## inject each mutation of the catalogue and check that the simulator or a test detects it
-	$(GO) run ./internal/test/sim/mutations/run
+mutants: ## inject each mutation of the catalogue and check that the simulator or a test detects it; MUTANTS takes flags
+	$(GO) run ./internal/test/sim/mutations/run $(MUTANTS)
+
+FUZZ_TARGETS = $(shell git grep --untracked -oE '^func Fuzz[[:alnum:]_]+' -- '*_test.go' | sed -E 's|/[^/]*:func |:|')
+FUZZ ?= $(FUZZ_TARGETS)
+
+.PHONY: list-fuzz-targets
+list-fuzz-targets: ## list the fuzz targets, as DIRECTORY:NAME
+	@printf '%s\n' $(FUZZ_TARGETS)
 
 .PHONY: fuzz
-fuzz: ## run every fuzz target for FUZZTIME (60s)
-	@set -e; for pkg in $$($(GO) list ./...); do \
-	  for target in $$($(GO) test -list '^Fuzz' $$pkg | grep ^Fuzz || true); do \
-	    echo "$$pkg $$target"; $(GO) test -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1s $$pkg; \
-	  done; done
+fuzz: ## run every fuzz target, or those in FUZZ, for FUZZTIME (60s)
+	@set -e; for target in $(FUZZ); do \
+	  echo "$$target"; \
+	  $(GO) test -C "$${target%:*}" -run '^$$' -fuzz "^$${target#*:}$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1s; \
+	done
 
 ## Extended tests
 
@@ -329,16 +385,10 @@ packages: ## test the .deb and .rpm under systemd in a new Debian root (needs ro
 	CGO_ENABLED=0 $(GO) test -C internal/tools/dist -trimpath -tags packages -count 1 -v -timeout 40m $(PACKAGES)
 
 STORES ?= versitygw minio seaweedfs ceph
-STORE_PACKAGES := minio=minio-server=2025.01.20.14.49.07 weed=seaweedfs=4.18
 STORE_PROGRAMS = $(filter minio weed,$(STORES:seaweedfs=weed))
 
-# Programs that are not on PATH are installed from conda-forge.
 .PHONY: test-stores
-test-stores: $(BIN)/versitygw ## run the production page's life cycle on each S3 server in STORES (needs micromamba, and Debian's radosgw, ceph-mon and ceph-osd)
-	@set -e; for p in $(foreach p,$(STORE_PROGRAMS),$(filter $p=%,$(STORE_PACKAGES))); do \
-	  dir=$(abspath $(BIN))/stores/$${p%%=*}; PATH="$$PATH:$$dir/bin"; \
-	  command -v $${p%%=*} || micromamba create -y -q -p "$$dir" --override-channels -c conda-forge $${p#*=}; \
-	done; \
+test-stores: $(BIN)/versitygw $(STORE_PROGRAMS:%=tool-%) ## run the production page's life cycle on each S3 server in STORES (needs micromamba, and Debian's radosgw, ceph-mon and ceph-osd)
 	$(GO) test $(E2E)/docs -run '^TestStores$$' -count 1 -v -timeout 30m -stores '$(STORES)'
 
 KEY_TOOLS := $(abspath $(BIN))/key-services
@@ -348,12 +398,9 @@ $(KEY_TOOLS)/python/stamp: $(E2E)/keys/requirements.txt
 	$(@D)/bin/pip install --quiet --disable-pip-version-check --no-compile -r $<
 	touch $@
 
-# If vault is not on PATH, it is installed from conda-forge.
 .PHONY: test-key-services
-test-key-services: $(KEY_TOOLS)/python/stamp ## run the page on keys at rest against moto's KMS server and Vault (needs Python and micromamba)
-	@set -e; PATH="$(KEY_TOOLS)/python/bin:$$PATH:$(KEY_TOOLS)/vault/bin"; \
-	command -v vault || micromamba create -y -q -p $(KEY_TOOLS)/vault --override-channels -c conda-forge vault=2.0.1; \
-	$(GO) test $(E2E)/keys -tags keyservices -run '^Test(AWSKMS|Vault)' -count 1 -v
+test-key-services: $(KEY_TOOLS)/python/stamp tool-vault ## run the page on keys at rest against moto's KMS server and Vault (needs Python and micromamba)
+	PATH="$(KEY_TOOLS)/python/bin:$$PATH" $(GO) test $(E2E)/keys -tags keyservices -run '^Test(AWSKMS|Vault)' -count 1 -v
 
 .PHONY: e2e
 e2e: ## run the end-to-end tests at full size: 30 leaders killed, 100,000 operations under faults, 1 GiB to catch up
@@ -370,7 +417,7 @@ proxies: ## test the configurations of docs/operations/proxies.md in rolling res
 	$(GO) test $(E2E)/api -tags proxies -run '^TestProxies' -count 1 -v
 
 .PHONY: migration
-migration: ## import 100,000 revisions from etcd, kill the import halfway and compare every revision (needs etcd 3.6)
+migration: $(TOOLS)/etcd ## import 100,000 revisions from etcd, kill the import halfway and compare every revision
 	$(GO) test $(E2E)/cli -tags etcd -run '^TestEtcd' -count 1 -v -timeout 30m
 
 # The commit of the last release, and those of all releases whose clients must keep working.
@@ -386,10 +433,6 @@ compat: compat-api compat-listings compat-clients ## check that programs written
 compat-api: | $(BIN)/release/$(RELEASE) ## compare the importable Go packages and the OpenAPI document with RELEASE
 	$(GO) build -C internal/tools/compat -o $(abspath $(BIN))/ tool
 	$(COMPAT)/api.sh $| $(BIN)
-
-.PHONY: record-api
-record-api: | $(BIN)/release/$(RELEASE) ## write the Go API of RELEASE to internal/test/repo/testdata/api.txt
-	$(GO) test ./internal/test/repo -run '^TestReleasedAPIIsKept$$' -count 1 -record-api $(abspath $|)
 
 .PHONY: compat-listings
 compat-listings: | $(BIN)/release/$(RELEASE) ## compare the piped output of the listing commands with that of RELEASE
@@ -416,16 +459,17 @@ upgrade: $(BIN)/older/$(OLDER)/scribe-node $(BIN)/older/$(RELEASE)/scribe-node $
 	$(GO) test $(E2E)/cluster -tags upgrade -run '^TestUpgradeAndBack$$' -count 1 -v -older $(abspath $(<D)) $(UPGRADE)
 	$(GO) test $(E2E)/keys -tags upgrade -run '^TestWrappingWaitsForUpgrade$$' -count 1 -v -older $(abspath $(BIN))/older/$(BEFORE_WRAPPING)
 
-TEST_CONTAINERS = PATH="$$PATH:/usr/sbin:$(abspath $(BIN))" $(GO) test ./deploy/container -tags containers -count 1 -timeout 30m -v \
+CHART_TOOLS := tool-helm tool-kubectl tool-kube-apiserver $(TOOLS)/etcd
+TEST_CONTAINERS = PATH="$$PATH:$(abspath $(BIN))" $(GO) test ./deploy/container -tags containers -count 1 -timeout 30m -v \
   -older $(abspath $|)/deploy/helm/scribe
 
 .PHONY: containers
-containers: image $(BIN)/versitygw | $(BIN)/release/$(OLDER) ## lint the compose file and the chart, and run their nodes in Podman and from the unpacked image (needs root; see docs/operations/containers.md)
+containers: image $(BIN)/versitygw $(CHART_TOOLS) tool-prometheus tool-promtool | $(BIN)/release/$(OLDER) ## lint the compose file and the chart, and run their nodes in Podman and from the unpacked image (needs root; see docs/operations/containers.md)
 	$(BUILD_IMAGE) $(BIN)/image/again.tar && cmp $(BIN)/image/again.tar $(BIN)/scribe-image.tar
 	$(TEST_CONTAINERS)
 
 .PHONY: test-chart
-test-chart: build $(BIN)/versitygw | $(BIN)/release/$(OLDER) ## install and upgrade the chart on an API server, and run its pods' commands (needs root, helm, kubectl, kube-apiserver and etcd)
+test-chart: build $(BIN)/versitygw $(CHART_TOOLS) | $(BIN)/release/$(OLDER) ## install and upgrade the chart on an API server, and run its pods' commands (needs root and micromamba)
 	$(TEST_CONTAINERS) -run '^TestChart' -programs $(abspath $(BIN))
 
 OUTAGE ?= 5m
@@ -456,18 +500,18 @@ $(BIN)/older/%/scribe-node:
 	  git archive $* | tar -x -C "$$src"; $(GO) build -C "$$src" -o $(abspath $(@D))/ ./cmd/scribe-node ./cmd/scribe
 
 .PHONY: alerts
-alerts: $(BIN)/older/$(OLDER)/scribe-node $(BIN)/versitygw ## test the alert rules, and make each fire and resolve on a real cluster; DRILL selects one (needs prometheus)
+alerts: $(BIN)/older/$(OLDER)/scribe-node $(BIN)/versitygw tool-prometheus tool-promtool ## test the alert rules, and make each fire and resolve on a real cluster; DRILL selects one (needs root and micromamba)
 	promtool test rules deploy/prometheus/alerts_test.yml
 	$(GO) test $(E2E)/alerts -tags alerts -run '^TestDrill$(DRILL)' -count 1 -parallel 6 -timeout 20m -v -older $(abspath $(<D))
 
 .PHONY: alerts-quiet
-alerts-quiet: $(BIN)/versitygw ## check that no alert fires in QUIET (1h) of normal load (needs prometheus)
+alerts-quiet: $(BIN)/versitygw tool-prometheus ## check that no alert fires in QUIET (1h) of normal load (needs micromamba)
 	$(GO) test $(E2E)/alerts -tags alerts -run '^TestNoAlert' -count 1 -timeout 0 -v -ordinary $(QUIET)
 
 .PHONY: discovery
 discovery: ## test cluster discovery in 10,000 simulations and 200 times in network namespaces (needs root and iproute2)
 	$(GO) test ./internal/cluster/discovery -run '^TestSimulated' -count 1 -seeds 5000
-	PATH="$$PATH:/usr/sbin" $(GO) test $(E2E)/cluster -tags netns -run '^TestNetns' -count 1 -v -timeout 30m
+	$(GO) test $(E2E)/cluster -tags netns -run '^TestNetns' -count 1 -v -timeout 30m
 
 .PHONY: runbook
 runbook: ## run all steps of docs/runbook.md on real clusters, also with a full disk and a wrong clock (needs root)
@@ -483,7 +527,19 @@ interop: build ## check real clusters with Tessera, torchwood, litewitness and s
 	$(INTEROP_GO) vet -C internal/test/interop ./...
 	$(INTEROP_GO) test -C internal/test/interop -count 1 -parallel 8 -timeout 20m $(INTEROP)
 
-## Benchmarks
+## Benchmarks and reports
+
+.PHONY: cover
+cover: ## report test coverage
+	$(GO) test -coverprofile=cover.out ./... && $(GO) tool cover -func=cover.out | tail -1
+
+.PHONY: record-api
+record-api: | $(BIN)/release/$(RELEASE) ## write the Go API of RELEASE to internal/test/repo/testdata/api.txt
+	$(GO) test ./internal/test/repo -run '^TestReleasedAPIIsKept$$' -count 1 -record-api $(abspath $|)
+
+.PHONY: bench-payments
+bench-payments: build $(SQL_TOOLS)/stamp ## measure a tenant's transfers into one account beside PostgreSQL (needs Python and Debian's postgresql)
+	$(GO) run ./bench/features payments -tenant -node $(BIN)/scribe-node -python $(SQL_TOOLS)/bin/python
 
 .PHONY: bench-sdk
 bench-sdk: build ## measure the bulk writes and verified reads of the SDKs
