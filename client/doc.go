@@ -218,9 +218,13 @@
 //	watch        watches
 //	tx           transactions
 //	writer       bulk writes
+//	transfer     transfers between balances, singly and in lists
+//	statement    the changes of a balance, with their batches and transfers
 //	subject      erasure and its receipts
+//	remains      what stays readable after an erasure, a tenant's closing or an expiry
 //	evidence     evidence files
-//	admin        operator calls
+//	answerlog    the file of signed answers that a client keeps for an audit
+//	admin        operator calls, including those for tenants and their expiry
 //	trust        verifier keys, the pin, freshness, witnesses and the state file
 //	proof        choosing a kind of proof, fetching it, and checking it against that trust
 //	read         verified reads, built from those proofs
@@ -229,4 +233,7 @@
 //
 // Start with proof_choice.go, which decides the proof of every read, and trust_accept.go, which decides
 // the checkpoints to believe. Package internal/security/verify checks the proofs themselves.
+//
+// Two commands build on this package, and have packages of their own: internal/admin/books implements
+// scribe books, and internal/server/gateway implements the verifying gateway.
 package client

@@ -15,7 +15,8 @@
 //	app       the command tree, arguments, input and output, error messages and exit statuses
 //	connect   endpoints, credentials, login, contexts and --bucket
 //	read      get, history, range, entries and watch, their filters, and readers
-//	write     put, del, add, batch and outcome
+//	write     put, del, add, batch and outcome, and pay, which submits transfers
+//	books     books and statement, which report on the accounts for a period
 //	index     secondary indexes
 //	bulk      import, export and migration from other databases
 //	trust     verifier keys, checkpoints and remembered ledgers
@@ -25,8 +26,10 @@
 //	cluster   status, membership and upgrades
 //	region    replication status, failover, failback and reconcile
 //	storage   seal, compact, tier, scrub and store
-//	recovery  backup, restore and recover
+//	recovery  backup, restore, recover and disaster
 //	diag      doctor, debug, inspect, fsck and bench
 //	key       access keys, signing keys and TLS certificates
 //	subject   subjects, erasure and the key store
+//	tenant    tenants, their legal holds, retentions and expiry
+//	gateway   the verifying gateway
 package main
