@@ -15,6 +15,13 @@
 // A ledger opens no socket, reads no environment variable, changes no setting of the process and
 // logs nothing by default. Several can be open at a time.
 //
+// # How it works
+//
+// The package runs the same node and HTTP API as scribe-node, without a Raft transport or a port.
+// The client reaches the API over in-memory pipes, so requests take the usual write and read paths
+// and are verified in the usual way. Open accepts a directory only if its node is the cluster's
+// only member. It checks this in the log's newest Raft configuration, committed or not.
+//
 // # Verification
 //
 // By default, the client trusts the verifier key that it finds in the ledger. To detect a directory

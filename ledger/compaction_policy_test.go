@@ -105,7 +105,7 @@ func placeOfSeq(parts []planSegment, seq uint64) int {
 	return -1
 }
 
-// TestPlanUnderLoad verifies the figures in docs/internals/architecture.md for a stream of
+// TestPlanUnderLoad verifies the figures in docs/internals/aging.md for a stream of
 // equal-sized memtables, with wide merges under load and normal merges afterwards.
 func TestPlanUnderLoad(t *testing.T) {
 	for _, c := range []struct {

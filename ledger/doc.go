@@ -65,13 +65,57 @@
 //   - A reader loads the published size and then acquires an immutable view, which covers at least
 //     that size.
 //
+// # Seals and flushes
+//
+// The flusher writes a segment to a temporary file, syncs the file, renames it and syncs the
+// directory. Once the segment is installed, its memtable and its log files can be released. The
+// node keeps some log files longer for lagging members (storage.keep_log_bytes,
+// storage.keep_log_age).
+//
+// Members compare the root of each segment through the log. Every 65,536 entries, they compare the
+// ledger tree's root in the same way.
+//
+// Each seal leads to a segment record in the next memtable. A memtable that contains only such
+// records is never sealed by age, or an idle ledger would never stop sealing.
+//
+// Apply needs the object store in only one case: a write's lookups precede a seal, and the member
+// lacks the sealed segment when it applies that write for the first time, as after a snapshot.
+//
+// # Scans
+//
+// A scan in key order merges all memtables and segments, and does not see entries committed after
+// it started. The ledger keeps every overwritten and deleted version, so a scan uses three
+// structures to skip them:
+//
+//   - Summaries record, for each block, the range of seqs during which any of its puts is the
+//     newest version of its key. A scan as of a seq outside that range skips the block. If a
+//     skipped block has tombstones, they may delete keys of older segments. The scan therefore
+//     looks up each key that an older segment yields in the block's key range.
+//   - Head blocks list the newest version of each key in a segment separately from the older
+//     versions. The scan merges segments by comparing only keys, and loads only the entries that it
+//     returns.
+//   - Gaps are key ranges in which an earlier scan found only deleted keys. In a gap, a later scan
+//     examines only the entries written since the earlier scan. Gaps skip the deletions that a
+//     segment's own summaries cannot show: tombstones in memtables, and puts that a newer segment
+//     deletes.
+//
+// A read in seq order, such as a watch, visits one segment or memtable after another. If the read
+// has a key prefix, the matching entries are adjacent in each segment, and no other data block is
+// read. If there are few such entries, the reader sorts their seqs. Otherwise it finds them in the
+// segment's seq index.
+//
+// With random keys, such a read can miss the block cache for every entry. Once a segment's misses
+// amount to an eighth of its blocks, the node starts to build a copy of the segment in seq order,
+// and each further miss advances that work. The copy is checksummed, and is discarded after any
+// error. docs/reference/resources.md has the limits of these copies.
+//
 // # Compaction
 //
 // The partition describes how the ledger is divided into recorded segments and which compactions
 // are pending. It is derived from the log alone, so all members have the same partition at the same
 // log index. The compaction policy (planCompaction, compactionPace) affects only what a leader
 // proposes, never what a member builds. The partition and the policy perform no I/O, start no
-// goroutines and do not read the clock.
+// goroutines and do not read the clock. docs/internals/aging.md explains the policy.
 //
 // # Segment file lifetime
 //

@@ -41,6 +41,12 @@
 // remote region, one member receives committed entries and relays them to the region's learners
 // (PeerRelayed).
 //
+// # Elections
+//
+// A vote is durable before it is sent or counted, so an election takes two syncs in a row. A
+// member's election timer therefore starts only when its vote is durable, and a candidate counts
+// late votes until it wins the next pre-vote (see election.go).
+//
 // # Files
 //
 //	core.go, step.go         state and ticks; message validation and dispatch

@@ -26,4 +26,14 @@
 //     therefore discover the next.
 //
 // The package performs no I/O and reads no clock. The caller supplies randomness.
+//
+// # Ed25519
+//
+// The signatures of checkpoints and answers are checked with curve25519-voi, in the mode that
+// accepts exactly what Go's crypto/ed25519 accepts. The same library makes the ledger's signatures,
+// whose bytes equal Go's. In FIPS 140 mode, Go's package does all signing and checking.
+//
+// Each client and each ledger has a [KeyCache] of up to 16 parsed verifier keys. At the 8th
+// signature of a key, the cache precomputes a table of up to 40 KiB that speeds up later checks. A
+// command that checks only a few signatures builds no table.
 package sign

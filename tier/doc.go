@@ -39,6 +39,31 @@
 //
 // To learn whether a node may delete an object from the store, start with deletion.go.
 //
+// # The order of steps
+//
+// Each of these operations is safe only if each step completes before the next starts:
+//
+//   - Upload, on the leader: read and verify the file → create the object unless it exists → read
+//     the object back and hash it → record the object in the log.
+//   - Evict, on each member: wait until the log lists the object → save the lookups that a replay
+//     needs → list the object in the manifest on disk → save the meta tail and check it against the
+//     root → switch reads to the object → delete the file once its last reader closes it.
+//   - Fetch back: download and verify the whole object → switch reads to the file → delete the meta
+//     tail.
+//   - Refill, on each member: find a recorded object that the store's listing lacks → check a local
+//     copy against the recorded SHA-256 → create the object → read it back.
+//   - Publish, on the leader: check that the store lists every segment's object → upload the ledger
+//     tree's hashes, the checkpoint and the manifest → point the object "latest" to them (see
+//     package archive).
+//
+// After a crash or a change of leader, an upload restarts and finds the existing object. If an old
+// and a new leader upload the same segment, only one object is created. A leader starts uploading
+// only after it has applied an entry from its own term. By then it knows every recorded segment and
+// object.
+//
+// A stalled store blocks only the operations that need it. A compaction of evicted segments, for
+// example, is retried when the store recovers.
+//
 // # Goroutines
 //
 // One goroutine calls Daemon.Step and another calls Scrubber.Step. The other functions may be

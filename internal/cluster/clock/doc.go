@@ -7,6 +7,15 @@
 // stop while the machine sleeps. The wall clock gives the time of day, but may be set to any value
 // at any moment.
 //
+// # Which clock a node uses
+//
+//   - The monotonic clock measures deadlines, backoff, and the ages that trigger a seal, an upload
+//     or an eviction.
+//   - Cluster time gives entries their timestamps, and decides the expiry of access keys and
+//     signing keys.
+//   - The object store's clock decides the expiry of S3 Object Lock, and when the sweep deletes
+//     unreferenced objects.
+//
 // # Cluster time
 //
 //   - [Survey] polls the other members' wall clocks and extrapolates them with the monotonic clock.

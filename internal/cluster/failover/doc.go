@@ -21,6 +21,10 @@
 // (recovery_notice.go). A rehearsal on a copy does the same if the operator does not declare the
 // copy, so the members first look for evidence of the original (recovery_fence.go, pulse.go).
 //
+// That evidence consists of pulses, which are durable counters that the members exchange. A fence
+// that might be mistaken must be reversible, so a fenced member applies the uncommitted end of its
+// log only in memory, when scribe reconcile asks for it.
+//
 // # Invariants
 //
 //   - Unless forced, a decision needs a majority of the electorate: the members outside the voters'

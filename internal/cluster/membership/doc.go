@@ -5,6 +5,19 @@
 // Every member runs a Detector, a failure detector fed with ticks, peer messages and peer Reports.
 // The leader takes Evidence from it. Levels evaluates upgrades.
 //
+// # Joining and returning
+//
+// A new member starts as a learner, receives the log or a snapshot, and is promoted once it has
+// caught up. One change runs at a time, and can replace several members.
+//
+// An instance ID distinguishes data directories with the same node ID. A member whose directory was
+// wiped has forgotten its votes, so it is rejected until it is removed and joins again. A directory
+// that was restored from an old copy lacks entries that its member had acknowledged. The leader
+// detects this, and the member rejoins automatically with a new instance ID.
+//
+// Packages bootstrap and discovery keep an empty or copied directory from replacing an existing
+// ledger or member. docs/reference/backups.md has the rules for restores and copies.
+//
 // # Invariants
 //
 //   - A member is replaced only after one leader, within one term, has observed that no member had

@@ -84,6 +84,18 @@
 // whose limits are in Options. Beyond those limits, a client gets an error and a peer's message is
 // dropped.
 //
+// The queues have the following default limits. On a node with less than 2 GiB of memory, the byte
+// limits of received messages and of uncommitted and unapplied entries scale down.
+//
+//   - Messages from peers: 8,192 messages or 256 MiB. Further messages are dropped and counted, and
+//     Raft retransmits them.
+//   - Messages to one peer: 8,192 messages or 64 MiB in each class (log entries, bulk data and
+//     other messages). Further messages are dropped in the same way.
+//   - Appends in flight to one follower: 128 appends (2,048 to another region) or 8 MiB. Further
+//     entries wait in the log.
+//   - Uncommitted log entries: 64 MiB, or one larger entry. Further entries wait.
+//   - Committed but unapplied log entries: the same.
+//
 // # Invariants
 //
 //   - A write is acknowledged only after its entry is durable on a quorum and the leader has

@@ -17,6 +17,14 @@
 //  4. [Plan.Encrypt] fetches or creates the subjects' keys, and replaces their values with
 //     ciphertext.
 //
+// Stage 2 looks up the idempotency key first if the other lookups could change a retry's outcome.
+// That is the case if the write depends on its keys' subjects, or names a subject in a ledger that
+// has had an erasure or a legal hold. A retry that is found there skips the other lookups and all
+// later stages.
+//
+// Stage 3 rejects a write that excludes erased subjects and names one. A rejection counts only once
+// the node has caught up with the leader.
+//
 // No stage holds a lock on the ledger. Each encrypted command carries the plan's assumptions
 // instead: the erasure revision and a command.Guard. If another command invalidates them first,
 // applying the write appends nothing and returns ledger.ErrStaleLookups, and the node makes a new

@@ -15,15 +15,39 @@
 // In a ledger with regions, the leader also signs timestamps outside the log (times.go; package
 // clock describes the protocol).
 //
+// Each member compares the root again when it applies a checkpoint. Witnesses cosign the recorded
+// checkpoint, and the log also records their signatures. Auditors' confirmations are part of the
+// signing state and are not entries, or each audit would create work for the next.
+//
+// # Frequency
+//
+// By default, the ledger signs every 0.8 s while entries are arriving. An idle ledger signs no
+// checkpoints. For waiting callers, the ledger signs at most every 10 ms, or every millisecond if
+// most writers wait for proofs. If many of them wait and the members are short of CPU time, the
+// leader lengthens that interval to up to 10 ms, so that more writes share a checkpoint.
+//
+// Proven writes share a sync with the previous checkpoint. A write that arrives while a checkpoint
+// is being made must wait for the next one anyway. If its caller wants a proof, the leader
+// therefore holds the write and proposes it together with the current checkpoint (provengroup.go in
+// package node). A plain write is never held.
+//
+// If no member can sign, only callers that need a signature are affected. They time out after one
+// second, or after three if witnesses are required. After one such timeout, callers do not wait at
+// all until a member signs again or the leader changes.
+//
 // # Signing keys
 //
 // initialkey.go creates the first key of a new, restored or recovered ledger. replace.go rotates
 // keys. fetch.go brings each key to the other members.
 //
+// The first key is one that an operator has given to any member. If there is none, the leader
+// generates one. The log accepts only one first key, so it is harmless if two are generated.
+//
 // A key file holds one private key per line, in the format of package sign or wrapped with the master
 // key (keyfile.go). A node writes its own key file in the data directory (KeyFileName), and may be
 // configured with a second one that it only reads (keyfiles.go). wrapping.go describes what the daemon
-// does while it cannot unwrap a key.
+// does while it cannot unwrap a key. Such a member works like one without the key, except that a new
+// origin waits for that key's endorsement.
 //
 // # Goroutines
 //

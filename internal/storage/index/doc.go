@@ -6,6 +6,14 @@
 // deleted, so a write does not read the previous version. A query for current documents skips the
 // rows of versions that have been replaced.
 //
+// The node that receives a write derives its rows. The leader backfills the documents that predate
+// an index, using commands of bounded size. The backfill's progress is stored in the replicated
+// list of indexes, so the next leader resumes the backfill.
+//
+// A tenant's query of a shared index seeks over the other tenants' rows. If those have many
+// distinct values, the query collects the values of its own documents (at most 16 MiB) and seeks
+// only to them.
+//
 // # Invariants
 //
 //   - Definitions and rows are system entries (see package system) with the principal
