@@ -47,6 +47,7 @@ type columnType struct {
 
 	ambiguities   []ambiguity // at most one for each pair of candidates
 	hasOtherCells bool        // some cell does not look like a date with a two-digit year
+	pair          pairCell    // the first cell that could be a list; zero if there is none
 }
 
 // An ambiguity is the first cell of a column for which two notations have different values.
@@ -124,6 +125,9 @@ func (c *columnType) observe(text, currencyName string, stored xlsx.Value, line 
 		fitting, values = append(fitting, n), append(values, value)
 	}
 	c.candidates = fitting
+	if c.pair.text == "" && isPair(text) {
+		c.pair = pairCell{strings.Clone(text), line}
+	}
 }
 
 // result returns the type that all observed cells have.
@@ -242,6 +246,7 @@ func (t *table) finishTypes() error {
 		if err := t.checkAmbiguity(i); err != nil {
 			return err
 		}
+		t.notePossibleList(i)
 		if t.Types.Infer && t.Types.Century == 0 && c.named == "" && c.hasValues && !c.hasOtherCells && c.result() == Text {
 			undated.add(quoteExcerpt(t.fields[i]))
 		}

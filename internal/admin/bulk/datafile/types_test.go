@@ -109,6 +109,41 @@ func TestAssumedDecimalPointIsReported(t *testing.T) {
 	}
 }
 
+func TestPossibleListIsReported(t *testing.T) {
+	const lists = "id,v\n1,3\n2,\"2,2\"\n3,\"1,4\""
+	const notice = `line 3: "2,2" in the column "v" is read as the number 2.2; if it is a list, --types v:text keeps the column as text`
+	infer := TypeOptions{Infer: true}
+	named := func(of Type) TypeOptions { return TypeOptions{Infer: true, Named: map[string]Type{"v": of}} }
+	for name, c := range map[string]struct {
+		text    string
+		types   TypeOptions
+		value   string
+		notices int
+	}{
+		"one column":     {lists, infer, `2.2`, 1},
+		"compressed":     {compressed(t, Gzip, lists), infer, `2.2`, 1},
+		"two columns":    {"id,w,v\n1,3,3\n2,\"-1,0\",\"2,2\"", infer, `2.2`, 2},
+		"named text":     {lists, named(Text), `"2,2"`, 0},
+		"named number":   {lists, named(Number), `2.2`, 0},
+		"named mark":     {lists, TypeOptions{Infer: true, DecimalMark: ","}, `2.2`, 0},
+		"no inference":   {lists, TypeOptions{}, `"2,2"`, 0},
+		"longer list":    {lists + "\n4,\"1,2,3\"", infer, `"2,2"`, 0},
+		"semicolons":     {"id;v\n1;2,2", infer, `2.2`, 0},
+		"tabs":           {"id\tv\n1\t2,2", infer, `2.2`, 0},
+		"currency":       {lists + "\n4,\"1,50 €\"", infer, `2.2`, 0},
+		"grouped digits": {"id,v\n1,\"1.234,50\"", infer, `1234.50`, 0},
+		"decimal point":  {"id,v\n1,\"1,234\"\n2,2.5", infer, `1234`, 0},
+	} {
+		got, notes, err := readCase{text: c.text, o: ReadOptions{Types: c.types}}.read(t)
+		if err != nil || !strings.Contains(got, `"v":`+c.value+"}") {
+			t.Errorf("%s: got %s and the error %v, want the value %s", name, got, err, c.value)
+		}
+		if strings.Count(notes, "if it is a list") != c.notices || strings.Contains(notes, notice) != (c.notices > 0) {
+			t.Errorf("%s: got the notes %q, want %d about lists", name, notes, c.notices)
+		}
+	}
+}
+
 func TestFormatsLoseNothing(t *testing.T) {
 	for _, c := range []struct{ format, stored, text, typed string }{
 		{"#,##0.00", "98000", "98,000.00", "98000"},
