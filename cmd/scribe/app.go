@@ -76,23 +76,8 @@ func (a *app) newRootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "scribe",
 		Short: "Work with a Scribe Ledger",
-		Long: `Scribe writes to, reads from, verifies and administers a Scribe Ledger. A KEY
-argument is used byte for byte.
-
-Exit status:
-  0  success
-  1  failure, including not found and failed verification
-  2  usage error
-  5  fsck or scrub found corruption, or audit or verify --verifier-key found a violation
-
-With --detailed-exit-codes, these replace status 1:
-  3  not found
-  4  conflict
-  6  unavailable
-  7  the outcome of a write is unknown`,
+		Long:  rootHelpIntro,
 		Example: `  scribe put greeting 'hello, world'
-  scribe get greeting
-  scribe history greeting
   scribe verify greeting --state ledger.trust
   scribe checkpoint --verifier-key
   scribe get greeting --bucket s3://archive/ledger
@@ -124,6 +109,7 @@ With --detailed-exit-codes, these replace status 1:
 	root.PersistentPreRunE = a.prepareCommand
 	root.SetFlagErrorFunc(flagError)
 	root.SetGlobalNormalizationFunc(renameFlag)
+	appendExitStatusHelp(root)
 	a.addBuiltins(root)
 	a.addCompletions(root)
 	return root

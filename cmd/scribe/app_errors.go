@@ -58,6 +58,9 @@ func (ep *exitPolicy) reportError(ctx context.Context, stderr io.Writer, cmd *co
 		text, ep.started = strings.ReplaceAll(text, context.Canceled.Error(), "interrupted"), true
 	}
 	if !ep.started || errors.As(err, new(*usageError)) {
+		if hint := cmd.Annotations[usageHintKey]; hint != "" {
+			text += "; " + hint
+		}
 		fmt.Fprintf(stderr, "scribe: %s; see %s --help\n", text, cmd.CommandPath())
 		return exitUsage
 	}

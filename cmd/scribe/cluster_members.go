@@ -164,13 +164,18 @@ func newTransferCommand(run *runner, out *printer) *cobra.Command {
 	tc := &transferCmd{out: out}
 	cmd := &cobra.Command{
 		Use:   "transfer [NODE_ID]",
-		Short: "Transfer leadership to another member",
+		Short: "Transfer leadership to another member (for money, see pay)",
 		Long: `Transfer makes the given voter the leader or, by default, the most up-to-date
 voter. Writes pause briefly, and none is lost. A leader that is stopped with
-SIGTERM does this automatically.`,
+SIGTERM does this automatically.
+
+To transfer money between balances, use scribe pay.`,
 		Example: `  scribe transfer
   scribe transfer 2`,
 		Args: cobra.MaximumNArgs(1),
+		Annotations: map[string]string{
+			usageHintKey: "this command moves leadership, and scribe pay moves money",
+		},
 	}
 	return run.withClient(cmd, tc.run)
 }

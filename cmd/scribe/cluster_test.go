@@ -295,6 +295,9 @@ func TestMemberCommands(t *testing.T) {
 		{"leave x", exitUsage, `a node ID must be an integer of at least 1, not "x"`},
 		{"promote 0", exitUsage, "a node ID must be"},
 		{"transfer 1 2", exitUsage, "see scribe transfer --help"},
+		{"transfer ann shop 70", exitUsage, "scribe pay moves money"},
+		{"transfer ann", exitUsage, "scribe pay moves money"},
+		{"transfer --amount 70", exitUsage, "scribe pay moves money"},
 		{"join 4", exitUsage, "join requires --raft-addr"},
 		{"members 4", exitUsage, "see scribe members --help"},
 	} {
