@@ -83,7 +83,7 @@ omitted.`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&ec.flags.Range.Prefix, "prefix", "", "include only keys with this prefix")
-	f.StringVar(&ec.flags.asOf, "as-of-seq", "", "read the ledger as of this seq")
+	f.StringVar(&ec.flags.asOf, "as-of-seq", "", "read the ledger as of this `SEQ`")
 	f.StringVar(&ec.flags.asOfTime, "as-of-time", "", "read the ledger as of `TIME`, such as "+timeForms)
 	cmd.MarkFlagsMutuallyExclusive("as-of-seq", "as-of-time")
 	ec.flags.conditions.addAllFlags(cmd)

@@ -25,7 +25,7 @@ func (q *evidenceQueryFlags) register(cmd *cobra.Command) {
 	f.StringArrayVar(&q.Eq, "eq", nil, "with --index, the `VALUE` of the first field; repeat it for the next fields")
 	f.StringVar(&q.From, "from", "", "with --index, the least `VALUE` of the field after those of --eq")
 	f.StringVar(&q.To, "to", "", "with --index, the `VALUE` before which that field ends")
-	f.Uint64Var(&q.seq, "as-of-seq", 0, "with --index, include the documents as they were after entry `SEQ`")
+	f.Uint64Var(&q.seq, "as-of-seq", 0, "with --index, include the documents as of this `SEQ`")
 	for _, name := range []string{"prefix", "start", "end", "from-time", "to-time"} {
 		cmd.MarkFlagsMutuallyExclusive("index", name)
 	}

@@ -63,7 +63,7 @@ func addIndexRowsFlag(cmd *cobra.Command, value *bool) {
 type readPointFlags struct{ asOfSeq, asOfTime string }
 
 func (f *readPointFlags) addFlags(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.asOfSeq, "as-of-seq", "", "read the ledger as of this seq")
+	cmd.Flags().StringVar(&f.asOfSeq, "as-of-seq", "", "read the ledger as of this `SEQ`")
 	cmd.Flags().StringVar(&f.asOfTime, "as-of-time", "", "read the ledger as of `TIME`, such as "+timeForms)
 	cmd.MarkFlagsMutuallyExclusive("as-of-seq", "as-of-time")
 }

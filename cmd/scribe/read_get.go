@@ -70,8 +70,8 @@ key, which is null if the key has no value. An entry whose value was erased has
 	}
 	gc.cmd = cmd
 	cmd.Flags().StringVarP(&gc.output, "output", "o", "", "write the value to `FILE`, or - for standard output")
-	cmd.Flags().StringVar(&gc.seq, "seq", "", "read the version with exactly this seq")
-	cmd.Flags().StringVar(&gc.asOfSeq, "as-of-seq", "", "read the newest version at or before this seq")
+	cmd.Flags().StringVar(&gc.seq, "seq", "", "read the version with exactly this `SEQ`")
+	cmd.Flags().StringVar(&gc.asOfSeq, "as-of-seq", "", "read the newest version at or before this `SEQ`")
 	cmd.Flags().StringVar(&gc.asOfTime, "as-of-time", "", "read the newest version at or before `TIME`, such as "+timeForms)
 	cmd.Flags().BoolVar(&gc.consistency.Stale, "stale", false, "read the queried node's local state, even if it lags")
 	cmd.Flags().DurationVar(&gc.consistency.MaxStaleness, "max-staleness", 0, "like --stale, but limit how old the state can be")

@@ -36,6 +36,9 @@ func newHistoryCommand(run *runner, env *environment, out *printer, exit *exitPo
 		Long: `History lists all versions of KEY, newest first, including tombstones. A version
 that is a balance also shows its amount: the difference from the preceding one.
 
+Each line has a version's seq, time, operation, size and key. To see the values,
+add --json --values, or read one with scribe get KEY --seq SEQ.
+
 With --verifier-key, proofs show that every version is in the ledger and that none is
 missing. With --inclusion-only, they show only the former.`,
 		Example: `  scribe history greeting
@@ -46,7 +49,7 @@ missing. With --inclusion-only, they show only the former.`,
 		Args: cobra.ExactArgs(1),
 	}
 	cmd.Flags().Uint64Var(&hc.opts.Limit, "limit", 0, "maximum number of versions to list; 0 lists all")
-	cmd.Flags().StringVar(&hc.before, "before", "", "list only versions with a seq below this one")
+	cmd.Flags().StringVar(&hc.before, "before", "", "list only versions below this `SEQ`")
 	cmd.Flags().BoolVar(&hc.opts.Values, "values", false, "with --json, include the values")
 	hc.conditions.addAllFlags(cmd)
 	hc.trust.addFlags(cmd)
@@ -173,7 +176,7 @@ every entry is proven, and so is that none is omitted.`,
   scribe entries --bucket s3://archive/ledger --keys-only --json`,
 		Args: cobra.NoArgs,
 	}
-	cmd.Flags().Uint64Var(&ec.opts.From, "from", 0, "start at this seq")
+	cmd.Flags().Uint64Var(&ec.opts.From, "from", 0, "start at this `SEQ`")
 	addAfterFlag(cmd, &ec.opts.After)
 	cmd.Flags().Uint64Var(&ec.opts.Limit, "limit", 0, "maximum number of entries to list; 0 lists all")
 	cmd.Flags().BoolVar(&ec.opts.KeysOnly, "keys-only", false, "with --json, omit the values")

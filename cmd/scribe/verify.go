@@ -111,7 +111,7 @@ With --verifier-key, --policy or --proof, the exit status is 5 if verification f
 	}
 	vc.cmd = cmd
 	f := cmd.Flags()
-	f.StringVar(&vc.flags.seq, "seq", "", "verify the version with this seq instead of the newest")
+	f.StringVar(&vc.flags.seq, "seq", "", "verify the version with this `SEQ` instead of the newest")
 	vc.trust = newLedgerTrust(cmd, run)
 	f.StringVar(&vc.flags.value, "value", "", "expected `VALUE` (or - or @FILE) to check instead of the server's")
 	f.BoolVar(&vc.flags.opts.NoValue, "no-value", false, "do not fetch the value to check its hash")

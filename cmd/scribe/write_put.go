@@ -36,6 +36,7 @@ func newPutCommand(run *runner, env *environment, out *printer, exit *exitPolicy
 		Use:   "put KEY [VALUE | - | @FILE]",
 		Short: "Write a new version of a key",
 		Long: `Put appends a version of KEY and prints its receipt once the write is durable.
+The receipt starts with the version's seq: "entry 12" means seq 12.
 
 The value is VALUE, the contents of FILE for @FILE, or standard input if the
 argument is - or missing. To write a value that starts with @ or is a single -,
