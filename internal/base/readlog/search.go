@@ -24,7 +24,7 @@ type Search struct {
 
 // Counts describes the lines of one file.
 type Counts struct {
-	Valid, Malformed int
+	Valid, Malformed int // a line of which only a part is usable counts as both
 	Foreign          int // valid lines of an origin that the ledger never had
 }
 
@@ -82,13 +82,21 @@ func parseLine(line []byte) (e Event, ok bool) {
 	return e, err == nil && !e.Time.IsZero() && (e.All || len(e.Seqs) > 0)
 }
 
+// hasReversedRun reports whether a run ends before it starts. Only corruption causes that, and the seqs
+// of such a run are lost. The line's other runs can still be searched.
+func hasReversedRun(runs [][2]uint64) bool {
+	return slices.ContainsFunc(runs, func(run [2]uint64) bool { return run[0] > run[1] })
+}
+
 func (s *Search) matchLine(line []byte, counts *Counts) error {
 	if len(bytes.TrimSpace(line)) == 0 {
 		return nil
 	}
 	e, ok := parseLine(line)
-	if !ok {
+	if !ok || hasReversedRun(e.Seqs) {
 		counts.Malformed++
+	}
+	if !ok {
 		// In concatenated files, a whole line can follow a torn one without a line break.
 		start := max(0, bytes.LastIndex(line, []byte(`{"time":`)))
 		e, ok = parseLine(line[start:])

@@ -38,6 +38,7 @@ func TestSearch(t *testing.T) {
 		"other ledger":   {line(`"origin":"other","seqs":[[0,9]]`), nil, Counts{Valid: 1, Foreign: 1}},
 		"everything":     {line(`"all":true`), []uint64{2, 3}, Counts{Valid: 1}},
 		"torn":           {both[:20] + both + both[:40], []uint64{2, 3}, Counts{Valid: 1, Malformed: 2}},
+		"reversed run":   {line(`"origin":"new","seqs":[[2,2],[9,3]]`), []uint64{2}, Counts{Valid: 1, Malformed: 1}},
 		"too long":       {strings.Repeat("x", 2*maxLineBytes) + "\n" + both, []uint64{2, 3}, Counts{Valid: 1, Malformed: 1}},
 		"audit file":     {line(`"event":"key"`), nil, Counts{Malformed: 1}},
 	} {
