@@ -51,12 +51,14 @@ type reportFields struct {
 // not, because skipping it would drop a transfer that an edit has merged into such a line.
 func isReport(object value) bool {
 	has := make(map[string]bool)
+	hasAdds := false
 	for name := range object.members() {
 		has[strings.ToLower(name)] = true
+		hasAdds = hasAdds || strings.EqualFold(name, "adds") // as the decoder matches names
 	}
 	isRow := has["leaf_hash"] && has["state"]
 	isSummary := has["former_cluster"] || (has["dir"] && has["files"])
-	return (isRow || isSummary) && !has["adds"]
+	return (isRow || isSummary) && !hasAdds
 }
 
 // addObject adds the transfer of an object, if that object has one to submit.
