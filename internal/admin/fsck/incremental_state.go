@@ -44,19 +44,25 @@ type savedRecord struct {
 
 // LoadState reads a state file. It returns the zero State if the file is missing or empty.
 func LoadState(fsys vfs.FS, name string) (*State, error) {
-	s := new(State)
 	data, err := vfs.ReadFile(fsys, name, maxStateBytes)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("read the state file: %w", err)
 	}
 	if len(data) == 0 {
-		return s, nil
+		return new(State), nil
 	}
 	rest, isState := bytes.CutPrefix(data, []byte(stateMagic))
 	if !isState {
 		return nil, fmt.Errorf("%s is not a state file of this version of fsck; name another file", name)
 	}
 	isIntact := len(rest) >= sha256.Size && sha256.Sum256(rest[sha256.Size:]) == [sha256.Size]byte(rest)
+	// Package gob would allocate a nil map for as many entries as the file announces, without any limit.
+	s := &State{
+		Segments: make(map[merkle.Hash]shareSums),
+		Names:    make(map[string]bool),
+		Keys:     make(map[erasure.KeyID]bool),
+		Erased:   make(map[erasure.SubjectID]uint32),
+	}
 	if !isIntact || gob.NewDecoder(bytes.NewReader(rest[sha256.Size:])).Decode(s) != nil {
 		return nil, fmt.Errorf("the state file %s is corrupt; delete it, and the next run checks everything", name)
 	}
