@@ -79,7 +79,11 @@ func CheckIncrementally(ctx context.Context, opts BucketOptions, last *State) (*
 	c := &incrementalChecker{bucketChecker: newBucketChecker(ctx, opts), last: last}
 	defer c.streams.wait()
 	name := opts.Store.Name()
-	if last.Runs > 0 && last.Archive != name {
+	switch {
+	case last.Runs == 0:
+		// No run has verified anything, so no other field may excuse an object from the check.
+		c.last = new(State)
+	case last.Archive != name:
 		c.addNotice(KindNote, objstore.LatestName, "use one state file for each archive",
 			"the state file describes %s, so everything is checked", last.Archive)
 		c.last = new(State)
