@@ -31,6 +31,7 @@ func TestChartRejectsInvalidValues(t *testing.T) {
 
 		"backup.destination=/backup":                           "destination",
 		"backup.destination=s3://a,backup.pruneAfter=7d":       "pruneAfter",
+		"backup.fsckStateFile=erasures.ndjson":                 "fsckStateFile",
 		"backup.secrets.accessKey=a":                           "set backup.destination",
 		"backup.secrets.replayKey=a":                           "set backup.destination",
 		"backup.destination=s3://a,secrets.adminKey=a":         "set backup.secrets.accessKey",
@@ -49,6 +50,15 @@ func TestChartRejectsInvalidValues(t *testing.T) {
 	} {
 		if _, err := output(exec.Command("helm", "template", "../helm/scribe", "--set", value)); err == nil || !strings.Contains(err.Error(), named) {
 			t.Errorf("%s: %v", value, err)
+		}
+	}
+}
+
+func TestChartNamesFsckState(t *testing.T) {
+	for value, want := range map[string]string{"null": "fsck.state", "fsck-2.state": "fsck-2.state"} {
+		out, err := output(exec.Command("helm", "template", "../helm/scribe", "--set", "backup.destination=s3://a,backup.fsckStateFile="+value))
+		if err != nil || !strings.Contains(out, "--incremental, /var/lib/scribe/"+want+"]") {
+			t.Errorf("%s: %v\n%s", value, err, out)
 		}
 	}
 }

@@ -15,8 +15,8 @@ spread: required
 quorumWaitSeconds: 3600
 
 # Each pod's volume. Kubernetes does not allow changing these values after installation.
-# With S3, 20Gi hold about 130 million payments: four years at one per second, or two weeks at 100.
-# See docs/operations/sizing.md.
+# With S3, 20Gi hold about 500 million payments: five years at three per second, or under two months
+# at 100. See docs/operations/sizing.md.
 storage:
   size: 20Gi
   className: ""
@@ -69,6 +69,9 @@ backup:
   schedule: "0 2 * * *" # in UTC
   # "" never prunes.
   pruneAfter: 168h
+  # The file on the job's volume in which fsck records what it has checked. It must end in .state.
+  # After `scribe backup --take-over`, set a new name, such as fsck-2.state, to reset the check.
+  fsckStateFile: fsck.state
   # A run that takes longer fails, so that it does not block the next one.
   deadlineSeconds: 82800
   # Keys of [tier.s3] for the destination. region, endpoint, path_style, sse and sse_kms_key_id

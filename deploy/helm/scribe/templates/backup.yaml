@@ -21,6 +21,7 @@
   {{- $replay = dict "root" . "role" "backup" "values" $values "keyFile" "admin.key" "secrets" dict "claims" dict }}
 {{- end }}
 {{- $schedule := default "0 2 * * *" $backup.schedule }}
+{{- $fsckState := print "/var/lib/scribe/" (default "fsck.state" $backup.fsckStateFile) }}
 {{- $list := "/var/lib/scribe/erasures.ndjson" -}}
 apiVersion: batch/v1
 kind: CronJob
@@ -58,7 +59,7 @@ spec:
               {{- include "scribe.client.container" $client | nindent 14 }}
           containers:
             - name: fsck
-              command: [scribe, fsck, --bucket, {{ quote $backup.destination }}, --incremental, /var/lib/scribe/fsck.state]
+              command: [scribe, fsck, --bucket, {{ quote $backup.destination }}, --incremental, {{ $fsckState }}]
               {{- include "scribe.client.container" $client | nindent 14 }}
 ---
 # This job is never scheduled. After a restore, `kubectl create job --from` runs it.
