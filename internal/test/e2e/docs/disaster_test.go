@@ -131,6 +131,24 @@ func TestDisasterPage(t *testing.T) {
 	d.run()
 }
 
+// TestDisasterPageResetsCheck takes a backup over with a ledger that lacks its newest entries.
+func TestDisasterPageResetsCheck(t *testing.T) {
+	t.Parallel()
+	const check = "scribe fsck --bucket nightly --incremental "
+	s := e2e.NewSample(t)
+	s.MustRun("scribe backup older; scribe put lost 1; scribe backup nightly; " + check + "fsck.state")
+	s.Stop()
+	s.Process = e2e.Start(t, e2e.Options{Args: []string{"--restore-from", s.Work + "/older"}})
+	s.Env = append(s.Env, "SCRIBE_ENDPOINT="+s.URL(""))
+	s.MustRun("scribe backup nightly --take-over")
+	if code, out := s.Try(check + "fsck.state"); code != 5 {
+		t.Fatalf("the check with the old state: exit status %d, want 5\n%s", code, out)
+	}
+	s.MustRun(check + "fsck-2.state") // the reset without a shell
+	s.MustRun(e2e.Commands(t, disasterPage, "disaster-reset-check")[0])
+	s.MustRun(check + "fsck.state")
+}
+
 // TestDisasterPageFences lifts the fence of a careless rehearsal. It then recovers a survivor that
 // lags, and brings the old members back.
 func TestDisasterPageFences(t *testing.T) {
