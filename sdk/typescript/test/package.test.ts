@@ -83,8 +83,9 @@ test("the tarball runs the README and the guide", async () => {
   );
   expect(await inProject("node", "guide.js")).toBe(want);
 
-  expect(extract(read("README.md"), "readme.mjs")).toBe("log/1 signed in\n");
-  expect(await inProject("node", "readme.mjs")).toBe("log/1 signed in\n");
+  expect(extract(read("README.md"), "readme.mjs")).toBe("ann signed in\n");
+  expect(await inProject("node", "readme.mjs")).toBe("ann signed in\n");
+  expect(await inProject("node", "readme.mjs")).toBe("ann signed in\n".repeat(2));
 });
 
 /** Checks that `require` works, and gives the same classes as `import`. */

@@ -52,6 +52,9 @@ func TestQuickstart(t *testing.T) {
 	if out, err := s.Shell(".bin/scribe get greeting"); err != nil || out != "hello, scribe" && out != "hello, scribe\n" {
 		t.Errorf("scribe get: %v, %q", err, out)
 	}
+	if out, err := s.Shell(lines[3]); err != nil || !strings.Contains(out, `"value":"hello, scribe"`) {
+		t.Errorf("%s shows no value: %v\n%s", lines[3], err, out)
+	}
 	if out, err := s.Shell(".bin/scribe verify nothing"); err == nil {
 		t.Errorf("scribe verify succeeded for a missing key: %s", out)
 	}
