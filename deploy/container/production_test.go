@@ -165,7 +165,8 @@ func (p *production) restore() {
 	}
 	node := p.e.folders[0]
 	node.must("scribe get shop/customers/eve")
-	p.mustRunJob(p.e, "scribe-replay", "2 subjects replayed")
+	// The list has the two erased people, and the period marker that the expiry job has written.
+	p.mustRunJob(p.e, "scribe-replay", "3 subjects replayed")
 	if got := node.must("scribe get shop/customers/ann"); got != "ann" {
 		p.Errorf("the restored value is %q", got)
 	}
