@@ -54,13 +54,16 @@ func FuzzScan(f *testing.F) {
 		checkLines(t, text, counts)
 
 		// The last line lacks its line break if the file is torn, and another file may be appended to it.
-		const sentinel = 1000
-		appended := start + `"origin":"new","seqs":[[1000,1000]]}` + "\n"
-		if !hasLongLine(text + appended) {
-			before, _, _ := search(string(file), sentinel)
-			after, _, err := search(string(compress(t, text+"\n"+appended+text+appended)), sentinel)
-			if err != nil || len(after) < len(before)+2 {
-				t.Errorf("the file hides a later line: found %v, then %v, %v", before, after, err)
+		const appended = start + `"request_id":"appended","origin":"new","seqs":[[1,1]]}` + "\n"
+		if len(text+appended) < maxLineBytes {
+			lastRequest := ""
+			s := Search{Versions: []Version{{Seq: 1}}, Origins: Origins{Current: "new"}, Found: func(e Event, _ uint64) error {
+				lastRequest = e.RequestID
+				return nil
+			}}
+			_, err := s.Scan(strings.NewReader("\n" + text + appended)) // The first byte rules out gzip.
+			if err != nil || lastRequest != "appended" {
+				t.Errorf("the file hides a line that follows it: %v", err)
 			}
 		}
 
@@ -160,13 +163,4 @@ func compress(t testing.TB, text string) []byte {
 	testkit.NoError(t, err)
 	testkit.NoError(t, w.Close())
 	return packed.Bytes()
-}
-
-func hasLongLine(text string) bool {
-	for line := range strings.Lines(text) {
-		if len(line) >= maxLineBytes {
-			return true
-		}
-	}
-	return false
 }
