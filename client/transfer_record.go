@@ -27,6 +27,13 @@ type transferRequest struct {
 	data         json.RawMessage
 }
 
+// Validate returns the reason why [Client.SubmitTransfers] would reject t as invalid, or nil. It sends no
+// request.
+func (t *Transfer) Validate() error {
+	_, err := newTransferRequest(t)
+	return err
+}
+
 func newTransferRequest(t *Transfer) (*transferRequest, error) {
 	if t.Key == "" {
 		return nil, errors.New("its key is empty")
