@@ -73,6 +73,10 @@ func (s *server) submitTransfers(ctx context.Context, c *call) (any, error) {
 		if err != nil {
 			return nil, badRequest("invalid transfer %d: %v", i, err)
 		}
+		// SubmitTransfers validates too, but prepareWrite may need the ledger and fail first.
+		if err := transfers[i].Validate(); err != nil {
+			return nil, badRequest("%v", &client.InvalidTransferError{Index: i, Err: err})
+		}
 	}
 	if err := s.prepareWrite(ctx); err != nil {
 		return nil, err
