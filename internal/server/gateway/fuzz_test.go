@@ -60,6 +60,8 @@ var callSeeds = map[string]struct{ valid, invalid []string }{
 			`{"idempotency_key":"i","ops":[{"op":"put","key":"k","value_b64":"/w==","content_type":"a/b","subject":"s","if_match":"7"}]}`,
 			`{"idempotency_key":"i","ops":[{"op":"add","key":"k","amount":"1","min":null,"max":"9"},{"op":"delete","key_b64":"/w=="}]}`,
 			`{"idempotency_key":"i","ops":[{"op":"check","start":"a","end":"b","if_unchanged_since":3}]}`,
+			`{"idempotency_key":" \u00e9 ","ops":[{"op":"put","key":"..","value":"","no_subject":true,"if_none_match":"*"}]}`,
+			`{"idempotency_key":"i","ops":[{"op":"check","key":"k","if_match":"7-erased"},{"op":"check","prefix":"","if_unchanged_since":0}]}`,
 			// The gateway leaves these mistakes to the ledger.
 			`{"idempotency_key":"i","ops":[{"op":"delete","key_b64":""}]}`,
 			`{"idempotency_key":"i","ops":[{"op":"add","key":"k","amount":"1","min":"2","max":"1"}]}`,
@@ -81,11 +83,11 @@ var callSeeds = map[string]struct{ valid, invalid []string }{
 		invalid: []string{`{"limit":0}`, `{"start":"b","end":"a"}`, `{"after":"x"}`, `{"prefix":"a","prefix_b64":"YQ=="}`, `{"prefx":"a"}`},
 	},
 	"history": {
-		valid:   []string{`{"key":"a"}`, `{"key_b64":"/w==","reverse":true,"limit":1}`},
+		valid:   []string{`{"key":"a"}`, `{"key":"../\u0000?%"}`, `{"key_b64":"/w==","reverse":true,"limit":1}`},
 		invalid: []string{`{}`, `{"key":"a","key":"b"}`, `{"key":"a","after":"x"}`},
 	},
 	"query": {
-		valid:   []string{`{"index":"i","eq":["a"],"from":"1","to":"2","history":true,"as_of":3}`},
+		valid:   []string{`{"index":"i","eq":["a"],"from":"1","to":"2","history":true,"as_of":3}`, `{"index":"../\n","eq":[""],"from":"2","to":"1"}`},
 		invalid: []string{`{"index":""}`, `{"index":"i","eq":[null]}`, `{"index":"i","after":"x"}`},
 	},
 	"entries": {
