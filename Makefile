@@ -101,7 +101,7 @@ ci: ## run the checks that every change must pass
 
 .PHONY: release-check
 release-check: ## decide whether this commit can be released (needs root); CONTINUE=1 skips the stages that it has passed
-	.ci/release-check $(if $(CONTINUE),--continue)
+	.ci/release-check $(if $(filter-out 0,$(CONTINUE)),--continue)
 
 MINUTES ?= 60
 
@@ -265,7 +265,7 @@ ci-programs: ## build the programs of .ci/run
 	$(MAKE) -j1 build $(BIN)/versitygw
 
 .PHONY: release-tools
-release-tools: $(addprefix tool-,helm kube-apiserver kubectl minio prometheus promtool vault weed) ## install the further tools of the release check
+release-tools: $(addprefix tool-,helm kube-apiserver kubectl minio vault weed) ## install the further tools of the release check
 	@[ "$$(id -u)" = 0 ] || { echo "the release check needs root, to create namespaces and mount file systems" >&2; exit 1; }
 	.ci/install-packages --release
 
@@ -464,7 +464,7 @@ TEST_CONTAINERS = PATH="$$PATH:$(abspath $(BIN))" $(GO) test ./deploy/container 
   -older $(abspath $|)/deploy/helm/scribe
 
 .PHONY: containers
-containers: image $(BIN)/versitygw $(CHART_TOOLS) tool-prometheus tool-promtool | $(BIN)/release/$(OLDER) ## lint the compose file and the chart, and run their nodes in Podman and from the unpacked image (needs root; see docs/operations/containers.md)
+containers: image $(BIN)/versitygw $(CHART_TOOLS) | $(BIN)/release/$(OLDER) ## lint the compose file and the chart, and run their nodes in Podman and from the unpacked image (needs root; see docs/operations/containers.md)
 	$(BUILD_IMAGE) $(BIN)/image/again.tar && cmp $(BIN)/image/again.tar $(BIN)/scribe-image.tar
 	$(TEST_CONTAINERS)
 
@@ -500,12 +500,12 @@ $(BIN)/older/%/scribe-node:
 	  git archive $* | tar -x -C "$$src"; $(GO) build -C "$$src" -o $(abspath $(@D))/ ./cmd/scribe-node ./cmd/scribe
 
 .PHONY: alerts
-alerts: $(BIN)/older/$(OLDER)/scribe-node $(BIN)/versitygw tool-prometheus tool-promtool ## test the alert rules, and make each fire and resolve on a real cluster; DRILL selects one (needs root and micromamba)
+alerts: $(BIN)/older/$(OLDER)/scribe-node $(BIN)/versitygw ## test the alert rules, and make each fire and resolve on a real cluster; DRILL selects one (needs root and prometheus)
 	promtool test rules deploy/prometheus/alerts_test.yml
 	$(GO) test $(E2E)/alerts -tags alerts -run '^TestDrill$(DRILL)' -count 1 -parallel 6 -timeout 20m -v -older $(abspath $(<D))
 
 .PHONY: alerts-quiet
-alerts-quiet: $(BIN)/versitygw tool-prometheus ## check that no alert fires in QUIET (1h) of normal load (needs micromamba)
+alerts-quiet: $(BIN)/versitygw ## check that no alert fires in QUIET (1h) of normal load (needs prometheus)
 	$(GO) test $(E2E)/alerts -tags alerts -run '^TestNoAlert' -count 1 -timeout 0 -v -ordinary $(QUIET)
 
 .PHONY: discovery
