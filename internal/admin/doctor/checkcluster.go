@@ -9,6 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
 )
 
@@ -32,14 +33,14 @@ func (d *diagnosis) checkClusters() {
 		}
 		hasFailedOver := d.isSuccessor(n)
 		for _, n := range []*Node{d.best, n} {
-			steps := []Step{{"List the members of cluster " + n.cluster(), "scribe status --endpoint " + shellQuote(n.URL)}}
+			steps := []Step{{"List the members of cluster " + n.cluster(), "scribe status --endpoint " + humanize.ShellWord(n.URL)}}
 			switch {
 			case hasFailedOver && n != d.best:
 				steps = append(steps, Step{"The ledger has failed over to cluster " + n.cluster() + ": send clients only there, remove no " +
-					"member from the old cluster, and repair the link, which fences it", "scribe region --endpoint " + shellQuote(n.URL)})
+					"member from the old cluster, and repair the link, which fences it", "scribe region --endpoint " + humanize.ShellWord(n.URL)})
 			case !hasFailedOver && n == d.best && len(d.regionStatus().List) > 1:
 				steps = append(steps, Step{"If a region has failed over, send clients only there, remove no member, and repair " +
-					"the link, which fences the old cluster", "scribe region --endpoint " + shellQuote(n.URL)})
+					"the link, which fences the old cluster", "scribe region --endpoint " + humanize.ShellWord(n.URL)})
 			}
 			d.addFinding(Critical, runbook.TwoClusters, "the nodes belong to different clusters", fmt.Sprintf("%s belongs to cluster %s", n.URL, n.cluster()), steps...)
 		}
@@ -109,7 +110,7 @@ func (d *diagnosis) checkAddresses() {
 		d.addFinding(Critical, runbook.AddressesChanged, "members are not at their recorded addresses", e,
 			Step{"Only if a majority has moved permanently: stop all members and run this on each (it " +
 				"shows a plan and asks for confirmation)",
-				"scribe recover " + d.dirArg(d.local.NodeID) + " --members " + shellQuote(cmp.Or(strings.Join(list, ","), "ID=HOST:PORT,..."))})
+				"scribe recover " + d.dirArg(d.local.NodeID) + " --members " + humanize.ShellWord(cmp.Or(strings.Join(list, ","), "ID=HOST:PORT,..."))})
 	}
 }
 
@@ -128,7 +129,7 @@ func (d *diagnosis) checkAccess() {
 			urgency = Warning
 		}
 		d.addFinding(urgency, runbook.CannotAsk, "only the public health of some members was checked", n.URL+": "+withheldText,
-			Step{"Only if you know that this address is your member, name it", "scribe doctor --endpoint " + shellQuote(n.URL)})
+			Step{"Only if you know that this address is your member, name it", "scribe doctor --endpoint " + humanize.ShellWord(n.URL)})
 	}
 	for _, n := range d.asked {
 		// The member may have responded under another name, which is in its certificate.
@@ -150,7 +151,7 @@ func (d *diagnosis) checkAccess() {
 // accessSteps returns the remedies for a node that rejected the access key or the TLS handshake.
 func accessSteps(n Node) []Step {
 	retry := func(flag string) Step {
-		return Step{"Run again with the missing credentials", "scribe doctor --endpoint " + shellQuote(n.URL) + flag}
+		return Step{"Run again with the missing credentials", "scribe doctor --endpoint " + humanize.ShellWord(n.URL) + flag}
 	}
 	if n.Health == nil {
 		return []Step{retry(" --ca-file CA_FILE"), otherAddressesStep()}
@@ -176,7 +177,7 @@ func (d *diagnosis) checkNoResponse() {
 		switch evidence := n.URL + ": " + n.Failure; {
 		case d.local.Empty && d.local.Stopped:
 			d.addFinding(Critical, runbook.Restore, "no node responds, and "+d.local.Dir+" holds no ledger", evidence, others,
-				Step{"If the ledger should be here, check that its disk is mounted", "df -h " + shellQuote(d.local.Dir)},
+				Step{"If the ledger should be here, check that its disk is mounted", "df -h " + humanize.ShellWord(d.local.Dir)},
 				Step{"Only if all members have lost their data, restore the archive or a backup, by adding this flag to the settings of " +
 					"every node (" + totalLossPage + ")", "scribe-node --restore-from STORE"},
 				Step{"If this node is new, start it", startCommand})
@@ -229,7 +230,7 @@ func (d *diagnosis) checkMembers() {
 			d.reportPartitioned("the leader has no contact with " + name + " at " + m.RaftAddr)
 		case m.Lag > farBehind && d.best.Health.NodeID == d.leader:
 			d.addFinding(Warning, runbook.NotReady, "a member is far behind", fmt.Sprintf("%s lacks %d log entries", name, m.Lag),
-				Step{"Check whether LAG shrinks; if not, its disk or link is too slow", "scribe status --endpoint " + shellQuote(d.best.URL)})
+				Step{"Check whether LAG shrinks; if not, its disk or link is too slow", "scribe status --endpoint " + humanize.ShellWord(d.best.URL)})
 		}
 	}
 }
@@ -250,7 +251,7 @@ func (d *diagnosis) reportPartitioned(evidence string) {
 func (d *diagnosis) checkUpgrade() {
 	if d.best != nil && d.best.Status.Upgrade != nil && d.best.Status.Upgrade.State == "unconfirmed" {
 		d.addFinding(Notice, runbook.Upgrade, "new features are waiting for the upgrade to be confirmed", "all members run the newer version",
-			Step{"Only if no member will be downgraded", "scribe upgrade confirm --endpoint " + shellQuote(d.best.URL)})
+			Step{"Only if no member will be downgraded", "scribe upgrade confirm --endpoint " + humanize.ShellWord(d.best.URL)})
 	}
 	var newest uint16
 	for _, m := range d.members {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
 )
 
@@ -27,7 +28,7 @@ func (d *diagnosis) checkLocal() {
 	}
 	check := Step{"Correct it, then check", "scribe-node --check-config"}
 	if l.ConfigFile != "" {
-		check.Command += " --config " + shellQuote(l.ConfigFile)
+		check.Command += " --config " + humanize.ShellWord(l.ConfigFile)
 	}
 	wrong := append([]string{l.ConfigError, l.Mismatch}, l.BadCertificates...)
 	if d.leader != 0 {
@@ -37,7 +38,7 @@ func (d *diagnosis) checkLocal() {
 		cause(runbook.DoesNotStart, "a node cannot start with the configuration on this machine", evidence, check)
 	}
 	cause(runbook.DoesNotStart, "files in "+l.Dir+" do not belong to user "+l.Owner, l.Foreign,
-		Step{"If the node runs as that user, restore their ownership", "chown -R " + shellQuote(l.Owner) + " " + shellQuote(l.Dir+"/")})
+		Step{"If the node runs as that user, restore their ownership", "chown -R " + humanize.ShellWord(l.Owner) + " " + humanize.ShellWord(l.Dir+"/")})
 	cause(runbook.Copied, l.Dir+" is a copy of another node's data directory", l.Copy,
 		Step{"For a separate ledger, back up the original", "scribe backup BACKUP"},
 		Step{"Restore the backup into a new directory, and start that with its own cluster.name and store", "scribe restore BACKUP NEW_DIR"})
@@ -61,13 +62,13 @@ func (d *diagnosis) checkLocal() {
 		d.addFinding(Notice, runbook.CannotAsk, "this user may not read the node's files", l.Unreadable, Step{"Run as a user who can", "sudo scribe doctor"})
 	} else if l.Unchecked {
 		d.addFinding(Notice, runbook.DamagedDisk, "the data directory was not fully checked for corruption", l.Dir,
-			Step{"If the node does not start, check all of it", "scribe fsck " + shellQuote(l.Dir)})
+			Step{"If the node does not start, check all of it", "scribe fsck " + humanize.ShellWord(l.Dir)})
 	}
 	fenced := slices.ContainsFunc(d.foreign, func(n *Node) bool { return isFenced(n) && n.cluster() == l.ClusterID })
 	if d.best != nil && l.ClusterID != "" && !d.isLocalInCluster() && !fenced {
 		d.addFinding(Warning, runbook.TwoClusters, "the data directory belongs to a different cluster than the responding nodes",
 			fmt.Sprintf("%s belongs to cluster %s, but %s belongs to %s", l.Dir, l.ClusterID, d.best.URL, d.best.cluster()),
-			Step{"See what it holds", "scribe inspect " + shellQuote(l.Dir)})
+			Step{"See what it holds", "scribe inspect " + humanize.ShellWord(l.Dir)})
 	}
 }
 
@@ -89,7 +90,7 @@ func (d *diagnosis) checkRemoved() bool {
 		return false
 	}
 	d.addFinding(Warning, runbook.Refused, "the node in "+l.Dir+" was removed from the cluster, and cannot rejoin with this directory", evidence,
-		Step{"Only if this machine is to join again: stop its node, and move the directory aside", "mv " + shellQuote(l.Dir) + " " + shellQuote(l.Dir+".removed")},
+		Step{"Only if this machine is to join again: stop its node, and move the directory aside", "mv " + humanize.ShellWord(l.Dir) + " " + humanize.ShellWord(l.Dir+".removed")},
 		Step{"Then start the node with an empty directory, and with --join unless it uses discovery", startCommand})
 	return true
 }
@@ -103,11 +104,11 @@ func (d *diagnosis) isLocalInCluster() bool {
 // member only if the rest of the cluster has a leader.
 func (d *diagnosis) corruptionSteps() []Step {
 	l := d.local
-	steps := []Step{{"See what is lost and how to repair it", "scribe fsck " + shellQuote(l.Dir)},
+	steps := []Step{{"See what is lost and how to repair it", "scribe fsck " + humanize.ShellWord(l.Dir)},
 		{"Start the node: it replaces segments that have another copy, and truncates nothing", startCommand}}
 	if d.leader != 0 && d.leader != l.NodeID && d.isLocalInCluster() && d.nodeByID(l.NodeID) == nil {
 		steps = append(steps, Step{"Only if it refuses to start: remove the member, move its directory aside, and start it with --join",
-			fmt.Sprintf("scribe leave %d --endpoint %s", l.NodeID, shellQuote(d.best.URL))})
+			fmt.Sprintf("scribe leave %d --endpoint %s", l.NodeID, humanize.ShellWord(d.best.URL))})
 	}
 	return steps
 }

@@ -55,7 +55,7 @@ func (d *diagnosis) checkMajority() {
 			"(it shows a plan and asks for confirmation)", "scribe region failover --endpoint " + d.failoverEndpoint(missing)})
 	case d.lostRegion() != "":
 		steps = append(steps, Step{"Only if region " + d.lostRegion() + " is lost: read docs/operations/regions.md and fail over (it shows a plan and asks for confirmation)",
-			"scribe region failover --endpoint " + shellQuote(d.best.URL)})
+			"scribe region failover --endpoint " + humanize.ShellWord(d.best.URL)})
 	default:
 		steps = append(steps, Step{"Only if their data is permanently lost: read the runbook, stop the survivors, and " +
 			"compare their recovery plans, starting with " + d.best.name() + ", which appears to have the most entries",
@@ -82,7 +82,7 @@ func (d *diagnosis) failoverEndpoint(missing map[uint64]bool) (endpoint string) 
 			continue
 		}
 		if n := d.nodeByID(m.NodeID); n != nil && d.waitsForLeader(n) {
-			return shellQuote(n.URL)
+			return humanize.ShellWord(n.URL)
 		}
 		endpoint = "REPLICA"
 	}

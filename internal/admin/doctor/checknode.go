@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
 )
 
@@ -170,13 +171,13 @@ func (d *diagnosis) reportNode(u Urgency, h runbook.Heading, n *Node, message st
 
 // adviceFor returns the problem and the steps for a heading, for node id at url.
 func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem string, steps []Step) {
-	at := " --endpoint " + shellQuote(cmp.Or(url, "URL"))
+	at := " --endpoint " + humanize.ShellWord(cmp.Or(url, "URL"))
 	switch h {
 	case runbook.FullDisk:
 		steps = []Step{{"Enlarge the disk or remove unrelated files; never delete from wal/ or segments/", "df -h " + d.dirArg(id)}}
 		if n := d.nodeByID(id); n != nil && n.Health.Tier.Usable {
 			steps = append(steps, Step{"If the object store is on another disk, move the segments of " + n.name() + " there, unless tier.policy.pins keeps them",
-				"scribe tier evict --endpoint " + shellQuote(n.URL)})
+				"scribe tier evict --endpoint " + humanize.ShellWord(n.URL)})
 		}
 		return "a disk is short of space", steps
 	case runbook.StalledDisk:
@@ -215,7 +216,7 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 	case runbook.DisksEmpty:
 		if d.best != nil { // a restore would lose what that member has not published
 			return "a node is empty, and does not reach the members of its ledger", []Step{{"Do not restore: a member still has the ledger. " +
-				"Correct this node's seeds, or start it with --join and the address of a member", "scribe status --endpoint " + shellQuote(d.best.URL)}}
+				"Correct this node's seeds, or start it with --join and the address of a member", "scribe status --endpoint " + humanize.ShellWord(d.best.URL)}}
 		}
 		return "the data directories are empty, but the object store holds a ledger", []Step{
 			{"If a member may still have its data, check that its disk is mounted, and start it", "df -h " + d.dirArg(id)},

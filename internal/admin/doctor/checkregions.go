@@ -29,7 +29,7 @@ func (d *diagnosis) checkRegions() {
 	if d.best == nil || d.best.Status.Leader == 0 {
 		return
 	}
-	look := "scribe region --endpoint " + shellQuote(d.best.URL)
+	look := "scribe region --endpoint " + humanize.ShellWord(d.best.URL)
 	for _, r := range d.regionStatus().List {
 		switch {
 		case r.Heard == 0:
@@ -101,7 +101,7 @@ func (d *diagnosis) lostRegion() string {
 // reportFailover adds a finding if a failover or a recovery keeps n from serving, and reports whether it added
 // one.
 func (d *diagnosis) reportFailover(n *Node) bool {
-	detail, at := n.Health.Detail, " --endpoint "+shellQuote(n.URL)
+	detail, at := n.Health.Detail, " --endpoint "+humanize.ShellWord(n.URL)
 	add := func(u Urgency, problem string, steps ...Step) {
 		d.addFinding(u, runbook.Failover, problem, n.name()+": "+detail, steps...)
 	}
@@ -118,7 +118,7 @@ func (d *diagnosis) reportFailover(n *Node) bool {
 				"node, run this on its machine, and start it", "scribe recover --unfence " + d.dirArg(n.Health.NodeID)})
 	case condition.FailoverVoid:
 		add(Warning, "a node failed over after it was removed from the cluster",
-			Step{"Keep the node's data, and save the writes that exist only there", "scribe region tail " + shellQuote(n.URL) + " FILE"},
+			Step{"Keep the node's data, and save the writes that exist only there", "scribe region tail " + humanize.ShellWord(n.URL) + " FILE"},
 			Step{"List them against the real cluster, and append those that you need", "scribe reconcile --endpoint MEMBER --from FILE"})
 	case condition.FailoverPending:
 		add(d.outageUrgency(), "a failover is unfinished", Step{"Only if no one is running the failover now: finish it, or add --abort", "scribe region failover" + at})
@@ -137,7 +137,7 @@ func (d *diagnosis) reportFailover(n *Node) bool {
 // survivorFlag returns the flag that names a member of the cluster that continues without n.
 func (d *diagnosis) survivorFlag(n *Node) string {
 	if d.leader != 0 && d.best != nil && d.best.cluster() != n.cluster() {
-		return " --endpoint " + shellQuote(d.best.URL)
+		return " --endpoint " + humanize.ShellWord(d.best.URL)
 	}
 	return " --endpoint SURVIVOR"
 }
@@ -148,7 +148,7 @@ func (d *diagnosis) checkAbsent() {
 	if d.best == nil || d.leader == 0 {
 		return
 	}
-	at := " --endpoint " + shellQuote(d.best.URL)
+	at := " --endpoint " + humanize.ShellWord(d.best.URL)
 	for _, m := range d.best.Status.Absent {
 		if slices.ContainsFunc(d.foreign, func(n *Node) bool { return n.Health.NodeID == m.NodeID && isFenced(n) }) {
 			continue

@@ -8,6 +8,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/checklist"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 )
@@ -79,7 +80,7 @@ func (d *diagnosis) adviceForStep(step checklist.Step, list *client.Checklist) [
 	command := step.Command
 	isOwnStore := slices.ContainsFunc(d.best.Status.Stores, func(s client.StoreOwner) bool { return s.Store == list.Backup })
 	if list.Backup != "" && !isOwnStore {
-		command = strings.ReplaceAll(command, checklist.BackupPlaceholder, shellQuote(list.Backup))
+		command = strings.ReplaceAll(command, checklist.BackupPlaceholder, humanize.ShellWord(list.Backup))
 	}
 	return slices.Concat([]Step{{step.Do, command + d.bestEndpoint()}}, d.acknowledgeSteps(step))
 }
@@ -104,8 +105,8 @@ func (d *diagnosis) markSteps(do, command string) (steps []Step) {
 			"scribe upgrade confirm" + d.bestEndpoint()})
 	}
 	// Until the list is in the log, only a node that was restored or recovered can take a mark.
-	return append(steps, Step{do, command + " --endpoint " + shellQuote(d.checklistNode().URL)})
+	return append(steps, Step{do, command + " --endpoint " + humanize.ShellWord(d.checklistNode().URL)})
 }
 
 // bestEndpoint returns the flag that directs a command to the node with the authoritative view.
-func (d *diagnosis) bestEndpoint() string { return " --endpoint " + shellQuote(d.best.URL) }
+func (d *diagnosis) bestEndpoint() string { return " --endpoint " + humanize.ShellWord(d.best.URL) }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
 )
 
@@ -51,7 +52,7 @@ func (d *diagnosis) reportOwner(u Urgency, h runbook.Heading, n *Node, message s
 
 // keepSurplus returns the ways to continue without losing the entries that only an archive has.
 func keepSurplus(s client.StoreOwner) []Step {
-	archive := shellQuote(s.Store)
+	archive := humanize.ShellWord(s.Store)
 	return []Step{
 		{fmt.Sprintf("Read the %d entries that only the archive has. They may include erasures, whose values are still readable here", s.SurplusEntries),
 			fmt.Sprintf("scribe entries --from %d --bucket %s", s.SurplusFrom, archive)},

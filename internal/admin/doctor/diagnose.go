@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
 )
 
@@ -145,7 +146,7 @@ func (d *diagnosis) failedAttempt(m client.Member) Node {
 // dirArg returns a node's data directory as a shell argument, or a placeholder for a remote node.
 func (d *diagnosis) dirArg(id uint64) string {
 	if d.local.Dir != "" && d.local.NodeID == id {
-		return shellQuote(d.local.Dir)
+		return humanize.ShellWord(d.local.Dir)
 	}
 	return "DATA_DIR"
 }

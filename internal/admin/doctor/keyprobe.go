@@ -8,6 +8,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/dial"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
 )
 
@@ -70,10 +71,10 @@ func (d *diagnosis) checkKeyProbes() {
 			// The node has given the cause already.
 		case n.probeFailure != "":
 			d.addFinding(Warning, runbook.KeyService, "a probe of the key service has not finished, so a restart may lose the master key",
-				n.name()+": "+n.probeFailure, Step{"Restart no member yet, and wait for the result", "scribe doctor --timeout 30s --endpoint " + shellQuote(n.URL)})
+				n.name()+": "+n.probeFailure, Step{"Restart no member yet, and wait for the result", "scribe doctor --timeout 30s --endpoint " + humanize.ShellWord(n.URL)})
 		case n.isProbeIgnored:
 			d.addFinding(Notice, runbook.KeyService, "the key service was not probed", n.name()+": an older member has relayed the request",
-				Step{"Ask the node directly", "scribe doctor --endpoint " + shellQuote(n.URL)})
+				Step{"Ask the node directly", "scribe doctor --endpoint " + humanize.ShellWord(n.URL)})
 		}
 	}
 }

@@ -99,13 +99,3 @@ func sanitizeText(text string) string {
 		return r
 	}, text)
 }
-
-// shellQuote quotes text as one shell word if necessary.
-func shellQuote(text string) string {
-	if !strings.ContainsFunc(text, func(r rune) bool {
-		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("/:.,=_-", r)
-	}) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
-}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
 // A pairCell is a cell such as 2,2, which is either a number with a decimal comma or a list.
@@ -12,7 +14,8 @@ type pairCell struct {
 	line int
 }
 
-var pairPattern = regexp.MustCompile(`^[-+]?\d+,\d+$`)
+// pairPattern also matches (2,2), which is a pair of coordinates or an accountant's negative number.
+var pairPattern = regexp.MustCompile(`^[-+−(]?\d+,\d+\)?$`)
 
 // isPair reports whether trimmed text is two integers with a comma between them.
 func isPair(text string) bool { return strings.Contains(text, ",") && pairPattern.MatchString(text) }
@@ -33,15 +36,5 @@ func (t *table) notePossibleList(i int) {
 	t.Note(fmt.Sprintf("line %d: %s in the column %q is read as the number %s; "+
 		"if it is a list, --types %s keeps the column as text",
 		c.pair.line, quoteExcerpt(c.pair.text), t.fields[i], parseCommaNumber(c.pair.text),
-		quoteForShell(t.fields[i]+":text")))
-}
-
-var plainShellWord = regexp.MustCompile(`^[\pL\pN_:.-]+$`)
-
-// quoteForShell returns text as one word of a POSIX shell.
-func quoteForShell(text string) string {
-	if plainShellWord.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+		humanize.ShellWord(t.fields[i]+":text")))
 }

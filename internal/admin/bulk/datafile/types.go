@@ -155,7 +155,8 @@ func (t *table) initTypes() error {
 	for name, named := range t.Types.Named {
 		i := t.findColumn(name)
 		if i < 0 {
-			return fmt.Errorf("--types names the column %q, but the columns are %s", name, quoteExcerpt(strings.Join(t.fields, ",")))
+			return fmt.Errorf("--types names the column %q, but the columns are %s; "+
+				"correct the name, or import this file separately", name, quoteExcerpt(strings.Join(t.fields, ",")))
 		}
 		if t.types[i].named != "" {
 			return fmt.Errorf("--types names the column %q twice", t.fields[i])

@@ -123,6 +123,7 @@ func TestPossibleListIsReported(t *testing.T) {
 		"one column":     {lists, infer, `2.2`, 1},
 		"compressed":     {compressed(t, Gzip, lists), infer, `2.2`, 1},
 		"two columns":    {"id,w,v\n1,3,3\n2,\"-1,0\",\"2,2\"", infer, `2.2`, 2},
+		"parentheses":    {"id,w,v\n1,\"(1,0)\",3\n2,3,\"2,2\"", infer, `2.2`, 2},
 		"named text":     {lists, named(Text), `"2,2"`, 0},
 		"named number":   {lists, named(Number), `2.2`, 0},
 		"named mark":     {lists, TypeOptions{Infer: true, DecimalMark: ","}, `2.2`, 0},
