@@ -66,7 +66,7 @@ func (c *contract) walkExpiredValue() {
 	c.sendFor(200, "GET /v1/range?prefix=acme/", expired)
 	c.sendFor(200, `POST /v1/get {"keys":["acme/1"]}`, expired)
 	c.sendFor(200, "GET /v1/watch?from=0&expiries=1&prefix=none/", expired)
-	c.sendFor(200, "GET /v1/proof/latest/acme/1?value=1", `"erased":true`)
+	c.sendFor(200, "GET /v1/proof/latest/acme/1?value=true", `"erased":true`)
 	c.sendFor(200, replay(firstExpiry+1), "was_erased")
 }
 

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,6 +18,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/getkin/kin-openapi/openapi3filter"
@@ -244,10 +246,19 @@ func startPrism(t *testing.T, s *e2e.Process, document []byte) *e2e.Process {
 }
 
 // prismMatches reports whether Prism can validate a request: it must be well-formed, expect JSON
-// and have a text key without slashes.
+// and have only text without slashes in its path parameters.
 func prismMatches(in *openapi3filter.RequestValidationInput, status int) bool {
 	h, described := in.Request.Header, in.Route.Operation.Responses.Status(status)
-	return status != 400 && status != 415 && !strings.ContainsAny(in.PathParams["key"]+in.PathParams["tile"], "/%") &&
-		h.Get("Accept") == "" && !strings.Contains(h.Get("Content-Type"), "/x-") &&
+	// Prism decodes a query as text before it forwards it, which alters other bytes.
+	if query, _ := url.QueryUnescape(in.Request.URL.RawQuery); !utf8.ValidString(query) {
+		return false
+	}
+	for _, value := range in.PathParams {
+		if strings.ContainsAny(value, "/%") {
+			return false
+		}
+	}
+	return status != 400 && status != 415 && h.Get("Accept") == "" &&
+		!strings.Contains(h.Get("Content-Type"), "/x-") &&
 		(described == nil || described.Value.Content["application/json"] != nil)
 }

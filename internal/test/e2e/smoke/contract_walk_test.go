@@ -72,7 +72,7 @@ func (c *contract) walkValues(route string) {
 	key := route + "v"
 	put := c.send(201, "PUT "+key+"?wait=checkpoint&since=1&prove=state&view= hello", "Content-Type", "text/plain", "If-None-Match", "*", "Idempotency-Key", key)
 	seq, tag := put.Header.Get("X-Scribe-Seq"), put.Header.Get("ETag")
-	for _, query := range []string{"seq=" + seq, "as_of_seq=" + seq, "as_of_time=" + walkLater, walkFresh, "proof=1", "stored=1"} {
+	for _, query := range []string{"seq=" + seq, "as_of_seq=" + seq, "as_of_time=" + walkLater, walkFresh, "proof=true", "stored=1"} {
 		c.send(200, "GET "+key+"?"+query).WantBody("hello")
 	}
 	c.send(206, "GET "+key, "Range", "bytes=1-2").WantBody("el")
@@ -123,7 +123,7 @@ func (c *contract) walkProofs() {
 	}
 	c.send(404, "GET /verify/none")
 	c.send(200, "GET /v1/proof/latest/none")
-	c.send(200, "GET /v1/proof/latest/v?since=1&tail=1&value=1")
+	c.send(200, "GET /v1/proof/latest/v?since=1&tail=true&value=true")
 	state := stateproof.Request{Values: true, Keys: [][]byte{[]byte("b")}}
 	c.send(200, "POST /v1/proof/state?"+walkFresh+" "+string(state.Append(nil)), "Content-Type", stateproof.MediaType)
 	state.AsOf = 1
@@ -237,7 +237,7 @@ func (c *contract) walkSubjects() string {
 		for _, target := range []string{"range?", "history/p/1?values=1&", "entries?", "entries?stored=1&", "watch?from=0&stored=0&"} {
 			c.send(200, "GET /v1/"+target+"subject_id="+id)
 		}
-		c.send(200, "GET /v1/proof/latest/p/1?value=1")
+		c.send(200, "GET /v1/proof/latest/p/1?value=true")
 	}
 	read()
 	c.send(404, "GET /v1/index/none?subject_id="+id)
@@ -248,14 +248,14 @@ func (c *contract) walkSubjects() string {
 	c.send(200, `POST /v1/admin/subjects/release {"subject":"ben"}`)
 	c.send(200, `POST /v1/admin/subjects/erase {"subject":"ann"}`)
 	c.send(410, "GET /v1/kv/p/1")
-	c.send(200, `POST /v1/subjects/records?keys_only=0&json=1&indexed_only=1&limit=1&consistency=stale&max_staleness=1m {"subject":"ann"}`)
-	c.send(200, `POST /v1/subjects/records?cursor=1&plaintext_keys=1 {"subject":"ann"}`)
+	c.send(200, `POST /v1/subjects/records?keys_only=0&json=1&indexed_only=true&limit=1&consistency=stale&max_staleness=1m {"subject":"ann"}`)
+	c.send(200, `POST /v1/subjects/records?cursor=1&plaintext_keys=true {"subject":"ann"}`)
 	c.send(200, `POST /v1/subjects/erased {"subjects":["ann","ben"]}`)
 	c.send(200, "GET /v1/watch?from=0&erasures=1&prefix=none/")
 	c.send(409, "PUT /v1/kv/p/1 again", "X-Scribe-Inherit-Subject", "1")
 	for _, header := range []string{"X-Scribe-Inherit-Subject", "X-Scribe-No-Subject"} {
 		c.send(201, "PUT /v1/kv/p/2 v", header, "1")
-		c.send(201, "PUT /p2 v", header, "1")
+		c.send(201, "PUT /p2 v", header, "1", "Content-Type", "text/plain")
 		c.send(201, `POST /v1/batch {"ops":[{"op":"put","key":"p/2","value":"v"}]}`, header, "1")
 	}
 	read()
@@ -269,7 +269,7 @@ func (c *contract) walkKeyStore(erasedID string) {
 	lines := strings.Fields(string(c.send(200, "GET /v1/admin/keystore/backup").Body))
 	c.send(200, "POST /v1/admin/keystore/restore ["+strings.Join(lines[:len(lines)-1], ",")+"]")
 	c.send(200, "POST /v1/admin/keystore/sweep")
-	c.send(200, "POST /v1/admin/keystore/loss?dry_run=1&whole_store=1")
+	c.send(200, "POST /v1/admin/keystore/loss?dry_run=true&whole_store=true")
 	c.send(200, "POST /v1/admin/keystore/rotate")
 	c.send(200, `POST /v1/admin/subjects/replay {"subject_id":"`+erasedID+`","erased_through":1,"hold":false}`)
 }
@@ -368,7 +368,7 @@ func (c *contract) walkAccess() {
 	state := stateproof.Request{Keys: [][]byte{[]byte("b")}}
 	c.send(200, "POST /v1/proof/extract?"+walkFresh+" "+string(state.Append(nil)), append(writer, "Content-Type", stateproof.MediaType)...)
 	answer := stateproof.AnswerRequest{Question: &stateproof.Question{Kind: stateproof.AskRange, Stale: true, Limit: 1}}
-	c.send(200, "POST /v1/proof/answer?values=1&ledger_tree=0&"+walkFresh+" "+string(answer.Append(nil)), append(writer, "Content-Type", stateproof.AnswerMediaType)...)
+	c.send(200, "POST /v1/proof/answer?values=1&ledger_tree=false&"+walkFresh+" "+string(answer.Append(nil)), append(writer, "Content-Type", stateproof.AnswerMediaType)...)
 	auditor, err := witness.NewAuditor("acme", rand.Reader)
 	c.check("an auditor's key", err)
 	note, err := auditor.Cosign(string(c.send(200, "GET /checkpoint?current=1", admin...).Body), time.Now())
