@@ -71,7 +71,11 @@ func (j *verifierSet) changePortable(t *testing.T, a *verifyResponse, random *ra
 	testkit.NoError(t, err)
 	return changeText(portable, random, func(text string, padding bool) {
 		_, theirs := verifyPortable(j.key.signed, text)
-		if _, ours := client.CheckPortable(text, j.key.public); theirs == nil && !padding || !client.Refused(ours) && !isUnknownKey(ours) {
+		_, ours := client.CheckPortable(text, j.key.public)
+		// A changed digit in the header names a later version of the format, which the client cannot judge.
+		namesLaterVersion := errors.Is(ours, client.ErrClientTooOld) && !strings.HasPrefix(text, "c2sp.org/tlog-proof@v1\n")
+		isRejected := client.Refused(ours) || isUnknownKey(ours) || namesLaterVersion
+		if theirs == nil && !padding || !isRejected {
 			t.Fatalf("torchwood error = %v, client error = %v for\n%s", theirs, ours, text)
 		}
 	})

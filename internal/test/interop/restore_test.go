@@ -52,7 +52,7 @@ func TestWitnessAheadOfRestoredLedger(t *testing.T) {
 		n := c.node(0)
 		n.putProven(t, "greeting", "restored")
 		w.start(t)
-		c.awaitFault(t, w, "ahead").awaitHealth(t, degraded, fmt.Sprintf("has cosigned %d entries", last+1))
+		c.awaitFault(t, w, "ahead").awaitHealth(t, degraded, fmt.Sprintf("having cosigned %d entries", last+1))
 		for n.putProven(t, "greeting", "other").Seq <= last {
 		}
 		c.awaitFault(t, w, "forked").awaitHealth(t, degraded, "not a prefix of")

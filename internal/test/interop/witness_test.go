@@ -97,7 +97,7 @@ func TestWitnessesFailClosed(t *testing.T) {
 
 	w.kill()
 	r := c.node(0).put(t, "greeting?wait=checkpoint", "unseen")
-	if r.Proof != "" || !strings.Contains(r.Missing, "it is written") {
+	if r.Proof != "" || !strings.Contains(r.Missing, "the write succeeded") {
 		t.Errorf("the receipt is %+v", r)
 	}
 	c.leader(t).awaitHealth(t, degraded, "too few witnesses have signed", "north: the witness is unreachable")
