@@ -44,6 +44,7 @@ func TestDrillDiskFills(t *testing.T) {
 // starts, which must raise no alert.
 func TestDrillDiskAtWatermark(t *testing.T) {
 	t.Parallel()
+	const watermarkBytes = (256 << 20) / 5.0
 	disk := e2e.MountSmallDisk(t, "256m")
 	c := e2e.NewCluster(t, e2e.ClusterOptions{Nodes: 1, Env: append(e2e.SharedDirStore(t), "SCRIBE_STORAGE_KEEP_LOG_BYTES=0")})
 	p := c.Nodes[0]
@@ -52,6 +53,11 @@ func TestDrillDiskAtWatermark(t *testing.T) {
 	d := newDrill(t, c)
 	tick := time.Tick(100 * time.Millisecond)
 	for range 600 {
+		// On a busy machine, eviction can fall behind this rate, and the alert would then be right.
+		d.monitor.await("eviction keeps up", func() bool {
+			spare := p.MustMetric("scribe_node_disk_free_bytes") - p.MustMetric("scribe_node_disk_reserve_bytes")
+			return spare > 0.9*watermarkBytes
+		})
 		key := (<-tick).Format("150405.000")
 		p.Put(key, string(e2e.Noise(512<<10, key)))
 	}
