@@ -57,7 +57,7 @@ func parseFlags(args []string, errs io.Writer) (options, error) {
 	f.BoolVar(&o.first, "first", false, "stop at the first failing test, and simulate only the surviving mutants")
 	f.IntVar(&o.seeds, "seeds", 150, "number of simulator seeds per mutant")
 	f.DurationVar(&o.seedTimeout, "seed-timeout", time.Minute, "time limit for one seed")
-	f.DurationVar(&o.testTimeout, "test-timeout", 3*time.Minute, "time limit for the tests of one package")
+	f.DurationVar(&o.testTimeout, "test-timeout", 5*time.Minute, "time limit for the tests of one package")
 	f.IntVar(&o.workers, "workers", runtime.GOMAXPROCS(0), "number of mutants to run concurrently")
 	f.BoolVar(&o.control, "control", true, "first run the commands on the unmodified code")
 	f.BoolVar(&o.tests, "tests", true, "run the package tests as well as the simulator")
