@@ -122,21 +122,28 @@ func (c *Core) campaign(transfer bool) error {
 }
 
 func (c *Core) requestVotes(kind MessageKind, transfer bool) error {
-	last, err := c.log.lastPosition()
-	if err != nil {
-		return err
-	}
 	for _, mb := range c.members.Members {
 		if mb.Role.IsNonVoting() || mb.ID == c.cfg.ID {
 			continue
 		}
-		m := c.newMessage(kind, mb.ID)
-		m.Index, m.LogTerm, m.Transfer = last.Index, last.Term, transfer
-		if kind == MsgVote {
-			c.afterSync = append(c.afterSync, m)
-		} else {
-			c.messages = append(c.messages, m)
+		if err := c.requestVote(mb.ID, kind, transfer); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+func (c *Core) requestVote(voter uint64, kind MessageKind, transfer bool) error {
+	last, err := c.log.lastPosition()
+	if err != nil {
+		return err
+	}
+	m := c.newMessage(kind, voter)
+	m.Index, m.LogTerm, m.Transfer = last.Index, last.Term, transfer
+	if kind == MsgVote {
+		c.afterSync = append(c.afterSync, m)
+	} else {
+		c.messages = append(c.messages, m)
 	}
 	return nil
 }
@@ -194,8 +201,13 @@ func (c *Core) onPreVote(m Message) error {
 		return err
 	}
 	isAwaited, err := c.isAwaitingVoteOf(m)
-	if err != nil || isAwaited {
+	if err != nil {
 		return err
+	}
+	if isAwaited {
+		// The request or its reply may have been lost. Two candidates of one term would then ignore each
+		// other's pre-votes permanently. Any reply to the repeated request ends the wait.
+		return c.requestVote(m.From, MsgVote, false)
 	}
 	reply.Reject = !upToDate
 	c.sendWhenDurable(reply, 0)
@@ -204,7 +216,7 @@ func (c *Core) onPreVote(m Message) error {
 
 // isAwaitingVoteOf reports whether the sender of a pre-vote request may be writing a vote for this
 // node. Older versions start a pre-vote during that write, and would void their own vote by winning
-// it. If the vote was lost instead, the sender can grant this node's next pre-vote.
+// it.
 func (c *Core) isAwaitingVoteOf(m Message) (bool, error) {
 	if c.votes == nil || c.responders[m.From] || !c.members.IsVoter(m.From) {
 		return false, nil

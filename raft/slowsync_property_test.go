@@ -229,6 +229,27 @@ func TestPropertySlowMajorityElects(t *testing.T) {
 	})
 }
 
+// TestPropertyLostVotesBlockNoElection lets the members of a bare majority campaign in one term, and
+// loses their messages for a while. Each then waits for a vote that the others will never send.
+func TestPropertyLostVotesBlockNoElection(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		size := rapid.SampledFrom([]int{3, 5}).Draw(t, "voters")
+		c := newTimedCluster(t, size, rapid.Uint64().Draw(t, "seed"))
+		majority := c.followers()[:size/2+1]
+		for _, n := range c.nodes {
+			n.isDown = !slices.Contains(majority, n)
+		}
+		for _, n := range majority {
+			c.check(n.core.Campaign())
+		}
+		for range rapid.IntRange(tickMillis, roundMillis).Draw(t, "outage") {
+			c.step()
+			c.wire = nil
+		}
+		c.await("a commit by a new leader", roundMillis, c.hasCommitted)
+	})
+}
+
 // TestPropertySlowMajorityHandsOver checks that a transfer reaches its target in a single term.
 func TestPropertySlowMajorityHandsOver(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {

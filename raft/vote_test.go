@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
@@ -169,7 +170,7 @@ func TestCandidateAwaitsVoteOfOlderVersion(t *testing.T) {
 		ask := vote(from, 1, lastIndex, lastIndex)
 		ask.Kind = MsgPreVote
 		testkit.NoError(t, n.core.Step(ask))
-		return len(n.run(t)) > 0
+		return slices.ContainsFunc(n.run(t), func(m Message) bool { return m.Kind == MsgPreVoteReply })
 	}
 	if isAnswered(2, 0) {
 		t.Error("the candidate helps a voter to void its vote")
