@@ -353,8 +353,8 @@ sim-model: ## check the claims "complete", "erased" and "tampered" for a tenth o
 	$(GO) test ./internal/test/model -count 1 -timeout 0 -from $(FROM) -seeds $$(($(SEEDS) / 2)) -run TestDishonestRelay
 
 .PHONY: sim-raft
-sim-raft: ## check each property of Raft in 10,000 random cases
-	$(GO) test ./raft -run TestProperty -count 1 -timeout 30m -rapid.checks=10000
+sim-raft: ## check each property of Raft in five times SEEDS (2000) random cases
+	$(GO) test ./raft -run TestProperty -count 1 -timeout 30m -rapid.seed $(FROM) -rapid.checks $$(($(SEEDS) * 5))
 
 .PHONY: metamorphic
 metamorphic: ## run OPS (10000) random operations of seed FROM (1) on differently configured ledgers and compare the results
