@@ -66,10 +66,14 @@ func (g *globe) RoundTrip(r *http.Request) (*http.Response, error) {
 	} else {
 		p.requests++
 	}
+	roundTrip := p.roundTrip
 	g.mu.Unlock()
-	if err := backoff.Sleep(r.Context(), p.roundTrip); err != nil {
+	if err := backoff.Sleep(r.Context(), roundTrip); err != nil {
 		return nil, err
 	}
+	// A probe can outlive its call, and then runs while the test changes the members.
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	status, h, body := 200, http.Header{"X-Scribe-Seq": {"1"}}, `{"seq":1}`
 	if !g.flat {
 		h.Set("X-Scribe-Region", name[:2])
@@ -92,6 +96,8 @@ func (g *globe) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // set changes the members whose names start with prefix.
 func (g *globe) set(prefix string, change func(*place)) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	for name, p := range g.places {
 		if strings.HasPrefix(name, prefix) {
 			change(p)

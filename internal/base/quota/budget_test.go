@@ -72,13 +72,14 @@ func TestConcurrentClaims(t *testing.T) {
 				r := rand.New(rand.NewPCG(i, 0))
 				for range 200 {
 					c := b.Claim()
-					switch r.IntN(3) {
-					case 0:
+					kind := r.IntN(3)
+					if kind == 0 {
 						c = b.Unread()
-					case 1:
-						c.BeginUpload(func() {})
 					}
 					c.SetCaller(Caller(i % 3))
+					if kind == 1 {
+						c.BeginUpload(func() {})
+					}
 					for range 3 {
 						if n := int64(1) << r.IntN(22); c.Grow(t.Context(), n) {
 							<-time.After(time.Duration(r.IntN(3)) * time.Second / 4)

@@ -28,7 +28,8 @@ func (b *Budget) Claim() Claim { return Claim{budget: b, wait: b.wait} }
 // may shrink it while another grows it.
 func (b *Budget) Unread() Claim { return Claim{budget: b, wait: b.wait, unread: true} }
 
-// SetCaller limits an empty claim to the shares of one request and one caller.
+// SetCaller limits an empty claim to the shares of one request and one caller. It must precede
+// BeginUpload, after which other goroutines read the claim.
 func (c *Claim) SetCaller(who Caller) { c.caller = who }
 
 // Grow adds n bytes to the claim, waiting if necessary. If there is no capacity, it returns false
