@@ -103,7 +103,9 @@ func TestProvableBelowTheLevel(t *testing.T) {
 // TestProvableOfManyKeys checks that the record of a tree does not itself call for another tree,
 // even for a range with too many keys to examine.
 func TestProvableOfManyKeys(t *testing.T) {
-	n := openNode(t, testOptions(vfs.NewMem()))
+	opts := testOptions(vfs.NewMem())
+	opts.Ledger.SealBytes = 1 << 20 // The record of an automatic seal would be another entry.
+	n := openNode(t, opts)
 	cmd := &ledger.Command{}
 	for i := range 1500 {
 		cmd.Ops = append(cmd.Ops, put(fmt.Sprint(i), "").Ops...)
