@@ -210,8 +210,9 @@ func (r *runner) runTests(v *verdict, pkg, overlay string) error {
 			return fmt.Errorf("%s does not build:\n%s", pkg, out)
 		case strings.HasPrefix(e.Output, "panic: test timed out") && !v.mutation.Hangs:
 			return fmt.Errorf("%s: %w", pkg, errTimeout)
-		case strings.HasPrefix(e.Output, "panic: ") && e.Test == "":
-			panicked = pkg + " panics"
+		case strings.HasPrefix(e.Output, "panic: "):
+			// A panic outside a test's own goroutine, or in a synctest bubble, marks no test as failed.
+			panicked = cmp.Or(test, pkg) + " panics"
 		case strings.HasPrefix(e.Output, "fatal error: ") || strings.HasPrefix(e.Output, "unexpected fault address"):
 			panicked = cmp.Or(test, pkg) + " (the process exits)"
 		case e.Action == "fail" && test != "" && !sub && !slices.Contains(v.tests, test):
