@@ -161,6 +161,46 @@ func TestEvictionTriggersRepair(t *testing.T) {
 	c.CheckAll()
 }
 
+// TestEvictionReportsCorruptObject covers corruption that no listing of the store reveals. Only the
+// eviction reads the object, so it must alert the scrubber.
+func TestEvictionReportsCorruptObject(t *testing.T) {
+	c := nodetest.NewScrubCluster(t, 1, 2, nil, func(o *node.Options) { o.ScrubObjectsInterval = 1000 * time.Hour })
+	n := c.Node(1)
+	c.Scrub(n) // The next regular check of each object is now far away.
+	object := n.Ledger().Placements()[0].Object
+	c.Store.Tamper(object.Name, func(b []byte) []byte { b[object.MetaOffset] ^= 1; return b })
+	n.Driver().TierDaemon().Tune(func(o *tier.Options) { o.MaxLocalBytes = 1 })
+	c.Until("the other file is evicted", func() bool { return c.ColdCount(n) == 1 })
+	c.Until("the repaired segment is evicted", func() bool {
+		c.Now = c.Now.Add(time.Second)
+		if _, err := n.Driver().ScrubStep(); err != nil {
+			t.Fatal(err)
+		}
+		return c.ColdCount(n) == 2
+	})
+	c.CheckAll()
+}
+
+// TestEvictsDespiteSlowOwnershipChecks makes the check that starts each round take longer than the
+// interval between rounds. No eviction can start during such a check.
+func TestEvictsDespiteSlowOwnershipChecks(t *testing.T) {
+	c := nodetest.NewScrubCluster(t, 1, 3, nil, nil)
+	n := c.Node(1)
+	checks := 0
+	c.OnRequest = func(_ *nodetest.Machine, r objstore.Request, responded bool) {
+		if !responded || r.Key != objstore.LatestName || c.Removed == 3 {
+			return
+		}
+		c.Now = c.Now.Add(2 * time.Second)
+		checks++
+		if checks > 100 {
+			t.Fatalf("after 100 checks, %d of 3 files were evicted", c.ColdCount(n))
+		}
+	}
+	n.Driver().TierDaemon().Tune(func(o *tier.Options) { o.MaxLocalBytes = 1 })
+	c.Until("all files are evicted", func() bool { return c.ColdCount(n) == 3 })
+}
+
 // TestScrubPastUnreadableObjects checks that both background and requested scrubs verify and repair
 // the readable objects while others are unreadable, and verify those later.
 func TestScrubPastUnreadableObjects(t *testing.T) {

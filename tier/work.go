@@ -175,7 +175,12 @@ func (t *Daemon) startRound(ctx context.Context) {
 	if !t.owner.recordCheck(ctx.Err() != nil, err) {
 		return
 	}
-	t.planRound(t.host.Now())
+	now := t.host.Now()
+	if !now.Before(t.nextRound) {
+		// No eviction starts during a check, so checks that outlast the interval must not follow each other.
+		t.nextRound = now.Add(t.opts.Interval)
+	}
+	t.planRound(now)
 	if err != nil {
 		t.placement.dropEvictions()
 	}
