@@ -130,6 +130,11 @@ func TestLockHelper(t *testing.T) {
 		}
 	}
 	l, err := NewOS().Lock(name)
+	if os.Getenv(lockHelperFullEnv) != "" { // go test -cover writes a file when this process exits
+		if err := unix.Setrlimit(unix.RLIMIT_FSIZE, &unix.Rlimit{Cur: math.MaxInt64, Max: math.MaxUint64}); err != nil {
+			t.Fatal(err)
+		}
+	}
 	if err != nil {
 		fmt.Println("error:", errors.Is(err, ErrLocked), err)
 		return
