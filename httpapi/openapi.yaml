@@ -815,6 +815,7 @@ paths:
           headers:
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
+            X-Scribe-List: {$ref: '#/components/headers/X-Scribe-List'}
           content:
             application/json: {schema: {$ref: '#/components/schemas/RangeProof'}}
         default: {$ref: '#/components/responses/Problem'}

@@ -79,6 +79,7 @@ func (h proofHandler) proveRange(c *call) error {
 		position.last = p.End
 		next = position.encode()
 	}
+	new(listFacts).addTo(c)
 	c.resp.out = appendRangeProof(c.resp.out[:0], p, next)
 	if err := c.resp.reserveOut(); err != nil {
 		return err
