@@ -2,9 +2,36 @@ package main
 
 import (
 	"fmt"
+	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
+
+const (
+	// bannerKeyTimeout is how long the banner waits for a new ledger's keys.
+	bannerKeyTimeout = 2 * time.Second
+	keyPoll          = 5 * time.Millisecond
+)
+
+// awaitLedgerKeys returns a channel that is closed when the ledger has its signing key and any
+// required access key, or when the wait times out. Programs send their first request when they see
+// the banner, and a node rejects it while it lacks the access key.
+func (p *process) awaitLedgerKeys() <-chan struct{} {
+	done := make(chan struct{})
+	backend := p.newBackend()
+	lacksKey := func() bool { return len(backend.SigningStatus().Keys) == 0 || backend.isAwaitingKeys() }
+	p.access.watches.Go(func() {
+		defer close(done)
+		deadline := time.Now().Add(bannerKeyTimeout)
+		for lacksKey() && time.Now().Before(deadline) {
+			if backoff.Sleep(p.access.ctx, keyPoll) != nil {
+				return
+			}
+		}
+	})
+	return done
+}
 
 // printBanner prints the node's addresses and example commands.
 func (p *process) printBanner() {

@@ -251,7 +251,7 @@ func (p *process) superviseNode(first, failedOver bool) error {
 			p.addConfiguredKeys()
 			if first {
 				p.logExposure()
-				keyed = p.awaitLedgerKey()
+				keyed = p.awaitLedgerKeys()
 				continue
 			}
 			p.slot.setBackend(p.newBackend())

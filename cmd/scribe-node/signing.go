@@ -3,9 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
@@ -55,25 +53,4 @@ func (p *process) rereadKeys(before []*sign.Key) []*sign.Key {
 		return before
 	}
 	return keys
-}
-
-const (
-	// bannerKeyTimeout is how long the banner waits for a new ledger's signing key.
-	bannerKeyTimeout = 2 * time.Second
-	keyPoll          = 5 * time.Millisecond
-)
-
-// awaitLedgerKey returns a channel that is closed when the ledger has a signing key or the wait
-// times out.
-func (p *process) awaitLedgerKey() <-chan struct{} {
-	there, n := make(chan struct{}), p.node
-	p.access.watches.Go(func() {
-		defer close(there)
-		for late := time.Now().Add(bannerKeyTimeout); len(n.SigningStatus().Keys) == 0 && time.Now().Before(late); {
-			if backoff.Sleep(p.access.ctx, keyPoll) != nil {
-				return
-			}
-		}
-	})
-	return there
 }

@@ -194,3 +194,16 @@ func TestCertificateAsAccessKey(t *testing.T) {
 		}
 	}
 }
+
+// TestBannerFollowsFirstAccessKey checks that a program can use the configured admin key as soon as
+// it sees the banner. The ledger already has its signing key, so nothing else delays the banner.
+func TestBannerFollowsFirstAccessKey(t *testing.T) {
+	file, secrets := newKeyFile(t)
+	for range 10 {
+		s := e2e.Start(t, e2e.Options{})
+		s.Stop()
+		s = e2e.Start(t, e2e.Options{Dir: s.Dir, Args: []string{"--admin-key-file", file}})
+		s.Put("first", "x", "Authorization", "Bearer "+secrets["admin"])
+		s.Stop()
+	}
+}
