@@ -11,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/test/nodetest"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -120,7 +121,7 @@ func hasQueuedObjectRecord(n *node.Node) bool {
 // No file may be evicted too early. In the end, the segment must have exactly one object, which all
 // nodes have recorded and use, with no data lost and nothing left over.
 func TestTierSteps(t *testing.T) {
-	nodetest.SkipIfShort(t)
+	testkit.SkipIfShort(t)
 	var seen []string
 	for _, what := range []string{"nothing", "power cut", "end of the process", "another leader"} {
 		for _, step := range tierSteps {

@@ -138,13 +138,6 @@ func counterValue(t testing.TB, n *Node, name string) float64 {
 	return 0
 }
 
-// skipIfShort skips a test whose nodes run in one goroutine.
-func skipIfShort(t testing.TB) {
-	if testing.Short() {
-		t.Skip("the short tests are for the race detector, and this test runs in one goroutine")
-	}
-}
-
 func testKey(t testing.TB, origin string, seed byte) *sign.Key {
 	t.Helper()
 	k, err := sign.NewKey(origin, rand.NewChaCha8([32]byte{seed}))

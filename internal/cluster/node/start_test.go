@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -13,7 +14,7 @@ import (
 // first writes, and the starts after such a crash. It must always start, with all acknowledged
 // writes.
 func TestCrashAtEveryStepOfStart(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	rnd := rand.New(rand.NewPCG(1, 2))
 	keeps := []vfs.Keep{vfs.KeepNone, vfs.KeepAll, vfs.KeepRandom, vfs.KeepRandom}
 	// run starts a node, writes and seals, and returns an image of the disk before each operation.

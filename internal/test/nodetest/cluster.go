@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -73,7 +74,7 @@ func NewCluster(t *testing.T, size int, edit func(*node.Options)) *Cluster {
 
 // AddMachine adds a machine without opening its node.
 func (c *Cluster) AddMachine(id uint64) *Machine {
-	SkipIfShort(c.T)
+	testkit.SkipIfShort(c.T)
 	fsys := vfs.NewMem()
 	m := &Machine{ID: id, FS: fsys, Options: MemberOptions(fsys, id), Suspended: make(map[string]bool)}
 	m.Options.Manual = true
@@ -289,11 +290,4 @@ func (c *Cluster) Follower() *node.Node {
 		}
 	}
 	return nil
-}
-
-// SkipIfShort skips a test whose nodes run in one goroutine.
-func SkipIfShort(t testing.TB) {
-	if testing.Short() {
-		t.Skip("the short tests are for the race detector, and this test runs in one goroutine")
-	}
 }

@@ -64,3 +64,10 @@ func (o *Output) Await(t testing.TB, text string) {
 		return ""
 	})
 }
+
+// SkipIfShort skips a test whose nodes run in one goroutine.
+func SkipIfShort(t testing.TB) {
+	if testing.Short() {
+		t.Skip("the short tests are for the race detector, and this test runs in one goroutine")
+	}
+}
