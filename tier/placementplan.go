@@ -94,7 +94,7 @@ func localBytes(segments []segmentFacts) (total uint64) {
 	return total
 }
 
-// An ageLimit says whether Options.MinAge applies to an eviction.
+// An ageLimit indicates whether Options.MinAge applies to an eviction.
 type ageLimit bool
 
 const anyAge, onlyOld ageLimit = false, true

@@ -93,7 +93,8 @@ func (s *Search) matchLine(line []byte, counts *Counts) error {
 		return nil
 	}
 	e, ok := parseLine(line)
-	if !ok || hasReversedRun(e.Seqs) {
+	isMalformed := !ok || hasReversedRun(e.Seqs)
+	if isMalformed {
 		counts.Malformed++
 	}
 	if !ok {
