@@ -11,7 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
-// A routeSpec declares a route. All declarations are in api_routetable.go.
+// A routeSpec declares a route. All declarations are in api_routetable.go, except those
+// of the console and of preflight requests, which are in api.go.
 type routeSpec struct {
 	// pattern is the method and the router's path, as in "GET /v1/index/:name". A GET route also
 	// serves HEAD.

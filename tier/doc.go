@@ -8,8 +8,8 @@
 //
 // # The life of a segment
 //
-// The daemon itself only schedules (work.go) and reports (status.go). Each job is a type that owns its
-// state, and a sealed segment passes through these:
+// The daemon schedules the jobs (work.go), opens the store for them (storeaccess.go) and reports on them
+// (status.go). Each job is a type that owns its state, and a sealed segment passes through these:
 //
 //  1. The leader's uploader verifies the file, uploads it, reads it back, and proposes the object to
 //     the log (upload.go). chooseUpload decides when. A large segment also gets a digest list
@@ -35,7 +35,7 @@
 // (backupfetch.go).
 //
 // Before a job changes the store or relies on it, the ownerChecker confirms that this cluster owns the
-// archive (ownership.go). Otherwise Daemon.fence makes each job drop its plans.
+// archive (ownership.go). Otherwise Daemon.fence drops the planned uploads, moves and publications.
 //
 // To learn whether a node may delete an object from the store, start with deletion.go.
 //

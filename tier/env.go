@@ -15,8 +15,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// An env is the state that the daemon shares with its jobs. Each job embeds a pointer to it, and keeps
-// all other state to itself.
+// An env is the state that the daemon shares with its jobs. Each job embeds a pointer to it, and has
+// its other state in its own fields.
 type env struct {
 	host     *Host
 	scrubber *Scrubber // the same node's scrubber

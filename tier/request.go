@@ -37,7 +37,7 @@ const (
 )
 
 // request is a request to upload, publish and evict. env.mu guards it until done is closed,
-// after which it is immutable.
+// after which its result and its error no longer change.
 type request struct {
 	evict             bool
 	deadline          time.Time // zero for none

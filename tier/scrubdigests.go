@@ -24,7 +24,7 @@ import (
 //
 // A list is derived data, so a corrupt one delays no eviction and is no health problem. Its repair
 // needs no trial upload either, because a failed upload loses nothing. A missing list is left to
-// reconcileDigestLists.
+// digestLists.reconcile.
 
 // A listSuspect schedules the check of one digest list.
 type listSuspect struct {
