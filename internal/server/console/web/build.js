@@ -50,7 +50,6 @@ const UNUSED_HELPERS = {
 };
 const UNUSED = [
   "unflushed",
-  "http.stale",
   "http.upload",
   "proven.writes",
   "proven.sharedhashes",
