@@ -236,8 +236,8 @@ lint-console: ## check that the console's bundle is current, and lint its source
 	@$(CONSOLE_MAKE) check lint
 
 .PHONY: test-console
-test-console: lint-console build ## check that the console's bundle is current, lint it, and test it (needs Node.js, Chromium and curl)
-	@$(CONSOLE_MAKE) test
+test-console: lint-console build ## check that the console's bundle is current, lint it, and test it, or only the test files in VIEWS (needs Node.js, Chromium and curl)
+	@$(CONSOLE_MAKE) test VIEWS="$(VIEWS)"
 
 # The packages with the most concurrency, slowest first. `make race` covers all packages, and
 # also NODE_TESTS.

@@ -27,7 +27,7 @@ format: tools
 	$(BIN)/prettier --log-level warn --write $(FORMATTED)
 
 test: tools ## test the console that TEST_SCRIBE_NODE embeds; needs Chromium on PATH or in $CHROMIUM
-	$(BIN)/vitest run
+	$(BIN)/vitest run $(VIEWS)
 
 bench: tools ## run the benchmarks
 	$(BIN)/vitest run --dir bench --disable-console-intercept --test-timeout 0 --hook-timeout 0
