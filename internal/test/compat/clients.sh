@@ -53,7 +53,11 @@ if [[ $python_client != "$PYTHONPATH"/* ]]; then
 fi
 
 status=0
-run_go() { go test -tags sdk -count 1 -parallel 4 -run '^TestCompat$' "$@" || status=1; }
+run_go() {
+  # The released drivers do not import warmfetch.mjs themselves.
+  NODE_OPTIONS="--import \"$root/sdk/typescript/test/warmfetch.mjs\"" \
+    go test -tags sdk -count 1 -parallel 4 -run '^TestCompat$' "$@" || status=1
+}
 run_python() { (cd sdk/python && .venv/bin/python -m pytest -q "$@") || status=1; }
 run_typescript() { (cd sdk/typescript && node_modules/.bin/vitest run "$@") || status=1; }
 

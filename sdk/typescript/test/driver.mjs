@@ -6,6 +6,7 @@ import { pipeline } from "node:stream/promises";
 import * as scribe from "scribe-ledger";
 import { accessKeyFile, tlsFetch, trustFile, verifierKeyFile } from "scribe-ledger/node";
 import { relay } from "./relayed.mjs";
+import "./warmfetch.mjs";
 
 const KINDS = [
   [scribe.AddRejectedError, "add_rejected"],
