@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"runtime"
 	"time"
 )
 
@@ -69,9 +68,6 @@ func Run(cfg Config) (Result, error) {
 	if cfg.Duration == 0 {
 		cfg.Duration = 100 * time.Second
 	}
-	// The runtime refers to a node's sync.Pool fields, so a closed node survives one collection. With a high
-	// GOGC, the survivors raise the next collection's goal, and the heap of many runs would grow without bound.
-	runtime.GC()
 	w := newWorld(cfg)
 	w.run(func() bool { return w.now >= cfg.Duration })
 	return w.finish()

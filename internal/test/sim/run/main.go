@@ -77,6 +77,7 @@ func run(args []string, out, errs io.Writer) error {
 	// A run allocates heavily but retains little. With the default setting the collector would run
 	// constantly, and with no collector every allocation would fault in a new page.
 	debug.SetGCPercent(400)
+	sim.LimitMemory()
 	if o.profile != "" {
 		f, err := os.Create(o.profile)
 		if err != nil {
