@@ -105,7 +105,7 @@ func (h *health) setReady() {
 
 // isReady reports whether the node has caught up since it started and can still serve requests.
 func (h *health) isReady() bool {
-	if h.localReads.Load() {
+	if h.canReadLocally() {
 		return !h.failover.Halted()
 	}
 	st := h.status.Load()
@@ -150,11 +150,17 @@ func (h *health) updateLocalReads() {
 	h.localReadsMu.Lock()
 	defer h.localReadsMu.Unlock()
 	st := h.status.Load()
-	_, mustStop := h.failover.OtherLedger()
-	safe := !mustStop && st.Role == raft.Leader && len(st.Members.Members) == 1 && st.Members.SoleVoter(st.ID) &&
+	safe := st.Role == raft.Leader && len(st.Members.Members) == 1 && st.Members.SoleVoter(st.ID) &&
 		h.applied.index.Load() >= st.MembersIndex && h.applied.term.Load() == st.Term && h.lifecycle.err() == nil
 	h.localReads.Store(safe)
-	if safe {
+	if h.canReadLocally() {
 		h.setReady()
 	}
+}
+
+// canReadLocally reports whether a linearizable read needs no ReadIndex. It asks for another ledger
+// each time, so that reads stop at the moment when the node reports one.
+func (h *health) canReadLocally() bool {
+	_, mustStop := h.failover.OtherLedger()
+	return h.localReads.Load() && !mustStop
 }

@@ -202,11 +202,7 @@ func (n *Node) ReceiveSecret(from uint64, payload []byte) {
 // there is none.
 func (n *Node) ReceiveCall(payload []byte) []byte {
 	defer n.inbox.wake()
-	reply := n.failover.Serve(payload)
-	if _, mustStop := n.failover.OtherLedger(); mustStop {
-		n.health.updateLocalReads()
-	}
-	return reply
+	return n.failover.Serve(payload)
 }
 
 // deliverFrame queues f for the raft loop, or drops it.

@@ -66,7 +66,7 @@ type readIndexer struct {
 
 // barrier implements [Node.Barrier].
 func (ri *readIndexer) barrier(ctx context.Context) error {
-	if ri.health.localReads.Load() {
+	if ri.health.canReadLocally() {
 		return nil
 	}
 	return ri.await(ctx, new(readRequest))
@@ -100,7 +100,7 @@ func (ri *readIndexer) await(ctx context.Context, r *readRequest) error {
 // begin starts a read without waiting for it. If notify is not nil, it is called when an enqueued
 // read is resolved.
 func (ri *readIndexer) begin(deadline time.Time, notify func()) *Pending {
-	if ri.health.localReads.Load() {
+	if ri.health.canReadLocally() {
 		return &Pending{done: true}
 	}
 	r := newReadRequest()
