@@ -17,8 +17,9 @@ type runbook struct {
 	net   int
 	on    []*Peer
 
-	state    string // heading that the next scribe doctor must report first; empty if healthy
-	SetClock func() // replaces timedatectl
+	state       string // heading that the next scribe doctor must report first; empty if healthy
+	SetClock    func() // replaces timedatectl
+	DeleteFiles func() // deletes unrelated files, after du has shown what uses the space
 }
 
 func (c *Cluster) Runbook(name, state string, net int, on ...*Peer) *runbook {
@@ -72,6 +73,9 @@ func (r *runbook) step(p *Peer, args []string) {
 			}
 			return ""
 		})
+		if args[0] == "du" {
+			r.DeleteFiles()
+		}
 	case args[1] == "doctor":
 		AwaitDiagnosis(t, r.state, args[2:]...)
 		r.state = ""

@@ -17,8 +17,7 @@ import (
 
 func TestRunbookFullDisk(t *testing.T) {
 	disk := e2e.MountSmallDisk(t, "64m")
-	c := e2e.NewCluster(t, e2e.ClusterOptions{Env: append(e2e.SharedDirStore(t), "SCRIBE_STORAGE_DISK_RESERVE_BYTES=20MiB", "SCRIBE_STORAGE_KEEP_LOG_BYTES=0",
-		"SCRIBE_TIER_POLICY_INTERVAL=1h")}) // a round would end the incident before the operator arrives
+	c := e2e.NewCluster(t, e2e.ClusterOptions{Env: append(e2e.SharedDirStore(t), "SCRIBE_STORAGE_DISK_RESERVE_BYTES=20MiB", "SCRIBE_STORAGE_KEEP_LOG_BYTES=0")})
 	full := c.Nodes[0]
 	full.Dir = disk.Outside("data")
 	c.StartAll()
@@ -27,8 +26,12 @@ func TestRunbookFullDisk(t *testing.T) {
 		full.Put(fmt.Sprint("k", i), string(e2e.Noise(512<<10, fmt.Sprint(i))))
 	}
 	full.Seal()
-	disk.Consume(t, 34<<20) // with 12 MiB of segments, less than the reserve is left
-	c.Runbook("full-disk", "A full disk", 0, full).Run()
+	// The node evicts its 12 MiB of segments by itself. The disk must then still be full, or the incident
+	// could end before the operator arrives.
+	disk.Consume(t, 44<<20)
+	drill := c.Runbook("full-disk", "A full disk", 0, full)
+	drill.DeleteFiles = func() { disk.Consume(t, 34<<20) }
+	drill.Run()
 	full.Put("after", "x")
 	full.Get("/v1/kv/k0").WantStatus(200)
 }
