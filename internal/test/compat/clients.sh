@@ -35,6 +35,19 @@ wrap() {
   chmod +x "$release/.bin/$1"
 }
 
+# restore_with_current_scribe hands the tests' scribe restore to the scribe beside NODE. Since d8e5156,
+# a release rightly refuses to restore a backup of a newer feature level.
+restore_with_current_scribe() {
+  local script=$release/.bin/released/dispatch
+  cat >"$script" <<SCRIPT
+#!/bin/sh
+if [ "\$1" = restore ]; then exec "$(dirname "$COMPAT_NODE")/scribe" "\$@"; fi
+exec "$release/.bin/released/scribe" "\$@"
+SCRIPT
+  chmod +x "$script"
+  wrap scribe "$script"
+}
+
 install_tools python .venv tools pyproject.toml requirements-dev.txt
 install_tools typescript node_modules node_modules/.installed package.json package-lock.json
 cp -R "$(dirname "$0")/testdata/${release##*/}/." "$release/internal/test/e2e/"
@@ -85,6 +98,7 @@ c9f35d4)
   run_typescript test/{expiry,history,proofchoice,transfer}.test.ts
   ;;
 d8e5156)
+  restore_with_current_scribe
   run_go ./internal/test/e2e/sdk
   run_python tests/test_{combining,expired_reads,expiry,shared_state,statement,transfer_amounts,transfer_lists}.py
   run_typescript test/{amounts,expiredreads,expiry,transfer,trust}.test.ts
