@@ -309,6 +309,13 @@ func (h kvHandler) completeCommand(c *call, ri *requestInfo, cmd *ledger.Command
 	if cmd.Retention, err = h.opt.keyRetention(ri.Header); err != nil {
 		return err
 	}
+	resendAge, err := ri.parseResendAge()
+	if err != nil {
+		return err
+	}
+	if cmd.IdempotencyKey != "" {
+		cmd.ResendAge = resendAge
+	}
 	cmd.Rejections, cmd.CountsRejections, err = parseRejections(c.req.Header) // A list has one for all its items.
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/integer"
@@ -42,8 +43,17 @@ func (rw *responseWriter) markReplay(rc *ledger.Receipt) {
 // wantsReplayMarks reports whether a stream or a list of writes asks which results are replays.
 func (ri *requestInfo) wantsReplayMarks() bool { return ri.Header.Get(replayedHeader) == "1" }
 
-// retentionHeader shortens the retention of a request's idempotency keys to a number of seconds.
-const retentionHeader = "X-Scribe-Idempotency-Retention"
+const (
+	// retentionHeader shortens the retention of a request's idempotency keys to a number of seconds.
+	retentionHeader = "X-Scribe-Idempotency-Retention"
+	// needsAgeSuffix ends the retentionHeader of a late resend. A node that would ignore the
+	// resendAgeHeader rejects it as malformed.
+	needsAgeSuffix = ";needs-age"
+	// resendAgeHeader has the milliseconds since the first attempt of a write that may have been applied.
+	resendAgeHeader = "X-Scribe-Resend-Age"
+	// maxResendAge replaces a greater age, so that sums cannot overflow.
+	maxResendAge = 100 * 365 * 24 * time.Hour
+)
 
 // keyRetention returns how long the ledger must retain the idempotency keys of a request.
 func (o *Options) keyRetention(h http.Header) (time.Duration, error) {
@@ -51,11 +61,41 @@ func (o *Options) keyRetention(h http.Header) (time.Duration, error) {
 	if len(v) == 0 {
 		return o.IdempotencyRetention, nil
 	}
-	seconds, err := strconv.ParseUint(v[0], 10, 32)
+
+	number, needsAge := strings.CutSuffix(v[0], needsAgeSuffix)
+	if needsAge && len(h[resendAgeHeader]) == 0 {
+		// A proxy may have dropped the age, without which the write could be applied twice.
+		return 0, badRequest(retentionHeader + " ends with " + needsAgeSuffix + ", but the request has no " + resendAgeHeader)
+	}
+	if needsAge && number == "" && len(v) == 1 {
+		return o.IdempotencyRetention, nil
+	}
+
+	seconds, err := strconv.ParseUint(number, 10, 32)
 	if err != nil || seconds == 0 || len(v) > 1 {
 		return 0, badRequest(retentionHeader + " must be a single positive number of seconds")
 	}
 	return min(o.IdempotencyRetention, time.Duration(seconds)*time.Second), nil
+}
+
+// parseResendAge returns the value for ledger.Command.ResendAge, which is nil unless the request is a
+// resend.
+func (ri *requestInfo) parseResendAge() (func() time.Duration, error) {
+	v := ri.Header[resendAgeHeader]
+	if len(v) == 0 {
+		return nil, nil
+	}
+	millis, err := strconv.ParseUint(v[0], 10, 63)
+	if err != nil || len(v) > 1 {
+		return nil, badRequest(resendAgeHeader + " must be a single whole number of milliseconds")
+	}
+
+	stated := time.Duration(min(int64(millis), maxResendAge.Milliseconds())) * time.Millisecond
+	arrival := ri.start
+	return func() time.Duration {
+		// The age grows during an upload or a stream. Only the wall clock counts a suspension.
+		return stated + max(time.Since(arrival), time.Since(arrival.Round(0)))
+	}, nil
 }
 
 // getOutcome serves GET /v1/idempotency/*key. It is always linearizable, because a stale 404 would

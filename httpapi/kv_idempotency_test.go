@@ -52,6 +52,37 @@ func TestRetentionHeaderOnlyShortens(t *testing.T) {
 	}
 }
 
+func TestResendHeaders(t *testing.T) {
+	o := Options{}.withDefaults()
+	for header, want := range map[string]time.Duration{"600;needs-age": 10 * time.Minute, ";needs-age": 24 * time.Hour,
+		"0;needs-age": 0, "600;other": 0, ";needs-age ;needs-age": 0} {
+		h := http.Header{retentionHeader: strings.Fields(header)}
+		if _, err := o.keyRetention(h); err == nil {
+			t.Errorf("%q is accepted without an age", header)
+		}
+		h.Set(resendAgeHeader, "1")
+		if got, err := o.keyRetention(h); got != want || (err != nil) != (want == 0) {
+			t.Errorf("%q gives %v, %v, want %v", header, got, err, want)
+		}
+	}
+
+	parse := func(header string) (func() time.Duration, error) {
+		r := &http.Request{Header: http.Header{resendAgeHeader: strings.Fields(header)}}
+		ri := requestInfo{Request: r, start: time.Now().Add(-time.Hour)}
+		return ri.parseResendAge()
+	}
+	for header, stated := range map[string]time.Duration{"0": 0, "7200000": 2 * time.Hour, "9223372036854775807": maxResendAge} {
+		if age, err := parse(header); err != nil || age().Truncate(time.Hour) != stated+time.Hour {
+			t.Errorf("%q does not give %v and the hour since the request arrived: %v", header, stated, err)
+		}
+	}
+	for _, header := range []string{"-1", "+1", "1.5", "1s", "1 2", "9223372036854775808"} {
+		if _, err := parse(header); err == nil {
+			t.Errorf("%q is accepted", header)
+		}
+	}
+}
+
 // TestCanonicalHashesAreStable pins the hashes that the ledger stores from feature level 8.
 func TestCanonicalHashesAreStable(t *testing.T) {
 	batch, err := request.DecodeBatch([]byte(`{"ops":[{"op":"put","key":"k","json":1,"if_match":7},{"op":"add","key":"n","amount":-5,"min":0},

@@ -108,7 +108,7 @@ func parseWriteListRequest(c *call) (wait checkpointWait, _ error) {
 	}
 	for name := range c.req.Header {
 		if (name != "Content-Type" && slices.Contains(listwire.WriteHeaders[:], name)) || strings.HasPrefix(name, "If-") ||
-			name == ifPosition || name == unlessErasedHeader || name == subjectIDHeader {
+			name == ifPosition || name == unlessErasedHeader || name == subjectIDHeader || name == resendAgeHeader {
 			return wait, badRequest("a list of writes does not support the header " + name)
 		}
 	}

@@ -90,6 +90,7 @@ paths:
         - $ref: '#/components/parameters/If-Unchanged-Since'
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
+        - $ref: '#/components/parameters/X-Scribe-Resend-Age'
         - $ref: '#/components/parameters/X-Scribe-Rejections'
         - $ref: '#/components/parameters/X-Scribe-Subject'
         - $ref: '#/components/parameters/X-Scribe-No-Subject'
@@ -124,6 +125,7 @@ paths:
         - $ref: '#/components/parameters/If-Unchanged-Since'
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
+        - $ref: '#/components/parameters/X-Scribe-Resend-Age'
         - $ref: '#/components/parameters/X-Scribe-Rejections'
       responses:
         '200':
@@ -151,6 +153,7 @@ paths:
         - $ref: '#/components/parameters/If-Unchanged-Since'
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
+        - $ref: '#/components/parameters/X-Scribe-Resend-Age'
         - $ref: '#/components/parameters/X-Scribe-Rejections'
         - {name: X-Scribe-Subject, in: header, required: true, schema: {$ref: '#/components/schemas/Subject'}}
       requestBody:
@@ -179,6 +182,7 @@ paths:
         - $ref: '#/components/parameters/write_view'
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
+        - $ref: '#/components/parameters/X-Scribe-Resend-Age'
         - $ref: '#/components/parameters/X-Scribe-Rejections'
         - $ref: '#/components/parameters/X-Scribe-Commit'
         - $ref: '#/components/parameters/X-Scribe-Rerun'
@@ -215,6 +219,7 @@ paths:
         - $ref: '#/components/parameters/prove'
         - $ref: '#/components/parameters/write_view'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
+        - $ref: '#/components/parameters/X-Scribe-Resend-Age'
         - $ref: '#/components/parameters/X-Scribe-Rejections'
         - $ref: '#/components/parameters/X-Scribe-Commit'
         - {name: X-Scribe-Replayed, in: header, schema: {type: string, enum: ['1']},
@@ -1203,6 +1208,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
+        - $ref: '#/components/parameters/X-Scribe-Resend-Age'
         - $ref: '#/components/parameters/X-Scribe-Commit'
         - $ref: '#/components/parameters/X-Scribe-Inherit-Subject'
       requestBody:
@@ -2071,6 +2077,7 @@ paths:
         - $ref: '#/components/parameters/If-Unchanged-Since'
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
+        - $ref: '#/components/parameters/X-Scribe-Resend-Age'
         - $ref: '#/components/parameters/X-Scribe-Rejections'
         - $ref: '#/components/parameters/X-Scribe-Subject'
         - $ref: '#/components/parameters/X-Scribe-No-Subject'
@@ -2103,6 +2110,7 @@ paths:
         - $ref: '#/components/parameters/If-Unchanged-Since'
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
+        - $ref: '#/components/parameters/X-Scribe-Resend-Age'
         - $ref: '#/components/parameters/X-Scribe-Rejections'
       responses:
         '200':
@@ -2320,7 +2328,10 @@ components:
        description: "1 to 64 bytes. A repeated request gets the original response for `idempotency.retention`, 24 hours by default."}
     X-Scribe-Idempotency-Retention:
       {name: X-Scribe-Idempotency-Retention, in: header, schema: {type: integer, minimum: 1, maximum: 4294967295},
-       description: Remember the request's idempotency keys for at most this many seconds.}
+       description: Remember the request's idempotency keys for at most this many seconds. A late resend appends `;needs-age`, or sends only that.}
+    X-Scribe-Resend-Age:
+      {name: X-Scribe-Resend-Age, in: header, schema: {type: integer, format: int64, minimum: 0},
+       description: 'The milliseconds since the first attempt that may have been applied. The write is not applied if its idempotency key may have been forgotten.'}
     X-Scribe-Rejections:
       {name: X-Scribe-Rejections, in: header, schema: {type: integer, format: int64, minimum: 0},
        description: 'Makes a rejection final. The number of rejections of the idempotency key that precede this attempt, usually 0. In a stream, it applies to each operation.'}
@@ -2428,6 +2439,7 @@ components:
         balance: {type: string, description: The value before a rejected add.}
         rejections: {type: integer, format: int64, minimum: 0, description: 'Marks a final rejection, and counts those of the idempotency key.'}
         rejection_age_us: {type: integer, format: int64, minimum: 0, description: 'With attempt_cancelled, the microseconds since the last rejection.'}
+        forgotten: {type: boolean, description: 'Present with the code `outcome_unknown` if the ledger may have forgotten the idempotency key of a resend. Do not repeat the write.'}
         expired: {type: boolean, description: Present with the code `erased` if the value has expired.}
     TenantRecord:
       type: object
@@ -2513,6 +2525,7 @@ components:
         detail: {type: string}
         rejections: {type: integer, format: int64, minimum: 0, description: As in a problem.}
         rejection_age_us: {type: integer, format: int64, minimum: 0}
+        forgotten: {type: boolean, description: As in a problem. The stream continues.}
         resume: {type: integer, format: int64, minimum: 0}
         position: {$ref: '#/components/schemas/Position'}
     Receipt:

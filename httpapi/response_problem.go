@@ -111,8 +111,9 @@ type problem struct {
 	cause     error  // logged, but not sent to the client
 	// retryAfter is how long the client should wait, if known. Statuses that always have
 	// Retry-After use one second.
-	retryAfter time.Duration
-	final      *ledger.FinalError // set for a final rejection
+	retryAfter  time.Duration
+	final       *ledger.FinalError // set for a final rejection
+	isForgotten bool               // the write is a resend whose idempotency key the ledger may have forgotten
 }
 
 func (p *problem) Error() string { return p.code + ": " + p.detail }
@@ -280,6 +281,7 @@ func unavailableProblem(u *nodeapi.Unavailable, write bool) *problem {
 	case nodeapi.Overloaded, nodeapi.NoLeader, nodeapi.NotReady:
 	case nodeapi.OutcomeUnknown:
 		p.status = http.StatusGatewayTimeout
+		p.isForgotten = u == nodeapi.ErrForgotten
 		if !write {
 			// A read cannot have an unknown outcome.
 			p.status, p.code = http.StatusServiceUnavailable, codeNotReady
@@ -471,5 +473,13 @@ func appendProblem(dst []byte, p *problem, requestID []byte) []byte {
 	if p.balance != "" {
 		dst = jsonenc.AppendString(append(dst, `,"balance":`...), p.balance)
 	}
-	return append(appendRejections(dst, p.final), "}\n"...)
+	return append(appendRetryFields(dst, p), "}\n"...)
+}
+
+// appendRetryFields adds the fields that end a client's retries to an open JSON object.
+func appendRetryFields(dst []byte, p *problem) []byte {
+	if p.isForgotten {
+		dst = append(dst, `,"forgotten":true`...)
+	}
+	return appendRejections(dst, p.final)
 }

@@ -28,7 +28,8 @@ import (
 //
 // Only one group of operations is in flight at a time, so operations take effect in order. A
 // rejected operation does not affect the others. An operation that the node cannot confirm ends the
-// stream, because later operations would overtake its retry.
+// stream, because later operations would overtake its retry. A forgotten resend has no retry, so the
+// stream continues after it.
 
 const (
 	// maxStreamAhead limits the memory for operations that have been read but not committed. A
@@ -47,8 +48,9 @@ type writeStream struct {
 	splitter         request.Splitter
 	stopOnError      bool
 	subject          defaultSubject
-	retention        time.Duration // of the operations' idempotency keys
-	rejections       uint64        // of each idempotency key, if countsRejections is set
+	retention        time.Duration        // of the operations' idempotency keys
+	resendAge        func() time.Duration // nil unless the stream is a resend
+	rejections       uint64               // of each idempotency key, if countsRejections is set
 	countsRejections bool
 
 	intake  context.Context   // done once no more operations are accepted
@@ -94,6 +96,9 @@ func (h streamHandler) prepareStream(c *call) (*writeStream, error) {
 		return nil, err
 	}
 	if s.retention, err = h.opt.keyRetention(c.req.Header); err != nil {
+		return nil, err
+	}
+	if s.resendAge, err = c.req.parseResendAge(); err != nil {
 		return nil, err
 	}
 	if s.rejections, s.countsRejections, err = parseRejections(c.req.Header); err != nil {

@@ -192,7 +192,8 @@ func (s *writeStream) proposeGroup(g *commitGroup) (end error) {
 			return s.proposeSingly(g.steps[i:])
 		}
 		p := problemOf(outcome.Err, true, false)
-		if p.status >= http.StatusInternalServerError && end == nil {
+		mayBeRetried := p.status >= http.StatusInternalServerError && !p.isForgotten
+		if mayBeRetried && end == nil {
 			end = &problem{status: http.StatusServiceUnavailable, code: codeNotReady, cause: outcome.Err,
 				detail: "the stream stopped at a failed operation, to keep later operations in order: " + p.detail}
 			c.logFailure(p, outcome.Err)
@@ -337,6 +338,7 @@ func (s *writeStream) writeAll(commands []*ledger.Command) ([]ledger.Result, err
 	for _, cmd := range commands {
 		cmd.Retention, cmd.RowMeter = s.retention, &c.usage.expansion
 		cmd.Rejections, cmd.CountsRejections = s.rejections, s.countsRejections
+		cmd.ResendAge = s.resendAge
 		c.auth.setPrincipal(cmd)
 		if cmd.Principal != "" {
 			for _, claim := range cmd.Claims {

@@ -88,6 +88,10 @@ type Write struct {
 	IsProven bool
 	// RowMeter, if set, is charged for the index rows of the write while it is encoded.
 	RowMeter RowMeter
+	// ResendAge is set if an earlier attempt of the write may have been applied. It returns the time
+	// since the first such attempt was sent. The node rejects the write if the ledger may have forgotten
+	// its idempotency key in that time.
+	ResendAge func() Duration
 }
 
 // DependsOnSubjects reports whether the write has an erasure revision or a guard.

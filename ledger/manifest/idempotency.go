@@ -27,7 +27,8 @@ type KeyedWrite struct {
 }
 
 // An IdempotencyWindow holds the most recent successful writes with idempotency keys. Its owner
-// calls all methods from one goroutine, except that any goroutine may call Since and FindShared.
+// calls all methods from one goroutine, except that any goroutine may call Since, FindShared
+// and NextEviction.
 type IdempotencyWindow struct {
 	size  int // capacity; the same on all replicas
 	seed  maphash.Seed
@@ -69,6 +70,17 @@ func (w *IdempotencyWindow) Add(r *KeyedWrite) {
 		w.order[0] = nil
 		w.order = w.order[1:]
 	}
+}
+
+// NextEviction returns the oldest write of a full window. If it returns nil, the window has never
+// evicted a write. The write's Leaf is valid as for FindShared.
+func (w *IdempotencyWindow) NextEviction() *KeyedWrite {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.order) < w.size {
+		return nil
+	}
+	return w.order[0]
 }
 
 // Snapshot returns the current writes, oldest first.

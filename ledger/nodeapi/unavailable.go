@@ -13,6 +13,12 @@ func (e *Unavailable) Error() string { return string(e.Reason) + ": " + e.Detail
 // Condition returns e.Cause.
 func (e *Unavailable) Condition() Condition { return e.Cause }
 
+// ErrForgotten is the result of a resend whose idempotency key the ledger may have forgotten. The resend
+// has appended nothing, and repeating it cannot reveal the outcome of its first attempt.
+var ErrForgotten = &Unavailable{Reason: OutcomeUnknown,
+	Detail: "the first attempt of this write may have been applied, and its idempotency key forgotten since; " +
+		"this resend appended nothing; read the ledger to find out whether the write is there"}
+
 // Reason is an error code of the HTTP API.
 type Reason string
 

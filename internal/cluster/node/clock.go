@@ -115,3 +115,12 @@ func (c *clusterClock) overdue(now time.Time, seq uint64, micros int64, age time
 	defer c.mu.Unlock()
 	return c.ages.Overdue(seq, time.UnixMicro(micros), age, at)
 }
+
+// planClock implements writeplan.Clock.
+type planClock struct{ clock *clusterClock }
+
+func (c planClock) Now() time.Time { return c.clock.timeOfDay() }
+
+func (c planClock) EntryAge(seq uint64, micros int64) time.Duration {
+	return c.clock.overdue(c.clock.opts.Now(), seq, micros, 0)
+}

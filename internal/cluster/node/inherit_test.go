@@ -21,7 +21,7 @@ func encryptChain(t *testing.T, n *Node, cmds ...*ledger.Command) []writeplan.Wr
 	var plan writeplan.Plan
 	plan.Read(n.submitter.planner, n.submitter.level(), len(cmds))
 	for _, cmd := range cmds {
-		facts, err := plan.LookUp(t.Context(), cmd)
+		facts, err := plan.LookUp(t.Context(), cmd, true)
 		testkit.NoError(t, err)
 		plan.Decide(cmd, facts)
 	}

@@ -30,7 +30,8 @@ import (
 //   - command.ErrTooManyRows, *ledger.SubjectError or *ledger.ErasedError. Nothing was appended.
 //   - nodeapi.ErrNoErasure, ledger.ErrRootInUse or an error of package subject, if an op has a
 //     subject. Nothing was appended.
-//   - *nodeapi.Unavailable, whose Reason indicates whether the write may still be applied.
+//   - *nodeapi.Unavailable, whose Reason indicates whether the write may still be applied. For a
+//     late resend, that can be nodeapi.ErrForgotten.
 func (n *Node) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
 	hasOnlyChecks := len(cmd.Ops) == 0 && len(cmd.Checks) > 0
 	if !hasOnlyChecks {
@@ -195,7 +196,7 @@ func (s *submitter) propose(ctx context.Context, a *writeAttempt, cmds []*ledger
 		if err := plan.ChooseRequestHash(cmds[i]); err != nil {
 			return err
 		}
-		facts, err := plan.LookUp(ctx, cmds[i])
+		facts, err := plan.LookUp(ctx, cmds[i], isCurrent)
 		if err != nil {
 			return err
 		}

@@ -20,7 +20,8 @@
 // Stage 2 looks up the idempotency key first if the other lookups could change a retry's outcome.
 // That is the case if the write depends on its keys' subjects, or names a subject in a ledger that
 // has had an erasure or a legal hold. A retry that is found there skips the other lookups and all
-// later stages.
+// later stages. Stage 2 also looks up the key of a late resend, which is rejected if the ledger may
+// have forgotten that key; see resend.go.
 //
 // Stage 3 rejects a write that excludes erased subjects and names one. A rejection counts only once
 // the node has caught up with the leader.

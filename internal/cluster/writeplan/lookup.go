@@ -37,8 +37,16 @@ func (p *Plan) LookUpAhead(ctx context.Context, cmds []*ledger.Command) {
 }
 
 // LookUp returns the facts about the next command of the chain, and adds what they assume to the
-// plan's guard. It stops at the first fact that decides about the whole command.
-func (p *Plan) LookUp(ctx context.Context, cmd *ledger.Command) (Facts, error) {
+// plan's guard. It stops at the first fact that decides about the whole command. Unless
+// isCurrent is set, it returns ledger.ErrStaleLookups for a late resend.
+func (p *Plan) LookUp(ctx context.Context, cmd *ledger.Command, isCurrent bool) (Facts, error) {
+	if cmd.ResendAge != nil {
+		f, err := p.checkResend(ctx, cmd, isCurrent)
+		isSettled := f.isIdempotencyKeyUsed || f.isClaimUsed || f.mayBeForgotten
+		if isSettled || err != nil {
+			return f, err
+		}
+	}
 	if p.hasNoSubjects() {
 		return Facts{}, nil
 	}

@@ -82,6 +82,9 @@ func (p *Planner) IsLateRetry(cmd *ledger.Command, r *ledger.Result) bool {
 // must have applied the first attempt.
 func (p *Planner) CompareRetry(ctx context.Context, cmd *ledger.Command, r ledger.Result) ledger.Result {
 	first, err := p.Ledger.FindOutcome(cmd.IdempotencyKey)
+	if first == nil && err == nil && errors.Is(r.Err, ErrRetry) {
+		first, err = p.findAnonymousOutcome(cmd)
+	}
 	if err != nil {
 		return ledger.Result{Err: err}
 	}
@@ -96,6 +99,12 @@ func (p *Planner) CompareRetry(ctx context.Context, cmd *ledger.Command, r ledge
 		return ledger.Result{Err: &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown,
 			Detail: "the idempotency key expired while its retry was compared"}}
 	}
+	return p.compareWith(ctx, cmd, first, r)
+}
+
+// compareWith is CompareRetry for a first attempt that has been found.
+func (p *Planner) compareWith(ctx context.Context, cmd *ledger.Command, first *ledger.Outcome, r ledger.Result) ledger.Result {
+	isMismatch := errors.Is(r.Err, ledger.ErrIdempotencyMismatch)
 	_, hasEitherHash := cmd.Hashes.Find(first.Request[:])
 	hasSameHash := hasEitherHash || bytes.HasPrefix(cmd.RequestHash[:], first.Request[:])
 	if hasSubject(cmd.Ops) || !hasSameHash {
@@ -115,6 +124,14 @@ func (p *Planner) CompareRetry(ctx context.Context, cmd *ledger.Command, r ledge
 // compareEncrypted compares cmd with first, a write with encrypted values, under the subjects that those
 // got. An erased value matches any value of its length. It sets first.Inherited.
 func (p *Planner) compareEncrypted(ctx context.Context, cmd *ledger.Command, first *ledger.Outcome) error {
+	if p.Keys == nil && hasSubject(cmd.Ops) {
+		return nodeapi.ErrNoErasure
+	}
+	if p.Keys == nil {
+		// Without a key store, no attempt of cmd was encrypted.
+		return ledger.ErrIdempotencyMismatch
+	}
+
 	at := func(i int) ledger.Selector {
 		return ledger.Selector{Kind: ledger.BySeq, Seq: first.FirstSeq + uint64(i)}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 // This file decides whether a put is encrypted, and for which subject of which tenant. It does no
@@ -40,6 +41,9 @@ type Facts struct {
 	// indicates that an earlier write had one of those. If the lookup skips or misses such a write,
 	// applying the command detects it, with the same effect.
 	isIdempotencyKeyUsed, isClaimUsed bool
+	// mayBeForgotten indicates a late resend whose idempotency key the ledger may have forgotten. If
+	// that is true of a claim, isClaimUsed is set instead.
+	mayBeForgotten bool
 	// erased is a *ledger.SubjectError if the command has UnlessErased and a put names a subject
 	// that was ever erased. For a writer without a tenant, an erasure of the same name without a
 	// tenant also counts. erased is a *ledger.ErasedError if a condition refers to a value that was
@@ -115,6 +119,9 @@ func (p *Plan) decideWrite(cmd *ledger.Command, f Facts) Write {
 	case f.isClaimUsed:
 		// Only some of the ops may be retries. The stream sends each op again by itself.
 		return Write{Cmd: cmd, Err: ledger.ErrIdempotencyMismatch}
+	case f.mayBeForgotten:
+		// Applying the command could not detect that its first attempt was applied.
+		return Write{Cmd: cmd, Err: nodeapi.ErrForgotten}
 	case f.erased != nil:
 		// The write could bring back data that was erased.
 		return Write{Cmd: cmd, Err: f.erased}

@@ -187,6 +187,7 @@ type Problem struct {
 	Detail    string `json:"detail"`
 	Code      string `json:"code"`
 	RequestID string `json:"request_id"`
+	Forgotten bool   `json:"forgotten"`
 	OpIndex   *int   `json:"op_index"`
 }
 

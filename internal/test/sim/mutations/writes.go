@@ -1,6 +1,6 @@
 package mutations
 
-// writeMutations covers write outcomes, forwarding and applying (bugs 21 to 25).
+// writeMutations covers write outcomes, forwarding and applying (bugs 21 to 25), and late resends (bug 83).
 func writeMutations() []Mutation {
 	return []Mutation{
 		{Bug: 21, Name: "index-alone",
@@ -94,5 +94,9 @@ func writeMutations() []Mutation {
 			Edits: []Edit{{File: "ledger/write_preconditions.go", In: "func (a *applier) checkPreconditions(",
 				Old: "found.Size, ^uint64(0)", New: "found.Size, a.l.published.Load()-1"}},
 			Tests: []string{"./ledger"}},
+		{Bug: 83, Name: "forgotten-resend-applied", What: "a late resend is applied although its idempotency key may have been forgotten",
+			Edits: []Edit{{File: "internal/cluster/writeplan/resend.go", In: "func (p *Plan) checkResend(",
+				Old: "mayBeForgotten: isForgotten", New: "mayBeForgotten: false"}},
+			Tests: []string{"./internal/cluster/node"}, SkipSim: "the simulator's clients state no age"},
 	}
 }
