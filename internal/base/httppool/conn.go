@@ -115,6 +115,12 @@ func (c *conn) isOpenAndSilent() bool {
 	return err == os.ErrDeadlineExceeded
 }
 
+// hasIdledTooLong reports whether an idle connection has outlived its timeout by the wall clock. The
+// timer that should have closed it uses the monotonic clock, which stops while the machine is suspended.
+func (c *conn) hasIdledTooLong() bool {
+	return time.Since(c.idleSince.Round(0)) > c.host.settings.IdleConnTimeout
+}
+
 // close closes an idle connection. Unlike abort, it notifies the server of a TLS connection.
 func (c *conn) close() {
 	_ = c.stream.Close() // The server may have closed it already.

@@ -46,6 +46,11 @@ func (h *host) takeConn(ctx context.Context) (*conn, error) {
 				return nil, err
 			}
 		}
+		if d == nil && c.hasIdledTooLong() {
+			// A firewall may have forgotten the connection, and would silently drop the request.
+			c.close()
+			continue
+		}
 		// A connection that another request has just released may have been closed with that response.
 		if !c.isReused || c.isOpenAndSilent() {
 			return c, nil

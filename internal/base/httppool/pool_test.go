@@ -331,6 +331,31 @@ func TestIdleConnectionsAreBounded(t *testing.T) {
 	r.open().awaitClose()
 }
 
+// A suspension stops the timer that closes idle connections.
+func TestConnectionThatOutlivedItsTimerIsNotReused(t *testing.T) {
+	r := newRig(t)
+	p := r.open()
+	idleFor := func(d time.Duration) {
+		h := r.hostOf(&url.URL{Scheme: "http", Host: p.LocalAddr().String()})
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.idle[0].idleSince = time.Now().Round(0).Add(-d)
+	}
+
+	idleFor(r.settings.IdleConnTimeout / 2)
+	done := r.start(t.Context(), http.MethodPut)
+	r.respond(p, okResponse)
+	r.wantOK(done)
+
+	idleFor(2 * r.settings.IdleConnTimeout)
+	done = r.start(t.Context(), http.MethodPut)
+	if _, err := p.reader.ReadByte(); err != io.EOF {
+		t.Fatalf("the old connection was not closed: %v", err)
+	}
+	r.respond(r.accept(), okResponse)
+	r.wantOK(done)
+}
+
 func TestHeadersAreBounded(t *testing.T) {
 	r := newRig(t)
 	done := r.start(t.Context(), http.MethodGet)
