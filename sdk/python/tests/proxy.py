@@ -36,7 +36,7 @@ class Call:
 
 
 def problem(status: int, code: str) -> Reply:
-    body = f'{{"status":{status},"code":"{code}"}}'.encode()
+    body = f'{{"type":"urn:scribe:problem:{code}","status":{status},"code":"{code}"}}'.encode()
     return Reply(status, body, {"Content-Type": "application/problem+json"})
 
 

@@ -6,7 +6,6 @@ from contextlib import suppress
 from types import SimpleNamespace
 
 import pytest
-from test_docs import ROOT
 
 from scribe_ledger import (
     Add,
@@ -17,6 +16,7 @@ from scribe_ledger import (
     UnauthenticatedError,
 )
 from scribe_ledger.testing import Node, run_node
+from test_docs import ROOT
 
 ADMIN = "scribe_" + "b" * 51 + "a"
 

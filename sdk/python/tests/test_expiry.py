@@ -9,13 +9,13 @@ from typing import Any
 import httpx
 import pytest
 import test_tenant_lifecycle as lifecycle
-from test_docs import GUIDE, code_blocks
 from test_tenant_lifecycle import ADMIN
 
 import scribe_ledger as scribe
 from proxy import Call, Proxy, Reply, problem
 from scribe_ledger import AsyncClient, Client, ErasedError, Erasure, ExpiryPreview, ServerError
 from scribe_ledger.testing import Node
+from test_docs import GUIDE, code_blocks
 
 # The fixtures of a protected node.
 node = lifecycle.node

@@ -5,11 +5,11 @@ from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 
 import pytest
-from test_docs import ROOT
 
 from proxy import Call, Proxy, Reply
 from scribe_ledger import Add, Client
 from scribe_ledger.testing import Node
+from test_docs import ROOT
 
 recipes = SimpleNamespace(**runpy.run_path(str(ROOT / "examples/payments/recipes.py")))
 Money, Payment = recipes.Money, recipes.Payment

@@ -10,12 +10,12 @@ from typing import Any
 
 import httpx
 import pytest
-from test_docs import GUIDE, code_blocks
 
 import scribe_ledger as scribe
 from proxy import Call, Proxy, Reply, problem
 from scribe_ledger import AsyncClient, Client, ServerError, Tenant, TenantClosure
 from scribe_ledger.testing import Node, run_node
+from test_docs import GUIDE, code_blocks
 
 ADMIN = "scribe_" + "b" * 51 + "a"
 

@@ -499,7 +499,8 @@ def test_list_without_proofs_is_proven_by_further_requests(wallet: Wallet) -> No
     ids=["bound", "missing account", "record"],
 )
 def test_forged_rejection_is_not_recorded(wallet: Wallet, count: int, fields: Any) -> None:
-    document, status = json.dumps(fields | {"rejections": 1}).encode(), fields["status"]
+    members = {"type": f"urn:scribe:problem:{fields['code']}", "rejections": 1}
+    document, status = json.dumps(fields | members).encode(), fields["status"]
 
     def forge(call: Call) -> Reply:
         if call.target.startswith(LIST):

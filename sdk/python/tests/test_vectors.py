@@ -43,6 +43,7 @@ EVIDENCE_PAGES = TESTDATA / "evidence_page.json"  # see test_evidence_page.py
 HINTS = TESTDATA / "hints.json"
 TIMES = TESTDATA / "times.json"
 PATHS = TESTDATA / "paths.json"
+OUTCOMES = TESTDATA / "outcomes.json"  # see test_attempts.py
 IDEMPOTENCY_KEYS = TESTDATA / "idempotency_keys.json"  # see test_idempotency_keys.py
 
 
@@ -287,6 +288,7 @@ VECTORS = [
     for path in sorted(TESTDATA.glob("*.json"))
     if path not in (SPANS, HINTS, CURSORS, PROOF_CHOICES, REREAD, TRANSFERS, AMOUNTS, TIMES, PATHS)
     and path not in (IDEMPOTENCY_KEYS, EVIDENCE_PAGES, ANCHORS, STATEMENT_TRANSFERS, STATE_FILES)
+    and path != OUTCOMES
     for vector in json.loads(path.read_bytes())
 ]
 

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import NamedTuple
 
+from ._attempts import Attempts
 from ._errors import OutcomeUnknownError, ScribeError, ServerError, is_mismatch, outcome_unknown
 from ._fork import STATE_LOCK
 from ._recent import Recent
@@ -36,14 +37,21 @@ class Call:
     def __init__(self, key: str, is_new_key: bool, rejections: int) -> None:
         self.key, self.is_new_key, self.rejections = key, is_new_key, rejections
         self.is_transaction = False
+        self.is_transfer = False
         self.untrimmed_key: str | None = None  # the caller's spelling, until it is looked up
         self.may_be_applied = False  # refers to the current write
+        self._attempts = Attempts()  # of the current write
         self._began = time.monotonic()
 
     async def send(self, transport: Transport, request: Request) -> Response:
         """Send a write. After a rejection, the caller may send it again as part of this call."""
         if self.is_transaction:  # Its conflicts must not cancel a concurrent call with the key.
             request.headers["X-Scribe-Rerun"] = "1"
+
+        self._attempts = request.attempts
+        # A transfer's record protects it after the ledger has forgotten the idempotency key.
+        self._attempts.states_age = not self.is_transfer
+
         resends = 0
         while True:
             if request.is_write:
@@ -63,7 +71,19 @@ class Call:
                 if self.is_new_key or error._rejection_age >= time.monotonic() - self._began:
                     self.rejections = count
             finally:
-                self.may_be_applied |= request.may_be_applied
+                self.may_be_applied |= request.attempts.may_be_applied
+
+    def offer_key(self, error: ScribeError) -> None:
+        """Give the call's error the means to repeat the call, if the caller may need them."""
+        is_unknown = isinstance(error, OutcomeUnknownError)
+        if error.repeat_until or not (is_unknown or self._attempts.has_broken):
+            return
+
+        is_forgotten = isinstance(error, OutcomeUnknownError) and error._is_forgotten
+        error.idempotency_key = self.key
+        error.repeat_until = self._attempts.compute_repeat_until(is_forgotten=is_forgotten)
+        if is_unknown and not is_forgotten:
+            error.args = (f"{error} before {error.repeat_until:%Y-%m-%dT%H:%M:%SZ}",)
 
     def count_rejection(self, error: ServerError) -> None:
         """Let the next attempt follow a rejection, unless another call was rejected meanwhile."""
@@ -85,11 +105,11 @@ class Calls:
     def track(self, call: Call) -> Iterator[None]:
         """Enclose all requests of a write, and record how it ends."""
         key, call.may_be_applied = call.key, False
-        with self.keep_unknown(key, ScribeError):
+        with self.keep_unknown(call, ScribeError):
             try:
                 yield
             except BaseException as error:
-                is_definite = isinstance(error, ScribeError) and not call.may_be_applied
+                is_definite = isinstance(error, Exception) and not call.may_be_applied
                 if isinstance(error, ServerError) and error._rejections is not None:
                     self._record(key, _Ending(error._rejections))
                 elif is_mismatch(error):
@@ -100,15 +120,23 @@ class Calls:
         self._endings.discard(key)
 
     @contextmanager
-    def keep_unknown(self, key: str, kind: type[Exception]) -> Iterator[None]:
+    def keep_unknown(self, call: Call, kind: type[Exception]) -> Iterator[None]:
         """Convert an error of a kind to OutcomeUnknownError if an attempt may be applied."""
+        key = call.key
         try:
             yield
         except kind as error:
+            is_unknown = isinstance(error, OutcomeUnknownError)
             is_converted = isinstance(error, OutcomeUnknownError) and error.idempotency_key == key
-            if is_converted or not self._recall(key).is_unknown:
-                raise
-            raise outcome_unknown(error, key) from error
+            if not is_converted and self._recall(key).is_unknown:
+                unknown = outcome_unknown(error, key)
+                call.offer_key(unknown)
+                raise unknown from error
+
+            is_from_other_call = is_unknown and not is_converted  # in a transaction's function
+            if isinstance(error, ScribeError) and not is_from_other_call:
+                call.offer_key(error)
+            raise
 
     def _recall(self, key: str) -> _Ending:
         return self._endings.get(key) or _Ending()

@@ -1,10 +1,23 @@
 """The exceptions of the package. Invalid arguments raise ValueError or TypeError instead."""
 
 import re
+from datetime import datetime
 
 
 class ScribeError(Exception):
-    """The base class of all errors of the package."""
+    """The base class of all errors of the package.
+
+    If an attempt of a put, a delete, an add or a batch has got a 5xx or has lost its connection,
+    the call's error has its `idempotency_key`. Repeating the call with that key before
+    `repeat_until` applies it at most once.
+    """
+
+    idempotency_key: str | None = None
+    repeat_until: datetime | None = None
+
+
+class ClosedError(RuntimeError):
+    """The client is closed."""
 
 
 class ServerError(ScribeError):
@@ -25,6 +38,7 @@ class ServerError(ScribeError):
     _rejections: int | None = None  # of the idempotency key
     _rejection_age: float = 0  # the seconds since the last one, with attempt_cancelled
     _states_size: bool = False  # The response has X-Scribe-Applied, so its server may lag.
+    _is_forgotten: bool = False  # The node may have forgotten the idempotency key of a resend.
 
     @property
     def final(self) -> bool:
@@ -84,7 +98,13 @@ class OutcomeUnknownError(ScribeError):
 
     The key is None for a transfer, which its own key identifies. It is also None if a writer has
     kept its operations, so that a flush repeats them.
+
+    `dropped` has the key and the idempotency key of each operation that a writer has removed from
+    its buffer without knowing its outcome.
     """
+
+    dropped: tuple[tuple[str, str], ...] = ()
+    _is_forgotten: bool = False
 
     def __init__(self, message: str, idempotency_key: str | None = None) -> None:
         super().__init__(message)
@@ -255,7 +275,18 @@ def outcome_unknown(cause: Exception, idempotency_key: str | None) -> OutcomeUnk
     return OutcomeUnknownError(message, idempotency_key)
 
 
-def transfer_unknown(cause: ScribeError) -> OutcomeUnknownError:
+def outcome_forgotten(cause: Exception, idempotency_key: str | None) -> OutcomeUnknownError:
+    """Return the error of a resend that came too late for the ledger to recognize it."""
+    error = OutcomeUnknownError(
+        f"{_MAY_BE_APPLIED}the ledger may have forgotten its idempotency key ({cause}); look at "
+        "the ledger instead of repeating the write",
+        idempotency_key,
+    )
+    error._is_forgotten = True
+    return error
+
+
+def transfer_unknown(cause: Exception) -> OutcomeUnknownError:
     """Return the error of a transfer whose step has failed. Its key identifies the transfer."""
     problem = str(cause)
     root: BaseException | None = cause

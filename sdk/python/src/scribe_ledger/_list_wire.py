@@ -80,4 +80,4 @@ def _take_result(reader: Reader, response: Response) -> bytes | ServerError:
         "X-Request-ID": response.headers.get("X-Request-ID", ""),
         "X-Scribe-Seq": str(seq) if has_seq else "",
     }
-    return parse_problem(status, headers, document.decode(errors="replace"))
+    return parse_problem(status, headers, document.decode(errors="replace"), is_listed=True)

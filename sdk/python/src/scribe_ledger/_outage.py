@@ -1,5 +1,6 @@
 """Ends the requests of a long call after a failure that they would all repeat."""
 
+from ._attempts import LinkError, is_transient
 from ._errors import (
     CannotSignError,
     ForkError,
@@ -12,7 +13,7 @@ from ._errors import (
     UnauthenticatedError,
     UnavailableError,
 )
-from ._transport import LinkError, is_store_failure, is_transient
+from ._transport import is_store_failure
 
 _GENERAL_FAILURES = (
     CannotSignError,

@@ -79,9 +79,14 @@ class Upload:
         self._file.seek(0)
 
     @property
+    def sent_bytes(self) -> int:
+        """How many bytes the server may have received."""
+        return self._file.tell()
+
+    @property
     def is_complete(self) -> bool:
         """Whether the server may have received the last byte."""
-        return self._file.tell() == self.size
+        return self.sent_bytes == self.size
 
     def chunks(self) -> Iterator[bytes]:
         return _read_chunks(self._file)

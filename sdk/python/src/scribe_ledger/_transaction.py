@@ -234,7 +234,7 @@ async def transact(
     """Run the attempts of a transaction as one call, with one idempotency key."""
     call = writes.begin_call(idempotency_key)
     call.is_transaction = True
-    with writes.calls.keep_unknown(call.key, Exception):
+    with writes.calls.keep_unknown(call, Exception):
         await writes.resolve_key(call)
         return await _run_attempts(reads, writes, function, call, attempts, prove)
 

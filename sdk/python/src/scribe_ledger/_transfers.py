@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from ._encoding import decode_key, encode_key
 from ._errors import (
     AddRejectedError,
+    ClosedError,
     ConditionFailedError,
     InconclusiveError,
     OutcomeUnknownError,
@@ -50,12 +51,21 @@ class Transfers:
 
     async def run(self) -> list[TransferResult]:
         """Return the result of each request. A failure is the result "unknown"."""
+        self._lists.check_open()
+        try:
+            await self._run_rounds()
+        except ClosedError as error:
+            # Raising this would hide that the call may have applied transfers.
+            unknown = TransferResult("unknown", error=transfer_unknown(error))
+            return [self._results.get(request, unknown) for request in self._indexes]
+        return [self._results[request] for request in self._indexes]
+
+    async def _run_rounds(self) -> None:
         for batches in self._split():
             await self._run_round(batches)
         if len(self._results) < len(self._indexes):
             repetitions = [request for request in self._indexes if request not in self._results]
             await self._read_outcomes(repetitions)
-        return [self._results[request] for request in self._indexes]
 
     def _split(self) -> Iterator[_Round]:
         """Yield the rounds. A transfer that exceeds the limits of a list has its own."""

@@ -13,18 +13,21 @@ from typing import NoReturn, Protocol
 
 import httpx
 
+from ._attempts import RETENTION_HEADER, LinkError, Verdict, decide, is_transient
 from ._consistency import LINEARIZABLE, Consistency
 from ._cursor import current_trail
 from ._errors import (
     CannotSignError,
+    ClosedError,
+    OutcomeUnknownError,
     ProtocolError,
     RollbackError,
     ScribeError,
     ServerError,
     UnavailableError,
     is_distrust,
-    is_mismatch,
     no_trusted_endpoint,
+    outcome_forgotten,
     outcome_unknown,
     reject_stray_statement,
     too_old,
@@ -64,19 +67,11 @@ LOG = logging.getLogger("scribe_ledger")
 _REJECTED_CERTIFICATE = re.compile(r"ALERT_(\w*CERTIFICATE|UNKNOWN_CA)")
 
 
-class LinkError(Exception):
-    """A connection failed. `was_sent` indicates that the server may have received the request."""
-
-    def __init__(self, message: str, *, was_sent: bool = True) -> None:
-        super().__init__(message)
-        self.was_sent = was_sent
-
-
 class FailedCheckError(LinkError):
     """A proven write was not sent to a suspect endpoint, because its check has failed."""
 
     def __init__(self, reason: ScribeError) -> None:
-        super().__init__(str(reason), was_sent=False)
+        super().__init__(str(reason), sent="nothing")
         self.reason = reason
         self.is_untrusted = is_distrust(reason)
         self.is_rejected = not is_transient(reason) and not _cannot_sign(reason)
@@ -94,10 +89,6 @@ class Guard(Protocol):
 def backoff(attempt: int, least: float = _MIN_BACKOFF, most: float = _MAX_BACKOFF) -> float:
     """Return the wait after a failed attempt, counting from 0."""
     return min(most, least * (1 << min(attempt, 30))) * random.uniform(0.5, 1)
-
-
-def is_transient(error: Exception) -> bool:
-    return not isinstance(error, ServerError) or error.status in (429, 502, 503, 504)
 
 
 def is_store_failure(error: Exception) -> bool:
@@ -148,7 +139,7 @@ class Transport:
         """Ask the ledger to remember a generated idempotency key as long as retries can last."""
         seconds = self._attempts * (len(self.endpoints) * 3 * self._timeout + _MAX_BACKOFF)
         seconds = min(max(seconds + _MAX_RATE_LIMIT_WAIT, _MIN_RETENTION), 1 << 31)
-        return {"X-Scribe-Idempotency-Retention": str(math.ceil(seconds))}
+        return {RETENTION_HEADER: str(math.ceil(seconds))}
 
     def leave(self, endpoint: int, spare: int | None = None) -> None:
         """Start later calls at a spare endpoint or the next one, unless they have moved already."""
@@ -179,21 +170,28 @@ class Transport:
             return response
         if not consistency.retries_stores:
             request.retries_stores = False
-        return await self._send(request)
+
+        try:
+            return await self._send(request)
+        except (OutcomeUnknownError, ServerError):
+            raise  # `decide` has evaluated these.
+        except Exception as error:  # For example, the client was closed during the call.
+            if not request.attempts.may_be_applied:
+                raise
+            raise outcome_unknown(error, request.headers.get("Idempotency-Key")) from error
 
     async def send_write_once(self, request: Request) -> Response:
-        """Make one attempt at the preferred endpoint. It sets `request.may_be_applied`."""
+        """Make one attempt at the preferred endpoint. It updates `request.attempts`."""
         index = self._preferred
         try:
             if request.is_proven:
                 await self._clear_suspect(index)
             response = await self._attempt_with_renewal(index, request)
         except (LinkError, ServerError, ProtocolError) as error:
-            request.may_be_applied = may_be_applied(error)
-            if is_transient(error):
+            if _decide(request, error).can_retry:
                 self.leave(index)
             raise UnavailableError(str(error)) from error
-        request.may_be_applied = True
+        request.attempts.may_be_applied = True
         return response
 
     async def _send_once(self, endpoint: int, request: Request) -> Response:
@@ -238,15 +236,17 @@ class Transport:
                 else:
                     self._preferred = index
                     return response
-                request.may_be_applied |= request.is_write and may_be_applied(failure)
                 if isinstance(failure, ProtocolError) and not request.is_write:
                     raise failure
+
+                verdict = _decide(request, failure)
                 is_futile = not request.retries_stores and is_store_failure(failure)
-                is_lasting = is_futile or not is_transient(failure)
+                is_lasting = is_futile or not verdict.can_retry
                 if is_lasting and (request.is_write or not _cannot_sign(failure)):
-                    is_final = isinstance(failure, ServerError) and failure.final
-                    if request.may_be_applied and not is_final and not is_mismatch(failure):
-                        key = request.headers.get("Idempotency-Key")
+                    key = request.headers.get("Idempotency-Key")
+                    if request.is_write and verdict.outcome == "forgotten":
+                        raise outcome_forgotten(failure, key) from failure
+                    if request.is_write and verdict.outcome == "unknown":
                         raise outcome_unknown(failure, key) from failure
                     self._preferred = index
                     raise failure
@@ -277,7 +277,7 @@ class Transport:
         # A member that is down must not hide that the others lack only a store.
         failure = next(filter(is_store_failure, failures.values()), failure)
         unavailable = UnavailableError(f"no endpoint served the request: {causes}")
-        if request.may_be_applied:
+        if request.attempts.may_be_applied:
             raise outcome_unknown(unavailable, request.headers.get("Idempotency-Key")) from failure
         checks = [cause for cause in failures.values() if isinstance(cause, FailedCheckError)]
         if len(checks) == len(failures):
@@ -306,7 +306,8 @@ class Transport:
         try:
             return await exchange.read()
         except (httpx.TransportError, OSError) as error:
-            raise self._describe(error) from None
+            # A response has begun, so no error can show that the request was not sent.
+            raise LinkError(str(self._describe(error))) from None
 
     async def _attempt_with_renewal(self, endpoint: int, request: Request) -> Response:
         """Make an attempt, and another if it failed with credentials that have since changed."""
@@ -316,8 +317,8 @@ class Transport:
         except LinkError as error:
             if self.credentials.refresh(is_urgent=True) == used:
                 raise
-            if request.is_write and error.was_sent:  # The caller must account for this attempt.
-                raise
+            if request.is_write and decide(error, is_stream=request.is_stream).may_be_applied:
+                raise  # The caller decides whether the write is sent again.
         except ServerError as error:
             if error.status != 401 or not await self._await_renewal(used):
                 raise
@@ -346,8 +347,25 @@ class Transport:
             self.guard.reread()
         if self._generations[endpoint] < self._generation:
             await self._confirm_generation(endpoint, timeouts)
-        if (trail := current_trail()).required:
-            request = replace(request, headers=request.headers | position_header(trail.required))
+
+        added = position_header(current_trail().required)
+        if request.is_write:
+            added |= request.attempts.begin(request.headers)
+        if added:
+            request = replace(request, headers=request.headers | added)
+
+        try:
+            return await self._exchange(endpoint, request, timeouts)
+        except BaseException as error:  # A cancelled or interrupted attempt counts too.
+            if request.is_write:
+                request.attempts.record_failure(error, is_stream=request.is_stream)
+            raise
+
+    async def _exchange(
+        self, endpoint: int, request: Request, timeouts: dict[str, float]
+    ) -> Response:
+        """Send a request, and return its response or raise its problem."""
+        trail = current_trail()
         exchange = await self._start(endpoint, request, timeouts)
         trail.observe(exchange.headers.get("X-Scribe-List"))
         # A failure may be a proxy's, and a node's own reports whether a write was applied.
@@ -413,10 +431,10 @@ class Transport:
         try:
             exchange = await self._start(endpoint, Request("GET", "/health"), timeouts)
         except LinkError as error:
-            raise LinkError(str(error), was_sent=False) from None
+            raise LinkError(str(error), sent="nothing") from None
         await exchange.close()
         if not self._note_generation(endpoint, exchange):
-            raise LinkError(_REPLACED, was_sent=False)
+            raise LinkError(_REPLACED, sent="nothing")
 
     async def _start(self, endpoint: int, request: Request, timeouts: dict[str, float]) -> Exchange:
         """Send a request, and return once the headers of the response have arrived."""
@@ -443,20 +461,26 @@ class Transport:
             return await send(upload.chunks(), length)
         except (httpx.TransportError, OSError) as error:
             failure = self._describe(error)
-            if not failure.was_sent:
-                raise failure from None
-            # A node applies the lines of a stream as they arrive, and other bodies only as a whole.
-            failure.was_sent = upload.is_complete or request.is_stream
-            if not upload.is_complete and not isinstance(error, httpx.TimeoutException):
-                # A server that rejects a request early resets the connection, and asyncio discards
-                # the response. Sending only the headers recovers it, and cannot apply the write.
-                timeouts["read"] = min(self._timeout, _EARLY_REJECTION_TIMEOUT)
-                with suppress(httpx.TransportError, OSError):
-                    exchange = await send(withhold_body(), length | {"Expect": "100-continue"})
-                    if not failure.was_sent or exchange.status == TOO_LARGE:
-                        return exchange
-                    await exchange.close()
-            raise failure from None
+            is_timeout = isinstance(error, httpx.TimeoutException)
+
+        if failure.sent == "nothing" or upload.is_complete:
+            raise failure
+        failure.sent = "part"
+        if is_timeout:
+            raise failure
+
+        # A server that rejects a request early resets the connection, and asyncio discards the
+        # response. Sending only the headers recovers it, and cannot apply the write.
+        timeouts["read"] = min(self._timeout, _EARLY_REJECTION_TIMEOUT)
+        with suppress(httpx.TransportError, OSError):
+            exchange = await send(withhold_body(), length | {"Expect": "100-continue"})
+            if not decide(failure, is_stream=request.is_stream).may_be_applied:
+                return exchange
+            if exchange.status == TOO_LARGE and request.on_break:
+                request.on_break(upload.sent_bytes)
+                return exchange
+            await exchange.close()
+        raise failure
 
     async def _read_body(self, exchange: Exchange, limit: int, sink: Spool | None) -> bytes:
         chunks: list[bytes] = []
@@ -474,19 +498,22 @@ class Transport:
 
     def _describe(self, error: Exception) -> LinkError:
         if isinstance(error, HangError):
-            return LinkError(str(error), was_sent=error.was_sent)
+            return LinkError(str(error), sent="all" if error.was_sent else "nothing")
         if isinstance(error, httpx.TimeoutException):
-            was_sent = not isinstance(error, httpx.ConnectTimeout)
-            return LinkError(f"no response within {self._timeout:g} s", was_sent=was_sent)
+            text = f"no response within {self._timeout:g} s"
+            is_connecting = isinstance(error, httpx.ConnectTimeout)
+            return LinkError(text, sent="nothing" if is_connecting else "all")
+
+        # The transports are the client's own and never retry, so their error covers the attempt.
         text = self.credentials.redact(str(error)) or "the connection was lost"
         is_unsent = isinstance(error, httpx.ConnectError | httpx.ProxyError) or (
             not isinstance(error, httpx.ProtocolError) and _REJECTED_CERTIFICATE.search(text)
         )
-        return LinkError(text, was_sent=not is_unsent)
+        return LinkError(text, sent="nothing" if is_unsent else "all")
 
     def check_open(self) -> None:
         if self._is_closed:
-            raise RuntimeError("the client is closed")
+            raise ClosedError("the client is closed")
 
 
 def _is_behind(headers: httpx.Headers, size: int) -> bool:
@@ -518,8 +545,10 @@ def _cannot_sign(error: Exception) -> bool:
     return isinstance(error, ServerError) and error.code == "cannot_sign"
 
 
-def may_be_applied(error: Exception) -> bool:
-    if isinstance(error, ServerError):
-        is_failure = error.status >= 500 or error.status == 429
-        return is_failure and error.code in ("", "outcome_unknown", "internal")
-    return not isinstance(error, LinkError) or error.was_sent
+def _decide(request: Request, failure: Exception) -> Verdict:
+    return decide(
+        failure,
+        is_stream=request.is_stream,
+        earlier_may_be_applied=request.attempts.may_be_applied,
+        is_late=request.attempts.is_late,
+    )

@@ -8,6 +8,7 @@ from collections.abc import AsyncGenerator, Callable, Iterable, Iterator
 from contextlib import aclosing, suppress
 from typing import Any, NamedTuple, Protocol
 
+from ._attempts import LinkError, is_transient
 from ._encoding import seq_after
 from ._errors import (
     CannotSignError,
@@ -21,7 +22,7 @@ from ._errors import (
 from ._io import Exchange
 from ._proofs.expiry import is_expiry
 from ._results import Entry, Erasure
-from ._transport import LinkError, Transport, backoff, is_transient
+from ._transport import Transport, backoff
 from ._unreadable import UnreadableValues
 from ._wire import (
     MAX_RESPONSE_BYTES,

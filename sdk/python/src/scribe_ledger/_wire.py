@@ -10,6 +10,7 @@ from urllib.parse import quote
 
 import httpx
 
+from ._attempts import Attempts
 from ._balances import parse_balance
 from ._encoding import AsOf, decode_key, format_time, parse_time
 from ._errors import AddRejectedError, ProtocolError, ServerError, server_error
@@ -25,6 +26,7 @@ MAX_RESPONSE_BYTES = 512 << 20
 ANY_BYTES = "application/octet-stream"
 TOO_LARGE = 413
 
+_PROBLEM_TYPE_PREFIX = "urn:scribe:problem:"
 _PARSE_ERRORS = ValueError, LookupError, TypeError, AttributeError, RecursionError
 
 
@@ -47,7 +49,7 @@ class Request:
     sink: Spool | None = None  # receives the body of the response
     is_write: bool = False
     is_proven: bool = False  # The write fails unless the client accepts the ledger's checkpoint.
-    may_be_applied: bool = False  # set by the transport once an attempt has an unknown outcome
+    attempts: Attempts = field(default_factory=Attempts)  # of a write, which the transport updates
     retries_stores: bool = True  # as in Consistency
     retries_signers: bool = True  # as in Consistency
     is_stream: bool = False
@@ -58,6 +60,9 @@ class Request:
     reads_status: int = 200  # The status of an error that is returned like a success.
     # Validates a successful response. Its error becomes the error of the attempt.
     check: Callable[[Response], None] | None = None
+    # Receives the number of bytes that a stream had sent when it broke off, if the attempt then
+    # ends with a rejection that says nothing about them.
+    on_break: Callable[[int], None] | None = None
 
 
 def build_target(path: str, key: bytes = b"", params: Params | None = None) -> str:
@@ -157,8 +162,10 @@ def parse_entry(fields: dict[str, Any]) -> Entry | None:
     )
 
 
-def parse_problem(status: int, headers: Mapping[str, str], text: str) -> ServerError:
-    """Return the error for a failed response, which may be a proxy's."""
+def parse_problem(
+    status: int, headers: Mapping[str, str], text: str, *, is_listed: bool = False
+) -> ServerError:
+    """Return the error for a failed response, which may be a proxy's, or for a listed write."""
     try:
         is_problem = headers.get("Content-Type", "").startswith("application/problem+json")
         problem = dict(json.loads(text)) if is_problem else {"detail": text}
@@ -166,6 +173,11 @@ def parse_problem(status: int, headers: Mapping[str, str], text: str) -> ServerE
         problem = {"detail": text}
     if 300 <= status < 400:
         problem = {"detail": "redirects are not followed; use the address of a node"}
+    elif not is_listed and not str(problem.get("type")).startswith(_PROBLEM_TYPE_PREFIX):
+        # A gateway's code, even one that the ledger has too, says nothing about the write.
+        parts = problem.get("code"), problem.get("detail") or problem.get("title")
+        problem = {"detail": ": ".join(str(part) for part in parts if part)}
+
     error = parse_failure(problem | {"status": status})
     error.request_id = headers.get("X-Request-ID", "")
     tag = headers.get("ETag", "").removeprefix("W/").strip('"')  # A proxy may weaken it.
@@ -183,6 +195,7 @@ def parse_failure(fields: dict[str, Any]) -> ServerError:
         message += "; check the endpoint's URL, or upgrade the node"
     printable = "".join(c if c.isprintable() else " " for c in message[:1000])
     error = server_error(printable.strip(": "), status, code)
+    error._is_forgotten = code == "outcome_unknown" and fields.get("forgotten") is True
     if type(fields.get("op_index")) is int:
         error.op_index = fields["op_index"]
     if type(fields.get("rejections")) is int:

@@ -2,17 +2,21 @@
 
 import json
 from bisect import bisect_right
+from collections.abc import Iterable
 from itertools import accumulate
+from typing import NamedTuple
 
+from ._attempts import Attempts, Instant, decide
 from ._calls import REJECTIONS_HEADER
 from ._errors import (
     AddRejectedError,
     ConditionFailedError,
     NotFoundError,
     OutcomeUnknownError,
-    ScribeError,
+    ProtocolError,
     ServerError,
     VerificationError,
+    outcome_forgotten,
     outcome_unknown,
 )
 from ._operations import Operation, encode_fields, has_condition
@@ -24,6 +28,7 @@ from ._writes import INHERIT_HEADER, Writes, generate_idempotency_key, unjustifi
 Outcome = Claim | ServerError
 Result = Outcome | OutcomeUnknownError
 
+_MEDIA_TYPE = "application/x-ndjson"
 _MAX_OPS = 4096
 _MAX_BYTES = 4 << 20
 
@@ -35,7 +40,8 @@ class WriteBuffer:
         self._writes = writes
         self._name, self._count = generate_idempotency_key(), 0
         self._max_request_bytes = 2 * _MAX_BYTES  # shrinks after a 413
-        self._unknown = 0  # the number of leading operations with an attempt of unknown outcome
+        self._unknown: set[str] = set()  # the idempotency keys of operations that may be applied
+        self._first_unknown: Instant | None = None  # when the first of those was sent
         self._clear()
 
     def __len__(self) -> int:
@@ -62,51 +68,96 @@ class WriteBuffer:
     async def send_next(self) -> list[tuple[Operation, Result]]:
         """Send the first operations, as many as fit a request, and remove them."""
         try:
-            outcomes = await self._send_fitting()
+            results, attempts = await self._send_fitting()
             if limit := self._writes.transport.exit_limit:
                 limit.restart()
-            unknown, self._unknown = self._unknown, max(self._unknown, len(outcomes))
-            ops = [op for op, _, _ in self._items[: len(outcomes)]]
-            await self._check(ops, outcomes)
+
+            # If the check fails, the operations stay in the buffer although they were applied.
+            self._mark_unknown(range(len(results)), attempts)
+            ops = [op for op, _, _ in self._items[: len(results)]]
+            await self._check(ops, results)
         except OutcomeUnknownError:
             self._may_be_applied = True
             raise
-        except ScribeError as error:
-            if not self._may_be_applied:
+        except Exception as error:
+            if not self._may_be_applied and not self._unknown:
                 raise
             raise outcome_unknown(error, None) from error
-        except BaseException:  # for example, a cancellation
-            self._may_be_applied = True
-            raise
-        results: list[Result] = list(outcomes)
-        for i, outcome in enumerate(outcomes[:unknown]):
-            if isinstance(outcome, ServerError) and not outcome.final:
-                results[i] = outcome_unknown(outcome, self._items[i][1])
-        self._unknown -= len(ops)
+
+        self._unknown.difference_update(key for _, key, _ in self._items[: len(ops)])
+        if not self._unknown:
+            self._first_unknown = None
         del self._items[: len(ops)], self._known[: len(ops)]
         if not self._items:
             self._clear()
         return list(zip(ops, results, strict=True))
 
-    async def _send_fitting(self) -> list[Outcome]:
-        lines = [line for _, _, line in self._items]
+    async def _send_fitting(self) -> tuple[list[Result], Attempts]:
+        """Return the results of the first operations, and the attempts of their request."""
+        lines = [line for _, _, line in self._items[: self._count_sendable()]]
         ends = list(accumulate(map(len, lines)))
         while True:
             count = max(1, bisect_right(ends, self._max_request_bytes))
+            attempts = Attempts(states_age=True, first_unknown=self._first_unknown)
             try:
-                return await self._send(lines[:count])
+                outcomes = await self._send(lines[:count], attempts)
+                return self._conclude(outcomes), attempts
             except ServerError as error:
                 if error.status != TOO_LARGE:
                     raise
                 if count == 1:
-                    return [error]
+                    return self._conclude([error]), attempts
             except OutcomeUnknownError as error:
-                if count == 1 or getattr(error.__cause__, "status", 0) != TOO_LARGE:
+                cause = error.__cause__
+                if error._is_forgotten and isinstance(cause, ServerError):
+                    # An older node has rejected the whole request as late.
+                    keys = [key for _, key, _ in self._items[:count]]
+                    return [outcome_forgotten(cause, key) for key in keys], attempts
+                if count == 1 or getattr(cause, "status", 0) != TOO_LARGE:
                     raise
-                self._may_be_applied = True
             self._max_request_bytes = ends[count - 1] // 2
 
-    async def _send(self, lines: list[bytes]) -> list[Outcome]:
+            # The rejected request may have applied its first lines.
+            del lines[self._count_sendable() :]
+            del ends[len(lines) :]
+
+    def _count_sendable(self) -> int:
+        """Return how many of the first operations can share a request.
+
+        An operation that was never sent must not be part of a resend, whose age could make the
+        node decline it as forgotten.
+        """
+        if not self._unknown:
+            return len(self._items)
+        return 1 + max(i for i, (_, key, _) in enumerate(self._items) if key in self._unknown)
+
+    def _mark_unknown(self, indexes: Iterable[int], attempts: Attempts) -> None:
+        """Note that an attempt may have applied the operations with these indexes."""
+        keys = [self._items[i][1] for i in indexes]
+        if not keys:
+            return
+
+        attempts.start_age()
+        self._first_unknown = attempts.first_unknown
+        self._unknown.update(keys)
+
+    def _conclude(self, outcomes: list[Outcome]) -> list[Result]:
+        """Replace each failure that does not show that its operation was never applied."""
+        results: list[Result] = list(outcomes)
+        for i, outcome in enumerate(outcomes):
+            if not isinstance(outcome, ServerError):
+                continue
+
+            key = self._items[i][1]
+            was_unknown = key in self._unknown
+            verdict = decide(outcome, earlier_may_be_applied=was_unknown, mismatch_settles=False)
+            if verdict.outcome == "forgotten":
+                results[i] = outcome_forgotten(outcome, key)
+            elif verdict.outcome == "unknown":
+                results[i] = outcome_unknown(outcome, key)
+        return results
+
+    async def _send(self, lines: list[bytes], attempts: Attempts) -> list[Outcome]:
         transport, checks = self._writes.transport, self._writes.checks
         known = checks.own.begin("", may_repeat=False) if checks else Pending("", 0, False)
         self._known += [known] * (len(lines) - len(self._known))
@@ -114,32 +165,41 @@ class WriteBuffer:
 
         def parse(response: Response) -> None:
             self._may_be_applied = True
-            outcomes[:] = _parse_outcomes(response.body, len(lines))
+            reply = _parse_reply(response, len(lines))
+            if reply.failure:
+                # The line that fails the attempt is no evidence about the other lines.
+                self._mark_unknown(reply.list_unknown(len(lines)), attempts)
+                raise reply.failure
+            outcomes[:] = reply.outcomes
 
-        headers = transport.retention_header() | {"Content-Type": "application/x-ndjson"}
+        def mark_sent_lines(sent_bytes: int) -> None:
+            ends = list(accumulate(map(len, lines)))
+            # A line can be applied without its line feed.
+            self._mark_unknown(range(bisect_right(ends, sent_bytes + 1)), attempts)
+
+        headers = transport.retention_header() | {"Content-Type": _MEDIA_TYPE}
         headers |= INHERIT_HEADER | {REJECTIONS_HEADER: "0"}
         body = b"".join(lines)
         request = Request(
             "POST", "/v1/stream", headers, body, is_write=True, is_stream=True, check=parse
         )
+        request.attempts = attempts
+        request.on_break = mark_sent_lines
         request.is_proven = any(op.subject for op, _, _ in self._items[: len(lines)])
         try:
             await transport.send(request)
         except (AddRejectedError, ConditionFailedError, NotFoundError) as rejection:
             if not checks:
                 raise
-            self._may_be_applied = request.may_be_applied = True
+            attempts.may_be_applied = True
             message = f"the rejection names no operation of the request: {rejection}"
             raise VerificationError(message) from None
-        except BaseException as error:
-            request.may_be_applied |= not isinstance(error, ScribeError)
-            raise
         finally:
-            if request.may_be_applied:
-                self._unknown = max(self._unknown, len(lines))
+            if attempts.may_be_applied:
+                self._mark_unknown(range(len(lines)), attempts)
         return outcomes
 
-    async def _check(self, ops: list[Operation], outcomes: list[Outcome]) -> None:
+    async def _check(self, ops: list[Operation], outcomes: list[Result]) -> None:
         if not (checks := self._writes.checks):
             return
         encrypted = (
@@ -156,6 +216,8 @@ class WriteBuffer:
         for op, key, before, outcome in zip(ops, keys, known, outcomes, strict=True):
             if isinstance(outcome, Claim):
                 await checks.check_receipt(before._replace(idempotency_key=key), op, outcome)
+            elif isinstance(outcome, OutcomeUnknownError):
+                continue  # It claims nothing.
             elif not await checks.is_justified(outcome, [op], checks.own.size_before(before)):
                 raise unjustified(outcome, self._writes.transport)
 
@@ -169,17 +231,46 @@ class WriteBuffer:
         self._may_be_applied = False
 
 
-def _parse_outcomes(body: bytes, count: int) -> list[Outcome]:
-    """Parse a response, which must have the final outcome of every operation."""
+class _Reply(NamedTuple):
+    """The response to a stream."""
+
+    outcomes: list[Outcome]  # of the first lines
+    failure: ServerError | None  # the first one that needs another attempt
+    end: ServerError | None = None  # the node's reason for ending the stream early
+
+    def list_unknown(self, count: int) -> list[int]:
+        """Return the indexes of those of count lines that the attempt may have applied."""
+        evidence = [*self.outcomes, *[self.end] * (count - len(self.outcomes))]
+        return [
+            i
+            for i, line in enumerate(evidence)
+            if not isinstance(line, ServerError) or decide(line).may_be_applied
+        ]
+
+
+def _parse_reply(response: Response, count: int) -> _Reply:
+    """Parse a response, which must have a failure or the result of each of count operations."""
     outcomes: list[Outcome] = []
+    first_failure = None
+    is_stream = response.headers.get("Content-Type", "").startswith(_MEDIA_TYPE)
     with parsing("response to /v1/stream"):
-        for fields in json.loads(b"[%b]" % b",".join(body.splitlines()[:count])):
+        for fields in json.loads(b"[%b]" % b",".join(response.body.splitlines()[:count])):
             if "status" not in fields:
                 outcomes.append(parse_claim(fields))
-            elif fields["status"] < 500 and "resume" not in fields:
-                outcomes.append(parse_failure(fields))
-            else:
-                raise parse_failure(fields)
-        if len(outcomes) != count:
+                continue
+
+            if not is_stream:
+                # A gateway's error with the status 200 would pass for a rejection.
+                raise ProtocolError(f"not a ledger's response: {str(fields)!r:.200}")
+
+            failure = parse_failure(fields)
+            if "resume" in fields:
+                return _Reply(outcomes, first_failure or failure, failure)
+
+            outcomes.append(failure)
+            if failure.status >= 500 and not failure._is_forgotten:
+                first_failure = first_failure or failure
+
+        if not first_failure and len(outcomes) != count:
             raise ValueError(f"it covers {len(outcomes)} of {count} operations")
-    return outcomes
+    return _Reply(outcomes, first_failure)

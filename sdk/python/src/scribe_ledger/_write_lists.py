@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from . import _list_wire
 from ._attached import Attached
+from ._attempts import decide
 from ._calls import REJECTIONS_HEADER, Call
 from ._combiner import Combiner
 from ._errors import (
@@ -27,13 +28,12 @@ from ._outage import Outage
 from ._own_writes import Pending
 from ._proof_fetcher import MAX_PROOF_BYTES
 from ._results import Receipt
-from ._transport import may_be_applied
 from ._wire import Request, build_target
 from ._writes import Writes, generate_idempotency_key, name_rejected_add, parse_batch_receipt
 
 
 class ListedBatch:
-    """A batch with a generated idempotency key. It has no result until that is final."""
+    """A transfer's batch, with a generated idempotency key. Its result is None until final."""
 
     __slots__ = ("call", "has_subject", "item", "ops", "rejection", "result", "write")
 
@@ -42,6 +42,7 @@ class ListedBatch:
         self.has_subject = any(op.subject for op in ops)
         self.write = write
         self.call = Call(write.idempotency_key, is_new_key=True, rejections=0)
+        self.call.is_transfer = True
         self.item = item  # its encoding in a list
         self.rejection: Rejection | None = None  # of an add in a list, not proven yet
         self.result: Receipt | ScribeError | None = None
@@ -49,8 +50,9 @@ class ListedBatch:
     def fail(self, error: ScribeError, outage: Outage) -> None:
         """Set an error as the result. It is definite only if no attempt can have been applied."""
         outage.observe(error)
-        is_final = isinstance(error, ServerError) and error.final
-        if self.call.may_be_applied and not is_final and not isinstance(error, OutcomeUnknownError):
+        verdict = decide(error, earlier_may_be_applied=True, mismatch_settles=False)
+        is_unknown = self.call.may_be_applied and verdict.may_be_applied
+        if is_unknown and not isinstance(error, OutcomeUnknownError):
             unknown = outcome_unknown(error, self.call.key)
             unknown.__cause__ = error
             error = unknown
@@ -78,6 +80,9 @@ class WriteLists:
         # A slow key store delays a whole list, so calls that do not need it have their own lists.
         self._plain = Combiner(self._transport.io, self._exchange)
         self._encrypted = Combiner(self._transport.io, self._exchange)
+
+    def check_open(self) -> None:
+        self._transport.check_open()
 
     def begin(self, ops: Sequence[Operation]) -> ListedBatch:
         """Return a batch with a new idempotency key. It must not have a check."""
@@ -158,7 +163,7 @@ class WriteLists:
             response = await self._transport.send_write_once(request)
             results = _list_wire.parse_results(response, len(listed), has_proofs=bool(attached))
         except ScribeError:
-            return [_Reply(request.may_be_applied)] * len(listed)
+            return [_Reply(request.attempts.may_be_applied)] * len(listed)
         failure = None
         try:
             if attached:
@@ -166,7 +171,7 @@ class WriteLists:
         except ScribeError as error:
             failure = error
         return [
-            _Reply(isinstance(item, bytes) or may_be_applied(item), item, attached, failure)
+            _Reply(isinstance(item, bytes) or decide(item).may_be_applied, item, attached, failure)
             for item in results.items
         ]
 

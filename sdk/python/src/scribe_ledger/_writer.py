@@ -8,7 +8,7 @@ import sys
 import threading
 import time
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import AsyncExitStack
 from functools import cache
 from types import TracebackType
@@ -51,7 +51,10 @@ class AsyncWriter:
     If a call fails to flush, the writer keeps the operations, and applies none of them twice. It
     repeats them when it is used again, or by itself if that call was a write outside a `with`
     block. If such a repetition gets a rejection that is not `final`, the flush raises
-    OutcomeUnknownError, even with `on_result`. A writer is for one thread or task at a time.
+    OutcomeUnknownError, even with `on_result`. So it does if the ledger may have forgotten the
+    first attempt. The error lists such operations in `dropped`, and the writer sends the others.
+
+    A writer is for one thread or task at a time.
     """
 
     def __init__(self, writes: Writes, on_result: OnResult | None, interval: float | None) -> None:
@@ -218,6 +221,8 @@ class AsyncWriter:
                 f"scribe_ledger: a writer failed at exit with {count} unconfirmed writes: {cause}; "
                 f"their keys are {', '.join(keys)}{more}"
             )
+        if dropped := _list_dropped(self._results.copy()):
+            message += _describe_dropped(dropped)
         print(message, file=sys.stderr, flush=True)
 
     def _schedule_flush(self) -> None:
@@ -277,7 +282,25 @@ class AsyncWriter:
             op, error = min(errors, key=lambda failed: isinstance(failed[1], ServerError))
             more = f" (the first of {len(errors)} rejections)" if len(errors) > 1 else ""
             error.args = (f"cannot {op.kind} {decode_key(op.key)!r:.200}: {error}{more}",)
+            if isinstance(error, OutcomeUnknownError):
+                error.dropped = _list_dropped(errors)
+                error.args = (f"{error}{_describe_dropped(error.dropped)}",)
             raise error
+
+
+def _list_dropped(results: Iterable[tuple[Operation, object]]) -> tuple[tuple[str, str], ...]:
+    """Return the key and the idempotency key of each operation whose outcome is unknown."""
+    return tuple(
+        (decode_key(op.key), result.idempotency_key or "")
+        for op, result in results
+        if isinstance(result, OutcomeUnknownError)
+    )
+
+
+def _describe_dropped(dropped: tuple[tuple[str, str], ...]) -> str:
+    """Name every key, because at exit the message is the only report."""
+    keys = ", ".join(f"{key!r:.200}" for key, _ in dropped)
+    return f"; the writer has dropped the operations with an unknown outcome on {keys}"
 
 
 async def flush_writers(transport: Transport) -> None:

@@ -149,7 +149,7 @@ class Writes:
             else:
                 receipt = Receipt(claim.seq, claim.time, proof=claim.proof)
             return _mark_replay(receipt, response)
-        except ScribeError as error:
+        except Exception as error:  # No failure after a receipt may look like a rejection.
             raise self._unknown(write, error) from error
 
     async def send_batch(
@@ -183,7 +183,7 @@ class Writes:
                     write, ops, receipt, attached, prove=prove, can_commit=can_commit
                 )
             return _mark_replay(receipt, response)
-        except ScribeError as error:
+        except Exception as error:  # No failure after a receipt may look like a rejection.
             if not request.is_write:
                 raise
             raise self._unknown(write, error) from error
@@ -243,7 +243,7 @@ class Writes:
                 raise self._unknown(write, error) from error
             since = self.checks.own.known_size
 
-    def _unknown(self, write: Pending, cause: ScribeError) -> OutcomeUnknownError:
+    def _unknown(self, write: Pending, cause: Exception) -> OutcomeUnknownError:
         if self.checks:
             self.checks.own.keep_unsettled(write)
         return outcome_unknown(cause, write.idempotency_key)

@@ -1,0 +1,175 @@
+"""What the attempts of a write show about its outcome, and what a resend states about them.
+
+See docs/reference/retries.md. The cases are in sdk/testdata/outcomes.json.
+"""
+
+import time
+from dataclasses import dataclass
+from datetime import datetime, timezone
+from typing import Literal, NamedTuple
+
+from ._errors import ServerError, is_mismatch
+
+RETENTION_HEADER = "X-Scribe-Idempotency-Retention"
+_AGE_HEADER = "X-Scribe-Resend-Age"
+
+_DEFAULT_RETENTION = 24 * 3600  # seconds, for a request that asks for none
+_RETENTION_MARGIN = 30  # seconds in which a resend can reach the log
+_TRANSIENT_STATUSES = 429, 502, 503, 504
+_UNKNOWN_CODES = "outcome_unknown", "internal"
+# A proxy can send these after it has forwarded the request.
+_AMBIGUOUS_STATUSES = 408, 429, 499
+_BOOT_CLOCK: int | None = getattr(time, "CLOCK_BOOTTIME", None)
+
+Sent = Literal["nothing", "part", "all"]
+
+
+class LinkError(Exception):
+    """A connection failed. `sent` is how much of the request the server may have received."""
+
+    def __init__(self, message: str, *, sent: Sent = "all") -> None:
+        super().__init__(message)
+        self.sent = sent
+
+
+class Verdict(NamedTuple):
+    """Whether another attempt may succeed, and what is known about the whole call.
+
+    "forgotten" is an unknown outcome that no resend can resolve.
+    """
+
+    can_retry: bool
+    outcome: Literal["not_applied", "unknown", "forgotten"]
+
+    @property
+    def may_be_applied(self) -> bool:
+        return self.outcome != "not_applied"
+
+
+def decide(
+    failure: BaseException,
+    *,
+    is_stream: bool = False,
+    earlier_may_be_applied: bool = False,
+    is_late: bool = False,
+    mismatch_settles: bool = True,
+) -> Verdict:
+    """Evaluate the failure of an attempt. This function is pure.
+
+    A mismatch must not settle an idempotency key that no other request can have: it then means
+    that an altered attempt was applied.
+    """
+    if _is_forgotten(failure, is_late):
+        return Verdict(False, "forgotten")
+
+    can_retry = is_transient(failure)
+    if not _shows_not_applied(failure, is_stream):
+        return Verdict(can_retry, "unknown")
+
+    is_final = isinstance(failure, ServerError) and failure.final
+    settles_earlier = is_final or (mismatch_settles and is_mismatch(failure))
+    if earlier_may_be_applied and not settles_earlier:
+        return Verdict(can_retry, "unknown")
+
+    return Verdict(can_retry, "not_applied")
+
+
+def is_transient(error: BaseException) -> bool:
+    return not isinstance(error, ServerError) or error.status in _TRANSIENT_STATUSES
+
+
+def _is_forgotten(failure: BaseException, is_late: bool) -> bool:
+    if not isinstance(failure, ServerError):
+        return False
+
+    is_rejected_by_older_node = is_late and failure.code == "bad_request"
+    return failure._is_forgotten or is_rejected_by_older_node
+
+
+def _shows_not_applied(failure: BaseException, is_stream: bool) -> bool:
+    """Report whether a failure is evidence that its own attempt has applied nothing."""
+    if isinstance(failure, LinkError):
+        # A node applies the lines of a stream as they arrive, and other bodies only as a whole.
+        return failure.sent == "nothing" or (failure.sent == "part" and not is_stream)
+
+    if not isinstance(failure, ServerError):  # for example, a malformed success or a cancellation
+        return False
+
+    if failure.code:  # Only the ledger's responses have one.
+        return failure.code not in _UNKNOWN_CODES
+
+    return 400 <= failure.status < 500 and failure.status not in _AMBIGUOUS_STATUSES
+
+
+class Instant(NamedTuple):
+    """The readings of all clocks, in seconds."""
+
+    wall: float
+    monotonic: float
+    boot: float
+
+    @classmethod
+    def now(cls) -> "Instant":
+        boot = 0.0 if _BOOT_CLOCK is None else time.clock_gettime(_BOOT_CLOCK)
+        return cls(time.time(), time.monotonic(), boot)
+
+    def since(self, earlier: "Instant") -> float:
+        """Return the longest time that a clock has measured.
+
+        A suspension can stop the monotonic clock, and the wall clock can be set back.
+        """
+        return max(0.0, *(end - start for start, end in zip(earlier, self, strict=True)))
+
+
+@dataclass(slots=True)
+class Attempts:
+    """The attempts of one request that writes. Not safe for concurrent use."""
+
+    states_age: bool = False  # Only its idempotency key keeps a resend from being applied again.
+    may_be_applied: bool = False
+    has_broken: bool = False  # An attempt has got a 5xx or has lost its connection.
+    is_late: bool = False  # The latest attempt needs a node that understands its age.
+    first: Instant | None = None
+    latest: Instant | None = None
+    first_unknown: Instant | None = None  # from which the age counts
+    retention: int = _DEFAULT_RETENTION
+
+    def begin(self, headers: dict[str, str]) -> dict[str, str]:
+        """Note that a request with these headers is about to be sent. Return those to add."""
+        asked = headers.get(RETENTION_HEADER, "")
+        self.retention = int(asked or _DEFAULT_RETENTION)
+        self.latest = Instant.now()
+        self.first = self.first or self.latest
+        if not self.states_age or not self.first_unknown:
+            return {}
+
+        age_ms = round(self.latest.since(self.first_unknown) * 1000)
+        added = {_AGE_HEADER: str(age_ms)}
+        self.is_late = age_ms >= (self.retention - _RETENTION_MARGIN) * 1000
+        if self.is_late:
+            # An older node would ignore the age and apply the write again, but it rejects this.
+            added[RETENTION_HEADER] = f"{asked};needs-age"
+        return added
+
+    def record_failure(self, failure: BaseException, *, is_stream: bool) -> None:
+        """Account for the failure of the latest attempt."""
+        is_lost = isinstance(failure, LinkError) and failure.sent != "nothing"
+        is_server_failure = isinstance(failure, ServerError) and failure.status >= 500
+        if is_lost or is_server_failure:
+            self.has_broken = True
+
+        if decide(failure, is_stream=is_stream).may_be_applied:
+            self.may_be_applied = True
+            self.start_age()
+
+    def start_age(self) -> None:
+        """Count the age from the latest attempt, unless an earlier one may have been applied."""
+        self.first_unknown = self.first_unknown or self.latest
+
+    def compute_repeat_until(self, *, is_forgotten: bool) -> datetime:
+        """Return the end of the retention, as a time of the wall clock as it is set now."""
+        now = Instant.now()
+        remaining = self.retention - now.since(self.first or now)
+        if is_forgotten:
+            remaining = min(remaining, 0)
+        return datetime.fromtimestamp(now.wall + remaining, timezone.utc)
