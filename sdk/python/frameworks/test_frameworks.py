@@ -14,8 +14,9 @@ import httpx
 import pytest
 
 from scribe_ledger import Client
-from scribe_ledger.testing import run_node
+from scribe_ledger.testing import Node, run_node
 from test_access import write_certificate
+from test_docs import GUIDE, code_blocks
 
 NAMES = list("abcde")  # A worker is replaced after two, so the last one ends with its server.
 TIMEOUT = 120
@@ -25,13 +26,18 @@ UWSGI = "pyuwsgi --module application --http-socket fd://{fd} --master --die-on-
 
 
 @pytest.fixture
-def client(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Client]:
-    """A client of an empty ledger, which the test's processes find in their environment."""
+def environment(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Lets the test's processes find the frameworks and the application."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("HOME", str(tmp_path))
     monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")
     monkeypatch.setenv("PYTHONPATH", str(Path(__file__).parent), prepend=os.pathsep)
     monkeypatch.setenv("PATH", str(Path(sys.executable).parent), prepend=os.pathsep)
+
+
+@pytest.fixture
+def client(environment: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Client]:
+    """A client of an empty ledger, which the test's processes find in their environment."""
     write_certificate(tmp_path / "node", "node")
     with run_node("--tls-cert-file=node.pem", "--tls-key-file=node.key") as node:
         monkeypatch.setenv("LEDGER_URL", node.url)
@@ -96,6 +102,33 @@ def test_wsgi_server(client: Client, command: str) -> None:
             for name in NAMES:
                 httpx.get(f"{url}/?{name}", timeout=TIMEOUT, trust_env=False).raise_for_status()
     assert list_names(client, "events/") == NAMES
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "uvicorn shop:app --fd {fd}",
+        "gunicorn shop:app --bind fd://{fd} -k uvicorn.workers.UvicornWorker",
+    ],
+)
+@pytest.mark.usefixtures("environment")
+def test_lifespan_of_the_guide(scribe_node: Node, ledger: Client, command: str) -> None:
+    [example] = [block for block in code_blocks(GUIDE, "python") if "fastapi" in block]
+    example = example.replace("http://127.0.0.1:8001", scribe_node.url)
+    # The timer must not do the work of the lifespan.
+    assert "writer()" in example
+    example = example.replace("writer()", "writer(flush_interval=None)")
+    Path("shop.py").write_text(example)
+    Path("ledger.pub").write_text(scribe_node.verifier_key)
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        url = f"http://127.0.0.1:{listener.getsockname()[1]}/events"
+        with running(command.format(fd=listener.fileno()), listener.fileno()):
+            for name in NAMES:
+                httpx.post(f"{url}/{name}", timeout=TIMEOUT, trust_env=False).raise_for_status()
+            assert list_names(ledger, "events/") == []
+
+    assert list_names(ledger, "events/") == NAMES
 
 
 def test_failover_after_late_patching(client: Client, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -37,7 +37,9 @@ def check_script(python: object, code: str, node: Node, folder: Path) -> None:
 
 
 def test_guide(scribe_node: Node, tmp_path: Path) -> None:
-    code = "\n".join(code_blocks(GUIDE, "python")) + "\ntest_order_is_stored(ledger)"
+    # `make test-frameworks` runs the example that needs FastAPI.
+    blocks = [block for block in code_blocks(GUIDE, "python") if "fastapi" not in block]
+    code = "\n".join(blocks) + "\ntest_order_is_stored(ledger)"
     check_script(sys.executable, code, scribe_node, tmp_path)
 
 
