@@ -422,8 +422,8 @@ migration: $(TOOLS)/etcd ## import 100,000 revisions from etcd, kill the import 
 
 # The commit of the last release, and those of all releases whose clients must keep working.
 # CONTRIBUTING.md says when to change them.
-RELEASE ?= d8e5156
-CLIENT_RELEASES ?= c9f35d4 835182a 3d4b01e 9cb518a $(RELEASE)
+RELEASE ?= 8415667
+CLIENT_RELEASES ?= c9f35d4 835182a 3d4b01e 9cb518a d8e5156 $(RELEASE)
 COMPAT := internal/test/compat
 
 .PHONY: compat

@@ -103,6 +103,12 @@ d8e5156)
   run_python tests/test_{combining,expired_reads,expiry,shared_state,statement,transfer_amounts,transfer_lists}.py
   run_typescript test/{amounts,expiredreads,expiry,transfer,trust}.test.ts
   ;;
+8415667)
+  restore_with_current_scribe
+  run_go ./internal/test/e2e/sdk
+  run_python tests/test_{continuations,erasure,idempotency_keys,lag,statement,transfer_amounts,transfer_records}.py
+  run_typescript test/{amounts,continuation,erasure,idempotencykeys,statement,transfer}.test.ts
+  ;;
 *)
   echo "clients.sh selects no tests for release ${release##*/}" >&2
   status=1
