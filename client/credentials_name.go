@@ -28,6 +28,7 @@ type namePin struct {
 	name     string     // empty until it is known, and in an unprotected ledger
 	approved string     // the newest access key that is known to have the name
 	changed  error      // wraps ErrKeyNameChanged, and is permanent
+	inFlight int        // the number of attempts that carry an approved access key
 }
 
 // PinKeyName confines the client's writes to the name of the access key that it was created with. Once
@@ -35,7 +36,8 @@ type namePin struct {
 // Reads continue. Each new access key costs one request, and the names are the server's claim.
 //
 // PinKeyName asks the ledger for the name, unless the client knows it. After an error, the pin holds,
-// but call PinKeyName again: if the first access key becomes invalid before its name is known, any
+// but call PinKeyName again. If the first access key is invalid before its name is known, the name of
+// its replacement is pinned instead, unless a write may have been applied by then. In that case, any
 // replacement counts as a key with another name. PinKeyName does nothing if the access key is fixed.
 func (c *Client) PinKeyName(ctx context.Context) error {
 	if c.renewal.key == nil {
@@ -49,32 +51,76 @@ func (c *Client) PinKeyName(ctx context.Context) error {
 // CheckKeyName returns the error with which the pin of [Client.PinKeyName] would stop a write now. It
 // sends a request only if the access key is new.
 func (c *Client) CheckKeyName(ctx context.Context) error {
-	_, err := c.withApprovedKey(ctx, &call{change: true})
+	pin := c.namePin.Load()
+	if pin == nil {
+		return nil
+	}
+	_, err := pin.awaitApproved(ctx, &c.dispatcher)
 	return err
 }
 
-// withApprovedKey returns the call for the next attempt of r. If the name is pinned, a write gets an
-// access key with that name, so that a replacement after the check cannot reach the request.
-func (d *dispatcher) withApprovedKey(ctx context.Context, r *call) (*call, error) {
+// beginAttempt returns the call for the next attempt of r. If the name is pinned, a write gets an
+// access key with that name, so that a replacement after the check cannot reach the request. Unless
+// beginAttempt fails, the caller must pass its result to endAttempt.
+func (d *dispatcher) beginAttempt(ctx context.Context, r *call) (*call, error) {
 	pin := d.namePin.Load()
 	if pin == nil || !r.isWrite() {
 		return r, nil
 	}
+
 	for {
-		current := d.accessKey()
-		_, approved, changed := pin.state()
-		if changed != nil {
-			return nil, changed
+		key, err := pin.awaitApproved(ctx, d)
+		if err != nil {
+			return nil, err
 		}
-		if current == approved {
+		if pin.beginAttempt(key) {
 			attempt := *r
-			attempt.accessKey = approved
+			attempt.accessKey = key
+			attempt.namePin = pin
 			return &attempt, nil
 		}
+	}
+}
+
+// endAttempt records the result of an attempt from beginAttempt.
+func (d *dispatcher) endAttempt(r *call, mayBeApplied bool) {
+	if r.isWrite() && mayBeApplied && !d.hasWritten.Load() {
+		d.hasWritten.Store(true)
+	}
+	if pin := r.namePin; pin != nil {
+		pin.mu.Lock()
+		defer pin.mu.Unlock()
+		pin.inFlight--
+	}
+}
+
+// beginAttempt counts an attempt with an access key, unless another one has been approved meanwhile.
+func (p *namePin) beginAttempt(key string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if key != p.approved {
+		return false
+	}
+	p.inFlight++
+	return true
+}
+
+// awaitApproved returns the current access key, once it is known to have the pinned name.
+func (p *namePin) awaitApproved(ctx context.Context, d *dispatcher) (string, error) {
+	for {
+		current := d.accessKey()
+		_, approved, changed := p.state()
+		if changed != nil {
+			return "", changed
+		}
+		if current == approved {
+			return approved, nil
+		}
+
 		// A concurrent call may be checking another access key, so the loop checks the result.
-		err := pin.lookups.do(ctx, "approve", func() error { return pin.approve(ctx, d, current) })
+		err := p.lookups.do(ctx, "approve", func() error { return p.approve(ctx, d, current) })
 		if err != nil && d.accessKey() == current {
-			return nil, fmt.Errorf("client: checking the name of the new access key: %w", err)
+			return "", fmt.Errorf("client: checking the name of the new access key: %w", err)
 		}
 	}
 }
@@ -119,9 +165,16 @@ func (p *namePin) approve(ctx context.Context, d *dispatcher, key string) error 
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
-	case isUnknowable:
+	case isUnknowable && d.hasWritten.Load():
 		p.changed = fmt.Errorf("%w by one named %q, and the first one became invalid before its name was known",
 			ErrKeyNameChanged, newName)
+	case isUnknowable && p.inFlight > 0:
+		// A node that has not learned of the replacement yet may still apply one of them.
+		return errors.New("writes with the previous access key are still in flight")
+	case isUnknowable:
+		// Nothing was written under the unknown name, so no retry can need it.
+		p.name = newName
+		p.approved = key
 	case newName != name:
 		p.changed = fmt.Errorf("%w by one with another name, %q instead of %q", ErrKeyNameChanged, newName, name)
 	default:

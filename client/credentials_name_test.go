@@ -39,15 +39,17 @@ func TestPinnedKeyName(t *testing.T) {
 	for _, tc := range []struct {
 		name          string
 		before, after map[string]string // the valid access keys when the name is pinned, and after the replacement
+		hasWritten    bool              // with the first access key, before its name is known
 		isChanged     bool
 		wantLookups   int32
 	}{
-		{"rotation", map[string]string{first: "a"}, map[string]string{second: "a"}, false, 2},
-		{"another name", map[string]string{first: "a"}, map[string]string{second: "b"}, true, 2},
-		{"rotation before the name is known", nil, map[string]string{first: "a", second: "a"}, false, 2},
-		{"another name before the name is known", nil, map[string]string{first: "a", second: "b"}, true, 2},
-		{"the name is never known", nil, map[string]string{second: "a"}, true, 1},
-		{"unprotected", map[string]string{first: ""}, map[string]string{first: "", second: ""}, false, 3},
+		{"rotation", map[string]string{first: "a"}, map[string]string{second: "a"}, false, false, 2},
+		{"another name", map[string]string{first: "a"}, map[string]string{second: "b"}, false, true, 2},
+		{"rotation before the name is known", nil, map[string]string{first: "a", second: "a"}, false, false, 2},
+		{"another name before the name is known", nil, map[string]string{first: "a", second: "b"}, false, true, 2},
+		{"the name is never known", nil, map[string]string{second: "a"}, true, true, 1},
+		{"the first access key has never worked", nil, map[string]string{second: "a"}, false, false, 1},
+		{"unprotected", map[string]string{first: ""}, map[string]string{first: "", second: ""}, false, false, 3},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			s := new(namingServer)
@@ -68,6 +70,15 @@ func TestPinnedKeyName(t *testing.T) {
 			setNames(tc.before)
 			if err := c.PinKeyName(t.Context()); (err != nil) != (tc.before == nil) {
 				t.Fatalf("PinKeyName: %v", err)
+			}
+			if tc.hasWritten {
+				setNames(map[string]string{first: "a"})
+			}
+			if tc.before == nil {
+				if _, err := c.Put(t.Context(), "k", nil, PutOptions{}); (err == nil) != tc.hasWritten {
+					t.Fatalf("Put with the first access key: %v", err)
+				}
+				s.puts.Store(0)
 			}
 			setNames(tc.after)
 

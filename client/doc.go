@@ -37,9 +37,14 @@
 // connection or a 429, 502, 503 or 504 response, the client retries on the next endpoint with the
 // same idempotency key, and waits for a bounded, jittered time between rounds. If the outcome is
 // still unknown after the last attempt, the write returns an [OutcomeUnknownError] that holds the
-// idempotency key to retry with. Any other error means that nothing was appended. Server errors are
-// of type [Error] and carry the API's error code. A proxy that retries requests itself can hide an
-// attempt that was applied (see docs/operations/proxies.md).
+// idempotency key to retry with. Any other error means that the client has evidence, for every
+// attempt, that nothing was appended. Server errors are of type [Error] and carry the API's error
+// code. A proxy that retries requests itself can hide an attempt that was applied, so after a 5xx,
+// repeat the call with Error.IdempotencyKey.
+//
+// A resend states how long ago the first attempt was sent. If the ledger may have forgotten the
+// idempotency key since, as after a long suspension of the process, it appends nothing, and the
+// outcome is unknown. docs/reference/retries.md has the rules.
 //
 // A [Writer] gives the same guarantees for many writes sent in few requests. [Client.Watch] follows
 // the ledger and resumes on another node after a failure. [Client.PutReader] and [Client.GetReader]

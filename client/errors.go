@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -80,6 +81,12 @@ const (
 	CodeSubjectKeyLost       Code = "subject_key_lost"      // 500: like CodeSubjectKeyMissing, after Client.RecordKeyLoss
 )
 
+// codeInternal (500) leaves open whether a write was applied.
+const codeInternal Code = "internal"
+
+// problemTypePrefix begins the type of each problem that the ledger sends.
+const problemTypePrefix = "urn:scribe:problem:"
+
 // An Error is an error response: an application/problem+json document (RFC 9457), or an error page
 // from a proxy.
 type Error struct {
@@ -107,6 +114,14 @@ type Error struct {
 	// a condition or a bound is final. Other errors say nothing about the attempts of other clients.
 	Final bool
 
+	// IdempotencyKey is that of a failed put, delete, add or batch. Use it to repeat the call after a 5xx,
+	// because a proxy that retries by itself can hide an attempt that was applied. RepeatUntil is as in
+	// [OutcomeUnknownError].
+	IdempotencyKey string
+	RepeatUntil    time.Time
+
+	isFromLedger bool   // a problem with the ledger's type, or a line of its stream
+	isForgotten  bool   // the node may have forgotten the idempotency key of this resend
 	applied      string // the response's appliedHeader
 	retryAfter   time.Duration
 	rejections   uint64        // of the idempotency key, if Final is set
@@ -133,15 +148,6 @@ func (e *Error) Error() string {
 // RetryAfter returns the wait that the server requested before a retry, or 0.
 func (e *Error) RetryAfter() time.Duration { return e.retryAfter }
 
-// notApplied reports whether the response guarantees that the write was not applied.
-func (e *Error) notApplied() bool {
-	switch e.Code {
-	case "", CodeOutcomeUnknown, "internal":
-		return false
-	}
-	return true
-}
-
 // IsCode reports whether err is, or wraps, an *Error with one of the codes.
 func IsCode(err error, codes ...Code) bool {
 	var e *Error
@@ -157,15 +163,26 @@ func IsCode(err error, codes ...Code) bool {
 }
 
 // An OutcomeUnknownError indicates that a write may or may not have been applied. It is safe to
-// retry the write with the same IdempotencyKey, because the write is applied at most once while the
-// ledger remembers the key. For a key that the client generated, see [GeneratedKeyRetention].
+// retry the write with the same IdempotencyKey until RepeatUntil, because the write is applied at most
+// once while the ledger remembers the key.
 type OutcomeUnknownError struct {
 	IdempotencyKey string // empty for admin changes and for a Writer, which can be retried unchanged
 	Err            error  // the error of the last attempt
+	// RepeatUntil is when the ledger may forget IdempotencyKey: [GeneratedKeyRetention] or more after the
+	// first attempt if the client has generated the key, and otherwise 24 hours after it. That assumes the
+	// default of idempotency.retention. If the time has passed, look at the ledger instead of repeating
+	// the write.
+	RepeatUntil time.Time
+
+	isForgotten bool // the ledger cannot recognize a repetition
 }
 
 func (e *OutcomeUnknownError) Error() string {
-	if e.IdempotencyKey == "" {
+	switch {
+	case e.isForgotten:
+		return fmt.Sprintf("the write may or may not have been applied, and the ledger may have forgotten its "+
+			"idempotency key; look for the write in the ledger before you repeat it: %v", e.Err)
+	case e.IdempotencyKey == "":
 		return fmt.Sprintf("the change may or may not have been made: %v", e.Err)
 	}
 	return fmt.Sprintf("the write may or may not have been applied; repeat it with Idempotency-Key %s: %v",
@@ -185,38 +202,65 @@ func (e *ProtocolError) Error() string { return "invalid response to " + e.Path 
 // maxProblemText limits the response text that is copied into an error.
 const maxProblemText = 1000
 
+// A wireProblem is an RFC 9457 document, with the members that the ledger adds.
+type wireProblem struct {
+	Type      string  `json:"type"`
+	Title     string  `json:"title"`
+	Detail    string  `json:"detail"`
+	Code      Code    `json:"code"`
+	RequestID string  `json:"request_id"`
+	OpIndex   *int    `json:"op_index"`
+	Key       *string `json:"key"`
+	KeyB64    *string `json:"key_b64"`
+	Balance   string  `json:"balance"`
+	Expired   bool    `json:"expired"`
+	Forgotten bool    `json:"forgotten"`
+	wireRejections
+}
+
+// addTo copies the problem to e.
+func (p *wireProblem) addTo(e *Error) {
+	e.Title = sanitizeText(p.Title)
+	e.Detail = sanitizeText(p.Detail)
+	e.RequestID = cmp.Or(p.RequestID, e.RequestID)
+
+	hasLedgerType := strings.HasPrefix(p.Type, problemTypePrefix)
+	if p.Type != "" && !hasLedgerType {
+		// A gateway's members can have the ledger's names without their meaning, so its code is only text.
+		if p.Code != "" {
+			e.Detail = sanitizeText(cmp.Or(e.Detail, e.Title) + " (" + string(p.Code) + ")")
+		}
+		return
+	}
+
+	// A problem without a type keeps its code, as a test's mock expects, but shows nothing about a write.
+	e.isFromLedger = hasLedgerType && p.Code != ""
+	if e.isFromLedger {
+		e.isForgotten = p.Forgotten
+		p.wireRejections.addTo(e)
+	}
+
+	e.Code = Code(sanitizeText(string(p.Code)))
+	e.Key, _, _ = verify.JoinBytes(p.Key, p.KeyB64)
+	e.Balance = parseBalance(p.Balance)
+	e.Expired = p.Expired && e.Code == CodeErased
+	if p.OpIndex != nil {
+		e.OpIndex, e.HasOpIndex = *p.OpIndex, true
+	}
+}
+
 // problemOf converts an error response to an Error.
 func problemOf(a *response) *Error {
 	e := &Error{Endpoint: a.endpoint, Status: a.status, RequestID: a.header.Get("X-Request-ID")}
-	var p struct {
-		Title     string  `json:"title"`
-		Detail    string  `json:"detail"`
-		Code      Code    `json:"code"`
-		RequestID string  `json:"request_id"`
-		OpIndex   *int    `json:"op_index"`
-		Key       *string `json:"key"`
-		KeyB64    *string `json:"key_b64"`
-		Balance   string  `json:"balance"`
-		Expired   bool    `json:"expired"`
-		wireRejections
-	}
+	var p wireProblem
 	isProblem := strings.HasPrefix(a.header.Get("Content-Type"), "application/problem+json")
 	if isProblem && json.Unmarshal(a.body, &p) == nil {
-		e.Code, e.Title, e.Detail = Code(sanitizeText(string(p.Code))), sanitizeText(p.Title), sanitizeText(p.Detail)
-		if p.RequestID != "" {
-			e.RequestID = p.RequestID
-		}
-		e.Key, _, _ = verify.JoinBytes(p.Key, p.KeyB64)
-		e.Balance = parseBalance(p.Balance)
-		e.Expired = p.Expired && e.Code == CodeErased
 		p.addTo(e)
-		if p.OpIndex != nil {
-			e.OpIndex, e.HasOpIndex = *p.OpIndex, true
-		}
 	} else {
 		e.Title = http.StatusText(a.status)
 		e.Detail = sanitizeText(string(a.body[:min(len(a.body), maxProblemText)]))
 	}
+
 	e.RequestID = sanitizeText(e.RequestID)
 	e.SubjectID = sanitizeText(a.header.Get("X-Scribe-Subject-Id"))
 	tag := a.header.Get("X-Scribe-Seq")
@@ -251,11 +295,12 @@ type wireFailure struct {
 	Detail string  `json:"detail"`
 	Resume *uint64 `json:"resume"` // last line only
 	// Position identifies Resume in the ledger's history. Only a watch has it.
-	Position string `json:"position"`
+	Position  string `json:"position"`
+	Forgotten bool   `json:"forgotten"` // only in a stream
 	wireRejections
 }
 
 func (w *wireFailure) toError(endpoint string, h http.Header) *Error {
 	return w.addTo(&Error{Endpoint: endpoint, Status: w.Status, Code: Code(sanitizeText(w.Code)), Detail: sanitizeText(w.Detail),
-		RequestID: sanitizeText(h.Get("X-Request-ID"))})
+		RequestID: sanitizeText(h.Get("X-Request-ID")), isFromLedger: w.Code != "", isForgotten: w.Forgotten})
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"net/http"
 	"sync"
 	"time"
 )
@@ -19,6 +20,8 @@ const maxCancellations = 16
 type keyState struct {
 	rejections uint64
 	isUnknown  bool // one of them may be applied
+	// repeatUntil is when the ledger may forget the first of them that has failed with the key in its error.
+	repeatUntil time.Time
 }
 
 // keyStates holds the state of the recent idempotency keys whose last call has failed.
@@ -44,7 +47,10 @@ type writeCall struct {
 	isGenerated   bool // no other call has the key
 	isUntrimmed   bool // the ledger remembers a write under key, which has white space around it
 	began         time.Time
+	first         firstAttempt
+	isResend      bool // an attempt of this call may have been applied
 	isTransaction bool
+	isTransfer    bool   // as in call
 	position      string // that of the transaction's reads, which the write requires
 	hasChecks     bool   // for a batch
 	lastsLong     Code   // as in call, for a batch
@@ -64,20 +70,39 @@ func (c *Client) beginWriteCall(ctx context.Context, key string, isGenerated boo
 	return w
 }
 
+// prepare gives r, the next request of the call, what it must know about the earlier ones.
+func (w *writeCall) prepare(ctx context.Context, r *call) {
+	if !w.isResend {
+		w.first = w.c.newFirstAttempt(ctx, w.isGenerated)
+	}
+	if !w.repeatUntil.IsZero() {
+		// A repeated call does not extend the retention of an earlier one.
+		w.first.repeatUntil = w.repeatUntil
+	}
+
+	r.first = w.first
+	r.isResend = w.isResend
+	r.isTransfer = w.isTransfer
+}
+
 // send is shareWrite for the call's write. It sends the write again if the ledger has cancelled it
 // for a rejection that preceded the call.
 func (w *writeCall) send(ctx context.Context, r call, key string, isEligible bool) writeResult {
+	w.prepare(ctx, &r)
 	if w.isUntrimmed {
 		return w.c.replayUntrimmed(ctx, &r, key, w.hasChecks)
 	}
+
 	for cancellations := 0; ; cancellations++ {
 		attempt := r // A list may still be reading the previous one.
 		attempt.countsRejections, attempt.rejections = r.upload == nil || r.upload.section != nil, w.rejections
-		result := w.c.shareWrite(ctx, &attempt, key, isEligible && w.rejections == 0)
+		result := w.c.shareWrite(ctx, &attempt, key, isEligible && w.rejections == 0 && !r.isResend)
 		e := finalRejection(result.err)
 		if e == nil {
+			w.isResend = w.isResend || !result.isRejection()
 			return result
 		}
+
 		result.err, w.isUnknown = e, false
 		if e.Code != CodeAttemptCancelled || cancellations == maxCancellations {
 			if e.Code != CodeAttemptCancelled && e.rejections == w.rejections+1 {
@@ -119,7 +144,7 @@ func finalRejection(err error) *Error {
 // and none can be while the ledger remembers the key.
 func (w *writeCall) settleMismatch(err error) error {
 	e, ok := errors.AsType[*Error](err)
-	if !ok || e.Code != CodeIdempotencyMismatch {
+	if !ok || e.Code != CodeIdempotencyMismatch || !e.isFromLedger {
 		return err
 	}
 	if w.isGenerated {
@@ -135,14 +160,24 @@ func (w *writeCall) settleMismatch(err error) error {
 
 // end returns the call's error, and remembers it for the next call with the idempotency key.
 func (w *writeCall) end(err error) error {
-	isUnknown := errors.As(err, new(*OutcomeUnknownError))
+	unknown, isUnknown := errors.AsType[*OutcomeUnknownError](err)
 	if err != nil && !isUnknown && w.isUnknown {
-		err, isUnknown = &OutcomeUnknownError{IdempotencyKey: w.key, Err: err}, true
+		unknown = &OutcomeUnknownError{IdempotencyKey: w.key, Err: err}
+		err, isUnknown = unknown, true
 	}
-	if w.isGenerated && !isUnknown {
+
+	state, states := keyState{rejections: w.rejections, isUnknown: isUnknown}, &w.c.keyStates
+	mayBeRepeated := isUnknown || isServerFailure(err)
+	if mayBeRepeated {
+		state.repeatUntil = w.findRepeatUntil(unknown)
+	}
+	if isUnknown {
+		unknown.RepeatUntil = state.repeatUntil
+	}
+	if w.isGenerated && !mayBeRepeated {
 		return err
 	}
-	state, states := keyState{w.rejections, isUnknown}, &w.c.keyStates
+
 	if e := finalRejection(err); e != nil {
 		state.rejections = e.rejections
 	}
@@ -154,4 +189,22 @@ func (w *writeCall) end(err error) error {
 		states.byKey.set(trimKey(w.key), state)
 	}
 	return err
+}
+
+// findRepeatUntil returns the time until which the failed call can be repeated. unknown may be nil.
+func (w *writeCall) findRepeatUntil(unknown *OutcomeUnknownError) time.Time {
+	switch {
+	case unknown != nil && unknown.isForgotten:
+		// The node's retention may be shorter than the client has assumed.
+		return w.first.sent.wall
+	case !w.repeatUntil.IsZero():
+		return w.repeatUntil
+	}
+	return w.first.repeatUntil
+}
+
+// isServerFailure reports whether err is or wraps a 5xx response.
+func isServerFailure(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Status >= http.StatusInternalServerError
 }

@@ -265,7 +265,7 @@ func (w *writeCall) newBatchCall(ops []BatchOp, mode proofMode, form byteForm) (
 	if err != nil {
 		return call{}, err
 	}
-	r := call{method: http.MethodPost, target: batchPath, body: body, limit: maxProofPageBytes, key: w.key, hasGeneratedKeys: w.isGenerated,
+	r := call{method: http.MethodPost, target: batchPath, body: body, limit: maxProofPageBytes, key: w.key,
 		proofs: mode, header: w.c.addCommitHeader(map[string]string{"Content-Type": "application/json", inheritHeader: "1"})}
 	r.position, r.lastsLong = w.position, w.lastsLong
 	r.isProven = mode > proveEncrypted || slices.ContainsFunc(ops, func(op BatchOp) bool { return op.Subject != "" })

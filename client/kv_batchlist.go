@@ -10,7 +10,7 @@ import (
 // listedHeaderBytes is an upper bound for the part of a listed batch that is not its body.
 const listedHeaderBytes = 256
 
-// A listedBatch is a batch without checks, under a generated idempotency key. It can be sent once in a
+// A listedBatch is the batch of a transfer, under a generated idempotency key. It can be sent once in a
 // list, and then alone. A client with verifier keys proves its receipt.
 type listedBatch struct {
 	ops      []BatchOp
@@ -26,6 +26,7 @@ type listedBatch struct {
 
 func (c *Client) newListedBatch(ctx context.Context, ops []BatchOp) *listedBatch {
 	b := &listedBatch{ops: ops, attempts: c.beginWriteCall(ctx, c.keyOr(""), true)}
+	b.attempts.isTransfer = true
 	if c.verifiesReads() {
 		b.pending = c.writes.own.beginWrite(b.attempts.key, false)
 	}
@@ -66,6 +67,7 @@ func (c *Client) sendList(ctx context.Context, batches []*listedBatch, isFatal f
 	writes := make([]*sharedWrite, len(batches))
 	for i, b := range batches {
 		b.encodeListed()
+		b.attempts.prepare(ctx, &b.request)
 		b.request.proofs = mode
 		b.request.isProven = b.request.isProven || c.verifiesReads()
 		writes[i] = &sharedWrite{ctx: ctx, call: &b.request}

@@ -2,9 +2,7 @@ package client
 
 import (
 	"context"
-	"math"
 	"net/http"
-	"strconv"
 	"time"
 
 	"github.com/scribe-ledger/scribe/merkle"
@@ -15,23 +13,9 @@ import (
 // A key that the caller supplies is remembered for the ledger's idempotency.retention.
 const GeneratedKeyRetention = 10 * time.Minute
 
-const retentionHeader = "X-Scribe-Idempotency-Retention"
-
 // replayedHeader marks the response to a replayed write. A stream or a list of writes sends it to ask
 // for a mark on each such result.
 const replayedHeader = "X-Scribe-Replayed"
-
-// retentionSeconds returns the retention to request for generated idempotency keys. It covers all
-// retries of a call, including those that wait for a rate limit.
-func (d *dispatcher) retentionSeconds(ctx context.Context) string {
-	attempt := d.opts.AttemptTimeout.Seconds()
-	seconds := float64(d.opts.Rounds)*(float64(len(d.endpoints))*attempt+d.opts.MaxBackoff.Seconds()) + attempt
-	if end, ok := ctx.Deadline(); ok {
-		seconds = max(seconds, time.Until(end).Seconds()+attempt)
-	}
-	seconds = min(max(seconds, GeneratedKeyRetention.Seconds()), math.MaxUint32)
-	return strconv.FormatUint(uint64(math.Ceil(seconds)), 10)
-}
 
 // An Outcome describes the entries that a write has appended.
 type Outcome struct {

@@ -82,5 +82,6 @@ func (c *Client) untrimmedKeyError(key string) error {
 		Code:     CodeIdempotencyMismatch,
 		Detail: fmt.Sprintf("a write was applied under the idempotency key %q with its white space, so this "+
 			"request was not sent; look up the outcome of that key", key),
+		isFromLedger: true, // Its lookup has found that write.
 	}
 }

@@ -82,17 +82,27 @@ func (u *upload) attachTo(req *http.Request) {
 }
 
 // detachReader takes the reader back from a failed attempt, because net/http may keep reading. It
-// reports whether another attempt would get the whole value, and returns the reader's error, if
-// any.
-func (u *upload) detachReader() (repeatable bool, err error) {
+// returns the reader's error, if any.
+func (u *upload) detachReader() error {
 	if u == nil || u.body == nil {
-		return true, nil
+		return nil
 	}
 	b := u.body
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.from = nil
-	return b.err == nil && (u.section != nil || !b.begun), b.err
+	return b.err
+}
+
+// isRepeatable reports whether another attempt would get the whole value. The reader must be detached.
+func (u *upload) isRepeatable() bool {
+	if u == nil || u.body == nil {
+		return true
+	}
+	b := u.body
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.err == nil && (u.section != nil || !b.begun)
 }
 
 // An uploadBody is the request body of one attempt.

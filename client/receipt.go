@@ -166,7 +166,7 @@ func (c *Client) writeOne(ctx context.Context, r *call, request BatchOp, idempot
 	if err != nil {
 		return Receipt{}, err
 	}
-	r.key, r.hasGeneratedKeys = attempts.key, attempts.isGenerated
+	r.key = attempts.key
 	out, err := c.writes.writeOne(ctx, attempts, r, request, prove)
 	return out, attempts.end(attempts.settleMismatch(err))
 }

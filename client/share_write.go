@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"strconv"
 	"sync"
@@ -35,6 +34,7 @@ type sharedWrite struct {
 
 	mu           sync.Mutex // held while the sender of a list reads call
 	maybeApplied bool       // by a list
+	isSentAlone  bool       // a list that took the write now would be a resend without an age
 	isOver       bool       // the call has returned, or is about to
 }
 
@@ -70,7 +70,7 @@ func (c *Client) shareWrite(ctx context.Context, r *call, key string, isEligible
 	result, err := s.do(ctx, w, size, c.sendWrites)
 	if err == nil && !result.isFinal {
 		listed := result.receipt
-		result = c.sendUnlisted(ctx, r)
+		result = c.sendUnlisted(ctx, w.newOwnCall())
 		lackedOnlyProof := !listed.Time.IsZero()
 		if lackedOnlyProof {
 			// The second request is always a replay, although no response was lost.
@@ -137,11 +137,21 @@ func (r *call) isListable() bool {
 // sendWrites is the sharedSender of writes.
 func (c *Client) sendWrites(ctx context.Context, writes []*sharedWrite) ([]writeResult, error) {
 	if len(writes) == 1 {
-		own := *writes[0].call // An overdue list may be reading the original.
-		own.header = maps.Clone(own.header)
-		return []writeResult{c.sendUnlisted(ctx, &own)}, nil
+		return []writeResult{c.sendUnlisted(ctx, writes[0].newOwnCall())}, nil
 	}
 	return c.sendWriteList(ctx, writes)
+}
+
+// newOwnCall returns the call that sends w alone. It is a copy, because an overdue list may be reading
+// the original.
+func (w *sharedWrite) newOwnCall() *call {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	own := *w.call
+	own.isResend = own.isResend || w.maybeApplied
+	w.isSentAlone = true
+	return &own
 }
 
 // sendWriteList sends writes once, in one list.
@@ -152,7 +162,7 @@ func (c *Client) sendWriteList(ctx context.Context, writes []*sharedWrite) ([]wr
 	list.body = make([]byte, 0, len(writes)*typicalWriteBytes)
 	sent := make([]int, 0, len(writes)) // indexes into writes
 	for i, w := range writes {
-		if c.appendWrite(list, w) {
+		if w.appendTo(list) {
 			sent = append(sent, i)
 		}
 	}
@@ -184,11 +194,11 @@ func (c *Client) expectPin(p *writeProofs) {
 	}
 }
 
-// appendWrite appends w to a list, unless its caller has given up.
-func (d *dispatcher) appendWrite(list *call, w *sharedWrite) bool {
+// appendTo appends w to a list, unless its caller has given up or has sent it alone.
+func (w *sharedWrite) appendTo(list *call) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.isOver || w.ctx.Err() != nil {
+	if w.isOver || w.isSentAlone || w.ctx.Err() != nil {
 		return false
 	}
 	w.maybeApplied = true
@@ -198,8 +208,8 @@ func (d *dispatcher) appendWrite(list *call, w *sharedWrite) bool {
 		switch {
 		case name == "Idempotency-Key":
 			item.Headers[i] = r.key
-		case name == retentionHeader && r.hasGeneratedKeys:
-			item.Headers[i] = d.retentionSeconds(w.ctx)
+		case name == retentionHeader:
+			item.Headers[i] = r.first.formatRetention()
 		default:
 			item.Headers[i] = r.header[name]
 		}
@@ -249,7 +259,13 @@ func (a *response) parseWriteResults(writes []*sharedWrite, sent []int, results 
 		return fmt.Errorf("the response has %d valid results for %d writes", n, len(sent))
 	}
 	for _, i := range sent {
-		if e, ok := results[i].err.(*Error); ok && e.notApplied() {
+		if results[i].err == nil {
+			continue
+		}
+		facts := factsOf(results[i].err)
+		facts.wasRepeated = a.isRepeat
+		facts.hasGeneratedKey = writes[i].call.first.retention != 0
+		if decideAttempt(facts).outcome == outcomeNotApplied {
 			writes[i].setNotApplied()
 		}
 	}

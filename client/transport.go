@@ -1,19 +1,12 @@
 package client
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
-	"slices"
 	"strings"
 	"sync/atomic"
-	"time"
-
-	"github.com/scribe-ledger/scribe/internal/base/backoff"
 )
 
 // A dispatcher sends calls to a ledger's endpoints. It chooses the endpoint, retries, and abandons
@@ -24,10 +17,12 @@ type dispatcher struct {
 	preferred atomic.Uint32 // index of the endpoint that the next call tries first
 	renewal   *renewal
 	namePin   atomic.Pointer[namePin] // nil until PinKeyName
-	routing   routing
-	probes    probeSet
-	surveys   flightGroup
-	liveness  liveness
+	// hasWritten indicates that a write of the client may have been applied.
+	hasWritten atomic.Bool
+	routing    routing
+	probes     probeSet
+	surveys    flightGroup
+	liveness   liveness
 	// needsSignature, if set, reports whether a proof with an unsigned checkpoint would be
 	// rejected.
 	needsSignature func() bool
@@ -65,7 +60,12 @@ type call struct {
 	// check, if set, validates a 2xx response. Its error becomes the error of the attempt.
 	check func(*response) error
 
-	hasGeneratedKeys bool // the client generated the idempotency key, or those in the body; needs header
+	// first describes the first attempt of a write with idempotency keys.
+	first      firstAttempt
+	isResend   bool        // an earlier attempt of the write may have been applied
+	isTransfer bool        // its record protects the write, so it needs neither its age nor its key
+	sent       sentRequest // of the write's latest attempt
+
 	countsRejections bool // send rejections in its header
 	rejections       uint64
 
@@ -74,8 +74,9 @@ type call struct {
 	wantsPortable bool
 	params        string
 
-	upload    *upload // replaces body if set
-	accessKey string  // replaces the current access key if set
+	upload    *upload  // replaces body if set
+	accessKey string   // replaces the current access key if set
+	namePin   *namePin // has approved accessKey, if set
 
 	// These come from the sender.
 	position string
@@ -90,139 +91,8 @@ type response struct {
 	body     []byte
 	unread   io.ReadCloser // replaces body if call.unread is set
 	isRepeat bool          // an earlier attempt of the call may have been applied
-}
-
-// maxDeclinedRounds is how often a round is repeated without a wait because a node could not sign. Behind a
-// load balancer, the next attempt can reach one that can.
-const maxDeclinedRounds = 32
-
-// do sends a call until an endpoint returns a final response or the rounds are exhausted. A final
-// response is a 2xx or an *Error.
-func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
-	if err := r.checkSendable(ctx); err != nil {
-		return nil, err
-	}
-	if r.hasGeneratedKeys {
-		r.header[retentionHeader] = d.retentionSeconds(ctx)
-	}
-	defer d.surveyIfDue(ctx, r)()
-	order := d.newRound(r, d.preferred.Load())
-	n := uint32(len(d.endpoints))
-	maybeApplied := false         // an attempt may have been applied
-	failedHandshakes := uint32(0) // endpoints whose TLS handshake failed in this round
-	rounds := uint32(d.opts.Rounds)
-	var limited time.Duration       // total wait imposed by rate limits
-	var hanging []string            // endpoints that this call has abandoned; never all of them
-	isDeclined, repeats := false, 0 // a node could not sign in this round; the rounds repeated for that
-	var checks failedChecks
-	var sentErr error // of the last attempt that no check has held back
-	var err, serverErr error
-	for attempt := uint32(0); attempt < rounds*n || (isDeclined && repeats < maxDeclinedRounds); attempt++ {
-		if attempt > 0 && attempt%n == 0 {
-			if failedHandshakes == n || checks.countFinal() == int(n) {
-				break // Waiting does not fix a certificate, an untrusted checkpoint or a rejected check.
-			}
-			if r.lastsLong != "" && IsCode(err, r.lastsLong) {
-				break
-			}
-			failedHandshakes = 0
-			wait := d.retryDelay(int(attempt/n)-repeats, err)
-			if asked := rateLimit(err); asked > 0 {
-				if !d.hasTime(ctx, limited, asked) {
-					break
-				}
-				wait = max(wait, asked)
-				limited += asked
-				rounds++
-			}
-			if isDeclined && repeats < maxDeclinedRounds {
-				wait, rounds, repeats = 0, rounds+1, repeats+1
-			}
-			isDeclined = false
-			if waitErr := d.opts.Sleep(ctx, wait); waitErr != nil {
-				err = fmt.Errorf("client: %w, after %w", waitErr, err)
-				break
-			}
-			order = d.nextRound(ctx, r, order)
-		} else if attempt > 0 {
-			order = d.reorderRound(r, order, attempt%n)
-		}
-		at := order.endpointAt(attempt)
-		if outdated := d.checkGeneration(at); outdated != nil {
-			err = cmp.Or(err, outdated)
-			continue
-		}
-		if checkErr := d.clearSuspect(ctx, at, r); checkErr != nil {
-			isTransient, _ := d.classifyFailure(ctx, checkErr)
-			checks.record(at, checkErr, isTransient)
-			err = sentErr
-			if err == nil || len(checks) == int(n) {
-				err = checks.explain(d.endpoints)
-			}
-			continue
-		}
-		delete(checks, at)
-		endpoint := d.endpoints[at]
-		spare := d.spareEndpoints(endpoint, hanging)
-		if slices.Contains(hanging, endpoint) {
-			// No other endpoint has served the call, so the last round retries this one if it
-			// responds again, and does not abandon it.
-			if attempt/n < rounds-1 || d.probeLastResort(ctx, endpoint, probeTime(ctx, len(spare))) != nil {
-				continue
-			}
-			spare = nil
-		}
-		approved, keyErr := d.withApprovedKey(ctx, r)
-		if keyErr != nil {
-			err = keyErr
-			break
-		}
-		var a *response
-		began := time.Now()
-		a, err = d.attempt(ctx, endpoint, spare, approved)
-		isSilent := d.liveness.recordAttempt(ctx, endpoint, began, err)
-		if isSilent || ctx.Err() != context.Canceled {
-			d.recordAttempt(at, r, err)
-		}
-		if err == nil {
-			d.preferred.Store(at)
-			a.isRepeat = maybeApplied
-			return a, nil
-		}
-		again, applied := d.classifyFailure(ctx, err)
-		repeatable, readErr := r.upload.detachReader()
-		if readErr != nil {
-			err, applied = readErr, false
-		}
-		maybeApplied = maybeApplied || applied
-		if (again && (!repeatable || r.once)) || ctx.Err() == context.DeadlineExceeded || isSilent {
-			d.preferred.Store((at + 1) % n) // The caller's own retry starts elsewhere.
-			break
-		}
-		if !again {
-			d.preferred.Store(at) // The endpoint responded, or the caller cancelled.
-			break
-		}
-		switch {
-		case isHandshake(err):
-			if !d.renewal.renewTLS() {
-				failedHandshakes++
-			}
-		case errors.Is(err, errHangs):
-			hanging, err = append(hanging, endpoint), cmp.Or(serverErr, err)
-		case errors.Is(err, errUnfit):
-			err = cmp.Or(serverErr, err)
-		case errors.As(err, new(*Error)):
-			serverErr, isDeclined = err, isDeclined || IsCode(err, CodeCannotSign)
-		case isDial(err) && serverErr != nil:
-			err = serverErr // A node's response is more informative than a dial error.
-		}
-		sentErr = err
-	}
-	if maybeApplied {
-		err = r.outcomeUnknown(err)
-	}
-	return nil, err
+	// isPartlyApplied indicates a stream that has failed call.check, although it may have applied operations.
+	isPartlyApplied bool
 }
 
 // checkSendable rejects a call that net/http would not send, because the error from net/http does
@@ -251,59 +121,4 @@ func (r *call) outcomeUnknown(err error) error {
 		return err
 	}
 	return &OutcomeUnknownError{IdempotencyKey: r.key, Err: err}
-}
-
-// classifyFailure reports whether a failed attempt is worth retrying, and whether it may have
-// applied a write.
-func (d *dispatcher) classifyFailure(ctx context.Context, err error) (again, maybe bool) {
-	if e, ok := errors.AsType[*Error](err); ok {
-		switch e.Status {
-		case http.StatusTooManyRequests, http.StatusServiceUnavailable:
-			return true, !e.notApplied()
-		case http.StatusUnauthorized:
-			return d.renewal.awaitNewKey(ctx, d.opts.Sleep), false
-		case http.StatusBadGateway, http.StatusGatewayTimeout: // from a cold read or a proxy
-			return true, !e.notApplied()
-		}
-		return e.Code == CodeCannotSign, e.Status >= 500 && !e.notApplied()
-	}
-	if errors.Is(err, ErrClosed) {
-		return false, false
-	}
-	if isDial(err) || isHandshake(err) || errors.As(err, new(*unsentError)) {
-		return ctx.Err() == nil, false // The server received nothing, or read nothing.
-	}
-	return ctx.Err() == nil && !errors.Is(err, ErrTooLarge), true
-}
-
-// rateLimit returns the wait that a 429 response requested, or 0.
-func rateLimit(err error) time.Duration {
-	if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusTooManyRequests {
-		return e.retryAfter
-	}
-	return 0
-}
-
-// hasTime reports whether a rate-limited call has time for a further wait of the duration more. The
-// argument before is how long the call has already waited.
-func (d *dispatcher) hasTime(ctx context.Context, before, more time.Duration) bool {
-	if end, ok := ctx.Deadline(); ok {
-		return more < time.Until(end)
-	}
-	return before+more <= d.opts.AttemptTimeout
-}
-
-// isDial reports whether err is a failure to connect.
-func isDial(err error) bool {
-	var dial *net.OpError
-	return errors.As(err, &dial) && dial.Op == "dial"
-}
-
-// retryDelay returns the wait before round n, counting from 1.
-func (d *dispatcher) retryDelay(n int, err error) time.Duration {
-	wait := backoff.Delay(d.opts.MinBackoff, d.opts.MaxBackoff, n, d.opts.Rand())
-	if e, ok := errors.AsType[*Error](err); ok {
-		wait = max(wait, min(e.retryAfter, d.opts.MaxBackoff))
-	}
-	return wait
 }

@@ -79,6 +79,9 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 	if r.key != "" {
 		req.Header.Set("Idempotency-Key", r.key)
 	}
+	if r.isWrite() {
+		r.sent = sentRequest{isLate: d.setResendHeaders(req.Header, r)}
+	}
 	resp, err := d.exchange(req, endpoint, r)
 	if err != nil {
 		err = withCause(ctx, endpoint, fmt.Errorf("client: %w", err))
@@ -97,38 +100,42 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 	return resp, nil
 }
 
-// exchange sends req, the request of r, on the transport that suits it. If a request over TLS was not
-// written, so that the server cannot have acted on it, the error is an *unsentError.
+// exchange sends req, the request of r, on the transport that suits it. If the request was seen not to be
+// written completely, the error is an *unsentError.
 func (d *dispatcher) exchange(req *http.Request, endpoint string, r *call) (*http.Response, error) {
-	ctx, isTLS := req.Context(), req.URL.Scheme == "https"
 	if pool := d.poolFor(req, r); pool != nil {
-		resp, err := pool.Do(req)
-		if incomplete, ok := errors.AsType[*httppool.IncompleteError](err); ok && isTLS {
-			err = r.classifyIncomplete(d.diagnoseWriteError(ctx, endpoint, err), incomplete.IsPartial)
-		}
-		return resp, err
+		return d.sendPooled(pool, req, endpoint)
 	}
+	if !r.isWrite() && req.URL.Scheme != "https" {
+		// Only a write or a failed handshake needs the trace.
+		return d.opts.HTTPClient.Do(req)
+	}
+
 	if r.key != "" {
 		disableAutoRetry(req)
 	}
-	var sent writeProgress
-	if isTLS {
-		req = req.WithContext(sent.withTrace(ctx))
-	}
-	resp, err := d.opts.HTTPClient.Do(req)
-	if err != nil && sent.isIncomplete(ctx) {
-		err = r.classifyIncomplete(d.diagnoseWriteError(ctx, endpoint, err), sent.headers.Load())
+	resp, wasRepeated, err := d.sendTraced(req, endpoint)
+	if r.isWrite() {
+		r.sent.wasRepeated = wasRepeated
 	}
 	return resp, err
 }
 
-// classifyIncomplete marks the error of a request that was not written completely as unsent, unless
-// the part that was written can take effect.
-func (r *call) classifyIncomplete(err error, isPartial bool) error {
-	if isPartial && r.target == streamPath { // A node applies stream lines as they arrive.
-		return err
+// sendPooled is exchange for the pool, which never sends a write twice.
+func (d *dispatcher) sendPooled(pool *httppool.Pool, req *http.Request, endpoint string) (*http.Response, error) {
+	resp, err := pool.Do(req)
+	if err == nil {
+		return resp, nil
 	}
-	return &unsentError{err}
+
+	if incomplete, ok := errors.AsType[*httppool.IncompleteError](err); ok {
+		err = d.diagnoseWriteError(req.Context(), endpoint, err)
+		return nil, &unsentError{error: err, isPartial: incomplete.IsPartial}
+	}
+	if isHandshakeAlert(err) {
+		return nil, &unsentError{error: err}
+	}
+	return nil, err
 }
 
 // reportHint passes a hint, if there is one, to Options.Hint.
@@ -186,8 +193,8 @@ func (d *dispatcher) readResponse(endpoint string, r *call, resp *http.Response)
 }
 
 // disableAutoRetry prevents net/http from retrying req. By default, net/http retries a request with
-// an Idempotency-Key and a replayable body. If such a retry failed to connect, its error would
-// wrongly suggest that nothing was sent.
+// an Idempotency-Key and a replayable body. Such a retry would not state its age, and would stay at an
+// endpoint that has just failed.
 func disableAutoRetry(req *http.Request) {
 	req.GetBody = nil
 	if req.Body == nil || req.Body == http.NoBody {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
 	"strings"
 	"testing"
@@ -44,6 +45,9 @@ func (s *script) RoundTrip(r *http.Request) (*http.Response, error) {
 	case "lost":
 		return nil, errors.New("connection reset")
 	case "dial":
+		if trace := httptrace.ContextClientTrace(r.Context()); trace != nil {
+			trace.GetConn(r.URL.Host)
+		}
 		return nil, &net.OpError{Op: "dial", Err: errors.New("refused")}
 	case "cut":
 		body := io.MultiReader(strings.NewReader(receiptJSON[:20]), errReader{})
@@ -56,7 +60,7 @@ func (s *script) RoundTrip(r *http.Request) (*http.Response, error) {
 	body := ""
 	if c.code != "" {
 		h.Set("Content-Type", "application/problem+json")
-		body = `{"code":"` + string(c.code) + `"}`
+		body = problemJSON(c.code)
 	}
 	return &http.Response{StatusCode: c.status, Header: h, Body: io.NopCloser(strings.NewReader(body))}, nil
 }

@@ -170,7 +170,7 @@ func (w *watch) run(ctx context.Context) error {
 			return err
 		}
 		w.failures++
-		again, _ := c.classifyFailure(ctx, err)
+		again := c.isTransient(ctx, err)
 		if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusInternalServerError {
 			again = w.failures < n // Data that is corrupt on one node may be intact on another.
 		}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 )
 
@@ -26,8 +25,9 @@ type Written struct {
 // and successful ones are durable and applied in order.
 //
 // Every operation has an idempotency key. After a lost connection or leader, operations with an
-// unknown outcome are resent and applied once, provided that the ledger still remembers their
-// idempotency keys: see [GeneratedKeyRetention]. A Writer is not safe for concurrent use.
+// unknown outcome are resent and applied once. If the ledger may have forgotten their idempotency
+// keys by then (see [GeneratedKeyRetention]), each is reported with an *OutcomeUnknownError instead.
+// A Writer is not safe for concurrent use.
 // With Options.Verifiers, its receipts and rejections are checked like those of Put without Prove.
 //
 // If a proxy rejects a request with status 413, the Writer halves its requests. An operation that is
@@ -44,7 +44,7 @@ type Writer struct {
 	FlushInterval time.Duration
 
 	c    *Client
-	each func(Written) error
+	each func(Written) error // may be nil
 
 	busy      chan struct{} // a lock for the fields below; held while sending
 	buffer    *writeBuffer
@@ -56,11 +56,8 @@ type Writer struct {
 
 // NewWriter returns a Writer. The callback, each, receives the outcome of every operation, in
 // order, during Write and Flush. Those methods return the callback's first error. If the callback
-// is nil, they return the first rejection.
+// is nil, they return the first rejection, and each unknown outcome with its operation's key.
 func (c *Client) NewWriter(each func(Written) error) *Writer {
-	if each == nil {
-		each = func(w Written) error { return w.Err }
-	}
 	return &Writer{c: c, each: each, busy: make(chan struct{}, 1), buffer: newWriteBuffer(c)}
 }
 
@@ -115,14 +112,27 @@ func (w *Writer) Flush(ctx context.Context) error {
 	w.outcomes, w.hasFailed = nil, false
 	w.setOpen(false)
 	w.unlock() // The callback may use the Writer.
-	var err error
-	for _, o := range outcomes {
-		err = cmp.Or(err, w.each(o))
-	}
+	err := w.report(outcomes)
 	if failure != nil && err != nil {
 		return errors.Join(failure, err)
 	}
 	return cmp.Or(failure, err)
+}
+
+// report passes outcomes to the callback, and returns the error that NewWriter describes.
+func (w *Writer) report(outcomes []Written) (err error) {
+	if w.each != nil {
+		for _, o := range outcomes {
+			err = cmp.Or(err, w.each(o))
+		}
+		return err
+	}
+
+	rejected, unknown := findFailures(outcomes)
+	if unknown == nil {
+		return rejected.Err
+	}
+	return errors.Join(unknown, rejected.Err)
 }
 
 // flushUnattended sends the buffered operations from any goroutine, and so does not call the
@@ -138,11 +148,30 @@ func (w *Writer) flushUnattended(ctx context.Context) error {
 	if err != nil {
 		err = fmt.Errorf("client: flushing %d operations of a Writer: %w", len(w.buffer.keys), err)
 	}
-	if i := slices.IndexFunc(w.outcomes, func(o Written) bool { return o.Err != nil }); i >= 0 {
-		err = errors.Join(err, fmt.Errorf("client: a Writer's operation on %q was rejected: %w", w.outcomes[i].Key, w.outcomes[i].Err))
+	rejected, unknown := findFailures(w.outcomes)
+	if unknown != nil {
+		err = errors.Join(err, unknown)
+	}
+	if rejected.Err != nil {
+		err = errors.Join(err, fmt.Errorf("client: a Writer's operation on %q was rejected: %w", rejected.Key, rejected.Err))
 	}
 	w.setOpen(err != nil)
 	return err
+}
+
+// findFailures returns the first rejected operation, if any. The error names every operation with an
+// unknown outcome, because each of those needs a look at the ledger.
+func findFailures(outcomes []Written) (rejected Written, unknown error) {
+	var all []error
+	for _, o := range outcomes {
+		switch {
+		case errors.As(o.Err, new(*OutcomeUnknownError)):
+			all = append(all, fmt.Errorf("client: a Writer's operation on %q: %w", o.Key, o.Err))
+		case o.Err != nil && rejected.Err == nil:
+			rejected = o
+		}
+	}
+	return rejected, errors.Join(all...)
 }
 
 // send sends the buffered operations and keeps their outcomes. The caller must hold the lock.

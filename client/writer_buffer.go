@@ -39,7 +39,9 @@ type writeBuffer struct {
 	// it first sent each.
 	requested []requestedOp
 	known     []pendingWrite
-	unknown   int // number of leading operations that a failed request may have applied
+
+	unknown int          // number of leading operations that a failed request may have applied
+	first   firstAttempt // of those operations
 }
 
 func newWriteBuffer(c *Client) *writeBuffer {
@@ -82,15 +84,22 @@ func (b *writeBuffer) sendAll(ctx context.Context, unlessErased bool) (all []Wri
 	for len(b.keys) > 0 {
 		n, size := b.nextRequest()
 		outcomes, err := b.send(ctx, n, size, unlessErased)
-		if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusRequestEntityTooLarge {
-			if n > 1 {
-				b.maxRequest = size / 2
-				continue
+		rejection, isResponse := errors.AsType[*Error](err)
+		isTooLarge := isResponse && rejection.Status == http.StatusRequestEntityTooLarge
+		unknown, isUnknown := errors.AsType[*OutcomeUnknownError](err)
+		switch {
+		case isTooLarge && n > 1:
+			b.maxRequest = size / 2
+			continue
+		case isTooLarge, isUnknown && unknown.isForgotten:
+			// No later flush could send these operations, so they must not block the others.
+			for _, key := range b.keys[:n] {
+				outcomes = append(outcomes, Written{Key: key, Err: err})
 			}
-			outcomes = []Written{{Key: b.keys[0], Err: err}}
-		} else if err != nil {
+		case err != nil:
 			return all, err
 		}
+
 		b.remove(n, size)
 		all = append(all, outcomes...)
 	}
@@ -98,10 +107,11 @@ func (b *writeBuffer) sendAll(ctx context.Context, unlessErased bool) (all []Wri
 	return all, nil
 }
 
-// nextRequest returns the number and size of the leading operations that fit one request.
+// nextRequest returns the number and size of the leading operations that fit one request. A resend has
+// no operation that was never sent, because the node would reject it for the age of the others.
 func (b *writeBuffer) nextRequest() (n, size int) {
 	for line := range bytes.Lines(b.body.Bytes()) {
-		if n > 0 && size+len(line) > b.maxRequest {
+		if n > 0 && (size+len(line) > b.maxRequest || n == b.unknown) {
 			break
 		}
 		n, size = n+1, size+len(line)
@@ -128,37 +138,56 @@ func (b *writeBuffer) send(ctx context.Context, n, size int, unlessErased bool) 
 	if unlessErased {
 		header["X-Scribe-Unless-Erased"] = "1"
 	}
-	maybeApplied := false
+	if b.unknown == 0 {
+		b.first = b.c.newFirstAttempt(ctx, true)
+	}
 	hasSubject := slices.ContainsFunc(b.requested, func(op requestedOp) bool { return op.subject != "" })
-	a, err := b.c.do(ctx, &call{method: http.MethodPost, target: streamPath, body: b.body.Bytes()[:size], change: true,
-		header: header, hasGeneratedKeys: true, countsRejections: true, isProven: hasSubject,
-		check: func(a *response) (err error) {
-			maybeApplied = true
-			outcomes, err = parseOutcomes(a, b.keys[:n])
-			return err
-		}})
+	r := &call{method: http.MethodPost, target: streamPath, body: b.body.Bytes()[:size], change: true,
+		header: header, first: b.first, isResend: b.unknown > 0, countsRejections: true, isProven: hasSubject}
+	r.check = func(a *response) (err error) {
+		outcomes, err = parseOutcomes(a, b.keys[:n])
+		a.isPartlyApplied = err != nil && !rejectsWholeStream(a, n)
+		return err
+	}
+
+	a, err := b.c.do(ctx, r)
+	mayBeApplied := err == nil || errors.As(err, new(*OutcomeUnknownError))
 	if err == nil {
 		err = b.checkOutcomes(ctx, outcomes)
 	} else if b.c.verifiesReads() && isAboutKey(err) { // Only an operation has a key.
-		maybeApplied = true
+		mayBeApplied = true
 		err = proofRequestError("sending the operations", err)
 	}
+
 	if err == nil {
-		for i := range outcomes {
-			if o := &outcomes[i]; o.Err != nil && finalRejection(o.Err) == nil && (a.isRepeat || i < b.unknown) {
-				o.Err = &OutcomeUnknownError{Err: o.Err}
-			}
-		}
+		markUnknown(outcomes, a.isRepeat || b.unknown > 0)
 		return outcomes, nil
 	}
-	isUnknown := errors.As(err, new(*OutcomeUnknownError))
-	if maybeApplied || isUnknown {
+
+	if mayBeApplied {
 		b.unknown = max(b.unknown, n)
 	}
-	if b.unknown > 0 && !isUnknown {
+	if b.unknown > 0 && !errors.As(err, new(*OutcomeUnknownError)) {
 		err = &OutcomeUnknownError{Err: err}
 	}
 	return nil, err
+}
+
+// markUnknown wraps the errors of the operations that may have been applied despite their result line.
+func markUnknown(outcomes []Written, earlierMayBeApplied bool) {
+	for i := range outcomes {
+		o := &outcomes[i]
+		if o.Err == nil {
+			continue
+		}
+
+		facts := factsOf(o.Err)
+		facts.hasGeneratedKey = true
+		facts.earlierMayBeApplied = earlierMayBeApplied
+		if outcome := decideAttempt(facts).outcome; outcome != outcomeNotApplied {
+			o.Err = &OutcomeUnknownError{Err: o.Err, isForgotten: outcome == outcomeForgotten}
+		}
+	}
 }
 
 // checkOutcomes checks every receipt and proves every rejection, if the client had verifier keys
@@ -212,7 +241,7 @@ func parseOutcomes(a *response, keys []string) ([]Written, error) {
 		switch {
 		case err != nil:
 			err = &ProtocolError{Path: streamPath, Problem: "invalid line: " + err.Error()}
-		case line.Status >= http.StatusInternalServerError || line.Resume != nil:
+		case (line.Status >= http.StatusInternalServerError && !line.Forgotten) || line.Resume != nil:
 			err = line.toError(a.endpoint, a.header)
 		case line.Status != 0:
 			one.Err = line.toError(a.endpoint, a.header)
@@ -228,4 +257,24 @@ func parseOutcomes(a *response, keys []string) ([]Written, error) {
 		return nil, &ProtocolError{Path: streamPath, Problem: fmt.Sprintf("response covers %d of %d operations", len(out), len(keys))}
 	}
 	return out, nil
+}
+
+// rejectsWholeStream reports whether a response shows that none of its n operations was applied.
+func rejectsWholeStream(a *response, n int) bool {
+	for text := range bytes.Lines(a.body) {
+		var line wireFailure
+		if json.Unmarshal(text, &line) != nil || line.Status == 0 {
+			return false
+		}
+		if !line.toError(a.endpoint, a.header).isEvidence() {
+			return false
+		}
+
+		n--
+		isLast := n == 0 || line.Resume != nil // The node has not attempted the operations after its last line.
+		if isLast {
+			return true
+		}
+	}
+	return false
 }

@@ -38,7 +38,7 @@ func (m *Meddler) Reject(status int, code client.Code, routes ...string) {
 		for _, route := range routes {
 			if strings.HasPrefix(r.Method+" "+r.URL.Path, route) {
 				return &http.Response{StatusCode: status, Header: http.Header{"Content-Type": {"application/problem+json"}},
-					Body: io.NopCloser(strings.NewReader(fmt.Sprintf(`{"code":%q}`, code)))}
+					Body: io.NopCloser(strings.NewReader(fmt.Sprintf(`{"type":"urn:scribe:problem:%s","code":%[1]q}`, code)))}
 			}
 		}
 		return nil

@@ -232,7 +232,7 @@ func testFailedTransactions(f *txFixture) {
 
 func problemResponse(status int, code client.Code) *http.Response {
 	return &http.Response{StatusCode: status, Header: http.Header{"Content-Type": {"application/problem+json"}},
-		Body: io.NopCloser(strings.NewReader(fmt.Sprintf(`{"code":%q}`, code)))}
+		Body: io.NopCloser(strings.NewReader(fmt.Sprintf(`{"type":"urn:scribe:problem:%s","code":%[1]q}`, code)))}
 }
 
 func testAppliedOnce(f *txFixture) {

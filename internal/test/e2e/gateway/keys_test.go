@@ -103,7 +103,7 @@ func TestRetryIsNotSentUnderAnotherName(t *testing.T) {
 				}
 				w.Header().Set("Content-Type", "application/problem+json")
 				w.WriteHeader(http.StatusServiceUnavailable)
-				w.Write([]byte(`{"code":"no_leader"}`))
+				w.Write([]byte(`{"type":"urn:scribe:problem:no_leader","code":"no_leader"}`))
 			}))
 			want := "1"
 			if isApplied {
