@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -126,6 +127,8 @@ func detailedExitCode(err error) int {
 }
 
 const (
+	nothingWrittenHint = "; nothing was written, so it is safe to try again"
+
 	storeHint     = "; check that the object store is reachable and SCRIBE_TIER_S3_ENDPOINT is correct"
 	accessKeyHint = "; provide an access key with --access-key-file FILE, " + keyEnv + " or scribe login"
 	portHint      = "; if this persists, check that the endpoint is the node's HTTP port (8001 by default), not its Raft port (9001)"
@@ -133,15 +136,43 @@ const (
 
 // hintFor returns a remedy to append to the message for err, or "" if none is known.
 func (ep *exitPolicy) hintFor(err error) string {
-	var unknown *client.OutcomeUnknownError
+	if unknown, ok := errors.AsType[*client.OutcomeUnknownError](err); ok {
+		return tlsHint(err) + raftPortHint(err) + repeatHint(unknown.IdempotencyKey, unknown.RepeatUntil)
+	}
+
+	// Only the commands that set ep.writes have --idempotency-key.
+	response, isResponse := errors.AsType[*client.Error](err)
+	hasKey := ep.writes && isResponse && response.IdempotencyKey != ""
+	if !hasKey || response.Status < http.StatusInternalServerError {
+		return ep.causeHint(err)
+	}
+
+	// A proxy that retries by itself can pass on this response although another node has applied the write.
+	cause := strings.TrimSuffix(ep.causeHint(err), nothingWrittenHint)
+	return cause + "; nothing was written, unless a proxy has retried the request" +
+		repeatHint(response.IdempotencyKey, response.RepeatUntil)
+}
+
+// repeatHint says how to repeat a write with an idempotency key, if it has one. until may be zero.
+func repeatHint(key string, until time.Time) string {
+	retry := "retry with --idempotency-key " + key
+	switch {
+	case key == "":
+		return ""
+	case until.IsZero():
+		return "; " + retry
+	case until.Before(time.Now()):
+		return "; it is too late to " + retry
+	}
+	return "; until " + until.UTC().Format(time.RFC3339) + ", it is safe to " + retry
+}
+
+// causeHint is hintFor for an error whose outcome is known.
+func (ep *exitPolicy) causeHint(err error) string {
 	var response *client.Error
 	var dial *net.OpError
 	tls := tlsHint(err)
 	switch {
-	case errors.As(err, &unknown) && unknown.IdempotencyKey == "":
-		return tls + raftPortHint(err)
-	case errors.As(err, &unknown):
-		return tls + raftPortHint(err) + "; retry with --idempotency-key " + unknown.IdempotencyKey
 	// the TLS flags apply to nodes, not to the object store
 	case errors.As(err, new(*objstore.Error)) && (tls != "" || errors.As(err, &dial)),
 		ep.offline && client.IsCode(err, client.CodeColdUnavailable):
@@ -175,7 +206,7 @@ func (ep *exitPolicy) hintFor(err error) string {
 		return "; scribe history lists the versions"
 	case client.IsCode(err, client.CodeOverloaded, client.CodeNoLeader, client.CodeNotReady, client.CodeRateLimited):
 		if ep.writes {
-			return "; nothing was written, so it is safe to try again"
+			return nothingWrittenHint
 		}
 		return "; try again, or see scribe status"
 	case client.IsCode(err, client.CodeNoSigner):

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -37,6 +38,9 @@ func TestHintMatchesCause(t *testing.T) {
 		{&url.Error{Err: errors.New(`malformed HTTP response "\x15"`)}, false, "Raft port"},
 		{&client.OutcomeUnknownError{Err: &url.Error{Err: &net.OpError{Op: "read", Err: syscall.ECONNRESET}}}, false, "Raft port"},
 		{alert(70), false, "its log"},
+		{&client.OutcomeUnknownError{IdempotencyKey: "k", RepeatUntil: time.Date(2999, 1, 2, 3, 4, 5, 0, time.UTC)}, false,
+			"; until 2999-01-02T03:04:05Z, it is safe to retry with --idempotency-key k"},
+		{&client.OutcomeUnknownError{IdempotencyKey: "k", RepeatUntil: time.Unix(1, 0)}, false, "too late"},
 		{&client.OutcomeUnknownError{IdempotencyKey: "k", Err: alert(116)}, false, "--idempotency-key k"},
 	} {
 		if got := (&exitPolicy{offline: tc.offline}).hintFor(tc.err); !strings.Contains(got, tc.wantHint) {

@@ -308,19 +308,21 @@ func TestMemberCommands(t *testing.T) {
 	}
 }
 
-// Only commands that write report that nothing was written.
+// Only commands that write give an idempotency key to retry with.
 func TestHintWithoutLeader(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.WriteHeader(http.StatusServiceUnavailable)
-		fmt.Fprint(w, `{"code":"no_leader"}`)
+		fmt.Fprint(w, `{"type":"urn:scribe:problem:no_leader","code":"no_leader"}`)
 	}))
 	defer server.Close()
 	c := &testCLI{t: t, env: map[string]string{endpointEnv: server.URL}}
 	for args, wantOutput := range map[string]string{
-		"put a b": "; nothing was written, so it is safe to try again\n",
-		"get a":   "; try again, or see scribe status\n",
-		"leave 3": "; try again, or see scribe status\n",
+		"put a b --idempotency-key k": ", it is safe to retry with --idempotency-key k\n",
+		"del a --idempotency-key k":   ", it is safe to retry with --idempotency-key k\n",
+		"add a 1 --idempotency-key k": ", it is safe to retry with --idempotency-key k\n",
+		"get a":                       "; try again, or see scribe status\n",
+		"leave 3":                     "; try again, or see scribe status\n",
 	} {
 		if code, _, stderr := c.run(strings.Fields(args)...); code != exitFailure || !strings.HasSuffix(stderr, wantOutput) {
 			t.Errorf("%s: exit %d, %s", args, code, stderr)

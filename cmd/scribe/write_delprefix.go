@@ -66,6 +66,9 @@ func withoutRetryKey(err error) error {
 	if unknown, ok := errors.AsType[*client.OutcomeUnknownError](err); ok {
 		return &client.OutcomeUnknownError{Err: unknown.Err}
 	}
+	if response, ok := errors.AsType[*client.Error](err); ok {
+		response.IdempotencyKey = ""
+	}
 	return err
 }
 
