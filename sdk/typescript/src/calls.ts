@@ -3,7 +3,10 @@
 
 import { type ByteString, toText } from "./base/bytes.js";
 import { RecentMap } from "./base/recent.js";
-import { OutcomeUnknownError, ServerError, isSettling } from "./errors.js";
+import { OutcomeUnknownError, ScribeError, ServerError } from "./errors.js";
+import { settlesEarlier } from "./http/outcome.js";
+import { DEFAULT_RETENTION_SECONDS } from "./http/resend.js";
+import type { Tracking } from "./http/transport.js";
 import { type Claim, type Send, type WriteKey, toWriteKey } from "./writes.js";
 
 const REMEMBERED = 4096;
@@ -15,6 +18,27 @@ export interface Call {
   readonly began: number;
   /** The count of rejections that the next attempt states. */
   rejections: number;
+  /** When the first attempt was sent, by the wall clock. */
+  firstSentMs?: number;
+  /** Set once an attempt has got a 5xx or has lost its connection. */
+  needsKey?: boolean;
+}
+
+/**
+ * Gives the error of a call what the caller needs to repeat it. `briefSeconds` is the retention
+ * of a generated key. See docs/reference/retries.md#repeat-a-failed-call.
+ */
+export function attachKey(error: unknown, call: Call, briefSeconds: number): void {
+  const { key, firstSentMs, needsKey } = call;
+  if (!(error instanceof ScribeError) || firstSentMs === undefined) return;
+  const isUnknown = error instanceof OutcomeUnknownError;
+  if (!isUnknown && !needsKey) return;
+
+  const retentionSeconds = key.isBrief ? briefSeconds : DEFAULT_RETENTION_SECONDS;
+  const endMs = firstSentMs + retentionSeconds * 1000;
+  const isForgotten = isUnknown && error.isForgotten;
+  const repeatUntil = new Date(isForgotten ? Math.min(endMs, Date.now()) : endMs);
+  Object.assign(error, { idempotencyKey: toText(key.idempotencyKey), repeatUntil });
 }
 
 /** Runs the writes of a client, and remembers the recent ones that did not succeed. */
@@ -35,11 +59,19 @@ export class Calls {
   async run(call: Call, send: Send, body: (send: Send) => Promise<Claim>): Promise<Claim> {
     const { key, began } = call;
     let isUnknown = false;
-    const onUncertain = () => (isUnknown = true);
+    const tracking: Tracking = {
+      onSend: ({ wallMs }) => {
+        call.firstSentMs ??= wallMs;
+      },
+      onFailure: ({ failure, response, wasRepeated }, { outcome }) => {
+        isUnknown ||= outcome !== "not_applied";
+        call.needsKey ||= response ? response.status >= 500 || wasRepeated : failure !== "unsent";
+      },
+    };
     const sendCounted: Send = async (proofs) => {
       for (let resends = 0; ; resends++) {
         try {
-          return await send(proofs, { rejections: call.rejections, onUncertain });
+          return await send(proofs, { ...tracking, rejections: call.rejections });
         } catch (error) {
           if (!(error instanceof ServerError) || !error.rejections) throw error;
           const { count, ageMs } = error.rejections;
@@ -66,7 +98,8 @@ export class Calls {
           rejections: error.rejections.count,
           isUnknown: false,
         });
-      else if (isSettling(error)) this.endings.delete(key.idempotencyKey);
+      else if (error instanceof ServerError && settlesEarlier({ response: error }))
+        this.endings.delete(key.idempotencyKey);
       else if (isUnknown)
         this.endings.set(key.idempotencyKey, { rejections: call.rejections, isUnknown });
       throw this.keepUnknown(key, error);

@@ -3,9 +3,17 @@
 import type { CallOptions } from "./base/async.js";
 import { type ByteString, toBytes, toText } from "./base/bytes.js";
 import { Fields } from "./base/fields.js";
-import { OutcomeUnknownError, ServerError, isRejection } from "./errors.js";
+import {
+  OutcomeUnknownError,
+  ProtocolError,
+  ServerError,
+  forgottenOutcome,
+  isRejection,
+} from "./errors.js";
 import type { Exchange } from "./http/exchange.js";
+import { type Attempt, decide } from "./http/outcome.js";
 import { errorOfProblem } from "./http/problem.js";
+import { type Instant, readClocks } from "./http/resend.js";
 import type { Request, Transport } from "./http/transport.js";
 import {
   INHERIT_HEADER,
@@ -23,6 +31,7 @@ import { type Claim, parsePlainReceipt, parseReceipt, randomKey } from "./writes
 
 const MAX_CHUNK_OPS = 4096;
 const MAX_CHUNK_BYTES = 4 << 20;
+const NDJSON_TYPE = "application/x-ndjson";
 
 export type Outcome = Claim | ServerError;
 
@@ -32,7 +41,8 @@ interface Item {
   line: string;
   /** Computed in advance, because the caller may reuse the value's buffer. */
   digest?: Digest;
-  mayBeApplied: boolean;
+  /** When the first attempt that may have applied the operation was sent. */
+  uncertainSince?: Instant;
 }
 
 /** Operations that can share a request. */
@@ -43,8 +53,8 @@ export class Chunk {
   known?: bigint;
   /** The era of the pin in which `known` holds. */
   era?: number;
-  /** Set during a request, and afterwards if the host has abandoned the request. */
-  isSending = false;
+  /** When the request in flight began. It stays set if the host abandons the request. */
+  sendingSince?: Instant;
   /** The prefix of the idempotency keys of the operations. */
   private readonly name = randomKey();
   /**
@@ -65,7 +75,7 @@ export class Chunk {
     const idempotencyKey = this.name + String(this.items.length);
     const line = encodeOperation(op, idempotencyKey) + "\n";
     const digest = verifies ? digestOf(op) : undefined;
-    this.items.push({ op, idempotencyKey, line, digest, mayBeApplied: false });
+    this.items.push({ op, idempotencyKey, line, digest });
     this.size += line.length;
     if (op.op !== "put" || hasCondition(op)) this.guarded.add(op.key);
   }
@@ -82,12 +92,12 @@ export class ChunkSender {
 
   /** Returns the outcomes of as many of a chunk's first operations as fit into a request. */
   async send(chunk: Chunk, context: CallOptions): Promise<(Outcome | OutcomeUnknownError)[]> {
-    if (chunk.isSending) for (const item of chunk.items) item.mayBeApplied = true;
-    chunk.isSending = true;
+    if (chunk.sendingSince) markUncertain(chunk.items, chunk.sendingSince);
+    chunk.sendingSince = readClocks();
     try {
       return await this.sendFitting(chunk, context);
     } finally {
-      chunk.isSending = false;
+      chunk.sendingSince = undefined;
     }
   }
 
@@ -99,72 +109,159 @@ export class ChunkSender {
     await prover?.trust.loadOnce(context);
     chunk.known ??= prover?.known.size ?? 0n;
     chunk.era ??= prover?.trust.era;
-    let length = 0;
-    const items = chunk.items.filter(
-      ({ line }, i) => (length += line.length) <= this.maxLength || i === 0,
-    );
+
+    const items = selectRequest(chunk.items, this.maxLength);
     const body = items.map(({ line }) => line).join("");
-    const markUncertain = () => items.forEach((item) => (item.mayBeApplied = true));
-    const wasUnknown = items.map((item) => item.mayBeApplied);
+    const { uncertainSince } = items[0];
+    const attempts = new StreamAttempts(items);
     const request: Request = {
       method: "POST",
       path: "/v1/stream",
-      headers: {
-        "content-type": "application/x-ndjson",
-        "x-scribe-rejections": "0",
-        ...INHERIT_HEADER,
-      },
+      headers: { "content-type": NDJSON_TYPE, "x-scribe-rejections": "0", ...INHERIT_HEADER },
       body: toBytes(body),
-      write: { isBrief: true, onUncertain: () => wasUnknown.fill(true) },
+      write: {
+        isBrief: true,
+        isStream: true,
+        isGenerated: true,
+        statesAge: true,
+        wasUncertain: !!uncertainSince,
+        uncertainSince,
+        onSend: (sentAt) => attempts.begin(sentAt),
+        onFailure: (attempt) => attempts.fail(attempt),
+      },
       isProven: items.some(({ op }) => op.subject),
     };
+
+    let isAnswered = false;
     try {
-      const outcomes = await transport.send(request, context, (exchange) => {
-        markUncertain();
-        return readOutcomes(exchange, items);
-      });
-      if (prover) await verifyOutcomes(prover, chunk, chunk.known, outcomes, context);
-      // The earlier attempt of a rejected operation may still arrive.
-      return outcomes.map((outcome, i) =>
-        outcome instanceof ServerError && !outcome.final && wasUnknown[i]
-          ? new OutcomeUnknownError(items[i].idempotencyKey, outcome)
-          : outcome,
+      const outcomes = await transport.send(request, context, (exchange) =>
+        attempts.read(exchange),
       );
+      isAnswered = true;
+      if (prover) await verifyOutcomes(prover, chunk, chunk.known, outcomes, context);
+      return outcomes.map((outcome, i) => attempts.judge(items[i], outcome));
     } catch (error) {
+      // Results that are not verified are only claims. So is a rejection of the whole request,
+      // because only an operation can be rejected in that way.
+      if (isAnswered || isRejection(error)) attempts.doubtLatest();
+
       const isUnknown = error instanceof OutcomeUnknownError;
-      // Only an operation can be rejected in this way, so a response to the whole request is false.
-      if (isUnknown || isRejection(error)) markUncertain();
-      const [{ mayBeApplied, idempotencyKey }, cause] = [items[0], isUnknown ? error.cause : error];
+      const cause = isUnknown ? error.cause : error;
+      const uncertain = items.filter((item) => item.uncertainSince);
+      if (isUnknown && error.isForgotten && uncertain.length > 0)
+        return uncertain.map(({ idempotencyKey }) => forgottenOutcome(idempotencyKey, cause));
+
+      const mayBeApplied = uncertain.length > 0;
       if (!(cause instanceof ServerError && cause.status === 413) || isRejection(error))
         throw mayBeApplied && !isUnknown
           ? new OutcomeUnknownError(undefined, proofFailure(error))
           : error;
       // No retry can settle an operation that is too large by itself, so it leaves the queue.
       if (items.length === 1)
-        return [mayBeApplied ? new OutcomeUnknownError(idempotencyKey, cause) : cause];
+        return [mayBeApplied ? new OutcomeUnknownError(items[0].idempotencyKey, cause) : cause];
       this.maxLength = body.length / 2;
       return this.sendFitting(chunk, context);
     }
   }
 }
 
-/** Reads the final outcome of every operation, or throws so that the chunk is sent again. */
-async function readOutcomes(exchange: Exchange, items: Item[]): Promise<Outcome[]> {
-  const lines = toText(await exchange.bytes())
-    .split("\n")
-    .slice(0, -1);
-  const outcomes = lines.slice(0, items.length).map((line, i) => {
-    const plain = parsePlainReceipt(line);
-    if (plain) return plain;
-    const fields = Fields.parse(line);
-    if (!fields.has("status")) return parseReceipt(fields);
-    const subject = `key ${JSON.stringify(toText(items[i].op.key).slice(0, 200))}: `;
-    const error = errorOfProblem(fields, undefined, subject);
-    if (error.status >= 500 || fields.has("resume")) throw error;
-    return error;
-  });
-  if (outcomes.length < items.length) throw new Error("the response ended before the last receipt");
-  return outcomes;
+/**
+ * Returns the first operations that can share a request. A request has one age, with which the
+ * ledger might reject an operation that was never sent.
+ */
+function selectRequest(items: Item[], maxLength: number): Item[] {
+  const [first] = items;
+  let length = first.line.length;
+  let count = 1;
+  for (; count < items.length; count++) {
+    const { line, uncertainSince } = items[count];
+    length += line.length;
+    if (length > maxLength || uncertainSince !== first.uncertainSince) break;
+  }
+  return items.slice(0, count);
+}
+
+function markUncertain(items: Item[], sentAt: Instant | undefined): void {
+  for (const item of items) item.uncertainSince ??= sentAt;
+}
+
+/** Follows the attempts of one request, and marks the operations that they may have applied. */
+class StreamAttempts {
+  private sentAt?: Instant;
+  /** The operations that the latest attempt may have reached. */
+  private reached: Item[];
+  private wasRepeated = false;
+
+  constructor(private readonly items: Item[]) {
+    this.reached = items;
+  }
+
+  begin(sentAt: Instant): void {
+    this.sentAt = sentAt;
+    this.reached = this.items;
+  }
+
+  fail(attempt: Attempt): void {
+    const { outcome } = decide({ ...attempt, isStream: true, isKeyGenerated: true });
+    if (outcome !== "not_applied") markUncertain(this.reached, this.sentAt);
+  }
+
+  /** Assumes that the latest attempt has applied every operation. */
+  doubtLatest(): void {
+    markUncertain(this.items, this.sentAt);
+  }
+
+  /** Reads the final outcome of every operation, or throws so that the request is sent again. */
+  async read(exchange: Exchange): Promise<Outcome[]> {
+    const { items } = this;
+    this.wasRepeated = exchange.wasRepeated;
+    const lines = toText(await exchange.bytes())
+      .split("\n")
+      .slice(0, -1);
+
+    const outcomes = lines.slice(0, items.length).map((line, i) => {
+      const plain = parsePlainReceipt(line);
+      if (plain) return plain;
+      const fields = Fields.parse(line);
+      if (!fields.has("status")) return parseReceipt(fields);
+
+      // A gateway's own error can have the status 200 and the members of an error line.
+      if (!exchange.response.headers.get("content-type")?.startsWith(NDJSON_TYPE))
+        throw new ProtocolError("the response is not a stream of results");
+      const subject = `key ${JSON.stringify(toText(items[i].op.key).slice(0, 200))}: `;
+      const error = errorOfProblem(fields, undefined, subject);
+      const isEnd = fields.has("resume");
+      if (isEnd) this.noteEnd(exchange, i, error);
+      if (isEnd || (error.status >= 500 && !error.isForgotten)) throw error;
+      return error;
+    });
+    if (outcomes.length < items.length)
+      throw new Error("the response ended before the last receipt");
+    return outcomes;
+  }
+
+  /** Returns an operation's outcome, which is unknown if an earlier attempt may still arrive. */
+  judge({ idempotencyKey, uncertainSince }: Item, result: Outcome): Outcome | OutcomeUnknownError {
+    if (!(result instanceof ServerError)) return result;
+
+    const { outcome } = decide({
+      response: result,
+      earlierMayBeApplied: !!uncertainSince,
+      wasRepeated: this.wasRepeated,
+      isKeyGenerated: true,
+    });
+    if (outcome === "forgotten") return forgottenOutcome(idempotencyKey, result);
+    return outcome === "unknown" ? new OutcomeUnknownError(idempotencyKey, result) : result;
+  }
+
+  /** Notes that the node has ended the stream after `count` results, and applied no others. */
+  private noteEnd(exchange: Exchange, count: number, error: ServerError): void {
+    const { outcome } = decide({ response: error, wasRepeated: this.wasRepeated });
+    if (outcome !== "not_applied") return;
+
+    this.reached = this.items.slice(0, count);
+    exchange.hasAppliedNothing = count === 0;
+  }
 }
 
 async function verifyOutcomes(

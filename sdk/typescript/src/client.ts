@@ -6,7 +6,7 @@ import { requireEd25519 } from "./base/ed25519.js";
 import { rangeOf, toKey } from "./base/keyrange.js";
 import { isBlob, isBytes } from "./base/runtime.js";
 import { serializable } from "./base/serialize.js";
-import { type Call, Calls } from "./calls.js";
+import { type Call, Calls, attachKey } from "./calls.js";
 import { withCursors } from "./cursor.js";
 import { Entry, type Version } from "./entry.js";
 import { type Loss, checkArgument } from "./errors.js";
@@ -784,12 +784,19 @@ export class Client extends Closable {
     return toBatchReceipt(claim, countWrites(ops));
   }
 
-  #send(call: Call, write: CheckedWrite, context: Context): Promise<Claim> {
-    return this.#calls.run(call, write.send, async (send) => {
-      const { key } = call;
-      if (key.untrimmed || key.isUntrimmed) await checkKey(this.#transport, key, context);
-      return this.#prover ? sendChecked(this.#prover, { ...write, send }, context) : send();
-    });
+  async #send(call: Call, write: CheckedWrite, context: Context): Promise<Claim> {
+    try {
+      return await this.#calls.run(call, write.send, async (send) => {
+        const { key } = call;
+        if (key.untrimmed || key.isUntrimmed) await checkKey(this.#transport, key, context);
+        return this.#prover ? sendChecked(this.#prover, { ...write, send }, context) : send();
+      });
+    } catch (error) {
+      // The calls that share a signal share its reason, which cannot have the key of each.
+      const isShared = error === context.signal?.reason;
+      if (!isShared) attachKey(error, call, Number(this.#transport.retention()));
+      throw error;
+    }
   }
 }
 

@@ -1,6 +1,13 @@
 /** The base class of the errors of this package. */
 export class ScribeError extends Error {
   override name = "ScribeError";
+  /**
+   * The idempotency key of a put, delete, add or batch, also a generated one. It is set if an
+   * attempt got a 5xx or lost its connection, because a proxy may have hidden an applied one.
+   */
+  declare idempotencyKey?: string;
+  /** Until when repeating the call with `idempotencyKey` is safe. Then look at the ledger. */
+  declare repeatUntil?: Date;
 }
 
 /** An argument or option is invalid. Nothing was sent. */
@@ -24,6 +31,10 @@ export interface Problem {
   balance?: bigint;
   /** How often the idempotency key was rejected and, with `attempt_cancelled`, how long ago. */
   rejections?: { count: number; ageMs: number };
+  /** Set if the node may have forgotten the idempotency key of a resend. */
+  isForgotten?: boolean;
+  /** Set if the problem has no `type`, so that its code is no evidence of a write's outcome. */
+  isUntyped?: boolean;
 }
 
 /**
@@ -44,6 +55,10 @@ export class ServerError extends ScribeError {
   readonly final: boolean;
   /** @internal */
   readonly rejections: Problem["rejections"];
+  /** @internal */
+  declare readonly isForgotten?: boolean;
+  /** @internal */
+  declare readonly isUntyped?: boolean;
 
   constructor(message: string, problem: Problem) {
     super(message);
@@ -54,6 +69,8 @@ export class ServerError extends ScribeError {
     this.retryAfterMs = problem.retryAfterMs;
     this.final = !!problem.rejections;
     this.rejections = problem.rejections;
+    if (problem.isForgotten) this.isForgotten = true;
+    if (problem.isUntyped) this.isUntyped = true;
   }
 }
 
@@ -125,20 +142,39 @@ export class UnavailableError extends ScribeError {
   override name = "UnavailableError";
 }
 
+/** An operation that has left a writer's queue with an unknown outcome. */
+export interface DroppedOperation {
+  key: string;
+  idempotencyKey: string;
+}
+
 /**
- * A write may or may not have been applied. Repeat it with `idempotencyKey` to apply it exactly
- * once. If that is undefined, the message names the remedy, such as to flush a `Writer` again.
+ * A write may or may not have been applied. Repeat it with `idempotencyKey` before `repeatUntil` to
+ * apply it exactly once. Otherwise the message names the remedy, such as to flush a `Writer` again.
  */
 export class OutcomeUnknownError extends ScribeError {
   override name = "OutcomeUnknownError";
+  /** From a `Writer`: every operation that it has dropped since it last threw this error. */
+  declare dropped?: DroppedOperation[];
+  /** @internal Set if the ledger may have forgotten the idempotency key, so no resend is safe. */
+  declare isForgotten?: boolean;
 
   constructor(
-    readonly idempotencyKey: string | undefined,
+    override readonly idempotencyKey: string | undefined,
     cause: unknown,
     remedy = idempotencyKey ? `repeat it with idempotencyKey "${idempotencyKey}"` : "flush again",
   ) {
     super(`the write may or may not have been applied: ${messageOf(cause)}; ${remedy}`, { cause });
   }
+}
+
+/** Returns the error of a write whose resend came too late. */
+export function forgottenOutcome(key: string | undefined, cause: unknown): OutcomeUnknownError {
+  const remedy =
+    "the ledger may have forgotten its idempotency key, so look at the ledger instead of repeating it";
+  const error = new OutcomeUnknownError(key, cause, remedy);
+  error.isForgotten = true;
+  return error;
 }
 
 /** A response failed verification: the server, or something on the way, cannot be trusted. */
@@ -245,12 +281,6 @@ export function isNotFound(error: unknown): error is ServerError {
 /** Reports whether an error is a statement about a key, which must be proven like a read. */
 export function isRejection(error: unknown): error is ServerError {
   return isNotFound(error) || hasCode(error, "precondition_failed", ...ADD_REJECTIONS);
-}
-
-/** Reports whether an error shows that no earlier attempt of the same request can be applied. */
-export function isSettling(error: unknown): boolean {
-  // After a mismatch, the idempotency key belongs to another request.
-  return error instanceof ServerError && (error.final || error.code === "idempotency_mismatch");
 }
 
 /**

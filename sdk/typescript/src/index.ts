@@ -19,6 +19,7 @@ export {
   AddRejectedError,
   ClientTooOldError,
   ConditionFailedError,
+  type DroppedOperation,
   ErasedError,
   ForbiddenError,
   ForkError,

@@ -13,7 +13,8 @@ import {
 } from "./errors.js";
 import type { UnreadableValues } from "./filter/unreadable.js";
 import type { Exchange } from "./http/exchange.js";
-import { checkApplied, errorOfProblem, isTemporary } from "./http/problem.js";
+import { isTemporary } from "./http/outcome.js";
+import { checkApplied, errorOfProblem } from "./http/problem.js";
 import { type Context, type Transport, retryDelay } from "./http/transport.js";
 import { type Query, withQuery } from "./http/url.js";
 import { type Erasure, type WatchOptions, seqAfter } from "./options.js";

@@ -4,7 +4,13 @@ import { Closable } from "./base/closable.js";
 import { toKey } from "./base/keyrange.js";
 import { serializable } from "./base/serialize.js";
 import { Chunk, ChunkSender, type Outcome } from "./chunk.js";
-import { OutcomeUnknownError, ServerError, checkArgument, isControlFlow } from "./errors.js";
+import {
+  type DroppedOperation,
+  OutcomeUnknownError,
+  ServerError,
+  checkArgument,
+  isControlFlow,
+} from "./errors.js";
 import type { Transport } from "./http/transport.js";
 import {
   type Operation,
@@ -43,8 +49,8 @@ type WriterPutOptions = Omit<Condition, "ifUnchangedSince"> & SubjectOption;
  * If a request fails, a later call throws. All operations that have no outcome stay queued,
  * including that of this call, and `flush` sends them again. If the next call repeats the one that
  * threw, its operation is applied only once. If an operation that may have been applied gets a
- * rejection that is not `final`, it leaves the queue, and a call throws an OutcomeUnknownError even
- * with `onResult`.
+ * rejection that is not `final`, or the ledger may have forgotten its first attempt, it leaves the
+ * queue. A call then throws an OutcomeUnknownError with it in `dropped`, even with `onResult`.
  */
 export class Writer extends Closable {
   readonly #chunks: Chunk[] = [];
@@ -59,6 +65,8 @@ export class Writer extends Closable {
   #failure?: { error: unknown };
   /** The first rejection, or error of `onResult`, that no call has thrown yet. */
   #rejection?: { error: unknown };
+  /** The operations with an unknown outcome that `#rejection` stands for. */
+  readonly #dropped: DroppedOperation[] = [];
   /** Identifies the latest call of `#drain` that sends all chunks, until it has ended. */
   #fullDrain?: symbol;
   /** The operation of the latest call, unless that was a flush. */
@@ -212,7 +220,11 @@ export class Writer extends Closable {
     const unreported = this.#rejection ?? this.#failure;
     this.#rejection = this.#failure = undefined;
     if (this.#chunks.length === 0) this.#stopFlushing();
-    if (unreported) throw unreported.error;
+    if (!unreported) return;
+
+    const dropped = this.#dropped.splice(0);
+    if (dropped.length > 0) listDropped(unreported.error as OutcomeUnknownError, dropped);
+    throw unreported.error;
   }
 
   /** Sends all but the last `keep` chunks. `onError` runs before the next drain can begin. */
@@ -247,22 +259,32 @@ export class Writer extends Closable {
   }
 
   #report(op: Operation, outcome: Outcome | OutcomeUnknownError): void {
+    if (outcome instanceof OutcomeUnknownError) {
+      // No other error may hide an unknown outcome.
+      if (this.#dropped.length === 0) this.#rejection = { error: outcome };
+      this.#dropped.push({ key: toText(op.key), idempotencyKey: outcome.idempotencyKey ?? "" });
+      return;
+    }
+
     const { onResult } = this.#options;
     try {
-      if (outcome instanceof OutcomeUnknownError || (outcome instanceof ServerError && !onResult))
-        throw outcome;
+      if (outcome instanceof ServerError && !onResult) throw outcome;
       onResult?.(
         outcome instanceof ServerError
           ? { key: toText(op.key), error: outcome }
           : serializable({ key: toText(op.key), seq: outcome.seq }),
       );
     } catch (error) {
-      // A plain rejection must not hide an unknown outcome.
-      const hides =
-        error instanceof OutcomeUnknownError && this.#rejection?.error instanceof ServerError;
-      if (!this.#rejection || hides) this.#rejection = { error };
+      this.#rejection ??= { error };
     }
   }
+}
+
+/** Adds the dropped operations to an error, and to its message, the only report at exit. */
+function listDropped(error: OutcomeUnknownError, dropped: DroppedOperation[]): void {
+  const keys = dropped.map(({ key }) => JSON.stringify(key.slice(0, 200)));
+  error.dropped = dropped;
+  error.message += `; the writer has dropped the operations with an unknown outcome on ${keys.join(", ")}`;
 }
 
 const PUT_OPTIONS = ["contentType", "subject", "noSubject", "ifSeq", "ifAbsent", "ifExists"];

@@ -300,7 +300,7 @@ function prepare(
 ): Send {
   return (proofs = {}, tracking) => {
     const path = withQuery(request.path, proofs);
-    const write = request.write && { ...request.write, ...tracking };
+    const write = request.write && { ...request.write, statesAge: true, ...tracking };
     const wantsProof = proofs.prove !== undefined && proofs.prove !== "encrypted";
     const isProven = wantsProof || request.isProven;
     return transport.send({ ...request, path, write, isProven }, context, async (exchange) => {

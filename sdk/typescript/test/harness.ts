@@ -63,6 +63,11 @@ export async function freePort(): Promise<number> {
   return port;
 }
 
+/** Returns the body of one of the ledger's problems. */
+export function problemOf(code: string, members: object = {}): string {
+  return JSON.stringify({ type: `urn:scribe:problem:${code}`, code, ...members });
+}
+
 /** Returns a fetch that passes the bodies of responses to matching URLs through `edit`. */
 export function tampering(pattern: RegExp, edit: (body: string) => string): Fetch {
   return async (url, init) => {
@@ -78,7 +83,7 @@ export function jsonOnly(next: Fetch = fetch): Fetch {
   return async (url, init) => {
     if (!url.includes("/v1/proof/state")) return next(url.replace(/&view=[\w-]*/, ""), init);
     const headers = { "content-type": "application/problem+json" };
-    return new Response('{"code":"proof_unavailable"}', { status: 409, headers });
+    return new Response(problemOf("proof_unavailable"), { status: 409, headers });
   };
 }
 

@@ -15,6 +15,7 @@ import {
 } from "scribe-ledger";
 import { trustFile, verifierKeyFile } from "scribe-ledger/node";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { problemOf } from "./harness.js";
 
 const [OLD, NEW, RESTORED] = ["test", "test/0000000a", "test/0000000a/0000000b"];
 const ENDPOINTS = ["http://127.0.0.1:7001", "http://127.0.0.1:7002"];
@@ -69,7 +70,7 @@ class Signer {
 
 function problem(status: number, code: string): Response {
   const headers = { "content-type": "application/problem+json" };
-  return Response.json({ status, code }, { status, headers });
+  return new Response(problemOf(code, { status }), { status, headers });
 }
 
 let dir: string;

@@ -18,7 +18,7 @@ import {
   VerificationError,
 } from "scribe-ledger";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { Ledger, collect, jsonOnly, loadVectors } from "./harness.js";
+import { Ledger, collect, jsonOnly, loadVectors, problemOf } from "./harness.js";
 
 const ledger = new Ledger().withErasure();
 const keyOf = (name: string) => readFileSync(join(ledger.dir, name), "utf8").trim();
@@ -63,9 +63,9 @@ const loseResponse: Step = async (send, init) => {
   return loseRequest(send, init);
 };
 
-function respond(status: number, problem: object): Step {
+function respond(status: number, problem: { code: string; op_index?: number }): Step {
   const headers = { "content-type": "application/problem+json" };
-  return () => Promise.resolve(new Response(JSON.stringify(problem), { status, headers }));
+  return () => Promise.resolve(new Response(problemOf(problem.code, problem), { status, headers }));
 }
 
 /** Replaces text in a request. In a list, the replacement must have the same length. */

@@ -4,8 +4,8 @@ import { PassThrough, Readable } from "node:stream";
 import { inspect } from "node:util";
 import { runInNewContext } from "node:vm";
 import { Client, type Fetch, OutcomeUnknownError, UnavailableError } from "scribe-ledger";
-import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { Ledger, PACKAGE, collect, run, serve } from "./harness.js";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { Ledger, PACKAGE, collect, problemOf, run, serve } from "./harness.js";
 
 const ACCESS_KEY = "scribe_" + "a".repeat(52);
 
@@ -36,7 +36,7 @@ test("a node of an older version is reported as such, and not as dishonest", asy
       response.writeHead(200, { "x-scribe-ignored": "current" }).end(note);
     } else {
       response.writeHead(404, { "content-type": "application/problem+json" });
-      response.end('{"code":"no_route","detail":"there is nothing at this path"}');
+      response.end(problemOf("no_route", { detail: "there is nothing at this path" }));
     }
   });
   await expect(new Client(url).getMany(["k"])).rejects.toThrow("upgrade the node");
@@ -266,8 +266,11 @@ test.each([301, 302, 303, 307, 308])("a redirect with status %d fails", async (s
   for (const send of [fetch, workersFetch]) {
     const client = new Client(url, { fetch: send, accessKey: ACCESS_KEY, attempts: 1 });
     await expect(client.get("k")).rejects.toThrow("redirects are not followed");
-    await expect(client.put("k", "v")).rejects.toThrow(OutcomeUnknownError);
-    await expect(client.putStream("k", new Blob(["v"]))).rejects.toThrow(OutcomeUnknownError);
+    const kind = status === 303 ? OutcomeUnknownError : UnavailableError;
+    await expect(client.put("k", "v")).rejects.toThrow(kind);
+    // The mode "error" hides the status.
+    const streamKind = send === fetch ? OutcomeUnknownError : kind;
+    await expect(client.putStream("k", new Blob(["v"]))).rejects.toThrow(streamKind);
   }
   expect(followed).toBe(0);
   expect(await new Client([url, ledger.url], { attempts: 1 }).get("absent")).toBeNull();
@@ -283,6 +286,8 @@ test("a refused connection is recognized in the error of another realm, as under
   const foreign = runInNewContext(
     'new TypeError("fetch failed", { cause: { code: "ECONNREFUSED" } })',
   ) as Error;
-  const client = new Client(ledger.url, { fetch: () => Promise.reject(foreign), attempts: 1 });
+  vi.stubGlobal("fetch", () => Promise.reject(foreign));
+  onTestFinished(() => void vi.unstubAllGlobals());
+  const client = new Client(ledger.url, { attempts: 1 });
   await expect(client.put("k", "v")).rejects.toThrow(UnavailableError);
 });

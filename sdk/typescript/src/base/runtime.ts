@@ -5,6 +5,8 @@ interface Process {
   versions?: { node?: string; electron?: string };
   /** Set by Node.js while the listeners of "exit" run. */
   _exiting?: boolean;
+  /** Exists since Node.js 20.16. */
+  getBuiltinModule?(id: string): unknown;
   on(event: "beforeExit" | "exit", listener: () => void): void;
 }
 

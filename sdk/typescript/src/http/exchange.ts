@@ -2,6 +2,8 @@ import { abortable, chunksOf, onAbort } from "../base/async.js";
 import { type Bytes, concat } from "../base/bytes.js";
 import { ProtocolError, UnavailableError } from "../errors.js";
 import { describeFailure } from "./problem.js";
+import type { Instant } from "./resend.js";
+import type { Sendings } from "./sendings.js";
 import { isTruncated } from "./truncation.js";
 
 /** The part of `Watchdog` that an exchange uses. */
@@ -15,6 +17,14 @@ export const MAX_RESPONSE_BYTES = 512 << 20;
 /** One request to one endpoint, with its timeout and its response. It must be closed. */
 export class Exchange {
   response!: Response;
+  /** When the request was passed to `fetch`. */
+  sentAt?: Instant;
+  /** What `fetch` was seen to do with the request. It is set together with `sentAt`. */
+  sendings?: Sendings;
+  /** Set if the request is a resend that an older node rejects. */
+  isLate?: boolean;
+  /** Set if the lines of a stream's response show that none of its operations is applied. */
+  hasAppliedNothing?: boolean;
   /** If set, `bytes` calls it with the whole body, and fails if it throws. */
   checkBody?: (body: Uint8Array) => void;
   /** The bytes that have arrived after the line that `lines` has yielded last. */
@@ -36,6 +46,11 @@ export class Exchange {
 
   get signal(): AbortSignal {
     return this.controller.signal;
+  }
+
+  /** Whether `fetch` was seen to send the request more than once. */
+  get wasRepeated(): boolean {
+    return (this.sendings?.count ?? 0) > 1;
   }
 
   /** Restarts the timeout, because the exchange has made progress. */

@@ -21,6 +21,7 @@ const NOT_CONNECTED = /^(?:ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIME
 const BAD_HANDSHAKE =
   /CERT|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$|^ERR_SSL_(?:WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|TLSV1_ALERT_UNKNOWN_CA)$/;
 
+const PROBLEM_TYPE_PREFIX = "urn:scribe:problem:";
 const TOO_OLD = "the node is too old for this client's proofs; upgrade nodes before clients";
 const OTHER_STATEMENTS = ["precondition_failed", "erased"];
 /** The statements with which a route can respond. The first match applies. */
@@ -41,11 +42,17 @@ export function errorOfResponse(status: number, headers: Headers, body: string):
   const retryAfterMs = Number(headers.get("retry-after")) * 1000 || undefined;
   if (headers.get("content-type")?.startsWith("application/problem+json")) {
     try {
-      return errorOfProblem(Fields.parse(body), { status, seq, retryAfterMs });
+      const fields = Fields.parse(body);
+      const type = fields.string("type", "");
+      // An application's mock of the ledger often omits the type.
+      const isUntyped = type === "";
+      if (isUntyped || type.startsWith(PROBLEM_TYPE_PREFIX))
+        return errorOfProblem(fields, { status, seq, retryAfterMs, isUntyped });
     } catch {
       // It is reported like any other text.
     }
   }
+  // The members of a proxy's problem, such as its own code, appear only in the message.
   return newServerError(body, { status, code: "", retryAfterMs });
 }
 
@@ -56,7 +63,9 @@ export function errorOfProblem(
   subject = "",
 ): ServerError {
   const opIndex = fields.optionalUint("op_index");
-  const count = fields.optionalUint("rejections");
+  // Only the ledger can settle the earlier attempts.
+  const isLedgers = !known?.isUntyped;
+  const count = isLedgers ? fields.optionalUint("rejections") : undefined;
   const ageMs = Number(fields.optionalUint("rejection_age_us") ?? 0) / 1000;
   const [code, detail] = [
     fields.string("code", ""),
@@ -71,6 +80,7 @@ export function errorOfProblem(
     key: fields.hasBytes("key") ? fields.bytes("key") : undefined,
     balance: fields.has("balance") ? parseBalance(fields.string("balance")) : undefined,
     rejections: count === undefined ? undefined : { count: Number(count), ageMs },
+    isForgotten: isLedgers && fields.has("forgotten") && fields.boolean("forgotten"),
   });
 }
 
@@ -105,21 +115,21 @@ export function checkApplied(parameter: string, headers: Headers): void {
   }
 }
 
-/** Reports whether a later attempt can succeed where the server has sent this error. */
-export function isTemporary({ status, code }: ServerError): boolean {
-  return [429, 502, 503, 504].includes(status) || code === "cannot_sign";
+/** Reports whether the error of a single request is one that precedes the sending. */
+export function isUnsent(error: unknown): boolean {
+  const { code = "", syscall } = rootCause(error);
+  const isUnconnected = NOT_CONNECTED.test(code) || syscall === "connect";
+  return isUnconnected || isBadPort(error) || isHandshakeFailure(error);
 }
 
-/** Reports whether a write that failed in this way may have been applied. */
-export function mayHaveApplied(error: unknown): boolean {
-  if (error instanceof ServerError) {
-    const isVague = ["", "outcome_unknown", "internal"].includes(error.code);
-    return isVague && (error.status >= 500 || error.status === 429);
-  }
-  const { code = "", syscall, message } = rootCause(error);
-  // fetch refuses the ports of some other protocols.
-  const isUnsent = NOT_CONNECTED.test(code) || syscall === "connect" || message === "bad port";
-  return !isUnsent && !isHandshakeFailure(error);
+/** Reports whether `fetch` has refused a port, as it does those of some other protocols. */
+export function isBadPort(error: unknown): boolean {
+  return rootCause(error).message === "bad port";
+}
+
+/** Reports whether the server has ended the handshake because of the client's certificate. */
+export function isCertificateRejected(error: unknown): boolean {
+  return /_ALERT_.*(?:CERT|UNKNOWN_CA)/.test(rootCause(error).code ?? "");
 }
 
 /** Reports whether a browser may have blocked a request, which it reports like a network error. */

@@ -5,7 +5,14 @@ import type { Fetch } from "./fetch.js";
 
 const REDIRECTS = [301, 302, 303, 307, 308];
 
-/** Sends a request, and fails like a broken connection if the response is a redirect. */
+export class RedirectError extends Error {
+  /** `status` is 0 if the runtime hides it, or if `fetch` has followed the redirect. */
+  constructor(readonly status: number) {
+    super("redirects are not followed; use the address of a node");
+  }
+}
+
+/** Sends a request, and fails if the response is a redirect. */
 export async function fetchWithoutRedirects(send: Fetch, url: string, init: RequestInit) {
   const response = await sendUnfollowed(send, url, init);
   // A browser hides the status of a redirect, and a custom fetch may have followed it.
@@ -15,7 +22,7 @@ export async function fetchWithoutRedirects(send: Fetch, url: string, init: Requ
     response.redirected;
   if (!isRedirect) return response;
   response.body?.cancel().catch(() => undefined);
-  throw new Error("redirects are not followed; use the address of a node");
+  throw new RedirectError(response.redirected ? 0 : response.status);
 }
 
 /** Prefers the mode "manual", because Cloudflare Workers reject the mode "error". */

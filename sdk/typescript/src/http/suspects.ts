@@ -12,7 +12,7 @@ import {
   VerificationError,
   messageOf,
 } from "../errors.js";
-import { isTemporary } from "./problem.js";
+import { isTemporary } from "./outcome.js";
 
 /** The trust of a verifying client, as far as it decides where a request may go. */
 export interface Guard {

@@ -9,26 +9,28 @@ import {
   UnavailableError,
   VerificationError,
   checkArgument,
+  forgottenOutcome,
   hasCode,
   isControlFlow,
-  isSettling,
 } from "../errors.js";
+import { describeAttempt } from "./attempt.js";
 import { type AccessKeySource, Credentials, type Presented } from "./credentials.js";
 import { Exchange } from "./exchange.js";
 import type { Fetch } from "./fetch.js";
 import { checkForm } from "./foreign.js";
 import { Generations, OUTDATED } from "./generations.js";
+import { type Attempt, type Decision, decide } from "./outcome.js";
 import {
   describeFailure,
   errorOfResponse,
   isHandshakeFailure,
   isIgnored,
-  isTemporary,
   mayBeBlocked,
-  mayHaveApplied,
   rejectStrayStatement,
 } from "./problem.js";
-import { fetchWithoutRedirects } from "./redirect.js";
+import { RedirectError, fetchWithoutRedirects } from "./redirect.js";
+import { type Instant, describeResend, readClocks } from "./resend.js";
+import { Sendings } from "./sendings.js";
 import { type Staleness, checkNotBehind, isFromArchive, sendStale } from "./stale.js";
 import { FailedCheck, type Guard, explainChecks, isFailedCheck, isFinalCheck } from "./suspects.js";
 import { isCompressible } from "./truncation.js";
@@ -112,10 +114,24 @@ export interface Upload {
 export interface Tracking {
   /** The number of rejections of the idempotency key that preceded the call. */
   rejections?: number;
-  /** Called after each attempt that may have been applied. */
-  onUncertain?: () => void;
+  /** Called before each attempt is passed to `fetch`. */
+  onSend?: (sentAt: Instant) => void;
+  /** Called after each failed attempt. The decision also covers the earlier ones. */
+  onFailure?: (attempt: Attempt, decision: Decision) => void;
   /** Set if an earlier request of the call may have applied the write. */
   wasUncertain?: boolean;
+  /** Set if a resend states its age, because only the idempotency key prevents a second write. */
+  statesAge?: boolean;
+  /** When the first attempt that may have been applied was sent, if that precedes this request. */
+  uncertainSince?: Instant;
+}
+
+interface Write extends Tracking {
+  /** The lines of a stream have their own keys. */
+  idempotencyKey?: ByteString;
+  isGenerated?: boolean;
+  isBrief: boolean;
+  isStream?: boolean;
 }
 
 export interface Request {
@@ -124,8 +140,8 @@ export interface Request {
   headers?: Record<string, string>;
   body?: Uint8Array;
   upload?: Upload;
-  /** Set if the request changes the ledger. The lines of a stream have their own keys. */
-  write?: { idempotencyKey?: ByteString; isBrief: boolean } & Tracking;
+  /** Set if the request changes the ledger. */
+  write?: Write;
   /** Set for a write that fails unless the client accepts the ledger's checkpoint. */
   isProven?: boolean;
   /** Set for a read whose response a verifying client compares with another one's proof. */
@@ -154,6 +170,7 @@ export class Transport {
   readonly #headers: Record<string, string> = {};
   private readonly attempts: number;
   private readonly timeoutMs: number;
+  private readonly callerFetch?: Fetch;
   private readonly fetch: (
     exchange: Exchange,
     path: string,
@@ -182,6 +199,7 @@ export class Transport {
     this.attempts = attempts;
     this.timeoutMs = timeoutMs;
     this.onHint = options.onHint;
+    this.callerFetch = send;
     this.fetch = async ({ endpoint, signal }, path, init) => {
       const response = await fetchWithoutRedirects(send ?? fetch, endpoint + path, {
         ...FETCH_DEFAULTS,
@@ -221,7 +239,8 @@ export class Transport {
     const { length } = this.endpoints;
     const failures = new Map<string, unknown>();
     const again: number[] = []; // The endpoints that could not sign, and prolong the round.
-    let isUncertain = write?.wasUncertain ?? false;
+    let outcome: Decision["outcome"] = write?.wasUncertain ? "unknown" : "not_applied";
+    let uncertainSince = write?.uncertainSince;
     let [limitedMs, rounds, renewals] = [0, this.attempts, 0];
     try {
       for (let attempt = 0, unsigned = 0, first = this.preferred; ; attempt++) {
@@ -233,19 +252,36 @@ export class Transport {
         const exchange = new Exchange(this.endpoints[at], this.timeoutMs, signal);
         try {
           if (obstacle) throw obstacle;
-          const result = await this.attempt(exchange, presented, request, context, read);
+          const result = await this.attempt(
+            exchange,
+            presented,
+            request,
+            uncertainSince,
+            context,
+            read,
+          );
           if (!request.staysOpen) exchange.close();
           this.credentials.markAccepted(presented);
           this.preferred = at;
           return result;
         } catch (thrown) {
           const error: unknown = exchange.signal.aborted ? exchange.signal.reason : thrown;
+          const seen = describeAttempt(exchange, request, error);
           if (upload) exchange.abort(error); // An early response does not end the upload.
           exchange.close();
+
+          const decision = decide({
+            ...seen,
+            earlierMayBeApplied: seen.earlierMayBeApplied || outcome !== "not_applied",
+            isStream: write?.isStream,
+            isKeyGenerated: write?.isGenerated,
+          });
+          outcome = decision.outcome;
+          if (outcome !== "not_applied") uncertainSince ??= exchange.sentAt;
+          write?.onFailure?.(seen, decision);
+
           if (isControlFlow(error)) throw error;
           if (upload?.failure) throw upload.failure;
-          isUncertain ||= mayHaveApplied(error);
-          if (isUncertain) write?.onUncertain?.();
           const isInvalid = error instanceof ProtocolError || error instanceof VerificationError;
           const mayRenew = !isInvalid && renewals < MAX_RENEWALS && (upload?.canRepeat() ?? true);
           if (mayRenew && (await this.credentials.renew(presented, error, signal))) {
@@ -253,7 +289,11 @@ export class Transport {
             attempt--;
             continue;
           }
-          if (error instanceof ServerError ? !isTemporary(error) : isInvalid) throw error;
+          // A redirect would recur, but another endpoint may be a node.
+          const canRetry = decision.retry || error instanceof RedirectError;
+          // Only a write is repeated after a malformed response, to learn its outcome.
+          const needsReceipt = write && seen.failure === "malformed";
+          if (!canRetry || (isInvalid && !needsReceipt)) throw error;
           if (error instanceof ServerError && context.finalCodes?.includes(error.code)) throw error;
           // Also after a cancellation: the caller may never wait long enough for the watchdog.
           this.avoid(exchange.endpoint);
@@ -289,8 +329,11 @@ export class Transport {
         }
       }
     } catch (error) {
-      if (!write || !isUncertain || isSettling(error)) throw error;
-      throw new OutcomeUnknownError(write.idempotencyKey && toText(write.idempotencyKey), error);
+      if (!write || outcome === "not_applied") throw error;
+      const key = write.idempotencyKey && toText(write.idempotencyKey);
+      throw outcome === "forgotten"
+        ? forgottenOutcome(key, error)
+        : new OutcomeUnknownError(key, error);
     }
   }
 
@@ -333,6 +376,7 @@ export class Transport {
     exchange: Exchange,
     { accessKey }: Presented,
     request: Request,
+    uncertainSince: Instant | undefined,
     context: Context,
     read: (exchange: Exchange) => T | Promise<T>,
   ): Promise<T> {
@@ -350,16 +394,27 @@ export class Transport {
     // An attempt that states the wrong count must be sent again.
     if (write?.rejections !== undefined && (upload?.isRewindable ?? true))
       headers["x-scribe-rejections"] = String(write.rejections);
-    if (write?.isBrief) headers["x-scribe-idempotency-retention"] = this.retention();
+
+    // No wait may lie between this measurement and the sending.
+    exchange.sentAt = readClocks();
+    const asked = write?.isBrief ? this.retention() : undefined;
+    const since = write?.statesAge ? uncertainSince : undefined;
+    const resend = since && describeResend(since, exchange.sentAt, asked);
+    const retention = resend?.retention ?? asked;
+    if (retention) headers["x-scribe-idempotency-retention"] = retention;
+    if (resend) headers["x-scribe-resend-age"] = resend.age;
+    exchange.isLate = resend?.isLate;
+    write?.onSend?.(exchange.sentAt);
+
+    const sendings = new Sendings(!this.callerFetch || this.callerFetch === globalThis.fetch);
+    exchange.sendings = sendings;
     const body = upload?.open(exchange) ?? (request.body as BodyInit | undefined);
     const pinned = request.isCompared ? this.guard?.size : undefined;
     const stopWatchdog = this.watchdog.monitor(exchange, upload?.canRepeat.bind(upload));
     try {
-      const response = (exchange.response = await this.fetch(exchange, path, {
-        method,
-        headers,
-        body,
-      }));
+      const send = () => this.fetch(exchange, path, { method, headers, body });
+      const response = await (write ? sendings.observe(headers, send) : send());
+      exchange.response = response;
       if (response.status < 500 && isOutdated()) throw new Error(OUTDATED);
       checkForm(method ?? "GET", path, response);
       exchange.checkBody = (received) => checkForm(method ?? "GET", path, response, received);
@@ -407,6 +462,7 @@ function unavailable(failures: Map<string, unknown>): unknown {
   const errors = [...failures.values()];
   if (errors.every(isFailedCheck)) return explainChecks(errors, reasons.join("; "));
   const sent = errors.filter((error) => !isFailedCheck(error));
+  if (sent.every((error) => error instanceof ProtocolError)) return sent.at(-1);
   const cause = sent.findLast((error) => error instanceof ServerError) ?? sent.at(-1);
   const hint = mayBeBlocked(cause)
     ? "; if the node is running, check that access.cors_origins lists this page's origin"

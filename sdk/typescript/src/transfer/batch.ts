@@ -5,9 +5,9 @@ import {
   AddRejectedError,
   ConditionFailedError,
   OutcomeUnknownError,
-  type ServerError,
-  isSettling,
+  ServerError,
 } from "../errors.js";
+import { decide } from "../http/outcome.js";
 import type { Context } from "../http/transport.js";
 import type { Operation } from "../operation.js";
 import type { AttachedProofs } from "../proven/attached.js";
@@ -69,7 +69,9 @@ export class TransferBatch {
     // The ledger has cancelled further attempts with the idempotency key of a rejected batch.
     if (this.rejection) return new TransferBatch(ledger, ops).sendAlone(context);
     const sendBatch = prepareBatch(ledger.transport, ops, key, context, ledger.commitAdds);
-    const send: Send = (query, tracking) => sendBatch(query, { ...tracking, wasUncertain });
+    // The transfer's record rejects a resend however late it is.
+    const send: Send = (query, tracking) =>
+      sendBatch(query, { ...tracking, wasUncertain, statesAge: false });
     // The client's own would forget its callers' idempotency keys in favor of these random ones.
     const calls = new Calls();
     const call = { key, began: performance.now(), rejections: 0 };
@@ -77,10 +79,15 @@ export class TransferBatch {
   }
 
   /** Converts a failure to an unknown outcome, unless it rules out that a list has applied the batch. */
-  keepUnknown(error: unknown): unknown {
-    const isAccurate =
-      !this.mayBeApplied || isSettling(error) || error instanceof OutcomeUnknownError;
-    return isAccurate ? error : new OutcomeUnknownError(this.key.idempotencyKey, error);
+  keepUnknown(error: unknown, { signal }: Context): unknown {
+    if (!this.mayBeApplied || error instanceof OutcomeUnknownError) return error;
+
+    // The reason of an abort can be the rejection of another call.
+    const isResponse = error instanceof ServerError && error !== signal?.reason;
+    const isSettled =
+      isResponse &&
+      decide({ response: error, earlierMayBeApplied: true }).outcome === "not_applied";
+    return isSettled ? error : new OutcomeUnknownError(this.key.idempotencyKey, error);
   }
 
   private prove(send: Send, context: Context, proofs?: AttachedProofs): Promise<Claim> {

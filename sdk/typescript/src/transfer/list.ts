@@ -10,7 +10,8 @@ import {
   isRejection,
 } from "../errors.js";
 import type { Exchange } from "../http/exchange.js";
-import { errorOfProblem, mayHaveApplied } from "../http/problem.js";
+import { decide } from "../http/outcome.js";
+import { errorOfProblem } from "../http/problem.js";
 import type { Context, Request, Transport } from "../http/transport.js";
 import { type Query, withQuery } from "../http/url.js";
 import { JSON_TYPE, type Operation } from "../operation.js";
@@ -102,7 +103,7 @@ export async function sendList(
     path: withQuery("/v1/stream", proofs ?? {}),
     headers: { "content-type": MEDIA_TYPE, ...(commitAdds && { "x-scribe-commit": "1" }) },
     body: concat(batches.map(({ encoded }) => encoded)),
-    write: { isBrief: false, rejections: 0 },
+    write: { isBrief: false, isStream: true, rejections: 0 },
     isProven: !!proofs || batches.some(({ ops }) => ops.some((op) => op.subject)),
   };
   const oneAttempt = { signal, endpoint: transport.endpoints.indexOf(transport.current) };
@@ -132,8 +133,10 @@ async function readOutcomes(
     if (status === CREATED)
       return { result: { ...parseBatchClaim(document, ops), ...proofs }, mayBeApplied: true };
     const error = errorOfProblem(document, { status, seq });
+    const { outcome } = decide({ response: error, wasRepeated: exchange.wasRepeated });
+    const mayBeApplied = outcome !== "not_applied";
     // Any other problem may be temporary, or caused by another write of the list.
-    return { result: isRejection(error) ? error : undefined, mayBeApplied: mayHaveApplied(error) };
+    return { result: isRejection(error) && !mayBeApplied ? error : undefined, mayBeApplied };
   });
   if (decoder.remaining > 0) throw new ProtocolError("the list has more results than writes");
   return outcomes;

@@ -70,7 +70,9 @@ export class Sender {
     const settled = obstacle
       ? { error: obstacle }
       : await this.failures.settle(() => this.send(batch));
-    return "error" in settled ? { error: batch.keepUnknown(settled.error) } : settled;
+    return "error" in settled
+      ? { error: batch.keepUnknown(settled.error, this.failures.context) }
+      : settled;
   }
 
   /** Runs a read for all items together. One item's failure is its own. */
