@@ -114,7 +114,7 @@ def measure_remaining(error: scribe.ScribeError) -> timedelta:
 
 
 @each_write
-@pytest.mark.parametrize("status", [302, 408, 499, 504])
+@pytest.mark.parametrize("status", [303, 408, 499, 504])
 def test_gateways_code_is_no_evidence(
     plain: Client, proxy: Proxy, prefix: str, write: Write, status: int
 ) -> None:
@@ -129,8 +129,17 @@ def test_gateways_code_is_no_evidence(
     assert count_versions(plain, prefix) == 1
 
 
+def test_problem_without_a_type_keeps_its_code(plain: Client, proxy: Proxy) -> None:
+    body = b'{"code":"precondition_failed","rejections":1}'
+    script(proxy, respond(Reply(412, body, {"Content-Type": "application/problem+json"})))
+    with pytest.raises(scribe.ConditionFailedError) as caught:
+        plain.put("a", "b")
+
+    assert not caught.value.final
+
+
 def test_gateways_rejection_has_no_code_and_no_key(plain: Client, proxy: Proxy) -> None:
-    body = b'{"code":"forbidden","detail":"blocked","rejections":1}'
+    body = b'{"type":"about:blank","code":"forbidden","detail":"blocked","rejections":1}'
     script(proxy, respond(Reply(403, body, {"Content-Type": "application/problem+json"})))
     with pytest.raises(scribe.ServerError, match="403: forbidden: blocked") as caught:
         plain.put("a", "b")

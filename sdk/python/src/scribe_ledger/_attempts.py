@@ -19,6 +19,8 @@ _TRANSIENT_STATUSES = 429, 502, 503, 504
 _UNKNOWN_CODES = "outcome_unknown", "internal"
 # A proxy can send these after it has forwarded the request.
 _AMBIGUOUS_STATUSES = 408, 429, 499
+# These ask for the request elsewhere, whereas 303 can point to the result of a write.
+_REDIRECT_STATUSES = 301, 302, 307, 308
 _BOOT_CLOCK: int | None = getattr(time, "CLOCK_BOOTTIME", None)
 
 Sent = Literal["nothing", "part", "all"]
@@ -82,7 +84,7 @@ def _is_forgotten(failure: BaseException, is_late: bool) -> bool:
     if not isinstance(failure, ServerError):
         return False
 
-    is_rejected_by_older_node = is_late and failure.code == "bad_request"
+    is_rejected_by_older_node = is_late and failure._ledger_code == "bad_request"
     return failure._is_forgotten or is_rejected_by_older_node
 
 
@@ -95,10 +97,11 @@ def _shows_not_applied(failure: BaseException, is_stream: bool) -> bool:
     if not isinstance(failure, ServerError):  # for example, a malformed success or a cancellation
         return False
 
-    if failure.code:  # Only the ledger's responses have one.
-        return failure.code not in _UNKNOWN_CODES
+    if failure._ledger_code:
+        return failure._ledger_code not in _UNKNOWN_CODES
 
-    return 400 <= failure.status < 500 and failure.status not in _AMBIGUOUS_STATUSES
+    is_rejected = 400 <= failure.status < 500 and failure.status not in _AMBIGUOUS_STATUSES
+    return is_rejected or failure.status in _REDIRECT_STATUSES
 
 
 class Instant(NamedTuple):

@@ -39,6 +39,12 @@ class ServerError(ScribeError):
     _rejection_age: float = 0  # the seconds since the last one, with attempt_cancelled
     _states_size: bool = False  # The response has X-Scribe-Applied, so its server may lag.
     _is_forgotten: bool = False  # The node may have forgotten the idempotency key of a resend.
+    _is_untyped: bool = False  # The problem has no type, so a proxy may have chosen its code.
+
+    @property
+    def _ledger_code(self) -> str:
+        """The code, if it is known to be the ledger's. No other code is evidence about a write."""
+        return "" if self._is_untyped else self.code
 
     @property
     def final(self) -> bool:
@@ -216,7 +222,7 @@ def unchecked_endpoints(causes: str) -> UnavailableError:
 
 def is_mismatch(error: BaseException) -> bool:
     """Report whether another request has the idempotency key, so no attempt of this one can."""
-    return isinstance(error, ServerError) and error.code == "idempotency_mismatch"
+    return isinstance(error, ServerError) and error._ledger_code == "idempotency_mismatch"
 
 
 def is_distrust(error: Exception) -> bool:

@@ -171,14 +171,21 @@ def parse_problem(
         problem = dict(json.loads(text)) if is_problem else {"detail": text}
     except (ValueError, TypeError, RecursionError):
         problem = {"detail": text}
+
+    is_untyped = not is_listed and not problem.get("type")
     if 300 <= status < 400:
         problem = {"detail": "redirects are not followed; use the address of a node"}
+    elif is_untyped:
+        # An application's mock of the ledger often omits the type. It keeps its code, but only the
+        # ledger can settle earlier attempts.
+        problem |= {"rejections": None, "forgotten": None}
     elif not is_listed and not str(problem.get("type")).startswith(_PROBLEM_TYPE_PREFIX):
         # A gateway's code, even one that the ledger has too, says nothing about the write.
         parts = problem.get("code"), problem.get("detail") or problem.get("title")
         problem = {"detail": ": ".join(str(part) for part in parts if part)}
 
     error = parse_failure(problem | {"status": status})
+    error._is_untyped = is_untyped
     error.request_id = headers.get("X-Request-ID", "")
     tag = headers.get("ETag", "").removeprefix("W/").strip('"')  # A proxy may weaken it.
     error.seq = parse_digits(headers.get("X-Scribe-Seq") or tag)
