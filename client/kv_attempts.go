@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -75,8 +76,8 @@ func (w *writeCall) prepare(ctx context.Context, r *call) {
 	if !w.isResend {
 		w.first = w.c.newFirstAttempt(ctx, w.isGenerated)
 	}
-	if !w.repeatUntil.IsZero() {
-		// A repeated call does not extend the retention of an earlier one.
+	if w.repeatUntil.After(w.first.sent.wall) {
+		// A repeated call does not extend a retention that is still running.
 		w.first.repeatUntil = w.repeatUntil
 	}
 
@@ -193,14 +194,11 @@ func (w *writeCall) end(err error) error {
 
 // findRepeatUntil returns the time until which the failed call can be repeated. unknown may be nil.
 func (w *writeCall) findRepeatUntil(unknown *OutcomeUnknownError) time.Time {
-	switch {
-	case unknown != nil && unknown.isForgotten:
+	if unknown != nil && unknown.isForgotten {
 		// The node's retention may be shorter than the client has assumed.
 		return w.first.sent.wall
-	case !w.repeatUntil.IsZero():
-		return w.repeatUntil
 	}
-	return w.first.repeatUntil
+	return cmp.Or(w.first.repeatUntil, w.repeatUntil) // The call may have failed before its first attempt.
 }
 
 // isServerFailure reports whether err is or wraps a 5xx response.

@@ -115,6 +115,9 @@ func (r *call) checkSendable(ctx context.Context) error {
 // isWrite reports whether r can change the ledger.
 func (r *call) isWrite() bool { return r.key != "" || r.change }
 
+// isRepeatedByKey reports whether a caller repeats r with its idempotency key.
+func (r *call) isRepeatedByKey() bool { return r.key != "" && !r.isTransfer }
+
 // outcomeUnknown wraps the error of a write that may have been applied. For a read it returns err.
 func (r *call) outcomeUnknown(err error) error {
 	if err == nil || !r.isWrite() {

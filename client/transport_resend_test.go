@@ -157,9 +157,13 @@ func TestFailedWriteGivesItsKey(t *testing.T) {
 				t.Errorf("%s, repeated: the key %q is safe for %v; requests %q", step, again, untilAgain.Sub(began), s.requests)
 			}
 
-			_, err = c.Batch(t.Context(), []BatchOp{{Op: OpPut, Key: "a"}}, "mine")
-			if key, until = keyOf(err); key != "mine" || time.Until(until) != 24*time.Hour {
-				t.Errorf("%s: the caller's key %q is safe for %v", step, key, time.Until(until))
+			// Once that retention has ended, a call with the key begins a new one.
+			time.Sleep(GeneratedKeyRetention)
+			for _, given := range []string{key, "mine"} {
+				_, err = c.Batch(t.Context(), []BatchOp{{Op: OpPut, Key: "a"}}, given)
+				if got, until := keyOf(err); got != given || time.Until(until) != 24*time.Hour {
+					t.Errorf("%s: the caller's key %q is safe for %v", step, got, time.Until(until))
+				}
 			}
 		})
 	}

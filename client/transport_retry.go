@@ -172,7 +172,7 @@ func (s *retryState) describeFailure(r *call, a *response, err error) attemptFac
 		facts = attemptFacts{failure: failureUnsent}
 		s.err = readErr
 	}
-	if facts.response != nil && r.key != "" && !r.isTransfer {
+	if facts.response != nil && r.isRepeatedByKey() {
 		facts.response.IdempotencyKey = r.key
 		facts.response.RepeatUntil = r.first.repeatUntil
 	}
@@ -268,7 +268,7 @@ func (s *retryState) failure() error {
 
 	// A proxy that retries by itself may have applied the write before it passed on a node's 5xx. That
 	// response has the idempotency key, so a later failure must not hide it.
-	hidesKey := s.r.key != "" && s.serverErr != nil && !errors.As(s.err, new(*Error))
+	hidesKey := s.r.isRepeatedByKey() && s.serverErr != nil && !errors.As(s.err, new(*Error))
 	if hidesKey {
 		return fmt.Errorf("%w, after %w", s.err, s.serverErr)
 	}
