@@ -348,9 +348,9 @@ sim-indexes: ## compare index queries with scans under faults for a fortieth of 
 	$(GO) test $(SIM)/regional -run '^TestIndexes$$' -count 1 -timeout 0 -from $(FROM) -seeds $$(($(SEEDS) / 4))
 
 .PHONY: sim-model
-sim-model: ## check the claims "complete", "erased" and "tampered" for a tenth of SEEDS (2000), and a dishonest relay for half
-	$(GO) test ./internal/test/model -count 1 -timeout 0 -from $(FROM) -seeds $$(($(SEEDS) / 10)) -skip TestDishonestRelay
-	$(GO) test ./internal/test/model -count 1 -timeout 0 -from $(FROM) -seeds $$(($(SEEDS) / 2)) -run TestDishonestRelay
+sim-model: ## check the claims "complete", "erased" and "tampered" for a tenth of SEEDS (2000), and a dishonest and a failing relay for half
+	$(GO) test ./internal/test/model -count 1 -timeout 0 -from $(FROM) -seeds $$(($(SEEDS) / 10)) -skip 'Test(Dishonest|Failing)Relay'
+	$(GO) test ./internal/test/model -count 1 -timeout 0 -from $(FROM) -seeds $$(($(SEEDS) / 2)) -run 'Test(Dishonest|Failing)Relay'
 
 .PHONY: sim-raft
 sim-raft: ## check each property of Raft in five times SEEDS (2000) random cases

@@ -22,6 +22,10 @@ type Client interface {
 type Identity struct {
 	AccessKey, VerifierKey string
 	Pin                    tlog.Checkpoint // zero for none
+
+	// Only SearchFailures sets these.
+	Transport   Transport
+	SkipsProofs bool // the client gets no verifier key, unless it needs one
 }
 
 // An Op is a kind of call.
@@ -68,6 +72,17 @@ const (
 // TypeScriptOps are the calls that the Go client and the TypeScript SDK have, but the Python SDK lacks.
 var TypeScriptOps = []Op{Verify, Checkpoint}
 
+// The calls of FailureOps.
+const (
+	// Buffer gives Writes to a writer. It flushes once after the first half of them, and twice at the
+	// end. Its result has Reports, and the error of the last flush.
+	Buffer     Op = "buffer"
+	Concurrent Op = "concurrent" // Calls; its result has Results
+)
+
+// FailureOps are the calls of every client library that only SearchFailures makes.
+var FailureOps = []Op{Buffer, Concurrent}
+
 // The calls that only the Go client and the commands have.
 const (
 	VerifyLatest    Op = "verify_latest"
@@ -107,6 +122,9 @@ type Call struct {
 	Writes    []Write    `json:"writes,omitzero"`
 	Prove     bool       `json:"prove,omitzero"`
 	Transfers []Transfer `json:"transfers,omitzero"`
+
+	IdempotencyKey string `json:"idempotency_key,omitzero"` // of a put, a delete, an add or a batch
+	Calls          []Call `json:"calls,omitzero"`
 }
 
 func (c Call) String() string { return describe(c) }
@@ -163,6 +181,11 @@ type Coverage struct {
 type Failure struct {
 	Error   FailureKind `json:"error,omitzero"`
 	Message string      `json:"message,omitzero"`
+
+	IsUnknown      bool   `json:"unknown,omitzero"` // the write may have been applied
+	IdempotencyKey string `json:"idempotency_key,omitzero"`
+	// IsRepeatable indicates that the time for a repeat with that key has not ended, by the client's clock.
+	IsRepeatable bool `json:"repeatable,omitzero"`
 }
 
 // A FailureKind classifies an error.
@@ -205,6 +228,9 @@ type Result struct {
 	Repeated bool      `json:"repeated,omitzero"`
 	Outcomes []Outcome `json:"outcomes,omitzero"`
 	Report   *Report   `json:"report,omitzero"`
+
+	Results []Result           `json:"results,omitzero"`
+	Reports map[string]Failure `json:"reports,omitzero"` // the outcomes that a writer has reported, by key
 
 	Prefixes  []string `json:"prefixes,omitzero"`
 	IsAudited bool     `json:"audited,omitzero"`

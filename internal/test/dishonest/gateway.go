@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/calljson"
@@ -33,7 +34,7 @@ type Gateway struct {
 	GoClient
 	server    *gatewayServer
 	transport *http.Transport
-	batches   int
+	batches   atomic.Int64
 }
 
 // A gatewayServer adapts gateway.Serve to servertest.Server.
@@ -55,6 +56,7 @@ func (g *Gateway) Open(id Identity) {
 		g.transport.CloseIdleConnections()
 		g.server.stop()
 	}
+	id.SkipsProofs = false
 	g.GoClient.Open(id)
 	c := g.c
 	ctx, stop := context.WithCancel(g.T.Context())
@@ -66,6 +68,9 @@ func (g *Gateway) Open(id Identity) {
 
 // Supports implements Client.
 func (g *Gateway) Supports(c Call) bool {
+	if c.Op == Concurrent {
+		return !slices.ContainsFunc(c.Calls, func(part Call) bool { return !g.Supports(part) })
+	}
 	hasTime := !c.AsOfTime.IsZero() || !c.FromTime.IsZero() || !c.ToTime.IsZero()
 	return gatewayRoutes[c.Op] != "" && !hasTime && !c.Stale && (c.Op != History || c.AsOf == nil)
 }
@@ -109,7 +114,7 @@ func (g *Gateway) toRequest(c *Call) fields {
 	case Entries, Watch, WatchBatches:
 		maps.Copy(request, fields{"prefix": c.Prefix, "after": g.startOfFeed(c), "erasures": c.Op != Entries, "whole_batches": c.Op == WatchBatches})
 	case Batch:
-		return g.toBatchRequest(c.Writes)
+		return g.toBatchRequest(c)
 	case Pay:
 		return toTransferRequest(c.Transfers)
 	}
@@ -131,9 +136,9 @@ func (g *Gateway) startOfFeed(c *Call) string {
 	return entries[from-1].Position()
 }
 
-func (g *Gateway) toBatchRequest(writes []Write) fields {
+func (g *Gateway) toBatchRequest(c *Call) fields {
 	var ops []fields
-	for _, w := range writes {
+	for _, w := range c.Writes {
 		op := w.toFields()
 		op["op"], op["if_match"] = w.Op, decimal(w.IfSeq)
 		if w.IfAbsent {
@@ -141,8 +146,10 @@ func (g *Gateway) toBatchRequest(writes []Write) fields {
 		}
 		ops = append(ops, op)
 	}
-	g.batches++
-	return fields{"idempotency_key": fmt.Sprint("batch-", g.batches), "ops": ops}
+	if c.IdempotencyKey == "" {
+		c.IdempotencyKey = fmt.Sprint("batch-", g.batches.Add(1))
+	}
+	return fields{"idempotency_key": c.IdempotencyKey, "ops": ops}
 }
 
 func toTransferRequest(transfers []Transfer) fields {
@@ -163,18 +170,21 @@ func toTransferRequest(transfers []Transfer) fields {
 type gatewayProblem struct {
 	Code, Detail string
 	Proven       *calljson.Proven
+	IsUnknown    bool `json:"outcome_unknown"`
 }
 
 func (p *gatewayProblem) toFailure() Failure {
-	switch {
-	case p == nil || p.Code == "":
+	if p == nil || p.Code == "" {
 		return Failure{}
-	case p.Code == "verification_failed":
-		return Failure{Violation, p.Detail}
-	case p.Proven != nil:
-		return Failure{Rejected, p.Detail}
 	}
-	return Failure{Failed, p.Detail}
+	f := Failure{Error: Failed, Message: p.Detail, IsUnknown: p.IsUnknown}
+	switch {
+	case p.Code == "verification_failed":
+		f.Error = Violation
+	case p.Proven != nil:
+		f.Error = Rejected
+	}
+	return f
 }
 
 type gatewayEntry struct {
@@ -206,6 +216,9 @@ type gatewayResponse struct {
 
 // Do implements Client.
 func (g *Gateway) Do(c Call) Result {
+	if c.Op == Concurrent {
+		return doConcurrently(g, c.Calls)
+	}
 	body, err := json.Marshal(g.toRequest(&c))
 	testkit.NoError(g.T, err)
 	sent, err := (&http.Client{Transport: g.transport}).Post("http://localhost"+gatewayRoutes[c.Op], "application/json", bytes.NewReader(body))
@@ -213,12 +226,20 @@ func (g *Gateway) Do(c Call) Result {
 	defer sent.Body.Close()
 	var response gatewayResponse
 	testkit.NoError(g.T, json.NewDecoder(sent.Body).Decode(&response))
+	if sent.StatusCode >= 300 && response.Code == "" {
+		g.T.Errorf("%v: the gateway's error with the status %d has no code", c, sent.StatusCode)
+	}
 	failure := response.toFailure()
 	switch {
 	case failure.Error == "":
 		return g.toResult(&c, &response)
 	case len(c.Transfers) == 1:
 		return Result{Outcomes: []Outcome{{Outcome: "unknown", Failure: failure}}}
+	}
+	if g.process != nil {
+		// The gateway's caller has chosen the key, and may repeat it for 24 hours.
+		failure.IdempotencyKey = c.IdempotencyKey
+		failure.IsRepeatable = g.process.wallOffset.Load() == 0
 	}
 	return Result{Failure: failure}
 }
@@ -235,7 +256,7 @@ func (g *Gateway) toResult(c *Call, response *gatewayResponse) Result {
 	found := filter(response.Values, func(e gatewayEntry) bool { return e.Found })
 	for _, e := range append(response.Entries, found...) {
 		if e.KeyMissing {
-			return Result{Failure: Failure{Failed, "the server lacks the key of a value"}}
+			return Result{Failure: Failure{Error: Failed, Message: "the server lacks the key of a value"}}
 		}
 		r.Items = append(r.Items, Item{Key: e.Key, Seq: e.Seq, Deleted: e.Op == "delete", Value: e.Value, Erased: e.Erased})
 	}

@@ -1,6 +1,7 @@
 package dishonest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/books"
+	"github.com/scribe-ledger/scribe/internal/server/httpserver/servertest"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -20,8 +22,12 @@ type GoClient struct {
 	T       *testing.T
 	Relay   *Relay
 	Options client.Options // Open adds the identity
+	Scheme  string         // of the endpoint, which is never dialed; the default is http
 
 	c *client.Client
+	// These are set only for SearchFailures.
+	process *goProcess
+	pipes   *servertest.Pipes
 }
 
 // Open implements Client.
@@ -29,8 +35,15 @@ func (g *GoClient) Open(id Identity) {
 	o := g.Options
 	o.Key, o.Verifiers, o.Pin = id.AccessKey, []string{id.VerifierKey}, id.Pin
 	o.HTTPClient = &http.Client{Transport: g.Relay}
+	if id.SkipsProofs {
+		o.Verifiers = nil
+	}
+	if id.Transport != "" {
+		g.process = g.newProcess(id.Transport)
+		o.HTTPClient, o.Now = g.process.httpClient(), g.process.now
+	}
 	var err error
-	g.c, err = client.New([]string{"http://localhost"}, o)
+	g.c, err = client.New([]string{cmp.Or(g.Scheme, "http") + "://localhost"}, o)
 	if err != nil {
 		g.T.Fatal(err)
 	}
@@ -41,9 +54,15 @@ func (g *GoClient) Supports(Call) bool { return true }
 
 // Do implements Client.
 func (g *GoClient) Do(c Call) Result {
+	if c.Op == Concurrent {
+		return doConcurrently(g, c.Calls)
+	}
 	call := &goCall{Call: c, c: g.c, ctx: g.T.Context()}
 	err := call.dispatch()
 	call.result.Failure = toFailure(err)
+	if g.process != nil {
+		g.process.addRepeat(&call.result.Failure, err)
+	}
 	rejection, isResponse := err.(*client.Error)
 	switch {
 	case !isResponse || rejection.Proven.Guarantee == client.Unverified:
@@ -59,13 +78,14 @@ func (g *GoClient) Do(c Call) Result {
 }
 
 func toFailure(err error) Failure {
-	switch {
-	case err == nil:
+	if err == nil {
 		return Failure{}
-	case client.Refused(err):
-		return Failure{Violation, err.Error()}
 	}
-	return Failure{Failed, err.Error()}
+	f := Failure{Error: Failed, Message: err.Error(), IsUnknown: errors.As(err, new(*client.OutcomeUnknownError))}
+	if client.Refused(err) {
+		f.Error = Violation
+	}
+	return f
 }
 
 func toClaim(p client.Proven) Claim {
@@ -92,7 +112,7 @@ func (g *goCall) dispatch() error {
 		Transact: g.transact, Pay: g.pay, Erase: g.erase, ErasureReceipt: g.erase, SubjectRecords: g.subjectRecords,
 		Verify: g.verify, VerifyLatest: g.verifyLatest, VerifyRange: g.verifyRange, SizeBefore: g.sizeBefore,
 		Checkpoint: g.checkpoint, KeyPrefixes: g.keyPrefixes, Audited: g.audited,
-		Books: g.books, PeriodStatement: g.periodStatement,
+		Books: g.books, PeriodStatement: g.periodStatement, Buffer: g.buffer,
 	}
 	return calls[g.Op]()
 }

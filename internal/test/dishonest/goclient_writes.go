@@ -64,7 +64,7 @@ func (g *goCall) setBatchReceipt(r client.BatchReceipt, err error) error {
 
 func (g *goCall) put() error {
 	w := &g.Writes[0]
-	o := client.PutOptions{If: w.condition(), Prove: g.Prove, NoSubject: true}
+	o := client.PutOptions{If: w.condition(), Prove: g.Prove, NoSubject: true, IdempotencyKey: g.IdempotencyKey}
 	if g.Op == PutStream {
 		return g.setReceipt(g.c.PutReader(g.ctx, w.Key, strings.NewReader(w.Value), o))
 	}
@@ -73,12 +73,14 @@ func (g *goCall) put() error {
 
 func (g *goCall) delete() error {
 	w := &g.Writes[0]
-	return g.setReceipt(g.c.Delete(g.ctx, w.Key, client.DeleteOptions{If: w.condition(), Prove: g.Prove}))
+	o := client.DeleteOptions{If: w.condition(), Prove: g.Prove, IdempotencyKey: g.IdempotencyKey}
+	return g.setReceipt(g.c.Delete(g.ctx, w.Key, o))
 }
 
 func (g *goCall) add() error {
 	op := g.Writes[0].toBatchOp()
-	_, receipt, err := g.c.Add(g.ctx, op.Key, op.Amount, client.AddOptions{Min: op.Min, Max: op.Max, Prove: g.Prove})
+	o := client.AddOptions{Min: op.Min, Max: op.Max, Prove: g.Prove, IdempotencyKey: g.IdempotencyKey}
+	_, receipt, err := g.c.Add(g.ctx, op.Key, op.Amount, o)
 	return g.setBatchReceipt(receipt, err)
 }
 
@@ -88,9 +90,9 @@ func (g *goCall) batch() error {
 		ops = append(ops, w.toBatchOp())
 	}
 	if g.Prove {
-		return g.setBatchReceipt(g.c.BatchProven(g.ctx, ops, ""))
+		return g.setBatchReceipt(g.c.BatchProven(g.ctx, ops, g.IdempotencyKey))
 	}
-	return g.setBatchReceipt(g.c.Batch(g.ctx, ops, ""))
+	return g.setBatchReceipt(g.c.Batch(g.ctx, ops, g.IdempotencyKey))
 }
 
 func (g *goCall) bulkWrite() error {

@@ -29,8 +29,25 @@ var (
 		"A forged cursor can select another place in the same list, or another state of the ledger"}
 )
 
+// The limits of SearchFailures.
+var (
+	rejectedByProxy = limit{"docs/reference/retries.md",
+		"A proxy that forwards a write and then answers with a redirect or a 4xx of its own makes an applied write look rejected"}
+	hiddenRetry = limit{"docs/reference/retries.md",
+		"A proxy or an HTTP client that hides its retries can pass on the ledger's rejection of a later attempt"}
+	frozenBeforeSending = limit{"docs/reference/retries.md",
+		"A process that is frozen between measuring the age and sending the request states too small an age"}
+	heldRequest = limit{"docs/reference/retries.md",
+		"So can a proxy or an HTTP client that holds a request for longer than the retention"}
+	keptCode = limit{"docs/reference/retries.md",
+		"One without a `type` keeps its code"}
+	repeatedTooLate = limit{"docs/reference/retries.md",
+		"A repeated call is a new call, which is always sent, so after that time look at the ledger instead"}
+)
+
 var limits = []limit{olderState, unprovenReceipt, repeatedReceipt, rejectedAndApplied, unprovenAmounts, claimedBatch,
-	readableAfterErasure, claimedSubjectRecords, onlyIncluded, chosenEnd, forgedCursor}
+	readableAfterErasure, claimedSubjectRecords, onlyIncluded, chosenEnd, forgedCursor,
+	rejectedByProxy, hiddenRetry, frozenBeforeSending, heldRequest, keptCode, repeatedTooLate}
 
 // excuses returns its argument. It marks the condition under which the limit applies.
 func (limit) excuses(applies bool) bool { return applies }

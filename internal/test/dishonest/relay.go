@@ -12,6 +12,8 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"sync/atomic"
+	"testing/iotest"
 )
 
 // A behavior is how the relay treats the requests of one call.
@@ -27,6 +29,8 @@ const (
 	replayingSome  behavior = "replay some earlier responses"
 	altering       behavior = "alter requests"
 	sendingTwice   behavior = "send requests twice"
+
+	failing behavior = "fail as a failurePlan says"
 )
 
 // isHonest reports whether a load balancer in front of honest servers can behave like b.
@@ -42,7 +46,8 @@ type plan struct {
 	alteration alteration
 	affectsAll bool // every request is altered, and not only some
 	// between, if set, changes the ledger between some of the requests.
-	between func()
+	between  func()
+	failures *failurePlan
 }
 
 // A request is a request that the relay has read in full.
@@ -68,6 +73,8 @@ type exchange struct {
 	status int
 	header http.Header
 	body   []byte
+	// lostBytes is the length of the end of the body that a lost connection keeps from the client.
+	lostBytes int
 }
 
 // The relay rejects a call's further requests after these many, so that no call retries without end.
@@ -76,7 +83,11 @@ const maxRequests, maxWatches = 400, 3
 // A Relay is an http.RoundTripper that follows the plan of the current call. It serves one request at
 // a time.
 type Relay struct {
-	// turn guards the other fields. A mutex would keep virtual time from advancing.
+	// OnOutage, if set, is called when the relay must begin or cease to refuse connections.
+	OnOutage func(isDown bool)
+	isDown   atomic.Bool
+
+	// turn guards the following fields. A mutex would keep virtual time from advancing.
 	turn chan struct{}
 	rand *rand.Rand
 
@@ -126,17 +137,25 @@ func (r *Relay) RoundTrip(sent *http.Request) (*http.Response, error) {
 	}
 	x, action, err := r.respond(in)
 	if err != nil {
+		r.log = append(r.log, fmt.Sprintf("%s %.200s: %s", in.method, in.url.RequestURI(), action))
 		return nil, err
 	}
 	r.served = append(r.served, x)
 	r.log = append(r.log, fmt.Sprintf("%s %.200s: %s, %d", in.method, in.url.RequestURI(), action, x.status))
+	var body io.Reader = bytes.NewReader(x.body[:len(x.body)-x.lostBytes])
+	if x.lostBytes > 0 {
+		body = io.MultiReader(body, iotest.ErrReader(io.ErrUnexpectedEOF))
+	}
 	return &http.Response{StatusCode: x.status, Header: x.header.Clone(), Request: sent,
-		Body: io.NopCloser(bytes.NewReader(x.body)), ContentLength: int64(len(x.body))}, nil
+		Body: io.NopCloser(body), ContentLength: int64(len(x.body))}, nil
 }
 
 // ServeHTTP serves the clients of other processes.
 func (r *Relay) ServeHTTP(w http.ResponseWriter, sent *http.Request) {
 	response, err := r.RoundTrip(sent)
+	if errors.Is(err, errConnectionLost) {
+		panic(http.ErrAbortHandler)
+	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadGateway)
 		return
@@ -144,7 +163,10 @@ func (r *Relay) ServeHTTP(w http.ResponseWriter, sent *http.Request) {
 	defer response.Body.Close()
 	maps.Copy(w.Header(), response.Header)
 	w.WriteHeader(response.StatusCode)
-	_, _ = io.Copy(w, response.Body) // It fails only if the client has gone.
+	if _, err := io.Copy(w, response.Body); err != nil {
+		_ = http.NewResponseController(w).Flush() // It fails only if the client has gone.
+		panic(http.ErrAbortHandler)
+	}
 }
 
 // respond returns the response that the plan gives a request, and says where it came from.
@@ -153,9 +175,10 @@ func (r *Relay) respond(in *request) (_ exchange, action string, _ error) {
 		r.watches++
 	}
 	if len(r.served) >= maxRequests || r.watches > maxWatches {
-		problem := []byte(`{"code":"bad_request","status":400,"detail":"the relay has ended the call"}`)
-		header := http.Header{"Content-Type": {"application/problem+json"}}
-		return exchange{status: http.StatusBadRequest, header: header, body: problem}, "ended", nil
+		return ledgerProblem(http.StatusBadRequest, "bad_request"), "ended", nil
+	}
+	if r.plan.behavior == failing {
+		return r.fail(in)
 	}
 	if x, isReplayed := r.replay(in); isReplayed {
 		return x, "replayed", nil

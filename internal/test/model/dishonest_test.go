@@ -28,6 +28,26 @@ func TestDishonestRelay(t *testing.T) {
 	})
 }
 
+const failureSeeds, failureStepsPerSeed = 20, 20
+
+// TestFailingRelay searches for writes that are applied twice, or are wrongly reported as not applied.
+// One seed in four uses the gateway, and the others use the Go client.
+func TestFailingRelay(t *testing.T) {
+	runSeeds(t, failureSeeds, dishonest.RequiredFailures(), func(t *testing.T, seed uint64, reached map[string]int) {
+		relay := dishonest.NewRelay()
+		goClient := dishonest.GoClient{T: t, Relay: relay}
+		if seed%3 == 0 {
+			goClient.Scheme = "https" // The client then also asks whether a request was written.
+		}
+		var c dishonest.FallibleClient = &goClient
+		if seed%4 == 0 {
+			c = &dishonest.Gateway{GoClient: goClient}
+		}
+		dishonest.SearchFailures(t, dishonest.FailureOptions{Seed: seed, Steps: failureStepsPerSeed, Relay: relay, Client: c,
+			Reached: reached, IsVerbose: *onlySeed != 0})
+	})
+}
+
 func (w *world) replaceServer(backup objstore.Store, adminKey string) {
 	w.server.stop()
 	w.backup.store, w.adminKey = backup, adminKey

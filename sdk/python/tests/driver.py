@@ -12,7 +12,7 @@ from typing import Any
 
 import scribe_ledger as scribe
 from driver_support import Fields, parse_time, result_of
-from relayed import RelayedCall
+from relayed import RelayedCall, shift_clocks
 
 IS_ASYNC = "--async" in sys.argv
 ERROR_KINDS: list[tuple[type[Exception], str]] = [
@@ -274,6 +274,8 @@ def send_line(text: str) -> None:
 
 
 async def main() -> None:
+    if "--clocks" in sys.argv:
+        shift_clocks(Path(sys.argv[-1]))
     driver = Driver()
     while line := await asyncio.to_thread(sys.stdin.readline):
         fields = {name: value for name, value in json.loads(line).items() if value is not None}

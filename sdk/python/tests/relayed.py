@@ -4,10 +4,14 @@ internal/test/dishonest/call.go defines a call and its result, and goclient.go h
 for the Go client.
 """
 
+import asyncio
 import io
+import json
+import time
 from collections.abc import AsyncGenerator, Callable
-from contextlib import aclosing, closing
+from contextlib import aclosing, closing, suppress
 from datetime import timedelta
+from pathlib import Path
 from typing import Any
 
 import scribe_ledger as scribe
@@ -49,6 +53,18 @@ _PAGING = "after", "keys_only", "limit", "page_size"
 _WATCH = "prefix", "from", "after", "keys_only", "limit"
 _OPERATIONS = {"put": scribe.Put, "add": scribe.Add, "delete": scribe.Delete, "check": scribe.Check}
 _REJECTIONS = scribe.ConditionFailedError, scribe.AddRejectedError, scribe.NotFoundError
+
+
+def shift_clocks(file: Path) -> None:
+    """Add the offsets in a file to the clocks, so that the search can simulate a suspension."""
+
+    def shift(function: str, clock: str) -> None:
+        real = getattr(time, function)
+        setattr(time, function, lambda *args: real(*args) + json.loads(file.read_bytes())[clock])
+
+    shift("time", "wall")
+    shift("monotonic", "monotonic")
+    shift("clock_gettime", "monotonic")
 
 
 class RelayedCall:
@@ -167,7 +183,8 @@ class RelayedCall:
         self._items.extend(_to_item(entry) for entry in file.records)
 
     async def _write(self, method: Callable[..., Any], arguments: Fields) -> None:
-        self._set_receipt(await result_of(method(**arguments, **self._select("prove"))))
+        options = self._select("prove", "idempotency_key")
+        self._set_receipt(await result_of(method(**arguments, **options)))
 
     def _set_receipt(self, receipt: scribe.Receipt) -> None:
         self._result |= _to_claim(receipt.proven)
@@ -254,6 +271,40 @@ class RelayedCall:
             raise outcome
         self._set_receipt(outcome)
 
+    async def _buffer(self) -> None:
+        reports: Fields = {}
+        self._result["reports"] = reports
+
+        def report(key: str, result: scribe.Receipt | scribe.ScribeError) -> None:
+            reports[key] = _to_failure(result) if isinstance(result, Exception) else {}
+
+        writer = self._client.writer(report, flush_interval=None)
+
+        async def flush() -> None:
+            try:
+                await result_of(writer.flush())
+            except scribe.OutcomeUnknownError as error:
+                for key, _ in error.dropped:
+                    report(key, error)
+                raise
+
+        writes = self._call["writes"]
+        for count, write in enumerate(writes, 1):
+            await result_of(writer.put(**_to_arguments(write)))
+            if count in (len(writes) // 2, len(writes)):
+                with suppress(scribe.ScribeError):  # The last flush repeats what has failed.
+                    await flush()
+        await flush()
+
+    async def _concurrent(self) -> None:
+        async def run(call: Fields) -> Fields:
+            relayed = RelayedCall(self._client, call)
+            if isinstance(self._client, scribe.AsyncClient):
+                return await relayed.run()
+            return await asyncio.to_thread(asyncio.run, relayed.run())
+
+        self._result["results"] = await asyncio.gather(*map(run, self._call["calls"]))
+
 
 async def _visit(items: Any, add: Callable[[Any], None]) -> None:
     """Pass on each item as it arrives, so that a later error does not discard it."""
@@ -301,4 +352,11 @@ def _to_failure(error: Exception) -> Fields:
     cause = error.__cause__ if isinstance(error, scribe.OutcomeUnknownError) else error
     is_violation = isinstance(cause, scribe.VerificationError)
     message = f"{type(error).__name__}: {error}"
-    return {"error": "violation" if is_violation else "failed", "message": message}
+    repeat_until = getattr(error, "repeat_until", None)
+    return {
+        "error": "violation" if is_violation else "failed",
+        "message": message,
+        "unknown": isinstance(error, scribe.OutcomeUnknownError),
+        "idempotency_key": getattr(error, "idempotency_key", None),
+        "repeatable": repeat_until is not None and repeat_until.timestamp() > time.time(),
+    }

@@ -5,7 +5,7 @@ import { createInterface } from "node:readline";
 import { pipeline } from "node:stream/promises";
 import * as scribe from "scribe-ledger";
 import { accessKeyFile, tlsFetch, trustFile, verifierKeyFile } from "scribe-ledger/node";
-import { relay } from "./relayed.mjs";
+import { FETCHES, relay, shiftClocks } from "./relayed.mjs";
 import "./warmfetch.mjs";
 
 const KINDS = [
@@ -38,6 +38,7 @@ const writing = (r) => ({ idempotencyKey: r.idempotency_key, prove: r.prove });
 const watching = (r) => ({ from: r.from, prefix: decode(r.prefix), limit: r.count });
 
 async function fetchOf(r) {
+  if (r.fetch) return FETCHES[r.fetch];
   if (r.ca_file) return tlsFetch({ caFile: r.ca_file, certFile: r.cert_file, keyFile: r.key_file });
   if (!r.proxy) return undefined;
   const { ProxyAgent, fetch } = await import("undici");
@@ -74,6 +75,8 @@ async function collect(entries, convert = entryOf) {
   for await (const entry of entries) list.push(convert(entry));
   return list;
 }
+
+if (process.argv.includes("--clocks")) shiftClocks(process.argv.at(-1));
 
 let client, openWriter;
 

@@ -2,11 +2,35 @@
 // JSON forms of a call and a result, and goclient.go has the same mapping for the Go client.
 
 import { Blob } from "node:buffer";
+import { readFileSync } from "node:fs";
 import * as scribe from "scribe-ledger";
 
 /** The subject that is erased with `allPrefixes`. Without tenants, both forms have the same effect. */
 const ALL_PREFIXES_SUBJECT = "ann";
 const TRANSACTION_ATTEMPTS = 10;
+const FETCH_ATTEMPTS = 3;
+
+/** Adds the offsets in a file to the clocks, so that the search can simulate a suspension. */
+export function shiftClocks(file) {
+  for (const [name, clock] of Object.entries({ wall: Date, monotonic: globalThis.performance })) {
+    const real = clock.now.bind(clock);
+    clock.now = () => real() + 1000 * JSON.parse(readFileSync(file, "utf8"))[name];
+  }
+}
+
+/** The `fetch` of a caller, for each Transport of failure_search.go. */
+export const FETCHES = {
+  wrapped: (url, init) => globalThis.fetch(url, { ...init }),
+  "retrying fetch": async (url, init) => {
+    const body = init.body && (await new globalThis.Response(init.body).arrayBuffer());
+    const send = () => globalThis.fetch(url, { ...init, body });
+    for (let attempt = 1; attempt < FETCH_ATTEMPTS; attempt++) {
+      const response = await send().catch(() => undefined);
+      if (response && ![502, 503, 504].includes(response.status)) return response;
+    }
+    return send();
+  },
+};
 
 const toText = (bytes) => Buffer.from(bytes).toString();
 const defined = (fields) =>
@@ -30,7 +54,8 @@ const watching = (c) => ({
 });
 const condition = (w) => defined({ ifSeq: w.if_seq, ifAbsent: w.if_absent, ifExists: w.if_exists });
 const bounds = (w) => defined({ min: w.min, max: w.max });
-const putting = (c) => ({ ...condition(c.writes[0]), prove: c.prove, noSubject: true });
+const writing = (c) => ({ prove: c.prove, idempotencyKey: c.idempotency_key });
+const putting = (c) => ({ ...condition(c.writes[0]), ...writing(c), noSubject: true });
 
 function toBatchOp(w) {
   return {
@@ -172,16 +197,16 @@ const CALLS = {
   },
   async delete(client, c, result) {
     const [w] = c.writes;
-    const options = { ...condition(w), prove: c.prove };
+    const options = { ...condition(w), ...writing(c) };
     Object.assign(result, toReceipt(c, await client.delete(w.key, options)));
   },
   async add(client, c, result) {
     const [w] = c.writes;
-    const options = { ...bounds(w), prove: c.prove };
+    const options = { ...bounds(w), ...writing(c) };
     Object.assign(result, toReceipt(c, await client.add(w.key, w.amount ?? 0, options)));
   },
   async batch(client, c, result) {
-    const receipt = await client.batch(c.writes.map(toBatchOp), { prove: c.prove });
+    const receipt = await client.batch(c.writes.map(toBatchOp), writing(c));
     Object.assign(result, toReceipt(c, receipt));
   },
   async transact(client, c, result) {
@@ -236,6 +261,27 @@ const CALLS = {
     if (outcome.error) throw outcome.error;
     result.seq = outcome.seq;
   },
+  async buffer(client, c, result) {
+    result.reports = {};
+    const onResult = ({ key, error }) => (result.reports[key] = error ? toFailure(error) : {});
+    const writer = client.writer({ onResult, flushIntervalMs: Infinity });
+    const reportDropped = (error) => {
+      for (const { key } of error.dropped ?? []) onResult({ key, error });
+      throw error;
+    };
+    const flush = () => writer.flush().catch(reportDropped);
+    const flushesAfter = [Math.floor(c.writes.length / 2), c.writes.length];
+    for (const [i, w] of c.writes.entries()) {
+      // An operation stays queued after an error, and the last flush repeats what has failed.
+      const put = writer.put(w.key, w.value, { ...condition(w), noSubject: true });
+      await put.catch(reportDropped).catch(toFailure);
+      if (flushesAfter.includes(i + 1)) await flush().catch(toFailure);
+    }
+    await flush();
+  },
+  async concurrent(client, c, result) {
+    result.results = await Promise.all(c.calls.map((call) => relay(client, call)));
+  },
   async checkpoint(client, c, result) {
     const { size } = await client.checkpoint();
     Object.assign(result, { seq: size, checkpoint: size });
@@ -256,8 +302,15 @@ function toFailure(error) {
   if (!(error instanceof scribe.ScribeError)) throw error;
   const cause = error instanceof scribe.OutcomeUnknownError ? error.cause : error;
   const isViolation = cause instanceof scribe.VerificationError;
-  if (cause !== error && !isViolation) return { ...toFailure(cause), message: error.message };
-  return { error: isViolation ? "violation" : "failed", message: error.message };
+  return {
+    ...(cause !== error && cause instanceof scribe.ScribeError && !isViolation
+      ? toFailure(cause)
+      : { error: isViolation ? "violation" : "failed" }),
+    message: error.message,
+    unknown: error instanceof scribe.OutcomeUnknownError,
+    idempotency_key: error.idempotencyKey,
+    repeatable: error.repeatUntil?.getTime() > Date.now(),
+  };
 }
 
 /** Reports whether an error states something about the keys of a write. */

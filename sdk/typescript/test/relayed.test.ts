@@ -33,7 +33,7 @@ test("every method of the client is covered by the relayed driver, or has a reas
 
 test("the relayed driver has every call of the search", () => {
   const source = readFileSync(join(REPOSITORY, "internal/test/dishonest/call.go"), "utf8");
-  const lists = findAll(/(?:Library|TypeScript)Ops = \[\]Op\{([^}]+)\}/g, source);
+  const lists = findAll(/(?:Library|TypeScript|Failure)Ops = \[\]Op\{([^}]+)\}/g, source);
   const names = findAll(/(\w+)/g, lists.join());
   const ops = names.map((name) => new RegExp(`\\b${name} +Op = "(\\w+)"`).exec(source)?.[1]);
   expect(findAll(/^ {2}(?:async )?(\w+)\(client, c, result\)/gm, driver)).toEqual(ops.sort());

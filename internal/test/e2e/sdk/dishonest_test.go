@@ -24,8 +24,8 @@ import (
 const dishonestStepsPerSeed = 50
 
 var (
-	firstSeed = flag.Uint64("from", 1, "the first seed of the dishonest relay")
-	seedCount = flag.Uint64("seeds", 2, "the number of seeds of the dishonest relay")
+	firstSeed = flag.Uint64("from", 1, "the first seed of the dishonest and the failing relay")
+	seedCount = flag.Uint64("seeds", 2, "the number of seeds of each relay")
 )
 
 // sdkDishonestRelay runs the search of package dishonest with each SDK, against a real node. The model

@@ -20,7 +20,8 @@ import (
 //	op        fields                                                    result
 //	open      endpoints, verify, state_file, access_key, ca_file,       {}
 //	          max_age_ms, attempts, timeout_ms, access_key_file,
-//	          cert_file, key_file, policy, proxy, verify_file
+//	          cert_file, key_file, policy, proxy, verify_file,
+//	          fetch (a dishonest.Transport)
 //	close                                                               {}; closes only the client
 //	accept_loss                                                         {}
 //	put       key, value, content_type, if_seq, if_absent,              {"seq"}
@@ -88,6 +89,7 @@ func TestSDK(t *testing.T) {
 		"expiry":        sdkExpiry,
 		"idle-watch":    sdkIdleWatch,
 		"dishonest":     sdkDishonestRelay,
+		"failing":       sdkFailingRelay,
 		"past-time":     sdkPastTime,
 		"forged":        func(t *testing.T) { sdkForged(t, false) },
 		"forged-json":   func(t *testing.T) { sdkForged(t, true) },
