@@ -112,5 +112,6 @@ func All() []Mutation {
 		privacyMutations(),
 		claimMutations(),
 		dishonestRelayMutations(),
+		failingRelayMutations(),
 	)
 }
