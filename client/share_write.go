@@ -36,6 +36,7 @@ type sharedWrite struct {
 	maybeApplied bool       // by a list
 	isSentAlone  bool       // a list that took the write now would be a resend without an age
 	isOver       bool       // the call has returned, or is about to
+	listFailure  *Error     // the 5xx response of a list, with this write's idempotency key
 }
 
 // A writeResult is the result of a sharedWrite. Unless it is final, the write must be sent alone.
@@ -86,6 +87,12 @@ func (c *Client) shareWrite(ctx context.Context, r *call, key string, isEligible
 	}
 	if err != nil && w.maybeApplied && !errors.As(err, new(*OutcomeUnknownError)) {
 		err = r.outcomeUnknown(err)
+	}
+
+	// As in retryState.failure, a later error must not hide the response that has the idempotency key.
+	hasKey := errors.As(err, new(*Error)) || errors.As(err, new(*OutcomeUnknownError))
+	if err != nil && !hasKey && w.listFailure != nil {
+		err = fmt.Errorf("%w, after %w", err, w.listFailure)
 	}
 	result.err = err
 	return result
@@ -174,7 +181,7 @@ func (c *Client) sendWriteList(ctx context.Context, writes []*sharedWrite) ([]wr
 	if err != nil {
 		if !errors.As(err, new(*OutcomeUnknownError)) {
 			for _, i := range sent {
-				writes[i].setNotApplied()
+				writes[i].setNotApplied(err)
 			}
 		}
 		return nil, err
@@ -222,10 +229,16 @@ func (w *sharedWrite) appendTo(list *call) bool {
 	return true
 }
 
-func (w *sharedWrite) setNotApplied() {
+func (w *sharedWrite) setNotApplied(cause error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.maybeApplied = false
+
+	if e, ok := errors.AsType[*Error](cause); ok && isServerFailure(e) {
+		own := *e // The writes of a list share its error.
+		own.IdempotencyKey, own.RepeatUntil = w.call.key, w.call.first.repeatUntil
+		w.listFailure = &own
+	}
 }
 
 // parseWriteResults sets the results of the writes whose indexes are in sent.
@@ -266,7 +279,7 @@ func (a *response) parseWriteResults(writes []*sharedWrite, sent []int, results 
 		facts.wasRepeated = a.isRepeat
 		facts.hasGeneratedKey = writes[i].call.first.retention != 0
 		if decideAttempt(facts).outcome == outcomeNotApplied {
-			writes[i].setNotApplied()
+			writes[i].setNotApplied(results[i].err)
 		}
 	}
 	return nil
