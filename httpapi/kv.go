@@ -309,12 +309,12 @@ func (h kvHandler) completeCommand(c *call, ri *requestInfo, cmd *ledger.Command
 	if cmd.Retention, err = h.opt.keyRetention(ri.Header); err != nil {
 		return err
 	}
-	resendAge, err := ri.parseResendAge()
+	resend, err := ri.parseResend()
 	if err != nil {
 		return err
 	}
 	if cmd.IdempotencyKey != "" {
-		cmd.ResendAge = resendAge
+		cmd.Resend = resend
 	}
 	cmd.Rejections, cmd.CountsRejections, err = parseRejections(c.req.Header) // A list has one for all its items.
 	return err

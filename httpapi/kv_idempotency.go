@@ -12,6 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
 )
 
 // idempotencyKey returns the request's Idempotency-Key, or "" if it has none.
@@ -78,9 +79,9 @@ func (o *Options) keyRetention(h http.Header) (time.Duration, error) {
 	return min(o.IdempotencyRetention, time.Duration(seconds)*time.Second), nil
 }
 
-// parseResendAge returns the value for ledger.Command.ResendAge, which is nil unless the request is a
+// parseResend returns the value for ledger.Command.Resend, which is nil unless the request is a
 // resend.
-func (ri *requestInfo) parseResendAge() (func() time.Duration, error) {
+func (ri *requestInfo) parseResend() (*command.Resend, error) {
 	v := ri.Header[resendAgeHeader]
 	if len(v) == 0 {
 		return nil, nil
@@ -92,10 +93,11 @@ func (ri *requestInfo) parseResendAge() (func() time.Duration, error) {
 
 	stated := time.Duration(min(int64(millis), maxResendAge.Milliseconds())) * time.Millisecond
 	arrival := ri.start
-	return func() time.Duration {
+	age := func() time.Duration {
 		// The age grows during an upload or a stream. Only the wall clock counts a suspension.
 		return stated + max(time.Since(arrival), time.Since(arrival.Round(0)))
-	}, nil
+	}
+	return &command.Resend{Age: age}, nil
 }
 
 // getOutcome serves GET /v1/idempotency/*key. It is always linearizable, because a stale 404 would

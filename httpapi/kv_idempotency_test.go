@@ -10,6 +10,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -66,13 +67,13 @@ func TestResendHeaders(t *testing.T) {
 		}
 	}
 
-	parse := func(header string) (func() time.Duration, error) {
+	parse := func(header string) (*command.Resend, error) {
 		r := &http.Request{Header: http.Header{resendAgeHeader: strings.Fields(header)}}
 		ri := requestInfo{Request: r, start: time.Now().Add(-time.Hour)}
-		return ri.parseResendAge()
+		return ri.parseResend()
 	}
 	for header, stated := range map[string]time.Duration{"0": 0, "7200000": 2 * time.Hour, "9223372036854775807": maxResendAge} {
-		if age, err := parse(header); err != nil || age().Truncate(time.Hour) != stated+time.Hour {
+		if resend, err := parse(header); err != nil || resend.Age().Truncate(time.Hour) != stated+time.Hour {
 			t.Errorf("%q does not give %v and the hour since the request arrived: %v", header, stated, err)
 		}
 	}

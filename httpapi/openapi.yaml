@@ -2328,7 +2328,7 @@ components:
        description: "1 to 64 bytes. A repeated request gets the original response for `idempotency.retention`, 24 hours by default."}
     X-Scribe-Idempotency-Retention:
       {name: X-Scribe-Idempotency-Retention, in: header, schema: {type: integer, minimum: 1, maximum: 4294967295},
-       description: Remember the request's idempotency keys for at most this many seconds. A late resend appends `;needs-age`, or sends only that.}
+       description: 'Remember the request''s idempotency keys for at most this many seconds. A late resend appends `;needs-age`, or sends only that.'}
     X-Scribe-Resend-Age:
       {name: X-Scribe-Resend-Age, in: header, schema: {type: integer, format: int64, minimum: 0},
        description: 'The milliseconds since the first attempt that may have been applied. The write is not applied if its idempotency key may have been forgotten.'}

@@ -17,6 +17,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
@@ -48,9 +49,9 @@ type writeStream struct {
 	splitter         request.Splitter
 	stopOnError      bool
 	subject          defaultSubject
-	retention        time.Duration        // of the operations' idempotency keys
-	resendAge        func() time.Duration // nil unless the stream is a resend
-	rejections       uint64               // of each idempotency key, if countsRejections is set
+	retention        time.Duration   // of the operations' idempotency keys
+	resend           *command.Resend // nil unless the stream is a resend
+	rejections       uint64          // of each idempotency key, if countsRejections is set
 	countsRejections bool
 
 	intake  context.Context   // done once no more operations are accepted
@@ -98,7 +99,7 @@ func (h streamHandler) prepareStream(c *call) (*writeStream, error) {
 	if s.retention, err = h.opt.keyRetention(c.req.Header); err != nil {
 		return nil, err
 	}
-	if s.resendAge, err = c.req.parseResendAge(); err != nil {
+	if s.resend, err = c.req.parseResend(); err != nil {
 		return nil, err
 	}
 	if s.rejections, s.countsRejections, err = parseRejections(c.req.Header); err != nil {

@@ -338,7 +338,7 @@ func (s *writeStream) writeAll(commands []*ledger.Command) ([]ledger.Result, err
 	for _, cmd := range commands {
 		cmd.Retention, cmd.RowMeter = s.retention, &c.usage.expansion
 		cmd.Rejections, cmd.CountsRejections = s.rejections, s.countsRejections
-		cmd.ResendAge = s.resendAge
+		cmd.Resend = s.resend
 		c.auth.setPrincipal(cmd)
 		if cmd.Principal != "" {
 			for _, claim := range cmd.Claims {

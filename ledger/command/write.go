@@ -88,10 +88,18 @@ type Write struct {
 	IsProven bool
 	// RowMeter, if set, is charged for the index rows of the write while it is encoded.
 	RowMeter RowMeter
-	// ResendAge is set if an earlier attempt of the write may have been applied. It returns the time
-	// since the first such attempt was sent. The node rejects the write if the ledger may have forgotten
-	// its idempotency key in that time.
-	ResendAge func() Duration
+	// Resend is set if an earlier attempt of the write may have been applied. The node rejects the write
+	// if the ledger may have forgotten its idempotency key since.
+	Resend *Resend
+}
+
+// A Resend describes a request that repeats an earlier one. The writes of a stream share it, and are
+// prepared one after another.
+type Resend struct {
+	// Age returns the time since the first attempt that may have been applied was sent.
+	Age func() Duration
+	// WasRetained is set by the node if the first attempt's retention had not ended when the request began.
+	WasRetained bool
 }
 
 // DependsOnSubjects reports whether the write has an erasure revision or a guard.

@@ -25,7 +25,7 @@ func keyedPut(key string) *ledger.Command {
 }
 
 func withAge(cmd *ledger.Command, age time.Duration) *ledger.Command {
-	cmd.ResendAge = func() time.Duration { return age }
+	cmd.Resend = &command.Resend{Age: func() time.Duration { return age }}
 	return cmd
 }
 

@@ -40,7 +40,7 @@ func (p *Plan) LookUpAhead(ctx context.Context, cmds []*ledger.Command) {
 // plan's guard. It stops at the first fact that decides about the whole command. Unless
 // isCurrent is set, it returns ledger.ErrStaleLookups for a late resend.
 func (p *Plan) LookUp(ctx context.Context, cmd *ledger.Command, isCurrent bool) (Facts, error) {
-	if cmd.ResendAge != nil {
+	if cmd.Resend != nil {
 		f, err := p.checkResend(ctx, cmd, isCurrent)
 		isSettled := f.isIdempotencyKeyUsed || f.isClaimUsed || f.mayBeForgotten
 		if isSettled || err != nil {

@@ -38,6 +38,8 @@ type resendFacts struct {
 
 	isWindowFull bool          // the window may have evicted a write
 	windowAge    time.Duration // of the oldest write in a full window
+	// wasRetained indicates that isRetained held for an earlier write of the request.
+	wasRetained bool
 }
 
 // retentionLeft returns the minimum cluster time until the first attempt's idempotency key expires.
@@ -49,19 +51,28 @@ func (f resendFacts) isRetainedUntilApplied() bool {
 	return f.retentionLeft() > max(f.timeLeft, -f.idleTime)
 }
 
+// isRetained reports whether the first attempt's idempotency key has not expired yet. Keys expire by the
+// timestamps of entries, so none expires while the ledger is idle.
+func (f resendFacts) isRetained() bool { return f.retention > 0 && f.retentionLeft() > -f.idleTime }
+
 // mayHaveForgotten reports whether a first attempt may have been applied although a lookup has just
 // missed its idempotency key.
 func (f resendFacts) mayHaveForgotten() bool {
-	// Keys expire by the timestamps of entries, so none expires while the ledger is idle.
-	isRetained := f.retention > 0 && f.retentionLeft() > -f.idleTime
+	margin := resendMargin
+	if f.wasRetained {
+		// The stream's own first writes have ended an idle time. The margin would reject its other writes
+		// only because the ledger was very busy just before the first attempt.
+		margin = 0
+	}
+
 	// The window evicts the oldest write first.
-	isInWindow := !f.isWindowFull || f.windowAge > f.age+resendMargin
-	return !isRetained && !isInWindow
+	isInWindow := !f.isWindowFull || f.windowAge > f.age+margin
+	return !f.isRetained() && !isInWindow
 }
 
 // readResendFacts returns the current facts about cmd, which is a resend.
 func (p *Plan) readResendFacts(ctx context.Context, cmd *ledger.Command) resendFacts {
-	f := resendFacts{timeLeft: math.MaxInt64}
+	f := resendFacts{timeLeft: math.MaxInt64, wasRetained: cmd.Resend.WasRetained}
 	if deadline, ok := ctx.Deadline(); ok {
 		f.timeLeft = max(0, time.Until(deadline))
 	}
@@ -78,7 +89,7 @@ func (p *Plan) readResendFacts(ctx context.Context, cmd *ledger.Command) resendF
 	}
 
 	// The age is read last, so that a pause in this function cannot make the resend look recent.
-	f.age = cmd.ResendAge()
+	f.age = cmd.Resend.Age()
 	return f
 }
 
@@ -99,7 +110,11 @@ func (p *Plan) checkResend(ctx context.Context, cmd *ledger.Command, isCurrent b
 		return Facts{}, LookupError(ctx, err)
 	}
 	// The facts are read again, because the ledger may have forgotten the key just before the lookup.
-	isForgotten := !isUsed && p.readResendFacts(ctx, cmd).mayHaveForgotten()
+	f := p.readResendFacts(ctx, cmd)
+	isForgotten := !isUsed && f.mayHaveForgotten()
+	if f.isRetained() {
+		cmd.Resend.WasRetained = true
+	}
 
 	if cmd.IdempotencyKey == "" {
 		// Each op of a stream's run needs a result of its own.
@@ -148,7 +163,7 @@ func (p *Planner) findAnyClaim(cmd *ledger.Command) (bool, error) {
 // findAnonymousOutcome returns the write that used the idempotency key of a principal's resend before
 // the ledger had access keys. It returns nil if there is none, or if cmd is not such a resend.
 func (p *Planner) findAnonymousOutcome(cmd *ledger.Command) (*ledger.Outcome, error) {
-	if cmd.ResendAge == nil || cmd.Principal == "" {
+	if cmd.Resend == nil || cmd.Principal == "" {
 		return nil, nil
 	}
 	return p.Ledger.FindOutcome(cmd.SentKey())

@@ -38,3 +38,16 @@ func TestResendDecision(t *testing.T) {
 		}
 	}
 }
+
+func TestStreamAfterIdleOutageNeedsNoMargin(t *testing.T) {
+	const s = time.Second
+	f := resendFacts{age: 700 * s, retention: 600 * s, isWindowFull: true, windowAge: 701 * s, wasRetained: true}
+	if f.mayHaveForgotten() {
+		t.Error("the window predates the first attempt")
+	}
+
+	f.windowAge = 699 * s
+	if !f.mayHaveForgotten() {
+		t.Error("the window begins after the first attempt")
+	}
+}

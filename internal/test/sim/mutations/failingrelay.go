@@ -17,6 +17,6 @@ func failingRelayMutations() []Mutation {
 		mutation(83, "resend-states-no-age", "a client resends a write after a suspension as if it were new",
 			Edit{File: "client/transport_resend.go", In: "func (d *dispatcher) setResendHeaders(", Old: "if statesAge {", New: "if statesAge && false {"}),
 		mutation(83, "resend-age-ignored", "a node accepts the age of a resend, and ignores it",
-			Edit{File: "httpapi/kv_idempotency.go", In: "func (ri *requestInfo) parseResendAge(", Old: "return stated + ", New: "return 0*stated + "}),
+			Edit{File: "httpapi/kv_idempotency.go", In: "func (ri *requestInfo) parseResend(", Old: "return stated + ", New: "return 0*stated + "}),
 	}
 }
