@@ -114,11 +114,14 @@ type Error struct {
 	// a condition or a bound is final. Other errors say nothing about the attempts of other clients.
 	Final bool
 
-	// IdempotencyKey is that of a failed put, delete, add or batch. Use it to repeat the call after a 5xx,
-	// because a proxy that retries by itself can hide an attempt that was applied. RepeatUntil is as in
-	// [OutcomeUnknownError].
+	// IdempotencyKey is that of a put, delete, add or batch of which an attempt has got a 5xx or has lost
+	// its connection. Use it to repeat the call, because a proxy that retries by itself can hide an attempt
+	// that was applied. RepeatUntil is as in [OutcomeUnknownError].
 	IdempotencyKey string
 	RepeatUntil    time.Time
+
+	// mayFollowWrite indicates that this or an earlier attempt of a write has got a 5xx or has lost its connection.
+	mayFollowWrite bool
 
 	isFromLedger bool   // a problem with the ledger's type, or a line of its stream
 	isForgotten  bool   // the node may have forgotten the idempotency key of this resend
@@ -147,6 +150,15 @@ func (e *Error) Error() string {
 
 // RetryAfter returns the wait that the server requested before a retry, or 0.
 func (e *Error) RetryAfter() time.Duration { return e.retryAfter }
+
+// markAfterFailure marks e as the response to a write of which an attempt has got a 5xx or has lost its connection.
+func (e *Error) markAfterFailure(r *call) {
+	e.mayFollowWrite = true
+	if r.isRepeatedByKey() {
+		e.IdempotencyKey = r.key
+		e.RepeatUntil = r.first.repeatUntil
+	}
+}
 
 // IsCode reports whether err is, or wraps, an *Error with one of the codes.
 func IsCode(err error, codes ...Code) bool {

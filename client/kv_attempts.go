@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -21,8 +20,8 @@ const maxCancellations = 16
 type keyState struct {
 	rejections uint64
 	isUnknown  bool // one of them may be applied
-	// repeatUntil is when the ledger may forget the first of them that has failed with the key in its error.
-	repeatUntil time.Time
+	// first is that of the earliest call that has given its caller the key to repeat it with.
+	first firstAttempt
 }
 
 // keyStates holds the state of the recent idempotency keys whose last call has failed.
@@ -48,8 +47,8 @@ type writeCall struct {
 	isGenerated   bool // no other call has the key
 	isUntrimmed   bool // the ledger remembers a write under key, which has white space around it
 	began         time.Time
-	first         firstAttempt
-	isResend      bool // an attempt of this call may have been applied
+	isRepeat      bool // first is an earlier call's, whose retention is still running
+	isResend      bool // as in call
 	isTransaction bool
 	isTransfer    bool   // as in call
 	position      string // that of the transaction's reads, which the write requires
@@ -67,20 +66,19 @@ func (c *Client) beginWriteCall(ctx context.Context, key string, isGenerated boo
 		c.keyStates.mu.Lock()
 		defer c.keyStates.mu.Unlock()
 		w.keyState, _ = c.keyStates.byKey.get(key)
+		w.isRepeat = w.first.repeatUntil.After(c.opts.Now())
 	}
 	return w
 }
 
 // prepare gives r, the next request of the call, what it must know about the earlier ones.
 func (w *writeCall) prepare(ctx context.Context, r *call) {
-	if !w.isResend {
+	// The ledger remembers an earlier call only for that call's retention, however late this one resends.
+	if !w.isResend && !w.isRepeat {
 		w.first = w.c.newFirstAttempt(ctx, w.isGenerated)
 	}
-	if w.repeatUntil.After(w.first.sent.wall) {
-		// A repeated call does not extend a retention that is still running.
-		w.first.repeatUntil = w.repeatUntil
-	}
 
+	r.hasGeneratedKeys = w.isGenerated
 	r.first = w.first
 	r.isResend = w.isResend
 	r.isTransfer = w.isTransfer
@@ -100,7 +98,7 @@ func (w *writeCall) send(ctx context.Context, r call, key string, isEligible boo
 		result := w.c.shareWrite(ctx, &attempt, key, isEligible && w.rejections == 0 && !r.isResend)
 		e := finalRejection(result.err)
 		if e == nil {
-			w.isResend = w.isResend || !result.isRejection()
+			w.isResend = w.isResend || !result.isRejection() || mayFollowWrite(result.err)
 			return result
 		}
 
@@ -168,12 +166,17 @@ func (w *writeCall) end(err error) error {
 	}
 
 	state, states := keyState{rejections: w.rejections, isUnknown: isUnknown}, &w.c.keyStates
-	mayBeRepeated := isUnknown || isServerFailure(err)
+	mayBeRepeated := isUnknown || mayFollowWrite(err)
 	if mayBeRepeated {
-		state.repeatUntil = w.findRepeatUntil(unknown)
+		state.first = w.first
 	}
 	if isUnknown {
-		unknown.RepeatUntil = state.repeatUntil
+		unknown.RepeatUntil = w.first.repeatUntil
+	}
+	if isUnknown && unknown.isForgotten {
+		// The node's retention may be shorter than the client has assumed.
+		unknown.RepeatUntil = w.first.sent.wall
+		state.first = firstAttempt{}
 	}
 	if w.isGenerated && !mayBeRepeated {
 		return err
@@ -192,13 +195,10 @@ func (w *writeCall) end(err error) error {
 	return err
 }
 
-// findRepeatUntil returns the time until which the failed call can be repeated. unknown may be nil.
-func (w *writeCall) findRepeatUntil(unknown *OutcomeUnknownError) time.Time {
-	if unknown != nil && unknown.isForgotten {
-		// The node's retention may be shorter than the client has assumed.
-		return w.first.sent.wall
-	}
-	return cmp.Or(w.first.repeatUntil, w.repeatUntil) // The call may have failed before its first attempt.
+// mayFollowWrite reports whether err is or wraps a response with Error.mayFollowWrite.
+func mayFollowWrite(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.mayFollowWrite
 }
 
 // isServerFailure reports whether err is or wraps a 5xx response.

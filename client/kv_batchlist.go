@@ -75,6 +75,7 @@ func (c *Client) sendList(ctx context.Context, batches []*listedBatch, isFatal f
 	results, err := c.sendWrites(ctx, writes)
 	for i, b := range batches {
 		b.attempts.isUnknown = writes[i].maybeApplied
+		b.attempts.isResend = writes[i].maybeApplied
 	}
 	if err != nil {
 		return

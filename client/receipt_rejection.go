@@ -94,6 +94,10 @@ func (wc *writeChecker) checkRejection(ctx context.Context, err error, ops []req
 	if unknown, ok := errors.AsType[*OutcomeUnknownError](err); ok {
 		return &OutcomeUnknownError{IdempotencyKey: unknown.IdempotencyKey, Err: failure}
 	}
+	if rejection.mayFollowWrite {
+		// Only the rejection has settled the earlier attempts, and its cause may even be one of them.
+		return &OutcomeUnknownError{IdempotencyKey: rejection.IdempotencyKey, Err: failure}
+	}
 	return failure
 }
 

@@ -156,7 +156,7 @@ func (w *sharedWrite) newOwnCall() *call {
 	defer w.mu.Unlock()
 
 	own := *w.call
-	own.isResend = own.isResend || w.maybeApplied
+	own.isResend = own.isResend || w.maybeApplied || w.listFailure != nil
 	w.isSentAlone = true
 	return &own
 }
@@ -215,7 +215,7 @@ func (w *sharedWrite) appendTo(list *call) bool {
 		switch {
 		case name == "Idempotency-Key":
 			item.Headers[i] = r.key
-		case name == retentionHeader:
+		case name == retentionHeader && r.hasGeneratedKeys:
 			item.Headers[i] = r.first.formatRetention()
 		default:
 			item.Headers[i] = r.header[name]
@@ -236,7 +236,7 @@ func (w *sharedWrite) setNotApplied(cause error) {
 
 	if e, ok := errors.AsType[*Error](cause); ok && isServerFailure(e) {
 		own := *e // The writes of a list share its error.
-		own.IdempotencyKey, own.RepeatUntil = w.call.key, w.call.first.repeatUntil
+		own.markAfterFailure(w.call)
 		w.listFailure = &own
 	}
 }
@@ -277,7 +277,7 @@ func (a *response) parseWriteResults(writes []*sharedWrite, sent []int, results 
 		}
 		facts := factsOf(results[i].err)
 		facts.wasRepeated = a.isRepeat
-		facts.hasGeneratedKey = writes[i].call.first.retention != 0
+		facts.hasGeneratedKey = writes[i].call.hasGeneratedKeys
 		if decideAttempt(facts).outcome == outcomeNotApplied {
 			writes[i].setNotApplied(results[i].err)
 		}

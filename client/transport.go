@@ -61,10 +61,11 @@ type call struct {
 	check func(*response) error
 
 	// first describes the first attempt of a write with idempotency keys.
-	first      firstAttempt
-	isResend   bool        // an earlier attempt of the write may have been applied
-	isTransfer bool        // its record protects the write, so it needs neither its age nor its key
-	sent       sentRequest // of the write's latest attempt
+	first            firstAttempt
+	hasGeneratedKeys bool        // the client generated the idempotency key, or those in the body
+	isResend         bool        // an earlier attempt of the write may have been applied, or has got a 5xx
+	isTransfer       bool        // its record protects the write, so it needs neither its age nor its key
+	sent             sentRequest // of the write's latest attempt
 
 	countsRejections bool // send rejections in its header
 	rejections       uint64

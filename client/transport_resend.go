@@ -72,7 +72,7 @@ func (d *dispatcher) setResendHeaders(h http.Header, r *call) (isLate bool) {
 		return r.first.setHeadersAt(h, d.readClocks())
 	}
 
-	if r.first.retention != 0 {
+	if r.hasGeneratedKeys {
 		h.Set(retentionHeader, r.first.formatRetention())
 	}
 	return false

@@ -82,6 +82,8 @@ func (s *suspendingServer) respond(r *http.Request) (int, string, error) {
 		return http.StatusBadRequest, problemJSON(CodeBadRequest), nil
 	case "reject":
 		return http.StatusServiceUnavailable, problemJSON(CodeNoLeader), nil
+	case "limit":
+		return http.StatusTooManyRequests, problemJSON(CodeRateLimited), nil
 	case "reject-lines":
 		return http.StatusOK, strings.Repeat(noLeader, len(keys)), nil
 	case "reject-second-line":
@@ -110,7 +112,8 @@ func TestResendStatesItsAge(t *testing.T) {
 		isForgotten  bool
 	}{
 		{"no failure", "", []string{"apply"}, []string{"- 600"}, false},
-		{"after a rejection", "", []string{"reject+sleep", "apply"}, []string{"- 600", "- 600"}, false},
+		{"after a rate limit", "", []string{"limit+sleep", "apply"}, []string{"- 600", "- 600"}, false},
+		{"after a 503 that may hide an attempt", "", []string{"reject+sleep", "forget"}, []string{"- 600", "11 600;needs-age"}, true},
 		{"immediately", "", []string{"lose", "apply"}, []string{"- 600", "0 600"}, false},
 		{"remembered", "", []string{"lose+sleep", "apply"}, []string{"- 600", "11 600;needs-age"}, false},
 		{"forgotten", "", []string{"lose+sleep", "forget", "apply"}, []string{"- 600", "11 600;needs-age"}, true},
@@ -167,6 +170,21 @@ func TestFailedWriteGivesItsKey(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRepeatedCallResendsUnderTheFirstRetention(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &suspendingServer{steps: []string{"lose", "lose", "lose+sleep", "forget"}}
+		c := s.newClient(t, 2)
+		_, err := c.Put(t.Context(), "a", nil, PutOptions{})
+		unknown, _ := errors.AsType[*OutcomeUnknownError](err)
+
+		time.Sleep(5 * time.Minute)
+		_, err = c.Put(t.Context(), "a", nil, PutOptions{IdempotencyKey: unknown.IdempotencyKey})
+		if want := []string{"- 600", "0 600", "- -", "16 600;needs-age"}; err == nil || !slices.Equal(s.requests, want) {
+			t.Errorf("%v, requests %q", err, s.requests)
+		}
+	})
 }
 
 func TestWriterResendsApartFromNewOperations(t *testing.T) {

@@ -113,9 +113,7 @@ func (s *retryState) tryEndpoint(ctx context.Context, at uint32) *response {
 	decision := decideAttempt(facts)
 	d.endAttempt(r, decision.outcome != outcomeNotApplied)
 	s.outcome = decision.outcome
-	if s.outcome != outcomeNotApplied && r.isWrite() {
-		s.r.isResend = true
-	}
+	s.noteResend(facts, a)
 
 	s.continueOrEnd(ctx, at, d.canRetry(ctx, facts, decision), isSilent)
 	return nil
@@ -172,15 +170,27 @@ func (s *retryState) describeFailure(r *call, a *response, err error) attemptFac
 		facts = attemptFacts{failure: failureUnsent}
 		s.err = readErr
 	}
-	if facts.response != nil && r.isRepeatedByKey() {
-		facts.response.IdempotencyKey = r.key
-		facts.response.RepeatUntil = r.first.repeatUntil
-	}
 
 	facts.isStream = r.target == streamPath
-	facts.hasGeneratedKey = r.first.retention != 0
+	facts.hasGeneratedKey = r.hasGeneratedKeys
 	facts.earlierMayBeApplied = s.outcome != outcomeNotApplied || (a != nil && a.isPartlyApplied)
 	return facts
+}
+
+// noteResend makes the later attempts of a write resends, if this one may have been applied. That includes
+// a 5xx that says otherwise, because a proxy that retries by itself may have hidden an applied attempt. a is
+// nil unless the response was a success whose body reports the failure.
+func (s *retryState) noteResend(facts attemptFacts, a *response) {
+	if !s.r.isWrite() {
+		return
+	}
+
+	isServerFailure := a == nil && facts.response != nil && facts.response.Status >= http.StatusInternalServerError
+	mayBeApplied := s.outcome != outcomeNotApplied || facts.wasRepeated
+	s.r.isResend = s.r.isResend || mayBeApplied || isServerFailure
+	if s.r.isResend && facts.response != nil {
+		facts.response.markAfterFailure(s.r)
+	}
 }
 
 // continueOrEnd follows a failed attempt. It ends the call, or prepares the next attempt.
@@ -268,7 +278,7 @@ func (s *retryState) failure() error {
 
 	// A proxy that retries by itself may have applied the write before it passed on a node's 5xx. That
 	// response has the idempotency key, so a later failure must not hide it.
-	hidesKey := s.r.isRepeatedByKey() && s.serverErr != nil && !errors.As(s.err, new(*Error))
+	hidesKey := s.r.isRepeatedByKey() && mayFollowWrite(s.serverErr) && !errors.As(s.err, new(*Error))
 	if hidesKey {
 		return fmt.Errorf("%w, after %w", s.err, s.serverErr)
 	}

@@ -143,7 +143,7 @@ func (b *writeBuffer) send(ctx context.Context, n, size int, unlessErased bool) 
 	}
 	hasSubject := slices.ContainsFunc(b.requested, func(op requestedOp) bool { return op.subject != "" })
 	r := &call{method: http.MethodPost, target: streamPath, body: b.body.Bytes()[:size], change: true,
-		header: header, first: b.first, isResend: b.unknown > 0, countsRejections: true, isProven: hasSubject}
+		header: header, first: b.first, hasGeneratedKeys: true, isResend: b.unknown > 0, countsRejections: true, isProven: hasSubject}
 	r.check = func(a *response) (err error) {
 		outcomes, err = parseOutcomes(a, b.keys[:n])
 		a.isPartlyApplied = err != nil && !rejectsWholeStream(a, n)

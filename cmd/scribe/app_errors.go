@@ -143,11 +143,11 @@ func (ep *exitPolicy) hintFor(err error) string {
 	// Only the commands that set ep.writes have --idempotency-key.
 	response, isResponse := errors.AsType[*client.Error](err)
 	hasKey := ep.writes && isResponse && response.IdempotencyKey != ""
-	if !hasKey || response.Status < http.StatusInternalServerError {
+	if !hasKey || response.Final || response.Code == client.CodeIdempotencyMismatch {
 		return ep.causeHint(err)
 	}
 
-	// A proxy that retries by itself can pass on this response although another node has applied the write.
+	// An attempt has got a 5xx, which a proxy that retries can pass on although another node has applied the write.
 	cause := strings.TrimSuffix(ep.causeHint(err), nothingWrittenHint)
 	return cause + "; nothing was written, unless a proxy has retried the request" +
 		repeatHint(response.IdempotencyKey, response.RepeatUntil)

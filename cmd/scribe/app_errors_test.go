@@ -17,6 +17,19 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
+func TestKeyIsPrintedUnlessTheCallIsSettled(t *testing.T) {
+	for response, wantsKey := range map[*client.Error]bool{
+		{Status: 429, Code: client.CodeRateLimited, IdempotencyKey: "k"}:                     true,
+		{Status: 429, Code: client.CodeRateLimited}:                                          false,
+		{Status: 412, Code: client.CodePreconditionFailed, IdempotencyKey: "k", Final: true}: false,
+		{Status: 422, Code: client.CodeIdempotencyMismatch, IdempotencyKey: "k"}:             false,
+	} {
+		if hint := (&exitPolicy{writes: true}).hintFor(response); strings.HasSuffix(hint, "--idempotency-key k") != wantsKey {
+			t.Errorf("%v: %q", response, hint)
+		}
+	}
+}
+
 func TestHintMatchesCause(t *testing.T) {
 	connRefused := &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
 	alert := func(n tls.AlertError) error { return &net.OpError{Op: "remote error", Err: n} }

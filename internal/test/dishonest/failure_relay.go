@@ -233,7 +233,7 @@ func (p *failurePlan) record(f fault, in *request, x exchange, err error) {
 		w.hasFailed = w.hasFailed || err != nil || x.status >= 500
 		w.gotProxyRejection = w.gotProxyRejection || (f == failingAfter && isRejection)
 		w.gotHiddenRetry = w.gotHiddenRetry || f == retryingLeaderless
-		w.gotErrorResponse = w.gotErrorResponse || (w.wasForwarded && x.status >= 400)
+		w.gotErrorResponse = w.gotErrorResponse || (w.wasForwarded && (x.status >= 400 || isRedirect))
 	}
 }
 

@@ -177,7 +177,7 @@ def test_error_after_a_5xx_has_the_key(
     assert error.idempotency_key == writes[0].headers["Idempotency-Key"]
     assert error.repeat_until
     assert began - 1 <= error.repeat_until.timestamp() - retention <= time.time() - 100
-    assert AGE not in writes[1].headers  # The first attempt was not applied.
+    assert AGE in writes[1].headers  # A proxy may have hidden an applied attempt.
 
 
 @each_write
@@ -204,6 +204,29 @@ def test_late_resend_stops_at_an_older_node(
 
     assert len(writes) == 2
     assert measure_remaining(caught.value) <= timedelta(0)
+
+
+@each_write
+def test_resend_after_a_503_states_its_age(
+    plain: Client, proxy: Proxy, clock: WallClock, prefix: str, write: Write
+) -> None:
+    writes = script(proxy, clock.suspend_after(respond(problem(503, "no_leader")), 100))
+    write(plain, prefix)
+    assert int(writes[1].headers[AGE]) >= 100_000
+
+
+def test_repeated_call_resends_under_the_first_retention(
+    plain: Client, proxy: Proxy, clock: WallClock, prefix: str
+) -> None:
+    writes = script(proxy, lose, clock.suspend_after(drop, 300), clock.suspend_after(drop, 400))
+    with pytest.raises(OutcomeUnknownError) as caught:
+        plain.put(prefix, "v")
+
+    plain.put(prefix, "v", idempotency_key=caught.value.idempotency_key)
+    assert AGE not in writes[2].headers
+    assert RETENTION not in writes[2].headers
+    assert int(writes[3].headers[AGE]) >= 700_000
+    assert writes[3].headers[RETENTION] == "600;needs-age"
 
 
 def test_callers_new_call_has_no_age(

@@ -5,7 +5,7 @@ import { type ByteString, toText } from "./base/bytes.js";
 import { RecentMap } from "./base/recent.js";
 import { OutcomeUnknownError, ScribeError, ServerError } from "./errors.js";
 import { settlesEarlier } from "./http/outcome.js";
-import { DEFAULT_RETENTION_SECONDS } from "./http/resend.js";
+import { type FirstAttempt, type Instant, endOfRetention } from "./http/resend.js";
 import type { Tracking } from "./http/transport.js";
 import { type Claim, type Send, type WriteKey, toWriteKey } from "./writes.js";
 
@@ -18,27 +18,12 @@ export interface Call {
   readonly began: number;
   /** The count of rejections that the next attempt states. */
   rejections: number;
-  /** When the first attempt was sent, by the wall clock. */
-  firstSentMs?: number;
+  /** When the first attempt was sent. */
+  firstSent?: Instant;
+  /** The first attempt of the failed call that this one repeats, while its retention runs. */
+  readonly earlier: FirstAttempt | undefined;
   /** Set once an attempt has got a 5xx or has lost its connection. */
   needsKey?: boolean;
-}
-
-/**
- * Gives the error of a call what the caller needs to repeat it. `briefSeconds` is the retention
- * of a generated key. See docs/reference/retries.md#repeat-a-failed-call.
- */
-export function attachKey(error: unknown, call: Call, briefSeconds: number): void {
-  const { key, firstSentMs, needsKey } = call;
-  if (!(error instanceof ScribeError) || firstSentMs === undefined) return;
-  const isUnknown = error instanceof OutcomeUnknownError;
-  if (!isUnknown && !needsKey) return;
-
-  const retentionSeconds = key.isBrief ? briefSeconds : DEFAULT_RETENTION_SECONDS;
-  const endMs = firstSentMs + retentionSeconds * 1000;
-  const isForgotten = isUnknown && error.isForgotten;
-  const repeatUntil = new Date(isForgotten ? Math.min(endMs, Date.now()) : endMs);
-  Object.assign(error, { idempotencyKey: toText(key.idempotencyKey), repeatUntil });
 }
 
 /** Runs the writes of a client, and remembers the recent ones that did not succeed. */
@@ -47,12 +32,36 @@ export class Calls {
   private readonly endings = new RecentMap<ByteString, { rejections: number; isUnknown: boolean }>(
     REMEMBERED,
   );
+  /** The calls whose error has their idempotency key. */
+  private readonly offered = new RecentMap<ByteString, FirstAttempt>(REMEMBERED);
 
   /** Starts a call, before anything that can wait. Any later rejection of its key cancels it. */
   begin(idempotencyKey: string | undefined, overrides?: Partial<WriteKey>): Call {
     const key = { ...toWriteKey(idempotencyKey), ...overrides };
     const rejections = this.endings.get(key.idempotencyKey)?.rejections ?? 0;
-    return { key, began: performance.now(), rejections };
+    const offered = this.offered.get(key.idempotencyKey);
+    const earlier = offered && Date.now() < endOfRetention(offered) ? offered : undefined;
+    return { key, began: performance.now(), rejections, earlier };
+  }
+
+  /**
+   * Gives the error of a call what the caller needs to repeat it. `briefRetention` is that of a
+   * generated key. See docs/reference/retries.md#repeat-a-failed-call.
+   */
+  attachKey(error: unknown, call: Call, briefRetention: string): void {
+    const { key, firstSent, needsKey } = call;
+    if (!(error instanceof ScribeError) || !firstSent) return;
+    const isUnknown = error instanceof OutcomeUnknownError;
+    if (!isUnknown && !needsKey) return;
+
+    const retention = key.isBrief ? briefRetention : undefined;
+    const first = call.earlier ?? { sentAt: firstSent, retention };
+    this.offered.set(key.idempotencyKey, first);
+
+    const endMs = endOfRetention(first);
+    const isForgotten = isUnknown && error.isForgotten;
+    const repeatUntil = new Date(isForgotten ? Math.min(endMs, Date.now()) : endMs);
+    Object.assign(error, { idempotencyKey: toText(key.idempotencyKey), repeatUntil });
   }
 
   /** Runs one write. After a rejection, `body` may send it again as part of the same call. */
@@ -60,8 +69,9 @@ export class Calls {
     const { key, began } = call;
     let isUnknown = false;
     const tracking: Tracking = {
-      onSend: ({ wallMs }) => {
-        call.firstSentMs ??= wallMs;
+      earlier: call.earlier,
+      onSend: (sentAt) => {
+        call.firstSent ??= sentAt;
       },
       onFailure: ({ failure, response, wasRepeated }, { outcome }) => {
         isUnknown ||= outcome !== "not_applied";

@@ -6,7 +6,7 @@ import { requireEd25519 } from "./base/ed25519.js";
 import { rangeOf, toKey } from "./base/keyrange.js";
 import { isBlob, isBytes } from "./base/runtime.js";
 import { serializable } from "./base/serialize.js";
-import { type Call, Calls, attachKey } from "./calls.js";
+import { type Call, Calls } from "./calls.js";
 import { withCursors } from "./cursor.js";
 import { Entry, type Version } from "./entry.js";
 import { type Loss, checkArgument } from "./errors.js";
@@ -794,7 +794,7 @@ export class Client extends Closable {
     } catch (error) {
       // The calls that share a signal share its reason, which cannot have the key of each.
       const isShared = error === context.signal?.reason;
-      if (!isShared) attachKey(error, call, Number(this.#transport.retention()));
+      if (!isShared) this.#calls.attachKey(error, call, this.#transport.retention());
       throw error;
     }
   }

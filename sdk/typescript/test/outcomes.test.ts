@@ -304,8 +304,8 @@ describe("resends", () => {
     ["a transaction", true, (client) => client.transact((tx) => tx.put("aged", "v"))],
     ["a transfer", false, (client) => client.transfer("aged/transfer", adds)],
   ])("%s states an age: %s", async (_, statesAge, call) => {
-    const noLeader = respond(503, problemOf("no_leader"));
-    const { client, requests } = scripted([noLeader, suspending(MINUTE_MS, loseResponse)]);
+    const limited = respond(429, problemOf("rate_limited"));
+    const { client, requests } = scripted([limited, suspending(MINUTE_MS, loseResponse)]);
     await call(client);
     const ages = requests.map(({ headers }) => headers[AGE] && Number(headers[AGE]) >= MINUTE_MS);
     expect(ages).toEqual([undefined, undefined, statesAge || undefined]);
@@ -391,4 +391,22 @@ describe("resends", () => {
     for (const key of ["balance", "sent/1", "sent/2", "unsent"])
       expect(await countVersions(key, busy.url)).toBe(1);
   });
+});
+
+test("a resend after a 503 states its age", async () => {
+  const noLeader = respond(503, '{"type":"urn:scribe:problem:no_leader","code":"no_leader"}');
+  const { client, requests } = scripted([suspending(MINUTE_MS, noLeader)]);
+  await client.put("after-503", "v");
+  expect(Number(requests[1].headers[AGE])).toBeGreaterThanOrEqual(MINUTE_MS);
+});
+
+test("a repeated call resends under the first retention", async () => {
+  const steps = [loseResponse, loseRequest, suspending(11 * MINUTE_MS, loseRequest)];
+  const { client, requests } = scripted(steps, 2);
+  const { idempotencyKey } = await failureOf(client.put("repeated", "v"));
+
+  await client.put("repeated", "v", { idempotencyKey });
+  expect(requests[2].headers).not.toHaveProperty(AGE);
+  expect(requests[2].headers).not.toHaveProperty(RETENTION);
+  expect(requests[3].headers[RETENTION]).toBe(`${requests[0].headers[RETENTION]};needs-age`);
 });

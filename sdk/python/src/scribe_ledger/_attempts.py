@@ -136,6 +136,7 @@ class Attempts:
     latest: Instant | None = None
     first_unknown: Instant | None = None  # from which the age counts
     retention: int = _DEFAULT_RETENTION
+    earlier: "Attempts | None" = None  # of the failed call that this one repeats
 
     def begin(self, headers: dict[str, str]) -> dict[str, str]:
         """Note that a request with these headers is about to be sent. Return those to add."""
@@ -143,11 +144,18 @@ class Attempts:
         self.retention = int(asked or _DEFAULT_RETENTION)
         self.latest = Instant.now()
         self.first = self.first or self.latest
-        if not self.states_age or not self.first_unknown:
+        since = self.first_unknown
+        if self.earlier:
+            # The ledger remembers the earlier call only for that call's retention.
+            self.first, self.retention = self.earlier.first, self.earlier.retention
+            since = since and self.first
+        if not self.states_age or not since:
             return {}
 
-        age_ms = round(self.latest.since(self.first_unknown) * 1000)
+        age_ms = round(self.latest.since(since) * 1000)
         added = {_AGE_HEADER: str(age_ms)}
+        if self.retention != _DEFAULT_RETENTION:
+            asked = added[RETENTION_HEADER] = str(self.retention)
         self.is_late = age_ms >= (self.retention - _RETENTION_MARGIN) * 1000
         if self.is_late:
             # An older node would ignore the age and apply the write again, but it rejects this.
@@ -163,7 +171,15 @@ class Attempts:
 
         if decide(failure, is_stream=is_stream).may_be_applied:
             self.may_be_applied = True
+
+        # A proxy that retries by itself may have hidden an applied attempt behind a 5xx.
+        is_line = isinstance(failure, ServerError) and failure._is_line
+        if self.may_be_applied or (is_server_failure and not is_line):
             self.start_age()
+
+    def is_retained(self) -> bool:
+        """Report whether the retention of the first attempt is still running."""
+        return self.first is not None and Instant.now().since(self.first) < self.retention
 
     def start_age(self) -> None:
         """Count the age from the latest attempt, unless an earlier one may have been applied."""

@@ -40,7 +40,8 @@ class Call:
         self.is_transfer = False
         self.untrimmed_key: str | None = None  # the caller's spelling, until it is looked up
         self.may_be_applied = False  # refers to the current write
-        self._attempts = Attempts()  # of the current write
+        self.attempts = Attempts()  # of the current write
+        self.earlier: Attempts | None = None  # of the failed call that this one repeats
         self._began = time.monotonic()
 
     async def send(self, transport: Transport, request: Request) -> Response:
@@ -48,9 +49,10 @@ class Call:
         if self.is_transaction:  # Its conflicts must not cancel a concurrent call with the key.
             request.headers["X-Scribe-Rerun"] = "1"
 
-        self._attempts = request.attempts
+        self.attempts = request.attempts
+        self.attempts.earlier = self.earlier
         # A transfer's record protects it after the ledger has forgotten the idempotency key.
-        self._attempts.states_age = not self.is_transfer
+        self.attempts.states_age = not self.is_transfer
 
         resends = 0
         while True:
@@ -76,12 +78,12 @@ class Call:
     def offer_key(self, error: ScribeError) -> None:
         """Give the call's error the means to repeat the call, if the caller may need them."""
         is_unknown = isinstance(error, OutcomeUnknownError)
-        if error.repeat_until or not (is_unknown or self._attempts.has_broken):
+        if error.repeat_until or not (is_unknown or self.attempts.has_broken):
             return
 
         is_forgotten = isinstance(error, OutcomeUnknownError) and error._is_forgotten
         error.idempotency_key = self.key
-        error.repeat_until = self._attempts.compute_repeat_until(is_forgotten=is_forgotten)
+        error.repeat_until = self.attempts.compute_repeat_until(is_forgotten=is_forgotten)
         if is_unknown and not is_forgotten:
             error.args = (f"{error} before {error.repeat_until:%Y-%m-%dT%H:%M:%SZ}",)
 
@@ -96,10 +98,15 @@ class Calls:
 
     def __init__(self) -> None:
         self._endings: Recent[str, _Ending] = Recent()
+        self._offered: Recent[str, Attempts] = Recent()  # of the calls whose error has their key
 
     def begin(self, key: str, *, is_new_key: bool) -> Call:
         """Start a call, before anything that can wait. Any later rejection of key cancels it."""
-        return Call(key, is_new_key, self._recall(key).rejections)
+        call = Call(key, is_new_key, self._recall(key).rejections)
+        earlier = None if is_new_key else self._offered.get(key)
+        if earlier and earlier.is_retained():
+            call.earlier = earlier
+        return call
 
     @contextmanager
     def track(self, call: Call) -> Iterator[None]:
@@ -130,13 +137,19 @@ class Calls:
             is_converted = isinstance(error, OutcomeUnknownError) and error.idempotency_key == key
             if not is_converted and self._recall(key).is_unknown:
                 unknown = outcome_unknown(error, key)
-                call.offer_key(unknown)
+                self._offer_key(call, unknown)
                 raise unknown from error
 
             is_from_other_call = is_unknown and not is_converted  # in a transaction's function
             if isinstance(error, ScribeError) and not is_from_other_call:
-                call.offer_key(error)
+                self._offer_key(call, error)
             raise
+
+    def _offer_key(self, call: Call, error: ScribeError) -> None:
+        call.offer_key(error)
+        if error.repeat_until:
+            with STATE_LOCK:
+                self._offered.set(call.key, call.earlier or call.attempts)
 
     def _recall(self, key: str) -> _Ending:
         return self._endings.get(key) or _Ending()

@@ -39,6 +39,7 @@ class ServerError(ScribeError):
     _rejection_age: float = 0  # the seconds since the last one, with attempt_cancelled
     _states_size: bool = False  # The response has X-Scribe-Applied, so its server may lag.
     _is_forgotten: bool = False  # The node may have forgotten the idempotency key of a resend.
+    _is_line: bool = True  # It is a result line of a stream or a list, and not the whole response.
     _is_untyped: bool = False  # The problem has no type, so a proxy may have chosen its code.
 
     @property

@@ -185,6 +185,7 @@ def parse_problem(
         problem = {"detail": ": ".join(str(part) for part in parts if part)}
 
     error = parse_failure(problem | {"status": status})
+    error._is_line = is_listed
     error._is_untyped = is_untyped
     error.request_id = headers.get("X-Request-ID", "")
     tag = headers.get("ETag", "").removeprefix("W/").strip('"')  # A proxy may weaken it.

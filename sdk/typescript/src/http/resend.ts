@@ -2,7 +2,7 @@
 // the write again: docs/reference/retries.md#late-resends.
 
 /** How long the ledger remembers an idempotency key by default. */
-export const DEFAULT_RETENTION_SECONDS = 24 * 60 * 60;
+const DEFAULT_RETENTION_SECONDS = 24 * 60 * 60;
 /** Covers the time that a resend takes to reach the node. */
 const MARGIN_SECONDS = 30;
 
@@ -14,6 +14,17 @@ export interface Instant {
 
 export function readClocks(): Instant {
   return { wallMs: Date.now(), monotonicMs: performance.now() };
+}
+
+/** When a call's first attempt was sent, and the seconds of retention that it asked for, if any. */
+export interface FirstAttempt {
+  readonly sentAt: Instant;
+  readonly retention: string | undefined;
+}
+
+/** Returns the end of the attempt's retention by the wall clock. */
+export function endOfRetention({ sentAt, retention }: FirstAttempt): number {
+  return sentAt.wallMs + Number(retention ?? DEFAULT_RETENTION_SECONDS) * 1000;
 }
 
 /** The values of `X-Scribe-Resend-Age` and `X-Scribe-Idempotency-Retention`. */

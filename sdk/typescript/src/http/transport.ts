@@ -29,7 +29,7 @@ import {
   rejectStrayStatement,
 } from "./problem.js";
 import { RedirectError, fetchWithoutRedirects } from "./redirect.js";
-import { type Instant, describeResend, readClocks } from "./resend.js";
+import { type FirstAttempt, type Instant, describeResend, readClocks } from "./resend.js";
 import { Sendings } from "./sendings.js";
 import { type Staleness, checkNotBehind, isFromArchive, sendStale } from "./stale.js";
 import { FailedCheck, type Guard, explainChecks, isFailedCheck, isFinalCheck } from "./suspects.js";
@@ -124,6 +124,8 @@ export interface Tracking {
   statesAge?: boolean;
   /** When the first attempt that may have been applied was sent, if that precedes this request. */
   uncertainSince?: Instant;
+  /** The first attempt of the failed call that this one repeats. */
+  earlier?: FirstAttempt | undefined;
 }
 
 interface Write extends Tracking {
@@ -277,7 +279,9 @@ export class Transport {
             isKeyGenerated: write?.isGenerated,
           });
           outcome = decision.outcome;
-          if (outcome !== "not_applied") uncertainSince ??= exchange.sentAt;
+          // A proxy that retries by itself may have hidden an applied attempt behind a 5xx.
+          const isServerFailure = !!seen.response && exchange.response?.status >= 500;
+          if (outcome !== "not_applied" || isServerFailure) uncertainSince ??= exchange.sentAt;
           write?.onFailure?.(seen, decision);
 
           if (isControlFlow(error)) throw error;
@@ -399,7 +403,9 @@ export class Transport {
     exchange.sentAt = readClocks();
     const asked = write?.isBrief ? this.retention() : undefined;
     const since = write?.statesAge ? uncertainSince : undefined;
-    const resend = since && describeResend(since, exchange.sentAt, asked);
+    // The ledger remembers an earlier call only for that call's retention.
+    const first = since && (write?.earlier ?? { sentAt: since, retention: asked });
+    const resend = first && describeResend(first.sentAt, exchange.sentAt, first.retention);
     const retention = resend?.retention ?? asked;
     if (retention) headers["x-scribe-idempotency-retention"] = retention;
     if (resend) headers["x-scribe-resend-age"] = resend.age;
