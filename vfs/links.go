@@ -9,3 +9,13 @@ func CountNames(f File) (n int, err error) {
 	}
 	return counter.CountNames()
 }
+
+// MayBeReplaced reports whether name has another device or inode number than an open file. That is only a
+// hint, because some file systems change the numbers of a file. It reports false if the file cannot tell.
+func MayBeReplaced(f File, name string) (bool, error) {
+	comparer, ok := f.(interface{ MayBeReplaced(string) (bool, error) })
+	if !ok {
+		return false, nil
+	}
+	return comparer.MayBeReplaced(name)
+}

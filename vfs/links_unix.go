@@ -2,7 +2,10 @@
 
 package vfs
 
-import "syscall"
+import (
+	"os"
+	"syscall"
+)
 
 // CountNames implements the function of that name.
 func (f *osFile) CountNames() (int, error) {
@@ -11,4 +14,17 @@ func (f *osFile) CountNames() (int, error) {
 		return 0, err
 	}
 	return int(info.Sys().(*syscall.Stat_t).Nlink), nil
+}
+
+// MayBeReplaced implements the function of that name.
+func (f *osFile) MayBeReplaced(name string) (bool, error) {
+	own, err := f.f.Stat()
+	if err != nil {
+		return false, err
+	}
+	named, err := os.Stat(name)
+	if err != nil {
+		return false, err
+	}
+	return !os.SameFile(own, named), nil
 }

@@ -42,13 +42,16 @@ func (l *Log) Append(hs *raft.HardState, entries []raft.Entry) error {
 	if need > MaxBatchBytes {
 		return fmt.Errorf("wal: batch of %d bytes exceeds the limit of %d", need, MaxBatchBytes)
 	}
-	if f == nil || f.sealed || f.end+need > int64(len(f.buf)) {
+	if f == nil || !f.hasSpace(need) {
 		if f, err = l.rollFile(need, nil); err != nil {
 			return err
 		}
 	}
 	return l.appendTo(f, hs, entries)
 }
+
+// hasSpace reports whether a batch of that many bytes can be appended. The caller must hold appendMu.
+func (f *logFile) hasSpace(bytes int64) bool { return !f.sealed && f.end+bytes <= int64(len(f.buf)) }
 
 // appendTo writes a validated batch to f, the active file, which must have space for it.
 func (l *Log) appendTo(f *logFile, hs *raft.HardState, entries []raft.Entry) error {

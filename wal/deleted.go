@@ -22,10 +22,7 @@ func (l *Log) CheckDeleted() error {
 	if err != nil || names > 0 || !l.countsNames.Load() {
 		return nil
 	}
-	l.mu.RLock()
-	isStillActive := l.activeFile() == f
-	l.mu.RUnlock()
-	if !isStillActive {
+	if !l.isActive(f) {
 		// The log has moved on, and has removed the file itself.
 		return nil
 	}
@@ -42,4 +39,11 @@ func (l *Log) acquireActiveFile() *logFile {
 	}
 	f.refs.Add(1)
 	return f
+}
+
+// isActive reports whether the log is open and appends to f.
+func (l *Log) isActive(f *logFile) bool {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return !l.closed && l.activeFile() == f
 }

@@ -34,6 +34,8 @@ type Log struct {
 	inPlace bool  // new files are overwritten in place; set by Open
 
 	countsNames atomic.Bool // the file system has reported that a file has a name
+	// hasUnstableNumbers indicates that the file system has given one file two inode numbers.
+	hasUnstableNumbers atomic.Bool
 
 	prepareMu    sync.Mutex // serializes Prepare
 	appendMu     sync.Mutex // held during Append, Reset and Close; guards buf and batchEntries

@@ -3,6 +3,7 @@
 package node
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,6 +13,38 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/vfs"
 )
+
+func TestNodeStopsWhenItsLogIsReplaced(t *testing.T) {
+	opts := testOptions(vfs.NewOS())
+	opts.Dir = filepath.Join(t.TempDir(), "data")
+	n := openNode(t, opts)
+	_, err := n.Write(t.Context(), put("k", "v"))
+	testkit.NoError(t, err)
+	hasWarning := func() bool { return strings.Contains(fmt.Sprint(n.failingJobs()), "cannot find the log at its path") }
+
+	testkit.NoError(t, os.Rename(opts.Dir, opts.Dir+".old"))
+	testkit.Await(t, "the warning", hasWarning)
+	_, err = n.Write(t.Context(), put("k", "renamed"))
+	testkit.NoError(t, err)
+
+	testkit.NoError(t, os.Symlink(opts.Dir+".old", opts.Dir))
+	testkit.Await(t, "the end of the warning", func() bool { return !hasWarning() })
+
+	testkit.NoError(t, os.Remove(opts.Dir))
+	testkit.NoError(t, os.CopyFS(filepath.Join(opts.Dir+".copy", "wal"), os.DirFS(filepath.Join(opts.Dir+".old", "wal"))))
+	testkit.NoError(t, os.Rename(opts.Dir+".copy", opts.Dir))
+	select {
+	case <-n.Failed():
+	case <-time.After(time.Minute):
+		t.Fatal("the node keeps running")
+	}
+	if !strings.Contains(n.Err().Error(), "move the original back") {
+		t.Errorf("the node has failed with: %v", n.Err())
+	}
+	if _, err := n.Write(t.Context(), put("k", "w")); err == nil {
+		t.Error("a write is acknowledged")
+	}
+}
 
 func TestNodeStopsWhenItsLogIsDeleted(t *testing.T) {
 	opts := testOptions(vfs.NewOS())

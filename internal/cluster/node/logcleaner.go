@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"sync/atomic"
 	"time"
 
@@ -23,7 +24,7 @@ const (
 
 // logCleaner preallocates the next log file and removes the files whose entries are in segments, so
 // that the log writer does not have to wait for either task. It also monitors free disk space,
-// notices a deleted log, and keeps the IDENTITY file up to date.
+// notices a deleted or replaced log, and keeps the IDENTITY file up to date.
 // It is woken by ticks, and by writes that fill a log file or
 // use much space.
 //
@@ -61,7 +62,7 @@ func (c *logCleaner) step() (worked bool, err error) {
 	if c.rebuilding.Load() {
 		return false, nil
 	}
-	if err := c.log.CheckDeleted(); err != nil {
+	if err := c.checkLogFile(); err != nil {
 		c.fail(err)
 		return false, err
 	}
@@ -79,6 +80,21 @@ func (c *logCleaner) step() (worked bool, err error) {
 		}
 	}
 	return worked, nil
+}
+
+// checkLogFile returns an error if a restart would not find what the log appends.
+func (c *logCleaner) checkLogFile() error {
+	if err := c.log.CheckDeleted(); err != nil {
+		return err
+	}
+
+	err := c.log.CheckPath()
+	if errors.Is(err, wal.ErrPoisoned) {
+		return err
+	}
+	// The directory may only have been renamed, or its file system may be unreachable. Either loses nothing.
+	c.jobs.RecordFinal(logPathJob, "", err)
+	return nil
 }
 
 // pause returns how long to wait for a wakeup before the next step, or 0 if there is no limit.

@@ -12,6 +12,7 @@ import (
 var (
 	preallocationJob = condition.Job{Goal: "preallocate the next log file"}
 	logTrimJob       = condition.Job{Goal: "remove old log files"}
+	logPathJob       = condition.Job{Goal: "find the log at its path"}
 	membersJob       = condition.Job{Goal: "record the members' addresses in the data directory"}
 	commitHintJob    = condition.Job{Goal: "write the commit hint"}
 	checklistJob     = condition.Job{Goal: "record the steps after the restore or recovery"}

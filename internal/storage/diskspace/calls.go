@@ -195,3 +195,6 @@ func (f *file) Close() error { return f.m.flush(f.name, f.File.Close) }
 
 // CountNames lets vfs.CountNames reach the underlying file.
 func (f *file) CountNames() (int, error) { return vfs.CountNames(f.File) }
+
+// MayBeReplaced lets vfs.MayBeReplaced reach the underlying file.
+func (f *file) MayBeReplaced(name string) (bool, error) { return vfs.MayBeReplaced(f.File, name) }
