@@ -37,10 +37,12 @@ type copier struct {
 	from, to objstore.Store
 	lists    map[string]tlog.Descriptor // the segments that latest references, by their digest lists' names
 
-	mu     sync.Mutex                 // guards the fields below
-	need   map[string]manifest.Object // segment objects referenced by latest and not yet copied
-	result Copied
-	done   int64 // bytes
+	mu   sync.Mutex                 // guards the fields below
+	need map[string]manifest.Object // segment objects referenced by latest and not yet copied
+	// uncopied has the sweepable objects that latest references and the target may lack.
+	uncopied map[string]bool
+	result   Copied
+	done     int64 // bytes
 }
 
 // Scratch is a temporary file. Close removes it.
@@ -78,12 +80,29 @@ const maxCopyErrors = 100
 // Copy copies an archive to another store. A plain file copy does not work, because each kind of
 // store has its own object format. The target's pointer "latest" is updated only after everything
 // it references has been copied. Objects already in the target are skipped, so calling Copy again
-// resumes an interrupted copy.
+// resumes an interrupted copy. If the source sweeps an object of the publication being copied, Copy
+// continues with the newer publication.
 //
 // An error means that the copy cannot continue: a store is failing, the source has no archive, or
 // the target has a newer archive or another ledger's.
-func Copy(ctx context.Context, from, to objstore.Store, opts CopyOptions) (*Copied, error) {
-	c := &copier{CopyOptions: opts, from: from, to: to}
+func Copy(ctx context.Context, from, to objstore.Store, opts CopyOptions) (result *Copied, err error) {
+	var earlier Copied // the uploads for the publications that were swept
+	err = Follow(ctx, from, func() error {
+		c := &copier{CopyOptions: opts, from: from, to: to, uncopied: make(map[string]bool)}
+		c.result.Objects = earlier.Objects
+		c.result.Bytes = earlier.Bytes
+
+		var err error
+		result, err = c.copyPublication(ctx)
+		c.result.Present = max(0, c.result.Present-earlier.Objects)
+		earlier = c.result
+		return err
+	})
+	return result, err
+}
+
+// copyPublication is Copy for the source's newest publication.
+func (c *copier) copyPublication(ctx context.Context) (*Copied, error) {
 	// A store repeats a failed request, but not a response that breaks off, as a large manifest can.
 	var id Identity
 	var latest Latest
@@ -111,6 +130,12 @@ func Copy(ctx context.Context, from, to objstore.Store, opts CopyOptions) (*Copi
 	if err := c.copyObjects(ctx); err != nil {
 		return nil, err
 	}
+	for name := range c.uncopied {
+		// The target would lack this object, and may lack the one that has replaced it in the source.
+		if IsSwept(ctx, c.from, name) {
+			return nil, sweptError(name)
+		}
+	}
 	if len(c.result.Failed) > 0 || latest.Version == 0 {
 		return &c.result, nil
 	}
@@ -136,7 +161,7 @@ func (c *copier) readIdentity(ctx context.Context) (Identity, error) {
 	return p.Identity, nil
 }
 
-// readNeeded reads the source's "latest" object and fills in c.need and c.lists.
+// readNeeded reads the source's "latest" object and fills in c.need, c.lists and c.uncopied.
 func (c *copier) readNeeded(ctx context.Context) (Latest, error) {
 	c.need = make(map[string]manifest.Object)
 	c.lists = make(map[string]tlog.Descriptor)
@@ -151,8 +176,21 @@ func (c *copier) readNeeded(ctx context.Context) (Latest, error) {
 	if err != nil {
 		return latest, err
 	}
+	window, err := ParseWindow(state.Idempotency)
+	if err != nil {
+		return latest, corruptError(c.from, latest.Manifest, "%v; %s", err, restoreObjectAdvice)
+	}
+
+	c.uncopied[latest.Manifest] = true
+	for _, part := range window.Parts {
+		c.uncopied[part.Name()] = true
+	}
+	for _, tile := range PartialTiles(state.TreeSize) {
+		c.uncopied[objstore.TileName(tile)] = true
+	}
 	for i := range state.Segments {
 		g := &state.Segments[i]
+		c.uncopied[g.Object.Name] = true
 		c.need[g.Object.Name] = g.Object
 		list := objstore.DigestListName(g.FirstSeq, g.LastSeq, g.Root)
 		c.lists[list] = tlog.Descriptor{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq, Root: g.Root}
@@ -207,6 +245,9 @@ func (c *copier) copyObjects(ctx context.Context) error {
 		}
 		group.Go(func() error {
 			made, err := c.copyObject(ctx, o.Key)
+			if errors.Is(err, objstore.ErrNotFound) && IsSwept(ctx, c.from, o.Key) {
+				return sweptError(o.Key)
+			}
 			return c.recordOutcome(ctx, o, made, err, total)
 		})
 	}
@@ -222,7 +263,11 @@ func (c *copier) recordOutcome(ctx context.Context, o objstore.Object, made bool
 	defer c.mu.Unlock()
 	isCorrupt := vfs.IsCorrupt(err) || errors.Is(err, objstore.ErrChanged)
 	switch {
-	case errors.Is(err, errSwept):
+	case errors.Is(err, errDeleted) && c.SegmentsOnly:
+		// No manifest says which segments are needed, and the listing may lack this one's replacement.
+		c.uncopied[o.Key] = true
+	case errors.Is(err, errDeleted):
+		// If the publication needs the object, it stays in c.uncopied.
 	case isCorrupt && objstore.IsDigestListName(o.Key):
 		// A list is derived from its segment, and the leader that uses the store builds it again.
 		c.result.Omitted = append(c.result.Omitted, CopyError{o.Key, err})
@@ -236,6 +281,9 @@ func (c *copier) recordOutcome(ctx context.Context, o objstore.Object, made bool
 		c.result.Bytes += o.Size
 	default:
 		c.result.Present++
+	}
+	if err == nil {
+		delete(c.uncopied, o.Key)
 	}
 	delete(c.need, o.Key)
 	c.done += o.Size

@@ -16,8 +16,8 @@ import (
 // maxInMemoryBytes is the largest object that is buffered in memory instead of in a Scratch.
 const maxInMemoryBytes = 1 << 20
 
-// errSwept means that the source cluster deleted an object after it was listed.
-var errSwept = errors.New("the object was deleted during the copy")
+// errDeleted means that the source cluster deleted an object after it was listed.
+var errDeleted = errors.New("the object was deleted during the copy")
 
 // copyObject copies one object to the target and reads it back to verify it. It skips the upload if
 // the target already has the object. made reports whether this call uploaded the object.
@@ -25,10 +25,13 @@ func (c *copier) copyObject(ctx context.Context, name string) (made bool, err er
 	c.mu.Lock()
 	need, needed := c.need[name]
 	c.mu.Unlock()
+
+	// Nothing deletes a full tile or a checkpoint, so the copy must not skip one.
+	isDispensable := !needed && (isSweepable(name) || objstore.IsDigestListName(name))
 	err = c.Retry.Do(ctx, func(ctx context.Context) error {
 		src, err := c.from.Head(ctx, name)
-		if errors.Is(err, objstore.ErrNotFound) && !needed {
-			return errSwept
+		if errors.Is(err, objstore.ErrNotFound) && isDispensable {
+			return errDeleted
 		}
 		if err != nil {
 			return err
@@ -41,8 +44,8 @@ func (c *copier) copyObject(ctx context.Context, name string) (made bool, err er
 			return nil // copied earlier
 		}
 		body, done, err := c.downloadObject(ctx, name)
-		if !needed && errors.Is(err, objstore.ErrNotFound) {
-			return errSwept // after the Head
+		if isDispensable && errors.Is(err, objstore.ErrNotFound) {
+			return errDeleted // after the Head
 		}
 		if err != nil {
 			return err

@@ -32,12 +32,17 @@ type Published struct {
 // Read returns the newest published state. It returns ErrNothingPublished, ErrFormat, a
 // *vfs.CorruptError that names the missing or corrupt object and a remedy, or a store error, which
 // implies nothing about the archive. If ledger.json is missing, the identity is derived from the state.
-func Read(ctx context.Context, s objstore.Store) (*Published, error) {
-	latest, _, err := readLatest(ctx, s)
-	if err != nil {
-		return nil, err
-	}
-	return ReadVersion(ctx, s, latest)
+// If the state is swept while Read reads it, Read continues with the newer one, as Follow does.
+func Read(ctx context.Context, s objstore.Store) (p *Published, err error) {
+	err = Follow(ctx, s, func() error {
+		latest, _, err := readLatest(ctx, s)
+		if err != nil {
+			return err
+		}
+		p, err = ReadVersion(ctx, s, latest)
+		return err
+	})
+	return p, err
 }
 
 // ReadVersion is like Read but reads the state that latest references.

@@ -29,6 +29,17 @@ func newTiles(from, to uint64) iter.Seq[merkle.Tile] {
 	}
 }
 
+// PartialTiles returns the tiles at the right edge of a tree.
+func PartialTiles(size uint64) (tiles []merkle.Tile) {
+	for level := 0; size > 0; level++ {
+		if width := int(size % merkle.TileWidth); width > 0 {
+			tiles = append(tiles, merkle.Tile{Level: level, Index: size / merkle.TileWidth, Width: width})
+		}
+		size /= merkle.TileWidth
+	}
+	return tiles
+}
+
 // putTiles uploads the tiles that were added since the tree had the size from.
 func (w *publisher) putTiles(ctx context.Context, from uint64) error {
 	if w.p.Parallel == 1 {

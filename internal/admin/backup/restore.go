@@ -59,23 +59,29 @@ type Restored struct {
 // Restore creates the data directory of a single-node cluster from an archive's latest publication.
 // Each segment is verified and stored locally, and the subject keys are staged. A node cannot start on
 // the directory until all of them are present, and a repeated call reuses the downloaded segments.
+// If a running ledger sweeps a segment meanwhile, Restore continues with the newer publication.
 func Restore(ctx context.Context, store objstore.Store, opts RestoreOptions) (*Restored, error) {
-	var p *archive.Published
-	err := new(objstore.Retry).Do(ctx, func(ctx context.Context) (err error) {
-		p, err = archive.Read(ctx, store)
+	var r *Restored
+	err := archive.Follow(ctx, store, func() error {
+		var p *archive.Published
+		err := new(objstore.Retry).Do(ctx, func(ctx context.Context) (err error) {
+			p, err = archive.Read(ctx, store)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		r, err = Stage(ctx, store, p, opts)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	r, err := Stage(ctx, store, p, opts)
-	if err != nil {
-		return nil, err
-	}
+
 	// The node is never stepped, so it signs nothing. Its first real start determines the ledger's
 	// signing key.
 	o := node.Options{FS: opts.FS, Dir: opts.Dir, NodeID: opts.NodeID, RaftAddr: opts.RaftAddr, HTTPAddr: opts.HTTPAddr,
-		Restore: p, Manual: true, Logger: slog.New(slog.DiscardHandler)}
+		Restore: r.Published, Manual: true, Logger: slog.New(slog.DiscardHandler)}
 	o.WAL.FileBytes = opts.WALFileBytes
 	n, err := node.Open(o)
 	if err != nil {
@@ -137,6 +143,9 @@ func (o *RestoreOptions) stageFiles(ctx context.Context, store objstore.Store, r
 	if o.LeavesSegments {
 		return nil
 	}
+	if err := o.removeUnlistedDownloads(r.State); err != nil {
+		return err
+	}
 	err = eachSegment(r.State.Segments, o.Progress, func(g *manifest.Segment) error {
 		return new(objstore.Retry).Do(ctx, func(ctx context.Context) error { return o.stageSegment(ctx, store, g) })
 	})
@@ -146,6 +155,34 @@ func (o *RestoreOptions) stageFiles(ctx context.Context, store objstore.Store, r
 	}
 	if err != nil { // no erasure would reach the keys in an abandoned directory
 		return errors.Join(err, keybackup.RemoveStaged(o.FS, o.Dir))
+	}
+	return nil
+}
+
+// removeUnlistedDownloads removes the segments of an earlier attempt that have been compacted since. They
+// would take the space that their replacements need.
+func (o *RestoreOptions) removeUnlistedDownloads(state *manifest.State) error {
+	dir := path.Dir(ledger.RestoredSegment(o.Dir, new(manifest.Segment)))
+	names, err := o.FS.List(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	isListed := make(map[string]bool)
+	for i := range state.Segments {
+		isListed[ledger.RestoredSegment(o.Dir, &state.Segments[i])] = true
+	}
+	for _, name := range names {
+		file := path.Join(dir, name)
+		if isListed[file] {
+			continue
+		}
+		if err := o.FS.Remove(file); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -64,6 +64,7 @@ type bucketChecker struct {
 	latest   archive.Latest // zero if missing or unreadable
 	streams  *tileReader
 	walk     *tileWalk
+	swept    map[string]bool // the objects whose findings were dropped; guarded by mu while tiles are read
 
 	// These are nil unless the check is incremental.
 	rotation *rotation
@@ -76,7 +77,7 @@ type listing struct {
 	objects     int
 	names       map[string]int64 // sizes of segments, window parts and singleton objects, by name
 	manifests   []string         // names, ordered by tree size
-	checkpoints []uint64         // sizes, ascending
+	checkpoints []uint64         // sizes
 	partial     []merkle.Tile
 	tiles       [8]uint64 // number of full tiles, by level
 	bundles     int
@@ -101,6 +102,7 @@ func newBucketChecker(ctx context.Context, opts BucketOptions) *bucketChecker {
 	b.checker = newChecker(ctx, Options{Dir: opts.Store.Name(), Progress: opts.Progress,
 		WindowEntries: opts.WindowEntries, CacheBytes: opts.CacheBytes})
 	b.guard = &b.mu
+	b.isExcused = b.excuseSwept
 	b.advice = advice{segment: remedyObject, manifest: remedyArchiveManifest, all: remedyArchive}
 	b.places = places{manifest: objstore.LatestName, segments: objstore.SegmentPrefix, log: objstore.SegmentPrefix}
 	b.report.Archive = &ArchiveState{}

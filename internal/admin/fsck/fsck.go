@@ -81,6 +81,8 @@ type checker struct {
 	// names the section at an offset of the current segment; nil between segments
 	part  func(offset int64) string
 	guard sync.Locker // guards the report and progress; nil if there is only one goroutine
+	// isExcused reports whether a finding must be dropped. It may be nil.
+	isExcused func(Finding) bool
 
 	done, total int64
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -32,22 +33,11 @@ type tileTree struct {
 	full map[merkle.Tile]func() []merkle.Hash // guarded by mu
 }
 
-// partialTiles returns the tiles at the right edge of a tree.
-func partialTiles(size uint64) (tiles []merkle.Tile) {
-	for level := 0; size > 0; level++ {
-		if width := int(size % merkle.TileWidth); width > 0 {
-			tiles = append(tiles, merkle.Tile{Level: level, Index: size / merkle.TileWidth, Width: width})
-		}
-		size /= merkle.TileWidth
-	}
-	return tiles
-}
-
 func openTileTree(b *bucketChecker) *tileTree {
 	t := &tileTree{b: b, size: b.state.TreeSize, kept: tilesKept,
 		edge: make(map[merkle.Tile][]merkle.Hash), full: make(map[merkle.Tile]func() []merkle.Hash)}
 	var names []string
-	for _, tile := range partialTiles(t.size) {
+	for _, tile := range archive.PartialTiles(t.size) {
 		t.edge[tile] = t.download(tile)
 		names = append(names, objstore.TileName(tile))
 	}
@@ -65,8 +55,7 @@ func openTileTree(b *bucketChecker) *tileTree {
 
 // download returns the unverified hashes of a tile, or nil.
 func (t *tileTree) download(tile merkle.Tile) []merkle.Hash {
-	name := objstore.TileName(tile)
-	data, err := t.b.readObject(name, tileBytes)
+	data, name, err := t.b.readTile(tile)
 	switch want := tile.Width * merkle.HashSize; {
 	case errors.Is(err, objstore.ErrNotFound):
 		t.b.addCorruption(KindTile, name, 0, lostTile, remedyTile, "the tile is missing")
@@ -125,7 +114,7 @@ func (t *tileTree) readPrefix(tile merkle.Tile) []merkle.Hash {
 // frontierAt returns the frontier of the first size entries, which the tree must have.
 func (t *tileTree) frontierAt(size uint64) (_ *tlog.Frontier, ok bool) {
 	frontier := new(tlog.Frontier)
-	for _, tile := range slices.Backward(partialTiles(size)) {
+	for _, tile := range slices.Backward(archive.PartialTiles(size)) {
 		hashes := t.readPrefix(tile)
 		if hashes == nil {
 			return nil, false
@@ -147,7 +136,7 @@ func (t *tileTree) contradicts(size uint64, root merkle.Hash) bool {
 
 // checkEarlierEdge checks the partial tiles of an earlier publication, as far as they still exist.
 func (t *tileTree) checkEarlierEdge(size uint64) {
-	for _, tile := range partialTiles(size) {
+	for _, tile := range archive.PartialTiles(size) {
 		want := t.readPrefix(tile)
 		if want == nil || t.edge[tile] != nil {
 			continue

@@ -104,8 +104,7 @@ func (b *bucketChecker) matchesTile(t *sstable.Table, seq uint64) (bool, error) 
 		return false, err
 	}
 	index := seq / merkle.TileWidth
-	tile, err := b.readObject(objstore.TileName(merkle.Tile{Index: index, Width: merkle.TileWidthAt(0, index, b.state.TreeSize)}),
-		merkle.TileWidth*merkle.HashSize)
+	tile, _, err := b.readTile(merkle.Tile{Index: index, Width: merkle.TileWidthAt(0, index, b.state.TreeSize)})
 	at := seq % merkle.TileWidth * merkle.HashSize
 	if err != nil || uint64(len(tile)) < at+merkle.HashSize {
 		return false, errors.Join(err, errCold)

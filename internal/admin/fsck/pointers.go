@@ -77,18 +77,19 @@ func (b *bucketChecker) checkPointers() error {
 // checkManifests reads all manifests and selects the reference one. The reference is the manifest
 // that latest points to. If that manifest is unusable, it is the newest intact one.
 func (b *bucketChecker) checkManifests() error {
+	if err := b.readNamedManifest(); err != nil {
+		return err
+	}
 	named := b.latest.Manifest
-	if named != "" {
-		b.state = b.readManifest(named)
-		if b.state != nil {
-			b.places.manifest = named
-			if root, ok := frontierRoot(b.state); !ok || b.state.TreeSize != b.latest.TreeSize || root != b.latest.Root {
-				b.addCorruption(KindPointer, objstore.LatestName, 0, "", remedyPointer,
-					"the pointer records that %s has %d entries with root %s, but it has %d with %s",
-					named, b.latest.TreeSize, b.latest.Root, b.state.TreeSize, root)
-			}
+	if b.state != nil {
+		b.places.manifest = named
+		if root, ok := frontierRoot(b.state); !ok || b.state.TreeSize != b.latest.TreeSize || root != b.latest.Root {
+			b.addCorruption(KindPointer, objstore.LatestName, 0, "", remedyPointer,
+				"the pointer records that %s has %d entries with root %s, but it has %d with %s",
+				named, b.latest.TreeSize, b.latest.Root, b.state.TreeSize, root)
 		}
 	}
+
 	// The names are ordered by tree size. For equal sizes, the one with fewer segments is newer.
 	for _, name := range slices.Backward(b.seen.manifests) {
 		if err := b.ctx.Err(); err != nil {
@@ -233,6 +234,8 @@ func (b *bucketChecker) checkWindow(lost string) error {
 // checkCheckpoints reads all checkpoints. Those up to the manifest's size are compared with the
 // tree later.
 func (b *bucketChecker) checkCheckpoints() error {
+	b.findUnlistedCheckpoint()
+
 	var own []byte // the checkpoint at the manifest's size
 	for _, size := range b.checkpointSizes() {
 		if err := b.ctx.Err(); err != nil {
@@ -268,6 +271,16 @@ func (b *bucketChecker) checkCheckpoints() error {
 	}
 	b.checkNewest(own)
 	return nil
+}
+
+// findUnlistedCheckpoint adds the manifest's checkpoint to the listing, if it was published after that.
+func (b *bucketChecker) findUnlistedCheckpoint() {
+	if b.state == nil || slices.Contains(b.seen.checkpoints, b.state.TreeSize) {
+		return
+	}
+	if _, err := b.sizeOf(objstore.CheckpointNameAt(b.state.TreeSize)); !errors.Is(err, objstore.ErrNotFound) {
+		b.seen.checkpoints = append(b.seen.checkpoints, b.state.TreeSize) // Reading it reports any other error.
+	}
 }
 
 // checkpointSizes returns the sizes of all checkpoints to check, in ascending order. These are the

@@ -133,6 +133,11 @@ func (c *checker) lockReport() (release func()) {
 }
 
 func (c *checker) addFinding(f Finding) {
+	f.File = c.relativePath(f.File)
+	if c.isExcused != nil && c.isExcused(f) {
+		return
+	}
+
 	defer c.lockReport()()
 	r := c.report
 	switch f.Severity {
@@ -147,7 +152,6 @@ func (c *checker) addFinding(f Finding) {
 		r.Omitted++
 		return
 	}
-	f.File = c.relativePath(f.File)
 	f.Problem = strings.ReplaceAll(f.Problem, c.opts.Dir+"/", "")
 	r.Findings = append(r.Findings, f)
 }

@@ -93,8 +93,8 @@ func (r *tileReader) start(check func()) {
 const lostTile = "proofs built from tiles; proofs from segments are not affected"
 
 func (r *tileReader) compareTile(t merkle.Tile, want []byte) {
-	b, name := r.b, objstore.TileName(t)
-	got, err := b.readObject(name, int64(merkle.TileWidth*merkle.HashSize))
+	b := r.b
+	got, name, err := b.readTile(t)
 	defer b.advanceProgress(int64(len(want)))
 	switch {
 	case errors.Is(err, objstore.ErrNotFound):
@@ -143,7 +143,7 @@ func (r *tileReader) checkPartial(t merkle.Tile, size uint64) {
 			return
 		}
 		r.b.updateCounts(func(c *Checked) { c.Tiles++ })
-		want, err := r.b.readObject(objstore.TileName(whole), int64(merkle.TileWidth*merkle.HashSize))
+		want, _, err := r.b.readTile(whole)
 		if err != nil {
 			return // already reported
 		}
@@ -206,8 +206,8 @@ func (b *bucketChecker) addTiles(s *manifest.Segment) bool {
 func (b *bucketChecker) leafTile(index uint64) ([]merkle.Hash, bool) {
 	read := func(level int, index uint64) ([]merkle.Hash, string, bool) {
 		t := merkle.Tile{Level: level, Index: index, Width: merkle.TileWidthAt(level, index, b.state.TreeSize)}
-		data, err := b.readObject(objstore.TileName(t), merkle.TileWidth*merkle.HashSize)
-		return hashesOf(data), objstore.TileName(t), err == nil && len(data) == t.Width*merkle.HashSize
+		data, name, err := b.readTile(t)
+		return hashesOf(data), name, err == nil && len(data) == t.Width*merkle.HashSize
 	}
 	leaves, name, ok := read(0, index)
 	if !ok || len(leaves) < merkle.TileWidth {

@@ -44,22 +44,29 @@ func (p *Process) prepareRestore(opts *node.Options) error {
 	})
 }
 
-// commitRestore runs once a node has been cleared to bootstrap. If the node restores alone, it reads
-// the archive again, because the wait may have been long.
+// commitRestore runs once a node has been cleared to bootstrap.
 func (p *Process) commitRestore(opts *node.Options) error {
 	if opts.Restore == nil {
 		return nil
 	}
-	if len(opts.Initial) <= 1 {
-		err := p.opts.Host.AccessArchive(func(ctx context.Context) (err error) {
-			opts.Restore, err = node.ReadArchive(ctx, *opts)
-			return err
-		})
-		if err != nil {
-			return err
+
+	source := opts.SourceTier().Store
+	err := p.opts.Host.AccessArchive(func(ctx context.Context) error {
+		if len(opts.Initial) > 1 {
+			// The initial members have agreed on this publication, so none can move to a newer one by itself.
+			return archive.ExplainSwept(ctx, source, p.stageRestore(ctx, opts))
 		}
-	}
-	if err := p.stageRestore(opts); err != nil {
+
+		// A node that restores alone reads the archive again, because the wait may have been long.
+		return archive.Follow(ctx, source, func() (err error) {
+			opts.Restore, err = node.ReadArchive(ctx, *opts)
+			if err != nil {
+				return err
+			}
+			return p.stageRestore(ctx, opts)
+		})
+	})
+	if err != nil {
 		return err
 	}
 	return p.store.remember() // a restart must not mistake the backup for its own store
@@ -67,7 +74,7 @@ func (p *Process) commitRestore(opts *node.Options) error {
 
 // stageRestore prepares the data directory as scribe restore does. The segments stay in the source if
 // that is the node's cold tier.
-func (p *Process) stageRestore(opts *node.Options) error {
+func (p *Process) stageRestore(ctx context.Context, opts *node.Options) error {
 	staging := backup.RestoreOptions{FS: opts.FS, Dir: opts.Dir, Archive: opts.Tier.Store, LeavesSegments: opts.RestoreSource == nil,
 		Keys:     keybackup.Source{Place: p.opts.Config.Archive.RestoreKeysFrom, Open: p.opts.OpenKeys, UsesSurvivor: true},
 		OnStaged: func(r *backup.Restored) { p.logStaged(r, opts.Tier.Store) }}
@@ -77,17 +84,16 @@ func (p *Process) stageRestore(opts *node.Options) error {
 	if k := opts.KeyStore; k != nil && !k.IsPrivate {
 		staging.KeyStore = k.Objects
 	}
-	return p.opts.Host.AccessArchive(func(ctx context.Context) error {
-		restored, err := backup.Stage(ctx, opts.SourceTier().Store, opts.Restore, staging)
-		if errors.Is(err, keybackup.ErrUnavailable) {
-			return fmt.Errorf("%w; set archive.restore_keys_from to their location, or to %s", err, keybackup.None)
-		}
-		if err != nil {
-			return err
-		}
-		opts.RestoredBackup = restored.Backup
-		return nil
-	})
+
+	restored, err := backup.Stage(ctx, opts.SourceTier().Store, opts.Restore, staging)
+	if errors.Is(err, keybackup.ErrUnavailable) {
+		return fmt.Errorf("%w; set archive.restore_keys_from to their location, or to %s", err, keybackup.None)
+	}
+	if err != nil {
+		return err
+	}
+	opts.RestoredBackup = restored.Backup
+	return nil
 }
 
 // logStaged reports what the restore lacks, and what the ledger's own stores know beyond its source.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -163,6 +164,25 @@ func (w *Writer) PublishState(sealed *manifest.State) *archive.Published {
 		Tree: w.Node.Ledger()}))
 	p, err := archive.Read(ctx, w.Store)
 	must(err)
+	return p
+}
+
+// PublishAndSweep compacts the ledger, publishes a tree that completes the partial leaf tiles, and then
+// sweeps the store as if every earlier publication were old.
+func (w *Writer) PublishAndSweep() *archive.Published {
+	w.t.Helper()
+	w.Fill(merkle.TileWidth)
+	w.Seal()
+	w.Compact()
+	p := w.Publish()
+
+	isListed := func(name string) bool {
+		return slices.ContainsFunc(p.State.Segments, func(g manifest.Segment) bool { return g.Object.Name == name })
+	}
+	opts := objstore.SweepOptions{Keep: isListed, Published: p.State.TreeSize, StoreTime: time.Now().AddDate(100, 0, 0)}
+	if result, err := objstore.Sweep(context.Background(), w.Store, opts, new(objstore.SweepCursor)); err != nil || result.Deleted == 0 {
+		w.t.Fatalf("the sweep: %+v, %v", result, err)
+	}
 	return p
 }
 
