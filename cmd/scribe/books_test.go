@@ -55,6 +55,10 @@ func TestBooksAndStatement(t *testing.T) {
 			"warning: the accounts open with a total of 1005")
 		check(books+" --to-time 2999-01-01T00:00:00Z", exitConflict, "2 findings")
 		check("books --accounts s/a/ann --records s/t/"+period, exitFailure, "unreadable s/a/shop", "incomplete")
+		code, out, stderr := cli.run("watch", "s/a/", "--whole-batches", "--from", "0", "--limit", "1", "--json", "--verifier-key", verifier)
+		if isSigned := strings.Contains(out, `"completeness":"signed"`); code != exitOK || isSigned != (key == tenant) {
+			t.Errorf("watch --whole-batches: status %d\n%s%s", code, out, stderr)
+		}
 		check("books --accounts s/typo/ --records s/t/", exitNotFound, "check --accounts")
 		check(books+" --from-time "+paid+" --to-time "+paid, exitUsage, "must be later")
 

@@ -152,6 +152,20 @@ func (wc *watchCmd) printErasure(op string, e client.Erasure) error {
 	return err
 }
 
+// listedBatch is the JSON form of the entries of a batch.
+type listedBatch struct {
+	Entries  []listedEntry `json:"entries"`
+	Position string        `json:"position"`
+}
+
+func newListedBatch(entries []*client.Entry) listedBatch {
+	batch := listedBatch{Position: entries[len(entries)-1].Position()}
+	for _, e := range entries {
+		batch.Entries = append(batch.Entries, listedEntry{Entry: e})
+	}
+	return batch
+}
+
 // printBatches prints batches until one reaches the limit.
 func (wc *watchCmd) printBatches(batches iter.Seq2[[]*client.Entry, error]) error {
 	encode := json.NewEncoder(wc.out.stdout)
@@ -162,10 +176,7 @@ func (wc *watchCmd) printBatches(batches iter.Seq2[[]*client.Entry, error]) erro
 			return err
 		}
 		if wc.out.json {
-			err = encode.Encode(struct {
-				Entries  []*client.Entry `json:"entries"`
-				Position string          `json:"position"`
-			}{entries, entries[len(entries)-1].Position()})
+			err = encode.Encode(newListedBatch(entries))
 		} else {
 			var text bytes.Buffer
 			for _, e := range entries {
