@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -34,12 +35,9 @@ func (ac *auditCmd) newPersistentAuditor(state *audit.State, sources trust.Sourc
 	k.given.Keys = sources.Keys()
 	k.opts.Reread = k.rereadKeys
 	if ac.flags.state != "" {
-		file := resolveState(ac.flags.state)
-		k.opts.Catalog, k.opts.Lies = file+".catalog", file+".lies"
-		if target, err := userfile.Resolve(file); err == nil && target.IsForeign() {
-			// The state's owner could not open the catalog that root has written, so root uses a temporary one.
-			k.opts.Catalog = ""
-		}
+		k.opts.StateFile = resolveState(ac.flags.state)
+		k.opts.Catalog = ac.chooseCatalog(k.opts.StateFile)
+		k.opts.Lies = k.opts.StateFile.Path + audit.LiesSuffix
 		k.opts.Save = k.saveState
 	}
 	if state != nil {
@@ -49,14 +47,28 @@ func (ac *auditCmd) newPersistentAuditor(state *audit.State, sources trust.Sourc
 	return k
 }
 
-// resolveState returns the path that the names of the files beside a state file start with. If the
-// name is unusable, loading the state reports that.
-func resolveState(name string) string {
-	target, err := userfile.ResolvePrivate(name)
+// resolveState returns the file that the name of a state file leads to. If the name is unusable, loading
+// the state reports that.
+func resolveState(name string) userfile.Target {
+	target, err := userfile.ResolveState(name)
 	if err != nil {
-		return name
+		return userfile.Target{Path: name}
 	}
-	return target.Path
+	return target
+}
+
+// chooseCatalog returns the folder of the catalog beside a state file, or "" for a temporary catalog.
+func (ac *auditCmd) chooseCatalog(state userfile.Target) string {
+	path := state.Path + ".catalog"
+	if !state.IsForeign() {
+		return path
+	}
+
+	if _, err := state.Folder(path).List(); errors.Is(err, userfile.ErrLink) {
+		fmt.Fprintf(ac.env.stderr, "scribe: warning: %v, so this audit keeps no catalog and reads more; run it as that user\n", err)
+		return ""
+	}
+	return path
 }
 
 func (k *persistentAuditor) saveState(s *audit.State) error {

@@ -155,7 +155,7 @@ func (fc *fsckCmd) checkArchive(ctx context.Context, opts fsck.BucketOptions) (*
 	if fc.stateFile == "" {
 		return fsck.CheckBucket(ctx, opts)
 	}
-	target, err := userfile.ResolvePrivate(fc.stateFile)
+	target, err := userfile.ResolveState(fc.stateFile)
 	if err != nil {
 		return nil, err
 	}
@@ -181,7 +181,11 @@ func (fc *fsckCmd) saveState(s *fsck.State) error {
 	if err != nil {
 		return err
 	}
-	if err := userfile.WritePrivate(fc.stateFile, data); err != nil {
+	target, err := userfile.ResolveState(fc.stateFile)
+	if err != nil {
+		return err
+	}
+	if err := target.Replace(userfile.Private, userfile.Bytes(data)); err != nil {
 		return fmt.Errorf("write the state file: %w", err)
 	}
 	return nil

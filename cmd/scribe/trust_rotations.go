@@ -31,7 +31,7 @@ type rotation struct {
 
 // readRotations returns the rotations of a state file, or none if they cannot be read.
 func readRotations(file string) (list []rotation) {
-	b, err := readLimited(resolveState(file)+rotationsSuffix, maxSettingsBytes)
+	b, err := readLimited(resolveState(file).Path+rotationsSuffix, maxSettingsBytes)
 	if err != nil || json.Unmarshal([]byte(plaintext.Decode(b)), &list) != nil {
 		return nil
 	}
@@ -73,7 +73,7 @@ func recordRotations(ctx context.Context, c *client.Client, file string) error {
 	defer lock.Close()
 	list := append(readRotations(file), found...)
 	b, _ := json.Marshal(list[max(0, len(list)-2*trust.MaxChanges):]) // Strings and numbers always encode.
-	target, err := userfile.ResolvePrivate(file)
+	target, err := userfile.ResolveState(file)
 	if err != nil {
 		return err
 	}

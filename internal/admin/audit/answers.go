@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -289,7 +290,7 @@ func (s *answerAudit) reportLie(f Finding, line []byte) error {
 	if s.a.opts.Lies == "" || s.a.opts.Lies == f.File {
 		return nil
 	}
-	file, err := userfile.OpenForAppend(s.a.opts.Lies)
+	file, err := s.a.openLies()
 	if err != nil {
 		return err
 	}
@@ -298,4 +299,15 @@ func (s *answerAudit) reportLie(f Finding, line []byte) error {
 		f.File, f.Offset = s.a.opts.Lies, nil
 	}
 	return err
+}
+
+// LiesSuffix follows the path of a state file in that of its Options.Lies.
+const LiesSuffix = ".lies"
+
+// openLies opens Options.Lies for appending.
+func (a *Auditor) openLies() (*os.File, error) {
+	if a.opts.StateFile.IsForeign() {
+		return a.opts.StateFile.OpenSibling(LiesSuffix, os.O_WRONLY|os.O_APPEND|os.O_CREATE)
+	}
+	return userfile.OpenForAppend(a.opts.Lies)
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/sstable"
@@ -37,6 +38,8 @@ type Options struct {
 	// Catalog, if set, is a folder that keeps the keys and hashes of verified entries for later audits.
 	// Steps that share it must not overlap.
 	Catalog string
+	// StateFile, if set, is the file beside which Catalog and Lies are. They get its owner.
+	StateFile userfile.Target
 	// Answers are the files and directories with kept answers to check. False ones are appended to the
 	// file Lies, if that is set.
 	Answers []string
@@ -83,7 +86,7 @@ func New(state *State, opts Options) *Auditor {
 	}
 	opts.Thresholds = opts.Thresholds.withDefaults()
 	a := &Auditor{opts: opts, catalog: catalog{
-		dir:        opts.Catalog,
+		dir:        opts.StateFile.Folder(opts.Catalog),
 		noValues:   opts.NoValues,
 		newScratch: opts.Scratch,
 		thresholds: opts.Thresholds,

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 	"github.com/scribe-ledger/scribe/internal/base/wire"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
@@ -22,7 +23,7 @@ import (
 // The entries lack their values and content types, so a leaf hash must be read and never computed. The
 // tables are opened as abridged, which makes every reader do so.
 type catalog struct {
-	dir        string // if it is empty, the tables are temporary files
+	dir        userfile.Folder // if it is zero, the tables are temporary files
 	noValues   bool
 	newScratch func() (Scratch, error)
 	thresholds Thresholds

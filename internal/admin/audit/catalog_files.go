@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -25,7 +23,7 @@ const (
 	// tableVersion changes with catalogEntry, so that older tables are built again.
 	tableVersion = 2
 	tableSuffix  = ".table"
-	// rowsSuffix follows the path of a table in the path of the folder that has its row directory.
+	// rowsSuffix follows the name of a table in the name of the folder that has its row directory.
 	rowsSuffix = ".rows"
 )
 
@@ -39,11 +37,11 @@ func isCatalogCorruption(err error) bool {
 	return ok && damage.File == catalogName
 }
 
-// pathOf returns the path of a table's file. The name binds the contents to the ledger's history, so
+// nameOf returns the name of a table's file. The name binds the contents to the ledger's history, so
 // the folder needs no manifest.
-func (c *catalog) pathOf(t catalogTable) string {
+func (c *catalog) nameOf(t catalogTable) string {
 	tag := sha256.Sum256(fmt.Append(nil, t.ledgerRoot, t.Info().Root, c.noValues, tableVersion))
-	return filepath.Join(c.dir, fmt.Sprintf("%s.%x%s", t.span, tag[:16], tableSuffix))
+	return fmt.Sprintf("%s.%x%s", t.span, tag[:16], tableSuffix)
 }
 
 // A rootFinder returns the ledgerRoot that a table of a span must have, or false if there can be no such table.
@@ -65,27 +63,27 @@ func (c *catalog) openFor(ctx context.Context, p *treeCursor, discard bool) erro
 
 // open adopts the stored tables that have the right root, and removes the others.
 func (c *catalog) open(findRoot rootFinder) error {
-	if c.isOpen || c.dir == "" {
+	if c.isOpen || c.dir.IsZero() {
 		return nil
 	}
-	if err := errors.Join(c.close(), os.MkdirAll(c.dir, 0o700)); err != nil {
+	if err := c.close(); err != nil {
 		return err
 	}
-	files, err := os.ReadDir(c.dir)
+	names, err := c.dir.List()
 	if err != nil {
 		return err
 	}
+
 	adopted := make(map[string]bool)
-	for _, f := range files { // A table's name sorts before that of its row directory.
-		path := filepath.Join(c.dir, f.Name())
-		if strings.HasSuffix(path, tableSuffix) {
-			if adopted[path], err = c.adoptIfCurrent(path, findRoot); err != nil {
+	for _, name := range names { // A table's name sorts before that of its row directory.
+		if strings.HasSuffix(name, tableSuffix) {
+			if adopted[name], err = c.adoptIfCurrent(name, findRoot); err != nil {
 				return err
 			}
 		}
-		table := strings.TrimSuffix(path, rowsSuffix)
+		table := strings.TrimSuffix(name, rowsSuffix)
 		if strings.HasSuffix(table, tableSuffix) && !adopted[table] {
-			_ = os.RemoveAll(path) // The next audit tries again.
+			_ = c.dir.Remove(name) // The next audit tries again.
 		}
 	}
 	c.isOpen = true
@@ -93,8 +91,8 @@ func (c *catalog) open(findRoot rootFinder) error {
 }
 
 // adoptIfCurrent adds the table in a file if it has the right root, and reports whether it did.
-func (c *catalog) adoptIfCurrent(path string, findRoot rootFinder) (bool, error) {
-	id, _, _ := strings.Cut(filepath.Base(path), ".")
+func (c *catalog) adoptIfCurrent(name string, findRoot rootFinder) (bool, error) {
+	id, _, _ := strings.Cut(name, ".")
 	first, last, err := tlog.ParseSegmentID(id)
 	if err != nil || len(c.overlapping(first, last+1)) > 0 {
 		return false, nil
@@ -104,11 +102,11 @@ func (c *catalog) adoptIfCurrent(path string, findRoot rootFinder) (bool, error)
 	if t.ledgerRoot, canExist, err = findRoot(t.span); err != nil || !canExist {
 		return false, err
 	}
-	return c.adoptFile(path, t) == nil, nil
+	return c.adoptFile(name, t) == nil, nil
 }
 
-func (c *catalog) adoptFile(path string, t catalogTable) error {
-	file, err := os.Open(path)
+func (c *catalog) adoptFile(name string, t catalogTable) error {
+	file, err := c.dir.Open(name)
 	if err != nil {
 		return err
 	}
@@ -117,8 +115,8 @@ func (c *catalog) adoptFile(path string, t catalogTable) error {
 	if err == nil {
 		t.Table, err = c.openTable(file, size)
 	}
-	if err != nil || c.pathOf(t) != path {
-		return errors.Join(cmp.Or(err, corruptionf(catalogName, "%s belongs to another history", path)), file.Close())
+	if err != nil || c.nameOf(t) != name {
+		return errors.Join(cmp.Or(err, corruptionf(catalogName, "%s belongs to another history", name)), file.Close())
 	}
 	c.insert(t)
 	return nil
@@ -133,8 +131,8 @@ func (c *catalog) openTable(file Scratch, size int64) (*sstable.Table, error) {
 func (c *catalog) insert(t catalogTable) {
 	c.remove(t.first, t.last+1)
 	t.rowDirectory = &catalog{newScratch: c.newScratch, thresholds: c.thresholds, cache: c.cache}
-	if c.dir != "" {
-		t.rowDirectory.dir = c.pathOf(t) + rowsSuffix
+	if !c.dir.IsZero() {
+		t.rowDirectory.dir = c.dir.Sub(c.nameOf(t) + rowsSuffix)
 	}
 	c.tables = slices.Insert(c.tables, c.search(t.first), t)
 }
@@ -144,9 +142,9 @@ func (c *catalog) remove(from, end uint64) {
 	i, old := c.search(from), c.overlapping(from, end)
 	for _, t := range old {
 		_ = t.close()
-		if c.dir != "" {
-			_ = os.Remove(c.pathOf(t))
-			_ = os.RemoveAll(t.rowDirectory.dir)
+		if !c.dir.IsZero() {
+			_ = c.dir.Remove(c.nameOf(t))
+			_ = c.dir.Remove(c.nameOf(t) + rowsSuffix)
 		}
 	}
 	c.tables = slices.Delete(c.tables, i, i+len(old))
@@ -168,24 +166,25 @@ type tableFiller func(add func(*sstable.Entry)) (merkle.Hash, error)
 
 // addTable adds the entries of a span. The file is not synced, because a torn one is rebuilt.
 func (c *catalog) addTable(at span, fill tableFiller) (err error) {
-	t, partial := catalogTable{span: at}, filepath.Join(c.dir, "partial"+tableSuffix)
-	if c.dir == "" {
+	const partial = "partial" + tableSuffix
+	t := catalogTable{span: at}
+	if c.dir.IsZero() {
 		t.file, err = c.newScratch()
-	} else if err = os.MkdirAll(c.dir, 0o700); err == nil {
-		t.file, err = os.OpenFile(partial, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
-		defer os.Remove(partial)
+	} else {
+		t.file, err = c.dir.Create(partial)
+		defer c.dir.Remove(partial)
 	}
 	if err != nil {
 		return err
 	}
-	if err = c.writeTable(&t, fill); err == nil && c.dir == "" {
+	if err = c.writeTable(&t, fill); err == nil && c.dir.IsZero() {
 		c.insert(t)
 		return nil
 	}
 	if err = cmp.Or(err, t.file.Close()); err != nil { // Windows cannot rename an open file.
 		return err
 	}
-	return cmp.Or(os.Rename(partial, c.pathOf(t)), c.adoptFile(c.pathOf(t), t))
+	return cmp.Or(c.dir.Rename(partial, c.nameOf(t)), c.adoptFile(c.nameOf(t), t))
 }
 
 func (c *catalog) writeTable(t *catalogTable, fill tableFiller) error {

@@ -18,7 +18,7 @@ var errUnverified = errors.New("the entries are not verified")
 func (s *copyAudit) auditAndCatalog(ctx context.Context, g Segment, spans []span) error {
 	c, end := &s.a.catalog, min(g.Last+1, s.p.to.Size)
 	at, isMissing := c.firstMissing(g.First, end)
-	if c.dir == "" || !isMissing || at.last+1 != end {
+	if c.dir.IsZero() || !isMissing || at.last+1 != end {
 		return s.auditSegment(ctx, g, spans, nil)
 	}
 	err := c.addTable(at, func(add func(*sstable.Entry)) (merkle.Hash, error) {

@@ -32,9 +32,19 @@ func (o *owner) assign(f *os.File) error {
 	if o == nil {
 		return nil
 	}
-	err := f.Chown(o.uid, o.gid)
+
+	// Some systems reject even a call that changes nothing.
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	if stat := info.Sys().(*syscall.Stat_t); *o == (owner{int(stat.Uid), int(stat.Gid)}) {
+		return nil
+	}
+
+	err = f.Chown(o.uid, o.gid)
 	// Root lacks this privilege in many containers and on some file systems. It is then a user like any other.
-	isUnprivileged := errors.Is(err, syscall.EPERM) || errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported)
+	isUnprivileged := errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported)
 	if err == nil || isUnprivileged {
 		return nil
 	}

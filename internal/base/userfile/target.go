@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 )
 
 // Stdout is the name that selects standard output for a result. Callers handle it before Resolve.
@@ -28,7 +29,10 @@ type owner struct{ uid, gid int }
 
 // Resolve follows the links that name ends in, even to a file that does not exist yet. For root, it
 // rejects another user's link unless that user owns the target, or the directory of a missing target.
-func Resolve(name string) (Target, error) {
+func Resolve(name string) (Target, error) { return resolve(name, false) }
+
+// resolve is Resolve. With isState, it stops at a link into a read-only mount.
+func resolve(name string, isState bool) (Target, error) {
 	info, err := os.Stat(name)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return Target{}, err
@@ -46,21 +50,52 @@ func Resolve(name string) (Target, error) {
 		t.isStream = isUnnamed || (!t.info.Mode().IsRegular() && !t.info.IsDir())
 		t.owner = ownerToKeep(t.info)
 	}
+	if isState {
+		links = t.stopBeforeReadOnlyMount(links)
+	}
+
 	for _, link := range links {
-		if err := t.admitLink(name, link); err != nil {
+		if err := t.admitLink(name, link.info); err != nil {
 			return Target{}, err
 		}
 	}
 	return t, nil
 }
 
-// ResolvePrivate is Resolve for a state or key file. Such a file is read again later, so it cannot
-// be standard output, a pipe or a device.
-func ResolvePrivate(name string) (Target, error) {
+// stopBeforeReadOnlyMount handles a target that nobody can write, such as the initial state in a ConfigMap.
+// The last link that can be replaced becomes the target. It returns the links before the target.
+func (t *Target) stopBeforeReadOnlyMount(links []link) []link {
+	end := t.Path
+	if !t.Exists() {
+		end = directoryOf(t.Path)
+	}
+	if len(links) == 0 || t.isStream || !isOnReadOnlyMount(end) {
+		return links
+	}
+
+	for i, last := range slices.Backward(links) {
+		if !isOnReadOnlyMount(directoryOf(last.path)) {
+			t.Path = last.path
+			t.owner = ownerToKeep(last.info)
+			return links[:i]
+		}
+	}
+	return links
+}
+
+// ResolvePrivate is Resolve for a key file. Such a file is read again later, so it cannot be standard
+// output, a pipe or a device.
+func ResolvePrivate(name string) (Target, error) { return resolvePrivate(name, false) }
+
+// ResolveState is ResolvePrivate for a state file. If the name leads into a read-only mount, the target is
+// the link, so that reading follows it and saving replaces it. No other process can save through that link.
+func ResolveState(name string) (Target, error) { return resolvePrivate(name, true) }
+
+func resolvePrivate(name string, isState bool) (Target, error) {
 	if name == Stdout {
 		return Target{}, errors.New("a state or key file must be a regular file, and - means standard output; specify a file")
 	}
-	t, err := Resolve(name)
+	t, err := resolve(name, isState)
 	if err != nil {
 		return Target{}, err
 	}
@@ -70,9 +105,15 @@ func ResolvePrivate(name string) (Target, error) {
 	return t, nil
 }
 
+// A link is a symbolic link that a name leads through.
+type link struct {
+	path string
+	info fs.FileInfo
+}
+
 // followLinks returns the end of a chain of links, and the links.
-func followLinks(name string) (Target, []fs.FileInfo, error) {
-	var links []fs.FileInfo
+func followLinks(name string) (Target, []link, error) {
+	var links []link
 	for path := name; len(links) <= maxLinks; {
 		info, err := os.Lstat(path)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -84,7 +125,7 @@ func followLinks(name string) (Target, []fs.FileInfo, error) {
 		if info.Mode()&fs.ModeSymlink == 0 {
 			return Target{Path: path, info: info}, links, nil
 		}
-		links = append(links, info)
+		links = append(links, link{path, info})
 		path, err = readLink(path)
 		if err != nil {
 			return Target{}, nil, err
@@ -127,7 +168,7 @@ func (t *Target) admitLink(name string, link fs.FileInfo) error {
 	if user == nil || user.uid == 0 {
 		return nil
 	}
-	if !t.Exists() {
+	if t.owner == nil {
 		dir, err := os.Stat(directoryOf(t.Path))
 		if err != nil {
 			return err

@@ -21,7 +21,7 @@ import (
 func Load(name string) (State, error) {
 	var b []byte
 	err := retryShared(func() error {
-		target, err := userfile.ResolvePrivate(name)
+		target, err := userfile.ResolveState(name)
 		if err != nil {
 			return err
 		}
@@ -59,7 +59,7 @@ func FileError(name string, err error, removal string) error {
 // Store atomically and durably replaces a file with data. The caller must hold its lock.
 func Store(name string, data []byte) error {
 	return retryShared(func() error {
-		target, err := userfile.ResolvePrivate(name)
+		target, err := userfile.ResolveState(name)
 		if err != nil {
 			return err
 		}
@@ -85,7 +85,7 @@ func jitter() time.Duration { return time.Duration(1+rand.IntN(20)) * time.Milli
 func Lock(ctx context.Context, name string) (io.Closer, error) {
 	var target userfile.Target
 	err := retryShared(func() (err error) {
-		target, err = userfile.ResolvePrivate(name)
+		target, err = userfile.ResolveState(name)
 		return err
 	})
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,7 +20,8 @@ import (
 // A fileVector is a row of state_files.json. sdk/testdata/README.md defines its fields.
 type fileVector struct {
 	Name, State, Want string
-	AsRoot            bool `json:"as_root"`
+	AsRoot            bool   `json:"as_root"`
+	ReadOnly          string `json:"read_only"`
 	Reject            bool
 	Owner             int
 	Files             []struct {
@@ -92,6 +94,15 @@ func (v fileVector) createFiles(t *testing.T, s State) {
 			testkit.NoError(t, os.Lchown(f.Path, f.Owner, f.Owner))
 		}
 	}
+
+	if v.ReadOnly == "" {
+		return
+	}
+	dir := filepath.Join(root, v.ReadOnly)
+	if out, err := exec.Command("mount", "--bind", "-o", "ro", dir, dir).CombinedOutput(); err != nil {
+		t.Skipf("needs the right to mount: %s", out)
+	}
+	t.Cleanup(func() { testkit.NoError(t, exec.Command("umount", dir).Run()) })
 }
 
 // checkSaved checks the files that saving s must have written, and returns their names.

@@ -39,7 +39,7 @@ func (s subtree) children() (left, right subtree) {
 }
 
 func (h SharedHashes) open(flag int) (*os.File, error) {
-	target, err := userfile.ResolvePrivate(h.StateFile)
+	target, err := userfile.ResolveState(h.StateFile)
 	if err != nil {
 		return nil, err
 	}

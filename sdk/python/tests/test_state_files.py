@@ -4,6 +4,7 @@ import base64
 import json
 import os
 import stat
+import subprocess
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -39,19 +40,30 @@ def create(root: Path, file: dict[str, Any]) -> None:
         os.lchown(path, file["owner"], file["owner"])
 
 
+def mount_read_only(path: Path, request: pytest.FixtureRequest) -> None:
+    if subprocess.run(["mount", "--bind", "-o", "ro", path, path], check=False).returncode != 0:
+        pytest.skip("needs the right to mount")
+    request.addfinalizer(lambda: subprocess.run(["umount", path], check=True))
+
+
 def list_files() -> set[str]:
     return {str(Path(at, name)) for at, dirs, files in os.walk(".") for name in dirs + files}
 
 
 @pytest.mark.parametrize("vector", VECTORS, ids=lambda v: v["name"])
 def test_state_file(
-    vector: dict[str, Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    vector: dict[str, Any],
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    request: pytest.FixtureRequest,
 ) -> None:
     if vector.get("as_root") and os.geteuid() != 0:
         pytest.skip("needs root")
     monkeypatch.chdir(tmp_path)
     for file in vector["files"]:
         create(tmp_path, file)
+    if "read_only" in vector:
+        mount_read_only(tmp_path / vector["read_only"], request)
     before, state = list_files(), replace(parse_state(STORED), audit=None)
 
     def save() -> None:

@@ -1,6 +1,6 @@
 // Links and owners of trust files. sdk/testdata/README.md defines the vectors.
 
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -18,6 +18,7 @@ interface Vector {
   name: string;
   as_root?: boolean;
   files: File[];
+  read_only?: string;
   state: string;
   want?: string;
   owner?: number;
@@ -52,12 +53,19 @@ async function save(name: string): Promise<void> {
 }
 
 for (const vector of vectors) {
-  test.skipIf(vector.as_root && user !== 0)(vector.name, async () => {
+  test.skipIf(vector.as_root && user !== 0)(vector.name, async ({ skip }) => {
     const root = fs.mkdtempSync(join(tmpdir(), "scribe-"));
     onTestFinished(() => {
       fs.rmSync(root, { recursive: true });
     });
     for (const file of vector.files) create(root, file);
+    if (vector.read_only) {
+      const dir = join(root, vector.read_only);
+      if (spawnSync("mount", ["--bind", "-o", "ro", dir, dir]).status !== 0) skip();
+      onTestFinished(() => {
+        execFileSync("umount", [dir]);
+      });
+    }
     const before = listFiles(root);
     const saved = save(vector.state === "-" ? "-" : join(root, vector.state));
     if (vector.want === undefined) {

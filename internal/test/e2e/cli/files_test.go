@@ -147,6 +147,21 @@ func (w fileWriter) scripts() map[string]string {
 	return scripts
 }
 
+// Root's audit keeps the catalog of another user's state file, and leaves it usable for that user.
+func TestRootKeepsAUsersCatalog(t *testing.T) {
+	t.Parallel()
+	if os.Geteuid() != 0 {
+		t.Skip("needs root")
+	}
+	e2e.NewSample(t).MustRun(`scribe checkpoint --verifier-key >ledger.pub
+		audit() { scribe audit --verifier-key ledger.pub --state state "$@"; }
+		audit; rm -r state.catalog; chown 4001:4002 state
+		scribe put catalog/1 v; scribe seal; audit --all
+		test -n "$(ls state.catalog)"; test "$(find state.catalog -printf '%U:%G\n' | sort -u)" = 4001:4002
+		rm -r state.catalog; mkdir elsewhere; ln -s elsewhere state.catalog
+		audit --all 2>warning; grep -q 'keeps no catalog' warning; test -z "$(ls elsewhere)"`)
+}
+
 // The names of these files follow from a directory, so fileWriters cannot have them.
 func TestLinkedCertificatesAndLogin(t *testing.T) {
 	t.Parallel()
