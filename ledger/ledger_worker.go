@@ -36,6 +36,9 @@ type worker struct {
 	err error       // error from the last step; guarded by mu
 	// failingSince is the time of the first of the consecutive failures; guarded by mu.
 	failingSince time.Time
+	// isStuck indicates that steps have failed for maxFailingWait, and that no retry is running;
+	// guarded by mu.
+	isStuck bool
 
 	wakeup chan struct{} // capacity 1
 	stop   <-chan struct{}
@@ -125,7 +128,7 @@ func (w *worker) runSteps(lastPause time.Duration, failures prometheus.Counter) 
 			return 0
 		default:
 		}
-		before := w.lastError()
+		before := w.beginStep()
 		worked, err := w.step()
 		if errors.Is(err, ErrClosed) {
 			return 0
@@ -162,12 +165,22 @@ func isWaiting(err error) bool {
 	return errors.Is(err, vfs.ErrReserved) || (errors.As(err, new(*ColdError)) && !errors.As(err, new(*vfs.CorruptError)))
 }
 
+// beginStep returns the error from the last step, or nil. Callers wait for the new step's result,
+// because a retry that succeeds can take minutes, in which that error is outdated.
+func (w *worker) beginStep() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.isStuck = false
+	return w.err
+}
+
 func (w *worker) setError(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if err != nil && w.err == nil {
 		w.failingSince = time.Now()
 	}
+	w.isStuck = err != nil && time.Since(w.failingSince) >= maxFailingWait
 	if err != nil || w.err != nil {
 		w.err = err
 		w.changed()

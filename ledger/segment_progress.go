@@ -51,7 +51,7 @@ func (l *Ledger) waitFor(ctx context.Context, by *worker, done func() bool) erro
 		// Load the channel before calling done, so that no change is missed.
 		l.progress.mu.Lock()
 		err, changed := by.err, l.progress.changed
-		isStuck := err != nil && time.Since(by.failingSince) >= maxFailingWait
+		isStuck := by.isStuck
 		l.progress.mu.Unlock()
 		switch {
 		case done():
