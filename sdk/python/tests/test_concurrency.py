@@ -210,6 +210,39 @@ writer.put("k", "")
     assert ended.stderr.count("gave up after 0.5 s without progress; their keys are 'k'") == 1
 
 
+@pytest.mark.parametrize("work", ["pass", "client.get(key)"])
+def test_slow_callbacks_at_exit_lose_no_write(node: Node, prefix: str, work: str) -> None:
+    """The callbacks of the first writer take longer than the limit, and the ledger is healthy."""
+    script = f"""
+import time, types, scribe_ledger
+spent = 0
+def read_clock(): return time.monotonic() + spent
+scribe_ledger._time_limit.time = types.SimpleNamespace(monotonic=read_clock)
+def on_result(key, _):
+    global spent
+    spent += 8
+    {work}
+    print(key[-1])
+client = scribe_ledger.Client({node.url!r})
+for keys in "abcd", "e":
+    writer = client.writer(flush_interval=None, on_result=on_result)
+    for key in keys: writer.put({prefix!r} + key, "")
+"""
+    command = [sys.executable, "-c", script]
+    ended = subprocess.run(command, capture_output=True, text=True, timeout=60, check=True)
+    assert (ended.stdout.split(), ended.stderr) == (list("abcde"), "")
+
+
+def test_sys_exit_in_a_block_keeps_its_status(node: Node, prefix: str) -> None:
+    with Client(node.url) as client:
+        writer = client.writer(flush_interval=None)
+        writer.put(prefix, "")
+        with pytest.raises(SystemExit) as caught, writer:
+            sys.exit(0)
+        assert caught.value.code == 0
+        assert client.get(prefix)
+
+
 def test_failed_put_abandons_no_earlier_write(node: Node, proxy: Proxy, prefix: str) -> None:
     """The earlier writes of a module's writer belong to tasks that have already succeeded."""
     proxy.handle = lambda _: problem(503, "no_leader")

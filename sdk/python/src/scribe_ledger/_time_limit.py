@@ -52,3 +52,16 @@ def limit_wait(seconds: float, parts: int = 1) -> float:
     if remaining <= 0:
         raise TimeLimitReached
     return min(seconds, remaining, limit.seconds / parts)
+
+
+@contextmanager
+def refund_time() -> Iterator[None]:
+    """Extend the current limit, if any, by the duration of a block that succeeds.
+
+    The limit still ends the waits within the block.
+    """
+    began = time.monotonic()
+    yield
+
+    if limit := _current.get():
+        limit.end += time.monotonic() - began

@@ -19,7 +19,7 @@ from ._errors import OutcomeUnknownError, ScribeError, ServerError, UnavailableE
 from ._io import BlockingIO, Timer, run
 from ._operations import NO_JSON, Delete, Operation, Put
 from ._results import Receipt
-from ._time_limit import TimeLimit, TimeLimitReached
+from ._time_limit import TimeLimit, TimeLimitReached, refund_time
 from ._transport import LOG, Transport
 from ._write_buffer import Result, WriteBuffer
 from ._write_checks import Claim
@@ -274,7 +274,9 @@ class AsyncWriter:
         for op, result in results:
             if self._on_result and not isinstance(result, OutcomeUnknownError):
                 reported = Receipt(result.seq, result.time) if isinstance(result, Claim) else result
-                self._on_result(decode_key(op.key), reported)
+                # At exit, slow callbacks must not use up the time of the next writer's flush.
+                with refund_time():
+                    self._on_result(decode_key(op.key), reported)
             elif not isinstance(result, Claim):
                 errors.append((op, result))
         if errors:
