@@ -3,6 +3,7 @@ package books_test
 import (
 	"errors"
 	"fmt"
+	"io"
 	"math/big"
 	"net/http"
 	"slices"
@@ -185,6 +186,51 @@ func TestBooksOfAPastPeriodDoNotReadLaterEntries(t *testing.T) {
 	// Four times the entries add two steps to the search for the period's end.
 	if late := countBundles(); late > early+2 {
 		t.Errorf("the period takes %d bundles of 32,000 later entries, and %d of 8,000", late, early)
+	}
+}
+
+// A report asks /health whether it reads an archive. Proxies often keep that path for themselves.
+func TestReportsOfAnIdleLedgerNeedNoHealthRoute(t *testing.T) {
+	c := startNode(t, time.Hour)
+	c.payIDs(0, 1)
+	period := books.Period{To: time.Now()}
+
+	for name, health := range map[string]struct {
+		status    int
+		body      string
+		wantError string
+	}{
+		"proxy has its own":   {status: http.StatusOK, body: "OK"},
+		"proxy has no route":  {status: http.StatusNotFound, body: "<h1>Not Found</h1>"},
+		"proxy forbids it":    {status: http.StatusForbidden, body: `{"message":"Forbidden"}`},
+		"node is unhealthy":   {status: http.StatusServiceUnavailable, body: `{"node_id":1,"role":"leader"}`},
+		"server is a reader":  {status: http.StatusOK, body: `{"node_id":0,"role":"reader"}`, wantError: "the archive has no entry after"},
+		"server is not known": {status: http.StatusBadGateway, body: "Bad Gateway", wantError: "502"},
+	} {
+		via := transportFunc(func(r *http.Request) (*http.Response, error) {
+			if r.URL.Path != "/health" {
+				return c.server.Transport.RoundTrip(r)
+			}
+
+			header := http.Header{"Content-Type": {"text/html"}}
+			if strings.HasPrefix(health.body, "{") {
+				header.Set("Content-Type", "application/json")
+			}
+			return &http.Response{StatusCode: health.status, Header: header, ContentLength: int64(len(health.body)),
+				Body: io.NopCloser(strings.NewReader(health.body)), Request: r}, nil
+		})
+
+		result, _, err := c.checkBooks(period, via)
+		switch {
+		case health.wantError != "":
+			if err == nil || !strings.Contains(err.Error(), health.wantError) {
+				t.Errorf("%s: got %v, want %q", name, err, health.wantError)
+			}
+		case err != nil:
+			t.Errorf("%s: %v", name, err)
+		case result.Transfers != 1 || !result.MayLackEnd:
+			t.Errorf("%s: got %+v, want one transfer and the warning", name, result)
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -75,9 +76,22 @@ func proveEnd(ctx context.Context, c *client.Client, p Period, hasEnded bool) (e
 // period would otherwise take their changes into its opening balances, unchecked.
 func rejectArchive(ctx context.Context, c *client.Client) error {
 	server, err := c.Health(ctx)
+	if isAnsweredByProxy(err) {
+		// The role is only a claim, which any proxy can alter. The report still warns of its open end.
+		return nil
+	}
 	if err != nil || server.Role != "reader" {
 		return err
 	}
 	return errors.New("the archive has no entry after the period, so it may lack the period's end; " +
 		"wait for the next upload, choose an earlier --to-time, or ask a node")
+}
+
+// isAnsweredByProxy reports whether err shows that a proxy serves or blocks a path instead of forwarding
+// it. A server error does not count, because a later request may get through.
+func isAnsweredByProxy(err error) bool {
+	if rejection, isResponse := errors.AsType[*client.Error](err); isResponse {
+		return rejection.Code == "" && rejection.Status < http.StatusInternalServerError
+	}
+	return errors.As(err, new(*client.ProtocolError))
 }
