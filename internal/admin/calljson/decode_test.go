@@ -32,6 +32,25 @@ func TestTransferMergedIntoReportIsRejected(t *testing.T) {
 	}
 }
 
+// A name may recur in another object, and in the user's own data. Only a row's own adds make it a transfer.
+func TestOrdinaryTransferFilesAreAccepted(t *testing.T) {
+	const adds = `"adds":[{"key":"a","amount":-1},{"key":"b","amount":1}]`
+	for _, text := range []string{
+		`{"key":"t/1",` + adds + `,"data":{"key":1,"key":2,"adds":[]}}`,
+		"{\r\n\t\"Key\": \"t/1\",\r\n\t" + adds + "\r\n}\r\n",
+		`{"leaf_hash":"00","state":"lost","key":"other","transfer":{"key":"t/1",` + adds + `}}` + "\n" + `{"dir":"lost","files":[]}`,
+	} {
+		file, err := ParseTransfers(text)
+		if err != nil {
+			t.Errorf("%s: %v", text, err)
+			continue
+		}
+		if len(file.Transfers) != 1 || file.Transfers[0].Key != "t/1" || len(file.Transfers[0].Adds) != 2 {
+			t.Errorf("%s: got %+v", text, file)
+		}
+	}
+}
+
 // FuzzDecodeRequest checks that an accepted request has the meaning that package json gives it.
 func FuzzDecodeRequest(f *testing.F) {
 	for _, seed := range []string{`{}`, ` { "A" : "\\\"" , "n":-1,"list":[ {"b":true} ,null,{ }],"raw":{"]":["}\\"]} } `,
