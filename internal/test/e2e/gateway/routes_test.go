@@ -77,6 +77,8 @@ func (g *gateway) checkValues(guarantee string) {
 	g.call("batch", batchOf("delete", `{"op":"delete","key":"shop/empty","if_match":"`+written.Get("last_seq").Raw+`"}`), 200)
 	g.call("get", `{"keys":["shop/empty"]}`, 200, "values.0.found=false", guarantee)
 	g.call("get", `{"keys":["shop/empty"],"as_of":`+asOf+`}`, 200, `values.#.value=[""]`, "as_of="+asOf)
+	g.call("range", `{"prefix":"shop/empty","as_of":`+asOf+`}`, 200, `entries.#.value=[""]`)
+	g.call("range", `{"prefix":"shop/unused/","as_of":`+asOf+`}`, 200, "entries=[]")
 }
 
 func (g *gateway) checkLists(guarantee string) {
@@ -95,6 +97,11 @@ func (g *gateway) checkLists(guarantee string) {
 	for _, id := range []string{"1", "2", "3"} {
 		g.call("batch", batchOf(id, put("shop/d/"+id, document), put("shop/h", document)), 200)
 	}
+
+	// The newest state has been reached, although no checkpoint may have been published for it.
+	newest := g.call("get", `{"keys":["shop/h"]}`, 200).Get("as_of").Raw
+	g.call("query", `{"index":"by-kind","eq":["a"],"limit":1,"as_of":`+newest+`}`, 200, "entries.#=1")
+
 	for _, list := range lists {
 		route, fields := list[0], list[1]
 		all := g.call(route, "{"+fields+`,"limit":3,"keys_only":true}`, 200, "entries.#=3", "more=false", "entries.0.value=")
