@@ -35,7 +35,15 @@ type flusher struct {
 // oldest segment if it is built and recorded, or builds the oldest sealed memtable that has no
 // segment. Call it only with Options.Manual. The next call retries a failed step, and no data is
 // lost because the log retains uninstalled entries. A *DivergedError is permanent.
-func (l *Ledger) FlushStep() (worked bool, err error) { return l.flusher.step() }
+func (l *Ledger) FlushStep() (worked bool, err error) {
+	worked, err = l.flusher.step()
+	if errors.Is(err, errAwaitingEviction) {
+		l.flusher.setError(nil) // as in the worker
+	} else {
+		l.flusher.setError(err)
+	}
+	return worked, err
+}
 
 func (f *flusher) step() (worked bool, err error) {
 	f.l.manifestMu.Lock()

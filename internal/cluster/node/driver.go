@@ -136,6 +136,8 @@ type Probe struct {
 	Applied uint64 // the ledger's applied index, which may be ahead of the core's
 	Last    uint64
 	Members raft.Membership
+	// Transferee is the target of a leadership transfer in progress, or 0.
+	Transferee uint64
 	// Rebuilding indicates that the node is fetching its state from peers. No other field is set.
 	Rebuilding bool
 }
@@ -147,7 +149,7 @@ func (d Driver) Probe() Probe {
 		return Probe{Rebuilding: true}
 	}
 	st := d.n.raft.core.Status()
-	return Probe{Term: st.Term, Role: st.Role, Leader: st.Leader, Commit: st.Commit, Applied: d.n.applied.index.Load(),
+	return Probe{Transferee: st.Transferee, Term: st.Term, Role: st.Role, Leader: st.Leader, Commit: st.Commit, Applied: d.n.applied.index.Load(),
 		Last: st.Last, Members: st.Members}
 }
 

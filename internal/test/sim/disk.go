@@ -64,6 +64,9 @@ func (d *disk) hook(op vfs.Op) vfs.Decision {
 	if d.bad.failsOp(op) {
 		return vfs.Decision{Err: syscall.EIO}
 	}
+	if d.r.lasting == cannotFlush && op.Kind == vfs.OpCreate && path.Dir(op.Name) == segmentDir {
+		return vfs.Decision{Err: vfs.ErrInjected}
+	}
 	f := &d.fail
 	isSync := op.Kind == vfs.OpSync || op.Kind == vfs.OpMapSync || op.Kind == vfs.OpSyncDir
 	if f.kind == noFault || !op.Kind.Mutates() || (f.kind == failSync && !isSync) {

@@ -17,7 +17,8 @@ import (
 // The liveness phase lies between the random faults and the full repair. It repairs only the core, which
 // is a bare majority of the voters. The other members' faults last (liveness_core.go), and disks stay
 // small or slow. The core then goes through the situations below, and must serve in each of them: every
-// member of the core must acknowledge a put and confirm a linearizable read. No operator helps.
+// member of the core must acknowledge a put and confirm a linearizable read. No operator helps,
+// except to replace a majority whose disks stay full.
 
 // A situation is a state in which the core must serve within a time. On slow disks, that time grows by a
 // number of syncs.
@@ -40,6 +41,9 @@ var (
 	// These two apply to small disks, with a healthy store.
 	afterCrowding = situation{"after its disks were filled, although it can evict or thin", 120 * time.Second, 60}
 	afterReturn   = situation{"with all members back, on small disks", 120 * time.Second, 60}
+	// In these two, the store is healthy, and the other voters can append (liveness_impaired.go).
+	afterImpairment  = situation{"and lead, beside a voter that cannot apply or flush", 30 * time.Second, 30}
+	afterReplacement = situation{"and let the operator replace voters whose disks stay full", 120 * time.Second, 120}
 )
 
 // LivenessPlan holds the faults that remain for the core in the liveness phase.
@@ -71,6 +75,7 @@ func (w *World) demandProgress() {
 		// An election shows the leader which members cannot append, so some removals come before any.
 		stages = []func(){w.removeMembers, w.crowdOutCore, w.runLoad, w.disruptCore, w.returnToSmallDisks}
 	}
+	stages = append(stages, w.impairVoter, w.replaceFullVoters)
 	w.requireService(afterRepair)
 	for _, stage := range stages {
 		if w.failed == nil {

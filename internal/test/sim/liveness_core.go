@@ -19,10 +19,16 @@ const (
 	staysDeaf   // it receives nothing
 	staysMute   // nothing that it sends arrives
 	staysCut    // both
+
+	// With the following faults, a member can still append.
+	cannotApply    // its apply loop waits, as for a store that only it needs
+	cannotFlush    // it can create no segment file
+	staysAtReserve // its disk is full, but a part of the reserve is free
 )
 
 func (f lastingFault) String() string {
-	return [...]string{"repaired", "down", "frozen", "full", "deaf", "mute", "cut off"}[f]
+	return [...]string{"repaired", "down", "frozen", "full", "deaf", "mute", "cut off",
+		"unable to apply", "unable to flush", "at its reserve"}[f]
 }
 
 // forever is a time that no run reaches.
@@ -108,8 +114,7 @@ func (w *World) drawCore() (core []*replica) {
 	members, votes := w.committedMembers(), make(map[uint64]bool)
 	for _, i := range w.rand.Perm(len(w.nodes)) {
 		r := w.nodes[i]
-		isIntact := !r.hasBitRot && !r.disk.bad.active && !r.wiped && !r.rolledBack
-		if !isIntact || r.node == nil || r.old || !members.IsVoter(r.id) {
+		if !r.isIntact() || r.node == nil || r.old || !members.IsVoter(r.id) {
 			continue
 		}
 		core, votes[r.id] = append(core, r), true
@@ -118,6 +123,11 @@ func (w *World) drawCore() (core []*replica) {
 		}
 	}
 	return nil
+}
+
+// isIntact reports whether the machine's disk holds all that its node has written.
+func (r *replica) isIntact() bool {
+	return !r.hasBitRot && !r.disk.bad.active && !r.wiped && !r.rolledBack
 }
 
 // drawLastingFault returns the machine's present fault. Most machines have none at a given moment, and
@@ -138,7 +148,7 @@ func (r *replica) drawLastingFault() lastingFault {
 
 // keepFault makes a fault last until the machine is repaired.
 func (r *replica) keepFault(fault lastingFault) {
-	r.lasting = fault
+	r.lasting, r.hasMetFault = fault, false
 	if r.id != 0 {
 		r.w.traceFault("node %d stays %v", r.id, fault)
 	}

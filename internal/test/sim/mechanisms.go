@@ -29,6 +29,8 @@ const (
 	RestartWithoutStore
 	StalledVoterRemoval
 	FullDiskRecovery
+	ImpairedVoter
+	FullMajorityReplacement
 	mechanisms
 )
 
@@ -38,20 +40,22 @@ const FullSuiteSeeds = 100
 // String returns the name of the mechanism in reports.
 func (m Mechanism) String() string {
 	return [mechanisms]string{
-		WatermarkEviction:   "watermark evictions",
-		ThinTail:            "thin tails",
-		AbandonedCompaction: "abandoned compactions",
-		Refill:              "refills",
-		StrandedUpload:      "uploads by full members",
-		KeyIndexBuild:       "key index builds",
-		ProofBlockDownload:  "downloads of proof blocks",
-		Handover:            "handovers",
-		ProvenPage:          "proven pages",
-		RepeatedPayment:     "repeated payment ids",
-		SlowElection:        "elections on slow disks",
-		RestartWithoutStore: "restarts without the store",
-		StalledVoterRemoval: "removals of stalled voters",
-		FullDiskRecovery:    "recoveries from full disks",
+		WatermarkEviction:       "watermark evictions",
+		ThinTail:                "thin tails",
+		AbandonedCompaction:     "abandoned compactions",
+		Refill:                  "refills",
+		StrandedUpload:          "uploads by full members",
+		KeyIndexBuild:           "key index builds",
+		ProofBlockDownload:      "downloads of proof blocks",
+		Handover:                "handovers",
+		ProvenPage:              "proven pages",
+		RepeatedPayment:         "repeated payment ids",
+		SlowElection:            "elections on slow disks",
+		RestartWithoutStore:     "restarts without the store",
+		StalledVoterRemoval:     "removals of stalled voters",
+		FullDiskRecovery:        "recoveries from full disks",
+		ImpairedVoter:           "voters that cannot apply or flush",
+		FullMajorityReplacement: "replacements of full majorities",
 	}[m]
 }
 

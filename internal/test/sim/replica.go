@@ -40,6 +40,7 @@ type replica struct {
 
 	isInCore      bool         // it must serve in the liveness phase
 	lasting       lastingFault // its fault in that phase
+	hasMetFault   bool         // cannotApply or cannotFlush has held up some work
 	lastRejection error        // of a request in that phase
 
 	scheduled             [lastEvent + 1]bool // step events already queued
@@ -264,6 +265,12 @@ func (r *replica) step(kind eventKind) {
 			r.scheduled[evPersist] = true
 		}
 	case evApply:
+		if r.lasting == cannotApply {
+			r.hasMetFault = r.hasMetFault || len(r.node.Driver().QueuedEntries()) > 0
+			r.w.schedule(blockedRetry, evApply, r, 0)
+			r.scheduled[evApply] = true
+			return
+		}
 		if worked, err = r.node.Driver().ApplyStep(); errors.Is(err, node.ErrBlocked) {
 			err = nil
 			r.w.stats.Waits++
@@ -272,6 +279,10 @@ func (r *replica) step(kind eventKind) {
 		}
 	case evMaintain:
 		worked, err = maintenanceSteps.Run(r.node)
+		if r.lasting == cannotFlush && r.node.Ledger() != nil {
+			_, flushErr := r.node.Ledger().Installed()
+			r.hasMetFault = flushErr != nil
+		}
 	case evFetch:
 		worked, err = r.node.Driver().FetchStep()
 	case evServe:

@@ -58,7 +58,7 @@ func drawSmallDisks(r *rand.Rand, p *Plan) {
 
 // mayHaveFullDisk reports whether any disk of the run is limited at some time.
 func (w *World) mayHaveFullDisk() bool {
-	staysFull := slices.ContainsFunc(w.nodes, func(r *replica) bool { return r.lasting == staysFull })
+	staysFull := slices.ContainsFunc(w.nodes, func(r *replica) bool { return r.lasting == staysFull || r.lasting == staysAtReserve })
 	return w.plan.Rate[FullDisk] > 0 || w.plan.Disks.AreSmall() || staysFull
 }
 
@@ -77,9 +77,12 @@ func (w *World) resizeDisks() {
 		if extra := w.plan.Disks.Extra; necessary > 0 {
 			d.size = max(d.size, necessary+extra[r.id%uint64(len(extra))])
 		}
-		if r.lasting == staysFull {
+		switch {
+		case r.lasting == staysFull:
 			d.mem.SetLimit(max(1, d.mem.Used()))
-		} else if !d.isCrowdedOut {
+		case r.lasting == staysAtReserve:
+			r.leaveHalfOfReserve()
+		case !d.isCrowdedOut:
 			d.mem.SetLimit(d.size)
 		}
 	}
