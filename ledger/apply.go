@@ -48,6 +48,10 @@ func (l *Ledger) ApplyBatch(commands []Committed, results []Result) ([]Result, e
 	return l.applier.applyBatch(commands, results)
 }
 
+// ApplyingIndex returns the Raft index of the last command that ApplyBatch has begun, or 0. Unlike
+// AppliedIndex, it shows the progress within a batch.
+func (l *Ledger) ApplyingIndex() uint64 { return l.applying.Load() }
+
 // SetMembers sets the cluster membership as of the last applied configuration entry. It is stored
 // at the next seal. Only the apply loop may call SetMembers.
 func (l *Ledger) SetMembers(members []byte) { l.applier.members = members }
@@ -105,6 +109,7 @@ func (a *applier) applyBatch(commands []Committed, results []Result) ([]Result, 
 	applied := a.l.applied.Load()
 	for i := range commands {
 		c := &commands[i]
+		a.l.applying.Store(c.Index)
 		results = append(results, Result{})
 		err := a.applyCommand(c, &results[len(results)-1])
 		a.command.Reset()

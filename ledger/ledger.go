@@ -45,7 +45,8 @@ type Ledger struct {
 	resized   atomic.Pointer[chan struct{}]  // closed when published changes; nil if unobserved
 	lastTime  atomic.Int64                   // newest entry's timestamp, in microseconds
 	stuck     atomic.Pointer[stuckApply]
-	mayWait   atomic.Bool // see ApplyMayWait
+	mayWait   atomic.Bool   // see ApplyMayWait
+	applying  atomic.Uint64 // see ApplyingIndex
 	// snapshotWaitsUntil is set when a staging gives way, and cleared when one is complete.
 	snapshotWaitsUntil atomic.Pointer[time.Time]
 

@@ -186,8 +186,12 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 	case runbook.WrongClock:
 		return "a clock is or was wrong", []Step{{"Check the clocks of these machines", "date -u"}, {"Set those that are wrong", "timedatectl set-ntp true"}}
 	case runbook.DamagedDisk:
-		return "data is corrupt, or a disk is failing", []Step{{"Check for disk errors on its machine", "dmesg --level=err"},
-			{fmt.Sprintf("Once node %d is serving, have it repair the corrupt data", id), "scribe scrub" + at}}
+		if n := d.nodeByID(id); n != nil && n.Health.condition() == condition.DiskError {
+			steps = []Step{{"If the node cannot write files, give its user write access, or mount the disk for writing; it retries by itself",
+				"ls -ld " + d.dirArg(id) + "/segments"}}
+		}
+		return "data is corrupt, or a disk is failing", append(steps, Step{"Check for disk errors on its machine", "dmesg --level=err"},
+			Step{fmt.Sprintf("Once node %d is serving, have it repair the corrupt data", id), "scribe scrub" + at})
 	case runbook.StoreAway:
 		if n := d.nodeByID(id); n != nil && n.Health.Role == "none" && n.Health.condition() == condition.StoreUnavailable {
 			return "a node cannot start without its object store", []Step{{"Repair the store or correct its settings, and watch the node", "scribe status" + at}}

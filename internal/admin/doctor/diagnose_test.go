@@ -159,6 +159,9 @@ func TestDiagnose(t *testing.T) {
 			f.Nodes[2].Health.Signing.Problem, f.Nodes[2].Health.Open = "nobody signs", "open"
 		}, "critical A full disk;warning A wrong clock;notice A port is open;"},
 		{"a follower's disk stalls", func(f *Facts) { f.setStatus(2, "degraded", "disk_stalled", "stalled") }, "warning A stalled disk;"},
+		{"a member cannot apply without the store", func(f *Facts) {
+			f.setStatus(2, "degraded", "store_unavailable", "this node cannot apply its log")
+		}, "warning The store is away;"},
 		{"the leader's disk stalls, with its effect", func(f *Facts) {
 			f.setStatus(1, "degraded", "disk_stalled", "stalled")
 			f.Nodes[2].Health.Signing.Problem = "nobody signs"

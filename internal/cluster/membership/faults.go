@@ -7,20 +7,23 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// A Fault indicates that a running member cannot append to its log. Raft does not show this, because
+// A Fault indicates that a running member cannot store client writes. Raft does not show this, because
 // heartbeats need no disk.
 type Fault struct {
 	Cause string // for example, "its disk is full"
-	// HasReserve indicates that the member can still store a few small entries. It may then help to
-	// commit the change that ends its vote, which can be the only way to be rid of it.
+	// HasReserve indicates that the member can still append a few small entries, so it can help to
+	// commit a membership change. That can be the only way to replace such members.
 	HasReserve bool
+	// IsPresumed indicates that the member reports no fault, but has not shown yet that it can append.
+	IsPresumed bool
 }
 
 // Faults holds the faults of members, including the leader, by node ID.
 type Faults map[uint64]Fault
 
-// CheckQuorum is like the function CheckQuorum, but does not count the voters that have a fault. The
-// error names them and their causes.
+// CheckQuorum is like the function CheckQuorum, but does not count the voters that cannot append. While
+// writes work, a voter that has only its reserve left does not count after the change either. The error
+// names the voters that have a fault, and the causes.
 func (f Faults) CheckQuorum(st *raft.Status, target raft.Membership, ticks int, draining ...uint64) error {
 	causes := f.describeVoters(st.Members, target)
 	if causes == "" || !ChangesVoters(st.Members, target) {
@@ -28,21 +31,40 @@ func (f Faults) CheckQuorum(st *raft.Status, target raft.Membership, ticks int, 
 	}
 	available := availableMembers(st, ticks)
 	for id, fault := range f {
-		commitsOwnRemoval := fault.HasReserve && !target.IsVoter(id)
-		available[id] = available[id] && commitsOwnRemoval
+		available[id] = available[id] && fault.HasReserve
 	}
 	if st.Members.Tally(available) != raft.VoteWon {
 		return conflictError("too few voters can append to commit the change: %s; %s; repair or start the missing voters first",
 			describeShortfall(st.Members, available, f), causes)
 	}
+
 	for _, id := range draining {
 		available[id] = false
+	}
+	if f.mayAcceptWrites(st) {
+		for id := range f {
+			available[id] = false
+		}
 	}
 	if target.Tally(available) != raft.VoteWon {
 		return conflictError("the change would cost the quorum, because the voters that can append are not a majority after it: %s; %s; "+
 			"repair, start or remove the missing voters first (see scribe members)", describeShortfall(target, available, f), causes)
 	}
 	return nil
+}
+
+// mayAcceptWrites reports whether a majority of the voters is up and reports no fault. It includes the
+// voters whose response is still awaited. Otherwise a full voter that responds first would make a working
+// cluster look like one that has nothing to lose.
+func (f Faults) mayAcceptWrites(st *raft.Status) bool {
+	isWorking := map[uint64]bool{st.ID: true}
+	for _, p := range st.Peers {
+		isWorking[p.ID] = p.Active && !p.Lost
+	}
+	for id, fault := range f {
+		isWorking[id] = isWorking[id] && fault.IsPresumed
+	}
+	return st.Members.Tally(isWorking) == raft.VoteWon
 }
 
 // describeVoters describes the faults of the members that vote before or after a change. It returns ""

@@ -117,11 +117,8 @@ func (a *admission) spaceFault() condition.Report {
 	if fault := a.lowDiskFault(); fault != "" {
 		return diskFull(fault)
 	}
-	if _, rejection := a.check(); rejection != nil && rejection.Reason == nodeapi.DiskFull {
-		return condition.Report{Code: rejection.Cause, Message: rejection.Detail}
-	}
-	if st := a.status.Load(); st.Leader != 0 && st.Role != raft.Leader {
-		return condition.Report{} // writes go to the leader
+	if a.forwardsWrites() {
+		return condition.Report{}
 	}
 	if a.descriptors.exhausted.Load() && a.disk.logBytesNeeded(smallWriteBytes, 1) > a.log.ActiveCapacity() {
 		return condition.Report{Code: condition.TooManyOpenFiles, Message: a.descriptors.describeFault()}
@@ -135,10 +132,20 @@ func (a *admission) spaceFault() condition.Report {
 // writesFault returns the reason why even a small write would be rejected. It returns the zero
 // Report if the write would be accepted or only delayed.
 func (a *admission) writesFault() condition.Report {
-	if _, rejection := a.check(); rejection != nil {
+	_, rejection := a.failover.Admit()
+	if rejection == nil && !a.forwardsWrites() {
+		_, rejection = a.check()
+	}
+	if rejection != nil {
 		return condition.Report{Code: rejection.Cause, Message: rejection.Detail}
 	}
 	return a.spaceFault()
+}
+
+// forwardsWrites reports whether writes go to another leader, so that this node's disk does not stop them.
+func (a *admission) forwardsWrites() bool {
+	st := a.status.Load()
+	return st.Leader != 0 && st.Role != raft.Leader
 }
 
 // warnings describes the operations that keep failing but do not cause rejections yet.
@@ -146,12 +153,13 @@ func (a *admission) warnings() (out []condition.Report) {
 	if a.descriptors.exhausted.Load() {
 		out = append(out, condition.Report{Code: condition.TooManyOpenFiles, Message: a.descriptors.describeFault()})
 	}
+	if d := a.disk.describeLowDisk(); d != "" && a.status.Load().Role != raft.Leader {
+		out = append(out, diskFull("the disk is full: "+d+"; this node will fetch the missing entries once it has space"))
+	}
+	// This follows the full disk, which may be its cause.
 	if _, err := a.ledger.Installed(); err != nil {
 		out = append(out, condition.Report{Code: condition.Of(err, condition.DiskError),
 			Message: "segments cannot be written, so the log is growing; retrying: " + err.Error()})
-	}
-	if d := a.disk.describeLowDisk(); d != "" && a.status.Load().Role != raft.Leader {
-		out = append(out, diskFull("the disk is full: "+d+"; this node will fetch the missing entries once it has space"))
 	}
 	if a.disk.logFull.Load() {
 		out = append(out, diskFull("no space for the next log file; writes are refused once the current one is full"))

@@ -11,6 +11,7 @@ import (
 const (
 	causeFull     = "its disk is full"
 	causeStalled  = "its disk has stalled"
+	causeImpaired = "it cannot extend its log, apply it or write segments (see scribe doctor)"
 	causeNoAppend = "it has not stored the leader's latest entries in time"
 )
 
@@ -59,7 +60,7 @@ func (a *appendChecker) probeTicks() uint64 {
 	return uint64(a.frozenTime()/a.opts.Heartbeat) + uint64(a.opts.ElectionTicks)
 }
 
-// reportedFaults returns the members that report a full or frozen disk.
+// reportedFaults returns the members that report a full or frozen disk, or are impaired.
 func (a *appendChecker) reportedFaults(st *raft.Status) membership.Faults {
 	var faults membership.Faults
 	for _, m := range st.Members.Members {
@@ -86,6 +87,8 @@ func (a *appendChecker) reportedFault(id uint64) (fault membership.Fault, ok boo
 		return membership.Fault{Cause: causeFull, HasReserve: true}, true
 	case disk.isStalled && disk.peak >= a.frozenTime():
 		return membership.Fault{Cause: causeStalled}, true
+	case disk.isImpaired:
+		return membership.Fault{Cause: causeImpaired, HasReserve: true}, true
 	}
 	return membership.Fault{}, false
 }
@@ -106,9 +109,9 @@ func (a *appendChecker) probedFaults(st *raft.Status, probe *appendProbe) member
 		case isReported:
 			faults[id] = membership.Fault{Cause: reported.Cause} // It has no reserve after all.
 		case a.leaderStatus.diskOf(id).isStalled && !isSilent:
-			faults[id] = membership.Fault{Cause: causeStalled}
+			faults[id] = membership.Fault{Cause: causeStalled, IsPresumed: true}
 		default:
-			faults[id] = membership.Fault{Cause: causeNoAppend}
+			faults[id] = membership.Fault{Cause: causeNoAppend, IsPresumed: true}
 		}
 	}
 	return faults

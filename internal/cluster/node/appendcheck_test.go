@@ -80,9 +80,9 @@ func TestChangeWhileAFollowerCannotAppend(t *testing.T) {
 }
 
 // TestChangeWhileTheLeaderCannotAppend uses two voters, so that the change depends on the leader, and
-// prevents a handover.
+// prevents a handover. TestReplacementOfFullVoters covers a full leader.
 func TestChangeWhileTheLeaderCannotAppend(t *testing.T) {
-	for _, fault := range diskFaults {
+	for _, fault := range diskFaults[:2] {
 		t.Run(fault.name, func(t *testing.T) {
 			c, leader := newLedCluster(t, 2, membership.Policy{})
 			c.Join(leader, 3, true)
@@ -125,6 +125,53 @@ func TestRemovalOfOneOfTwoVoters(t *testing.T) {
 	if err := change(c, membership.Leave, 2); err != nil {
 		t.Error(err)
 	}
+}
+
+func TestReplacementOfFullVoters(t *testing.T) {
+	c, leader := newLedCluster(t, 3, membership.Policy{})
+	c.Join(leader, 4, true)
+	c.Join(leader, 5, true)
+	for id := range uint64(3) {
+		fillDisk(c, id+1)
+	}
+	c.Tick(20)
+
+	// A full voter counts only if it passes the probe.
+	freezeDisk(c, 2)
+	freezeDisk(c, 3)
+	expectRejection(c, membership.Promote, 4, 2, "its disk is full")
+	c.Resume(2)
+	c.Resume(3)
+	c.Tick(20)
+
+	for _, step := range []struct {
+		op membership.Op
+		id uint64
+	}{{membership.Promote, 4}, {membership.ForceLeave, 3}, {membership.Promote, 5}, {membership.ForceLeave, 2}} {
+		if err := change(c, step.op, step.id); err != nil {
+			t.Fatalf("op %d of node %d: %v", step.op, step.id, err)
+		}
+		c.Tick(20)
+	}
+	c.MustWrite(c.Node(4), "key", "value")
+
+	// Writes work again, and must keep working.
+	expectRejection(c, membership.ForceLeave, 5, 1, "its disk is full")
+}
+
+func TestFullVoterHelpsToReplaceADeadOne(t *testing.T) {
+	c, leader := newLedCluster(t, 3, membership.Policy{Voters: 3, ReplaceAfter: 10 * time.Second})
+	if err := addStandby(c, 4, nodetest.RaftAddr(4)); err != nil {
+		t.Fatal(err)
+	}
+	fillDisk(c, 3)
+	c.Kill(2)
+	c.Until("the dead voter is replaced", func() bool {
+		st := leader.RaftStatus()
+		return !st.MembersPending && st.Members.IsVoter(3) && st.Members.IsVoter(4) && !st.Members.IsVoter(2)
+	})
+	c.Tick(20)
+	c.MustWrite(leader, "key", "value")
 }
 
 func TestChangeOnEvenlySlowDisks(t *testing.T) {
@@ -198,7 +245,7 @@ func TestChangeWaitsForFirstAppendOfTerm(t *testing.T) {
 // TestAutomaticChangesWhileAVoterCannotAppend checks that a dead voter is replaced only once the others
 // can commit that, and that the member that cannot append is never removed.
 func TestAutomaticChangesWhileAVoterCannotAppend(t *testing.T) {
-	for _, fault := range diskFaults {
+	for _, fault := range diskFaults[:2] {
 		t.Run(fault.name, func(t *testing.T) {
 			c, leader := newLedCluster(t, 3, membership.Policy{Voters: 3, ReplaceAfter: 10 * time.Second})
 			if err := addStandby(c, 4, nodetest.RaftAddr(4)); err != nil {

@@ -21,25 +21,26 @@ import (
 // confChanger carries out cluster changes. On a follower it forwards them to the leader. On the
 // leader it also makes automatic changes. It runs on the raft loop.
 type confChanger struct {
-	opts       *Options
-	ledger     *ledger.Ledger
-	metrics    *metrics
-	status     *atomic.Pointer[raft.Status]
-	applied    *appliedPosition
-	failover   *failover.Agent
-	regions    *regions.Monitor
-	net        *peerNetwork
-	raft       *raftState
-	clock      *clusterClock
-	identity   *datadir.Dir
-	peers      *peerTracker
-	appends    *appendChecker
-	keyHolders *keyHolders
-	keyStore   *keystore.Maintainer
-	introducer *introducer
-	reads      *readIndexer
-	cleaner    *logCleaner
-	publisher  *statusPublisher
+	opts        *Options
+	ledger      *ledger.Ledger
+	metrics     *metrics
+	status      *atomic.Pointer[raft.Status]
+	applied     *appliedPosition
+	failover    *failover.Agent
+	regions     *regions.Monitor
+	net         *peerNetwork
+	raft        *raftState
+	clock       *clusterClock
+	identity    *datadir.Dir
+	peers       *peerTracker
+	appends     *appendChecker
+	memberDisks *memberDisks
+	keyHolders  *keyHolders
+	keyStore    *keystore.Maintainer
+	introducer  *introducer
+	reads       *readIndexer
+	cleaner     *logCleaner
+	publisher   *statusPublisher
 
 	// Owned by the raft loop.
 	waiting    []*confChange // in arrival order
@@ -314,7 +315,7 @@ func (cc *confChanger) advanceTransfer(c *confChange, st *raft.Status) (finished
 		return cc.confirmOutcome(c, st, &nodeapi.ChangeError{Problem: nodeapi.Conflict,
 			Reason: fmt.Sprintf("node %d cannot append: %s; transfer leadership to another voter", c.NodeID, causeStalled)})
 	}
-	switch err := cc.raft.core.Transfer(cmp.Or(c.NodeID, cc.regions.Successor(st))); {
+	switch err := cc.raft.core.Transfer(cmp.Or(c.NodeID, cc.chooseSuccessor(st))); {
 	case err == nil:
 		cc.regions.NoteRequestedTransfer(st.Term)
 		c.started, c.tried, c.startTerm = true, true, st.Term
@@ -323,6 +324,32 @@ func (cc *confChanger) advanceTransfer(c *confChange, st *raft.Status) (finished
 		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: err.Error()}
 	}
 	return false, nil
+}
+
+// chooseSuccessor returns the voter that a stopping or removed leader hands over to, or 0 if there is
+// none. A voter in a preferred region comes first, if it can lead.
+func (cc *confChanger) chooseSuccessor(st *raft.Status) uint64 {
+	preferred := cc.regions.Successor(st)
+	isPreferred := func(s successor) bool { return s.id == preferred && s.fitness.canLead() }
+	return cmp.Or(cc.memberDisks.pickSuccessor(st, isPreferred).id, cc.memberDisks.bestSuccessor(st).id)
+}
+
+// handOverBeforeRemoval starts a transfer if target takes this leader's vote, and the core might then hand
+// over to an unfit voter, because it compares only logs. The new leader continues c. There is one attempt,
+// so that a failed transfer does not prevent the removal.
+func (cc *confChanger) handOverBeforeRemoval(c *confChange, st *raft.Status, target raft.Membership) (hasStarted bool) {
+	if target.IsVoter(st.ID) || c.hasHandedOver {
+		return false
+	}
+	best := cc.memberDisks.bestSuccessor(st)
+	isWorse := func(s successor) bool {
+		return s.fitness > best.fitness && !s.fitness.canLead() && s.fitness != fitnessAbsent
+	}
+	if !slices.ContainsFunc(cc.memberDisks.listSuccessors(st), isWorse) {
+		return false
+	}
+	c.hasHandedOver = true
+	return cc.raft.core.Transfer(cc.chooseSuccessor(st)) == nil
 }
 
 // advanceUpgrade is advanceChange for the confirmation of an upgrade, on the leader. It only asks
@@ -413,6 +440,9 @@ func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finish
 	}
 	if wait, rejection := cc.confirmAppends(&c.probe, st, target); wait || rejection != nil {
 		return rejection != nil, rejection
+	}
+	if cc.handOverBeforeRemoval(c, st, target) {
+		return false, nil
 	}
 	switch _, err := cc.raft.core.ProposeMembers(target); {
 	case err == nil:

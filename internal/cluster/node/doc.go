@@ -36,6 +36,8 @@
 //     quorum for each Merkle root. manualMaintenance runs seals and compactions on request.
 //   - Disk: logCleaner trims the log. diskMonitor, memberDisks and descriptorMonitor track free
 //     space and file descriptors. syncTimer measures the disk's speed, and slowDiskGuard acts on it.
+//     impairmentMonitor decides whether the member can append, apply and flush. A fitness ranks the
+//     voters for every transfer of leadership.
 //   - Recovery: snapshotInstaller installs another member's state on a member that lags behind the
 //     log. rebuilder does the same at startup if the local state is corrupt or has diverged.
 //     segmentRepairer replaces single corrupt files.

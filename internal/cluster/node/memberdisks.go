@@ -79,15 +79,16 @@ func parseDiskReport(b []byte) (diskReport, error) {
 // alarm, which rejects all writes as soon as one member is low, this treats a full disk like one
 // failed member.
 type memberDisks struct {
-	opts   *Options
-	status *atomic.Pointer[raft.Status]
-	space  *diskSpace
-	syncs  *syncTimer
-	net    *peerNetwork
-	raft   *raftState
-	disk   *diskMonitor
-	ledger *ledger.Ledger
-	tier   *tier.Daemon
+	opts      *Options
+	status    *atomic.Pointer[raft.Status]
+	space     *diskSpace
+	syncs     *syncTimer
+	net       *peerNetwork
+	raft      *raftState
+	disk      *diskMonitor
+	ledger    *ledger.Ledger
+	tier      *tier.Daemon
+	lifecycle *lifecycle
 
 	// Owned by the raft loop.
 	lastSent        diskReport
@@ -126,7 +127,11 @@ func (d *memberDisks) sendReport() {
 		compactionBytes: d.space.compactionBytes(), needsUploads: d.tier.NeedsUploads(),
 		hasStuckCompaction: len(d.ledger.StuckCompactions()) > 0, speed: d.syncs.speed(),
 	}
-	isUnchanged := known == d.lastSentTo && r.low == d.lastSent.low && r.needsUploads == d.lastSent.needsUploads
+	// A replay may be about to wait for the store, which takes seconds to count as an impairment.
+	r.speed.isSuspect = r.speed.isSuspect || !d.lifecycle.caughtUp.Load()
+
+	isUnchanged := known == d.lastSentTo && r.low == d.lastSent.low && r.needsUploads == d.lastSent.needsUploads &&
+		r.speed.isImpaired == d.lastSent.speed.isImpaired && r.speed.isSuspect == d.lastSent.speed.isSuspect
 	if isUnchanged && d.raft.ticks%uint64(d.opts.ElectionTicks) != 0 {
 		return
 	}
@@ -238,21 +243,3 @@ func (d *memberDisks) isAnyDiskLow() bool {
 
 // blocksUploads reports whether the archive would stall while this node is the leader.
 func (d *memberDisks) blocksUploads() bool { return d.tier != nil && d.ledger.LacksFileToUpload() }
-
-// pickTransferee returns the most up-to-date voter that is up, has disk space, and is suitable. It
-// returns 0 if there is none.
-func (d *memberDisks) pickTransferee(st *raft.Status, isSuitable func(diskReport) bool) (id uint64) {
-	var match uint64
-	for _, p := range st.Peers {
-		m, ok := st.Members.Get(p.ID)
-		r, reported := d.reports[p.ID]
-		if !ok || m.Role.IsNonVoting() || m.Role == raft.LeavingVoter || m.Role == raft.DemotedVoter ||
-			!p.Active || !reported || r.low || !isSuitable(r) {
-			continue
-		}
-		if id == 0 || p.Match > match {
-			id, match = p.ID, p.Match
-		}
-	}
-	return id
-}

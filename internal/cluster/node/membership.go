@@ -106,6 +106,7 @@ type confChange struct {
 	// The tick and term at which this leader first checked the quorum for the change.
 	checkedAt, checkTerm uint64
 	probe                appendProbe
+	hasHandedOver        bool   // see handOverBeforeRemoval
 	keyStoreSurvey       uint64 // the survey of the key store's holders that it waits for, or 0
 	objectedAt           uint64 // the tick at which the failover agent first withheld its approval, or 0
 }

@@ -85,6 +85,7 @@ type Node struct {
 	health            *health
 	disk              *diskMonitor
 	memberDisks       *memberDisks
+	impairment        *impairmentMonitor
 	admission         *admission
 	queue             *proposalQueue
 	submitter         *submitter

@@ -10,13 +10,12 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// leaderPlacement moves leadership to a preferred region, and away from a node that is out of disk
-// space. It runs on the raft loop.
+// leaderPlacement moves leadership to a preferred region, and away from an impaired
+// node. It runs on the raft loop.
 type leaderPlacement struct {
 	opts        *Options
 	metrics     *metrics
 	status      *atomic.Pointer[raft.Status]
-	space       *diskSpace
 	syncs       *syncTimer
 	detector    *membership.Detector
 	signer      *signer.Daemon
@@ -24,15 +23,13 @@ type leaderPlacement struct {
 	lifecycle   *lifecycle
 	net         *peerNetwork
 	raft        *raftState
-	descriptors *descriptorMonitor
+	impairment  *impairmentMonitor
 	health      *health
-	disk        *diskMonitor
 	memberDisks *memberDisks
 	admission   *admission
 
-	// nextDiskTransferAt is the earliest tick for the next transfer caused by low disk space. It is
-	// owned by the raft loop.
-	nextDiskTransferAt uint64
+	// nextHandoverAt is the earliest tick for the next attempt of handOverIfImpaired.
+	nextHandoverAt uint64
 }
 
 // tickRegions ticks the region monitor and carries out the work that it returns. Members have
@@ -43,8 +40,8 @@ func (p *leaderPlacement) tickRegions(now instant) {
 		return
 	}
 	speed := p.syncs.speed()
-	healthy := p.lifecycle.caughtUp.Load() && !speed.isStalled && !speed.isSuspect && !p.memberDisks.blocksUploads() &&
-		p.health.fault().Code+p.admission.writesFault().Code == "" && len(p.admission.warnings()) == 0
+	healthy := p.lifecycle.caughtUp.Load() && !speed.isStalled && !speed.isSuspect && !speed.isImpaired &&
+		!p.memberDisks.blocksUploads() && p.health.fault().Code+p.admission.writesFault().Code == "" && len(p.admission.warnings()) == 0
 	self := regions.Self{Healthy: healthy, Heard: p.detector.Contacts()}
 	if size, at := p.signer.LastSigned(); !at.IsZero() {
 		self.Checkpoint = regions.Checkpoint{Seen: true, Size: size, Age: p.opts.Now().Sub(at)}
@@ -62,39 +59,38 @@ func (p *leaderPlacement) tickRegions(now instant) {
 	}
 }
 
-// diskTransferTimeouts is the number of maximum election timeouts between two attempts to transfer
-// leadership because of low disk space.
-const diskTransferTimeouts = 10
+// handoverTimeouts is the number of maximum election timeouts between two attempts of an impaired
+// leader to hand over. Writes wait during each.
+const handoverTimeouts = 10
 
-// transferLeadershipIfDiskLow transfers leadership to a voter with free space. It does so if this
-// node is rejecting writes, or is about to, for lack of disk space or file descriptors. It also does so
-// if this node cannot build a segment that the archive needs.
-func (p *leaderPlacement) transferLeadershipIfDiskLow() {
+// handOverIfImpaired transfers leadership to a voter that can lead, if this node is impaired. It also
+// does so if this node cannot build a segment that the archive needs.
+func (p *leaderPlacement) handOverIfImpaired() {
 	st := p.status.Load()
-	if st.Role != raft.Leader || st.Members.SoleVoter(st.ID) || p.raft.ticks < p.nextDiskTransferAt {
+	if st.Role != raft.Leader || st.Members.SoleVoter(st.ID) || p.raft.ticks < p.nextHandoverAt {
 		return
 	}
-	var reason string
-	mustUpload := false
-	switch {
-	case p.descriptors.exhausted.Load():
-		reason = "this node has too many open files"
-	case p.space.low.Load() || p.disk.logFull.Load() || p.admission.spaceFault().Message != "":
-		reason = "this node's disk is full"
-	case p.memberDisks.blocksUploads():
+	reason := p.impairment.handoverReason
+	mustUpload := reason == "" && p.memberDisks.blocksUploads()
+	if mustUpload {
 		reason = "this node cannot build a compacted segment that the leader must upload"
-		mustUpload = true
-	default:
+	}
+	if reason == "" {
 		return
 	}
-	to := p.memberDisks.pickTransferee(st, func(r diskReport) bool {
-		return !r.speed.isStalled && !(mustUpload && r.hasStuckCompaction)
+
+	to := p.memberDisks.pickSuccessor(st, func(s successor) bool {
+		if mustUpload {
+			// This leader still serves, and a slow voter would hand back to it.
+			return s.fitness < fitnessSlow && !s.report.hasStuckCompaction
+		}
+		return s.fitness.canLead()
 	})
-	if to == 0 {
+	if to.id == 0 {
 		return
 	}
-	p.nextDiskTransferAt = p.raft.ticks + uint64(diskTransferTimeouts*p.opts.ElectionMaxTicks)
-	if err := p.raft.core.Transfer(to); err == nil {
-		p.opts.Logger.Warn(reason+"; transferring leadership", "node_id", to)
+	p.nextHandoverAt = p.raft.ticks + uint64(handoverTimeouts*p.opts.ElectionMaxTicks)
+	if err := p.raft.core.Transfer(to.id); err == nil {
+		p.opts.Logger.Warn(reason+"; transferring leadership", "node_id", to.id)
 	}
 }

@@ -61,6 +61,7 @@ type raftLoop struct {
 	raft         *raftState
 	clock        *clusterClock
 	memberDisks  *memberDisks
+	impairment   *impairmentMonitor
 	queue        *proposalQueue
 	reads        *readIndexer
 	peers        *peerTracker
@@ -139,6 +140,7 @@ func (l *raftLoop) tick() error {
 	l.peers.tick(now)
 	l.clockSurveyor.pollClocks()
 	l.clockSurveyor.logFaults(now)
+	l.impairment.tick()
 	l.memberDisks.limitCompactions()
 	l.leaderStatus.broadcast()
 	l.introducer.sendRollbackNotices()
@@ -151,7 +153,7 @@ func (l *raftLoop) tick() error {
 		l.copier.WakeFetch()
 	}
 	l.slowDisk.tick()
-	l.placement.transferLeadershipIfDiskLow()
+	l.placement.handOverIfImpaired()
 	l.placement.tickRegions(now)
 	l.confChanger.expire()
 	l.maintenance.updateHold()

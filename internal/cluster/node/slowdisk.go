@@ -56,8 +56,12 @@ func (g *slowDiskGuard) tick() {
 	case isBypassed:
 		g.dismissClients()
 	case isOutpaced:
-		to := g.memberDisks.pickTransferee(st, func(r diskReport) bool { return keepsUp(r.speed) })
-		g.handOver(to, "this node's disk has stalled")
+		to := g.memberDisks.pickSuccessor(st, func(s successor) bool {
+			// A voter that cannot flush still serves for a while. It would hand back to a merely slow leader.
+			isLastResort := own.isFrozen() && s.fitness == fitnessImpaired
+			return (s.fitness.canLead() || isLastResort) && keepsUp(s.report.speed)
+		})
+		g.handOver(to.id, "this node's disk has stalled")
 	case faster != 0:
 		g.handOver(faster, fmt.Sprintf("this node's disk takes %v for a sync", own.typical.Round(time.Millisecond)))
 	}
@@ -66,8 +70,7 @@ func (g *slowDiskGuard) tick() {
 // keepsUpWith reports whether this disk serves much better than a stalled one. A disk whose syncs are
 // merely slow reports a stall as well, but it must still take over from one that is frozen.
 func (s diskSpeed) keepsUpWith(stalled diskSpeed) bool {
-	isFrozen := s.isStalled && s.peak >= 2*minStallTime
-	return !isFrozen && s.peak <= stalled.peak/stallRatio
+	return !s.isFrozen() && s.peak <= stalled.peak/stallRatio
 }
 
 func (g *slowDiskGuard) logChange(own diskSpeed) {
@@ -97,9 +100,10 @@ func (g *slowDiskGuard) canOthersServe(st *raft.Status, isFastEnough func(diskSp
 func (g *slowDiskGuard) trackSlowness(st *raft.Status, own diskSpeed) (faster uint64) {
 	if st.Role == raft.Leader && own.typical >= minSlowSync && !own.isStalled {
 		// A suspect may be fast only as long as it does not lead, which would make leadership circle.
-		faster = g.memberDisks.pickTransferee(st, func(r diskReport) bool {
-			return !r.speed.isStalled && !r.speed.isSuspect && r.speed.typical > 0 && r.speed.typical <= own.typical/slowRatio
-		})
+		faster = g.memberDisks.pickSuccessor(st, func(s successor) bool {
+			typical := s.report.speed.typical
+			return s.fitness == fitnessSound && typical > 0 && typical <= own.typical/slowRatio
+		}).id
 	}
 	syncs := g.syncs.countSyncs()
 	isWorking := func(other diskSpeed) bool { return !other.isStalled && other.peak <= minStallTime }

@@ -58,6 +58,7 @@ type statusReporter struct {
 	identity     *datadir.Dir
 	health       *health
 	admission    *admission
+	impairment   *impairmentMonitor
 	peers        *peerTracker
 	leaderStatus *leaderStatusExchange
 	keyStore     *keystore.Maintainer
@@ -100,7 +101,7 @@ func (r *statusReporter) nodeStatus() nodeapi.Status {
 	}
 	stall := stallWarning(r.opts.Dir, r.leaderStatus.diskOf(r.opts.NodeID).diskSpeed)
 	warnings := slices.Concat([]condition.Report{otherLedger, r.failover.VoidRecovery(), stall}, r.admission.warnings(),
-		keyWarnings, r.keyStore.Warnings(out.Ready), []condition.Report{r.backfiller.warning()})
+		[]condition.Report{r.impairment.warning()}, keyWarnings, r.keyStore.Warnings(out.Ready), []condition.Report{r.backfiller.warning()})
 	warning := cmp.Or(warnings...)
 	out.Problems = condition.Present(slices.Concat(warnings, r.tier.Problems(), r.owners.failures(), lesser)...)
 	out.FaultCode, out.Fault = fault.Code, fault.Message

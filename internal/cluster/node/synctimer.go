@@ -30,11 +30,14 @@ const (
 // which gives the zero value. Encoding:
 //
 //	is stalled u8 · is suspect u8 · typical sync in µs u32 · peak in ms u32
+//
+// Released members reject a longer encoding, so an impaired member is a suspect without a typical sync.
 type diskSpeed struct {
-	isStalled bool
-	isSuspect bool          // the member has given up leadership because of its disk
-	typical   time.Duration // 0 until there are enough samples
-	peak      time.Duration // the longest recent wait, including the current one
+	isStalled  bool
+	isSuspect  bool          // the member has given up leadership because of its disk, or has just started
+	isImpaired bool          // see impairmentMonitor
+	typical    time.Duration // 0 until there are enough samples
+	peak       time.Duration // the longest recent wait, including the current one
 }
 
 // estimateTransferTime returns how long a leadership transfer waits for disks like this one. The target
@@ -46,6 +49,13 @@ func (s diskSpeed) estimateTransferTime() time.Duration {
 }
 
 func (s diskSpeed) append(b []byte) []byte {
+	switch {
+	case s.isImpaired:
+		s.isSuspect, s.typical = true, 0
+	case s.isSuspect:
+		s.typical = max(s.typical, time.Microsecond)
+	}
+
 	b = wire.AppendBool(b, s.isStalled)
 	b = wire.AppendBool(b, s.isSuspect)
 	b = binary.BigEndian.AppendUint32(b, uint32(min(s.typical.Microseconds(), math.MaxUint32)))
@@ -53,8 +63,10 @@ func (s diskSpeed) append(b []byte) []byte {
 }
 
 func readDiskSpeed(r *requestReader) diskSpeed {
-	return diskSpeed{isStalled: r.Bool(), isSuspect: r.Bool(),
+	s := diskSpeed{isStalled: r.Bool(), isSuspect: r.Bool(),
 		typical: time.Duration(r.BE32()) * time.Microsecond, peak: time.Duration(r.BE32()) * time.Millisecond}
+	s.isImpaired = s.isSuspect && s.typical == 0
+	return s
 }
 
 // syncTimer measures how long the log waits for the disk. Waits are counted in ticks, so that a paused
@@ -77,6 +89,7 @@ type syncTimer struct {
 	quickSyncs       int                      // since the last long one
 
 	suspectFor time.Duration // see suspect
+	isImpaired bool
 }
 
 // begin notes that the log has work for the disk.
@@ -138,6 +151,13 @@ func (t *syncTimer) suspect(d time.Duration) {
 	t.suspectFor = d
 }
 
+// setImpaired sets diskSpeed.isImpaired.
+func (t *syncTimer) setImpaired(isImpaired bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.isImpaired = isImpaired
+}
+
 func (t *syncTimer) tick() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -170,7 +190,8 @@ func (t *syncTimer) speed() diskSpeed {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	isStalled := max(t.wait, t.lastWait) >= t.stallTime() || t.longSyncExpiries[0] > 0
-	return diskSpeed{isStalled: isStalled, isSuspect: t.suspectFor > 0, typical: t.typicalSync(), peak: max(t.peak, t.lastPeak)}
+	return diskSpeed{isStalled: isStalled, isSuspect: t.suspectFor > 0, isImpaired: t.isImpaired,
+		typical: t.typicalSync(), peak: max(t.peak, t.lastPeak)}
 }
 
 // countSyncs returns the number of syncs that were measured.

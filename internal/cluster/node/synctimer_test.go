@@ -76,3 +76,17 @@ func TestStalledLogWriterQueuesFewReplies(t *testing.T) {
 		t.Errorf("the group has %d replies and %d entries", len(group.afterSync), len(group.entries))
 	}
 }
+
+// TestImpairmentFitsTheReleasedEncoding checks that an impaired member and a mere suspect stay distinct.
+func TestImpairmentFitsTheReleasedEncoding(t *testing.T) {
+	const releasedBytes = 10
+	for _, sent := range []diskSpeed{{}, {isSuspect: true}, {isImpaired: true, typical: time.Millisecond}} {
+		encoded := sent.append(nil)
+		r := newRequestReader(encoded)
+		got := readDiskSpeed(&r)
+		isSuspect := sent.isSuspect || sent.isImpaired
+		if len(encoded) != releasedBytes || got.isImpaired != sent.isImpaired || got.isSuspect != isSuspect {
+			t.Errorf("%+v arrives as %+v, in %d bytes", sent, got, len(encoded))
+		}
+	}
+}

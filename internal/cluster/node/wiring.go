@@ -60,7 +60,11 @@ func (n *Node) createComponents() {
 	}
 	n.memberDisks = &memberDisks{
 		opts: &n.opts, status: &n.status, space: &n.space, net: n.net, raft: n.raft, disk: n.disk,
-		ledger: n.ledger, tier: n.tier, syncs: &n.syncs,
+		ledger: n.ledger, tier: n.tier, syncs: &n.syncs, lifecycle: n.lifecycle,
+	}
+	n.impairment = &impairmentMonitor{
+		opts: &n.opts, ledger: n.ledger, status: &n.status, applied: &n.applied, steps: &n.steps,
+		syncs: &n.syncs, disk: n.disk, descriptors: n.descriptors,
 	}
 	n.admission = &admission{
 		log: n.log, ledger: n.ledger, status: &n.status, failover: n.failover,
@@ -140,7 +144,7 @@ func (n *Node) createComponents() {
 		detector: &n.detector, copier: n.copier, tier: n.tier, failover: n.failover,
 		regions: n.regions, net: n.net, clock: n.clock, identity: n.identity, health: n.health,
 		admission: n.admission, peers: n.peers, leaderStatus: n.leaderStatus, keyStore: n.keyStore, owners: n.owners,
-		backfiller: n.backfiller, signer: n.signer,
+		backfiller: n.backfiller, signer: n.signer, impairment: n.impairment,
 	}
 
 	// The goroutines.
@@ -184,7 +188,7 @@ func (n *Node) newRaftLoop() *raftLoop {
 		copier: n.copier, failover: n.failover, lifecycle: n.lifecycle, net: n.net, raft: n.raft,
 		clock: n.clock, memberDisks: n.memberDisks, queue: n.queue, reads: n.reads, peers: n.peers,
 		leaderStatus: n.leaderStatus, writer: n.writer, cleaner: n.cleaner, installer: n.installer,
-		auth: n.auth, inbox: n.inbox, fail: n.fail,
+		auth: n.auth, impairment: n.impairment, inbox: n.inbox, fail: n.fail,
 	}
 	l.publisher = &statusPublisher{
 		opts: &n.opts, status: &n.status, waiters: &n.waiters, raft: n.raft, identity: n.identity,
@@ -225,7 +229,7 @@ func (n *Node) newRaftLoop() *raftLoop {
 		applied: &n.applied, failover: n.failover, regions: n.regions, net: n.net, raft: n.raft,
 		clock: n.clock, identity: n.identity, peers: n.peers, introducer: l.introducer,
 		cleaner: n.cleaner, publisher: l.publisher, keyHolders: n.keyHolders, reads: n.reads,
-		keyStore: n.keyStore, appends: n.peers.appends,
+		keyStore: n.keyStore, appends: n.peers.appends, memberDisks: n.memberDisks,
 	}
 	l.tierMessenger = &tierMessenger{
 		opts: &n.opts, status: &n.status, tier: n.tier, tierHost: n.tierHost, net: n.net,
@@ -233,9 +237,9 @@ func (n *Node) newRaftLoop() *raftLoop {
 	}
 	l.sessions = &sessionExchange{opts: &n.opts, status: &n.status, owners: n.owners, net: n.net, raft: n.raft}
 	l.placement = &leaderPlacement{
-		opts: &n.opts, metrics: n.metrics, status: &n.status, space: &n.space,
+		opts: &n.opts, metrics: n.metrics, status: &n.status,
 		detector: &n.detector, signer: n.signer, regions: n.regions, lifecycle: n.lifecycle,
-		net: n.net, raft: n.raft, descriptors: n.descriptors, health: n.health, disk: n.disk,
+		net: n.net, raft: n.raft, impairment: n.impairment, health: n.health,
 		memberDisks: n.memberDisks, admission: n.admission, syncs: &n.syncs,
 	}
 	l.slowDisk = &slowDiskGuard{

@@ -155,6 +155,8 @@ func (r *replica) keepFault(fault lastingFault) {
 	switch fault {
 	case staysDown:
 		r.stop()
+	case staysFull, staysAtReserve:
+		r.w.hasKeptDiskFull = true
 	case staysFrozen:
 		r.disk.slow = slowness{until: forever, longest: frozen, shortest: frozen}
 	}

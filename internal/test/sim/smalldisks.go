@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path"
-	"slices"
 	"time"
 )
 
@@ -58,8 +57,7 @@ func drawSmallDisks(r *rand.Rand, p *Plan) {
 
 // mayHaveFullDisk reports whether any disk of the run is limited at some time.
 func (w *World) mayHaveFullDisk() bool {
-	staysFull := slices.ContainsFunc(w.nodes, func(r *replica) bool { return r.lasting == staysFull || r.lasting == staysAtReserve })
-	return w.plan.Rate[FullDisk] > 0 || w.plan.Disks.AreSmall() || staysFull
+	return w.plan.Rate[FullDisk] > 0 || w.plan.Disks.AreSmall() || w.hasKeptDiskFull
 }
 
 // resizeDisks lets the small disks grow with the ledger, and keeps full disks full.

@@ -42,6 +42,8 @@ type World struct {
 	deferred   []func() // functions scheduled by runAfter
 	cluster    string   // cluster ID, set when the first node opens
 
+	hasKeptDiskFull bool // the liveness phase has filled a disk, which may be repaired by now
+
 	faults   bool   // random faults are injected
 	hasLoad  bool   // the clients start new operations
 	isHealed bool   // no fault remains, and no disk is limited

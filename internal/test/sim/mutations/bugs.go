@@ -151,5 +151,7 @@ func Bugs() []Bug {
 		{Number: 134, What: "a majority that can commit but cannot elect, because its syncs outlast a timer"},
 		{Number: 135, What: "a member that waits for a source that is down, although another has the data"},
 		{Number: 136, What: "a verified result that a relay has made false"},
+		{Number: 137, What: "a leader that cannot work, although another voter can"},
+		{Number: 138, What: "a rejection that leaves no way to a working cluster"},
 	}
 }
