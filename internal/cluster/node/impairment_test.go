@@ -79,6 +79,14 @@ func TestImpairedLeaderHandsOver(t *testing.T) {
 				t.Errorf("the warning is %q", warning)
 			}
 
+			for range 2 {
+				if err := change(c, membership.Transfer, 1); err != nil {
+					t.Fatal(err)
+				}
+				c.Tick(10)
+			}
+			expectLeader(c, 3, term, 5)
+
 			c.Resume(1)
 			c.Tick(20)
 			if warning := leader.Status().Warning; warning != "" {

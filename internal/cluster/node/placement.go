@@ -28,8 +28,8 @@ type leaderPlacement struct {
 	memberDisks *memberDisks
 	admission   *admission
 
-	// nextHandoverAt is the earliest tick for the next attempt of handOverIfImpaired.
-	nextHandoverAt uint64
+	// nextHandoverAt is the earliest tick for another attempt of handOverIfImpaired in handoverTerm.
+	nextHandoverAt, handoverTerm uint64
 }
 
 // tickRegions ticks the region monitor and carries out the work that it returns. Members have
@@ -67,7 +67,9 @@ const handoverTimeouts = 10
 // does so if this node cannot build a segment that the archive needs.
 func (p *leaderPlacement) handOverIfImpaired() {
 	st := p.status.Load()
-	if st.Role != raft.Leader || st.Members.SoleVoter(st.ID) || p.raft.ticks < p.nextHandoverAt {
+	// Only a failed attempt delays the next. A member that is elected again must not hold up writes.
+	hasJustTried := st.Term == p.handoverTerm && p.raft.ticks < p.nextHandoverAt
+	if st.Role != raft.Leader || st.Members.SoleVoter(st.ID) || hasJustTried {
 		return
 	}
 	reason := p.impairment.handoverReason
@@ -89,6 +91,7 @@ func (p *leaderPlacement) handOverIfImpaired() {
 	if to.id == 0 {
 		return
 	}
+	p.handoverTerm = st.Term
 	p.nextHandoverAt = p.raft.ticks + uint64(handoverTimeouts*p.opts.ElectionMaxTicks)
 	if err := p.raft.core.Transfer(to.id); err == nil {
 		p.opts.Logger.Warn(reason+"; transferring leadership", "node_id", to.id)
