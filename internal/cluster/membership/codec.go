@@ -61,7 +61,8 @@ func ParseChange(b []byte) (Change, error) {
 			d.Fail()
 		}
 	}
-	if d.Left() > 0 {
+	// A forced leave is sent only at levels that have Keyed, so it is truncated without that field.
+	if d.Left() > 0 || c.Op.IsForced() {
 		c.Keyed = d.Bool()
 	}
 	if long && d.Left() > 0 {

@@ -8,6 +8,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -109,8 +111,30 @@ func FuzzParse(f *testing.F) {
 		if r, err := ParseReport(b); err == nil && !bytes.Equal(r.Encode(), b) {
 			t.Errorf("%+v is encoded otherwise", r)
 		}
-		if c, err := ParseChange(b); err == nil && !bytes.Equal(c.Encode(Level), b) && !bytes.Equal(c.Encode(0), b) {
+		if c, err := ParseChange(b); err == nil && !isEncodedAtSomeLevel(c, b) {
 			t.Errorf("%+v is encoded otherwise", c)
 		}
 	})
+}
+
+func isEncodedAtSomeLevel(c Change, b []byte) bool {
+	for level := range uint16(identity.Level + 1) {
+		if bytes.Equal(c.Encode(level), b) {
+			return true
+		}
+	}
+	return false
+}
+
+func TestEveryChangeIsParsedAtEveryLevel(t *testing.T) {
+	for op := Join; op <= SplitLeave; op++ {
+		c := Change{Op: op, JoinRequest: nodeapi.JoinRequest{NodeID: 3, RaftAddr: "a:1"}}
+		for level := range uint16(identity.Level + 1) {
+			b := c.Encode(level)
+			got, err := ParseChange(b)
+			if err != nil || !bytes.Equal(got.Encode(level), b) {
+				t.Errorf("op %d at level %d: %+v, %v", op, level, got, err)
+			}
+		}
+	}
 }
