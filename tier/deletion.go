@@ -99,7 +99,8 @@ func isObjectNeeded(f objectFacts) bool {
 		// yet, or a compaction's input that members still read.
 		return !f.isReplacementPublished
 	case f.endsAfterPublication:
-		// The ledger may still record a segment with these entries.
+		// The ledger may still record a segment with these entries. The object may also be the only
+		// copy of a segment that a former owner has swept (absorbed.go).
 		return true
 	}
 	// Compaction only removes boundaries, so an object that crosses one is never this ledger's. It

@@ -19,6 +19,7 @@ import (
 //	segment file   checksums and root   a member or the object store (package catchup)
 //	meta tail      checksums and root   the object
 //	object         recorded SHA-256     the segment's file, here or on another member
+//	swept object   the store's listing  a larger object with the same entries (absorbed.go)
 //	digest list    its own hash         a scan of the segment (scrubdigests.go)
 //
 // Each member reads its own files. Only the leader reads objects, so that each is read once. It

@@ -25,6 +25,7 @@ type corruptObject struct {
 	recheckAt     time.Time        // next read by a follower
 	listed        string           // ETag in the last listing; see scrubpresence.go
 	markers       objstore.Markers // that hide the object; see scrubmarker.go
+	absorbed      string           // why the segment is not rebuilt from a larger object; see absorbed.go
 }
 
 // updateCorrupt marks an object as corrupt and edits its repair state.
@@ -156,7 +157,9 @@ func (s *Scrubber) appendCorruptObjects(out []nodeapi.Damage, isLeader bool) []n
 			continue
 		}
 		problem := "the object was deleted for re-upload"
-		if b.corruption != nil {
+		if b.absorbed != "" {
+			problem = b.absorbed
+		} else if b.corruption != nil {
 			problem = nodeapi.Line(b.corruption.Error())
 		}
 		damage := nodeapi.Damage{Segment: id, What: whatObject, Problem: problem, Code: condition.Corrupt}

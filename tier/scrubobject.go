@@ -101,6 +101,14 @@ func (s *Scrubber) checkObject(ctx context.Context, r manifest.Recorded, pace pa
 	if !s.isRecorded(r) {
 		return nil, nil // the segment was compacted, so the object may be deleted at any time
 	}
+	isAbsorbed, err := s.rebuildAbsorbed(ctx, objectID(r), corruption)
+	if isAbsorbed {
+		return s.recordAbsorbed(r, corruption, err), nil
+	}
+	if err != nil {
+		return nil, err
+	}
+
 	f := &nodeapi.ScrubFinding{Segment: objectID(r), File: corruption.File}
 	s.watchFinding(whatObject, f)
 	s.describeCorruption(f, corruption)

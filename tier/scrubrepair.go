@@ -52,6 +52,15 @@ func (s *Scrubber) repairStep(now time.Time) bool {
 		s.MarkGood(id)
 		return true
 	}
+	if due.absorbed != "" {
+		isAbsorbed, err := s.rebuildAbsorbed(s.ctx, id, due.corruption)
+		if isAbsorbed {
+			s.recordAbsorbed(due.recorded, due.corruption, err)
+		}
+		if isAbsorbed || err != nil {
+			return true
+		}
+	}
 	s.repairObject(s.ctx, due.recorded, &nodeapi.ScrubFinding{Segment: id, File: due.file}, due.corruption, s.throttleRead)
 	return true
 }
@@ -79,7 +88,9 @@ func (s *Scrubber) repairObject(ctx context.Context, r manifest.Recorded, f *nod
 		}
 	}
 	defer s.repairMu.Unlock()
-	s.updateCorrupt(r, func(b *corruptObject) { b.file, b.corruption, b.retryAt = f.File, corruption, time.Time{} })
+	s.updateCorrupt(r, func(b *corruptObject) {
+		b.file, b.corruption, b.absorbed, b.retryAt = f.File, corruption, "", time.Time{}
+	})
 	err := s.replaceObject(ctx, r, corruption, pace)
 	if err == nil {
 		s.MarkGood(id)

@@ -102,15 +102,28 @@ func (s *Scrubber) suspectStep(now time.Time) bool {
 // checkOutdated checks an object whose segment the other members have compacted. Only members that
 // lag behind the compaction still need the object, and no member has a file from which to repair
 // it. If the object is corrupt, this member adopts the compaction's output object once the output
-// is intact. If adoption is impossible, this member fails, and copies another member's state at its
-// next start.
+// is intact. If adoption is impossible, it tries rebuildAbsorbed. Otherwise this member fails, and
+// copies another member's state at its next start.
 func (s *Scrubber) checkOutdated(id string, o manifest.Object) {
 	corruption, err := s.confirmCorruption(s.ctx, o, s.throttleRead)
 	switch _, outdated := s.host.Ledger().Outdated(id); {
 	case !outdated || s.ctx.Err() != nil:
 	case err != nil || (corruption != nil && s.hasIntactCompaction(id)):
 		s.addSuspect(id) // recheck after a delay
-	case corruption != nil && len(s.host.OtherMembers()) > 0:
+	case corruption != nil:
+		s.replaceOutdated(id, corruption)
+	}
+}
+
+// replaceOutdated handles the corrupt input of a compaction whose output this member cannot adopt.
+func (s *Scrubber) replaceOutdated(id string, corruption *vfs.CorruptError) {
+	isAbsorbed, err := s.rebuildAbsorbed(s.ctx, id, corruption)
+	switch {
+	case err != nil:
+		// Failing would discard this member's state, although the store may still have the entries.
+		s.log.Warn("failed to rebuild segment whose object is missing; will retry", "segment", id, "error", err)
+		s.addSuspect(id)
+	case !isAbsorbed && len(s.host.OtherMembers()) > 0:
 		s.metrics.copies.WithLabelValues(whatObject).Inc()
 		corruption.Reason = "this member needs the object for a compaction that the other members have finished: " + corruption.Reason
 		s.host.Fail(corruption)

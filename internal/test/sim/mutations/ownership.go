@@ -1,7 +1,7 @@
 package mutations
 
 // ownershipMutations covers the rules that keep a second environment from harming production (bugs
-// 125 and 126). TestOperator in sim/regional detects them.
+// 125 and 126). The tests of sim/regional detect them.
 func ownershipMutations() []Mutation {
 	mutation := func(bug int, name, what string, edits ...Edit) Mutation {
 		return Mutation{Bug: bug, Name: name, What: what, Edits: edits, Tests: []string{"./internal/test/sim/regional"}, SkipSim: noOperator}
@@ -15,6 +15,8 @@ func ownershipMutations() []Mutation {
 			Edit{File: "internal/storage/ownership/keeper.go", In: "func (k *Keeper) isOwn(", Old: " && k.host.Sessions.Has(r.Session)", New: ""}),
 		mutation(126, "former-objects-swept", "a takeover sweeps the objects of an owner that is only cut off",
 			Edit{File: "tier/sweep.go", In: "func (j *sweeper) isHeld(", Old: "j.isFormerOwners(o)", New: "false"}),
+		mutation(126, "absorbed-segment-lost", "removed members that fail over cannot read the segments that their former cluster has swept",
+			Edit{File: "tier/absorbed.go", In: "func (s *Scrubber) rebuildAbsorbed(", Old: "range candidates {", New: "range candidates[:0] {"}),
 		mutation(126, "former-keys-destroyed", "a takeover destroys the subject keys of an owner that is only cut off",
 			Edit{File: "internal/storage/ownership/permission.go", In: "func (k *Keeper) KeptUntil(", Old: "!s.Record.keeps(written)", New: "true"}),
 	}

@@ -11,6 +11,8 @@
 //
 //	go test ./internal/test/sim/regional -runs 20 -v
 //
+// TestFailoverAfterSweep fails over to removed members whose objects have been swept (removed_test.go).
+//
 // # Transactions
 //
 // TestBank runs the workload of package bank on one cluster whose members fail (bank_test.go).

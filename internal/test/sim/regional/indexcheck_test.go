@@ -228,7 +228,8 @@ func (w *world) drawQuery(d *index.Definition, asOf uint64) *rankQuery {
 // each index as of every version. Otherwise it takes a sample, and the store may be unavailable.
 func (w *world) checkIndexes(p *process, isFinal bool) {
 	err := w.compareIndexes(p.Ledger(), isFinal)
-	if err != nil && (isFinal || !errors.As(err, new(*ledger.ColdError)) && !errors.Is(err, ledger.ErrRebuilding)) {
+	isUnavailable := errors.As(err, new(*ledger.ColdError)) || errors.Is(err, ledger.ErrRebuilding) || p.isSweptAfterRemoval(err)
+	if err != nil && (isFinal || !isUnavailable) {
 		w.failf("%v: %w", p, err)
 	}
 }
