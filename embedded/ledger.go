@@ -11,6 +11,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
@@ -135,6 +136,9 @@ func (l *localLedger) sleep(ctx context.Context, d time.Duration) error {
 
 // soleBackend is the backend of a node that cannot reach other members.
 type soleBackend struct{ wiring.Backend }
+
+// WithGate implements capability.Gateable.
+func (b soleBackend) WithGate(gate quota.Gate) any { return soleBackend{b.Gated(gate)} }
 
 // Join rejects every new member. Such a member could never catch up, and Open would then reject the
 // directory.

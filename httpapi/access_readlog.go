@@ -106,7 +106,7 @@ func (c *call) recordSent() error {
 	}
 	defer c.sent.clear()
 	e := ReadEvent{Time: time.Now().UTC(), Address: c.req.clientAddr(), RequestID: access.Redact(string(c.req.id)),
-		Origin: c.ownOrigin.find(c.backend), Route: c.req.route.path, All: c.sent.isAll, Seqs: c.sent.seqs,
+		Origin: c.ownOrigin.find(c.plain), Route: c.req.route.path, All: c.sent.isAll, Seqs: c.sent.seqs,
 		LastWritten: time.UnixMicro(c.sent.lastTime).UTC()}
 	if c.auth.principal != nil {
 		e.Principal = c.auth.principal.Name

@@ -35,9 +35,6 @@ func (h kvHandler) getKey(c *call) error {
 			sel = ledger.Selector{}
 		}
 	}
-	if err := c.admitVersion(key, sel); err != nil {
-		return err
-	}
 	e, err := h.backend.Peek(key, sel)
 	if c.auth.isIndexKey(key) {
 		return hiddenIndexKey()

@@ -71,12 +71,9 @@ func (h listHandler) getMany(c *call) error {
 		return err
 	}
 	if len(keys) > maxPointKeys && (len(keys) > maxSmallPointKeys || maxValue > smallBytes) {
-		err = c.admitScan()
-	} else {
-		err = c.admitLookup(keys...)
-	}
-	if err != nil {
-		return err
+		if err := c.admitScan(); err != nil {
+			return err
+		}
 	}
 	w := listWriter{c: c, binary: prefersMediaType(c.req.Header, listwire.MediaType), asJSON: asJSON,
 		capacity: smallBytes, buf: c.resp.out[:0]}

@@ -23,12 +23,14 @@ const (
 // Corruption in the first chunk produces a normal error response. After that the status and length
 // have been sent, so the connection is aborted to keep the client from accepting a partial value.
 func (h kvHandler) streamValue(c *call, e *ledger.Entry, part request.ByteRange) error {
-	if err := c.usage.reserveMemory(streamedValueBytes); err != nil {
-		return err
-	}
 	value := feed.ValueOf(h.backend, e)
 	status := c.resp.addValueHeaders(e, part) // last use of e, which may pin the whole value in memory
 	defer value.Close()
+	return c.readReserved(streamedValueBytes, func() error { return h.sendChunks(c, status, value, part) })
+}
+
+// sendChunks implements streamValue. It starts the response once it has read the first chunk.
+func (h kvHandler) sendChunks(c *call, status int, value io.ReaderAt, part request.ByteRange) error {
 	buf, _ := h.chunkPool.Get().(*[readChunkSize]byte) // the pool holds no other type
 	defer h.chunkPool.Put(buf)
 	at, end := int64(part.From), int64(part.From+part.Length)

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"net/http"
 	"slices"
@@ -53,7 +52,7 @@ func (h kvHandler) writeList(c *call) error {
 	}
 	var results []ledger.Result
 	if len(commands) > 0 {
-		err = c.writeInTurn(h.writes.listed, len(commands), func(ctx context.Context) { results = h.backend.WriteAll(ctx, commands) })
+		results, err = h.writeListed(c, commands)
 	}
 	if err != nil {
 		return err

@@ -1,16 +1,24 @@
 package httpapi
 
 import (
+	"context"
+	"errors"
+	"reflect"
 	"slices"
+	"sync"
 
 	"github.com/scribe-ledger/scribe/internal/base/quota"
+	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// The ledger reads evicted segments through one pool of requests to the object store, and does not know
-// for whom it reads. The API therefore shares that pool. While the pool is full, each caller's further
-// reads that may need it wait here, so that the pool's own queue stays short for the other callers.
-// A read or write of local or cached keys never waits here, because a stalled store must not stop it.
+// The ledger reads evicted segments through one pool of requests to the object store. While the pool is
+// full, each caller's further requests wait for a slot here, so that the pool's own queue stays short for
+// the other callers.
+//
+// A read route gets a backend that passes the request's coldGate just before each request to the store.
+// No handler therefore has to predict whether it needs the store, or to check whether its client is still
+// there. A write route gets the plain backend, because nothing may cancel a write.
 
 // coldReadsPerCaller is seven eighths of the default of objstore.RangesOptions.InFlight.
 const coldReadsPerCaller = 56
@@ -21,33 +29,149 @@ type coldReader interface {
 	NeedsStore(key []byte) bool
 }
 
-// A coldReadSlot is a request's permission to read from a busy store.
-type coldReadSlot struct {
-	slots  *quota.Slots
-	req    *requestInfo
-	isHeld bool
+// A coldGate is the quota.Gate of a request, and holds its permission to read from a busy store.
+type coldGate struct {
+	slots *quota.Slots
+	req   *requestInfo
+	store coldReader // nil if the backend has no store
+
+	mu         sync.Mutex // guards the fields below; held during a wait, which concurrent reads share
+	isHeld     bool
+	hasRead    bool  // the request has reached the store
+	mustUnwind bool  // see readReserved
+	failure    error // of a wait; a read that ignores an error must not wait a second time
 }
 
-// admitLookup waits until the caller may look up keys.
-func (c *call) admitLookup(keys ...[]byte) error {
-	store, isBusy := c.busyStore()
-	if !isBusy || c.usage.coldRead.isHeld || !slices.ContainsFunc(keys, store.NeedsStore) {
+// errMustUnwind ends a read that holds memory and would have to wait. See readReserved.
+var errMustUnwind = errors.New("the read must release its memory before it waits for the object store")
+
+// A gatedBackend is a backend for the reads of one call. It is pooled with the call.
+type gatedBackend struct{ plain, gated Backend }
+
+// backendFor returns the backend for the handler of rt.
+func (c *call) backendFor(rt *route, plain Backend) Backend {
+	source, ok := plain.(capability.Gateable)
+	if !ok || rt.writes {
+		return plain
+	}
+	if c.cached.plain == plain {
+		return c.cached.gated
+	}
+
+	gated := source.WithGate(&c.usage.coldGate)
+	if reflect.TypeOf(gated) != reflect.TypeOf(plain) {
+		// The backend has inherited WithGate, whose result lacks the backend's own methods.
+		return plain
+	}
+	c.cached = gatedBackend{plain, gated.(Backend)}
+	return c.cached.gated
+}
+
+// Context implements quota.Gate.
+func (g *coldGate) Context() context.Context { return g.req.Request.Context() }
+
+// Admit implements quota.Gate.
+func (g *coldGate) Admit() error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.hasRead && g.req.route.brief {
+		g.req.liftHeaderDeadline() // Its expiry during a slow read would look like a disconnect.
+	}
+	g.hasRead = true
+
+	err := g.acquireIfBusy()
+	if g.Context().Err() != nil { // checked after the wait, during which the client can leave too
+		return errDisconnected
+	}
+	return err
+}
+
+// admitWrite is like Admit for a write, which proceeds without its client unless it has to wait.
+func (g *coldGate) admitWrite() error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.acquireIfBusy()
+}
+
+// isBusy reports whether the request needs a slot to read from the store. It also does while earlier
+// requests of its caller wait, which it would otherwise overtake.
+func (g *coldGate) isBusy() bool {
+	return g.store != nil && (g.store.IsStoreBusy() || g.slots.IsWaiting(g.req.origin.Caller))
+}
+
+// acquireIfBusy waits for a slot if the request needs one. The caller must hold mu.
+func (g *coldGate) acquireIfBusy() error {
+	if g.failure != nil || g.isHeld || !g.isBusy() {
+		return g.failure
+	}
+	if g.mustUnwind {
+		g.isHeld = g.slots.TryAcquire(g.req.origin, 1)
+		if !g.isHeld {
+			return errMustUnwind
+		}
 		return nil
 	}
-	return c.usage.coldRead.acquire()
-}
 
-// admitVersion waits until the caller may read a version of key. Any but the newest can be evicted.
-func (c *call) admitVersion(key []byte, sel ledger.Selector) error {
-	if sel.Kind != ledger.Newest {
-		return c.admitColdRead()
+	wait, cancel := g.req.waitContext()
+	defer cancel()
+	if g.slots.Acquire(wait, g.req.origin, 1) == nil {
+		g.isHeld = true
+		return nil
 	}
-	return c.admitLookup(key)
+	g.failure = g.req.Context().Err()
+	if g.failure == nil {
+		g.failure = overloaded("too many of your reads are waiting for the object store, so nothing was done; send fewer at a time")
+	}
+	return g.failure
 }
 
-// admitConditions waits until the caller may look up the keys on which cmd depends.
+// release frees the slot, if any. A response does so before it sends data, because its client may be slow.
+func (g *coldGate) release() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.mustUnwind = false // A response that has started cannot be built again.
+	if g.isHeld {
+		g.isHeld = false
+		g.slots.Release(g.req.origin, 1)
+	}
+}
+
+func (g *coldGate) setMustUnwind(must bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.mustUnwind = must
+}
+
+// readReserved reserves n bytes until the call ends, and calls read. A few dozen such requests would
+// take all memory from the caller's local reads while they waited for its share. If read has to wait, it
+// therefore fails, and is called again after a wait without the memory.
+func (c *call) readReserved(n int, read func() error) error {
+	if err := c.usage.reserveMemory(n); err != nil {
+		return err
+	}
+	gate := &c.usage.coldGate
+	gate.setMustUnwind(true)
+	err := read()
+	gate.setMustUnwind(false)
+	if !errors.Is(err, errMustUnwind) {
+		return err
+	}
+
+	c.usage.claim.Shrink(int64(n))
+	if err := gate.Admit(); err != nil {
+		return err
+	}
+	if err := c.usage.reserveMemory(n); err != nil {
+		return err
+	}
+	return read()
+}
+
+// admitConditions waits until the caller may look up the keys on which cmd depends. The node makes those
+// lookups for many callers together, so they pass no gate.
 func (c *call) admitConditions(cmd *ledger.Command) error {
-	if _, isBusy := c.busyStore(); !isBusy {
+	gate := &c.usage.coldGate
+	if !gate.isBusy() {
 		return nil
 	}
 	var keys [][]byte
@@ -59,57 +183,12 @@ func (c *call) admitConditions(cmd *ledger.Command) error {
 	for _, check := range cmd.Checks {
 		keys = append(keys, check.Key)
 	}
-	if err := c.admitLookup(keys...); err != nil {
+	if !slices.ContainsFunc(keys, gate.store.NeedsStore) {
+		return nil
+	}
+
+	if err := gate.admitWrite(); err != nil {
 		return err
 	}
 	return c.auth.reauthorize() // The caller may have lost access during the wait.
-}
-
-// admitRoute waits until the caller may use a route that can reach an evicted segment whatever it is
-// asked. The routes that name keys wait only if those keys need the store.
-func (c *call) admitRoute() error {
-	switch c.req.route.class {
-	case classHistory, classRange, classEntries, classQuery, classRangeProof, classEvidence:
-		return c.admitColdRead()
-	}
-	return nil
-}
-
-// admitColdRead waits until the caller may start a read that can reach any segment.
-func (c *call) admitColdRead() error {
-	if _, isBusy := c.busyStore(); !isBusy {
-		return nil
-	}
-	return c.usage.coldRead.acquire()
-}
-
-// busyStore reports whether the request needs a slot to read from the store. It also does while earlier
-// requests of its caller wait, which it would otherwise overtake.
-func (c *call) busyStore() (store coldReader, isBusy bool) {
-	store, ok := c.backend.(coldReader)
-	return store, ok && (store.IsStoreBusy() || c.usage.coldRead.slots.IsWaiting(c.req.origin.Caller))
-}
-
-func (s *coldReadSlot) acquire() error {
-	if s.isHeld {
-		return nil
-	}
-	wait, cancel := s.req.waitContext()
-	defer cancel()
-	if s.slots.Acquire(wait, s.req.origin, 1) == nil {
-		s.isHeld = true
-		return nil
-	}
-	if err := s.req.Context().Err(); err != nil {
-		return err
-	}
-	return overloaded("too many of your reads are waiting for the object store, so nothing was done; send fewer at a time")
-}
-
-// release frees the slot, if any. A response does so when it starts, because its client may be slow.
-func (s *coldReadSlot) release() {
-	if s.isHeld {
-		s.isHeld = false
-		s.slots.Release(s.req.origin, 1)
-	}
 }

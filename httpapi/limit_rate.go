@@ -80,7 +80,7 @@ type usage struct {
 	bytes     int64       // transferred but not yet charged
 	claim     quota.Claim // memory reserved for processing the request
 	expansion expansion
-	coldRead  coldReadSlot
+	coldGate  coldGate
 }
 
 // admitAddress applies the per-address limits.

@@ -8,8 +8,10 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/listwire"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -33,8 +35,21 @@ func newStalledBackend() *stalledBackend {
 func (b *stalledBackend) IsStoreBusy() bool          { return true }
 func (b *stalledBackend) NeedsStore(key []byte) bool { return strings.HasPrefix(string(key), "cold") }
 
-func (b *stalledBackend) Peek(key []byte, sel ledger.Selector) (*ledger.Entry, error) {
+// gatedStalledBackend is a stalledBackend whose reads of cold keys pass a gate.
+type gatedStalledBackend struct {
+	*stalledBackend
+	gate quota.Gate
+}
+
+func (b gatedStalledBackend) WithGate(gate quota.Gate) any {
+	return gatedStalledBackend{b.stalledBackend, gate}
+}
+
+func (b gatedStalledBackend) Peek(key []byte, sel ledger.Selector) (*ledger.Entry, error) {
 	if b.NeedsStore(key) {
+		if err := quota.Pass(b.gate); err != nil {
+			return nil, err
+		}
 		b.reads.Add(1)
 		<-b.open
 	}
@@ -49,8 +64,9 @@ func TestCallersShareABusyStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newStalledBackend()
 		b.put("hot", "v")
-		api := New(Options{Backend: Always(b)})
+		api := New(Options{Backend: Always(gatedStalledBackend{stalledBackend: b})})
 		read := func(ctx context.Context, address, key string) int {
+			defer func() { _ = recover() }() // http.ErrAbortHandler, if the client has gone
 			response := httptest.NewRecorder()
 			api.ServeHTTP(response, from(address, httptest.NewRequestWithContext(ctx, "GET", "/v1/kv/"+key, nil)))
 			return response.Code
@@ -79,23 +95,17 @@ func TestCallersShareABusyStore(t *testing.T) {
 	})
 }
 
-func TestEveryColdRequestWaitsForItsCallersShare(t *testing.T) {
+func TestWaitForTheShareTimesOut(t *testing.T) {
 	for request, needsStore := range map[string]bool{
-		"GET /v1/kv/hot?seq=0":      true,
-		"GET /verify/cold":          true,
-		"GET /v1/proof/latest/cold": true,
-		"GET /v1/entries?limit=1":   true,
-		"GET /v1/history/hot":       true,
-		"GET /v1/proof/range":       true,
-		"DELETE /v1/kv/cold":        true,
-		"GET /v1/kv/hot":            false,
-		"GET /v1/proof/consistency": false,
+		"GET /v1/kv/cold":    true,
+		"DELETE /v1/kv/cold": true,
+		"GET /v1/kv/hot":     false,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newStalledBackend()
 			defer close(b.open)
 			b.put("hot", "v")
-			api := New(Options{Backend: Always(b)})
+			api := New(Options{Backend: Always(gatedStalledBackend{stalledBackend: b})})
 			for range coldReadsPerCaller {
 				go api.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/v1/kv/cold", nil))
 			}
@@ -127,16 +137,25 @@ func TestListsAndLargeWritesLetOthersPass(t *testing.T) {
 		request               func(int) *http.Request
 		size, count           int
 		wantPending, wantDone int64
+		otherWroteBefore      time.Duration // 0 if no other caller has written
 	}{
-		"lists":        {list, listwire.MaxWrites, 48, listedWritesPerCaller, 48 * listwire.MaxWrites},
-		"large writes": {put, largeWriteBytes, 40, maxLargeBytes / largeWriteBytes, 40},
-		"small writes": {put, largeWriteBytes - 1, 40, 40, 40},
-		"many writes":  {put, 1, maxSingleWrites + 10, maxSingleWrites, maxSingleWrites},
+		"lists":                       {list, listwire.MaxWrites, 48, maxListedWrites / 8 * 7, 48 * listwire.MaxWrites, 0},
+		"lists beside another writer": {list, listwire.MaxWrites, 48, contendedListedWrites, 48 * listwire.MaxWrites, loneAfter - 1},
+		"lists after another writer":  {list, listwire.MaxWrites, 48, maxListedWrites / 8 * 7, 48 * listwire.MaxWrites, loneAfter},
+		"large writes":                {put, largeWriteBytes, 40, maxLargeBytes / largeWriteBytes, 40, 0},
+		"small writes":                {put, largeWriteBytes - 1, 40, 40, 40, 0},
+		"many writes":                 {put, 1, maxSingleWrites + 10, maxSingleWrites, maxSingleWrites, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				b := newStalledBackend()
 				api := New(Options{Backend: Always(b)})
+				var earlier int64
+				if c.otherWroteBefore > 0 {
+					earlier = 1
+					go api.ServeHTTP(httptest.NewRecorder(), from("192.0.2.3", put(1)))
+					time.Sleep(c.otherWroteBefore)
+				}
 				for range c.count {
 					go api.ServeHTTP(httptest.NewRecorder(), c.request(c.size))
 				}
@@ -146,7 +165,7 @@ func TestListsAndLargeWritesLetOthersPass(t *testing.T) {
 				pending := b.waiting.Load()
 				close(b.open)
 				synctest.Wait()
-				if done := b.waiting.Load(); pending != c.wantPending+1 || done != c.wantDone+1 {
+				if done := b.waiting.Load(); pending != c.wantPending+earlier+1 || done != c.wantDone+earlier+1 {
 					t.Errorf("%d concurrent writes, %d in total", pending, done)
 				}
 			})

@@ -70,8 +70,10 @@ type scanTurn struct {
 func (c *call) admitScan() error {
 	q := c.turn.queue
 	c.turn.end()
-	if err := c.admitColdRead(); err != nil {
-		return err
+	if c.req.route.writes { // The search of an erasure can read any segment, and passes no gate.
+		if err := c.usage.coldGate.admitWrite(); err != nil {
+			return err
+		}
 	}
 	if q.IsOpen() {
 		c.turn.began = time.Now()

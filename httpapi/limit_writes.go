@@ -2,6 +2,8 @@ package httpapi
 
 import (
 	"context"
+	"sync"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/listwire"
 	"github.com/scribe-ledger/scribe/internal/base/quota"
@@ -15,8 +17,12 @@ const (
 	// maxListedWrites limits the uncommitted writes of all lists to half of the node's proposal queue.
 	// A few dozen lists would otherwise fill that queue, which then rejects every caller's writes.
 	maxListedWrites = 16 * listwire.MaxWrites
-	// listedWritesPerCaller is enough to keep the log busy. More would only lengthen other callers' wait.
-	listedWritesPerCaller = 4 * listwire.MaxWrites
+	// contendedListedWrites limits the listed writes of a caller while others write too, because their
+	// writes wait behind them. A lone caller gets seven eighths of maxListedWrites, and needs that
+	// many to keep distant voters busy.
+	contendedListedWrites = 4 * listwire.MaxWrites
+	// loneAfter is the time without another caller's write after which a caller is alone.
+	loneAfter = 2 * time.Second
 	// maxSingleWrites limits one caller's other uncommitted writes to seven eighths of that queue.
 	maxSingleWrites = 7 << 10
 	// largeWriteBytes is the size from which a write counts against maxLargeBytes.
@@ -30,13 +36,38 @@ type writeLimits struct {
 	listed *quota.Slots // one for each write of a list
 	large  *quota.Slots // one for each byte
 	single *quota.Open
+
+	contended *quota.Slots // like listed, and needed as well unless the caller is alone
+	writers   *recentWriters
+}
+
+// recentWriters tracks whether several callers write. It is safe for concurrent use.
+type recentWriters struct {
+	mu      sync.Mutex
+	last    quota.Caller
+	lastAt  time.Time // of the last write
+	otherAt time.Time // of the last write of any caller but last
+}
+
+// note records a write, and reports whether its caller is the only one that has written recently.
+func (w *recentWriters) note(who quota.Caller, now time.Time) (isAlone bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if who != w.last {
+		w.last, w.otherAt = who, w.lastAt
+	}
+	w.lastAt = now
+	return w.otherAt.IsZero() || now.Sub(w.otherAt) >= loneAfter
 }
 
 func newWriteLimits() writeLimits {
 	return writeLimits{
-		listed: quota.NewSlotsWithShare(maxListedWrites, listedWritesPerCaller),
+		listed: quota.NewSlots(maxListedWrites),
 		large:  quota.NewSlotsPerCaller(maxLargeBytes),
 		single: quota.NewOpen(maxSingleWrites),
+
+		contended: quota.NewSlotsPerCaller(contendedListedWrites),
+		writers:   new(recentWriters),
 	}
 }
 
@@ -47,14 +78,26 @@ func (h kvHandler) writeSingle(c *call, cmd *ledger.Command) (rc ledger.Receipt,
 		return rc, overloaded("too many of your writes are waiting to commit; nothing was applied")
 	}
 	defer h.writes.single.Leave(who)
+	h.writes.writers.note(who, c.req.start)
 	if err := c.admitConditions(cmd); err != nil {
 		return rc, err
 	}
 	write := func(ctx context.Context) { rc, err = h.backend.Write(ctx, cmd) }
-	if err := c.writeInTurn(h.writes.large, largeSlotsOf(cmd), write); err != nil {
+	if err := c.writeInTurn(largeSlotsOf(cmd), write, h.writes.large); err != nil {
 		return rc, err
 	}
 	return rc, c.explainRejection(cmd, err)
+}
+
+// writeListed writes the commands of a list.
+func (h kvHandler) writeListed(c *call, commands []*ledger.Command) (results []ledger.Result, err error) {
+	pools := []*quota.Slots{h.writes.contended, h.writes.listed}
+	if isAlone := h.writes.writers.note(c.req.origin.Caller, c.req.start); isAlone {
+		pools = pools[1:]
+	}
+	write := func(ctx context.Context) { results = h.backend.WriteAll(ctx, commands) }
+	err = c.writeInTurn(len(commands), write, pools...)
+	return results, err
 }
 
 // largeSlotsOf returns how many of the slots for large writes cmd needs.
@@ -69,21 +112,22 @@ func largeSlotsOf(cmd *ledger.Command) int {
 	return min(size, maxLargeBytes)
 }
 
-// writeInTurn calls write while it holds n slots. The wait for them counts against the write's deadline.
-// If it returns an error, it has not called write.
-func (c *call) writeInTurn(slots *quota.Slots, n int, write func(context.Context)) error {
+// writeInTurn calls write while it holds n slots of each pool. The wait for them counts against the
+// write's deadline. If it returns an error, it has not called write.
+func (c *call) writeInTurn(n int, write func(context.Context), pools ...*quota.Slots) error {
 	ctx := c.req.deadlineContext()
 	if n == 0 {
 		write(ctx)
 		return nil
 	}
 	wait, cancel := context.WithDeadline(ctx, ctx.deadline)
-	err := slots.Acquire(wait, c.req.origin, int64(n))
-	cancel()
-	if err != nil {
-		return overloaded("too many earlier writes are waiting to commit; nothing was applied")
+	defer cancel()
+	for _, slots := range pools {
+		if slots.Acquire(wait, c.req.origin, int64(n)) != nil {
+			return overloaded("too many earlier writes are waiting to commit; nothing was applied")
+		}
+		defer slots.Release(c.req.origin, int64(n))
 	}
-	defer slots.Release(c.req.origin, int64(n))
 	// The caller may have lost access during the wait.
 	if err := c.auth.reauthorize(); err != nil {
 		return err

@@ -78,11 +78,6 @@ func (h proofHandler) sendAnswer(c *call, opts ledger.AnswerOptions, began time.
 		}
 	}
 	isScan := q.Kind > stateproof.AskKeys || len(q.Keys)+int(stateproof.CountSeqs(opts.Included)) > maxPointKeys
-	for _, asked := range q.Keys {
-		if err := c.admitLookup([]byte(asked.Key)); err != nil {
-			return err
-		}
-	}
 	opts.Progress = c.proofProgress(isScan)
 	defer c.usage.expansion.release()
 	a, statement, err := c.buildAnswer(opts, began, func(seq uint64) (sign.Signed, error) {

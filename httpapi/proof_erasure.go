@@ -37,9 +37,6 @@ func (h subjectHandler) proveErasure(c *call) error {
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	if err := c.admitColdRead(); err != nil {
-		return err
-	}
 	if isVisible, err := newPrivacyService(c).CanSee(id); err != nil {
 		return err
 	} else if !isVisible {

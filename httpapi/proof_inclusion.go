@@ -26,9 +26,6 @@ func (h proofHandler) proveInclusion(c *call) error {
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	if err := c.admitVersion(key, sel); err != nil {
-		return err
-	}
 	proof, err := h.backend.Prove(key, sel, c.read.checkpointFor)
 	if err != nil {
 		return c.read.explainNotFound(key, sel, err)

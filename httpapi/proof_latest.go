@@ -95,16 +95,14 @@ func (h proofHandler) proveLatest(c *call) error {
 	if err != nil {
 		return err
 	}
-	if err := c.admitLookup(key); err != nil {
-		return err
-	}
 	if extras.since > h.backend.NextSeq() {
 		extras.since = 0 // the client finds out why when it asks for a consistency proof
 	}
-	if err := c.usage.reserveMemory(len(h.backend.Manifest().Segments) * segmentProofBytes); err != nil {
+	var p *ledger.LatestProof
+	err = c.readReserved(len(h.backend.Manifest().Segments)*segmentProofBytes, func() (err error) {
+		p, err = h.buildLatestProof(c, &q, key, size, extras)
 		return err
-	}
-	p, err := h.buildLatestProof(c, &q, key, size, extras)
+	})
 	if err != nil {
 		return proofError(err)
 	}

@@ -52,11 +52,12 @@ func (h proofHandler) proveRange(c *call) error {
 	}
 	// Reserve memory for a page of records, their encoding and their hashes.
 	page := h.opt.MaxPageBytes
-	if err := c.usage.reserveMemory(page); err != nil {
-		return err
-	}
 	opts.Bytes, opts.Yield = page/3, c.turn.yield
-	p, err := h.backend.ProveRange(opts, c.read.checkpointFor)
+	var p *ledger.RangeProof
+	err = c.readReserved(page, func() (err error) {
+		p, err = h.backend.ProveRange(opts, c.read.checkpointFor)
+		return err
+	})
 	if errors.Is(err, ledger.ErrUnrecorded) && c.read.acceptsAnyExtent(&q) {
 		p = &ledger.RangeProof{Start: opts.Start, End: opts.End}
 		p.Checkpoint, err = c.read.awaitCheckpoint(0)
@@ -232,10 +233,11 @@ func (h proofHandler) proveHistory(c *call) error {
 		return err
 	}
 	records := min(opts.Versions*(len(key)+maxRecordOverhead), opts.Bytes)
-	if err := c.usage.reserveMemory(3*records + len(h.backend.Manifest().Segments)*segmentProofBytes); err != nil {
+	var p *ledger.RangeProof
+	err = c.readReserved(3*records+len(h.backend.Manifest().Segments)*segmentProofBytes, func() (err error) {
+		p, err = h.backend.ProveHistory(key, opts, c.read.checkpointFor)
 		return err
-	}
-	p, err := h.backend.ProveHistory(key, opts, c.read.checkpointFor)
+	})
 	if errors.Is(err, ledger.ErrUnrecorded) && c.read.acceptsAnyExtent(&q) {
 		p = &ledger.RangeProof{Start: key, End: append(bytes.Clone(key), 0)}
 		p.Checkpoint, err = c.read.awaitCheckpoint(0)

@@ -100,12 +100,9 @@ func (h proofHandler) proveState(c *call) error {
 		return err
 	}
 	if isStateScan(&opts.Request) {
-		err = c.admitScan()
-	} else {
-		err = c.admitLookup(opts.Keys...)
-	}
-	if err != nil {
-		return err
+		if err := c.admitScan(); err != nil {
+			return err
+		}
 	}
 	defer c.usage.expansion.release()
 	if node, ok := h.backend.(capability.WriteCounter); ok && opts.Following > 0 {

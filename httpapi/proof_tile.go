@@ -77,11 +77,11 @@ func (h proofHandler) readBundle(c *call, t merkle.Tile) error {
 		return err
 	}
 	// The records are read first and reordered afterwards, which takes twice the space.
-	if err := c.usage.reserveMemory(t.Width * 2 * tlog.MaxRecordBytes); err != nil {
+	err := c.readReserved(t.Width*2*tlog.MaxRecordBytes, func() (err error) {
+		c.resp.out, err = h.backend.AppendBundle(c.resp.out[:0], t.Index, t.Width)
 		return err
-	}
-	var err error
-	if c.resp.out, err = h.backend.AppendBundle(c.resp.out[:0], t.Index, t.Width); err != nil {
+	})
+	if err != nil {
 		return err
 	}
 	c.resp.addVary("Accept-Encoding")

@@ -31,7 +31,9 @@ const (
 // A call holds the state of one request. It is owned by the request's goroutine and is pooled. A
 // handler either sends a response through resp, or returns an error, which is sent as a problem.
 type call struct {
-	backend    Backend // fixed for the duration of the request
+	backend    Backend // for the handler; fixed for the duration of the request
+	plain      Backend // the same without a gate, as Options.Backend returned it; use it for comparisons
+	cached     gatedBackend
 	logs       *requestLogs
 	frozen     *frozenUse
 	erasedRuns *erasedRuns
@@ -58,14 +60,16 @@ func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.R
 	if c.lease == nil {
 		c.lease = &lease{auth: &c.auth}
 	}
-	c.backend, c.logs, c.frozen = a.opt.Backend(), &a.logs, a.metrics.frozen
+	c.plain, c.logs, c.frozen = a.opt.Backend(), &a.logs, a.metrics.frozen
+	c.backend = c.backendFor(rt, c.plain)
+	store, _ := c.plain.(coldReader)
 	c.erasedRuns, c.ownOrigin = &a.erasedRuns, &a.ownOrigin
 	c.req = requestInfo{Request: r, conn: w, lease: c.lease, opt: &a.opt, route: rt, rawKey: rawKey,
 		start: time.Now(), id: a.ids.appendFor(c.req.id[:0], r), key: c.req.key}
-	c.auth = authorization{req: &c.req, backend: c.backend, synced: &a.synced}
+	c.auth = authorization{req: &c.req, backend: c.plain, synced: &a.synced}
 	c.usage = usage{req: &c.req, callers: &a.callers, closing: a.closing, claim: a.budget.Claim(),
 		expansion: expansion{ctx: r.Context(), claim: a.budget.Expansion(a.opt.RequestTimeout), maxMemory: a.opt.MaxRequestMemory},
-		coldRead:  coldReadSlot{slots: a.coldReads, req: &c.req}}
+		coldGate:  coldGate{slots: a.coldReads, req: &c.req, store: store}}
 	c.body = bodyReader{req: &c.req, auth: &c.auth, usage: &c.usage, chunkPool: &a.chunkPool}
 	c.read = readState{req: &c.req, auth: &c.auth, head: &c.resp.head, backend: c.backend}
 	c.subjects = decrypter{req: &c.req, auth: &c.auth, read: &c.read, backend: c.backend}
@@ -78,11 +82,11 @@ func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.R
 // thresholds returns the thresholds that a test has lowered, or nil.
 func (c *call) thresholds() *threshold.Set { return c.req.opt.thresholds }
 
-// reset clears c for reuse, keeping only its scratch buffers and its lease.
+// reset clears c for reuse, keeping only its scratch buffers, its lease and its gated backend.
 func (c *call) reset() {
 	id, key, head, out := c.req.id, reuseBuffer(c.req.key), c.resp.head, reuseBuffer(c.resp.out)
 	c.lease.reset()
-	*c = call{lease: c.lease}
+	*c = call{lease: c.lease, cached: c.cached}
 	c.req.id, c.req.key, c.resp.head, c.resp.out = id, key, head, out
 }
 
@@ -137,10 +141,7 @@ func (a *API) admitRequest(c *call) error {
 	if err != nil && c.req.Header["Authorization"] != nil {
 		return c.usage.throttleInvalidKey(err)
 	}
-	if err != nil {
-		return err
-	}
-	return c.admitRoute()
+	return err
 }
 
 // setOrigin limits the request to its caller's share of the node's pools.
@@ -232,7 +233,7 @@ func (a *API) finishCall(c *call) {
 		}
 	}
 	c.turn.end()
-	c.usage.coldRead.release()
+	c.usage.coldGate.release()
 	c.usage.claim.Release()
 	c.resp.unsent.Release()
 	c.usage.releaseLimits()

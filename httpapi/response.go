@@ -97,7 +97,7 @@ func (rw *responseWriter) writeHeader(status int) {
 func (rw *responseWriter) setStatus(status int) {
 	rw.status = status
 	rw.req.lease.responding.Store(true)
-	rw.usage.coldRead.release()
+	rw.usage.coldGate.release()
 }
 
 // checkLease returns an error if no more data may be sent, and marks the response as cut. The
@@ -114,6 +114,7 @@ func (rw *responseWriter) checkLease() error {
 // Write sends part of the body, after writeHeader. Large writes are split into chunks, each with
 // its own deadline. Write fails once the caller has lost access.
 func (rw *responseWriter) Write(p []byte) (int, error) {
+	rw.usage.coldGate.release()
 	done := 0
 	for len(p) > 0 {
 		if err := rw.checkLease(); err != nil {
@@ -167,6 +168,7 @@ func (rw *responseWriter) startStreaming(media string) error {
 // flush sends buffered data and clears the write deadline. In HTTP/2, an expired deadline would end
 // an idle response.
 func (rw *responseWriter) flush() error {
+	rw.usage.coldGate.release()
 	rc := http.NewResponseController(rw.w)
 	err := rc.Flush()
 	_ = rc.SetWriteDeadline(time.Time{})

@@ -206,7 +206,8 @@ func (w *watchStream) followEntries() error {
 		if err != nil || (w.until > 0 && w.next >= w.until) {
 			return err
 		}
-		w.c.turn.end() // a watch that keeps up never waits for a turn
+		w.c.usage.coldGate.release() // An idle watch needs no slot.
+		w.c.turn.end()               // a watch that keeps up never waits for a turn
 		select {
 		case <-watcher.Woken():
 		case <-w.heartbeat.C:
@@ -224,10 +225,6 @@ func (w *watchStream) followEntries() error {
 
 // sendSpan sends the matching entries of a span, leaving the last chunk buffered.
 func (w *watchStream) sendSpan(s feed.Span) error {
-	defer w.c.usage.coldRead.release()
-	if err := w.admitCatchUp(s.First); err != nil {
-		return err
-	}
 	w.out.walk = walkFeed(w.c, w.h.backend, s.First, s.End, &w.filter, w.out.values)
 	w.collectUnreadableSeqs()
 	defer func() {
@@ -235,11 +232,7 @@ func (w *watchStream) sendSpan(s feed.Span) error {
 		w.out.walk = nil
 	}()
 	for w.next = s.First; w.next < s.End; {
-		if err := w.admitCatchUp(w.next); err != nil {
-			return err
-		}
 		err := w.encodeChunk(s.End)
-		w.c.usage.coldRead.release() // The client may be slow to read the chunk.
 		w.endBatchEvent(w.next)
 		w.addUnreadableEvents()
 		if len(w.out.buf) >= watchChunkSize || w.next < s.End || w.isLongWalk(s.First, s.End) {
@@ -253,14 +246,6 @@ func (w *watchStream) sendSpan(s feed.Span) error {
 		}
 	}
 	return nil
-}
-
-// admitCatchUp waits until the watch may read from seq. A watch that keeps up reads no evicted segment.
-func (w *watchStream) admitCatchUp(seq uint64) error {
-	if seq+watchScanLimit >= w.h.backend.NextSeq() {
-		return nil
-	}
-	return w.c.admitColdRead()
 }
 
 // pollHeartbeat sends a heartbeat if one is due. It fails if the server is closing.
@@ -281,7 +266,7 @@ func (w *watchStream) pollHeartbeat() error {
 // barrier is tolerated, because an election finishes before the next heartbeat.
 func (w *watchStream) sendHeartbeat() error {
 	c := w.c
-	if w.h.opt.Backend() != w.h.backend {
+	if w.h.opt.Backend() != c.plain {
 		return ledger.ErrRebuilding
 	}
 	if err := c.auth.reauthorize(); err != nil {

@@ -72,7 +72,7 @@ func (s *segments) openCold(name string, g manifest.Segment) (*table, error) {
 	if s.opts.Cold == nil {
 		return nil, fmt.Errorf("cannot read segment %s from %s in the object store: %w", infoOf(g).ID, g.Object.Name, ErrNoCold)
 	}
-	t := &table{first: g.FirstSeq, last: g.LastSeq, owner: s, object: g.Object}
+	t := &table{first: g.FirstSeq, last: g.LastSeq, owner: s, object: g.Object, tableState: new(tableState)}
 	f, err := s.openHeld(t, name)
 	if err != nil {
 		return nil, err

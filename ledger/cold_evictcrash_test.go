@@ -59,7 +59,7 @@ func TestEvictCrashes(t *testing.T) {
 	crash := func(n int64, last string) {
 		for i, keep := range []vfs.Keep{vfs.KeepNone, vfs.KeepAll, vfs.KeepRandom, vfs.KeepRandom, vfs.KeepRandom} {
 			store.setUnavailable(true)
-			r := (&replica{mem: mem, l: &Ledger{opts: opts}}).reopen(t,
+			r := (&replica{mem: mem, l: &Ledger{core: &core{opts: opts}}}).reopen(t,
 				vfs.CrashOptions{Keep: keep, Rand: rand.New(rand.NewPCG(uint64(n), uint64(i)))})
 			store.setUnavailable(false)
 			c.feed(r.l)

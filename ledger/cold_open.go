@@ -94,7 +94,7 @@ func (s *segments) openRemote(g manifest.Segment) (*table, error) {
 	if !g.Object.Exists() {
 		return nil, fmt.Errorf("segment %s: %w", infoOf(g).ID, ErrNoObject)
 	}
-	t := &table{first: g.FirstSeq, last: g.LastSeq, owner: s, object: g.Object}
+	t := &table{first: g.FirstSeq, last: g.LastSeq, owner: s, object: g.Object, tableState: new(tableState)}
 	t.refs.Store(1)
 	if s.shareEarlier(t) {
 		return t, nil

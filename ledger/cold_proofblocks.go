@@ -34,12 +34,10 @@ const (
 	maxProofBlockRetry   = time.Minute
 )
 
-// proofBlocks is a source that reads an object's proof blocks from their file, and the rest from
-// the object. It is safe for concurrent use.
+// proofBlocks describes an object's proof blocks and their file. It is safe for concurrent use.
 type proofBlocks struct {
-	forwardingSource
 	t        *table
-	reader   *sstable.Table // reads through this source
+	reader   *sstable.Table // reads through a proofBlockSource
 	reserved string         // the ledger's reserved prefix when the blocks were selected
 	prefixes []string       // of the ledger's own keys
 	isWhole  bool           // all data blocks are selected
@@ -65,10 +63,11 @@ func (t *table) proofBlocks() *proofBlocks {
 	if old != nil && old.reserved == reserved {
 		return old
 	}
+	t = t.shared() // The result outlives the read of a client.
 	b := &proofBlocks{t: t, reserved: reserved, prefixes: proofPrefixes(keys)}
 	err := b.selectExtents()
 	if err == nil {
-		b.reader, err = t.Through(func(src segfile.Source) segfile.Source { b.Source = src; return b })
+		b.reader, err = t.Through(func(src segfile.Source) segfile.Source { return proofBlockSource{forwardingSource{src}, b} })
 	}
 	if err != nil {
 		return nil // reads report the error
@@ -123,10 +122,14 @@ func (b *proofBlocks) selectExtents() error {
 // readerIf returns the reader of t's proof blocks if they are stored and serve the caller, and
 // otherwise t's own reader. Both return the same results.
 func (t *table) readerIf(serves func(*proofBlocks) bool) *sstable.Table {
-	if b := t.proofBlocks(); b != nil && b.isStored.Load() && serves(b) {
-		return b.reader
+	b := t.proofBlocks()
+	if b == nil || !b.isStored.Load() || !serves(b) {
+		return t.Table
 	}
-	return t.Table
+	if t.gate != nil {
+		return b.reader.WithGate(t.gate) // It reads the other blocks from the object.
+	}
+	return b.reader
 }
 
 // keyReader returns the reader for the versions of key.
@@ -170,8 +173,15 @@ func (b *proofBlocks) readFile(p []byte, at uint64) error {
 	return err
 }
 
+// A proofBlockSource reads an object's proof blocks from their file, and the rest from the object.
+type proofBlockSource struct {
+	forwardingSource
+	blocks *proofBlocks
+}
+
 // ReadAt implements segfile.Source.
-func (b *proofBlocks) ReadAt(p []byte, off int64) (int, error) {
+func (s proofBlockSource) ReadAt(p []byte, off int64) (int, error) {
+	b := s.blocks
 	if at, ok := b.locate(segfile.Handle{Offset: uint64(off), Length: uint64(len(p))}); ok {
 		if err := b.readFile(p, at); err == nil {
 			return len(p), nil
@@ -179,15 +189,16 @@ func (b *proofBlocks) ReadAt(p []byte, off int64) (int, error) {
 			b.drop()
 		}
 	}
-	return b.Source.ReadAt(p, off)
+	return s.Source.ReadAt(p, off)
 }
 
 // ReadFresh implements segfile.Refresher. It follows a checksum mismatch.
-func (b *proofBlocks) ReadFresh(p []byte, off int64) (int, error) {
+func (s proofBlockSource) ReadFresh(p []byte, off int64) (int, error) {
+	b := s.blocks
 	if _, ok := b.locate(segfile.Handle{Offset: uint64(off), Length: uint64(len(p))}); ok {
 		b.drop()
 	}
-	return b.forwardingSource.ReadFresh(p, off)
+	return s.forwardingSource.ReadFresh(p, off)
 }
 
 // drop has the file replaced, if the segment is still evicted.

@@ -54,7 +54,7 @@ func TestMergeRate(t *testing.T) {
 		}
 		many := make([]*table, doubleRateEvery)
 		for i := range many {
-			many[i] = new(table)
+			many[i] = &table{tableState: new(tableState)}
 			many[i].refs.Add(1)          // so that the last view does not close it
 			many[i].obsolete.Store(true) // so that the warmer does not read it
 		}
@@ -183,7 +183,7 @@ func TestWaitingIsLoggedOnce(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var log bytes.Buffer
 			o := Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}.withDefaults()
-			l := &Ledger{opts: o, stop: make(chan struct{}), progress: progress{changed: make(chan struct{})}}
+			l := &Ledger{core: &core{opts: o, stop: make(chan struct{}), progress: progress{changed: make(chan struct{})}}}
 			steps := 0
 			w := newWorker(l, func() (bool, error) {
 				steps++

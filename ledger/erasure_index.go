@@ -32,6 +32,7 @@ func (l *Ledger) FindSubjectSeqs(ctx context.Context, id erasure.SubjectID, o Su
 	}
 	defer v.release()
 	for _, t := range v.tables {
+		t = v.gated(t)
 		var found []uint64
 		switch {
 		case t.HasSubjectIndex():

@@ -54,7 +54,10 @@ func (l *Ledger) HasEvictedSegments() bool {
 func (v *view) firstEncrypted(key []byte) (seq uint64, _ error) {
 	hash := sstable.HashKey(key)
 	for _, t := range v.candidatesFor(key) {
-		if may, err := t.MayHaveEncrypted(key, hash); may || err != nil {
+		reader := v.borrow(t)
+		may, err := reader.MayHaveEncrypted(key, hash)
+		reader.giveBack()
+		if may || err != nil {
 			return t.first, t.wrapError(err)
 		}
 	}

@@ -20,7 +20,7 @@ func (s *segments) sortedCandidates(v *view, x stateproof.Extract) (sources []ex
 	sources = make([]extractfile.Source, len(tables))
 	counts := make([]uint64, len(tables))
 	if err := s.forEach(len(tables), slices.ContainsFunc(tables, (*table).isCold), func(i int) (err error) {
-		sources[i], counts[i], err = tables[i].sortedCandidates(&x, only)
+		sources[i], counts[i], err = v.gated(tables[i]).sortedCandidates(&x, only)
 		return tables[i].wrapError(err)
 	}); err != nil {
 		return nil, 0, err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/checklist"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -22,6 +23,13 @@ import (
 // each activity to a component that owns its own fields. See the package comment for the lock
 // order.
 type Ledger struct {
+	*core
+	gate   quota.Gate // nil unless the ledger came from WithGate
+	prover prover
+}
+
+// A core is the state that a Ledger shares with the results of its WithGate.
+type core struct {
 	jobs condition.Jobs // see FailingJobs
 
 	opts    Options
@@ -59,7 +67,6 @@ type Ledger struct {
 	checks    rootChecks
 	planner   compactionPlanner
 	missing   missingCache
-	prover    prover
 	captures  captures
 	holds     holds
 	replay    replayLookups
@@ -116,7 +123,7 @@ func Open(opts Options) (*Ledger, error) {
 }
 
 func newLedger(opts Options) *Ledger {
-	l := &Ledger{opts: opts, cache: cacheFor(opts), visits: new(atomic.Uint64), stop: make(chan struct{})}
+	l := &Ledger{core: &core{opts: opts, cache: cacheFor(opts), visits: new(atomic.Uint64), stop: make(chan struct{})}}
 	l.closing, l.interrupt = context.WithCancel(context.Background())
 	l.erasure.Store(new(erasure.State))
 	l.progress.changed = make(chan struct{})

@@ -82,7 +82,8 @@ type derivedState struct {
 // deriveState builds the in-memory state for a manifest. It takes ownership of one reference to
 // each table, even on failure.
 func (l *Ledger) deriveState(state *manifest.State, tables []*table) (*derivedState, error) {
-	v := &view{state: state, retained: new(retainedSet), tables: tables, records: newRecordSeqs(tables), gaps: new(gapCache)}
+	v := &view{viewState: &viewState{state: state, retained: new(retainedSet), tables: tables,
+		records: newRecordSeqs(tables), gaps: new(gapCache)}}
 	v.refs.Store(1)
 	fail := func(err error) (*derivedState, error) {
 		v.release()

@@ -2,9 +2,11 @@ package ledger
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/storage/keyindex"
 	"github.com/scribe-ledger/scribe/internal/storage/memtable"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
@@ -15,9 +17,16 @@ import (
 // A view is an immutable set of memtables and segments that together store every entry once. A seal
 // or flush replaces it. Readers hold a reference, which keeps its segments open.
 type view struct {
+	*viewState
+	gate quota.Gate // see ledger_gate.go; nil for the node's own reads
+}
+
+// A viewState is the part of a view that is the same for all readers.
+type viewState struct {
 	active   *memtable.Table
 	sealed   []*sealed // newest first
 	tables   []*table  // ascending by seq, contiguous from 0
+	hasCold  bool      // one of the tables is evicted; set by makeCurrent
 	state    *manifest.State
 	retained *retainedSet // the idempotency keys of active
 	refs     atomic.Int64 // one while it is the current view, plus one per reader
@@ -93,7 +102,10 @@ func (v *view) newestTypedVersion(key []byte, from, maxSeq uint64) (typedVersion
 	}
 	search := v.searchKey(key, from, maxSeq)
 	for t := search.next(); t != nil; t = search.next() {
-		if x, err := t.newestVersion(key, search.hash, from, maxSeq); err != nil || x.Exists {
+		reader := v.borrow(t)
+		x, err := reader.newestVersion(key, search.hash, from, maxSeq)
+		reader.giveBack()
+		if err != nil || x.Exists {
 			return ifAtLeast(x, from), t.wrapError(err)
 		}
 	}
@@ -117,7 +129,10 @@ func (v *view) getFromTables(key []byte, maxSeq uint64, opts sstable.GetOptions)
 	avoidsStore := opts.CachedOnly
 	for t := search.next(); t != nil; t = search.next() {
 		opts.CachedOnly = avoidsStore && t.isCold()
-		if e, err := t.getWith(key, maxSeq, opts); err == sstable.ErrNotCached {
+		reader := v.borrow(t)
+		e, err := reader.getWith(key, maxSeq, opts)
+		reader.giveBack()
+		if err == sstable.ErrNotCached {
 			return nil, err
 		} else if err != nil || e != nil {
 			return e, t.wrapError(err)
@@ -134,9 +149,11 @@ func (v *view) entryAt(seq uint64, peek bool) (*Entry, error) {
 
 // entryFrom is like entryAt, but lets the caller choose the reader of a segment.
 func (v *view) entryFrom(seq uint64, peek bool, readerOf func(*table) *sstable.Table) (*Entry, error) {
-	if t := v.tableOf(seq); t != nil {
+	if t := v.findTable(seq); t != nil {
 		t.countRead()
-		e, err := readerOf(t).GetBySeq(seq, peek)
+		reader := v.borrow(t)
+		defer reader.giveBack()
+		e, err := readerOf(reader).GetBySeq(seq, peek)
 		return &e, err
 	}
 	if m := v.memtableOf(seq); m != nil {
@@ -145,8 +162,11 @@ func (v *view) entryFrom(seq uint64, peek bool, readerOf func(*table) *sstable.T
 	return nil, nil
 }
 
-// tableOf returns the segment that contains seq, or nil.
-func (v *view) tableOf(seq uint64) *table {
+// tableOf returns the segment that contains seq, with the view's gate, or nil.
+func (v *view) tableOf(seq uint64) *table { return v.gated(v.findTable(seq)) }
+
+// findTable is like tableOf, but returns the element of v.tables.
+func (v *view) findTable(seq uint64) *table {
 	lo, hi := 0, len(v.tables)
 	for lo < hi {
 		mid := (lo + hi) / 2
@@ -178,9 +198,12 @@ func (v *view) memtableOf(seq uint64) *memtable.Table {
 func (v *view) readLeaves(first uint64, dst []merkle.Hash) error {
 	for len(dst) > 0 {
 		n := 0
-		if t := v.tableOf(first); t != nil {
+		if t := v.findTable(first); t != nil {
 			n = int(min(uint64(len(dst)), t.last-first+1))
-			if err := t.readLeaves(first, dst[:n]); err != nil {
+			reader := v.borrow(t)
+			err := reader.readLeaves(first, dst[:n])
+			reader.giveBack()
+			if err != nil {
 				return t.wrapError(err)
 			}
 		} else if m := v.memtableOf(first); m != nil {
@@ -245,8 +268,8 @@ func (s *views) updateView(edit func(*view)) {
 		return
 	}
 	old := s.current.Load()
-	next := &view{active: old.active, retained: old.retained, sealed: old.sealed, tables: old.tables, state: old.state, records: old.records,
-		gaps: old.gaps}
+	next := &view{viewState: &viewState{active: old.active, retained: old.retained, sealed: old.sealed, tables: old.tables, state: old.state, records: old.records,
+		gaps: old.gaps}}
 	edit(next)
 	for _, t := range next.tables {
 		t.refs.Add(1)
@@ -258,6 +281,7 @@ func (s *views) updateView(edit func(*view)) {
 
 // makeCurrent makes v the current view.
 func (s *views) makeCurrent(v *view) {
+	v.hasCold = slices.ContainsFunc(v.tables, (*table).isCold)
 	v.current, v.replaced = context.WithCancel(context.Background())
 	if old := s.current.Swap(v); old != nil {
 		old.replaced()

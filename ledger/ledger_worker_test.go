@@ -13,7 +13,7 @@ import (
 
 func TestWaitEndsIfTheWorkerKeepsFailing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := &Ledger{opts: Options{}.withDefaults(), stop: make(chan struct{}), progress: progress{changed: make(chan struct{})}}
+		l := &Ledger{core: &core{opts: Options{}.withDefaults(), stop: make(chan struct{}), progress: progress{changed: make(chan struct{})}}}
 		defer close(l.stop)
 		failure := errors.New("no such directory")
 		w := newWorker(l, func() (bool, error) { return true, failure })
@@ -37,7 +37,7 @@ func TestWaitEndsIfTheWorkerKeepsFailing(t *testing.T) {
 func TestWorkerBackoff(t *testing.T) {
 	const wrong = 8 // consecutive failures, which take 16 s
 	synctest.Test(t, func(t *testing.T) {
-		l := &Ledger{opts: Options{}.withDefaults(), stop: make(chan struct{}), progress: progress{changed: make(chan struct{})}}
+		l := &Ledger{core: &core{opts: Options{}.withDefaults(), stop: make(chan struct{}), progress: progress{changed: make(chan struct{})}}}
 		began, failure := time.Now(), errors.New("disk full")
 		var at []time.Duration
 		w := newWorker(l, func() (bool, error) {

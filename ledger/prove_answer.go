@@ -230,7 +230,7 @@ func (b *answerProver) provePart(p *answerPart) error {
 	if err != nil || r == nil || r.seq >= b.Statement.Checkpoint.Size {
 		return err
 	}
-	t := b.view.tables[p.table]
+	t := b.view.gated(b.view.tables[p.table])
 	byOrdinal, err := t.mapByOrdinal(p.records)
 	if err != nil {
 		return t.wrapError(err)

@@ -88,11 +88,22 @@ func (v *view) provableChain() (_ chain, err error) {
 	if cached == nil || !slices.Equal(cached.trees, trees) {
 		cached = &cachedChain{trees: trees}
 		if cached.chain, err = v.buildChain(m, trees); err != nil || len(cached.chain) < len(v.tables) {
-			return cached.chain, err // a missing record can arrive without a new view
+			return v.gatedChain(cached.chain), err // a missing record can arrive without a new view
 		}
 		v.chain.Store(cached)
 	}
-	return slices.Clone(cached.chain), nil
+	return v.gatedChain(cached.chain), nil
+}
+
+// gatedChain returns a copy of c whose segments have the view's gate.
+func (v *view) gatedChain(c chain) chain {
+	c = slices.Clone(c)
+	for i := range c {
+		if t, isSegment := c[i].sortedTree.(*table); isSegment {
+			c[i].sortedTree = v.gated(t)
+		}
+	}
+	return c
 }
 
 // A cachedChain is the chain of a view while its oldest memtable has certain trees.

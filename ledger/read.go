@@ -81,11 +81,12 @@ func (l *Ledger) getLive(key []byte, sel Selector, peek bool) (*Entry, error) {
 func (l *Ledger) findVersion(key []byte, sel Selector, peek bool) (*Entry, error) {
 	// Load the size before the view, so that the view contains every entry below the size.
 	next := l.published.Load()
-	v, err := l.acquire()
+	current, err := l.views.acquire()
 	if err != nil {
 		return nil, err
 	}
-	defer v.release()
+	defer current.release()
+	v := view{viewState: current.viewState, gate: l.gate} // Unlike that of l.acquire, it stays on the stack.
 	if next == 0 {
 		if sel.Kind == BySeq {
 			return nil, ErrVersionNotFound
@@ -156,7 +157,7 @@ func (v *view) countUntil(t int64, next uint64) (uint64, error) {
 	if i == 0 {
 		return 0, nil
 	}
-	table := v.tables[i-1]
+	table := v.gated(v.tables[i-1])
 	if table.Info().LastTime <= t {
 		return table.last + 1, nil
 	}

@@ -133,7 +133,7 @@ func (it *historyIterator) openTable(t *table) *tableVersions {
 }
 
 func (it *historyIterator) newVersions(t *table) *tableVersions {
-	v := &tableVersions{VersionIter: t.keyReader(it.key).Versions(it.key, it.before-1, !it.values), table: t}
+	v := &tableVersions{VersionIter: it.view.gated(t).keyReader(it.key).Versions(it.key, it.before-1, !it.values), table: t}
 	v.LeaveLarge = true
 	return v
 }
@@ -143,7 +143,9 @@ func (it *historyIterator) needsStore(t *table) bool {
 	if !t.isCold() {
 		return false
 	}
-	_, _, err := t.Get(it.key, it.before-1, sstable.GetOptions{LeaveLarge: true, CachedOnly: true})
+	reader := it.view.borrow(t) // The index may be in the store too.
+	defer reader.giveBack()
+	_, _, err := reader.Get(it.key, it.before-1, sstable.GetOptions{LeaveLarge: true, CachedOnly: true})
 	return err == sstable.ErrNotCached
 }
 

@@ -49,6 +49,7 @@ func (m *keyMerger) open(v *view, o *ScanOptions) {
 	for i := len(v.tables) - 1; i >= 0 && v.tables[i].last >= o.Since; i-- {
 		if t := v.tables[i]; t.first <= o.AsOf && t.mayOverlap(o.Start, o.End) {
 			if t.isCold() {
+				t = v.gated(t)
 				m.cold = append(m.cold, len(m.sources))
 				if m.segments == nil {
 					m.segments, o = t.owner, o.withSerialYield()

@@ -3,8 +3,10 @@ package ledger
 import (
 	"bytes"
 	"context"
+	"sync"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/storage/thintail"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -108,10 +110,20 @@ type table struct {
 	first, last uint64
 	object      manifest.Object // the object being read; zero if the segment file is local
 	// the segment file or metadata tail; nil if the tail is also read from the store
-	file     vfs.File
-	thin     *thintail.Tail // reads file if that is a thin tail; otherwise nil
-	nodes    []merkle.Hash  // preloaded ledger tree nodes; if nil, they are read on demand
-	earlier  *tlog.Tree     // supplies the nodes while the ledger opens, if Options.Earlier shares this Table
+	file vfs.File
+	thin *thintail.Tail // reads file if that is a thin tail; otherwise nil
+
+	// set only by withGate
+	ungated *table
+	gate    quota.Gate
+
+	*tableState
+}
+
+// A tableState is the mutable part of a table, which its gated copies share.
+type tableState struct {
+	nodes    []merkle.Hash // preloaded ledger tree nodes; if nil, they are read on demand
+	earlier  *tlog.Tree    // supplies the nodes while the ledger opens, if Options.Earlier shares this Table
 	refs     atomic.Int64
 	sharers  *atomic.Int64 // number of tables with this Table; nil without Options.RemoteMeta
 	reads    atomic.Uint64 // successful lookups and scans; see Placed.Reads
@@ -123,6 +135,7 @@ type table struct {
 	searched atomic.Bool                   // the segment records that it stores are in view.records
 
 	lookupFilter atomic.Pointer[keyFilter] // cached by filterForLookups
+	spares       sync.Pool                 // of *table; see view.borrow
 }
 
 // get looks up a key with a precomputed hash and returns nil if it is not found. If peek is set, it

@@ -29,7 +29,7 @@ func (s *segments) openUnknown(name string, span manifest.Range) (*table, error)
 // openAs opens the segment file with the ID and seq range in info. If expect is not nil, the file
 // must match it.
 func (s *segments) openAs(name string, info sstable.Info, expect *sstable.Info) (*table, error) {
-	t := &table{first: info.FirstSeq, last: info.LastSeq, owner: s}
+	t := &table{first: info.FirstSeq, last: info.LastSeq, owner: s, tableState: new(tableState)}
 	f, err := s.openHeld(t, name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, &vfs.CorruptError{File: name, Reason: fmt.Sprintf(

@@ -97,7 +97,7 @@ func (v *view) recordOf(i int) (*segmentRecord, error) {
 		if ok {
 			break
 		}
-		if err := v.records.indexTable(later); err != nil {
+		if err := v.records.indexTable(v.gated(later)); err != nil {
 			return nil, err
 		}
 		seq, ok = v.records.get(segment)
@@ -106,7 +106,7 @@ func (v *view) recordOf(i int) (*segmentRecord, error) {
 		return nil, nil
 	}
 	e, err := v.entryFrom(seq, false, (*table).recordReader)
-	if holder := v.tableOf(seq); holder != nil {
+	if holder := v.findTable(seq); holder != nil {
 		err = holder.wrapError(err)
 	}
 	if err != nil || e == nil {

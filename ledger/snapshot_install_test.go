@@ -72,7 +72,7 @@ func TestInstallCrashes(t *testing.T) {
 				installing := false
 				crash := func(n int64) {
 					for i, keep := range []vfs.Keep{vfs.KeepNone, vfs.KeepAll, vfs.KeepRandom, vfs.KeepRandom, vfs.KeepRandom} {
-						r := (&replica{mem: mem, l: &Ledger{opts: opts}}).reopen(t,
+						r := (&replica{mem: mem, l: &Ledger{core: &core{opts: opts}}}).reopen(t,
 							vfs.CrashOptions{Keep: keep, Rand: rand.New(rand.NewPCG(uint64(n), uint64(i)))})
 						_, noted, err := ReadInstallation(r.mem, "data")
 						if err != nil {

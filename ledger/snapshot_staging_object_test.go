@@ -216,7 +216,7 @@ func TestRepairCrashes(t *testing.T) {
 		crashes++
 		for i, keep := range []vfs.Keep{vfs.KeepNone, vfs.KeepAll, vfs.KeepRandom} {
 			store.setUnavailable(true)
-			r := (&replica{mem: mem, l: &Ledger{opts: opts}}).reopen(t,
+			r := (&replica{mem: mem, l: &Ledger{core: &core{opts: opts}}}).reopen(t,
 				vfs.CrashOptions{Keep: keep, Rand: rand.New(rand.NewPCG(uint64(n), uint64(i)))})
 			store.setUnavailable(false)
 			c.feed(r.l)

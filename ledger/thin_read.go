@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/storage/thintail"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -31,11 +32,12 @@ type thinSource struct {
 	metaOffset int64
 	// lastEnd is the end of the last omitted part of the tail that was read, and streak counts the
 	// adjacent reads before it. Concurrent readers only spoil this hint.
-	lastEnd, streak atomic.Int64
+	lastEnd, streak *atomic.Int64
 }
 
 func newThinSource(tail *thintail.Tail, object segfile.Source, o manifest.Object) *thinSource {
-	return &thinSource{forwardingSource: forwardingSource{object}, tail: tail, metaOffset: int64(o.MetaOffset)}
+	return &thinSource{forwardingSource: forwardingSource{object}, tail: tail, metaOffset: int64(o.MetaOffset),
+		lastEnd: new(atomic.Int64), streak: new(atomic.Int64)}
 }
 
 // ReadAt implements segfile.Source.
@@ -124,6 +126,9 @@ func (t *table) findLedgerTile(index uint64) (*thintail.Leaves, error) {
 		s.corruption.report(t.wrapError(err)) // has the thin tail renewed
 	}
 	if err != nil || merkle.RootOf(leaves[:]) != node {
+		if err := quota.Pass(t.gate); err != nil {
+			return nil, err
+		}
 		leaves, err = s.fetchTile(index)
 		if err != nil && !vfs.IsCorrupt(err) {
 			return nil, err

@@ -3,6 +3,7 @@ package ledger
 import (
 	"fmt"
 
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -102,7 +103,7 @@ func (l *Ledger) PeekLeaves(first uint64, dst []merkle.Hash) bool {
 	if l.opts.Leaves != nil {
 		return false
 	}
-	v, err := l.acquire()
+	v, err := l.views.acquire() // without the gate, because this reads only local files
 	if err != nil {
 		return false
 	}
@@ -126,7 +127,7 @@ func (l *Ledger) PeekLeaves(first uint64, dst []merkle.Hash) bool {
 
 // canCacheLeaves reports whether seq is in a segment whose leaves fit in the block cache.
 func (l *Ledger) canCacheLeaves(seq uint64) bool {
-	v, err := l.acquire()
+	v, err := l.views.acquire() // without the gate, because this reads only local files
 	if err != nil {
 		return false
 	}
@@ -149,6 +150,9 @@ func (l *Ledger) treeLeaves(tree *tlog.Tree, first uint64, dst []merkle.Hash) bo
 	node := tree.Level8(begin, begin+merkle.TileWidth)
 	if len(node) == 0 {
 		return false // the tree keeps the last tile in memory
+	}
+	if quota.Pass(l.gate) != nil {
+		return false // The read from the segments gets the error.
 	}
 	tile := make([]merkle.Hash, merkle.TileWidth)
 	if err := l.opts.Leaves(begin, tile); err != nil || merkle.RootOf(tile) != node[0] {

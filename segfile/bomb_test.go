@@ -26,7 +26,7 @@ func TestBombs(t *testing.T) {
 			block = append(block, stored...)
 			head.checksum = blockSum(0, 0, block)
 			head.encode(block)
-			r := &Reader{src: NewBytesSource("f", block), blocksEnd: uint64(len(block))}
+			r := &Reader{src: NewBytesSource("f", block), openFile: &openFile{blocksEnd: uint64(len(block))}}
 			r.slicer = r.src.(Slicer)
 			testkit.CheckAllocBound(t, len(block), func() {
 				if b, err := r.Block(Handle{0, uint64(len(block))}, nil); !isCorrupt(err) {

@@ -79,7 +79,7 @@ func FuzzBlock(f *testing.F) {
 		block = append(block, stored...)
 		head.checksum = blockSum(0, 0, block)
 		head.encode(block)
-		r := &Reader{src: NewBytesSource("f", block), blocksEnd: uint64(len(block))}
+		r := &Reader{src: NewBytesSource("f", block), openFile: &openFile{blocksEnd: uint64(len(block))}}
 		r.slicer = r.src.(Slicer)
 		h := Handle{0, uint64(len(block))}
 		testkit.CheckAllocBound(t, len(block), func() {

@@ -15,12 +15,17 @@ import (
 // A Reader reads a finished file. It is immutable and safe for concurrent use. Returned data is on
 // the heap.
 type Reader struct {
-	src       Source
-	slicer    Slicer // src, if it can be read in place
+	*openFile
+	src    Source
+	slicer Slicer // src, if it can be read in place
+	lender Lender // src, if it is a Lender
+}
+
+// An openFile is the state that the Readers of one file share.
+type openFile struct {
 	foot      footer
 	sections  []section
 	blocksEnd uint64 // blocks occupy [0, blocksEnd)
-	lender    Lender // src, if it is a Lender
 	dec       decoder
 	bufPool   sync.Pool // *[]byte buffers for reading stored blocks from a source that is not a Slicer
 }
@@ -28,10 +33,8 @@ type Reader struct {
 // Open verifies the footer and the section table of src. Blocks and sections are verified as they
 // are read.
 func Open(src Source) (_ *Reader, err error) {
-	r := &Reader{src: src}
+	r := newReader(new(openFile), src)
 	r.bufPool.New = func() any { return new([]byte) }
-	r.slicer, _ = src.(Slicer)
-	r.lender, _ = src.(Lender)
 	size := src.Size()
 	if size < footerLen {
 		return nil, corruptError(src.Name(), 0, "%d bytes are too few for a segment file; it was truncated", size)
@@ -62,6 +65,16 @@ func Open(src Source) (_ *Reader, err error) {
 	}
 	return r, nil
 }
+
+func newReader(file *openFile, src Source) *Reader {
+	r := &Reader{openFile: file, src: src}
+	r.slicer, _ = src.(Slicer)
+	r.lender, _ = src.(Lender)
+	return r
+}
+
+// WithSource returns a reader of the same file that reads it from src. It performs no I/O.
+func (r *Reader) WithSource(src Source) *Reader { return newReader(r.openFile, src) }
 
 // Name returns the source's name.
 func (r *Reader) Name() string { return r.src.Name() }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -48,6 +49,21 @@ type Prefetcher interface {
 // as corrupt.
 type Refresher interface {
 	ReadFresh(p []byte, off int64) (int, error)
+}
+
+// A Gateable is a Source that reads from an object store, and can do so for one client.
+type Gateable interface {
+	// WithGate returns a source of the same bytes that passes gate before each request to the store. Its
+	// Prefetch, if any, may therefore block.
+	WithGate(gate quota.Gate) Source
+}
+
+// WithGate returns src.WithGate(gate), or src if it is not a Gateable.
+func WithGate(src Source, gate quota.Gate) Source {
+	if g, ok := src.(Gateable); ok {
+		return g.WithGate(gate)
+	}
+	return src
 }
 
 // A BytesSource is a Source backed by memory.

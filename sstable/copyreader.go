@@ -1,5 +1,7 @@
 package sstable
 
+import "github.com/scribe-ledger/scribe/internal/base/quota"
+
 // A copy is built by a ski-rental rule: only once its absence has cost enough. Building a copy
 // takes one pass over the segment's blocks. Readers pay for each block that they miss in the cache,
 // minus the cost of reading the same entries from a copy. Once they have paid a fraction of the
@@ -27,6 +29,7 @@ func (t *Table) missCost() uint64 {
 type copyReader struct {
 	subset
 	copies *Transposer
+	gate   quota.Gate // of the reader's table; may be nil
 	begun  bool
 	copy   *seqCopy // may be nil, or not cover the reader's position
 	bucket *loadedBucket
@@ -40,7 +43,11 @@ func newCopyReader(copies *Transposer, s subset) copyReader {
 	if s.entries > s.t.props.Entries/2 {
 		s = s.t.selectAll() // share the copy of the unfiltered readers
 	}
-	return copyReader{subset: s, copies: copies}
+
+	// A copy outlives its first reader, whose departure must not fail the pass for the others.
+	gate := s.t.gate
+	s.t = s.t.shared()
+	return copyReader{subset: s, copies: copies, gate: gate}
 }
 
 // find returns the record of seq, or nil if the entry must be read from the segment. Unless mayLoad
@@ -75,7 +82,22 @@ func (r *copyReader) charge(seq, cost uint64) {
 		r.copy = r.copies.trackCopy(&r.subset, seq)
 	}
 	if r.copies.addDebt(r.copy, cost, r.direct) {
-		r.copies.advancePass(r.copy, min(cost/localMissCost*stepBlocks, maxStepBlocks))
+		r.advancePass(min(cost/localMissCost*stepBlocks, maxStepBlocks))
 	}
 	r.direct = 0
+}
+
+// advancePass advances the pass of the reader's copy. For a client, it passes the gate before each step,
+// while it holds no lock. The reader's own next read reports a failure of the gate.
+func (r *copyReader) advancePass(blocks uint64) {
+	if r.gate == nil {
+		r.copies.advancePass(r.copy, blocks)
+		return
+	}
+	for ; blocks > 0 && !r.copy.isReady.Load() && !r.copy.isDropped.Load(); blocks-- {
+		if r.gate.Admit() != nil {
+			return
+		}
+		r.copies.advancePass(r.copy, 1)
+	}
 }

@@ -76,7 +76,7 @@ type encryptedIndex map[int]segfile.Handle
 
 // getEncryptedIndex reads the index on first use.
 func (t *Table) getEncryptedIndex() (encryptedIndex, error) {
-	if index := t.encrypted.Load(); index != nil {
+	if index := t.shared().encrypted.Load(); index != nil {
 		return *index, nil
 	}
 	at, ok := t.file.SectionAt(sectionEncryptedIndex)
@@ -96,7 +96,7 @@ func (t *Table) getEncryptedIndex() (encryptedIndex, error) {
 		partition := int(d.LE32())
 		index[partition] = decodeHandle(&d, blocks.Offset)
 	}
-	t.encrypted.Store(&index)
+	t.shared().encrypted.Store(&index)
 	return index, nil
 }
 

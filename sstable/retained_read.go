@@ -58,6 +58,7 @@ func (x *retainedIndex) add(d *Digest, beginsTile bool) {
 // FindRetainedKey returns the key with this digest if it expires after now, or nil. It reads only
 // the meta tail. Corruption yields a *vfs.CorruptError, and is never reported as an absent key.
 func (t *Table) FindRetainedKey(d *Digest, now int64) (*RetainedKey, error) {
+	t = t.shared() // Only that table has the keys.
 	if k, err := t.retained.find(d, now); k != nil || err != nil {
 		return k, err
 	}

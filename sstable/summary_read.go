@@ -15,7 +15,7 @@ import (
 // getSummaryIndex returns a summaryRef for each partition, indexed by its number, or nil if the
 // segment has no summaries. It reads the index on first use.
 func (t *Table) getSummaryIndex() ([]summaryRef, error) {
-	if refs := t.summaries.Load(); refs != nil {
+	if refs := t.shared().summaries.Load(); refs != nil {
 		return *refs, nil
 	}
 	at, ok := t.file.SectionAt(sectionSummaryIndex)
@@ -34,7 +34,7 @@ func (t *Table) getSummaryIndex() ([]summaryRef, error) {
 	for n := t.top.keyed; n < len(refs); n++ {
 		refs[n] = summaryRef{decodeSummary(&d), decodeHandle(&d, t.summariesOffset())}
 	}
-	t.summaries.Store(&refs)
+	t.shared().summaries.Store(&refs)
 	return refs, nil
 }
 

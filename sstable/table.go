@@ -6,6 +6,7 @@ import (
 	"math"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/base/tally"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/segfile"
@@ -68,6 +69,10 @@ type Table struct {
 
 	subjectFences *resident[[]byte] // see getSubjectFences
 	nextWarmTile  uint64            // owned by WarmTiles
+
+	// set only by WithGate
+	ungated *Table
+	gate    quota.Gate
 }
 
 // Open validates the footer, the section table and the sections needed for lookups, and checks them

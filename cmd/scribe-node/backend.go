@@ -5,6 +5,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/internal/security/access"
@@ -25,6 +26,12 @@ type nodeBackend struct {
 	bucketWarning string // see config.Tier.BucketWarning
 }
 
+// WithGate implements capability.Gateable.
+func (b nodeBackend) WithGate(gate quota.Gate) any {
+	b.Backend = b.Gated(gate)
+	return b
+}
+
 // Package httpapi finds these interfaces by type assertion. See package capability.
 var (
 	_ interface {
@@ -37,6 +44,7 @@ var (
 		httpapi.IndexRebuilder
 	} = (*placeholder)(nil)
 	_ interface {
+		capability.Gateable
 		capability.KeyTableHolder
 		capability.SubjectKeyHolder
 		feed.BatchSource

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 )
 
 // ReadAheadBytes is the default memory limit for read-ahead.
@@ -141,23 +143,31 @@ const (
 	fromStore             // only a new request
 )
 
-// readRange fills p with the bytes of o at off. The range must be within the object.
-func (r *Ranges) readRange(o *SealedObject, p []byte, off int64, from cachePolicy) error {
+// readRange fills p with the bytes of o at off. The range must be within the object. If no cache has
+// them, it first passes gate, which may be nil.
+func (r *Ranges) readRange(o *SealedObject, p []byte, off int64, from cachePolicy, gate quota.Gate) error {
 	deadline := time.Now().Add(r.opts.Deadline)
 	if from != fromStore && r.ahead.read(o, p, off, deadline) {
 		return nil
 	}
-	ctx, cancel := context.WithDeadline(r.ctx, deadline)
+	if from == allCaches && r.opts.Cache.Get(o, p, off) {
+		return nil
+	}
+
+	// The wait at the gate does not count, or a slow but healthy store would time out and open the breaker.
+	remaining := time.Until(deadline)
+	if err := quota.Pass(gate); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(r.ctx, remaining)
 	defer cancel()
+
 	if from == fromStore {
 		r.opts.Cache.Drop(o, off, len(p))
 		r.ahead.dropRange(o, off, int64(len(p)))
 		data, err := r.fetchWithRetry(ctx, o, off, int64(len(p)))
 		copy(p, data)
 		return err
-	}
-	if from == allCaches && r.opts.Cache.Get(o, p, off) {
-		return nil
 	}
 	data, led, err := r.fetchShared(ctx, o, off, int64(len(p)))
 	if err != nil {

@@ -60,8 +60,8 @@ func newReadAhead(r *Ranges) *readAhead {
 }
 
 // announce starts prefetching [off, off+n) of an object. It returns false if the whole range does
-// not currently fit. It never blocks.
-func (a *readAhead) announce(o *SealedObject, off, n int64) bool {
+// not currently fit. It never blocks. Once client is done, chunks that are still queued are dropped.
+func (a *readAhead) announce(client context.Context, o *SealedObject, off, n int64) bool {
 	if a.limit <= 0 || a.r.opts.Inline {
 		return true // prefetching is disabled, so a retry is pointless
 	}
@@ -86,7 +86,7 @@ func (a *readAhead) announce(o *SealedObject, off, n int64) bool {
 			stop = a.chunks[o.Name][at].off // stop at the start of an existing chunk
 			fallthrough
 		case at < 0:
-			if !a.startChunk(o, off, stop) {
+			if !a.startChunk(client, o, off, stop) {
 				return false
 			}
 			off = stop
@@ -114,14 +114,14 @@ func (a *readAhead) contains(o *SealedObject, off int64) bool {
 
 // startChunk starts the request for a chunk. It returns false if the chunk does not fit. The caller
 // must hold mu.
-func (a *readAhead) startChunk(o *SealedObject, off, end int64) bool {
+func (a *readAhead) startChunk(client context.Context, o *SealedObject, off, end int64) bool {
 	buf, ok := a.reserveBuffer(end - off)
 	if !ok {
 		return false
 	}
 	p := &prefetchChunk{owner: a, off: off, end: end, done: make(chan struct{}), buf: buf, charged: max(end-off, int64(cap(buf))),
 		unread: end - off, lastUsed: a.r.opts.Now()}
-	if !a.r.startGoroutine(func() { a.fetchChunk(o, p) }) {
+	if !a.r.startGoroutine(func() { a.fetchChunk(client, o, p) }) {
 		return false
 	}
 	at, _ := slices.BinarySearchFunc(a.chunks[o.Name], off, func(q *prefetchChunk, off int64) int {
@@ -134,7 +134,7 @@ func (a *readAhead) startChunk(o *SealedObject, off, end int64) bool {
 }
 
 // fetchChunk makes a single attempt to read a chunk.
-func (a *readAhead) fetchChunk(o *SealedObject, p *prefetchChunk) {
+func (a *readAhead) fetchChunk(client context.Context, o *SealedObject, p *prefetchChunk) {
 	defer close(p.done)
 	ctx, cancel := context.WithTimeout(a.r.ctx, a.r.opts.Deadline)
 	defer cancel()
@@ -145,12 +145,27 @@ func (a *readAhead) fetchChunk(o *SealedObject, p *prefetchChunk) {
 		p.err = a.r.canceledError(ctx, o)
 		return
 	}
+	if client.Err() != nil && a.dropUnlessAwaited(o, p) {
+		p.err = client.Err()
+		return
+	}
 	p.err = a.r.withSlot(ctx, o, func() (err error) {
 		p.data, err = a.r.attemptRead(ctx, o, p.off, p.end-p.off, p.buf)
 		return err
 	})
 	p.err = a.r.recordOutcome(o, p.err)
 	a.r.metrics.ahead.Inc()
+}
+
+// dropUnlessAwaited removes a chunk for which no reader waits, and reports whether it did.
+func (a *readAhead) dropUnlessAwaited(o *SealedObject, p *prefetchChunk) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if p.readers > 0 {
+		return false
+	}
+	a.removeChunk(o.Name, p)
+	return true
 }
 
 // read fills b from the chunks that cover [off, off+len(b)), waiting for those in flight. It

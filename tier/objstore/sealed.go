@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -52,6 +53,7 @@ type Cold struct {
 	object   SealedObject
 	uncached bool        // bypass the disk cache
 	meta     io.ReaderAt // [MetaOffset, Bytes) of the object, at offset 0; nil if not local
+	gate     quota.Gate  // nil for the node's own reads
 }
 
 // Open returns a source for an object without making a request. meta is the object's meta tail,
@@ -73,6 +75,14 @@ func (c *Cold) Uncached() *Cold {
 	u := *c
 	u.uncached = true
 	return &u
+}
+
+// WithGate implements segfile.Gateable. A request that has passed the gate is not canceled, because
+// other reads may have joined it.
+func (c *Cold) WithGate(gate quota.Gate) segfile.Source {
+	gated := *c
+	gated.gate = gate
+	return &gated
 }
 
 // Name returns the object's name, prefixed with the store's.
@@ -117,7 +127,7 @@ func (c *Cold) readAt(p []byte, off int64, from cachePolicy) (int, error) {
 		remote = p[:max(0, min(int64(len(p)), c.object.MetaOffset-off))]
 	}
 	if len(remote) > 0 {
-		if err := c.ranges.readRange(&c.object, remote, off, from); err != nil {
+		if err := c.ranges.readRange(&c.object, remote, off, from, c.gate); err != nil {
 			return 0, err
 		}
 	}
@@ -132,7 +142,7 @@ func (c *Cold) readAt(p []byte, off int64, from cachePolicy) (int, error) {
 }
 
 // Prefetch announces that [off, off+n) will soon be read sequentially. It returns false if the
-// whole range does not currently fit. It never blocks.
+// whole range does not currently fit. It blocks only in the gate of WithGate.
 func (c *Cold) Prefetch(off, n int64) bool {
 	end := c.object.Bytes
 	if c.meta != nil {
@@ -141,7 +151,13 @@ func (c *Cold) Prefetch(off, n int64) bool {
 	if off < 0 || n <= 0 || off >= end {
 		return true
 	}
-	return c.ranges.ahead.announce(&c.object, off, min(n, end-off))
+	n = min(n, end-off)
+
+	needsRequest := c.gate != nil && !(c.IsPrefetched(off) && c.IsPrefetched(off+n-1))
+	if needsRequest && c.gate.Admit() != nil {
+		return false // The read of the range gets the error.
+	}
+	return c.ranges.ahead.announce(quota.ContextOf(c.gate), &c.object, off, n)
 }
 
 // IsPrefetched implements segfile.Prefetcher. It reports whether the byte at off is buffered or in

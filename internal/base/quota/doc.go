@@ -21,7 +21,8 @@
 // # Shared pools
 //
 // Neither a slot nor memory can be taken back from its holder. One caller therefore never gets all
-// of a pool, and waiters take turns by [Origin]; see [Queue].
+// of a pool, and waiters take turns by [Origin]; see [Queue]. A [Gate] takes a request's share and its
+// cancellation to the code that reads the object store.
 //
 // # Memory budget
 //

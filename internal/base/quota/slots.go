@@ -23,13 +23,13 @@ type slotRequest struct {
 }
 
 // NewSlots returns a pool of size slots, of which one caller holds at most seven eighths.
-func NewSlots(size int64) *Slots { return NewSlotsWithShare(size, callerShare(size)) }
+func NewSlots(size int64) *Slots { return newSlotsWithShare(size, callerShare(size)) }
 
 // NewSlotsPerCaller returns a pool in which each caller has n slots of its own.
-func NewSlotsPerCaller(n int64) *Slots { return NewSlotsWithShare(math.MaxInt64, n) }
+func NewSlotsPerCaller(n int64) *Slots { return newSlotsWithShare(math.MaxInt64, n) }
 
-// NewSlotsWithShare returns a pool of size slots, of which one caller holds at most share.
-func NewSlotsWithShare(size, share int64) *Slots {
+// newSlotsWithShare returns a pool of size slots, of which one caller holds at most share.
+func newSlotsWithShare(size, share int64) *Slots {
 	return &Slots{size: size, share: share, heldBy: make(map[Caller]int64)}
 }
 
@@ -58,6 +58,16 @@ func (s *Slots) Acquire(ctx context.Context, o Origin, n int64) error {
 	}
 	s.grant()
 	return context.Cause(ctx)
+}
+
+// TryAcquire is like Acquire, but returns false instead of waiting.
+func (s *Slots) TryAcquire(o Origin, n int64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	w := s.waiters.Push(o, slotRequest{n, make(chan struct{})})
+	s.grant()
+	wasWaiting := s.waiters.Remove(w)
+	return !wasWaiting
 }
 
 // Release returns n slots that were acquired for o.

@@ -3,6 +3,7 @@ package capability
 import (
 	"context"
 
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/retention"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
@@ -16,6 +17,7 @@ type Member interface {
 	AuditRecorder
 	ExpiryScheduler
 	FilterRecorder
+	Gateable
 	GenerationReporter
 	KeyTableHolder
 	LedgerOwner
@@ -50,6 +52,13 @@ type (
 		BarrierAt(ctx context.Context, micros int64) error
 	}
 )
+
+// A Gateable is a backend that reads from an object store, and can do so for one client.
+type Gateable interface {
+	// WithGate returns a backend of the same type whose reads pass gate; see ledger.Ledger.WithGate. A
+	// type that embeds a Gateable must override the method, or its reads pass no gate.
+	WithGate(gate quota.Gate) any
+}
 
 // A RejoinerHolder provides an httpapi.Rejoiner, which this package cannot name.
 type RejoinerHolder[Rejoiner any] interface{ Rejoiner() Rejoiner }

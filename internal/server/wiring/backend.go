@@ -5,6 +5,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/admin/backup"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/server/capability"
@@ -17,6 +18,7 @@ import (
 type Backend struct {
 	httpapi.Reader
 	*node.Node
+	ledger *ledger.Ledger // the node's, possibly with a gate
 }
 
 // Package httpapi finds these interfaces by type assertion. See package capability.
@@ -43,7 +45,19 @@ var (
 )
 
 // NewBackend returns the backend of n.
-func NewBackend(n *node.Node) Backend { return Backend{n.Ledger(), n} }
+func NewBackend(n *node.Node) Backend { return Backend{n.Ledger(), n, n.Ledger()} }
+
+// Ledger returns the ledger through which b reads.
+func (b Backend) Ledger() *ledger.Ledger { return b.ledger }
+
+// WithGate implements capability.Gateable.
+func (b Backend) WithGate(gate quota.Gate) any { return b.Gated(gate) }
+
+// Gated is WithGate for the types that embed a Backend.
+func (b Backend) Gated(gate quota.Gate) Backend {
+	gated := b.ledger.WithGate(gate)
+	return Backend{gated, b.Node, gated}
+}
 
 // ProveState implements httpapi.StateProver.
 func (b Backend) ProveState(opts ledger.StateProofOptions, cover ledger.Cover) (*ledger.StateProof, error) {

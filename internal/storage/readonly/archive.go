@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -52,6 +53,15 @@ const defaultInterval = 30 * time.Second
 // An Archive serves a ledger's latest publication. It implements httpapi.Backend and is safe for
 // concurrent use.
 type Archive struct {
+	*archiveState
+
+	// set only by WithGate
+	gate  quota.Gate
+	gated atomic.Pointer[publication] // cached by withGate
+}
+
+// An archiveState is the state that an Archive shares with the results of its WithGate.
+type archiveState struct {
 	store    objstore.Store
 	opts     Options
 	ranges   *objstore.Ranges
@@ -96,7 +106,7 @@ func Open(ctx context.Context, store objstore.Store, opts Options) (*Archive, er
 	}
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
 	opts.ReadTimeout = cmp.Or(opts.ReadTimeout, 10*time.Second)
-	a := &Archive{store: store, opts: opts, ranges: opts.Ranges}
+	a := &Archive{archiveState: &archiveState{store: store, opts: opts, ranges: opts.Ranges}}
 	if a.ranges == nil {
 		a.ranges = objstore.NewRanges(store, objstore.RangesOptions{Deadline: opts.ReadTimeout, Registerer: opts.Registerer})
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -39,7 +40,7 @@ const (
 func readCurrent[T any](a *Archive, do func(*publication) (T, error)) (T, error) {
 	for {
 		e := a.current.Load()
-		v, err := do(e)
+		v, err := do(a.withGate(e))
 		switch {
 		case errors.Is(err, ledger.ErrClosed) && a.current.Load() != e:
 			continue
@@ -53,6 +54,25 @@ func readCurrent[T any](a *Archive, do func(*publication) (T, error)) (T, error)
 	}
 }
 
+// WithGate implements capability.Gateable.
+func (a *Archive) WithGate(gate quota.Gate) any {
+	return &Archive{archiveState: a.archiveState, gate: gate}
+}
+
+// withGate returns e, or a copy of it whose ledger has the archive's gate.
+func (a *Archive) withGate(e *publication) *publication {
+	if a.gate == nil {
+		return e
+	}
+	if gated := a.gated.Load(); gated != nil && gated.isSameAs(e) {
+		return gated
+	}
+	gated := *e
+	gated.ledger = e.ledger.WithGate(a.gate)
+	a.gated.Store(&gated)
+	return &gated
+}
+
 // refreshOnCorruption looks for a newer publication if a read of e hit corruption, and reports
 // whether it found a newer publication. The cluster may have compacted segments, published the
 // result and deleted the old objects before the next scheduled poll.
@@ -60,14 +80,14 @@ func (a *Archive) refreshOnCorruption(e *publication, err error) bool {
 	if !errors.As(err, new(*vfs.CorruptError)) {
 		return false
 	}
-	if a.current.Load() == e {
+	if a.current.Load().isSameAs(e) {
 		ctx, cancel := context.WithTimeout(a.ctx, a.opts.ReadTimeout)
 		defer cancel()
 		if _, err := a.Refresh(ctx); err != nil && a.ctx.Err() == nil {
 			a.opts.Logger.Warn("cannot serve the latest publication; still serving the previous one", "error", err)
 		}
 	}
-	return a.current.Load() != e
+	return !a.current.Load().isSameAs(e)
 }
 
 // iterator iterates over one publication. It cannot switch to a newer one, but its errors trigger a

@@ -23,6 +23,9 @@ type publication struct {
 	regions bool        // the ledger has regions, and therefore signed timestamps
 }
 
+// isSameAs reports whether e and other are the same publication, whatever their gates.
+func (e *publication) isSameAs(other *publication) bool { return e.Published == other.Published }
+
 // signedCheckpoint returns the checkpoint as stored, signed or not.
 func (e *publication) signedCheckpoint() sign.Signed {
 	return sign.Signed{Checkpoint: e.Checkpoint, Note: string(e.Note)}

@@ -103,6 +103,7 @@ func All() []Mutation {
 		clockMutations(),
 		descriptorMutations(),
 		httpServerMutations(),
+		shareMutations(),
 		relayMutations(),
 		discoveryMutations(),
 		failoverMutations(),

@@ -112,7 +112,7 @@ func objectStoreMutations() []Mutation {
 			Tests: []string{"./tier", "./internal/cluster/node"}, SkipSim: noStoreLoad},
 		{Bug: 65, Name: "no-deadline", What: "a read waits indefinitely for a stalled store",
 			Edits: []Edit{{File: "tier/objstore/ranges.go", In: "func (r *Ranges) readRange(",
-				Old: "context.WithDeadline(r.ctx, deadline)", New: "context.WithCancel(r.ctx)"}},
+				Old: "context.WithTimeout(r.ctx, remaining)", New: "context.WithTimeout(r.ctx, remaining+1000*time.Hour)"}},
 			Tests: []string{"./tier/objstore"}, SkipSim: inlineStore, Hangs: true},
 		{Bug: 65, Name: "daemon-waits",
 			What: "the tier daemon blocks on the store and neither evicts nor responds meanwhile",

@@ -100,7 +100,7 @@ func segmentMutations() []Mutation {
 				Old: "bytes.Compare(info.MaxKey, start) >= 0", New: "bytes.Compare(info.MaxKey, start) > 0"}},
 			Tests: []string{"./ledger"}, SkipSim: storageOnly},
 		{Bug: 52, Name: "last-seq-missed", What: "the last entry of a segment is looked up in the next segment",
-			Edits: []Edit{{File: "ledger/ledger_view.go", In: "func (v *view) tableOf(",
+			Edits: []Edit{{File: "ledger/ledger_view.go", In: "func (v *view) findTable(",
 				Old: "v.tables[mid].last < seq", New: "v.tables[mid].last <= seq"}},
 			Tests: []string{"./ledger"}, SkipSim: storageOnly},
 		{Bug: 52, Name: "first-version-missed", What: "the history of a key omits the first entry of a segment",

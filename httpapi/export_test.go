@@ -1,0 +1,32 @@
+package httpapi
+
+import (
+	"context"
+
+	"github.com/scribe-ledger/scribe/internal/base/quota"
+)
+
+// ReadRoutes returns the patterns of the declared routes that append nothing.
+func ReadRoutes() (patterns []string) {
+	for _, spec := range newAPI(Options{Backend: Always(newModel())}).declareRoutes() {
+		if !spec.writes {
+			patterns = append(patterns, spec.pattern)
+		}
+	}
+	return patterns
+}
+
+// TakeColdShare uses up the share of cold reads of an access key, until release is called.
+func (a *API) TakeColdShare(name string) (release func()) {
+	origin := quota.Origin{Caller: a.callers.Named(name)}
+	_ = a.coldReads.Acquire(context.Background(), origin, coldReadsPerCaller) // The context never ends.
+	return func() { a.coldReads.Release(origin, coldReadsPerCaller) }
+}
+
+// IsWaitingForColdShare reports whether a request of an access key waits for its share of cold reads.
+func (a *API) IsWaitingForColdShare(name string) bool {
+	return a.coldReads.IsWaiting(a.callers.Named(name))
+}
+
+// HeldMemory returns the bytes that requests have reserved.
+func (a *API) HeldMemory() int64 { return a.budget.Held() }
