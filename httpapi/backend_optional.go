@@ -165,14 +165,17 @@ func consistencyBetween(b ProofReader, size, otherSize uint64) ([]merkle.Hash, e
 	return proof, err
 }
 
-// subjectKeys returns the subject keys of a backend, or nodeapi.ErrNoErasure.
+// subjectKeys returns the subject keys of a backend, or nodeapi.ErrNoErasure. They look up statuses through
+// the backend, so that a read's lookups pass its gate.
 func subjectKeys(backend any) (*subject.Keys, error) {
-	if owner, ok := backend.(capability.SubjectKeyHolder); ok {
-		if keys := owner.Subjects(); keys != nil {
-			return keys, nil
-		}
+	owner, ok := backend.(interface {
+		capability.SubjectKeyHolder
+		subject.Statuses
+	})
+	if !ok || owner.Subjects() == nil {
+		return nil, nodeapi.ErrNoErasure
 	}
-	return nil, nodeapi.ErrNoErasure
+	return owner.Subjects().WithStatuses(owner), nil
 }
 
 func isArchive(backend any) bool {

@@ -88,6 +88,7 @@ func (f *coldFixture) reads() map[string]routeReads {
 		"GET /tile/*tile": {cold: []string{"entries/000"}},
 
 		"GET /v1/admin/subjects":    {cold: []string{""}, needsSubjects: true},
+		"POST /v1/subjects/erased":  {cold: []string{` {"subjects":["ann","bob"]}`}, isTenants: true, needsSubjects: true},
 		"GET /v1/proof/erasure/:id": {cold: []string{f.erasedID}, needsSubjects: true},
 	}
 }
@@ -107,9 +108,8 @@ var exemptRoutes = map[string]string{
 	"they read the ledger's own entries, with the same backend methods as the routes of the table": `GET /v1/proof/access,
 		GET /checkpoint, GET /checkpoint/key/changes, GET /v1/audits, POST /v1/proof/audit, POST /v1/proof/erasure,
 		GET /v1/index, GET /v1/admin/reconcile, GET /v1/admin/tenants, GET /v1/admin/tenants/:name`,
-	"they read only statuses, which package subject looks up for all callers and without a gate": `POST /v1/subjects/erased,
-		POST /v1/admin/subjects/describe`,
-	"it passes a key to the handlers of /v1/kv/": `*`,
+	"it needs a node with a key store, and looks up statuses as POST /v1/subjects/erased does": `POST /v1/admin/subjects/describe`,
+	"it passes a key to the handlers of /v1/kv/":                                               `*`,
 }
 
 // A slowStore counts the reads of segments, and can hold them.

@@ -175,5 +175,5 @@ func (k *Keys) status(id erasure.SubjectID) (erasure.Status, error) {
 	if !k.ledger.Erasure().HasStatuses() {
 		return erasure.Status{}, nil
 	}
-	return k.ledger.SubjectStatus(id)
+	return k.statuses.SubjectStatus(id)
 }

@@ -18,12 +18,17 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// Ledger is the replicated state on which Keys depends.
-type Ledger interface {
-	// Erasure returns the current state. The entries of all its changes must already be readable.
-	Erasure() *erasure.State
+// Statuses looks up the statuses of subjects, which can be in evicted segments.
+type Statuses interface {
 	// SubjectStatus returns the newest Status of a subject that this node has applied.
 	SubjectStatus(id erasure.SubjectID) (erasure.Status, error)
+}
+
+// Ledger is the replicated state on which Keys depends.
+type Ledger interface {
+	Statuses
+	// Erasure returns the current state. The entries of all its changes must already be readable.
+	Erasure() *erasure.State
 	// HasLossMarker reports whether this node has applied the entry of a marker. See erasure.Loss.
 	HasLossMarker(marker erasure.SubjectID) (bool, error)
 	// Barrier returns once this node has applied everything that was committed before the call. An
@@ -82,6 +87,16 @@ type Options struct {
 
 // Keys manages the keys of one ledger's subjects.
 type Keys struct {
+	*keysState
+	statuses Statuses
+}
+
+// WithStatuses returns Keys that share everything with k, but look up statuses in s, which must read
+// the same ledger. A request uses it so that the lookups wait for its share, and end with it.
+func (k *Keys) WithStatuses(s Statuses) *Keys { return &Keys{k.keysState, s} }
+
+// A keysState is the state that Keys share with the results of WithStatuses.
+type keysState struct {
 	ledger    Ledger
 	store     store
 	owner     Owner
@@ -140,7 +155,7 @@ func New(o Options) *Keys {
 		o.Now = time.Now
 	}
 	o.Retry.MaxDelay = cmp.Or(o.Retry.MaxDelay, maxRetryDelay)
-	k := &Keys{ledger: o.Ledger, owner: o.Owner, master: o.Master, service: o.KeyService, isArchive: o.IsArchive, cache: newCache(),
+	k := &keysState{ledger: o.Ledger, owner: o.Owner, master: o.Master, service: o.KeyService, isArchive: o.IsArchive, cache: newCache(),
 		store: store{objects: o.Objects, retry: o.Retry, now: o.Now, breaker: objstore.NewBreaker(),
 			readSlots: quota.NewSlots(readSlots), writeSlots: quota.NewSlots(writeSlots), checkWrite: o.CheckWrite, checkDestroy: o.CheckDestroy},
 		checkStore: o.CheckStore, checkRotation: o.CheckRotation, checkLoss: o.CheckLoss, access: o.Access, level: o.Level,
@@ -148,7 +163,7 @@ func New(o Options) *Keys {
 	if k.owner == nil {
 		k.owner = soleOwner{&k.store}
 	}
-	return k
+	return &Keys{k, o.Ledger}
 }
 
 // A semaphore is a lock for which a caller waits only as long as its context allows.

@@ -118,7 +118,7 @@ func (r *Reader) Key(ctx context.Context, id erasure.KeyID) (*Key, error) {
 	}
 	// An erasure may have been ordered since the status was read.
 	isCurrent := r.keys.passBarrier(ctx)
-	if err := r.checkStatus(id); errors.Is(err, ErrErased) {
+	if err := r.checkStatus(id); err != nil {
 		return nil, err
 	}
 	if isCurrent && !missing.IsDestroyed {
