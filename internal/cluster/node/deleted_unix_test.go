@@ -14,17 +14,26 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-func TestNodeStopsWhenItsLogIsReplaced(t *testing.T) {
+// openSettledNode returns a node on the real file system that has one entry. It has also recorded its
+// feature level, which it could not do in a directory that the test has moved.
+func openSettledNode(t *testing.T) (*Node, Options) {
 	opts := testOptions(vfs.NewOS())
 	opts.Dir = filepath.Join(t.TempDir(), "data")
 	n := openNode(t, opts)
+	testkit.Await(t, "the feature level", func() bool { return n.FeatureLevel() > 0 })
+
 	_, err := n.Write(t.Context(), put("k", "v"))
 	testkit.NoError(t, err)
+	return n, opts
+}
+
+func TestNodeStopsWhenItsLogIsReplaced(t *testing.T) {
+	n, opts := openSettledNode(t)
 	hasWarning := func() bool { return strings.Contains(fmt.Sprint(n.failingJobs()), "cannot find the log at its path") }
 
 	testkit.NoError(t, os.Rename(opts.Dir, opts.Dir+".old"))
 	testkit.Await(t, "the warning", hasWarning)
-	_, err = n.Write(t.Context(), put("k", "renamed"))
+	_, err := n.Write(t.Context(), put("k", "renamed"))
 	testkit.NoError(t, err)
 
 	testkit.NoError(t, os.Symlink(opts.Dir+".old", opts.Dir))
@@ -47,11 +56,7 @@ func TestNodeStopsWhenItsLogIsReplaced(t *testing.T) {
 }
 
 func TestNodeStopsWhenItsLogIsDeleted(t *testing.T) {
-	opts := testOptions(vfs.NewOS())
-	opts.Dir = filepath.Join(t.TempDir(), "data")
-	n := openNode(t, opts)
-	_, err := n.Write(t.Context(), put("k", "v"))
-	testkit.NoError(t, err)
+	n, opts := openSettledNode(t)
 
 	testkit.NoError(t, os.Rename(opts.Dir, opts.Dir+".renamed"))
 	if err := n.log.CheckDeleted(); err != nil {
