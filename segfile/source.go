@@ -51,15 +51,19 @@ type Refresher interface {
 	ReadFresh(p []byte, off int64) (int, error)
 }
 
+// A Gate admits one client's requests to the object store. Its Admit method waits until the client may read,
+// or returns an error. Its Context method returns a context that is done once the client has gone.
+type Gate = quota.Gate
+
 // A Gateable is a Source that reads from an object store, and can do so for one client.
 type Gateable interface {
 	// WithGate returns a source of the same bytes that passes gate before each request to the store. Its
 	// Prefetch, if any, may therefore block.
-	WithGate(gate quota.Gate) Source
+	WithGate(gate Gate) Source
 }
 
 // WithGate returns src.WithGate(gate), or src if it is not a Gateable.
-func WithGate(src Source, gate quota.Gate) Source {
+func WithGate(src Source, gate Gate) Source {
 	if g, ok := src.(Gateable); ok {
 		return g.WithGate(gate)
 	}

@@ -71,7 +71,7 @@ var layers = []map[string]string{
 		"internal/server/jsonenc":    "merkle",
 		"ledger/manifest":            "hashindex merkle wire",
 		"internal/storage/diskspace": "vfs",
-		"segfile":                    "vfs",
+		"segfile":                    "quota vfs",
 		"tlog":                       "merkle",
 		"wal":                        "metricset raft vfs",
 	},
@@ -84,8 +84,8 @@ var layers = []map[string]string{
 		"internal/storage/system":   "tlog",
 		"internal/storage/memtable": "merkle tally tlog",
 		"sign":                      "merkle tlog",
-		"sstable":                   "merkle segfile tally tlog vfs wire",
-		"tier/objstore":             "backoff condition merkle metricset segfile tlog vfs wire",
+		"sstable":                   "merkle quota segfile tally tlog vfs wire",
+		"tier/objstore":             "backoff condition merkle metricset quota segfile tlog vfs wire",
 	},
 	{
 		"internal/security/erasure":  "system tlog wire",
@@ -135,7 +135,7 @@ var layers = []map[string]string{
 		"internal/cluster/writeplan":  "access command erasure index ledger merkle nodeapi subject tlog wire",
 		"internal/security/signer": `clock command condition cosig identity ledger merkle metricset nodeapi
 			plaintext raft sign subject tlog vfs wire`,
-		"internal/server/capability": "access ledger retention sign subject",
+		"internal/server/capability": "access ledger quota retention sign subject",
 		"internal/server/feed":       "access index ledger",
 		"tier": `archive condition humanize keyindex ledger manifest merkle metricset nodeapi
 			objstore ownership quota raft segfile sstable threshold tlog vfs wire`,
@@ -171,7 +171,7 @@ var layers = []map[string]string{
 		"internal/admin/migrate":   "access client dial humanize spool system tlog",
 		"internal/admin/reconcile": "access client command erasure index integer manifest merkle percent recovery system tlog transfer userfile",
 		"internal/storage/readonly": `access archive clock condition erasure index ledger merkle metricset
-			nodeapi objstore raft sign stateproof subject tier tlog vfs`,
+			nodeapi objstore quota raft sign stateproof subject tier tlog vfs`,
 	},
 	{
 		"internal/server/gateway": "calljson client erasure httpapi httpserver humanize position tlog",
@@ -184,10 +184,10 @@ var layers = []map[string]string{
 		"internal/cluster/lifecycle": `archive backup config datadir discovery failover identity keybackup node objstore ownership recovery
 			tier vfs wal`,
 		"internal/server/wiring": `backup capability config datadir diag diskspace failover feed httpapi identity ledger masterkey membership node
-			objstore regions segfile sign signer stateproof subject tier tlog trust vfs wal`,
+			objstore quota regions segfile sign signer stateproof subject tier tlog trust vfs wal`,
 	},
 	{
-		"embedded": `backup client condition config folder httpapi httpserver identity keybackup manifest masterkey node nodeapi objstore raft recovery
+		"embedded": `backup client condition config folder httpapi httpserver identity keybackup manifest masterkey node nodeapi objstore quota raft recovery
 			sign signer tlog trust vfs wiring`,
 	},
 	{
