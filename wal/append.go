@@ -154,6 +154,14 @@ type restartPoint struct {
 // The caller must hold appendMu. Any error poisons the log, except running out of space or file
 // descriptors before the header is synced.
 func (l *Log) rollFile(need int64, restart *restartPoint) (*logFile, error) {
+	previous := l.acquireActiveFile()
+	if previous != nil {
+		defer previous.release()
+	}
+	if err := l.checkPathForRoll(previous, l.appendProbeLocked); err != nil {
+		return nil, err
+	}
+
 	size := max(l.opts.FileBytes, roundBlock(headerSize+need))
 	sp, recycled := l.spares.take(size)
 	var file vfs.File
@@ -193,6 +201,13 @@ func (l *Log) rollFile(need int64, restart *restartPoint) (*logFile, error) {
 		f.release()
 		return nil, l.poison(fmt.Errorf("initialize log file %s: %w", name, err))
 	}
+
+	// A copy can have arrived since the first check. The new header now records where previous ends.
+	if err := l.checkPathForRoll(previous, skipProbe); err != nil {
+		f.release()
+		return nil, err
+	}
+
 	f.path = name
 	f.batchEnd, f.batchSum, f.end, f.endSum = headerSize, f.hdr.sum, headerSize, f.hdr.sum
 	if recycled {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -13,8 +15,8 @@ import (
 // checksum, which depends on everything before it.
 const comparedBytes = 32
 
-// CheckPath poisons the log if the path of the file that it appends to names another file, as after a copy
-// of the directory has taken its place. The next Open would not find the appends since that copy was made.
+// CheckPath poisons the log if another file or another log has taken the place of the file that it appends
+// to, as when a copy replaces the directory. The next Open would not find the appends since that copy was made.
 // The error then wraps ErrPoisoned. Any other error means that the path cannot be looked up, and leaves the
 // log usable. CheckPath is safe for concurrent use.
 //
@@ -27,20 +29,62 @@ func (l *Log) CheckPath() error {
 	}
 	defer f.release()
 
-	isReplaced, err := l.isReplaced(f)
+	isReplaced, err := l.isReplaced(f, l.appendProbe)
+	if errors.Is(err, fs.ErrNotExist) {
+		isReplaced = l.hasLogFilesAtPath() // A copy can be older than f.
+	}
 	switch {
 	case !l.isActive(f):
 		// The log has moved on, and may have removed or reused the file itself.
 		return nil
 	case isReplaced:
-		return l.poison(fmt.Errorf("the log file %s was replaced by another file while this node was running; move the "+
-			"original back before you start the node, because a copy lacks the writes since it was made", f.path))
+		return l.poisonAsReplaced(f)
 	}
 	return err
 }
 
+// checkPathForRoll is the part of CheckPath that rollFile needs for the previous file f, which may be nil.
+// If the log continued in a copy, neither directory would have all entries, and CheckPath would see
+// nothing wrong. A file that is missing counts too, because the directory at the path is then not its own.
+func (l *Log) checkPathForRoll(f *logFile, probe prober) error {
+	if f == nil {
+		return nil
+	}
+
+	isReplaced, err := l.isReplaced(f, probe)
+	switch {
+	case isReplaced:
+		return l.poisonAsReplaced(f)
+	case errors.Is(err, fs.ErrNotExist):
+		return l.poison(fmt.Errorf("the log file %s was moved or deleted while this node was running, so the log cannot "+
+			"start its next file; %s", f.path, replacedAdvice))
+	}
+	return l.checkWritable() // The probe can fail. Another failed lookup shows nothing.
+}
+
+const replacedAdvice = "move the original back before you start the node, because a copy lacks the writes since it was made"
+
+func (l *Log) poisonAsReplaced(f *logFile) error {
+	return l.poison(fmt.Errorf("the log file %s was replaced by another file while this node was running; %s", f.path, replacedAdvice))
+}
+
+// hasLogFilesAtPath reports whether the path of the log's directory shows any log file.
+func (l *Log) hasLogFilesAtPath() bool {
+	names, _ := l.opts.FS.List(l.opts.Dir) // A failed lookup shows nothing.
+	return slices.ContainsFunc(names, func(name string) bool {
+		_, isLogFile := parseLogName(name)
+		return isLogFile
+	})
+}
+
+// A prober appends a batch to a file that no earlier copy has, and reports whether it could.
+type prober func(*logFile) (bool, error)
+
+// skipProbe is the prober for a file that must not grow.
+func skipProbe(*logFile) (bool, error) { return false, nil }
+
 // isReplaced reports whether the file at the path of f lacks the last batch of f.
-func (l *Log) isReplaced(f *logFile) (bool, error) {
+func (l *Log) isReplaced(f *logFile, probe prober) (bool, error) {
 	mayDiffer, err := vfs.MayBeReplaced(f.file, f.path)
 	if err != nil || !mayDiffer {
 		return false, err
@@ -50,7 +94,7 @@ func (l *Log) isReplaced(f *logFile) (bool, error) {
 	// the path shows even that one, the numbers mean nothing, and further batches would only fill the log.
 	isProbed := false
 	if !l.hasUnstableNumbers.Load() {
-		isProbed, err = l.appendProbe(f)
+		isProbed, err = probe(f)
 		if err != nil {
 			return false, err
 		}
@@ -71,6 +115,11 @@ func (l *Log) isReplaced(f *logFile) (bool, error) {
 func (l *Log) appendProbe(f *logFile) (bool, error) {
 	l.appendMu.Lock()
 	defer l.appendMu.Unlock()
+	return l.appendProbeLocked(f)
+}
+
+// appendProbeLocked is like appendProbe, but the caller must hold appendMu.
+func (l *Log) appendProbeLocked(f *logFile) (bool, error) {
 	if err := l.checkWritable(); err != nil {
 		return false, err
 	}

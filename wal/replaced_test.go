@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
@@ -96,5 +97,93 @@ func TestCheckPathWithUnstableInodeNumbers(t *testing.T) {
 	mustAppend(t, l, nil, makeEntries(201, 1, 1, 10))
 	if err := l.CheckPath(); !errors.Is(err, ErrPoisoned) {
 		t.Errorf("CheckPath: %v", err)
+	}
+}
+
+// fillFile appends entries until the log has no room for another in its first file.
+func fillFile(t *testing.T, l *Log, size int) {
+	for l.activeFile() == nil || l.activeFile().hasSpace(BatchBytes(makeEntries(1, 1, 1, size))) {
+		mustAppend(t, l, nil, makeEntries(l.LastIndex()+1, 1, 1, size))
+	}
+}
+
+// A log that continued in the copy would leave neither directory with all entries.
+func TestLogDoesNotContinueInACopy(t *testing.T) {
+	const size = 5000
+	moves := map[string]func(t *testing.T, dir, earlyCopy string){
+		"an earlier copy": func(t *testing.T, dir, earlyCopy string) {
+			testkit.NoError(t, os.Rename(dir, dir+".old"))
+			testkit.NoError(t, os.Rename(earlyCopy, dir))
+		},
+		"a current copy": func(t *testing.T, dir, _ string) { replaceByCopy(t, dir) },
+		"nothing":        func(t *testing.T, dir, _ string) { testkit.NoError(t, os.Rename(dir, dir+".old")) },
+	}
+	for name, move := range moves {
+		t.Run(name, func(t *testing.T) {
+			dir := filepath.Join(t.TempDir(), "wal")
+			l := openAt(t, vfs.NewOS(), dir)
+			testkit.NoError(t, l.Prepare())
+			testkit.NoError(t, os.CopyFS(dir+".copy", os.DirFS(dir)))
+			fillFile(t, l, size)
+			last := l.LastIndex()
+
+			move(t, dir, dir+".copy")
+			err := l.Append(nil, makeEntries(last+1, 1, 1, size))
+			if !errors.Is(err, ErrPoisoned) || !strings.Contains(err.Error(), "move the original back") {
+				t.Fatalf("Append: %v", err)
+			}
+
+			l.Close()
+			if got := openAt(t, vfs.NewOS(), dir+".old").LastIndex(); got != last {
+				t.Errorf("the original has %d entries, want %d", got, last)
+			}
+		})
+	}
+}
+
+// A swappingFS calls swap before it renames a file.
+type swappingFS struct {
+	vfs.FS
+	swap func()
+}
+
+func (s *swappingFS) Rename(oldName, newName string) error {
+	s.swap()
+	return s.FS.Rename(oldName, newName)
+}
+
+func TestCopyArrivesWhileTheLogStartsAFile(t *testing.T) {
+	dir, fsys := filepath.Join(t.TempDir(), "wal"), &swappingFS{vfs.NewOS(), func() {}}
+	l := openAt(t, fsys, dir)
+	testkit.NoError(t, l.Prepare())
+	testkit.NoError(t, os.CopyFS(dir+".copy", os.DirFS(dir)))
+	fillFile(t, l, 5000)
+
+	fsys.swap = func() {
+		testkit.NoError(t, os.Rename(dir, dir+".old"))
+		testkit.NoError(t, os.Rename(dir+".copy", dir))
+	}
+	if err := l.Append(nil, makeEntries(l.LastIndex()+1, 1, 1, 5000)); !errors.Is(err, ErrPoisoned) {
+		t.Errorf("Append: %v", err)
+	}
+}
+
+func TestCheckPathFindsACopyFromBeforeTheActiveFile(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "wal")
+	l := openAt(t, vfs.NewOS(), dir)
+	fillFile(t, l, 5000)
+	testkit.NoError(t, os.CopyFS(dir+".copy", os.DirFS(dir)))
+	mustAppend(t, l, nil, makeEntries(l.LastIndex()+1, 1, 1, 5000))
+
+	testkit.NoError(t, os.Rename(dir, dir+".old"))
+	testkit.NoError(t, os.Mkdir(dir, 0o700)) // as at a mount point that has lost its volume
+	if err := l.CheckPath(); !errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrPoisoned) {
+		t.Errorf("CheckPath with an empty directory: %v", err)
+	}
+
+	testkit.NoError(t, os.Remove(dir))
+	testkit.NoError(t, os.Rename(dir+".copy", dir))
+	if err := l.CheckPath(); !errors.Is(err, ErrPoisoned) {
+		t.Errorf("CheckPath with the copy: %v", err)
 	}
 }
