@@ -29,9 +29,12 @@ func TestFailoverAfterSweep(t *testing.T) {
 func failOverAfterSweep(o *operator) {
 	voters := o.running(func(p *process) bool { return p.region == o.home })
 	replicas := o.running(func(p *process) bool { return p.region != o.home })
-	o.runUntil("evictions on every replica", func() bool {
-		return !slices.ContainsFunc(replicas, func(p *process) bool { return len(p.evictedObjects()) < 2 })
+	var needed []string
+	o.runUntil("an object that every replica has evicted", func() bool {
+		needed = evictedByAll(replicas)
+		return len(needed) > 0
 	})
+	crash(replicas...) // A compaction of their own would replace the object.
 
 	o.partition(1, o.home)
 	for _, p := range replicas {
@@ -39,10 +42,7 @@ func failOverAfterSweep(o *operator) {
 		o.forceRemove(o.awaitLeader(), p)
 	}
 	o.runUntil("the sweep of an object that every replica needs", func() bool {
-		return slices.ContainsFunc(replicas[0].evictedObjects(), func(name string) bool {
-			hasFile := func(p *process) bool { return !slices.Contains(p.evictedObjects(), name) }
-			return !o.bucket.hasObject(name) && !slices.ContainsFunc(replicas, hasFile)
-		})
+		return slices.ContainsFunc(needed, func(name string) bool { return !o.bucket.hasObject(name) })
 	})
 	crash(voters...)
 	for _, p := range voters {
@@ -73,6 +73,14 @@ func failOverAfterSweep(o *operator) {
 			o.must(fmt.Errorf("%v reports %+v", p, damaged))
 		}
 	}
+}
+
+// evictedByAll returns the objects of which none of the machines has a file.
+func evictedByAll(machines []*process) []string {
+	return slices.DeleteFunc(machines[0].evictedObjects(), func(name string) bool {
+		hasFile := func(p *process) bool { return !slices.Contains(p.evictedObjects(), name) }
+		return slices.ContainsFunc(machines, hasFile)
+	})
 }
 
 func (b *bucket) hasObject(name string) bool {
