@@ -74,7 +74,7 @@ export class TransferBatch {
       sendBatch(query, { ...tracking, wasUncertain, statesAge: false });
     // The client's own would forget its callers' idempotency keys in favor of these random ones.
     const calls = new Calls();
-    const call = { key, began: performance.now(), rejections: 0 };
+    const call = { key, began: performance.now(), rejections: 0, earlier: undefined };
     return calls.run(call, send, (counted) => this.prove(counted, context));
   }
 
