@@ -92,13 +92,15 @@ func (p *Process) Start(opts node.Options) error {
 	if err := p.opts.Host.Enter(how, o); err != nil {
 		return err
 	}
-	if err := p.commitRestore(o); err != nil {
-		return err
-	}
 	if o.Join != nil {
 		p.store.setClaim(tier.ClaimJoined)
 	}
-	if err := p.open(true); err != nil {
+	if o.Restore != nil {
+		err = p.restore(o)
+	} else {
+		err = p.open(true)
+	}
+	if err != nil {
 		return err
 	}
 	if o.Tier != nil { // the store is checked; a later open may find a compacted segment swept

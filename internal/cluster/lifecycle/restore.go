@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/admin/backup"
@@ -15,8 +16,14 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// restoredTimeout limits reading the archive's identity when the node already has a ledger.
-const restoredTimeout = time.Second
+const (
+	// restoredTimeout limits reading the archive's identity when the node already has a ledger.
+	restoredTimeout = time.Second
+	// sweptTimeout limits finding out why an object is missing.
+	sweptTimeout = time.Minute
+	// maxRestoreAttempts limits the publications from which a restoring node tries to open.
+	maxRestoreAttempts = 8
+)
 
 // prepareRestore configures a new directory to start from the archive's latest publication. It
 // changes nothing in the store. If the directory is already initialized, prepareRestore only checks
@@ -44,32 +51,80 @@ func (p *Process) prepareRestore(opts *node.Options) error {
 	})
 }
 
-// commitRestore runs once a node has been cleared to bootstrap.
-func (p *Process) commitRestore(opts *node.Options) error {
-	if opts.Restore == nil {
-		return nil
-	}
-
+// restore fills the directory and opens the node, once that has been cleared to bootstrap. Both steps read
+// the source, whose sweep can delete an object in the meantime.
+func (p *Process) restore(opts *node.Options) error {
 	source := opts.SourceTier().Store
-	err := p.opts.Host.AccessArchive(func(ctx context.Context) error {
-		if len(opts.Initial) > 1 {
-			// The initial members have agreed on this publication, so none can move to a newer one by itself.
-			return archive.ExplainSwept(ctx, source, p.stageRestore(ctx, opts))
+	// Several initial members have agreed on one publication, so none can move to a newer one by itself.
+	isAlone := len(opts.Initial) <= 1
+
+	for attempt := 1; ; attempt++ {
+		err := p.opts.Host.AccessArchive(func(ctx context.Context) error {
+			if !isAlone {
+				return archive.ExplainSwept(ctx, source, p.stageRestore(ctx, opts))
+			}
+			return p.stageNewest(ctx, opts)
+		})
+		if err != nil {
+			return err
+		}
+		if err := p.store.remember(); err != nil { // a restart must not mistake the backup for its own store
+			return err
 		}
 
-		// A node that restores alone reads the archive again, because the wait may have been long.
-		return archive.Follow(ctx, source, func() (err error) {
-			opts.Restore, err = node.ReadArchive(ctx, *opts)
-			if err != nil {
-				return err
-			}
-			return p.stageRestore(ctx, opts)
-		})
+		err = explainSwept(source, p.open(attempt == 1))
+		if !errors.Is(err, archive.ErrSwept) {
+			return err
+		}
+		if err := revertRestore(opts.FS, opts.Dir); err != nil {
+			return err
+		}
+		if !isAlone || attempt == maxRestoreAttempts {
+			return err
+		}
+		p.opts.Logger.Info("the archive has changed during the restore; continuing with its newest publication")
+	}
+}
+
+// stageNewest reads the archive again, because the wait for the bootstrap may have been long, and stages it.
+func (p *Process) stageNewest(ctx context.Context, opts *node.Options) error {
+	return archive.Follow(ctx, opts.SourceTier().Store, func() (err error) {
+		opts.Restore, err = node.ReadArchive(ctx, *opts)
+		if err != nil {
+			return err
+		}
+		return p.stageRestore(ctx, opts)
 	})
+}
+
+// explainSwept is archive.ExplainSwept for an error of opening the node.
+func explainSwept(source objstore.Store, err error) error {
+	ctx, cancel := context.WithTimeout(context.Background(), sweptTimeout)
+	defer cancel()
+	return archive.ExplainSwept(ctx, source, err)
+}
+
+// revertRestore makes a directory new again after its first opening has failed. It holds no write, because
+// stageRestore has found it without a ledger. IDENTITY goes first, so that a crash in between leaves a
+// directory that is rejected, and not one that opens as an empty ledger.
+func revertRestore(fsys vfs.FS, dir string) error {
+	if err := fsys.Remove(path.Join(dir, identity.FileName)); err != nil {
+		return err
+	}
+	if err := fsys.SyncDir(dir); err != nil {
+		return err
+	}
+
+	tails, err := fsys.List(path.Join(dir, identity.SegmentDir))
 	if err != nil {
 		return err
 	}
-	return p.store.remember() // a restart must not mistake the backup for its own store
+	for _, name := range tails {
+		if err := fsys.Remove(path.Join(dir, identity.SegmentDir, name)); err != nil {
+			return err
+		}
+	}
+	return fsys.Remove(path.Join(dir, identity.ManifestName))
 }
 
 // stageRestore prepares the data directory as scribe restore does. The segments stay in the source if

@@ -3,10 +3,16 @@ package lifecycle
 import (
 	"context"
 	"errors"
+	"os"
 	"strings"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/storage/readonly/buckettest"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -55,4 +61,44 @@ func TestCheckRestored(t *testing.T) {
 			t.Errorf("ledger %q, with the store away: %v", ledger, err)
 		}
 	}
+}
+
+// A plainHost opens a node that has no network and is never stepped.
+type plainHost struct {
+	t    *testing.T
+	node *node.Node
+}
+
+func (h *plainHost) AccessArchive(step func(context.Context) error) error { return step(h.t.Context()) }
+func (h *plainHost) Enter(Entry, *node.Options) error                     { return nil }
+func (h *plainHost) CloseNode(Stop)                                       {}
+
+func (h *plainHost) OpenNode(opts *node.Options, _ bool) (_ *node.Node, err error) {
+	h.node, err = node.Open(*opts)
+	return h.node, err
+}
+
+// The segments stay in the source, so the node still reads that while it opens.
+func TestRestoringNodeContinuesAfterSweep(t *testing.T) {
+	buckettest.SweepAtEveryRead(t, func(t *testing.T, s objstore.Store, first *archive.Published) {
+		c, err := config.Load(nil, nil, os.ReadFile)
+		testkit.NoError(t, err)
+		c.Node.DataDir, c.Archive.RestoreFrom = "data", s.Name()
+		disk, host := vfs.NewMem(), &plainHost{t: t}
+		testkit.NoError(t, disk.MkdirAll("data"))
+		p, err := Begin(Options{Host: host, FS: disk, Config: &c})
+		testkit.NoError(t, err)
+
+		ranges := objstore.NewRanges(s, objstore.RangesOptions{})
+		defer ranges.Close()
+		opts := node.Options{FS: disk, Dir: "data", NodeID: 1, Manual: true, Tier: &tier.Options{Store: s, Ranges: ranges}}
+		opts.WAL.FileBytes = 1 << 20
+		testkit.NoError(t, p.Start(opts))
+		defer host.node.Close()
+
+		size := host.node.Ledger().NextSeq()
+		if size != p.nodeOpts.Restore.State.TreeSize || size < first.State.TreeSize {
+			t.Errorf("the node has %d entries, and the publication %d", size, p.nodeOpts.Restore.State.TreeSize)
+		}
+	})
 }
