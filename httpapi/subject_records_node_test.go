@@ -120,6 +120,8 @@ func TestSearchReadsOnlyTheSubjectsBlocks(t *testing.T) {
 		_, err := c.Batch(t.Context(), ops, "")
 		testkit.NoError(t, err)
 	}
+	// This indexes the entries' keys. The periodic search for missing keys would otherwise read the whole object.
+	admin.want(200, "POST /v1/admin/keystore/sweep")
 	admin.want(200, "POST /v1/admin/seal")
 	admin.want(200, "POST /v1/admin/tier?evict=1")
 
