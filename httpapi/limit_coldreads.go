@@ -38,6 +38,7 @@ type coldGate struct {
 	mu         sync.Mutex // guards the fields below; held during a wait, which concurrent reads share
 	isHeld     bool
 	hasRead    bool  // the request has reached the store
+	isExempt   bool  // the response has outlasted a wait, and continues without a slot
 	mustUnwind bool  // see readReserved
 	failure    error // of a wait; a read that ignores an error must not wait a second time
 }
@@ -101,7 +102,7 @@ func (g *coldGate) isBusy() bool {
 
 // acquireIfBusy waits for a slot if the request needs one. The caller must hold mu.
 func (g *coldGate) acquireIfBusy() error {
-	if g.failure != nil || g.isHeld || !g.isBusy() {
+	if g.failure != nil || g.isHeld || g.isExempt || !g.isBusy() {
 		return g.failure
 	}
 	if g.mustUnwind {
@@ -119,7 +120,9 @@ func (g *coldGate) acquireIfBusy() error {
 		return nil
 	}
 	g.failure = g.req.Context().Err()
-	if g.failure == nil {
+	// A response that has started cannot report the timeout, and its client would lose what it has received.
+	g.isExempt = g.failure == nil && g.req.lease.responding.Load()
+	if g.failure == nil && !g.isExempt {
 		g.failure = overloaded("too many of your reads are waiting for the object store, so nothing was done; send fewer at a time")
 	}
 	return g.failure

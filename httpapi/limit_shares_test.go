@@ -35,7 +35,8 @@ func newStalledBackend() *stalledBackend {
 func (b *stalledBackend) IsStoreBusy() bool          { return true }
 func (b *stalledBackend) NeedsStore(key []byte) bool { return strings.HasPrefix(string(key), "cold") }
 
-// gatedStalledBackend is a stalledBackend whose reads of cold keys pass a gate.
+// gatedStalledBackend is a stalledBackend whose reads of cold keys pass a gate. So do the reads of a large
+// value, after its first chunk.
 type gatedStalledBackend struct {
 	*stalledBackend
 	gate quota.Gate
@@ -54,6 +55,25 @@ func (b gatedStalledBackend) Peek(key []byte, sel ledger.Selector) (*ledger.Entr
 		<-b.open
 	}
 	return b.model.Peek(key, sel)
+}
+
+func (b gatedStalledBackend) OpenValue(seq uint64) (ledger.Value, error) {
+	value, err := b.model.OpenValue(seq)
+	return gatedValue{value, b.gate}, err
+}
+
+type gatedValue struct {
+	ledger.Value
+	gate quota.Gate
+}
+
+func (v gatedValue) ReadAt(p []byte, off int64) (int, error) {
+	if off > 0 {
+		if err := quota.Pass(v.gate); err != nil {
+			return 0, err
+		}
+	}
+	return v.Value.ReadAt(p, off)
 }
 
 func (b *stalledBackend) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
@@ -118,6 +138,31 @@ func TestWaitForTheShareTimesOut(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A response that has started can no longer report a 503, so a timeout would cut it.
+func TestStartedResponseOutlastsTheWaitForTheShare(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newStalledBackend()
+		defer close(b.open)
+		value := strings.Repeat("v", 2*maxUnstreamedBytes)
+		b.put("large", value)
+		api := New(Options{Backend: Always(gatedStalledBackend{stalledBackend: b})})
+		for range coldReadsPerCaller {
+			go api.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/v1/kv/cold", nil))
+		}
+		synctest.Wait()
+
+		response := httptest.NewRecorder()
+		began := time.Now()
+		api.ServeHTTP(response, httptest.NewRequest("GET", "/v1/kv/large", nil))
+		if waited := time.Since(began); waited != api.opt.RequestTimeout {
+			t.Errorf("the response has waited for %v", waited)
+		}
+		if response.Body.String() != value {
+			t.Errorf("%d of %d bytes have arrived", response.Body.Len(), len(value))
+		}
+	})
 }
 
 func TestListsAndLargeWritesLetOthersPass(t *testing.T) {
