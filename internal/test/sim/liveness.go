@@ -162,6 +162,11 @@ func (w *World) removeMembers() {
 	}
 	// The longest sync has to end before a frozen disk stands out from the slow ones.
 	w.runFor(5*time.Second + 5*w.plan.Liveness.SyncTime)
+	// While writes are rejected, the cluster may rely on a full voter outside the core. See "Membership changes"
+	// in docs/reference/cluster.md.
+	if slices.ContainsFunc(w.core(), func(r *replica) bool { return r.node != nil && r.node.Driver().IsDiskLow() }) {
+		return
+	}
 	victim := pick(w.rand, w.core()...)
 	w.requestChange(membership.ForceLeave, victim.id)
 	w.requireService(afterCoreRemoval)
