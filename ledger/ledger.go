@@ -147,7 +147,8 @@ func newLedger(opts Options) *Ledger {
 	}
 	l.segments = &segments{opts: &l.opts, dir: l.dir, files: l.files, corruption: l.corruption, cache: l.cache, closing: l.closing,
 		visits: l.visits, partition: &l.partition, copies: copiesFor(opts, l.dir), views: &l.views, rebuilder: derivedRebuilder{tree: &l.tree},
-		budget: budgetFor(opts), filters: l.filters, warmer: &l.warmer, workers: &workerPool{size: maxColdWorkers}}
+		budget: budgetFor(opts), filters: l.filters, warmer: &l.warmer,
+		workers: &workerPool{size: maxColdWorkers}, lookups: &workerPool{size: maxColdWorkers}}
 	l.prover = prover{ledger: l, tree: &l.tree, segments: l.segments}
 	return l
 }

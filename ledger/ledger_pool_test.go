@@ -257,6 +257,28 @@ func TestLateCallGetsItsShareOfTheWorkers(t *testing.T) {
 	})
 }
 
+// One tenant's reads must not make another's list of payments look up its accounts one by one.
+func TestLookupsOfWritesHaveTheirOwnWorkers(t *testing.T) {
+	withEvicted(t, func(t *testing.T, store *roundStore, r *replica) {
+		for r.l.segments.workers.tryAcquire() {
+			defer r.l.segments.workers.release()
+		}
+
+		var cmd Command
+		for i := range 40 {
+			cmd.Checks = append(cmd.Checks, Check{Key: overlapKey(i), Condition: Condition{Kind: IfUnchanged, Seqs: []uint64{r.l.NextSeq()}}})
+		}
+		rounds := store.measure(func() {
+			if _, err := r.l.Check(t.Context(), &cmd); err != nil {
+				t.Error(err)
+			}
+		})
+		if len(rounds) == 0 || len(rounds) > 3 {
+			t.Errorf("reads per round are %v", rounds)
+		}
+	})
+}
+
 func TestMetadataFetchesOverlap(t *testing.T) {
 	withEvicted(t, func(t *testing.T, store *roundStore, r *replica) {
 		member := newReplica(t, func(o *Options) { o.Cold = store })

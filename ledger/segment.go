@@ -33,6 +33,7 @@ type segments struct {
 	filters    *keyFilters
 	warmer     *warmer
 	workers    *workerPool                             // shared by all concurrent reads from the object store
+	lookups    *workerPool                             // the same for the lookups of writes, which a flood of reads must not starve
 	tiles      [cachedTiles]atomic.Pointer[cachedTile] // of thin segments, by index modulo cachedTiles
 	keptTiles  keptTiles
 }

@@ -168,14 +168,15 @@ func (b *lookupBatch) finish(ctx context.Context) (incomplete int, _ error) {
 		return 0, nil
 	}
 	tasks, v, size := b.postponed, b.view, b.size // keeps b off the heap
-	err := b.ledger.segments.forEach(len(tasks), len(tasks) > 1, func(i int) error {
+	s := b.ledger.segments
+	err := s.runTasks(len(tasks), min(len(tasks), maxOverlap), s.lookups, func(i int) error {
 		err := v.findOne(ctx, &tasks[i].lookupTask, size)
 		tasks[i].isDone = err == nil
 		return err
 	})
 	for i := range tasks {
 		if !tasks[i].isDone {
-			return tasks[i].command, b.ledger.segments.unlessClosed(err)
+			return tasks[i].command, s.unlessClosed(err)
 		}
 	}
 	return 0, nil
