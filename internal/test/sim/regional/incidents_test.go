@@ -240,9 +240,15 @@ func (o *operator) removeLiveVoter() {
 func (o *operator) moveMember() {
 	o.awaitConvergence()
 	p := o.move(pick(o.rand, o.members()))
+
+	// If a member moved next without knowing this address, all addresses might have changed at the same time.
+	// docs/operations/cluster.md requires a recovery then.
+	lacksAddress := func(member *process) bool {
+		m, _ := member.Driver().Probe().Members.Get(p.id)
+		return m.RaftAddr != p.raftAddr
+	}
 	o.runUntil("the record of the new address", func() bool {
-		m, _ := o.awaitLeader().Driver().Probe().Members.Get(p.id)
-		return m.RaftAddr == p.raftAddr
+		return !lacksAddress(o.awaitLeader()) && !slices.ContainsFunc(o.members(), lacksAddress)
 	})
 }
 
