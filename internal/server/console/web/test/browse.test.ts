@@ -149,7 +149,7 @@ test("a writer creates, edits and deletes, but never overwrites an unseen versio
     "**/v1/kv/**",
     async (route) => {
       await route.fetch();
-      await route.fulfill({ status: 201, body: "cut off" });
+      await route.fulfill({ status: 400, body: "rejected by a proxy" });
     },
     { times: 1 },
   );
