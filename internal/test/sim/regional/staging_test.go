@@ -1,11 +1,13 @@
 package regional
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -64,9 +66,25 @@ func (w *world) observeProduction() {
 	if isDisplaced || w.now-s.ledAt > maxLeaderGap {
 		s.wasAbsent.Store(true)
 	}
-	if s.isExact && s.wasAbsent.Load() {
+	if s.isExact && (s.wasAbsent.Load() || slices.ContainsFunc(w.all, (*process).isTakeoverPending)) {
 		s.switchOff()
 	}
+}
+
+// isTakeoverPending reports whether p's cluster has failed over, but has not yet taken all its
+// stores. An exact image of p can then take them first (docs/reference/backups.md, "Ownership in
+// rare cases").
+func (p *process) isTakeoverPending() bool {
+	if p.Node == nil {
+		return false
+	}
+	return slices.ContainsFunc([]*bucket{p.bucket, p.w.supervisor.keys}, func(store *bucket) bool {
+		if store == nil {
+			return false
+		}
+		owner, err := ownership.Read(context.Background(), store.mem)
+		return err == nil && slices.Contains(p.ReplacedClusters(), owner.Cluster)
+	})
 }
 
 func (s *staging) switchOff() {
