@@ -4,7 +4,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"sync"
 	"testing"
@@ -12,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/admin/backup"
 	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 	"github.com/scribe-ledger/scribe/internal/storage/s3test"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -24,7 +24,7 @@ func TestCopyThroughThrottledBucket(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	proxy := httputil.NewSingleHostReverseProxy(target)
+	proxy := testkit.NewProxy(target)
 	var seen sync.Map
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, isRepeated := seen.LoadOrStore(r.Method+r.URL.String(), true)

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"os"
 	"os/exec"
@@ -16,6 +15,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // Run runs one of the binaries under test to completion.
@@ -84,7 +85,7 @@ func (d Workspace) WantPuts(n int) {
 // StartPausedImport starts importing orders.csv and returns the body of the nth stream, which is
 // withheld from the node until release is called.
 func (d Workspace) StartPausedImport(n int32) (cmd *exec.Cmd, body []byte, release func()) {
-	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: d.Addr})
+	proxy := testkit.NewProxy(&url.URL{Scheme: "http", Host: d.Addr})
 	held, released := make(chan []byte, 1), make(chan struct{})
 	var streams atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -5,7 +5,6 @@ import (
 	"log"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"regexp"
 	"sync"
@@ -35,7 +34,7 @@ func StartStoreProxy(t testing.TB, endpoint string) *StoreProxy {
 	t.Helper()
 	target, err := url.Parse(endpoint)
 	testkit.NoError(t, err)
-	forwarder := httputil.NewSingleHostReverseProxy(target)
+	forwarder := testkit.NewProxy(target)
 	forwarder.ErrorLog = log.New(io.Discard, "", 0)
 	p := &StoreProxy{}
 	forwarder.ModifyResponse = func(response *http.Response) error {

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/server/httpserver/servertest"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tier/objstore/s3store"
 )
@@ -37,7 +38,7 @@ func proxiedOptions(t testing.TB, handler func(w http.ResponseWriter, r *http.Re
 	if err != nil {
 		t.Fatal(err)
 	}
-	proxy := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+	proxy := &httputil.ReverseProxy{Transport: testkit.ProxyTransport{}, Rewrite: func(r *httputil.ProxyRequest) {
 		r.SetURL(target)
 		r.Out.Host = r.In.Host // Host is signed
 	}, ErrorHandler: func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) }}

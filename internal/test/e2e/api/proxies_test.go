@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"regexp"
 	"slices"
@@ -18,6 +17,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // TestProxiesPassAll checks that all client features work through the proxies in
@@ -161,7 +161,7 @@ func restartBehindProxies(t *testing.T, graceful bool) {
 // response.
 func TestProxiesRepeat(t *testing.T) {
 	s := e2e.Start(t, e2e.Options{})
-	relay := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.Addr})
+	relay := testkit.NewProxy(&url.URL{Scheme: "http", Host: s.Addr})
 	var seen sync.Map
 	lossy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if _, again := seen.LoadOrStore(r.URL.Path, true); !again && r.Method == "PUT" {

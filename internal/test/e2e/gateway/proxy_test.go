@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // A proxy passes queries, and the bodies of requests and responses, through the edits that are set.
@@ -41,6 +42,7 @@ func startProxy(t *testing.T, node *e2e.Process) *proxy {
 	p := new(proxy)
 	p.node.Store(node)
 	forward := &httputil.ReverseProxy{
+		Transport: testkit.ProxyTransport{},
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.SetURL(&url.URL{Scheme: "http", Host: p.node.Load().Addr})
 			if edit := p.editQuery.Load(); edit != nil {

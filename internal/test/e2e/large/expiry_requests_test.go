@@ -45,7 +45,7 @@ func (l *auditLog) measureReads() map[string]readCost {
 func (l *auditLog) startCountingProxy(requests *atomic.Int64) *httptest.Server {
 	node, err := url.Parse(l.endpoints[0])
 	testkit.NoError(l.t, err)
-	proxy := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(node) }, Transport: l.HTTP.Transport}
+	proxy := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(node) }, Transport: testkit.ProxyTransport{Next: l.HTTP.Transport}}
 	return httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		requests.Add(1)
 		proxy.ServeHTTP(w, r)

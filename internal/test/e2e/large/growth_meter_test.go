@@ -15,6 +15,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/doctor"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // A cost is the work that a job causes.
@@ -39,7 +40,7 @@ func startMeter(l *ledger) *meter {
 	transport := l.HTTP.Transport.(*http.Transport).Clone()
 	transport.DisableKeepAlives = false
 	proxy := httptest.NewUnstartedServer(&httputil.ReverseProxy{
-		Transport: transport,
+		Transport: testkit.ProxyTransport{Next: transport},
 		ErrorLog:  log.New(io.Discard, "", 0), // the job reports its own errors
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.SetURL(node)

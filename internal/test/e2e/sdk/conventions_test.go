@@ -16,6 +16,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // sdkConventions checks what users expect of any HTTP client library.
@@ -62,7 +63,9 @@ func sdkConventions(t *testing.T) {
 // startForwardProxy returns the URL of an HTTP proxy that leads to g, whatever host is requested.
 func startForwardProxy(t *testing.T, g *gateway) string {
 	addr := strings.TrimPrefix(g.url, "http://")
-	relay := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", addr }}
+	relay := &httputil.ReverseProxy{Transport: testkit.ProxyTransport{}, Rewrite: func(r *httputil.ProxyRequest) {
+		r.Out.URL.Scheme, r.Out.URL.Host = "http", addr
+	}}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodConnect {
 			relay.ServeHTTP(w, r)

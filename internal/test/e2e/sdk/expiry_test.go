@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
+	"sync"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -49,6 +48,27 @@ func eventReads(dir string) map[string]sdkRequest {
 	}
 }
 
+// A requestLog collects the targets of requests. It is safe for concurrent use.
+type requestLog struct {
+	mu      sync.Mutex
+	targets []string
+}
+
+func (l *requestLog) add(r *http.Request) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.targets = append(l.targets, r.URL.RequestURI())
+}
+
+// take returns the targets since the previous call.
+func (l *requestLog) take() []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	targets := l.targets
+	l.targets = nil
+	return targets
+}
+
 // sdkExpiry checks that no read takes more than twice its requests once half of its values have expired.
 func sdkExpiry(t *testing.T) {
 	node := e2e.Start(t, e2e.Options{Env: []string{e2e.NewMasterKeyFile(t).Env()}})
@@ -57,18 +77,18 @@ func sdkExpiry(t *testing.T) {
 	admin := newLedgerReader(t, client.Options{Key: adminKey}, node.URL(""))
 	tenantKey := admin.addKey(t, client.AccessKey{Name: "shop", Tenant: "shop"})
 	writeEvents(t, admin)
-	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: node.Addr})
-	var count atomic.Int32
+	proxy := testkit.NewProxy(&url.URL{Scheme: "http", Host: node.Addr})
+	var counted requestLog
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// Whether a read needs tiles depends on the entries that earlier reads have appended.
 		if !strings.HasPrefix(r.URL.Path, "/tile/") {
-			count.Add(1)
+			counted.add(r)
 		}
 		proxy.ServeHTTP(w, r)
 	}))
 	defer server.Close()
 
-	before := make(map[string]int32) // requests, by language, access key and read
+	before := make(map[string][]string) // requests, by language, access key and read
 	measure := func(t *testing.T, d *driver, wantValues int) {
 		// The first read after the expiries also pays for a checkpoint that covers them, so it is not counted.
 		d.open(sdkRequest{"verify": verify, "access_key": tenantKey}, server.URL)
@@ -77,14 +97,14 @@ func sdkExpiry(t *testing.T) {
 			for readName, read := range eventReads(t.TempDir()) {
 				// A new client remembers no erasure.
 				d.open(sdkRequest{"verify": verify, "access_key": secret}, server.URL)
-				count.Store(0)
+				counted.take()
 				d.wantEvents(read, wantValues)
-				requests := count.Load()
+				requests := counted.take()
 				name := strings.Join([]string{d.name, keyName, readName}, ", ")
 				if wantValues == eventCount {
 					before[name] = requests
-				} else if requests > 2*before[name] {
-					t.Errorf("%s: %d requests before the expiry, and %d after it", name, before[name], requests)
+				} else if len(requests) > 2*len(before[name]) {
+					t.Errorf("%s: the requests were %q before the expiry, and %q after it", name, before[name], requests)
 				}
 			}
 		}

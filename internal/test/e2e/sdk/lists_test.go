@@ -10,7 +10,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"regexp"
 	"slices"
@@ -21,6 +20,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // An sdkOutcome is the result of a transfer, as a driver reports it with "details".
@@ -49,7 +49,7 @@ func sdkLists(t *testing.T) {
 	admin := newLedgerReader(t, client.Options{}, node.URL("")).addKey(t, client.AccessKey{Name: "admin", Role: "admin"})
 	tenant := newLedgerReader(t, client.Options{Key: admin}, node.URL("")).
 		addKey(t, client.AccessKey{Name: "worker", Tenant: "bank", AppendOnly: true, AllowAdds: true})
-	relay := &listRelay{next: httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: node.Addr})}
+	relay := &listRelay{next: testkit.NewProxy(&url.URL{Scheme: "http", Host: node.Addr})}
 	relay.begin(listFault{})
 	server := httptest.NewServer(relay)
 	defer server.Close()

@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -245,7 +244,7 @@ func TestAuditBehindFaultyProxy(t *testing.T) {
 				fmt.Fprint(w, "<h1>Maintenance</h1>")
 				return
 			}
-			httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: n.Addr}).ServeHTTP(w, r)
+			testkit.NewProxy(&url.URL{Scheme: "http", Host: n.Addr}).ServeHTTP(w, r)
 		}))
 		if code, out, stderr := e2e.Run(t, nil, "scribe", append(args, "--endpoint", proxy.URL)...); code != status || strings.Contains(out, "all holds") {
 			t.Errorf("%s: exit %d, want %d\n%s%s", target, code, status, out, stderr)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // TestFollowingAuditResumes restores a ledger under an audit that cosigns and is never restarted.
@@ -40,7 +41,7 @@ func TestFollowingAuditResumes(t *testing.T) {
 	var served atomic.Pointer[e2e.Process]
 	var confirmed atomic.Pointer[e2e.Process] // the node that has got the last confirmation
 	served.Store(old)
-	front := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+	front := httptest.NewServer(&httputil.ReverseProxy{Transport: testkit.ProxyTransport{}, Rewrite: func(r *httputil.ProxyRequest) {
 		node := served.Load()
 		r.Out.URL.Scheme, r.Out.URL.Host, r.Out.Host = "http", node.Addr, ""
 		if r.In.Method != http.MethodGet && strings.Contains(r.In.URL.Path, "audit") {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 func TestEmptyAnswerLogCausesOneWarning(t *testing.T) {
@@ -48,7 +49,7 @@ func TestGatewayKeyNamesItsFlag(t *testing.T) {
 	keys := e2e.Protect(t, node)
 	secret := keys.Add("shop", "--tenant", "shop")
 	node.Put("shop/a", "1")
-	gateway := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+	gateway := httptest.NewServer(&httputil.ReverseProxy{Transport: testkit.ProxyTransport{}, Rewrite: func(r *httputil.ProxyRequest) {
 		r.Out.URL.Scheme, r.Out.URL.Host = "http", node.Addr
 		r.Out.Header.Set("Authorization", "Bearer "+secret)
 	}})

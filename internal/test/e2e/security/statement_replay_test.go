@@ -12,6 +12,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // TestEvidenceForAnEarlierEnd sends requests through a proxy that asks the node for an earlier end
@@ -30,7 +31,7 @@ func testEarlierEnd(t *testing.T, options client.EvidenceOptions) {
 		t.Fatal(err)
 	}
 	var end atomic.Pointer[time.Time]
-	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+	proxy := httptest.NewServer(&httputil.ReverseProxy{Transport: testkit.ProxyTransport{}, Rewrite: func(r *httputil.ProxyRequest) {
 		if r.SetURL(node); r.In.URL.Path == "/v1/proof/evidence" && end.Load() != nil {
 			r.Out.URL.RawQuery += "&as_of_time=" + end.Load().Format(time.RFC3339Nano)
 		}

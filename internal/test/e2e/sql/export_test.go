@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"os"
 	"os/exec"
@@ -19,6 +18,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/storage/s3test"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // An exportSite is a node and a working directory with its verifier key in ledger.pub.
@@ -51,7 +51,7 @@ func (s exportSite) wantFailure(command, text string) {
 
 // startProxy returns the URL of a proxy that calls intercept before it forwards a request to path.
 func (s exportSite) startProxy(path string, intercept func(*http.Request)) string {
-	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.Addr})
+	proxy := testkit.NewProxy(&url.URL{Scheme: "http", Host: s.Addr})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == path {
 			intercept(r)

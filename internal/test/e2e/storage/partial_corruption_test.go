@@ -46,7 +46,7 @@ func newBadStore(t testing.TB, upstream string, one int) *badStore {
 		t.Fatal(err)
 	}
 	s := &badStore{every: one, seen: make(map[string]int)}
-	proxy := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+	proxy := &httputil.ReverseProxy{Transport: testkit.ProxyTransport{}, Rewrite: func(r *httputil.ProxyRequest) {
 		r.SetURL(target)
 		r.Out.Host = r.In.Host // the host is part of the signature
 	}, ModifyResponse: func(r *http.Response) error {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"path"
 	"slices"
@@ -127,7 +126,7 @@ func TestRestoreWaitsForSurvivingArchive(t *testing.T) {
 	testkit.NoError(t, err)
 	var isDown atomic.Bool
 	isDown.Store(true)
-	forward := httputil.NewSingleHostReverseProxy(target)
+	forward := testkit.NewProxy(target)
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if isDown.Load() && strings.Contains(r.URL.String(), "archive") {
 			w.WriteHeader(http.StatusServiceUnavailable)
