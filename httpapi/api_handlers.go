@@ -85,9 +85,10 @@ type streamHandler struct {
 	hub              *feed.Hub
 	watches, streams *concurrencyLimit
 	commands         *streamCommands
+	writers          *recentWriters // shared with kvHandler, whose lists make way for another caller's stream
 }
 
-func newStreamHandler(closing context.Context, opt *Options, budget *quota.Budget) streamHandler {
+func newStreamHandler(closing context.Context, opt *Options, budget *quota.Budget, writers *recentWriters) streamHandler {
 	return streamHandler{
 		opt:      opt,
 		budget:   budget,
@@ -96,6 +97,7 @@ func newStreamHandler(closing context.Context, opt *Options, budget *quota.Budge
 		watches:  newConcurrencyLimit("watches", opt.MaxWatches, opt.Registerer),
 		streams:  newConcurrencyLimit("streams", opt.MaxStreams, opt.Registerer),
 		commands: newStreamCommands(opt.Registerer),
+		writers:  writers,
 	}
 }
 

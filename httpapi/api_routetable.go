@@ -24,7 +24,7 @@ func (a *API) declareRoutes() []routeSpec {
 	return slices.Concat(
 		kv.routes(),
 		listHandler{}.routes(),
-		newStreamHandler(a.closing, &a.opt, a.budget).routes(kv),
+		newStreamHandler(a.closing, &a.opt, a.budget, kv.writes.writers).routes(kv),
 		proofHandler{opt: &a.opt, evidence: a.evidence}.routes(),
 		indexHandler{}.routes(),
 		subjects.routes(),

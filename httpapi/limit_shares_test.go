@@ -178,27 +178,36 @@ func TestListsAndLargeWritesLetOthersPass(t *testing.T) {
 	put := func(size int) *http.Request {
 		return httptest.NewRequest("PUT", "/v1/kv/k", strings.NewReader(strings.Repeat("v", size)))
 	}
+	stream := func(lines int) *http.Request {
+		body := strings.Repeat(`{"op":"put","key":"k","value":"v"}`+"\n", lines)
+		r := httptest.NewRequest("POST", "/v1/stream", strings.NewReader(body))
+		r.Header.Set("Content-Type", "application/x-ndjson")
+		return r
+	}
+	const loneShare, allListed = maxListedWrites / 8 * 7, 48 * listwire.MaxWrites
 	for name, c := range map[string]struct {
 		request               func(int) *http.Request
 		size, count           int
 		wantPending, wantDone int64
-		otherWroteBefore      time.Duration // 0 if no other caller has written
+		other                 func(int) *http.Request // another caller's earlier write, or nil
+		otherWroteBefore      time.Duration
 	}{
-		"lists":                       {list, listwire.MaxWrites, 48, maxListedWrites / 8 * 7, 48 * listwire.MaxWrites, 0},
-		"lists beside another writer": {list, listwire.MaxWrites, 48, contendedListedWrites, 48 * listwire.MaxWrites, loneAfter - 1},
-		"lists after another writer":  {list, listwire.MaxWrites, 48, maxListedWrites / 8 * 7, 48 * listwire.MaxWrites, loneAfter},
-		"large writes":                {put, largeWriteBytes, 40, maxLargeBytes / largeWriteBytes, 40, 0},
-		"small writes":                {put, largeWriteBytes - 1, 40, 40, 40, 0},
-		"many writes":                 {put, 1, maxSingleWrites + 10, maxSingleWrites, maxSingleWrites, 0},
+		"lists":                 {list, listwire.MaxWrites, 48, loneShare, allListed, nil, 0},
+		"lists beside a put":    {list, listwire.MaxWrites, 48, contendedListedWrites, allListed, put, loneAfter - 1},
+		"lists beside a stream": {list, listwire.MaxWrites, 48, contendedListedWrites, allListed, stream, loneAfter - 1},
+		"lists after a put":     {list, listwire.MaxWrites, 48, loneShare, allListed, put, loneAfter},
+		"large writes":          {put, largeWriteBytes, 40, maxLargeBytes / largeWriteBytes, 40, nil, 0},
+		"small writes":          {put, largeWriteBytes - 1, 40, 40, 40, nil, 0},
+		"many writes":           {put, 1, maxSingleWrites + 10, maxSingleWrites, maxSingleWrites, nil, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				b := newStalledBackend()
 				api := New(Options{Backend: Always(b)})
 				var earlier int64
-				if c.otherWroteBefore > 0 {
+				if c.other != nil {
 					earlier = 1
-					go api.ServeHTTP(httptest.NewRecorder(), from("192.0.2.3", put(1)))
+					go api.ServeHTTP(httptest.NewRecorder(), from("192.0.2.3", c.other(1)))
 					time.Sleep(c.otherWroteBefore)
 				}
 				for range c.count {

@@ -78,7 +78,7 @@ func (h kvHandler) writeSingle(c *call, cmd *ledger.Command) (rc ledger.Receipt,
 		return rc, overloaded("too many of your writes are waiting to commit; nothing was applied")
 	}
 	defer h.writes.single.Leave(who)
-	h.writes.writers.note(who, c.req.start)
+	h.writes.writers.note(who, time.Now())
 	if err := c.admitConditions(cmd); err != nil {
 		return rc, err
 	}
@@ -91,10 +91,12 @@ func (h kvHandler) writeSingle(c *call, cmd *ledger.Command) (rc ledger.Receipt,
 
 // writeListed writes the commands of a list.
 func (h kvHandler) writeListed(c *call, commands []*ledger.Command) (results []ledger.Result, err error) {
+	isAlone := h.writes.writers.note(c.req.origin.Caller, time.Now())
 	pools := []*quota.Slots{h.writes.contended, h.writes.listed}
-	if isAlone := h.writes.writers.note(c.req.origin.Caller, c.req.start); isAlone {
-		pools = pools[1:]
+	if isAlone {
+		pools = []*quota.Slots{h.writes.listed}
 	}
+
 	write := func(ctx context.Context) { results = h.backend.WriteAll(ctx, commands) }
 	err = c.writeInTurn(len(commands), write, pools...)
 	return results, err

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -314,6 +315,8 @@ func newStreamCommands(reg prometheus.Registerer) *streamCommands {
 // them was attempted.
 func (s *writeStream) writeAll(commands []*ledger.Command) ([]ledger.Result, error) {
 	c, all, n := s.c, s.h.commands, len(commands)
+	s.h.writers.note(c.req.origin.Caller, time.Now())
+
 	for _, cmd := range commands {
 		c.req.setSubjectRules(cmd, c.auth.tenant())
 	}
