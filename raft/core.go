@@ -13,6 +13,9 @@ type Core struct {
 	votedFor   ballot // recipient of the vote, if it was granted since the last restart
 	role       Role
 	leader     uint64
+	// hasLeaderResigned indicates that the leader has asked for a pre-vote since its last message
+	// as the leader.
+	hasLeaderResigned bool
 
 	votes    map[uint64]bool // replies to this node's campaign in this term; nil unless it can still win
 	preVotes map[uint64]bool // PreCandidate only

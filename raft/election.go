@@ -307,6 +307,7 @@ func (c *Core) becomeLeader() error {
 func (c *Core) becomeFollower(term, leader uint64) {
 	if leader != 0 {
 		c.elapsed, c.voteTicks = 0, 0
+		c.hasLeaderResigned = false
 	}
 	if term == c.term && leader == c.leader && c.role == Follower {
 		return

@@ -133,7 +133,9 @@ func (c *Core) ReportActivity(id uint64) {
 	if p := c.findPeer(id); p != nil {
 		p.silent = 0
 	}
-	if c.role == Follower && c.leader == id {
+	// A leader that has restarted still receives this node's forwarded writes. Counting those would
+	// keep this node from campaigning, and from answering the former leader's pre-votes.
+	if c.role == Follower && c.leader == id && !c.hasLeaderResigned {
 		c.elapsed = 0
 		c.upstream.receiving = true
 	}

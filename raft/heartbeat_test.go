@@ -113,3 +113,39 @@ func TestReportActivityOnlyProvesLiveness(t *testing.T) {
 		t.Fatalf("%+v: a read was confirmed by activity alone", n.reads)
 	}
 }
+
+// TestActivityDoesNotKeepARestartedLeader checks that a follower campaigns although it keeps
+// forwarding large writes to a leader that has restarted.
+func TestActivityDoesNotKeepARestartedLeader(t *testing.T) {
+	heartbeat := appendMsg(2, 1, 0, 0)
+	preVoteFrom := func(id uint64) Message {
+		m := appendMsg(id, 1, 0, 0)
+		m.Kind = MsgPreVote
+		return m
+	}
+	for name, tt := range map[string]struct {
+		messages   []Message
+		wantLeader uint64
+	}{
+		"the leader asks for pre-votes":   {[]Message{heartbeat, preVoteFrom(2)}, 0},
+		"another node asks for pre-votes": {[]Message{heartbeat, preVoteFrom(3)}, 2},
+		"the leader's request was late":   {[]Message{heartbeat, preVoteFrom(2), heartbeat}, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := startNode(t, voters(1, 2, 3)...)
+			for _, m := range tt.messages {
+				testkit.NoError(t, f.core.Step(m))
+			}
+
+			for range f.core.cfg.ElectionMaxTicks {
+				f.core.ReportActivity(2)
+				testkit.NoError(t, f.core.Tick())
+				f.run(t)
+			}
+
+			if got := f.core.SoftState().Leader; got != tt.wantLeader {
+				t.Errorf("the leader is %d, want %d", got, tt.wantLeader)
+			}
+		})
+	}
+}

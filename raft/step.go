@@ -15,6 +15,10 @@ func (c *Core) Step(m Message) error {
 
 // dispatchMessage handles a message that has passed checkMessage.
 func (c *Core) dispatchMessage(m Message) error {
+	if m.Kind == MsgPreVote && m.From == c.leader && m.Term >= c.term {
+		c.hasLeaderResigned = true
+	}
+
 	isVoteRequest := m.Kind == MsgVote || m.Kind == MsgPreVote
 	switch {
 	case m.Kind == MsgRelay || m.Kind == MsgRelayAsk:
