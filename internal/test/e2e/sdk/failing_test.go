@@ -4,6 +4,7 @@ package sdk
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/test/dishonest"
@@ -55,19 +57,33 @@ func serveWithOutages(t *testing.T, relay *dishonest.Relay) string {
 	server := &http.Server{Handler: relay, ReadHeaderTimeout: e2e.WaitTimeout}
 	t.Cleanup(func() { server.Close() })
 
+	// A child that another test is starting holds a copy of a closed listener until it calls exec. The
+	// port accepts connections for that long, and cannot be bound again.
 	var listener net.Listener
 	relay.OnOutage = func(isDown bool) {
 		if isDown {
 			listener.Close()
+			testkit.Await(t, "the port refuses connections", func() bool { return isRefusing(address) })
 			return
 		}
-		opened, err := net.Listen("tcp", address)
-		testkit.NoError(t, err)
-		listener = opened
-		go func() { _ = server.Serve(opened) }() // It ends with the listener.
+
+		testkit.AwaitSuccess(t, func() (err error) {
+			listener, err = net.Listen("tcp", address)
+			return err
+		})
+		go func(opened net.Listener) { _ = server.Serve(opened) }(listener) // It ends with the listener.
 	}
 	relay.OnOutage(false)
 	return "http://" + address
+}
+
+// isRefusing reports whether nothing listens at an address.
+func isRefusing(address string) bool {
+	conn, err := net.Dial("tcp", address)
+	if err == nil {
+		conn.Close()
+	}
+	return errors.Is(err, syscall.ECONNREFUSED)
 }
 
 // A suspendedDriver is the dishonest.FallibleClient for an SDK. Its process adds the offsets in a file to its clocks.
