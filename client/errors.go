@@ -151,7 +151,11 @@ func (e *Error) Error() string {
 // RetryAfter returns the wait that the server requested before a retry, or 0.
 func (e *Error) RetryAfter() time.Duration { return e.retryAfter }
 
-// markAfterFailure marks e as the response to a write of which an attempt has got a 5xx or has lost its connection.
+// isServerFailure reports whether the response has a 5xx status.
+func (e *Error) isServerFailure() bool { return e.Status >= http.StatusInternalServerError }
+
+// markAfterFailure marks e as the response to a write of which an attempt has got a 5xx or has lost
+// its connection.
 func (e *Error) markAfterFailure(r *call) {
 	e.mayFollowWrite = true
 	if r.isRepeatedByKey() {

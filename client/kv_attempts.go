@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"net/http"
 	"sync"
 	"time"
 )
@@ -199,10 +198,4 @@ func (w *writeCall) end(err error) error {
 func mayFollowWrite(err error) bool {
 	e, ok := errors.AsType[*Error](err)
 	return ok && e.mayFollowWrite
-}
-
-// isServerFailure reports whether err is or wraps a 5xx response.
-func isServerFailure(err error) bool {
-	e, ok := errors.AsType[*Error](err)
-	return ok && e.Status >= http.StatusInternalServerError
 }

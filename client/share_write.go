@@ -229,12 +229,14 @@ func (w *sharedWrite) appendTo(list *call) bool {
 	return true
 }
 
+// setNotApplied records that a list has not applied w. A 5xx is kept, because a proxy that retries by
+// itself may have hidden an applied attempt behind it.
 func (w *sharedWrite) setNotApplied(cause error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.maybeApplied = false
 
-	if e, ok := errors.AsType[*Error](cause); ok && isServerFailure(e) {
+	if e, ok := errors.AsType[*Error](cause); ok && e.isServerFailure() {
 		own := *e // The writes of a list share its error.
 		own.markAfterFailure(w.call)
 		w.listFailure = &own

@@ -185,7 +185,7 @@ func (s *retryState) noteResend(facts attemptFacts, a *response) {
 		return
 	}
 
-	isServerFailure := a == nil && facts.response != nil && facts.response.Status >= http.StatusInternalServerError
+	isServerFailure := a == nil && facts.response != nil && facts.response.isServerFailure()
 	mayBeApplied := s.outcome != outcomeNotApplied || facts.wasRepeated
 	s.r.isResend = s.r.isResend || mayBeApplied || isServerFailure
 	if s.r.isResend && facts.response != nil {
