@@ -75,7 +75,10 @@ func (f Folder) Open(name string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := f.rejectLink(root, name, file.Stat); err != nil {
+	if f.owner == nil {
+		return file, nil
+	}
+	if err := checkNoLink(root, name, file); err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
 	return file, nil
@@ -157,47 +160,62 @@ func (f Folder) openForeign(parent *os.Root, name string) (*os.Root, error) {
 		return nil, err
 	}
 
-	var root *os.Root
-	err = f.rejectLink(parent, name, func() (_ fs.FileInfo, err error) {
-		root, err = parent.OpenRoot(name)
-		if err != nil {
-			return nil, err
+	named, err := lstatUnlessLink(parent, name)
+	if err != nil {
+		return nil, err
+	}
+	root, err := parent.OpenRoot(name)
+	if err != nil {
+		return nil, err
+	}
+
+	opened, err := root.Stat(".")
+	if err != nil {
+		return nil, errors.Join(err, root.Close())
+	}
+	if !os.SameFile(named, opened) {
+		// A link has replaced the name in between.
+		return nil, errors.Join(linkError(parent, name), root.Close())
+	}
+
+	if isNew {
+		if err := f.assignEmpty(root); err != nil {
+			return nil, errors.Join(err, root.Close())
 		}
-		return root.Stat(".")
-	})
-	if err == nil && isNew {
-		err = f.assignEmpty(root)
 	}
-	if err != nil && root != nil {
-		_ = root.Close()
-	}
-	return root, err
+	return root, nil
 }
 
-// rejectLink returns ErrLink if the folder is foreign and a name is a link. statOpened describes the file
-// that the name has led to. Comparing that detects a link that has replaced the name in between.
-func (f Folder) rejectLink(parent *os.Root, name string, statOpened func() (fs.FileInfo, error)) error {
-	if f.owner == nil {
-		return nil
-	}
-	linkError := fmt.Errorf("%s: %w", filepath.Join(parent.Name(), name), ErrLink)
-
-	named, err := parent.Lstat(name)
+// checkNoLink returns ErrLink unless an open file is the one with a name, and no link has led to it.
+func checkNoLink(parent *os.Root, name string, file *os.File) error {
+	named, err := lstatUnlessLink(parent, name)
 	if err != nil {
 		return err
 	}
-	if named.Mode()&fs.ModeSymlink != 0 {
-		return linkError
-	}
-
-	opened, err := statOpened()
+	opened, err := file.Stat()
 	if err != nil {
 		return err
 	}
 	if !os.SameFile(named, opened) {
-		return linkError
+		return linkError(parent, name)
 	}
 	return nil
+}
+
+// lstatUnlessLink describes the file with a name, or returns ErrLink if that is a link.
+func lstatUnlessLink(parent *os.Root, name string) (fs.FileInfo, error) {
+	info, err := parent.Lstat(name)
+	if err != nil {
+		return nil, err
+	}
+	if info.Mode()&fs.ModeSymlink != 0 {
+		return nil, linkError(parent, name)
+	}
+	return info, nil
+}
+
+func linkError(parent *os.Root, name string) error {
+	return fmt.Errorf("%s: %w", filepath.Join(parent.Name(), name), ErrLink)
 }
 
 // assignEmpty gives a new folder to the owner. A folder with contents has been renamed into its place.

@@ -31,7 +31,7 @@ func Bytes(data []byte) Content {
 	}
 }
 
-// WritePrivate atomically and durably replaces a state or key file with one of mode Private.
+// WritePrivate atomically and durably replaces a file, such as a key, with one of mode Private.
 func WritePrivate(name string, data []byte) error {
 	t, err := ResolvePrivate(name)
 	if err != nil {
