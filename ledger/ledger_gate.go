@@ -15,12 +15,10 @@ import (
 // WithGate returns the same ledger for the reads of one client. A read passes gate before each request
 // to the object store, and fails with the gate's error. Reads of local and cached data never use the
 // gate, and neither does the work that the ledger does for all clients. The result is only for reading.
-func (l *Ledger) WithGate(gate quota.Gate) *Ledger { return newHandle(l.core, gate) }
-
-func newHandle(c *core, gate quota.Gate) *Ledger {
-	l := &Ledger{core: c, gate: gate}
-	l.prover = prover{ledger: l, tree: &c.tree, segments: c.segments}
-	return l
+func (l *Ledger) WithGate(gate quota.Gate) *Ledger {
+	gated := &Ledger{core: l.core, gate: gate}
+	gated.prover = prover{ledger: gated, tree: &l.tree, segments: l.segments}
+	return gated
 }
 
 // acquire is like views.acquire, but the view has the ledger's gate.
@@ -40,6 +38,7 @@ func (v *view) gated(t *table) *table {
 	return t.withGate(v.gate)
 }
 
+// withGate returns a copy of t whose reads of the store pass gate.
 func (t *table) withGate(gate quota.Gate) *table {
 	gated := *t
 	gated.Table, gated.gate, gated.ungated = t.Table.WithGate(gate), gate, t.shared()

@@ -268,8 +268,8 @@ func (s *views) updateView(edit func(*view)) {
 		return
 	}
 	old := s.current.Load()
-	next := &view{viewState: &viewState{active: old.active, retained: old.retained, sealed: old.sealed, tables: old.tables, state: old.state, records: old.records,
-		gaps: old.gaps}}
+	next := &view{viewState: &viewState{active: old.active, retained: old.retained, sealed: old.sealed,
+		tables: old.tables, state: old.state, records: old.records, gaps: old.gaps}}
 	edit(next)
 	for _, t := range next.tables {
 		t.refs.Add(1)
