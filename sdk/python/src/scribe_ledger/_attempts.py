@@ -144,18 +144,24 @@ class Attempts:
         self.retention = int(asked or _DEFAULT_RETENTION)
         self.latest = Instant.now()
         self.first = self.first or self.latest
-        since = self.first_unknown
+        age_start = self.first_unknown
         if self.earlier:
             # The ledger remembers the earlier call only for that call's retention.
-            self.first, self.retention = self.earlier.first, self.earlier.retention
-            since = since and self.first
-        if not self.states_age or not since:
+            self.first = self.earlier.first
+            self.retention = self.earlier.retention
+            age_start = self.earlier.first
+
+        is_resend = self.first_unknown is not None
+        if not self.states_age or not is_resend or age_start is None:
             return {}
 
-        age_ms = round(self.latest.since(since) * 1000)
+        age_ms = round(self.latest.since(age_start) * 1000)
         added = {_AGE_HEADER: str(age_ms)}
         if self.retention != _DEFAULT_RETENTION:
-            asked = added[RETENTION_HEADER] = str(self.retention)
+            # A repeated call asks for no retention, but its resend must state the earlier call's.
+            asked = str(self.retention)
+            added[RETENTION_HEADER] = asked
+
         self.is_late = age_ms >= (self.retention - _RETENTION_MARGIN) * 1000
         if self.is_late:
             # An older node would ignore the age and apply the write again, but it rejects this.
