@@ -126,6 +126,133 @@ func TestWatchRejectsABatchThatIsStretchedToItsStart(t *testing.T) {
 	}
 }
 
+// The batches have subjects, index rows and another tenant's key, and some of them are sealed.
+func TestVerifiedWatchStartsAnywhereInABatch(t *testing.T) {
+	admin, clients := startSearch(t)
+	plain := clients[0]
+	first := admin.putForSeq("t/single", "1")
+	const document = `{"customer":5,"n":1}`
+	for _, subject := range []string{"ann", "ben"} {
+		admin.commit(putting("t/a", document, ""), putting("other", "1", ""), putting("t/b", document, subject))
+		admin.commit(putting("other", "1", ""), deleting("t/a"), putting("t/c", document, ""), putting("other", "2", ""))
+		if subject == "ann" {
+			admin.want(200, "POST /v1/admin/seal")
+		}
+	}
+	last := admin.putForSeq("t/single", "2")
+
+	firstEvent := func(c *client.Client, o client.WatchOptions) (seqs []uint64) {
+		for batch, err := range c.WatchBatches(t.Context(), o) {
+			if err != nil {
+				t.Fatalf("from %d, prefix %q: %v", *o.From, o.Prefix, err)
+			}
+			for _, e := range batch {
+				seqs = append(seqs, e.Seq)
+			}
+			break
+		}
+		return seqs
+	}
+	earlyStarts := 0
+	for from := first; from <= last; from++ {
+		for _, watch := range []struct {
+			by *client.Client
+			o  client.WatchOptions
+		}{
+			{clients[1], client.WatchOptions{From: &from}},
+			{clients[1], client.WatchOptions{From: &from, IndexRows: true}},
+			{clients[1], client.WatchOptions{From: &from, Prefix: "t/", KeysOnly: true}},
+			{clients[2], client.WatchOptions{From: &from, Prefix: "t/"}},
+		} {
+			got, want := firstEvent(watch.by, watch.o), firstEvent(plain, watch.o)
+			if !slices.Equal(got, want) {
+				t.Errorf("from %d, prefix %q: got %v, want %v", from, watch.o.Prefix, got, want)
+			}
+			if want[0] < from {
+				earlyStarts++
+			}
+		}
+	}
+	if earlyStarts == 0 {
+		t.Error("no watch has started inside a batch")
+	}
+}
+
+// A new client has no pin, so only the cursor tells it which state to expect.
+func TestNewClientContinuesAListOfAPastState(t *testing.T) {
+	admin, clients := startSearch(t)
+	tenant, verifiers := admin.as("app", "reader", `,"prefixes":["t/"]`), admin.verifiers()
+	newest, err := clients[0].Get(t.Context(), "t/5", client.GetOptions{})
+	testkit.NoError(t, err)
+	beyondEnd := uint64(1 << 20)
+
+	lists := make(map[string]func(*client.Client, uint64, client.Paging) entries)
+	for name, state := range map[string]client.RangeOptions{
+		"a seq":                {AsOfSeq: &newest.Seq},
+		"a seq beyond the end": {AsOfSeq: &beyondEnd},
+		"a time":               {AsOfTime: newest.Time},
+	} {
+		lists["range as of "+name] = func(c *client.Client, limit uint64, p client.Paging) entries {
+			o := client.RangeOptions{Prefix: "t/", AsOfSeq: state.AsOfSeq, AsOfTime: state.AsOfTime, Limit: limit, Paging: p}
+			return c.Range(t.Context(), o)
+		}
+		lists["query as of "+name] = func(c *client.Client, limit uint64, p client.Paging) entries {
+			o := client.QueryOptions{AsOfSeq: state.AsOfSeq, AsOfTime: state.AsOfTime, Limit: limit, Paging: p}
+			return c.Query(t.Context(), "i", o)
+		}
+	}
+	for name, before := range map[string]*uint64{"a seq": &newest.Seq, "a seq beyond the end": &beyondEnd} {
+		for _, reverse := range []bool{false, true} {
+			lists[fmt.Sprint("history before ", name, ", reverse ", reverse)] = func(c *client.Client, limit uint64, p client.Paging) entries {
+				return c.History(t.Context(), "t/h", client.HistoryOptions{Before: before, Reverse: reverse, Limit: limit, Paging: p})
+			}
+		}
+	}
+
+	for name, list := range lists {
+		for mode, starter := range clients {
+			for _, secret := range []string{admin.secret, tenant.secret} {
+				want := seqsOf(t, list(starter, 0, client.Paging{}))
+				var cursor string
+				got := seqsOf(t, list(starter, 2, client.Paging{Cursor: &cursor}))
+				admin.putForSeq("other", "1")
+
+				continuer := admin.connect(client.Options{Key: secret, Verifiers: verifiers}, nil)
+				for e, err := range list(continuer, 0, client.Paging{After: cursor}) {
+					if err != nil {
+						t.Fatalf("%s, mode %d: %v", name, mode, err)
+					}
+					got = append(got, e.Seq)
+				}
+				if len(want) <= 2 || !slices.Equal(got, want) {
+					t.Errorf("%s, mode %d: got %v, want %v", name, mode, got, want)
+				}
+			}
+		}
+	}
+}
+
+// A query must keep only its own index.
+func TestQueryContinuesAfterOtherIndexesChange(t *testing.T) {
+	admin, clients := startSearch(t)
+	plain, query, other := clients[0], pagedLists(t)["query"], byCustomer()
+	other.Name = "other"
+	for mode, c := range clients {
+		want := seqsOf(t, query(c, false, 0, client.Paging{}))
+		_, err := plain.AddIndex(t.Context(), other)
+		testkit.NoError(t, err)
+		var cursor string
+		got := seqsOf(t, query(c, false, 5, client.Paging{Cursor: &cursor}))
+
+		testkit.NoError(t, plain.DropIndex(t.Context(), other.Name))
+		admin.want(200, "POST /v1/admin/seal")
+		got = append(got, seqsOf(t, query(c, false, 0, client.Paging{After: cursor}))...)
+		if !slices.Equal(got, want) {
+			t.Errorf("mode %d: got %v, want %v", mode, got, want)
+		}
+	}
+}
+
 func TestSizeCoversTheClientsOwnWrites(t *testing.T) {
 	c := startNode(t)
 	old := c.want(200, "GET /checkpoint?current=1").body

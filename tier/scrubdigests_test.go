@@ -123,6 +123,13 @@ func TestScrubReplacesCorruptDigestList(t *testing.T) {
 	}
 }
 
+// A segment that was uploaded at an earlier feature level has no list yet.
+func TestMissingDigestListIsNoFinding(t *testing.T) {
+	c := newListCluster(t, 1, nil, nil)
+	testkit.NoError(t, c.Store.Delete(t.Context(), c.name))
+	c.ExpectCleanScrub()
+}
+
 // TestScrubReplacesDigestListInFolder corrupts and removes the trailer, which holds an object's ETag.
 func TestScrubReplacesDigestListInFolder(t *testing.T) {
 	fsys := vfs.NewMem()

@@ -132,6 +132,8 @@ func (w fileWriter) scripts() map[string]string {
 		scripts["-"] = `write f.json; write - > out; test ! -e ./-; cmp -n 1 out f.json
 			if grep -qI . f.json; then test $(wc -l < out) = $(wc -l < f.json); fi`
 		scripts["a named pipe"] = `mkfifo f.json; timeout 60 cat f.json > out & write f.json; test -p f.json; wait $!; test -s out`
+		scripts["a process substitution"] = `write >(cat > out); wait $!; test -s out`
+		scripts["the null device"] = `write /dev/null; test -c /dev/null; test -z "$(ls -A)"`
 	}
 	if w.mustBeNew {
 		scripts["an existing file"] = `echo old > f.json; rejects f.json; test $(cat f.json) = old`
@@ -139,6 +141,9 @@ func (w fileWriter) scripts() map[string]string {
 	}
 	scripts["a link"] = `mkdir d; ln -s d/f.json link.json; write link.json; write link.json
 		test -L link.json; test -s d/f.json; test $(ls -A | wc -l) = 2`
+	if !w.isPrivate {
+		scripts["a link to a descriptor"] = `ln -s /dev/fd/3 f.json; write f.json 3> out; test -L f.json; test -s out`
+	}
 	if os.Geteuid() == 0 {
 		scripts["a user's file"] = `write f.json; chown 4001:4002 f.json; write f.json; test $(stat -c %u:%g f.json) = 4001:4002`
 		scripts["a user's link to root's file"] = `write f.json; cp f.json old; ln -s f.json link.json; chown -h 4001 link.json

@@ -12,6 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/position"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 func TestRoutes(t *testing.T) {
@@ -81,28 +82,35 @@ func (g *gateway) checkValues(guarantee string) {
 	g.call("range", `{"prefix":"shop/unused/","as_of":`+asOf+`}`, 200, "entries=[]")
 }
 
-func (g *gateway) checkLists(guarantee string) {
-	const document = `{"kind":"a"}`
-	lists := [][2]string{
-		{"range", `"prefix":"shop/d/"`},
-		{"range", `"prefix":"shop/d/","reverse":true`},
-		{"history", `"key":"shop/h"`},
-		{"history", `"key":"shop/h","reverse":true`},
-		{"query", `"index":"by-kind","eq":["a"]`},
-		{"entries", `"prefix":"shop/d/"`},
-	}
-	for _, list := range lists {
-		g.call(list[0], "{"+list[1]+"}", 200, "entries=[]", "more=false", guarantee)
-	}
+const document = `{"kind":"a"}`
+
+// documentLists has the routes and fields of lists to which putDocuments adds three entries each.
+var documentLists = [][2]string{
+	{"range", `"prefix":"shop/d/"`},
+	{"range", `"prefix":"shop/d/","reverse":true`},
+	{"history", `"key":"shop/h"`},
+	{"history", `"key":"shop/h","reverse":true`},
+	{"query", `"index":"by-kind","eq":["a"]`},
+	{"entries", `"prefix":"shop/d/"`},
+}
+
+func (g *gateway) putDocuments() {
 	for _, id := range []string{"1", "2", "3"} {
 		g.call("batch", batchOf(id, put("shop/d/"+id, document), put("shop/h", document)), 200)
 	}
+}
+
+func (g *gateway) checkLists(guarantee string) {
+	for _, list := range documentLists {
+		g.call(list[0], "{"+list[1]+"}", 200, "entries=[]", "more=false", guarantee)
+	}
+	g.putDocuments()
 
 	// The newest state has been reached, although no checkpoint may have been published for it.
 	newest := g.call("get", `{"keys":["shop/h"]}`, 200).Get("as_of").Raw
 	g.call("query", `{"index":"by-kind","eq":["a"],"limit":1,"as_of":`+newest+`}`, 200, "entries.#=1")
 
-	for _, list := range lists {
+	for _, list := range documentLists {
 		route, fields := list[0], list[1]
 		all := g.call(route, "{"+fields+`,"limit":3,"keys_only":true}`, 200, "entries.#=3", "more=false", "entries.0.value=")
 		first := g.call(route, "{"+fields+`,"limit":2}`, 200, "entries.#=2", "more=true", "entries.1.value="+document, guarantee)
@@ -171,6 +179,113 @@ func TestTransactionAcrossRestore(t *testing.T) {
 	g.call("batch", commit("stale", read), 409, "code=history_changed")
 	g.call("entries", `{"after":`+read.Get("position").Raw+"}", 409, "code=history_changed")
 	g.call("batch", commit("fresh", g.call("get", get, 200, "values.0.found=false")), 200)
+}
+
+// The gateway proves a cursor's position after a restore. A cursor from before the backup must pass.
+func TestCursorsOutlastARestore(t *testing.T) {
+	forEachAccessKey(t, func(t *testing.T, name, _ string) {
+		l := startLedger(t)
+		l.MustRun("index", "add", "by-kind", "--prefix", "shop/d/", "--field", "kind")
+		g := l.startGateway(name)
+		g.putDocuments()
+
+		var continuations []func()
+		for _, list := range documentLists {
+			route, fields := list[0], list[1]
+			last := g.call(route, "{"+fields+"}", 200, "entries.#=3").Get("entries.2.seq").Raw
+			cursor := g.call(route, "{"+fields+`,"limit":2}`, 200).Get("cursor").Raw
+			continuations = append(continuations, func() {
+				g.call(route, "{"+fields+`,"after":`+cursor+"}", 200, "entries.#.seq=["+last+"]", "more=false")
+			})
+		}
+
+		backup, restored := filepath.Join(l.Dir, "backup"), filepath.Join(l.Dir, "restored")
+		l.MustRun("backup", backup)
+		l.MustRun("put", "shop/d/lost", `{"kind":"a"}`)
+		g.Stop()
+		l.Nodes[0].Kill()
+		l.MustRun("restore", backup, restored)
+		l.Nodes[0] = e2e.Start(t, e2e.Options{Dir: restored})
+		l.MustRun("put", "other", "v")
+		l.saveVerifier()
+
+		g = l.startGateway(name)
+		for _, continueList := range continuations {
+			continueList()
+		}
+	})
+}
+
+// Every state up to the newest has been reached, including one inside a batch.
+func TestEveryReachedStateCanBePaged(t *testing.T) {
+	forEachAccessKey(t, func(t *testing.T, name, _ string) {
+		l := startLedger(t)
+		l.MustRun("index", "add", "by-kind", "--prefix", "shop/d/", "--field", "kind")
+		g := l.startGateway(name)
+		g.putDocuments()
+		l.MustRun("put", "other", "v")
+		documents := g.call("entries", `{"prefix":"shop/d/"}`, 200).Get("entries.#.seq").Array()
+		newest := g.call("get", `{"keys":["shop/h"]}`, 200).Get("as_of").Int()
+
+		for asOf := documents[0].Int(); asOf <= newest; asOf++ {
+			want := 0
+			for _, seq := range documents {
+				if seq.Int() < asOf {
+					want++
+				}
+			}
+			g.call("get", fmt.Sprintf(`{"keys":["shop/h"],"as_of":%d}`, asOf), 200, fmt.Sprint("as_of=", asOf))
+			for _, list := range documentLists {
+				route, fields := list[0], list[1]
+				if hasAsOf := route == "range" || route == "query"; !hasAsOf {
+					continue
+				}
+				if got := g.countByPage(route, fmt.Sprintf(`%s,"as_of":%d`, fields, asOf)); got != want {
+					t.Errorf("%s %s as of %d: got %d entries, want %d", route, fields, asOf, got, want)
+				}
+			}
+		}
+	})
+}
+
+// countByPage returns the length of a list, which it reads in pages of two entries.
+func (g *gateway) countByPage(route, fields string) (count int) {
+	for after := "null"; ; {
+		page := g.call(route, "{"+fields+`,"limit":2,"after":`+after+"}", 200)
+		count += len(page.Get("entries").Array())
+		if !page.Get("more").Bool() {
+			return count
+		}
+		after = page.Get("cursor").Raw
+	}
+}
+
+// Each request is next to one that the gateway rejects before it contacts the ledger.
+func TestRequestsAtTheLimitsAreAccepted(t *testing.T) {
+	t.Parallel()
+	g := startLedger(t, e2e.NewMasterKeyFile(t).Env()).startGateway("alice")
+	const (
+		debit, credit = `{"key":"a","amount":"-1"}`, `{"key":"b","amount":"1"}`
+		adds          = `"adds":[` + debit + "," + credit + "]"
+		maxItems      = 1000
+	)
+	repeat := func(element string, count int) string { return element + strings.Repeat(","+element, count-1) }
+	for _, fields := range []string{
+		`"key":"zero","adds":[{"key":"a","amount":"0"},{"key":"b","amount":"0"}]`,
+		`"key":"one account","adds":[{"key":"a","amount":"-1"},{"key":"a","amount":"1"}]`,
+		`"key":"equal bounds","adds":[` + debit + `,{"key":"c","amount":"1","min":"1","max":"1"}]`,
+		`"key":"many adds","adds":[` + repeat(debit+","+credit, maxItems/2) + "]",
+		`"key":"t/data/1",` + adds,
+		`"key":"` + strings.Repeat("k", tlog.MaxKeyBytes) + `",` + adds,
+		`"key":"subject","subject":"ada",` + adds,
+		`"key":"long data","data":"[` + repeat("0", maxItems+1) + `]",` + adds,
+		`"key":"repeated name in data","data":"{\"a\":1,\"a\":\"\ud83d\ude00\"}",` + adds,
+		"\r\n\t\"Key\" : \"other case\",\r\n\t" + adds,
+	} {
+		request := transfersOf("{" + fields + "}")
+		g.call("transfer", request, 200, "results.0.outcome=applied")
+		g.call("transfer", request, 200, "results.0.outcome=applied_before", "results.0.amounts_unproven=")
+	}
 }
 
 func TestCursorOfEntriesPassesOtherKeys(t *testing.T) {
