@@ -2,9 +2,11 @@
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Mutex } from "../dist/base/async.js";
+import { acquireLease } from "../dist/base/lease.js";
 import { Combiner } from "../dist/transfer/combiner.js";
 
 const hang = () => new Promise<string>(() => undefined);
+const delay = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -46,4 +48,60 @@ test("a later group does not send the item of a call that was abandoned in the q
   await vi.advanceTimersByTimeAsync(1000);
   expect(share.mock.calls.map(([items]) => items)).toEqual([["a", "b"]]);
   expect(await later).toEqual(["a", "b"]);
+});
+
+test("a slow task keeps the mutex while other leases come and go", async () => {
+  const mutex = new Mutex();
+  const next = vi.fn(() => Promise.resolve());
+  void mutex.run(() => delay(3100));
+  void mutex.run(next);
+  for (let i = 0; i < 100; i++) {
+    void new Mutex().run(() => delay(150));
+    await vi.advanceTimersByTimeAsync(30);
+  }
+  expect(next).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(200);
+  expect(next).toHaveBeenCalledOnce();
+});
+
+test("a task keeps the mutex although the event loop was blocked", async () => {
+  vi.useRealTimers();
+  const mutex = new Mutex();
+  const events: string[] = [];
+  const first = mutex.run(async () => {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1500);
+    await delay(1); // The overdue renewals run before this.
+    events.push("first");
+  });
+  await Promise.all([first, mutex.run(() => Promise.resolve(events.push("second")))]);
+  expect(events).toEqual(["first", "second"]);
+});
+
+test("calls that share a slow request do not send their own, and leave no timer", async () => {
+  const share = (items: string[]) => items.map((item) => delay(950).then(() => item));
+  const combiner = new Combiner(share);
+  const sendAlone = vi.fn(hang);
+  const results = Promise.all([combiner.run("a", sendAlone), combiner.run("b", sendAlone)]);
+  await vi.advanceTimersByTimeAsync(951);
+  expect(await results).toEqual(["a", "b"]);
+  expect(sendAlone).not.toHaveBeenCalled();
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+test("a long queue renews its leases less often, and none of them expires", async () => {
+  const setTimer = vi.spyOn(globalThis, "setTimeout");
+  const queue = Array.from({ length: 20_000 }, () => acquireLease(() => undefined));
+  const release = vi.fn();
+  const endLast = acquireLease(release);
+  const perSecond = setTimer.mock.calls.reduce((sum, [, ms]) => sum + 1000 / Number(ms), 0);
+  setTimer.mockRestore();
+  for (const end of queue) end();
+  expect(perSecond).toBeLessThan(50_000);
+
+  // This lease drives the rounds at the full rate while the last one's long timer is pending.
+  const endOther = acquireLease(() => undefined);
+  await vi.advanceTimersByTimeAsync(5000);
+  expect(release).not.toHaveBeenCalled();
+  endOther();
+  endLast();
 });

@@ -8,14 +8,17 @@
 // The timer keeps a waiting request alive, and expires the leases whose timers have stopped.
 //
 // Age is counted in rounds, because a clock would expire every lease after a busy or suspended
-// period. A round ends when a timer fires that was started in it. All timers have the same delay, so
-// those of earlier rounds have fired by then, unless the host has dropped them.
+// period. A round ends when a timer fires that was started in it, so it lasts at least RENEWAL_MS.
+// A timer of n times that delay has therefore fired n rounds later, unless the host has dropped it.
 
 const RENEWAL_MS = 100;
 const MAX_MISSED_ROUNDS = 8;
+/** More leases than this renew less often, or a long queue would take all CPU time. */
+const RENEWALS_PER_ROUND = 1000;
 
 interface Lease {
-  renewedIn: number;
+  /** The round by which the timer should have fired. */
+  dueIn: number;
   readonly release: () => void;
 }
 
@@ -24,18 +27,21 @@ let round = 0;
 
 /**
  * Starts a lease, and returns the function that ends it. `release` is called once: by that function,
- * or about a second after the host has abandoned the caller, if other leases exist. It may run in
- * another request, so it must only update memory and resolve promises.
+ * or after the host has abandoned the caller, if other leases exist. That takes about a second, and
+ * longer among thousands of leases. `release` may run in another request, so it must only update
+ * memory and resolve promises.
  */
 export function acquireLease(release: () => void): () => void {
-  const lease = { renewedIn: round, release };
+  const lease = { dueIn: round, release };
   let timer: ReturnType<typeof setTimeout>;
   const renew = () => {
-    lease.renewedIn = round;
+    const startedIn = round;
+    const rounds = 1 + Math.floor(leases.size / RENEWALS_PER_ROUND);
+    lease.dueIn = startedIn + rounds;
     timer = setTimeout(() => {
-      if (lease.renewedIn === round) startRound();
+      if (startedIn === round) startRound();
       renew();
-    }, RENEWAL_MS);
+    }, rounds * RENEWAL_MS);
     timer.unref?.();
   };
   renew();
@@ -48,7 +54,7 @@ export function acquireLease(release: () => void): () => void {
 
 function startRound(): void {
   round++;
-  for (const lease of leases) if (round - lease.renewedIn > MAX_MISSED_ROUNDS) endLease(lease);
+  for (const lease of leases) if (round - lease.dueIn >= MAX_MISSED_ROUNDS) endLease(lease);
 }
 
 function endLease(lease: Lease): void {
