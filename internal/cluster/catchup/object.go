@@ -42,7 +42,7 @@ const (
 )
 
 // chooseProvider selects the provider for a segment that has no source. If a member other than the
-// leader can supply it, that member becomes its source.
+// leader can supply it, that member becomes its source. If the store is slow, so can the leader.
 func (s *Copier) chooseProvider(c *segmentCopy, now time.Time) provider {
 	if relay := s.activeRelay(); relay != nil && !c.storeBegun && !slices.Contains(c.excluded, relay.id) {
 		c.from = relay
@@ -51,10 +51,11 @@ func (s *Copier) chooseProvider(c *segmentCopy, now time.Time) provider {
 	if c.objectCorrupt || !s.staging.HasObject(c.part) {
 		return memberProvides
 	}
-	if !c.storeBegun {
+	if !c.storeBegun || c.isStoreSlow {
 		mayGive := s.sourceFilter(c, now)
 		suits := func(o *source) bool {
-			precedesStore := s.current.repair || (o.id != s.current.From && !o.far)
+			// Sparing the leader is not worth a download that may never catch up with the log.
+			precedesStore := c.isStoreSlow || s.current.repair || (o.id != s.current.From && !o.far)
 			return precedesStore && o.failures < failuresBeforeStore && mayGive(o)
 		}
 		c.from = s.idleSource(now, suits)
@@ -85,10 +86,11 @@ func (s *Copier) fetchObject(c *segmentCopy, now time.Time) error {
 		s.renewShare()
 	}
 	s.metrics.storeBytes.Add(float64(n))
-	// A store that is slow, but still sends, has not failed. The next request continues after these bytes.
-	isSlow := n > 0 && errors.As(err, new(*ledger.ColdError)) && !vfs.IsCorrupt(err)
+	// A store that is slow, but still sends, has not failed. Unless a member can supply the segment,
+	// the next request continues after these bytes.
+	c.isStoreSlow = n > 0 && errors.As(err, new(*ledger.ColdError)) && !vfs.IsCorrupt(err)
 	switch {
-	case err == nil && !done, isSlow:
+	case err == nil && !done, c.isStoreSlow:
 		c.storeBegun = true
 	case err == nil:
 		s.segments = slices.DeleteFunc(s.segments, func(o *segmentCopy) bool { return o == c })

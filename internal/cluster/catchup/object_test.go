@@ -22,6 +22,7 @@ type singleObjectStore struct {
 	data     []byte
 	requests []uint64
 	isSlow   bool // every other request fails, and the others break off after 1,000 bytes
+	isDown   bool // every request fails
 }
 
 func (s *singleObjectStore) Open(manifest.Object, io.ReaderAt) (segfile.Source, error) {
@@ -30,7 +31,7 @@ func (s *singleObjectStore) Open(manifest.Object, io.ReaderAt) (segfile.Source, 
 
 func (s *singleObjectStore) Fetch(_ context.Context, _ manifest.Object, off, n uint64) (io.ReadCloser, error) {
 	s.requests = append(s.requests, n)
-	if s.isSlow && len(s.requests)%2 == 0 {
+	if s.isDown || (s.isSlow && len(s.requests)%2 == 0) {
 		return nil, context.DeadlineExceeded
 	}
 	if s.isSlow {
@@ -55,30 +56,84 @@ func (s *singleObjectStore) upload(t *testing.T, m *copyMember) {
 	testkit.NoError(t, m.l.ListObject(id))
 }
 
-// fetchSnapshot returns a member that has fetched a snapshot with a segment of this size in the store.
-func (s *singleObjectStore) fetchSnapshot(t *testing.T, segmentBytes int) *copyMember {
-	c := newCopyNet(t, 2)
+// newNet returns members of which only the last, the leader, has segments. The first segment has this
+// size, and is in the store.
+func (s *singleObjectStore) newNet(t *testing.T, members, segmentBytes int) (c *copyNet, taker, leader *copyMember) {
+	c = newCopyNet(t, members)
 	for _, m := range c.members {
 		testkit.NoError(t, m.l.Close())
 		m.cold = s
 		m.open()
 	}
-	taker, leader := c.members[0], c.members[1]
+	taker, leader = c.members[0], c.members[members-1]
 	c.segment(segmentBytes, leader)
 	s.upload(t, leader)
-	c.segment(100, leader) // moves the snapshot past the record of the object
+	c.segment(100, leader) // has no object, and moves the snapshot past the record of the first one
+	return c, taker, leader
+}
+
+// fetchSnapshot returns a member that has fetched a snapshot with a segment of this size in the store.
+func (s *singleObjectStore) fetchSnapshot(t *testing.T, segmentBytes int) *copyMember {
+	c, taker, leader := s.newNet(t, 2, segmentBytes)
 	taker.fetchFrom(leader)
 	c.fetch(taker)
 	c.checkSame(taker, leader)
 	return taker
 }
 
+// No member can supply the segment: the leader has no file, and the third member is down.
 func TestSlowStoreIsNotAbandoned(t *testing.T) {
 	store := &singleObjectStore{isSlow: true}
-	store.fetchSnapshot(t, 20_000)
+	c, taker, leader := store.newNet(t, 3, 20_000)
+	stored := leader.l.Manifest().Segments[0].ID
+	c.intercept = func(p bulkPacket) []bulkPacket {
+		if p.to != taker.id && p.to != leader.id {
+			return nil
+		}
+		f, err := parseBulk(p.payload)
+		if err == nil && f.kind == bulkChunkRequest && f.part.ID() == stored {
+			rejection := bulkFrame{kind: bulkRejection, id: f.id}
+			p.from, p.to, p.payload = p.to, p.from, rejection.encode()
+		}
+		return []bulkPacket{p}
+	}
+	began := c.now
+	taker.fetchFrom(leader)
+	c.fetch(taker)
+	c.checkSame(taker, leader)
+
 	if last := store.requests[len(store.requests)-1]; last > 1000 {
 		t.Errorf("the last %d bytes did not come from the store", last)
 	}
+	// The test's store takes no time, so only the waits for the member that is down count.
+	if took, limit := c.now.Sub(began), 2*failuresBeforeStore*(fetchTimeout+fetchPause); took > limit {
+		t.Errorf("the download was interrupted for %v", took)
+	}
+}
+
+func TestLeaderSuppliesWhatTheStoreSendsSlowly(t *testing.T) {
+	store := &singleObjectStore{isSlow: true}
+	store.fetchSnapshot(t, 20_000)
+	if len(store.requests) > 2 { // the response that breaks off, and the attempt to resume it
+		t.Errorf("the slow store got %d requests, although the leader has the file", len(store.requests))
+	}
+}
+
+// A member's timeouts make the store preferred, but must not exclude that member.
+func TestMemberThatWasSilentSuppliesWhatTheStoreCannot(t *testing.T) {
+	store := &singleObjectStore{isDown: true}
+	c, taker, leader := store.newNet(t, 2, 20_000)
+	silentUntil := c.now.Add(2 * failuresBeforeStore * (fetchTimeout + fetchPause))
+	c.intercept = func(p bulkPacket) []bulkPacket {
+		f, err := parseBulk(p.payload)
+		if err == nil && f.kind == bulkChunk && c.now.Before(silentUntil) {
+			return nil
+		}
+		return []bulkPacket{p}
+	}
+	taker.fetchFrom(leader)
+	c.fetch(taker)
+	c.checkSame(taker, leader)
 }
 
 func TestObjectIsFetchedInSeveralRequests(t *testing.T) {
@@ -101,16 +156,7 @@ func TestObjectIsFetchedInSeveralRequests(t *testing.T) {
 // Each silent member's backoff ends while a request to the other is timing out.
 func TestFetchLeavesSilentMembers(t *testing.T) {
 	store := new(singleObjectStore)
-	c := newCopyNet(t, 6) // two silent members for each segment
-	for _, m := range c.members {
-		testkit.NoError(t, m.l.Close())
-		m.cold = store
-		m.open()
-	}
-	taker, leader := c.members[0], c.members[5]
-	c.segment(8_000, leader)
-	store.upload(t, leader)
-	c.segment(100, leader) // has no object
+	c, taker, leader := store.newNet(t, 6, 8_000) // two silent members for each segment
 	c.intercept = func(p bulkPacket) []bulkPacket {
 		if p.to != taker.id && p.to != leader.id {
 			return nil

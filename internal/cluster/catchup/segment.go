@@ -23,6 +23,7 @@ type segmentCopy struct {
 	rejections    int               // number of excluded members that lack it
 	corruptCopies int               // number of times it arrived corrupt
 	storeBegun    bool              // its object is being fetched from the store
+	isStoreSlow   bool              // the last request to the store ended after a part of its bytes
 	objectCorrupt bool              // its object is corrupt
 	notBefore     time.Time         // when to retry a relay that was still fetching it
 }
