@@ -67,6 +67,10 @@ func (e *env) recordResult(job job, err error) {
 	e.metrics.errors[job].Inc()
 }
 
+// isStoreFailing reports whether the store is unusable, or has failed the check that starts each
+// round. The caller must hold mu.
+func (e *env) isStoreFailing() bool { return !e.access.usable || e.problems[jobCheckOwner].Code != "" }
+
 // mustKeepFiles reports whether the store is not this cluster's to rely on. The caller must hold mu.
 func (e *env) mustKeepFiles() bool { return e.fenced.Load() || e.access.readOnly }
 

@@ -20,7 +20,7 @@ func (t *Daemon) DiskPolicy(totalBytes uint64) ledger.DiskPolicy {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	policy := ledger.DiskPolicy{
-		IsStoreFailing:  !t.access.usable || t.problems[jobCheckOwner].Code != "",
+		IsStoreFailing:  t.isStoreFailing(),
 		StoreSharesDisk: t.disk.sharesDisk && !t.access.readOnly,
 	}
 	if t.opts.Watermark && !t.disk.sharesDisk {

@@ -48,7 +48,9 @@ type Scrubber struct {
 	passSlot chan struct{} // capacity 1; allows one Pass at a time
 	repairMu sync.Mutex    // held during object repair and file eviction; acquired before env.mu and mu
 
-	listAt time.Time // when the store is next listed; owned by the caller of Step
+	// The caller of Step owns these fields.
+	listAt          time.Time // when the store is next listed
+	wasStoreFailing bool      // at the last step
 
 	mu      sync.Mutex      // guards the fields below; never held during store or disk I/O
 	limit   quota.Bandwidth // rate limit for Step

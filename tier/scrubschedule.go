@@ -69,6 +69,7 @@ func (s *Scrubber) Step() (worked bool) {
 	if wait > 0 {
 		return false
 	}
+	s.retryAfterOutage(now)
 	return s.repairStep(now) || s.suspectStep(now) || s.recheckStep(now) || s.suspectListStep(now) ||
 		(s.runsPasses() && (s.presenceStep(now) || s.unreadableStep(now) || s.publishedStep(now) || s.fileStep(now) || s.objectStep(now)))
 }

@@ -47,6 +47,32 @@ func (s *Scrubber) clearUnreadable(id string) {
 	delete(s.unreadable, id)
 }
 
+// retryAfterOutage ends the backoffs of objects and digest lists when the daemon reaches the store
+// again. Their failures would otherwise be reported for up to hours after the outage.
+func (s *Scrubber) retryAfterOutage(now time.Time) {
+	if s.daemon == nil {
+		return
+	}
+	s.daemon.mu.Lock()
+	isFailing := s.daemon.isStoreFailing()
+	s.daemon.mu.Unlock()
+	hasRecovered := s.wasStoreFailing && !isFailing
+	s.wasStoreFailing = isFailing
+	if !hasRecovered {
+		return
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, retry := range s.unreadable {
+		*retry = backoff{until: now}
+	}
+	for id, suspect := range s.suspectLists {
+		suspect.until = now // Its failures still count, because an attempt may scan a segment.
+		s.suspectLists[id] = suspect
+	}
+}
+
 // unreadableStep retries an unreadable object if one is due.
 func (s *Scrubber) unreadableStep(now time.Time) bool {
 	s.mu.Lock()

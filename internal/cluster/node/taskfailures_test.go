@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
@@ -127,5 +128,83 @@ func TestHiddenSegmentIsReportedWithItsRemedy(t *testing.T) {
 	c.ExpectCleanScrub()
 	if d := n.Status().Damaged; len(d) > 0 {
 		t.Errorf("without the marker, the corrupt copies are %+v", d)
+	}
+}
+
+// TestReportsEndWithAnOutage fails all requests for so long that the scrubber's retries are an hour
+// apart. The node must be healthy again as soon as its other work on the store has resumed.
+func TestReportsEndWithAnOutage(t *testing.T) {
+	for name, fault := range map[string]objstore.FaultKind{
+		"expired credentials": objstore.Refused,
+		"an overloaded store": objstore.Overloaded,
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := nodetest.NewScrubCluster(t, 1, 3, nil, nil)
+			n := c.Node(1)
+			runFor := func(d time.Duration) {
+				for end := c.Now.Add(d); c.Now.Before(end); c.Now = c.Now.Add(10 * time.Second) {
+					c.Tick(1)
+					_, err := n.Driver().ScrubStep()
+					testkit.NoError(t, err)
+				}
+			}
+			c.Faults = func(objstore.Request) objstore.Fault { return objstore.Fault{Kind: fault} }
+			if _, err := n.Scrub(t.Context()); err == nil {
+				t.Fatal("a scrub succeeds during the outage")
+			}
+			runFor(70 * time.Minute)
+			if !slices.Contains(problemCodes(n), condition.StoreUnavailable) {
+				t.Fatalf("during the outage, the problems are %v", n.Status().Problems)
+			}
+
+			c.Faults = nil
+			runFor(3 * time.Minute)
+			if problems := n.Status().Problems; len(problems) > 0 {
+				t.Errorf("after the outage, the problems are %v", problems)
+			}
+		})
+	}
+}
+
+// In a versioned bucket, the sweep hides the inputs of every compaction behind delete markers.
+func TestSweptObjectsAreNotReported(t *testing.T) {
+	c := nodetest.NewScrubCluster(t, 3, 3, func(o *tier.Options) {
+		o.Store, o.DeleteAfter = markedStore{o.Store}, time.Minute
+	}, nil)
+	c.ForceCompaction()
+	c.Until("the inputs are swept", func() bool {
+		c.Now = c.Now.Add(time.Second)
+		return len(c.Objects()) == 1
+	})
+
+	c.ExpectCleanScrub()
+	for _, m := range c.Machines {
+		if s := m.Node.Status(); len(s.Damaged) > 0 || len(s.Problems) > 0 {
+			t.Errorf("node %d: corrupt copies %v, problems %v", m.ID, s.Damaged, s.Problems)
+		}
+	}
+}
+
+// TestFormerLeaderDropsItsReport checks that a node does not report an object that it no longer reads.
+func TestFormerLeaderDropsItsReport(t *testing.T) {
+	c := nodetest.NewScrubCluster(t, 3, 2, nil, nil)
+	former := c.Leader()
+	name := former.Ledger().Objects()[0].Object.Name
+	c.Faults = func(r objstore.Request) objstore.Fault {
+		if r.Key == name && r.Op == objstore.OpGet {
+			return objstore.Fault{Kind: objstore.Refused}
+		}
+		return objstore.Fault{}
+	}
+	c.Until("the object is reported", func() bool {
+		c.ScrubOneFinding(former)
+		return slices.Contains(problemCodes(former), condition.ArchiveUnreadable)
+	})
+
+	c.Faults = nil
+	transfer := former.Driver().BeginChange(membership.Transfer, c.Follower().ID(), c.Now.Add(time.Minute))
+	testkit.NoError(t, c.AwaitChange(transfer))
+	if problems := former.Status().Problems; len(problems) > 0 {
+		t.Errorf("the problems are %v", problems)
 	}
 }
