@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
@@ -169,6 +170,8 @@ func (d *diagnosis) reportNode(u Urgency, h runbook.Heading, n *Node, message st
 	d.addFinding(u, h, problem, n.name()+": "+message, steps...)
 }
 
+const largerDisksPage = "docs/runbook.md#move-to-larger-disks"
+
 // adviceFor returns the problem and the steps for a heading, for node id at url.
 func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem string, steps []Step) {
 	at := " --endpoint " + humanize.ShellWord(cmp.Or(url, "URL"))
@@ -178,6 +181,11 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 		if n := d.nodeByID(id); n != nil && n.Health.Tier.Usable {
 			steps = append(steps, Step{"If the object store is on another disk, move the segments of " + n.name() + " there, unless tier.policy.pins keeps them",
 				"scribe tier evict --endpoint " + humanize.ShellWord(n.URL)})
+		}
+		isVoter := slices.ContainsFunc(d.members, func(m client.Member) bool { return m.NodeID == id && m.Voter })
+		if isVoter {
+			steps = append(steps, Step{"If the disks cannot grow, replace the voters one at a time (" + largerDisksPage +
+				"). Start by joining a node with a larger disk", "scribe-node --join ADDR"})
 		}
 		return "a disk is short of space", steps
 	case runbook.StalledDisk:

@@ -208,6 +208,27 @@ func TestDiagnose(t *testing.T) {
 	}
 }
 
+func TestFullVoterIsPointedToLargerDisks(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*Facts)
+		want   bool
+	}{
+		"a voter": {func(*Facts) {}, true},
+		"a learner": {func(f *Facts) {
+			for _, n := range f.Nodes {
+				n.Status.Members[0].Voter = false
+			}
+		}, false},
+	} {
+		f := healthy()
+		f.setStatus(1, "degraded", "disk_full", "the disk is full")
+		c.change(f)
+		if report := Diagnose(*f).String(); strings.Contains(report, "docs/runbook.md#move-to-larger-disks") != c.want {
+			t.Errorf("%s:\n%s", name, report)
+		}
+	}
+}
+
 // A restart would drop the keys that a node still has.
 func TestNoRestartForTheKeyStore(t *testing.T) {
 	if _, steps := new(diagnosis).adviceFor(runbook.KeyStore, 1, "http://h:1"); len(steps) == 0 || strings.Contains(fmt.Sprint(steps), "restart") {
