@@ -24,8 +24,9 @@ func TestBytesToEvictAll(t *testing.T) {
 	}
 }
 
-// A follower keeps appending to the log files that it has, so only the flusher can protect the reserve.
-func TestFlushLeavesSpaceForAnEviction(t *testing.T) {
+// newRigBeforeFlush returns a member with an uploaded segment and a sealed memtable. Its disk has space
+// for the eviction of that segment, and for spare more bytes.
+func newRigBeforeFlush(t *testing.T, spare int64) *replayRig {
 	r := newReplayRig(t)
 	sealEntries := func(prefix string, entries int) {
 		cmd := new(Command)
@@ -40,11 +41,27 @@ func TestFlushLeavesSpaceForAnEviction(t *testing.T) {
 	r.upload()
 	sealEntries("new/", 200)
 	old := r.member.l.Placements()[0]
-	r.member.mem.SetLimit(r.member.mem.Used() + int64(old.Bytes-old.DataBytes) + 12<<10)
+	r.member.mem.SetLimit(r.member.mem.Used() + int64(old.Bytes-old.DataBytes) + spare)
+	return r
+}
 
+// A follower keeps appending to the log files that it has, so only the flusher can protect the reserve.
+func TestFlushLeavesSpaceForAnEviction(t *testing.T) {
+	r := newRigBeforeFlush(t, 12<<10)
 	if err := flushAll(r.member.l); !vfs.IsNoSpace(err) {
 		t.Errorf("the flush gives %v", err)
 	}
 	evictAll(t, r.member.l)
 	r.install()
+}
+
+// A disk that rejects writes needs the flush, because only that lets its log files go.
+func TestFlushUsesTheReserveIfAnEvictionStillFits(t *testing.T) {
+	r := newRigBeforeFlush(t, 128<<10)
+	if usage, err := r.member.l.DiskUsage(); err != nil || usage.CompactionBytes > 0 {
+		t.Fatalf("the disk is not short of space: %+v, %v", usage, err)
+	}
+	if err := flushAll(r.member.l); err != nil {
+		t.Errorf("the flush gives %v", err)
+	}
 }

@@ -288,6 +288,41 @@ func TestPropertyFastDisksElectQuickly(t *testing.T) {
 	})
 }
 
+// TestFastMajorityFailsOverInOneTimeout checks that the allowances for slow disks cost a majority
+// of fast ones no time. Split votes make single failovers longer, so it checks the third quartile.
+func TestFastMajorityFailsOverInOneTimeout(t *testing.T) {
+	const seeds, longestTimeout = 100, 2 * timedElectionMin * tickMillis
+	for name, prepare := range map[string]func(*timedCluster){
+		"all disks are fast": func(*timedCluster) {},
+		"one disk is slow":   func(c *timedCluster) { c.followers()[0].syncs = slowestSyncs },
+		"one disk is frozen": func(c *timedCluster) { c.followers()[0].syncs = frozenSyncs },
+		"the last election was slow": func(c *timedCluster) {
+			setSyncs := func(syncs syncRange) {
+				for _, n := range c.nodes {
+					n.syncs = syncs
+				}
+			}
+			setSyncs(syncRange{400, 600})
+			c.leader().isDown = true
+			c.await("a commit on slow disks", electionMillis, c.hasCommitted)
+			setSyncs(fastSyncs)
+			c.runFor(600)
+		},
+	} {
+		var took []int
+		for seed := range uint64(seeds) {
+			c := newTimedCluster(t, 5, seed)
+			prepare(c)
+			c.leader().isDown = true
+			took = append(took, c.await("a commit by a new leader", electionMillis, c.hasCommitted))
+		}
+		slices.Sort(took)
+		if quartile := took[seeds*3/4]; quartile > longestTimeout {
+			t.Errorf("%s: a quarter of the failovers take %d ms or more", name, quartile)
+		}
+	}
+}
+
 // TestFailedTransferEnds checks for how long a target that cannot take over pauses proposals.
 func TestFailedTransferEnds(t *testing.T) {
 	const timeout = timedElectionMin * tickMillis

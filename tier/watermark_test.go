@@ -107,6 +107,27 @@ func TestSnapshotFitsSmallerDisk(t *testing.T) {
 	}
 }
 
+// The disk is small, but the snapshot's files stay clear of its watermark.
+func TestSnapshotThatFitsStaysLocal(t *testing.T) {
+	c := nodetest.NewWatermarkCluster(t, -1, func(o *tier.Options) { o.Interval = time.Second }, 0, 0, 0)
+	for _, m := range c.Machines {
+		m.Node.Driver().Options().KeepLogBytes = -1
+	}
+	behind := c.Member(c.Follower().ID())
+	c.Kill(behind.ID)
+	c.WriteLarge(8 << 20)
+	behind.FS.SetLimit(40 << 20)
+	c.Open(behind)
+	c.CheckAll()
+
+	if nodetest.CounterValue(t, behind.Node, "scribe_node_snapshots_installed_total") == 0 {
+		t.Fatal("the member has caught up without a snapshot")
+	}
+	if cold, usage := c.ColdCount(behind.Node), behind.Node.Driver().DiskUsage(); cold > 0 || usage.IsSnapshotWaiting {
+		t.Errorf("%d segments are evicted: %+v", cold, usage)
+	}
+}
+
 // The larger members keep accepting writes during an outage, until the smallest one cannot even append
 // the records of the uploads that follow it.
 func TestFullMemberRecoversAfterOutage(t *testing.T) {

@@ -144,8 +144,58 @@ func TestCallerLeavesMemoryToOthers(t *testing.T) {
 	})
 }
 
-// TestCallerEvictsItsOwnUpload checks that uploads which reach their caller's share do not wait for each
-// other, and do not evict a newer upload of another caller.
+// TestLoneCallerIsServed checks that a caller's share stops neither the largest request, nor the
+// small requests beside it, nor a request that only has to wait for the caller's previous one.
+func TestLoneCallerIsServed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		// The configuration allows a budget that is no larger than the largest batch.
+		const size = 64 * mib
+		b := NewBudget(size, time.Second)
+		upload := claimOf(1, b.Claim())
+		upload.BeginUpload(t.Fail)
+		for i := range size / mib {
+			if !upload.Grow(t.Context(), mib) {
+				t.Fatalf("the only upload is rejected after %d MiB", i)
+			}
+		}
+		upload.EndUpload()
+
+		for i := range 32 {
+			if !claimOf(1, b.Claim()).Grow(t.Context(), SmallBytes) {
+				t.Fatalf("small request %d is rejected beside the upload", i)
+			}
+		}
+
+		time.AfterFunc(time.Second/2, upload.Release)
+		if !claimOf(1, b.Claim()).Grow(t.Context(), size/2) {
+			t.Error("the caller's next upload does not get the memory of the previous one")
+		}
+	})
+}
+
+// TestLoneCallerBuildsRequestsOfAnySize checks that expansions which exceed their caller's share
+// together finish one after the other.
+func TestLoneCallerBuildsRequestsOfAnySize(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := NewBudget(64*mib, time.Second)
+		var requests sync.WaitGroup
+		for range 4 {
+			requests.Go(func() {
+				rows := claimOf(1, b.Expansion(time.Minute))
+				defer rows.Release()
+				for i := range 70 {
+					if !rows.Grow(t.Context(), mib) {
+						t.Errorf("an expansion is rejected after %d MiB", i)
+						return
+					}
+					time.Sleep(time.Millisecond) // lets the other requests grow
+				}
+			})
+		}
+		requests.Wait()
+	})
+}
+
 func TestOneDownloadLeavesMemoryForTheLargestValue(t *testing.T) {
 	b := NewBudget(256<<20, time.Millisecond)
 	grow := func(who Caller, n int64) bool {
@@ -161,6 +211,8 @@ func TestOneDownloadLeavesMemoryForTheLargestValue(t *testing.T) {
 	}
 }
 
+// TestCallerEvictsItsOwnUpload checks that uploads which reach their caller's share do not wait for each
+// other, and do not evict a newer upload of another caller.
 func TestCallerEvictsItsOwnUpload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := NewBudget(256*mib, time.Second)

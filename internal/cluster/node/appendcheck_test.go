@@ -114,6 +114,19 @@ func TestTransferToAFrozenVoter(t *testing.T) {
 	expectRejection(c, membership.Transfer, 3, 3, "its disk has stalled")
 }
 
+func TestTransferToAVoterWhoseDiskHasResumed(t *testing.T) {
+	c, leader := newLedCluster(t, 3, membership.Policy{})
+	freezeDisk(c, 3)
+	c.MustWrite(leader, "key", "value")
+	c.Tick(100)
+	c.Resume(3)
+	c.Tick(20) // The leader receives the member's next report.
+
+	if err := change(c, membership.Transfer, 3); err != nil || c.Leader().ID() != 3 {
+		t.Errorf("node %d leads after the transfer: %v", c.Leader().ID(), err)
+	}
+}
+
 // TestRemovalOfOneOfTwoVoters checks that a full voter may help to commit its own removal.
 func TestRemovalOfOneOfTwoVoters(t *testing.T) {
 	c, _ := newLedCluster(t, 2, membership.Policy{})

@@ -1,6 +1,7 @@
 package subject
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -92,4 +93,40 @@ func TestQueueIsNoFailureOfTheStore(t *testing.T) {
 			t.Errorf("%d changes were rejected, and the store is blamed: %v, %v", rejected.Load(), m.Failing(), m.RecentFailure())
 		}
 	})
+}
+
+// TestQueueRejectsNoOrdinaryLoad checks that one caller's requests succeed if the store can serve
+// them within their timeout.
+func TestQueueRejectsNoOrdinaryLoad(t *testing.T) {
+	for name, c := range map[string]struct {
+		reads, changes int
+		latency        time.Duration
+	}{
+		"a burst far beyond the slots":           {20 * readSlots, 20 * writeSlots, 100 * time.Millisecond},
+		"a store that needs most of the timeout": {maxRequests, maxRequests, readTimeout - time.Millisecond},
+		"reads beside a queue of slow changes":   {maxRequests, 2 * writeSlots, 3 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newMember(t, newMemLedger(), newMemStore())
+			synctest.Test(t, func(t *testing.T) {
+				ctx := quota.WithOrigin(t.Context(), quota.Origin{Caller: 1})
+				respond := func(ctx context.Context) error { return stepwise.Sleep(ctx, c.latency) }
+				read := func(ctx context.Context) (bool, error) { return true, respond(ctx) }
+				var load sync.WaitGroup
+				errs := make([]error, c.changes+c.reads)
+				for i := range c.changes {
+					load.Go(func() { errs[i] = m.store.do(ctx, respond) })
+				}
+				synctest.Wait()
+				for i := range c.reads {
+					load.Go(func() { _, errs[c.changes+i] = request(ctx, &m.store, m.store.readSlots, readTimeout, read) })
+				}
+				load.Wait()
+
+				if err := cmp.Or(cmp.Or(errs...), m.Failing()); err != nil {
+					t.Error(err)
+				}
+			})
+		})
+	}
 }
