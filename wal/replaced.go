@@ -30,8 +30,10 @@ func (l *Log) CheckPath() error {
 	defer f.release()
 
 	isReplaced, err := l.isReplaced(f, l.appendProbe)
-	if errors.Is(err, fs.ErrNotExist) {
-		isReplaced = l.hasLogFilesAtPath() // A copy can be older than f.
+	if errors.Is(err, fs.ErrNotExist) && l.hasLogFilesAtPath() {
+		// The path shows either a copy that is older than f, or the original, which has just returned.
+		isReplaced, err = l.isReplaced(f, l.appendProbe)
+		isReplaced = isReplaced || errors.Is(err, fs.ErrNotExist)
 	}
 	switch {
 	case !l.isActive(f):

@@ -187,3 +187,25 @@ func TestCheckPathFindsACopyFromBeforeTheActiveFile(t *testing.T) {
 		t.Errorf("CheckPath with the copy: %v", err)
 	}
 }
+
+// A listingFS calls beforeList before it lists a directory.
+type listingFS struct {
+	vfs.FS
+	beforeList func()
+}
+
+func (l *listingFS) List(dir string) ([]string, error) {
+	l.beforeList()
+	return l.FS.List(dir)
+}
+
+func TestOriginalReturnsDuringCheckPath(t *testing.T) {
+	dir, fsys := filepath.Join(t.TempDir(), "wal"), &listingFS{vfs.NewOS(), func() {}}
+	l := openAt(t, fsys, dir)
+	mustAppend(t, l, nil, makeEntries(1, 3, 1, 10))
+
+	testkit.NoError(t, os.Rename(dir, dir+".old"))
+	fsys.beforeList = func() { testkit.NoError(t, os.Rename(dir+".old", dir)) }
+	testkit.NoError(t, l.CheckPath())
+	mustAppend(t, l, nil, makeEntries(4, 1, 1, 10))
+}

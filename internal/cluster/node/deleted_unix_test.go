@@ -37,7 +37,10 @@ func TestNodeStopsWhenItsLogIsReplaced(t *testing.T) {
 	testkit.NoError(t, err)
 
 	testkit.NoError(t, os.Symlink(opts.Dir+".old", opts.Dir))
-	testkit.Await(t, "the end of the warning", func() bool { return !hasWarning() })
+	testkit.Await(t, "the end of the warning", func() bool {
+		testkit.NoError(t, n.Err())
+		return !hasWarning()
+	})
 
 	testkit.NoError(t, os.Remove(opts.Dir))
 	testkit.NoError(t, os.CopyFS(filepath.Join(opts.Dir+".copy", "wal"), os.DirFS(filepath.Join(opts.Dir+".old", "wal"))))
