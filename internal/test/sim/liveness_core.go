@@ -79,6 +79,9 @@ func (w *World) repairCore() bool {
 		if r.id != 0 && !slices.Contains(core, r) {
 			lasting[r.index] = r.drawLastingFault()
 		}
+		if lasting[r.index] == staysFull && r.mayBePromotedUnawares() {
+			lasting[r.index] = staysFrozen
+		}
 	}
 	w.endRandomFaults()
 	for _, r := range w.nodes {
@@ -144,6 +147,14 @@ func (r *replica) drawLastingFault() lastingFault {
 		return staysMute
 	}
 	return pick(r.w.rand, staysDown, staysFrozen, staysFrozen, staysFull, staysFull, staysDeaf, staysMute, staysCut)
+}
+
+// mayBePromotedUnawares reports whether a running machine is about to get a vote, and has not noticed
+// a full disk. If its disk stayed full, no leader could know that in time, and the core would no
+// longer be a majority of the voters.
+func (r *replica) mayBePromotedUnawares() bool {
+	member, _ := r.w.committedMembers().Get(r.id)
+	return member.Role == raft.Joining && !r.node.Driver().IsDiskLow()
 }
 
 // keepFault makes a fault last until the machine is repaired.
