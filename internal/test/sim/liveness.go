@@ -100,7 +100,10 @@ func (w *World) runLoad() {
 
 // disruptCore forces elections and restarts, without the store in some seeds.
 func (w *World) disruptCore() {
-	if w.plan.Liveness.StoreDown {
+	// Below this level, a replay may need the store. See "A replay needs no store" in
+	// docs/internals/aging.md.
+	savesLookups := w.members().Level >= identity.LevelSavedLookups
+	if w.plan.Liveness.StoreDown && savesLookups {
 		w.evictEverything()
 		w.bucket.goDown()
 	}
