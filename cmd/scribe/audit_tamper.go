@@ -180,11 +180,16 @@ func (d *tamperDemo) copyArchive(ctx context.Context, url string) error {
 	}
 	d.exit.started, d.exit.offline = true, true
 	to, err := d.env.openOrCreateBucket(d.dir)
-	if err == nil {
-		_, err = archive.Copy(ctx, from, to, archive.CopyOptions{Scratch: backup.NewScratch})
-	}
 	if err != nil {
 		return errors.Join(err, objopen.Close(from))
+	}
+	sum, err := archive.Copy(ctx, from, to, archive.CopyOptions{Scratch: backup.NewScratch})
+	if err != nil {
+		return errors.Join(err, objopen.Close(from))
+	}
+	if len(sum.Failed) > 0 {
+		// The copy has no publication, which would hide this cause.
+		return errors.Join(sum.Failed[0].Err, objopen.Close(from))
 	}
 	d.printStep("copied", "%s to %s, without modifying the original", from.Name(), d.dir)
 	copied := &bucketSource{store: to}

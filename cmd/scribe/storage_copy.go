@@ -50,9 +50,10 @@ The endpoint and credentials of a bucket are configured as for a node: by
 SCRIBE_TIER_S3_ENDPOINT and related variables, by the file named in
 SCRIBE_CONFIG, or by the AWS SDK's default chain.
 
-The exit status is 5 if an object is corrupt; the other objects are still
-copied. A corrupt digest list is only omitted, with a warning, because no
-restore needs it and the leader builds it again.`,
+The exit status is 5 if an object is corrupt, or if FROM has lost an object that
+its publication needs. The other objects are still copied, provided that the
+manifest is readable. A corrupt digest list is only omitted, with a warning,
+because no restore needs it and the leader builds it again.`,
 		Example: `  scribe tier copy ./scribe-data/cold dir:/mnt/archive
   scribe tier copy ./scribe-data/cold s3://my-ledger/prod
   scribe tier copy s3://my-ledger/prod dir:/mnt/archive --json`,
@@ -106,6 +107,9 @@ func (tc *tierCopyCmd) copyArchive(ctx context.Context, from, to objstore.Store,
 	done()
 	if errors.Is(err, context.Canceled) {
 		return errors.New("interrupted; run the same copy again to resume")
+	}
+	if vfs.IsCorrupt(err) {
+		return &statusError{exitCorrupt, err.Error() + tc.exit.causeHint(err)}
 	}
 	if err != nil {
 		return err

@@ -99,6 +99,35 @@ func TestTierCopy(t *testing.T) {
 	}
 }
 
+// TestTierCopyOfLostObject checks that a copy reports corruption, and publishes nothing, if the source
+// has lost an object that its publication needs.
+func TestTierCopyOfLostObject(t *testing.T) {
+	for kind, choose := range map[string]func(*archive.Published) string{
+		"full tile":    func(*archive.Published) string { return objstore.TileName(merkle.Tile{Width: merkle.TileWidth}) },
+		"partial tile": func(p *archive.Published) string { return objstore.TileName(archive.PartialTiles(p.State.TreeSize)[0]) },
+		"segment":      func(p *archive.Published) string { return p.State.Segments[0].Object.Name },
+		"manifest":     func(p *archive.Published) string { return p.Name },
+		"checkpoint":   func(p *archive.Published) string { return objstore.CheckpointNameAt(p.State.TreeSize) },
+	} {
+		t.Run(kind, func(t *testing.T) {
+			s := newArchiveFixture(t)
+			lost := choose(s.Published)
+			if err := os.Remove(filepath.Join(s.dir, lost)); err != nil {
+				t.Fatal(err)
+			}
+
+			to := filepath.Join(t.TempDir(), "new")
+			code, out, stderr := s.run("tier", "copy", s.url, to)
+			if code != exitCorrupt || !strings.Contains(out+stderr, filepath.Join(s.dir, lost)) {
+				t.Errorf("exit %d, %q, %q", code, out, stderr)
+			}
+			if _, err := os.Stat(filepath.Join(to, objstore.LatestName)); !errors.Is(err, os.ErrNotExist) {
+				t.Errorf("the copy has a publication: %v", err)
+			}
+		})
+	}
+}
+
 // TestTierCopyWarnsOfCorruptDigestList checks that the warning changes neither the exit status nor
 // the lines on standard output.
 func TestTierCopyWarnsOfCorruptDigestList(t *testing.T) {

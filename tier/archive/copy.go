@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"strings"
 	"sync"
 
@@ -36,11 +37,13 @@ type copier struct {
 	CopyOptions
 	from, to objstore.Store
 	lists    map[string]tlog.Descriptor // the segments that latest references, by their digest lists' names
+	window   Window                     // of latest
 
 	mu   sync.Mutex                 // guards the fields below
 	need map[string]manifest.Object // segment objects referenced by latest and not yet copied
 	// uncopied has the sweepable objects that latest references and the target may lack.
 	uncopied map[string]bool
+	stored   map[string]bool // the objects that this attempt has copied or found in the target
 	result   Copied
 	done     int64 // bytes
 }
@@ -83,12 +86,12 @@ const maxCopyErrors = 100
 // resumes an interrupted copy. If the source sweeps an object of the publication being copied, Copy
 // continues with the newer publication.
 //
-// An error means that the copy cannot continue: a store is failing, the source has no archive, or
-// the target has a newer archive or another ledger's.
+// An error means that the copy cannot continue: a store is failing, the source has no archive or has
+// lost its manifest or a segment, or the target has a newer archive or another ledger's.
 func Copy(ctx context.Context, from, to objstore.Store, opts CopyOptions) (result *Copied, err error) {
 	var earlier Copied // the uploads for the publications that were swept
 	err = Follow(ctx, from, func() error {
-		c := &copier{CopyOptions: opts, from: from, to: to, uncopied: make(map[string]bool)}
+		c := &copier{CopyOptions: opts, from: from, to: to, uncopied: make(map[string]bool), stored: make(map[string]bool)}
 		c.result.Objects = earlier.Objects
 		c.result.Bytes = earlier.Bytes
 
@@ -136,14 +139,80 @@ func (c *copier) copyPublication(ctx context.Context) (*Copied, error) {
 			return nil, sweptError(name)
 		}
 	}
+	if len(c.result.Failed) == 0 && latest.Version > 0 {
+		if err := c.checkComplete(ctx, latest); err != nil {
+			return nil, err
+		}
+	}
 	if len(c.result.Failed) > 0 || latest.Version == 0 {
 		return &c.result, nil
 	}
-	for name := range c.need {
-		return nil, corruptError(c.from, name, "the object is recorded but missing; have a node repair it: scribe scrub")
-	}
 	c.result.Published = latest
 	return &c.result, c.publishPointers(ctx, latest, now, etag)
+}
+
+// checkComplete looks for the objects that latest needs and the source has not delivered. A lost
+// segment is an error. Any other object is recorded as failed, unless the target has it.
+func (c *copier) checkComplete(ctx context.Context, latest Latest) error {
+	for name := range c.need {
+		return c.lostError(name)
+	}
+
+	for name := range c.neededBesideSegments(latest) {
+		if c.stored[name] {
+			continue
+		}
+
+		// An earlier copy may have saved the object.
+		err := c.Retry.Do(ctx, func(ctx context.Context) error {
+			_, err := c.to.Head(ctx, name)
+			return err
+		})
+		if errors.Is(err, objstore.ErrNotFound) {
+			err = c.recordFailure(name, c.lostError(name))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// neededBesideSegments yields the names of the checkpoint, the window parts and the tiles of latest.
+func (c *copier) neededBesideSegments(latest Latest) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		if !yield(objstore.CheckpointNameAt(latest.TreeSize)) {
+			return
+		}
+		for _, part := range c.window.Parts {
+			if !yield(part.Name()) {
+				return
+			}
+		}
+		for tile := range newTiles(0, latest.TreeSize) {
+			if !yield(objstore.TileName(tile)) {
+				return
+			}
+		}
+	}
+}
+
+// lostError returns the error for an object that the source must have, and does not.
+func (c *copier) lostError(name string) error {
+	if strings.HasPrefix(name, objstore.SegmentPrefix) {
+		return corruptError(c.from, name, "the object is recorded but missing; have a node repair it: scribe scrub")
+	}
+	return corruptError(c.from, name, "the object is missing; %s", restoreObjectAdvice)
+}
+
+// recordFailure adds an object to the failed ones. An error stops the copy. While objects are being
+// copied, the caller must hold mu.
+func (c *copier) recordFailure(name string, err error) error {
+	c.result.Failed = append(c.result.Failed, CopyError{name, err})
+	if len(c.result.Failed) == maxCopyErrors {
+		return fmt.Errorf("%d objects could not be copied; last error: %w", maxCopyErrors, err)
+	}
+	return nil
 }
 
 // readIdentity returns the source's identity, from its published state if ledger.json is missing.
@@ -161,7 +230,7 @@ func (c *copier) readIdentity(ctx context.Context) (Identity, error) {
 	return p.Identity, nil
 }
 
-// readNeeded reads the source's "latest" object and fills in c.need, c.lists and c.uncopied.
+// readNeeded reads the source's "latest" object and fills in c.need, c.lists, c.window and c.uncopied.
 func (c *copier) readNeeded(ctx context.Context) (Latest, error) {
 	c.need = make(map[string]manifest.Object)
 	c.lists = make(map[string]tlog.Descriptor)
@@ -176,13 +245,13 @@ func (c *copier) readNeeded(ctx context.Context) (Latest, error) {
 	if err != nil {
 		return latest, err
 	}
-	window, err := ParseWindow(state.Idempotency)
+	c.window, err = ParseWindow(state.Idempotency)
 	if err != nil {
 		return latest, corruptError(c.from, latest.Manifest, "%v; %s", err, restoreObjectAdvice)
 	}
 
 	c.uncopied[latest.Manifest] = true
-	for _, part := range window.Parts {
+	for _, part := range c.window.Parts {
 		c.uncopied[part.Name()] = true
 	}
 	for _, tile := range PartialTiles(state.TreeSize) {
@@ -272,9 +341,8 @@ func (c *copier) recordOutcome(ctx context.Context, o objstore.Object, made bool
 		// A list is derived from its segment, and the leader that uses the store builds it again.
 		c.result.Omitted = append(c.result.Omitted, CopyError{o.Key, err})
 	case err != nil:
-		c.result.Failed = append(c.result.Failed, CopyError{o.Key, err})
-		if len(c.result.Failed) == maxCopyErrors {
-			return fmt.Errorf("%d objects could not be copied; last error: %w", maxCopyErrors, err)
+		if err := c.recordFailure(o.Key, err); err != nil {
+			return err
 		}
 	case made:
 		c.result.Objects++
@@ -284,6 +352,7 @@ func (c *copier) recordOutcome(ctx context.Context, o objstore.Object, made bool
 	}
 	if err == nil {
 		delete(c.uncopied, o.Key)
+		c.stored[o.Key] = true
 	}
 	delete(c.need, o.Key)
 	c.done += o.Size

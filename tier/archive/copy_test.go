@@ -11,6 +11,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/storage/readonly/buckettest"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
+	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -214,11 +215,36 @@ func TestCopyObjectDeletedAfterListing(t *testing.T) {
 	if len(sum.Failed) != 0 || sum.Published.Version != 2 || len(contents(t, to)) != len(names)-1 {
 		t.Errorf("swept object: %+v", sum)
 	}
-	to, needed := newDirStore(t), first(objstore.SegmentPrefix)
-	sum, err = runCopy(t, vanishingStore{from, needed}, to)
+
+	p, err := archive.Read(t.Context(), from)
 	testkit.NoError(t, err)
-	if len(sum.Failed) != 1 || sum.Failed[0].Object != needed || sum.Published.Version != 0 || mustRead(t, to) != 0 {
-		t.Errorf("needed object: %+v", sum)
+	partialTile := objstore.TileName(archive.PartialTiles(p.State.TreeSize)[0])
+	fullTile := objstore.TileName(merkle.Tile{Width: merkle.TileWidth})
+	for _, needed := range []string{first(objstore.SegmentPrefix), partialTile, fullTile} {
+		to := newDirStore(t)
+		sum, err = runCopy(t, vanishingStore{from, needed}, to)
+		testkit.NoError(t, err)
+		isReported := len(sum.Failed) == 1 && sum.Failed[0].Object == needed && vfs.IsCorrupt(sum.Failed[0].Err)
+		if !isReported || sum.Published.Version != 0 || mustRead(t, to) != 0 {
+			t.Errorf("needed object %s: %+v", needed, sum)
+		}
+	}
+}
+
+// TestCopyKeepsTileThatSourceHasLost checks that a copy succeeds if an earlier one has saved the tile.
+func TestCopyKeepsTileThatSourceHasLost(t *testing.T) {
+	from, w := newArchive(t, objstore.MemOptions{})
+	to := newDirStore(t)
+	_, err := runCopy(t, from, to)
+	testkit.NoError(t, err)
+	w.Fill(10)
+	size := w.Publish().State.TreeSize
+	testkit.NoError(t, from.Delete(t.Context(), objstore.TileName(merkle.Tile{Width: merkle.TileWidth})))
+
+	sum, err := runCopy(t, from, to)
+	testkit.NoError(t, err)
+	if len(sum.Failed) != 0 || sum.Published.TreeSize != size {
+		t.Errorf("%+v", sum)
 	}
 }
 

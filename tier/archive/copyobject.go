@@ -28,10 +28,17 @@ func (c *copier) copyObject(ctx context.Context, name string) (made bool, err er
 
 	// Nothing deletes a full tile or a checkpoint, so the copy must not skip one.
 	isDispensable := !needed && (isSweepable(name) || objstore.IsDigestListName(name))
+	explainMissing := func(err error) error {
+		if isDispensable {
+			return errDeleted
+		}
+		return fmt.Errorf("%w (%w)", c.lostError(name), err)
+	}
+
 	err = c.Retry.Do(ctx, func(ctx context.Context) error {
 		src, err := c.from.Head(ctx, name)
-		if errors.Is(err, objstore.ErrNotFound) && isDispensable {
-			return errDeleted
+		if errors.Is(err, objstore.ErrNotFound) {
+			return explainMissing(err)
 		}
 		if err != nil {
 			return err
@@ -44,8 +51,8 @@ func (c *copier) copyObject(ctx context.Context, name string) (made bool, err er
 			return nil // copied earlier
 		}
 		body, done, err := c.downloadObject(ctx, name)
-		if isDispensable && errors.Is(err, objstore.ErrNotFound) {
-			return errDeleted // after the Head
+		if errors.Is(err, objstore.ErrNotFound) {
+			return explainMissing(err) // after the Head
 		}
 		if err != nil {
 			return err
