@@ -58,6 +58,7 @@ func TestTierErrors(t *testing.T) {
 		{fmt.Errorf("round: %w", &nodeapi.TierError{Problem: "no such bucket"}), 502, codeCold, "no such bucket", ""},
 		{&nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "d"}, 503, codeNoLeader, "d", "1"},
 		{&vfs.CorruptError{File: "/x/a.seg", Reason: "r"}, 500, codeCorrupt, "a.seg", ""},
+		{&vfs.CorruptError{File: "/x/a.seg", Reason: objstore.ReasonMissing}, 500, codeCorrupt, "rebuilds the segment by itself", ""},
 	} {
 		r.model.tierErr = c.err
 		for _, target := range []string{"/v1/admin/tier", "/v1/admin/tier?evict=1", "/v1/admin/scrub"} {

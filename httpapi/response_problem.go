@@ -234,9 +234,12 @@ func classifyError(err error, write bool) *problem {
 		return &problem{status: http.StatusInternalServerError, code: codeCorrupt, cause: err,
 			detail: "the stored data does not match the hashes in the ledger tree"}
 	case errors.As(err, &corrupt) && corrupt.Reason == objstore.ReasonMissing:
+		// Only the scrubber's listing of the store tells the causes apart, and a read does not wait for it.
 		return &problem{status: http.StatusInternalServerError, code: codeCorrupt, cause: err,
 			detail: "the object store does not find the file " + path.Base(corrupt.File) +
-				", which was deleted or is hidden by a delete marker; scribe doctor has the remedy"}
+				", which was deleted or is hidden by a delete marker; if the original cluster has compacted it, as after a " +
+				"failover or this node's removal, no entry is lost and this node rebuilds the segment by itself, so try " +
+				"again; if the error persists, scribe doctor has the remedy"}
 	case errors.As(err, &corrupt):
 		// The client gets the file name and offset so that it can report them, but not the
 		// directory.

@@ -279,3 +279,44 @@ func TestThinSegmentsAreFetchedAndCompacted(t *testing.T) {
 	}
 	r.compareProofs(l)
 }
+
+// TestThinSegmentIsExtracted checks that a segment with a thin tail is rebuilt from a compaction's
+// output, after its own object, which has the omitted parts of that tail, has been swept.
+func TestThinSegmentIsExtracted(t *testing.T) {
+	r := newThinRig(t, nil, thinTestEntries, thinTestEntries, minThinEntries)
+	l := r.thin.l
+	if got := r.thinDue(l.NextSeq()); got != "ttw" {
+		t.Fatalf("the tails are %s", got)
+	}
+
+	// Only the other member learns of the compaction.
+	other := newReplica(t, func(o *Options) { o.BlockBytes = 0 })
+	r.feed(other.l)
+	r.flush(other.l)
+	r.compactFully(other.l)
+	output := other.l.peekView().state.Segments[0]
+	clear(r.store.held)
+	object, err := r.store.upload(other.mem, other.l.dir.segmentFile(infoOf(output).ID), output)
+	if err != nil {
+		t.Fatal(err)
+	}
+	output.Object = object
+	if _, err := l.Get(thinKey(0, 1), Selector{}); !vfs.IsCorrupt(err) {
+		t.Fatalf("a read of a swept segment gives %v", err)
+	}
+
+	for _, id := range ids(l) {
+		if err := l.Extract(t.Context(), id, output); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r.store.setUnavailable(true)
+	r.compareProofs(l)
+
+	l = r.thin.reopen(t, vfs.CrashOptions{Keep: vfs.KeepNone}).l
+	for segment := range 3 {
+		if _, err := l.Get(thinKey(segment, 1), Selector{}); err != nil {
+			t.Errorf("segment %d after a power loss: %v", segment, err)
+		}
+	}
+}
