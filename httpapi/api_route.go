@@ -37,6 +37,7 @@ type routeSpec struct {
 	params []string
 
 	writes   bool // a failed request may still have appended an entry
+	finishes bool // the handler does not notice a disconnect, because it writes in several steps
 	batch    bool // errors identify one of several operations
 	brief    bool // never blocks on anything that an expired read deadline would cancel; not for HEAD
 	probe    bool // exempt from rate limits

@@ -220,13 +220,13 @@ func (h subjectHandler) routes() []routeSpec {
 		{pattern: "POST /v1/admin/subjects/describe", class: classAdmin, handler: on(subjectHandler.describeSubject),
 			needs: anyOf(access.Administer, access.ManageSubjects), audit: AuditAdmin},
 		{pattern: "POST /v1/admin/subjects/erase", class: classAdmin, handler: on(subjectHandler.eraseSubject),
-			needs: anyOf(access.Administer, access.ManageSubjects), audit: AuditAdmin, writes: true},
+			needs: anyOf(access.Administer, access.ManageSubjects), audit: AuditAdmin, writes: true, finishes: true},
 		{pattern: "POST /v1/admin/subjects/hold", class: classAdmin, handler: on(subjectHandler.holdSubject),
-			needs: anyOf(access.Administer, access.ManageSubjects), audit: AuditAdmin, writes: true},
+			needs: anyOf(access.Administer, access.ManageSubjects), audit: AuditAdmin, writes: true, finishes: true},
 		{pattern: "POST /v1/admin/subjects/release", class: classAdmin, handler: on(subjectHandler.releaseSubject),
-			needs: anyOf(access.Administer, access.ManageSubjects), audit: AuditAdmin, writes: true},
+			needs: anyOf(access.Administer, access.ManageSubjects), audit: AuditAdmin, writes: true, finishes: true},
 		{pattern: "POST /v1/admin/subjects/replay", class: classAdmin, handler: on(subjectHandler.replaySubject),
-			needs: anyOf(access.Administer), audit: AuditAdmin, writes: true},
+			needs: anyOf(access.Administer), audit: AuditAdmin, writes: true, finishes: true},
 
 		// The keys are wrapped, as in a backup.
 		{pattern: "GET /v1/admin/keystore/backup", class: classAdmin, handler: on(subjectHandler.sendKeyStore),

@@ -28,5 +28,26 @@ func (a *API) IsWaitingForColdShare(name string) bool {
 	return a.coldReads.IsWaiting(a.callers.Named(name))
 }
 
+// IsColdShareUnused reports whether no request of an access key holds any of its share of cold reads.
+func (a *API) IsColdShareUnused(name string) bool {
+	origin := quota.Origin{Caller: a.callers.Named(name)}
+	if !a.coldReads.TryAcquire(origin, coldReadsPerCaller) {
+		return false
+	}
+	a.coldReads.Release(origin, coldReadsPerCaller)
+	return true
+}
+
+// TakeExpansionMemory uses up the memory for building requests, until release is called.
+func (a *API) TakeExpansionMemory() (release func()) {
+	within, beyond := a.budget.Expansion(0), a.budget.Expansion(0)
+	within.Grow(context.Background(), a.opt.MaxInflightBytes/2)
+	beyond.Grow(context.Background(), 1)
+	return func() {
+		within.Release()
+		beyond.Release()
+	}
+}
+
 // HeldMemory returns the bytes that requests have reserved.
 func (a *API) HeldMemory() int64 { return a.budget.Held() }

@@ -35,12 +35,13 @@ type coldGate struct {
 	req   *requestInfo
 	store coldReader // nil if the backend has no store
 
-	mu         sync.Mutex // guards the fields below; held during a wait, which concurrent reads share
-	isHeld     bool
-	hasRead    bool  // the request has reached the store
-	isExempt   bool  // the response has outlasted a wait, and continues without a slot
-	mustUnwind bool  // see readReserved
-	failure    error // of a wait; a read that ignores an error must not wait a second time
+	mu          sync.Mutex // guards the fields below; held during a wait, which concurrent reads share
+	isHeld      bool
+	hasRead     bool  // the request has reached the store
+	isExempt    bool  // the response has outlasted a wait, and continues without a slot
+	isSuspended bool  // see suspend
+	mustUnwind  bool  // see readReserved
+	failure     error // of a wait; a read that ignores an error must not wait a second time
 }
 
 // errMustUnwind ends a read that holds memory and would have to wait. See readReserved.
@@ -102,7 +103,7 @@ func (g *coldGate) isBusy() bool {
 
 // acquireIfBusy waits for a slot if the request needs one. The caller must hold mu.
 func (g *coldGate) acquireIfBusy() error {
-	if g.failure != nil || g.isHeld || g.isExempt || !g.isBusy() {
+	if g.failure != nil || g.isHeld || g.isExempt || g.isSuspended || !g.isBusy() {
 		return g.failure
 	}
 	if g.mustUnwind {
@@ -133,6 +134,26 @@ func (g *coldGate) release() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.mustUnwind = false // A response that has started cannot be built again.
+	g.freeSlot()
+}
+
+// suspend frees the slot, if any, and keeps the request from taking another until resume is called.
+// Its concurrent reads end their current step without one.
+func (g *coldGate) suspend() (resume func()) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.isSuspended = true
+	g.freeSlot()
+
+	return func() {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.isSuspended = false
+	}
+}
+
+// freeSlot returns the slot, if any, to the pool. The caller must hold mu.
+func (g *coldGate) freeSlot() {
 	if g.isHeld {
 		g.isHeld = false
 		g.slots.Release(g.req.origin, 1)

@@ -431,3 +431,27 @@ func TestEveryReadRouteAgainstASlowStore(t *testing.T) {
 		f.run(t, busyArchive{archive, &f.admissions}, served, coldRequest.checkCold)
 	})
 }
+
+// TestReadWaitsForMemoryWithoutItsShare checks one half of a deadlock. A read that waits for the share keeps
+// what it has built, so a read that waits for that memory must not keep the share.
+func TestReadWaitsForMemoryWithoutItsShare(t *testing.T) {
+	f := startColdFixture(t, -1, false)
+	api := httpapi.New(httpapi.Options{Backend: httpapi.Always(busyNode{wiring.NewBackend(f.root.node), &f.admissions})})
+	q := stateproof.Question{Kind: stateproof.AskKeys, Values: true}
+	for i := range 200 {
+		q.Keys = append(q.Keys, stateproof.KeyAt{Key: fmt.Sprintf("t/old/%03d", i)})
+	}
+	body := (&stateproof.AnswerRequest{Question: &q}).Append(nil)
+	r := coldRequest{f, t, api, "POST /v1/proof/answer " + string(body), "root", f.root.secret}
+
+	release := api.TakeExpansionMemory()
+	running := r.start()
+	testkit.Await(t, "the first read", func() bool { return r.store.reads.Load() > 0 })
+	testkit.Await(t, "the release of the share", func() bool { return api.IsColdShareUnused(r.name) })
+	if running.isDone.Load() {
+		t.Fatalf("the request has kept its share until it ended with status %d", running.response.Code)
+	}
+
+	release()
+	r.wantSuccess(running)
+}

@@ -73,19 +73,32 @@ const (
 type expansion struct {
 	ctx            context.Context
 	claim          quota.Claim
-	maxMemory      int64 // see Options.MaxRequestMemory
+	gate           *coldGate // of the same request
+	maxMemory      int64     // see Options.MaxRequestMemory
 	used, reserved int
 }
 
 // charge adds n bytes, which may be negative. It waits for the budget if necessary.
 func (e *expansion) charge(n int) error {
 	need := (e.used + n) / expansionStep * expansionStep
-	if !e.claim.Grow(e.ctx, int64(need-e.reserved)) {
+	if !e.grow(int64(need - e.reserved)) {
 		return budgetExhausted()
 	}
 	e.claim.Shrink(int64(e.reserved - need))
 	e.used, e.reserved = e.used+n, need
 	return nil
+}
+
+// grow is like quota.Claim.Grow, but gives up the share of cold reads during a wait. The memory may
+// belong to reads that are waiting for that share, and both sides would then wait until their timeouts.
+func (e *expansion) grow(n int64) bool {
+	if n <= 0 || e.claim.TryGrow(n) {
+		return true
+	}
+
+	resume := e.gate.suspend()
+	defer resume()
+	return e.claim.Grow(e.ctx, n)
 }
 
 // release returns all charged bytes.

@@ -141,7 +141,7 @@ func TestBatchIsNotDecodedBeforeItIsCharged(t *testing.T) {
 		mediaJSON:        repeatedBatch(putOp("k", "1"), 1000) + "!",
 		mediaBinaryBatch: strings.Repeat("\x01\x01k\x00", 1000) + "!",
 	} {
-		e := &expansion{ctx: t.Context(), claim: budget.Expansion(0)}
+		e := &expansion{ctx: t.Context(), claim: budget.Expansion(0), gate: new(coldGate)}
 		_, err := decodeBatch(e, media, []byte(body), limits)
 		if p, ok := errors.AsType[*problem](err); !ok || p.code != codeOverloaded {
 			t.Errorf("%s: %v", media, err)
@@ -151,7 +151,7 @@ func TestBatchIsNotDecodedBeforeItIsCharged(t *testing.T) {
 
 func TestEvidenceIsChargedAndLimited(t *testing.T) {
 	api := New(Options{Backend: Always(newModel()), MaxRequestMemory: 3 << 20})
-	c := &call{usage: usage{expansion: expansion{ctx: t.Context(), claim: api.budget.Expansion(0)}}}
+	c := &call{usage: usage{expansion: expansion{ctx: t.Context(), claim: api.budget.Expansion(0), gate: new(coldGate)}}}
 	c.req = requestInfo{Request: httptest.NewRequest(http.MethodGet, "/", nil), lease: &lease{auth: &c.auth}}
 	c.turn = scanTurn{queue: api.scans, req: &c.req}
 	m := evidenceMeter{limits: api.evidence, c: c}

@@ -33,8 +33,9 @@ type requestInfo struct {
 	key []byte // scratch space, reused across requests
 }
 
-// Context returns a context that is done when the client disconnects or the caller loses access.
-// The first call allocates, so point reads and writes use Request.Context.
+// Context returns a context that is done when the caller loses access, or when the client disconnects
+// from a route without routeSpec.finishes. The first call allocates, so point reads and writes use
+// Request.Context.
 func (ri *requestInfo) Context() context.Context { return ri.lease.context(ri.Request.Context()) }
 
 // rawQuery returns the query string as it was sent.

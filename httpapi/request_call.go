@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -56,6 +57,11 @@ type call struct {
 
 // newCall takes a call from the pool and connects its parts to the request and to each other.
 func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.Request) *call {
+	if rt.finishes {
+		// The loss of access and RequestTimeout still end the request.
+		r = r.WithContext(context.WithoutCancel(r.Context()))
+	}
+
 	c, _ := a.calls.Get().(*call) // the pool holds no other type
 	if c.lease == nil {
 		c.lease = &lease{auth: &c.auth}
@@ -68,8 +74,9 @@ func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.R
 		start: time.Now(), id: a.ids.appendFor(c.req.id[:0], r), key: c.req.key}
 	c.auth = authorization{req: &c.req, backend: c.plain, synced: &a.synced}
 	c.usage = usage{req: &c.req, callers: &a.callers, closing: a.closing, claim: a.budget.Claim(),
-		expansion: expansion{ctx: r.Context(), claim: a.budget.Expansion(a.opt.RequestTimeout), maxMemory: a.opt.MaxRequestMemory},
-		coldGate:  coldGate{slots: a.coldReads, req: &c.req, store: store}}
+		expansion: expansion{ctx: r.Context(), claim: a.budget.Expansion(a.opt.RequestTimeout), gate: &c.usage.coldGate,
+			maxMemory: a.opt.MaxRequestMemory},
+		coldGate: coldGate{slots: a.coldReads, req: &c.req, store: store}}
 	c.body = bodyReader{req: &c.req, auth: &c.auth, usage: &c.usage, chunkPool: &a.chunkPool}
 	c.read = readState{req: &c.req, auth: &c.auth, head: &c.resp.head, backend: c.backend}
 	c.subjects = decrypter{req: &c.req, auth: &c.auth, read: &c.read, backend: c.backend}

@@ -35,10 +35,11 @@ func (c *Claim) SetCaller(who Caller) { c.caller = who }
 // Grow adds n bytes to the claim, waiting if necessary. If there is no capacity, it returns false
 // and leaves the claim unchanged.
 func (c *Claim) Grow(ctx context.Context, n int64) bool {
-	return n <= 0 || c.growNow(n) || c.budget.awaitGrowth(ctx, c, n)
+	return n <= 0 || c.TryGrow(n) || c.budget.awaitGrowth(ctx, c, n)
 }
 
-func (c *Claim) growNow(n int64) bool {
+// TryGrow is like Grow for a positive n, but returns false instead of waiting.
+func (c *Claim) TryGrow(n int64) bool {
 	if !c.isSmall(n) {
 		c.budget.mu.Lock()
 		defer c.budget.mu.Unlock()
