@@ -39,8 +39,14 @@ func (l *Ledger) FindSubjects(ctx context.Context, keys [][]byte, size uint64) (
 		}
 		return err
 	}
-	overlaps := len(keys) > 1 && slices.ContainsFunc(v.tables, (*table).isCold)
-	err = l.segments.unlessClosed(l.segments.forEach(len(keys), overlaps, find))
+	width := 1
+	if slices.ContainsFunc(v.tables, (*table).isCold) {
+		width = min(len(keys), maxOverlap)
+	}
+
+	// Only writes call this, and waiting reads can hold all of the other workers.
+	s := l.segments
+	err = s.unlessClosed(s.runTasks(len(keys), width, s.lookups, find))
 	l.corruption.report(err)
 	return found, err
 }

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger/command"
@@ -271,6 +272,40 @@ func TestLookupsOfWritesHaveTheirOwnWorkers(t *testing.T) {
 		rounds := store.measure(func() {
 			if _, err := r.l.Check(t.Context(), &cmd); err != nil {
 				t.Error(err)
+			}
+		})
+		if len(rounds) == 0 || len(rounds) > 3 {
+			t.Errorf("reads per round are %v", rounds)
+		}
+	})
+}
+
+// The same holds for the subjects that a batch inherits. Reads keep their workers while they wait.
+func TestLookupsOfSubjectsHaveTheWorkersOfWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, c := &roundStore{memStore: newMemStore()}, &cluster{t: t}
+		r := newReplica(t, func(o *Options) { o.Cold, o.SealBytes, o.BlockCacheBytes = store, 1<<20, -1 })
+		envelope := erasure.Envelope{Key: erasure.KeyID{Subject: erasure.SubjectID{1}, Generation: 1}}
+		cmd := Command{IsBatch: true, ErasureRevision: 1}
+		var keys [][]byte
+		for i := range 40 {
+			keys = append(keys, overlapKey(i))
+			cmd.Ops = append(cmd.Ops, WriteOp{Op: tlog.OpPut, Key: overlapKey(i), ContentType: envelope.Encode()})
+		}
+		c.add(command.EncodeErasure(&erasure.Change{Store: erasure.StoreID{1}}))
+		c.add(mustEncode(t, &cmd))
+		c.seal(r.l)
+		c.tier(store.memStore, r)
+		evictAll(t, r.l)
+		r.l.opts.Manual = false
+
+		for r.l.segments.workers.tryAcquire() {
+			defer r.l.segments.workers.release()
+		}
+		rounds := store.measure(func() {
+			found, err := r.l.FindSubjects(t.Context(), keys, r.l.NextSeq())
+			if err != nil || !found[0].HasSubject() {
+				t.Errorf("found %v: %v", found, err)
 			}
 		})
 		if len(rounds) == 0 || len(rounds) > 3 {
