@@ -21,7 +21,11 @@ func (w *World) repairVoters() []*replica {
 	for _, r := range w.nodes {
 		w.repairMachine(r)
 	}
-	isSettled := func() bool { return w.hasConverged() && w.isMembershipSettled() }
+	// A member that got its vote later would be outside the core, although it can lead.
+	isJoining := func(m raft.Member) bool { return m.Role == raft.Joining }
+	isSettled := func() bool {
+		return w.hasConverged() && w.isMembershipSettled() && !slices.ContainsFunc(w.committedMembers().Members, isJoining)
+	}
 	if !w.poll(w.now+w.timeFor(afterLoad), isSettled) {
 		return nil
 	}
