@@ -184,6 +184,29 @@ test-sdk: build ## lint and test the SDKs, and run the scenario suite with every
 	$(GO) test $(E2E)/docs -count 1 -run '^TestProductionPage$$' -python $(abspath sdk/python/.venv/bin/python) \
 	  -verdict $(abspath sdk/typescript/test/verdict.mjs)
 
+# The packages on which a verdict rests.
+VERIFIERS := ./client ./merkle ./sign ./tlog ./witness ./internal/admin/audit ./internal/admin/books \
+  ./internal/security/cosig ./internal/security/erasure ./internal/security/stateproof \
+  ./internal/security/trust ./internal/security/verify
+# Their tests also count if they are in these packages.
+VERIFIER_TESTS := ./httpapi ./internal/test/model
+COMMA := ,
+REJECTIONS := $(abspath $(BIN))/rejections
+COVER_VERIFIERS = $(GO_TEST) -count 1 -coverpkg $(subst $() ,$(COMMA),$(strip $(VERIFIERS)))
+
+.PHONY: rejections
+rejections: export TEST_REJECTIONS := $(REJECTIONS)/sdks.log
+rejections: build ## check that a test reaches each rejection of the three verifiers (needs what test-sdk needs)
+	rm -rf $(REJECTIONS) && mkdir $(REJECTIONS)
+	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) test; done
+	$(COVER_VERIFIERS) -coverprofile $(REJECTIONS)/scenarios.out -tags sdk -parallel 4 $(E2E)/sdk
+	$(COVER_VERIFIERS) -coverprofile $(REJECTIONS)/packages.out $(VERIFIERS) $(VERIFIER_TESTS)
+	@status=0; \
+	  $(GO) run ./internal/test/rejections $(REJECTIONS)/*.out || status=1; \
+	  sdk/python/.venv/bin/python sdk/python/tests/rejections.py $(TEST_REJECTIONS) || status=1; \
+	  node sdk/typescript/test/rejections.mjs $(TEST_REJECTIONS) || status=1; \
+	  exit $$status
+
 .PHONY: test-frameworks
 test-frameworks: build ## run the SDKs in Celery, gunicorn, uWSGI, Next.js and workerd (needs Python, Node.js and gcc)
 	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) test-frameworks; done

@@ -7,6 +7,7 @@ export default defineConfig({
     hookTimeout: 120_000,
     isolate: false,
     dir: "test",
+    setupFiles: ["test/recordrejections.mjs"],
     env: { AWS_EC2_METADATA_DISABLED: "true" },
     // The tests use the built package as it is.
     server: { deps: { external: [/\/dist\//] } },

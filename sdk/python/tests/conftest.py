@@ -6,12 +6,14 @@ from unittest.mock import AsyncMock
 import pytest
 
 from proxy import Proxy
+from rejections import record_rejections
 from scribe_ledger import Client, UnprovableError
 from scribe_ledger._proof_driver import Declined
 from scribe_ledger._state_prover import StateProver
 from scribe_ledger.testing import Node, run_node
 
 os.environ["AWS_EC2_METADATA_DISABLED"] = "true"  # for every process that a test starts
+record_rejections()
 
 
 @pytest.fixture(scope="session")

@@ -12,6 +12,7 @@ from typing import Any
 
 import scribe_ledger as scribe
 from driver_support import Fields, parse_time, result_of
+from rejections import record_rejections
 from relayed import RelayedCall, shift_clocks
 
 IS_ASYNC = "--async" in sys.argv
@@ -287,4 +288,5 @@ async def main() -> None:
 
 
 if __name__ == "__main__":
+    record_rejections()
     asyncio.run(main())

@@ -5,6 +5,7 @@ import { createInterface } from "node:readline";
 import { pipeline } from "node:stream/promises";
 import * as scribe from "scribe-ledger";
 import { accessKeyFile, tlsFetch, trustFile, verifierKeyFile } from "scribe-ledger/node";
+import "./recordrejections.mjs";
 import { FETCHES, relay, shiftClocks } from "./relayed.mjs";
 import "./warmfetch.mjs";
 
