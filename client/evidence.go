@@ -73,22 +73,30 @@ func (c *Client) MakeEvidence(ctx context.Context, o EvidenceOptions) (*Evidence
 	if _, err := cosig.ParseAuditorKey(o.Auditor); o.Auditor != "" && err != nil {
 		return nil, fmt.Errorf("client: %w", err)
 	}
+
 	if o.Query != nil {
 		makeFile = c.makeIndexEvidence
 	}
 	began := c.currentCredential()
 	f, err := makeFile(ctx, &o)
-	if err == nil && !f.HasNeighbors && !slices.EqualFunc(f.Totals, totals, func(t EvidenceTotal, path string) bool { return t.Path == path }) {
-		return nil, invalidProof("claim", "the evidence does not have the requested totals")
-	}
 	if err != nil {
 		return nil, c.excuseIfReplaced(began, err)
 	}
+
+	// The totals are not a part of the claim, so no proof stops a server from making the page add up
+	// another field. A file with neighbors has no totals.
+	hasPath := func(t EvidenceTotal, path string) bool { return t.Path == path }
+	if !f.HasNeighbors && !slices.EqualFunc(f.Totals, totals, hasPath) {
+		return nil, invalidProof("claim", "the evidence does not have the requested totals")
+	}
+
+	// Neighbors prove that a file is complete. An extract is only the statement of one member.
 	if !f.HasNeighbors && c.verifiesReads() {
 		if err := c.compareWithRead(ctx, f); err != nil {
 			return nil, c.excuseIfReplaced(began, err)
 		}
 	}
+
 	if o.Auditor != "" {
 		if err := c.addConfirmation(ctx, f, o.Auditor); err != nil {
 			return nil, c.excuseIfReplaced(began, err)

@@ -87,6 +87,8 @@ func (c *Client) compareWithRead(ctx context.Context, f *EvidenceFile) error {
 	})
 }
 
+// compareWithFile asks the question that the extract of f claims to answer, and requires the same
+// records. See "Evidence files" in docs/reference/format/extract.md for the fields of an extract.
 func (ar answerReader) compareWithFile(ctx context.Context, f *EvidenceFile) (err error) {
 	x := f.extract
 	q := &stateproof.Question{Kind: stateproof.AskChanges, Span: x.Span, ByTime: true, Time: x.Until - 1}
@@ -102,20 +104,32 @@ func (ar answerReader) compareWithFile(ctx context.Context, f *EvidenceFile) (er
 			AsOf:       x.Size,
 		}
 	case x.Since != evidence.Beginning:
+		// A question has no start time, so the start of the period first becomes a seq.
 		if q.First, err = ar.sizeAt(ctx, time.UnixMicro(x.Since-1), Consistency{}); err != nil {
 			return err
 		}
 	case !x.History:
+		// The newest puts since the beginning are the live keys, so older versions need not be read.
 		q.Kind = stateproof.AskRange
 	}
 	q.Limit = stateproof.MaxLimit
-	read, newest := make(map[uint64]merkle.Hash), make(map[string]uint64)
-	if err := ar.pages(ctx, q, Consistency{}, func(s *provenState, records []tlog.Record) (bool, error) {
-		if a := s.answer; q.Kind == stateproof.AskQuery && (sha256.Sum256(a.Definition) != x.Definition || a.Supplement != x.Supplement) {
+
+	read := make(map[uint64]merkle.Hash) // the leaves that the file must have, by seq
+	newest := make(map[string]uint64)    // the seq of each key's last version in read
+	addPage := func(s *provenState, records []tlog.Record) (bool, error) {
+		a := s.answer
+		isOtherIndex := q.Kind == stateproof.AskQuery &&
+			(sha256.Sum256(a.Definition) != x.Definition || a.Supplement != x.Supplement)
+		if isOtherIndex {
+			// The index may have changed since the file was made, so other results would be no lie.
 			return false, redefinedError(x.Index)
-		} else if a.Exact && x.Exact && a.Uncovered != x.Uncovered {
+		}
+		if a.Exact && x.Exact && a.Uncovered != x.Uncovered {
+			// With too low a count, the file would call an incomplete answer complete.
 			return false, invalidProof("record", "the file has %d uncovered documents, but a verified query has %d", x.Uncovered, a.Uncovered)
 		}
+
+		// Without History, a later version replaces the earlier one, and a delete leaves none.
 		for _, r := range records {
 			if seq, ok := newest[string(r.Key)]; ok && !x.History {
 				delete(read, seq)
@@ -126,9 +140,12 @@ func (ar answerReader) compareWithFile(ctx context.Context, f *EvidenceFile) (er
 			}
 		}
 		return true, nil
-	}); err != nil {
+	}
+	if err := ar.pages(ctx, q, Consistency{}, addPage); err != nil {
 		return err
 	}
+
+	// The first check finds a record that does not belong in the file, and the second an omitted one.
 	for i := range f.Records {
 		if r := &f.Records[i].Record; read[r.Seq] != r.LeafHash() {
 			return invalidProof("record", "entry %d of the file differs from a verified read", r.Seq)

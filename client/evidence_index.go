@@ -45,7 +45,8 @@ type OtherRow struct {
 	Values []string // of the leading fields
 }
 
-// makeIndexEvidence implements MakeEvidence for a query.
+// makeIndexEvidence implements MakeEvidence for a query. See "Rules for a client" in
+// docs/reference/format/index-proof.md.
 func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*EvidenceFile, error) {
 	q := o.Query
 	switch {
@@ -54,6 +55,7 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 	case q.AsOfSeq != nil && !o.AsOfTime.IsZero():
 		return nil, errors.New("client: AsOfSeq cannot be combined with AsOfTime")
 	}
+
 	p := queryProver{
 		indexProver: &c.indexes,
 		via:         c.direct(),
@@ -66,6 +68,9 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 			Values:  !o.NoValues,
 		},
 	}
+
+	// The client fixes the state from a current checkpoint that covers its own writes. If the server
+	// chose the state, it could omit the newest documents by sending an older file.
 	if err := p.via.closeTime(ctx, o.AsOfTime, Consistency{}); err != nil {
 		return nil, err
 	}
@@ -85,6 +90,7 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 			return nil, fmt.Errorf("%w: the ledger has no entry as early as %s", ErrUnprovable, o.AsOfTime.UTC().Format(timeLayout))
 		}
 	}
+
 	if !o.Neighbors {
 		s, isMade, err := c.fetchExtract(ctx, p, o)
 		if err != nil {
@@ -95,6 +101,7 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 		}
 		// An archive reader cannot record an extract, and gives a file with neighbors instead.
 	}
+
 	// A file cannot be extended with later entries, so its segments must cover the whole answer.
 	s, _, err := p.fetchFirst(ctx, p.want.Size)
 	if err != nil {

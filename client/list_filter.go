@@ -174,27 +174,37 @@ func (f localFilter) applyCounting(list iter.Seq2[*Entry, error], unreadable *un
 	if err != nil {
 		return failedList(rejectedFilter(err))
 	}
+
 	return listOf(func(yield func(*Entry) bool) error {
 		var count uint64
 		for e, err := range list {
 			if err != nil {
 				return err
 			}
-			early, late := e.Time.Before(f.From), !f.To.IsZero() && !e.Time.Before(f.To)
-			if (early && f.order == newestFirst) || (late && f.order == oldestFirst) {
+
+			// Times never decrease with the seq, so an ordered list cannot return to the period.
+			isEarly := e.Time.Before(f.From)
+			isLate := !f.To.IsZero() && !e.Time.Before(f.To)
+			hasLeftPeriod := (isEarly && f.order == newestFirst) || (isLate && f.order == oldestFirst)
+			if hasLeftPeriod {
 				break
 			}
+
 			lacksDocument := e.Op != OpPut || e.Erased
 			if !f.matchesRecord(e) || (len(conditions) > 0 && lacksDocument) {
 				continue
 			}
+
 			verdict := conditions.Test(e.Value)
 			if cause, isUncertain := verdict.Cause(); isUncertain {
 				unreadable.add(cause, 1)
 			}
-			if !verdict.IsMatch() && !e.KeyMissing { // Nothing proves that such a value does not match.
+			// A missing key is not proven. If such an entry were dropped, a server could hide any
+			// encrypted match by claiming that its key is missing.
+			if !verdict.IsMatch() && !e.KeyMissing {
 				continue
 			}
+
 			if f.keysOnly {
 				e.Value, e.HasValue, e.Subject, e.Salt = nil, false, "", nil
 			}

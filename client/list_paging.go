@@ -155,6 +155,9 @@ func (p *pager) endAt(newest *Entry) {
 	}
 }
 
+// pageQuery yields the results of a query that follow o.After, and issues their cursors. A result has
+// no place from which a query could start. The query therefore restarts at an earlier page, and drops
+// its results up to the cursor's. See "Queries" in docs/reference/format/cursor.md.
 func (c *Client) pageQuery(ctx context.Context, name string, o QueryOptions, yield func(*Entry) bool) error {
 	kind, placeKind := "query", placePage
 	if o.History {
@@ -167,27 +170,37 @@ func (c *Client) pageQuery(ctx context.Context, name string, o QueryOptions, yie
 	if err != nil {
 		return err
 	}
+
 	read := func(t *trail, part QueryOptions) iter.Seq2[*Entry, error] {
 		part.OnCoverage = func(v IndexCoverage) {
 			if v.Uncovered > 0 {
 				v.Erased = t.count("erased")
 			}
+			// Nothing signs this hint. A verifying client has a member confirm it instead.
 			if v.Uncovered > 0 && !c.verifiesReads() {
 				v.OnlyErased = t.fact("only_erased") != ""
 			}
+			// Only the first page counts the uncovered documents.
 			if t.restart == "" {
 				o.OnCoverage(v)
 			}
 		}
 		return c.listQuery(ctx, p.follow(c.direct(), t), name, part)
 	}
-	t, rest, isSkipping, count := new(trail), o, o.After != "", uint64(0)
+
+	t, rest := new(trail), o
+	isSkipping := o.After != ""
 	if isSkipping {
-		rest.Limit = 0
+		rest.Limit = 0 // The dropped results must not count towards the limit.
 	}
+
+	// A place of the other kind is of no use to this client, which then restarts at the first result.
 	if restart, ok := strings.CutPrefix(p.at.place, placeKind); ok {
-		t.restart, rest.PageSize = restart, cmp.Or(o.PageSize, min(max(cmp.Or(o.Limit, defaultPageSize), minReplayPage), defaultPageSize))
-		first := o // Only the first page counts the uncovered documents.
+		t.restart = restart
+		rest.PageSize = cmp.Or(o.PageSize, min(max(cmp.Or(o.Limit, defaultPageSize), minReplayPage), defaultPageSize))
+
+		// One result from the start supplies the coverage, and the index that later pages must be for.
+		first := o
 		first.Filter, first.Prefix, first.Limit, first.KeysOnly = nil, "", 1, true
 		firstTrail := new(trail)
 		for _, err := range read(firstTrail, first) {
@@ -197,6 +210,8 @@ func (c *Client) pageQuery(ctx context.Context, name string, o QueryOptions, yie
 		}
 		t.index = firstTrail.index
 	}
+
+	var count uint64
 	for e, err := range read(t, rest) {
 		if err == nil && isSkipping {
 			isSkipping = e.Seq != p.at.seq
@@ -209,7 +224,9 @@ func (c *Client) pageQuery(ctx context.Context, name string, o QueryOptions, yie
 			return err
 		}
 	}
+
 	if isSkipping {
+		// The cursor's result is not in this list. An empty page would look like the end of the list.
 		return ErrInvalidCursor
 	}
 	return nil

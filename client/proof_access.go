@@ -98,21 +98,26 @@ func (ap *accessProver) checkPrefixes(ctx context.Context, via sender, suffice f
 }
 
 // fetchOwnKey returns the proven definition of the client's access key, or nil if the server proves none.
+// It follows "Access keys with prefixes" in docs/reference/proofs.md.
 func (ap *accessProver) fetchOwnKey(ctx context.Context, via sender) (*access.Key, error) {
 	if len(via.d.sentSecrets()) == 0 && via.d.certificateName() == "" {
 		return nil, nil
 	}
+
 	a, err := via.do(ctx, &call{
 		method: http.MethodGet,
 		target: "/v1/proof/access?if_limited=1&consistency=stale",
 		limit:  3 * maxProofBytes,
 	})
-	if IsCode(err, CodeNoRoute, CodeForbidden) || (err == nil && a.status == http.StatusNoContent) {
+	isUnlimited := err == nil && a.status == http.StatusNoContent
+	if isUnlimited || IsCode(err, CodeNoRoute, CodeForbidden) {
+		// These responses need no proof. A false one only makes the client require stronger proofs.
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
+
 	var w struct {
 		Value []byte `json:"value_b64"`
 		Proof string `json:"proof"`
@@ -122,6 +127,8 @@ func (ap *accessProver) fetchOwnKey(ctx context.Context, via sender) (*access.Ke
 	if err := json.Unmarshal(a.body, &w); err != nil || json.Unmarshal(w.Value, &key) != nil || key.Validate() != nil {
 		return nil, invalidProof("document", "invalid definition of the access key")
 	}
+
+	// The definition must be the value of an entry, or a server could invent prefixes.
 	own, err := ap.acceptPortable(ctx, via, w.Proof)
 	if err != nil {
 		return nil, err
@@ -129,13 +136,14 @@ func (ap *accessProver) fetchOwnKey(ctx context.Context, via sender) (*access.Ke
 	if err := own.CheckValue(w.Value); err != nil {
 		return nil, err
 	}
+
+	// Any writer can store an entry that looks like an access key outside the reserved prefix. A
+	// protected ledger accepts no anonymous write, so the anonymous entry of the first access key
+	// identifies that prefix.
 	first, err := ap.acceptPortable(ctx, via, w.First)
 	if err != nil {
 		return nil, err
 	}
-	// Any writer can store an entry that looks like an access key outside the reserved prefix. A
-	// protected ledger accepts no anonymous write, so the anonymous entry of the first access key
-	// identifies that prefix.
 	folder, hasName := strings.CutSuffix(string(own.Record.Key), key.Name)
 	isInKeyFolder := hasName && strings.HasSuffix(folder, "/keys/")
 	followsFirstKey := strings.HasPrefix(string(first.Record.Key), folder) &&
@@ -143,6 +151,9 @@ func (ap *accessProver) fetchOwnKey(ctx context.Context, via sender) (*access.Ke
 	if !isInKeyFolder || !followsFirstKey {
 		return nil, invalidProof("record", "entry %d does not define an access key", own.Record.Seq)
 	}
+
+	// The genuine definition of another access key must not make this client accept signed answers.
+	// It is no lie either, because a gateway may have replaced the credential.
 	if !via.d.authenticatesAs(&key) {
 		return nil, nil
 	}

@@ -73,12 +73,15 @@ func (p *queryProver) list(ctx context.Context, name string, o *QueryOptions, yi
 	return p.listPages(ctx, o, yield)
 }
 
-// listPages passes the results of all pages to yield, and reports the coverage.
+// listPages passes the results of all pages to yield, and reports the coverage. It follows "Rules for
+// a client" and "Pages" in docs/reference/format/index-proof.md.
 func (p *queryProver) listPages(ctx context.Context, o *QueryOptions, yield func(*Entry) bool) error {
 	s, x, err := p.fetchCurrent(ctx)
 	if err != nil {
 		return err
 	}
+
+	// The first proof fixes the state of all pages. After a cursor, that must be the cursor's state.
 	p.want.Size = min(x.asOf, cmp.Or(p.want.Size, x.asOf))
 	if err := p.checkpoints.admitPart(ctx, p.via, p.want.Size, 0); err != nil {
 		return err
@@ -87,16 +90,23 @@ func (p *queryProver) listPages(ctx context.Context, o *QueryOptions, yield func
 	if err := p.via.trail.checkIndex(p.want.Index, s.Definition.ID, index.SupplementNumber(s.Supplement)); err != nil {
 		return err
 	}
+
 	p.via = p.via.withMinEntries(x.asOf)
 	proven := using(segmentProof).proven(p.want.Size, x.checkpoint) // A state proof gives the same guarantee.
 	o.Proven.extend(proven)
-	seen, count := make(map[uint64]bool), uint64(0)
+
+	seen := make(map[uint64]bool) // A version with several rows can be on several pages.
+	var count uint64
 	for isFirst := true; ; isFirst = false {
+		// The client applies the entries after the segments itself. It cannot do that for a document
+		// whose row is still in the segments, so the server must then prove the whole state.
 		if s.Claim.Size < p.want.Size && s.EndsInsideWrite() {
 			if s, err = p.fetchAgain(ctx, p.want.Size); err != nil {
 				return err
 			}
 		}
+
+		// The coverage is reported once, and would not hold for a page of another index.
 		if err := p.via.trail.checkIndex(p.want.Index, s.Definition.ID, index.SupplementNumber(s.Supplement)); err != nil {
 			return err
 		}
@@ -107,6 +117,7 @@ func (p *queryProver) listPages(ctx context.Context, o *QueryOptions, yield func
 			}
 			o.OnCoverage(coverage)
 		}
+
 		results := s.ResultsAsOf(x.unsealed, p.want.Size, o.Reverse, seen)
 		p.via.trail.beginPage(placeRow, string(p.want.PageStart)+string(p.want.PageEnd), len(seen) > 0)
 		for i := range results {
@@ -120,6 +131,8 @@ func (p *queryProver) listPages(ctx context.Context, o *QueryOptions, yield func
 				return nil
 			}
 		}
+
+		// Only the proven span ends the list. A page can be short or empty although more follows.
 		if !p.turnPage(s) {
 			return nil
 		}

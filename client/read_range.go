@@ -78,12 +78,14 @@ func (rp *rangeProver) listPages(ctx context.Context, via sender, o RangeOptions
 	if whole.end != "" && whole.start >= whole.end {
 		return nil
 	}
+
 	plan := rp.chooser.plan(via, readRange, pointOf(o.AsOfSeq, o.AsOfTime))
 	pageSize := min(cmp.Or(o.PageSize, defaultPageSize), stateproof.MaxLimit)
 	rest := stateproof.Range{Span: stateproof.Span{Start: []byte(whole.start), End: []byte(whole.end)}, Reverse: o.Reverse}
 	erasures := rp.values.newErasureFinder(via)
 	var ahead *prefetch[rangePage]
 	defer func() { ahead.stop() }()
+
 	for {
 		var page rangePage
 		var err error
@@ -100,15 +102,20 @@ func (rp *rangeProver) listPages(ctx context.Context, via sender, o RangeOptions
 			return rp.listFromSegments(ctx, via, o, yield)
 		}
 
+		// A page that continues a cursor must show the cursor's state (rule 7 of
+		// docs/reference/format/cursor.md).
 		s := page.state
 		if err := rp.checkpoints.admitPart(ctx, via, s.Size, 0); err != nil {
 			return err
 		}
+
+		// The proof determines both the page and the rest, so the server cannot skip keys between pages.
 		var live []tlog.Record
 		var hasRest bool
 		if live, rest, hasRest, err = s.pageOf(rest); err != nil {
 			return invalidProof("leaf", "%w", err)
 		}
+
 		reachesLimit := o.Limit > 0 && uint64(len(live)) >= o.Limit
 		if reachesLimit {
 			live = live[:o.Limit]
@@ -122,6 +129,7 @@ func (rp *rangeProver) listPages(ctx context.Context, via sender, o RangeOptions
 		o.Start, o.End = string(rest.Start), string(rest.End)
 		o.AsOfSeq, o.Consistency = new(s.Size-1), Consistency{}
 		o.Limit -= min(o.Limit, uint64(len(live)))
+
 		if o.ReadAhead && o.Limit == 0 {
 			rest.Limit = pageSize
 			next := o.requestFor(rest)

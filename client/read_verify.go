@@ -32,6 +32,9 @@ func (c *Client) Verify(ctx context.Context, key string, o VerifyOptions) (*Evid
 	if !c.verifiesReads() || (err != nil && !isNotFound(err)) {
 		return e, err
 	}
+
+	// So far the server has chosen the version, or has only claimed that there is none. It could
+	// be hiding a later write, so the version that the options select needs a proof of its own.
 	var sel Selector
 	if o.Seq != nil {
 		sel = AtSeq(*o.Seq)
@@ -41,23 +44,30 @@ func (c *Client) Verify(ctx context.Context, key string, o VerifyOptions) (*Evid
 	if err == nil && plan.settlesForInclusion() {
 		return e, nil
 	}
+
 	s, proofErr := c.versions.proveSelected(ctx, via, key, sel, Consistency{})
 	switch {
 	case proofErr != nil:
 		return e, proofErr
 	case s.record == nil && e != nil:
+		// An absence contradicts the entry that the server has just proven.
 		return e, invalidProof("segment", "the proof of the newest version omits entry %d", e.Record.Seq)
 	case s.record == nil:
 		return nil, c.absenceError(sel, nil, s.proven)
-	case err != nil || e.Record.Seq < s.record.Seq: // The key may have been written since.
+	case err != nil || e.Record.Seq < s.record.Seq:
+		// This is no lie, because the key may have been written between the two requests.
 		o.Seq = &s.record.Seq
 		if e, err = c.verifyIncluded(ctx, key, o); err != nil {
 			return e, proofRequestError("proving the newest version", err)
 		}
 	}
+
+	// Both proofs must show one entry. Otherwise the evidence would call a version the newest
+	// because of a proof of an older one.
 	if e.Leaf != s.record.LeafHash() {
 		return e, invalidProof("segment", "the proof of the newest version omits entry %d", e.Record.Seq)
 	}
+
 	if !sel.isExact() {
 		e.Proven = s.proven
 		e.addStep("newest", "the key has no later version among the first %d entries", s.proven.AsOf)
@@ -76,6 +86,8 @@ func (c *Client) verifyIncluded(ctx context.Context, key string, o VerifyOptions
 	if err != nil {
 		return nil, err
 	}
+
+	// Check the record first, because it determines whether there is a value to read.
 	claim := Claim{Key: key, Seq: o.Seq, Value: o.Value, HasValue: o.HasValue}
 	if r, _ := tlog.ParseRecord(p.Record); verify.IsEncrypted(&r) {
 		claim.HasValue = false // until a read has supplied the salt
@@ -84,8 +96,11 @@ func (c *Client) verifyIncluded(ctx context.Context, key string, o VerifyOptions
 	if err != nil {
 		return e, err
 	}
+
+	// The read names the proven seq, so that a concurrent write cannot look like a forged value.
 	read := &Value{}
-	if !claim.HasValue && (o.HasValue || !o.NoValue) && e.Record.Op == tlog.OpPut {
+	wantsValueChecked := o.HasValue || !o.NoValue
+	if wantsValueChecked && !claim.HasValue && e.Record.Op == tlog.OpPut {
 		if read, err = via.readVersion(ctx, key, AtSeq(e.Record.Seq), valueOptions{}); err != nil {
 			return e, fmt.Errorf("reading the value of entry %d: %w", e.Record.Seq, err)
 		}
@@ -98,9 +113,13 @@ func (c *Client) verifyIncluded(ctx context.Context, key string, o VerifyOptions
 			return e, err
 		}
 	}
+
+	// Anyone can build a tree around a record. The proof counts only once its checkpoint is accepted.
 	if err := c.inclusion.acceptEvidence(ctx, via, e); err != nil {
 		return e, err
 	}
+
+	// An erasure needs its own proof, or a server could withhold any value by calling it erased.
 	if read.Erased || read.SubjectID != "" {
 		if read.Expired, err = c.values.checkContent(ctx, via, read.toContent(), &e.Record); err != nil {
 			return e, err
@@ -118,6 +137,8 @@ func (c *Client) verifyIncluded(ctx context.Context, key string, o VerifyOptions
 			return e, c.erasedError(valueOf(&e.Record, read.toContent(), e.Proven))
 		}
 	}
+
+	// An exact version never changes, so the age of its checkpoint does not matter.
 	if o.Seq != nil {
 		return e, nil
 	}
