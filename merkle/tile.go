@@ -76,6 +76,7 @@ func ParseTilePath(path string) (Tile, error) {
 	if !ok {
 		return Tile{}, bad
 	}
+
 	t := Tile{Level: EntryBundle, Width: TileWidth}
 	if level != "entries" {
 		n, err := strconv.ParseUint(level, 10, 8)
@@ -84,6 +85,8 @@ func ParseTilePath(path string) (Tile, error) {
 		}
 		t.Level = int(n)
 	}
+
+	// Only a partial tile has a width in its path, so that width is below TileWidth.
 	index, width, partial := strings.Cut(index, ".p/")
 	if partial {
 		n, err := strconv.ParseUint(width, 10, 16)
@@ -92,6 +95,8 @@ func ParseTilePath(path string) (Tile, error) {
 		}
 		t.Width = int(n)
 	}
+
+	// The index is written in groups of three digits. Seven groups can exceed 64 bits.
 	for group := range strings.SplitSeq(index, "/") {
 		n, err := strconv.ParseUint(strings.TrimPrefix(group, "x"), 10, 64)
 		hi, lo := bits.Mul64(t.Index, 1000)
@@ -101,7 +106,9 @@ func ParseTilePath(path string) (Tile, error) {
 		}
 		t.Index = sum
 	}
-	if t.Path() != path { // accept only the canonical form: no missing x, padding or signs
+
+	// The steps above tolerate a missing x and other padding. Each tile must have only one path.
+	if t.Path() != path {
 		return Tile{}, bad
 	}
 	return t, nil

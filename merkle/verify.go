@@ -40,6 +40,9 @@ func VerifyConsistency(from, to uint64, fromRoot, toRoot Hash, proof []Hash) err
 	if from > to {
 		return fmt.Errorf("%w: a tree cannot shrink from %d to %d leaves", ErrVerify, from, to)
 	}
+
+	// The empty tree is a prefix of every tree, and every tree is a prefix of itself. These cases
+	// have no path, so the roots are compared directly. Two roots for one size are a fork.
 	if from == 0 && fromRoot != EmptyRoot() {
 		return fmt.Errorf("%w: %s is not the root of the empty tree", ErrVerify, fromRoot)
 	}
@@ -52,10 +55,14 @@ func VerifyConsistency(from, to uint64, fromRoot, toRoot Hash, proof []Hash) err
 		}
 		return nil
 	}
+
+	// The sizes determine the length of the path. With another length, the path could end at a
+	// subtree or above the root, and match the roots of trees that have other sizes.
 	start, inner, border := consistencyShape(from, to)
 	if want := start + inner + border; len(proof) != want {
 		return fmt.Errorf("%w: got %d hashes, but a proof from %d to %d leaves needs %d", ErrVerify, len(proof), from, to, want)
 	}
+
 	// Both trees contain the proof's first subtree and every left sibling. Right siblings are only
 	// in the new tree.
 	oldHash := fromRoot
@@ -71,6 +78,9 @@ func VerifyConsistency(from, to uint64, fromRoot, toRoot Hash, proof []Hash) err
 			oldHash, newHash = NodeHash(p, oldHash), NodeHash(p, newHash)
 		}
 	}
+
+	// The old root binds the shared hashes to the old tree's leaves. The new root then shows that
+	// the new tree has kept them. Either check alone would accept a rewritten history.
 	if oldHash != fromRoot {
 		return fmt.Errorf("%w: %d of %d leaves give root %s, not %s", ErrVerify, from, to, oldHash, fromRoot)
 	}

@@ -97,6 +97,8 @@ func (c *Change) noteText() string {
 	return b.String()
 }
 
+// validate checks the fields of a change, but not who has signed it. Clients ignore a change that
+// fails; see "Keys" in docs/reference/format/trust.md.
 func (c *Change) validate() error {
 	if err := CheckOrigin(c.Origin); err != nil {
 		return err
@@ -106,9 +108,14 @@ func (c *Change) validate() error {
 			return err
 		}
 	}
-	if end, ok := c.End(); ok && (c.Reason != Restored || end.Origin == c.Origin) {
+
+	// Clients reject every checkpoint beyond the end of an origin. A change that ended its own
+	// origin would make them reject the ledger that it continues.
+	end, endsOrigin := c.End()
+	if endsOrigin && (c.Reason != Restored || end.Origin == c.Origin) {
 		return errors.New("sign: only a restored ledger that continues under a new origin can end the previous one")
 	}
+
 	switch c.Reason {
 	case Founded, Replaced, Lost, Restored:
 	default:
@@ -117,9 +124,14 @@ func (c *Change) validate() error {
 	if len(c.Keys) == 0 || len(c.Keys) > MaxKeys {
 		return fmt.Errorf("sign: a ledger must have 1 to %d keys, got %d", MaxKeys, len(c.Keys))
 	}
+
+	// The id is one word of the note's text, in which a newline would start another field.
 	if c.Cluster == "" || len(c.Cluster) > maxClusterID || strings.ContainsAny(c.Cluster, " \n") {
 		return fmt.Errorf("sign: invalid cluster id %.80q", c.Cluster)
 	}
+
+	// A key signs for the origin in its name, so a key with another name would extend the ledger's
+	// trust to another log. A key that was listed twice could have two different expiries.
 	for i, k := range c.Keys {
 		v, err := note.NewVerifier(k.Verifier)
 		if err != nil || v.Name() != c.Origin || k.Until < 0 {
@@ -143,6 +155,9 @@ func ParseChange(text string, verifiers ...string) (c Change, signed []string, e
 	if len(text) > MaxChangeBytes || !ok {
 		return c, nil, malformed("not a signed note")
 	}
+
+	// An unknown line is rejected, because it could restrict the change in a way that this version
+	// would not enforce.
 	for i, line := range strings.Split(body, "\n") {
 		name, value, _ := strings.Cut(line, " ")
 		switch {
@@ -179,16 +194,26 @@ func ParseChange(text string, verifiers ...string) (c Change, signed []string, e
 			return c, nil, malformed(name)
 		}
 	}
+
 	if err := c.validate(); err != nil {
 		return c, nil, fmt.Errorf("%w: %w", tlog.ErrMalformed, err)
 	}
+
+	// The loop accepts lines that are repeated or out of order, and numbers with leading zeros.
+	// Another parser could read such a text differently, so only the text that Sign writes is
+	// valid.
 	if c.noteText() != body+"\n" {
 		return c, nil, malformed("not in canonical form")
 	}
+
+	// The signature of a listed key shows that the author holds that key. It does not make the
+	// change trusted, because anyone can list a key of their own. HandOver and Succeed decide that
+	// from the signers.
 	own := false
 	for _, k := range c.Keys {
 		if isSignedBy(text, k.Verifier) {
-			own, signed = true, append(signed, k.Verifier)
+			own = true
+			signed = append(signed, k.Verifier)
 		}
 	}
 	if !own {

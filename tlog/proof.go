@@ -80,7 +80,9 @@ func (p *Proof) checkCheckpoint() error {
 	return nil
 }
 
-// ParseProof parses the output of Text. It returns ErrMalformed for any other input.
+// ParseProof parses the output of Text. It returns ErrMalformed for any other input. The format
+// is under "Portable" in docs/reference/format/verifier.md. ParseProof verifies no hash or
+// signature.
 func ParseProof(text string) (Proof, error) {
 	malformed := func(format string, args ...any) (Proof, error) {
 		return Proof{}, malformedProof(format, args...)
@@ -88,6 +90,8 @@ func ParseProof(text string) (Proof, error) {
 	if len(text) > MaxProofBytes {
 		return malformed("%d bytes exceed the limit of %d", len(text), MaxProofBytes)
 	}
+
+	// The first blank line ends the proof's own lines. The checkpoint has another one.
 	rest, ok := strings.CutPrefix(text, proofTitle)
 	if !ok {
 		return malformed("does not begin with %q", proofTitle)
@@ -97,18 +101,26 @@ func ParseProof(text string) (Proof, error) {
 		return malformed("missing checkpoint")
 	}
 	p := Proof{Checkpoint: checkpoint}
+
+	// The extra line is optional. Text omits it if there is no data, so an empty one is invalid.
 	line, path, more := strings.Cut(head, "\n")
 	if extra, ok := strings.CutPrefix(line, extraPrefix); ok {
-		if p.Extra, ok = decodeBase64(extra); !ok || len(p.Extra) == 0 {
+		p.Extra, ok = decodeBase64(extra)
+		if !ok || len(p.Extra) == 0 {
 			return malformed("invalid extra data")
 		}
 		line, path, more = strings.Cut(path, "\n")
 	}
+
+	// ParseUint accepts leading zeros, which would give one proof several texts.
 	index, ok := strings.CutPrefix(line, indexPrefix)
 	var err error
-	if p.Index, err = strconv.ParseUint(index, 10, 64); !ok || err != nil || strconv.FormatUint(p.Index, 10) != index {
+	p.Index, err = strconv.ParseUint(index, 10, 64)
+	if !ok || err != nil || strconv.FormatUint(p.Index, 10) != index {
 		return malformed("expected an index line, got %.40q", line)
 	}
+
+	// The remaining lines are the path. It has at most one hash for each level of the largest tree.
 	if more {
 		p.Path = make([]merkle.Hash, 0, min(strings.Count(path, "\n")+1, maxPath))
 	}
@@ -120,6 +132,7 @@ func ParseProof(text string) (Proof, error) {
 		}
 		p.Path = append(p.Path, merkle.Hash(h))
 	}
+
 	if err := p.checkCheckpoint(); err != nil {
 		return Proof{}, err
 	}

@@ -67,8 +67,10 @@ type Record struct {
 // Check returns an error wrapping ErrRecord if the record has no canonical form. In addition to the
 // limits, it checks the rules for each op. A delete has no value. A segment entry has a segment ID
 // as its key, a value of DescriptorSize bytes, and no content type or principal. Check does not
-// examine the value itself.
+// examine the value itself. See "Canonical record" in docs/reference/format/record.md.
 func (r *Record) Check() error {
+	// The encoding has length prefixes of one or two bytes. A field that overflowed its prefix
+	// would move the boundaries of the fields, so that two records could share a leaf hash.
 	switch {
 	case len(r.Key) == 0 || len(r.Key) > MaxKeyBytes:
 		return fmt.Errorf("%w: key of %d bytes, want 1 to %d", ErrRecord, len(r.Key), MaxKeyBytes)
@@ -83,8 +85,10 @@ func (r *Record) Check() error {
 		// zero hash would be wrong.
 		return fmt.Errorf("%w: no value hash", ErrRecord)
 	case r.ValueSize == 0 && r.ValueHash != sha256.Sum256(nil):
+		// There is only one empty value. This also leaves a delete with only one encoding.
 		return fmt.Errorf("%w: value hash %s does not match an empty value", ErrRecord, r.ValueHash)
 	}
+
 	switch r.Op {
 	case OpPut:
 		return nil
@@ -94,6 +98,7 @@ func (r *Record) Check() error {
 		}
 		return nil
 	case OpSegment:
+		// The ledger appends this entry itself, so it has no writer. Its value is a descriptor.
 		if r.ContentType != "" || r.Principal != "" || r.ValueSize != DescriptorSize {
 			return fmt.Errorf("%w: segment entry with content type %q, principal %q, value of %d bytes",
 				ErrRecord, r.ContentType, r.Principal, r.ValueSize)

@@ -187,10 +187,13 @@ func (t *Tree) ReadLevel8(first, end uint64, pages PageReader) ([]merkle.Hash, e
 // errors from leaves.
 func (t *Tree) TileHashes(tile merkle.Tile, leaves LeafReader) ([]merkle.Hash, error) {
 	s := t.snapshot()
-	if tile.Level < 0 || tile.Level > maxTileLevel || tile.Width < 1 || tile.Width > merkle.TileWidth ||
-		merkle.TileWidthAt(tile.Level, tile.Index, s.frontier.Size()) < tile.Width {
+	isWellFormed := tile.Level >= 0 && tile.Level <= maxTileLevel && tile.Width >= 1 && tile.Width <= merkle.TileWidth
+	if !isWellFormed || merkle.TileWidthAt(tile.Level, tile.Index, s.frontier.Size()) < tile.Width {
 		return nil, fmt.Errorf("%w: tile %s does not exist in a tree of %d leaves", merkle.ErrRange, tile.Path(), s.frontier.Size())
 	}
+
+	// The tiles above level 0 hold roots of complete leaf tiles, or nodes above them. The tree
+	// stores those, so no leaf is read.
 	first := tile.Index * merkle.TileWidth
 	if tile.Level == 1 {
 		return s.upper.readLevel8(first, first+uint64(tile.Width))
@@ -208,16 +211,22 @@ func (t *Tree) TileHashes(tile merkle.Tile, leaves LeafReader) ([]merkle.Hash, e
 	if tile.Level > 0 {
 		return dst, nil
 	}
+
+	// The leaves of the last, incomplete tile are in memory.
 	if tile.Index == s.upper.Tiles() {
 		copy(dst, s.incompleteTile().leaves(tile.Width))
 		return dst, nil
 	}
+
+	// All other leaves come from storage, which may be corrupt. peekTile checks its own result.
 	if s.peekTile(tile.Index, dst, leaves) {
 		return dst, nil
 	}
 	if err := readLeaves(leaves, first, dst); err != nil {
 		return nil, err
 	}
+
+	// The tree has a hash only for the whole tile, so a part of the tile cannot be checked.
 	if tile.Width == merkle.TileWidth {
 		want, err := s.upper.Node(merkle.TileHeight, tile.Index)
 		if err != nil {

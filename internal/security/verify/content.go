@@ -25,21 +25,30 @@ type Content struct {
 
 // Check verifies the claims in c against r. If c claims that the value is erased, Check verifies
 // only that r is encrypted for the claimed subject. The erasure itself is proven by a receipt,
-// which the caller must fetch; see CheckErased.
+// which the caller must fetch; see CheckErased. The rules are under "Encrypted values" in
+// docs/reference/format/erasure.md.
 func (c *Content) Check(r *tlog.Record) error {
 	envelope, isEncrypted, err := EnvelopeOf(r)
+	opensCommitment := c.Subject != "" || c.Salt != nil
+	claimsEncryption := c.SubjectID != "" || opensCommitment || c.Erased
+
 	switch {
 	case err != nil:
 		return err
-	case !isEncrypted && (c.SubjectID != "" || c.Subject != "" || c.Salt != nil || c.Erased):
+	case !isEncrypted && claimsEncryption:
+		// A server could otherwise withhold a plain value as erased, or attribute it to a person.
 		return invalidProof("value", "entry %d is not encrypted, so it has no subject and cannot be erased", r.Seq)
 	case isEncrypted && c.SubjectID != envelope.Key.Subject.String():
+		// The id says whose erasure would destroy the value, and only the envelope's is proven.
 		return invalidProof("value", "entry %d has subject id %s, but the response has %.40q", r.Seq, envelope.Key.Subject, c.SubjectID)
-	case (c.HasValue && c.Erased) || (!c.HasValue && (c.Subject != "" || c.Salt != nil)):
+	case (c.HasValue && c.Erased) || (!c.HasValue && opensCommitment):
+		// An erased value cannot be decrypted. The commitment hashes the name and the salt together
+		// with the value, so without the value they would reach the caller unverified.
 		return invalidProof("value", "the value of entry %d is missing or unexpected", r.Seq)
 	case !c.HasValue:
 		return nil
 	case isEncrypted:
+		// The record's value hash covers the ciphertext, which the caller does not get.
 		return checkPlaintext(r, &envelope, c.Value, c.Subject, c.Salt)
 	case sha256.Sum256(c.Value) != r.ValueHash:
 		return invalidProof("value", "content of entry %d does not match the record's hash %s", r.Seq, r.ValueHash)
@@ -51,6 +60,8 @@ func (c *Content) Check(r *tlog.Record) error {
 func checkPlaintext(r *tlog.Record, envelope *erasure.Envelope, value []byte, subject string, salt []byte) error {
 	switch {
 	case subject == "" || len(salt) != len(erasure.Salt{}):
+		// With a salt of any length, bytes could move between the salt and the name that follows
+		// it.
 		return invalidProof("value", "entry %d is encrypted, so its value can only be checked with its subject and its salt of 32 bytes", r.Seq)
 	case uint64(len(value)) != r.ValueSize || !envelope.Matches((*erasure.Salt)(salt), subject, value):
 		return invalidProof("value", "the value or the subject of entry %d does not match the record's commitment", r.Seq)

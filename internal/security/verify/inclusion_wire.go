@@ -62,6 +62,7 @@ type wireProof struct {
 // ParseProof parses a proof document. It ignores unknown fields but is otherwise strict: every
 // known field must be present (segment may be null), hex must be lower case, base64 must be
 // canonical, and sizes must be within those of a real proof. Errors are of type *ProofError.
+// See "JSON" and "Inclusion" in docs/reference/format/verifier.md.
 func ParseProof(data []byte) (*Proof, error) {
 	if len(data) > MaxProofBytes {
 		return nil, invalidProof("document", "document has %d bytes, want at most %d", len(data), MaxProofBytes)
@@ -70,14 +71,21 @@ func ParseProof(data []byte) (*Proof, error) {
 	if err := json.Unmarshal(data, &w); err != nil {
 		return nil, invalidProof("document", "invalid JSON: %w", err)
 	}
+
+	// A missing index would be read as 0 and a missing path as empty. Both are valid in the proof
+	// of a ledger's only entry, so no later check would notice.
 	key, hasKey, err := JoinBytes(w.Key, w.KeyB64)
 	if err != nil {
 		return nil, invalidProof("document", "key: %w", err)
 	}
-	if !hasKey || w.Seq == nil || w.Record == nil || w.Ledger == nil ||
-		w.Ledger.Index == nil || w.Ledger.TreeSize == nil || w.Ledger.Proof == nil || w.Ledger.Checkpoint == nil {
+	hasEntry := hasKey && w.Seq != nil && w.Record != nil
+	hasLedger := w.Ledger != nil &&
+		w.Ledger.Index != nil && w.Ledger.TreeSize != nil && w.Ledger.Proof != nil && w.Ledger.Checkpoint != nil
+	if !hasEntry || !hasLedger {
 		return nil, invalidProof("document", "a required field is missing: key, seq, record or a field of the ledger object")
 	}
+
+	// Only the encodings are checked here. Proof.Check compares the fields with one another.
 	p := &Proof{Key: key, Seq: *w.Seq}
 	if p.Record, err = decodeRecord(*w.Record); err != nil {
 		return nil, invalidProof("document", "record: %w", err)
@@ -92,6 +100,8 @@ func ParseProof(data []byte) (*Proof, error) {
 	if p.Ledger.Root, p.Ledger.Proof, err = parsePath(w.Ledger.Root, w.Ledger.Proof); err != nil {
 		return nil, invalidProof("document", "ledger: %w", err)
 	}
+
+	// An entry has no segment until it is sealed.
 	if w.Segment == nil {
 		return p, nil
 	}

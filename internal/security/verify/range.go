@@ -62,6 +62,8 @@ func CheckComplete(answer []byte, claim CompleteClaim) (*Complete, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	// All pages must be as of the same entries, or the result would mix states of the ledger.
 	p.AsOf = claim.AsOf
 	if p.AsOf == 0 {
 		p.AsOf = min(s.next, cmp.Or(claim.AtMost, s.next))
@@ -72,6 +74,7 @@ func CheckComplete(answer []byte, claim CompleteClaim) (*Complete, error) {
 	if p.AsOf == 0 && p.Next != "" { // The next part could not be bound to the same entries.
 		return nil, invalidProof("document", "proof covers 0 entries but has a next page")
 	}
+
 	p.Checkpoint, p.Note = s.checkpoint, s.note
 	for i := range w.Segments {
 		d, err := s.verifyNext(&w.Segments[i].wireRecorded)
@@ -83,13 +86,16 @@ func CheckComplete(answer []byte, claim CompleteClaim) (*Complete, error) {
 		}
 	}
 	if s.next != 0 {
+		// Any segment can hold a key of the range, so none may be omitted.
 		return nil, invalidProof("segment", "no segment covers the entries below %d", s.next)
 	}
 	p.Newest = NewestByKey(p.Newest)
 	return p, nil
 }
 
-// coveredPart returns the part of the claimed range that the proof covers.
+// coveredPart returns the part of the claimed range that the proof covers. The server chooses where
+// a page ends, so rules 1 and 2 of "Range" in docs/reference/format/verifier.md make the pages
+// cover the range exactly once.
 func (w *wireComplete) coveredPart(claim *CompleteClaim) (*Complete, error) {
 	start, hasStart, err := JoinBytes(w.Start, w.StartB64)
 	if err != nil {
@@ -99,23 +105,36 @@ func (w *wireComplete) coveredPart(claim *CompleteClaim) (*Complete, error) {
 	if err != nil {
 		return nil, invalidProof("document", "end: %w", err)
 	}
-	p := &Complete{Start: start, End: end}
+
+	hasNext := w.Next != nil
+	hasEmptyEnd := hasEnd && end == ""
+	cannotContinue := hasNext && (*w.Next == "" || !hasEnd)
 	switch {
-	case !hasStart || w.Segments == nil || (hasEnd && end == "") || (w.Next != nil && (*w.Next == "" || !hasEnd)):
+	case !hasStart || w.Segments == nil || hasEmptyEnd || cannotContinue:
+		// In the result, an empty End means unbounded and an empty Next means the last page. With
+		// an empty cursor, a page that ends early would pass for the last one.
 		return nil, invalidProof("document", "a required field is missing: start, end, segments or next")
 	case start != claim.Start || (hasEnd && end <= start):
+		// Rule 1: a later start would skip keys, and a page that does not advance could be repeated
+		// forever.
 		return nil, invalidProof("document", "proof covers keys from %.100q to %.100q, want start %.100q", start, end, claim.Start)
-	case w.Next == nil && end != claim.End, w.Next != nil && claim.End != "" && end >= claim.End:
+	case !hasNext && end != claim.End, hasNext && claim.End != "" && end >= claim.End:
+		// Rule 2: a last page that ends early would hide the remaining keys, and a page that ends
+		// late would add keys from outside the range. A next page needs a part of the range to
+		// cover.
 		return nil, invalidProof("document", "proof covers keys up to %.100q, want %.100q", end, claim.End)
 	}
-	if w.Next != nil {
+
+	p := &Complete{Start: start, End: end}
+	if hasNext {
 		p.Next = *w.Next
 	}
 	return p, nil
 }
 
 // addRun verifies that a run of leaves includes every relevant record of its segment, and collects
-// the records in the range.
+// the records in the range. The run is proven to be in the segment, so a server can lie only by
+// omission: before the run, after it, or in a gap. Rules 5 to 7 of "Range" exclude each in turn.
 func (p *Complete) addRun(w *wireRun, d *tlog.Descriptor) error {
 	records, ordinals, err := w.verify(d)
 	if err != nil {

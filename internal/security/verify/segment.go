@@ -80,7 +80,8 @@ func openSegments(note *string, asOf *uint64, verifiers []string) (*segmentChain
 }
 
 // verifyNext checks that the ledger has recorded the segment, and that the segment ends just before
-// s.next. Segments are verified from newest to oldest.
+// s.next. Segments are verified from newest to oldest. The numbered rules are those of "The segment
+// chain" in docs/reference/format/verifier.md.
 func (s *segmentChain) verifyNext(w *wireRecorded) (d tlog.Descriptor, err error) {
 	if w.Entry == nil || w.Value == nil {
 		return d, invalidProof("document", "a segment field is missing")
@@ -96,12 +97,19 @@ func (s *segmentChain) verifyNext(w *wireRecorded) (d tlog.Descriptor, err error
 	if d, err = tlog.ParseDescriptor(value); err != nil {
 		return d, invalidProof("segment", "%w", err)
 	}
+
 	switch {
 	case r.Op != tlog.OpSegment:
+		// Rule 1: any client can put a value that looks like a descriptor, with a root of its
+		// choice.
 		return d, invalidProof("segment", "entry %d is not a segment record", r.Seq)
 	case merkle.Hash(sha256.Sum256(value)) != r.ValueHash || string(r.Key) != d.ID():
+		// Rules 1 and 2: only the record is in the ledger tree, so it must commit to this
+		// descriptor.
 		return d, invalidProof("segment", "entry %d records a different segment", r.Seq)
 	case s.next == 0 || d.LastSeq != s.next-1 || r.Seq <= d.LastSeq:
+		// Rules 4 and 5: a gap between two segments could hide a newer version, and a segment is
+		// recorded only after its last entry.
 		return d, invalidProof("segment", "got %s, recorded by entry %d, want a segment that ends before entry %d", d.ID(), r.Seq, s.next)
 	}
 	if s.recorded.IsZero() {
