@@ -37,83 +37,170 @@ func (a *Auditor) acceptCheckpoint(ctx context.Context, s Source, mayLag bool, r
 		return nil, err
 	}
 	r.Note, r.Before, r.NoValues = note, a.state.Audited(), a.opts.NoValues
-	reject := func(kind Kind, problem string) (*treeCursor, error) {
-		r.add(Finding{Kind: kind, File: s.Name(), Problem: problem})
-		return nil, nil
-	}
 	c, _, err := tlog.ParseCheckpoint(note)
 	if err != nil {
-		return reject(KindCheckpoint, err.Error())
-	}
-	was := a.state.Checkpoint
-	// checked before the signature, whose key may have been retired since
-	if mayLag && c.Origin == was.Origin && c.Size < was.Size {
-		r.Checkpoint, r.Behind = c, true
+		r.add(Finding{Kind: KindCheckpoint, File: s.Name(), Problem: err.Error()})
 		return nil, nil
 	}
-	keys, problem, err := a.findSigners(ctx, s, note)
+
+	x := acceptance{auditor: a, source: s, report: r, note: note, facts: acceptanceFacts{
+		seen: c, previous: a.state.Checkpoint.Checkpoint, pin: a.state.Pin.Checkpoint,
+		mayLag: mayLag, isFeed: isFeed(s), hasPassed: make(map[acceptanceStep]bool),
+	}}
+	var finding *Finding // of the last step
+	verdict, step := decideAcceptance(&x.facts)
+	for verdict == undecided {
+		finding, err = x.runStep(ctx, step)
+		if err != nil {
+			return nil, err
+		}
+		x.facts.hasPassed[step] = finding == nil
+		verdict, step = decideAcceptance(&x.facts)
+	}
+
+	switch verdict {
+	case behind:
+		r.Checkpoint, r.Behind = c, true
+		return nil, nil
+	case rejected:
+		r.add(*finding)
+		return nil, nil
+	}
+	return x.cursor, x.save(ctx)
+}
+
+// An acceptance is the I/O around decideAcceptance, for one checkpoint.
+type acceptance struct {
+	auditor *Auditor
+	source  Source
+	report  *Report
+	note    string
+	facts   acceptanceFacts
+
+	keys   trust.Keys  // to trust from now on; set by stepSignature
+	cursor *treeCursor // set by stepHistory
+}
+
+// runStep returns the finding of one step, or nil if the checkpoint passes.
+func (x *acceptance) runStep(ctx context.Context, step acceptanceStep) (*Finding, error) {
+	switch step {
+	case stepSignature:
+		return x.checkSignature(ctx)
+	case stepPolicy:
+		return x.checkPolicy(), nil
+	case stepPinProof:
+		return x.checkPinProof(ctx)
+	}
+	return x.checkHistory(ctx)
+}
+
+func (x *acceptance) reject(kind Kind, problem string) *Finding {
+	return &Finding{Kind: kind, File: x.source.Name(), Problem: problem}
+}
+
+func (x *acceptance) checkSignature(ctx context.Context) (*Finding, error) {
+	keys, problem, err := x.auditor.findSigners(ctx, x.source, x.note)
 	if err != nil {
 		return nil, err
 	}
-	// Another user of the state may have pinned a checkpoint that is not published yet.
-	pin := a.state.Pin
-	lags := c.Origin == pin.Origin && was.Size <= c.Size && c.Size < pin.Size
-	if lags && (problem != "" || !isFeed(s)) {
-		r.Checkpoint, r.Behind = c, true
-		return nil, nil
-	}
 	if problem != "" {
-		return reject(KindCheckpoint, problem)
+		return x.reject(KindCheckpoint, problem), nil
 	}
-	if a.opts.Policy != nil {
-		if err := a.opts.Policy(note, keys.Permanent()); err != nil {
-			return reject(KindCheckpoint, err.Error())
+	x.keys = keys
+	return nil, nil
+}
+
+// checkPolicy also puts the checkpoint into the report, because it is now known to be the ledger's.
+func (x *acceptance) checkPolicy() *Finding {
+	if policy := x.auditor.opts.Policy; policy != nil {
+		if err := policy(x.note, x.keys.Permanent()); err != nil {
+			return x.reject(KindCheckpoint, err.Error())
 		}
 	}
-	r.Checkpoint = c
-	if lags {
-		_, proof, err := s.Consistency(ctx, c.Size, pin.Size)
-		if err != nil {
-			return nil, fmt.Errorf("checking against the pinned checkpoint of %d entries: %w", pin.Size, err)
-		}
-		if merkle.VerifyConsistency(c.Size, pin.Size, c.Root, pin.Root, proof) != nil {
-			return reject(KindHistory, fmt.Sprintf("its %d entries are not the first of the %d seen before; keep both "+
-				"checkpoints as evidence", c.Size, pin.Size))
-		}
-	} else {
-		was, pin = pin, sign.Signed{Checkpoint: c, Note: note}
+	x.report.Checkpoint = x.facts.seen
+	return nil
+}
+
+func (x *acceptance) checkPinProof(ctx context.Context) (*Finding, error) {
+	c, pin := x.facts.seen, x.facts.pin
+	_, proof, err := x.source.Consistency(ctx, c.Size, pin.Size)
+	if err != nil {
+		return nil, fmt.Errorf("checking against the pinned checkpoint of %d entries: %w", pin.Size, err)
 	}
-	p := &treeCursor{tree: s, to: c, frontier: a.state.currentFrontier()}
-	if problem, err = findInconsistency(ctx, p, was.Checkpoint); err != nil {
+	if merkle.VerifyConsistency(c.Size, pin.Size, c.Root, pin.Root, proof) != nil {
+		return x.reject(KindHistory, fmt.Sprintf("its %d entries are not the first of the %d seen before; keep both "+
+			"checkpoints as evidence", c.Size, pin.Size)), nil
+	}
+	return nil, nil
+}
+
+// checkHistory checks that the checkpoint extends the newest accepted one that precedes it.
+func (x *acceptance) checkHistory(ctx context.Context) (*Finding, error) {
+	a, c := x.auditor, x.facts.seen
+	earlier := a.state.Pin
+	if x.facts.isBeforePin() {
+		earlier = a.state.Checkpoint
+	}
+
+	x.cursor = &treeCursor{tree: x.source, to: c, frontier: a.state.currentFrontier()}
+	problem, err := findInconsistency(ctx, x.cursor, earlier.Checkpoint)
+	if err != nil {
 		return nil, err
 	}
-	if was.Origin != "" && was.Origin != c.Origin {
-		if problem, err = a.checkNewOrigin(ctx, s, p, was.Checkpoint, &keys, problem); err != nil {
+
+	hasNewOrigin := earlier.Origin != "" && earlier.Origin != c.Origin
+	if hasNewOrigin {
+		problem, err = a.checkNewOrigin(ctx, x.source, x.cursor, earlier.Checkpoint, &x.keys, problem)
+		if err != nil {
 			return nil, err
-		} else if problem == "" {
-			r.FormerOrigin = was.Origin
 		}
 	}
+
 	if problem != "" {
-		f := Finding{Kind: KindHistory, File: s.Name(), Problem: problem + "; keep both checkpoints as evidence"}
-		if _, err := sign.Open(was.Note, allKeys(keys, nil)...); err == nil && was.Origin == c.Origin && 0 < was.Size && was.Size <= c.Size {
-			if root, _, err := p.proveRoot(ctx, was.Size); err == nil && root != was.Root {
-				f.Subject, f.Fork = c.Origin, &[2]string{was.Note, note}
-			}
+		finding := x.reject(KindHistory, problem+"; keep both checkpoints as evidence")
+		if x.provesFork(ctx, earlier) {
+			finding.Subject, finding.Fork = c.Origin, &[2]string{earlier.Note, x.note}
 		}
-		r.add(f)
-		return nil, nil
+		return finding, nil
 	}
-	if !slices.Equal(keys.Permanent(), a.state.Keys.Permanent()) {
-		r.NewKeys = keys.Permanent()
+	if hasNewOrigin {
+		x.report.FormerOrigin = earlier.Origin
 	}
-	if !slices.Equal(keys.Given, a.state.Keys.Given) {
+	return nil, nil
+}
+
+// provesFork reports whether the ledger has signed two roots for the same entries. A missing proof, a
+// smaller ledger or an earlier note that does not verify is a finding too, but convinces nobody else.
+func (x *acceptance) provesFork(ctx context.Context, earlier sign.Signed) bool {
+	if _, err := sign.Open(earlier.Note, allKeys(x.keys, nil)...); err != nil {
+		return false
+	}
+	c := x.facts.seen
+	mustBePrefix := earlier.Origin == c.Origin && 0 < earlier.Size && earlier.Size <= c.Size
+	if !mustBePrefix {
+		return false
+	}
+	root, _, err := x.cursor.proveRoot(ctx, earlier.Size)
+	return err == nil && root != earlier.Root
+}
+
+// save stores the accepted checkpoint and its keys.
+func (x *acceptance) save(ctx context.Context) error {
+	a, r := x.auditor, x.report
+	if !slices.Equal(x.keys.Permanent(), a.state.Keys.Permanent()) {
+		r.NewKeys = x.keys.Permanent()
+	}
+	if !slices.Equal(x.keys.Given, a.state.Keys.Given) {
 		a.state.answers = nil // A new key may have signed skipped answers.
 	}
-	a.state.Keys, a.state.Pin = keys, pin
-	a.state.Checkpoint, a.state.Source = sign.Signed{Checkpoint: c, Note: note}, s.Name()
+
+	signed := sign.Signed{Checkpoint: x.facts.seen, Note: x.note}
+	if !x.facts.isBeforePin() {
+		a.state.Pin = signed
+	}
+	a.state.Keys, a.state.Checkpoint, a.state.Source = x.keys, signed, x.source.Name()
 	r.isAccepted = true
-	return p, cmp.Or(a.saveState(), a.catalog.openFor(ctx, p, a.opts.All))
+	return cmp.Or(a.saveState(), a.catalog.openFor(ctx, x.cursor, a.opts.All))
 }
 
 // findSigners is signersOf for the trusted keys, or else for those that the user gives now.
