@@ -334,24 +334,6 @@ func (cc *confChanger) chooseSuccessor(st *raft.Status) uint64 {
 	return cmp.Or(cc.memberDisks.pickSuccessor(st, isPreferred).id, cc.memberDisks.bestSuccessor(st).id)
 }
 
-// handOverBeforeRemoval starts a transfer if target takes this leader's vote, and the core might then hand
-// over to an unfit voter, because it compares only logs. The new leader continues c. There is one attempt,
-// so that a failed transfer does not prevent the removal.
-func (cc *confChanger) handOverBeforeRemoval(c *confChange, st *raft.Status, target raft.Membership) (hasStarted bool) {
-	if target.IsVoter(st.ID) || c.hasHandedOver {
-		return false
-	}
-	best := cc.memberDisks.bestSuccessor(st)
-	isWorse := func(s successor) bool {
-		return s.fitness > best.fitness && !s.fitness.canLead() && s.fitness != fitnessAbsent
-	}
-	if !slices.ContainsFunc(cc.memberDisks.listSuccessors(st), isWorse) {
-		return false
-	}
-	c.hasHandedOver = true
-	return cc.raft.core.Transfer(cc.chooseSuccessor(st)) == nil
-}
-
 // advanceUpgrade is advanceChange for the confirmation of an upgrade, on the leader. It only asks
 // the log cleaner to mark the directory. nextLevel then raises the level.
 func (cc *confChanger) advanceUpgrade(c *confChange, st *raft.Status) (finished bool, err error) {
@@ -366,95 +348,6 @@ func (cc *confChanger) advanceUpgrade(c *confChange, st *raft.Status) (finished 
 	}
 	c.started, c.tried = true, true
 	cc.prepareLevel(st.Members, level)
-	return false, nil
-}
-
-// keyReportWait is how long the removal of a key holder waits for another member to report that it
-// holds the signing key too.
-const keyReportWait = 1500 * time.Millisecond
-
-// advanceMembership is advanceChange for a membership change, on the leader.
-func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finished bool, err error) {
-	target, err := c.Target(st)
-	vacated, replaced := cc.opts.MembershipPolicy.Vacated(st, cc.peers.evidence(st), c.Change)
-	switch _, isMember := st.Members.Get(c.NodeID); {
-	case c.started && st.MembersPending:
-		return false, nil
-	case c.Op == membership.Join && c.from != 0 && c.from == c.NodeID && !isMember && !c.started: // a late reclaimID
-		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "a removed node cannot add itself; ask a member"}
-	case replaced != 0:
-		target, c.started = vacated, true
-	case err != nil:
-		return cc.confirmOutcome(c, st, cc.opts.MembershipPolicy.Postponed(st, c.Change, err))
-	case st.MembersPending: // the pending change may be c itself
-		return false, nil
-	case target.Equal(st.Members):
-		return cc.confirmOutcome(c, st, nil)
-	case c.Op == membership.Join && cc.opts.KeyStore != nil && cc.opts.KeyStore.IsPrivate && cc.ledger.Erasure().Revision > 0:
-		return true, keystore.ErrJoinPrivate
-	case c.Op == membership.Join:
-		// Wait until a new cluster has recorded its voters' regions, because the regions determine
-		// which members may fail over.
-		if cc.opts.Region != "" && cc.raft.ticks-c.queuedAt < uint64(3*cc.opts.ElectionTicks) && hasVoterWithoutRegion(st.Members) {
-			return false, nil
-		}
-		waited := time.Duration(cc.raft.ticks-c.queuedAt) * cc.opts.Heartbeat
-		if wait, rejection := cc.joinGuard.check(c.Change, st, target, cc.peers.detector, waited); rejection != nil {
-			return cc.confirmOutcome(c, st, rejection)
-		} else if wait {
-			return false, nil
-		}
-	}
-	// A voter that has just stopped still appears active, so only responses that arrive after the
-	// request count. Live voters respond within an election timeout.
-	if c.checkTerm != st.Term {
-		c.checkedAt, c.checkTerm = cc.raft.ticks, st.Term
-	}
-	waited := int(cc.raft.ticks - c.checkedAt)
-	faults := cc.appends.reportedFaults(st)
-	if rejection := faults.CheckQuorum(st, target, waited, cc.peers.detector.Draining()...); rejection != nil {
-		// On slow disks, the first acknowledgements of a term take longer than that.
-		mayBeSyncing := slices.ContainsFunc(st.Peers, isAwaitingFirstAppend) && uint64(waited) <= cc.appends.probeTicks()
-		if waited <= cc.opts.ElectionTicks || mayBeSyncing {
-			return false, nil
-		}
-		return true, rejection
-	}
-	if rejection := cc.keyHolders.checkRemoval(st, target); rejection != nil && !c.Op.IsForced() {
-		if time.Duration(cc.raft.ticks-c.queuedAt)*cc.opts.Heartbeat < keyReportWait {
-			return false, nil
-		}
-		return true, rejection
-	}
-	if wait, rejection := cc.keyStore.CheckChange(&c.Change, &c.keyStoreSurvey, target, st, time.Duration(cc.raft.ticks-c.queuedAt)*cc.opts.Heartbeat); wait || rejection != nil {
-		return rejection != nil, rejection
-	}
-	if objection := cc.failover.ApproveChange(st, target); objection != nil {
-		c.objectedAt = cmp.Or(c.objectedAt, cc.raft.ticks)
-		if time.Duration(cc.raft.ticks-c.objectedAt)*cc.opts.Heartbeat < failover.ApprovalTimeout {
-			return false, nil
-		}
-		if rejection := unapprovedChange(c.Op, objection); rejection != nil {
-			return true, rejection
-		}
-	}
-	if wait, rejection := cc.confirmAppends(&c.probe, st, target); wait || rejection != nil {
-		return rejection != nil, rejection
-	}
-	if cc.handOverBeforeRemoval(c, st, target) {
-		return false, nil
-	}
-	switch _, err := cc.raft.core.ProposeMembers(target); {
-	case err == nil:
-		c.tried, c.proposedTerm, c.probe = true, st.Term, appendProbe{}
-		cc.logReplacement(replaced)
-		*st = cc.raft.core.Status()
-		cc.publisher.publish()
-	case errors.Is(err, raft.ErrMembershipPending), errors.Is(err, raft.ErrOverloaded),
-		errors.Is(err, raft.ErrNotLeader):
-	default:
-		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: err.Error()}
-	}
 	return false, nil
 }
 

@@ -51,8 +51,7 @@ func (cc *confChanger) proposeAutomatic() error {
 		cc.logReplacement(replaced)
 		cc.publisher.publish()
 		return nil
-	case errors.Is(err, raft.ErrMembershipPending), errors.Is(err, raft.ErrOverloaded),
-		errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrUnsupported):
+	case isProposalPostponed(err), errors.Is(err, raft.ErrUnsupported):
 		return nil
 	}
 	return err
