@@ -62,24 +62,29 @@ func (s *Copier) handleManifest(r *chunkRequest, f bulkFrame) bool {
 		m.from.backOff(now)
 		s.startOver()
 	}
+
+	// The sender may take a newer snapshot between two chunks, which must not be joined to the old one.
+	isOtherManifest := m.sum != 0 && (f.sum != m.sum || f.total != m.total || f.index != m.index)
 	switch {
 	case f.kind == bulkLater && r.to == s.activeRelay():
+		// The relay is still fetching the snapshot itself.
 		r.to.notBefore = now.Add(laterPause)
 		return true
 	case f.kind == bulkRejection || f.kind == bulkLater:
 		retry()
 		return true
-	case f.kind != bulkManifest || f.offset != r.offset || len(f.data) == 0 ||
-		(m.sum != 0 && (f.sum != m.sum || f.total != m.total || f.index != m.index)):
+	case f.kind != bulkManifest || f.offset != r.offset || len(f.data) == 0 || isOtherManifest:
 		retry()
 		return false
 	}
+
 	m.index, m.sum, m.total = f.index, f.sum, f.total
 	m.data = append(m.data, f.data...)
 	s.metrics.fetchedBytes.Add(float64(len(f.data)))
 	if uint64(len(m.data)) < m.total {
 		return true
 	}
+
 	if err := s.stageManifest(); err != nil {
 		s.opts.Logger.Warn("unusable manifest from peer; requesting another", "from", m.from.id, "error", err)
 		retry()

@@ -44,6 +44,7 @@ const (
 // chooseProvider selects the provider for a segment that has no source. If a member other than the
 // leader can supply it, that member becomes its source. If the store is slow, so can the leader.
 func (s *Copier) chooseProvider(c *segmentCopy, now time.Time) provider {
+	// A relay that has the segment comes first, unless a download from the store has begun.
 	if relay := s.activeRelay(); relay != nil && !c.storeBegun && !slices.Contains(c.excluded, relay.id) {
 		c.from = relay
 		return memberProvides
@@ -51,6 +52,7 @@ func (s *Copier) chooseProvider(c *segmentCopy, now time.Time) provider {
 	if c.objectCorrupt || !s.staging.HasObject(c.part) {
 		return memberProvides
 	}
+
 	if !c.storeBegun || c.isStoreSlow {
 		mayGive := s.sourceFilter(c, now)
 		suits := func(o *source) bool {
@@ -66,6 +68,8 @@ func (s *Copier) chooseProvider(c *segmentCopy, now time.Time) provider {
 			return noProvider // a busy member may have the segment
 		}
 	}
+
+	// Until the retry of a store that has failed, any member that is left is better than waiting.
 	switch {
 	case now.Before(s.storeRetryAt) && len(c.excluded) < len(s.sources):
 		return memberProvides // fall back to the leader

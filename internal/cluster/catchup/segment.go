@@ -176,10 +176,13 @@ func (s *Copier) handleUnanswered(c *segmentCopy, now time.Time) bool {
 func (s *Copier) handleChunk(r *chunkRequest, f bulkFrame) (ok bool, err error) {
 	c := r.segment
 	if s.phase != phaseCopy || r.to != c.from {
+		// The copy has started over or has changed its source since the request.
 		return false, nil
 	}
+
 	switch {
 	case f.kind == bulkLater && r.to == s.activeRelay():
+		// The relay is still fetching the segment itself.
 		r.to.failures, c.notBefore = 0, s.opts.Now().Add(laterPause)
 		s.releaseSource(c)
 		return true, nil
@@ -193,6 +196,8 @@ func (s *Copier) handleChunk(r *chunkRequest, f bulkFrame) (ok bool, err error) 
 		s.releaseSource(c)
 		return false, nil
 	}
+
+	// The segment is verified only as a whole, so any sender may be the cause of a corrupt one.
 	if !slices.Contains(c.sentBy, r.to.id) {
 		c.sentBy = append(c.sentBy, r.to.id)
 	}
@@ -203,6 +208,8 @@ func (s *Copier) handleChunk(r *chunkRequest, f bulkFrame) (ok bool, err error) 
 	}
 	s.fetched += uint64(len(f.data))
 	s.metrics.fetchedBytes.Add(float64(len(f.data)))
+
+	// Several requests are in flight, but the staged file can only be appended to.
 	if c.outOfOrder == nil {
 		c.outOfOrder = make(map[uint64][]byte)
 	}
@@ -218,6 +225,7 @@ func (s *Copier) handleChunk(r *chunkRequest, f bulkFrame) (ok bool, err error) 
 			return true, err
 		}
 	}
+
 	s.setProgress(fmt.Sprintf("fetching the snapshot at %d: %d bytes received, %d segments remaining", s.manifest.index,
 		s.fetched, len(s.segments)))
 	return true, nil

@@ -49,6 +49,7 @@ func (k *locationKeeper) check(id *identity.Record) error {
 	if err != nil {
 		return err
 	}
+
 	s := identity.Start{Now: locationOf(o, id), FormerName: o.Location.FormerName}
 	peers := id.Contacts
 	if len(peers) == 0 {
@@ -64,6 +65,9 @@ func (k *locationKeeper) check(id *identity.Record) error {
 	} else {
 		s.Was = presumedLocation(id, s.Now)
 	}
+
+	// A directory in a new place has been moved or copied. It is a copy if its instance still
+	// responds at an earlier address.
 	if !s.Was.IsSamePlace(s.Now) && o.Location.InstanceAt != nil && id.Instance != 0 {
 		for _, addr := range []string{s.Was.RaftAddr, s.Was.MovingTo} {
 			if addr != "" && o.Location.InstanceAt(addr) == uint64(id.Instance) {
@@ -72,6 +76,7 @@ func (k *locationKeeper) check(id *identity.Record) error {
 			}
 		}
 	}
+
 	err = identity.CheckCopy(o.Dir, s)
 	if copied, ok := errors.AsType[*identity.CopyError](err); ok && copied.Original != s.Was.Original && copied.Original != "" {
 		s.Was.Original = copied.Original

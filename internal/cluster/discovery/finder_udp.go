@@ -45,12 +45,16 @@ func (o *FinderOptions) beaconRoutes(links []link) (routes []route) {
 			routes = append(routes, route{l, to})
 		}
 	}
+
 	for _, l := range links {
 		own := l.prefix.Addr()
 		hasBound := slices.ContainsFunc(links, func(x link) bool { return x.index == l.index && x.prefix.Contains(bound) })
+		// Nodes on another interface could not reach the raft address that a beacon announces.
 		if own.IsLoopback() != bound.IsLoopback() || (!bound.IsUnspecified() && !hasBound) {
 			continue
 		}
+
+		// A /31 or /32 network has no broadcast address.
 		if o.Broadcast && own.Is4() && l.prefix.Bits() < 31 && (own.IsLoopback() || l.flags&net.FlagBroadcast != 0) {
 			add(l, lastAddr(l.prefix))
 		}

@@ -14,6 +14,7 @@ func (a *Agent) Serve(payload []byte) []byte {
 	m, err := parseMessage(payload)
 	a.mu.Lock()
 	defer a.unlock()
+
 	if err == nil && m.Ledger != a.host.Identity.LedgerID() && m.Step == stepNews {
 		a.noteOtherLedger(m)
 	}
@@ -21,11 +22,14 @@ func (a *Agent) Serve(payload []byte) []byte {
 		a.metrics.calls.WithLabelValues("refused").Inc()
 		return nil
 	}
+
+	// Any call can bring news, which may fence this node before it handles the step.
 	a.handleFailover(m.Failover, m.Cluster)
 	a.handleRecoveryNews(m)
 	if a.leaving {
 		return nil
 	}
+
 	id := a.id.Load()
 	reply := message{Ledger: m.Ledger, Cluster: id.ClusterID, Failover: failoverFor(id, m.Cluster), Fenced: id.Fenced != nil && !a.unsaved,
 		Recovery: recoveryFor(id, m.Cluster), VoidRecoveries: id.VoidRecoveries}
@@ -39,17 +43,21 @@ func (a *Agent) Serve(payload []byte) []byte {
 	case m.Step == stepAdmins:
 		reply.Admins = a.buildAdminKeys()
 	case m.Cluster != id.ClusterID:
+		// The remaining steps are for this cluster only. The caller's cluster is fenced in return
+		// if removed members have created it.
 		if reversal := reversalFor(id, a.host.Status(), m.Failover, m.Cluster); reversal != nil {
 			a.noteVoid(m.Failover.Cluster) // differs from m.Cluster after a second failover
 			a.noteVoid(m.Cluster)
 			reply.Failover = reversal
 		}
 	case id.Fenced != nil:
+		// A fenced member grants no lease, and takes part in no attempt.
 	case m.Step == stepNews:
 		if len(m.Earlier) > len(id.EarlierFailovers) && id.Failover != nil { // this member joined after them
 			_ = a.amendIdentity(func(id *identity.Record) { id.EarlierFailovers = m.Earlier }) // retried on the next call
 		}
 		a.recordReturns(m.Returned...)
+		// A halted member has promised itself to a failover, which a new lease would block.
 		reply.Granted = !id.Promise.Halted
 		reply.Recorded = reply.Granted && a.recordElectorates(m.Electorates)
 		if until := a.host.Now().Add(m.Lease + m.Lease/clockDrift); reply.Granted && until.After(a.granted) {
@@ -84,12 +92,17 @@ func (a *Agent) handleStep(m *message) error {
 	case m.Step == stepSurvey:
 		return nil
 	case m.Step == stepLead:
-		if d := m.Decision; was.Decision == nil || was.Decision.Cluster != d.Cluster || d.Head != a.host.Identity.NodeID || d.Index != a.own.Last {
+		// The new cluster must continue exactly the log that the accepted decision has selected.
+		d := m.Decision
+		isAccepted := was.Decision != nil && was.Decision.Cluster == d.Cluster
+		selectsThisLog := d.Head == a.host.Identity.NodeID && d.Index == a.own.Last
+		if !isAccepted || !selectsThisLog {
 			return errors.New("cannot lead the new cluster: the failover decision did not select this node's log")
 		}
 		a.leading = m.Decision
 		return nil
 	case m.Ballot.Compare(was.Ballot) < 0:
+		// A later attempt relies on this member's promise to accept no earlier ballot.
 		return errStaleBallot
 	case m.Step == stepPromise && m.Ballot == was.Ballot:
 		return nil // a duplicate call must not halt a member that the same attempt has released
@@ -98,13 +111,18 @@ func (a *Agent) handleStep(m *message) error {
 	case m.Step != stepAccept:
 		return errMessage
 	case a.leading != nil && (m.Decision == nil || m.Decision.Cluster != a.leading.Cluster):
+		// The head has begun to create its cluster, which no later ballot can undo.
 		return errors.New("failover attempt rejected: the node is already executing a different failover decision")
 	default:
+		// An accept without a decision is an abort, and ends the halt.
 		next = identity.Promise{Ballot: m.Ballot, Accepted: m.Ballot, Decision: m.Decision, Halted: m.Decision != nil}
 	}
+
+	// The promise must be durable before the reply, or a restart would break it.
 	if err := a.amendIdentity(func(id *identity.Record) { id.Promise = next }); err != nil || next.Halted == was.Halted {
 		return err
 	}
+
 	a.own.Final = false
 	if next.Halted {
 		a.host.Logger.Warn(a.Fault().Message, "asked_by", m.Ballot.Node)
@@ -163,12 +181,14 @@ func (a *Agent) handleFailover(f *identity.Failover, sender string) {
 	switch {
 	case f == nil || a.leaving || fencingFailover(id) != nil:
 	case f.IsReversal() && f.Former == id.ClusterID:
+		// Removed members have created this cluster, so its failover is void.
 		a.fence(f)
 	case f.IsReversal():
 		if f.Cluster == id.ClusterID {
 			a.noteVoid(f.Former)
 		}
 	case slices.Contains(id.Former(), f.Cluster):
+		// This is old news: the directory has since left the cluster that f created.
 	case f.Cluster == id.ClusterID:
 		if id.Failover == nil { // this member joined after the failover
 			_ = a.amendIdentity(func(id *identity.Record) { id.Failover = f }) // retried on the next call
@@ -180,10 +200,11 @@ func (a *Agent) handleFailover(f *identity.Failover, sender string) {
 		// Ignore f for now. If f is not void, this member learns of it again after catching up, or
 		// from a fenced peer.
 	case id.Promise.Halted && memberList(f.Members).has(id.NodeID) && !a.own.Final:
-		// wait for a later call, when the log is final
+		// This member is a survivor, but its log can still change. A later call decides.
 	case canFollow(id, a.own.Position, f):
 		a.switchCluster(f, nil)
 	default:
+		// The ledger continues without this member, so any further write here would be lost.
 		a.fence(fenceBy(id, f))
 	}
 }

@@ -39,21 +39,33 @@ type Attempt struct {
 func (a *Agent) Begin(r Request) *Attempt {
 	a.mu.Lock()
 	defer a.unlock()
+
 	st := a.host.Status()
 	self, _ := st.Members.Get(st.ID)
 	named := r.Region
 	r.Region = cmp.Or(r.Region, self.Region)
 	t := &Attempt{agent: a, request: r, done: make(chan struct{}), survey: survey{members: memberListOf(st.Members)}, membersIndex: st.MembersIndex}
-	home, _ := t.members.homeRegion()
+
+	// A repeated command must report the completed failover, and not start another. A request is a
+	// repeat if it names the former cluster, or if it asks for nothing that differs from that failover.
 	f := a.Failover()
-	// A request is a repeat of the completed failover if it names the former cluster, or if it asks
-	// for nothing that differs from that failover.
-	repeated := f != nil && !r.Abort && (r.Cluster == f.Former || (r.Cluster == "" && !a.Halted() && (!r.Force || st.Leader != 0) &&
-		(r.Region == f.Region || (named == "" && !r.Force && st.Leader != 0)) && (home == f.Region || a.Passive() || a.id.Load().Interim != 0)))
+	repeated := false
+	if f != nil && !r.Abort {
+		home, _ := t.members.homeRegion()
+		forcesAnother := r.Force && st.Leader == 0
+		acceptsAnyRegion := named == "" && !r.Force && st.Leader != 0
+		isSameRegion := r.Region == f.Region || acceptsAnyRegion
+		// While the head hands over its log, the voters are not yet those of the failover's region.
+		isStillInEffect := home == f.Region || a.Passive() || a.id.Load().Interim != 0
+		asksNothingNew := r.Cluster == "" && !a.Halted() && !forcesAnother && isSameRegion && isStillInEffect
+		repeated = r.Cluster == f.Former || asksNothingNew
+	}
+
 	switch {
 	case a.Fenced() != nil:
 		t.finish(nil, conflictError("%s", a.Fault().Message))
 	case !r.Abort && st.Members.HasLeft(st.ID, uint64(a.host.Identity.Instance)):
+		// A failover by removed members would be void.
 		t.finish(nil, conflictError("this node was removed from the cluster, so it cannot fail over; run the command on a current member"))
 	case repeated && a.host.Ready():
 		t.finish(planOf(f, Done), nil)
@@ -140,14 +152,18 @@ func (t *Attempt) handleReply(from identity.RegionMember, reply *message) {
 	now := t.agent.host.Now()
 	switch {
 	case reply == nil || reply.Report == nil:
+		// The member does not count toward the majority.
 	case reply.Problem != "":
 		t.finish(nil, interruptedError("node %d rejected the request: %s", from.NodeID, reply.Problem))
 	case !t.request.Abort && t.isRemovedBy(reply.Report):
 		t.finish(nil, conflictError("node %d reports that this node was removed from the cluster, so it cannot fail over; "+
 			"run the command on a current member", from.NodeID))
 	case t.call.Step == stepPromise && reply.Report.MembersIndex > t.membersIndex && !slices.Equal(reply.Report.Members, t.members):
+		// The survey has counted the majority among other members.
 		t.finish(nil, interruptedError("the membership has changed"))
 	case t.call.Step == stepPromise && !reply.Report.Final && !t.request.Abort:
+		// The member's log can still change, or its lease still lets the former leader write. The
+		// timeout starts when its leases have expired.
 		if reply.Report.Lease > 0 {
 			t.began = now
 		}
@@ -157,6 +173,7 @@ func (t *Attempt) handleReply(from identity.RegionMember, reply *message) {
 		}
 	default:
 		t.reports[from.NodeID] = reply.Report
+		// This node's membership may be out of date, so the survey follows the newest one.
 		if r := reply.Report; t.call.Step == stepSurvey && r.MembersIndex > t.membersIndex {
 			t.members, t.membersIndex = r.Members, r.MembersIndex
 			more := t.members.without(t.asked)

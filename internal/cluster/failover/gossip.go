@@ -83,6 +83,9 @@ func (a *Agent) gossipFailovers(st *raft.Status) {
 		a.pollAdmins(f)
 		return
 	}
+
+	// A lost member keeps serving the former cluster until it learns of the failover. Its voters
+	// can still acknowledge writes, so they are the most urgent.
 	for _, f := range knownFailovers(id) {
 		for _, m := range f.Lost {
 			back, isBack := st.Members.Get(m.NodeID)
@@ -91,16 +94,20 @@ func (a *Agent) gossipFailovers(st *raft.Status) {
 			}
 			p := paceIf(m.Voter && (st.Role == raft.Leader || st.Leader == 0))
 			if !isBack && !id.HasReturned(f, m.NodeID) {
+				// The member may restart empty, and must then not bootstrap another ledger.
 				p = pace{min(p.unaware, absentPause), absentPause}
 			}
 			a.announceFailover(m.Member, f, p)
 		}
 	}
+
+	// The new cluster may lack a leader because some survivors have not switched to it yet.
 	if f := id.Failover; f != nil && st.Leader == 0 {
 		for _, m := range f.Members {
 			a.announceFailover(m.Member, f, paceIf(f.Head == id.NodeID))
 		}
 	}
+
 	if f := id.Failover; f != nil && st.Role == raft.Leader {
 		for _, m := range a.members { // any of them may lead later, and must then wait for the lost members
 			if _, wasMember := f.Instances[m.NodeID]; !wasMember || !st.Members.HasInstance(m.NodeID, f.Instances[m.NodeID]) {
@@ -108,6 +115,7 @@ func (a *Agent) gossipFailovers(st *raft.Status) {
 			}
 		}
 	}
+
 	a.confirmReturns(st)
 	a.pollMembers(st)
 }
@@ -186,32 +194,41 @@ func (a *Agent) pollMembers(st *raft.Status) {
 	if a.opts.FenceAfter > 0 {
 		a.declare(st, nil)
 	}
+
 	declared := a.declared.latest
 	silent := map[uint64]bool{}
 	for _, p := range st.Peers {
 		silent[p.ID] = !p.Active
 	}
+
 	for _, m := range a.members {
 		key, ask, pause := contactKey{node: m.Member}, message{Step: stepNews, Failover: a.Failover()}, usualPause
 		switch c := a.contacts[key]; {
 		case !a.gate.asked.Load() && (c == nil || c.called.Before(a.gate.woken)):
+			// The ledger may have failed over while this process was stopped or paused.
 			pause = 0
 		case leads && a.opts.FenceAfter > 0 && a.members.electorate().has(m.NodeID):
+			// Renew the lease well before it expires. A new leader or a new declaration makes a
+			// call due immediately.
 			pause = min(a.opts.FenceAfter/4, usualPause, now.Sub(a.gate.elected), now.Sub(a.declared.at))
 		case st.Leader != 0 && !silent[m.NodeID]:
 			continue
 		}
+
 		if leads {
 			ask.Lease = a.opts.FenceAfter
 		}
 		if leads && st.Members.Level >= identity.LevelElectorates {
 			ask.Electorates = declared
 		}
+
 		if c := a.contactIfDue(key, pause); c != nil {
 			a.queueCall(m.Member, ask, func(reply *message) {
 				if now.After(c.ended) {
 					c.ended = now
 				}
+				// The lease counts from before the call, so it ends here no later than at the
+				// grantor.
 				if reply != nil && reply.Granted && ask.Lease > 0 && now.After(c.granted) {
 					c.granted = now
 				}

@@ -104,14 +104,16 @@ func parseMessage(b []byte) (*message, error) {
 	if err := json.Unmarshal(b, m); err != nil {
 		return nil, errors.Join(errMessage, err)
 	}
+
+	// A receiver stores these fields in IDENTITY or acts on them, so they are checked before any use.
+	hasBadLease := m.Lease < 0 || m.Lease > MaxLease
+	hasBadDecision := !m.Decision.WellFormed() || (m.Step == stepLead && m.Decision == nil)
+	hasBadFailover := (m.Failover != nil && isMalformedFailover(m.Failover)) || slices.ContainsFunc(m.Earlier, isMalformedFailover)
+	hasLongList := len(m.Returned) > identity.MaxReturns || len(m.Earlier) > identity.MaxEarlierFailovers
 	r := m.Report
-	if !m.hasWellFormedRecoveries() {
-		return nil, errMessage
-	}
-	if m.Lease < 0 || m.Lease > MaxLease || !m.Decision.WellFormed() || (m.Step == stepLead && m.Decision == nil) ||
-		(m.Failover != nil && isMalformedFailover(m.Failover)) || !m.Electorates.WellFormed() || len(m.Returned) > identity.MaxReturns ||
-		len(m.Earlier) > identity.MaxEarlierFailovers || slices.ContainsFunc(m.Earlier, isMalformedFailover) ||
-		(r != nil && (len(r.Members) > raft.MaxMembers || !r.Promise.Decision.WellFormed() || !r.Electorates.WellFormed())) {
+	hasBadReport := r != nil && (len(r.Members) > raft.MaxMembers || !r.Promise.Decision.WellFormed() || !r.Electorates.WellFormed())
+	isMalformed := hasBadLease || hasBadDecision || hasBadFailover || hasLongList || hasBadReport
+	if isMalformed || !m.hasWellFormedRecoveries() || !m.Electorates.WellFormed() {
 		return nil, errMessage
 	}
 	return m, nil

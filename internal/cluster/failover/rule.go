@@ -160,11 +160,15 @@ func (s *survey) chooseHead(survivors memberList, region string) uint64 {
 // makeDecision returns the decision to propose and the objections that Request.Force overrode. A
 // new decision has no cluster or time yet. For an abort the decision is nil.
 func (s *survey) makeDecision(r Request) (d *identity.Decision, overruled []string, err error) {
+	// As in Paxos, a decision that any member has accepted may be final, so it is proposed again.
 	d = s.acceptedDecision()
+
+	// Without a majority of each electorate, two attempts could create two clusters.
 	objections := []string{s.majorityShortfall(s.respondingMembers())}
 	if objections[0] == "" && !r.Abort {
 		objections[0] = s.declaredShortfall()
 	}
+
 	switch {
 	case d != nil && r.Abort:
 		return nil, nil, conflictError("the failover to region %s may already be decided and cannot be aborted; run scribe "+
@@ -175,8 +179,10 @@ func (s *survey) makeDecision(r Request) (d *identity.Decision, overruled []stri
 		objections = append(objections, fmt.Sprintf("a failover using the log of node %d may already be decided, and that node does not respond", d.Head))
 		d = nil
 	case d == nil && !r.Abort:
+		// A new decision abandons the former cluster, so that cluster must appear lost.
 		objections = append(objections, s.livenessEvidence())
 	}
+
 	overruled = slices.DeleteFunc(objections, func(doubt string) bool { return doubt == "" })
 	if len(overruled) > 0 && !r.Force {
 		return nil, nil, conflictError("%s; use --force to proceed anyway", strings.Join(overruled, "; "))
@@ -184,6 +190,8 @@ func (s *survey) makeDecision(r Request) (d *identity.Decision, overruled []stri
 	if d != nil || r.Abort {
 		return d, overruled, nil
 	}
+
+	// The operator has agreed to a plan with these survivors. Fewer of them may have fewer entries.
 	survivors := s.survivorsFor(r.Region)
 	if gone := s.members.withIDs(r.Survivors).without(survivors); len(gone) > 0 {
 		return nil, nil, interruptedError("no longer getting a response from %s, which the plan relies on", gone)
@@ -191,6 +199,8 @@ func (s *survey) makeDecision(r Request) (d *identity.Decision, overruled []stri
 	if len(survivors.inRegion(r.Region)) == 0 {
 		return nil, nil, conflictError("no member of region %q is participating; choose another region with --to", r.Region)
 	}
+
+	// The new cluster continues the head's whole log, in a term that no survivor has seen.
 	d = &identity.Decision{Region: r.Region, Head: s.chooseHead(survivors, r.Region)}
 	d.Index = s.reports[d.Head].Last
 	for _, m := range survivors {

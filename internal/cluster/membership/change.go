@@ -106,6 +106,7 @@ func (c Change) Target(st *raft.Status) (raft.Membership, error) {
 	case c.Op == Join:
 		return c.afterJoin(st.Members, at)
 	case c.Op.IsLeave() && at < 0:
+		// The request may be a retry, so an absent member is no error.
 		return st.Members, nil
 	case c.Op.IsLeave() && st.Members.SoleVoter(c.NodeID):
 		return st.Members, conflictError("node %d is the last voter", c.NodeID)
@@ -120,6 +121,9 @@ func (c Change) Target(st *raft.Status) (raft.Membership, error) {
 	case st.Members.Members[at].Instance == 0:
 		return st.Members, conflictError("node %d has not connected yet; promote it once it is running", c.NodeID)
 	}
+
+	// The change promotes a member. A voter that lags or is down would count toward the quorum
+	// without helping to commit.
 	most := uint64(caughtUpEntries)
 	if leader, _ := st.Members.Get(st.ID); leader.Region != st.Members.Members[at].Region {
 		most = farEntries

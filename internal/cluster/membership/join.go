@@ -15,25 +15,32 @@ func (c Change) afterJoin(members raft.Membership, at int) (raft.Membership, err
 	if at >= 0 {
 		m := members.Members[at]
 		others := c.Instance != 0 && c.Instance != m.Instance
+		hasOtherHTTPAddr := m.HTTPAddr != c.HTTPAddr && m.HTTPAddr != "" && c.HTTPAddr != ""
 		switch {
 		case others && !m.Role.IsNonVoting():
+			// Another directory lacks the voter's votes and entries, on which the others have
+			// relied.
 			return members, conflictError("node %d is already a member, with a different data directory than the joining node; "+
 				"if that directory is lost, remove node %d from the cluster first (scribe leave %d); otherwise use another id", c.NodeID, c.NodeID, c.NodeID)
-		case !others && (m.RaftAddr != c.RaftAddr || (m.HTTPAddr != c.HTTPAddr && m.HTTPAddr != "" && c.HTTPAddr != "")):
+		case !others && (m.RaftAddr != c.RaftAddr || hasOtherHTTPAddr):
 			return members, conflictError("node %d is already a member, at %s and %s", c.NodeID, m.RaftAddr, m.HTTPAddr)
 		case !others:
+			// The join is a retry.
 			return members, nil
 		}
 		// A non-voter has made no promises, so another directory may replace it, as after an
 		// interrupted first start. The leader first checks that the non-voter is gone (Displaced).
 	}
+
 	if at < 0 && len(members.Members) == raft.MaxMembers {
 		return members, conflictError("the cluster already has the maximum of %d members", raft.MaxMembers)
 	}
 	if c.Instance != 0 && slices.Contains(members.Removed, raft.RemovedMember{ID: c.NodeID, Instance: c.Instance}) {
 		return members, conflictError("node %d was removed from the cluster and cannot rejoin with its old data; use an empty directory", c.NodeID)
 	}
+
 	joins := raft.Member{ID: c.NodeID, Instance: c.Instance, Role: raft.Joining, RaftAddr: c.RaftAddr, HTTPAddr: c.HTTPAddr}
+	// Below this level, a membership has no regions.
 	if members.Level >= identity.LevelRegions {
 		joins.Region = c.Region
 	}
@@ -43,6 +50,7 @@ func (c Change) afterJoin(members raft.Membership, at int) (raft.Membership, err
 	if at >= 0 && members.Members[at].Instance == 0 {
 		joins.Role = members.Members[at].Role // keep the role that was reserved for it
 	}
+
 	all := []raft.Member{joins}
 	for _, m := range members.Members {
 		if m.ID == c.NodeID {
@@ -53,6 +61,7 @@ func (c Change) afterJoin(members raft.Membership, at int) (raft.Membership, err
 		}
 		all = append(all, m)
 	}
+
 	target, err := raft.NewMembership(all...)
 	if err != nil {
 		return members, &nodeapi.ChangeError{Problem: nodeapi.Invalid, Reason: err.Error()}

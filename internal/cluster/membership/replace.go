@@ -101,16 +101,20 @@ func (p Policy) isOverdue(st *raft.Status, e Evidence, m raft.Member) bool {
 // planReplacement returns the membership with a member removed and its successor promoted in the
 // same change. awaited indicates that a successor is about to join.
 func (p Policy) planReplacement(st *raft.Status, e Evidence, dead raft.Member, awaited bool) (next raft.Membership, obstacle string) {
+	// A removed member cannot return, so nothing that only it may have must be lost with it.
 	if e.NeedsKey && !slices.ContainsFunc(e.Holders, func(id uint64) bool { return isPresent(st, id) }) {
 		return st.Members, "no live member is known to have the ledger's signing key; restart it, or give the key to another member"
 	}
 	if dead.Region != "" && !awaited && e.Alone[dead.ID] < p.ReplaceAfter {
 		return st.Members, "all of region " + dead.Region + " was silent too and may only be partitioned; if it is permanently lost, use scribe leave"
 	}
+
 	next = withoutMember(st.Members, dead.ID)
 	if p.KeyStore != nil && p.KeyStore.LastHolder(st, next) != 0 {
 		return st.Members, "no live member is known to open the key store; restart it, or correct the erasure settings of the others"
 	}
+
+	// Without a successor, each replacement would leave the cluster with one voter fewer.
 	if dead.Role == raft.Voter && countVoters(next) < cmp.Or(p.Voters, minVoters) {
 		if at := p.findSuccessor(st, e.Faults, next, dead.Region); at >= 0 {
 			next = WithRole(next, at, raft.Voter)
@@ -118,6 +122,7 @@ func (p Policy) planReplacement(st *raft.Status, e Evidence, dead raft.Member, a
 			return st.Members, "no standby has caught up; join a new node"
 		}
 	}
+
 	causes := e.Faults.describeVoters(st.Members, next)
 	if causes != "" && e.Faults.CheckQuorum(st, next, AnyContact) != nil {
 		return st.Members, "too few voters can append to commit the change; " + causes

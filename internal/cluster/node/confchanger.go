@@ -224,6 +224,7 @@ func (cc *confChanger) advanceChange(c *confChange, st *raft.Status) (finished b
 			return rejection != nil, rejection
 		}
 	}
+
 	switch {
 	case st.Role == raft.Leader && c.Op == membership.Transfer:
 		return cc.advanceTransfer(c, st)
@@ -238,12 +239,15 @@ func (cc *confChanger) advanceChange(c *confChange, st *raft.Status) (finished b
 		}
 		return false, nil
 	case c.Op.IsLeave() && c.NodeID == cc.opts.NodeID && st.Removed:
+		// This node has seen its own removal, so it need not wait for a response.
 		return true, nil
 	case c.from != 0:
+		// This node no longer leads. The requester sends the change to the new leader itself.
 		return true, errNotLeader
 	case c.Op == membership.Transfer && c.NodeID != 0 && st.Leader == c.NodeID:
 		return true, nil
 	case st.Leader != 0 && cc.raft.ticks >= c.resendAt:
+		// The request or its response may have been lost. The leader ignores a duplicate.
 		rejection := cc.forwardChange(c, st)
 		return rejection != nil, rejection
 	}
@@ -293,6 +297,7 @@ func (cc *confChanger) advanceTransfer(c *confChange, st *raft.Status) (finished
 	m, ok := st.Members.Get(c.NodeID)
 	switch {
 	case c.NodeID == cc.opts.NodeID:
+		// A deposed leader must not report that it leads.
 		return cc.confirmOutcome(c, st, nil)
 	case c.NodeID == 0 && c.tried && !c.started:
 		// This node forwarded the request to the previous leader, which chose this node.
@@ -300,6 +305,7 @@ func (cc *confChanger) advanceTransfer(c *confChange, st *raft.Status) (finished
 	case c.started && st.Transferee != 0:
 		return false, nil
 	case c.started:
+		// The core has given the transfer up, and this node still leads.
 		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict,
 			Reason: "the leadership transfer was aborted: the other node did not take over in time"}
 	case c.NodeID == 0 && st.Members.SoleVoter(cc.opts.NodeID):
@@ -315,6 +321,7 @@ func (cc *confChanger) advanceTransfer(c *confChange, st *raft.Status) (finished
 		return cc.confirmOutcome(c, st, &nodeapi.ChangeError{Problem: nodeapi.Conflict,
 			Reason: fmt.Sprintf("node %d cannot append: %s; transfer leadership to another voter", c.NodeID, causeStalled)})
 	}
+
 	switch err := cc.raft.core.Transfer(cmp.Or(c.NodeID, cc.chooseSuccessor(st))); {
 	case err == nil:
 		cc.regions.NoteRequestedTransfer(st.Term)

@@ -18,6 +18,9 @@ func (cc *confChanger) proposeAutomatic() error {
 	if st.MembersPending || st.Role != raft.Leader {
 		return nil
 	}
+
+	// Each proposal makes one kind of change, so each step below runs only if the earlier ones have
+	// changed nothing.
 	target := failover.AddressesFirst(st.Members, cc.introducer.withIntroductions(st.Members))
 	if cc.failover.ApproveChange(&st, target) != nil {
 		target = st.Members // the changes below need not wait for it
@@ -29,21 +32,29 @@ func (cc *confChanger) proposeAutomatic() error {
 	if target.Equal(st.Members) {
 		target = cc.failover.NextMembers(&st)
 	}
+
 	var replaced uint64
 	faults := cc.appends.reportedFaults(&st)
 	if target.Equal(st.Members) && cc.promoteAt <= cc.raft.ticks {
 		cc.promoteAt = cc.raft.ticks + 1
-		if target = cc.opts.MembershipPolicy.PromotedExcept(&st, faults); target.Equal(st.Members) {
+		target = cc.opts.MembershipPolicy.PromotedExcept(&st, faults)
+		if target.Equal(st.Members) {
 			target, replaced = cc.opts.MembershipPolicy.Replaced(&st, cc.peers.evidence(&st))
 		}
 	}
-	if target.Equal(st.Members) || faults.CheckQuorum(&st, target, membership.AnyContact, cc.peers.detector.Draining()...) != nil ||
-		cc.failover.ApproveChange(&st, target) != nil {
+	if target.Equal(st.Members) {
+		return nil
+	}
+
+	// A requested change has the same guards. Here an objection only postpones the change.
+	costsQuorum := faults.CheckQuorum(&st, target, membership.AnyContact, cc.peers.detector.Draining()...) != nil
+	if costsQuorum || cc.failover.ApproveChange(&st, target) != nil {
 		return nil
 	}
 	if wait, rejection := cc.confirmAppends(&cc.probe, &st, target); wait || rejection != nil {
 		return nil
 	}
+
 	_, err := cc.raft.core.ProposeMembers(target)
 	switch {
 	case err == nil:

@@ -51,6 +51,7 @@ func (d *readyDispatcher) dispatchReady() (dispatched bool, err error) {
 		if err != nil {
 			return dispatched, err
 		}
+
 		if rd.SoftState != nil {
 			d.handleRoleChange(*rd.SoftState)
 		}
@@ -58,6 +59,9 @@ func (d *readyDispatcher) dispatchReady() (dispatched bool, err error) {
 			d.publisher.publish()
 		}
 		d.handleSnapshot(&rd)
+
+		// These messages promise nothing about this disk. The log writer sends those of AfterSync
+		// once their state is durable.
 		for _, m := range rd.Messages {
 			d.net.Send(m)
 		}
@@ -66,6 +70,7 @@ func (d *readyDispatcher) dispatchReady() (dispatched bool, err error) {
 			d.writer.push(rd)
 			d.writer.wake()
 		}
+
 		if rd.Install != nil || len(rd.Committed) > 0 {
 			d.applyQueue.push(applyBatch{rd.Install, rd.Committed})
 			d.applier.wake()
@@ -73,6 +78,7 @@ func (d *readyDispatcher) dispatchReady() (dispatched bool, err error) {
 		if len(rd.Committed) > 0 && d.lifecycle.caughtUp.Load() && d.status.Load().Members.HasRegions() {
 			d.regions.Committed(rd.Committed, time.Duration(d.clock.now()))
 		}
+
 		for _, s := range rd.ReadStates {
 			d.reads.handleReadState(s)
 		}

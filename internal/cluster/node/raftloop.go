@@ -209,6 +209,9 @@ func (l *raftLoop) turn() (worked bool, err error) {
 	if l.rebuilding.Load() {
 		return false, nil
 	}
+
+	// Give the core everything that has arrived. A halted member must withdraw before the core sees
+	// a message.
 	l.inbox.swap(&l.batch)
 	worked = !l.batch.isEmpty()
 	l.withdrawIfHalted()
@@ -219,11 +222,13 @@ func (l *raftLoop) turn() (worked bool, err error) {
 	if err := l.router.handleFrames(l.batch.frames); err != nil {
 		return false, err
 	}
+
 	// The failover gate uses the published role. Publish a new leader's role now, so that the gate
 	// also applies to its first requests.
 	if l.raft.core.SoftState().Role == raft.Leader && l.publisher.status.Load().Role != raft.Leader {
 		l.publisher.publish()
 	}
+
 	for _, peer := range l.batch.transferring {
 		l.raft.core.ReportActivity(peer)
 		l.detector.NoteContact(peer)
@@ -238,6 +243,7 @@ func (l *raftLoop) turn() (worked bool, err error) {
 		l.peers.resendPeers()
 	}
 	l.batch.clear()
+
 	l.reads.checkCaughtUp()
 	if err := l.reads.requestReadIndex(); err != nil {
 		return false, err
@@ -251,6 +257,7 @@ func (l *raftLoop) turn() (worked bool, err error) {
 	if err := l.restoreStagedSnapshot(); err != nil {
 		return false, err
 	}
+
 	if err := l.maintenance.proposeCommands(); err != nil {
 		return false, err
 	}
@@ -263,6 +270,8 @@ func (l *raftLoop) turn() (worked bool, err error) {
 	if err := l.proposer.proposePending(); err != nil {
 		return false, err
 	}
+
+	// One Ready covers all proposals of this turn, so that they share a sync and their messages.
 	dispatched, err := l.dispatcher.dispatchReady()
 	l.responses.flush()
 	return worked || progressed || dispatched, err

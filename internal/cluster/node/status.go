@@ -135,6 +135,7 @@ func (r *statusReporter) memberStatus(st *raft.Status, m raft.Member, own nodeap
 		out.HTTPAddr, out.RaftAddr = r.opts.HTTPAddr, r.opts.RaftAddr
 		out.Healthy, out.MatchIndex = own.Fault == "", own.LastIndex
 	}
+
 	out.Liveness, out.Version = r.detector.Liveness(m.ID, r.clock.reading().Wall)
 	if out.Liveness.State == nodeapi.Silent {
 		out.Detail = r.opts.MembershipPolicy.Obstacle(st, r.peers.evidence(st), m)
@@ -142,12 +143,15 @@ func (r *statusReporter) memberStatus(st *raft.Status, m raft.Member, own nodeap
 			out.Code = condition.Other
 		}
 	}
+
 	out.Level, out.LevelKnown = r.net.peerLevel(m.ID)
 	if m.ID == r.opts.NodeID {
 		out.Version = r.opts.Version
 	} else if out.Level < membership.Level {
 		out.Version = "" // it was downgraded to a version that does not report one
 	}
+
+	// A member shows one problem, and each of these replaces the ones before it.
 	if out.LevelKnown && out.Level < st.Members.Level {
 		out.Healthy, out.Code = false, condition.Outdated
 		out.Detail = fmt.Sprintf("its program is too old for this cluster: it supports feature "+
@@ -163,6 +167,7 @@ func (r *statusReporter) memberStatus(st *raft.Status, m raft.Member, own nodeap
 		out.Healthy, out.Code = false, condition.DiskFull
 		out.Detail = "its disk is full: free space is below the reserve"
 	}
+
 	out.Draining = slices.Contains(r.detector.Draining(), m.ID)
 	out.Lag = last - min(out.MatchIndex, last)
 	return out

@@ -151,13 +151,19 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 	id := s.Identity.NodeID
 	p := &Plan{ClusterID: fresh.String(), Alone: true, Members: []bootstrap.InitialMember{{NodeID: id, RaftAddr: addr}}}
 	self, known := s.Members.Get(id)
-	if s.Identity.Unfinished() || (!s.fromCopy && len(s.Members.Members) == 1 && s.Members.SoleVoter(id) && (!listed || addr == self.RaftAddr)) {
+
+	// A repeated command changes nothing. A copy needs a new cluster ID even if it is alone.
+	isAlone := len(s.Members.Members) == 1 && s.Members.SoleVoter(id)
+	keepsAddress := !listed || addr == self.RaftAddr
+	if s.Identity.Unfinished() || (!s.fromCopy && isAlone && keepsAddress) {
 		p.Nothing, p.ClusterID = true, s.Identity.ClusterID
 		return p, nil
 	}
 	if s.Last >= raft.MaxIndex || s.Term >= raft.MaxTerm {
 		return nil, refusedError("the index or term limit is reached: no entry can follow entry %d of term %d", s.Last, s.Term)
 	}
+
+	// No quorum has depended on such a directory, so it may lack acknowledged writes.
 	switch {
 	case !known:
 		p.Notes = append(p.Notes, fmt.Sprintf("node %d was removed from the cluster, or was never a member: writes made without this node are missing",
@@ -167,6 +173,8 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 	case self.Instance != 0 && self.Instance != uint64(s.Identity.Instance):
 		p.Notes = append(p.Notes, fmt.Sprintf("the members knew node %d with a different data directory: this directory may lack many entries", id))
 	}
+
+	// The new membership follows the whole log, in a new term.
 	if listed {
 		p.moved = []identity.MovedMember{{NodeID: id, RaftAddr: addr}}
 	}
@@ -178,6 +186,7 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 			p.Lost = append(p.Lost, m)
 		}
 	}
+
 	if s.Commit < s.Last {
 		p.Notes = append(p.Notes, fmt.Sprintf("the log after entry %d may never have been acknowledged; it is kept, so a write with an "+
 			"unknown outcome may take effect", s.Commit))
@@ -187,6 +196,7 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 			"directory cannot tell how many; if another member's directory survives, recover the member whose log ends in the higher term, "+
 			"or at the higher index in the same term", s.Last, s.LastTerm))
 	}
+
 	p.planOrigin(s)
 	p.planFence(s)
 	return p, nil

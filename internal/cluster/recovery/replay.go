@@ -53,6 +53,7 @@ func (s *Survivor) replayLog(fsys vfs.FS, dir string, cold ledger.Cold) (*ledger
 	if err != nil {
 		return nil, err
 	}
+
 	live, applied := s.live, l.AppliedIndex()
 	s.Committed = l.NextSeq()
 	var commands []ledger.Committed
@@ -64,18 +65,23 @@ func (s *Survivor) replayLog(fsys vfs.FS, dir string, cold ledger.Cold) (*ledger
 		commands = commands[:0]
 		return err
 	}
+
 	ordinal := 0
 	err = live.visitEntries(fsys, dir, func(r *wal.Record) error {
 		n := ordinal
 		ordinal++
+		// Skip what the segments hold, what a later record has overwritten, and what is no command.
 		if r.Index <= applied || !live.isLive(r.Index, n) || r.Kind != raft.EntryNormal {
 			return nil
 		}
+
+		// End the batch at the commit index, so that s.Committed counts only committed entries.
 		if r.Index > s.Commit && len(commands) > 0 && commands[0].Index <= s.Commit {
 			if err := apply(); err != nil {
 				return err
 			}
 		}
+
 		// the ledger retains data, and r.Data is valid only during this call
 		data := append([]byte(nil), r.Data...)
 		if info, err := command.Describe(data); err == nil && len(info.Ops) > 0 {
@@ -87,12 +93,15 @@ func (s *Survivor) replayLog(fsys vfs.FS, dir string, cold ledger.Cold) (*ledger
 		}
 		return apply()
 	})
+
 	if err == nil {
 		err = apply()
 	}
+	// That the store is needed does not show that the log is damaged.
 	if isCold(err) {
 		s.Unread, err = "a write in the log depends on a segment that is only in the object store", nil
 	}
+
 	s.Entries, s.Root = l.Root()
 	return l, err
 }

@@ -95,19 +95,26 @@ func (m *Monitor) canLead(st *raft.Status, self Self) bool {
 
 // chooseTransferee returns the voter that should receive leadership now, if any.
 func (m *Monitor) chooseTransferee(st *raft.Status) (to raft.Member) {
+	// A voter must stay ready for a while, so that a flapping link does not move the leadership
+	// back and forth.
 	for _, r := range m.survey.rows {
 		if f, told := m.lead.followers[r.id]; told {
 			p := peerOf(st, r.id)
 			f.steady += m.heartbeat
-			if !f.fit || !m.isRecent(m.now-f.at) || !p.Active || p.Lost || r.lag.atLeast || r.lag.age > maxTakeoverLag {
+			isWell := f.fit && m.isRecent(m.now-f.at) && p.Active && !p.Lost
+			isLagging := r.lag.atLeast || r.lag.age > maxTakeoverLag
+			if !isWell || isLagging {
 				f.steady = 0
 			}
 			m.lead.followers[r.id] = f
 		}
 	}
-	if m.draining || st.Transferee != 0 || st.MembersPending || m.survey.held > 0 || m.now < m.backoff.until {
+
+	isChanging := m.draining || st.Transferee != 0 || st.MembersPending
+	if isChanging || m.survey.held > 0 || m.now < m.backoff.until {
 		return to
 	}
+
 	candidates := m.transferCandidates(st)
 	for _, x := range candidates {
 		f, wait := m.lead.followers[x.ID], m.opts.ReturnAfter

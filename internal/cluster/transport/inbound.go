@@ -164,6 +164,8 @@ func (in *inbound) readFrames(conn net.Conn, out, back salt) error {
 		}
 		return w.flush()
 	}
+
+	// A kind of frame without a limit is rejected. Secrets need a peer that has authenticated.
 	lim := from.class.limits(t.o.MaxFrameBytes)
 	if from.class == Messages && t.isMutualTLS(conn) {
 		lim[kindSecret] = MaxSecretBytes
@@ -171,9 +173,12 @@ func (in *inbound) readFrames(conn net.Conn, out, back salt) error {
 	if t.o.Level >= levelRegions {
 		lim[kindCompress] = 0
 	}
+
 	r := &reader{
 		r: bufio.NewReaderSize(conn, readBuffer), salt: out, limits: lim,
 		arm: func(within bool) error {
+			// The sender's pings queue behind a large frame, so it would take this connection for
+			// dead without these pongs.
 			if within && time.Since(shown) >= t.o.Keepalive/5 {
 				if from.class == Entries {
 					t.notifyMoving(from.from)
@@ -186,12 +191,14 @@ func (in *inbound) readFrames(conn net.Conn, out, back salt) error {
 		},
 		moved: func(n int) { got.bytes.Add(uint64(n)) },
 	}
+
 	for {
 		k, payload, err := r.next()
 		if err != nil {
 			return describeClose(err, t.o.IdleTimeout)
 		}
 		in.received.Add(1)
+
 		if k == kindPing || k == kindReplyOnlyPing {
 			if err := in.setCountsUs(k == kindPing); errors.Is(err, ErrClosed) {
 				return err // on other errors the peer gets no replies, and retries with its next ping
@@ -209,6 +216,7 @@ func (in *inbound) readFrames(conn net.Conn, out, back salt) error {
 			}
 			continue
 		}
+
 		got.frames.Add(1)
 		if err := t.deliverFrame(k, payload, from.from); err != nil {
 			return err

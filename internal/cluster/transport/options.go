@@ -129,6 +129,7 @@ func (o Options) withDefaults() (Options, error) {
 			return o, errors.New("transport: a limit in Options is negative")
 		}
 	}
+
 	setInt := func(v *int, d int) {
 		if *v == 0 {
 			*v = d
@@ -151,18 +152,22 @@ func (o Options) withDefaults() (Options, error) {
 	setTime(&o.WriteTimeout, 5*time.Second)
 	setTime(&o.Keepalive, 500*time.Millisecond)
 	setTime(&o.IdleTimeout, 3*time.Second)
+
 	if o.MaxFrameBytes > raft.MaxMessageBytes {
 		return o, fmt.Errorf("transport: MaxFrameBytes %d is over %d", o.MaxFrameBytes, raft.MaxMessageBytes)
 	}
+	// Otherwise every idle connection would time out between two pings.
 	if o.IdleTimeout <= o.Keepalive {
 		return o, fmt.Errorf("transport: IdleTimeout %v is not longer than Keepalive %v", o.IdleTimeout, o.Keepalive)
 	}
+
 	if o.Advertise == "" {
 		o.Advertise = o.Listener.Addr().String()
 	}
 	if len(o.Advertise) > maxAddr {
 		return o, fmt.Errorf("transport: address %q is longer than %d bytes", o.Advertise, maxAddr)
 	}
+
 	if o.TLS != nil {
 		o.TLS = o.TLS.Clone()
 		if o.TLS.MinVersion == 0 {
@@ -172,6 +177,7 @@ func (o Options) withDefaults() (Options, error) {
 			return o, errors.New("transport: TLS older than 1.2 is not accepted")
 		}
 	}
+
 	if o.Dial == nil {
 		o.Dial = dial.TCP
 	}

@@ -246,10 +246,12 @@ func (s *stream) recordDisconnect(addr string, err error, lasted bool) {
 		s.breaks.Add(1)
 		s.t.notifyBroken(s.id, s.class)
 	}
+
 	var no *rejectedError
 	switch {
 	case errors.As(err, &no):
 		s.t.metrics.countRejection(no)
+		// The node needs these reasons, which can mean that it was removed or is a copy.
 		if no.byPeer && (no.reason == rejectedAdmit || no.reason == rejectedCluster) && s.t.o.OnRejected != nil {
 			s.t.o.OnRejected(s.id, no.text)
 		}
@@ -264,6 +266,7 @@ func (s *stream) recordDisconnect(addr string, err error, lasted bool) {
 			s.log.Warn(msg, "addr", addr, "reason", no.text)
 		}
 	case was:
+		// A connection that keeps breaking after its handshake would flood the log.
 		if lasted || s.t.quiet.allow("short "+s.lostKey()) {
 			s.log.Warn("lost peer", "addr", addr, "err", err)
 		}

@@ -132,6 +132,8 @@ func (p *Planner) compareEncrypted(ctx context.Context, cmd *ledger.Command, fir
 		return ledger.ErrIdempotencyMismatch
 	}
 
+	// Read the envelopes of the first attempt. A key that is missing at its place shows another
+	// write.
 	at := func(i int) ledger.Selector {
 		return ledger.Selector{Kind: ledger.BySeq, Seq: first.FirstSeq + uint64(i)}
 	}
@@ -154,6 +156,8 @@ func (p *Planner) compareEncrypted(ctx context.Context, cmd *ledger.Command, fir
 			return err
 		}
 	}
+
+	// Rebuild the request hash, which covers the subjects and the lengths, but not the plaintext.
 	names, err := appendSubjects(nil, cmd, tenants)
 	if err != nil {
 		return err
@@ -175,6 +179,8 @@ func (p *Planner) compareEncrypted(ctx context.Context, cmd *ledger.Command, fir
 		return ledger.ErrIdempotencyMismatch
 	}
 
+	// Without this comparison, another value of the same length would count as a retry, and be
+	// dropped.
 	reader := p.Keys.NewReader(false)
 	for i := range stored {
 		if stored[i].Key.Generation == 0 {
