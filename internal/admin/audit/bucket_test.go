@@ -122,6 +122,23 @@ func TestArchiveFaults(t *testing.T) {
 	}
 }
 
+// TestTileMustMatchItsParent covers the tile in which an earlier step has ended. The audit knows only
+// its later leaves, so it compares the tile with the one above.
+func TestTileMustMatchItsParent(t *testing.T) {
+	l := newLedger(t)
+	l.Fill(600)
+	c := l.Publish().Checkpoint
+	l.edit(objstore.TileName(merkle.Tile{Index: 1, Width: merkle.TileWidth}), 0)
+	b, err := OpenBucket(t.Context(), l.Store)
+	testkit.NoError(t, err)
+	defer b.Close()
+
+	err = (&tileCheck{bucket: b}).verifyUpperTiles(t.Context(), 300, c.Size, c.Root)
+	if !isCorruption(err) || !strings.Contains(err.Error(), "its parent tile") {
+		t.Errorf("got %v, want a finding", err)
+	}
+}
+
 func (l *testLedger) edit(object string, at int) {
 	l.t.Helper()
 	b := get(l.t, l.Store, object)

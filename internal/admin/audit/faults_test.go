@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -211,6 +212,14 @@ func TestFaults(t *testing.T) {
 		{"a corrupt footer", func(p *faultyCopy) { p.data[len(p.data)-20] ^= 1; p.write() }, KindFile, "footer"},
 		{"a file that was cut", func(p *faultyCopy) { p.data = p.data[:len(p.data)/2]; p.write() }, KindFile, "truncated"},
 		{"a missing file", func(p *faultyCopy) { testkit.NoError(p.t, p.fs.Remove(p.file)) }, KindFile, "missing"},
+		{"an edited root", func(p *faultyCopy) { p.section(4)[80] ^= 1; p.writeResealed() }, KindFile, "root"},
+		{"another segment's file", func(p *faultyCopy) {
+			names, err := p.fs.List("d/segments")
+			testkit.NoError(p.t, err)
+			p.data, err = vfs.ReadFile(p.fs, "d/segments/"+names[1], 1<<30)
+			testkit.NoError(p.t, err)
+			p.write()
+		}, KindFile, "this is segment"},
 		{"an edited root in the manifest", func(p *faultyCopy) { p.manifest(func(s *manifest.State) { s.Segments[0].Root[3] ^= 1 }) }, KindFile, "lists"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -237,5 +246,48 @@ func TestFaults(t *testing.T) {
 				t.Errorf("%d entries were marked as audited without the finding", saved.Audited())
 			}
 		})
+	}
+}
+
+func TestCorruptManifest(t *testing.T) {
+	l := newLedger(t)
+	l.Fill(10)
+	size := l.Seal().TreeSize
+	for name, corrupt := range map[string]func(*faultyCopy){
+		"checksum": func(p *faultyCopy) { testkit.NoError(t, vfs.WriteFileAtomic(p.fs, "d", "MANIFEST", []byte("x"))) },
+		"signing state": func(p *faultyCopy) {
+			p.manifest(func(s *manifest.State) {
+				edited, err := s.WithSetting(signingSetting, "x")
+				testkit.NoError(t, err)
+				*s = *edited
+			})
+		},
+		"access keys": func(p *faultyCopy) { p.manifest(func(s *manifest.State) { s.Access = []byte("x") }) },
+	} {
+		p := &faultyCopy{t: t, fs: l.directory(size)}
+		corrupt(p)
+
+		d, err := OpenDirectory(p.fs, "d")
+		if err == nil {
+			_, err = d.KeyChanges(t.Context())
+			testkit.NoError(t, d.Close())
+		}
+
+		if !isCorruption(err) {
+			t.Errorf("%s: got %v, want a finding", name, err)
+		}
+	}
+}
+
+// TestValueMustNotChangeBetweenReads covers a large value, which the tally of rows reads a second time.
+func TestValueMustNotChangeBetweenReads(t *testing.T) {
+	segment := newCopyFactory(t)(t).table()
+	firstRead, err := segment.GetBySeq(5, false)
+	testkit.NoError(t, err)
+	firstRead.Key, firstRead.Principal, firstRead.Value = []byte(system.FenceKey), system.IndexPrincipal, nil
+	firstRead.ValueHash = merkle.Hash{1}
+
+	if err := new(rowTally).addStored(segment, &firstRead); !isCorruption(err) {
+		t.Errorf("got %v, want a finding", err)
 	}
 }

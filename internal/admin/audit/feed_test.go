@@ -5,6 +5,7 @@ import (
 	"errors"
 	"iter"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
@@ -238,5 +239,73 @@ func TestExport(t *testing.T) {
 	requireClean(t, r)
 	if r.Records != 5 || r.Entries != uint64(len(f.entries)) {
 		t.Errorf("%+v", r)
+	}
+}
+
+// TestMalformedSegmentRecord checks the signed segment entries from which no root can be checked.
+func TestMalformedSegmentRecord(t *testing.T) {
+	l := newLedger(t)
+	l.Fill(10)
+	l.Seal()
+	describing := func(d tlog.Descriptor) []byte { return d.Append(nil) }
+	future := tlog.Descriptor{FirstSeq: 0, LastSeq: 99, Entries: 100}
+
+	for problem, edit := range map[string]func(*sstable.Entry){
+		"describes segment": func(e *sstable.Entry) { e.Value = describing(tlog.Descriptor{Entries: 1}) },
+		"does not precede":  func(e *sstable.Entry) { e.Key, e.Value = []byte(future.ID()), describing(future) },
+	} {
+		f := l.feed(func(e *sstable.Entry) {
+			if e.Op == tlog.OpSegment {
+				edit(e)
+			}
+		})
+		wantFinding(t, f.runAudit(f.auditor(nil, Options{})), KindSegment, problem)
+	}
+}
+
+// TestFeedWithoutProofs checks that entries are not marked as audited unless a proof links them to
+// the checkpoint.
+func TestFeedWithoutProofs(t *testing.T) {
+	f := filledFeed(t)
+	f.unproven = 10
+	a := f.auditor(nil, Options{Thresholds: Thresholds{BatchEntries: 10}})
+	wantFinding(t, f.runAudit(a), KindTree, "proof")
+	if audited := a.State().Audited(); audited != 0 {
+		t.Errorf("%d entries are audited", audited)
+	}
+}
+
+// shortFeed is a feed that omits the entry with a seq.
+type shortFeed struct {
+	*memoryFeed
+	omitted uint64
+}
+
+func (f shortFeed) Entries(ctx context.Context, from, to uint64) iter.Seq2[*sstable.Entry, error] {
+	return func(yield func(*sstable.Entry, error) bool) {
+		for e, err := range f.memoryFeed.Entries(ctx, from, to) {
+			if e.Seq != f.omitted && !yield(e, err) {
+				return
+			}
+		}
+	}
+}
+
+// TestOmittedEntryFailsTheAudit checks that a server cannot pass an audit by leaving an entry out.
+// That is no finding, because a proxy can cut a response short.
+func TestOmittedEntryFailsTheAudit(t *testing.T) {
+	f := filledFeed(t)
+	last := uint64(len(f.entries) - 1)
+	for omitted, want := range map[uint64]string{5: "returned entry 6 instead of entry 5", last: "but returned"} {
+		a := f.auditor(nil, Options{})
+		_, err := a.Feed(t.Context(), shortFeed{f, omitted})
+		if err == nil || !strings.Contains(err.Error(), want) || a.State().Audited() != 0 {
+			t.Errorf("without entry %d: got %v and %d audited entries, want %q", omitted, err, a.State().Audited(), want)
+		}
+
+		err = Export(t.Context(), shortFeed{f, omitted}, nil, vfs.NewMem(), "d")
+		if err == nil || !strings.Contains(err.Error(), "but returned") {
+			t.Errorf("the export without entry %d: %v", omitted, err)
+		}
 	}
 }

@@ -216,3 +216,16 @@ func TestFenceWithoutIndexIsFound(t *testing.T) {
 		t.Errorf("findings: %v", r.Findings)
 	}
 }
+
+// TestReversalFromAnEarlierVersionIsKept checks that an upgrade of the auditor does not drop a finding
+// that older versions stored with the indexes.
+func TestReversalFromAnEarlierVersionIsKept(t *testing.T) {
+	l := newLedger(t)
+	l.addIndex("tags")
+	f := l.feed(nil)
+	var state *State
+	requireClean(t, f.resume(&state, Options{}))
+
+	state.indexes.Reversal = new(uint64(0))
+	wantFinding(t, f.resume(&state, Options{}), KindInvariant, "undoes an erasure")
+}

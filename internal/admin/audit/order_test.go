@@ -7,6 +7,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // allLeaves reads a run.
@@ -58,6 +59,33 @@ func TestSeqSorterRejectsInvalidSeqs(t *testing.T) {
 		if _, err := o.nextBucket(); err == nil {
 			t.Error("a duplicate entry was accepted")
 		}
+
+		// Duplicates must not let a bucket grow without a limit, or spill into its neighbor.
+		testkit.NoError(t, o.startSegment(5, 3))
+		var err error
+		for i := 0; i < 2*bucketEntries && err == nil; i++ {
+			err = o.addLeaf(6, &leaves[0])
+		}
+		if !isCorruption(err) {
+			t.Errorf("an overfull bucket gives %v", err)
+		}
 		testkit.NoError(t, o.close())
+	}
+}
+
+// TestChunksMustBeInOrder covers two chunks of a segment that are each sorted. A lookup in such a file
+// could miss a key that it has.
+func TestChunksMustBeInOrder(t *testing.T) {
+	var last orderCheck
+	commit := func(key string) error {
+		var w chunkWalker
+		testkit.NoError(t, w.order.checkNext(&sortKey{tlog.OpPut, 1, []byte(key)}))
+		return w.commitLeaves(nil, &last, "segment")
+	}
+
+	testkit.NoError(t, commit("a"))
+	testkit.NoError(t, commit("c"))
+	if err := commit("b"); !isCorruption(err) {
+		t.Errorf("got %v, want a finding", err)
 	}
 }

@@ -49,6 +49,15 @@ func TestBackdatedEntryInFeed(t *testing.T) {
 	wantBackdated(t, f.runAudit(f.auditor(state, Options{})), 10)
 	state.LastTime = nil // as in a state of format 1
 	wantBackdated(t, f.runAudit(f.auditor(state, Options{})), 10)
+
+	// The source must not be able to hide the backdated entry by lying about its predecessor's time.
+	f.modify = func(e sstable.Entry) sstable.Entry {
+		if e.Seq == 9 {
+			e.Time = 0
+		}
+		return e
+	}
+	wantFinding(t, f.runAudit(f.auditor(state, Options{})), KindEntry, "not the one that was audited")
 }
 
 func TestInvalidRecordMatchesNoLeaf(t *testing.T) {

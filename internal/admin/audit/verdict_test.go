@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -21,6 +22,14 @@ func wantKind(t *testing.T, r *Report, kind Kind) {
 	t.Helper()
 	if r.Clean() || r.Findings[0].Kind != kind {
 		t.Fatalf("want a finding of the kind %s: %+v", kind, r)
+	}
+}
+
+// wantFinding checks that r has one finding, of which problem is a part.
+func wantFinding(t *testing.T, r *Report, kind Kind, problem string) {
+	t.Helper()
+	if len(r.Findings) != 1 || r.Findings[0].Kind != kind || !strings.Contains(r.Findings[0].Problem, problem) {
+		t.Fatalf("got %+v, want one finding of the kind %s with %q", r.Findings, kind, problem)
 	}
 }
 
@@ -47,6 +56,24 @@ type oneProof struct {
 
 func (c oneProof) Consistency(ctx context.Context, from, to uint64) (merkle.Hash, []merkle.Hash, error) {
 	if from != c.size {
+		return merkle.Hash{}, nil, corruptionf("tile", "edited")
+	}
+	return c.Copy.Consistency(ctx, from, to)
+}
+
+// unprovenCopy is a copy that provides no more proofs once its first file has been opened.
+type unprovenCopy struct {
+	Copy
+	wasOpened bool
+}
+
+func (c *unprovenCopy) Open(ctx context.Context, g Segment) (segfile.Source, io.Closer, error) {
+	c.wasOpened = c.wasOpened || g.First == 0
+	return c.Copy.Open(ctx, g)
+}
+
+func (c *unprovenCopy) Consistency(ctx context.Context, from, to uint64) (merkle.Hash, []merkle.Hash, error) {
+	if c.wasOpened {
 		return merkle.Hash{}, nil, corruptionf("tile", "edited")
 	}
 	return c.Copy.Consistency(ctx, from, to)
@@ -110,6 +137,9 @@ func TestMergeOfEditedFiles(t *testing.T) {
 	c := splitCopy{l.open(l.directory(l.Seal().TreeSize)), before}
 	r, _ := auditCopy(t, state, Options{}, c)
 	requireClean(t, r)
+
+	r, _ = auditCopy(t, state, Options{}, &unprovenCopy{Copy: c})
+	wantFinding(t, r, KindTree, "proof")
 
 	p := &faultyCopy{t: t, fs: fs, file: before.Segments()[0].File}
 	var err error

@@ -158,6 +158,31 @@ func TestBooksPassWithoutTheEarlierRecords(t *testing.T) {
 	}
 }
 
+func TestBooksWarnOfAnUnbalancedOpening(t *testing.T) {
+	c := startNode(t, 0)
+	c.commit(adding("t/acct/eve", 1))
+	from := time.Now()
+	c.payIDs(0, 1)
+
+	result, findings, err := c.checkBooks(books.Period{From: from}, nil)
+	testkit.NoError(t, err)
+	if !slices.Equal(findings, []string{"warning"}) || result.Findings != 0 {
+		t.Errorf("got %q and %+v", findings, result)
+	}
+}
+
+func TestBooksAreIncompleteWithoutAccessToTheRecords(t *testing.T) {
+	root := startNode(t, 0).as(client.AccessKey{Name: "root", Role: "admin"})
+	root.payIDs(0, 1)
+	clerk := root.as(client.AccessKey{Name: "clerk", Role: "reader", Prefixes: []string{"t/acct/"}})
+
+	result, findings, err := clerk.checkBooks(books.Period{}, nil)
+	testkit.NoError(t, err)
+	if !slices.Equal(findings, []string{"unreadable t/paid/"}) || result.IsComplete {
+		t.Errorf("got %q and %+v", findings, result)
+	}
+}
+
 func TestBooksOfAPastPeriodDoNotReadLaterEntries(t *testing.T) {
 	c := startNode(t, 0)
 	c.payIDs(0, 3)
