@@ -231,6 +231,9 @@ func (s *answerAudit) isSignedByKnownKey(text []byte, signatures, origin string)
 func (s *answerAudit) checkAnswer(ctx context.Context, c *answerCheck, isSigned bool) (lineOutcome, error) {
 	at := c.Checkpoint
 	isOwnOrigin := at.Origin == s.to.Origin
+
+	// The audit may yet reach a checkpoint of its own or a later origin. One of a former origin that it
+	// lacks was lost in a restore or a failover.
 	undecided := lineLost
 	if isOwnOrigin || sign.Descends(s.to.Origin, at.Origin) {
 		undecided = linePending
@@ -240,6 +243,8 @@ func (s *answerAudit) checkAnswer(ctx context.Context, c *answerCheck, isSigned 
 	if at.Size > s.to.Size {
 		return undecided, nil
 	}
+
+	// The entries decide only an answer that is about the audited history.
 	root, err := s.rootAt(ctx, at.Size)
 	if err != nil {
 		return undecided, err
@@ -250,6 +255,7 @@ func (s *answerAudit) checkAnswer(ctx context.Context, c *answerCheck, isSigned 
 		// A restore or a failover may have replaced the entries of another origin.
 		return undecided, nil
 	case root != at.Root && !isSigned:
+		// Anyone could have written this line, so it must not accuse the ledger of a fork.
 		return lineUnsigned, nil
 	case root != at.Root:
 		c.reject("has a checkpoint of %d entries with root %s, but the audited history has root %s", at.Size, at.Root, root)
@@ -259,6 +265,7 @@ func (s *answerAudit) checkAnswer(ctx context.Context, c *answerCheck, isSigned 
 	case isQuery && !s.a.canCheckQueries():
 		return linePending, nil
 	}
+
 	if err := s.load(ctx, 0, s.to.Size); err != nil {
 		return undecided, err
 	}

@@ -95,6 +95,7 @@ func (a *Auditor) copyPass(ctx context.Context, c Copy) (*Report, error) {
 }
 
 func (s *copyAudit) run(ctx context.Context) error {
+	// A copy that lacks its last segments must not pass on the strength of its first ones.
 	segments := s.copy.Segments()
 	if n := len(segments); n == 0 || segments[n-1].Last+1 < s.p.to.Size {
 		return fmt.Errorf("%s has a checkpoint of %d entries, but its segments contain fewer", s.copy.Name(), s.p.to.Size)
@@ -103,6 +104,8 @@ func (s *copyAudit) run(ctx context.Context) error {
 	if s.r.Before == s.p.to.Size {
 		return nil
 	}
+
+	// An old segment is read again if a new record states a root of its entries.
 	if err := s.prescanRecords(ctx, segments); err != nil {
 		return err
 	}
@@ -113,6 +116,8 @@ func (s *copyAudit) run(ctx context.Context) error {
 			s.total += g.Last - g.First + 1
 		}
 	}
+
+	// A corrupt segment does not end the audit, so that one run finds all of them.
 	for i, g := range segments {
 		if len(reads[i]) == 0 {
 			continue
@@ -127,6 +132,8 @@ func (s *copyAudit) run(ctx context.Context) error {
 			return err
 		}
 	}
+
+	// Damage explains a missing proof. Otherwise the proof is the finding.
 	if s.p.proofMissing && !hasDamage(s.r.Findings) {
 		s.r.add(badProofFinding(s.copy))
 	}

@@ -100,6 +100,7 @@ func (x *diagnosis) addFinding(f Finding, ordinal uint64) {
 func (x *diagnosis) reportFindings(ctx context.Context, u *mismatches, damage []chunkCorruption) error {
 	// a tile with a gap cannot be verified without proofs
 	x.s.r.More = x.s.r.More || u.more || (u.missing && x.s.p.proofMissing)
+
 	var reported []uint64 // ordinals
 	changed, err := x.locateEntries(u.changed)
 	if err != nil {
@@ -107,6 +108,7 @@ func (x *diagnosis) reportFindings(ctx context.Context, u *mismatches, damage []
 	}
 	for _, c := range changed {
 		problem := "the entry's record and value are not what the log has signed"
+		// If the stored leaf hash is the signed one, the finding can name what the entry should be.
 		if signed, err := x.s.p.isSignedLeaf(ctx, c.seq, &c.stored); err != nil {
 			return err
 		} else if signed {
@@ -115,6 +117,7 @@ func (x *diagnosis) reportFindings(ctx context.Context, u *mismatches, damage []
 		x.addFinding(Finding{Kind: KindEntry, Seq: &c.seq, Key: c.key, Problem: problem}, c.ordinal)
 		reported = append(reported, c.ordinal)
 	}
+
 	for _, c := range u.changed {
 		if c.first != c.last {
 			x.s.r.add(Finding{Kind: KindEntry, Segment: tlog.SegmentID(x.g.First, x.g.Last), File: x.g.File, Seq: &c.first, Last: &c.last,
@@ -122,6 +125,7 @@ func (x *diagnosis) reportFindings(ctx context.Context, u *mismatches, damage []
 					"the modified entry cannot be identified, because the stored hashes were also changed"})
 		}
 	}
+
 	for i := range x.holes {
 		h := &x.holes[i]
 		f := corruptionFinding(x.g, h.Damage, nil)
@@ -129,6 +133,8 @@ func (x *diagnosis) reportFindings(ctx context.Context, u *mismatches, damage []
 		x.s.r.add(f)
 		reported = append(reported, h.Ordinal)
 	}
+
+	// The entry is as it was signed, and only its stored hash is wrong.
 	for _, o := range x.mismatched {
 		if !(span{o.seq, o.seq}).overlapsAny(u.changed) {
 			x.addFinding(Finding{Kind: KindFile, Seq: &o.seq, Key: o.key,
@@ -136,6 +142,8 @@ func (x *diagnosis) reportFindings(ctx context.Context, u *mismatches, damage []
 			reported = append(reported, o.ordinal)
 		}
 	}
+
+	// A chunk that has a finding from above needs no second one.
 	for _, d := range damage {
 		if (u.isEmpty() && len(reported) == 0) || !slices.ContainsFunc(reported, func(at uint64) bool { return d.first <= at && at < d.end }) {
 			x.s.r.add(corruptionFinding(x.g, d.err, x.src))

@@ -14,6 +14,8 @@ import (
 // findQueryProblem is findProblem for the statements that only a query makes. compare gets the true
 // results, or Count+1 of them.
 func (c *extractCheck) findQueryProblem(ctx context.Context, compare func(seqs []uint64) (string, error)) (string, error) {
+	// With a definition or a supplement of its own choice, a member could make any results look
+	// complete.
 	x := c.findIndex()
 	if x == nil {
 		return fmt.Sprintf("names a definition that index %.80q did not have", c.Index), nil
@@ -22,6 +24,8 @@ func (c *extractCheck) findQueryProblem(ctx context.Context, compare func(seqs [
 	if c.Supplement > 0 && !supplement.Exists {
 		return fmt.Sprintf("names a supplement that index %s did not have", x.Name), nil
 	}
+
+	// The page is the part of the query that lies between its cursors.
 	q := index.Query{Eq: c.Eq, From: c.From, To: c.To}
 	page, invalid := x.Span(q)
 	if invalid != nil {
@@ -35,6 +39,9 @@ func (c *extractCheck) findQueryProblem(ctx context.Context, compare func(seqs [
 	if len(c.End) > 0 {
 		page = page.Intersect(index.Span{End: c.End})
 	}
+
+	// A supplement has the documents that the ordinary rows omit. The query finds some of them, and
+	// counts others as uncovered.
 	selected := []rowSpan{{page, x.Rows()}}
 	var uncovered []rowSpan
 	if supplement.Exists {
@@ -47,10 +54,12 @@ func (c *extractCheck) findQueryProblem(ctx context.Context, compare func(seqs [
 			uncovered = append(uncovered, inSupplement(positions))
 		}
 	}
+
 	seqs, err := c.findDocuments(ctx, x.Definition, selected, c.Count+1)
 	if err != nil {
 		return "", err
 	}
+	// Only the first page counts the uncovered documents.
 	if problem, err := compare(seqs); problem != "" || err != nil || !isFirstPage {
 		return problem, err
 	}

@@ -146,15 +146,20 @@ func (s *indexState) with(t *rowTally, audited uint64) *indexState {
 	case s != nil:
 		s = s.clone()
 	case len(t.changes)+len(t.statuses) == 0 && t.lastID == 0 && t.fence == nil && t.invalid == nil:
+		// The ledger has no system entries so far.
 		return nil
 	default:
 		s = &indexState{Secret: make([]byte, secretBytes), FromStart: t.from == 0}
 		rand.Read(s.Secret) // never fails (crypto/rand)
 	}
+
 	s.addBalances(t)
 	if t.hasSupplements && !s.HasSupplements {
 		s.HasSupplements, s.Outdated = true, true
 	}
+
+	// A preview has applied the changes that the source listed. One that it left out is invalid,
+	// because the rows were then balanced against wrong definitions.
 	slices.SortFunc(t.changes, func(a, b indexChange) int { return cmp.Compare(a.seq, b.seq) })
 	for _, c := range t.changes {
 		isOmitted := s.Previewed != nil && c.seq < s.Next && !slices.Contains(s.Previewed, c.seq)
@@ -163,10 +168,14 @@ func (s *indexState) with(t *rowTally, audited uint64) *indexState {
 		}
 		s.Next = max(s.Next, c.seq+1)
 	}
+
 	s.Invalid = cmp.Or(s.Invalid, t.invalid)
+	// A row belongs to an index that was never added.
 	if t.lastID > s.lastID() {
 		s.Invalid = cmp.Or(s.Invalid, &t.lastRow)
 	}
+
+	// A fence exists only to precede rows and statuses, so an index or the key store must follow it.
 	s.applyStatuses(t.statuses)
 	s.Fence = earliest(s.Fence, t.fence)
 	if s.KeyStore != nil || len(s.Indexes) > 0 {
@@ -174,6 +183,7 @@ func (s *indexState) with(t *rowTally, audited uint64) *indexState {
 	} else if s.Fence != nil && *s.Fence+1 < audited { // The key store's entry directly follows its fence.
 		s.Invalid = cmp.Or(s.Invalid, s.Fence)
 	}
+
 	if s.Previewed != nil && audited >= s.Next {
 		s.Previewed, s.FromStart = nil, s.Invalid == nil
 	}

@@ -28,13 +28,19 @@ type keyedCopy interface{ Keys() []string }
 func signersOf(ctx context.Context, s Source, note string, trusted trust.Keys, pin sign.Signed) (keys trust.Keys, problem string, err error) {
 	_, err = sign.Open(note, trusted.Permanent()...)
 	signed := err == nil
-	if (signed && !trusted.MayBeOutdated(note)) || (!signed && !errors.Is(err, sign.ErrUnsigned)) {
+	isSettled := signed && !trusted.MayBeOutdated(note)
+	isUnreadable := !signed && !errors.Is(err, sign.ErrUnsigned)
+	if isSettled || isUnreadable {
 		return trusted, "", err
 	}
+
 	c, signatures, _ := tlog.ParseCheckpoint(note) // Open has already parsed it
 	if signatures == "" {
 		return keys, fmt.Sprintf("the checkpoint of %d entries is not signed at all", c.Size), nil
 	}
+
+	// The source is not trusted. Follow accepts only a change that a key trusted before it has
+	// signed.
 	changes, err := s.KeyChanges(ctx)
 	changes = sign.InOrder(changes) // an archive lists successions after the changes that are entries
 	keys, next := trusted, trusted
@@ -44,18 +50,24 @@ func signersOf(ctx context.Context, s Source, note string, trusted trust.Keys, p
 			keys, signed = next, true
 		}
 	}
+
 	switch {
 	case signed:
 		return keys, "", nil
 	case err != nil:
+		// A change that could not be read might justify the signer, so this is no finding.
 		return keys, "", fmt.Errorf("no trusted key has signed the checkpoint, and it is not known whether the keys have changed: %w", err)
 	case sign.Precedes(c.Origin, trusted.Permanent()):
 		const cause = "its origin is from before a failover or restore: query a member of the new cluster"
+		// The former cluster has signed entries beyond the point at which a failover ended it.
 		if end, ended := next.EndOf(c.Origin); ended && c.Size > end.Size {
 			return keys, fmt.Sprintf("the checkpoint of %s is not signed by a trusted key; %s", c.Origin, cause), nil
 		}
 		return keys, "", fmt.Errorf("%w of %s: %s", ErrOtherKey, c.Origin, cause)
 	}
+
+	// An unknown signer is a finding, unless the source declares a replacement of the keys, or is a
+	// copy that may predate them. Only the operator can then supply the right key.
 	claim := describeClaim(changes, c.Origin, next)
 	if !next.IsReplacedIn(changesAfter(changes, next), c.Origin) {
 		lags := c.Origin == pin.Origin && c.Size < pin.Size // The caller reports that instead.
@@ -66,6 +78,7 @@ func signersOf(ctx context.Context, s Source, note string, trusted trust.Keys, p
 		return keys, fmt.Sprintf("the checkpoint of %s is not signed by a trusted key; %s: ask the ledger's operator for its key",
 			c.Origin, claim), nil
 	}
+
 	if kept, isDeclared := trust.KeptEntries(changes, pin.Origin, c.Origin); isDeclared && kept < pin.Size {
 		claim += fmt.Sprintf(", so the entries %d to %d, which were seen before, may be lost", kept, pin.Size-1)
 	}

@@ -81,6 +81,7 @@ func (s *copyAudit) computeMergedRoot(ctx context.Context, at span, segments []S
 	if err != nil {
 		return err
 	}
+
 	var from []stream
 	defer func() {
 		for _, one := range from {
@@ -99,6 +100,7 @@ func (s *copyAudit) computeMergedRoot(ctx context.Context, at span, segments []S
 		}
 		from = append(from, &tableStream{it: t.ByOrdinal(sstable.ScanOptions{NoFill: true}), file: file})
 	}
+
 	defer func(times timeCheck) { s.leaves.times = times }(s.leaves.times)
 	s.leaves.times = timeCheck{} // these entries have been checked
 	if err := s.leaves.startSegment(at.first, at.last-at.first+1); err != nil {
@@ -107,12 +109,14 @@ func (s *copyAudit) computeMergedRoot(ctx context.Context, at span, segments []S
 	if err := mergeStreams(ctx, from, at, f, s.leaves.addLeaf); err != nil {
 		return err
 	}
+
 	// The files were read again, so the entries must be verified again.
 	p := treeCursor{tree: s.copy, to: s.p.to}
 	var u mismatches
 	if err = p.jumpTo(ctx, at.first); err == nil {
 		u, err = p.extendRun(ctx, at.first, &s.leaves)
 	}
+
 	root, whole := f.completeRoots()[at]
 	switch {
 	case err != nil && !isUnproven(err):
@@ -122,6 +126,7 @@ func (s *copyAudit) computeMergedRoot(ctx context.Context, at span, segments []S
 			Problem: "when these entries were re-read to check a compaction, at least one was not what the log has " +
 				"signed; audit all entries to identify it"})
 	case err != nil || p.proofMissing:
+		// Without a proof, a wrong root could be the copy's fault instead of the ledger's.
 		s.r.add(badProofFinding(s.copy))
 	default:
 		s.sorted[at] = root

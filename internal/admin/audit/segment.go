@@ -101,11 +101,14 @@ func (s *copyAudit) verifySegment(ctx context.Context, x *diagnosis, f *forest, 
 		s.broken = append(s.broken, x.g.span())
 		return err
 	}
+
 	u, err := s.p.extendRun(ctx, x.g.First, &s.leaves)
 	if err != nil {
 		return err
 	}
 	s.leaves.times.report(s.r, u.isEmpty() && !s.p.proofMissing, x.g.span().String(), x.g.File)
+
+	// Modified entries change the roots too, which would only repeat their finding.
 	roots := f.completeRoots()
 	if u.isEmpty() && len(found.corruption) == 0 {
 		if found.corruption, err = x.compareTail(s.p.tiles, roots[x.g.span()]); err != nil {
@@ -118,6 +121,9 @@ func (s *copyAudit) verifySegment(ctx context.Context, x *diagnosis, f *forest, 
 	if err := s.compareTiles(ctx, x.g, &u); err != nil {
 		return err
 	}
+
+	// Keep what the records of later segments are checked against. A root or a record that rests on
+	// unverified entries must not accuse the ledger.
 	s.broken = append(s.broken, u.changed...)
 	if u.missing || u.more {
 		s.broken = append(s.broken, x.g.span())
@@ -128,6 +134,7 @@ func (s *copyAudit) verifySegment(ctx context.Context, x *diagnosis, f *forest, 
 		}
 	}
 	maps.Copy(s.filters, f.completeFilters())
+
 	for _, r := range found.records {
 		if r.seq >= s.r.Before && r.seq < s.p.to.Size && !(span{r.seq, r.seq}).overlapsAny(s.broken) {
 			s.records = append(s.records, r)

@@ -130,6 +130,7 @@ func StateOf(shared trust.State) (*State, error) {
 	if shared.Audit == nil {
 		return s, nil
 	}
+
 	var t progressText
 	if err := trust.DecodeStrictly(shared.Audit, &t); err != nil {
 		if json.Unmarshal(shared.Audit, &t) == nil { // It only has unknown fields.
@@ -137,6 +138,8 @@ func StateOf(shared trust.State) (*State, error) {
 		}
 		return wrong("audit", err)
 	}
+
+	// Later checkpoints are compared with the pin, so the audited entries must lie on its history.
 	c, _, err := tlog.ParseCheckpoint(t.Checkpoint)
 	if err != nil {
 		return wrong("checkpoint", err)
@@ -147,6 +150,9 @@ func StateOf(shared trust.State) (*State, error) {
 	s.Checkpoint = sign.Signed{Checkpoint: c, Note: t.Checkpoint}
 	s.Source, s.NoValues, s.LastTime = t.Source, t.NoValues, t.LastTime
 	s.findings, s.answers, s.isComplete = t.Findings, t.Answers, t.Complete
+
+	// The next audit starts at the frontier. A wrong one would skip entries, or accuse an honest
+	// ledger.
 	edge, err := base64.StdEncoding.Strict().DecodeString(t.Edge)
 	if err != nil {
 		return wrong("frontier", err)
@@ -157,16 +163,20 @@ func StateOf(shared trust.State) (*State, error) {
 	if n := s.Edge.Size(); n > c.Size || (n == c.Size && s.Edge.Root() != c.Root) {
 		return wrong("frontier", errors.New("does not match the checkpoint"))
 	}
+
 	s.indexes = t.Indexes
 	if s.indexes != nil {
 		if err := s.indexes.parseDefinitions(); err != nil {
 			return wrong("indexes", err)
 		}
 	}
+
 	s.nextExtract = t.NextExtract
 	if s.nextExtract != nil && *s.nextExtract >= s.Audited() {
 		return wrong("next_extract", errors.New("is not an audited entry"))
 	}
+
+	// These roots stand in for reading their segments again, so only audited segments may have one.
 	if len(t.Sorted) > maxSorted {
 		return wrong("sorted", fmt.Errorf("%d segments", len(t.Sorted)))
 	}
