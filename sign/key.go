@@ -60,11 +60,13 @@ func ParseKey(secret string) (*Key, error) {
 	parts := strings.SplitN(strings.TrimPrefix(secret, privatePrefix), "+", 3)
 	seed, err := base64.StdEncoding.DecodeString(parts[len(parts)-1])
 	if err != nil || len(seed) != 1+ed25519.SeedSize {
+		// Unreachable: NewSigner has decoded the same text, and checked the length of the seed.
 		return nil, ErrKey
 	}
 	public := ed25519.NewKeyFromSeed(seed[1:]).Public().(ed25519.PublicKey)
 	verifier, err := note.NewEd25519VerifierKey(signer.Name(), public)
 	if err != nil {
+		// Unreachable: it rejects only a key of the wrong length, and NewKeyFromSeed returns none.
 		return nil, ErrKey
 	}
 	return &Key{newFastSigner(signer, seed[1:]), &secret, verifier}, nil

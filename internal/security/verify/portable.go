@@ -31,6 +31,7 @@ func ParsePortable(text string) (*Proof, tlog.Checkpoint, error) {
 	}
 	c, _, err := tlog.ParseCheckpoint(t.Checkpoint)
 	if err != nil {
+		// Unreachable: tlog.ParseProof has parsed the checkpoint.
 		return nil, c, invalidProof("checkpoint", "%w", err)
 	}
 	if t.Extra == nil {

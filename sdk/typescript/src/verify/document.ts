@@ -68,6 +68,8 @@ export async function verifyHead(
   const checkpoint = parseCheckpoint(document.only(...FIELDS, ...ownFields).string("checkpoint"));
   check(await isSigned(checkpoint, [namedKey]), "the file's key has not signed the checkpoint");
   const text = [format, ...checkpoint.note.split("\n", 3), ...claimLines].join("\n") + "\n";
+  // Unreachable: `isSigned` has checked the note's characters, and `parseQueryClaim` the index's
+  // name. The other lines of a claim are base64, numbers or times.
   check(text.isWellFormed(), "a note has invalid characters");
   const id = document.hash("id");
   const subject = [QUERY_FORMAT, QUERY_EXTRACT_FORMAT].includes(format) ? "query" : "keys, period";

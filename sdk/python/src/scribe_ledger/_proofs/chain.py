@@ -92,6 +92,7 @@ def parse_segment(record: Record, descriptor: bytes) -> Segment:
     require(len(descriptor) == DESCRIPTOR.size, "a segment descriptor is malformed")
     first, last, size, root = DESCRIPTOR.unpack(descriptor)
     require(record.op == SEGMENT, "a segment is not recorded by a segment record")
+    # Unreachable: parse_record accepts only a segment record whose size is DESCRIPTOR.size.
     require(record.size == len(descriptor), "a segment record has the wrong value length")
     require(record.digest == sha256(descriptor).digest(), "a descriptor is not the recorded one")
     require(record.key == b"%016x-%016x" % (first, last), "a segment record has the wrong key")
