@@ -47,6 +47,15 @@ func TestEveryKeyIsRead(t *testing.T) {
 	}
 }
 
+// The base64 decoder skips line breaks, so only the limit rejects this key.
+func TestOverlongKeyIsRejected(t *testing.T) {
+	secret := newKey(t, origin, 1).Secret()
+	padded := secret[:len(secret)-4] + strings.Repeat("\n", 400) + secret[len(secret)-4:]
+	if _, err := sign.ParseKey(padded); !errors.Is(err, sign.ErrKey) {
+		t.Errorf("got %v", err)
+	}
+}
+
 // Keys and notes follow C2SP, as implemented by golang.org/x/mod.
 func TestKeyIsANoteKey(t *testing.T) {
 	k := newKey(t, origin, 1)
@@ -127,6 +136,9 @@ func TestOpen(t *testing.T) {
 	}
 	if _, err := sign.Checkpoint(&tlog.Checkpoint{Origin: origin}, foreign); err == nil {
 		t.Error("a key signs for another origin")
+	}
+	if text, err := sign.Checkpoint(&tlog.Checkpoint{Origin: origin}); err == nil {
+		t.Errorf("signed without a key: %q", text)
 	}
 }
 

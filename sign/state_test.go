@@ -138,6 +138,19 @@ func TestChangeIsSigned(t *testing.T) {
 	}
 }
 
+func TestDecodeRejectsOtherEncodings(t *testing.T) {
+	valid := initialState(t, newKey(t, origin, 1)).Encode()
+	for text, want := range map[string]string{
+		strings.Replace(valid, ":1,", ":2,", 1):           "of version 2",
+		strings.Replace(valid, "}]", `}],"more":true`, 1): "of version 1",
+		valid + "\n": "not in canonical form",
+	} {
+		if _, err := sign.Decode(text); !errors.Is(err, tlog.ErrMalformed) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want an error with %q", text, err, want)
+		}
+	}
+}
+
 func FuzzDecode(f *testing.F) {
 	f.Add(initialState(f, newKey(f, origin, 1)).Encode())
 	f.Fuzz(func(t *testing.T, text string) {

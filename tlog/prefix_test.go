@@ -1,6 +1,7 @@
 package tlog
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/merkle"
@@ -17,5 +18,12 @@ func TestInnerCacheKeepsTilesApart(t *testing.T) {
 	c.put(late, new(merkle.Inner))
 	if c.get(early) != nil || c.get(late) == nil {
 		t.Fatal("the slot does not hold exactly the later tile")
+	}
+}
+
+func TestNodeBeyondTheLastPageIsOutOfRange(t *testing.T) {
+	empty := pagedUpper{roots: new(merkle.Upper)}
+	if _, err := empty.Node(merkle.TileHeight, merkle.TileWidth); !errors.Is(err, merkle.ErrRange) {
+		t.Errorf("got %v", err)
 	}
 }

@@ -210,13 +210,30 @@ func TestTreeRejectsOutOfRange(t *testing.T) {
 	_, err3 := tree.Inclusion(300, 300, all)
 	_, err4 := tree.Consistency(1, 301, all)
 	_, err5 := tree.Consistency(3, 2, all)
-	for i, err := range []error{err1, err2, err3, err4, err5} {
+	_, err6 := tree.TileHashes(merkle.Tile{Index: 1, Width: 45}, all)
+	_, err7 := tree.TileHashes(merkle.Tile{Level: merkle.EntryBundle, Width: 1}, all)
+	for i, err := range []error{err1, err2, err3, err4, err5, err6, err7} {
 		if !errors.Is(err, merkle.ErrRange) {
 			t.Errorf("case %d: %v", i+1, err)
 		}
 	}
 	if root, err := tree.RootAt(0, all); err != nil || root != merkle.EmptyRoot() {
 		t.Errorf("the empty tree: %s, %v", root, err)
+	}
+}
+
+// A corrupt leaf in storage must not reach a proof or a published tile.
+func TestTreeRejectsCorruptLeaves(t *testing.T) {
+	const size = 3000 // The first tile is no longer recent, so the tree calls the reader.
+	leaves := testLeaves(size)
+	tree, corrupt := newTree(t, leaves), boundedLeaves(slices.Clone(leaves))
+	corrupt[200][0]++
+
+	if _, err := tree.Inclusion(5, size, corrupt); !errors.Is(err, tlog.ErrTreeMismatch) {
+		t.Errorf("inclusion proof: got %v", err)
+	}
+	if _, err := tree.TileHashes(merkle.Tile{Width: merkle.TileWidth}, corrupt); !errors.Is(err, tlog.ErrTreeMismatch) {
+		t.Errorf("tile: got %v", err)
 	}
 }
 

@@ -280,13 +280,25 @@ func TestCosignatureRejectsChangedBytes(t *testing.T) {
 			t.Errorf("byte %d changed: %q", i, b)
 		}
 	}
+
+	// This line has the key's ID, and is too short for a time. A valid line does not make up for it.
+	truncated := line[:strings.LastIndexByte(line, ' ')+len(" 12345678")] + "\n"
+	if _, err := key.findCosignature(text, line+truncated); err == nil || !strings.Contains(err.Error(), "does not verify") {
+		t.Errorf("a truncated cosignature: got %v", err)
+	}
 }
 
 func TestUnsupportedKeyTypeIsNamed(t *testing.T) {
-	key := make([]byte, 1312)
-	text := fmt.Sprintf("w.example+%08x+%s", cosig.KeyID("w.example", 6, key),
-		base64.StdEncoding.EncodeToString(append([]byte{6}, key...)))
-	if _, err := ParseKey(text); err == nil || !strings.Contains(err.Error(), "ML-DSA") {
-		t.Errorf("got %v", err)
+	for _, c := range []struct {
+		kind  byte
+		bytes int
+		want  string
+	}{{6, 1312, "ML-DSA"}, {2, 32, "unsupported key type 2"}, {4, 31, "has 31 bytes"}} {
+		key := make([]byte, c.bytes)
+		text := fmt.Sprintf("w.example+%08x+%s", cosig.KeyID("w.example", c.kind, key),
+			base64.StdEncoding.EncodeToString(append([]byte{c.kind}, key...)))
+		if _, err := ParseKey(text); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("got %v, want an error with %q", err, c.want)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package erasure
 
 import (
+	"encoding/base64"
 	"errors"
 	"reflect"
 	"strings"
@@ -87,5 +88,33 @@ func TestStateTracksPendingErasures(t *testing.T) {
 	}
 	if got, err := DecodeState(s.Encode()); err != nil || !reflect.DeepEqual(got, s) || got.Store != (StoreID{9}) {
 		t.Errorf("the state does not survive its encoding: %v", err)
+	}
+}
+
+func TestMalformedStateIsRejected(t *testing.T) {
+	valid := (&State{Revision: 1, Pending: []SubjectID{{1}}}).Encode()
+	for name, setting := range map[string]string{
+		"not base64":       "!" + valid[1:],
+		"unknown version":  "/" + valid[1:],
+		"truncated id":     valid[:len(valid)-4],
+		"revision 0":       base64.StdEncoding.EncodeToString(append([]byte{stateVersion}, make([]byte, len(StoreID{})+8)...)),
+		"too many pending": (&State{Revision: 1, Pending: make([]SubjectID, MaxPending+1)}).Encode(),
+	} {
+		if _, err := DecodeState(setting); err == nil || !strings.Contains(err.Error(), "is malformed") {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
+
+func TestParseSubjectID(t *testing.T) {
+	want := SubjectID{0xab, 15: 1}
+	text := want.String()
+	if got, err := ParseSubjectID(text); err != nil || got != want {
+		t.Errorf("got %s, %v", got, err)
+	}
+	for _, bad := range []string{"", text[2:], text + "00", text + "0", "g" + text[1:]} {
+		if _, err := ParseSubjectID(bad); err == nil {
+			t.Errorf("parsed %q", bad)
+		}
 	}
 }

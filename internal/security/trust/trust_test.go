@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -99,6 +100,39 @@ func TestInvalidStates(t *testing.T) {
 		if _, err := Parse([]byte(text)); !errors.Is(err, ErrInvalid) {
 			t.Errorf("%q: %v", text, err)
 		}
+	}
+}
+
+func TestOversizedStatesAreRejected(t *testing.T) {
+	keys, _, changes := rotations(t)
+	state := State{Pin: signedNote(t, 7, keys[0])}
+	padded := append(state.Encode(), bytes.Repeat([]byte(" "), MaxBytes)...)
+	state.Keys.Changes = slices.Repeat(changes[:1], MaxChanges+1)
+	for want, text := range map[string][]byte{"more than": padded, "key changes, want at most": state.Encode()} {
+		if _, err := Parse(text); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
+		}
+	}
+}
+
+func TestDecodeStrictlyRejectsASecondValue(t *testing.T) {
+	if err := DecodeStrictly([]byte("{} {}"), new(struct{})); err == nil || !strings.Contains(err.Error(), "trailing data") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestInvalidKeyFiles(t *testing.T) {
+	keys, v, _ := rotations(t)
+	name := filepath.Join(t.TempDir(), "keys")
+	for _, text := range []string{"", v[0] + "\n" + keys[0].Secret(), strings.Repeat(v[0]+"\n", sign.MaxKeys+1)} {
+		testkit.NoError(t, os.WriteFile(name, []byte(text), 0o600))
+		_, err := ReadKeyFile(name)
+		if err == nil || !strings.Contains(err.Error(), "must contain 1 to") || strings.Contains(err.Error(), keys[0].Secret()) {
+			t.Errorf("a file of %d bytes: got %v", len(text), err)
+		}
+	}
+	if _, err := ReadKeyFile(os.DevNull); err == nil || !strings.Contains(err.Error(), "cannot be reread") {
+		t.Errorf("a device: got %v", err)
 	}
 }
 

@@ -2,7 +2,9 @@ package verify
 
 import (
 	"encoding/json"
+	"errors"
 	"reflect"
+	"strings"
 	"testing"
 )
 
@@ -40,4 +42,31 @@ func FuzzDecodeStrict(f *testing.F) {
 			t.Errorf("got %+v, but encoding/json returns %+v, %v", got, want, err)
 		}
 	})
+}
+
+// A server must not make a client parse a document of any size.
+func TestOversizedDocumentsAreRejected(t *testing.T) {
+	oversized := make([]byte, MaxProofPageBytes+1)
+	_, inclusionErr := ParseProof(oversized[:MaxProofBytes+1])
+	_, consistencyErr := ParseConsistency(oversized[:MaxProofBytes+1], 1, 2)
+	_, latestErr := CheckLatest(oversized, LatestClaim{}, false)
+	for kind, err := range map[string]error{"inclusion": inclusionErr, "consistency": consistencyErr, "latest": latestErr} {
+		if !errors.As(err, new(*ProofError)) || !strings.Contains(err.Error(), "bytes, want at most") {
+			t.Errorf("%s: got %v", kind, err)
+		}
+	}
+}
+
+func TestArrayElementsAreLimitedPerDocument(t *testing.T) {
+	const threeElements = `{"consistency":[""],"tail":{"records":["",""]}}`
+	decodeAfter := func(earlierElements int) error {
+		d := strictDecoder{rest: threeElements, items: earlierElements}
+		return d.decodeDocument(new(wireLatest))
+	}
+	if err := decodeAfter(maxItems - 3); err != nil {
+		t.Errorf("at the limit: %v", err)
+	}
+	if err := decodeAfter(maxItems - 2); err == nil || !strings.Contains(err.Error(), "array elements") {
+		t.Errorf("above the limit: got %v", err)
+	}
 }

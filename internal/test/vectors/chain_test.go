@@ -26,6 +26,7 @@ func forgeChain(s *suite, request object, prove func(l *ledger) object) {
 	forgeSignature(s, request, l, func(note string) any { return proof.with("checkpoint", note) })
 
 	s.rule = "Segment chain"
+	s.reject("chain: malformed checkpoint", request, proof.with("checkpoint", origin+"\n"), "fewer than three lines")
 	s.reject("chain: as_of beyond the checkpoint", request, proof.with("as_of", 6).with("segments", []any{}), "the proof is as of 6")
 
 	s.rule = "Segment chain 1"

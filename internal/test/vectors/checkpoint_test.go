@@ -141,6 +141,7 @@ func checkpointVectors(s *suite) {
 	s.reject("other text after the signatures", nil, signed(text)+"comment\n", notSignatures)
 	s.reject("cosignature without a signature", nil, signed(text)+"— witness.example\n", "malformed note")
 	s.reject("cosignature that is not base64", nil, signed(text)+"— witness.example !!!!!!!!\n", "malformed note")
+	s.reject("cosignature with only a key id", nil, signed(text)+"— witness.example "+b64(witnessKey.id)+"\n", "malformed note")
 	s.reject("signature with stray bits", nil, text+"\n— "+origin+" "+withStrayBits(ledgerKey.signature(text))+"\n", badSignature)
 }
 

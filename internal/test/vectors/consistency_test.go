@@ -58,6 +58,8 @@ func consistencyVectors(s *suite) {
 	s.reject("path continues above both roots", object{"from": above(l.prefix(7)), "to": above(&l.tree)},
 		proof.appended("proof", otherHash.String()).with("from_root", merkle.NodeHash(otherHash, l.prefix(7).root()).String()).
 			with("to_root", merkle.NodeHash(otherHash, l.root()).String()), "got 7 hashes")
+	s.reject("the ledger shrinks", object{"from": l.checkpoint(), "to": l.prefix(7).checkpoint()},
+		proof.with("from", 23).with("to", 7).with("proof", []any{}), "not a proof from 7 to 23")
 	s.reject("response names another from", request, proof.with("from", 6), "not a proof from 7 to 23")
 	s.reject("response names another to", request, proof.with("to", 24), "not a proof from 7 to 23")
 	s.reject("to plus 2^64", request, proof.with("to", plus2To64(23)), "invalid response")

@@ -85,6 +85,7 @@ func inclusionVectors(s *suite) {
 	s.reject("value_sha256 is not the record's", request, proof.with("value_sha256", otherHash.String()), "value_sha256 is")
 	s.reject("tree_size is not the checkpoint's", request, proof.with("ledger.tree_size", 24), "checkpoint has size")
 	s.reject("root is not the checkpoint's", request, proof.with("ledger.root", otherHash.String()), wrongRoot)
+	s.reject("malformed checkpoint", request, proof.with("ledger.checkpoint", origin+"\n"), "fewer than three lines")
 	forked := sample()
 	forked.entries[3].setValue([]byte("forged"))
 	s.reject("proof for an unsigned root", request, forked.inclusion(forked.entries[3]).with("ledger.checkpoint", l.checkpoint()), "checkpoint has root")
@@ -114,6 +115,8 @@ func inclusionVectors(s *suite) {
 func forgeSegment(s *suite, request, proof object, e *entry) {
 	s.rule = "Inclusion: segment"
 	s.reject("wrong hash in the segment's proof", request, proof.with("segment.proof.0", otherHash.String()), "segment: merkle")
+	s.reject("malformed root of the segment", request, proof.with("segment.root", "00"), "segment: root")
+	s.reject("segment without an ordinal", request, proof.without("segment.ordinal"), "a segment field is missing")
 	s.reject("segment id without leading zeros", request, proof.with("segment.id", "0-7"), "segment id")
 	s.reject("segment starts after the seq", request, proof.with("segment.id", tlog.SegmentID(4, 11)), "does not cover entry 3")
 	s.reject("segment id of another size", request, proof.with("segment.id", tlog.SegmentID(0, 8)), "does not have 8 entries")
@@ -141,6 +144,7 @@ func forgeTree(s *suite, request, proof object) {
 	s.rule = "Trees"
 	s.reject("wrong hash", request, proof.with("ledger.proof.1", otherHash.String()), wrongRoot)
 	s.reject("missing hash", request, proof.truncated("ledger.proof"), "got 4 hashes")
+	s.reject("65 hashes", request, proof.with("ledger.proof", tooLongPath()), "want at most 64")
 	s.reject("extra hash", request, proof.appended("ledger.proof", otherHash.String()), "got 6 hashes")
 
 	// In the following, the path leads to the signed root, but does not fit the signed size.
@@ -191,4 +195,6 @@ func forgeRecords(s *suite) {
 		l, e := onlyEntry(c.change)
 		s.reject("record: "+c.name, keyRequest(e.Key), l.inclusion(e), c.reason)
 	}
+	l, e := onlyEntry(rewrite(func(b []byte) []byte { return append(b, make([]byte, tlog.MaxRecordBytes)...) }))
+	s.reject("record: longer than any valid one", keyRequest(e.Key), l.inclusion(e), "record: too long")
 }

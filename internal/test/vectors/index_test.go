@@ -228,6 +228,7 @@ func forgePages(s *suite) {
 	s.rejectAnswer("page that ends after the span", a.paged(boundary, []byte(system.Root+"\x03")), part)
 	page := a.paged(nil, boundary)
 	s.rejectFile("page removed without the id", page.file().without("page"), "differ from the file's id")
+	s.reject("page in the format of a key range", page.request(), page.file().with("format", "scribe-evidence-v1"), "format")
 	forgeFields(s, "", page.request(), page.file(), "page.")
 }
 

@@ -135,6 +135,8 @@ func forgeLatest(s *suite, l *ledger) {
 	altered.setValue([]byte("forged"))
 	s.reject("altered version", keyRequest("m"), l.latest("m").with("segments.0.leaves.1.record", altered.base64()), wrongRoot)
 	s.reject("wrong hash for the left leaf", keyRequest("m"), l.latest("m").with("segments.0.leaves.0.proof.0", otherHash.String()), wrongRoot)
+	s.reject("leaf is not base64", keyRequest("m"), l.latest("m").with("segments.0.leaves.1.record", "!"), "leaf: illegal base64")
+	s.reject("leaf with 65 hashes", keyRequest("m"), l.latest("m").with("segments.0.leaves.0.proof", tooLongPath()), "want at most 64")
 	reject("leaf under another ordinal", "m", l.entries[12], wrongRoot, newer.leaves(2, 4).with("leaves.1.ordinal", 3))
 
 	s.rule = "Newest version 3"

@@ -113,6 +113,9 @@ func listOf[T, U any](items []T, convert func(T) U) []any {
 
 func hexList(hashes []merkle.Hash) []any { return listOf(hashes, merkle.Hash.String) }
 
+// tooLongPath returns a path with more hashes than any tree has levels.
+func tooLongPath() []any { return slices.Repeat([]any{otherHash.String()}, 65) }
+
 // otherHash is a hash that is in no tree.
 var otherHash = merkle.LeafHash([]byte("other"))
 

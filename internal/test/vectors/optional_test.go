@@ -27,6 +27,12 @@ func optionalFieldVectors(s *suite, l *ledger) {
 	reject("altered inner record", "d", l.latest("d").with("tail", l.run(tail)).with("tail.records.2", hidden.base64()), "run of 5 leaves")
 	reject("wrong first_proof", "t", l.latestWithTail("t").with("tail.first_proof.0", otherHash.String()), "index 18 of 23")
 	reject("wrong last_proof", "t", l.latestWithTail("t").with("tail.last_proof.0", otherHash.String()), "index 22 of 23")
+	reject("malformed first_proof", "t", l.latestWithTail("t").with("tail.first_proof.0", "00"), "lower-case hex")
+	reject("malformed last_proof", "t", l.latestWithTail("t").with("tail.last_proof.0", "00"), "lower-case hex")
+	reject("record is not base64", "t", l.latestWithTail("t").with("tail.records.2", "!"), "record: illegal base64")
+	invalid := sample()
+	invalid.entries[20].Op = 4
+	reject("invalid record", "t", invalid.latestWithTail("t"), "op 4")
 	misplaced := sample()
 	misplaced.entries[20].Seq = 19
 	reject("record is at another index than its seq", "t", misplaced.latestWithTail("t"), "got entry 19, want 20")
@@ -47,6 +53,12 @@ func optionalFieldVectors(s *suite, l *ledger) {
 	s.reject("data: for an absent key", keyRequest("e"), l.latest("e").with("data", ""), notTheValue)
 	long, e := onlyEntry(func(e *entry) { e.ValueSize++ })
 	s.reject("data: the right hash and another length", keyRequest("a"), long.latestWithTail("a").with("data", b64(e.value)), notTheValue)
+	s.reject("data: an empty subject_id", keyRequest("m"), l.latest("m").with("data", value).with("subject_id", ""), "must be omitted")
+	secrets := new(ledger)
+	encrypted := secrets.encrypt("a", alice, 1, "secret", "")
+	opened := secrets.latestWithTail("a").with("data", b64("secret")).
+		with("subject_id", alice.hexID()).with("subject", string(alice)).with("salt", b64(encrypted.secret.salt))
+	s.reject("data: of a value that is called erased", keyRequest("a"), opened.with("erased", true), notTheValue)
 	s.reject("data: stray bits", keyRequest("m"), l.latest("m").with("data", withStrayBits(value)), "base64")
 
 	s.rule = "Optional fields: since"
@@ -56,6 +68,7 @@ func optionalFieldVectors(s *suite, l *ledger) {
 	s.accept("since: the same checkpoint", since(&l.tree), proof.with("consistency", []any{}), l.latestResult("m", 18))
 	s.accept("since: a larger checkpoint", since(&later.tree), proof.with("consistency", later.consistencyFrom(23)), l.latestResult("m", 18))
 	s.reject("since: wrong hash", since(l.prefix(7)), proof.with("consistency.0", otherHash.String()), "give root")
+	s.reject("since: malformed hash", since(l.prefix(7)), proof.with("consistency.0", "00"), "lower-case hex")
 	s.reject("since: another origin", keyRequest("m").with("since", l.prefix(7).signedBy(witnessKey)), proof,
 		"the origins differ").trusting(ledgerKey, witnessKey)
 	s.reject("since: a fork", since(fork(2).prefix(7)), proof, "give root")

@@ -45,6 +45,8 @@ func portableVectors(s *suite) {
 		{"missing hash", hash + "\n", "", "got 4 hashes"},
 		{"extra hash", "\n\n", "\n" + hash + "\n\n", "got 6 hashes"},
 		{"another version of the format", "@v1", "@v2", "format"},
+		{"another format", "tlog-proof@", "tlog-other@", "does not begin with"},
+		{"malformed checkpoint", "\n23\n", "\n023\n", "invalid checkpoint size"},
 		{"no extra line", "extra " + e.base64() + "\n", "", "has no record"},
 		{"no index line", "index 3\n", "", "expected an index line"},
 		{"index with a leading zero", "index 3", "index 03", "expected an index line"},

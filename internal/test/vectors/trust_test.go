@@ -107,6 +107,9 @@ func trustVectors(s *suite) {
 		{"a leading zero", "after 1", "after 01"},
 		{"a count plus 2^64", "after 1", fmt.Sprint("after ", plus2To64(1))},
 		{"a control character", "cluster 5", "cluster \x01"},
+		{"a cluster id of 65 bytes", "cluster 5fd4a1b2", "cluster " + strings.Repeat("c", 65)},
+		{"no key", "key " + second.verifier + "\n", ""},
+		{"lines out of order", "after 1\ncluster 5fd4a1b2\n", "cluster 5fd4a1b2\nafter 1\n"},
 		{"a key twice", "\nkey ", "\nkey " + second.verifier + "\nkey "},
 	} {
 		reject("change with "+c.name, second, signNote(replaceOnce(replace, c.old, c.new), first, second))

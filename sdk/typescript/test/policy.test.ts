@@ -4,10 +4,11 @@ import { expect, test } from "vitest";
 
 const BODY = `example.com/log\n7\n${btoa("r".repeat(32))}\n`;
 
-function newWitness(name: string) {
+/** A key of type 1 is that of a log, and its `line` is not a valid signature. */
+function newWitness(name: string, type = 4) {
   const { publicKey, privateKey } = generateKeyPairSync("ed25519");
   const raw = publicKey.export({ type: "spki", format: "der" }).subarray(-32);
-  const key = Buffer.concat([Buffer.of(4), raw]);
+  const key = Buffer.concat([Buffer.of(type), raw]);
   const id = createHash("sha256").update(`${name}\n`).update(key).digest().subarray(0, 4);
   const signature = sign(null, Buffer.from(`cosignature/v1\ntime 1\n${BODY}`), privateKey);
   const bytes = Buffer.concat([id, Buffer.alloc(7), Buffer.of(1), signature]);
@@ -17,7 +18,7 @@ function newWitness(name: string) {
   };
 }
 
-const [a, b, c, d] = ["a", "b", "c", "d"].map(newWitness);
+const [a, b, c, d] = ["a", "b", "c", "d"].map((name) => newWitness(name));
 const WITNESSES = [a, b, c, d].map(({ key }) => `witness ${key[0]} ${key}\n`).join("");
 
 function check(rules: string, signers: { line: string }[], body = BODY): Promise<void> {
@@ -31,6 +32,13 @@ test("nested groups count each valid cosignature once", async () => {
   await expect(check(rules, [a, b, c])).rejects.toThrow("no cosignature of d");
   await expect(check(rules, [a, a, d])).rejects.toThrow(VerificationError);
   await expect(check(rules, [a, c, d], BODY.replace("7", "8"))).rejects.toThrow("is invalid");
+});
+
+test("a cosigned checkpoint is rejected unless a log of the policy has signed it", async () => {
+  const log = newWitness("example.com/log", 1);
+  const checked = check(`log ${log.key}\nquorum a`, [a]);
+  await expect(checked).rejects.toThrow(VerificationError);
+  await expect(checked).rejects.toThrow("no log of the policy signed");
 });
 
 test("a policy that could count a witness wrongly is rejected", async () => {

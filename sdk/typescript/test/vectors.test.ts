@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { compileFilter } from "../dist/filter/expression.js";
 import { causeOf, isMatch } from "../dist/filter/verdict.js";
-import { VerificationError } from "../dist/index.js";
+import { VerificationError, checkCheckpoint } from "../dist/index.js";
 import { type Terms, parseDefinition, spanOf } from "../dist/verify/definition.js";
 import { loadVectors } from "./harness.js";
 import { KINDS, runVector } from "./vectors.js";
@@ -10,6 +10,14 @@ describe.each(KINDS)("%s", (kind) => {
   test.each(loadVectors(kind))("$name", async (vector) => {
     expect(await runVector(kind, vector)).toEqual(vector.reject ? "rejected" : vector.want);
   });
+});
+
+// A shared vector of this size would dwarf all others.
+test("a checkpoint above 256 KiB is rejected", async () => {
+  const [{ proof, keys }] = loadVectors("checkpoint");
+  const checked = checkCheckpoint(`${proof}— witness.example ${"A".repeat(256 << 10)}\n`, keys);
+  await expect(checked).rejects.toThrow(VerificationError);
+  await expect(checked).rejects.toThrow("too large");
 });
 
 type SpanVector = Terms & {
