@@ -89,12 +89,15 @@ test("calls that share a slow request do not send their own, and leave no timer"
 });
 
 test("a long queue renews its leases less often, and none of them expires", async () => {
-  const setTimer = vi.spyOn(globalThis, "setTimeout");
+  // A later restoreAllMocks would undo a spy again, and leave the fake timer in place for all files.
+  const fakeTimer = globalThis.setTimeout;
+  const setTimer = vi.fn(fakeTimer);
+  Object.assign(globalThis, { setTimeout: setTimer });
   const queue = Array.from({ length: 20_000 }, () => acquireLease(() => undefined));
   const release = vi.fn();
   const endLast = acquireLease(release);
   const perSecond = setTimer.mock.calls.reduce((sum, [, ms]) => sum + 1000 / Number(ms), 0);
-  setTimer.mockRestore();
+  globalThis.setTimeout = fakeTimer;
   for (const end of queue) end();
   expect(perSecond).toBeLessThan(50_000);
 
