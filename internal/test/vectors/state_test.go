@@ -79,6 +79,7 @@ func stateVectors(s *suite, l *ledger, overlap func(expiry string) string) {
 		{"key with a wrong id", plain.appended("keys", object{"key": replaceOnce(second.verifier, fmt.Sprintf("%x", second.id), "00000000")}), "not a verifier key"},
 		{"key of another algorithm", plain.appended("keys", object{"key": second.withAlgorithm(2).verifier}), "not a verifier key"},
 		{"expiry without a fraction", plain.with("keys.0.until", "2027-07-01T00:00:00Z"), "invalid expiry"},
+		{"expiry before 1970", plain.with("keys", []any{object{"key": first.verifier}, object{"key": second.verifier, "until": "1969-12-31T23:59:59.999999Z"}}), "invalid expiry"},
 		{"invalid expiry", plain.with("keys.0.until", "next year"), "invalid expiry"},
 		{"given_keys without keys", plain.without("keys"), "given_keys without keys"},
 		{"other given_keys without keys", plain.without("keys").with("given_keys.0", otherKey.verifier), "given_keys without keys"},

@@ -114,7 +114,8 @@ func trustVectors(s *suite) {
 	} {
 		reject("change with "+c.name, second, signNote(replaceOnce(replace, c.old, c.new), first, second))
 	}
-	for _, expiry := range []string{"2027-07-01T00:00:00Z", "2027-07-01T00:00:00.000000+00:00", "2027-07-01T00:00:00,000000Z"} {
+	for _, expiry := range []string{"2027-07-01T00:00:00Z", "2027-07-01T00:00:00.000000+00:00", "2027-07-01T00:00:00,000000Z",
+		"1970-01-01T00:00:00.000000Z", "1969-12-31T23:59:59.999999Z"} {
 		reject("change with the expiry "+expiry, second, overlap(expiry))
 	}
 	unknown := second.withAlgorithm(2)
@@ -140,6 +141,8 @@ func trustVectors(s *suite) {
 	reject("failover is signed by the key of another origin", failoverKey, signNote(failover(end), witnessKey, failoverKey)).trusting(first, witnessKey)
 	reject("failover at a size plus 2^64", failoverKey,
 		signNote(replaceOnce(failover(end), " 7\n", fmt.Sprintf(" %d\n", plus2To64(7))), first, failoverKey))
+	reject("failover with a root of zeros", failoverKey,
+		signNote(replaceOnce(failover(end), end.root().String(), strings.Repeat("0", 64)), first, failoverKey))
 	toItself := func(t *tree) string { return signNote(failoverTo(second, t), first, second) }
 	reject("failover to the former origin", second, toItself(&l.tree))
 	accept("failover to the former origin is ignored", first, []*signer{first}, toItself(end))

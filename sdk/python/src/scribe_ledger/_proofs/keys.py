@@ -6,7 +6,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import NamedTuple
 
-from .._encoding import parse_time
+from .._encoding import parse_time, to_micros
 from .._errors import VerificationError
 from .._results import Checkpoint
 from .note import Verifier, check_signature, is_signed_by, parse_verifier, signers_of
@@ -20,7 +20,9 @@ _CHANGE = re.compile(
     r"scribe ledger keys, version 1\n"
     rf"origin (?P<origin>\S+)\nafter (?P<after>{_NUMBER})\ncluster [^\x00-\x20]{{1,64}}\n"
     r"reason (?P<reason>founded|replaced|lost|restored)\n"
-    rf"(?:former (?P<former>[^\s+]+) (?P<size>{_NUMBER})\n(?:ends (?P<root>[0-9a-f]{{64}})\n)?)?"
+    rf"(?:former (?P<former>[^\s+]+) (?P<size>{_NUMBER})\n"
+    # To the ledger, a root of zeros means that the origin has not ended, so it never writes one.
+    r"(?:ends (?!0{64})(?P<root>[0-9a-f]{64})\n)?)?"
     rf"(?P<keys>(?:key \S+(?: until {_TIME})?\n){{1,8}})\n"
 )
 
@@ -44,6 +46,14 @@ class Change(NamedTuple):
         return self.note.partition("\n\n")[0]
 
 
+def parse_expiry(text: str) -> datetime:
+    """Parse the expiry of a key. The ledger stores it as a positive number of microseconds."""
+    expiry = parse_time(text)
+    if to_micros(expiry) <= 0:
+        raise ValueError(f"invalid expiry {text!r}")
+    return expiry
+
+
 def parse_change(note: str) -> Change:
     """Parse a key change, which one of its own keys must have signed."""
     if len(note.encode()) > MAX_CHANGE_BYTES or not (match := _CHANGE.match(note)):
@@ -53,7 +63,7 @@ def parse_change(note: str) -> Change:
     origin, end = match["origin"], None
     lines = (line.split() for line in match["keys"].splitlines())
     keys = tuple(
-        TrustedKey(parse_verifier(f[1]), parse_time(f[3]) if f[2:] else None) for f in lines
+        TrustedKey(parse_verifier(f[1]), parse_expiry(f[3]) if f[2:] else None) for f in lines
     )
     if len({key.verifier for key in keys if key.verifier.origin == origin}) < len(keys):
         raise ValueError("a key change lists a key twice, or a key of another origin")

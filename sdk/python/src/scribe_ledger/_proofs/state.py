@@ -5,10 +5,10 @@ import re
 from dataclasses import dataclass, field
 from typing import Any
 
-from .._encoding import format_time, parse_time
+from .._encoding import format_time
 from .._errors import too_old_for
 from .._results import Checkpoint
-from .keys import MAX_CHANGES, Keys, TrustedKey, parse_change
+from .keys import MAX_CHANGES, Keys, TrustedKey, parse_change, parse_expiry
 from .note import check_signature, parse_checkpoint, parse_verifier
 
 _FIELDS = {"format", "checkpoint", "keys", "given_keys", "key_changes", "audit"}
@@ -75,7 +75,9 @@ def _parse_fields(fields: dict[str, Any]) -> State:
     if len(notes) > MAX_CHANGES:
         raise ValueError(f"it has more than {MAX_CHANGES} key changes")
     current = tuple(
-        TrustedKey(parse_verifier(key["key"]), parse_time(key["until"]) if "until" in key else None)
+        TrustedKey(
+            parse_verifier(key["key"]), parse_expiry(key["until"]) if "until" in key else None
+        )
         for key in keys
     )
     changes = tuple(parse_change(_unmark(note)) for note in notes)
