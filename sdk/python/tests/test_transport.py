@@ -122,6 +122,15 @@ def test_path_prefix(proxy: Proxy) -> None:
     assert proxy.calls[0].target == "/ledger/v1/kv/%2E%2E?seq=0"
 
 
+def test_a_proof_route_cannot_deny_a_key(proxy: Proxy, node: Node) -> None:
+    proxy.handle = lambda _: problem(404, "key_not_found")
+    with (
+        Client(proxy.url, verify=node.verifier_key) as client,
+        pytest.raises(scribe.VerificationError, match="the server withholds it"),
+    ):
+        client.get("a")
+
+
 def test_access_key_goes_nowhere_else(
     proxy: Proxy, node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:
