@@ -78,6 +78,30 @@ func TestUnparsableStatementsAreNotKeepable(t *testing.T) {
 	}
 }
 
+func TestUnreadableLinesAreRejected(t *testing.T) {
+	for line, want := range map[string]string{
+		`{"format":"scribe-answer-v2","statement":{}}`: ErrLaterVersion.Error(),
+		`{"format":"scribe-answer-v1","statement":{}}`: "malformed line",
+		`{"format":"scribe-evidence-v1"}`:              "malformed line",
+		`{"format":"scribe-answer-v1","sta`:            "malformed line",
+		`{"format":"scribe-answer-v1"}`:                "malformed statement",
+	} {
+		if _, _, err := ParseKeptAnswer([]byte(line)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want an error with %q", line, err, want)
+		}
+	}
+}
+
+// ParseClaim rejects these prefixes too, but Validate also gets statements that were never encoded.
+func TestStatementWithInvalidPrefixesIsInvalid(t *testing.T) {
+	for _, scope := range []Scope{{"b", "a"}, strings.Split("0123456789abcdefghijklmnopqrstuvw", "")} {
+		s := &Statement{Question: &Question{Kind: AskKeys}, Claim: Claim{Scope: scope}}
+		if err := s.Validate(); err == nil || !strings.Contains(err.Error(), "invalid list of prefixes") {
+			t.Errorf("%q: got %v, want an invalid list of prefixes", scope, err)
+		}
+	}
+}
+
 // Released clients have kept such answers, and an audit must be able to report them.
 func TestInvalidAnswersCanBeParsed(t *testing.T) {
 	s := &Statement{Checkpoint: tlog.Checkpoint{Origin: "o", Size: 5}, Size: 5, Question: &Question{Kind: AskQuery, Limit: 1},

@@ -14,10 +14,11 @@ import (
 // An extractFile is the model of an evidence file of version 2. Its methods return changed copies.
 type extractFile struct {
 	stateproof.Extract
-	l         *ledger
-	leaves    []*entry
-	principal string
-	miscount  uint64 // added to the recorded count
+	l          *ledger
+	leaves     []*entry
+	principal  string
+	miscount   uint64              // added to the recorded count
+	rewriteKey func(string) string // if set, changes the key of the record
 	// base returns the file and the result in a ledger that has the record, with the fields of version 1.
 	base func(l *ledger, leaves []*entry) (file, want object)
 }
@@ -60,7 +61,11 @@ func (x extractFile) selecting(leaves ...*entry) extractFile {
 func (x extractFile) build() (file, want object) {
 	l, selected := new(*x.l), tree{entries: x.leaves}
 	l.entries, x.Count, x.Root = slices.Clone(l.entries), selected.size()+x.miscount, selected.root()
-	record := l.append(tlog.OpDelete, string(x.Key()), nil)
+	key := string(x.Key())
+	if x.rewriteKey != nil {
+		key = x.rewriteKey(key)
+	}
+	record := l.append(tlog.OpDelete, key, nil)
 	record.Principal = cmp.Or(x.principal, stateproof.FilterPrincipal)
 	file, want = x.base(l, x.leaves)
 	for _, name := range []string{"as_of", "before", "after", "segments"} {
@@ -96,6 +101,25 @@ func extractFileVectors(s *suite) {
 	periodFileVectors(s)
 	queryFileVectors(s)
 	forgeExtractDocument(s)
+	confirmedFileVectors(s)
+}
+
+// confirmedFileVectors tests the proofs in a file's confirmation. No verifier trusts an auditor
+// here, so none checks who has signed it.
+func confirmedFileVectors(s *suite) {
+	st := tiny()
+	file, want := st.extracted().build()
+	note, proof := file["checkpoint"].(string), file.at("extract.proof")
+	file = file.with("audit", object{"checkpoint": note, "proofs": []any{proof}})
+	const misfit = "the confirmation needs"
+
+	s.rule = "Audit: confirmed files"
+	s.accept("confirmation", object{}, file, want)
+	s.rejectFile("confirmation of another ledger", file.with("audit.checkpoint", replaceOnce(note, origin, "example.com/other")), misfit)
+	s.rejectFile("confirmation without a proof", file.truncated("audit.proofs"), misfit)
+	s.rejectFile("confirmation with a further proof", file.appended("audit.proofs", proof), misfit)
+	s.rejectFile("confirmation that precedes the extract", file.with("audit.checkpoint", st.l.checkpoint()), "not in the confirmed checkpoint")
+	s.rejectFile("confirmation with a wrong proof", file.with("audit.proofs.0.0", otherHash.String()), "not in the confirmed checkpoint")
 }
 
 func periodFileVectors(s *suite) {
@@ -120,6 +144,10 @@ func periodFileVectors(s *suite) {
 		{"record of a client", func(x *extractFile) { x.principal = "eve" }},
 		{"size beyond the record", func(x *extractFile) { x.Size = l.size() + 1 }},
 		{"flag of another kind", func(x *extractFile) { x.Reverse = true }},
+		{"record in the standard alphabet", func(x *extractFile) {
+			copy(x.Nonce[:], "\xff\xff\xff")
+			x.rewriteKey = func(key string) string { return replaceOnce(key, "_", "/") }
+		}},
 		{"extract of versions", func(x *extractFile) {
 			x.Extract = stateproof.Extract{Kind: stateproof.ExtractVersions, Size: x.Size, Until: x.Until}
 		}},
@@ -169,6 +197,7 @@ func queryFileVectors(s *suite) {
 		{"other history", func(x *extractFile) { x.History = true }},
 		{"other size", func(x *extractFile) { x.Size-- }},
 	})
+	s.rejectExtractFile("query of no entries", q.asOf(0).extracted(), "not for the claimed query")
 	s.rejectExtractChanges(x, "one page", []extractChange{
 		{"first page", func(x *extractFile) { x.End = append(q.span().Start, 3) }},
 		{"last page", func(x *extractFile) { x.Start = append(q.span().Start, 3) }},
@@ -197,6 +226,7 @@ func forgeExtractDocument(s *suite) {
 	s.rule = "Extract: document"
 	s.rejectFile("record and leaf removed", file.with("records", rows[:2]).with("leaves", leaves[1:]), "has recorded")
 	s.rejectFile("record and leaf altered", file.with("records.2", st.row(&altered)).with("leaves.0", altered.base64()), "has recorded")
+	s.rejectFile("truncated leaf", file.with("leaves.0", b64(altered.encode()[:9])), "leaf 0")
 	s.rejectFile("record removed from the list", file.with("records", rows[:2]), "lists 2 records")
 	s.rejectFile("value altered", file.with("records.0.value", "value 9"), "value was altered")
 	s.rejectFile("extract is not in the ledger", file.with("extract.proof.0", otherHash.String()), wrongRoot)

@@ -230,6 +230,9 @@ func forgePages(s *suite) {
 	s.rejectFile("page removed without the id", page.file().without("page"), "differ from the file's id")
 	s.reject("page in the format of a key range", page.request(), page.file().with("format", "scribe-evidence-v1"), "format")
 	forgeFields(s, "", page.request(), page.file(), "page.")
+	s.reject("file of a key range as a page", page.request(), tiny().file(), "format")
+	extract, _ := page.extracted().build()
+	s.reject("page of version 2", page.request(), extract, "a field of version 1")
 }
 
 func forgeAnswerDocument(s *suite) {
@@ -248,6 +251,16 @@ func forgeAnswerDocument(s *suite) {
 	s.rule = "Index: claim"
 	s.rejectAnswer("more values than fields", single().query(byColor, "a", "b"), "eq is given 2 times")
 	s.rejectFile("empty from", a.between("", "z").file().with("claim.from", ""), "must be omitted")
+	s.rejectAnswer("invalid name of an index", a.changed(func(a *answer) { a.name = "by color" }), "has no index")
+	// A lenient encoder turns a lone surrogate into U+FFFD, so that two texts would have one hash.
+	// The format comes first, so that the Go verifier knows it when it stops at the surrogate.
+	withSurrogate := func(a answer) string {
+		text := replaceOnce(encodeJSON(a.file().without("format"), ""), "{", `{"format":"scribe-index-evidence-v1",`)
+		return replaceOnce(text, "\ufffd", `\ud800`)
+	}
+	s.rejectFile("lone surrogate in eq", withSurrogate(single().query(byColor, "\ufffd")), "surrogate")
+	byOddPath := define(1, "by-odd-path", "\ufffd", "text")
+	s.rejectFile("lone surrogate in the definition", withSurrogate(new(ledger).define(byOddPath, true).seal().query(byOddPath)), "surrogate")
 	byDay := define(1, "by-day", "t", "time")
 	s.rejectAnswer("time that is not portable", new(ledger).define(byDay, true).seal().query(byDay, "2026-03-01T09:30:00,5Z"), "in a proof")
 	s.rejectFile("with a bound of the other format", file.with("after", file.at("segments.0.entry")), "unknown or duplicate")

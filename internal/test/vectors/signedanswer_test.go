@@ -1,10 +1,13 @@
 package vectors
 
 import (
+	"bytes"
 	"crypto/sha256"
+	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/base/wire"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/merkle"
 )
@@ -16,6 +19,9 @@ type signedAnswer struct {
 	question stateproof.Question
 	stateproof.Claim
 	moreSignatures string // follows the ledger's signature line
+
+	prove        func(stateDraft) stateDraft // if set, changes the proof of the results
+	rewriteClaim func([]byte) []byte         // if set, changes the encoding before it is signed
 }
 
 // answerWith returns the answer to q with these results. A nil result is a key without a version.
@@ -45,25 +51,37 @@ func (a signedAnswer) entries() (found []*entry) {
 	return found
 }
 
+func (a signedAnswer) claim() []byte {
+	b := a.Claim.Append(nil, a.question.Kind)
+	if a.rewriteClaim != nil {
+		return a.rewriteClaim(b)
+	}
+	return b
+}
+
 func (a signedAnswer) statement() []byte {
 	s := stateproof.Statement{Size: a.size, Question: &a.question, Claim: a.Claim}
 	s.Checkpoint.Origin, s.Checkpoint.Size, s.Checkpoint.Root = origin, a.ledger.size(), a.ledger.root()
 	for _, e := range a.entries() {
 		s.Leaves = append(s.Leaves, merkle.LeafHash(e.encode()))
 	}
-	return s.Append(nil)
+	plainClaim := wire.AppendBytes(nil, a.Claim.Append(nil, a.question.Kind))
+	return bytes.Replace(s.Append(nil), plainClaim, wire.AppendBytes(nil, a.claim()), 1)
 }
 
-// response returns the body of the response, in base64.
-func (a signedAnswer) response() string {
+// response returns the body of the response.
+func (a signedAnswer) response() []byte {
 	digest := sha256.Sum256(a.statement())
-	proof := stateDraft{ledger: a.ledger, size: a.size, entries: a.entries()}.bytes()
+	proof := stateDraft{ledger: a.ledger, size: a.size, entries: a.entries()}
+	if a.prove != nil {
+		proof = a.prove(proof)
+	}
 	w := stateproof.Answer{
-		Proof:      must(stateproof.Decode(proof)),
-		Claim:      a.Claim.Append(nil, a.question.Kind),
+		Proof:      must(stateproof.Decode(proof.bytes())),
+		Claim:      a.claim(),
 		Signatures: ledgerKey.line("scribe signed answer v1\n"+b64(digest[:])+"\n") + a.moreSignatures,
 	}
-	return b64(w.Append(nil))
+	return w.Append(nil)
 }
 
 // request has the encoded question, and its fields for a verifier that has no parser of questions.
@@ -77,6 +95,7 @@ func (a signedAnswer) request() object {
 	case stateproof.AskKeys:
 		r["kind"] = "keys"
 		r["keys_b64"] = listOf(q.Keys, func(k stateproof.KeyAt) string { return b64(k.Key) })
+		r["befores"] = listOf(q.Keys, func(k stateproof.KeyAt) string { return decimal(k.Before) })
 	case stateproof.AskRange:
 		r["kind"], r["start_b64"], r["end_b64"] = "range", b64(q.Start), b64(q.End)
 	case stateproof.AskHistory:
@@ -93,12 +112,12 @@ func (a signedAnswer) request() object {
 
 func (s *suite) acceptSigned(name string, a signedAnswer) {
 	want := object{"as_of": decimal(a.size), "records": listOf(a.entries(), (*entry).describe), "statement_b64": b64(a.statement())}
-	s.accept(name, a.request(), a.response(), a.ledger.result(want))
+	s.accept(name, a.request(), b64(a.response()), a.ledger.result(want))
 }
 
 func (s *suite) rejectSigned(name, reason string, a signedAnswer, lie func(*signedAnswer)) {
 	a = a.changed(lie)
-	s.reject(name, a.request(), a.response(), reason)
+	s.reject(name, a.request(), b64(a.response()), reason)
 }
 
 func signedAnswerVectors(s *suite) {
@@ -116,7 +135,25 @@ func signedAnswerVectors(s *suite) {
 		x.question.Span = stateproof.Span{Start: []byte("d/"), End: []byte("f")}
 		x.Results = []uint64{foreign.Seq + 1}
 	})
+	s.rejectSigned("result that is not proven", "result 1 is not proven", keyRange, func(x *signedAnswer) {
+		x.prove = func(d stateDraft) stateDraft { return d.without(b.Seq) }
+	})
+	s.rejectSigned("result after the requested state", "not in its state", keyRange, func(x *signedAnswer) {
+		x.question.ByTime, x.question.Time, x.size = true, a.Time, a.Seq
+	})
+	s.rejectSigned("result after the requested time", "cannot be result", keyRange, func(x *signedAnswer) {
+		x.question.ByTime, x.question.Time = true, a.Time-1
+	})
 	s.rule = "Rule 3"
+	before := func(seq uint64, result *entry) func(*signedAnswer) {
+		return func(x *signedAnswer) {
+			x.question.Keys, x.Results = []stateproof.KeyAt{{Key: "d/a", Before: seq}}, []uint64{result.Seq + 1}
+		}
+	}
+	s.acceptSigned("version before a write", keys.changed(before(a.Seq, oldA)))
+	s.rejectSigned("write as the version before itself", "as a version before entry 2", keys, before(a.Seq, a))
+	s.rejectSigned("state that ends before a write", "want at least 5", keys, before(l.size()+1, a))
+	s.rejectSigned("version of another key", "cannot be result", keys, before(0, b))
 	s.acceptSigned("keys", keys)
 	s.acceptSigned("range", keyRange)
 	s.acceptSigned("history", history)
@@ -144,6 +181,59 @@ func signedAnswerVectors(s *suite) {
 	query.Definition = define(1, "by-kind", "kind", "text").Encode(true)
 	signedQueryVectors(s, query)
 	keptAnswerVectors(s, keyRange, query)
+	answerProofVectors(s)
+	answerEncodingVectors(s, keyRange)
+}
+
+// answerProofVectors has answers whose proofs use a segment, or fields that only a state proof has.
+func answerProofVectors(s *suite) {
+	l := new(ledger).put("d/a", "d/b").seal()
+	sealed := l.chain[0]
+	filter := l.recordFilter(sealed)
+	a := l.answerWith(stateproof.Question{Kind: stateproof.AskHistory, Key: []byte("d/a"), Limit: 1}, l.entries[0])
+	proving := func(prove func(stateDraft) stateDraft) func(*signedAnswer) {
+		return func(x *signedAnswer) { x.prove = prove }
+	}
+	const notAnAnswer = "not that of an answer"
+
+	s.rule = "Rule 1"
+	s.acceptSigned("result in a segment", a.changed(proving(func(d stateDraft) stateDraft { return d.without(0).show(sealed, 0) })))
+	s.rejectSigned("result that is proven twice", "proven twice", a, proving(func(d stateDraft) stateDraft { return d.show(sealed, 0) }))
+	s.rejectSigned("filter block", "cannot have filter blocks", a, proving(func(d stateDraft) stateDraft { return d.showBlock(sealed, filter, 0) }))
+	s.rejectSigned("span", notAnAnswer, a, proving(func(d stateDraft) stateDraft { return d.span("d/", "e") }))
+	s.rejectSigned("sorted entries", notAnAnswer, a, proving(func(d stateDraft) stateDraft {
+		d.sorted = l.asOf()
+		return d
+	}))
+	s.rejectSigned("state beyond the checkpoint", notAnAnswer, a, func(x *signedAnswer) {
+		x.question.ByTime, x.question.Time, x.size = true, timeOf(9), l.size()+1
+	})
+}
+
+func answerEncodingVectors(s *suite, a signedAnswer) {
+	prefixes := func(n int) func(*signedAnswer) {
+		return func(x *signedAnswer) {
+			x.Scope = stateproof.Scope{"d/"}
+			for len(x.Scope) < n {
+				x.Scope = append(x.Scope, fmt.Sprintf("p%02d", len(x.Scope)))
+			}
+		}
+	}
+	const malformed = "malformed claim"
+
+	s.rule = "Response"
+	s.reject("byte after the signatures", a.request(), b64(append(a.response(), 0)), "malformed answer")
+	s.rejectSigned("byte after the claim", malformed, a, func(x *signedAnswer) {
+		x.rewriteClaim = func(b []byte) []byte { return append(b, 0) }
+	})
+	s.rejectSigned("unknown flag", malformed, a, func(x *signedAnswer) {
+		x.rewriteClaim = func(b []byte) []byte { return slices.Concat([]byte{4}, b[1:]) }
+	})
+	s.acceptSigned("32 prefixes", a.changed(prefixes(32)))
+	s.rejectSigned("33 prefixes", "33 prefixes", a, prefixes(33))
+	s.rejectSigned("prefixes out of order", malformed, a, func(x *signedAnswer) { x.Scope = stateproof.Scope{"e/", "d/"} })
+	s.rejectSigned("prefix that starts another", malformed, a, func(x *signedAnswer) { x.Scope = stateproof.Scope{"d/", "d/a"} })
+	s.rejectSigned("empty prefix", malformed, a, func(x *signedAnswer) { x.Scope = stateproof.Scope{""} })
 }
 
 func signedQueryVectors(s *suite, query signedAnswer) {
@@ -219,6 +309,10 @@ func keptAnswerVectors(s *suite, keyRange, query signedAnswer) {
 	s.rejectSigned("padded definition", "no ready definition", query, func(x *signedAnswer) { x.Definition = slices.Concat(x.Definition, []byte(" ")) })
 	s.rejectSigned("definition with a long path", "no ready definition", query, func(x *signedAnswer) {
 		x.Definition = []byte(strings.Replace(string(x.Definition), `"path":"kind"`, `"path":"`+strings.Repeat("k", 257)+`"`, 1))
+	})
+	s.rejectSigned("checkpoint of more than 2^53 entries", "a checkpoint of", keyRange, func(x *signedAnswer) {
+		x.question.ByTime, x.question.Time = true, 1
+		x.ledger, x.size, x.Results = huge(), 0, nil
 	})
 	s.rejectSigned("question with a limit above 10,000", "the limit is 10000", keyRange, func(x *signedAnswer) { x.question.Limit = 10_001 })
 	s.rejectSigned("question with nine values", "the limit is 8", query, func(x *signedAnswer) { x.question.Eq = slices.Repeat([]string{"x"}, 9) })

@@ -183,6 +183,17 @@ func stateChainVectors(s *suite) {
 	reject("entries out of order", "out of order", func(p *stateproof.Proof) { slices.Reverse(p.Entries) })
 	reject("extra hash of the ledger tree", "hashes, want", func(p *stateproof.Proof) { p.Hashes = append(p.Hashes, otherHash) })
 	reject("altered descriptor", "does not record segment", func(p *stateproof.Proof) { p.Entries[0].Descriptor[55] ^= 1 })
+	// Each of these ledgers records an invalid segment, so the hashes of its proof are right.
+	absent := func(l *ledger, ordinals ...uint64) string {
+		return l.draft(l.size()).show(l.chain[0], ordinals...).text()
+	}
+	renamed := new(ledger).put("a", "c").seal()
+	renamed.chain[0].record.Key = []byte(tlog.SegmentID(0, 0))
+	s.reject("segment record with another id", request, absent(renamed, 0, 1), "does not record segment")
+	short := new(ledger).put("a", "b").seal(func(g *segment) { g.entries = g.entries[:1] })
+	s.reject("segment with fewer leaves than seqs", request, absent(short, 0), "does not match the seqs")
+	early := new(ledger).put("a", "c").seal(func(g *segment) { g.last, g.entries = 2, append(g.entries, g.entries[1]) })
+	s.reject("segment that ends with its own record", request, absent(early, 0, 1), "does not record segment")
 	s.rule = "Rule 3"
 	s.reject("tail omits a version", versionsRequest("t"), now.without(21).text(), "the tail has 4")
 	s.reject("tail ends early", versionsRequest("k"), now.without(22).show(newer, 1, 2).text(), "the tail has 4")
@@ -283,6 +294,8 @@ func stateRangeVectors(s *suite) {
 	s.reject("gap after a segment record", request, page(now, 0).text(), gap)
 	s.reject("range with a part without leaves", request, page(now).text(), gap)
 	s.reject("range without the oldest segment", request, now.show(newer, 1, 2, 3, 6, 7).span("k", "n").text(), "no segment covers")
+	s.reject("range without a span", request, valid.text(func(p *stateproof.Proof) { p.Spans = nil }), "span")
+	s.reject("range with two spans", request, valid.text(func(p *stateproof.Proof) { p.Spans = slices.Repeat(p.Spans, 2) }), "span")
 	const otherSpan = "were requested"
 	s.reject("span starts late", rangeRequest("e", "n"), valid.text(), otherSpan)
 	s.reject("span exceeds the range", rangeRequest("k", "m"), valid.text(), otherSpan)
@@ -315,6 +328,8 @@ func stateEncodingVectors(s *suite) {
 		{"no bytes", nil},
 		{"unknown version", slices.Concat([]byte{2}, valid[1:])},
 		{"truncated", body},
+		{"truncated checkpoint", valid[:20]},
+		{"steps that add up to 2^53", l.draft(23).show(l.chain[0], 0, 1).bytes(func(p *stateproof.Proof) { p.Parts[0].Ordinals[1] = 1 << 53 })},
 		{"trailing byte", slices.Concat(valid, []byte{0})},
 		{"number that is not in its shortest form", slices.Concat(body, []byte{0x80, 0})},
 		{"number of 2^53", slices.Concat(body, []byte{1, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x10, 0})},

@@ -16,7 +16,7 @@ func TestVectorsAreCurrent(t *testing.T) {
 		"consistency": consistencyVectors, "latest": latestVectors, "history": historyVectors,
 		"range": rangeVectors, "trust": trustVectors, "evidence": evidenceVectors, "index": indexVectors,
 		"encrypted": encryptedVectors, "erasure": receiptVectors, "stateproof": stateProofVectors, "evidence_v2": extractFileVectors,
-		"answer": signedAnswerVectors, "evidence_page": evidencePageVectors,
+		"answer": signedAnswerVectors, "evidence_page": evidencePageVectors, "index_state": stateQueryVectors,
 	} {
 		var s suite
 		generate(&s)

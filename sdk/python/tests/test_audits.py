@@ -24,12 +24,36 @@ class Auditor:
         self._id = sha256(f"{name}\n".encode() + public).digest()[:4]
         self.key = f"{name}+{self._id.hex()}+{b64encode(public).decode()}"
 
+    def sign(self, note: str, seconds: int = 1) -> str:
+        """Return the line that cosigns a note."""
+        text = note.split("\n\n")[0]
+        signature = self._private.sign(f"cosignature/v1\ntime {seconds}\n{text}\n".encode())
+        data = self._id + seconds.to_bytes(8, "big") + signature
+        return f"— auditor/acme {b64encode(data).decode()}\n"
+
     def confirm(self, node: Node) -> None:
-        note = Call("GET", "/checkpoint?current=1", {}, b"", node.url).forward().body
-        signature = self._private.sign(b"cosignature/v1\ntime 1\n%b\n" % note.split(b"\n\n")[0])
-        line = f"— auditor/acme {b64encode(self._id + bytes([0] * 7 + [1]) + signature).decode()}\n"
-        body = json.dumps({"auditor": self.key, "checkpoint": note.decode() + line}).encode()
+        note = Call("GET", "/checkpoint?current=1", {}, b"", node.url).forward().body.decode()
+        body = json.dumps({"auditor": self.key, "checkpoint": note + self.sign(note)}).encode()
         assert Call("POST", "/v1/audits", {}, body, node.url).forward().status == 204
+
+
+def test_forged_confirmations() -> None:
+    vectors = json.loads((Path(__file__).parents[2] / "testdata/evidence_v2.json").read_bytes())
+    vector = next(v for v in vectors if v["name"] == "confirmation")
+    document, auditor = json.loads(vector["proof"]), Auditor()
+    note = document["audit"]["checkpoint"]
+    end_of_9999 = 253_402_300_799
+
+    def check(line: str) -> scribe.Confirmation | None:
+        document["audit"]["checkpoint"] = note + line
+        file = scribe.check_evidence(json.dumps(document), vector["keys"], auditor=auditor.key)
+        return file.confirmed
+
+    assert check(auditor.sign(note, end_of_9999))
+    with pytest.raises(scribe.VerificationError, match="signature has an invalid time"):
+        check(auditor.sign(note, end_of_9999 + 1))
+    with pytest.raises(scribe.VerificationError, match="auditor's signature is invalid"):
+        check(auditor.sign("another checkpoint"))
 
 
 @pytest.mark.parametrize("signed", [False, True])

@@ -14,7 +14,12 @@ from scribe_ledger._encoding import KeyRange, decode_text, from_micros, parse_ti
 from scribe_ledger._evidence import accept_statement
 from scribe_ledger._expression import compile_filter
 from scribe_ledger._proofs import evidence, inclusion, query, ranges, versions
-from scribe_ledger._proofs.answer import Included, SignedAnswer, parse_response
+from scribe_ledger._proofs.answer import (
+    Included,
+    SignedAnswer,
+    parse_response,
+    parse_write_question,
+)
 from scribe_ledger._proofs.binary import Proof, Question, Search
 from scribe_ledger._proofs.definition import parse_definition
 from scribe_ledger._proofs.document import parse_document
@@ -222,7 +227,12 @@ def run_stateproof(proof: str, keys: list[str], request: Fields) -> Result:
     result: Fields = {"as_of": str(state.size)}
     if "key_b64" in request:
         key = b64decode(request["key_b64"])
-        records, result["all"] = state.find_versions(key)
+        try:
+            records, result["all"] = state.find_versions(key)
+        except scribe.VerificationError:
+            with pytest.raises(scribe.VerificationError):
+                state.find_newest(key)
+            raise
         assert state.find_newest(key) == next(iter(records), None)
         if records and (opened := state.open(records[0])):
             result["value_b64"] = encode(opened[0])
@@ -231,6 +241,15 @@ def run_stateproof(proof: str, keys: list[str], request: Fields) -> Result:
         span, records = state.find_range(wanted, request.get("reverse", False))
         result |= {"start_b64": encode(span.start), "end_b64": encode(span.end)}
     return state.checkpoint, result | {"records": [describe(record) for record in records]}
+
+
+def run_index_state(proof: str, keys: list[str], request: Fields) -> Result:
+    state = ShownState(Proof(b64decode(proof)), View())
+    check_signature(state.checkpoint, map(parse_verifier, keys))
+    search = Search(request["index"], tuple(request["eq"]), "", "", history=False)
+    answer = query.check_state_query(state, search, state.size)
+    records = [describe(record) for record in answer.results]
+    return state.checkpoint, {"as_of": str(answer.as_of), "records": records}
 
 
 def to_question(request: Fields) -> Question:
@@ -251,7 +270,8 @@ def to_question(request: Fields) -> Question:
 
 def run_answer(proof: str, keys: list[str], request: Fields) -> Result:
     shown = Included(parse_response(b64decode(proof)), View())
-    answer = SignedAnswer(shown, to_question(request), b64decode(request["question_b64"]))
+    befores = [int(seq) for seq in request.get("befores", [])]
+    answer = SignedAnswer(shown, to_question(request), b64decode(request["question_b64"]), befores)
     statement = answer.compute_statement()
     for note in shown.checkpoint, answer.compute_note(statement):
         check_signature(note, map(parse_verifier, keys))
@@ -313,6 +333,14 @@ def test_vector(kind: str, vector: Fields) -> None:
     else:
         checkpoint, result = RUNNERS[kind](*arguments)
         assert {"checkpoint": describe_checkpoint(checkpoint)} | result == vector["want"]
+
+
+@pytest.mark.parametrize(("kind", "flags"), [(2, 0), (1, 8)], ids=["range", "as of a time"])
+def test_write_question_is_about_keys(kind: int, flags: int) -> None:
+    fields = bytes(16) + b"\x00\x00\x01\x01k\x05"  # a nonce, no sizes, and k before seq 5
+    assert parse_write_question(bytes([1, 0]) + fields) == (Question(keys=[b"k"]), [5])
+    with pytest.raises(scribe.VerificationError, match="answers another question"):
+        parse_write_question(bytes([kind, flags]) + fields)
 
 
 @pytest.mark.parametrize("vector", json.loads(SPANS.read_bytes()), ids=lambda v: v["name"])

@@ -26,6 +26,7 @@ export interface Vector {
   request: Partial<Record<string, string>> & {
     changes?: string[];
     keys_b64?: string[];
+    befores?: string[];
     eq?: string[];
   };
   proof: string;

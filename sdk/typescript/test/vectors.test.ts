@@ -1,8 +1,11 @@
 import { describe, expect, test } from "vitest";
+import type { ByteString } from "../dist/base/bytes.js";
 import { compileFilter } from "../dist/filter/expression.js";
 import { causeOf, isMatch } from "../dist/filter/verdict.js";
-import { VerificationError, checkCheckpoint } from "../dist/index.js";
+import { VerificationError, checkCheckpoint, checkEvidence } from "../dist/index.js";
 import { type Terms, parseDefinition, spanOf } from "../dist/verify/definition.js";
+import { decodeQuestion } from "../dist/verify/stateproof/answer.js";
+import { newCosigner } from "./auditor.js";
 import { loadVectors } from "./harness.js";
 import { KINDS, runVector } from "./vectors.js";
 
@@ -18,6 +21,31 @@ test("a checkpoint above 256 KiB is rejected", async () => {
   const checked = checkCheckpoint(`${proof}— witness.example ${"A".repeat(256 << 10)}\n`, keys);
   await expect(checked).rejects.toThrow(VerificationError);
   await expect(checked).rejects.toThrow("too large");
+});
+
+test("the question of a write is about keys", () => {
+  const fields = "\0".repeat(16) + "\0\0\x01\x01k\x05"; // a nonce, no sizes, and k before seq 5
+  const decode = (text: string) => decodeQuestion(text as ByteString);
+  expect(decode("\x01\0" + fields).items).toEqual([{ key: "k", before: 5n }]);
+  const [range, asOfTime] = ["\x02\0" + fields, "\x01\x08" + fields];
+  for (const forged of [range, asOfTime, "\x01\0" + fields + "\0"])
+    expect(() => decode(forged)).toThrow(VerificationError);
+});
+
+test("a forged confirmation is rejected", async () => {
+  const [{ proof, keys }] = loadVectors("evidence_v2").filter((v) => v.name === "confirmation");
+  const document = JSON.parse(proof) as { audit: { checkpoint: string } };
+  const note = document.audit.checkpoint;
+  const { key, signLine } = newCosigner();
+  const check = (line: string) => {
+    const audit = { ...document.audit, checkpoint: note + line };
+    return checkEvidence(JSON.stringify({ ...document, audit }), keys, { auditor: key });
+  };
+  const endOf9999 = 253_402_300_799;
+
+  expect((await check(signLine(note, endOf9999))).confirmed?.auditor).toBe("acme");
+  for (const line of [signLine(note, endOf9999 + 1), signLine("another checkpoint", 1)])
+    await expect(check(line)).rejects.toThrow("the auditor's signature is invalid");
 });
 
 type SpanVector = Terms & {

@@ -23,6 +23,7 @@ import { type LedgerRecord, parseRecord, verifyPlaintext } from "../dist/verify/
 import { parseState } from "../dist/verify/state.js";
 import { type Question, decodeReply, verifyClaim } from "../dist/verify/stateproof/answer.js";
 import { decodeProof } from "../dist/verify/stateproof/codec.js";
+import { findQueryPage } from "../dist/verify/stateproof/query.js";
 import { type View, verifyShown, verifyState } from "../dist/verify/stateproof/view.js";
 import type { Vector } from "./harness.js";
 
@@ -77,7 +78,8 @@ function toQuestion({ request }: Vector): Question {
   const range = { start: binary(request.start_b64), end: binary(request.end_b64) };
   switch (request.kind) {
     case "keys": {
-      const items = (request.keys_b64 ?? []).map((key) => ({ key: binary(key), before: 0n }));
+      const { keys_b64: keys = [], befores = [] } = request;
+      const items = keys.map((key, i) => ({ key: binary(key), before: BigInt(befores[i]) }));
       return { ...common, kind: "keys", items };
     }
     case "history":
@@ -190,6 +192,15 @@ const verifiers: Record<string, (vector: Vector) => Promise<object>> = {
     const { span, records } = state.findRange({ start, end, reverse: !!request.reverse });
     const [start_b64, end_b64] = [btoa(span.start), btoa(span.end)];
     return { ...head, start_b64, end_b64, records: records.map(storedOf) };
+  },
+  async index_state({ proof, keys, request: { index = "", eq = [] } }) {
+    const decoded = decodeProof(fromByteString(binary(proof)));
+    await verifySigned(decoded.checkpoint, keys);
+    const { state } = verifyState(decoded, new Map());
+    const query = { index, eq, from: "", to: "", history: false, values: false, size: state.size };
+    const { asOf, results } = findQueryPage(state, query);
+    const checkpoint = summarize(decoded.checkpoint);
+    return { checkpoint, as_of: String(asOf), records: results.map(storedOf) };
   },
   async index({ proof, keys, request }) {
     const checkPage = async () => {
