@@ -142,7 +142,8 @@ func (q *Question) admits(earlier []*tlog.Record, r *tlog.Record) bool {
 	case AskChanges:
 		return !system.IsRecord(r)
 	}
-	return r.Op == tlog.OpPut
+	// The prefix of an index can include the keys of system records, but those are never documents.
+	return r.Op == tlog.OpPut && !system.IsRecord(r)
 }
 
 // isInOrder reports whether a key that compares like this with an earlier one follows it.

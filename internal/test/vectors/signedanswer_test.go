@@ -246,6 +246,13 @@ func signedQueryVectors(s *suite, query signedAnswer) {
 	s.rule = "Rule 3"
 	s.acceptSigned("query", query)
 	s.rejectSigned("repeated document", "repeats entry", query, func(x *signedAnswer) { x.Results = []uint64{x.Results[0], x.Results[0]} })
+	s.rejectSigned("two versions of a current document", "not the live version", query, func(x *signedAnswer) { x.Results = []uint64{3, 1} })
+	s.rejectSigned("system record as a document", "cannot be result", query, func(x *signedAnswer) {
+		everything := define(1, "by-kind", "kind", "text")
+		everything.Prefix = ""
+		x.ledger, x.size, x.Results = new(ledger).fence(), 1, []uint64{1}
+		x.Scope, x.Definition = nil, everything.Encode(true)
+	})
 	s.rejectSigned("definition of another index", "no ready definition", query, func(x *signedAnswer) { x.question.Index = "other" })
 	s.rejectSigned("definition that is not ready", "no ready definition", query, func(x *signedAnswer) {
 		x.Definition = define(1, "by-kind", "kind", "text").Encode(false)

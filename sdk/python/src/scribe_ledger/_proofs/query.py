@@ -163,7 +163,9 @@ def check_state_query(state: ShownState, search: Search, size: int) -> Answer:
 def check_documents(results: list[Record], text: bytes, search: Search) -> Definition:
     """Check the results of a query that come without rows. Return the parsed definition."""
     definition = _parse_ready(text, search.index)
-    is_document = all(r.op == PUT and r.key.startswith(definition.prefix) for r in results)
+    is_document = all(
+        r.is_client and r.op == PUT and r.key.startswith(definition.prefix) for r in results
+    )
     require(is_document, "a result is not a document of the index")
     distinct = {r.seq if search.history else r.key for r in results}
     require(len(distinct) == len(results), "a result is repeated")
