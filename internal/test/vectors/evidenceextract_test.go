@@ -210,6 +210,7 @@ func queryFileVectors(s *suite) {
 	s.rejectExtractFile("result outside the index", x.selecting(l.entries[0]), "not a document")
 	s.rejectExtractFile("result is a delete", q.withHistory().extracted().selecting(l.entries[1]), "not a document")
 	s.rejectExtractFile("repeated result", x.selecting(x.leaves[0], x.leaves[0]), "repeated")
+	s.rejectExtractFile("two versions of a current document", x.selecting(l.versions("d/a/1", l.size())...), "not the live version")
 
 	file, want := x.build()
 	s.accept("totals", object{}, file.with("totals", []any{"n", "a.b"}), want.with("totals", []any{"n", "a.b"}))

@@ -97,7 +97,9 @@ describe.skipIf(skipsChromium).each(PAGES)("$name", ({ template }) => {
   test("passes the vectors", async () => {
     const vectors = ["evidence", "index", "evidence_v2"]
       .flatMap((kind) => loadVectors(kind))
-      .filter(({ request }) => !request.page);
+      .filter(({ request }) => !request.page)
+      // The released page leaves this forgery to an audit: see docs/reference/format/extract.md.
+      .filter(({ name }) => name !== "two versions of a current document");
     // A fingerprint does not show the origin of its key.
     const inputs = vectors.map(({ name, proof, keys }) => ({
       proof,
