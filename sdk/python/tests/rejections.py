@@ -41,7 +41,7 @@ def record_rejections() -> None:
         initialize(error, *args)
         if not isinstance(error, VERDICTS):
             return
-        new_calls = set(_calls_on_stack(type(error).__name__)) - recorded
+        new_calls = set(_calls_on_stack(error)) - recorded
         recorded.update(new_calls)
         if new_calls:
             with open(log, "a") as file:
@@ -50,13 +50,14 @@ def record_rejections() -> None:
     setattr(ScribeError, "__init__", initialize_and_record)  # noqa: B010
 
 
-def _calls_on_stack(error_class: str) -> Iterator[str]:
+def _calls_on_stack(error: ScribeError) -> Iterator[str]:
     """Yield "FILE:LINE CALLEE" for each call in the SDK that has led to an error."""
-    callee = error_class
+    callee = type(error).__name__
     frame = inspect.currentframe()
     while frame:
         code = frame.f_code
-        is_constructor = code.co_name == "__init__" and callee == error_class
+        # The constructor of another class can raise an error itself, and then counts as a caller.
+        is_constructor = code.co_name == "__init__" and frame.f_locals.get("self") is error
         if code.co_filename != __file__ and not is_constructor:
             path = Path(code.co_filename)
             if path.is_relative_to(SOURCE):
