@@ -84,6 +84,7 @@ func (s *Statement) validateKeys() error {
 		if !s.Scope.HasKey([]byte(k.Key)) {
 			return errKeyOutsideScope
 		}
+		// A result is its seq plus 1. A write could otherwise pass for its own predecessor.
 		if k.Before > 0 && s.Results[i] > k.Before {
 			return fmt.Errorf("the answer returns entry %d as a version before entry %d", s.Results[i]-1, k.Before)
 		}

@@ -33,15 +33,18 @@ func (r provenRecord) leafHash() merkle.Hash {
 // At returns the record of entry seq, or nil.
 func (e *Entries) At(seq uint64) *tlog.Record { return e.bySeq[seq].Record }
 
-// VerifyEntries is like Verify for the proof in an answer. Its views hold only segment records.
+// VerifyEntries is like Verify for the proof in an answer, by rule 1 of
+// docs/reference/format/answer.md. Its views hold only segment records.
 func (v View) VerifyEntries(p *Proof, c tlog.Checkpoint) (*Entries, View, error) {
-	if p.Size > c.Size || p.Sorted > 0 || len(p.Spans) > 0 {
+	hasStateFields := p.Sorted > 0 || len(p.Spans) > 0
+	if p.Size > c.Size || hasStateFields {
 		return nil, v, errors.New("the proof is not that of an answer under its checkpoint")
 	}
 	shown, err := View{}.with(p, c)
 	if err != nil {
 		return nil, v, fmt.Errorf("ledger tree: %w", err)
 	}
+
 	out, count := &Entries{Contents{p.Values, p.Batches}, make(map[uint64]provenRecord, max(len(p.Entries), len(p.Values)))}, 0
 	add := func(r provenRecord) {
 		if r.Op != tlog.OpSegment {
@@ -66,6 +69,8 @@ func (v View) VerifyEntries(p *Proof, c tlog.Checkpoint) (*Entries, View, error)
 			add(provenRecord{Record: &g.Records[j]})
 		}
 	}
+
+	// A segment that contradicts the ledger tree could otherwise give one seq two records.
 	if count != len(out.bySeq) {
 		return nil, v, errors.New("an entry is proven twice")
 	}
@@ -101,6 +106,7 @@ func (e *Entries) Results(s *Statement) (results []*tlog.Record, span Span, _ er
 			return nil, span, fmt.Errorf("the answer is as of %d entries, want at least %d", s.Size, k.Before)
 		}
 	}
+
 	span = q.ListedSpan()
 	if q.Kind == AskQuery {
 		d, err := s.parseDefinition()
@@ -109,6 +115,9 @@ func (e *Entries) Results(s *Statement) (results []*tlog.Record, span Span, _ er
 		}
 		span = PrefixSpan(d.Prefix)
 	}
+
+	// Rules 2 and 3 of docs/reference/format/answer.md. The signature does not replace them: a
+	// member cannot return an entry that its checkpoint lacks, or one outside the question's keys.
 	results = make([]*tlog.Record, len(s.Results))
 	s.Leaves = make([]merkle.Hash, 0, len(results))
 	for i, n := range s.Results {

@@ -25,6 +25,7 @@ func (r Range) After(proven Span) (rest Range, hasRest bool, _ error) {
 	case hasStart && hasEnd:
 		return rest, false, nil
 	case proven.isEmpty():
+		// A server could otherwise keep the client asking for the same range forever.
 	case !r.Reverse && hasStart && len(proven.End) > 0 && r.endsAfter(proven.End):
 		rest.Start = proven.End
 		return rest, true, nil
@@ -73,15 +74,41 @@ func (s *State) Range(span Span) (newest []tlog.Record, _ error) {
 }
 
 // isHarmlessGap reports whether the leaves between a and b hold no newest version in span. a and b
-// are nil at the ends of a segment.
+// are nil at the ends of a segment. The cases are those of "Ranges" in
+// docs/reference/format/state-proof.md. They follow from the order of a segment: segment records
+// come first, and then the versions by key, newest first.
 func (s *State) isHarmlessGap(span Span, a, b *tlog.Record) bool {
-	if b != nil && (b.Op == tlog.OpSegment || bytes.Compare(b.Key, span.Start) < 0 || (bytes.Equal(b.Key, span.Start) && b.Seq >= s.Size)) {
-		return true
+	if b != nil {
+		endsBeforeSpan := b.Op == tlog.OpSegment || bytes.Compare(b.Key, span.Start) < 0
+		// The gap can have versions of the span's first key, but they are even newer than b.
+		endsAfterState := bytes.Equal(b.Key, span.Start) && b.Seq >= s.Size
+		if endsBeforeSpan || endsAfterState {
+			return true
+		}
 	}
+
+	// Only a version can bound the gap's keys from below. The key of a segment record is an id,
+	// and says nothing about the keys that follow it.
 	if a == nil || a.Op == tlog.OpSegment {
 		return false
 	}
+
+	// No client's key follows a system record.
+	startsAfterSpan := system.IsRecord(a) || !span.endsAfter(a.Key)
+	if startsAfterSpan {
+		return true
+	}
+
+	// A version in the state supersedes the older versions of its key. One that is after the state
+	// does not, so the gap could hide the version that is current.
+	supersedesGap := a.Seq < s.Size
 	isLastKey := len(span.End) == len(a.Key)+1 && bytes.HasPrefix(span.End, a.Key) && span.End[len(a.Key)] == 0
-	return system.IsRecord(a) || !span.endsAfter(a.Key) || (isLastKey && a.Seq < s.Size) ||
-		(b != nil && bytes.Equal(a.Key, b.Key) && (a.Seq < s.Size || b.Seq >= s.Size))
+	if isLastKey && supersedesGap {
+		return true
+	}
+
+	// Between two versions of a key lie only other versions of it. They do not matter if a
+	// supersedes them, or if they are newer than a version that is already after the state.
+	isWithinKey := b != nil && bytes.Equal(a.Key, b.Key)
+	return isWithinKey && (supersedesGap || b.Seq >= s.Size)
 }

@@ -104,7 +104,11 @@ func parseEntry(e Entry) (k *knownEntry, err error) {
 	if k.segment, err = tlog.ParseDescriptor(e.Descriptor); err != nil {
 		return nil, err
 	}
-	if sha256.Sum256(e.Descriptor) != k.ValueHash || string(k.Key) != k.segment.ID() || k.segment.LastSeq >= k.Seq {
+
+	// Rule 2 of docs/reference/format/state-proof.md. Only the value's hash ties the descriptor, and
+	// so the segment's root, to the ledger. A segment cannot contain the record of its own root.
+	isRecorded := sha256.Sum256(e.Descriptor) == k.ValueHash && string(k.Key) == k.segment.ID()
+	if !isRecorded || k.segment.LastSeq >= k.Seq {
 		return nil, fmt.Errorf("entry %d does not record segment %s", k.Seq, k.segment.ID())
 	}
 	return k, nil

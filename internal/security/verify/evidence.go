@@ -113,13 +113,18 @@ func (s *Statement) appendVersions(dst []tlog.Record, w *wireSegment) ([]tlog.Re
 	if err != nil {
 		return nil, err
 	}
+
+	// Rules 5 and 6 of docs/reference/format/evidence.md. The multi-proof shows only that these
+	// leaves exist. Their neighbors must show that the omitted ones are not a part of the result.
 	if ordinals[0] > 0 && !isBefore(&records[0], s.keys.start) {
 		return nil, invalidProof("leaf", "the range may have more records before leaf %d of segment %s", ordinals[0], d.ID())
 	}
-	if last := len(records) - 1; ordinals[last] < d.Entries-1 && !isSystemRecord(&records[last]) &&
-		(s.keys.end == "" || isBefore(&records[last], s.keys.end)) {
+	last := len(records) - 1
+	endsAfterRange := isSystemRecord(&records[last]) || (s.keys.end != "" && !isBefore(&records[last], s.keys.end))
+	if ordinals[last] < d.Entries-1 && !endsAfterRange {
 		return nil, invalidProof("leaf", "the range may have more records after leaf %d of segment %s", ordinals[last], d.ID())
 	}
+
 	for i := range records {
 		r := &records[i]
 		if i > 0 && ordinals[i] != ordinals[i-1]+1 && !s.canSkipBetween(&records[i-1], r) {
@@ -142,6 +147,7 @@ func (s *Statement) canSkipBetween(a, b *tlog.Record) bool {
 }
 
 // checkPeriod verifies that the entries which the chain does not cover are outside the period.
+// Times never decrease, so one entry at each end shows that (rules 3 and 4 of evidence.md).
 func (s *Statement) checkPeriod(w *wireEvidence) (err error) {
 	if s.After, err = w.After.verify(&s.chain.checkpoint); err != nil {
 		return invalidProof("period", "after: %w", err)

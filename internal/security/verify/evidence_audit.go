@@ -28,6 +28,9 @@ func (a *Attestation) checkErasuresAndAudit(w *wireStatement, erasures []wireEra
 	if w.Audit == nil {
 		return nil
 	}
+
+	// "In an evidence file" in docs/reference/format/audit.md. A confirmation from before the
+	// extract record, or of another ledger, is validly cosigned but says nothing about the file.
 	note := *cmp.Or(w.Audit.Checkpoint, new(string))
 	confirmed, _, err := tlog.ParseCheckpoint(note)
 	if err != nil || confirmed.Origin != a.Checkpoint.Origin || len(w.Audit.Proofs) != len(entries) {

@@ -177,7 +177,11 @@ func matchRecords(listed []wireEvidenceRecord, proven []tlog.Record, values bool
 	return entries, nil
 }
 
+// match verifies that w lists the proven record r, by rules 7 and 8 of
+// docs/reference/format/evidence.md. values indicates that the file's claim includes values. The
+// caller must prove the erasure of a record that is marked as erased.
 func (w *wireEvidenceRecord) match(r *tlog.Record, values bool) (e EvidenceRecord, err error) {
+	// Each field has one spelling, so that all readers of the file see the same.
 	key, hasKey, keyErr := exactBytes(w.Key, w.KeyB64)
 	contentType, typeErr := optionalBytes(w.ContentType, w.ContentTypeB64)
 	principal, principalErr := optionalBytes(w.Principal, w.PrincipalB64)
@@ -187,25 +191,44 @@ func (w *wireEvidenceRecord) match(r *tlog.Record, values bool) (e EvidenceRecor
 	if err := cmp.Or(keyErr, typeErr, principalErr, valueErr, subjectErr, envelopeErr); err != nil {
 		return e, err
 	}
+
 	c.HasValue = hasValue
 	if hasValue {
 		c.Value = []byte(value)
 	}
 	e = EvidenceRecord{Record: *r, Value: c.Value, Subject: c.Subject, Erased: c.Erased}
 	e.ContentType, e.SubjectID = DescribeValue(r)
-	switch {
-	case w.Seq == nil || w.Time == nil || w.Op == nil || !hasKey || w.Size == nil || w.ValueHash == nil:
+
+	hasAllFields := w.Seq != nil && w.Time != nil && w.Op != nil && hasKey && w.Size != nil && w.ValueHash != nil
+	if !hasAllFields {
 		return e, errors.New("a field is missing")
-	case *w.Seq != r.Seq || *w.Time != evidence.FormatTime(r.Time) || *w.Op != r.Op.String() || key != string(r.Key) ||
-		*w.Size != r.ValueSize || contentType != e.ContentType || principal != r.Principal || *w.ValueHash != r.ValueHash.String() ||
-		c.SubjectID != e.SubjectID:
+	}
+
+	// No hash covers the listed fields, and they are what someone who opens the JSON reads. For an
+	// encrypted value, the content type and the subject id come from the record's envelope.
+	isSameEntry := *w.Seq == r.Seq && *w.Time == evidence.FormatTime(r.Time) && *w.Op == r.Op.String() &&
+		key == string(r.Key) && principal == r.Principal
+	describesSameValue := *w.Size == r.ValueSize && *w.ValueHash == r.ValueHash.String() &&
+		contentType == e.ContentType && c.SubjectID == e.SubjectID
+	if !isSameEntry || !describesSameValue {
 		return e, errors.New("it differs from that entry")
-	case (hasValue || c.Erased) != (values && r.Op == tlog.OpPut) || (w.Erased != nil && !c.Erased) ||
-		(!IsEncrypted(r) && w.WireSubject != WireSubject{}):
+	}
+
+	// A file with values cannot withhold one, unless it marks it as erased. Only an encrypted value
+	// can be erased, or has a subject that the record commits to.
+	needsValue := values && r.Op == tlog.OpPut
+	accountsForValue := hasValue || c.Erased
+	hasFalseErased := w.Erased != nil && !c.Erased
+	hasStraySubject := !IsEncrypted(r) && w.WireSubject != WireSubject{}
+	if accountsForValue != needsValue || hasFalseErased || hasStraySubject {
 		return e, errors.New("its value is missing or unexpected")
-	case IsEncrypted(r):
+	}
+
+	if IsEncrypted(r) {
+		// The record's hash is that of the ciphertext, so only the envelope can prove the plaintext.
 		return e, errors.Unwrap(c.Check(r))
-	case hasValue && (uint64(len(value)) != r.ValueSize || sha256.Sum256(e.Value) != r.ValueHash):
+	}
+	if hasValue && (uint64(len(value)) != r.ValueSize || sha256.Sum256(e.Value) != r.ValueHash) {
 		return e, errors.New("its value was altered")
 	}
 	return e, nil

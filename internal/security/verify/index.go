@@ -93,9 +93,13 @@ func (s *IndexStatement) checkSegmentFile(w *wireIndexProof) error {
 // CheckIndexState verifies that a state, which proof has proven under the checkpoint seen, answers
 // the query of want. The statement has no Records and no Contents.
 func CheckIndexState(state *stateproof.State, proof *stateproof.Proof, seen tlog.Checkpoint, want evidence.IndexClaim) (*IndexStatement, error) {
-	if !state.IsComplete() || proof.Sorted != state.Size || state.Size == 0 || len(proof.Spans) > 1 {
+	// "Index queries" in docs/reference/format/state-proof.md. The rules read only the segments, so
+	// they would miss a row or a delete that is in a tail, or in an omitted older segment.
+	hasOnlySegments := state.IsComplete() && proof.Sorted == state.Size
+	if !hasOnlySegments || state.Size == 0 || len(proof.Spans) > 1 {
 		return nil, invalidProof("segment", "the segments do not cover exactly the first %d entries", state.Size)
 	}
+
 	s := &IndexStatement{Claim: want, AsOf: state.Size, segments: state.Segments, Contents: make(map[uint64]Content)}
 	s.Checkpoint, s.Note = seen, proof.Checkpoint
 	s.Claim.PageStart, s.Claim.PageEnd = nil, nil
@@ -206,7 +210,10 @@ func (s *IndexStatement) setSpan(isPage bool) (err error) {
 	}
 	s.Span = index.Span{Start: c.PageStart, End: c.PageEnd}
 	left, right := bytes.Compare(s.Whole.Start, c.PageStart), bytes.Compare(c.PageEnd, s.Whole.End)
-	if left > 0 || right > 0 || (left == 0 && right == 0) || bytes.Compare(c.PageStart, c.PageEnd) >= 0 {
+	exceedsQuery := left > 0 || right > 0
+	isWholeQuery := left == 0 && right == 0
+	isEmpty := bytes.Compare(c.PageStart, c.PageEnd) >= 0
+	if exceedsQuery || isWholeQuery || isEmpty {
 		return invalidProof("claim", "the page is not a proper part of the query's rows")
 	}
 	return nil

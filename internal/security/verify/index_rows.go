@@ -59,6 +59,7 @@ func (s *IndexStatement) resolve(row *shownRow) error {
 	case err != nil:
 		return err
 	case version.Seq != row.Seq:
+		// A newer version has superseded the row's. Rows are never deleted, so this is no error.
 	case version.Op != tlog.OpPut:
 		return invalidProof("row", "a row names entry %d, which is not a put", row.Seq)
 	case erasure.IsEnvelope(version.ContentType) != row.IsEncrypted:
@@ -117,7 +118,10 @@ func (s *IndexStatement) appendRows(rows []*shownRow, g *stateproof.Segment, spa
 			rows = append(rows, row)
 		}
 		if g.HasGapBefore(i) && mayHide(g, span, i) {
-			if previous == nil || row == nil || !bytes.Equal(index.Group(previous.position), index.Group(row.position)) {
+			// Rule 4 of docs/reference/format/index-proof.md. A gap within a group omits only rows
+			// of a shown document, and resolve checks that none of them names a result.
+			isInnerGap := previous != nil && row != nil && bytes.Equal(index.Group(previous.position), index.Group(row.position))
+			if !isInnerGap {
 				return nil, invalidProof("leaf", "segment %s may have more rows of the query", g.ID())
 			}
 			previous.gapEnd = row.Seq
