@@ -123,7 +123,7 @@ func (wc *writeChecker) checkNew(
 		}
 	}
 	if first < wc.own.sizeBefore(w) && w.mayRepeat && !wc.own.hasReceipt(first) {
-		if err := wc.proveRepeated(ctx, &withoutChecks(ops)[0].record, first); err != nil {
+		if err := wc.proveRepeated(ctx, w, withoutChecks(ops), first); err != nil {
 			return false, err
 		}
 		w.known = min(w.known, wc.own.knownSize()) // A failover voids receipts.
@@ -147,14 +147,24 @@ func (wc *writeChecker) checkNew(
 	return false, err
 }
 
-// proveRepeated proves that entry seq, which existed before the write, is the requested one. The
+// proveRepeated proves that entry seq, which existed before w, is that of the first of writes. The
 // ciphertext of an encrypted value cannot be predicted, so only its key is compared.
-func (wc *writeChecker) proveRepeated(ctx context.Context, want *tlog.Record, seq uint64) error {
+func (wc *writeChecker) proveRepeated(ctx context.Context, w pendingWrite, writes []requestedOp, seq uint64) error {
+	want, add := &writes[0].record, writes[0].add
 	e, err := wc.inclusion.proveClaim(ctx, wc.via, Claim{Key: string(want.Key), Seq: &seq}, Consistency{})
-	if err == nil && (e.Record.Op != want.Op || (!verify.IsEncrypted(&e.Record) && e.Record.ValueHash != want.ValueHash)) {
+	if err != nil {
+		return err
+	}
+
+	// An earlier add can have left the same balance, but it commits to another request.
+	got := &e.Record
+	isCommitted := add != nil && add.isCommittedBy(got.ContentType, w.idempotencyKey, 0, len(writes))
+	hasContent := got.ValueHash == want.ValueHash && (got.ContentType == want.ContentType || isCommitted)
+	isCiphertext := add == nil && verify.IsEncrypted(got)
+	if got.Op != want.Op || (!hasContent && !isCiphertext) {
 		return invalidProof("record", "entry %d does not match the request", seq)
 	}
-	return err
+	return nil
 }
 
 // writeOne makes the call of a put or delete. If prove is set, it asks for a proof with the receipt.

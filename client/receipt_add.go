@@ -35,10 +35,7 @@ func acceptCommitments(ops []appendedOp, idempotencyKey string) (isCommitted boo
 			isCommitted = false
 			continue
 		}
-		add := op.add.steps[len(op.add.steps)-1]
-		r := integer.Request{IdempotencyKey: idempotencyKey, Index: i, Count: len(ops),
-			Amount: add.Amount.String(), Min: decimalOrEmpty(add.Min), Max: decimalOrEmpty(add.Max)}
-		if !r.IsCommittedBy(op.stored.ContentType) {
+		if !op.add.isCommittedBy(op.stored.ContentType, idempotencyKey, i, len(ops)) {
 			return false, invalidProof("record", "entry %d is the result of another request", op.seq)
 		}
 		op.record.ContentType = op.stored.ContentType
@@ -67,6 +64,14 @@ func newRequestedBatch(ops []BatchOp) []requestedOp {
 		}
 	}
 	return requested
+}
+
+// isCommittedBy reports whether contentType commits to the add, as entry index of a batch of count entries.
+func (a *requestedAdd) isCommittedBy(contentType, idempotencyKey string, index, count int) bool {
+	add := a.steps[len(a.steps)-1]
+	r := integer.Request{IdempotencyKey: idempotencyKey, Index: index, Count: count,
+		Amount: add.Amount.String(), Min: decimalOrEmpty(add.Min), Max: decimalOrEmpty(add.Max)}
+	return r.IsCommittedBy(contentType)
 }
 
 // readsLedger reports whether a, which may be nil, is its batch's first write of the key.

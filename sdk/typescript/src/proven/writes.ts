@@ -251,10 +251,11 @@ async function proveRepeated(
   context: Context,
 ): Promise<void> {
   const record = await proveIncluded(prover, op.key, seq, context);
-  const isSame = record.op === op.op && (envelopeOf(record) ?? record.valueHash === digest.hash);
-  const isSameAdd =
-    !op.addition || record.contentType === op.contentType || isCommitted(op, record);
-  check(isSame && isSameAdd, "the repeated entry does not match the request");
+  // An earlier add can have left the same balance, but it commits to another request.
+  const hasType = record.contentType === op.contentType || isCommitted(op, record);
+  const hasContent = hasType && record.valueHash === digest.hash;
+  const isCiphertext = !op.addition && !!envelopeOf(record);
+  check(record.op === op.op && (hasContent || isCiphertext), "the repeated entry does not match the request");
 }
 
 /** Returns the record in the portable proof of a receipt, if it has one. */
