@@ -21,14 +21,19 @@ import type { Using } from "./prover.js";
 import { max } from "./records.js";
 import { type KeyProver, selectRecord } from "./versions.js";
 
-/** Replaces each add with the put that its claimed balance implies, which must be within bounds. */
+const WRONG_SUM = "a balance is not the preceding version plus the amount";
+
+/**
+ * Replaces each add with the put that its claimed balance implies. It checks all that needs no
+ * proof: the bounds, and each sum whose operand the batch itself has written.
+ */
 export function settleAdds(
   writes: Operation[],
   balances: bigint[],
   idempotencyKey: ByteString,
 ): Operation[] {
   let next = 0;
-  return writes.map((op, i) => {
+  const settled = writes.map((op, i): Operation => {
     if (!op.addition) return op;
     const balance = balances[next++];
     const isAllowed = applyAddition(balance - op.addition.amount, op.addition) === balance;
@@ -43,25 +48,35 @@ export function settleAdds(
       noSubject: true,
     };
   });
+
+  const previous = new Map<ByteString, Operation>();
+  for (const op of settled) {
+    const earlier = previous.get(op.key);
+    if (op.addition && earlier)
+      check(
+        balanceWrittenBy(earlier) === BigInt(op.value as string) - op.addition.amount,
+        WRONG_SUM,
+      );
+    previous.set(op.key, op);
+  }
+  return settled;
 }
 
-/** Proves that each settled add has added its amount. `preceding` has the proven versions. */
+/** Proves the sum of each settled add that follows a version in `preceding`, which are proven. */
 export async function proveSums(
   prover: Using<"plain" | "erasures">,
   writes: Operation[],
   preceding: ReadonlyMap<ByteString, LedgerRecord | undefined>,
   context: Context,
 ): Promise<void> {
-  const violation = "a balance is not the preceding version plus the amount";
-  const previous = new Map<ByteString, Operation>();
+  const written = new Set<ByteString>();
   for (const op of writes) {
-    if (op.addition) {
+    if (op.addition && !written.has(op.key)) {
       const before = BigInt(op.value as string) - op.addition.amount;
-      const earlier = previous.get(op.key);
-      const read = () => readBalance(prover, preceding.get(op.key), before, context);
-      check((earlier ? balanceWrittenBy(earlier) : await read()) === before, violation);
+      const proven = await readBalance(prover, preceding.get(op.key), before, context);
+      check(proven === before, WRONG_SUM);
     }
-    previous.set(op.key, op);
+    written.add(op.key);
   }
 }
 

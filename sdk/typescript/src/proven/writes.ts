@@ -255,7 +255,10 @@ async function proveRepeated(
   const hasType = record.contentType === op.contentType || isCommitted(op, record);
   const hasContent = hasType && record.valueHash === digest.hash;
   const isCiphertext = !op.addition && !!envelopeOf(record);
-  check(record.op === op.op && (hasContent || isCiphertext), "the repeated entry does not match the request");
+  check(
+    record.op === op.op && (hasContent || isCiphertext),
+    "the repeated entry does not match the request",
+  );
 }
 
 /** Returns the record in the portable proof of a receipt, if it has one. */
