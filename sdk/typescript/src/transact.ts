@@ -6,7 +6,7 @@ import { ConditionFailedError, OutcomeUnknownError, checkArgument, hasCode } fro
 import type { Context, Transport } from "./http/transport.js";
 import { keyPath } from "./http/url.js";
 import type { Operation } from "./operation.js";
-import { proveEarlierAdds } from "./proven/earlier.js";
+import { proveEarlierAdds, proveEarlierEntries } from "./proven/earlier.js";
 import { proofFailure } from "./proven/failure.js";
 import type { Prover } from "./proven/prover.js";
 import { PlainReader, type Reader } from "./reader.js";
@@ -30,8 +30,9 @@ export interface TransactOptions extends CallOptions {
   /** Limits how often the function runs. The default is 100. */
   attempts?: number;
   /**
-   * Proves the commit like a batch with `prove`. For a `repeated` result, the function runs on the
-   * state before the earlier commit, and the receipt is `committed` if that has the same adds.
+   * Proves the commit like a batch with `prove`. For a `repeated` result, the entries and balances
+   * of the earlier commit are proven to be in the ledger. If it has adds, the function runs on the
+   * state before it, and the receipt is `committed` if the function makes the same adds.
    */
   prove?: boolean;
 }
@@ -107,16 +108,19 @@ export async function transact<T>(
     }
   }
   const { count, claim } = earlier;
-  if (prover && options.prove && claim.balances) {
+  if (prover && options.prove) {
     try {
       const context = { signal };
-      const tx = new Transaction(reader, prover.plain, context, claim.seq);
-      const writes = await findWrites(tx, body);
-      const verdicts =
-        writes.length === count
-          ? await proveEarlierAdds(prover, writes, key.idempotencyKey, claim, context)
-          : { committed: false };
-      Object.assign(claim, verdicts);
+      const records = await proveEarlierEntries(prover, claim, count, context);
+      if (claim.balances) {
+        const tx = new Transaction(reader, prover.plain, context, claim.seq);
+        const writes = await findWrites(tx, body);
+        const verdicts =
+          writes.length === count
+            ? await proveEarlierAdds(prover, writes, key.idempotencyKey, claim, records, context)
+            : { committed: false };
+        Object.assign(claim, verdicts);
+      }
     } catch (error) {
       throw new OutcomeUnknownError(toText(key.idempotencyKey), proofFailure(error));
     }

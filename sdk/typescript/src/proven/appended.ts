@@ -27,7 +27,8 @@ export interface Appended {
 }
 
 /** One request proves this many entries, and about this many bytes of their values. */
-const [MAX_INCLUDED, MAX_INCLUDED_BYTES] = [10_000, 6 << 20];
+export const MAX_INCLUDED = 10_000;
+const MAX_INCLUDED_BYTES = 6 << 20;
 const MISMATCH = "the proven entry does not match the request";
 
 /** Returns the proven records of writes. It asks for those that are not `shown` already. */

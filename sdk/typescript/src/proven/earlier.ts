@@ -1,21 +1,56 @@
-// Proves the adds that an earlier call has appended under a transaction's idempotency key.
+// Proves the entries that an earlier call has appended under a transaction's idempotency key.
 
-import { hasCommitment } from "../balance.js";
-import type { ByteString } from "../base/bytes.js";
+import { BALANCE_TYPE, hasCommitment } from "../balance.js";
+import { type ByteString, toByteString } from "../base/bytes.js";
+import { sha256 } from "../base/sha256.js";
 import { VerificationError, check } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import type { Operation } from "../operation.js";
+import type { LedgerRecord } from "../verify/record.js";
 import type { Claim } from "../writes.js";
-import { isCommitted, proveAppended } from "./appended.js";
+import { MAX_INCLUDED, isCommitted, proveAppended } from "./appended.js";
 import { chooseForConditions } from "./attached.js";
 import { proveSums, settleAdds } from "./balances.js";
 import type { Prover } from "./prover.js";
 import { selectAll } from "./versions.js";
-import { digestOf } from "./writes.js";
+import { checkPrincipal, digestOf } from "./writes.js";
+
+/**
+ * Returns the proven records of the `count` entries that a lookup of the key has claimed. It checks
+ * that they can be one batch of this client, and that they have the claimed balances.
+ */
+export async function proveEarlierEntries(
+  prover: Prover,
+  { seq: first, time, balances = [] }: Claim,
+  count: number,
+  context: Context,
+): Promise<LedgerRecord[]> {
+  check(count > 0 && count <= MAX_INCLUDED, "a transaction cannot have that many entries");
+  const seqs = Array.from({ length: count }, (_, i) => first + BigInt(i));
+  await prover.trust.load(context);
+  const shown = await prover.answers.include(seqs, context);
+  const records = seqs.map((seq) => {
+    const record = shown.proven.get(seq);
+    check(record, "the server withholds the proof of a written entry");
+    check(record.time === time, "an entry does not belong to the transaction");
+    checkPrincipal(prover, record.principal);
+    return record;
+  });
+
+  // A put can copy a balance, so the claim may list only some of these.
+  const stored = records.filter((r) => r.contentType.startsWith(BALANCE_TYPE));
+  const hashes = stored.map((r) => r.valueHash);
+  let next = 0;
+  for (const balance of balances) {
+    next = hashes.indexOf(sha256(toByteString(String(balance))), next) + 1;
+    check(next > 0, "a balance is not that of its entry");
+  }
+  return records;
+}
 
 /**
  * Proves that the entries of a claim commit to exactly the adds among `writes`, and that its
- * balances follow from those. `writes` must have as many operations as the claim has entries.
+ * balances follow from those. `writes` must have one operation for each of the proven `records`.
  * The earlier call may have had another function, so other adds are not an error.
  */
 export async function proveEarlierAdds(
@@ -23,6 +58,7 @@ export async function proveEarlierAdds(
   writes: Operation[],
   idempotencyKey: ByteString,
   claim: Claim,
+  records: LedgerRecord[],
   context: Context,
 ): Promise<Pick<Claim, "committed" | "signed">> {
   const { seq: first, time, balances = [] } = claim;
@@ -34,22 +70,17 @@ export async function proveEarlierAdds(
     seq: first + BigInt(i),
     time,
   }));
-  await prover.trust.load(context);
-  const shown = await prover.answers.include(
-    appended.map(({ seq }) => seq),
-    context,
-  );
-  const isExpected = ({ op, seq }: (typeof appended)[number]) => {
-    const record = shown.proven.get(seq);
-    check(record, "the server withholds the proof of a written entry");
+  const isExpected = (op: Operation, i: number) => {
+    const record = records[i];
     if (op.addition) return record.key === op.key && isCommitted(op, record);
     // A put can have another value in each run, such as a time, but must not hide a further add.
     return !hasCommitment(record.contentType);
   };
-  if (!appended.every(isExpected)) return { committed: false };
+  if (!settled.every(isExpected)) return { committed: false };
 
   const adds = appended.filter(({ op }) => op.addition);
-  await proveAppended(prover, adds, context, shown);
+  const proven = new Map(records.map((record) => [record.seq, record]));
+  await proveAppended(prover, adds, context, { proven });
   const keys = [...new Set(adds.map(({ op }) => op.key))];
   const { result } = await selectAll(prover, keys, { seq: first - 1n, values: false }, context);
   const preceding = new Map(keys.map((key, i) => [key, result.selections[i].record]));

@@ -176,7 +176,11 @@ function dependentKeys(ops: readonly Operation[]): ByteString[] {
   return [...new Set(dependent.map((op) => op.key))];
 }
 
-function checkPrincipal({ known, transport }: Using<"known" | "transport">, name: ByteString) {
+/** Checks that an entry names the access key as its writer, once a proof has shown that name. */
+export function checkPrincipal(
+  { known, transport }: Using<"known" | "transport">,
+  name: ByteString,
+): void {
   const isExpected = name === (known.own.principal ?? name) || transport.credentials.hasKeyChanged;
   check(isExpected, "the entry names another writer than the access key");
 }
