@@ -126,7 +126,8 @@ export async function* watch(
           if (fields.has("erasure")) {
             const event = fields.object("erasure");
             let erasure = parseErasure(event);
-            checkOrder(erasure.seq >= from && seqAfter(erasure.position) === erasure.seq + 1n);
+            const isNext = erasure.seq >= from && erasure.seq >= eventEnd;
+            checkOrder(isNext && seqAfter(erasure.position) === erasure.seq + 1n);
             if (checker) {
               const { unread } = exchange;
               const others = () => findSubjectIds(unread);
