@@ -105,6 +105,7 @@ func (wc *writeChecker) confirmChecks(ctx context.Context, w pendingWrite, ops [
 		_, _ = wc.checkpoints.fetchPublished(ctx, wc.via)
 	}
 	if out.FirstSeq < wc.own.sizeBefore(w) {
+		// The checks may have held only before a write that the client already knows of.
 		return invalidProof("record", "the checks were evaluated at %d entries, but the ledger had %d", out.FirstSeq, w.known)
 	}
 	if !prove {

@@ -164,16 +164,20 @@ func decodedEntry(w *listwire.Entry) (*Entry, error) {
 
 // checkFields returns an error if the fields of a decoded entry contradict each other.
 func (e *Entry) checkFields() error {
+	// Only an encrypted value that is neither shown nor erased can lack its encryption key.
+	canLackKey := !e.HasValue && !e.Erased && e.SubjectID != ""
 	switch {
 	case e.Op != OpPut && e.Op != OpDelete && e.Op != OpSegment:
 		return fmt.Errorf("client: entry %d has unknown op %.20q", e.Seq, e.Op)
 	case e.Batch != (Batch{}) && !e.Batch.contains(e.Seq):
+		// Watches and statements take the extent of a batch from any of its entries.
 		return fmt.Errorf("client: entry %d is not part of its batch", e.Seq)
 	case e.HasValue && e.Size != uint64(len(e.Value)):
 		return fmt.Errorf("client: entry %d has a value of %d bytes, but its size is %d", e.Seq, len(e.Value), e.Size)
 	case e.Expired && !e.Erased:
+		// An expiry is a kind of erasure, and only an erased value gets the proof of one.
 		return fmt.Errorf("client: entry %d is expired, but not erased", e.Seq)
-	case (e.KeyMissing && (e.HasValue || e.Erased || e.SubjectID == "")) || (e.Lost && !e.KeyMissing):
+	case (e.KeyMissing && !canLackKey) || (e.Lost && !e.KeyMissing):
 		return fmt.Errorf("client: entry %d cannot lack its key", e.Seq)
 	}
 	return nil

@@ -157,18 +157,27 @@ func (d *dispatcher) firstRequestOf(keys []string) []string {
 
 // checkKeys returns an error unless p is a response to a read of keys.
 func (p *listPage) checkKeys(keys []string, mayOmitValues bool) error {
-	if p.Entries == nil || p.Remaining != uint64(len(keys)-len(p.Entries)) || (len(p.Entries) == 0 && len(keys) > 0) {
+	// The caller asks again for the remaining keys, which would never end without progress.
+	accountsForAll := p.Entries != nil && p.Remaining == uint64(len(keys)-len(p.Entries))
+	makesProgress := len(p.Entries) > 0 || len(keys) == 0
+	if !accountsForAll || !makesProgress {
 		return fmt.Errorf("response has %d entries and %d remaining for %d keys", len(p.Entries), p.Remaining, len(keys))
 	}
+
+	// Later requests require this position, so it must identify the state that was read.
 	if size, err := seqAfter(p.Position); p.Position != "" && (err != nil || size != p.size()) {
 		return errors.New("position does not match as_of_seq")
 	}
+
 	for i, e := range p.Entries {
 		if e == nil {
-			continue
+			continue // The key has no live version.
 		}
+		isVersion := e.Key == keys[i] && e.Op == OpPut && e.Seq < p.size()
+		// The caller would take a missing value for an empty one.
 		isReadable := !e.Erased && !e.KeyMissing
-		if e.Key != keys[i] || e.Op != OpPut || e.Seq >= p.size() || (e.HasValue != isReadable && (e.HasValue || !mayOmitValues)) {
+		hasExpectedValue := e.HasValue == isReadable || (!e.HasValue && mayOmitValues)
+		if !isVersion || !hasExpectedValue {
 			return fmt.Errorf("entry %d is not a value of key %.100q in the state that was read", e.Seq, keys[i])
 		}
 	}

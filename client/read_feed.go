@@ -71,6 +71,7 @@ func (f *feedChecker) check(ctx context.Context, e *Entry) error {
 		return err
 	}
 	if r == nil || !f.selects(r) {
+		// The entry may be genuine, but the caller relies on its prefix.
 		return invalidProof("record", "entry %d was not requested", e.Seq)
 	}
 	if f.stored {
@@ -92,6 +93,7 @@ func (f *feedChecker) check(ctx context.Context, e *Entry) error {
 // can return nil for an entry that is not selected.
 func (f *feedChecker) seek(ctx context.Context, seq uint64) (*tlog.Record, error) {
 	if seq < f.next || seq+1 == 0 {
+		// Everything below f.next is settled, including the unselected rest of a batch.
 		return nil, invalidProof("ledger", "got entry %d, want %d or later", seq, f.next)
 	}
 	if err := f.skipTo(ctx, seq); err != nil {
@@ -288,6 +290,8 @@ func (o *EntriesOptions) readKind() readKind {
 // listAndCheck reads the unverified list, and passes it through a feedChecker. The list must extend to the
 // checkpoint that was newest when it started, and to the client's own writes.
 func (fp *feedProver) listAndCheck(ctx context.Context, via sender, o EntriesOptions, yield func(*Entry) bool) error {
+	// Fix the size that the list must reach. An older checkpoint would let the server cut off the
+	// newest entries, so it must cover what the client knows, be recent, and cover any cursor.
 	begun, err := fp.checkpoints.awaitCheckpoint(ctx, via, 0)
 	if err != nil {
 		return err
@@ -303,6 +307,7 @@ func (fp *feedProver) listAndCheck(ctx context.Context, via sender, o EntriesOpt
 	if err := fp.checkpoints.admitPart(ctx, via, begun.Size, 0); err != nil {
 		return err
 	}
+
 	feed := feedChecker{
 		prover:     fp,
 		via:        via,
@@ -317,8 +322,11 @@ func (fp *feedProver) listAndCheck(ctx context.Context, via sender, o EntriesOpt
 	}
 	defer func() { feed.ahead.stop() }()
 	if o.Limit > 0 && o.Prefix == "" {
+		// Every entry is selected, so no record after the limit is needed.
 		feed.end = o.From + o.Limit
 	}
+
+	// Prove each entry, and that no selected entry is missing before it.
 	o.Consistency = Consistency{} // A lagging node would stop before the checkpoint.
 	count := uint64(0)
 	for e, err := range via.listEntries(ctx, o) {
@@ -337,6 +345,8 @@ func (fp *feedProver) listAndCheck(ctx context.Context, via sender, o EntriesOpt
 			return nil
 		}
 	}
+
+	// The server claims that the list has ended. Prove that no selected entry follows.
 	if more, err := feed.skipAndReport(ctx, begun.Size, &o); err != nil || !more {
 		return err
 	}

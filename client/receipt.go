@@ -115,13 +115,19 @@ func (wc *writeChecker) checkNew(
 	ctx context.Context, w pendingWrite, ops []requestedOp, first uint64,
 ) (repeated bool, err error) {
 	if first+uint64(len(ops)) < first {
+		// The end of the batch would wrap around, and the client would remember a false ledger size.
 		return false, invalidProof("record", "invalid seq %d", first)
 	}
+
+	// A write follows the version that its condition names.
 	for i := range ops {
 		if condition := ops[i].condition; condition.kind == ifSeq && condition.seq >= first {
 			return false, invalidProof("record", "entry %d cannot succeed version %d", first, condition.seq)
 		}
 	}
+
+	// An old entry is a valid result only if another call has used the caller's idempotency key. A
+	// relay could name any old entry, so this one must match the request.
 	if first < wc.own.sizeBefore(w) && w.mayRepeat && !wc.own.hasReceipt(first) {
 		if err := wc.proveRepeated(ctx, w, withoutChecks(ops), first); err != nil {
 			return false, err
@@ -131,6 +137,7 @@ func (wc *writeChecker) checkNew(
 	if repeated, err = wc.own.claimSeq(w, first); err == nil {
 		return repeated, nil
 	}
+
 	// A failover or a restore may have reassigned the seq, which the ledger's checkpoint then shows.
 	pinned := wc.checkpoints.history.pinned().Size
 	if _, fetchErr := wc.checkpoints.fetchPublished(ctx, wc.via); fetchErr != nil && !IsCode(fetchErr, CodeNoRoute) {
@@ -209,6 +216,7 @@ func (wc *writeChecker) writeOne(
 	if r.upload != nil {
 		var whole bool
 		if ops[0].record.ValueSize, ops[0].record.ValueHash, whole = r.upload.sentValue(); !whole {
+			// The receipt could match the part that was sent, and confirm a truncated value.
 			return Receipt{}, wc.own.unknownOutcome(w, invalidProof("value", "the receipt arrived before the whole value was sent"))
 		}
 	}
@@ -254,6 +262,7 @@ func (wc *writeChecker) proveReceipt(ctx context.Context, op *requestedOp, out *
 		return err
 	}
 	if e.Leaf != out.LeafHash {
+		// A relay can alter the value, and compute the leaf hash that the request would have had.
 		return invalidProof("record", "receipt does not match the record of entry %d", out.Seq)
 	}
 	hashes, err := verify.ParseHashes(proofs.Consistency)

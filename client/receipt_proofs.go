@@ -211,10 +211,13 @@ func (wc *writeChecker) fetchEntries(ctx context.Context, ops []appendedOp) (*pr
 func (wc *writeChecker) checkStoredValue(ctx context.Context, op appendedOp, s *provenState) error {
 	r, want := op.stored, &op.record
 	if contentType, subjectID := verify.DescribeValue(r); subjectID == "" {
+		// A relay has removed the subject, so an erasure would leave this value readable.
 		return invalidProof("record", "entry %d was stored without its subject, so it is not encrypted and cannot be erased", r.Seq)
 	} else if r.Op != tlog.OpPut || string(r.Key) != string(want.Key) || r.ValueSize != want.ValueSize || contentType != want.ContentType {
 		return invalidProof("record", "entry %d does not match the request", r.Seq)
 	}
+
+	// The record has only a salted hash, so the value and its subject must be shown or read back.
 	c, err := s.contentOf(r)
 	if err != nil {
 		return err

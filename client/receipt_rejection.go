@@ -102,10 +102,12 @@ func (wc *writeChecker) checkRejection(ctx context.Context, err error, ops []req
 }
 
 // proveRejection proves that a state of op's key justifies rejection, and records that state in it.
+// Without this proof, a relay could report a conflict or a lack of funds that never existed.
 func (wc *writeChecker) proveRejection(ctx context.Context, rejection *Error, op *requestedOp, since uint64) error {
 	if op.isRangeCheck() {
 		return wc.proveRangeRejection(ctx, rejection, op)
 	}
+
 	key := string(op.record.Key)
 	s, err := wc.versions.proveSelected(ctx, wc.via, key, Selector{}, Consistency{})
 	if err != nil {
@@ -117,16 +119,23 @@ func (wc *writeChecker) proveRejection(ctx context.Context, rejection *Error, op
 	if state != nil {
 		w.rest = state.Seq
 	}
+
+	// The key may have changed since the rejection, so search its versions from the newest.
 	for older := []tlog.Record(nil); ; {
 		if ok, err := wc.justifyRejection(ctx, rejection, op, state); err != nil {
 			return err
 		} else if ok {
 			break
 		}
+
+		// An older version was replaced before the write was sent, so the ledger cannot have seen it.
 		if since == 0 || state == nil || state.Seq < since {
 			return &ProofError{Step: "record", Err: errRejectionOutdated}
 		}
-		if op.add != nil { // Skip to the version that the server names.
+
+		if op.add != nil {
+			// A busy account has too many versions to search. Skip to the one that the server names,
+			// but not to one that was replaced before since.
 			seq := min(state.Seq-1, max(rejection.Seq, since-1))
 			if s, err = wc.versions.proveSelected(ctx, wc.via, key, AsOfSeq(seq), Consistency{}); err != nil {
 				return err
@@ -144,6 +153,8 @@ func (wc *writeChecker) proveRejection(ctx context.Context, rejection *Error, op
 			state, older = &older[0], older[1:]
 		}
 	}
+
+	// The caller may retry with this seq, so it must be the proven one and not the server's claim.
 	rejection.Proven, rejection.Seq, rejection.HasSeq = s.proven, 0, state != nil
 	if state != nil {
 		rejection.Seq = state.Seq

@@ -61,15 +61,18 @@ func (c *Client) shareWrite(ctx context.Context, r *call, key string, isEligible
 	if !fitsInList || !c.direct().requiring(r.position).canShare(ctx) || r.checkSendable(ctx) != nil {
 		return c.sendUnlisted(ctx, r)
 	}
+
 	s := &c.sharing.writes
 	if r.wantsPortable || r.proofs > proveEncrypted { // Other writes must not wait for a checkpoint.
 		s = &c.sharing.proven
 	} else if r.listedKind() == listwire.Batch {
 		s = &c.sharing.batches
 	}
+
 	w := &sharedWrite{ctx: ctx, call: r, key: key}
 	result, err := s.do(ctx, w, size, c.sendWrites)
 	if err == nil && !result.isFinal {
+		// A list is sent only once. The write's idempotency key makes its own request safe.
 		listed := result.receipt
 		result = c.sendUnlisted(ctx, w.newOwnCall())
 		lackedOnlyProof := !listed.Time.IsZero()
@@ -78,6 +81,7 @@ func (c *Client) shareWrite(ctx context.Context, r *call, key string, isEligible
 			result.receipt.Replayed = listed.Replayed
 		}
 	}
+
 	// No sender that locks w later reads the caller's value.
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -86,6 +90,7 @@ func (c *Client) shareWrite(ctx context.Context, r *call, key string, isEligible
 		err = result.err
 	}
 	if err != nil && w.maybeApplied && !errors.As(err, new(*OutcomeUnknownError)) {
+		// This error is not about the list, which may have applied the write or may still do so.
 		err = r.outcomeUnknown(err)
 	}
 

@@ -64,9 +64,11 @@ func (c *Client) addOthers(ctx context.Context, lines []*StatementLine) error {
 		for _, seq := range l.otherSeqs() {
 			switch e := entries[seq]; {
 			case e == nil && c.verifiesReads() && own.prefixes == nil:
+				// An access key without prefixes may read every entry, so the server has withheld one.
 				return invalidProof("record", "the batch of entry %d lacks entry %d", l.Seq, seq)
 			case e == nil:
 			case !e.Time.Equal(l.Time) || e.Principal != l.Entry.Principal:
+				// No hash covers the extent of a batch, but all its entries have one time and one writer.
 				return invalidProof("record", "entry %d cannot be in the batch of entry %d", seq, l.Seq)
 			default:
 				l.addOther(e)

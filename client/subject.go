@@ -96,6 +96,7 @@ func (c *Client) erase(ctx context.Context, s Subject, allPrefixes bool) (*Erasu
 	if err := s.check(); err != nil {
 		return nil, err
 	}
+
 	request := struct {
 		Subject
 		AllPrefixes bool `json:"all_prefixes,omitempty"`
@@ -114,21 +115,29 @@ func (c *Client) erase(ctx context.Context, s Subject, allPrefixes bool) (*Erasu
 	if w.Receipt == nil {
 		return nil, fmt.Errorf("client: %w; its id is %s", ErrNoReceipt, sanitizeText(w.ID))
 	}
+
+	// A relay can return a genuine receipt without passing the request on. The receipt must
+	// therefore be the result of this erasure.
 	r, err := c.values.acceptErasureReceipt(ctx, c.direct(), append(w.Receipt, '\n'), w.ID)
 	switch {
 	case err != nil:
 	case (s.Name != "" && r.Subject != s.Name) || (s.ID != "" && !strings.EqualFold(r.SubjectID, s.ID)):
 		err = invalidProof("subject", "the receipt is for another subject")
 	case r.Record.Seq < min(known, c.own.knownSize()): // A failover voids what the client knew.
+		// Every erasure appends a status, and an older one need not cover the newest values.
 		err = invalidProof("status", "the receipt is for an earlier erasure, in entry %d", r.Record.Seq)
 	case r.Expired && !r.WasErased:
 		err = invalidProof("status", "the receipt is for an expiry, which leaves the newer values")
-	case !r.Complete && r.ErasedThrough <= w.DestroyedThrough: // Otherwise this or a concurrent erasure is pending.
+	case !r.Complete && r.ErasedThrough <= w.DestroyedThrough:
+		// The response calls the keys destroyed, and its receipt does not. Otherwise an incomplete
+		// receipt means that this or a concurrent erasure is pending.
 		err = invalidProof("status", "the receipt does not state that the keys were destroyed")
 	}
 	if err != nil {
 		return nil, &OutcomeUnknownError{Err: fmt.Errorf("verifying the receipt: %w", err)}
 	}
+
+	// No proof covers the other fields of the response.
 	if !r.Complete {
 		r.PendingReason, r.DestroyAt = sanitizeText(w.PendingReason), w.DestroyAt
 	}

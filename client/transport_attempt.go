@@ -56,6 +56,8 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 	if r.upload != nil {
 		r.upload.attachTo(req)
 	}
+
+	// Options.Header can replace the user agent, but not the headers of the call, which follow it.
 	req.Header.Set("User-Agent", userAgent())
 	for name, values := range d.opts.Header {
 		req.Header[name] = values
@@ -82,18 +84,21 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 	if r.isWrite() {
 		r.sent = sentRequest{isLate: d.setResendHeaders(req.Header, r)}
 	}
+
 	resp, err := d.exchange(req, endpoint, r)
 	if err != nil {
 		err = withCause(ctx, endpoint, fmt.Errorf("client: %w", err))
 		return nil, dial.WithProxy(err, d.standardTransport(), req)
 	}
-	if !r.probe {
+
+	if !r.probe { // A probe has no access key, so its status shows nothing about the key.
 		d.renewal.recordStatus(accessKey, resp.StatusCode)
 	}
 	if err := d.observeResponse(endpoint, resp); err != nil && !r.probe {
 		resp.Body.Close()
 		return nil, err
 	}
+
 	d.opts.reportIgnored(resp.Header.Get("X-Scribe-Ignored"))
 	r.trail.observe(resp.Header.Get("X-Scribe-List"))
 	d.opts.reportHint(resp.Header.Get("X-Scribe-Hint"))

@@ -99,7 +99,8 @@ func (t *requestTrace) progress() requestProgress {
 }
 
 // sendTraced sends req with the HTTP client. If the request was seen not to be written completely, the
-// error is an *unsentError.
+// error is an *unsentError. A caller takes that as evidence that a write was not applied, so any doubt
+// leaves the error as it is (docs/reference/retries.md#evidence-that-a-write-was-not-applied).
 func (d *dispatcher) sendTraced(req *http.Request, endpoint string) (_ *http.Response, wasRepeated bool, _ error) {
 	ctx := req.Context()
 	var trace requestTrace
@@ -129,8 +130,10 @@ func (d *dispatcher) sendTraced(req *http.Request, endpoint string) (_ *http.Res
 		// With TLS 1.3, the alert arrives after the request was written, but the server has read none of it.
 		err = &unsentError{error: err}
 	case isPartial && hasStopped:
+		// The server lacks the end of the request, and nothing is left to send it.
 		err = &unsentError{error: err, isPartial: true}
 	case !progress.hasHeaders && hasEndedEarly:
+		// No try has written its headers, and none is still running.
 		err = &unsentError{error: err}
 	}
 	return nil, progress.wasRepeated, err

@@ -41,6 +41,7 @@ func (t *transaction) proveEarlierCommit(ctx context.Context, r *BatchReceipt) e
 	}
 	for _, e := range entries {
 		if e.stored.Time != r.Time.UnixMicro() {
+			// No hash covers the extent of a batch, but all its entries have one time and one writer.
 			return invalidProof("record", "entry %d does not belong to the transaction", e.seq)
 		}
 		if err := wc.own.checkPrincipal(e.stored.Principal, false); err != nil {

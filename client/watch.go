@@ -154,6 +154,8 @@ func (w *watch) start(ctx context.Context) (err error) {
 	return proofRequestError("watching the ledger's entries", err)
 }
 
+// run follows one node after another, until the caller stops or an error is final. Until a node has
+// accepted the watch, it gives up after Options.Rounds like any other call.
 func (w *watch) run(ctx context.Context) error {
 	c, n := w.c, len(w.c.endpoints)
 	c.surveyIfDue(ctx, w.newCall())()
@@ -164,23 +166,33 @@ func (w *watch) run(ctx context.Context) error {
 		} else if attempt > 0 {
 			order = c.nextRound(ctx, w.newCall(), order)
 		}
+
 		err := w.followWithCurrentCredential(ctx, order.endpointAt(attempt))
-		if err == nil || w.callbackErr != nil || errors.Is(err, ErrWatchedLostTail) || isVerdict(err) ||
-			(errors.Is(err, ErrUnprovable) && !IsCode(err, CodeCannotSign)) { // A member that signs may return.
+		if err == nil || w.callbackErr != nil {
 			return err
 		}
+		// The caller must learn of lost entries and of a false proof, which another node would hide.
+		if errors.Is(err, ErrWatchedLostTail) || isVerdict(err) {
+			return err
+		}
+		if errors.Is(err, ErrUnprovable) && !IsCode(err, CodeCannotSign) { // A member that signs may return.
+			return err
+		}
+
 		w.failures++
 		again := c.isTransient(ctx, err)
 		if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusInternalServerError {
 			again = w.failures < n // Data that is corrupt on one node may be intact on another.
 		}
-		if ctx.Err() != nil || !again || errors.As(err, new(*ProtocolError)) || (!w.begun && w.failures >= c.opts.Rounds*n) {
+		cannotBegin := !w.begun && w.failures >= c.opts.Rounds*n
+		if ctx.Err() != nil || !again || errors.As(err, new(*ProtocolError)) || cannotBegin {
 			return cmp.Or(ctx.Err(), err)
 		}
+
 		if w.begun && w.o.Interrupted != nil {
 			w.o.Interrupted(err)
 		}
-		if w.failures%n == 0 {
+		if w.failures%n == 0 { // Every endpoint has had its turn.
 			if err := c.opts.Sleep(ctx, c.retryDelay(w.failures/n, err)); err != nil {
 				return err
 			}
@@ -230,6 +242,8 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 	if err := w.c.checkGeneration(at); err != nil {
 		return err
 	}
+
+	// Open the stream. A node sends heartbeats, so silence means that it or the connection has failed.
 	endpoint := w.c.endpoints[at]
 	name := cmp.Or(w.c.opts.Name, endpoint)
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -247,14 +261,18 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 		return err
 	}
 	defer resp.Body.Close()
+
 	from, err := strconv.ParseUint(resp.Header.Get("X-Scribe-From"), 10, 64)
 	if resp.StatusCode != http.StatusOK || err != nil {
 		_, err = w.c.readResponse(endpoint, r, resp)
 		return w.explainRejection(ctx, resp.Header, err)
 	}
 	if err := checkExprApplied(resp.Header); err != nil {
+		// The stream of an older node would lack an option on which the caller relies.
 		return &ProtocolError{Path: watchPath, Problem: err.Error()}
 	}
+
+	// Another cluster may have lost entries that the caller has, and reused their seqs.
 	cluster := resp.Header.Get("X-Scribe-Cluster")
 	if w.begun && cluster != w.cluster {
 		w.leaveCluster(generationOf(resp.Header), cluster)
@@ -263,6 +281,9 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 		return err
 	}
 	w.cluster = cluster
+
+	// The node chooses the start only if the watch has none, or starts inside a batch. A later
+	// stream therefore cannot skip entries by its header.
 	w.alignToBatch(from)
 	w.o.From = cmp.Or(w.o.From, &from)
 	w.adoptPosition(resp.Header.Get("X-Scribe-Position"))
@@ -271,10 +292,12 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 		w.begun, w.delivered = true, resumePoint{*w.o.From, w.o.After}
 	}
 	reportBeyondEnd(resp.Header, w.o.BeyondEnd)
+
 	// A near deadline must not shorten the probes, because a watch is expected to be idle.
 	watchdog := func() func() { return w.c.startWatchdog(context.WithoutCancel(ctx), endpoint, spare, cancel) }
 	lines := w.newLineScanner(guardedReader{idleTimeoutReader{resp.Body, silent}, watchdog})
 	for lines.Scan() {
+		// Another call may have learned of a failover since the stream was opened.
 		if err := w.c.checkGeneration(at); err != nil {
 			return err
 		}
@@ -286,6 +309,8 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 		}
 		w.failures = 0
 	}
+
+	// A node ends a watch with a final line, so this stream was cut off.
 	if context.Cause(ctx) == errHangs {
 		leave()
 	}
@@ -358,7 +383,9 @@ func (w *watch) leaveCluster(generation uint64, cluster string) {
 // enterCluster checks that the watch can continue without a gap in the given cluster and
 // generation.
 func (w *watch) enterCluster(ctx context.Context, generation uint64, cluster string) error {
-	if generation > 0 && generation == w.generation && cluster != w.cluster && cluster != "" && w.cluster != "" {
+	isOtherCluster := cluster != w.cluster && cluster != "" && w.cluster != ""
+	if generation > 0 && generation == w.generation && isOtherCluster {
+		// Neither cluster continues the other, so no key change states where their histories part.
 		return fmt.Errorf("client: clusters %q and %q were created by competing failovers, so possibly %w", w.cluster, cluster, ErrWatchedLostTail)
 	}
 	if !w.begun || generation == w.generation {
@@ -366,8 +393,12 @@ func (w *watch) enterCluster(ctx context.Context, generation uint64, cluster str
 		return nil
 	}
 	if generation < w.generation {
+		// A failover has replaced this cluster, so its newer entries are not the ledger's.
 		return fmt.Errorf("client: %w", ErrOutdated)
 	}
+
+	// Each failover since the watch's generation states how many entries it has kept. The watch can
+	// continue only if all of them have kept every entry that it has passed.
 	changes, err := w.c.FetchKeyChanges(ctx)
 	if err != nil {
 		return err
@@ -385,6 +416,7 @@ func (w *watch) enterCluster(ctx context.Context, generation uint64, cluster str
 			return nil
 		}
 	}
+
 	return errors.New("client: the ledger has a new cluster, which has not yet published its failover point")
 }
 
@@ -401,6 +433,7 @@ func (w *watch) handleLine(ctx context.Context, line []byte, endpoint string, h 
 		err := w.unreadable.addEvent(cause, line)
 		return err == nil, err
 	}
+
 	e := new(Entry)
 	if w.yieldBatch == nil {
 		err = e.UnmarshalJSON(line)
@@ -410,20 +443,26 @@ func (w *watch) handleLine(ctx context.Context, line []byte, endpoint string, h 
 		err = invalid
 	}
 	if err != nil {
+		// Only the final line is left. It states the seq at which the watch can resume.
 		var end wireFailure
 		if json.Unmarshal(line, &end) != nil || end.Resume == nil {
 			return false, &ProtocolError{Path: watchPath, Problem: err.Error()}
 		}
 		if w.o.Until > 0 && *end.Resume >= w.o.Until {
+			// The node could otherwise omit the last entries by ending the watch early.
 			return false, w.feed.finish(ctx, w.o.Until)
 		}
+		// A watch that has a position moves only to another one, so that the next node can still
+		// detect lost entries.
 		if w.o.After == "" || end.Position != "" {
 			w.o.From = new(max(*w.o.From, *end.Resume))
 			w.adoptPosition(end.Position)
 		}
 		return false, end.toError(endpoint, h)
 	}
+
 	if e.Seq < *w.o.From {
+		// The caller has this entry already, or has not asked for it.
 		return false, &ProtocolError{Path: watchPath, Problem: fmt.Sprintf("got entry %d, want %d or later", e.Seq, *w.o.From)}
 	}
 	if w.feed != nil {

@@ -132,6 +132,8 @@ func (f *feedChecker) checkBatch(ctx context.Context, entries []*Entry, end uint
 		lastTime = next.skipped.Time
 	}
 	if startsEarly && lastTime != first.Time.UnixMicro() {
+		// A server could otherwise repeat entries before the requested seq by calling them one batch.
+		// Times never decrease, so the first and the last record decide.
 		return invalidProof("record", "the entries from %d up to %d cannot be one batch", first.Seq, end)
 	}
 	*f = next

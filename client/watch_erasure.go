@@ -108,6 +108,7 @@ func (f *feedChecker) checkErasure(
 func (f *feedChecker) checkSkippedErasure(ctx context.Context, e Erasure, upcoming iter.Seq[erasure.KeyID]) error {
 	key, isValid := e.lastKey()
 	if !isValid {
+		// Every status covers generation 0, even the zero status of a subject that was never erased.
 		return invalidProof("status", "no receipt covers the erasure in entry %d", e.Seq)
 	}
 	status, err := f.proveStatus(ctx, key, upcoming)
@@ -115,8 +116,10 @@ func (f *feedChecker) checkSkippedErasure(ctx context.Context, e Erasure, upcomi
 	case err != nil:
 		return err
 	case !status.IsErased(key):
+		// A false erasure would make the watcher drop values that are still readable.
 		return invalidProof("status", "no receipt covers the erasure in entry %d", e.Seq)
 	case e.status().WasErased() && !status.WasErased():
+		// An expiry covers the claimed generation too, but it leaves the subject's newer values.
 		return invalidProof("status", "the server calls entry %d an erasure, but the receipt shows only an expiry", e.Seq)
 	}
 	f.advance()
