@@ -75,6 +75,10 @@ def encode_balances(receipt: scribe.Receipt | None) -> Fields:
     return {"balances": [str(balance) for balance in receipt.balances] if receipt else []}
 
 
+def fail_on_erasure(_: scribe.Erasure) -> None:
+    raise RuntimeError("the watch has delivered an erasure")
+
+
 class Driver:
     client: Any = None
     writer: Any = None
@@ -85,7 +89,12 @@ class Driver:
         if op in ("put", "add", "delete"):
             receipt = await result_of(getattr(self.client, op)(**to_arguments(fields)))
             return {"seq": receipt.seq} | encode_balances(receipt)
-        if op in ("history", "range", "query", "entries", "watch"):
+        if op in ("erase", "erasure_receipt"):
+            await result_of(getattr(self.client, op)(**fields))
+            return {}
+        if fields.pop("erasures", False):
+            fields["on_erasure"] = fail_on_erasure
+        if op in ("history", "range", "query", "entries", "watch", "subject_records"):
             entries = await list_of(getattr(self.client, op)(**to_arguments(fields)))
             return [encode_entry(entry) for entry in entries]
         return await getattr(self, op)(fields)
@@ -134,10 +143,18 @@ class Driver:
         steps = [(op.pop("op"), to_arguments(op)) for op in fields.pop("ops", [])]
 
         def blocking(tx: scribe.Transaction) -> list[Any]:
-            return [getattr(tx, op)(**arguments) for op, arguments in steps]
+            def run(op: str, arguments: Fields) -> Any:
+                result = getattr(tx, op)(**arguments)
+                return list(result) if op == "range" else result
+
+            return [run(op, arguments) for op, arguments in steps]
 
         async def suspending(tx: scribe.AsyncTransaction) -> list[Any]:
-            return [await result_of(getattr(tx, op)(**arguments)) for op, arguments in steps]
+            async def run(op: str, arguments: Fields) -> Any:
+                result = getattr(tx, op)(**arguments)
+                return await (list_of(result) if op == "range" else result_of(result))
+
+            return [await run(op, arguments) for op, arguments in steps]
 
         done = await result_of(self.client.transact(suspending if IS_ASYNC else blocking, **fields))
         entries = [e for (op, _), e in zip(steps, done.value or [], strict=False) if op == "get"]

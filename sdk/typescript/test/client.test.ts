@@ -436,3 +436,18 @@ test("bad input is rejected before anything is sent", async () => {
     expect(() => new Client(ledger.url, { verify })).toThrow("invalid verifier key");
   expect(() => new Client(ledger.url, { verify: undefined })).toThrow("verify is undefined");
 });
+
+test("a receipt that arrives before the end of its stream is rejected", async () => {
+  const client = new Client(ledger.url, {
+    verify: ledger.key,
+    fetch: (url, init) => fetch(url, init?.method === "PUT" ? { ...init, body: "10" } : init),
+  });
+  async function* unfinished() {
+    yield Buffer.from("10");
+    await new Promise(() => undefined);
+  }
+  await expect(client.putStream("truncated", unfinished())).rejects.toMatchObject({
+    name: "OutcomeUnknownError",
+    message: expect.stringContaining("before the whole value was sent") as string,
+  });
+});

@@ -36,7 +36,12 @@ const staleness = (r) => ({ stale: r.stale, maxStalenessMs: r.max_staleness_ms }
 const cancel = (r) => ({ signal: r.cancel_ms && AbortSignal.timeout(r.cancel_ms) });
 const bounds = (r) => defined({ min: r.min && BigInt(r.min), max: r.max && BigInt(r.max) });
 const writing = (r) => ({ idempotencyKey: r.idempotency_key, prove: r.prove });
-const watching = (r) => ({ from: r.from, prefix: decode(r.prefix), limit: r.count });
+const watching = (r) => ({
+  from: r.from,
+  prefix: decode(r.prefix),
+  limit: r.count,
+  onErasure: r.erasures && failOnErasure,
+});
 
 async function fetchOf(r) {
   if (r.fetch) return FETCHES[r.fetch];
@@ -69,6 +74,10 @@ function detailsOf({ outcome, reason, amountsUnproven }) {
     reason_balance: reason?.balance?.toString(),
     amounts_unproven: amountsUnproven,
   };
+}
+
+function failOnErasure() {
+  throw new Error("the watch has delivered an erasure");
 }
 
 async function collect(entries, convert = entryOf) {
@@ -104,6 +113,7 @@ const operations = {
       .put(decode(r.key), decode(r.value), {
         ...condition(r),
         contentType: r.content_type,
+        ...defined({ subject: r.subject }),
         ...writing(r),
         ...cancel(r),
       })
@@ -159,6 +169,9 @@ const operations = {
       }),
     ),
   watch: (r) => collect(client.watch(watching(r))),
+  erase: (r) => client.erase(r.subject ?? { id: r.subject_id }).then(() => ({})),
+  erasure_receipt: (r) => client.erasureReceipt(r.subject_id).then(() => ({})),
+  subject_records: (r) => collect(client.subjectRecords(r.subject)),
   watch_batches: (r) => collect(client.watchBatches(watching(r)), (batch) => batch.map(entryOf)),
   async add(r) {
     const { seq, balance } = await client.add(decode(r.key), BigInt(r.amount), {
@@ -185,11 +198,12 @@ const operations = {
         const key = decode(op.key);
         if (op.op === "add") tx.add(key, BigInt(op.amount), bounds(op));
         else if (op.op === "put") tx.put(key, decode(op.value));
+        else if (op.op === "range") await collect(tx.range({ prefix: decode(op.prefix) }), String);
         else reads.push(encode((await tx.get(key))?.value));
       }
       return reads;
     };
-    const { value, receipt } = await client.transact(body, { idempotencyKey: r.idempotency_key });
+    const { value, receipt } = await client.transact(body, writing(r));
     return { reads: value, balances: receipt?.balances?.map(String) };
   },
   async transfer(r) {

@@ -25,7 +25,7 @@ import (
 //	close                                                               {}; closes only the client
 //	accept_loss                                                         {}
 //	put       key, value, content_type, if_seq, if_absent,              {"seq"}
-//	          idempotency_key, prove, cancel_ms
+//	          idempotency_key, prove, cancel_ms, subject
 //	delete    key, if_seq, idempotency_key                              {"seq"}
 //	get       key, seq, as_of, as_of_time, stale, max_staleness_ms,     ENTRY or null
 //	          cancel_ms
@@ -36,11 +36,11 @@ import (
 //	          page_size, stale, max_staleness_ms
 //	query     index, eq, page_size, as_of_time                          all results
 //	entries   from, prefix, page_size, to_time                          all but segment records
-//	watch     from, prefix, count                                       the first count of those
-//	watch_batches  from, prefix, count                                  count lists of ENTRY
+//	watch     from, prefix, count, erasures                             the first count of those
+//	watch_batches  from, prefix, count, erasures                        count lists of ENTRY
 //	batch     ops, idempotency_key, prove                               {"first_seq", "balances"}
 //	add       key, amount, min, max, idempotency_key, prove             {"seq", "balances"}
-//	transact  ops, idempotency_key                                      {"balances", "reads"}
+//	transact  ops, idempotency_key, prove                               {"balances", "reads"}
 //	transfer  from, to, amount                                          {}
 //	pay       transfers, details                                        their outcomes
 //	bulk      prefix, count, value_size                                 {"seqs"}
@@ -54,6 +54,9 @@ import (
 //	evidence  prefix, start, end, history, as_of_time, from_time,       the records; writes the page
 //	          to_time, path
 //	check_evidence  path, verify                                        the records
+//	erase     subject or subject_id                                     {}
+//	erasure_receipt  subject_id                                         {}
+//	subject_records  subject                                            all entries
 //	relayed   call, a dishonest.Call                                    a dishonest.Result
 //
 // as_of is the last seq that a read sees. Each of ops has op (put, delete or check), key, value,
@@ -66,8 +69,9 @@ import (
 // With details, each outcome is an sdkOutcome.
 //
 // An add can also be one of ops. Its numbers, and the result of get_integer, are decimal strings.
-// The ops of transact are adds, puts and gets, and reads has the value of each get. cancel_ms cancels
-// a call from outside, if the language can. At the end of stdin, a driver exits and closes nothing.
+// The ops of transact are adds, puts, gets and ranges of a prefix, and reads has the value of each
+// get. With erasures, a watch asks for erasures, and fails if it delivers one. cancel_ms cancels a
+// call from outside, if the language can. At the end of stdin, a driver exits and closes nothing.
 func TestSDK(t *testing.T) {
 	t.Cleanup(func() {
 		for _, l := range languages {
@@ -91,6 +95,7 @@ func TestSDK(t *testing.T) {
 		"dishonest":     sdkDishonestRelay,
 		"failing":       sdkFailingRelay,
 		"past-time":     sdkPastTime,
+		"forged-writes": sdkForgedWrites,
 		"forged":        func(t *testing.T) { sdkForged(t, false) },
 		"forged-json":   func(t *testing.T) { sdkForged(t, true) },
 		"tampered":      func(t *testing.T) { sdkTampered(t, false) },

@@ -84,12 +84,13 @@ func (g *goDriver) dispatch(ctx context.Context, r sdkRequest) (any, error) {
 	key, prefix, pageSize := r.text("key"), r.text("prefix"), uint64(fieldOf[int](r, "page_size"))
 	consistency := client.Consistency{Stale: fieldOf[bool](r, "stale"), MaxStaleness: r.duration("max_staleness_ms")}
 	period := &client.Filter{To: fieldOf[time.Time](r, "to_time")}
+	subject := client.Subject{Name: fieldOf[string](r, "subject"), ID: fieldOf[string](r, "subject_id")}
 	switch idempotencyKey := fieldOf[string](r, "idempotency_key"); r["op"] {
 	case "open":
 		return struct{}{}, g.open(r)
 	case "put":
 		return toReceipt(g.c.Put(ctx, key, fieldOf[[]byte](r, "value"), client.PutOptions{ContentType: fieldOf[string](r, "content_type"),
-			If: r.condition(), IdempotencyKey: idempotencyKey, Prove: fieldOf[bool](r, "prove")}))
+			If: r.condition(), IdempotencyKey: idempotencyKey, Prove: fieldOf[bool](r, "prove"), Subject: subject.Name}))
 	case "delete":
 		return toReceipt(g.c.Delete(ctx, key, client.DeleteOptions{If: r.condition(), IdempotencyKey: idempotencyKey}))
 	case "get":
@@ -116,9 +117,17 @@ func (g *goDriver) dispatch(ctx context.Context, r sdkRequest) (any, error) {
 	case "entries":
 		return collectEntries(g.c.Entries(ctx, client.EntriesOptions{From: fieldOf[uint64](r, "from"), Prefix: prefix, PageSize: pageSize, Filter: period}), 0)
 	case "watch":
-		return collectEntries(g.c.Watch(ctx, client.WatchOptions{From: r.seq("from"), Prefix: prefix}), fieldOf[int](r, "count"))
+		return collectEntries(g.c.Watch(ctx, r.watchOptions()), fieldOf[int](r, "count"))
+	case "erase":
+		_, err := g.c.Erase(ctx, subject)
+		return struct{}{}, err
+	case "erasure_receipt":
+		_, err := g.c.ErasureReceipt(ctx, subject.ID)
+		return struct{}{}, err
+	case "subject_records":
+		return collectEntries(g.c.SubjectRecords(ctx, subject, client.SubjectRecordsOptions{}), 0)
 	case "watch_batches":
-		return g.watchBatches(ctx, client.WatchOptions{From: r.seq("from"), Prefix: prefix}, fieldOf[int](r, "count"))
+		return g.watchBatches(ctx, r.watchOptions(), fieldOf[int](r, "count"))
 	case "batch":
 		var ops []client.BatchOp
 		for _, op := range fieldOf[[]sdkRequest](r, "ops") {
@@ -135,7 +144,7 @@ func (g *goDriver) dispatch(ctx context.Context, r sdkRequest) (any, error) {
 			IdempotencyKey: idempotencyKey, Prove: fieldOf[bool](r, "prove")})
 		return sdkReceipt{Seq: receipt.FirstSeq, Balances: []string{balance.String()}}, err
 	case "transact":
-		return g.transact(ctx, fieldOf[[]sdkRequest](r, "ops"), idempotencyKey)
+		return g.transact(ctx, fieldOf[[]sdkRequest](r, "ops"), client.TxOptions{IdempotencyKey: idempotencyKey, Prove: fieldOf[bool](r, "prove")})
 	case "transfer":
 		return struct{}{}, g.c.Transact(ctx, func(tx *client.Tx) error {
 			amount := fieldOf[int](r, "amount")
@@ -285,9 +294,9 @@ func (g *goDriver) serializeResults(ctx context.Context, key string, value []byt
 	return texts, err
 }
 
-func (g *goDriver) transact(ctx context.Context, ops []sdkRequest, idempotencyKey string) (sdkReceipt, error) {
+func (g *goDriver) transact(ctx context.Context, ops []sdkRequest, o client.TxOptions) (sdkReceipt, error) {
 	var reads [][]byte
-	result, err := g.c.TransactWith(ctx, client.TxOptions{IdempotencyKey: idempotencyKey}, func(tx *client.Tx) (err error) {
+	result, err := g.c.TransactWith(ctx, o, func(tx *client.Tx) (err error) {
 		reads = nil
 		for _, r := range ops {
 			switch op := r.batchOp(); op.Op {
@@ -295,6 +304,9 @@ func (g *goDriver) transact(ctx context.Context, ops []sdkRequest, idempotencyKe
 				err = cmp.Or(err, tx.Add(op.Key, op.Amount, client.TxAddOptions{Min: op.Min, Max: op.Max}))
 			case client.OpPut:
 				err = cmp.Or(err, tx.Put(op.Key, op.Value))
+			case "range":
+				_, readErr := collectEntries(tx.Range(client.TxRangeOptions{Prefix: r.text("prefix")}), 0)
+				err = cmp.Or(err, readErr)
 			default:
 				v, readErr := tx.Get(op.Key)
 				reads, err = append(reads, cmp.Or(v, &client.Value{}).Data), cmp.Or(err, ignoreNotFound(readErr))
@@ -315,6 +327,14 @@ func addAmount(tx *client.Tx, key string, amount int) error {
 		return err
 	}
 	return tx.Put(key, []byte(strconv.Itoa(balance+amount)))
+}
+
+func (r sdkRequest) watchOptions() client.WatchOptions {
+	o := client.WatchOptions{From: r.seq("from"), Prefix: r.text("prefix")}
+	if fieldOf[bool](r, "erasures") {
+		o.Erased = func(client.Erasure) error { return errors.New("the watch has delivered an erasure") }
+	}
+	return o
 }
 
 func (r sdkRequest) batchOp() client.BatchOp {
