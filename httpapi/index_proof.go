@@ -121,6 +121,14 @@ func (r *indexProofRequest) proveState(prover StateProver, size uint64) error {
 	if pin := r.held.Pin; pin > 0 && pin <= r.backend.NextSeq() && !r.c.read.localOnly {
 		covered = pin - 1
 	}
+
+	// A continued list must be proven in its cursor's state. If an unverified list has made that cursor,
+	// the state may have no checkpoint yet, although the rows need none.
+	continuesList := r.c.req.Header[ifPosition] != nil
+	if at := r.opts.AtMost; continuesList && at > 0 && at <= r.backend.NextSeq() && !r.c.read.localOnly {
+		covered = max(covered, at-1)
+	}
+
 	p, err := prover.ProveIndexState(r.opts, *r.held, func(seq uint64) (sign.Signed, error) {
 		return r.c.read.signedCheckpointFor(max(seq, covered))
 	})

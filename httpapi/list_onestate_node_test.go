@@ -39,6 +39,26 @@ func TestCursorOfAnUnverifiedListContinuesWithProofs(t *testing.T) {
 	}
 }
 
+// The entry that ends the cursor's state is no document, so the query's rows need no newer checkpoint.
+func TestCursorOfAnUnverifiedQueryContinuesWithProofs(t *testing.T) {
+	admin, clients := startSearch(t)
+	verifiers := admin.verifiers()
+	query := func(c *client.Client, limit uint64, p client.Paging) []uint64 {
+		return seqsOf(t, c.Query(t.Context(), "i", client.QueryOptions{Limit: limit, Paging: p}))
+	}
+	want := query(clients[1], 0, client.Paging{})
+
+	for range 5 {
+		admin.putForSeq("other", "1")
+		var cursor string
+		first := query(clients[0], 2, client.Paging{Cursor: &cursor})
+		continuer := admin.connect(client.Options{Key: admin.secret, Verifiers: verifiers}, nil)
+		if got := append(first, query(continuer, 0, client.Paging{After: cursor})...); !slices.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	}
+}
+
 // A proxy replays the first page of a dropped index with the same name, which is true of the cursor's state.
 func TestContinuedQueryKeepsTheIndexOfItsCoverage(t *testing.T) {
 	c := startNode(t)
