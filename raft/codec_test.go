@@ -247,6 +247,17 @@ func TestParseMessageRejectsHostileNumbers(t *testing.T) {
 	}
 }
 
+// TestParseMessageRejectsUnknownHeader checks that a message of a later format is not misread.
+func TestParseMessageRejectsUnknownHeader(t *testing.T) {
+	for name, at := range map[string]int{"version": 0, "flags": 2, "reserved byte": 3} {
+		b := AppendMessage(nil, goldenMessages()["append"])
+		b[at] ^= 0x80
+		if _, err := ParseMessage(b); err == nil || !strings.Contains(err.Error(), "unsupported header") {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 func FuzzParseMessage(f *testing.F) {
 	for _, m := range goldenMessages() {
 		f.Add(AppendMessage(nil, m))

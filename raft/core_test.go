@@ -2,6 +2,8 @@ package raft
 
 import (
 	"errors"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
@@ -99,6 +101,7 @@ func TestNewRejectsBadConfig(t *testing.T) {
 		"slow heartbeat":      func(c *Config) { c.HeartbeatTicks = 10 },
 		"negative heartbeat":  func(c *Config) { c.HeartbeatTicks = -1 },
 		"negative election":   func(c *Config) { c.ElectionTicks = -1 },
+		"empty timeout range": func(c *Config) { c.ElectionMaxTicks = 10 },
 		"negative reads":      func(c *Config) { c.MaxPendingReads = -1 },
 		"appends too large":   func(c *Config) { c.MaxAppendBytes = 17 << 20 },
 		"overflowing timeout": func(c *Config) { c.ElectionTicks = 1 << 62 },
@@ -177,6 +180,80 @@ func TestLogReaderErrorIsPermanent(t *testing.T) {
 	if _, again := n.core.Ready(); again != err {
 		t.Fatalf("got %v, want %v once more", again, err)
 	}
+}
+
+// checkInvalidState checks that err is an ErrInvalidState whose message contains want.
+func checkInvalidState(t *testing.T, err error, want string) {
+	t.Helper()
+	if !errors.Is(err, ErrInvalidState) || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want ErrInvalidState with %q", err, want)
+	}
+}
+
+// A wrongReader changes the entries that a LogReader returns.
+type wrongReader struct {
+	LogReader
+	change func([]Entry) []Entry
+}
+
+func (r wrongReader) Entries(lo, hi, maxBytes uint64) ([]Entry, error) {
+	out, err := r.LogReader.Entries(lo, hi, maxBytes)
+	return r.change(slices.Clone(out)), err
+}
+
+// TestWrongEntriesFromLogReaderAreNotApplied restarts a node with three committed entries on disk.
+func TestWrongEntriesFromLogReaderAreNotApplied(t *testing.T) {
+	for name, change := range map[string]func([]Entry) []Entry{
+		"none":         func([]Entry) []Entry { return nil },
+		"one too many": func(e []Entry) []Entry { return append(e, entries(4, 1)...) },
+		"wrong first":  func(e []Entry) []Entry { e[0].Index = 2; return e },
+		"a gap":        func(e []Entry) []Entry { return slices.Delete(e, 1, 2) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			reader := wrongReader{&testDisk{entries: entries(1, 1, 1, 1)}, change}
+			snap := Snapshot{Members: mustMembers(t, voters(1, 2, 3)...)}
+			c, err := New(Config{ID: 1, ClusterID: testCluster}, HardState{Term: 1, Commit: 3}, snap, reader)
+			testkit.NoError(t, err)
+			checkInvalidState(t, errOf(c.Ready()), "the log reader returned the wrong entries")
+		})
+	}
+}
+
+// startNodeAt starts node 1 of two voters in the given term, with a snapshot at index.
+func startNodeAt(t *testing.T, index, term uint64) *testNode {
+	t.Helper()
+	n := &testNode{
+		cfg:  Config{ID: 1, ClusterID: testCluster},
+		disk: &testDisk{base: Position{Index: index, Term: 1}, hard: HardState{Term: term}},
+		snap: Snapshot{Index: index, Term: 1, Members: mustMembers(t, voters(1, 2)...)},
+	}
+	testkit.NoError(t, n.start())
+	return n
+}
+
+// TestLimitsOfTermAndIndex checks that a node stops instead of creating a term or an entry that its
+// peers, and its own next start, would reject.
+func TestLimitsOfTermAndIndex(t *testing.T) {
+	checkInvalidState(t, startNodeAt(t, 1, MaxTerm).core.Campaign(), "term or index limit reached")
+	checkInvalidState(t, startNodeAt(t, MaxIndex, 1).core.Campaign(), "term or index limit reached")
+
+	// The leader's first entry and the joint configuration take the last two indexes.
+	n := startNodeAt(t, MaxIndex-2, 1)
+	reply := func(kind MessageKind, index uint64) error {
+		n.run(t)
+		return n.core.Step(Message{Kind: kind, ClusterID: testCluster, From: 2, To: 1, Term: 2, Index: index})
+	}
+	testkit.NoError(t, n.core.Campaign())
+	testkit.NoError(t, reply(MsgVoteReply, 0))
+	testkit.NoError(t, reply(MsgAppendReply, MaxIndex-1))
+	testkit.NoError(t, errOf(n.core.ProposeMembers(mustMembers(t, voters(1)...))))
+	checkInvalidState(t, reply(MsgAppendReply, MaxIndex), "log index limit reached")
+}
+
+func TestCompactRejectsMismatchedTerm(t *testing.T) {
+	n := establishedLeader(t)
+	err := n.core.Compact(Snapshot{Index: 1, Term: 2, Members: n.snap.Members})
+	checkInvalidState(t, err, "term 1 in the log and 2 in the snapshot")
 }
 
 func TestCompactRequiresAppliedEntry(t *testing.T) {

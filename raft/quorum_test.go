@@ -3,6 +3,7 @@ package raft
 import (
 	"math/bits"
 	"slices"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -136,6 +137,18 @@ func TestNewMembershipRejectsInvalidMembers(t *testing.T) {
 	} {
 		if _, err := NewMembership(members...); err == nil {
 			t.Errorf("%s: accepted", name)
+		}
+	}
+}
+
+func TestValidateRejectsInvalidRemovedMembers(t *testing.T) {
+	for want, removed := range map[string][]RemovedMember{
+		"a removed member has id 0":        {{Instance: 1}},
+		"removed members exceed the limit": slices.Repeat([]RemovedMember{{ID: 2}}, MaxRemoved+1),
+	} {
+		err := Membership{Members: voters(1), Removed: removed}.Validate()
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
 		}
 	}
 }

@@ -396,6 +396,11 @@ func TestWriterRejectsInvalidUse(t *testing.T) {
 			_ = w.AddSection(1, nil)
 			return w.AddSection(1, nil)
 		},
+		"no space for the footer": func(w *Writer) error {
+			w.offset = MaxFileBytes - footerLen + 1
+			_, err := w.Finish()
+			return err
+		},
 		"too many sections": func(w *Writer) (err error) {
 			for k := range uint32(MaxSections + 1) {
 				err = w.AddSection(k, nil)

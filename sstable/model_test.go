@@ -137,6 +137,13 @@ func withoutSummaries(t testing.TB, file []byte) []byte {
 
 func withSectionsBelow(t testing.TB, file []byte, limit uint32) []byte {
 	t.Helper()
+	return rewriteSections(t, file, limit, func(_ uint32, b []byte) []byte { return b })
+}
+
+// rewriteSections returns a file with the same blocks, and with the sections below limit as change
+// returns them. change may modify its argument.
+func rewriteSections(t testing.TB, file []byte, limit uint32, change func(kind uint32, b []byte) []byte) []byte {
+	t.Helper()
 	r, err := segfile.Open(segfile.NewBytesSource("test.seg", file))
 	if err != nil {
 		t.Fatal(err)
@@ -158,7 +165,7 @@ func withSectionsBelow(t testing.TB, file []byte, limit uint32) []byte {
 	}
 	for kind := uint32(1); kind < limit && err == nil; kind++ {
 		if at, ok := r.SectionAt(kind); ok {
-			err = w.AddSection(kind, file[at.Offset:][:at.Length])
+			err = w.AddSection(kind, change(kind, bytes.Clone(file[at.Offset:][:at.Length])))
 		}
 	}
 	if _, err := w.Finish(); err != nil {

@@ -28,6 +28,14 @@ func TestWriterRejectsInvalidEntries(t *testing.T) {
 		"no value hash":              func(e []Entry) []Entry { e[1].ValueHash = merkle.Hash{}; return e },
 		"no value":                   func(e []Entry) []Entry { e[2].Value = nil; return e },
 		"no key":                     func(e []Entry) []Entry { e[1].Key = nil; return e },
+		"more entries than seqs": func(e []Entry) []Entry {
+			extra := e[len(e)-1]
+			extra.Key = []byte("z")
+			return append(e, extra)
+		},
+		"a batch without its entry":  func(e []Entry) []Entry { e[0].Batch = Batch{m.first, 1}; return e },
+		"a batch from before":        func(e []Entry) []Entry { e[0].Batch = Batch{m.first - 1, 3}; return e },
+		"a batch that ends too late": func(e []Entry) []Entry { e[0].Batch = Batch{e[0].Seq, 100}; return e },
 		"no op":                      func(e []Entry) []Entry { e[1].Op = 0; return e },
 	} {
 		w, err := NewWriter(&bytes.Buffer{}, m.first, m.last(), smallOptions)

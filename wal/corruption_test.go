@@ -3,9 +3,11 @@ package wal
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"syscall"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -262,6 +264,39 @@ func TestFileOfAnotherLog(t *testing.T) {
 		if rejected, err := openCorrupted(left, ByPwrite, &model{}); !rejected {
 			t.Errorf("%s of another log was accepted (%v)", name, err)
 		}
+	}
+}
+
+// TestHeaderMustContinuePreviousFile gives the last file a header that is valid in itself. Its
+// records then look like a torn tail, so only the comparison with the previous file can reject it.
+func TestHeaderMustContinuePreviousFile(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*header)
+		want   string
+	}{
+		"skips an entry":        {func(h *header) { h.first++ }, "but the previous file ends at entry"},
+		"forgets the vote":      {func(h *header) { h.hard.Vote = 0 }, "but the previous file ends at entry"},
+		"end inside the header": {func(h *header) { h.prevEnd = headerSize - align }, "records an end offset of"},
+		"end beyond the file":   {func(h *header) { h.prevEnd = 4096 + align }, "records an end offset of"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			mem, _ := writeSampleLog(t, ByPwrite, true)
+			files := logFiles(t, mem)
+			last := files[len(files)-1]
+			b, err := vfs.ReadFile(mem, testDir+"/"+last, 4096)
+			testkit.NoError(t, err)
+			h, err := decodeHeader(last, b)
+			testkit.NoError(t, err)
+
+			c.change(&h)
+			copy(b, h.encode())
+			testkit.NoError(t, vfs.WriteFileAtomic(mem, testDir, last, b))
+
+			_, err = Open(Options{FS: mem, Dir: testDir, Owner: testOwner, FileBytes: 4096})
+			if !vfs.IsCorrupt(err) || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("got %v, want corruption with %q", err, c.want)
+			}
+		})
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"math"
+	"strings"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/raft"
@@ -43,6 +44,27 @@ func TestAppendRejectsOutOfOrderBatches(t *testing.T) {
 		t.Fatal(err)
 	}
 	mustAppend(t, l, &hs, makeEntries(11, 1, 5, 10))
+}
+
+func TestAppendRejectsOversizedBatches(t *testing.T) {
+	l := open(t, vfs.NewMem(), ByPwrite)
+	defer l.Close()
+
+	data := make([]byte, MaxEntryBytes+1) // never accessed, so it takes only address space
+	batch := makeEntries(1, MaxBatchBytes/MaxEntryBytes, 1, 0)
+	for i := range batch {
+		batch[i].Data = data[:MaxEntryBytes]
+	}
+	for want, entries := range map[string][]raft.Entry{
+		"wal: entry 1 of": {{Index: 1, Term: 1, Data: data}},
+		"wal: batch of":   batch,
+	} {
+		if err := l.Append(nil, entries); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+
+	mustAppend(t, l, nil, makeEntries(1, 1, 1, 10))
 }
 
 func TestTrimmedIndexIsRejected(t *testing.T) {
