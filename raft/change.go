@@ -79,6 +79,7 @@ func (c *Core) onMembersCommitted() error {
 		return nil
 	case c.members.Joint():
 		if c.log.last() >= MaxIndex {
+			// Peers would reject the final configuration's entry, so the change cannot end.
 			return invalidStateError("log index limit reached at %d", c.log.last())
 		}
 		return c.appendMembers(c.members.leaveJoint())
@@ -108,6 +109,9 @@ func (m Membership) transitionTo(target Membership) (Membership, error) {
 	if len(target.Members) == 0 {
 		return Membership{}, errors.New("raft: membership: no members")
 	}
+
+	// Each change of a vote gets a transitional role. That makes next a joint configuration, which
+	// needs a majority of both the old and the new voters (Raft §6).
 	var next Membership
 	voters := false // whether the voter set changes
 	for _, mb := range target.Members {
@@ -117,8 +121,11 @@ func (m Membership) transitionTo(target Membership) (Membership, error) {
 		}
 		switch {
 		case mb.Role != Voter && !mb.Role.IsNonVoting():
+			// Only this function assigns transitional roles, so the outgoing set is always m's
+			// voters.
 			return Membership{}, fmt.Errorf("raft: membership: node %d: role %s cannot be requested", mb.ID, mb.Role)
 		case known && old.Role == Voter && mb.Role == Learner:
+			// No transitional role ends as Learner: leaveJoint makes a DemotedVoter Joining.
 			return Membership{}, fmt.Errorf("raft: membership: node %d: a voter can be demoted only to joining", mb.ID)
 		case mb.Role == Voter && !(known && old.Role == Voter):
 			mb.Role, voters = IncomingVoter, true
@@ -127,18 +134,24 @@ func (m Membership) transitionTo(target Membership) (Membership, error) {
 		}
 		next.Members = append(next.Members, mb)
 	}
+
+	// A removed voter stays in the outgoing set until the joint phase ends. A removed non-voter is
+	// in no quorum, and leaves immediately.
 	for _, old := range m.Members {
 		if _, stays := target.Get(old.ID); !stays && old.Role == Voter {
 			old.Role, voters = LeavingVoter, true
 			next.Members = append(next.Members, old)
 		}
 	}
+
 	slices.SortFunc(next.Members, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
 	next.Removed = m.removedAfter(next)
 	next.Level = max(m.Level, target.Level)
 	if !voters && next.Level == m.Level && slices.Equal(next.Members, m.Members) {
 		return Membership{}, errors.New("raft: membership: the configuration is unchanged")
 	}
+
+	// The leaving voters can take next beyond MaxMembers, although target is within it.
 	return next, next.Validate()
 }
 

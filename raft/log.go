@@ -241,6 +241,7 @@ func (l *raftLog) compactTo(i, term uint64) error {
 		return err
 	}
 	if t != term {
+		// The snapshot describes another history than the entries that it would replace.
 		return invalidStateError("entry %d has term %d in the log and %d in the snapshot", i, t, term)
 	}
 	l.start = Position{Index: i, Term: t}
@@ -319,6 +320,7 @@ func (l *raftLog) slice(lo, hi, maxBytes uint64) ([]Entry, error) {
 		return nil, err
 	}
 	if len(out) == 0 || uint64(len(out)) > hi-lo || out[0].Index != lo || out[len(out)-1].Index != lo+uint64(len(out))-1 {
+		// Callers count the entries to advance their index, so they would skip or repeat some.
 		return nil, invalidStateError("the log reader returned the wrong entries for [%d, %d)", lo, hi)
 	}
 	return out, nil

@@ -111,11 +111,13 @@ func (m Membership) Validate() error {
 			return errors.New("raft: membership: a removed member has id 0")
 		}
 	}
+
 	var prev uint64
 	in, out := 0, 0
 	for _, mb := range m.Members {
 		switch {
 		case mb.ID <= prev:
+			// Get uses binary search, and a duplicate would count twice in a quorum.
 			return fmt.Errorf("raft: membership: id %d follows %d: ids must be positive and ascending", mb.ID, prev)
 		case mb.Role < Voter || mb.Role > Joining:
 			return fmt.Errorf("raft: membership: node %d: unknown role %d", mb.ID, mb.Role)
@@ -124,6 +126,7 @@ func (m Membership) Validate() error {
 		case len(mb.Region) > MaxRegionBytes:
 			return fmt.Errorf("raft: membership: node %d: region longer than %d bytes", mb.ID, MaxRegionBytes)
 		}
+
 		prev = mb.ID
 		if mb.Role.isIncoming() {
 			in++
@@ -132,6 +135,9 @@ func (m Membership) Validate() error {
 			out++
 		}
 	}
+
+	// A decision needs a majority of each set, and an empty set has none. Outside a joint
+	// configuration the two sets are the same. Only a node that waits to join has no members.
 	if len(m.Members) > 0 && in == 0 {
 		return errors.New("raft: membership: no voter")
 	}

@@ -136,6 +136,8 @@ func (m Message) validate() error {
 	if m.Kind == 0 || m.Kind > lastKind {
 		return rejectedError("unknown kind %d", uint8(m.Kind))
 	}
+
+	// Bounded indexes and terms cannot overflow when the handlers add to them.
 	for _, i := range []uint64{m.Index, m.Commit, m.Hint} {
 		if i > MaxIndex {
 			return rejectedError("%s from node %d: index %d out of range", m.Kind, m.From, i)
@@ -145,15 +147,21 @@ func (m Message) validate() error {
 	if (m.Term == 0 && !preVote) || m.Term > MaxTerm {
 		return rejectedError("%s from node %d: term %d out of range", m.Kind, m.From, m.Term)
 	}
+
+	// A node cannot have an entry from a term that it has not reached.
 	if t := max(m.LogTerm, m.HintTerm); t > m.Term {
 		return rejectedError("%s from node %d: log term %d exceeds the message's term %d", m.Kind, m.From, t, m.Term)
 	}
+
 	if len(m.Entries) > MaxMessageEntries {
 		return rejectedError("%s from node %d: %d entries exceed the limit of %d", m.Kind, m.From, len(m.Entries), MaxMessageEntries)
 	}
 	if m.Index+uint64(len(m.Entries)) > MaxIndex {
 		return rejectedError("%s from node %d: %d entries after %d would exceed the index limit", m.Kind, m.From, len(m.Entries), m.Index)
 	}
+
+	// The entries must be able to follow (Index, LogTerm) in the sender's log: indexes are
+	// consecutive, and terms never decrease. Otherwise a follower would store an invalid log.
 	prev := max(m.LogTerm, 1)
 	for i := range m.Entries {
 		e := &m.Entries[i]
@@ -164,16 +172,21 @@ func (m Message) validate() error {
 			return rejectedError("%s from node %d: entry %d has an invalid kind or size (kind %d, %d bytes)", m.Kind, m.From, e.Index, e.Kind, len(e.Data))
 		}
 		if e.Kind == EntryMembers {
+			// A configuration takes effect when it is appended. An error at that point would stop
+			// this node, whereas a rejected message changes nothing.
 			if _, err := ParseMembership(e.Data); err != nil {
 				return rejectedError("%s from node %d: entry %d: %v", m.Kind, m.From, e.Index, err)
 			}
 		}
 		prev = e.Term
 	}
+
+	// The handlers use the payload of their kind without checking that it is present.
 	if !m.hasValidPayload() {
 		return rejectedError("%s from node %d: payload does not match the message kind", m.Kind, m.From)
 	}
 	if s := m.Snapshot; s != nil {
+		// A snapshot ends at an entry that the sender can have, and names the members there.
 		if s.Index == 0 || s.Index > MaxIndex || s.Term == 0 || s.Term > m.Term || len(s.Members.Members) == 0 {
 			return rejectedError("%s from node %d: invalid snapshot at %d, term %d", m.Kind, m.From, s.Index, s.Term)
 		}

@@ -97,17 +97,23 @@ func (c *Core) tickRegions() {
 func (r *region) chooseRelay(log *raftLog, electionTicks int) {
 	r.sinceReplaced++
 	if r.sinceReplaced >= relayPenalty*electionTicks {
+		// No relay has stalled for a long time, so the link no longer counts as slow.
 		r.doublings = 0
 	}
+
 	next, relay := r.bestCandidate(electionTicks), r.relay
 	if next == nil {
 		r.failing = 0 // the link may be down, which is not the relay's fault
 		return
 	}
+
+	// A member that recently failed as the relay may replace only a failing relay.
 	if relay == nil || !relay.responded || (next.penalty == 0 && next.isBetterRelay(relay, log)) {
 		r.setRelay(next)
 		return
 	}
+
+	// Count the ticks for which the relay has been silent or stalled.
 	timeout := relayTimeout * electionTicks
 	switch {
 	case relay.silent >= electionTicks && slices.ContainsFunc(r.peers, func(p *peer) bool { return p.unreachableRelay == relay.id }):
@@ -115,14 +121,18 @@ func (r *region) chooseRelay(log *raftLog, electionTicks int) {
 	case relay.silent >= electionTicks:
 		r.failing++
 	case relay.match == r.match && relay.match < log.commit && relay.state != PeerSnapshot && !relay.receiving:
+		// The relay responds, but makes no progress although it lacks committed entries. The cause
+		// may be a slow link, so each such replacement doubles the timeout.
 		r.failing++
 		timeout <<= r.doublings
 	default:
 		r.match, r.failing = relay.match, 0
 	}
+
 	if r.failing >= timeout {
 		relay.penalty = relayPenalty * electionTicks
 		if relay.silent < electionTicks {
+			// The relay was stalled. A silent relay is no evidence of a slow link.
 			r.doublings, r.sinceReplaced = min(r.doublings+1, maxDoublings), 0
 		}
 		r.setRelay(next)

@@ -16,12 +16,15 @@ func (c *Core) Step(m Message) error {
 // dispatchMessage handles a message that has passed checkMessage.
 func (c *Core) dispatchMessage(m Message) error {
 	if m.Kind == MsgPreVote && m.From == c.leader && m.Term >= c.term {
+		// A leader asks for a pre-vote only after it has restarted or stepped down. Transfers to
+		// that node must no longer keep this node from campaigning (see ReportActivity).
 		c.hasLeaderResigned = true
 	}
 
 	isVoteRequest := m.Kind == MsgVote || m.Kind == MsgPreVote
 	switch {
 	case m.Kind == MsgRelay || m.Kind == MsgRelayAsk:
+		// These pass between followers, and must not advance the term.
 		return c.stepRelayed(m)
 	case m.Term < c.term:
 		c.onStale(m)
@@ -34,11 +37,15 @@ func (c *Core) dispatchMessage(m Message) error {
 		// A new term would void the votes that slow disks are about to deliver.
 		return nil
 	case m.Term > c.term:
+		// The handlers below can therefore assume that m is of the current term (Raft §5.1).
 		c.becomeFollower(m.Term, 0)
 	}
+
+	// Another instance with the peer's ID must not make the peer look active.
 	if p := c.findPeer(m.From); p != nil && p.matchesInstance(m.Instance) {
 		p.silent = 0
 	}
+
 	switch m.Kind {
 	case MsgVote:
 		return c.onVote(m)
@@ -59,6 +66,7 @@ func (c *Core) dispatchMessage(m Message) error {
 	case MsgSnapshot:
 		return c.onSnapshot(m)
 	case MsgMembers:
+		// Only Status reports these members. Quorums follow the configuration in the log.
 		c.upstream.announced = m.Snapshot
 	case MsgTimeoutNow:
 		return c.onTimeoutNow(m)

@@ -125,6 +125,7 @@ func (c *copier) copyFooter() error {
 		return err
 	}
 	if f != c.r.foot {
+		// The copied bytes were verified against the old footer, so they may not match this one.
 		return corruptError(c.r.Name(), int64(c.off), "the footer has changed since the file was opened")
 	}
 	return c.emit(footerLen)

@@ -249,6 +249,7 @@ func (r *Reader) checkHandle(h Handle) error {
 // verifyBlock checks the bounds and then the checksum of the block at the start of b.
 func (r *Reader) verifyBlock(offset uint64, b []byte) (blockHeader, error) {
 	if len(b) < blockHeaderLen {
+		// Unreachable: checkHandle, SectionBlock and copyBlock reject a length below a header's.
 		return blockHeader{}, corruptError(r.Name(), int64(offset), "%d bytes are too few for a block", len(b))
 	}
 	head := parseBlockHeader(b)

@@ -17,6 +17,9 @@ import (
 func (b *dataBlock) decode(data []byte, first, last uint64) error {
 	r := wire.NewDecoder(data)
 	*b = dataBlock{data: data, groups: b.groups[:0], kinds: b.kinds[:0]} // reuse the slices' memory
+
+	// The limits bound the allocations and the arithmetic below. A keyLen or valueLen of 0 means
+	// that the lengths vary. Any other valueLen is the common length plus 1.
 	count, shift, keyLen, valueLen := r.Uvarint(), r.U8(), r.Uvarint(), r.Uvarint()
 	baseSeq := r.Uvarint()
 	b.baseTime = r.Varint()
@@ -27,12 +30,16 @@ func (b *dataBlock) decode(data []byte, first, last uint64) error {
 	}
 	b.count, b.shift, b.keyLen, b.valueLen = int(count), shift, int(keyLen), int(valueLen)-1
 	b.baseSeq = first + baseSeq
+
 	if err := b.decodeKinds(&r); err != nil {
 		return err
 	}
 	if err := b.decodeGroups(&r); err != nil {
 		return err
 	}
+
+	// An item is read with one load of 8 bytes. Keys (column 3) and values (column 4) have either a
+	// common length or a column of ends, never both.
 	for c, col := range [...]*column{&b.seqs, &b.times, &b.kindOf, &b.keyEnds, &b.valueEnds} {
 		w := widths[c]
 		if w > 8 || (c == 3 && keyLen > 0 && w > 0) || (c == 4 && valueLen > 0 && w > 0) {
@@ -44,6 +51,8 @@ func (b *dataBlock) decode(data []byte, first, last uint64) error {
 	if r.Failed() {
 		return errors.New("block ends within its columns")
 	}
+
+	// validate reads the keys and values, so their total lengths must be checked first.
 	if err := b.splitKeysAndValues(r.Offset()); err != nil {
 		return err
 	}
@@ -198,6 +207,8 @@ func (b *dataBlock) checkEnds() error {
 			end = next
 		}
 		if end > math.MaxUint32 {
+			// Unreachable: splitKeysAndValues has checked that the last end is within the block,
+			// and segfile limits a block to MaxBlockBytes.
 			return errors.New("block is too long")
 		}
 	}

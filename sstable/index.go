@@ -86,18 +86,27 @@ func parseIndex(b []byte, in *indexBounds) (*blockIndex, error) {
 		in.blocks > uint64(len(b)-4)/indexRecordLen {
 		return nil, fmt.Errorf("index partition of %d bytes does not hold the expected %d blocks", len(b), in.blocks)
 	}
+
 	n := 4 + in.blocks*indexRecordLen
 	ix := &blockIndex{count: int(in.blocks), end: in.end, records: b[4:n], separators: b[n:]}
 	end, sepEnd, lastSep := in.dataAt, uint32(0), in.separator
 	for i := range ix.count {
+		// Blocks must not overlap, because the cache identifies a block by its offset. Gaps are
+		// allowed: large values are stored before their block.
 		h, sepLen := ix.blockHandle(i), int64(ix.separatorEnd(i))-int64(sepEnd)
 		if h.Offset < end || h.Offset > in.dataEnd || h.Length > in.dataEnd-h.Offset || h.Length == 0 {
 			return nil, fmt.Errorf("block %d at %d, %d bytes, is out of bounds or order", i, h.Offset, h.Length)
 		}
 		end = h.Offset + h.Length
+
+		// byOrdinal needs ascending ordinals that begin with the partition's first.
 		if ord := ix.firstOrdinal(i); (i == 0 && ord != in.first) || (i > 0 && ord <= ix.firstOrdinal(i-1)) || ord >= in.end {
 			return nil, fmt.Errorf("block %d begins at entry %d, which is out of order or outside [%d, %d)", i, ord, in.first, in.end)
 		}
+
+		// The first block's separator is in the top level, and OpSegment blocks have none. All
+		// others need a key, in addition to the 8 bytes of a seq. separatorAt relies on these
+		// bounds.
 		empty := i == 0 || !in.keyed
 		if sepLen < 0 || uint64(ix.separatorEnd(i)) > uint64(len(ix.separators)) ||
 			(ix.hasSeq(i) && sepLen <= 8) || empty != (sepLen == 0) {
@@ -107,18 +116,23 @@ func parseIndex(b []byte, in *indexBounds) (*blockIndex, error) {
 		if empty {
 			continue
 		}
+
+		// Unordered separators would send search to the wrong block, where a stored key would
+		// appear to be absent.
 		sep := ix.separatorAt(i)
 		if !sep.isAfter(lastSep.key, lastSep.seq) {
 			return nil, fmt.Errorf("separator of block %d is out of order", i)
 		}
 		lastSep = sep
 	}
+
 	switch {
 	case uint64(sepEnd) != uint64(len(ix.separators)):
 		return nil, fmt.Errorf("index has %d bytes after its last separator", len(ix.separators)-int(sepEnd))
 	case end != in.dataEnd:
 		return nil, fmt.Errorf("indexed blocks end at %d, but the partition's data ends at %d", end, in.dataEnd)
 	case in.keyed && len(in.nextSep.key) > 0 && !in.nextSep.isAfter(lastSep.key, lastSep.seq):
+		// The top level would send searches for the last block's keys to the next partition.
 		return nil, fmt.Errorf("the partition's last separator does not precede the next partition's first")
 	}
 	return ix, nil

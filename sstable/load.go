@@ -214,6 +214,7 @@ func (t *Table) readTile(a tileArray, i uint64, buf []byte) ([]byte, error) {
 		return nil, err
 	}
 	if uint64(len(b)) != h.Length-segfile.BlockOverhead {
+		// Tiles are never compressed, and callers index them without checking the length.
 		return nil, t.corruptError(h.Offset, fmt.Errorf("tile of %d bytes does not match its block of %d bytes", len(b), h.Length))
 	}
 	return b, nil

@@ -60,6 +60,7 @@ func (t *Table) VerifyThinMeta(ctx context.Context, hasTile func(segfile.Handle)
 // verifyLookupData verifies the index, the filters, the subject index and the selected tiles of a table
 // that has no cache.
 func (t *Table) verifyLookupData(ctx context.Context, hasTile func(segfile.Handle) bool) error {
+	// Loading a partition verifies its checksums, and checks it against the top level.
 	for n := range t.top.parts {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -71,6 +72,9 @@ func (t *Table) verifyLookupData(ctx context.Context, hasTile func(segfile.Handl
 			return err
 		}
 	}
+
+	// A checksum shows only that a tile is as it was written. Hashing the leaves ties them to the
+	// root, which proofs must match.
 	for i := range t.leaves.tileCount() {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -94,6 +98,8 @@ func (t *Table) verifyLookupData(ctx context.Context, hasTile func(segfile.Handl
 			return t.corruptError(t.leaves.tileHandle(i).Offset, fmt.Errorf("leaf tile %d does not match its tree node", i))
 		}
 	}
+
+	// Without the entries, a seq tile can be checked only for its checksum and length.
 	for i := range t.seqs.tileCount() {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -105,6 +111,8 @@ func (t *Table) verifyLookupData(ctx context.Context, hasTile func(segfile.Handl
 			return err
 		}
 	}
+
+	// Only the order and the fences are checked. Verify also compares the sum with the entries.
 	_, err := t.sumSubjectIndex(func(subjectRecord) uint64 { return 0 })
 	return err
 }

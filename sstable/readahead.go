@@ -62,21 +62,29 @@ func (a *readAhead) moveTo(t *Table, at blockRef) {
 	case same:
 		return
 	case (!forward && !back) || (a.window > 0 && back != a.back):
+		// The scan has just begun, jumped or reversed. Prefetch nothing until it is sequential.
 		*a = readAhead{upper: a.upper, keysOnly: a.keysOnly, begun: true, last: at}
 		return
 	}
+
 	if a.window == 0 {
+		// This is the second block, which shows the direction.
 		a.back, a.next = back, at
 	} else {
 		a.outstanding -= min(a.outstanding, a.readExtent(at).Length)
 	}
 	a.last = at
+
 	switch {
 	case a.throttled && a.outstanding == 0:
+		// The scan has used up the accepted requests. Do not prefetch blocks that it has passed.
 		a.next = at
 	case a.outstanding > 0 && !t.prefetcher.IsPrefetched(int64(at.handle().Offset)) && !t.cache.contains(t.cacheKey(at)):
+		// The source dropped this block before the scan reached it, so the window was too large.
 		a.next, a.outstanding, a.window = at, 0, shrinkWindow(a.window)
 	}
+
+	// Wait until a quarter of the window is consumed, so that one request covers many blocks.
 	if a.outstanding <= a.window/4*3 {
 		next, due := a.next, a.outstanding
 		a.window = min(max(4*a.window, minReadAhead), maxReadAhead)

@@ -66,9 +66,11 @@ func (t *Table) FindRetainedKey(d *Digest, now int64) (*RetainedKey, error) {
 }
 
 func (r *retainedKeys) find(d *Digest, now int64) (*RetainedKey, error) {
+	// If all keys of this scope have expired, the lookup needs neither I/O nor the index's memory.
 	if r.expires[d.scope()] <= now || r.index == nil {
 		return nil, nil
 	}
+
 	x := r.index.get(0)
 	if x == nil {
 		var err error
@@ -76,9 +78,14 @@ func (r *retainedKeys) find(d *Digest, now int64) (*RetainedKey, error) {
 			return nil, err
 		}
 	}
+
+	// The filter rules out most absent keys without reading a record. Here and below, a failed read
+	// is an error and not an absent key, which would let a retried write be applied twice.
 	if block, err := r.getBloomBlock(x, d); err != nil || !block.mayContain(d) {
 		return nil, err
 	}
+
+	// A fence is the prefix of a tile's first digest.
 	first, err := r.searchFences(x, d.prefix())
 	if err != nil {
 		return nil, err
@@ -97,6 +104,7 @@ func (r *retainedKeys) find(d *Digest, now int64) (*RetainedKey, error) {
 				return new(c.key), nil
 			}
 			if c.at%retainedTileWidth == 0 {
+				// The next tile's fence decides whether that tile is read.
 				break
 			}
 		}

@@ -67,6 +67,7 @@ func (s *spill) add(leaf merkle.Hash, seq uint64) error {
 	n := seq / bucketSeqs
 	b := &s.buckets[n]
 	if b.count == s.bucketLen(n) {
+		// A seq is duplicated. Its record would overwrite the next region of the scratch file.
 		return fmt.Errorf("sstable: more entries than seqs around entry %d of the segment", seq)
 	}
 	if b.buf == nil {
@@ -158,6 +159,8 @@ var errScratchModified = errors.New("sstable: the scratch file was modified")
 func (s *spill) root() (merkle.Hash, error) {
 	return merkle.RootAt(s.leaves, s.upper.Nodes(func(tile uint64) ([]merkle.Hash, error) {
 		if tile != s.upper.Tiles() {
+			// Unreachable: RootAt takes the complete tiles from s.upper, and asks for leaves only
+			// of the partial tile after them.
 			return nil, fmt.Errorf("sstable: leaf tile %d of %d is not in memory", tile, s.upper.Tiles())
 		}
 		return splitHashes(s.tile), nil

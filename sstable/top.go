@@ -76,9 +76,12 @@ func parseTop(b []byte, entries, segments, at, end, dataEnd uint64) (*topIndex, 
 	if n == 0 || n > uint64(len(b)-4)/topRecordLen {
 		return nil, fmt.Errorf("top index of %d partitions is invalid or does not fit in %d bytes", n, len(b))
 	}
+
 	records, separators := b[4:4+n*topRecordLen], b[4+n*topRecordLen:]
 	t := &topIndex{parts: make([]partitionRef, n), keyed: int(n), bytes: end - at}
 	le := binary.LittleEndian
+	// A partition's data, index and separator each begin where the previous partition's end. data,
+	// at and sepEnd are those three positions.
 	var data, sepEnd uint64
 	for i := range t.parts {
 		p, r := &t.parts[i], records[i*topRecordLen:]
@@ -89,43 +92,59 @@ func parseTop(b []byte, entries, segments, at, end, dataEnd uint64) (*topIndex, 
 		sep := le.Uint32(r[24:])
 		next := uint64(sep &^ separatorSeq)
 		p.keyed = p.first >= segments
+
 		switch {
 		case p.dataEnd <= data || p.dataEnd > dataEnd:
 			return nil, fmt.Errorf("partition %d has an invalid data range, %d to %d; the data ends at %d", i, data, p.dataEnd, dataEnd)
 		case (i == 0 && p.first != 0) || (i > 0 && p.first <= t.parts[i-1].first) || p.first >= entries:
+			// byOrdinal needs ascending ordinals from 0 to find a partition for every entry.
 			return nil, fmt.Errorf("partition %d begins at entry %d of %d, which is out of order or out of range", i, p.first, entries)
 		case p.blocks == 0 || p.blocks > maxPartitionBlocks:
 			return nil, fmt.Errorf("partition %d has an invalid count of %d blocks", i, p.blocks)
 		case p.index.Length == 0 || p.index.Length > end-at || p.filter.Length > end-at-p.index.Length:
+			// Every partition has an index, and its index and filter must end by end.
 			return nil, fmt.Errorf("partition %d is out of bounds", i)
 		case next < sepEnd || next > uint64(len(separators)) || (hasSeparatorSeq(sep) && next-sepEnd <= 8):
+			// parseSeparator takes the last 8 bytes as the seq, and a key must precede them.
 			return nil, fmt.Errorf("separator of partition %d ends at invalid offset %d", i, next)
 		}
 		p.separator = parseSeparator(separators[sepEnd:next], hasSeparatorSeq(sep))
+
+		// No partition mixes OpSegment entries and keys. A key in a partition before t.keyed would
+		// never be found.
 		if p.keyed && t.keyed == int(n) {
 			t.keyed = i
 			if p.first != segments {
 				return nil, fmt.Errorf("no partition begins with the first key")
 			}
 		}
+
+		// search compares only the separators after the first partition of keys, and nextSeparator
+		// takes an empty one for the end of the table.
 		if (i <= t.keyed) != (len(p.separator.key) == 0) {
 			return nil, fmt.Errorf("separator of partition %d has an invalid length of %d bytes", i, next-sepEnd)
 		}
 		if i > t.keyed {
+			// Unordered separators would send search to the wrong partition, where a stored key
+			// would appear to be absent.
 			if last := t.parts[i-1].separator; !p.separator.isAfter(last.key, last.seq) {
 				return nil, fmt.Errorf("separator of partition %d is out of order", i)
 			}
 			t.parts[i-1].nextSep = p.separator
 		}
+
 		if i > 0 {
 			t.parts[i-1].end = p.first
 		}
 		data, sepEnd, at = p.dataEnd, next, at+p.index.Length+p.filter.Length
 	}
 	t.parts[n-1].end = entries
+
+	// search requires a partition of keys if the table has any key.
 	if segments < entries && t.keyed == int(n) {
 		return nil, fmt.Errorf("top index has no partition for the %d entries that have keys", entries-segments)
 	}
+	// The partitions must account for every byte, or Verify would skip some blocks.
 	if at != end || data != dataEnd || sepEnd != uint64(len(separators)) {
 		return nil, fmt.Errorf("top index is inconsistent: partitions end at %d (expected %d), and their data at %d (expected %d)", at, end, data, dataEnd)
 	}

@@ -53,6 +53,7 @@ func (w *verifier) verifyBlock(at blockRef) error {
 	w.blockLeaves = w.blockLeaves[:0]
 	for i := range b.count {
 		if b.isLarge(i) {
+			// The values must exactly fill the gap before the block, so that no byte is unverified.
 			large := b.largeRef(i).at
 			if large.Offset != w.offset || large.Length > h.Offset-w.offset {
 				return t.corruptError(h.Offset, fmt.Errorf("value of entry %d is at %d, not at %d", b.seq(i), large.Offset, w.offset))

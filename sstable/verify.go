@@ -119,6 +119,8 @@ func (v *Verification) Piece(ctx context.Context, n int, leaf func(*Entry) merkl
 		}
 	}
 	if w.offset != p.ref.dataEnd {
+		// Unreachable: parseIndex has checked that the last block ends at dataEnd, and verifyBlock
+		// leaves w.offset at the end of its block.
 		return v.t.corruptError(w.offset, fmt.Errorf("found %d bytes that belong to no block", p.ref.dataEnd-w.offset))
 	}
 	if err := w.verifyLeafTile(); err != nil {

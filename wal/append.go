@@ -162,6 +162,8 @@ func (l *Log) rollFile(need int64, restart *restartPoint) (*logFile, error) {
 		return nil, err
 	}
 
+	// Take a spare file, or create one. On a full disk, removing surplus spares may free enough
+	// space.
 	size := max(l.opts.FileBytes, roundBlock(headerSize+need))
 	sp, recycled := l.spares.take(size)
 	var file vfs.File
@@ -174,6 +176,9 @@ func (l *Log) rollFile(need int64, restart *restartPoint) (*logFile, error) {
 	if err != nil {
 		return nil, l.poisonUnlessShortage(err)
 	}
+
+	// Write the header under the spare's name. Recovery reads no spare, so after a failure here the
+	// log can still continue in the previous file.
 	f := &logFile{path: sp.path, file: file, hdr: l.nextHeader(sp.size, restart)}
 	f.refs.Store(1)
 	if f.mapping, err = file.Map(sp.size, l.opts.Method == ByStores); err == nil {
@@ -187,6 +192,9 @@ func (l *Log) rollFile(need int64, restart *restartPoint) (*logFile, error) {
 		}
 		return nil, l.poisonUnlessShortage(fmt.Errorf("wal: initialize log file %s: %w", sp.path, err))
 	}
+
+	// Sync the header before the rename, or a crash could leave a log file without one. Sync the
+	// name before any append, or a crash could lose the file with its acknowledged batches.
 	name := path.Join(l.opts.Dir, logName(f.hdr.id))
 	err = file.Sync()
 	if err == nil {
@@ -218,6 +226,7 @@ func (l *Log) rollFile(need int64, restart *restartPoint) (*logFile, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if restart != nil {
+		// The restart flag in the header makes recovery discard the older entries too.
 		l.index.truncate(0)
 		l.index.next, l.index.hard = f.hdr.first, f.hdr.hard
 	}

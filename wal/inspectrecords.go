@@ -42,6 +42,9 @@ func (in *inspector) visitRecords(f *logFile, sc *scanResult, replayErr error, s
 	if replayErr == nil && !last && successor == nil {
 		w.limit = sc.batchEnd // the next file is missing, so the valid length of this one is unknown
 	}
+
+	// Keep the two errors apart: the visitor's ends the inspection, whereas an unreadable page is a
+	// finding.
 	var visitErr error
 	err := guardFault(&f, func() error {
 		visitErr = w.walk()
@@ -53,12 +56,15 @@ func (in *inspector) visitRecords(f *logFile, sc *scanResult, replayErr error, s
 	if err != nil && replayErr == nil {
 		in.addFault(f.path, err, 1, 0)
 	}
+
 	if replayErr == nil {
 		if last {
 			in.out.Tail = tailOf(sc, w)
 		}
 		return nil
 	}
+
+	// Replay stopped before entry next, and the next file, if any, continues after entry end.
 	next, end := in.out.line.next, uint64(0)
 	if successor != nil {
 		end = successor.first - 1
@@ -66,6 +72,8 @@ func (in *inspector) visitRecords(f *logFile, sc *scanResult, replayErr error, s
 	if len(w.gaps) == 0 { // all records are valid, but they are inconsistent
 		in.addFault(f.path, replayErr, next, end)
 	}
+
+	// Each gap has lost the entries between the valid entries on either side.
 	for i, g := range w.gaps {
 		from, to := g.before+1, g.after-1
 		if g.before == 0 {
@@ -73,11 +81,13 @@ func (in *inspector) visitRecords(f *logFile, sc *scanResult, replayErr error, s
 		}
 		switch {
 		case g.after == 0:
+			// No entry follows the gap, so only markers, notes and the next file show its extent.
 			to = max(g.fromMarkers, end)
 		case g.after <= g.before: // the lost records truncated the log
 			from = g.after - 1
 		}
 		if i > 0 {
+			// Replay's error describes only the first gap.
 			replayErr = f.corruptError(g.from, "no valid record from here to offset %d", g.to)
 		}
 		in.addFault(f.path, replayErr, from, to)

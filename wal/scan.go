@@ -36,6 +36,7 @@ func (t *logIndex) addFile(f *logFile) error {
 			old.span = fileIndex{}
 		}
 	case h.first != t.next || h.hard != t.hard:
+		// rollFile copies both from the log, so a difference means that entries or a vote are lost.
 		return f.corruptError(32, "the file starts at entry %d with hard state %v, but the previous file ends at entry %d with %v; %s", h.first, h.hard, t.next, t.hard, remedy)
 	}
 	t.next, t.hard = h.first, h.hard
@@ -49,6 +50,9 @@ func (t *logIndex) addFile(f *logFile) error {
 func (t *logIndex) replay(f *logFile, successor *header) (scanResult, error) {
 	id, origin := f.hdr.id, f.hdr.sum
 	sc := scanResult{batchEnd: headerSize, batchSum: origin, end: headerSize, endSum: origin}
+
+	// The next file's header records where this file's last batch ends. Everything before that
+	// offset was durable, and later bytes are ignored. The last file has no such record.
 	limit := int64(len(f.buf))
 	if successor != nil {
 		limit = successor.prevEnd
@@ -57,6 +61,9 @@ func (t *logIndex) replay(f *logFile, successor *header) (scanResult, error) {
 				limit, len(f.buf), remedy)
 		}
 	}
+
+	// Entries and the hard state stay pending until their marker, so that a batch is recovered
+	// either completely or not at all. In the last file, the loop ends only through checkTail.
 	var batch []pendingEntry
 	hard := t.hard
 	next := t.next
@@ -69,6 +76,8 @@ func (t *logIndex) replay(f *logFile, successor *header) (scanResult, error) {
 			}
 			return sc, t.checkTail(f, &sc, off, why)
 		}
+
+		// The record's checksum is valid, so a torn write explains none of the errors below.
 		if why = rec.checkShape(origin, id); why != "" {
 			return sc, f.corruptError(off, "%s; %s", why, remedy)
 		}
@@ -76,6 +85,7 @@ func (t *logIndex) replay(f *logFile, successor *header) (scanResult, error) {
 		case typeEntry:
 			p := pendingEntry{index: rec.uint64At(0), term: rec.uint64At(1), off: off, prev: prev,
 				members: raft.EntryKind(rec.kind) == raft.EntryMembers}
+			// A lower index replaces a conflicting suffix. A higher one would leave a gap.
 			if p.index == 0 || p.index > next {
 				return sc, f.corruptError(off, "entry %d follows entry %d; %s", p.index, next-1, remedy)
 			}
@@ -84,6 +94,7 @@ func (t *logIndex) replay(f *logFile, successor *header) (scanResult, error) {
 		case typeHard:
 			hard = rec.hardState()
 		case typeMarker:
+			// The marker must describe exactly the records since the previous batch.
 			if why := checkMarker(&rec, &sc, batch, next); why != "" {
 				return sc, f.corruptError(off, "%s; %s", why, remedy)
 			}
@@ -93,6 +104,8 @@ func (t *logIndex) replay(f *logFile, successor *header) (scanResult, error) {
 			batch, t.hard = batch[:0], hard
 			sc.batchEnd, sc.batchSum, sc.end, sc.endSum = rec.end, rec.sum, rec.end, rec.sum
 		case typeNote:
+			// A note proves that a batch was durable (see checkTail), and directly follows that
+			// batch's marker.
 			if off != sc.batchEnd || int64(rec.uint64At(0)) != sc.batchEnd {
 				return sc, f.corruptError(off, "the note at offset %d refers to offset %d, but the batch ends at %d; %s",
 					off, rec.uint64At(0), sc.batchEnd, remedy)
@@ -101,6 +114,9 @@ func (t *logIndex) replay(f *logFile, successor *header) (scanResult, error) {
 		}
 		off, prev = rec.end, rec.sum
 	}
+
+	// The checksums form a chain, so this rejects a file that is valid in itself, but is not the
+	// one that the next file continues, such as a file of another log.
 	if sc.batchEnd != limit || sc.batchSum != successor.prevSum {
 		return sc, f.corruptError(sc.batchEnd, "the last batch ends at %d with checksum %016x, but the next file records %d and %016x; %s", sc.batchEnd, sc.batchSum, limit, successor.prevSum, remedy)
 	}
