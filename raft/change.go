@@ -119,17 +119,19 @@ func (m Membership) transitionTo(target Membership) (Membership, error) {
 		if err := m.checkTransition(old, mb); err != nil {
 			return Membership{}, err
 		}
+
+		wasVoter := known && old.Role == Voter
 		switch {
 		case mb.Role != Voter && !mb.Role.IsNonVoting():
 			// Only this function assigns transitional roles, so the outgoing set is always m's
 			// voters.
 			return Membership{}, fmt.Errorf("raft: membership: node %d: role %s cannot be requested", mb.ID, mb.Role)
-		case known && old.Role == Voter && mb.Role == Learner:
+		case wasVoter && mb.Role == Learner:
 			// No transitional role ends as Learner: leaveJoint makes a DemotedVoter Joining.
 			return Membership{}, fmt.Errorf("raft: membership: node %d: a voter can be demoted only to joining", mb.ID)
-		case mb.Role == Voter && !(known && old.Role == Voter):
+		case mb.Role == Voter && !wasVoter:
 			mb.Role, voters = IncomingVoter, true
-		case mb.Role == Joining && known && old.Role == Voter:
+		case mb.Role == Joining && wasVoter:
 			mb.Role, voters = DemotedVoter, true
 		}
 		next.Members = append(next.Members, mb)

@@ -115,12 +115,14 @@ func (r *region) chooseRelay(log *raftLog, electionTicks int) {
 
 	// Count the ticks for which the relay has been silent or stalled.
 	timeout := relayTimeout * electionTicks
+	isSilent := relay.silent >= electionTicks
+	isStalled := relay.match == r.match && relay.match < log.commit && relay.state != PeerSnapshot && !relay.receiving
 	switch {
-	case relay.silent >= electionTicks && slices.ContainsFunc(r.peers, func(p *peer) bool { return p.unreachableRelay == relay.id }):
+	case isSilent && slices.ContainsFunc(r.peers, func(p *peer) bool { return p.unreachableRelay == relay.id }):
 		r.failing = timeout // replace it now, or each learner that cannot reach it would get its own copy
-	case relay.silent >= electionTicks:
+	case isSilent:
 		r.failing++
-	case relay.match == r.match && relay.match < log.commit && relay.state != PeerSnapshot && !relay.receiving:
+	case isStalled:
 		// The relay responds, but makes no progress although it lacks committed entries. The cause
 		// may be a slow link, so each such replacement doubles the timeout.
 		r.failing++
@@ -131,7 +133,7 @@ func (r *region) chooseRelay(log *raftLog, electionTicks int) {
 
 	if r.failing >= timeout {
 		relay.penalty = relayPenalty * electionTicks
-		if relay.silent < electionTicks {
+		if !isSilent {
 			// The relay was stalled. A silent relay is no evidence of a slow link.
 			r.doublings, r.sinceReplaced = min(r.doublings+1, maxDoublings), 0
 		}

@@ -42,7 +42,8 @@ func (b *dataBlock) decode(data []byte, first, last uint64) error {
 	// common length or a column of ends, never both.
 	for c, col := range [...]*column{&b.seqs, &b.times, &b.kindOf, &b.keyEnds, &b.valueEnds} {
 		w := widths[c]
-		if w > 8 || (c == 3 && keyLen > 0 && w > 0) || (c == 4 && valueLen > 0 && w > 0) {
+		isOmitted := (c == 3 && keyLen > 0) || (c == 4 && valueLen > 0)
+		if w > 8 || (isOmitted && w > 0) {
 			return fmt.Errorf("column %d has invalid width %d", c, w)
 		}
 		*col = column{at: uint32(r.Offset()), width: uint32(w), mask: 1<<(8*w) - 1}

@@ -100,7 +100,9 @@ func parseIndex(b []byte, in *indexBounds) (*blockIndex, error) {
 		end = h.Offset + h.Length
 
 		// byOrdinal needs ascending ordinals that begin with the partition's first.
-		if ord := ix.firstOrdinal(i); (i == 0 && ord != in.first) || (i > 0 && ord <= ix.firstOrdinal(i-1)) || ord >= in.end {
+		ord := ix.firstOrdinal(i)
+		isInOrder := (i == 0 && ord == in.first) || (i > 0 && ord > ix.firstOrdinal(i-1))
+		if !isInOrder || ord >= in.end {
 			return nil, fmt.Errorf("block %d begins at entry %d, which is out of order or outside [%d, %d)", i, ord, in.first, in.end)
 		}
 

@@ -93,10 +93,11 @@ func parseTop(b []byte, entries, segments, at, end, dataEnd uint64) (*topIndex, 
 		next := uint64(sep &^ separatorSeq)
 		p.keyed = p.first >= segments
 
+		isInOrder := (i == 0 && p.first == 0) || (i > 0 && p.first > t.parts[i-1].first)
 		switch {
 		case p.dataEnd <= data || p.dataEnd > dataEnd:
 			return nil, fmt.Errorf("partition %d has an invalid data range, %d to %d; the data ends at %d", i, data, p.dataEnd, dataEnd)
-		case (i == 0 && p.first != 0) || (i > 0 && p.first <= t.parts[i-1].first) || p.first >= entries:
+		case !isInOrder || p.first >= entries:
 			// byOrdinal needs ascending ordinals from 0 to find a partition for every entry.
 			return nil, fmt.Errorf("partition %d begins at entry %d of %d, which is out of order or out of range", i, p.first, entries)
 		case p.blocks == 0 || p.blocks > maxPartitionBlocks:
@@ -121,10 +122,12 @@ func parseTop(b []byte, entries, segments, at, end, dataEnd uint64) (*topIndex, 
 
 		// search compares only the separators after the first partition of keys, and nextSeparator
 		// takes an empty one for the end of the table.
-		if (i <= t.keyed) != (len(p.separator.key) == 0) {
+		needsSeparator := i > t.keyed
+		hasSeparator := len(p.separator.key) > 0
+		if hasSeparator != needsSeparator {
 			return nil, fmt.Errorf("separator of partition %d has an invalid length of %d bytes", i, next-sepEnd)
 		}
-		if i > t.keyed {
+		if needsSeparator {
 			// Unordered separators would send search to the wrong partition, where a stored key
 			// would appear to be absent.
 			if last := t.parts[i-1].separator; !p.separator.isAfter(last.key, last.seq) {
