@@ -103,7 +103,6 @@ func parseTop(b []byte, entries, segments, at, end, dataEnd uint64) (*topIndex, 
 		case p.blocks == 0 || p.blocks > maxPartitionBlocks:
 			return nil, fmt.Errorf("partition %d has an invalid count of %d blocks", i, p.blocks)
 		case p.index.Length == 0 || p.index.Length > end-at || p.filter.Length > end-at-p.index.Length:
-			// Every partition has an index, and its index and filter must end by end.
 			return nil, fmt.Errorf("partition %d is out of bounds", i)
 		case next < sepEnd || next > uint64(len(separators)) || (hasSeparatorSeq(sep) && next-sepEnd <= 8):
 			// parseSeparator takes the last 8 bytes as the seq, and a key must precede them.
