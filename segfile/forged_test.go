@@ -109,6 +109,35 @@ func TestRunMustMatchItsSize(t *testing.T) {
 	checkCorrupt(t, err, "run directory has 6 bytes for 2 pieces")
 }
 
+func TestSectionBlockStaysInItsSection(t *testing.T) {
+	var h Handle
+	_, r := writeAndOpen(t, func(w *Writer) error {
+		testkit.NoError(t, w.AddSection(1, []byte("other")))
+		return w.AddBlockSection(2, func() (err error) {
+			h, err = w.AppendRaw([]byte("block"))
+			return err
+		})
+	})
+
+	_, err := r.SectionBlock(2, h, nil)
+	testkit.NoError(t, err)
+	_, err = r.SectionBlock(1, h, nil)
+	checkCorrupt(t, err, "is outside section 1")
+}
+
+func TestPageMustMatchTheVerifiedSection(t *testing.T) {
+	section := []byte("two pages")
+	file, r := writeAndOpen(t, func(w *Writer) error { return w.AddSection(1, section) })
+	pages := NewPages(0, section, 5)
+	file[5] ^= 1
+	Reseal(file)
+
+	_, err := r.Page(&pages, 0)
+	testkit.NoError(t, err)
+	_, err = r.Page(&pages, 1)
+	checkCorrupt(t, err, "page of a section (4 bytes)")
+}
+
 func TestBytesSourceRejectsNegativeOffset(t *testing.T) {
 	n, err := NewBytesSource("f", []byte("data")).ReadAt(make([]byte, 1), -1)
 	if n != 0 || err == nil || !strings.Contains(err.Error(), "negative offset") {

@@ -161,6 +161,9 @@ func TestForgedFiles(t *testing.T) {
 
 		"partitions out of order": {full, func(f *forger) { f.setTopSeparator(2, 'c') }, nil, "separator of partition 2 is out of order"},
 		"partitions that overlap": {full, func(f *forger) { f.setTopSeparator(1, 'b') }, nil, "does not precede the next partition's"},
+		"two blocks with one ordinal": {full, func(f *forger) {
+			f.changeBlock(f.table.top.parts[0].index, func(b []byte) { b[4+indexRecordLen+12] = 0 })
+		}, nil, "block 1 begins at entry 0"},
 		"a block that the index skips": {oneKey, func(f *forger) {
 			const skipped = segfile.BlockOverhead + 1
 			p := disassemble(f.t, single)
