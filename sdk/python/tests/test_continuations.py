@@ -24,6 +24,7 @@ from scribe_ledger import (
     UnprovableError,
     VerificationError,
 )
+from scribe_ledger._answers import Answers
 from scribe_ledger._encoding import seq_after
 from scribe_ledger._proofs.anchor import check_leaf, split_next_to
 from scribe_ledger._proofs.origin import is_successor
@@ -236,6 +237,26 @@ def test_only_the_batch_of_the_start_may_precede_it(
     proxy.handle = join_batches
     with pytest.raises(VerificationError, match="cannot be one batch"):
         next(client.watch_batches(prefix, from_seq=first + 1))
+
+
+def test_the_pages_of_signed_entries_have_one_state(
+    node: Node, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """After a loss is accepted between two pages, an answer about a smaller ledger is valid."""
+    ask = Answers.ask
+
+    def ask_about_less(
+        answers: Answers, choice: Any, question: Any, *rest: Any, **more: Any
+    ) -> Any:
+        if question.as_of is not None:
+            question = replace(question, as_of=question.as_of - 1)
+        return ask(answers, choice, question, *rest, **more)
+
+    with Client(node.url, verify=node.verifier_key, signed_answers=True) as client:
+        assert len(list(client.entries("a/", page_size=1))) > 1
+        monkeypatch.setattr(Answers, "ask", ask_about_less)
+        with pytest.raises(VerificationError, match="covers too few entries"):
+            list(client.entries("a/", page_size=1))
 
 
 def test_a_watch_starts_after_the_own_writes(node: Node, proxy: Proxy, prefix: str) -> None:
