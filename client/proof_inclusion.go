@@ -169,6 +169,7 @@ func (ip *inclusionProver) proveAgain(ctx context.Context, via sender, e *Eviden
 		return err
 	}
 	if again.Leaf != e.Leaf {
+		// The caller has compared the first record with its claim, and only the second one is cosigned.
 		return invalidProof("record", "two proofs of entry %d have different records", seq)
 	}
 	*e = *again

@@ -205,6 +205,7 @@ func (ar answerReader) query(ctx context.Context, name string, o *QueryOptions, 
 		a := s.answer
 		definition, _, err := index.ParseDefinition(a.Definition)
 		if err != nil {
+			// Unreachable: Entries.Results has parsed the definition for verify.CheckAnswer.
 			return false, invalidProof("document", "%w", err)
 		}
 		if err := t.checkIndex(name, definition.ID, a.Supplement); err != nil {
