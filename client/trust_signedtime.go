@@ -103,6 +103,10 @@ func (ca *checkpointAcceptor) checkTime(
 		_ = ca.followKeys(ctx, via) // The retry below decides, even if a concurrent call applied the changes.
 		t, err = ca.keyCache.OpenTime(string(note), ca.validVerifiers()...)
 	}
+	if errors.Is(err, sign.ErrUnsigned) && ca.isTimeOfFormerKey(string(note), under.Origin) {
+		// A rotation can overtake a response, so this is no violation.
+		return t, fmt.Errorf("%w: %w", ErrInconclusive, errRetiredSigner)
+	}
 	if err != nil || t.Checkpoint.Origin != under.Origin {
 		return t, invalidProof("time", "the time is not signed by a trusted key for %s", under.Origin)
 	}
@@ -115,4 +119,11 @@ func (ca *checkpointAcceptor) checkTime(
 	}
 	ca.times.last.Store(&checkedTime{t, header, era})
 	return t, nil
+}
+
+// isTimeOfFormerKey reports whether note is a time of the origin that any known key has signed,
+// including a retired one.
+func (ca *checkpointAcceptor) isTimeOfFormerKey(note, origin string) bool {
+	t, err := ca.keyCache.OpenTime(note, ca.currentKeys().Known()...)
+	return err == nil && t.Checkpoint.Origin == origin
 }
