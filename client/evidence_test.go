@@ -73,6 +73,12 @@ func TestAlteredEvidencePageIsRejected(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+	if _, err := CheckEvidence(make([]byte, maxEvidenceBytes+1), v.Keys...); !Refused(err) || !strings.Contains(err.Error(), "at most") {
+		t.Errorf("too large: %v", err)
+	}
+	if err := f.CheckPolicy(quorum(f.Checkpoint.Size + 1)); !errors.As(err, new(*UnwitnessedError)) {
+		t.Errorf("with an unmet policy: %v", err)
+	}
 	if _, err := CheckEvidence(html); !Refused(err) {
 		t.Errorf("without a key: %v", err)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -34,6 +35,25 @@ func TestWitnessesAreAwaited(t *testing.T) {
 		if e, err := CheckPortable(r.Proof, k.Verifier()); err != nil || e.CheckPolicy(quorum(22), k.Verifier()) != nil {
 			t.Errorf("the receipt's proof does not meet the policy (%v):\n%s", err, r.Proof)
 		}
+	}
+}
+
+// The proof under the cosigned checkpoint must not replace the record that the caller has checked.
+func TestEntryMustNotChangeWhileWitnessesAreAwaited(t *testing.T) {
+	f, c, _ := signedFake(t, Options{Policy: quorum(22)})
+	entry := f.add(OpPut, "new", "x", "")
+	f.signer.shown = f.checkpoint(20)
+	c.opts.Sleep = func(context.Context, time.Duration) error {
+		f.all[entry.Seq].Principal = "mallory"
+		f.redate(entry.Seq)
+		f.signer.shown = ""
+		f.add(OpPut, "more", "x", "")
+		return nil
+	}
+
+	_, err := c.Verify(t.Context(), "new", VerifyOptions{})
+	if !Refused(err) || !strings.Contains(err.Error(), "have different records") {
+		t.Errorf("got %v, want a rejection of the second proof", err)
 	}
 }
 

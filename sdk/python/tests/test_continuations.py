@@ -266,3 +266,12 @@ def test_a_watch_starts_after_the_own_writes(node: Node, proxy: Proxy, prefix: s
         proxy.handle = lambda call: old if call.target.startswith("/checkpoint?") else forward(call)
         with pytest.raises(RollbackError, match="has a receipt"):
             next(client.watch(prefix))
+
+
+def test_anchor_beyond_the_ledger_is_inconclusive(node: Node, proxy: Proxy) -> None:
+    proxy.handle = drop_positions
+    with Client(proxy.url, verify=node.verifier_key) as client:
+        *_, last = client.entries("a/")
+        beyond = f"{last.seq + 1000}-0123456789abcdef"
+        with pytest.raises(RollbackError, match="the list continues after"):
+            list(client.entries("a/", after=beyond))

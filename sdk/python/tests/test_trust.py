@@ -238,6 +238,8 @@ def test_saved_responses(ledger: Client, scribe_node: Node) -> None:
     assert [entry.text for entry in scribe.check_latest(latest, key, "a").entries] == ["2"]
     with pytest.raises(scribe.VerificationError):
         scribe.check_latest(latest, key, "a", min_size=99)
+    with pytest.raises(scribe.VerificationError, match="cannot be checked offline"):
+        scribe.check_latest(fetch(node, "/v1/proof/latest/a?since=1"), key, "a")
     history = scribe.check_history(fetch(node, "/v1/proof/history/a"), key, "a")
     assert ([entry.seq for entry in history.entries], history.from_seq) == ([1, 0], 0)
     page = fetch(node, "/v1/proof/range?limit=1")
@@ -252,6 +254,13 @@ def test_saved_responses(ledger: Client, scribe_node: Node) -> None:
     newer = rest.checkpoint
     proof = fetch(node, f"/v1/proof/consistency?from={older.size}&to={newer.size}")
     scribe.check_consistency(proof, older, newer)
+
+
+def test_unreadable_file_is_not_a_proof(node: Node) -> None:
+    with pytest.raises(scribe.VerificationError, match="invalid start byte"):
+        scribe.check_proof(b"\x80", node.verifier_key)
+    with pytest.raises(scribe.VerificationError, match="larger than 256 MiB"):
+        scribe.check_evidence(bytes((256 << 20) + 1), node.verifier_key)
 
 
 def test_file_name_is_not_a_proof(node: Node) -> None:

@@ -263,7 +263,10 @@ const operations = {
   async evidence(r) {
     const [prefix, start, end] = [r.prefix, r.start, r.end].map(decode);
     const period = { asOfTime: r.as_of_time, fromTime: r.from_time, toTime: r.to_time };
-    const evidence = await client.evidence({ prefix, start, end, history: r.history, ...period });
+    const query = { index: r.index, eq: r.eq, asOfTime: r.as_of_time };
+    const selection = r.index ? query : { prefix, start, end, ...period };
+    const { history, neighbors, auditor } = r;
+    const evidence = await client.evidence({ ...selection, history, neighbors, auditor });
     writeFileSync(r.path, scribe.evidenceHtml(evidence));
     return evidence.records.map(entryOf);
   },

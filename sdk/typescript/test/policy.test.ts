@@ -1,6 +1,13 @@
 import { createHash, generateKeyPairSync, sign } from "node:crypto";
-import { InvalidArgumentError, VerificationError, checkPolicy } from "scribe-ledger";
-import { expect, test } from "vitest";
+import {
+  Client,
+  InvalidArgumentError,
+  UnwitnessedError,
+  VerificationError,
+  checkPolicy,
+} from "scribe-ledger";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { Ledger } from "./harness.js";
 
 const BODY = `example.com/log\n7\n${btoa("r".repeat(32))}\n`;
 
@@ -39,6 +46,20 @@ test("a cosigned checkpoint is rejected unless a log of the policy has signed it
   const checked = check(`log ${log.key}\nquorum a`, [a]);
   await expect(checked).rejects.toThrow(VerificationError);
   await expect(checked).rejects.toThrow("no log of the policy signed");
+});
+
+test("a read fails if the witnesses never cosign", async () => {
+  const ledger = await new Ledger().start();
+  onTestFinished(() => ledger.remove());
+  await new Client(ledger.url).put("k", "v");
+
+  const [setTimer, pollMs] = [setTimeout, 250];
+  const skipPolls = (run: () => void, ms?: number) => setTimer(run, ms === pollMs ? 0 : ms);
+  const spy = vi.spyOn(globalThis, "setTimeout").mockImplementation(skipPolls);
+  onTestFinished(() => spy.mockRestore());
+
+  const client = new Client(ledger.url, { verify: ledger.key, policy: `${WITNESSES}quorum a` });
+  await expect(client.get("k")).rejects.toThrow(UnwitnessedError);
 });
 
 test("a policy that could count a witness wrongly is rejected", async () => {

@@ -52,7 +52,7 @@ import (
 //	put_file  key, path                                                 {"seq"}
 //	get_file  key, path                                                 {"seq"}
 //	evidence  prefix, start, end, history, as_of_time, from_time,       the records; writes the page
-//	          to_time, path
+//	          to_time, index, eq, neighbors, auditor, path
 //	check_evidence  path, verify                                        the records
 //	erase     subject or subject_id                                     {}
 //	erasure_receipt  subject_id                                         {}
@@ -96,6 +96,7 @@ func TestSDK(t *testing.T) {
 		"failing":       sdkFailingRelay,
 		"past-time":     sdkPastTime,
 		"forged-writes": sdkForgedWrites,
+		"misled":        sdkMisled,
 		"forged":        func(t *testing.T) { sdkForged(t, false) },
 		"forged-json":   func(t *testing.T) { sdkForged(t, true) },
 		"tampered":      func(t *testing.T) { sdkTampered(t, false) },

@@ -84,9 +84,14 @@ func writeEvidenceFile(t *testing.T, path string, data []byte) string {
 }
 
 func (g *goDriver) makeEvidence(ctx context.Context, r sdkRequest) ([]*sdkEntry, error) {
-	file, err := g.c.MakeEvidence(ctx, client.EvidenceOptions{Prefix: r.text("prefix"), Start: r.text("start"),
+	o := client.EvidenceOptions{Prefix: r.text("prefix"), Start: r.text("start"),
 		End: r.text("end"), History: fieldOf[bool](r, "history"), AsOfTime: fieldOf[time.Time](r, "as_of_time"),
-		FromTime: fieldOf[time.Time](r, "from_time"), ToTime: fieldOf[time.Time](r, "to_time")})
+		FromTime: fieldOf[time.Time](r, "from_time"), ToTime: fieldOf[time.Time](r, "to_time"),
+		Neighbors: fieldOf[bool](r, "neighbors"), Auditor: fieldOf[string](r, "auditor")}
+	if index := fieldOf[string](r, "index"); index != "" {
+		o.Query = &client.IndexQuery{Index: index, Eq: fieldOf[[]string](r, "eq")}
+	}
+	file, err := g.c.MakeEvidence(ctx, o)
 	if err != nil {
 		return nil, err
 	}
