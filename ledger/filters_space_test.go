@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"io"
+	"io/fs"
 	"path"
+	"strings"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/storage/keyfilter"
@@ -84,5 +86,26 @@ func TestDigestListsYieldToWrites(t *testing.T) {
 	a.l.opts.Cold = watchedListStore{a.store, func() { spare = 0 }}
 	if _, err := a.l.OpenDigestList(t.Context(), a.segment(0)); !errors.Is(err, vfs.ErrReserved) || a.countLists() != 0 {
 		t.Fatalf("a download whose space writes have taken gives %v", err)
+	}
+}
+
+func TestKeyIndexUpdateYieldsToWrites(t *testing.T) {
+	a := newAgedLedger(t, minIndexedSegments, "a")
+	spare := uint64(1 << 30)
+	a.l.opts.SpareBytes = func() uint64 { return spare }
+	a.fault = func(op vfs.Op) vfs.Decision {
+		if op.Kind == vfs.OpRename && strings.Contains(op.Name, a.l.dir.shardFile(0)) {
+			spare = 0 // writes take the space after the first shard
+		}
+		return vfs.Decision{}
+	}
+
+	var err error
+	for worked := true; worked && err == nil; {
+		worked, err = a.l.FilterStep()
+	}
+	wantErrorText(t, err, "the disk cannot spare")
+	if _, err := a.mem.Stat(a.l.dir.shardFile(1)); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("the second shard: got %v, want it absent", err)
 	}
 }

@@ -368,6 +368,7 @@ func TestRepair(t *testing.T) {
 	if len(missing) != 1 || missing[0].ID() != segments[1].ID {
 		t.Fatalf("missing are %+v", missing)
 	}
+	wantErrorText(t, follower.l.Repair(s), "some segments are missing")
 	copyPart(t, leader.l, s, missing[0], 500)
 	if err := s.Finish(missing[0]); err != nil {
 		t.Fatal(err)

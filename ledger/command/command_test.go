@@ -5,13 +5,18 @@ import (
 	"errors"
 	"math"
 	"reflect"
+	"slices"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
 
+	"github.com/scribe-ledger/scribe/internal/base/checklist"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -328,6 +333,42 @@ func TestDecodeCommandIsBounded(t *testing.T) {
 		}
 		if n := testkit.Allocated(func() { _, err = Decode(data) }); err != nil || n > uint64(len(data))+1<<20 {
 			t.Errorf("%s: %d bytes allocated for %d, %v", name, n, len(data), err)
+		}
+	}
+}
+
+// Such a command would lose a part of its meaning, or no member could decode it.
+func TestEncodersNameTheirLimits(t *testing.T) {
+	errorOf := func(_ []byte, err error) error { return err }
+	write := func(op Op, checks ...Check) error {
+		op.Op, op.Key = tlog.OpPut, []byte("k")
+		return errorOf(EncodeWrite(&Write{Ops: []Op{op}, Checks: checks}))
+	}
+	reserved := func(w Write) error {
+		w.Ops = []Op{{Op: tlog.OpPut, Key: []byte("p/k")}}
+		return errorOf(EncodeReserved(&w, Reserved{Prefix: "p/"}, nil))
+	}
+	check := Check{Key: []byte("k"), Condition: unchanged(0)}
+	long := strings.Repeat("x", 256)
+	longList := checklist.List{Marks: []string{strings.Repeat("m", checklist.MaxBytes)}}
+
+	for name, c := range map[string]struct {
+		err  error
+		want string
+	}{
+		"value":              {write(Op{Value: make([]byte, MaxValueBytesLimit+1)}), "a value must have at most"},
+		"put at balance 0":   {write(Op{OnlyZeroBalance: true}), "only a delete"},
+		"add with a value":   {write(Op{Add: new(Add), Value: []byte("1")}), "an add must not have a value"},
+		"checks":             {write(Op{}, slices.Repeat([]Check{check}, MaxChecks+1)...), "checks, got"},
+		"reserved batch":     {reserved(Write{IsBatch: true}), "a reserved write must not have checks"},
+		"reserved, subjects": {reserved(Write{ErasureRevision: 1}), "a reserved write must not have checks"},
+		"checklist":          {errorOf(EncodeChecklist(checklist.Change{List: longList})), "a checklist must have at most"},
+		"index's principal":  {errorOf(EncodeAddIndex(long, index.Definition{})), "a principal must have at most"},
+		"empty audit":        {errorOf(EncodeAudit(sign.Audit{})), "a confirmation must have"},
+		"audit's principal":  {errorOf(EncodeAudit(sign.Audit{Note: "n", Principal: long})), "a confirmation must have"},
+	} {
+		if c.err == nil || !strings.Contains(c.err.Error(), c.want) {
+			t.Errorf("%s: got %v, want %q", name, c.err, c.want)
 		}
 	}
 }

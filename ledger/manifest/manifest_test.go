@@ -443,3 +443,16 @@ func BenchmarkEncodeDecode(b *testing.B) {
 		}
 	}
 }
+
+// These states have no encoding, or one that is too large for TestValidate to decode.
+func TestValidateWithoutEncoding(t *testing.T) {
+	for want, s := range map[string]State{
+		"access keys too large": {SealPoint: SealPoint{Access: make([]byte, MaxOpaqueBytes+1)}},
+		"or settings (4097)":    {Settings: make([]Setting, MaxSettings+1)},
+		"has no name":           {Segments: []Segment{{Entries: 1, Object: Object{Bytes: 1}}}, TreeSize: 1},
+	} {
+		if err := s.Validate(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}

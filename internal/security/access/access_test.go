@@ -142,6 +142,21 @@ func TestRejectedChanges(t *testing.T) {
 		"twice":            {func(k *Key) { k.Name = "ROOT" }, ErrExists.Error() + ", written root"},
 		"no secret":        {func(k *Key) { k.Secrets = nil }, "neither"},
 		"same secret":      {func(k *Key) { k.Secrets = []Secret{{SHA256: hashOf(1)}} }, "has this secret"},
+
+		"long name":          {func(k *Key) { k.Name = strings.Repeat("n", MaxNameBytes+1) }, "name can have at most"},
+		"many prefixes":      {func(k *Key) { k.Prefixes = slices.Repeat([]string{"a"}, MaxPrefixes+1) }, "key can have at most"},
+		"long prefix":        {func(k *Key) { k.Prefixes = []string{strings.Repeat("p", MaxPrefixBytes+1)} }, "prefix can have at most"},
+		"binary prefix":      {func(k *Key) { k.Prefixes = []string{"\xff"} }, "not UTF-8"},
+		"neighbors of all":   {func(k *Key) { k.NeighborProofs = true }, "access keys with prefixes"},
+		"appending reader":   {func(k *Key) { k.AppendOnly = true }, "can be append-only"},
+		"adds alone":         {func(k *Key) { k.Role, k.AllowAdds = Writer, true }, "option of append-only"},
+		"subjects of all":    {func(k *Key) { k.ManageSubjects = true }, "manage subjects"},
+		"open, reader":       {func(k *Key) { k.OpenTenants = true }, "limited to open tenants"},
+		"tenant, no prefix":  {func(k *Key) { k.Tenant = "shop" }, "must have a prefix"},
+		"tenant's name":      {func(k *Key) { k.Tenant, k.Prefixes = "a:b", []string{"a/"} }, "invalid tenant"},
+		"tenant, neighbors":  {func(k *Key) { k.Tenant, k.Prefixes, k.NeighborProofs = "shop", []string{"a/"}, true }, "reveal the keys"},
+		"tenant, reserved":   {func(k *Key) { k.Tenant, k.Prefixes = "shop", []string{DefaultPrefix[:1]} }, "overlaps the reserved"},
+		"tenant in reserved": {func(k *Key) { k.Tenant, k.Prefixes = "shop", []string{DefaultPrefix + "a/"} }, "overlaps the reserved"},
 	} {
 		k := good
 		c.spoil(&k)
@@ -154,6 +169,16 @@ func TestRejectedChanges(t *testing.T) {
 	}
 	if _, err := (*Table)(nil).Add(good, "", now); !errors.Is(err, ErrNotAdmin) {
 		t.Errorf("a reader as first key: %v", err)
+	}
+	admin := Key{Name: "root", Role: Admin, Secrets: good.Secrets}
+	for _, prefix := range []string{"system", strings.Repeat("p", MaxPrefixBytes) + "/"} {
+		if _, err := (*Table)(nil).Add(admin, prefix, now); err == nil || !strings.Contains(err.Error(), "must end with /") {
+			t.Errorf("the reserved prefix %.10q: %v", prefix, err)
+		}
+	}
+	if _, err := (*Table)(nil).CreateTenant(&Tenant{Name: "shop", Prefixes: []string{"shop/"}}); err == nil ||
+		!strings.Contains(err.Error(), "require a protected ledger") {
+		t.Errorf("a tenant before the first key: %v", err)
 	}
 	if _, err := l.table.Revoke("root"); !errors.Is(err, ErrLastAdmin) {
 		t.Errorf("the last admin: %v", err)
@@ -285,6 +310,14 @@ func TestRolePermissions(t *testing.T) {
 		}
 		if sees := p.May(ReadStored); sees != (p.May(Read) || r == Confirmer) {
 			t.Errorf("%s reads stored values: %v", r, sees)
+		}
+	}
+}
+
+func TestInvalidHashes(t *testing.T) {
+	for _, text := range []string{strings.Repeat("0", 62), strings.Repeat("0", 66), strings.Repeat("x", 64)} {
+		if err := new(Hash).UnmarshalText([]byte(text)); err == nil || !strings.Contains(err.Error(), "invalid SHA-256") {
+			t.Errorf("%s: %v", text, err)
 		}
 	}
 }

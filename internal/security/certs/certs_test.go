@@ -356,3 +356,15 @@ func TestIssue(t *testing.T) {
 		t.Errorf("a directory without a CA: %v", err)
 	}
 }
+
+// Clients would reject every certificate that a node's certificate has signed.
+func TestLeafIsNoAuthority(t *testing.T) {
+	i := newIssuer(t)
+	leaf, ca := i.issue(Node, "n", now, day), i.files("ca")
+	if err := errors.Join(os.Rename(leaf.Cert, ca.Cert), os.Rename(leaf.Key, ca.Key)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := OpenAuthority(i.dir, now); err == nil || !strings.Contains(err.Error(), "is not a CA certificate") {
+		t.Errorf("got %v", err)
+	}
+}

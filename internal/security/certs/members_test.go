@@ -3,9 +3,11 @@ package certs
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"io"
 	"net"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -181,6 +183,32 @@ func TestCommentIsNoSecret(t *testing.T) {
 	for text, isRejected := range map[string]bool{random: false, "# This file is generated. Do not edit it.\n" + random: true} {
 		if _, err := NewMembers(MembersOptions{Secret: text}); (err != nil) != isRejected {
 			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
+func TestPeerMustNameOneMember(t *testing.T) {
+	m := member(t, newIssuer(t), "payments", 1, false)
+	naming := func(paths ...string) []*x509.Certificate {
+		x := new(x509.Certificate)
+		for _, path := range paths {
+			x.URIs = append(x.URIs, &url.URL{Scheme: memberScheme, Host: "payments", Path: path})
+		}
+		return []*x509.Certificate{x}
+	}
+	if err := m.Verify(2, tls.ConnectionState{PeerCertificates: naming("/node/2")}); err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		chain []*x509.Certificate
+		want  string
+	}{
+		"no certificate": {nil, "presented no certificate"},
+		"two members":    {naming("/node/3", "/node/2"), "exactly one member"},
+		"invalid URI":    {naming("/node/02"), "exactly one member"},
+	} {
+		if err := m.Verify(2, tls.ConnectionState{PeerCertificates: c.chain}); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }
