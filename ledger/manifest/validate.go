@@ -99,8 +99,9 @@ func (s *State) validateRecorded() error {
 	for _, m := range s.Merges {
 		from, ok1 := findRecorded(s.Recorded, m.FirstSeq)
 		to, ok2 := findRecorded(s.Recorded, m.LastSeq)
-		if !ok1 || !ok2 || m.FirstSeq < next || from >= to || s.Recorded[from].FirstSeq != m.FirstSeq ||
-			s.Recorded[to].LastSeq != m.LastSeq {
+		spansSeveral := ok1 && ok2 && from < to
+		isAligned := spansSeveral && s.Recorded[from].FirstSeq == m.FirstSeq && s.Recorded[to].LastSeq == m.LastSeq
+		if !isAligned || m.FirstSeq < next {
 			return fmt.Errorf("manifest: compaction of seqs %d to %d does not span two or more recorded segments",
 				m.FirstSeq, m.LastSeq)
 		}

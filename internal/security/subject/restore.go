@@ -175,7 +175,10 @@ func (k *Keys) restoreKeyring(ctx context.Context, d destroyer, o Object) (bool,
 		}
 	}
 	if !isNeeded && k.ledger.Erasure().LostThrough == 0 { // an older keyring may need a retired master key
-		if r, err := unwrapKeyring(k.master(), o.Name, o.Content); (err == nil && r.store != current.store) || (err != nil && o.Name == current.object()) {
+		r, err := unwrapKeyring(k.master(), o.Name, o.Content)
+		isOfOtherStore := err == nil && r.store != current.store
+		differsFromCurrent := err != nil && o.Name == current.object() // the store's copy has opened
+		if isOfOtherStore || differsFromCurrent {
 			return false, ErrInvalidBackup
 		}
 	}
