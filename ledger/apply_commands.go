@@ -10,11 +10,15 @@ import (
 )
 
 // applyCommand applies a command on top of the pending entries. A write's entries remain pending.
+// A rejection that all members reach alike goes into res.Err. A returned error means that this
+// member cannot apply the command.
 func (a *applier) applyCommand(committed *Committed, res *Result) error {
 	c := &a.command
 	if err := c.Decode(committed.Data); err != nil {
 		return err
 	}
+
+	// The ledger's time never decreases, even if a new leader's clock is behind.
 	now := max(c.Time, a.lastTime)
 	switch c.Kind {
 	case command.KindWrite, command.KindReconciled, command.KindExtended:
@@ -23,6 +27,7 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 		a.applyReserved(c, now, len(committed.Data), res)
 		return nil
 	}
+
 	// All other commands operate on published entries.
 	if err := a.publish(); err != nil {
 		return err
@@ -74,8 +79,23 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 	return nil
 }
 
+// applyWrite applies a client's write. The first check that fails decides the result, so their order
+// is part of the log's meaning: members that disagreed about it would diverge.
+//
+//  1. Is the command's plan current? A stale command is no verdict on the write, since the node
+//     plans and proposes it again. It must therefore not count as a rejection in step 4.
+//  2. May the write touch its keys? This precedes step 3, so that a forbidden write learns nothing
+//     about an earlier one with its idempotency key.
+//  3. Has the write been applied before? This precedes step 4, because the first attempt has changed
+//     the keys: a retry would fail its own conditions, and report that a successful write has failed.
+//  4. Do its checks and conditions hold? Only this step counts rejections.
+//
+// Nothing is appended before all checks have passed, so a write has all of its entries or none.
 func (a *applier) applyWrite(c *command.Command, now int64, commandBytes int, res *Result) error {
 	w, found := &c.Write, c.Lookups
+
+	// This is the first check, because it records whether the write is stale, and the next write of
+	// a chain depends on that (Write.Follows).
 	if w.DependsOnSubjects() {
 		if isAdmitted, err := a.admitGuarded(w); !isAdmitted {
 			res.Err = ErrStaleLookups
@@ -86,10 +106,12 @@ func (a *applier) applyWrite(c *command.Command, now int64, commandBytes int, re
 	if res.Err != nil {
 		return nil
 	}
+
 	res.Err = a.authorizeWrite(w)
 	if res.Err != nil {
 		return nil
 	}
+
 	var use *keyUse
 	err := a.retryColdReads(func() (err error) {
 		use, err = a.findKeyUse(w, found.KeysUnusedBelow, now)
@@ -101,12 +123,15 @@ func (a *applier) applyWrite(c *command.Command, now int64, commandBytes int, re
 	if use != nil {
 		return a.applyReplay(use, res)
 	}
+
 	if res.Err, err = a.checkPreconditionsWithRetry(w, found); err == nil && w.CountsRejections {
 		res.Err, err = a.settleRejections(w, found.KeysUnusedBelow, now, res.Err)
 	}
 	if res.Err != nil || err != nil {
 		return err
 	}
+
+	// The rows name the seqs of the entries that follow them.
 	a.appendRowsOfWrite(c, now)
 	a.appendWrite(w, now, commandBytes, res)
 	return nil

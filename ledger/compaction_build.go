@@ -202,6 +202,7 @@ func (c *compactor) isStillNeeded(span manifest.Range, inputs []*table) bool {
 // writeCompaction writes the segment of a range to a temporary file and syncs it.
 func (c *compactor) writeCompaction(temporary string, span manifest.Range, inputs []*table,
 	tiles *sstable.WrittenTiles) (info sstable.Info, err error) {
+	// An interrupted attempt may have left the file.
 	if err := c.l.opts.FS.Remove(temporary); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return info, err
 	}
@@ -215,6 +216,7 @@ func (c *compactor) writeCompaction(temporary string, span manifest.Range, input
 		return info, err
 	}
 	defer drop()
+
 	usage, _ := c.l.DiskUsage() // A disk that cannot be measured has no floor.
 	out := &yieldingWriter{l: c.l, span: span, floor: usage.floor, to: &pacedWriter{ledger: c.l, to: vfs.Appender{File: f}}}
 	opts := c.l.opts.writerOptions(flushBufferBytes, scratch)
@@ -223,6 +225,8 @@ func (c *compactor) writeCompaction(temporary string, span manifest.Range, input
 	if err != nil {
 		return info, err
 	}
+
+	// A compaction drops no entry: each version stays provable, so it only merges the inputs.
 	tables := make([]*sstable.Table, len(inputs))
 	for i, t := range inputs {
 		tables[i] = t.Table
@@ -244,6 +248,9 @@ func (c *compactor) writeCompaction(temporary string, span manifest.Range, input
 	if err := m.Err(); err != nil {
 		return info, err
 	}
+
+	// The inputs are adjacent and in seq order, so the output completes the same ledger tiles as
+	// they do.
 	var read uint64
 	var nodes []merkle.Hash
 	for _, t := range inputs {
@@ -255,6 +262,7 @@ func (c *compactor) writeCompaction(temporary string, span manifest.Range, input
 	}
 	w.SetRetainedKeys(sstable.MergeRetainedKeys(tables))
 	w.SetLedgerNodes(nodes)
+
 	if info, err = w.Finish(); err != nil {
 		return info, err
 	}

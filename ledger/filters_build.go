@@ -139,15 +139,18 @@ func (s *keyFilters) step() (worked, isWaiting bool, err error) {
 }
 
 // nextTable returns a reference to the table whose filter is to be built next, or nil. Local segments
-// come first, and newer ones before older ones.
+// come first, and newer ones before older ones. isWaiting reports that time or free space may make
+// another table eligible.
 func (s *keyFilters) nextTable() (next *table, isWaiting bool, err error) {
 	missing, v, err := s.syncFiles()
 	if err != nil {
 		return nil, false, err
 	}
 	defer v.release()
+
 	s.index.dropExcessLists()
 	maps.DeleteFunc(s.retries, func(d tlog.Descriptor, _ filterRetry) bool { return !v.hasSegment(d) })
+
 	spareBytes := sync.OnceValue(s.spareBytes)
 	for _, t := range missing {
 		segment := descriptorOf(t.Info())
@@ -155,16 +158,19 @@ func (s *keyFilters) nextTable() (next *table, isWaiting bool, err error) {
 		needsScan := lacksList || !s.canBuildFromList(t)
 		switch {
 		case t.isCold() && needsScan && !s.canScanEvicted():
+			// The scan would read the object, which is not worth it until the filter is in demand.
 		case spareBytes() < keyfilter.FileBytes(t.Info().Entries) || s.l.opts.Now().Before(s.retries[segment].at):
-			isWaiting = true
+			isWaiting = true // for disk space, or for the end of the pause after a failure
 		case t.isCold() && !s.canScanEvicted() && spareBytes() < s.filterFromListBytes(t):
 			isWaiting = true // for the space of its list
 		case next == nil || next.isCold() || !t.isCold():
+			// missing is oldest first, so t wins unless it is evicted and next is local.
 			next = t
 		}
 	}
+
 	if next != nil {
-		next.refs.Add(1)
+		next.refs.Add(1) // outlives the reference of the view
 	}
 	return next, isWaiting, nil
 }
@@ -196,15 +202,21 @@ func (s *keyFilters) syncFiles() (missing []*table, v *view, err error) {
 	if v, err = s.l.acquire(); err != nil {
 		return nil, nil, err
 	}
+
+	// Forget the segments that the view no longer has.
 	s.closeFilters(func(f *keyFilter) bool { return !f.isUsableIn(v) || !v.hasSegment(f.segment) })
 	s.update(func() {
 		maps.DeleteFunc(s.disputed, func(r stateproof.FilterRecord, _ bool) bool { return !v.hasSegment(r.Segment) })
 	})
+
 	names, err := s.l.opts.FS.List(s.l.dir.filterDir())
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		v.release()
 		return nil, nil, err
 	}
+
+	// Every file starts as unused, and the steps below take out those that belong to the view.
+	// Until then, unused also tells whether a file exists.
 	unused := make(map[string]bool, len(names))
 	for _, name := range names {
 		if v.isNeededForReplay(name) {
@@ -219,11 +231,13 @@ func (s *keyFilters) syncFiles() (missing []*table, v *view, err error) {
 		v.release()
 		return nil, nil, err
 	}
+
 	for _, t := range v.tables {
 		if b := t.proofBlocks(); b != nil {
 			b.isStored.CompareAndSwap(true, unused[b.name])
 			delete(unused, b.name)
 		}
+
 		segment := descriptorOf(t.Info())
 		name := s.l.dir.filterFile(segment.ID())
 		if f := s.trustedFilter(segment); f != nil && !unused[name] {
@@ -233,16 +247,18 @@ func (s *keyFilters) syncFiles() (missing []*table, v *view, err error) {
 			if !unused[name] {
 				missing = append(missing, t)
 			} else if err := s.openFile(segment, v); vfs.IsShortage(err) {
+				// A lack of resources does not show that the file is corrupt, so it is kept.
 				v.release()
 				return nil, nil, err
 			} else if err != nil {
 				s.reportUnreadable(segment, err)
 				missing = append(missing, t)
-				continue
+				continue // the file stays in unused, and is removed
 			}
 		}
 		delete(unused, name)
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(unused)) {
 		_ = s.l.opts.FS.Remove(name) // on failure, the next step tries again
 	}
@@ -420,6 +436,7 @@ func (s *keyFilters) scanKeys(ctx context.Context, t *table, pace filterPace, ad
 	if err := it.Err(); err != nil {
 		return t.wrapError(err)
 	}
+	// A filter that lacks a key would prove that the key is absent.
 	if keys != t.Keys() {
 		return fmt.Errorf("a scan found %d of the segment's %d keys", keys, t.Keys())
 	}

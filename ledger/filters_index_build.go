@@ -81,6 +81,8 @@ func (x *keyIndex) nextBatch() (batch []indexInput, isWaiting bool) {
 	opts, v := &x.owner.l.opts, x.owner.l.peekView()
 	now := opts.Now()
 	maps.DeleteFunc(x.listRetries, func(d tlog.Descriptor, _ filterRetry) bool { return !v.hasSegment(d) })
+
+	// Collect the old segments that the index lacks.
 	var withoutList []indexInput
 	var oldSegments int
 	var indexedKeys uint64
@@ -101,12 +103,15 @@ func (x *keyIndex) nextBatch() (batch []indexInput, isWaiting bool) {
 		}
 	}
 	batch = append(batch, withoutList...)
+
 	if len(batch) == 0 || !opts.thresholds.IsReached("ledger.minIndexedSegments", oldSegments, minIndexedSegments) {
 		return nil, isWaiting
 	}
 	if now.Before(x.retry.at) {
 		return nil, true
 	}
+
+	// Waiting cannot make a full batch larger, so it is due immediately.
 	batch, isFull := x.fitBatch(v, batch)
 	if len(batch) == 0 {
 		return nil, true
@@ -117,6 +122,9 @@ func (x *keyIndex) nextBatch() (batch []indexInput, isWaiting bool) {
 	if isFull {
 		return batch, false
 	}
+
+	// An update rewrites the whole index, so a smaller batch must be worth that. See
+	// indexGrowthParts.
 	var newKeys uint64
 	for _, in := range batch {
 		newKeys += in.keys
@@ -191,6 +199,7 @@ func (x *keyIndex) update(batch []indexInput) error {
 			u.Old = old.Shard
 			items += old.Items()
 		}
+		// Writes may have taken the space since nextBatch measured it.
 		if size := keyindex.ShardBytes(items, uint64(len(v.tables))); x.owner.spareBytes() < size {
 			return fmt.Errorf("the disk cannot spare %d bytes", size)
 		}

@@ -207,6 +207,10 @@ func (it *indexIterator) examineCandidate() (*Entry, error) {
 	if !ok {
 		return nil, fmt.Errorf("ledger: entry %d is not a valid row of index %s", it.rows.head().Seq, it.q.Index.Name)
 	}
+
+	// A group has the rows of one document for one tuple, one per version. Only the document's
+	// version at asOf can be a result, so one lookup decides the whole group. In a history, each
+	// row stands for its own version, and the markers without a key belong to different documents.
 	consumed, asOf := index.Span{Start: key, End: keyAfter(key)}, r.Seq
 	group := slices.Clip(index.Group(key))
 	isAlone := it.q.History || len(r.Key) == 0
@@ -221,9 +225,13 @@ func (it *indexIterator) examineCandidate() (*Entry, error) {
 	} else {
 		it.rest.Start = consumed.End
 	}
+
 	if isAlone && r.Seq > it.q.AsOf {
 		return nil, nil
 	}
+
+	// Rows are never removed, so only a lookup shows whether the document was since changed or
+	// deleted.
 	documentKey, err := it.view.documentKey(&r)
 	if err != nil {
 		return nil, err
@@ -232,6 +240,8 @@ func (it *indexIterator) examineCandidate() (*Entry, error) {
 	if err != nil || e == nil || e.Op != tlog.OpPut {
 		return nil, err
 	}
+
+	// The document is at another version, which is a result only if it has a row in this group too.
 	if e.Seq != r.Seq {
 		version := index.Span{Start: binary.BigEndian.AppendUint64(group, e.Seq), End: binary.BigEndian.AppendUint64(group, e.Seq+1)}
 		if isAlone || !it.moveInto(version) || !version.Contains(it.rows.position) {
@@ -239,7 +249,9 @@ func (it *indexIterator) examineCandidate() (*Entry, error) {
 		}
 		key, r, _ = it.copyRow()
 	}
+
 	it.row = key
+	// A document with several rows in the span is returned once, at the first of them.
 	if r.HasSiblings {
 		if it.q.OnSiblings != nil {
 			it.q.OnSiblings()

@@ -101,11 +101,13 @@ func (s *segments) runTasks(n, width int, pool *workerPool, do func(i int) error
 		}
 		return nil
 	}
+
 	var (
 		started atomic.Int64
 		failure atomic.Pointer[error]
 		workers sync.WaitGroup
 	)
+	// runNext claims and runs one task, and reports whether its caller should continue.
 	runNext := func() bool {
 		i := int(started.Add(1)) - 1
 		if i >= n || failure.Load() != nil {
@@ -120,12 +122,14 @@ func (s *segments) runTasks(n, width int, pool *workerPool, do func(i int) error
 		}
 		return err == nil
 	}
+
 	var sharing *workerPool // nil for a narrow call
 	if n > maxNarrowTasks {
 		sharing = pool
 	}
 	leave := sharing.join()
 	defer leave()
+
 	var running atomic.Int64 // the workers of this call
 	work := func() {
 		defer pool.release()
@@ -137,12 +141,16 @@ func (s *segments) runTasks(n, width int, pool *workerPool, do func(i int) error
 		wanted := running.Load() + 1
 		return wanted < int64(width) && sharing.isWithinShare(wanted)
 	}
+
+	// Before each of its own tasks, the caller adds the workers that the pool can spare by then. It
+	// leaves one task for itself, and counts as one of width.
 	for more := true; more; more = runNext() {
 		for left := n - int(started.Load()); left > 1 && canAddWorker() && pool.tryAcquire(); left-- {
 			running.Add(1)
 			workers.Go(work)
 		}
 	}
+
 	workers.Wait()
 	if err := failure.Load(); err != nil {
 		return *err

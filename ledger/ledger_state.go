@@ -89,6 +89,9 @@ func (l *Ledger) deriveState(state *manifest.State, tables []*table) (*derivedSt
 		v.release()
 		return nil, err
 	}
+
+	// Rebuild the ledger tree from the segments' stored nodes. The manifest's frontier is the
+	// reference against which Finish checks them.
 	builder, err := l.segments.loadTreeNodes(v)
 	if err != nil {
 		return fail(err)
@@ -103,7 +106,11 @@ func (l *Ledger) deriveState(state *manifest.State, tables []*table) (*derivedSt
 	if frontier.Size() != state.TreeSize {
 		return fail(fmt.Errorf("manifest frontier has %d leaves, but its segments have %d", frontier.Size(), state.TreeSize))
 	}
+
 	v.active = memtable.New(state.TreeSize, memtable.Options{LinkRun: l.opts.linkRun, Visits: l.visits})
+
+	// No stored node covers the last, partial tile, so the tree needs its leaves. They are read
+	// from the segments unless treeLeaves has the right ones.
 	tail := make([]merkle.Hash, state.TreeSize%merkle.TileWidth)
 	first := state.TreeSize - uint64(len(tail))
 	var tree *tlog.Tree
@@ -121,6 +128,9 @@ func (l *Ledger) deriveState(state *manifest.State, tables []*table) (*derivedSt
 		return fail(&vfs.CorruptError{File: l.dir.segmentDir(), Reason: err.Error() +
 			"; a segment's stored tree nodes are wrong: restore the segments from a peer or a backup"})
 	}
+
+	// Decode the rest of the replicated state. A part that does not decode fails the whole call:
+	// with an empty one instead, this member would apply commands differently from the others.
 	m, err := manifest.DecodeKeyedWrites(state.Idempotency, l.opts.windowSize)
 	if err != nil {
 		return fail(err)
@@ -152,6 +162,7 @@ func (l *Ledger) deriveState(state *manifest.State, tables []*table) (*derivedSt
 	if err != nil {
 		return fail(&vfs.CorruptError{File: path.Join(l.dir.path, manifestName), Reason: err.Error()})
 	}
+
 	return &derivedState{view: v, tree: tree, window: m, access: keys, signing: signing, indexes: indexes, erasure: subjects,
 		checklist: steps}, nil
 }

@@ -100,6 +100,8 @@ func (r *run) countVersions(key []byte, minSeq uint64) error {
 		return err
 	}
 	if end <= r.at {
+		// head is one of the versions, so their end must be after it. The count would underflow
+		// otherwise.
 		return r.t.corruptError(fmt.Sprintf("the index is inconsistent with entry %d", r.head.Seq))
 	}
 	r.pending = end - r.at

@@ -118,17 +118,23 @@ func (b *stateProver) locateKeys() error {
 // that it reads cold segments concurrently but rarely reads one that the proof does not need.
 func (b *stateProver) showHistory(h stateproof.History) error {
 	left, digest := h.Limit, stateproof.DigestOf(h.Key)
+	// A full proof still gets one version, so that each page makes progress.
 	isDone := func() bool { return left == 0 || (left < h.Limit && b.isFull()) }
+
+	// The tail is newer than every link.
 	for _, e := range b.tail {
 		if bytes.Equal(e.Key, h.Key) && !isDone() {
 			b.addListed(e)
 			left--
 		}
 	}
+
 	for depth, width := 0, 1; depth < len(b.chain) && !isDone(); {
 		leftBefore := left
 		end := len(b.chain) - depth
 		group := b.chain[max(0, end-width):end]
+
+		// Search the group's links concurrently, and then show them newest first.
 		ordinals, isExcluded := make([]uint64, len(group)), make([]bool, len(group)) // newest link first
 		if err := b.ledger.segments.forEach(len(group), group.hasCold(), func(i int) (err error) {
 			t := &group[len(group)-1-i]
@@ -140,6 +146,9 @@ func (b *stateProver) showHistory(h stateproof.History) error {
 		}); err != nil {
 			return err
 		}
+
+		// Each link down to the last listed version needs evidence, or the proof could omit a
+		// version: a block of its filter, or the versions with their neighbors.
 		for i := 0; i < len(group) && !isDone(); i++ {
 			x := b.part(depth + i)
 			if isExcluded[i] {
@@ -158,6 +167,7 @@ func (b *stateProver) showHistory(h stateproof.History) error {
 				left--
 			}
 		}
+
 		depth += width
 		width = nextSearchWidth(width, leftBefore-left, left)
 	}

@@ -224,6 +224,7 @@ func (c *keyCursor) skipKey(size uint64) (newest Entry, _ error) {
 	if err != nil {
 		return newest, err
 	}
+	// Moving back would make the cursor pass the same keys again.
 	if (c.isReverse && ordinal > c.at) || (!c.isReverse && ordinal < c.at) {
 		return newest, c.corruptError(fmt.Sprintf("the index is inconsistent with entry %d", c.head.Seq))
 	}

@@ -203,10 +203,13 @@ func (m *mover) writeExtract(ctx context.Context, name string, t *table, from ma
 	if err != nil {
 		return err
 	}
+	// Expect rejects an object that is not the segment which the manifest lists.
 	source, err := sstable.Open(src, sstable.Options{Cache: m.l.cache, Expect: new(infoOf(from)), ResidentBytes: -1})
 	if err != nil {
 		return err
 	}
+
+	// An interrupted attempt may have left the file.
 	if err := opts.FS.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -224,6 +227,8 @@ func (m *mover) writeExtract(ctx context.Context, name string, t *table, from ma
 	if err != nil {
 		return err
 	}
+
+	// The source is in key order, so t's entries are spread over all of it.
 	entries := sstable.NewMerger([]*sstable.Table{source}, func(string) string { return src.Name() })
 	for n := 0; entries.Next(); n++ {
 		if n%checkEvery == 0 && ctx.Err() != nil {
@@ -238,12 +243,15 @@ func (m *mover) writeExtract(ctx context.Context, name string, t *table, from ma
 	if err := entries.Err(); err != nil {
 		return err
 	}
+
+	// The source's retained keys and ledger nodes describe its own, wider range.
 	w.SetRetainedKeys(sstable.MergeRetainedKeys([]*sstable.Table{t.Table}))
 	nodes, err := m.l.readLevel8(t.first, t.last+1)
 	if err != nil {
 		return err
 	}
 	w.SetLedgerNodes(nodes)
+
 	if _, err := w.Finish(); err != nil {
 		return err
 	}

@@ -112,11 +112,14 @@ func (d *directory) replaceSegments(state *manifest.State, rebuilt bool) error {
 		}
 		listed[base] = true
 		from, to := path.Join(d.incomingDir(), base), path.Join(d.segmentDir(), base)
+
 		if _, err := d.fs.Stat(from); errors.Is(err, fs.ErrNotExist) {
+			// The file was already in place, or an interrupted call has moved it.
 			continue
 		} else if err != nil {
 			return err
 		}
+
 		// After a crash the same file may exist in both directories.
 		if same, err := d.sameFile(from, to); err != nil {
 			return err
@@ -129,6 +132,8 @@ func (d *directory) replaceSegments(state *manifest.State, rebuilt bool) error {
 			return err
 		}
 	}
+
+	// Clear away the segments that the new state does not list.
 	names, err := d.fs.List(d.segmentDir())
 	if err != nil {
 		return err
@@ -147,6 +152,9 @@ func (d *directory) replaceSegments(state *manifest.State, rebuilt bool) error {
 			return err
 		}
 	}
+
+	// The manifest moves only once its segments are durable, so it never lists a file that a crash
+	// has lost.
 	if err := d.fs.SyncDir(d.segmentDir()); err != nil {
 		return err
 	}

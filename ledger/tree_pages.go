@@ -142,6 +142,7 @@ func (v *view) recoverRun(run nodeRun) ([]merkle.Hash, error) {
 	if err != nil {
 		return nil, t.wrapError(err)
 	}
+	// peekPage tolerates a section that is too short, as it does any corruption.
 	if uint64(len(nodes)) < run.position()+count {
 		return nil, t.wrapError(errors.New("the segment has too few ledger nodes"))
 	}

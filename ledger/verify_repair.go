@@ -30,11 +30,15 @@ func (l *Ledger) Repair(s *Staging) error {
 			return fmt.Errorf("ledger: repair: %w", err)
 		}
 	}
+
 	l.manifestMu.Lock()
 	defer l.manifestMu.Unlock()
+	// Until each part is examined and received, some have no verified file to install.
 	if s.next < len(s.parts) || len(s.Missing()) > 0 {
 		return errors.New("ledger: repair: some segments are missing")
 	}
+
+	// Move the new files into place. Readers keep their open files until the view changes.
 	replaced := make(map[uint64]*table)
 	state := l.peekView().state
 	for _, p := range s.parts {
@@ -46,6 +50,7 @@ func (l *Ledger) Repair(s *Staging) error {
 		if !ok || partOf(g) != partOf(p.want) {
 			continue // no longer part of the state
 		}
+
 		// A part that is not incoming has a local file that turned out to be valid.
 		if p.incoming && !p.isMoved {
 			to := l.segments.fileOf(p.table)
@@ -57,6 +62,7 @@ func (l *Ledger) Repair(s *Staging) error {
 			}
 			p.isMoved = true
 		}
+
 		replaced[p.want.FirstSeq] = p.table
 		if g.Object.Exists() { // the size, and the tier of an evicted segment, may have changed
 			tier := manifest.Both
@@ -70,12 +76,16 @@ func (l *Ledger) Repair(s *Staging) error {
 			state = next
 		}
 	}
+
+	// The renames must be durable before the repair counts as done, or a crash could bring a
+	// corrupt file back.
 	if err := l.opts.FS.SyncDir(l.dir.segmentDir()); err != nil {
 		return fmt.Errorf("ledger: repair: %w", err)
 	}
 	if err := l.opts.FS.SyncDir(l.dir.incomingDir()); err != nil {
 		return fmt.Errorf("ledger: repair: %w", err)
 	}
+
 	l.updateView(func(v *view) {
 		tables := append([]*table(nil), v.tables...)
 		for i, t := range tables {
@@ -89,6 +99,8 @@ func (l *Ledger) Repair(s *Staging) error {
 		v.tables, v.state = tables, state
 	})
 	l.notify()
+
+	// A file is reported only once, so without forget, a later corruption would go unreported.
 	for _, t := range replaced {
 		id := t.Info().ID
 		l.corruption.forget(l.dir.segmentFile(id))

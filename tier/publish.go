@@ -186,6 +186,7 @@ func (j *publisher) publishTime(ctx context.Context, size uint64) {
 // state is first read from the store.
 func (j *publisher) publishNewest(ctx context.Context, was published, known bool, candidate *manifest.State,
 ) (published, *manifest.State, error) {
+	// Only the owner of the store may publish. The check also reads which state is published.
 	latest, err := j.owner.checkRetrying(ctx)
 	if err != nil {
 		return was, candidate, err
@@ -198,6 +199,7 @@ func (j *publisher) publishNewest(ctx context.Context, was published, known bool
 		}
 		was = now
 	}
+
 	isCheckDue := j.beginArchiveCheck(hasChanged)
 	if isCheckDue {
 		was, err = j.repairPublished(ctx, latest, was)
@@ -205,6 +207,8 @@ func (j *publisher) publishNewest(ctx context.Context, was published, known bool
 			return was, candidate, err
 		}
 	}
+
+	// A published state must not name an object that the store lacks.
 	state, candidate, err := j.selectStoredState(ctx, was, candidate, isCheckDue)
 	if state == nil || err != nil {
 		return was, candidate, err
@@ -221,6 +225,7 @@ func (j *publisher) publishNewest(ctx context.Context, was published, known bool
 	if err != nil {
 		return was, candidate, err
 	}
+
 	p := archive.Publication{Identity: j.archiveIdentity(), Cluster: j.host.ClusterID, State: state, Checkpoint: []byte(note),
 		Tree: j.host.Ledger(), Retry: j.retry}
 	if j.host.Manual {
@@ -239,6 +244,7 @@ func (j *publisher) publishNewest(ctx context.Context, was published, known bool
 	if err != nil {
 		return was, candidate, err
 	}
+
 	sum := sha256.Sum256(state.Encode())
 	return newPublished(state, objstore.ManifestName(state.TreeSize, sum)), candidate, nil
 }

@@ -41,10 +41,14 @@ func (j *requestQueue) advanceRequest(r *request, now time.Time) (moved bool) {
 			r.attemptsBefore = j.archive.startedAttempts()
 			return false
 		}
+		// Wait for a publication that started after attemptsBefore was taken. An earlier one may
+		// lack the uploads.
 		if j.isLeader() && j.access.usable && j.archive.attempts <= r.attemptsBefore {
 			j.archive.retryNow()
 			return false
 		}
+
+		// A failed publication does not hold up the request, which reports its first problem.
 		if p := j.problems[jobPublish].Message; r.problem == "" && j.isLeader() && p != "" {
 			r.problem = jobPublish.String() + ": " + p
 		}
@@ -52,12 +56,16 @@ func (j *requestQueue) advanceRequest(r *request, now time.Time) (moved bool) {
 		r.beginEvictions()
 		return true
 	case stageApply:
+		// A follower learns of the leader's uploads from the log, and can evict only what it knows
+		// to be stored.
 		if j.host.AppliedIndex() < r.leaderApplied {
 			return false
 		}
 		r.beginEvictions()
 		return true
 	case stageEvict:
+		// Planning needs a usable store. Without one, the request ends with the reason instead of
+		// waiting.
 		if r.evictions.isUnplanned && !j.access.usable && j.access.problem != "" {
 			r.evictions.isUnplanned, r.problem = false, cmp.Or(r.problem, j.access.problem)
 		}

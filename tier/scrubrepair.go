@@ -129,6 +129,8 @@ func (s *Scrubber) replaceObject(ctx context.Context, r manifest.Recorded, known
 	if err := s.checkMounted(ctx); err != nil {
 		return err
 	}
+
+	// Find a local file with the recorded SHA-256. No other content may get the name of the object.
 	file, g, cold, err := s.host.Ledger().OpenOriginal(r)
 	// If only its derived data is corrupt, the object itself yields an intact file.
 	if cold && known != nil && known.Reason != objstore.ReasonMissing && s.host.Ledger().Fetch(ctx, objectID(r)) == nil {
@@ -148,6 +150,8 @@ func (s *Scrubber) replaceObject(ctx context.Context, r manifest.Recorded, known
 	if err := s.checkOriginal(ctx, file, r.Object, pace); err != nil {
 		return err
 	}
+
+	// Before deleting anything, prove that the store accepts the replacement and returns it intact.
 	_, err = s.store.Head(ctx, r.Object.Name)
 	gone := errors.Is(err, objstore.ErrNotFound)
 	if err != nil && !gone && !vfs.IsCorrupt(err) { // the corruption may be in its metadata
@@ -158,6 +162,9 @@ func (s *Scrubber) replaceObject(ctx context.Context, r manifest.Recorded, known
 			return err
 		}
 	}
+
+	// Read the object again. The steps above take long, so the segment may also have been
+	// compacted, or this node fenced.
 	corruption, err := s.readObject(ctx, r.Object, pace)
 	switch {
 	case err != nil || corruption == nil:
@@ -170,9 +177,11 @@ func (s *Scrubber) replaceObject(ctx context.Context, r manifest.Recorded, known
 		// nothing to delete; another member may also be uploading it
 		return s.reuploadObject(ctx, file, g, r)
 	case known == nil || corruption.Reason != known.Reason:
+		// Corruption that differs between reads happened in transit, and the object may be intact.
 		s.updateCorrupt(r, func(b *corruptObject) { b.corruption = corruption })
 		return varyingCorruptionError(r.Object, known, corruption)
 	}
+
 	// An earlier eviction may have unlinked the open file, in which case a crash would leave no
 	// local copy.
 	listed, _, cold, err := s.host.Ledger().OpenOriginal(r)
@@ -185,6 +194,8 @@ func (s *Scrubber) replaceObject(ctx context.Context, r manifest.Recorded, known
 	if err := listed.Close(); err != nil {
 		return err
 	}
+
+	// Objects are never overwritten, so the object is missing from here until the upload ends.
 	if err := s.store.Delete(ctx, r.Object.Name); errors.Is(err, objstore.ErrLocked) {
 		s.updateCorrupt(r, func(b *corruptObject) { b.locked = true })
 		return fmt.Errorf("%w, so the corrupt object stays until its retention ends: this member's file is intact and must be kept; %s", err, "scrub again then")

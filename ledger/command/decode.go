@@ -38,6 +38,9 @@ func (c *Command) Decode(data []byte) error {
 	*c = Command{Kind: Kind(d.U8()), Time: int64(d.BE64())}
 	c.Write.Ops, c.document.Tuples = ops, tuples
 	c.unwrap(&d)
+
+	// docs/reference/format/command.md has the layout of each kind. A decoder that runs out of
+	// bytes fails silently, and Done reports that below.
 	switch c.Kind {
 	case KindReconciled:
 		c.Write.Claims = decodeClaims(&d)
@@ -88,9 +91,14 @@ func (c *Command) Decode(data []byte) error {
 	default:
 		return fmt.Errorf("%w: kind %d", ErrMalformed, c.Kind)
 	}
+
+	// Trailing bytes are an error too, so that no member applies only a part of a command.
 	if !d.Done() || !c.validateRows() {
 		return fmt.Errorf("%w: cannot decode kind %d from %d bytes", ErrMalformed, c.Kind, len(data))
 	}
+
+	// Apply relies on the limits that the encoders enforce, but the bytes may come from a peer or
+	// from disk.
 	for i := range c.Write.Ops {
 		if err := c.Write.Ops[i].validate(); err != nil {
 			return fmt.Errorf("%w: op %d: %w", ErrMalformed, i, err)

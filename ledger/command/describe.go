@@ -24,6 +24,7 @@ func Describe(data []byte) (Info, error) {
 	if err != nil {
 		return Info{}, err
 	}
+
 	out := Info{Kind: fmt.Sprintf("kind %d", c.Kind), Time: c.Time}
 	switch c.Kind {
 	case KindWrite, KindReconciled, KindExtended:
@@ -92,6 +93,8 @@ func Describe(data []byte) (Info, error) {
 	case KindErasure, KindLoss:
 		out.Kind, out.Summary = "erasure", describeErasure(&c.Erasure)
 	}
+
+	// Decode has unwrapped a write's guard, encryption and index rows, so they are not kinds above.
 	if c.Write.Guard.AssumesNoSubjects {
 		out.Summary += ", unless the ledger has subjects"
 	} else if c.Write.Guard.IsSet() {

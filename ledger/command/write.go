@@ -190,7 +190,8 @@ func (op *Op) DependsOnKey() bool {
 	return op.Op == tlog.OpDelete || len(op.Conditions) > 0 || op.Add != nil
 }
 
-// validate checks the op against the limits.
+// validate checks the op against the limits. Both the encoders and Decode call it, so no node
+// proposes an op that the members would fail to decode.
 func (op *Op) validate() error {
 	switch {
 	case op.Op != tlog.OpPut && op.Op != tlog.OpDelete:
@@ -204,14 +205,18 @@ func (op *Op) validate() error {
 	case op.Op == tlog.OpDelete && (len(op.Value) > 0 || op.ContentType != ""):
 		return errors.New("a delete must not have a value or a content type")
 	case op.OnlyZeroBalance && op.Op != tlog.OpDelete:
+		// The requirement is encoded as a kind of delete.
 		return errors.New("only a delete can require a balance of 0")
 	case op.Add != nil && (!integer.IsBalance(op.ContentType) || string(op.Value) != pendingSum):
+		// SetAdd sets both, and Apply computes the sum.
 		return errors.New("an add must not have a value or a content type of its own")
 	case op.Subject != "":
+		// Subject is not encoded, so the plaintext would enter the log, where no erasure can reach it.
 		return errors.New("a value with a subject must be encrypted first")
 	case len(op.Conditions) > maxConditions:
 		return fmt.Errorf("an op must have at most %d conditions", maxConditions)
 	}
+
 	for i := range op.Conditions {
 		if err := op.Conditions[i].validate(); err != nil {
 			return err

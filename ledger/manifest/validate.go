@@ -33,6 +33,9 @@ func (s *State) Validate() error {
 	if len(s.Segments) > MaxSegments || len(s.Settings) > MaxSettings {
 		return fmt.Errorf("manifest: too many segments (%d) or settings (%d)", len(s.Segments), len(s.Settings))
 	}
+
+	// The segments cover the seqs from 0 to TreeSize without a gap or an overlap, so each entry is
+	// in exactly one.
 	var next uint64
 	for i := range s.Segments {
 		g := &s.Segments[i]
@@ -47,9 +50,12 @@ func (s *State) Validate() error {
 	if next != s.TreeSize {
 		return fmt.Errorf("manifest: tree size %d does not match the segments, which hold %d entries", s.TreeSize, next)
 	}
+
 	if err := s.validateRecorded(); err != nil {
 		return err
 	}
+
+	// Sorted, unique names and no empty values give each set of settings one encoding.
 	for i, v := range s.Settings {
 		if v.Name == "" || len(v.Name) > MaxNameBytes || v.Value == "" || len(v.Value) > maxSettingBytes {
 			return fmt.Errorf("manifest: setting %.100q has an empty or oversized name or value (value of %d bytes)", v.Name, len(v.Value))
@@ -68,6 +74,9 @@ func (s *State) validateRecorded() error {
 	if len(s.Recorded) > MaxSegments || len(s.Merges) > MaxMerges {
 		return fmt.Errorf("manifest: too many recorded segments (%d) or compactions (%d)", len(s.Recorded), len(s.Merges))
 	}
+
+	// The recorded segments are contiguous from seq 0 too, and end within TreeSize. Validate has
+	// checked that Segments cover TreeSize, so segments below is never empty.
 	var next uint64
 	segments := s.Segments
 	for i := range s.Recorded {
@@ -80,6 +89,7 @@ func (s *State) validateRecorded() error {
 				r.FirstSeq, r.LastSeq, next, s.TreeSize)
 		}
 		next = r.LastSeq + 1
+
 		for segments[0].LastSeq < r.FirstSeq {
 			segments = segments[1:]
 		}
@@ -95,6 +105,9 @@ func (s *State) validateRecorded() error {
 				r.FirstSeq, r.LastSeq, g.FirstSeq, last.LastSeq)
 		}
 	}
+
+	// Each pending compaction joins whole recorded segments. The compactions are in order, and
+	// share no input.
 	next = 0
 	for _, m := range s.Merges {
 		from, ok1 := findRecorded(s.Recorded, m.FirstSeq)

@@ -43,13 +43,17 @@ func (c *copier) copyObject(ctx context.Context, name string) (made bool, err er
 		if err != nil {
 			return err
 		}
+
 		dst, err := c.to.Head(ctx, name)
 		if err != nil && !errors.Is(err, objstore.ErrNotFound) {
 			return err
 		}
+		// After an upload by this call, a retry must not take this shortcut: the upload is not
+		// verified yet.
 		if err == nil && !made && dst.Size == src.Size && dst.SHA256 != nil && bytes.Equal(dst.SHA256, src.SHA256) {
 			return nil // copied earlier
 		}
+
 		body, done, err := c.downloadObject(ctx, name)
 		if errors.Is(err, objstore.ErrNotFound) {
 			return explainMissing(err) // after the Head
@@ -58,6 +62,8 @@ func (c *copier) copyObject(ctx context.Context, name string) (made bool, err er
 			return err
 		}
 		defer done()
+
+		// A corrupt source must fail the copy, or the target would look like a good backup.
 		if needed && (uint64(body.Size) != need.Bytes || body.SHA256 != need.SHA256) {
 			return corruptError(c.from, name, "the object's %d bytes have SHA-256 %x, but the manifest records %d "+
 				"bytes with %x; have a node repair it: scribe scrub",
@@ -66,6 +72,7 @@ func (c *copier) copyObject(ctx context.Context, name string) (made bool, err er
 		if err := c.checkDigestList(name, body); err != nil {
 			return err
 		}
+
 		sealed := strings.HasPrefix(name, objstore.SegmentPrefix)
 		_, _, err = objstore.PutSame(ctx, c.to, name, body, objstore.PutOptions{Metadata: src.Metadata, Sealed: sealed})
 		if errors.Is(err, objstore.ErrChanged) {

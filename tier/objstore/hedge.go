@@ -14,6 +14,7 @@ func (r *Ranges) readHedged(ctx context.Context, o *SealedObject, off, n int64) 
 	if r.opts.Inline {
 		return r.attemptRead(ctx, o, off, n, nil)
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type result struct {
@@ -35,16 +36,22 @@ func (r *Ranges) readHedged(ctx context.Context, o *SealedObject, off, n int64) 
 			results <- a
 		})
 	}
+
 	if !send(false) {
+		// No request will release the caller's slot.
 		<-r.slots
 		return nil, errClosed
 	}
+
+	// Only reads of the sampled sizes have a latency to compare with. For the others, late stays
+	// nil and never fires.
 	var late <-chan time.Time
 	if d, ok := r.recent.p95(); ok && n <= sampledBytes && r.opts.HedgeShare > 0 {
 		t := time.NewTimer(max(d+d/8, minHedgeDelay)) // add a margin in case the store's latency is constant
 		defer t.Stop()
 		late = t.C
 	}
+
 	var failed error
 	for pending := 1; ; {
 		select {
@@ -64,6 +71,7 @@ func (r *Ranges) readHedged(ctx context.Context, o *SealedObject, off, n int64) 
 			}
 		case <-late:
 			late = nil
+			// The budget keeps a store that is slow for all requests from getting twice the load.
 			if r.hedges.Take() && send(true) {
 				pending++
 				r.metrics.hedged.Inc()

@@ -38,12 +38,15 @@ func (t *Table) Add(k Key, prefix string, now time.Time) (Change, error) {
 	if Redact(k.Name) != k.Name {
 		return Change{}, fmt.Errorf("the name looks like a secret; choose another, because names are visible to other users")
 	}
+
 	switch {
 	case k.HasExpired(now):
 		return Change{}, fmt.Errorf("the access key would already have expired at %s", k.Expires.UTC().Format(time.RFC3339))
 	case len(k.Secrets) == 0 && !k.Certificate:
 		return Change{}, fmt.Errorf("the access key has neither a secret nor a certificate")
 	case t == nil:
+		// The first key protects the ledger. Unless it is a permanent admin with a secret, the
+		// operator could be locked out.
 		if k.Role != Admin || !k.Expires.IsZero() || len(k.Secrets) == 0 {
 			return Change{}, ErrNotAdmin
 		}
@@ -57,18 +60,22 @@ func (t *Table) Add(k Key, prefix string, now time.Time) (Change, error) {
 	case t.count-t.recordCount >= MaxKeys || t.totalBytes > maxKeysBytes:
 		return Change{}, ErrTooMany
 	}
+
 	if r := t.record(k.Tenant); r != nil && r.IsClosed {
 		return Change{}, fmt.Errorf("%w: %s is closed", ErrTenantConflict, k.Tenant)
 	}
 	if err := t.checkTenantPrefixes(&k); err != nil {
 		return Change{}, err
 	}
+
+	// The name is the principal that entries record, so it must identify one access key.
 	if name, ok := t.Named(k.Name); ok {
 		if name != k.Name {
 			return Change{}, fmt.Errorf("%w, written %s", ErrExists, name)
 		}
 		return Change{}, ErrExists
 	}
+	// A request presents only the secret, which must therefore identify one access key too.
 	for _, s := range k.Secrets {
 		if t.HasSecret(s.SHA256) {
 			return Change{}, errSecretInUse

@@ -95,6 +95,9 @@ func (a *Authority) Issue(role Role, name string, hosts []string, lifetime time.
 		return expires, fmt.Errorf("invalid certificate name %q: it is used as a file name, so it must consist of letters, "+
 			"digits, dots, dashes and underscores, and must not be ca or end in -key", name)
 	}
+
+	// Every certificate can authenticate a client, because nodes also dial each other. Only that of
+	// a node can serve.
 	x := &x509.Certificate{Subject: pkix.Name{CommonName: name, OrganizationalUnit: []string{string(role)}},
 		NotBefore: now.Add(-backdate), NotAfter: now.Add(lifetime), BasicConstraintsValid: true,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
@@ -104,6 +107,7 @@ func (a *Authority) Issue(role Role, name string, hosts []string, lifetime time.
 	if x.NotAfter.After(a.cert.NotAfter) {
 		x.NotAfter = a.cert.NotAfter
 	}
+
 	for _, host := range hosts {
 		uri, err := url.Parse(host)
 		switch ip := net.ParseIP(strings.Trim(host, "[]")); {
@@ -123,12 +127,16 @@ func (a *Authority) Issue(role Role, name string, hosts []string, lifetime time.
 			return expires, fmt.Errorf("invalid host %q; give names or IP addresses, without a port", host)
 		}
 	}
+
+	// A renewal keeps the identity of the member, without which the node would reject the new
+	// certificate.
 	if file := filepath.Join(a.dir, name+".pem"); role == Node && x.URIs == nil {
 		data, _ := readFile(Cert, file) // a missing or invalid certificate has nothing to keep
 		if previous, err := parseCertificates(Cert, file, data); err == nil {
 			x.URIs = previous[0].URIs
 		}
 	}
+
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return expires, err

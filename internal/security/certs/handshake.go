@@ -111,6 +111,8 @@ func (m *Members) dialWithRetry(ctx context.Context, addr string, checkHost bool
 		"it may also be stopping, or down behind a proxy"}
 }
 
+// dialOnce connects to a member and authenticates it. If the peer hangs up during the TLS handshake,
+// dialOnce returns a plain connection where that is allowed, and errHungUp otherwise.
 func (m *Members) dialOnce(ctx context.Context, addr string, checkHost bool) (net.Conn, error) {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -124,6 +126,7 @@ func (m *Members) dialOnce(ctx context.Context, addr string, checkHost bool) (ne
 	if m.wrap != nil {
 		conn = m.wrap(conn)
 	}
+
 	c := &handshake{m: m, used: m.used.Load(), self: dials}
 	if checkHost {
 		c.host = host
@@ -132,6 +135,7 @@ func (m *Members) dialOnce(ctx context.Context, addr string, checkHost bool) (ne
 	if m.name != "" {
 		name = m.name
 	}
+
 	asked := false // whether the peer requested our certificate, as every member does
 	// The certificate is verified here, because the expected name depends on its content. An older
 	// binary learns the result from an alert.
@@ -147,6 +151,7 @@ func (m *Members) dialOnce(ctx context.Context, addr string, checkHost bool) (ne
 			asked = true
 			return &c.used.certificate, nil
 		}})
+
 	err = c.conn.HandshakeContext(ctx)
 	switch {
 	case err != nil:
@@ -162,8 +167,10 @@ func (m *Members) dialOnce(ctx context.Context, addr string, checkHost bool) (ne
 	case !asked:
 		err = &Refusal{Reason: "the peer did not request a client certificate, so it is not a member (cluster.tls_ca_file)"}
 	case c.conn.ConnectionState().NegotiatedProtocol == "":
+		// An older binary exchanges no auth frames, so its certificate alone must identify it.
 		err = c.authenticatePeer(nil)
 	default:
+		// The exchange of auth frames takes no context, so a cancellation closes the connection.
 		stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 		err = c.runDialer()
 		if !stop() {

@@ -42,6 +42,7 @@ func memberInCert(x *x509.Certificate) (m Member, err error) {
 		}
 		is, ok := memberOf(uri)
 		if !ok || found {
+			// With several URIs, one certificate could act as several members.
 			return Member{}, errors.New("the certificate does not name exactly one member")
 		}
 		m, found = is, true

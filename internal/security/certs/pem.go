@@ -32,31 +32,38 @@ const misreadDashes = "\u2d2d\u2d2d"
 // pem.Decode alone would skip that block. Comments and other text between blocks are ignored.
 func decodePEM(data string) (blocks []pemBlock, problem string) {
 	var open strings.Builder // the lines of the current block
-	first, number := 0, 0
+	first, number := 0, 0    // the line at which that block began, or 0 outside a block; the current line
 	malformed := func(line int) string {
 		return fmt.Sprintf("has an incomplete or malformed PEM block at line %d; restore or remove that block", line)
 	}
+
 	for whole := range strings.Lines(plaintext.Decode([]byte(data))) {
 		number++
+		// A part in DER or in another text encoding would pass for text between blocks, and be
+		// ignored.
 		if strings.ContainsRune(whole, 0) || strings.Contains(whole, misreadDashes) {
 			return nil, fmt.Sprintf("is not PEM text at line %d; convert DER to PEM, and save all parts of the file as UTF-8", number)
 		}
 		if first == 0 && strings.HasPrefix(strings.TrimSpace(whole), "#") {
 			continue
 		}
+
 		for line := range strings.Lines(joinedBlocks.ReplaceAllString(whole, "$1\n$2")) {
 			line = strings.TrimSpace(line)
 			begins := strings.HasPrefix(line, "-----BEGIN ")
 			switch {
 			case begins && first != 0:
+				// The previous block has lost its last line.
 				return nil, malformed(first)
 			case begins:
 				first = number
 			case first == 0 && strayLine.MatchString(line):
+				// This block has lost its first line, or that line is mangled.
 				return nil, malformed(number)
 			case first == 0:
 				continue
 			}
+
 			open.WriteString(line + "\n")
 			if strings.HasPrefix(line, "-----END ") {
 				block, _ := pem.Decode([]byte(open.String()))
@@ -68,6 +75,7 @@ func decodePEM(data string) (blocks []pemBlock, problem string) {
 			}
 		}
 	}
+
 	if first != 0 {
 		return nil, malformed(first)
 	}

@@ -123,10 +123,13 @@ func (d *Daemon) Step() (worked bool) {
 		d.handleMessage(&m, now)
 		worked = true
 	}
+
 	l, st := d.host.Ledger(), d.host.Status()
 	state, size := l.Signing(), l.NextSeq()
 	d.observeProgress(state, size, now)
 	worked = d.replyWithRoot(now) || worked
+
+	// Once the ledger has a key of this cluster, the leader runs rounds and the others forward demand.
 	d.pause = 0
 	switch {
 	case st.Members.Level < levelSigned:
@@ -142,6 +145,7 @@ func (d *Daemon) Step() (worked bool) {
 		d.round = nil
 		worked = d.forwardDemand(state, st, now) || worked
 	}
+
 	unsigned := state != nil && size > state.Newest.Size
 	if unsigned && d.pause == 0 {
 		d.pause = d.opts.Interval
@@ -151,6 +155,9 @@ func (d *Daemon) Step() (worked bool) {
 	if SignsTimes(st.Members) {
 		d.stepTimes(st, now)
 	}
+
+	// While entries are unsigned, the timer is already set, and a wakeup for each write would add
+	// nothing. A pending root request or time does depend on the next apply.
 	d.wakeOnApply.Store(!unsigned || d.rootRequest.kind != 0 || d.times.tracker.HasPending())
 	return worked
 }

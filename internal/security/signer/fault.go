@@ -89,6 +89,7 @@ func (d *Daemon) observeProgress(state *sign.State, size uint64, now time.Time) 
 	w := &d.progress
 	paused := now.Sub(w.observedAt) > stallThreshold/2 // the process was paused or idle
 	w.observedAt = now
+	// A new leader, key or feature level gets the full stallThreshold.
 	if e := d.currentEpoch(); e != w.epoch {
 		w.epoch, w.since = e, time.Time{}
 	}
@@ -99,6 +100,7 @@ func (d *Daemon) observeProgress(state *sign.State, size uint64, now time.Time) 
 	if state == nil {
 		return
 	}
+
 	if state.Changes != w.changes && !state.Inherited(d.host.ClusterID) {
 		w.changes = state.Changes
 		d.host.Logger.Info("signing keys are active; clients verify checkpoints with these keys", "origin", state.Origin,
@@ -108,6 +110,8 @@ func (d *Daemon) observeProgress(state *sign.State, size uint64, now time.Time) 
 		w.newest = state.Newest.Size
 		d.signedAt.Store(&now)
 	}
+
+	// Progress is a new checkpoint that clients can get. A signed one may not be servable yet.
 	shown := state.Shown
 	if newer := d.servableCheckpoint(state, shown.Size+1); newer.Note != "" {
 		shown = newer
@@ -120,6 +124,9 @@ func (d *Daemon) observeProgress(state *sign.State, size uint64, now time.Time) 
 			d.host.Logger.Info("checkpoint signing resumed", "entries", shown.Size)
 		}
 	}
+
+	// Time the wait of the entries that no such checkpoint covers. A pause of this process is no
+	// stall.
 	switch {
 	case size <= shown.Size:
 		w.since = time.Time{}

@@ -46,6 +46,8 @@ func (d *Daemon) establishKey(state *sign.State, st *raft.Status, now time.Time)
 		d.recordFault(reasonNoKey, d.lockedInitialKeyReason(), now)
 		return false
 	}
+
+	// Any member proposes a suitable key that it already has.
 	c, key, err := d.initialKeyChange(state)
 	if err != nil {
 		d.recordFault(reasonNoKey, "cannot check the configured last checkpoint: "+err.Error(), now)
@@ -59,12 +61,16 @@ func (d *Daemon) establishKey(state *sign.State, st *raft.Status, now time.Time)
 		d.proposeKeyChange(c, key, d.endorsingKeys(state, c))
 		return true
 	}
+
+	// This node has no such key, so one may have to be generated.
 	if st.Role != raft.Leader {
 		return d.makeKeyForLeader(state, st, now)
 	}
 	if d.makeSuccessor(state, now) {
 		return true
 	}
+
+	// The timeouts below count from the start of the wait in this term.
 	if b.term != st.Term {
 		b.term, b.since, b.asked = st.Term, now, time.Time{}
 	}
@@ -73,6 +79,10 @@ func (d *Daemon) establishKey(state *sign.State, st *raft.Status, now time.Time)
 		// After a failover, a follower generates its key only in response to a poll.
 		return d.pollForKeys(st, now)
 	}
+
+	// A generated key could win against one that an operator has given to another member, so the
+	// leader first asks the members. The waits are bounded, so that a member which is down cannot
+	// prevent signing.
 	silent, other := false, false
 	for _, m := range st.Members.Members {
 		if m.ID != d.host.NodeID {
@@ -88,6 +98,7 @@ func (d *Daemon) establishKey(state *sign.State, st *raft.Status, now time.Time)
 	if (silent && waited < silentMemberTimeout) || (other && waited < keyHolderTimeout) || awaitsEndorser {
 		return d.pollForKeys(st, now)
 	}
+
 	if !d.opts.mayHold(d.host.NodeID) {
 		d.recordFault(reasonNoKey, fmt.Sprintf("waiting for one of the nodes %v (signing.holders) to generate the signing key", d.opts.Holders), now)
 		return false

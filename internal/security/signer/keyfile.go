@@ -97,9 +97,11 @@ func readKeyLines(fsys vfs.FS, name string, forbidden fs.FileMode, master *subje
 	fileError := func(format string, args ...any) error {
 		return &KeyFileError{File: name, Problem: fmt.Sprintf(format, args...)}
 	}
+	// The other errors quote the name, and would put the key in a log.
 	if strings.Contains(name, "PRIVATE+KEY+") {
 		return nil, &KeyFileError{File: "the file name", Problem: "is itself a private key: save the key in a file with mode 0600 and pass that file's path"}
 	}
+
 	info, err := fsys.Stat(name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -112,6 +114,7 @@ func readKeyLines(fsys vfs.FS, name string, forbidden fs.FileMode, master *subje
 		return nil, fileError("holds a private key that others can read or change (mode %04o): run chmod 600 on it, "+
 			"and replace the signing key if it may have been read", info.Perm)
 	}
+
 	b, err := vfs.ReadFile(fsys, name, maxFileBytes)
 	switch {
 	case errors.Is(err, vfs.ErrTooLarge):
@@ -119,6 +122,9 @@ func readKeyLines(fsys vfs.FS, name string, forbidden fs.FileMode, master *subje
 	case err != nil:
 		return nil, fileError("cannot be read: %v", keyFileReason(err))
 	}
+
+	// One invalid line fails the whole file, so that no key is silently lost. No error quotes a
+	// line.
 	var lines []keyLine
 	plainKeys := 0
 	for text := range strings.Lines(plaintext.Decode(b)) {
@@ -142,6 +148,7 @@ func readKeyLines(fsys vfs.FS, name string, forbidden fs.FileMode, master *subje
 		}
 		lines = append(lines, line)
 	}
+
 	if len(lines) == 0 {
 		return nil, fileError("is empty; expected a private key: restore the file, or remove it and create a new key with scribe signing keygen")
 	}

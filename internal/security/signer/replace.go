@@ -24,9 +24,14 @@ func (d *Daemon) Replace(ctx context.Context, r nodeapi.KeyReplacement, key *sig
 		return nil, nil, "", fmt.Errorf("%w: the ledger gets its signing key once all members support signatures", sign.ErrNoSigner)
 	}
 	newest := state.Keys[0].Verifier
+	// This keeps a repeated or concurrent request from rotating twice.
 	if r.Replaces != "" && r.Replaces != newest {
 		return nil, nil, "", &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "the signing key has changed; the newest key is now " + newest}
 	}
+
+	// A regular rotation must run on a member that has the newest key, to sign the change with it.
+	// A key counts as lost only if no member is found to have it, because clients cannot follow
+	// such a change.
 	own, _ := d.localSigners(state)
 	has := d.privateKey(newest) != nil
 	if r.Lost || !has {
@@ -43,6 +48,7 @@ func (d *Daemon) Replace(ctx context.Context, r nodeapi.KeyReplacement, key *sig
 			return nil, nil, "", &nodeapi.KeyElsewhereError{NodeID: holder, HTTPAddr: d.addressOf(holder), Lost: r.Lost}
 		}
 	}
+
 	c := &sign.Change{Origin: state.Origin, After: state.Changes, Cluster: state.Cluster, Reason: sign.Replaced, Keys: make([]sign.Public, 1)}
 	if r.Lost {
 		c.Reason = sign.Lost
@@ -52,6 +58,7 @@ func (d *Daemon) Replace(ctx context.Context, r nodeapi.KeyReplacement, key *sig
 	if len(c.Keys) > sign.MaxKeys { // checked first to avoid generating an unused key
 		return nil, nil, "", &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: fmt.Sprintf("%d signing keys are already active: wait for one to expire, or retire the old keys immediately", len(c.Keys)-1)}
 	}
+
 	key, err := d.newKey(state, r.Key, key)
 	if err != nil {
 		return nil, nil, "", err

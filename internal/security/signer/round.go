@@ -26,12 +26,14 @@ type round struct {
 	proposed         bool      // the note was proposed to the log
 }
 
-// advanceRound advances the current round, or starts one if it is time to.
+// advanceRound advances the current round, or starts one if it is time to. A round collects the
+// members' roots at one size, then the signatures, and then proposes the signed checkpoint.
 func (d *Daemon) advanceRound(state *sign.State, st *raft.Status, now time.Time) (worked bool) {
 	r := d.round
 	if r != nil && r.proposed && isCovered(state, r.c.Size) {
 		d.pacer.recordRound(now.Sub(r.began))
 	}
+	// A round is obsolete once its term has ended, other keys must sign, or its entries are signed.
 	if r != nil && (r.term != st.Term || r.changes != state.Changes || isCovered(state, r.c.Size)) {
 		r, d.round = nil, nil
 	}
@@ -40,6 +42,7 @@ func (d *Daemon) advanceRound(state *sign.State, st *raft.Status, now time.Time)
 		d.recordFault(why, detail, r.began)
 		r, d.round = nil, nil
 	}
+
 	if r == nil {
 		if !d.shouldStartRound(state, now) {
 			return d.distributeKeys(state, st, now)
@@ -49,7 +52,10 @@ func (d *Daemon) advanceRound(state *sign.State, st *raft.Status, now time.Time)
 		}
 		d.round, worked = r, true
 	}
+
 	d.pause = d.host.Heartbeat / 2
+	// Nothing is signed before a quorum has the same root. Otherwise a leader that has diverged
+	// would sign a history that the cluster does not have.
 	if !r.agreed {
 		worked = d.requestRoots(r, st, now) || worked
 		r.agreed = d.checkQuorumRoot(r, st)
@@ -59,6 +65,7 @@ func (d *Daemon) advanceRound(state *sign.State, st *raft.Status, now time.Time)
 		d.pacer.recordRoots(now.Sub(r.began))
 		worked = true
 	}
+
 	if !r.proposed {
 		return d.collectSignatures(r, state, st, now) || worked
 	}

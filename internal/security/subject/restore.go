@@ -60,6 +60,8 @@ func (k *Keys) restoreBatch(ctx context.Context, objects []Object, revivesHeld b
 	return RestoreResult{int(restored.Load()), int(rejected.Load())}, err
 }
 
+// restoreObject restores a keyring, a tombstone or a key. It returns errRejected for a key that the
+// keyring does not open. A backup may be older than an erasure, and must not undo it.
 func (k *Keys) restoreObject(ctx context.Context, d destroyer, o Object, revivesHeld bool) (isRestored bool, err error) {
 	if isKeyringObject(o.Name) {
 		return k.restoreKeyring(ctx, d, o)
@@ -72,6 +74,7 @@ func (k *Keys) restoreObject(ctx context.Context, d destroyer, o Object, revives
 	if err != nil {
 		return false, err
 	}
+
 	if isTombstone {
 		if _, err := k.store.get(ctx, o.Name); !errors.Is(err, objstore.ErrNotFound) {
 			return true, err
@@ -87,9 +90,12 @@ func (k *Keys) restoreObject(ctx context.Context, d destroyer, o Object, revives
 		}
 		return true, d.putTombstone(ctx, id.Subject, id.Generation)
 	}
+
+	// The ledger has given up this key, and the current keyring could not open it.
 	if k.ledger.Erasure().IsOfLostStore(id) {
 		return false, nil
 	}
+	// putOrRepair overwrites a different copy, so the key must be authentic.
 	if _, err = r.unwrapKey(id, o.Content); errors.Is(err, errOldKeyring) { // another member may have restored a newer one
 		if r, err = k.reloadKeyring(ctx, k.ring.Load()); err != nil {
 			return false, err
@@ -99,6 +105,8 @@ func (k *Keys) restoreObject(ctx context.Context, d destroyer, o Object, revives
 	if err != nil {
 		return false, errRejected
 	}
+
+	// An erasure after the backup still counts.
 	status, err := k.status(id.Subject)
 	if err != nil || status.IsErased(id) {
 		return false, err
@@ -146,6 +154,8 @@ func (k *Keys) reviveHeldKey(ctx context.Context, d destroyer, id erasure.KeyID,
 	return true, nil
 }
 
+// restoreKeyring stores the keyring of a backup if the store has none that is as new, and reports
+// whether it did. It returns ErrInvalidBackup for the keyring of another key store.
 func (k *Keys) restoreKeyring(ctx context.Context, d destroyer, o Object) (bool, error) {
 	if err := k.checkStore(ctx); err != nil {
 		return false, k.store.wrapError(err)
@@ -153,10 +163,13 @@ func (k *Keys) restoreKeyring(ctx context.Context, d destroyer, o Object) (bool,
 	if err := k.ledger.Barrier(ctx); err != nil {
 		return false, err
 	}
+
+	// A missing or corrupt keyring is what the backup is for.
 	current, err := k.readKeyring(ctx)
 	if err != nil && !errors.Is(err, errNoKeyring) && !isCorrupt(err) {
 		return false, err
 	}
+
 	isNeeded := current == nil || current.object() < o.Name // a keyring has all earlier wrapping keys
 	if isNeeded {
 		r, err := unwrapKeyring(k.master(), o.Name, o.Content)
@@ -166,14 +179,18 @@ func (k *Keys) restoreKeyring(ctx context.Context, d destroyer, o Object) (bool,
 		case err != nil:
 			return false, fmt.Errorf("%w: %w", ErrInvalidBackup, err)
 		case state.Revision > 0 && state.Store != r.store:
+			// Several stores can share a master key, so opening the keyring does not show whose it is.
 			return false, ErrInvalidBackup
 		case current != nil && current.store != r.store:
+			// The keyring would supersede the one that opens this store's keys.
 			return false, k.store.wrapError(errOtherStore)
 		}
 		if err := d.putOrRepair(ctx, o); err != nil {
 			return false, err
 		}
 	}
+
+	// A keyring that is not needed still shows whether the backup is that of this store.
 	if !isNeeded && k.ledger.Erasure().LostThrough == 0 { // an older keyring may need a retired master key
 		r, err := unwrapKeyring(k.master(), o.Name, o.Content)
 		isOfOtherStore := err == nil && r.store != current.store
@@ -182,6 +199,7 @@ func (k *Keys) restoreKeyring(ctx context.Context, d destroyer, o Object) (bool,
 			return false, ErrInvalidBackup
 		}
 	}
+
 	if err := k.adoptStore(ctx); err != nil {
 		return false, err
 	}

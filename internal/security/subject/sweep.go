@@ -29,6 +29,7 @@ func (k *Keys) Sweep(ctx context.Context) (SweepResult, error) { return k.sweep(
 // sweep implements Sweep. A restored ledger can lack an expiry for every person, so it records the
 // expiries last, and only if recordsExpiries is set. Their keys are already gone.
 func (k *Keys) sweep(ctx context.Context, recordsExpiries bool) (result SweepResult, err error) {
+	// A restored ledger may be older than its first subject, and then does not know the store yet.
 	if k.owner.Successor() != "" {
 		if err := k.adoptSurvivingStore(ctx); err != nil && !errors.Is(err, ErrUnknown) {
 			return result, err
@@ -39,13 +40,15 @@ func (k *Keys) sweep(ctx context.Context, recordsExpiries bool) (result SweepRes
 	} else if err != nil {
 		return result, err
 	}
+
 	follows, err := k.followsOrders(ctx)
 	if err != nil {
 		return result, err
 	}
 	_, notOwned := k.owner.KeptUntil(time.Time{})
 	isFinal := follows && notOwned == nil // no other cluster can add an order after the listing
-	var denied error                      // does not keep the ledger from recording the erasures of other subjects
+
+	var denied error // does not keep the ledger from recording the erasures of other subjects
 	var expiries []lostExpiry
 	for v, err := range k.store.inventories(ctx, keysPrefix) {
 		if err == nil {
@@ -57,6 +60,7 @@ func (k *Keys) sweep(ctx context.Context, recordsExpiries bool) (result SweepRes
 			return result, err
 		}
 	}
+
 	if len(expiries) > 0 && !recordsExpiries {
 		return result, denied
 	}
@@ -65,6 +69,9 @@ func (k *Keys) sweep(ctx context.Context, recordsExpiries bool) (result SweepRes
 			return result, err
 		}
 	}
+
+	// This marker ends the effect of orders on this cluster, so it needs a sweep that has recorded
+	// them all.
 	if isFinal && denied == nil && result.Held == 0 {
 		return result, k.store.put(ctx, sweptPrefix+k.owner.Successor(), nil)
 	}
@@ -112,28 +119,35 @@ func (k *Keys) sweepSubject(ctx context.Context, v *inventory, result *SweepResu
 	if err := k.applyOrders(ctx, v, s); err != nil {
 		return err
 	}
+
 	if n := len(v.keys); n > 0 && v.keys[n-1].Generation > max(s.Erased, v.destroyed, k.ledger.Erasure().LostThrough) {
 		result.Live++
 	}
+
 	tombstone := erasure.Status{Erased: v.destroyed}
 	hasOnlyExpired := tombstone.HasOnlyExpired() && !v.subject.IsRetentionMarker()
 	hasKeysToDestroy := len(v.keys) > 0 && tombstone.IsErased(v.keys[0])
 	switch {
 	case v.destroyed > s.Erased && hasOnlyExpired && !hasKeysToDestroy:
+		// The ledger lacks an expiry whose keys are already gone. Recording it can wait for a
+		// batch.
 		*expiries = append(*expiries, lostExpiry{id: v.subject, status: tombstone})
 	case v.destroyed > s.Erased:
+		// The ledger lacks an erasure, as after its restore.
 		if _, err = k.Replay(ctx, v.subject, tombstone); errors.Is(err, ErrHold) {
 			result.Held++
 			return nil
 		}
 		result.Recorded++
 	case v.ordered() > s.Erased:
+		// applyOrders has left this order, so it does not bind this cluster.
 		isWithdrawn, err := k.withdrawOrders(ctx, v)
 		if isWithdrawn {
 			result.Withdrawn++
 		}
 		return err
 	case len(v.keys) > 0 && s.IsErased(v.keys[0]) && !s.IsPending(): // Resume completes a pending one
+		// An erased key has reappeared, as after a restore of the store.
 		if _, err = k.complete(ctx, v.subject); err == nil {
 			result.Destroyed++
 		}

@@ -29,14 +29,17 @@ func (s *Store) classifyError(ctx context.Context, op, key string, err error) er
 	if err == nil || errors.As(err, new(*objstore.Error)) {
 		return err
 	}
+	// The caller's cancellation is no fault of the store, whichever error it has caused.
 	if cerr := ctx.Err(); cerr != nil {
 		return objstore.ContextError(op, key, cerr)
 	}
+
 	e := &objstore.Error{Op: op, Key: key, Err: err}
 	if credErr, ok := errors.AsType[*credentialsError](err); ok {
 		e.Err = fmt.Errorf("%w: %w", objstore.ErrAccessDenied, credErr.err)
 		return e
 	}
+
 	resp, status := responseOf(err)
 	if status == 0 || status < 300 {
 		// There was no response, or it was truncated. That is temporary unless the request could
@@ -55,12 +58,15 @@ func (s *Store) classifyError(ctx context.Context, op, key string, err error) er
 		}
 		return e
 	}
+
+	// The store has responded with an error. A Retry-After date is on the store's clock.
 	date, _ := http.ParseTime(resp.Response.Header.Get("Date"))
 	e.RetryAfter = retryAfter(resp.Response.Header, s.storeTime(date))
 	isWrite := op == "put" || op == "replace" || op == "delete"
 	if isWrite && status == http.StatusTooManyRequests {
 		e.RetryAfter = max(e.RetryAfter, writeInterval)
 	}
+
 	var api smithy.APIError
 	code := ""
 	if errors.As(err, &api) {
@@ -77,6 +83,7 @@ func (s *Store) classifyError(ctx context.Context, op, key string, err error) er
 	default:
 		e.Err = summarizeResponse(status, api)
 	}
+
 	// S3 gives each response an ID, so one without may be the proxy's own.
 	if resp.Response.Header.Get("X-Amz-Request-Id") == "" {
 		e.Err = dial.WithProxy(e.Err, s.transport, resp.Response.Request)
@@ -136,6 +143,8 @@ func interpretStatus(status int, code string) (cause error, temporary bool) {
 	case "InvalidObjectState":
 		return objstore.ErrArchived, false
 	}
+
+	// The code is unknown, or the response has no body to carry one.
 	switch status {
 	case http.StatusUnauthorized, http.StatusForbidden:
 		return objstore.ErrAccessDenied, false

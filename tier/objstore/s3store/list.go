@@ -54,6 +54,9 @@ func (s *Store) parsePage(out *s3.ListObjectsV2Output, prefix, after string, lim
 	if out.Name == nil && out.KeyCount == nil && out.MaxKeys == nil {
 		return objstore.Page{}, permanentError("list", prefix, objstore.ErrNoStore) // a 200 that is not a listing
 	}
+
+	// The next page starts after the last key, so it could skip objects unless the keys ascend.
+	// Some servers list folder by folder, so either order is accepted if the whole page follows it.
 	var page objstore.Page
 	last, isByBytes, isByFolders := after, true, true
 	for _, o := range out.Contents {
@@ -73,6 +76,7 @@ func (s *Store) parsePage(out *s3.ListObjectsV2Output, prefix, after string, lim
 			page.Objects = append(page.Objects, s.newObject(key, aws.ToInt64(o.Size), o.ETag, o.LastModified, nil))
 		}
 	}
+
 	if len(page.Objects) > limit {
 		page.Objects = page.Objects[:limit]
 		page.Next = page.Objects[limit-1].Key

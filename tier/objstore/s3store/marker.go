@@ -16,6 +16,8 @@ const maxMarkers = 5
 
 // FindMarkers implements [objstore.MarkerFinder].
 func (s *Store) FindMarkers(ctx context.Context, key string, size int64) (objstore.Markers, error) {
+	// Versions are listed newest first, so the markers that hide the object are complete once its
+	// first version appears. The listing is by prefix, and may include other keys.
 	var markers []types.DeleteMarkerEntry
 	var newest *types.ObjectVersion
 	fullKey, pages := *s.fullKey(key), 0
@@ -37,10 +39,14 @@ func (s *Store) FindMarkers(ctx context.Context, key string, size int64) (objsto
 			break
 		}
 	}
+
+	// Removing the markers helps only if that exposes a version of the expected size.
 	isHidden := slices.ContainsFunc(markers, func(m types.DeleteMarkerEntry) bool { return aws.ToBool(m.IsLatest) })
 	if !isHidden || newest == nil || aws.ToInt64(newest.Size) != size {
 		return objstore.Markers{}, nil
 	}
+
+	// A marker that is older than that version does not hide it.
 	var ids []string
 	for _, m := range markers {
 		isOlder := !aws.ToBool(m.IsLatest) && aws.ToTime(m.LastModified).Before(aws.ToTime(newest.LastModified))

@@ -76,6 +76,7 @@ func (o Options) withDefaults() (Options, error) {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
+
 	if err := cmp.Or(objstore.CheckBucket(o.Bucket), objstore.CheckRootPrefix(o.Prefix)); err != nil {
 		return o, err
 	}
@@ -94,6 +95,7 @@ func (o Options) withDefaults() (Options, error) {
 		o.Encryption != string(types.ServerSideEncryptionAwsKms):
 		return o, invalidOptionf("server-side encryption %q must be AES256 or aws:kms", o.Encryption)
 	}
+
 	if o.Endpoint != "" {
 		u, err := url.Parse(o.Endpoint)
 		if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
