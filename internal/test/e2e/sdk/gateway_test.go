@@ -15,6 +15,7 @@ import (
 	"testing/iotest"
 
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // A gateway is an HTTP server in front of a node, for clients in other processes. It passes one
@@ -39,7 +40,7 @@ func startGateway(t *testing.T, node *e2e.Process) *gateway {
 			r.Out.URL.Scheme, r.Out.URL.Host, r.Out.Host = "http", node.Addr, ""
 			r.Out.Header.Set("Accept-Encoding", "identity")
 		},
-		Transport: roundTripFunc(func(r *http.Request) (*http.Response, error) {
+		Transport: testkit.ProxyTransport{Next: roundTripFunc(func(r *http.Request) (*http.Response, error) {
 			if r.Body == nil {
 				r.Body = http.NoBody
 			}
@@ -49,7 +50,7 @@ func startGateway(t *testing.T, node *e2e.Process) *gateway {
 				return &http.Response{StatusCode: http.StatusConflict, Header: http.Header{}, Body: http.NoBody}, nil
 			}
 			return g.transport.RoundTrip(r)
-		}),
+		})},
 		FlushInterval: -1,
 		ErrorHandler:  func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) },
 		ErrorLog:      log.New(io.Discard, "", 0),

@@ -142,9 +142,9 @@ type misledSession struct {
 }
 
 func (s *misledSession) checkRow() {
-	s.g.use(buffering(http.DefaultTransport))
+	s.g.use(http.DefaultTransport)
 	s.open(s.row.options, s.g.url)
-	s.g.use(buffering(s.row.lie(s, http.DefaultTransport)))
+	s.g.use(s.row.lie(s, http.DefaultTransport))
 	got, a := s.read(s.row.call)
 
 	if !slices.Contains(strings.Fields(unaffected[s.row.name]), s.name) {
@@ -153,7 +153,7 @@ func (s *misledSession) checkRow() {
 		}
 		return
 	}
-	s.g.use(buffering(http.DefaultTransport))
+	s.g.use(http.DefaultTransport)
 	if truth, _ := s.read(s.row.call); len(got) == 0 || !slices.Equal(got, truth) {
 		s.t.Errorf("%v: got %v, want %q", s.row.call, a, truth)
 	}
@@ -480,7 +480,7 @@ func (l *misledLedger) falseAudits(t *testing.T) []misleading {
 func (l *misledLedger) checkDroppedPin(t *testing.T) {
 	g, s := startGateway(t, l.node), &misledSession{misledLedger: l}
 	c := newMisledClient(t, l.unlimited, g)
-	g.use(buffering(decliningStates(s, http.DefaultTransport)))
+	g.use(decliningStates(s, http.DefaultTransport))
 
 	var keys []string
 	var listErr error
@@ -490,7 +490,7 @@ func (l *misledLedger) checkDroppedPin(t *testing.T) {
 		}
 		keys = append(keys, e.Key)
 		c.SetPin(tlog.Checkpoint{})
-		g.use(buffering(outdating("/v1/proof/range")(s, http.DefaultTransport)))
+		g.use(outdating("/v1/proof/range")(s, http.DefaultTransport))
 	}
 	if !errors.Is(listErr, client.ErrInconclusive) || !slices.Equal(keys, []string{"f/large"}) {
 		t.Errorf("got %q and %v, want only the first key, and an inconclusive error", keys, listErr)
@@ -543,22 +543,6 @@ func (l *misledLedger) checkGoCalls(t *testing.T) {
 		if err := row.call(); !client.Refused(err) || !strings.Contains(err.Error(), row.want) {
 			t.Errorf("%s: got %v, want %s", row.name, err, row.want)
 		}
-	}
-}
-
-// buffering reads the body of a request before it forwards the request. The gateway's server closes
-// that body when the response begins, which would end the connection of a transport that still reads it.
-func buffering(next http.RoundTripper) roundTripFunc {
-	return func(r *http.Request) (*http.Response, error) {
-		body, err := io.ReadAll(r.Body)
-		if err != nil {
-			return nil, err
-		}
-		if len(body) > 0 {
-			r = r.Clone(r.Context())
-			r.Body = io.NopCloser(bytes.NewReader(body))
-		}
-		return next.RoundTrip(r)
 	}
 }
 
@@ -727,11 +711,11 @@ func writing(isProven bool) detour {
 // answeringAsBeforeWrite makes the client write, and then signs the state that it has read before.
 func answeringAsBeforeWrite(s *misledSession, next http.RoundTripper) http.RoundTripper {
 	var old e2e.Forgery
-	s.g.use(buffering(signing(func(f *e2e.Forgery) { old = *f })(s, next)))
+	s.g.use(signing(func(f *e2e.Forgery) { old = *f })(s, next))
 	s.decode(s.row.call, new(any))
 	old.Proof.Consistency = nil // It starts at the client's earlier pin.
 
-	s.g.use(buffering(next))
+	s.g.use(next)
 	writing(false)(s, next)
 	return signing(func(f *e2e.Forgery) { f.Proof, f.Size = old.Proof, old.Size })(s, next)
 }
@@ -751,10 +735,10 @@ func replaying(route string, prepare detour, isProven bool) detour {
 			}
 			return x.ToResponse(r), nil
 		})
-		s.g.use(buffering(all(prepare, record)(s, next)))
+		s.g.use(all(prepare, record)(s, next))
 		s.decode(s.row.call, new(any))
 
-		s.g.use(buffering(next))
+		s.g.use(next)
 		s.open(s.row.options, s.g.url)
 		writing(isProven)(s, next)
 		return serving(route, func(r *http.Request, _ http.RoundTripper) (*http.Response, error) { return replay(r), nil })(s, next)
