@@ -164,8 +164,8 @@ func (x *diagnosis) compareTail(tiles []merkle.Hash, root merkle.Hash) ([]chunkC
 		// the file may extend past the checkpoint
 		err = corruptionf(x.g.File, "the stored ledger tree hashes do not match the entries")
 	case x.t.Info().Root != root:
-		// Unreachable: sstable.Open has verified the stored root against the stored hashes, and
-		// walkSegment those against the entries.
+		// sstable.Open ties the root to the stored tree nodes, and walkSegment ties the stored leaves
+		// to the entries. Only this check ties the nodes to the leaves (Verification.OwnTree).
 		err = corruptionf(x.g.File, "the stored root is %s, but the entries have root %s", x.t.Info().Root, root)
 	case x.g.Root != root:
 		err = corruptionf(x.s.copy.Name(), "the manifest lists the segment with root %s, but the entries have root %s", x.g.Root, root)

@@ -207,6 +207,14 @@ func TestFaults(t *testing.T) {
 		{"an edited filter", func(p *faultyCopy) { clear(p.meta(11)[30:130]); p.writeResealed() }, KindFile, "filter"},
 		{"an edited index", func(p *faultyCopy) { p.meta(10)[17] ^= 1; p.writeResealed() }, KindFile, "begins at entry"},
 		{"an edited node of the segment's tree", func(p *faultyCopy) { p.section(2)[0] ^= 1; p.writeResealed() }, KindFile, "root"},
+		{"the tree and root of other entries", func(p *faultyCopy) {
+			other := copies(p.t)
+			other.replace(value, "pay 900 to bob")
+			other.rehash()
+			copy(p.section(2), other.section(2))
+			copy(p.section(4), other.section(4))
+			p.writeResealed()
+		}, KindFile, "the stored root is"},
 		{"an edited node of the ledger tree", func(p *faultyCopy) { p.section(3)[0] ^= 1; p.writeResealed() }, KindFile, "ledger tree"},
 		{"edited properties", func(p *faultyCopy) { p.section(4)[32]++; p.writeResealed() }, KindFile, "keys"},
 		{"a corrupt footer", func(p *faultyCopy) { p.data[len(p.data)-20] ^= 1; p.write() }, KindFile, "footer"},
