@@ -103,6 +103,7 @@ func (wc *writeChecker) checkRejection(ctx context.Context, err error, ops []req
 
 // proveRejection proves that a state of op's key justifies rejection, and records that state in it.
 // Without this proof, a relay could report a conflict or a lack of funds that never existed.
+// checkRejection describes since.
 func (wc *writeChecker) proveRejection(ctx context.Context, rejection *Error, op *requestedOp, since uint64) error {
 	if op.isRangeCheck() {
 		return wc.proveRangeRejection(ctx, rejection, op)
@@ -128,7 +129,8 @@ func (wc *writeChecker) proveRejection(ctx context.Context, rejection *Error, op
 			break
 		}
 
-		// An older version was replaced before the write was sent, so the ledger cannot have seen it.
+		// If since is 0, only the current state counts. Otherwise, a version that was replaced before
+		// since was gone when the write was sent, so a relay must not use it to justify a rejection.
 		if since == 0 || state == nil || state.Seq < since {
 			return &ProofError{Step: "record", Err: errRejectionOutdated}
 		}

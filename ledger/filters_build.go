@@ -222,7 +222,8 @@ func (s *keyFilters) syncFiles() (missing []*table, v *view, err error) {
 		if v.isNeededForReplay(name) {
 			continue
 		}
-		// Before the first build, a temporary file is left from a crash.
+		// Before the first build, a temporary file is left from a crash. Later, a build may be
+		// writing it.
 		if !strings.HasSuffix(name, temporarySuffix) || s.temporaries.Load() == 0 {
 			unused[path.Join(s.l.dir.filterDir(), name)] = true
 		}
@@ -234,6 +235,7 @@ func (s *keyFilters) syncFiles() (missing []*table, v *view, err error) {
 
 	for _, t := range v.tables {
 		if b := t.proofBlocks(); b != nil {
+			// If the file has disappeared, mark it as missing, so that it is downloaded again.
 			b.isStored.CompareAndSwap(true, unused[b.name])
 			delete(unused, b.name)
 		}

@@ -26,7 +26,8 @@ func (c *copier) copyObject(ctx context.Context, name string) (made bool, err er
 	need, needed := c.need[name]
 	c.mu.Unlock()
 
-	// Nothing deletes a full tile or a checkpoint, so the copy must not skip one.
+	// A sweep or a prune may delete an object after the listing. Neither deletes a full tile or a
+	// checkpoint, so the copy must not skip one of those.
 	isDispensable := !needed && (isSweepable(name) || objstore.IsDigestListName(name))
 	explainMissing := func(err error) error {
 		if isDispensable {

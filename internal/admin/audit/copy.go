@@ -94,6 +94,8 @@ func (a *Auditor) copyPass(ctx context.Context, c Copy) (*Report, error) {
 	return r.finishWithError(err)
 }
 
+// run verifies the entries of the copy that no earlier step has audited, up to its checkpoint. It adds
+// its findings to the report, and saves its progress after each segment.
 func (s *copyAudit) run(ctx context.Context) error {
 	// A copy that lacks its last segments must not pass on the strength of its first ones.
 	segments := s.copy.Segments()
@@ -102,7 +104,7 @@ func (s *copyAudit) run(ctx context.Context) error {
 	}
 	s.r.Uncovered = segments[len(segments)-1].Last + 1 - s.p.to.Size
 	if s.r.Before == s.p.to.Size {
-		return nil
+		return nil // Earlier steps have audited every entry.
 	}
 
 	// An old segment is read again if a new record states a root of its entries.

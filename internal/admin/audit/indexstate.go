@@ -155,6 +155,7 @@ func (s *indexState) with(t *rowTally, audited uint64) *indexState {
 
 	s.addBalances(t)
 	if t.hasSupplements && !s.HasSupplements {
+		// An earlier version of the auditor may have skipped the declaration, so a recount is due.
 		s.HasSupplements, s.Outdated = true, true
 	}
 
@@ -163,7 +164,9 @@ func (s *indexState) with(t *rowTally, audited uint64) *indexState {
 	slices.SortFunc(t.changes, func(a, b indexChange) int { return cmp.Compare(a.seq, b.seq) })
 	for _, c := range t.changes {
 		isOmitted := s.Previewed != nil && c.seq < s.Next && !slices.Contains(s.Previewed, c.seq)
-		if isOmitted || ((c.seq >= s.Next || c.supplement.Exists) && !s.apply(c)) {
+		// The changes below Next have been applied, except for a declaration that was skipped.
+		mayBeNew := c.seq >= s.Next || c.supplement.Exists
+		if isOmitted || (mayBeNew && !s.apply(c)) {
 			s.Invalid = cmp.Or(s.Invalid, &c.seq)
 		}
 		s.Next = max(s.Next, c.seq+1)
@@ -175,8 +178,9 @@ func (s *indexState) with(t *rowTally, audited uint64) *indexState {
 		s.Invalid = cmp.Or(s.Invalid, &t.lastRow)
 	}
 
-	// A fence exists only to precede rows and statuses, so an index or the key store must follow it.
 	s.applyStatuses(t.statuses)
+
+	// A fence exists only to precede rows and statuses, so an index or the key store must follow it.
 	s.Fence = earliest(s.Fence, t.fence)
 	if s.KeyStore != nil || len(s.Indexes) > 0 {
 		s.Fence = nil
@@ -184,6 +188,7 @@ func (s *indexState) with(t *rowTally, audited uint64) *indexState {
 		s.Invalid = cmp.Or(s.Invalid, s.Fence)
 	}
 
+	// The audit has reached the end of the preview. If that was valid, no change has been missed.
 	if s.Previewed != nil && audited >= s.Next {
 		s.Previewed, s.FromStart = nil, s.Invalid == nil
 	}

@@ -101,7 +101,7 @@ func (p Policy) isOverdue(st *raft.Status, e Evidence, m raft.Member) bool {
 // planReplacement returns the membership with a member removed and its successor promoted in the
 // same change. awaited indicates that a successor is about to join.
 func (p Policy) planReplacement(st *raft.Status, e Evidence, dead raft.Member, awaited bool) (next raft.Membership, obstacle string) {
-	// A removed member cannot return, so nothing that only it may have must be lost with it.
+	// A removed member cannot return, so a signing key that only it has would be lost.
 	if e.NeedsKey && !slices.ContainsFunc(e.Holders, func(id uint64) bool { return isPresent(st, id) }) {
 		return st.Members, "no live member is known to have the ledger's signing key; restart it, or give the key to another member"
 	}

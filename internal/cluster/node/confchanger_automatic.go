@@ -19,8 +19,8 @@ func (cc *confChanger) proposeAutomatic() error {
 		return nil
 	}
 
-	// Each proposal makes one kind of change, so each step below runs only if the earlier ones have
-	// changed nothing.
+	// Introductions and a new level can share a proposal. Each later step runs only if the earlier
+	// ones have changed nothing.
 	target := failover.AddressesFirst(st.Members, cc.introducer.withIntroductions(st.Members))
 	if cc.failover.ApproveChange(&st, target) != nil {
 		target = st.Members // the changes below need not wait for it
@@ -46,7 +46,7 @@ func (cc *confChanger) proposeAutomatic() error {
 		return nil
 	}
 
-	// A requested change has the same guards. Here an objection only postpones the change.
+	// These are three of the guards of a requested change. Here an objection only postpones it.
 	costsQuorum := faults.CheckQuorum(&st, target, membership.AnyContact, cc.peers.detector.Draining()...) != nil
 	if costsQuorum || cc.failover.ApproveChange(&st, target) != nil {
 		return nil

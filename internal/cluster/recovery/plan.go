@@ -163,7 +163,7 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 		return nil, refusedError("the index or term limit is reached: no entry can follow entry %d of term %d", s.Last, s.Term)
 	}
 
-	// No quorum has depended on such a directory, so it may lack acknowledged writes.
+	// The last quorums did not include such a directory, so it may lack acknowledged writes.
 	switch {
 	case !known:
 		p.Notes = append(p.Notes, fmt.Sprintf("node %d was removed from the cluster, or was never a member: writes made without this node are missing",

@@ -58,6 +58,7 @@ func (t *Table) Add(k Key, prefix string, now time.Time) (Change, error) {
 		}
 		return newChange(prefix, 0, &k)
 	case t.count-t.recordCount >= MaxKeys || t.totalBytes > maxKeysBytes:
+		// The table also holds the tenants' records, whose number has its own limit.
 		return Change{}, ErrTooMany
 	}
 

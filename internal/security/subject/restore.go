@@ -79,7 +79,10 @@ func (k *Keys) restoreObject(ctx context.Context, d destroyer, o Object, revives
 		if _, err := k.store.get(ctx, o.Name); !errors.Is(err, objstore.ErrNotFound) {
 			return true, err
 		}
-		if until, _ := k.owner.KeptUntil(time.Time{}); !until.IsZero() { // a tombstone would bind the former owner
+
+		// After a takeover, the former owner may still use the store, and would follow a tombstone.
+		// Replay records the erasure in this ledger instead, unless the subject has a hold.
+		if until, _ := k.owner.KeptUntil(time.Time{}); !until.IsZero() {
 			if !k.canRecord(id.Subject) {
 				return false, nil
 			}
@@ -111,7 +114,10 @@ func (k *Keys) restoreObject(ctx context.Context, d destroyer, o Object, revives
 	if err != nil || status.IsErased(id) {
 		return false, err
 	}
-	if status.Hold { // Sweep would leave the key next to its tombstone
+
+	// The store may have a tombstone that the ledger lacks. Sweep then destroys the key again, but under
+	// a hold it would leave the key next to its tombstone. Such a key returns only on request.
+	if status.Hold {
 		switch v, err := k.store.inventory(ctx, id.Subject); {
 		case err != nil:
 			return false, err
