@@ -17,7 +17,7 @@ import (
 
 const erasuresPath = "/v1/proof/erasure"
 
-type subjectStatuses = map[erasure.SubjectID]erasure.Status
+type subjectStatuses = map[erasure.SubjectID]verify.ProvenStatus
 
 // An erasureFinder proves the erasures that one read meets, with one request for many subjects. A
 // server can omit any status, so a value that the finder does not prove erased must still be
@@ -48,7 +48,7 @@ func (vc *valueChecker) newErasureFinder(via sender) *erasureFinder {
 // the request also covers the upcoming keys.
 func (f *erasureFinder) findStatus(
 	ctx context.Context, key erasure.KeyID, upcoming iter.Seq[erasure.KeyID],
-) (erasure.Status, error) {
+) (verify.ProvenStatus, error) {
 	pin, era := f.values.checkpoints.history.currentPin()
 	f.since = min(cmp.Or(f.since, pin.Size), pin.Size) // An accepted loss shrinks the pin.
 	status := f.values.erasures.lookUp(key.Subject, f.since, era)
@@ -58,7 +58,7 @@ func (f *erasureFinder) findStatus(
 	_, wasAsked := f.last.statuses[key.Subject]
 	if !wasAsked || f.isLookupOutdated(era) {
 		if err := f.fetchStatuses(ctx, f.selectSubjects(key, upcoming, era), pin, era); err != nil {
-			return erasure.Status{}, err
+			return verify.ProvenStatus{}, err
 		}
 	}
 	status = f.last.statuses[key.Subject]
@@ -86,7 +86,7 @@ func (f *erasureFinder) selectSubjects(first erasure.KeyID, upcoming iter.Seq[er
 			break
 		}
 		if !f.values.erasures.lookUp(key.Subject, f.since, era).IsErased(key) {
-			selected[key.Subject] = erasure.Status{}
+			selected[key.Subject] = verify.ProvenStatus{}
 		}
 	}
 	return selected

@@ -100,6 +100,11 @@ func (r *ErasureReceipt) checkCovers(value *tlog.Record) error {
 	return convertError(verify.CheckErased(value, r.SubjectID, r.ErasedThrough))
 }
 
+// provenStatus returns how far the receipt erases its subject, and in which entry.
+func (r *ErasureReceipt) provenStatus() verify.ProvenStatus {
+	return verify.ProvenStatus{Status: erasure.Status{Erased: r.ErasedThrough}, Seq: r.Record.Seq}
+}
+
 // maxProvenErasures is the number of remembered statuses at which a client forgets them all.
 const maxProvenErasures = 1 << 14
 
@@ -107,23 +112,23 @@ const maxProvenErasures = 1 << 14
 type provenErasures struct {
 	mu       sync.Mutex
 	era      uint64 // of the history in which they were accepted
-	statuses map[erasure.SubjectID]provenStatus
+	statuses map[erasure.SubjectID]rememberedStatus
 }
 
-type provenStatus struct {
-	erasure.Status
+type rememberedStatus struct {
+	verify.ProvenStatus
 	size uint64 // of the tree in which a server presented the status as the newest
 }
 
 // lookUp returns a subject's status from a tree of at least minSize entries, or the zero status.
-func (p *provenErasures) lookUp(id erasure.SubjectID, minSize, era uint64) erasure.Status {
+func (p *provenErasures) lookUp(id erasure.SubjectID, minSize, era uint64) verify.ProvenStatus {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	known := p.statuses[id]
 	if p.era != era || known.size < minSize {
-		return erasure.Status{}
+		return verify.ProvenStatus{}
 	}
-	return known.Status
+	return known.ProvenStatus
 }
 
 // add remembers statuses that are proven in the tree of the given size.
@@ -132,11 +137,11 @@ func (p *provenErasures) add(statuses subjectStatuses, size, era uint64, thresho
 	defer p.mu.Unlock()
 	isFull := thresholds.IsReached("client.maxProvenErasures", len(p.statuses), maxProvenErasures)
 	if p.statuses == nil || p.era != era || isFull {
-		p.era, p.statuses = era, make(map[erasure.SubjectID]provenStatus)
+		p.era, p.statuses = era, make(map[erasure.SubjectID]rememberedStatus)
 	}
 	for id, status := range statuses {
 		if status.Erased >= p.statuses[id].Erased { // A concurrent read may have proven a later one.
-			p.statuses[id] = provenStatus{status, size}
+			p.statuses[id] = rememberedStatus{status, size}
 		}
 	}
 }
@@ -152,7 +157,7 @@ func (vc *valueChecker) isErasureRemembered(r *tlog.Record, isExpired bool) bool
 
 // rememberReceipt remembers the status of a receipt that was requested in the given era.
 func (vc *valueChecker) rememberReceipt(id erasure.SubjectID, r *ErasureReceipt, era uint64) {
-	vc.erasures.add(subjectStatuses{id: {Erased: r.ErasedThrough}}, r.Checkpoint.Size, era, vc.thresholds)
+	vc.erasures.add(subjectStatuses{id: r.provenStatus()}, r.Checkpoint.Size, era, vc.thresholds)
 }
 
 // checkContent verifies what a response claims about the value of a proven record, and reports whether

@@ -104,7 +104,7 @@ func (f *feedChecker) checkErasure(
 }
 
 // checkSkippedErasure is for a status that a signed answer has skipped. The subject's newest status proves
-// the erasure, but not its seq and time.
+// the erasure and an upper bound of its seq, but not its exact seq and time.
 func (f *feedChecker) checkSkippedErasure(ctx context.Context, e Erasure, upcoming iter.Seq[erasure.KeyID]) error {
 	key, isValid := e.lastKey()
 	if !isValid {
@@ -121,6 +121,10 @@ func (f *feedChecker) checkSkippedErasure(ctx context.Context, e Erasure, upcomi
 	case e.status().WasErased() && !status.WasErased():
 		// An expiry covers the claimed generation too, but it leaves the subject's newer values.
 		return invalidProof("status", "the server calls entry %d an erasure, but the receipt shows only an expiry", e.Seq)
+	case status.Seq < e.Seq:
+		// A true event is the first status that erases its generation. A replay at a later seq would
+		// make the watcher drop the values that were written in between.
+		return invalidProof("status", "the server reports an erasure in entry %d, but the proven status precedes it, in entry %d", e.Seq, status.Seq)
 	}
 	f.advance()
 	return nil
@@ -129,7 +133,7 @@ func (f *feedChecker) checkSkippedErasure(ctx context.Context, e Erasure, upcomi
 // proveStatus returns a proven status that erases key, if the server has one.
 func (f *feedChecker) proveStatus(
 	ctx context.Context, key erasure.KeyID, upcoming iter.Seq[erasure.KeyID],
-) (erasure.Status, error) {
+) (verify.ProvenStatus, error) {
 	status, err := f.erasures.findStatus(ctx, key, upcoming)
 	if err != nil || status.IsErased(key) {
 		return status, err
@@ -137,11 +141,11 @@ func (f *feedChecker) proveStatus(
 	_, era := f.prover.checkpoints.history.currentPin()
 	receipt, err := f.prover.values.fetchErasureReceipt(ctx, f.via, key.Subject.String())
 	if IsCode(err, CodeSubjectNotFound) {
-		return erasure.Status{}, nil
+		return verify.ProvenStatus{}, nil
 	}
 	if err != nil {
-		return erasure.Status{}, proofRequestError("proving the erasure", err)
+		return verify.ProvenStatus{}, proofRequestError("proving the erasure", err)
 	}
 	f.prover.values.rememberReceipt(key.Subject, receipt, era)
-	return erasure.Status{Erased: receipt.ErasedThrough}, nil
+	return receipt.provenStatus(), nil
 }

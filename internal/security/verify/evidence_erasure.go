@@ -40,9 +40,15 @@ func checkErasures(statuses []wireErasure, records []EvidenceRecord, under *tlog
 	return nil
 }
 
+// A ProvenStatus is one version of a subject's status.
+type ProvenStatus struct {
+	erasure.Status
+	Seq uint64 // of its entry
+}
+
 // CheckStatuses verifies a response of POST /v1/proof/erasure under a trusted checkpoint, and returns
 // the statuses that it proves.
-func CheckStatuses(document []byte, under *tlog.Checkpoint) (map[erasure.SubjectID]erasure.Status, error) {
+func CheckStatuses(document []byte, under *tlog.Checkpoint) (map[erasure.SubjectID]ProvenStatus, error) {
 	var w struct {
 		Erasures []wireErasure `json:"erasures"`
 	}
@@ -53,8 +59,8 @@ func CheckStatuses(document []byte, under *tlog.Checkpoint) (map[erasure.Subject
 }
 
 // proveStatuses verifies the inclusion of statuses, which must be in the order of their subjects.
-func proveStatuses(statuses []wireErasure, under *tlog.Checkpoint) (map[erasure.SubjectID]erasure.Status, error) {
-	proven := make(map[erasure.SubjectID]erasure.Status, len(statuses))
+func proveStatuses(statuses []wireErasure, under *tlog.Checkpoint) (map[erasure.SubjectID]ProvenStatus, error) {
+	proven := make(map[erasure.SubjectID]ProvenStatus, len(statuses))
 	var previous []byte
 	for i := range statuses {
 		w := &statuses[i]
@@ -72,7 +78,7 @@ func proveStatuses(statuses []wireErasure, under *tlog.Checkpoint) (map[erasure.
 		if bytes.Compare(previous, r.Key) >= 0 {
 			return nil, invalidProof("status", "erasure %d is out of order", i+1)
 		}
-		proven[id], previous = status, r.Key
+		proven[id], previous = ProvenStatus{Status: status, Seq: r.Seq}, r.Key
 	}
 	return proven, nil
 }

@@ -165,6 +165,12 @@ class Driver:
         batches = await list_of(self.client.watch_batches(**to_arguments(fields)))
         return [[encode_entry(entry) for entry in batch] for batch in batches]
 
+    async def watch_erasures(self, fields: Fields) -> list[int]:
+        events: list[scribe.Erasure] = []
+        callbacks = {"on_erasure": events.append, "on_expiry": events.append}
+        await list_of(self.client.watch(**to_arguments(fields), **callbacks))
+        return [event.seq for event in events]
+
     async def writer_open(self, fields: Fields) -> Fields:
         self.writer = self.client.writer(**to_arguments(fields))
         return {}

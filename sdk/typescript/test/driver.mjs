@@ -173,6 +173,12 @@ const operations = {
   erasure_receipt: (r) => client.erasureReceipt(r.subject_id).then(() => ({})),
   subject_records: (r) => collect(client.subjectRecords(r.subject)),
   watch_batches: (r) => collect(client.watchBatches(watching(r)), (batch) => batch.map(entryOf)),
+  async watch_erasures(r) {
+    const seqs = [];
+    const onErasure = ({ seq }) => void seqs.push(Number(seq));
+    await collect(client.watch({ ...watching(r), onErasure, onExpiry: onErasure }));
+    return seqs;
+  },
   async add(r) {
     const { seq, balance } = await client.add(decode(r.key), BigInt(r.amount), {
       ...bounds(r),

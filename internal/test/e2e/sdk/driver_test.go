@@ -68,6 +68,8 @@ import (
 // pay makes a transfer call for each sdkTransfer. If there are several, it uses the form for many.
 // With details, each outcome is an sdkOutcome.
 //
+// watch_erasures is a watch that returns the seqs of its erasures and expiries instead of its entries.
+//
 // An add can also be one of ops. Its numbers, and the result of get_integer, are decimal strings.
 // The ops of transact are adds, puts, gets and ranges of a prefix, and reads has the value of each
 // get. With erasures, a watch asks for erasures, and fails if it delivers one. cancel_ms cancels a

@@ -422,6 +422,26 @@ func (f *forger) watchErasure(change func(id string), patch object, more func(id
 	return f.list("watch").with("from", e.Seq).with("count", 2).with("erasures", true)
 }
 
+// delayErasure returns a watch with signed answers, in which a subject's erasure follows a value that
+// was written after it. The erasure gets the seq of an entry that the client may not see.
+func (f *forger) delayErasure(lies ...middleware) sdkRequest {
+	old := f.newSubject("ann")
+	f.erase(old.SubjectID)
+	f.newSubject("ann")
+	hidden := f.entryAt(f.node.Put("elsewhere", "v").Seq)
+	f.store("last", "v")
+	f.openWith(f.limitedKey)
+
+	delay := f.editWatch(func(lines [][]byte) [][]byte {
+		lines[1], lines[2] = lines[2], editObject(lines[1], func(event object) {
+			applyPatch(event["erasure"].(object), object{"seq": hidden.Seq, "position": hidden.Position()})
+		})
+		return lines
+	})
+	f.tell(append(lies, delay)...)
+	return f.list("watch").with("from", old.Seq).with("count", 3).with("erasures", true)
+}
+
 // callErased returns a watch whose only entry is called an erased value of a subject, which may be nil.
 func (f *forger) callErased(seq uint64, subjectID any) sdkRequest {
 	f.tell(f.editWatch(changeLine(0, func(entry object) {
@@ -455,6 +475,7 @@ func (f *forger) answerWithReceipt(id string) middleware {
 
 const (
 	saysUncovered    = "no receipt (covers|has) the erasure|receipt does not cover the erasure"
+	saysDelayed      = "proven status precedes|receipt does not cover the erasure"
 	saysOtherSubject = "the receipt is (for|that of) (another )?subject"
 )
 
@@ -476,6 +497,12 @@ var erasureForgeries = []forgery{
 	}},
 	{name: "erasure with another status", kind: violation, says: saysUncovered + "|status is that of another", prepare: func(f *forger) sdkRequest {
 		return f.watchErasure(f.erase, object{"subject_id": unknownSubject}, substituteStatus)
+	}},
+	{name: "delayed erasure", kind: violation, says: saysDelayed, prepare: func(f *forger) sdkRequest {
+		return f.delayErasure()
+	}},
+	{name: "delayed erasure with only receipts", kind: violation, says: saysDelayed, prepare: func(f *forger) sdkRequest {
+		return f.delayErasure(reject(statusesRoute, 404, client.CodeNoRoute, nil))
 	}},
 	{name: "expiry as erasure", kind: violation, says: "shows only an expiry|no receipt has", prepare: func(f *forger) sdkRequest {
 		return f.watchErasure(f.expire, object{"erased_through": 1}, nil)

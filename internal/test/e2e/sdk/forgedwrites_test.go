@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
@@ -49,10 +50,21 @@ func sdkForgedWrites(t *testing.T) {
 	g := startGateway(t, node)
 
 	forEachLanguage(t, func(t *testing.T, d *driver) {
+		newForger := func(t *testing.T) *forger {
+			f := &forger{session: newSession(t, d, node, admin), g: g, verify: verify, limitedKey: limitedKey}
+			f.tell()
+			return f
+		}
+		t.Run("honest erasures", func(t *testing.T) { newForger(t).checkHonestErasures() })
+		t.Run("honest erasures with only receipts", func(t *testing.T) {
+			f := newForger(t)
+			f.tell(reject(statusesRoute, 404, client.CodeNoRoute, nil))
+			f.checkHonestErasures()
+		})
+
 		for _, row := range slices.Concat(receiptForgeries, conditionForgeries, paymentForgeries, feedForgeries, erasureForgeries) {
 			t.Run(row.name, func(t *testing.T) {
-				f := &forger{session: newSession(t, d, node, admin), g: g, verify: verify, limitedKey: limitedKey}
-				f.tell()
+				f := newForger(t)
 				f.openWith(adminKey)
 				r := row.prepare(f)
 				if slices.Contains(row.ignoredBy, d.name) {
@@ -79,6 +91,53 @@ type forger struct {
 
 func (f *forger) openWith(accessKey string) {
 	f.open(f.verify.with("access_key", accessKey), f.g.url)
+}
+
+// checkHonestErasures verifies that a watch with signed answers delivers every erasure and expiry
+// of a subject, whichever status is its newest. One client repeats the watch after each change, so
+// it also remembers outdated statuses.
+func (f *forger) checkHonestErasures() {
+	first := f.newSubject("ann")
+	id := first.SubjectID
+	f.openWith(f.limitedKey)
+
+	hold := func(id string) {
+		_, err := f.ledger.Hold(f.t.Context(), client.Subject{ID: id})
+		testkit.NoError(f.t, err)
+	}
+	release := func(id string) {
+		_, err := f.ledger.Release(f.t.Context(), client.Subject{ID: id})
+		testkit.NoError(f.t, err)
+	}
+	var want []uint64
+	for i, step := range []struct {
+		change   func(id string)
+		hasEvent bool
+	}{{f.erase, true}, {hold, false}, {release, false}, {f.erase, true}, {f.expire, true}, {f.erase, true}, {hold, false}} {
+		size := f.node.Status().TreeSize
+		step.change(id)
+		if step.hasEvent {
+			// The event is the change's first status. Another one follows when the keys are destroyed.
+			want = append(want, f.findStatusFrom(size, id))
+		}
+		f.newSubject("ann")
+
+		var got []uint64
+		f.decode(f.list("watch_erasures").with("from", first.Seq).with("count", i+2), &got)
+		if !slices.Equal(got, want) {
+			f.t.Fatalf("after change %d: got erasures in the entries %v, want %v", i, got, want)
+		}
+	}
+}
+
+// findStatusFrom returns the seq of a subject's first status at or after seq.
+func (f *forger) findStatusFrom(seq uint64, subjectID string) uint64 {
+	id, err := erasure.ParseSubjectID(subjectID)
+	testkit.NoError(f.t, err)
+	for f.entryAt(seq).Key != string(erasure.StatusKey(id)) {
+		seq++
+	}
+	return seq
 }
 
 // A middleware wraps the transport to the node, to tell one lie.

@@ -118,6 +118,8 @@ func (g *goDriver) dispatch(ctx context.Context, r sdkRequest) (any, error) {
 		return collectEntries(g.c.Entries(ctx, client.EntriesOptions{From: fieldOf[uint64](r, "from"), Prefix: prefix, PageSize: pageSize, Filter: period}), 0)
 	case "watch":
 		return collectEntries(g.c.Watch(ctx, r.watchOptions()), fieldOf[int](r, "count"))
+	case "watch_erasures":
+		return g.watchErasures(ctx, r.watchOptions(), fieldOf[int](r, "count"))
 	case "erase":
 		_, err := g.c.Erase(ctx, subject)
 		return struct{}{}, err
@@ -327,6 +329,19 @@ func addAmount(tx *client.Tx, key string, amount int) error {
 		return err
 	}
 	return tx.Put(key, []byte(strconv.Itoa(balance+amount)))
+}
+
+// watchErasures returns the seqs of the erasures and expiries that precede a watch's last entry.
+func (g *goDriver) watchErasures(ctx context.Context, o client.WatchOptions, count int) ([]uint64, error) {
+	var seqs []uint64
+	o.Erased = func(e client.Erasure) error {
+		seqs = append(seqs, e.Seq)
+		return nil
+	}
+	o.Expired = o.Erased
+
+	_, err := collectEntries(g.c.Watch(ctx, o), count)
+	return seqs, err
 }
 
 func (r sdkRequest) watchOptions() client.WatchOptions {

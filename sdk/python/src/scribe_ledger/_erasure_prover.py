@@ -26,6 +26,7 @@ _OLDER_NODE_SECONDS = 60  # after which a node without the route may have been u
 
 class _Known(NamedTuple):
     erased_through: int = 0
+    seq: int = -1  # of the newest proven status
     size: int = 0  # of the checkpoint for which the server was last asked
 
 
@@ -41,13 +42,22 @@ class ErasureProver:
 
     def recall(self, subject_id: str) -> int:
         """Return the last generation of a subject that is proven to be erased, or 0."""
-        pin = self._pin
-        return self._get(pin, subject_id).erased_through if pin else 0
+        erased_through, _ = self.recall_with_seq(subject_id)
+        return erased_through
 
-    def remember(self, under: Checkpoint, subject_id: str, erased_through: int) -> None:
-        """Keep a status that is proven under an accepted checkpoint."""
-        newest = max(erased_through, self._get(under, subject_id).erased_through)
-        self._known.set((under.origin, subject_id), _Known(newest, under.size))
+    def recall_with_seq(self, subject_id: str) -> tuple[int, int]:
+        """Like `recall`, but also return the seq of the status that proves it, or -1."""
+        pin = self._pin
+        known = self._get(pin, subject_id) if pin else _Known()
+        return known.erased_through, known.seq
+
+    def remember(
+        self, under: Checkpoint, subject_id: str, erased_through: int = 0, seq: int = -1
+    ) -> None:
+        """Keep a status that is proven under an accepted checkpoint, or that there was none."""
+        known = self._get(under, subject_id)
+        newest = max((erased_through, seq), (known.erased_through, known.seq))
+        self._known.set((under.origin, subject_id), _Known(*newest, under.size))
 
     async def find_erased(
         self, records: Iterable[Record], consistency: Consistency
@@ -117,10 +127,10 @@ class ErasureProver:
         except UnavailableError:
             # The values may be readable. If they are not, the request for a receipt fails too.
             return False
-        proven = {status.subject_id: status.erased_through for status in statuses}
+        proven = {status.subject_id: (status.erased_through, status.seq) for status in statuses}
         require(proven.keys() <= set(subject_ids), "the status is that of another subject")
         for subject_id in subject_ids:
-            self.remember(pin, subject_id, proven.get(subject_id, 0))
+            self.remember(pin, subject_id, *proven.get(subject_id, ()))
         return True
 
     async def _fetch(

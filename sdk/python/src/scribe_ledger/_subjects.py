@@ -137,7 +137,7 @@ class Subjects:
                 raise
             problem = f"the server has no receipt for the erasure of subject {subject_id}"
             raise VerificationError(f"invalid proof: {problem}") from error
-        self.erasures.remember(receipt.checkpoint, subject_id, receipt.erased_through)
+        self.erasures.remember(receipt.checkpoint, subject_id, receipt.erased_through, receipt.seq)
         if is_from_archive and receipt.erased_through < generation:
             raise _archive_lacks_erasure(subject_id)
         return receipt
@@ -176,7 +176,10 @@ class Subjects:
     async def prove_event(
         self, claimed: Erasure, upcoming: Iterable[str], consistency: Consistency
     ) -> None:
-        """Prove an erasure that a watch reports, but not its seq. `upcoming` has further ids."""
+        """Prove an erasure that a watch reports, and an upper bound of its seq.
+
+        `upcoming` has the subject ids of the erasures that have arrived after it.
+        """
         subject_id = claimed.subject_id
         require(_ID.fullmatch(subject_id), "the id of a subject is malformed")
 
@@ -187,10 +190,15 @@ class Subjects:
 
         if not is_shown_by(self.erasures.recall(subject_id)):
             await self.erasures.refresh(subject_id, upcoming, consistency)
-        if is_shown_by(self.erasures.recall(subject_id)):
-            return
-        receipt = await self._require_receipt(subject_id, claimed.erased_through, consistency)
-        require(is_shown_by(receipt.erased_through), "no receipt has the erasure")
+        erased_through, seq = self.erasures.recall_with_seq(subject_id)
+        if not is_shown_by(erased_through):
+            receipt = await self._require_receipt(subject_id, claimed.erased_through, consistency)
+            require(is_shown_by(receipt.erased_through), "no receipt has the erasure")
+            seq = receipt.seq
+
+        # A true event is the first status that erases its generation. A replay at a later seq would
+        # make the watcher drop the values that were written in between.
+        require(claimed.seq <= seq, "the proven status precedes the reported erasure")
 
     async def _accept(self, text: str, consistency: Consistency) -> ErasureReceipt:
         receipt = check_receipt(text)

@@ -28,6 +28,7 @@ class Status(NamedTuple):
     erased_through: int
     destroyed_through: int
     hold: bool
+    seq: int
 
 
 def check_status(record: Record, value: str) -> Status:
@@ -38,7 +39,7 @@ def check_status(record: Record, value: str) -> Status:
     if not match or not int(match[2]) <= int(match[1]) < 1 << 32:
         raise VerificationError("invalid proof: the status of the subject is malformed")
     record.check_value(value.encode())
-    return Status(key[1].hex(), int(match[1]), int(match[2]), match[3] == "true")
+    return Status(key[1].hex(), int(match[1]), int(match[2]), match[3] == "true", record.seq)
 
 
 def check_erased(record: Record, subject_id: str, erased_through: int) -> None:
@@ -64,7 +65,10 @@ def check_receipt(text: str) -> ErasureReceipt:
     check_signature(checkpoint, [take_verifier(document)])
     document.finish()
     return ErasureReceipt(
-        *status,
+        status.subject_id,
+        status.erased_through,
+        status.destroyed_through,
+        status.hold,
         claim.name,
         record.seq,
         record.time,
