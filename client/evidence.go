@@ -90,7 +90,9 @@ func (c *Client) MakeEvidence(ctx context.Context, o EvidenceOptions) (*Evidence
 		return nil, invalidProof("claim", "the evidence does not have the requested totals")
 	}
 
-	// Neighbors prove that a file is complete. An extract is only the statement of one member.
+	// Neighbors prove that a file is complete. In a file without them, completeness is only the
+	// statement of one member (an extract), so a verifying client compares it with a read of its
+	// own.
 	if !f.HasNeighbors && c.verifiesReads() {
 		if err := c.compareWithRead(ctx, f); err != nil {
 			return nil, c.excuseIfReplaced(began, err)

@@ -158,6 +158,7 @@ func (d *dispatcher) firstRequestOf(keys []string) []string {
 // checkKeys returns an error unless p is a response to a read of keys.
 func (p *listPage) checkKeys(keys []string, mayOmitValues bool) error {
 	// The caller asks again for the remaining keys, which would never end without progress.
+	// parsePage has already rejected a page with more entries than keys.
 	accountsForAll := p.Entries != nil && p.Remaining == uint64(len(keys)-len(p.Entries))
 	makesProgress := len(p.Entries) > 0 || len(keys) == 0
 	if !accountsForAll || !makesProgress {
@@ -174,7 +175,8 @@ func (p *listPage) checkKeys(keys []string, mayOmitValues bool) error {
 			continue // The key has no live version.
 		}
 		isVersion := e.Key == keys[i] && e.Op == OpPut && e.Seq < p.size()
-		// The caller would take a missing value for an empty one.
+		// The caller would take a missing value for an empty one. A value may be missing only if it
+		// cannot be decrypted, or if the request has allowed the server to omit large values.
 		isReadable := !e.Erased && !e.KeyMissing
 		hasExpectedValue := e.HasValue == isReadable || (!e.HasValue && mayOmitValues)
 		if !isVersion || !hasExpectedValue {

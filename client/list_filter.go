@@ -199,8 +199,9 @@ func (f localFilter) applyCounting(list iter.Seq2[*Entry, error], unreadable *un
 			if cause, isUncertain := verdict.Cause(); isUncertain {
 				unreadable.add(cause, 1)
 			}
-			// A missing key is not proven. If such an entry were dropped, a server could hide any
-			// encrypted match by claiming that its key is missing.
+			// KeyMissing is the server's unproven claim that it lacks the value's encryption key.
+			// If such an entry were dropped, a server could hide any encrypted match with that
+			// claim.
 			if !verdict.IsMatch() && !e.KeyMissing {
 				continue
 			}

@@ -176,7 +176,8 @@ func (c *Client) pageQuery(ctx context.Context, name string, o QueryOptions, yie
 			if v.Uncovered > 0 {
 				v.Erased = t.count("erased")
 			}
-			// Nothing signs this hint. A verifying client has a member confirm it instead.
+			// The header that says that only erased documents are uncovered is unsigned. A
+			// verifying client ignores it, and requires a member's signature for that claim.
 			if v.Uncovered > 0 && !c.verifiesReads() {
 				v.OnlyErased = t.fact("only_erased") != ""
 			}
@@ -194,9 +195,12 @@ func (c *Client) pageQuery(ctx context.Context, name string, o QueryOptions, yie
 		rest.Limit = 0 // The dropped results must not count towards the limit.
 	}
 
-	// A place of the other kind is of no use to this client, which then restarts at the first result.
+	// Verifying and non-verifying clients record different kinds of restart point. With a cursor
+	// from the other kind of client, the query restarts at its first result.
 	if restart, ok := strings.CutPrefix(p.at.place, placeKind); ok {
 		t.restart = restart
+
+		// The first results are dropped, so pages as small as o.Limit could take many requests.
 		rest.PageSize = cmp.Or(o.PageSize, min(max(cmp.Or(o.Limit, defaultPageSize), minReplayPage), defaultPageSize))
 
 		// One result from the start supplies the coverage, and the index that later pages must be for.

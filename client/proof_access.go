@@ -139,7 +139,8 @@ func (ap *accessProver) fetchOwnKey(ctx context.Context, via sender) (*access.Ke
 
 	// Any writer can store an entry that looks like an access key outside the reserved prefix. A
 	// protected ledger accepts no anonymous write, so the anonymous entry of the first access key
-	// identifies that prefix.
+	// identifies that prefix. This does not expose an imitation in a "/keys/" folder that already
+	// had an entry before the ledger was protected.
 	first, err := ap.acceptPortable(ctx, via, w.First)
 	if err != nil {
 		return nil, err

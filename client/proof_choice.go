@@ -188,7 +188,8 @@ func chooseProof(r proofRequest, scope accessScope, o proofOptions, declined pro
 		return choice
 	}
 
-	// A comparison exists to check a proof against a member's own read, and has no substitute.
+	// A comparison checks the extract of an evidence file against a signed answer, and accepts no
+	// other proof.
 	if r.read == readComparison {
 		return using(noProof)
 	}

@@ -86,7 +86,8 @@ func (p *queryProver) listPages(ctx context.Context, o *QueryOptions, yield func
 	if err := p.checkpoints.admitPart(ctx, p.via, p.want.Size, 0); err != nil {
 		return err
 	}
-	// This proof has shown that its index is the current one, even if it is fetched again below.
+	// Note the index before the proof is fetched again below. This first proof has shown that its
+	// index is the current one, so every later proof must be for the same index.
 	if err := p.via.trail.checkIndex(p.want.Index, s.Definition.ID, index.SupplementNumber(s.Supplement)); err != nil {
 		return err
 	}

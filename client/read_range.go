@@ -109,7 +109,8 @@ func (rp *rangeProver) listPages(ctx context.Context, via sender, o RangeOptions
 			return err
 		}
 
-		// The proof determines both the page and the rest, so the server cannot skip keys between pages.
+		// The proof or the signed answer determines both the page and the rest of the range. No
+		// unverified cursor is used, with which the server could skip keys between pages.
 		var live []tlog.Record
 		var hasRest bool
 		if live, rest, hasRest, err = s.pageOf(rest); err != nil {
@@ -120,6 +121,8 @@ func (rp *rangeProver) listPages(ctx context.Context, via sender, o RangeOptions
 		if reachesLimit {
 			live = live[:o.Limit]
 		}
+
+		// An empty ledger has no keys, and no seq that could fix the state of a next page.
 		if !hasRest || reachesLimit || s.Size == 0 {
 			_, err := rp.yieldPage(ctx, via, erasures, s, live, &o, yield)
 			return err

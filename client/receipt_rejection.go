@@ -129,8 +129,9 @@ func (wc *writeChecker) proveRejection(ctx context.Context, rejection *Error, op
 			break
 		}
 
-		// If since is 0, only the current state counts. Otherwise, a version that was replaced before
-		// since was gone when the write was sent, so a relay must not use it to justify a rejection.
+		// If since is 0, only the current state counts. Otherwise, the search ends at a version
+		// from before since. All older versions were gone when the write was sent, so a relay must
+		// not use them to justify a rejection.
 		if since == 0 || state == nil || state.Seq < since {
 			return &ProofError{Step: "record", Err: errRejectionOutdated}
 		}
@@ -150,6 +151,8 @@ func (wc *writeChecker) proveRejection(ctx context.Context, rejection *Error, op
 				return err
 			}
 		}
+
+		// The preceding version, or the key's absence, was current until this version's seq.
 		s.proven.AsOf, state = state.Seq, nil
 		if len(older) > 0 {
 			state, older = &older[0], older[1:]

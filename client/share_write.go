@@ -72,17 +72,20 @@ func (c *Client) shareWrite(ctx context.Context, r *call, key string, isEligible
 	w := &sharedWrite{ctx: ctx, call: r, key: key}
 	result, err := s.do(ctx, w, size, c.sendWrites)
 	if err == nil && !result.isFinal {
-		// A list is sent only once. The write's idempotency key makes its own request safe.
+		// A list is never retried, so a write that it has left without a final result is sent
+		// alone. The write keeps its idempotency key, and therefore cannot be applied twice.
 		listed := result.receipt
 		result = c.sendUnlisted(ctx, w.newOwnCall())
 		lackedOnlyProof := !listed.Time.IsZero()
 		if lackedOnlyProof {
-			// The second request is always a replay, although no response was lost.
+			// The list has applied the write, so the server reports the second request as a replay.
+			// The caller must see whether the first request was one.
 			result.receipt.Replayed = listed.Replayed
 		}
 	}
 
-	// No sender that locks w later reads the caller's value.
+	// The caller may reuse its value after this call, although a list can still be pending. The
+	// list's sender reads the value only under w.mu, and only until isOver is set.
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.isOver = true

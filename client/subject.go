@@ -92,6 +92,7 @@ func (c *Client) EraseAllPrefixes(ctx context.Context, s Subject) (*ErasureRecei
 	return c.erase(ctx, s, true)
 }
 
+// erase requests the erasure of s, and verifies that the receipt is the result of that request.
 func (c *Client) erase(ctx context.Context, s Subject, allPrefixes bool) (*ErasureReceipt, error) {
 	if err := s.check(); err != nil {
 		return nil, err
@@ -134,6 +135,7 @@ func (c *Client) erase(ctx context.Context, s Subject, allPrefixes bool) (*Erasu
 		err = invalidProof("status", "the receipt does not state that the keys were destroyed")
 	}
 	if err != nil {
+		// A receipt that fails verification does not show that nothing was erased.
 		return nil, &OutcomeUnknownError{Err: fmt.Errorf("verifying the receipt: %w", err)}
 	}
 

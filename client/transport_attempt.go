@@ -67,6 +67,8 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 		req.Header.Set("Authorization", "Bearer "+accessKey)
 	}
 	if d.needsSignature != nil && d.needsSignature() {
+		// This client would reject a proof with an unsigned checkpoint. With the header, a node
+		// that has no signature responds with 503 instead, which can be retried.
 		req.Header.Set("X-Scribe-Signature", "required")
 	}
 	for name, v := range r.header {
@@ -94,6 +96,9 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 	if !r.probe { // A probe has no access key, so its status shows nothing about the key.
 		d.renewal.recordStatus(accessKey, resp.StatusCode)
 	}
+
+	// The caller must not use a result from a cluster that a failover has replaced. A probe only
+	// asks for an endpoint's health, so any cluster may respond to it.
 	if err := d.observeResponse(endpoint, resp); err != nil && !r.probe {
 		resp.Body.Close()
 		return nil, err

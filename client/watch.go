@@ -175,7 +175,10 @@ func (w *watch) run(ctx context.Context) error {
 		if errors.Is(err, ErrWatchedLostTail) || isVerdict(err) {
 			return err
 		}
-		if errors.Is(err, ErrUnprovable) && !IsCode(err, CodeCannotSign) { // A member that signs may return.
+
+		// An unprovable watch is final, unless this node merely lacks the signing key. Another
+		// member may have that key.
+		if errors.Is(err, ErrUnprovable) && !IsCode(err, CodeCannotSign) {
 			return err
 		}
 
@@ -293,7 +296,8 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 	}
 	reportBeyondEnd(resp.Header, w.o.BeyondEnd)
 
-	// A near deadline must not shorten the probes, because a watch is expected to be idle.
+	// The watchdog derives the time for its probes from the context's deadline. An idle stream is
+	// normal for a watch, so a near deadline must not make the node look hung.
 	watchdog := func() func() { return w.c.startWatchdog(context.WithoutCancel(ctx), endpoint, spare, cancel) }
 	lines := w.newLineScanner(guardedReader{idleTimeoutReader{resp.Body, silent}, watchdog})
 	for lines.Scan() {
@@ -302,6 +306,8 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 			return err
 		}
 		if w.c.currentCredential() != w.credential {
+			// The stream has the entries that the previous access key may read, but the proofs
+			// would be fetched with the new one.
 			return errCredentialReplaced
 		}
 		if more, err := w.handleLine(ctx, lines.Bytes(), name, resp.Header); !more {
@@ -397,8 +403,9 @@ func (w *watch) enterCluster(ctx context.Context, generation uint64, cluster str
 		return fmt.Errorf("client: %w", ErrOutdated)
 	}
 
-	// Each failover since the watch's generation states how many entries it has kept. The watch can
-	// continue only if all of them have kept every entry that it has passed.
+	// Each failover publishes a key change that states how many entries it has kept. The watch can
+	// continue only if every failover since its generation has kept all entries that it has passed.
+	// A cluster's generation is the number of its first key change, which is After+1.
 	changes, err := w.c.FetchKeyChanges(ctx)
 	if err != nil {
 		return err
@@ -443,13 +450,15 @@ func (w *watch) handleLine(ctx context.Context, line []byte, endpoint string, h 
 		err = invalid
 	}
 	if err != nil {
-		// Only the final line is left. It states the seq at which the watch can resume.
+		// A line that is no event must be the final line, which states the seq at which the watch
+		// can resume.
 		var end wireFailure
 		if json.Unmarshal(line, &end) != nil || end.Resume == nil {
 			return false, &ProtocolError{Path: watchPath, Problem: err.Error()}
 		}
 		if w.o.Until > 0 && *end.Resume >= w.o.Until {
-			// The node could otherwise omit the last entries by ending the watch early.
+			// A verifying watch proves that no selected entry remains before Until. The node could
+			// otherwise omit the last entries by ending the watch early.
 			return false, w.feed.finish(ctx, w.o.Until)
 		}
 		// A watch that has a position moves only to another one, so that the next node can still

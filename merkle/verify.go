@@ -35,7 +35,7 @@ func VerifyInclusion(leaf Hash, index, size uint64, proof []Hash, root Hash) err
 
 // VerifyConsistency checks that the tree with size from and root fromRoot is a prefix of the tree
 // with size to and root toRoot (RFC 9162 §2.1.4.2). If from is 0, the proof must be empty, fromRoot
-// must be EmptyRoot, and toRoot is not checked. All errors wrap ErrVerify.
+// must be EmptyRoot, and toRoot is not checked unless to is 0 too. All errors wrap ErrVerify.
 func VerifyConsistency(from, to uint64, fromRoot, toRoot Hash, proof []Hash) error {
 	if from > to {
 		return fmt.Errorf("%w: a tree cannot shrink from %d to %d leaves", ErrVerify, from, to)

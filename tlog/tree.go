@@ -226,7 +226,8 @@ func (t *Tree) TileHashes(tile merkle.Tile, leaves LeafReader) ([]merkle.Hash, e
 		return nil, err
 	}
 
-	// The tree has a hash only for the whole tile, so a part of the tile cannot be checked.
+	// The tree has a hash only for the whole tile. A request for a part of the tile has read only
+	// that part, so its leaves are returned unchecked.
 	if tile.Width == merkle.TileWidth {
 		want, err := s.upper.Node(merkle.TileHeight, tile.Index)
 		if err != nil {

@@ -44,7 +44,8 @@ func (f *acceptanceFacts) isBeforePin() bool {
 
 // decideAcceptance returns the verdict on a checkpoint, and the step that must run next or has failed.
 func decideAcceptance(f *acceptanceFacts) (acceptanceVerdict, acceptanceStep) {
-	// This precedes the signature, whose key may have been retired since the source was written.
+	// A lagging source has nothing new to audit. Its signature is not checked, because the key may
+	// have been retired since, and an honest old copy would then get a finding.
 	isBeforePrevious := f.seen.Origin == f.previous.Origin && f.seen.Size < f.previous.Size
 	if f.mayLag && isBeforePrevious {
 		return behind, ""
@@ -52,8 +53,9 @@ func decideAcceptance(f *acceptanceFacts) (acceptanceVerdict, acceptanceStep) {
 
 	steps := []acceptanceStep{stepSignature, stepPolicy, stepHistory}
 	if f.isBeforePin() {
-		// The key may have been retired here too. Only a server can prove that the pin extends its
-		// checkpoint, and without that proof the auditor could follow a fork.
+		// A failed signature is no finding here either, because the key may have been retired
+		// before the pin. A copy is not audited, because only a server can prove that the pin
+		// extends its checkpoint. Without that proof, the auditor could follow a fork.
 		isSigned, hasRun := f.hasPassed[stepSignature]
 		if hasRun && (!isSigned || !f.isFeed) {
 			return behind, ""

@@ -232,8 +232,9 @@ func (s *answerAudit) checkAnswer(ctx context.Context, c *answerCheck, isSigned 
 	at := c.Checkpoint
 	isOwnOrigin := at.Origin == s.to.Origin
 
-	// The audit may yet reach a checkpoint of its own or a later origin. One of a former origin that it
-	// lacks was lost in a restore or a failover.
+	// The audit may yet reach a checkpoint of its own or a later origin. A checkpoint of a former
+	// origin that is not in the audited history was lost in a restore or a failover. Only a
+	// signature by a known key shows that such a checkpoint has ever existed.
 	undecided := lineLost
 	if isOwnOrigin || sign.Descends(s.to.Origin, at.Origin) {
 		undecided = linePending
@@ -263,6 +264,7 @@ func (s *answerAudit) checkAnswer(ctx context.Context, c *answerCheck, isSigned 
 	case isQuery && s.a.opts.NoValues:
 		return lineNeedsValues, nil
 	case isQuery && !s.a.canCheckQueries():
+		// An invalid system entry leaves the definitions of the indexes uncertain.
 		return linePending, nil
 	}
 

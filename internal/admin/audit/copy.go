@@ -135,7 +135,8 @@ func (s *copyAudit) run(ctx context.Context) error {
 		}
 	}
 
-	// Damage explains a missing proof. Otherwise the proof is the finding.
+	// A corrupt copy can also lack a valid proof, which then needs no finding of its own. If no
+	// corruption was found, the missing proof must be reported.
 	if s.p.proofMissing && !hasDamage(s.r.Findings) {
 		s.r.add(badProofFinding(s.copy))
 	}

@@ -98,7 +98,8 @@ func (x *diagnosis) addFinding(f Finding, ordinal uint64) {
 // reportFindings reports modified entries first, then unreadable ranges, and finally any remaining
 // corruption.
 func (x *diagnosis) reportFindings(ctx context.Context, u *mismatches, damage []chunkCorruption) error {
-	// a tile with a gap cannot be verified without proofs
+	// Without proofs, a tile that lacks some entries cannot be verified, so its other entries may
+	// hide further findings.
 	x.s.r.More = x.s.r.More || u.more || (u.missing && x.s.p.proofMissing)
 
 	var reported []uint64 // ordinals
@@ -119,6 +120,7 @@ func (x *diagnosis) reportFindings(ctx context.Context, u *mismatches, damage []
 	}
 
 	for _, c := range u.changed {
+		// A range of one entry was reported above.
 		if c.first != c.last {
 			x.s.r.add(Finding{Kind: KindEntry, Segment: tlog.SegmentID(x.g.First, x.g.Last), File: x.g.File, Seq: &c.first, Last: &c.last,
 				Problem: "at least one of these entries is not what the log has signed; " +

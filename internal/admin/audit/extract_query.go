@@ -14,8 +14,8 @@ import (
 // findQueryProblem is findProblem for the statements that only a query makes. compare gets the true
 // results, or Count+1 of them.
 func (c *extractCheck) findQueryProblem(ctx context.Context, compare func(seqs []uint64) (string, error)) (string, error) {
-	// With a definition or a supplement of its own choice, a member could make any results look
-	// complete.
+	// The definition and the supplement must be ones that the ledger has recorded. If a member
+	// could choose them, it could make any results look complete.
 	x := c.findIndex()
 	if x == nil {
 		return fmt.Sprintf("names a definition that index %.80q did not have", c.Index), nil

@@ -146,7 +146,7 @@ func (s *indexState) with(t *rowTally, audited uint64) *indexState {
 	case s != nil:
 		s = s.clone()
 	case len(t.changes)+len(t.statuses) == 0 && t.lastID == 0 && t.fence == nil && t.invalid == nil:
-		// The ledger has no system entries so far.
+		// No entry so far concerns an index, the key store or a subject's status.
 		return nil
 	default:
 		s = &indexState{Secret: make([]byte, secretBytes), FromStart: t.from == 0}
@@ -155,12 +155,13 @@ func (s *indexState) with(t *rowTally, audited uint64) *indexState {
 
 	s.addBalances(t)
 	if t.hasSupplements && !s.HasSupplements {
-		// An earlier version of the auditor may have skipped the declaration, so a recount is due.
+		// An earlier version of the auditor may have skipped the entry that declares the
+		// supplement, so the rows must be counted again.
 		s.HasSupplements, s.Outdated = true, true
 	}
 
-	// A preview has applied the changes that the source listed. One that it left out is invalid,
-	// because the rows were then balanced against wrong definitions.
+	// previewIndexes may already have applied the changes that the source listed. A change that the
+	// source left out is invalid, because the rows were then balanced against wrong definitions.
 	slices.SortFunc(t.changes, func(a, b indexChange) int { return cmp.Compare(a.seq, b.seq) })
 	for _, c := range t.changes {
 		isOmitted := s.Previewed != nil && c.seq < s.Next && !slices.Contains(s.Previewed, c.seq)
@@ -180,7 +181,9 @@ func (s *indexState) with(t *rowTally, audited uint64) *indexState {
 
 	s.applyStatuses(t.statuses)
 
-	// A fence exists only to precede rows and statuses, so an index or the key store must follow it.
+	// A fence is an entry that sorts between the client keys and the rows or statuses, and keeps
+	// those out of proofs of client keys. A ledger without an index or a key store has no reason to
+	// contain one.
 	s.Fence = earliest(s.Fence, t.fence)
 	if s.KeyStore != nil || len(s.Indexes) > 0 {
 		s.Fence = nil

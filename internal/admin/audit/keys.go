@@ -28,6 +28,10 @@ type keyedCopy interface{ Keys() []string }
 func signersOf(ctx context.Context, s Source, note string, trusted trust.Keys, pin sign.Signed) (keys trust.Keys, problem string, err error) {
 	_, err = sign.Open(note, trusted.Permanent()...)
 	signed := err == nil
+
+	// A trusted signature is not enough if there are signs of a key change, which may have retired
+	// the signer. A note that is invalid for another reason than an unknown signer cannot be helped
+	// by other keys.
 	isSettled := signed && !trusted.MayBeOutdated(note)
 	isUnreadable := !signed && !errors.Is(err, sign.ErrUnsigned)
 	if isSettled || isUnreadable {
@@ -59,7 +63,8 @@ func signersOf(ctx context.Context, s Source, note string, trusted trust.Keys, p
 		return keys, "", fmt.Errorf("no trusted key has signed the checkpoint, and it is not known whether the keys have changed: %w", err)
 	case sign.Precedes(c.Origin, trusted.Permanent()):
 		const cause = "its origin is from before a failover or restore: query a member of the new cluster"
-		// The former cluster has signed entries beyond the point at which a failover ended it.
+		// A checkpoint from before a failover is merely outdated. One that claims entries beyond
+		// the point at which the failover ended its origin is a finding.
 		if end, ended := next.EndOf(c.Origin); ended && c.Size > end.Size {
 			return keys, fmt.Sprintf("the checkpoint of %s is not signed by a trusted key; %s", c.Origin, cause), nil
 		}
@@ -70,7 +75,9 @@ func signersOf(ctx context.Context, s Source, note string, trusted trust.Keys, p
 	// copy that may predate them. Only the operator can then supply the right key.
 	claim := describeClaim(changes, c.Origin, next)
 	if !next.IsReplacedIn(changesAfter(changes, next), c.Origin) {
-		lags := c.Origin == pin.Origin && c.Size < pin.Size // The caller reports that instead.
+		// A checkpoint below the pin gets a problem instead of an error. An error would end the
+		// audit before decideAcceptance can find that the source is merely behind.
+		lags := c.Origin == pin.Origin && c.Size < pin.Size
 		if stored, ok := s.(keyedCopy); ok && !lags && trust.CopyMayPredate(note, trusted.Permanent(), stored.Keys(), changes, pin.Note) {
 			by, _ := trust.Signers(note)
 			return keys, "", fmt.Errorf("%w of %s, which is signed by %.300q: %s", ErrOtherKey, c.Origin, strings.Join(by, ", "), trust.OtherKeyRemedy)

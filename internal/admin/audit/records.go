@@ -102,7 +102,9 @@ func (s *copyAudit) computeMergedRoot(ctx context.Context, at span, segments []S
 	}
 
 	defer func(times timeCheck) { s.leaves.times = times }(s.leaves.times)
-	s.leaves.times = timeCheck{} // these entries have been checked
+
+	// The times of these entries were checked when they were first read.
+	s.leaves.times = timeCheck{}
 	if err := s.leaves.startSegment(at.first, at.last-at.first+1); err != nil {
 		return err
 	}

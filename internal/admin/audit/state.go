@@ -140,6 +140,8 @@ func StateOf(shared trust.State) (*State, error) {
 	}
 
 	// Later checkpoints are compared with the pin, so the audited entries must lie on its history.
+	// The file has no proof of that, so only a larger size, or another root at the same size, is
+	// detected.
 	c, _, err := tlog.ParseCheckpoint(t.Checkpoint)
 	if err != nil {
 		return wrong("checkpoint", err)
@@ -152,7 +154,8 @@ func StateOf(shared trust.State) (*State, error) {
 	s.findings, s.answers, s.isComplete = t.Findings, t.Answers, t.Complete
 
 	// The next audit starts at the frontier. A wrong one would skip entries, or accuse an honest
-	// ledger.
+	// ledger. An unfinished audit can leave the frontier below the checkpoint, and its root cannot
+	// then be compared here.
 	edge, err := base64.StdEncoding.Strict().DecodeString(t.Edge)
 	if err != nil {
 		return wrong("frontier", err)
@@ -172,11 +175,14 @@ func StateOf(shared trust.State) (*State, error) {
 	}
 
 	s.nextExtract = t.NextExtract
+
+	// nextExtract is where the check of extracts and statuses resumes among the audited entries.
 	if s.nextExtract != nil && *s.nextExtract >= s.Audited() {
 		return wrong("next_extract", errors.New("is not an audited entry"))
 	}
 
-	// These roots stand in for reading their segments again, so only audited segments may have one.
+	// A saved root is used instead of reading its segment again. A segment that extends beyond the
+	// checkpoint cannot have been verified, so it must not have one.
 	if len(t.Sorted) > maxSorted {
 		return wrong("sorted", fmt.Errorf("%d segments", len(t.Sorted)))
 	}

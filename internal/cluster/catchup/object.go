@@ -56,7 +56,9 @@ func (s *Copier) chooseProvider(c *segmentCopy, now time.Time) provider {
 	if !c.storeBegun || c.isStoreSlow {
 		mayGive := s.sourceFilter(c, now)
 		suits := func(o *source) bool {
-			// Sparing the leader is not worth a download that may never catch up with the log.
+			// The store normally precedes the leader and the members of other regions. They come
+			// first in a repair, and if the store is slow, which would otherwise limit the speed of
+			// the whole catch-up.
 			precedesStore := c.isStoreSlow || s.current.repair || (o.id != s.current.From && !o.far)
 			return precedesStore && o.failures < failuresBeforeStore && mayGive(o)
 		}

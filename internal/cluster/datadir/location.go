@@ -67,7 +67,7 @@ func (k *locationKeeper) check(id *identity.Record) error {
 	}
 
 	// A directory in a new place has been moved or copied. It is a copy if its instance still
-	// responds at an earlier address.
+	// responds at the recorded address, or at the one to which it was moving.
 	if !s.Was.IsSamePlace(s.Now) && o.Location.InstanceAt != nil && id.Instance != 0 {
 		for _, addr := range []string{s.Was.RaftAddr, s.Was.MovingTo} {
 			if addr != "" && o.Location.InstanceAt(addr) == uint64(id.Instance) {

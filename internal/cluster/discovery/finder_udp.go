@@ -49,7 +49,8 @@ func (o *FinderOptions) beaconRoutes(links []link) (routes []route) {
 	for _, l := range links {
 		own := l.prefix.Addr()
 		hasBound := slices.ContainsFunc(links, func(x link) bool { return x.index == l.index && x.prefix.Contains(bound) })
-		// Nodes on another interface could not reach the raft address that a beacon announces.
+		// A beacon announces the raft address, which nodes on another interface may be unable to
+		// reach.
 		if own.IsLoopback() != bound.IsLoopback() || (!bound.IsUnspecified() && !hasBound) {
 			continue
 		}

@@ -31,6 +31,9 @@ func (a *Agent) Serve(payload []byte) []byte {
 	}
 
 	id := a.id.Load()
+
+	// A fence is reported only once it is durable. The caller then announces the failover less
+	// often, and a restart would lose a fence that is not saved.
 	reply := message{Ledger: m.Ledger, Cluster: id.ClusterID, Failover: failoverFor(id, m.Cluster), Fenced: id.Fenced != nil && !a.unsaved,
 		Recovery: recoveryFor(id, m.Cluster), VoidRecoveries: id.VoidRecoveries}
 	switch {
@@ -64,6 +67,7 @@ func (a *Agent) Serve(payload []byte) []byte {
 			a.granted = until
 		}
 	case a.eligible:
+		// Only a data directory that the membership lists may count toward an attempt's majority.
 		if err := a.handleStep(m); err != nil {
 			reply.Problem = err.Error()
 		}
@@ -123,6 +127,8 @@ func (a *Agent) handleStep(m *message) error {
 		return err
 	}
 
+	// a.own describes the last tick. Only a later tick can show that the log is final under the new
+	// promise.
 	a.own.Final = false
 	if next.Halted {
 		a.host.Logger.Warn(a.Fault().Message, "asked_by", m.Ballot.Node)
@@ -184,6 +190,8 @@ func (a *Agent) handleFailover(f *identity.Failover, sender string) {
 		// Removed members have created this cluster, so its failover is void.
 		a.fence(f)
 	case f.IsReversal():
+		// f fences a cluster that removed members have created. If this cluster has removed them,
+		// it remembers that their failover is void.
 		if f.Cluster == id.ClusterID {
 			a.noteVoid(f.Former)
 		}
@@ -200,7 +208,8 @@ func (a *Agent) handleFailover(f *identity.Failover, sender string) {
 		// Ignore f for now. If f is not void, this member learns of it again after catching up, or
 		// from a fenced peer.
 	case id.Promise.Halted && memberList(f.Members).has(id.NodeID) && !a.own.Final:
-		// This member is a survivor, but its log can still change. A later call decides.
+		// This member is a survivor, but its log can still change, so canFollow cannot decide yet.
+		// A later call decides.
 	case canFollow(id, a.own.Position, f):
 		a.switchCluster(f, nil)
 	default:

@@ -159,11 +159,13 @@ func (t *Attempt) handleReply(from identity.RegionMember, reply *message) {
 		t.finish(nil, conflictError("node %d reports that this node was removed from the cluster, so it cannot fail over; "+
 			"run the command on a current member", from.NodeID))
 	case t.call.Step == stepPromise && reply.Report.MembersIndex > t.membersIndex && !slices.Equal(reply.Report.Members, t.members):
-		// The survey has counted the majority among other members.
+		// The member knows a newer membership than the survey has found. A majority of the surveyed
+		// members need not be a majority of that one.
 		t.finish(nil, interruptedError("the membership has changed"))
 	case t.call.Step == stepPromise && !reply.Report.Final && !t.request.Abort:
-		// The member's log can still change, or its lease still lets the former leader write. The
-		// timeout starts when its leases have expired.
+		// The member's log can still change, or its lease still lets the former leader write, so it
+		// is asked again. The timeout starts when its leases have expired. After the timeout, the
+		// member does not count toward the majority.
 		if reply.Report.Lease > 0 {
 			t.began = now
 		}

@@ -84,8 +84,9 @@ func (a *Agent) gossipFailovers(st *raft.Status) {
 		return
 	}
 
-	// A lost member keeps serving the former cluster until it learns of the failover. Its voters
-	// can still acknowledge writes, so they are the most urgent.
+	// A lost member keeps serving the former cluster until it learns of the failover. Lost voters
+	// can still acknowledge writes, so they are the most urgent. A member that was added back at
+	// its old address is left to confirmReturns.
 	for _, f := range knownFailovers(id) {
 		for _, m := range f.Lost {
 			back, isBack := st.Members.Get(m.NodeID)
@@ -109,7 +110,9 @@ func (a *Agent) gossipFailovers(st *raft.Status) {
 	}
 
 	if f := id.Failover; f != nil && st.Role == raft.Leader {
-		for _, m := range a.members { // any of them may lead later, and must then wait for the lost members
+		// A member that joined after the failover must learn of it too. It may lead later, and must
+		// then wait for the lost members.
+		for _, m := range a.members {
 			if _, wasMember := f.Instances[m.NodeID]; !wasMember || !st.Members.HasInstance(m.NodeID, f.Instances[m.NodeID]) {
 				a.announceFailover(m.Member, f, paceIf(false))
 			}
@@ -232,8 +235,9 @@ func (a *Agent) pollMembers(st *raft.Status) {
 				if reply != nil && reply.Granted && ask.Lease > 0 && now.After(c.granted) {
 					c.granted = now
 				}
-				// Below identity.LevelElectorates, a fresh lease is the only confirmation
-				// available.
+				// Below identity.LevelElectorates, the call has no declaration for the member to
+				// record. A granted lease then counts as its confirmation, because it shows that
+				// the member has not halted for a failover.
 				if reply != nil && (reply.Recorded || (reply.Granted && ask.Lease > 0 && ask.Electorates == nil)) {
 					a.declared.noteRecorded(m.NodeID, declared)
 				}

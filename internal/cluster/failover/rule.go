@@ -176,6 +176,8 @@ func (s *survey) makeDecision(r Request) (d *identity.Decision, overruled []stri
 	case d != nil && s.reports[d.Head] == nil && r.Finish:
 		return nil, nil, interruptedError("node %d, whose log the new cluster would use, does not respond", d.Head)
 	case d != nil && s.reports[d.Head] == nil:
+		// The accepted decision cannot be carried out without its head. Replacing it needs Force,
+		// because the head may already have created its cluster.
 		objections = append(objections, fmt.Sprintf("a failover using the log of node %d may already be decided, and that node does not respond", d.Head))
 		d = nil
 	case d == nil && !r.Abort:

@@ -117,6 +117,7 @@ func (c Change) Target(st *raft.Status) (raft.Membership, error) {
 	case c.Op == Demote:
 		return afterDemote(st, at)
 	case !st.Members.Members[at].Role.IsNonVoting():
+		// Only a promotion is left, and the member already votes.
 		return st.Members, nil
 	case st.Members.Members[at].Instance == 0:
 		return st.Members, conflictError("node %d has not connected yet; promote it once it is running", c.NodeID)

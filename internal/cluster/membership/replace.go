@@ -105,6 +105,9 @@ func (p Policy) planReplacement(st *raft.Status, e Evidence, dead raft.Member, a
 	if e.NeedsKey && !slices.ContainsFunc(e.Holders, func(id uint64) bool { return isPresent(st, id) }) {
 		return st.Members, "no live member is known to have the ledger's signing key; restart it, or give the key to another member"
 	}
+
+	// Silence counts only while the rest of the member's region was reachable. Otherwise a broken
+	// link would remove the healthy members behind it.
 	if dead.Region != "" && !awaited && e.Alone[dead.ID] < p.ReplaceAfter {
 		return st.Members, "all of region " + dead.Region + " was silent too and may only be partitioned; if it is permanently lost, use scribe leave"
 	}
@@ -123,6 +126,8 @@ func (p Policy) planReplacement(st *raft.Status, e Evidence, dead raft.Member, a
 		}
 	}
 
+	// A change that cannot commit would block later ones. A voter that responds may still be unable
+	// to append, so both conditions are checked.
 	causes := e.Faults.describeVoters(st.Members, next)
 	if causes != "" && e.Faults.CheckQuorum(st, next, AnyContact) != nil {
 		return st.Members, "too few voters can append to commit the change; " + causes

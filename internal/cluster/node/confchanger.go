@@ -233,7 +233,8 @@ func (cc *confChanger) advanceChange(c *confChange, st *raft.Status) (finished b
 	case st.Role == raft.Leader:
 		return cc.advanceMembership(c, st)
 	case c.Op == membership.Transfer && c.started:
-		// This node started the transfer while it was the leader.
+		// This node started the transfer while it was the leader. The transfer is over once a later
+		// term has a leader, even if that is not the requested node.
 		if st.Leader != 0 && st.Term > c.startTerm {
 			return true, nil
 		}
@@ -247,7 +248,8 @@ func (cc *confChanger) advanceChange(c *confChange, st *raft.Status) (finished b
 	case c.Op == membership.Transfer && c.NodeID != 0 && st.Leader == c.NodeID:
 		return true, nil
 	case st.Leader != 0 && cc.raft.ticks >= c.resendAt:
-		// The request or its response may have been lost. The leader ignores a duplicate.
+		// Forward the change, and repeat that in case the request or its response is lost. The
+		// leader recognizes a duplicate, and does not start the change again.
 		rejection := cc.forwardChange(c, st)
 		return rejection != nil, rejection
 	}
@@ -300,7 +302,8 @@ func (cc *confChanger) advanceTransfer(c *confChange, st *raft.Status) (finished
 		// A deposed leader must not report that it leads.
 		return cc.confirmOutcome(c, st, nil)
 	case c.NodeID == 0 && c.tried && !c.started:
-		// This node forwarded the request to the previous leader, which chose this node.
+		// The request names no target, and this node has become the leader since it forwarded the
+		// request. The leadership has therefore moved, and must not be moved a second time.
 		return true, nil
 	case c.started && st.Transferee != 0:
 		return false, nil
@@ -317,7 +320,8 @@ func (cc *confChanger) advanceTransfer(c *confChange, st *raft.Status) (finished
 		return cc.confirmOutcome(c, st, &nodeapi.ChangeError{Problem: nodeapi.Conflict,
 			Reason: fmt.Sprintf("node %d is a %s and cannot be the leader", c.NodeID, m.Role)})
 	case cc.appends.reportedFaults(st)[c.NodeID].Cause == causeStalled:
-		// The core would pause writes for seconds, in case the disk is merely slow.
+		// The core cannot tell a stalled disk from a slow one. It would pause writes for seconds
+		// before it gives the transfer up.
 		return cc.confirmOutcome(c, st, &nodeapi.ChangeError{Problem: nodeapi.Conflict,
 			Reason: fmt.Sprintf("node %d cannot append: %s; transfer leadership to another voter", c.NodeID, causeStalled)})
 	}

@@ -46,7 +46,8 @@ func (cc *confChanger) proposeAutomatic() error {
 		return nil
 	}
 
-	// These are three of the guards of a requested change. Here an objection only postpones it.
+	// An automatic change must pass guardQuorum, guardApproval and guardAppends like a requested
+	// one. No caller is waiting, so an objection only postpones the change.
 	costsQuorum := faults.CheckQuorum(&st, target, membership.AnyContact, cc.peers.detector.Draining()...) != nil
 	if costsQuorum || cc.failover.ApproveChange(&st, target) != nil {
 		return nil

@@ -97,6 +97,7 @@ func decideMembership(f *membershipFacts) membershipDecision {
 		// This step only removes the dead voter. The join follows in a later one.
 		return decideByGuards(f, guardsOfChange)
 	case f.targetErr != nil:
+		// The error follows from the members, of which a deposed leader has an outdated view.
 		return membershipDecision{step: confirmChange, outcome: f.targetErr}
 	case f.isAnyPending:
 		// The pending change may be this one, and it can still be lost.

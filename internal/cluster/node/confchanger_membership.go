@@ -28,6 +28,7 @@ func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finish
 
 	decision := decideMembership(&facts)
 	for decision.step == runGuard {
+		// Later steps must wait for the removal of the dead voter; see membershipFacts.isStarted.
 		c.started = c.started || facts.vacates
 		facts.results[decision.guard] = cc.runGuard(decision.guard, c, st, target)
 		decision = decideMembership(&facts)

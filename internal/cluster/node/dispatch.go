@@ -55,6 +55,9 @@ func (d *readyDispatcher) dispatchReady() (dispatched bool, err error) {
 		if rd.SoftState != nil {
 			d.handleRoleChange(*rd.SoftState)
 		}
+
+		// Publishing passes a new member's address to the network, before the messages below are
+		// sent.
 		if slices.ContainsFunc(rd.Entries, isMembersEntry) {
 			d.publisher.publish()
 		}
@@ -75,6 +78,9 @@ func (d *readyDispatcher) dispatchReady() (dispatched bool, err error) {
 			d.applyQueue.push(applyBatch{rd.Install, rd.Committed})
 			d.applier.wake()
 		}
+
+		// The monitor notes when each entry was committed. Entries that are replayed at startup
+		// were committed earlier, and must be left out.
 		if len(rd.Committed) > 0 && d.lifecycle.caughtUp.Load() && d.status.Load().Members.HasRegions() {
 			d.regions.Committed(rd.Committed, time.Duration(d.clock.now()))
 		}
@@ -83,6 +89,8 @@ func (d *readyDispatcher) dispatchReady() (dispatched bool, err error) {
 			d.reads.handleReadState(s)
 		}
 	}
+
+	// Every proposed command has been in a Ready, and now counts in unpersistedBytes instead.
 	d.disk.proposedBytes.Store(0)
 	return dispatched, nil
 }

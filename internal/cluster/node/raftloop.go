@@ -229,6 +229,7 @@ func (l *raftLoop) turn() (worked bool, err error) {
 		l.publisher.publish()
 	}
 
+	// A large frame can take long to arrive. Its progress shows that the peer is alive meanwhile.
 	for _, peer := range l.batch.transferring {
 		l.raft.core.ReportActivity(peer)
 		l.detector.NoteContact(peer)

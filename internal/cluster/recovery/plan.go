@@ -152,7 +152,9 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 	p := &Plan{ClusterID: fresh.String(), Alone: true, Members: []bootstrap.InitialMember{{NodeID: id, RaftAddr: addr}}}
 	self, known := s.Members.Get(id)
 
-	// A repeated command changes nothing. A copy needs a new cluster ID even if it is alone.
+	// A repeated command changes nothing: either an interrupted recovery is already recorded, or
+	// the node is already alone at this address. A directory that is a copy needs a new cluster ID
+	// even if it is alone.
 	isAlone := len(s.Members.Members) == 1 && s.Members.SoleVoter(id)
 	keepsAddress := !listed || addr == self.RaftAddr
 	if s.Identity.Unfinished() || (!s.fromCopy && isAlone && keepsAddress) {

@@ -97,7 +97,8 @@ func (s *Survivor) replayLog(fsys vfs.FS, dir string, cold ledger.Cold) (*ledger
 	if err == nil {
 		err = apply()
 	}
-	// That the store is needed does not show that the log is damaged.
+	// A write that needs the object store does not show that the log is corrupt. The replay is
+	// reported as incomplete instead of failing.
 	if isCold(err) {
 		s.Unread, err = "a write in the log depends on a segment that is only in the object store", nil
 	}

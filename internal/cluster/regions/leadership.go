@@ -111,6 +111,10 @@ func (m *Monitor) chooseTransferee(st *raft.Status) (to raft.Member) {
 	}
 
 	isChanging := m.draining || st.Transferee != 0 || st.MembersPending
+
+	// held is the time for which an operator's choice of the leader still stands. The backoff grows
+	// with repeated transfers, so that a leadership that keeps moving away is not brought back
+	// every time.
 	if isChanging || m.survey.held > 0 || m.now < m.backoff.until {
 		return to
 	}

@@ -165,7 +165,8 @@ func (in *inbound) readFrames(conn net.Conn, out, back salt) error {
 		return w.flush()
 	}
 
-	// A kind of frame without a limit is rejected. Secrets need a peer that has authenticated.
+	// The reader rejects a kind of frame that is not in lim, and a limit of 0 allows only an empty
+	// payload. Secrets are accepted only from a peer that has authenticated.
 	lim := from.class.limits(t.o.MaxFrameBytes)
 	if from.class == Messages && t.isMutualTLS(conn) {
 		lim[kindSecret] = MaxSecretBytes
@@ -203,6 +204,8 @@ func (in *inbound) readFrames(conn net.Conn, out, back salt) error {
 			if err := in.setCountsUs(k == kindPing); errors.Is(err, ErrClosed) {
 				return err // on other errors the peer gets no replies, and retries with its next ping
 			}
+
+			// The ping may have made the sender a peer, which has counters of its own.
 			got = t.receivedCounts(from)
 			if err := pong(); err != nil {
 				return fmt.Errorf("write: %w", err)

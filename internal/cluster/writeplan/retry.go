@@ -132,8 +132,8 @@ func (p *Planner) compareEncrypted(ctx context.Context, cmd *ledger.Command, fir
 		return ledger.ErrIdempotencyMismatch
 	}
 
-	// Read the envelopes of the first attempt. A key that is missing at its place shows another
-	// write.
+	// Read the envelopes of the first attempt. If an op's key has no version at the seq that the op
+	// would have got, the first attempt was a different write.
 	at := func(i int) ledger.Selector {
 		return ledger.Selector{Kind: ledger.BySeq, Seq: first.FirstSeq + uint64(i)}
 	}
@@ -150,7 +150,10 @@ func (p *Planner) compareEncrypted(ctx context.Context, cmd *ledger.Command, fir
 		}
 	}
 
-	var tenants subjectTenants // The first attempt may precede the tenant or the feature level.
+	// The first attempt may precede the tenant or the feature level that qualifies subjects by
+	// tenant. A put by a writer without a tenant therefore gets a tenant's subject only if its
+	// stored envelope has that subject.
+	var tenants subjectTenants
 	for _, i := range p.findGuestPuts(cmd) {
 		if err := tenants.keepIfSame(ctx, p, &cmd.Ops[i], stored[i].Key); err != nil {
 			return err
@@ -169,6 +172,8 @@ func (p *Planner) compareEncrypted(ctx context.Context, cmd *ledger.Command, fir
 	encrypted, _ := encryptCommand(cmd, keys)
 	ops := slices.Clone(encrypted.Ops)
 	for i, envelope := range stored {
+		// The put names no subject but was encrypted, so it has inherited one. The stored hash
+		// covers that subject too.
 		if envelope.Key.Generation > 0 && cmd.Ops[i].Subject == "" {
 			envelope.ContentType = ops[i].ContentType
 			ops[i].ContentType = envelope.Encode()

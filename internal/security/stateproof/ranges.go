@@ -80,7 +80,8 @@ func (s *State) Range(span Span) (newest []tlog.Record, _ error) {
 func (s *State) isHarmlessGap(span Span, a, b *tlog.Record) bool {
 	if b != nil {
 		endsBeforeSpan := b.Op == tlog.OpSegment || bytes.Compare(b.Key, span.Start) < 0
-		// The gap can have versions of the span's first key, but they are even newer than b.
+		// The gap can have versions of the span's first key, but they are even newer than b, which
+		// is already after the state.
 		endsAfterState := bytes.Equal(b.Key, span.Start) && b.Seq >= s.Size
 		if endsBeforeSpan || endsAfterState {
 			return true
@@ -93,7 +94,7 @@ func (s *State) isHarmlessGap(span Span, a, b *tlog.Record) bool {
 		return false
 	}
 
-	// No client's key follows a system record.
+	// System records sort after all client keys, so a gap that follows one has no key of span.
 	startsAfterSpan := system.IsRecord(a) || !span.endsAfter(a.Key)
 	if startsAfterSpan {
 		return true
@@ -102,6 +103,8 @@ func (s *State) isHarmlessGap(span Span, a, b *tlog.Record) bool {
 	// A version in the state supersedes the older versions of its key. One that is after the state
 	// does not, so the gap could hide the version that is current.
 	supersedesGap := a.Seq < s.Size
+
+	// The span's last key is known if its exclusive end is that key followed by a zero byte.
 	isLastKey := len(span.End) == len(a.Key)+1 && bytes.HasPrefix(span.End, a.Key) && span.End[len(a.Key)] == 0
 	if isLastKey && supersedesGap {
 		return true

@@ -215,7 +215,8 @@ func (w *wireEvidenceRecord) match(r *tlog.Record, values bool) (e EvidenceRecor
 	}
 
 	// A file with values cannot withhold one, unless it marks it as erased. Only an encrypted value
-	// can be erased, or has a subject that the record commits to.
+	// can be erased, or has a subject that the record commits to. "erased": false is rejected as a
+	// second spelling of an absent field.
 	needsValue := values && r.Op == tlog.OpPut
 	accountsForValue := hasValue || c.Erased
 	hasFalseErased := w.Erased != nil && !c.Erased
