@@ -28,13 +28,15 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 		return nil
 	}
 
-	// All other commands operate on published entries.
+	// The other commands operate on published entries, so the pending entries of earlier writes are
+	// published first. A command that can append entries of its own publishes again.
 	if err := a.publish(); err != nil {
 		return err
 	}
 	switch c.Kind {
 	case command.KindSeal:
 		a.applySeal(c.First, committed.Index, committed.Term)
+		// A seal appends nothing. Its receipt tells the proposer how many entries are sealed.
 		res.Receipt.FirstSeq = a.next
 	case command.KindRecord:
 		return a.applyRecord(c.Record, now)
@@ -42,8 +44,11 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 		if err := a.applyTree(c.Size, now); err != nil {
 			return err
 		}
+		// A Capture waits for trees to cover all writes of the memtable, which may now be the case.
 		a.completeCaptures(committed.Index, committed.Term)
 	case command.KindMerge:
+		// Here and for KindTiered, a count of 1 reports that the command took effect, and was
+		// neither a duplicate nor stale. No entry is appended.
 		if a.applyCompaction(c.Merge) {
 			res.Receipt.Count = 1
 		}

@@ -217,7 +217,9 @@ func (c *compactor) writeCompaction(temporary string, span manifest.Range, input
 	}
 	defer drop()
 
-	usage, _ := c.l.DiskUsage() // A disk that cannot be measured has no floor.
+	// The writer gives up once the free space falls below the floor, to leave that space to
+	// clients' writes. If the disk cannot be measured, the floor is 0, which disables that check.
+	usage, _ := c.l.DiskUsage()
 	out := &yieldingWriter{l: c.l, span: span, floor: usage.floor, to: &pacedWriter{ledger: c.l, to: vfs.Appender{File: f}}}
 	opts := c.l.opts.writerOptions(flushBufferBytes, scratch)
 	opts.Tiles = tiles
@@ -234,6 +236,7 @@ func (c *compactor) writeCompaction(temporary string, span manifest.Range, input
 	m := sstable.NewMerger(tables, c.l.dir.segmentFile)
 	for n := 0; m.Next(); n++ {
 		if n%compactionYield == 0 {
+			// Holding the processor would delay the goroutines that commit writes.
 			runtime.Gosched()
 		}
 		if n%checkEvery == 0 {

@@ -158,11 +158,14 @@ func (s *keyFilters) nextTable() (next *table, isWaiting bool, err error) {
 		needsScan := lacksList || !s.canBuildFromList(t)
 		switch {
 		case t.isCold() && needsScan && !s.canScanEvicted():
-			// The scan would read the object, which is not worth it until the filter is in demand.
+			// Scanning an evicted segment reads its object from the store, which is not worth the
+			// cost until filters are in demand.
 		case spareBytes() < keyfilter.FileBytes(t.Info().Entries) || s.l.opts.Now().Before(s.retries[segment].at):
 			isWaiting = true // for disk space, or for the end of the pause after a failure
 		case t.isCold() && !s.canScanEvicted() && spareBytes() < s.filterFromListBytes(t):
-			isWaiting = true // for the space of its list
+			// Without a scan, the filter must be built from the segment's digest list, and the disk
+			// has no space for both.
+			isWaiting = true
 		case next == nil || next.isCold() || !t.isCold():
 			// missing is oldest first, so t wins unless it is evicted and next is local.
 			next = t
@@ -220,6 +223,8 @@ func (s *keyFilters) syncFiles() (missing []*table, v *view, err error) {
 	unused := make(map[string]bool, len(names))
 	for _, name := range names {
 		if v.isNeededForReplay(name) {
+			// This folder also holds the saved lookups of writes that a restart would apply again
+			// (see write_replay.go).
 			continue
 		}
 		// Before the first build, a temporary file is left from a crash. Later, a build may be

@@ -111,11 +111,14 @@ func (x *keyIndex) nextBatch() (batch []indexInput, isWaiting bool) {
 		return nil, true
 	}
 
-	// Waiting cannot make a full batch larger, so it is due immediately.
+	// The batch is limited to what the disk has space for. If nothing fits, it waits for space.
 	batch, isFull := x.fitBatch(v, batch)
 	if len(batch) == 0 {
 		return nil, true
 	}
+
+	// A batch at the limit of its count or of the disk space cannot grow by waiting, so it is due
+	// immediately.
 	if opts.thresholds.IsReached("ledger.maxIndexBatch", len(batch), maxIndexBatch) {
 		return batch[:opts.thresholds.Value("ledger.maxIndexBatch", maxIndexBatch)], false
 	}
@@ -132,6 +135,7 @@ func (x *keyIndex) nextBatch() (batch []indexInput, isWaiting bool) {
 	if newKeys < indexedKeys/indexGrowthParts {
 		return nil, isWaiting
 	}
+	// The pause between updates grows with the index, to limit the average rate of its writes.
 	interval := time.Duration(1+indexedKeys*keyindex.ItemBytes/indexAverageRate) * time.Second
 	if !opts.Manual && now.Before(x.updatedAt.Add(interval)) {
 		return nil, true

@@ -209,8 +209,9 @@ func (it *indexIterator) examineCandidate() (*Entry, error) {
 	}
 
 	// A group has the rows of one document for one tuple, one per version. Only the document's
-	// version at asOf can be a result, so one lookup decides the whole group. In a history, each
-	// row stands for its own version, and the markers without a key belong to different documents.
+	// version at asOf can be a result, so one lookup decides the whole group. Two kinds of row are
+	// examined alone. In a history, each row stands for its own version. A row without a key marks
+	// a document whose key is too long for a row, so its group can mix documents.
 	consumed, asOf := index.Span{Start: key, End: keyAfter(key)}, r.Seq
 	group := slices.Clip(index.Group(key))
 	isAlone := it.q.History || len(r.Key) == 0
@@ -226,6 +227,8 @@ func (it *indexIterator) examineCandidate() (*Entry, error) {
 		it.rest.Start = consumed.End
 	}
 
+	// The row is newer than the state that the query reads. A group cannot be skipped for that
+	// reason, because it may also have a row of an older version.
 	if isAlone && r.Seq > it.q.AsOf {
 		return nil, nil
 	}

@@ -93,6 +93,7 @@ func (s *segments) forShares(n int, isCold bool, do func(from, to int) error) er
 // The caller runs tasks itself and never waits for the pool. Calls may therefore nest, and they
 // make progress while the pool is exhausted. Workers beyond the call's share of the pool end after their task.
 func (s *segments) runTasks(n, width int, pool *workerPool, do func(i int) error) error {
+	// With Options.Manual the ledger runs no background goroutines, so the tasks run one by one.
 	if width == 1 || s.opts.Manual {
 		for i := range n {
 			if err := do(i); err != nil {

@@ -118,10 +118,12 @@ func (b *stateProver) locateKeys() error {
 // that it reads cold segments concurrently but rarely reads one that the proof does not need.
 func (b *stateProver) showHistory(h stateproof.History) error {
 	left, digest := h.Limit, stateproof.DigestOf(h.Key)
-	// A full proof still gets one version, so that each page makes progress.
+	// A proof that has reached its size limit still gets one version, so that each page makes
+	// progress.
 	isDone := func() bool { return left == 0 || (left < h.Limit && b.isFull()) }
 
-	// The tail is newer than every link.
+	// The tail holds the entries that follow the chain of sorted trees (links), so its versions are
+	// the newest.
 	for _, e := range b.tail {
 		if bytes.Equal(e.Key, h.Key) && !isDone() {
 			b.addListed(e)

@@ -244,7 +244,8 @@ func (m *mover) writeExtract(ctx context.Context, name string, t *table, from ma
 		return err
 	}
 
-	// The source's retained keys and ledger nodes describe its own, wider range.
+	// The source's retained keys and ledger nodes describe its own, wider range, so these are taken
+	// from t and from the ledger's tree instead.
 	w.SetRetainedKeys(sstable.MergeRetainedKeys([]*sstable.Table{t.Table}))
 	nodes, err := m.l.readLevel8(t.first, t.last+1)
 	if err != nil {

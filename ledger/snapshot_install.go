@@ -99,9 +99,9 @@ func (d *directory) checkInstalled(marker Installation, rebuild bool) error {
 }
 
 // replaceSegments updates the segments directory to match a staged state. It moves the incoming
-// files in, removes unlisted files, and moves the manifest last. When replacing a corrupt state, it
-// quarantines files instead of removing them. After a crash at any point, calling it again
-// completes the work.
+// files in, removes unlisted files, and moves the manifest last. If rebuilt is set, the old state
+// was corrupt, and its unlisted segment files are quarantined instead of removed. After a crash at
+// any point, calling it again completes the work.
 func (d *directory) replaceSegments(state *manifest.State, rebuilt bool) error {
 	listed := make(map[string]bool, len(state.Segments))
 	for _, g := range state.Segments {
@@ -120,7 +120,9 @@ func (d *directory) replaceSegments(state *manifest.State, rebuilt bool) error {
 			return err
 		}
 
-		// After a crash the same file may exist in both directories.
+		// A file that the incoming one would overwrite is quarantined, unless the two have the same
+		// content. They can, because a crash during the rename may leave the file in both
+		// directories.
 		if same, err := d.sameFile(from, to); err != nil {
 			return err
 		} else if !same {

@@ -23,8 +23,10 @@ func (l *Ledger) Repair(s *Staging) error {
 		if !p.incoming || !p.want.Object.Exists() {
 			continue
 		}
-		// The new file may have a different length, which the manifest allows once it lists the
-		// object.
+		// The new file may differ in length from the corrupt one, and Open accepts that only for a
+		// segment whose object the manifest lists. The object is therefore listed before the file
+		// is replaced. There is nothing to list if the segment has left the manifest
+		// (ErrNoSegment), or if the ledger has no object store (ErrNoCold).
 		_, _, err := l.mover.listObject(infoOf(p.want).ID, p.want.Object)
 		if err != nil && !errors.Is(err, ErrNoSegment) && !errors.Is(err, ErrNoCold) {
 			return fmt.Errorf("ledger: repair: %w", err)
@@ -51,7 +53,8 @@ func (l *Ledger) Repair(s *Staging) error {
 			continue // no longer part of the state
 		}
 
-		// A part that is not incoming has a local file that turned out to be valid.
+		// A part that is not incoming has a local file that turned out to be valid. A part with
+		// isMoved was renamed by an earlier call that failed afterward.
 		if p.incoming && !p.isMoved {
 			to := l.segments.fileOf(p.table)
 			if to == l.dir.segmentFile(id) {

@@ -148,6 +148,7 @@ func (m Membership) transitionTo(target Membership) (Membership, error) {
 
 	slices.SortFunc(next.Members, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
 	next.Removed = m.removedAfter(next)
+	// The feature level never decreases, so a target with a lower one keeps the current level.
 	next.Level = max(m.Level, target.Level)
 	if !voters && next.Level == m.Level && slices.Equal(next.Members, m.Members) {
 		return Membership{}, errors.New("raft: membership: the configuration is unchanged")

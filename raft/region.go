@@ -107,13 +107,16 @@ func (r *region) chooseRelay(log *raftLog, electionTicks int) {
 		return
 	}
 
-	// A member that recently failed as the relay may replace only a failing relay.
+	// Switch without waiting if there is no relay that has responded, or if next saves traffic. A
+	// member with a penalty has recently failed as the relay, so it may replace only a failing
+	// relay, below.
 	if relay == nil || !relay.responded || (next.penalty == 0 && next.isBetterRelay(relay, log)) {
 		r.setRelay(next)
 		return
 	}
 
-	// Count the ticks for which the relay has been silent or stalled.
+	// Count the ticks for which the relay has been silent or stalled. A relay that is receiving a
+	// snapshot or a large message is not stalled, although its match index stands still.
 	timeout := relayTimeout * electionTicks
 	isSilent := relay.silent >= electionTicks
 	isStalled := relay.match == r.match && relay.match < log.commit && relay.state != PeerSnapshot && !relay.receiving

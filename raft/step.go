@@ -16,8 +16,9 @@ func (c *Core) Step(m Message) error {
 // dispatchMessage handles a message that has passed checkMessage.
 func (c *Core) dispatchMessage(m Message) error {
 	if m.Kind == MsgPreVote && m.From == c.leader && m.Term >= c.term {
-		// A leader asks for a pre-vote only after it has restarted or stepped down. Transfers to
-		// that node must no longer keep this node from campaigning (see ReportActivity).
+		// A leader asks for a pre-vote only after it has restarted or stepped down. Progress of a
+		// large message to or from that node must no longer count as contact with a leader, or it
+		// would keep this node from campaigning (see ReportActivity).
 		c.hasLeaderResigned = true
 	}
 
@@ -31,17 +32,21 @@ func (c *Core) dispatchMessage(m Message) error {
 		return nil
 	case isVoteRequest && !m.Transfer && c.hasLeader():
 		// A node that is in contact with its leader neither grants a vote nor adopts the
-		// candidate's term (Raft §6, thesis §4.2.3).
+		// candidate's term, so a removed or partitioned node cannot depose a working leader (Raft
+		// §6, thesis §4.2.3). A leadership transfer is exempt, because the leader asked for that
+		// election.
 		return nil
 	case m.Kind == MsgPreVote && m.Term == c.term && c.isAwaitingElection():
-		// A new term would void the votes that slow disks are about to deliver.
+		// The election of this term may only be waiting for slow disks to store its votes. Granting
+		// the pre-vote could start a new term, which would void those votes.
 		return nil
 	case m.Term > c.term:
 		// The handlers below can therefore assume that m is of the current term (Raft §5.1).
 		c.becomeFollower(m.Term, 0)
 	}
 
-	// Another instance with the peer's ID must not make the peer look active.
+	// An instance is one data directory of a node. A message from another instance with the peer's
+	// ID must not make the peer look active.
 	if p := c.findPeer(m.From); p != nil && p.matchesInstance(m.Instance) {
 		p.silent = 0
 	}

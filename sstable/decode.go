@@ -38,8 +38,8 @@ func (b *dataBlock) decode(data []byte, first, last uint64) error {
 		return err
 	}
 
-	// An item is read with one load of 8 bytes. Keys (column 3) and values (column 4) have either a
-	// common length or a column of ends, never both.
+	// columnAt reads an item with one load of 8 bytes, so no column may be wider. Keys (column 3)
+	// and values (column 4) have either a common length or a column of ends, never both.
 	for c, col := range [...]*column{&b.seqs, &b.times, &b.kindOf, &b.keyEnds, &b.valueEnds} {
 		w := widths[c]
 		isOmitted := (c == 3 && keyLen > 0) || (c == 4 && valueLen > 0)

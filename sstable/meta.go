@@ -86,7 +86,8 @@ func (t *Table) verifyLookupData(ctx context.Context, hasTile func(segfile.Handl
 		if err != nil {
 			return err
 		}
-		// Open has verified the root against the upper tree and the last partial tile.
+		// The last, partial tile has no node in the upper tree to compare with. Open has verified
+		// its leaves against the root.
 		if !t.isCompleteTile(i) {
 			continue
 		}
@@ -112,7 +113,8 @@ func (t *Table) verifyLookupData(ctx context.Context, hasTile func(segfile.Handl
 		}
 	}
 
-	// Only the order and the fences are checked. Verify also compares the sum with the entries.
+	// Of the subject index, only the order and the fences can be checked without the entries, so
+	// the sum is ignored. Verify also compares the index with the entries.
 	_, err := t.sumSubjectIndex(func(subjectRecord) uint64 { return 0 })
 	return err
 }

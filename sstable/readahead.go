@@ -77,7 +77,8 @@ func (a *readAhead) moveTo(t *Table, at blockRef) {
 
 	switch {
 	case a.throttled && a.outstanding == 0:
-		// The scan has used up the accepted requests. Do not prefetch blocks that it has passed.
+		// The source rejected the last request, and the scan has read all that was prefetched
+		// before it. The scan may have passed a.next, so prefetching resumes at the current block.
 		a.next = at
 	case a.outstanding > 0 && !t.prefetcher.IsPrefetched(int64(at.handle().Offset)) && !t.cache.contains(t.cacheKey(at)):
 		// The source dropped this block before the scan reached it, so the window was too large.

@@ -65,6 +65,7 @@ func (t *Table) FindRetainedKey(d *Digest, now int64) (*RetainedKey, error) {
 	return t.rejected.find(d, now)
 }
 
+// find returns the key with digest d if that key expires after now, and otherwise nil.
 func (r *retainedKeys) find(d *Digest, now int64) (*RetainedKey, error) {
 	// If all keys of this scope have expired, the lookup needs neither I/O nor the index's memory.
 	if r.expires[d.scope()] <= now || r.index == nil {
@@ -80,17 +81,20 @@ func (r *retainedKeys) find(d *Digest, now int64) (*RetainedKey, error) {
 	}
 
 	// The filter rules out most absent keys without reading a record. Here and below, a failed read
-	// is an error and not an absent key, which would let a retried write be applied twice.
+	// is returned as an error. Reporting the key as absent instead could let a retried write be
+	// applied twice.
 	if block, err := r.getBloomBlock(x, d); err != nil || !block.mayContain(d) {
 		return nil, err
 	}
 
-	// A fence is the prefix of a tile's first digest.
+	// The records are sorted by digest and stored in tiles. A tile's fence is the prefix of its
+	// first digest.
 	first, err := r.searchFences(x, d.prefix())
 	if err != nil {
 		return nil, err
 	}
-	// Several tiles are candidates only if a fence equals the digest's prefix.
+	// The search starts at the last tile whose fence is below the digest's prefix. A later tile can
+	// hold the digest only if its fence equals that prefix.
 	for i := first; i < r.fences.count; i++ {
 		fence, err := r.getFence(x, i)
 		if err != nil || fence > d.prefix() {

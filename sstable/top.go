@@ -72,6 +72,8 @@ func parseTop(b []byte, entries, segments, at, end, dataEnd uint64) (*topIndex, 
 	if len(b) < 4 {
 		return nil, fmt.Errorf("top index of %d bytes is truncated", len(b))
 	}
+
+	// The count is checked against the bytes present before it sizes an allocation.
 	n := uint64(binary.LittleEndian.Uint32(b))
 	if n == 0 || n > uint64(len(b)-4)/topRecordLen {
 		return nil, fmt.Errorf("top index of %d partitions is invalid or does not fit in %d bytes", n, len(b))
@@ -110,8 +112,9 @@ func parseTop(b []byte, entries, segments, at, end, dataEnd uint64) (*topIndex, 
 		}
 		p.separator = parseSeparator(separators[sepEnd:next], hasSeparatorSeq(sep))
 
-		// No partition mixes OpSegment entries and keys. A key in a partition before t.keyed would
-		// never be found.
+		// The OpSegment entries come first in a table, and the puts and deletes must begin a new
+		// partition. search ignores the partitions before t.keyed, so it would never find a key in
+		// one of them.
 		if p.keyed && t.keyed == int(n) {
 			t.keyed = i
 			if p.first != segments {
@@ -146,7 +149,8 @@ func parseTop(b []byte, entries, segments, at, end, dataEnd uint64) (*topIndex, 
 	if segments < entries && t.keyed == int(n) {
 		return nil, fmt.Errorf("top index has no partition for the %d entries that have keys", entries-segments)
 	}
-	// The partitions must account for every byte, or Verify would skip some blocks.
+	// The partitions must account for every byte. Verify reads the data partition by partition, and
+	// would not check bytes that belong to none.
 	if at != end || data != dataEnd || sepEnd != uint64(len(separators)) {
 		return nil, fmt.Errorf("top index is inconsistent: partitions end at %d (expected %d), and their data at %d (expected %d)", at, end, data, dataEnd)
 	}

@@ -200,6 +200,8 @@ func (j *publisher) publishNewest(ctx context.Context, was published, known bool
 		was = now
 	}
 
+	// The store can lose objects of the state that is already published. That state is checked
+	// periodically, and whenever this leader first sees it.
 	isCheckDue := j.beginArchiveCheck(hasChanged)
 	if isCheckDue {
 		was, err = j.repairPublished(ctx, latest, was)
@@ -208,7 +210,8 @@ func (j *publisher) publishNewest(ctx context.Context, was published, known bool
 		}
 	}
 
-	// A published state must not name an object that the store lacks.
+	// A state that names an object which the store lacks is not published. The one exception lets a
+	// revocation pass a gap that the published state already has (see canPublish).
 	state, candidate, err := j.selectStoredState(ctx, was, candidate, isCheckDue)
 	if state == nil || err != nil {
 		return was, candidate, err

@@ -37,12 +37,15 @@ func (j *requestQueue) advanceRequest(r *request, now time.Time) (moved bool) {
 	case stageUpload:
 		return j.awaitUploads(r, now)
 	case stagePublish:
-		if j.isLeader() && j.refills.isRefilling() { // only a publication after the refills counts
+		if j.isLeader() && j.refills.isRefilling() {
+			// The store has lost objects, which are being uploaded again. Their absence can block a
+			// publication, so the request waits for one that starts after the refills.
 			r.attemptsBefore = j.archive.startedAttempts()
 			return false
 		}
 		// Wait for a publication that started after attemptsBefore was taken. An earlier one may
-		// lack the uploads.
+		// lack the uploads. A node that is no longer the leader, or cannot use the store, starts
+		// none, and so does not wait.
 		if j.isLeader() && j.access.usable && j.archive.attempts <= r.attemptsBefore {
 			j.archive.retryNow()
 			return false

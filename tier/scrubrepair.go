@@ -132,7 +132,9 @@ func (s *Scrubber) replaceObject(ctx context.Context, r manifest.Recorded, known
 
 	// Find a local file with the recorded SHA-256. No other content may get the name of the object.
 	file, g, cold, err := s.host.Ledger().OpenOriginal(r)
-	// If only its derived data is corrupt, the object itself yields an intact file.
+	// An evicted segment has no local file. If only the object's derived data is corrupt, Fetch
+	// rebuilds that data from the entries, and so yields an intact file. Otherwise the file must
+	// come from another member (errFileRequested).
 	if cold && known != nil && known.Reason != objstore.ReasonMissing && s.host.Ledger().Fetch(ctx, objectID(r)) == nil {
 		file, g, cold, err = s.host.Ledger().OpenOriginal(r)
 	}
@@ -151,7 +153,8 @@ func (s *Scrubber) replaceObject(ctx context.Context, r manifest.Recorded, known
 		return err
 	}
 
-	// Before deleting anything, prove that the store accepts the replacement and returns it intact.
+	// Before deleting anything, test under a scratch name that the store accepts the replacement
+	// and returns it intact. An object that is already gone needs no such test.
 	_, err = s.store.Head(ctx, r.Object.Name)
 	gone := errors.Is(err, objstore.ErrNotFound)
 	if err != nil && !gone && !vfs.IsCorrupt(err) { // the corruption may be in its metadata
@@ -174,10 +177,13 @@ func (s *Scrubber) replaceObject(ctx context.Context, r manifest.Recorded, known
 	case s.daemon.fenced.Load():
 		return errFenced
 	case corruption.Reason == objstore.ReasonMissing:
-		// nothing to delete; another member may also be uploading it
+		// There is nothing to delete, and a deletion could remove the copy that another member is
+		// uploading.
 		return s.reuploadObject(ctx, file, g, r)
 	case known == nil || corruption.Reason != known.Reason:
-		// Corruption that differs between reads happened in transit, and the object may be intact.
+		// The object is deleted only after two reads have shown the same corruption. If this is the
+		// first, or if the two differ, the bytes may have been corrupted in transit, and the object
+		// may be intact.
 		s.updateCorrupt(r, func(b *corruptObject) { b.corruption = corruption })
 		return varyingCorruptionError(r.Object, known, corruption)
 	}
@@ -195,7 +201,8 @@ func (s *Scrubber) replaceObject(ctx context.Context, r manifest.Recorded, known
 		return err
 	}
 
-	// Objects are never overwritten, so the object is missing from here until the upload ends.
+	// An upload does not overwrite an existing object, so the corrupt one must be deleted first.
+	// The object is missing from here until the upload ends.
 	if err := s.store.Delete(ctx, r.Object.Name); errors.Is(err, objstore.ErrLocked) {
 		s.updateCorrupt(r, func(b *corruptObject) { b.locked = true })
 		return fmt.Errorf("%w, so the corrupt object stays until its retention ends: this member's file is intact and must be kept; %s", err, "scrub again then")

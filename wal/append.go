@@ -158,6 +158,8 @@ func (l *Log) rollFile(need int64, restart *restartPoint) (*logFile, error) {
 	if previous != nil {
 		defer previous.release()
 	}
+	// If a copy has replaced the log's directory, the next file would be created in that copy, and
+	// neither directory would have all entries.
 	if err := l.checkPathForRoll(previous, l.appendProbeLocked); err != nil {
 		return nil, err
 	}
@@ -210,7 +212,8 @@ func (l *Log) rollFile(need int64, restart *restartPoint) (*logFile, error) {
 		return nil, l.poison(fmt.Errorf("initialize log file %s: %w", name, err))
 	}
 
-	// A copy can have arrived since the first check. The new header now records where previous ends.
+	// Check again, because a copy may have replaced the directory since the first check. The probe
+	// is skipped: it appends to previous, whose end the new header has now fixed.
 	if err := l.checkPathForRoll(previous, skipProbe); err != nil {
 		f.release()
 		return nil, err

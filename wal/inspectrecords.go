@@ -34,6 +34,8 @@ type gap struct {
 // visitRecords visits the records of f and reports the entries that are lost because of replayErr,
 // the error from replay.
 func (in *inspector) visitRecords(f *logFile, sc *scanResult, replayErr error, successor *header, last bool) error {
+	// As in replay, the bytes after the end that the next file records are not part of the log. If
+	// this file is shorter than that, all of it is visited.
 	limit := int64(len(f.buf))
 	if successor != nil && successor.prevEnd <= limit {
 		limit = max(successor.prevEnd, headerSize)
@@ -43,8 +45,8 @@ func (in *inspector) visitRecords(f *logFile, sc *scanResult, replayErr error, s
 		w.limit = sc.batchEnd // the next file is missing, so the valid length of this one is unknown
 	}
 
-	// Keep the two errors apart: the visitor's ends the inspection, whereas an unreadable page is a
-	// finding.
+	// Keep the two errors apart. An error of the visitor ends the inspection, whereas a page of the
+	// mapping that cannot be read is a fault to report.
 	var visitErr error
 	err := guardFault(&f, func() error {
 		visitErr = w.walk()
@@ -83,7 +85,9 @@ func (in *inspector) visitRecords(f *logFile, sc *scanResult, replayErr error, s
 		case g.after == 0:
 			// No entry follows the gap, so only markers, notes and the next file show its extent.
 			to = max(g.fromMarkers, end)
-		case g.after <= g.before: // the lost records truncated the log
+		case g.after <= g.before:
+			// The indexes go back across the gap, so a suffix of the log was replaced. It is
+			// unknown where the replacement began, so only the entry before g.after is reported.
 			from = g.after - 1
 		}
 		if i > 0 {

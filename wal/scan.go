@@ -57,6 +57,7 @@ func (t *logIndex) replay(f *logFile, successor *header) (scanResult, error) {
 	if successor != nil {
 		limit = successor.prevEnd
 		if limit < headerSize || limit > int64(len(f.buf)) {
+			// Either this file has lost durable bytes, or the next file does not continue it.
 			return sc, f.corruptError(0, "the next file records an end offset of %d, but this file has %d bytes; %s",
 				limit, len(f.buf), remedy)
 		}

@@ -205,10 +205,12 @@ func (op *Op) validate() error {
 	case op.Op == tlog.OpDelete && (len(op.Value) > 0 || op.ContentType != ""):
 		return errors.New("a delete must not have a value or a content type")
 	case op.OnlyZeroBalance && op.Op != tlog.OpDelete:
-		// The requirement is encoded as a kind of delete.
+		// An op with OnlyZeroBalance is encoded as a kind of delete, so a put would be decoded as a
+		// delete.
 		return errors.New("only a delete can require a balance of 0")
 	case op.Add != nil && (!integer.IsBalance(op.ContentType) || string(op.Value) != pendingSum):
-		// SetAdd sets both, and Apply computes the sum.
+		// SetAdd gives an add the content type of a balance and a placeholder for its value. Apply
+		// replaces the placeholder with the sum.
 		return errors.New("an add must not have a value or a content type of its own")
 	case op.Subject != "":
 		// Subject is not encoded, so the plaintext would enter the log, where no erasure can reach it.

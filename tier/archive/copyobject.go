@@ -26,8 +26,10 @@ func (c *copier) copyObject(ctx context.Context, name string) (made bool, err er
 	need, needed := c.need[name]
 	c.mu.Unlock()
 
-	// A sweep or a prune may delete an object after the listing. Neither deletes a full tile or a
-	// checkpoint, so the copy must not skip one of those.
+	// A sweep or a prune may delete an object after the listing, and the copy then skips it. A
+	// segment that the copied state needs must not be skipped. Neither must a full tile or a
+	// checkpoint, because no sweep or prune deletes those: if one is missing, the source has lost
+	// it.
 	isDispensable := !needed && (isSweepable(name) || objstore.IsDigestListName(name))
 	explainMissing := func(err error) error {
 		if isDispensable {

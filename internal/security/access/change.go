@@ -58,7 +58,8 @@ func (t *Table) Add(k Key, prefix string, now time.Time) (Change, error) {
 		}
 		return newChange(prefix, 0, &k)
 	case t.count-t.recordCount >= MaxKeys || t.totalBytes > maxKeysBytes:
-		// The table also holds the tenants' records, whose number has its own limit.
+		// The count excludes the tenants' records, which are in the same table but have their own
+		// limit. The bytes are limited because every manifest contains the table.
 		return Change{}, ErrTooMany
 	}
 

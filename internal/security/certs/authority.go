@@ -91,13 +91,15 @@ var (
 // certificate expires no later than the CA.
 func (a *Authority) Issue(role Role, name string, hosts []string, lifetime time.Duration, now time.Time, overwrite bool,
 ) (expires time.Time, err error) {
+	// The name ca would collide with the CA's own files, and NAME-key with the key file of NAME.
 	if !fileName.MatchString(name) || name == caName || strings.HasSuffix(name, "-key") {
 		return expires, fmt.Errorf("invalid certificate name %q: it is used as a file name, so it must consist of letters, "+
 			"digits, dots, dashes and underscores, and must not be ca or end in -key", name)
 	}
 
 	// Every certificate can authenticate a client, because nodes also dial each other. Only that of
-	// a node can serve.
+	// a node can serve. Members require that usage of each other, so a client's certificate does
+	// not pass as a node's.
 	x := &x509.Certificate{Subject: pkix.Name{CommonName: name, OrganizationalUnit: []string{string(role)}},
 		NotBefore: now.Add(-backdate), NotAfter: now.Add(lifetime), BasicConstraintsValid: true,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
@@ -128,8 +130,8 @@ func (a *Authority) Issue(role Role, name string, hosts []string, lifetime time.
 		}
 	}
 
-	// A renewal keeps the identity of the member, without which the node would reject the new
-	// certificate.
+	// A renewal keeps the identity of the member. Unless the members share a secret, a node rejects
+	// a certificate that names no member.
 	if file := filepath.Join(a.dir, name+".pem"); role == Node && x.URIs == nil {
 		data, _ := readFile(Cert, file) // a missing or invalid certificate has nothing to keep
 		if previous, err := parseCertificates(Cert, file, data); err == nil {

@@ -137,8 +137,10 @@ func (m *Members) dialOnce(ctx context.Context, addr string, checkHost bool) (ne
 	}
 
 	asked := false // whether the peer requested our certificate, as every member does
-	// The certificate is verified here, because the expected name depends on its content. An older
-	// binary learns the result from an alert.
+	// verifyCertificate replaces the verification of crypto/tls, because the expected name depends
+	// on the certificate's content. Normally runDialer calls it after the handshake, and reports a
+	// rejection in an auth frame. An older binary negotiates no protocol and reads no such frame,
+	// so it is verified during the handshake, and learns of a rejection from a TLS alert.
 	c.conn = tls.Client(conn, &tls.Config{MinVersion: tls.VersionTLS13, ServerName: name, NextProtos: []string{memberProtocol},
 		InsecureSkipVerify: true, // see verifyCertificate
 		VerifyConnection: func(state tls.ConnectionState) error {
@@ -156,7 +158,9 @@ func (m *Members) dialOnce(ctx context.Context, addr string, checkHost bool) (ne
 	switch {
 	case err != nil:
 		_ = conn.Close() // err takes precedence
-		// A member without TLS hangs up on the first record. A member with TLS reports the problem.
+		// A member without TLS hangs up on the first record, whereas a member with TLS reports why
+		// a handshake fails. Only a hang-up therefore leads to a plaintext connection, and only if
+		// MembersOptions.Plain allows it.
 		hungUp := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
 		if hungUp && m.plain && ctx.Err() == nil {
 			return d.DialContext(ctx, "tcp", addr)

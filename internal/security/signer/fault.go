@@ -111,7 +111,8 @@ func (d *Daemon) observeProgress(state *sign.State, size uint64, now time.Time) 
 		d.signedAt.Store(&now)
 	}
 
-	// Progress is a new checkpoint that clients can get. A signed one may not be servable yet.
+	// Progress is a new checkpoint that clients can get. If cosignatures are required, a checkpoint
+	// that is only signed does not count.
 	shown := state.Shown
 	if newer := d.servableCheckpoint(state, shown.Size+1); newer.Note != "" {
 		shown = newer
@@ -125,8 +126,8 @@ func (d *Daemon) observeProgress(state *sign.State, size uint64, now time.Time) 
 		}
 	}
 
-	// Time the wait of the entries that no such checkpoint covers. A pause of this process is no
-	// stall.
+	// Time the wait of the entries that no such checkpoint covers. If this process was paused or
+	// idle, the wait starts again, because that time does not show a stall of signing.
 	switch {
 	case size <= shown.Size:
 		w.since = time.Time{}

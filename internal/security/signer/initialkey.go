@@ -42,6 +42,8 @@ func (d *Daemon) establishKey(state *sign.State, st *raft.Status, now time.Time)
 		return false // a committed key may not be applied yet
 	}
 	if d.needsLockedKey(state) {
+		// This node has a wrapped key that decides the outcome, but no master key has opened it
+		// yet. No member should generate a key in its place.
 		d.announceLockedKey(st, now)
 		d.recordFault(reasonNoKey, d.lockedInitialKeyReason(), now)
 		return false
@@ -76,7 +78,8 @@ func (d *Daemon) establishKey(state *sign.State, st *raft.Status, now time.Time)
 	}
 	if d.awaitsLockedPeer(state, now) {
 		d.recordFault(reasonNoKey, d.whyNotGenerate(state, now), now)
-		// After a failover, a follower generates its key only in response to a poll.
+		// The poll must continue, because after a failover it is what prompts a follower with the
+		// former key to generate the new one.
 		return d.pollForKeys(st, now)
 	}
 
@@ -91,9 +94,12 @@ func (d *Daemon) establishKey(state *sign.State, st *raft.Status, now time.Time)
 		}
 	}
 	waited := now.Sub(b.since)
-	// a silent member may be busy checking the origin against the archive and the witnesses
+	// If the ledger has inherited a key, a silent member may have a suitable one, and be busy
+	// checking the origin against the archive and the witnesses. It gets the longer timeout too.
 	other = other || (silent && state != nil)
-	// a follower with the former key generates the new one after keyHolderTimeout
+	// After a recovery, only a holder of the former key can endorse the new one. A follower that
+	// has it generates the new key after keyHolderTimeout, so a leader without it waits longer than
+	// that.
 	awaitsEndorser := len(st.Members.Members) > 1 && d.needsOtherEndorser(state) && waited < keyHolderTimeout+silentMemberTimeout
 	if (silent && waited < silentMemberTimeout) || (other && waited < keyHolderTimeout) || awaitsEndorser {
 		return d.pollForKeys(st, now)

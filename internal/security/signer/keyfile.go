@@ -97,7 +97,8 @@ func readKeyLines(fsys vfs.FS, name string, forbidden fs.FileMode, master *subje
 	fileError := func(format string, args ...any) error {
 		return &KeyFileError{File: name, Problem: fmt.Sprintf(format, args...)}
 	}
-	// The other errors quote the name, and would put the key in a log.
+	// An operator may pass the key itself in place of its path. The other errors quote the name,
+	// and would then put the key in a log.
 	if strings.Contains(name, "PRIVATE+KEY+") {
 		return nil, &KeyFileError{File: "the file name", Problem: "is itself a private key: save the key in a file with mode 0600 and pass that file's path"}
 	}
@@ -134,6 +135,8 @@ func readKeyLines(fsys vfs.FS, name string, forbidden fs.FileMode, master *subje
 		}
 		line, isValid := parseKeyLine(text, master)
 		if !line.isWrapped {
+			// Wrapped keys do not count toward the limit, because a rewrite of the file keeps those
+			// that it cannot open in addition to maxKeys others.
 			plainKeys++
 		}
 		switch {

@@ -39,11 +39,15 @@ func (d *Daemon) Replace(ctx context.Context, r nodeapi.KeyReplacement, key *sig
 		if !has {
 			holder = d.findKeyHolder(ctx)
 		}
-		// While the key service is down, a locked key is certainly not lost.
+		// This node has the newest key, but wrapped and unopened. A regular rotation must wait for
+		// it. It cannot be declared lost either while the key service has yet to deliver a master
+		// key, which may open it.
 		if holder == 0 && d.isLocked(newest) && (!r.Lost || d.opts.Files.awaitsMaster()) {
 			return nil, nil, "", &nodeapi.Unavailable{Reason: nodeapi.NotReady,
 				Detail: "signing key not replaced: the current key is wrapped, and " + d.explainLock()}
 		}
+		// Either a regular rotation has reached a node without the key, or a member still has the
+		// key that was reported lost.
 		if !r.Lost || holder != 0 {
 			return nil, nil, "", &nodeapi.KeyElsewhereError{NodeID: holder, HTTPAddr: d.addressOf(holder), Lost: r.Lost}
 		}

@@ -48,6 +48,7 @@ func (d *Daemon) advanceRound(state *sign.State, st *raft.Status, now time.Time)
 			return d.distributeKeys(state, st, now)
 		}
 		if r = d.newRound(state, st, now); r == nil {
+			// The keys have changed since state was read. The next step starts with the new ones.
 			return true
 		}
 		d.round, worked = r, true

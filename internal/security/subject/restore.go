@@ -84,6 +84,7 @@ func (k *Keys) restoreObject(ctx context.Context, d destroyer, o Object, revives
 		// Replay records the erasure in this ledger instead, unless the subject has a hold.
 		if until, _ := k.owner.KeptUntil(time.Time{}); !until.IsZero() {
 			if !k.canRecord(id.Subject) {
+				// The ledger's feature level is too low to record this retention marker.
 				return false, nil
 			}
 			if _, err := k.Replay(ctx, id.Subject, erasure.Status{Erased: id.Generation}); !errors.Is(err, ErrHold) {
@@ -115,8 +116,9 @@ func (k *Keys) restoreObject(ctx context.Context, d destroyer, o Object, revives
 		return false, err
 	}
 
-	// The store may have a tombstone that the ledger lacks. Sweep then destroys the key again, but under
-	// a hold it would leave the key next to its tombstone. Such a key returns only on request.
+	// The store may have a tombstone that the ledger lacks. Sweep then destroys the key again, but
+	// under a hold it would leave the key next to its tombstone. Such a key is restored only if
+	// revivesHeld is set, which takes an operator's command.
 	if status.Hold {
 		switch v, err := k.store.inventory(ctx, id.Subject); {
 		case err != nil:
@@ -176,7 +178,9 @@ func (k *Keys) restoreKeyring(ctx context.Context, d destroyer, o Object) (bool,
 		return false, err
 	}
 
-	isNeeded := current == nil || current.object() < o.Name // a keyring has all earlier wrapping keys
+	// Keyring names sort by version, and a keyring has all earlier wrapping keys, so only a newer
+	// one adds anything.
+	isNeeded := current == nil || current.object() < o.Name
 	if isNeeded {
 		r, err := unwrapKeyring(k.master(), o.Name, o.Content)
 		switch state := k.ledger.Erasure(); {
@@ -196,11 +200,15 @@ func (k *Keys) restoreKeyring(ctx context.Context, d destroyer, o Object) (bool,
 		}
 	}
 
-	// A keyring that is not needed still shows whether the backup is that of this store.
-	if !isNeeded && k.ledger.Erasure().LostThrough == 0 { // an older keyring may need a retired master key
+	// A keyring that is not needed still shows whether the backup is that of this store. After a
+	// store was lost and replaced, the check is skipped, because a backup of this ledger may have
+	// the lost store's keyring.
+	if !isNeeded && k.ledger.Erasure().LostThrough == 0 {
 		r, err := unwrapKeyring(k.master(), o.Name, o.Content)
 		isOfOtherStore := err == nil && r.store != current.store
-		differsFromCurrent := err != nil && o.Name == current.object() // the store's copy has opened
+		// An older keyring may need a retired master key, so a failure to open it shows nothing.
+		// One with the current name must open, as the store's copy has.
+		differsFromCurrent := err != nil && o.Name == current.object()
 		if isOfOtherStore || differsFromCurrent {
 			return false, ErrInvalidBackup
 		}

@@ -70,8 +70,9 @@ func (k *Keys) sweep(ctx context.Context, recordsExpiries bool) (result SweepRes
 		}
 	}
 
-	// This marker ends the effect of orders on this cluster, so it needs a sweep that has recorded
-	// them all.
+	// Once this marker exists, the store's orders to erase (see takeover.go) no longer bind this
+	// cluster. It is therefore written only after a sweep that has recorded them all: none was
+	// denied or blocked by a hold.
 	if isFinal && denied == nil && result.Held == 0 {
 		return result, k.store.put(ctx, sweptPrefix+k.owner.Successor(), nil)
 	}
@@ -140,7 +141,9 @@ func (k *Keys) sweepSubject(ctx context.Context, v *inventory, result *SweepResu
 		}
 		result.Recorded++
 	case v.ordered() > s.Erased:
-		// applyOrders has left this order, so it does not bind this cluster.
+		// The store has an order to erase (see takeover.go) that the ledger lacks. applyOrders
+		// would have turned it into a tombstone in v if orders bound this cluster. They do not, so
+		// the order is withdrawn if this cluster owns the store.
 		isWithdrawn, err := k.withdrawOrders(ctx, v)
 		if isWithdrawn {
 			result.Withdrawn++

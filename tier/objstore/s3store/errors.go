@@ -42,8 +42,9 @@ func (s *Store) classifyError(ctx context.Context, op, key string, err error) er
 
 	resp, status := responseOf(err)
 	if status == 0 || status < 300 {
-		// There was no response, or it was truncated. That is temporary unless the request could
-		// not even be built.
+		// There was no response, or a successful one could not be read to its end. A timeout, a
+		// failure to send and an unreadable response are temporary. Any other error, such as a
+		// request that could not be built, is permanent.
 		var unsent *smithyhttp.RequestSendError
 		switch {
 		case errors.Is(err, context.DeadlineExceeded):
@@ -64,6 +65,7 @@ func (s *Store) classifyError(ctx context.Context, op, key string, err error) er
 	e.RetryAfter = retryAfter(resp.Response.Header, s.storeTime(date))
 	isWrite := op == "put" || op == "replace" || op == "delete"
 	if isWrite && status == http.StatusTooManyRequests {
+		// A store may limit the rate of writes to one name without sending Retry-After.
 		e.RetryAfter = max(e.RetryAfter, writeInterval)
 	}
 
@@ -157,7 +159,9 @@ func interpretStatus(status int, code string) (cause error, temporary bool) {
 	case http.StatusNotImplemented:
 		return objstore.ErrUnsupported, false
 	case http.StatusNotFound:
-		return objstore.ErrNoStore, false // 404s with an S3 code were handled above
+		// A store reports a missing object or bucket with one of the codes above. The response to a
+		// HEAD has no code, so its callers use confirmNotFound.
+		return objstore.ErrNoStore, false
 	}
 	return nil, status >= 500
 }

@@ -77,6 +77,9 @@ func (s *Store) parsePage(out *s3.ListObjectsV2Output, prefix, after string, lim
 		}
 	}
 
+	// If the server has returned more than limit objects, the surplus is left to the next page.
+	// Otherwise the next page starts after the last key, even one that is not listable, so that a
+	// page of such keys still advances the listing.
 	if len(page.Objects) > limit {
 		page.Objects = page.Objects[:limit]
 		page.Next = page.Objects[limit-1].Key

@@ -23,6 +23,8 @@ func (s *Store) FindMarkers(ctx context.Context, key string, size int64) (objsto
 	fullKey, pages := *s.fullKey(key), 0
 	for out, err := range s.versionPages(ctx, key) {
 		if err != nil {
+			// Listing versions needs a permission of its own, whereas a HEAD can still reveal the
+			// newest marker.
 			return s.findCurrentMarker(ctx, key, s.classifyError(ctx, "list versions", key, err))
 		}
 		for _, m := range out.DeleteMarkers {
