@@ -171,7 +171,8 @@ func (w *watch) run(ctx context.Context) error {
 		if err == nil || w.callbackErr != nil {
 			return err
 		}
-		// The caller must learn of lost entries and of a false proof, which another node would hide.
+		// The caller must learn of lost entries and of a false or inconclusive proof, which another
+		// node would hide.
 		if errors.Is(err, ErrWatchedLostTail) || isVerdict(err) {
 			return err
 		}
@@ -188,6 +189,8 @@ func (w *watch) run(ctx context.Context) error {
 			again = w.failures < n // Data that is corrupt on one node may be intact on another.
 		}
 		cannotBegin := !w.begun && w.failures >= c.opts.Rounds*n
+		// isTransient takes a ProtocolError for a lost response. A watch that has begun has no
+		// limit on attempts, so it would otherwise request the same invalid stream forever.
 		if ctx.Err() != nil || !again || errors.As(err, new(*ProtocolError)) || cannotBegin {
 			return cmp.Or(ctx.Err(), err)
 		}

@@ -124,8 +124,11 @@ func (s *Scrubber) repairObject(ctx context.Context, r manifest.Recorded, f *nod
 // replaceObject replaces a corrupt object from the local file, unless the object is now intact.
 func (s *Scrubber) replaceObject(ctx context.Context, r manifest.Recorded, known *vfs.CorruptError, pace pacer) error {
 	if s.daemon.fenced.Load() {
+		// The archive is a backup or belongs to another cluster, so this node must not modify it.
 		return errFenced
 	}
+	// Under an unmounted mount point every object looks missing, and a replacement would be hidden
+	// once the volume is mounted again.
 	if err := s.checkMounted(ctx); err != nil {
 		return err
 	}

@@ -125,15 +125,19 @@ func (p *Planner) compareWith(ctx context.Context, cmd *ledger.Command, first *l
 // got. An erased value matches any value of its length. It sets first.Inherited.
 func (p *Planner) compareEncrypted(ctx context.Context, cmd *ledger.Command, first *ledger.Outcome) error {
 	if p.Keys == nil && hasSubject(cmd.Ops) {
+		// Another member may have encrypted the first attempt. This member cannot compare the
+		// values, so it must report neither a match nor a mismatch.
 		return nodeapi.ErrNoErasure
 	}
 	if p.Keys == nil {
-		// Without a key store, no attempt of cmd was encrypted.
+		// The request hashes differ, and this member encrypts nothing. A first attempt that
+		// inherited a subject on a member with a key store also counts as a mismatch here.
 		return ledger.ErrIdempotencyMismatch
 	}
 
 	// Read the envelopes of the first attempt. If an op's key has no version at the seq that the op
-	// would have got, the first attempt was a different write.
+	// would have got, the first attempt was a different write. A put without a subject is read only
+	// if it could have inherited one, which the put of a client that predates inheritance cannot.
 	at := func(i int) ledger.Selector {
 		return ledger.Selector{Kind: ledger.BySeq, Seq: first.FirstSeq + uint64(i)}
 	}

@@ -45,6 +45,7 @@ func decodePEM(data string) (blocks []pemBlock, problem string) {
 			return nil, fmt.Sprintf("is not PEM text at line %d; convert DER to PEM, and save all parts of the file as UTF-8", number)
 		}
 		if first == 0 && strings.HasPrefix(strings.TrimSpace(whole), "#") {
+			// A commented-out block would otherwise match strayLine, and count as malformed.
 			continue
 		}
 

@@ -165,9 +165,12 @@ func (k *Keys) reviveHeldKey(ctx context.Context, d destroyer, id erasure.KeyID,
 // restoreKeyring stores the keyring of a backup if the store has none that is as new, and reports
 // whether it did. It returns ErrInvalidBackup for the keyring of another key store.
 func (k *Keys) restoreKeyring(ctx context.Context, d destroyer, o Object) (bool, error) {
+	// Keys must not be restored to a store that other members cannot reach, or that would retain
+	// them after an erasure.
 	if err := k.checkStore(ctx); err != nil {
 		return false, k.store.wrapError(err)
 	}
+	// A member that lags may not know the ledger's key store, and would accept another's keyring.
 	if err := k.ledger.Barrier(ctx); err != nil {
 		return false, err
 	}
@@ -214,6 +217,8 @@ func (k *Keys) restoreKeyring(ctx context.Context, d destroyer, o Object) (bool,
 		}
 	}
 
+	// The ledger may predate its first subject, and reloadKeyring rejects a store that the ledger
+	// has not recorded.
 	if err := k.adoptStore(ctx); err != nil {
 		return false, err
 	}
