@@ -240,6 +240,8 @@ func (c *compactor) writeCompaction(temporary string, span manifest.Range, input
 			runtime.Gosched()
 		}
 		if n%checkEvery == 0 {
+			// Writes wait for flushes, so a compaction pauses while the flusher is behind. This
+			// also ends the compaction when the ledger closes.
 			if err := c.yieldToFlusher(); err != nil {
 				return info, err
 			}

@@ -82,7 +82,8 @@ func (x *keyIndex) nextBatch() (batch []indexInput, isWaiting bool) {
 	now := opts.Now()
 	maps.DeleteFunc(x.listRetries, func(d tlog.Descriptor, _ filterRetry) bool { return !v.hasSegment(d) })
 
-	// Collect the old segments that the index lacks.
+	// Collect the old segments that the index lacks. A shard cannot refer to more than MaxSegments,
+	// so any further segments are left to their filters.
 	var withoutList []indexInput
 	var oldSegments int
 	var indexedKeys uint64
@@ -97,6 +98,8 @@ func (x *keyIndex) nextBatch() (batch []indexInput, isWaiting bool) {
 		case x.hasList[in.segment]:
 			batch = append(batch, in)
 		case now.Before(x.listRetries[in.segment].at):
+			// Obtaining this segment's list has failed. The other segments do not wait for the
+			// retry.
 			isWaiting = true
 		default:
 			withoutList = append(withoutList, in)
@@ -108,6 +111,7 @@ func (x *keyIndex) nextBatch() (batch []indexInput, isWaiting bool) {
 		return nil, isWaiting
 	}
 	if now.Before(x.retry.at) {
+		// The last update failed, and the pause after it has not ended.
 		return nil, true
 	}
 

@@ -245,6 +245,7 @@ func (it *indexIterator) examineCandidate() (*Entry, error) {
 	}
 
 	// The document is at another version, which is a result only if it has a row in this group too.
+	// A row that is examined alone stands for no other version: that version's own row returns it.
 	if e.Seq != r.Seq {
 		version := index.Span{Start: binary.BigEndian.AppendUint64(group, e.Seq), End: binary.BigEndian.AppendUint64(group, e.Seq+1)}
 		if isAlone || !it.moveInto(version) || !version.Contains(it.rows.position) {

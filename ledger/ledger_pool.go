@@ -124,6 +124,8 @@ func (s *segments) runTasks(n, width int, pool *workerPool, do func(i int) error
 		return err == nil
 	}
 
+	// Wide calls divide the pool among themselves, so that none keeps all workers from the others.
+	// See maxNarrowTasks for why narrow calls are exempt.
 	var sharing *workerPool // nil for a narrow call
 	if n > maxNarrowTasks {
 		sharing = pool

@@ -46,6 +46,7 @@ func (l *Ledger) Repair(s *Staging) error {
 	for _, p := range s.parts {
 		id := tlog.SegmentID(p.want.FirstSeq, p.want.LastSeq)
 		if !p.incoming && !s.opts.Suspect[id] {
+			// The staging trusted the local file without verifying it, so nothing was repaired.
 			continue
 		}
 		g, ok := state.Segment(p.want.FirstSeq)

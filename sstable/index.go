@@ -82,6 +82,7 @@ type indexBounds struct {
 // parseIndex decodes a partition and validates its ranges and order. The result retains b. The
 // caller wraps errors in a *vfs.CorruptError.
 func parseIndex(b []byte, in *indexBounds) (*blockIndex, error) {
+	// The count must match the top level's and fit in b, or slicing the records would panic.
 	if len(b) < 4 || uint64(binary.LittleEndian.Uint32(b)) != in.blocks || in.blocks == 0 ||
 		in.blocks > uint64(len(b)-4)/indexRecordLen {
 		return nil, fmt.Errorf("index partition of %d bytes does not hold the expected %d blocks", len(b), in.blocks)
@@ -107,8 +108,8 @@ func parseIndex(b []byte, in *indexBounds) (*blockIndex, error) {
 		}
 
 		// The first block's separator is in the top level, and OpSegment blocks have none. All
-		// others need a key, in addition to the 8 bytes of a seq. separatorAt relies on these
-		// bounds.
+		// others need a key, in addition to the 8 bytes of a seq if they have one. separatorAt
+		// relies on these bounds.
 		empty := i == 0 || !in.keyed
 		if sepLen < 0 || uint64(ix.separatorEnd(i)) > uint64(len(ix.separators)) ||
 			(ix.hasSeq(i) && sepLen <= 8) || empty != (sepLen == 0) {
@@ -132,6 +133,7 @@ func parseIndex(b []byte, in *indexBounds) (*blockIndex, error) {
 	case uint64(sepEnd) != uint64(len(ix.separators)):
 		return nil, fmt.Errorf("index has %d bytes after its last separator", len(ix.separators)-int(sepEnd))
 	case end != in.dataEnd:
+		// Large values precede their block, so bytes after the last block would belong to no entry.
 		return nil, fmt.Errorf("indexed blocks end at %d, but the partition's data ends at %d", end, in.dataEnd)
 	case in.keyed && len(in.nextSep.key) > 0 && !in.nextSep.isAfter(lastSep.key, lastSep.seq):
 		// The top level would send searches for the last block's keys to the next partition.

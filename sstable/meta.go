@@ -57,8 +57,9 @@ func (t *Table) VerifyThinMeta(ctx context.Context, hasTile func(segfile.Handle)
 	return fresh.verifyLookupData(ctx, hasTile)
 }
 
-// verifyLookupData verifies the index, the filters, the subject index and the selected tiles of a table
-// that has no cache.
+// verifyLookupData verifies the index, the filters, the subject index and the selected tiles of a
+// table that has no cache. A cached block would hide corruption on disk. hasTile lets the caller
+// skip the tiles that a thin file lacks.
 func (t *Table) verifyLookupData(ctx context.Context, hasTile func(segfile.Handle) bool) error {
 	// Loading a partition verifies its checksums, and checks it against the top level.
 	for n := range t.top.parts {

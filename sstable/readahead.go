@@ -53,7 +53,8 @@ func (a *readAhead) beforeRead(t *Table, at blockRef) {
 	a.moveTo(t, at)
 }
 
-// moveTo continues the read-ahead if at is adjacent to the last block, and otherwise resets it.
+// moveTo continues the read-ahead if at is adjacent to the last block, and resets it after a jump
+// or a reversal.
 func (a *readAhead) moveTo(t *Table, at blockRef) {
 	forward := a.begun && isNextBlock(a.last, at)
 	back := a.begun && isNextBlock(at, a.last)

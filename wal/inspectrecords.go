@@ -55,6 +55,7 @@ func (in *inspector) visitRecords(f *logFile, sc *scanResult, replayErr error, s
 	if visitErr != nil {
 		return visitErr
 	}
+	// If replay failed too, the file's faults are reported below, with the entries that they lose.
 	if err != nil && replayErr == nil {
 		in.addFault(f.path, err, 1, 0)
 	}

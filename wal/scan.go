@@ -64,7 +64,8 @@ func (t *logIndex) replay(f *logFile, successor *header) (scanResult, error) {
 	}
 
 	// Entries and the hard state stay pending until their marker, so that a batch is recovered
-	// either completely or not at all. In the last file, the loop ends only through checkTail.
+	// either completely or not at all. The last file has no recorded end, so its replay continues
+	// to the first invalid record, and checkTail then decides whether that is corruption.
 	var batch []pendingEntry
 	hard := t.hard
 	next := t.next

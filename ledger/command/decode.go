@@ -92,7 +92,9 @@ func (c *Command) Decode(data []byte) error {
 		return fmt.Errorf("%w: kind %d", ErrMalformed, c.Kind)
 	}
 
-	// Trailing bytes are an error too, so that no member applies only a part of a command.
+	// Trailing bytes are an error too, so that no member applies only a part of a command. The
+	// index rows are checked here because Documents, which decodes them later, would silently stop
+	// at an invalid one.
 	if !d.Done() || !c.validateRows() {
 		return fmt.Errorf("%w: cannot decode kind %d from %d bytes", ErrMalformed, c.Kind, len(data))
 	}

@@ -23,6 +23,7 @@ const (
 
 // Validate returns an error if s violates an invariant or limit.
 func (s *State) Validate() error {
+	// The encoding stores lengths and counts in 32 bits, which these limits keep from overflowing.
 	if len(s.ClusterID) > MaxNameBytes {
 		return fmt.Errorf("manifest: cluster ID of %d bytes is too long", len(s.ClusterID))
 	}

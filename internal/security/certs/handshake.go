@@ -111,7 +111,8 @@ func (m *Members) dialWithRetry(ctx context.Context, addr string, checkHost bool
 		"it may also be stopping, or down behind a proxy"}
 }
 
-// dialOnce connects to a member and authenticates it. If the peer hangs up during the TLS handshake,
+// dialOnce connects to a member and authenticates it. checkHost is false for an address whose host
+// the certificate need not name (see DialAny). If the peer hangs up during the TLS handshake,
 // dialOnce returns a plain connection where that is allowed, and errHungUp otherwise.
 func (m *Members) dialOnce(ctx context.Context, addr string, checkHost bool) (net.Conn, error) {
 	host, _, err := net.SplitHostPort(addr)

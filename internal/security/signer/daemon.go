@@ -136,6 +136,8 @@ func (d *Daemon) Step() (worked bool) {
 		d.recordFault(reasonNoKey, "the ledger gets its signing key once all members run a version that supports signatures", now)
 		d.pause = d.host.Heartbeat
 	case state == nil || state.Inherited(d.host.ClusterID):
+		// Inherited keys must not sign checkpoints yet. A restored or recovered ledger may lack
+		// entries that they have signed, so a new checkpoint could contradict an earlier one.
 		worked = d.establishKey(state, st, now) || worked
 		d.pause = d.host.Heartbeat
 	case d.isReadyLeader(st):

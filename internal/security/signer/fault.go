@@ -93,6 +93,8 @@ func (d *Daemon) observeProgress(state *sign.State, size uint64, now time.Time) 
 	if e := d.currentEpoch(); e != w.epoch {
 		w.epoch, w.since = e, time.Time{}
 	}
+	// Warn once per stall. After a pause, the age of a fault does not show that signing still
+	// fails.
 	if t := d.currentFault(); t != nil && !w.warned && !paused && now.Sub(t.since) > stallThreshold {
 		w.warned = true
 		d.host.Logger.Warn("checkpoint signing is stalled; retrying, other operations are unaffected", "reason", t.detail)
@@ -101,6 +103,8 @@ func (d *Daemon) observeProgress(state *sign.State, size uint64, now time.Time) 
 		return
 	}
 
+	// Inherited keys are not announced, because they sign no checkpoint until establishKey has kept
+	// or replaced them.
 	if state.Changes != w.changes && !state.Inherited(d.host.ClusterID) {
 		w.changes = state.Changes
 		d.host.Logger.Info("signing keys are active; clients verify checkpoints with these keys", "origin", state.Origin,

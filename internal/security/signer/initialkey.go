@@ -57,6 +57,8 @@ func (d *Daemon) establishKey(state *sign.State, st *raft.Status, now time.Time)
 	}
 	if c != nil {
 		if now.Sub(b.proposed) < proposeRetryInterval {
+			// The previous proposal may still commit. Without this wait, each step would add a
+			// duplicate to the log.
 			return false
 		}
 		b.proposed = now
@@ -68,6 +70,8 @@ func (d *Daemon) establishKey(state *sign.State, st *raft.Status, now time.Time)
 	if st.Role != raft.Leader {
 		return d.makeKeyForLeader(state, st, now)
 	}
+	// After a failover, a leader that has the former key can endorse the new one itself, and skips
+	// the waits below.
 	if d.makeSuccessor(state, now) {
 		return true
 	}
@@ -76,6 +80,8 @@ func (d *Daemon) establishKey(state *sign.State, st *raft.Status, now time.Time)
 	if b.term != st.Term {
 		b.term, b.since, b.asked = st.Term, now, time.Time{}
 	}
+	// A peer has a key that can endorse the new one, but cannot open it yet. A key generated here
+	// would lack that endorsement, and clients could not follow the change.
 	if d.awaitsLockedPeer(state, now) {
 		d.recordFault(reasonNoKey, d.whyNotGenerate(state, now), now)
 		// The poll must continue, because after a failover it is what prompts a follower with the

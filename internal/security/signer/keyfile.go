@@ -91,8 +91,9 @@ func parseKeyLine(text string, master *subject.MasterKeys) (keyLine, bool) {
 	return line, true
 }
 
-// readKeyLines returns the lines of a key file, which must have at least one. It ignores white space
-// around keys. master may be nil. Errors are of type *KeyFileError.
+// readKeyLines returns the lines of a key file, which must have at least one. It ignores white
+// space around keys. forbidden has the permission bits that the file must not have. master may be
+// nil. Errors are of type *KeyFileError.
 func readKeyLines(fsys vfs.FS, name string, forbidden fs.FileMode, master *subject.MasterKeys) ([]keyLine, error) {
 	fileError := func(format string, args ...any) error {
 		return &KeyFileError{File: name, Problem: fmt.Sprintf(format, args...)}
@@ -125,7 +126,7 @@ func readKeyLines(fsys vfs.FS, name string, forbidden fs.FileMode, master *subje
 	}
 
 	// One invalid line fails the whole file, so that no key is silently lost. No error quotes a
-	// line.
+	// line, which may hold a private key.
 	var lines []keyLine
 	plainKeys := 0
 	for text := range strings.Lines(plaintext.Decode(b)) {

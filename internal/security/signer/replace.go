@@ -12,14 +12,16 @@ import (
 )
 
 // Replace prepares a key rotation. It returns the new key, which is already stored, the key change,
-// and its signed note. The note is signed by the new key. The previous keys also sign it unless
-// they are lost, so a client that trusts one of them can follow the rotation. key is the key
-// returned by an earlier attempt, or nil.
+// and its signed note. The note is signed by the new key. The active keys that this node holds also
+// sign it, so a client that trusts one of them can follow the rotation. key is the key returned by
+// an earlier attempt, or nil.
 //
-// It returns sign.ErrNoSigner if the ledger has no key, *nodeapi.KeyElsewhereError,
+// It returns sign.ErrNoSigner if the ledger has no key of this cluster, *nodeapi.KeyElsewhereError,
 // *nodeapi.ChangeError or *nodeapi.Unavailable.
 func (d *Daemon) Replace(ctx context.Context, r nodeapi.KeyReplacement, key *sign.Key) (*sign.Key, *sign.Change, string, error) {
 	state, now := d.host.Ledger().Signing(), d.host.TimeOfDay()
+	// A rotation keeps the origin, whereas establishKey has yet to decide whether a ledger with
+	// inherited keys may keep it.
 	if state == nil || state.Inherited(d.host.ClusterID) {
 		return nil, nil, "", fmt.Errorf("%w: the ledger gets its signing key once all members support signatures", sign.ErrNoSigner)
 	}

@@ -37,6 +37,8 @@ func (d *Daemon) advanceRound(state *sign.State, st *raft.Status, now time.Time)
 	if r != nil && (r.term != st.Term || r.changes != state.Changes || isCovered(state, r.c.Size)) {
 		r, d.round = nil, nil
 	}
+	// A round proposes only once, so a lost proposal would otherwise stall signing for the rest of
+	// the term.
 	if r != nil && now.Sub(r.began) > d.opts.Timeout {
 		why, detail := r.stallReason()
 		d.recordFault(why, detail, r.began)
@@ -55,8 +57,8 @@ func (d *Daemon) advanceRound(state *sign.State, st *raft.Status, now time.Time)
 	}
 
 	d.pause = d.host.Heartbeat / 2
-	// Nothing is signed before a quorum has the same root. Otherwise a leader that has diverged
-	// would sign a history that the cluster does not have.
+	// The checkpoint is not signed until a quorum has the same root. Otherwise a leader that has
+	// diverged would sign a history that the cluster does not have.
 	if !r.agreed {
 		worked = d.requestRoots(r, st, now) || worked
 		r.agreed = d.checkQuorumRoot(r, st)

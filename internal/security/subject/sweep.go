@@ -35,6 +35,8 @@ func (k *Keys) sweep(ctx context.Context, recordsExpiries bool) (result SweepRes
 			return result, err
 		}
 	}
+	// currentKeyring passes a barrier, so the statuses below include every change that was
+	// committed before the sweep. A ledger that has no key store has nothing to sweep.
 	if _, err := k.currentKeyring(ctx); errors.Is(err, ErrUnknown) {
 		return result, nil
 	} else if err != nil {
@@ -52,6 +54,7 @@ func (k *Keys) sweep(ctx context.Context, recordsExpiries bool) (result SweepRes
 	var expiries []lostExpiry
 	for v, err := range k.store.inventories(ctx, keysPrefix) {
 		if err == nil {
+			// A pending erasure has taken effect, and the leader destroys its keys later.
 			err = unlessPending(k.sweepSubject(ctx, v, &result, &expiries))
 		}
 		if errors.As(err, new(deniedError)) {
@@ -110,6 +113,7 @@ func (k *Keys) canRecord(id erasure.SubjectID) bool {
 
 // sweepSubject makes the ledger and the store agree about one subject, or adds that subject to expiries.
 func (k *Keys) sweepSubject(ctx context.Context, v *inventory, result *SweepResult, expiries *[]lostExpiry) error {
+	// A ledger that was restored from before its upgrade cannot record a retention marker yet.
 	if !k.canRecord(v.subject) {
 		return nil
 	}
@@ -121,6 +125,8 @@ func (k *Keys) sweepSubject(ctx context.Context, v *inventory, result *SweepResu
 		return err
 	}
 
+	// A key does not count as live if the ledger or a tombstone has erased it, or if it belongs to
+	// a key store that was declared lost.
 	if n := len(v.keys); n > 0 && v.keys[n-1].Generation > max(s.Erased, v.destroyed, k.ledger.Erasure().LostThrough) {
 		result.Live++
 	}

@@ -35,6 +35,8 @@ func (s *Store) classifyError(ctx context.Context, op, key string, err error) er
 	}
 
 	e := &objstore.Error{Op: op, Key: key, Err: err}
+	// This comes before the response is examined, because a response in such an error is that of
+	// the credentials provider, and says nothing about the object.
 	if credErr, ok := errors.AsType[*credentialsError](err); ok {
 		e.Err = fmt.Errorf("%w: %w", objstore.ErrAccessDenied, credErr.err)
 		return e
@@ -78,6 +80,7 @@ func (s *Store) classifyError(ctx context.Context, op, key string, err error) er
 	e.Temporary = temporary
 	switch {
 	case status >= 300 && status < 400:
+		// S3 redirects a request that was sent to the wrong region (see noRedirects).
 		e.Err = fmt.Errorf("%w (%q, but %q is configured): %w", objstore.ErrRegion, resp.Response.Header.Get("X-Amz-Bucket-Region"),
 			s.opts.Region, summarizeResponse(status, api))
 	case cause != nil:
@@ -157,6 +160,7 @@ func interpretStatus(status int, code string) (cause error, temporary bool) {
 	case http.StatusRequestTimeout, http.StatusTooManyRequests:
 		return nil, true
 	case http.StatusNotImplemented:
+		// Unlike other 5xx statuses, this one would be the same on each retry.
 		return objstore.ErrUnsupported, false
 	case http.StatusNotFound:
 		// A store reports a missing object or bucket with one of the codes above. The response to a

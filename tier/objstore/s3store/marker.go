@@ -28,6 +28,8 @@ func (s *Store) FindMarkers(ctx context.Context, key string, size int64) (objsto
 			return s.findCurrentMarker(ctx, key, s.classifyError(ctx, "list versions", key, err))
 		}
 		for _, m := range out.DeleteMarkers {
+			// A marker can be removed only by its version ID. A delete without an ID would add
+			// another marker.
 			if aws.ToString(m.Key) == fullKey && aws.ToString(m.VersionId) != "" {
 				markers = append(markers, m)
 			}
