@@ -62,21 +62,27 @@ const maxClockSkew = 5 * time.Minute
 // the real end of the period. An older node or an archive can only make a file that reveals
 // other records and has no totals, so check HasNeighbors before you hand it over.
 //
-// MakeEvidence verifies the file, and accepts its checkpoint as Verify does. With Options.Verifiers, it
-// also compares the records with a verified read. Without them, it verifies the file with the key that the file names. It returns an *Error
-// with CodeEvidenceTooLarge or CodePeriodNotProvable if the server cannot make the file.
+// MakeEvidence verifies the file, and accepts its checkpoint as Verify does. With
+// Options.Verifiers, it also compares the records of a file without neighbors with a verified read.
+// Without them, it verifies the file with the key that the file names. It returns an *Error with
+// CodeEvidenceTooLarge or CodePeriodNotProvable if the server cannot make the file.
 func (c *Client) MakeEvidence(ctx context.Context, o EvidenceOptions) (*EvidenceFile, error) {
 	totals, makeFile := cmp.Or(o.Display, new(EvidenceDisplay)).Totals, c.makeRangeEvidence
 	if len(totals) > 0 && (o.Neighbors || o.NoValues) {
+		// Totals are added up from the values, and a file with neighbors has no totals.
 		return nil, errors.New("client: Totals cannot be combined with Neighbors or NoValues")
 	}
 	if _, err := cosig.ParseAuditorKey(o.Auditor); o.Auditor != "" && err != nil {
+		// Reject an invalid key now, before the request makes the ledger record an extract.
 		return nil, fmt.Errorf("client: %w", err)
 	}
 
 	if o.Query != nil {
 		makeFile = c.makeIndexEvidence
 	}
+
+	// Another access key may see other records. If the key is replaced during this call, a failed
+	// comparison must not accuse the server.
 	began := c.currentCredential()
 	f, err := makeFile(ctx, &o)
 	if err != nil {

@@ -125,7 +125,8 @@ func (ar answerReader) compareWithFile(ctx context.Context, f *EvidenceFile) (er
 			return false, redefinedError(x.Index)
 		}
 		if a.Exact && x.Exact && a.Uncovered != x.Uncovered {
-			// With too low a count, the file would call an incomplete answer complete.
+			// With too low a count, the file would call an incomplete answer complete. An inexact
+			// count is only a lower bound, so it may differ.
 			return false, invalidProof("record", "the file has %d uncovered documents, but a verified query has %d", x.Uncovered, a.Uncovered)
 		}
 

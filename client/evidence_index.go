@@ -69,8 +69,10 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 		},
 	}
 
-	// The client fixes the state from a current checkpoint that covers its own writes. If the server
-	// chose the state, it could omit the newest documents by sending an older file.
+	// The client fixes the state from a current checkpoint that covers its own writes. If the
+	// server chose the state, it could omit the newest documents by sending an older file.
+	// closeTime comes first, or a write with a time up to AsOfTime could still commit after that
+	// checkpoint.
 	if err := p.via.closeTime(ctx, o.AsOfTime, Consistency{}); err != nil {
 		return nil, err
 	}
@@ -87,6 +89,7 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 			return nil, proofRequestError("proving the time", err)
 		}
 		if p.want.Size == 0 {
+			// The request cannot name the empty state, because a size of 0 selects the newest one.
 			return nil, fmt.Errorf("%w: the ledger has no entry as early as %s", ErrUnprovable, o.AsOfTime.UTC().Format(timeLayout))
 		}
 	}

@@ -178,6 +178,8 @@ func (e *Entry) checkFields() error {
 		// An expiry is a kind of erasure, and only an erased value gets the proof of one.
 		return fmt.Errorf("client: entry %d is expired, but not erased", e.Seq)
 	case (e.KeyMissing && !canLackKey) || (e.Lost && !e.KeyMissing):
+		// Readers accept KeyMissing in place of a value without a proof, so a server could
+		// otherwise withhold a plain value with it. Lost only qualifies KeyMissing.
 		return fmt.Errorf("client: entry %d cannot lack its key", e.Seq)
 	}
 	return nil

@@ -190,6 +190,8 @@ func (f localFilter) applyCounting(list iter.Seq2[*Entry, error], unreadable *un
 				break
 			}
 
+			// Conditions on a value match only puts whose value still exists. An entry with
+			// KeyMissing may have one, and is handled below.
 			lacksDocument := e.Op != OpPut || e.Erased
 			if !f.matchesRecord(e) || (len(conditions) > 0 && lacksDocument) {
 				continue

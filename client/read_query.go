@@ -92,6 +92,7 @@ func (p *queryProver) listPages(ctx context.Context, o *QueryOptions, yield func
 		return err
 	}
 
+	// A replica that lags behind the first proof could not prove the later pages.
 	p.via = p.via.withMinEntries(x.asOf)
 	proven := using(segmentProof).proven(p.want.Size, x.checkpoint) // A state proof gives the same guarantee.
 	o.Proven.extend(proven)

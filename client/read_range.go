@@ -76,6 +76,7 @@ func (rp *rangeProver) provePage(
 func (rp *rangeProver) listPages(ctx context.Context, via sender, o RangeOptions, yield func(*Entry) bool) error {
 	whole := rangeOf(o.Prefix, o.Start, o.End)
 	if whole.end != "" && whole.start >= whole.end {
+		// The bounds alone show that no key is selected, so there is nothing to prove.
 		return nil
 	}
 
@@ -133,6 +134,7 @@ func (rp *rangeProver) listPages(ctx context.Context, via sender, o RangeOptions
 		o.AsOfSeq, o.Consistency = new(s.Size-1), Consistency{}
 		o.Limit -= min(o.Limit, uint64(len(live)))
 
+		// The prefetch asks for a whole page, which could be more than a list with a limit needs.
 		if o.ReadAhead && o.Limit == 0 {
 			rest.Limit = pageSize
 			next := o.requestFor(rest)

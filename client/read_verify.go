@@ -22,8 +22,8 @@ type VerifyOptions struct {
 // this proves. [Refused] reports true for verification errors. With an error, the returned
 // Evidence, if not nil, lists the steps that passed and proves nothing.
 //
-// With Options.Verifiers, it also proves that the version is the newest, unless o.Seq is set. "Not
-// found" is proven as in Get.
+// With Options.Verifiers, it also proves that the version is the newest, unless o.Seq is set, or
+// InclusionOnly in o or in Options. "Not found" is proven as in Get.
 //
 // The record of an erased value is still proven, and Evidence.Erased is set. An expected value can
 // then no longer be checked, so passing one results in an *Error with CodeErased.
@@ -42,6 +42,8 @@ func (c *Client) Verify(ctx context.Context, key string, o VerifyOptions) (*Evid
 	via := c.direct()
 	plan := c.chooser.plan(via, readKey, sel.point()).allowingInclusion(o.InclusionOnly)
 	if err == nil && plan.settlesForInclusion() {
+		// The version is exact, or the caller has asked for no more than inclusion. Inclusion
+		// cannot prove "not found", so that response still needs the proof below.
 		return e, nil
 	}
 
@@ -68,6 +70,7 @@ func (c *Client) Verify(ctx context.Context, key string, o VerifyOptions) (*Evid
 		return e, invalidProof("segment", "the proof of the newest version omits entry %d", e.Record.Seq)
 	}
 
+	// A version that was selected by its seq may have been superseded.
 	if !sel.isExact() {
 		e.Proven = s.proven
 		e.addStep("newest", "the key has no later version among the first %d entries", s.proven.AsOf)
@@ -119,7 +122,8 @@ func (c *Client) verifyIncluded(ctx context.Context, key string, o VerifyOptions
 		return e, err
 	}
 
-	// An erasure needs its own proof, or a server could withhold any value by calling it erased.
+	// An erasure needs its own proof, or a server could withhold any value by calling it erased. A
+	// subject id must match the record, or a server could attribute the value to another person.
 	if read.Erased || read.SubjectID != "" {
 		if read.Expired, err = c.values.checkContent(ctx, via, read.toContent(), &e.Record); err != nil {
 			return e, err
@@ -138,7 +142,8 @@ func (c *Client) verifyIncluded(ctx context.Context, key string, o VerifyOptions
 		}
 	}
 
-	// An exact version never changes, so the age of its checkpoint does not matter.
+	// An old checkpoint could hide a later version. An exact version never changes, so the age of
+	// its checkpoint does not matter.
 	if o.Seq != nil {
 		return e, nil
 	}

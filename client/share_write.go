@@ -66,6 +66,7 @@ func (c *Client) shareWrite(ctx context.Context, r *call, key string, isEligible
 	if r.wantsPortable || r.proofs > proveEncrypted { // Other writes must not wait for a checkpoint.
 		s = &c.sharing.proven
 	} else if r.listedKind() == listwire.Batch {
+		// Batches wait briefly for the rest of a burst (sharer.gathers), and plain writes do not.
 		s = &c.sharing.batches
 	}
 

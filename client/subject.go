@@ -128,6 +128,8 @@ func (c *Client) erase(ctx context.Context, s Subject, allPrefixes bool) (*Erasu
 		// Every erasure appends a status, and an older one need not cover the newest values.
 		err = invalidProof("status", "the receipt is for an earlier erasure, in entry %d", r.Record.Seq)
 	case r.Expired && !r.WasErased:
+		// WasErased is accepted, because an expiry can follow this erasure before the receipt is
+		// made.
 		err = invalidProof("status", "the receipt is for an expiry, which leaves the newer values")
 	case !r.Complete && r.ErasedThrough <= w.DestroyedThrough:
 		// The response calls the keys destroyed, and its receipt does not. Otherwise an incomplete

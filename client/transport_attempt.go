@@ -75,6 +75,8 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 		req.Header.Set(name, v)
 	}
 	if r.countsRejections {
+		// The ledger cancels an attempt whose count is out of date, so that a delayed attempt is
+		// not applied after the write's rejection.
 		req.Header.Set(rejectionsHeader, strconv.FormatUint(r.rejections, 10))
 	}
 	if r.position != "" {

@@ -119,6 +119,7 @@ func (d *dispatcher) sendTraced(req *http.Request, endpoint string) (_ *http.Res
 	isPartial := progress.hasHeaders && progress.isBroken && !progress.isComplete
 	hasStopped := ctx.Err() == nil // Otherwise net/http may still be writing.
 	if hasStopped && (isPartial || !progress.hasHeaders) {
+		// The write error may hide a rejected TLS handshake, which is the cause to report.
 		err = d.diagnoseWriteError(ctx, endpoint, err)
 	}
 

@@ -245,6 +245,7 @@ func (w *watch) followWithCurrentCredential(ctx context.Context, at uint32) erro
 
 // followNode watches one node. It returns nil if the caller stopped iterating.
 func (w *watch) followNode(ctx context.Context, at uint32) error {
+	// A cluster that a failover has replaced could deliver entries that the ledger does not have.
 	if err := w.c.checkGeneration(at); err != nil {
 		return err
 	}
@@ -316,14 +317,19 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 		if more, err := w.handleLine(ctx, lines.Bytes(), name, resp.Header); !more {
 			return err
 		}
+
+		// A stream that makes progress resets the backoff.
 		w.failures = 0
 	}
 
 	// A node ends a watch with a final line, so this stream was cut off.
 	if context.Cause(ctx) == errHangs {
+		// Other calls would hang on this node too.
 		leave()
 	}
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
+		// Another stream would repeat the same line, so this error must be one that run does not
+		// retry.
 		return w.c.tooLarge(name, w.c.opts.MaxResponseBytes)
 	}
 	return fmt.Errorf("client: watching %s: %w", name, cmp.Or(context.Cause(ctx), lines.Err(), io.ErrUnexpectedEOF))
@@ -398,6 +404,8 @@ func (w *watch) enterCluster(ctx context.Context, generation uint64, cluster str
 		return fmt.Errorf("client: clusters %q and %q were created by competing failovers, so possibly %w", w.cluster, cluster, ErrWatchedLostTail)
 	}
 	if !w.begun || generation == w.generation {
+		// A watch that has not begun has delivered no entry that a failover could have lost. An
+		// unchanged generation means that there was no failover.
 		w.generation = generation
 		return nil
 	}
@@ -416,23 +424,28 @@ func (w *watch) enterCluster(ctx context.Context, generation uint64, cluster str
 	for _, text := range changes {
 		change, _, err := sign.ParseChange(text)
 		if err != nil || change.After < w.generation {
+			// An invalid change states nothing. An earlier change ended a cluster before the
+			// watch's, so its size does not limit the entries that the watch has passed.
 			continue
 		}
 		if end, ok := change.End(); ok && *w.o.From > end.Size {
 			return fmt.Errorf("client: the ledger has failed over, and %w: discard the entries from seq %d and watch from there", ErrWatchedLostTail, end.Size)
 		}
 		if change.After+1 >= generation {
+			// This change has started the node's cluster, so all failovers up to it are checked.
 			w.generation = generation
 			return nil
 		}
 	}
 
+	// Without that change, the new cluster may have reused seqs that the watch has passed.
 	return errors.New("client: the ledger has a new cluster, which has not yet published its failover point")
 }
 
 // handleLine handles a heartbeat, an entry, a batch or the final line.
 func (w *watch) handleLine(ctx context.Context, line []byte, endpoint string, h http.Header) (more bool, err error) {
 	if len(line) == 0 {
+		// A heartbeat only shows that the stream is alive.
 		return true, nil
 	}
 	if w.wantsErasures() && isErasureEvent(line) {

@@ -64,7 +64,8 @@ func VerifyConsistency(from, to uint64, fromRoot, toRoot Hash, proof []Hash) err
 	}
 
 	// Both trees contain the proof's first subtree and every left sibling. Right siblings are only
-	// in the new tree.
+	// in the new tree. If from is a power of two, that subtree is the whole old tree, and the proof
+	// omits its hash (start is 0).
 	oldHash := fromRoot
 	if start == 1 {
 		oldHash = proof[0]

@@ -136,7 +136,8 @@ func (x *diagnosis) reportFindings(ctx context.Context, u *mismatches, damage []
 		reported = append(reported, h.Ordinal)
 	}
 
-	// The entry is as it was signed, and only its stored hash is wrong.
+	// If an entry is not among the modified ones, its mismatch is blamed on the stored leaf hash. A
+	// modified entry has its finding from above.
 	for _, o := range x.mismatched {
 		if !(span{o.seq, o.seq}).overlapsAny(u.changed) {
 			x.addFinding(Finding{Kind: KindFile, Seq: &o.seq, Key: o.key,

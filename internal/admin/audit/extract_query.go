@@ -55,6 +55,7 @@ func (c *extractCheck) findQueryProblem(ctx context.Context, compare func(seqs [
 		}
 	}
 
+	// One result more than the record states is enough to reveal an omission.
 	seqs, err := c.findDocuments(ctx, x.Definition, selected, c.Count+1)
 	if err != nil {
 		return "", err

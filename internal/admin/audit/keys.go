@@ -29,9 +29,10 @@ func signersOf(ctx context.Context, s Source, note string, trusted trust.Keys, p
 	_, err = sign.Open(note, trusted.Permanent()...)
 	signed := err == nil
 
-	// A trusted signature is not enough if there are signs of a key change, which may have retired
-	// the signer. A note that is invalid for another reason than an unknown signer cannot be helped
-	// by other keys.
+	// Only keys without an expiry count, because a key with one has been retired. If there are
+	// signs of a key change, the changes are read even though a trusted key has signed. The audit
+	// would otherwise keep trusting a signer that a change has retired. A note that is invalid for
+	// another reason than an unknown signer cannot be helped by other keys.
 	isSettled := signed && !trusted.MayBeOutdated(note)
 	isUnreadable := !signed && !errors.Is(err, sign.ErrUnsigned)
 	if isSettled || isUnreadable {
@@ -40,6 +41,7 @@ func signersOf(ctx context.Context, s Source, note string, trusted trust.Keys, p
 
 	c, signatures, _ := tlog.ParseCheckpoint(note) // Open has already parsed it
 	if signatures == "" {
+		// No key change can justify a checkpoint that has no signer.
 		return keys, fmt.Sprintf("the checkpoint of %d entries is not signed at all", c.Size), nil
 	}
 

@@ -98,6 +98,7 @@ func (s *copyAudit) newForest(spans []span) (*forest, error) {
 // verifySegment verifies the entries read from a segment against the signed ledger.
 func (s *copyAudit) verifySegment(ctx context.Context, x *diagnosis, f *forest, found walkResult) error {
 	if ok, err := s.seekTo(ctx, x.g.First); !ok {
+		// The segment's entries cannot be verified, so no record may be checked against them.
 		s.broken = append(s.broken, x.g.span())
 		return err
 	}
@@ -108,7 +109,8 @@ func (s *copyAudit) verifySegment(ctx context.Context, x *diagnosis, f *forest, 
 	}
 	s.leaves.times.report(s.r, u.isEmpty() && !s.p.proofMissing, x.g.span().String(), x.g.File)
 
-	// Modified entries change the roots too, which would only repeat their finding.
+	// Modified entries change the roots too, and a corrupt chunk leaves them incomplete. Comparing
+	// the roots would then only repeat that finding.
 	roots := f.completeRoots()
 	if u.isEmpty() && len(found.corruption) == 0 {
 		if found.corruption, err = x.compareTail(s.p.tiles, roots[x.g.span()]); err != nil {
@@ -129,12 +131,15 @@ func (s *copyAudit) verifySegment(ctx context.Context, x *diagnosis, f *forest, 
 		s.broken = append(s.broken, x.g.span())
 	}
 	for at, root := range roots {
+		// Entries beyond the checkpoint have not been verified.
 		if at.last < s.p.to.Size {
 			s.sorted[at] = root
 		}
 	}
 	maps.Copy(s.filters, f.completeFilters())
 
+	// Records below Before belong to an earlier step. Those beyond the checkpoint or in a broken
+	// range are not known to be the ledger's.
 	for _, r := range found.records {
 		if r.seq >= s.r.Before && r.seq < s.p.to.Size && !(span{r.seq, r.seq}).overlapsAny(s.broken) {
 			s.records = append(s.records, r)

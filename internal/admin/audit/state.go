@@ -128,9 +128,11 @@ func StateOf(shared trust.State) (*State, error) {
 	}
 	s := &State{Keys: shared.Keys, Pin: shared.Pin, Accepted: shared.Accepted}
 	if shared.Audit == nil {
+		// The file has only keys and a pin, so the audit starts at the first entry.
 		return s, nil
 	}
 
+	// Unknown fields are rejected, because a field of a later version may restrict trust.
 	var t progressText
 	if err := trust.DecodeStrictly(shared.Audit, &t); err != nil {
 		if json.Unmarshal(shared.Audit, &t) == nil { // It only has unknown fields.
@@ -182,7 +184,8 @@ func StateOf(shared trust.State) (*State, error) {
 	}
 
 	// A saved root is used instead of reading its segment again. A segment that extends beyond the
-	// checkpoint cannot have been verified, so it must not have one.
+	// checkpoint cannot have been verified, so it must not have one. An audit saves at most
+	// maxSorted roots, so a longer list is not its output.
 	if len(t.Sorted) > maxSorted {
 		return wrong("sorted", fmt.Errorf("%d segments", len(t.Sorted)))
 	}

@@ -139,6 +139,7 @@ func (w *wireLatest) check(claim LatestClaim) (*Latest, error) {
 		// Rule 6: no hash covers these fields, and a person who reads the response relies on them.
 		return nil, invalidProof("document", "the found or seq field contradicts the proof")
 	case w.Data != nil || w.WireSubject != WireSubject{}:
+		// The value and its subject are optional, and the proofs above cover only the record.
 		if err := l.addContent(w.Data, &w.WireSubject); err != nil {
 			return nil, err
 		}
