@@ -107,6 +107,7 @@ func (m Membership) transitionTo(target Membership) (Membership, error) {
 		return Membership{}, err
 	}
 	if len(target.Members) == 0 {
+		// Validate accepts an empty membership, which is the state of a node that waits to join.
 		return Membership{}, errors.New("raft: membership: no members")
 	}
 

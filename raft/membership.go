@@ -100,6 +100,7 @@ func NewMembership(members ...Member) (Membership, error) {
 // Validate checks that IDs are nonzero and ascending, roles are known, sizes are within limits, and
 // each voter set is non-empty.
 func (m Membership) Validate() error {
+	// The limits on counts and lengths bound the encoding, which log entries and snapshots carry.
 	if len(m.Members) > MaxMembers {
 		return fmt.Errorf("raft: membership: %d members exceed the limit of %d", len(m.Members), MaxMembers)
 	}

@@ -161,7 +161,8 @@ func (m Message) validate() error {
 	}
 
 	// The entries must be able to follow (Index, LogTerm) in the sender's log: indexes are
-	// consecutive, and terms never decrease. Otherwise a follower would store an invalid log.
+	// consecutive, and terms start at 1 and never decrease. Otherwise a follower would store an
+	// invalid log.
 	prev := max(m.LogTerm, 1)
 	for i := range m.Entries {
 		e := &m.Entries[i]

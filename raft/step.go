@@ -28,6 +28,8 @@ func (c *Core) dispatchMessage(m Message) error {
 		// These pass between followers, and must not advance the term.
 		return c.stepRelayed(m)
 	case m.Term < c.term:
+		// A message of an earlier term must have no effect. A request is rejected, so that its
+		// sender learns the current term (Raft §5.1).
 		c.onStale(m)
 		return nil
 	case isVoteRequest && !m.Transfer && c.hasLeader():

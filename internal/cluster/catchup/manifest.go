@@ -56,6 +56,7 @@ func (s *Copier) isSuperseded() bool {
 func (s *Copier) handleManifest(r *chunkRequest, f bulkFrame) bool {
 	m, now := &s.manifest, s.opts.Now()
 	if s.phase != phaseManifest || r.to != m.from {
+		// The fetch has moved on or has changed its source since the request.
 		return false
 	}
 	retry := func() {
@@ -71,9 +72,11 @@ func (s *Copier) handleManifest(r *chunkRequest, f bulkFrame) bool {
 		r.to.notBefore = now.Add(laterPause)
 		return true
 	case f.kind == bulkRejection || f.kind == bulkLater:
+		// The member cannot supply a manifest now. That is a valid response to the request.
 		retry()
 		return true
 	case f.kind != bulkManifest || f.offset != r.offset || len(f.data) == 0 || isOtherManifest:
+		// A misplaced chunk would corrupt the manifest, and empty chunks would never complete it.
 		retry()
 		return false
 	}

@@ -41,18 +41,23 @@ const (
 	noProvider // none is available yet
 )
 
-// chooseProvider selects the provider for a segment that has no source. If a member other than the
-// leader can supply it, that member becomes its source. If the store is slow, so can the leader.
+// chooseProvider selects the provider for a segment that has no source. If a member is preferred to
+// the store, it becomes the source. If the result is memberProvides and c.from is still nil, the
+// caller picks among the remaining members.
 func (s *Copier) chooseProvider(c *segmentCopy, now time.Time) provider {
-	// A relay that has the segment comes first, unless a download from the store has begun.
+	// The relay comes first, even if it is still fetching the segment, so that the segment crosses
+	// the link between regions once. A download from the store that has begun is continued instead.
 	if relay := s.activeRelay(); relay != nil && !c.storeBegun && !slices.Contains(c.excluded, relay.id) {
 		c.from = relay
 		return memberProvides
 	}
 	if c.objectCorrupt || !s.staging.HasObject(c.part) {
+		// The store has no usable copy.
 		return memberProvides
 	}
 
+	// A member sends the segment file, which cannot continue a partly downloaded object. Only a
+	// slow store is worth giving that download up.
 	if !c.storeBegun || c.isStoreSlow {
 		mayGive := s.sourceFilter(c, now)
 		suits := func(o *source) bool {
@@ -76,6 +81,7 @@ func (s *Copier) chooseProvider(c *segmentCopy, now time.Time) provider {
 	case now.Before(s.storeRetryAt) && len(c.excluded) < len(s.sources):
 		return memberProvides // fall back to the leader
 	case now.Before(s.storeRetryAt) || s.rate.Wait(now) > 0:
+		// No member is left and the store is not due for a retry, or the rate limit is reached.
 		return noProvider
 	}
 	return storeProvides

@@ -182,16 +182,19 @@ func (s *Copier) handleChunk(r *chunkRequest, f bulkFrame) (ok bool, err error) 
 
 	switch {
 	case f.kind == bulkLater && r.to == s.activeRelay():
-		// The relay is still fetching the segment itself.
+		// The relay is still fetching the segment itself. It has responded, so it stays the active
+		// relay.
 		r.to.failures, c.notBefore = 0, s.opts.Now().Add(laterPause)
 		s.releaseSource(c)
 		return true, nil
 	case f.kind == bulkRejection || f.kind == bulkLater:
+		// The member cannot supply this segment, but may have others, so it is not backed off.
 		c.excluded = append(c.excluded, r.to.id)
 		c.rejections++
 		s.releaseSource(c)
 		return true, nil
 	case f.kind != bulkChunk || f.offset != r.offset || len(f.data) != int(r.length):
+		// Any other range would leave a gap or an overlap in the staged file.
 		r.to.backOff(s.opts.Now())
 		s.releaseSource(c)
 		return false, nil

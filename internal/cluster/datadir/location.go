@@ -43,6 +43,7 @@ func locationOf(opts *Options, id *identity.Record) identity.Location {
 func (k *locationKeeper) check(id *identity.Record) error {
 	o := k.opts
 	if o.Location.ClusterName == "" {
+		// The caller has turned the check off (see LocationOptions).
 		return nil
 	}
 	was, err := identity.ReadLocation(o.FS, o.Dir)
@@ -51,6 +52,9 @@ func (k *locationKeeper) check(id *identity.Record) error {
 	}
 
 	s := identity.Start{Now: locationOf(o, id), FormerName: o.Location.FormerName}
+
+	// Seeds that name none of these peers suggest a copy that was set up for another cluster.
+	// Contacts is empty while the other members are the initial ones.
 	peers := id.Contacts
 	if len(peers) == 0 {
 		peers = id.Founding
@@ -67,7 +71,8 @@ func (k *locationKeeper) check(id *identity.Record) error {
 	}
 
 	// A directory in a new place has been moved or copied. It is a copy if its instance still
-	// responds at the recorded address, or at the one to which it was moving.
+	// responds at the recorded address, or at the one to which it was moving. A directory without
+	// an instance is not probed, because InstanceAt also returns 0 if no member responds.
 	if !s.Was.IsSamePlace(s.Now) && o.Location.InstanceAt != nil && id.Instance != 0 {
 		for _, addr := range []string{s.Was.RaftAddr, s.Was.MovingTo} {
 			if addr != "" && o.Location.InstanceAt(addr) == uint64(id.Instance) {
@@ -79,6 +84,8 @@ func (k *locationKeeper) check(id *identity.Record) error {
 
 	err = identity.CheckCopy(o.Dir, s)
 	if copied, ok := errors.AsType[*identity.CopyError](err); ok && copied.Original != s.Was.Original && copied.Original != "" {
+		// A running original was found, and LOCATION does not name it yet. With this mark, later
+		// starts fail even while the original is down.
 		s.Was.Original = copied.Original
 		return errors.Join(err, s.Was.Write(o.FS, o.Dir))
 	}

@@ -36,11 +36,12 @@ type route struct {
 	to netip.Addr
 }
 
-// beaconRoutes returns the routes for beacons. It uses the interface of the raft address. For a
-// wildcard address, it uses all interfaces except loopback.
+// beaconRoutes returns the routes for beacons. It uses the interfaces whose network contains the
+// raft address. For a wildcard address, it uses all interfaces except loopback.
 func (o *FinderOptions) beaconRoutes(links []link) (routes []route) {
 	bound := o.Bound.Addr().Unmap()
 	add := func(l link, to netip.Addr) {
+		// An interface has one link for each of its addresses, but needs each beacon only once.
 		if !slices.ContainsFunc(routes, func(r route) bool { return r.index == l.index && r.to == to }) {
 			routes = append(routes, route{l, to})
 		}
@@ -55,10 +56,13 @@ func (o *FinderOptions) beaconRoutes(links []link) (routes []route) {
 			continue
 		}
 
-		// A /31 or /32 network has no broadcast address.
+		// An IPv6, /31 or /32 network has no broadcast address. Loopback is tried whatever its
+		// flags are: on Linux it has neither flag, yet delivers both kinds of beacon.
 		if o.Broadcast && own.Is4() && l.prefix.Bits() < 31 && (own.IsLoopback() || l.flags&net.FlagBroadcast != 0) {
 			add(l, lastAddr(l.prefix))
 		}
+
+		// The group must be of the link's address family. An unset group matches no link.
 		if o.Multicast.BitLen() == own.BitLen() && (own.IsLoopback() || l.flags&net.FlagMulticast != 0) {
 			add(l, o.Multicast)
 		}

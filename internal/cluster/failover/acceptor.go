@@ -15,10 +15,14 @@ func (a *Agent) Serve(payload []byte) []byte {
 	a.mu.Lock()
 	defer a.unlock()
 
+	// Another ledger that lists this node as a member suggests that this node has lost its data and
+	// started an empty ledger. The call is noted for the operator, and then rejected.
 	if err == nil && m.Ledger != a.host.Identity.LedgerID() && m.Step == stepNews {
 		a.noteOtherLedger(m)
 	}
 	if err != nil || m.Ledger != a.host.Identity.LedgerID() || a.isBelowLevel() {
+		// Another ledger's failover must not halt or fence this node. Below the feature level, the
+		// node could be downgraded to a binary that would not honor a promise or a fence.
 		a.metrics.calls.WithLabelValues("refused").Inc()
 		return nil
 	}
@@ -27,6 +31,8 @@ func (a *Agent) Serve(payload []byte) []byte {
 	a.handleFailover(m.Failover, m.Cluster)
 	a.handleRecoveryNews(m)
 	if a.leaving {
+		// The node is switching clusters or stopping. IDENTITY may already name the new cluster,
+		// while a.id still describes the former one.
 		return nil
 	}
 
@@ -38,6 +44,7 @@ func (a *Agent) Serve(payload []byte) []byte {
 		Recovery: recoveryFor(id, m.Cluster), VoidRecoveries: id.VoidRecoveries}
 	switch {
 	case m.Step == stepRecovery:
+		// This step and the next two are also served across clusters, and on a fenced member.
 		if m.Cluster == id.ClusterID {
 			reply.Recoveries = id.Recoveries
 		}
@@ -94,6 +101,7 @@ func (a *Agent) handleStep(m *message) error {
 	next := was
 	switch {
 	case m.Step == stepSurvey:
+		// A survey has no ballot and changes nothing. The caller only needs the report.
 		return nil
 	case m.Step == stepLead:
 		// The new cluster must continue exactly the log that the accepted decision has selected.
@@ -113,6 +121,7 @@ func (a *Agent) handleStep(m *message) error {
 	case m.Step == stepPromise:
 		next.Ballot, next.Halted = m.Ballot, true
 	case m.Step != stepAccept:
+		// An unknown step must not be taken for an accept.
 		return errMessage
 	case a.leading != nil && (m.Decision == nil || m.Decision.Cluster != a.leading.Cluster):
 		// The head has begun to create its cluster, which no later ballot can undo.
@@ -186,6 +195,8 @@ func (a *Agent) handleFailover(f *identity.Failover, sender string) {
 	id := a.id.Load()
 	switch {
 	case f == nil || a.leaving || fencingFailover(id) != nil:
+		// There is no news, or the node is about to stop, or a failover has fenced it permanently.
+		// The fence of a recovery can be lifted, so f must still be handled under such a fence.
 	case f.IsReversal() && f.Former == id.ClusterID:
 		// Removed members have created this cluster, so its failover is void.
 		a.fence(f)
@@ -198,6 +209,7 @@ func (a *Agent) handleFailover(f *identity.Failover, sender string) {
 	case slices.Contains(id.Former(), f.Cluster):
 		// This is old news: the directory has since left the cluster that f created.
 	case f.Cluster == id.ClusterID:
+		// f created this member's own cluster, so it must not fence the member.
 		if id.Failover == nil { // this member joined after the failover
 			_ = a.amendIdentity(func(id *identity.Record) { id.Failover = f }) // retried on the next call
 		}
@@ -213,7 +225,8 @@ func (a *Agent) handleFailover(f *identity.Failover, sender string) {
 	case canFollow(id, a.own.Position, f):
 		a.switchCluster(f, nil)
 	default:
-		// The ledger continues without this member, so any further write here would be lost.
+		// If the ledger continues without this member, any further write here would be lost.
+		// fenceBy returns nil, and nothing happens, if f does not affect the member.
 		a.fence(fenceBy(id, f))
 	}
 }

@@ -65,15 +65,18 @@ func (a *Agent) Begin(r Request) *Attempt {
 	case a.Fenced() != nil:
 		t.finish(nil, conflictError("%s", a.Fault().Message))
 	case !r.Abort && st.Members.HasLeft(st.ID, uint64(a.host.Identity.Instance)):
-		// A failover by removed members would be void.
+		// A failover by removed members would be void. An abort creates no cluster, and is allowed.
 		t.finish(nil, conflictError("this node was removed from the cluster, so it cannot fail over; run the command on a current member"))
 	case repeated && a.host.Ready():
+		// The command polls until it gets Done, which must mean that the new cluster is serving.
 		t.finish(planOf(f, Done), nil)
 	case repeated:
 		t.finish(planOf(f, Decided), nil)
 	case r.Cluster != "" && r.Cluster != a.host.Identity.ClusterID:
+		// The request is meant for another cluster, and must not abandon this one.
 		t.finish(nil, conflictError("this node belongs to cluster %s, not %q", a.host.Identity.ClusterID, r.Cluster))
 	case !spansRegions(st.Members) && r.Abort:
+		// Such a cluster cannot fail over, so an abort succeeds without calling any member.
 		t.setPlan(nil, Aborted, nil)
 		t.finish(t.plan, nil)
 	case !spansRegions(st.Members):
@@ -152,10 +155,14 @@ func (t *Attempt) handleReply(from identity.RegionMember, reply *message) {
 	now := t.agent.host.Now()
 	switch {
 	case reply == nil || reply.Report == nil:
-		// The member does not count toward the majority.
+		// A survey continues without the member. A missing report fails a promise or an accept step
+		// (see advanceStep).
 	case reply.Problem != "":
+		// The member has, for example, promised a later ballot or failed to save its promise. The
+		// error tells the caller to retry, which starts with a new survey.
 		t.finish(nil, interruptedError("node %d rejected the request: %s", from.NodeID, reply.Problem))
 	case !t.request.Abort && t.isRemovedBy(reply.Report):
+		// This node's own log may lack its removal. A failover by removed members would be void.
 		t.finish(nil, conflictError("node %d reports that this node was removed from the cluster, so it cannot fail over; "+
 			"run the command on a current member", from.NodeID))
 	case t.call.Step == stepPromise && reply.Report.MembersIndex > t.membersIndex && !slices.Equal(reply.Report.Members, t.members):
@@ -165,7 +172,8 @@ func (t *Attempt) handleReply(from identity.RegionMember, reply *message) {
 	case t.call.Step == stepPromise && !reply.Report.Final && !t.request.Abort:
 		// The member's log can still change, or its lease still lets the former leader write, so it
 		// is asked again. The timeout starts when its leases have expired. After the timeout, the
-		// member does not count toward the majority.
+		// member has no report, which fails the attempt in advanceStep. An abort selects no log,
+		// and need not wait.
 		if reply.Report.Lease > 0 {
 			t.began = now
 		}

@@ -78,6 +78,8 @@ func (a *Agent) forgetIdleContacts() {
 func (a *Agent) gossipFailovers(st *raft.Status) {
 	id := a.id.Load()
 	if f := id.Fenced; f != nil {
+		// A fenced member no longer serves, so it needs no lease. It passes the fence on, because
+		// its peers may be unable to reach the new cluster.
 		a.spreadFence(f, st)
 		a.announceAddress(f)
 		a.pollAdmins(f)
@@ -194,6 +196,9 @@ func (a *Agent) announceFailover(to identity.Member, f *identity.Failover, p pac
 func (a *Agent) pollMembers(st *raft.Status) {
 	now, leads := a.host.Now(), st.Role == raft.Leader
 	a.gate.tick(now, leads)
+
+	// A declaration tells the members which electorates the leader may use. It protects leases, and
+	// without FenceAfter there are none.
 	if a.opts.FenceAfter > 0 {
 		a.declare(st, nil)
 	}
@@ -215,9 +220,12 @@ func (a *Agent) pollMembers(st *raft.Status) {
 			// call due immediately.
 			pause = min(a.opts.FenceAfter/4, usualPause, now.Sub(a.gate.elected), now.Sub(a.declared.at))
 		case st.Leader != 0 && !silent[m.NodeID]:
+			// There is a leader, and no sign that this member has left it for a failover.
 			continue
 		}
 
+		// Only a leader needs a lease. A declaration is sent only at a feature level at which every
+		// member can record it.
 		if leads {
 			ask.Lease = a.opts.FenceAfter
 		}
@@ -227,6 +235,9 @@ func (a *Agent) pollMembers(st *raft.Status) {
 
 		if c := a.contactIfDue(key, pause); c != nil {
 			a.queueCall(m.Member, ask, func(reply *message) {
+				// A call without a reply ends too, so that an unreachable member does not prolong
+				// the check after waking. Calls overlap, and a late reply must not move a time
+				// backward.
 				if now.After(c.ended) {
 					c.ended = now
 				}

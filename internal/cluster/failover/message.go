@@ -105,7 +105,9 @@ func parseMessage(b []byte) (*message, error) {
 		return nil, errors.Join(errMessage, err)
 	}
 
-	// A receiver stores these fields in IDENTITY or acts on them, so they are checked before any use.
+	// A receiver stores these fields in IDENTITY or acts on them, so they are checked before any
+	// use. An overlong lease would hold up a failover, a long list would bloat IDENTITY, and
+	// handleStep dereferences the decision of a stepLead.
 	hasBadLease := m.Lease < 0 || m.Lease > MaxLease
 	hasBadDecision := !m.Decision.WellFormed() || (m.Step == stepLead && m.Decision == nil)
 	hasBadFailover := (m.Failover != nil && isMalformedFailover(m.Failover)) || slices.ContainsFunc(m.Earlier, isMalformedFailover)

@@ -163,7 +163,9 @@ func (s *survey) makeDecision(r Request) (d *identity.Decision, overruled []stri
 	// As in Paxos, a decision that any member has accepted may be final, so it is proposed again.
 	d = s.acceptedDecision()
 
-	// Without a majority of each electorate, two attempts could create two clusters.
+	// Without a majority of each electorate, two attempts could create two clusters. The
+	// electorates are the current one and those that a leader has declared. An abort is checked
+	// against the current one alone.
 	objections := []string{s.majorityShortfall(s.respondingMembers())}
 	if objections[0] == "" && !r.Abort {
 		objections[0] = s.declaredShortfall()
@@ -174,6 +176,8 @@ func (s *survey) makeDecision(r Request) (d *identity.Decision, overruled []stri
 		return nil, nil, conflictError("the failover to region %s may already be decided and cannot be aborted; run scribe "+
 			"region failover to finish it", d.Region)
 	case d != nil && s.reports[d.Head] == nil && r.Finish:
+		// The command is waiting for a decided failover, whose head may only be restarting into its
+		// new cluster. A Force from the first request must not replace the decision now.
 		return nil, nil, interruptedError("node %d, whose log the new cluster would use, does not respond", d.Head)
 	case d != nil && s.reports[d.Head] == nil:
 		// The accepted decision cannot be carried out without its head. Replacing it needs Force,
@@ -190,6 +194,7 @@ func (s *survey) makeDecision(r Request) (d *identity.Decision, overruled []stri
 		return nil, nil, conflictError("%s; use --force to proceed anyway", strings.Join(overruled, "; "))
 	}
 	if d != nil || r.Abort {
+		// An accepted decision is proposed unchanged, and an abort needs no decision.
 		return d, overruled, nil
 	}
 

@@ -120,11 +120,13 @@ func (c Change) Target(st *raft.Status) (raft.Membership, error) {
 		// Only a promotion is left, and the member already votes.
 		return st.Members, nil
 	case st.Members.Members[at].Instance == 0:
+		// A vote must belong to one data directory, so the core rejects a new voter whose instance
+		// is not recorded.
 		return st.Members, conflictError("node %d has not connected yet; promote it once it is running", c.NodeID)
 	}
 
 	// The change promotes a member. A voter that lags or is down would count toward the quorum
-	// without helping to commit.
+	// without helping to commit. A member in another region may lag further (see farEntries).
 	most := uint64(caughtUpEntries)
 	if leader, _ := st.Members.Get(st.ID); leader.Region != st.Members.Members[at].Region {
 		most = farEntries

@@ -14,6 +14,9 @@ import (
 func (c Change) afterJoin(members raft.Membership, at int) (raft.Membership, error) {
 	if at >= 0 {
 		m := members.Members[at]
+
+		// An instance identifies a data directory. A request without an instance, or without an
+		// HTTP address, does not contradict the recorded one.
 		others := c.Instance != 0 && c.Instance != m.Instance
 		hasOtherHTTPAddr := m.HTTPAddr != c.HTTPAddr && m.HTTPAddr != "" && c.HTTPAddr != ""
 		switch {
@@ -23,6 +26,7 @@ func (c Change) afterJoin(members raft.Membership, at int) (raft.Membership, err
 			return members, conflictError("node %d is already a member, with a different data directory than the joining node; "+
 				"if that directory is lost, remove node %d from the cluster first (scribe leave %d); otherwise use another id", c.NodeID, c.NodeID, c.NodeID)
 		case !others && (m.RaftAddr != c.RaftAddr || hasOtherHTTPAddr):
+			// Only a request with the same addresses is a retry. A join does not move a member.
 			return members, conflictError("node %d is already a member, at %s and %s", c.NodeID, m.RaftAddr, m.HTTPAddr)
 		case !others:
 			// The join is a retry.
@@ -32,6 +36,7 @@ func (c Change) afterJoin(members raft.Membership, at int) (raft.Membership, err
 		// interrupted first start. The leader first checks that the non-voter is gone (Displaced).
 	}
 
+	// A node that replaces a non-voter does not add to the number of members.
 	if at < 0 && len(members.Members) == raft.MaxMembers {
 		return members, conflictError("the cluster already has the maximum of %d members", raft.MaxMembers)
 	}

@@ -107,13 +107,15 @@ func (p Policy) planReplacement(st *raft.Status, e Evidence, dead raft.Member, a
 	}
 
 	// Silence counts only while the rest of the member's region was reachable. Otherwise a broken
-	// link would remove the healthy members behind it.
+	// link would remove the healthy members behind it. An awaited successor asks for the member's
+	// own ID or address, which is evidence that the member is lost and not just cut off.
 	if dead.Region != "" && !awaited && e.Alone[dead.ID] < p.ReplaceAfter {
 		return st.Members, "all of region " + dead.Region + " was silent too and may only be partitioned; if it is permanently lost, use scribe leave"
 	}
 
 	next = withoutMember(st.Members, dead.ID)
 	if p.KeyStore != nil && p.KeyStore.LastHolder(st, next) != 0 {
+		// As with the signing key, the removed member may be the last one that can open the store.
 		return st.Members, "no live member is known to open the key store; restart it, or correct the erasure settings of the others"
 	}
 

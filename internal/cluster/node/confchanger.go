@@ -220,6 +220,8 @@ func (cc *confChanger) step() error {
 // a non-nil err is an error from the core.
 func (cc *confChanger) advanceChange(c *confChange, st *raft.Status) (finished bool, err error) {
 	if st.Role == raft.Leader {
+		// The node that received the request may not have known that the ledger is protected, so
+		// the leader checks again.
 		if wait, rejection := cc.authorizeChange(c, st); wait || rejection != nil {
 			return rejection != nil, rejection
 		}
@@ -246,6 +248,7 @@ func (cc *confChanger) advanceChange(c *confChange, st *raft.Status) (finished b
 		// This node no longer leads. The requester sends the change to the new leader itself.
 		return true, errNotLeader
 	case c.Op == membership.Transfer && c.NodeID != 0 && st.Leader == c.NodeID:
+		// The requested node already leads, so there is nothing to forward.
 		return true, nil
 	case st.Leader != 0 && cc.raft.ticks >= c.resendAt:
 		// Forward the change, and repeat that in case the request or its response is lost. The
@@ -306,6 +309,8 @@ func (cc *confChanger) advanceTransfer(c *confChange, st *raft.Status) (finished
 		// request. The leadership has therefore moved, and must not be moved a second time.
 		return true, nil
 	case c.started && st.Transferee != 0:
+		// The transfer is in progress. If it succeeds, advanceChange finishes c on this node as a
+		// follower.
 		return false, nil
 	case c.started:
 		// The core has given the transfer up, and this node still leads.
@@ -315,6 +320,8 @@ func (cc *confChanger) advanceTransfer(c *confChange, st *raft.Status) (finished
 		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict,
 			Reason: "there is no other voter to transfer leadership to"}
 	case c.NodeID != 0 && !ok:
+		// A deposed leader's membership may be outdated, so this rejection and the next are
+		// confirmed first.
 		return cc.confirmOutcome(c, st, membership.Unknown(c.NodeID))
 	case c.NodeID != 0 && !st.Members.IsVoter(c.NodeID):
 		return cc.confirmOutcome(c, st, &nodeapi.ChangeError{Problem: nodeapi.Conflict,

@@ -16,6 +16,7 @@ import (
 func (cc *confChanger) proposeAutomatic() error {
 	st := cc.raft.core.Status()
 	if st.MembersPending || st.Role != raft.Leader {
+		// Raft allows one membership change at a time, and only the leader proposes it.
 		return nil
 	}
 
@@ -36,6 +37,7 @@ func (cc *confChanger) proposeAutomatic() error {
 	var replaced uint64
 	faults := cc.appends.reportedFaults(&st)
 	if target.Equal(st.Members) && cc.promoteAt <= cc.raft.ticks {
+		// Promotions and replacements are considered once per tick, and not on every turn.
 		cc.promoteAt = cc.raft.ticks + 1
 		target = cc.opts.MembershipPolicy.PromotedExcept(&st, faults)
 		if target.Equal(st.Members) {
@@ -64,6 +66,7 @@ func (cc *confChanger) proposeAutomatic() error {
 		cc.publisher.publish()
 		return nil
 	case isProposalPostponed(err), errors.Is(err, raft.ErrUnsupported):
+		// A later turn derives the change again. Returning the error would stop the node.
 		return nil
 	}
 	return err

@@ -68,6 +68,9 @@ func (d *readyDispatcher) dispatchReady() (dispatched bool, err error) {
 		for _, m := range rd.Messages {
 			d.net.Send(m)
 		}
+
+		// A Ready with only AfterSync messages is queued too, because those messages may depend on
+		// earlier writes that are not durable yet.
 		if rd.HardState != nil || len(rd.Entries) > 0 || len(rd.AfterSync) > 0 || rd.Install != nil {
 			d.disk.unpersistedBytes.Add(commandBytes(rd.Entries))
 			d.writer.push(rd)

@@ -207,6 +207,7 @@ func (l *raftLoop) step() (worked bool, err error) {
 // turn does the work of one step and reports whether there was any.
 func (l *raftLoop) turn() (worked bool, err error) {
 	if l.rebuilding.Load() {
+		// The node takes no part in Raft until it has rebuilt its state from its peers.
 		return false, nil
 	}
 
@@ -241,6 +242,7 @@ func (l *raftLoop) turn() (worked bool, err error) {
 	l.reads.push(l.batch.reads)
 	l.confChanger.addLocal(l.batch.changes)
 	if l.batch.connected {
+		// A network was attached, and does not know the peers yet.
 		l.peers.resendPeers()
 	}
 	l.batch.clear()
@@ -249,6 +251,9 @@ func (l *raftLoop) turn() (worked bool, err error) {
 	if err := l.reads.requestReadIndex(); err != nil {
 		return false, err
 	}
+
+	// A replica that has diverged must stop, instead of serving a state that differs from the
+	// others.
 	if err := l.checkDivergence(); err != nil {
 		return false, err
 	}

@@ -138,6 +138,7 @@ func (r *statusReporter) memberStatus(st *raft.Status, m raft.Member, own nodeap
 
 	out.Liveness, out.Version = r.detector.Liveness(m.ID, r.clock.reading().Wall)
 	if out.Liveness.State == nodeapi.Silent {
+		// If the member is overdue for automatic replacement, show what prevents it.
 		out.Detail = r.opts.MembershipPolicy.Obstacle(st, r.peers.evidence(st), m)
 		if out.Detail != "" {
 			out.Code = condition.Other
@@ -148,7 +149,9 @@ func (r *statusReporter) memberStatus(st *raft.Status, m raft.Member, own nodeap
 	if m.ID == r.opts.NodeID {
 		out.Version = r.opts.Version
 	} else if out.Level < membership.Level {
-		out.Version = "" // it was downgraded to a version that does not report one
+		// A binary below this level reports no version, so a recorded version predates a downgrade.
+		// An unknown level is 0, and hides the version too.
+		out.Version = ""
 	}
 
 	// A member shows one problem, and each of these replaces the ones before it.
@@ -158,6 +161,8 @@ func (r *statusReporter) memberStatus(st *raft.Status, m raft.Member, own nodeap
 			"level %d, but the cluster is at level %d; upgrade that node", out.Level, st.Members.Level)
 	}
 	if i := slices.IndexFunc(peers, func(p raft.PeerStatus) bool { return p.ID == m.ID }); i >= 0 && peers[i].Lost {
+		// The member has lost entries that it had acknowledged, as after a restore from an old
+		// copy.
 		out.Healthy, out.Code, out.Detail = false, condition.Rejected, rollbackReason(m.ID)
 	}
 	switch disk := r.leaderStatus.diskOf(m.ID); {

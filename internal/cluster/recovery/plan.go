@@ -146,7 +146,8 @@ func refusedError(format string, args ...any) error {
 }
 
 // planAlone plans a single-node cluster. The whole log is kept, because a leader may have
-// acknowledged any entry and no member is left to confirm it.
+// acknowledged any entry and no member is left to confirm it. listed indicates that the operator
+// gave addr, which then replaces the address in the log.
 func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Plan, error) {
 	id := s.Identity.NodeID
 	p := &Plan{ClusterID: fresh.String(), Alone: true, Members: []bootstrap.InitialMember{{NodeID: id, RaftAddr: addr}}}
@@ -165,7 +166,7 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 		return nil, refusedError("the index or term limit is reached: no entry can follow entry %d of term %d", s.Last, s.Term)
 	}
 
-	// The last quorums did not include such a directory, so it may lack acknowledged writes.
+	// The last quorums need not have included such a directory, so it may lack acknowledged writes.
 	switch {
 	case !known:
 		p.Notes = append(p.Notes, fmt.Sprintf("node %d was removed from the cluster, or was never a member: writes made without this node are missing",

@@ -47,6 +47,8 @@ func replayWith(fsys vfs.FS, dir string, cold ledger.Cold) (*Survivor, *ledger.L
 func (s *Survivor) replayLog(fsys vfs.FS, dir string, cold ledger.Cold) (*ledger.Ledger, error) {
 	l, err := ledger.Open(ledger.Options{FS: readOnlyFS{fsys}, Dir: dir, ClusterID: s.Identity.LedgerID(), Origin: s.Identity.Origin, Cold: cold, Manual: true})
 	if isCold(err) || errors.Is(err, errReadOnly) || errors.Is(err, errStoreOffline) {
+		// Open needed the object store, or a write to the directory, which is read-only here.
+		// Neither shows that the directory is corrupt, so the replay is skipped instead of failing.
 		s.Unread = "a segment's meta tail is only in the object store"
 		return nil, nil
 	}

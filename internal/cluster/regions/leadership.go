@@ -96,7 +96,8 @@ func (m *Monitor) canLead(st *raft.Status, self Self) bool {
 // chooseTransferee returns the voter that should receive leadership now, if any.
 func (m *Monitor) chooseTransferee(st *raft.Status) (to raft.Member) {
 	// A voter must stay ready for a while, so that a flapping link does not move the leadership
-	// back and forth.
+	// back and forth. Writes pause until the transferee has caught up, so a lagging voter is not
+	// ready. A lag that is only a lower bound (atLeast) may be of any size.
 	for _, r := range m.survey.rows {
 		if f, told := m.lead.followers[r.id]; told {
 			p := peerOf(st, r.id)
@@ -110,6 +111,8 @@ func (m *Monitor) chooseTransferee(st *raft.Status) (to raft.Member) {
 		}
 	}
 
+	// A draining leader is giving up its leadership anyway. A transfer or a membership change in
+	// progress finishes first.
 	isChanging := m.draining || st.Transferee != 0 || st.MembersPending
 
 	// held is the time for which an operator's choice of the leader still stands. The backoff grows

@@ -172,6 +172,7 @@ func (in *inbound) readFrames(conn net.Conn, out, back salt) error {
 		lim[kindSecret] = MaxSecretBytes
 	}
 	if t.o.Level >= levelRegions {
+		// A peer may switch to compression only with a node that announces this level.
 		lim[kindCompress] = 0
 	}
 
@@ -182,6 +183,7 @@ func (in *inbound) readFrames(conn net.Conn, out, back salt) error {
 			// dead without these pongs.
 			if within && time.Since(shown) >= t.o.Keepalive/5 {
 				if from.class == Entries {
+					// The node has no complete message yet, and must not take the peer for silent.
 					t.notifyMoving(from.from)
 				}
 				if err := pong(); err != nil {
@@ -201,6 +203,9 @@ func (in *inbound) readFrames(conn net.Conn, out, back salt) error {
 		in.received.Add(1)
 
 		if k == kindPing || k == kindReplyOnlyPing {
+			// The kind of ping indicates whether the sender considers this node a member. If it
+			// does, the sender is kept as a peer, so that it gets replies even if this node does
+			// not list it.
 			if err := in.setCountsUs(k == kindPing); errors.Is(err, ErrClosed) {
 				return err // on other errors the peer gets no replies, and retries with its next ping
 			}

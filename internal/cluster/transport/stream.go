@@ -236,13 +236,15 @@ func (s *stream) isConnected() bool {
 	return s.connected
 }
 
-// recordDisconnect records why there is no connection, and logs the reason if it is new.
+// recordDisconnect records why there is no connection, and logs the reason. Repeated reasons are
+// rate-limited, except for the loss of a connection that has lasted.
 func (s *stream) recordDisconnect(addr string, err error, lasted bool) {
 	s.mu.Lock()
 	was := s.connected
 	s.connected, s.link, s.lastErr = false, nil, err
 	s.mu.Unlock()
 	if was {
+		// Frames in flight may have been lost. A failed dial had none, and is not reported.
 		s.breaks.Add(1)
 		s.t.notifyBroken(s.id, s.class)
 	}
@@ -251,7 +253,9 @@ func (s *stream) recordDisconnect(addr string, err error, lasted bool) {
 	switch {
 	case errors.As(err, &no):
 		s.t.metrics.countRejection(no)
-		// The node needs these reasons, which can mean that it was removed or is a copy.
+		// The node needs these reasons, which can mean that it was removed or is a copy. This
+		// node's own rejection of a peer says nothing about its membership, so OnRejected requires
+		// byPeer.
 		if no.byPeer && (no.reason == rejectedAdmit || no.reason == rejectedCluster) && s.t.o.OnRejected != nil {
 			s.t.o.OnRejected(s.id, no.text)
 		}
