@@ -51,7 +51,7 @@ func (o *FinderOptions) beaconRoutes(links []link) (routes []route) {
 		own := l.prefix.Addr()
 		hasBound := slices.ContainsFunc(links, func(x link) bool { return x.index == l.index && x.prefix.Contains(bound) })
 		// A beacon announces the raft address, which nodes on another interface may be unable to
-		// reach.
+		// reach. Beacons on loopback are only for nodes that listen on loopback; others ignore them.
 		if own.IsLoopback() != bound.IsLoopback() || (!bound.IsUnspecified() && !hasBound) {
 			continue
 		}

@@ -163,9 +163,10 @@ func (s *survey) makeDecision(r Request) (d *identity.Decision, overruled []stri
 	// As in Paxos, a decision that any member has accepted may be final, so it is proposed again.
 	d = s.acceptedDecision()
 
-	// Without a majority of each electorate, two attempts could create two clusters. The
-	// electorates are the current one and those that a leader has declared. An abort is checked
-	// against the current one alone.
+	// Without a majority of the current electorate, two attempts could create two clusters. Without
+	// a majority of each electorate that a leader has declared, that leader could still hold a
+	// lease and accept writes beside the new cluster (see electorate.go). An abort creates no
+	// cluster, so it needs only the first majority.
 	objections := []string{s.majorityShortfall(s.respondingMembers())}
 	if objections[0] == "" && !r.Abort {
 		objections[0] = s.declaredShortfall()
@@ -203,6 +204,8 @@ func (s *survey) makeDecision(r Request) (d *identity.Decision, overruled []stri
 	if gone := s.members.withIDs(r.Survivors).without(survivors); len(gone) > 0 {
 		return nil, nil, interruptedError("no longer getting a response from %s, which the plan relies on", gone)
 	}
+
+	// Only the survivors in the chosen region become voters, and the new cluster needs at least one.
 	if len(survivors.inRegion(r.Region)) == 0 {
 		return nil, nil, conflictError("no member of region %q is participating; choose another region with --to", r.Region)
 	}

@@ -211,8 +211,8 @@ func (l *raftLoop) turn() (worked bool, err error) {
 		return false, nil
 	}
 
-	// Give the core everything that has arrived. A halted member must withdraw before the core sees
-	// a message.
+	// Give the core everything that has arrived. A member that is fenced, or promised to a failover,
+	// withdraws first. Otherwise it could still vote or acknowledge entries in its former cluster.
 	l.inbox.swap(&l.batch)
 	worked = !l.batch.isEmpty()
 	l.withdrawIfHalted()
@@ -224,8 +224,8 @@ func (l *raftLoop) turn() (worked bool, err error) {
 		return false, err
 	}
 
-	// The failover gate uses the published role. Publish a new leader's role now, so that the gate
-	// also applies to its first requests.
+	// failover.Agent.Admit holds back writes only if the published role is leader. Publish a new
+	// leader's role now, or its first writes would skip the check that no failover has replaced it.
 	if l.raft.core.SoftState().Role == raft.Leader && l.publisher.status.Load().Role != raft.Leader {
 		l.publisher.publish()
 	}

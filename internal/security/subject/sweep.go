@@ -47,8 +47,11 @@ func (k *Keys) sweep(ctx context.Context, recordsExpiries bool) (result SweepRes
 	if err != nil {
 		return result, err
 	}
+
+	// Only the store's owner may stop following orders: otherwise another cluster could add an order
+	// after the listing, and this one would ignore it. KeptUntil fails unless this is the owner.
 	_, notOwned := k.owner.KeptUntil(time.Time{})
-	isFinal := follows && notOwned == nil // no other cluster can add an order after the listing
+	isFinal := follows && notOwned == nil
 
 	var denied error // does not keep the ledger from recording the erasures of other subjects
 	var expiries []lostExpiry
@@ -64,6 +67,7 @@ func (k *Keys) sweep(ctx context.Context, recordsExpiries bool) (result SweepRes
 		}
 	}
 
+	// A sweep that leaves expiries to a later one is incomplete, and must not write the marker below.
 	if len(expiries) > 0 && !recordsExpiries {
 		return result, denied
 	}
@@ -131,6 +135,8 @@ func (k *Keys) sweepSubject(ctx context.Context, v *inventory, result *SweepResu
 		result.Live++
 	}
 
+	// The tombstone of erasure.PeriodMarker looks like an expiry, but closes a period. It does not
+	// wait for a batch: until the ledger records it, new values get keys of that closed period.
 	tombstone := erasure.Status{Erased: v.destroyed}
 	hasOnlyExpired := tombstone.HasOnlyExpired() && !v.subject.IsRetentionMarker()
 	hasKeysToDestroy := len(v.keys) > 0 && tombstone.IsErased(v.keys[0])
@@ -142,6 +148,7 @@ func (k *Keys) sweepSubject(ctx context.Context, v *inventory, result *SweepResu
 	case v.destroyed > s.Erased:
 		// The ledger lacks an erasure, as after its restore.
 		if _, err = k.Replay(ctx, v.subject, tombstone); errors.Is(err, ErrHold) {
+			// A legal hold blocks this erasure only. The count keeps sweep from writing its marker.
 			result.Held++
 			return nil
 		}

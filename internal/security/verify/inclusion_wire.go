@@ -60,8 +60,9 @@ type wireProof struct {
 }
 
 // ParseProof parses a proof document. It ignores unknown fields but is otherwise strict: every
-// known field must be present (segment may be null), hex must be lower case, base64 must be
-// canonical, and sizes must be within those of a real proof. Errors are of type *ProofError.
+// known field must be present, hex must be lower case, base64 must be canonical, and sizes must be
+// within those of a real proof. The key is in either key or key_b64, and segment may be null or
+// absent. Errors are of type *ProofError.
 // See "JSON" and "Inclusion" in docs/reference/format/verifier.md.
 func ParseProof(data []byte) (*Proof, error) {
 	if len(data) > MaxProofBytes {
