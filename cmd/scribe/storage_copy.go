@@ -35,9 +35,11 @@ s3://bucket/prefix, dir:/path or a directory. A directory stores objects in a
 different format than a bucket, so files copied with other tools are not
 readable.
 
-Every object is checked against its SHA-256 and read back. Objects that already
-exist are skipped, so you can resume an interrupted copy by running it again. A
-publication becomes visible at TO only once all of it is there. The command
+Every copied object is checked against its SHA-256 and read back. Objects that
+already exist at TO are skipped, so you can resume an interrupted copy by
+running it again. To verify those too, run scribe fsck --bucket TO.
+
+A publication becomes visible at TO only once all of it is there. The command
 fails if TO belongs to another ledger or is newer than FROM. It does not copy
 the subject keys of a backup; for a second whole backup, run scribe backup.
 

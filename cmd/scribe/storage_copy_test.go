@@ -106,6 +106,7 @@ func TestTierCopyOfLostObject(t *testing.T) {
 		"full tile":    func(*archive.Published) string { return objstore.TileName(merkle.Tile{Width: merkle.TileWidth}) },
 		"partial tile": func(p *archive.Published) string { return objstore.TileName(archive.PartialTiles(p.State.TreeSize)[0]) },
 		"segment":      func(p *archive.Published) string { return p.State.Segments[0].Object.Name },
+		"latest":       func(*archive.Published) string { return objstore.LatestName },
 		"manifest":     func(p *archive.Published) string { return p.Name },
 		"checkpoint":   func(p *archive.Published) string { return objstore.CheckpointNameAt(p.State.TreeSize) },
 	} {

@@ -38,6 +38,8 @@ type copier struct {
 	from, to objstore.Store
 	lists    map[string]tlog.Descriptor // the segments that latest references, by their digest lists' names
 	window   Window                     // of latest
+	// isLatestLost indicates that the source has published, but no longer has its "latest" object.
+	isLatestLost bool
 
 	mu   sync.Mutex                 // guards the fields below
 	need map[string]manifest.Object // segment objects referenced by latest and not yet copied
@@ -87,7 +89,8 @@ const maxCopyErrors = 100
 // continues with the newer publication.
 //
 // An error means that the copy cannot continue: a store is failing, the source has no archive or has
-// lost its manifest or a segment, or the target has a newer archive or another ledger's.
+// lost its manifest or a segment, or the target has a newer archive or another ledger's. If the source
+// has lost "latest", that is an error if the target has a publication, and a failed object otherwise.
 func Copy(ctx context.Context, from, to objstore.Store, opts CopyOptions) (result *Copied, err error) {
 	var earlier Copied // the uploads for the publications that were swept
 	err = Follow(ctx, from, func() error {
@@ -129,6 +132,12 @@ func (c *copier) copyPublication(ctx context.Context) (*Copied, error) {
 	}
 	if c.SegmentsOnly {
 		c.result.Published = now
+	}
+	if c.isLatestLost {
+		// The other objects are still worth saving.
+		if err := c.recordFailure(objstore.LatestName, c.lostError(objstore.LatestName)); err != nil {
+			return nil, err
+		}
 	}
 	if err := c.copyObjects(ctx); err != nil {
 		return nil, err
@@ -234,7 +243,7 @@ func (c *copier) readIdentity(ctx context.Context) (Identity, error) {
 func (c *copier) readNeeded(ctx context.Context) (Latest, error) {
 	c.need = make(map[string]manifest.Object)
 	c.lists = make(map[string]tlog.Descriptor)
-	latest, err := ReadLatest(ctx, c.from)
+	latest, err := c.readSourceLatest(ctx)
 	if errors.Is(err, ErrNothingPublished) {
 		return Latest{}, nil
 	}
@@ -267,6 +276,50 @@ func (c *copier) readNeeded(ctx context.Context) (Latest, error) {
 	return latest, nil
 }
 
+// readSourceLatest is ReadLatest for the source. It also sets c.isLatestLost.
+func (c *copier) readSourceLatest(ctx context.Context) (Latest, error) {
+	c.isLatestLost = false
+	latest, missing := ReadLatest(ctx, c.from)
+	if !errors.Is(missing, ErrNothingPublished) {
+		return latest, missing
+	}
+
+	hasPublished, err := hasCompletedPublication(ctx, c.from)
+	if err != nil {
+		return Latest{}, err
+	}
+	if !hasPublished {
+		return Latest{}, missing
+	}
+
+	// The first publication may have completed since the first read.
+	latest, err = ReadLatest(ctx, c.from)
+	c.isLatestLost = errors.Is(err, ErrNothingPublished)
+	return latest, err
+}
+
+// hasCompletedPublication reports whether s has a manifest and the checkpoint pointer. A manifest
+// alone, which fsck reports, does not prove that "latest" has existed: Publish writes the manifest
+// before "latest", and only the checkpoint pointer after it.
+func hasCompletedPublication(ctx context.Context, s objstore.Store) (bool, error) {
+	_, err := s.Head(ctx, objstore.CheckpointName)
+	if errors.Is(err, objstore.ErrNotFound) {
+		return false, nil
+	}
+	if err != nil && !isCorruption(err) { // a corrupt pointer has been written, too
+		return false, storeError(s, "look for "+objstore.CheckpointName, err)
+	}
+
+	hasManifest := false
+	err = forEachObject(ctx, s, objstore.ManifestPrefix, "", func(name string) error {
+		if _, err := objstore.ParseManifestName(name); err == nil {
+			hasManifest = true
+		}
+		return nil
+	})
+	return hasManifest, err
+}
+
 // readTarget returns the target's "latest" object and its ETag. It returns an error if that object
 // is newer than the source's, which means that a cluster is publishing to the target.
 func (c *copier) readTarget(ctx context.Context, latest *Latest) (now Latest, etag string, err error) {
@@ -279,6 +332,10 @@ func (c *copier) readTarget(ctx context.Context, latest *Latest) (now Latest, et
 	}
 	if err != nil {
 		return now, etag, err
+	}
+	if c.isLatestLost {
+		// Without the source's version, it is unknown whether the target is newer.
+		return now, etag, c.lostError(objstore.LatestName)
 	}
 	if now != *latest && now.Version >= latest.Version {
 		return now, etag, fmt.Errorf("%w: %s is at published version %d and %s is at %d; check that source and target are not swapped", ErrBehind,

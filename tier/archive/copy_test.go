@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/storage/readonly/buckettest"
@@ -246,6 +247,107 @@ func TestCopyKeepsTileThatSourceHasLost(t *testing.T) {
 	if len(sum.Failed) != 0 || sum.Published.TreeSize != size {
 		t.Errorf("%+v", sum)
 	}
+}
+
+// TestCopyOfLostLatest checks that the loss is reported, and that the other objects are still saved.
+func TestCopyOfLostLatest(t *testing.T) {
+	from, _ := newArchive(t, objstore.MemOptions{})
+	earlier := newDirStore(t)
+	_, err := runCopy(t, from, earlier)
+	testkit.NoError(t, err)
+	testkit.NoError(t, from.Delete(t.Context(), objstore.LatestName))
+
+	to := newDirStore(t)
+	sum, err := runCopy(t, from, to)
+	testkit.NoError(t, err)
+	isReported := len(sum.Failed) == 1 && sum.Failed[0].Object == objstore.LatestName && vfs.IsCorrupt(sum.Failed[0].Err)
+	if !isReported || mustRead(t, to) != 0 {
+		t.Errorf("%+v", sum)
+	}
+	// all but the checkpoint pointer
+	if had, has := len(contents(t, from)), len(contents(t, to)); has != had-1 {
+		t.Errorf("%d of %d objects are there", has, had)
+	}
+
+	if _, err := runCopy(t, from, earlier); !vfs.IsCorrupt(err) {
+		t.Errorf("a target that has a publication: %v", err)
+	}
+
+	sum, err = runCopyWith(t, from, newDirStore(t), archive.CopyOptions{SegmentsOnly: true})
+	if err != nil || len(sum.Failed) != 0 {
+		t.Errorf("only the segments: %+v, %v", sum, err)
+	}
+}
+
+// TestCopyDuringFirstPublication copies an archive before each write of its first publication.
+func TestCopyDuringFirstPublication(t *testing.T) {
+	from := objstore.NewMem(objstore.MemOptions{})
+	source := &observedStore{Store: from}
+	w := buckettest.New(t, source, buckettest.Options{})
+	w.Fill(300)
+
+	var written []string
+	source.beforePut = func(key string) {
+		if _, err := archive.ReadIdentity(t.Context(), from); errors.Is(err, objstore.ErrNotFound) {
+			return // the store is no archive yet
+		}
+		written = append(written, key)
+		sum, err := runCopy(t, from, newDirStore(t))
+		if err != nil || len(sum.Failed) != 0 {
+			t.Errorf("before %s: %+v, %v", key, sum, err)
+		}
+	}
+	w.Publish()
+	if !slices.Contains(written, objstore.LatestName) {
+		t.Errorf("no copy ran between the manifest and latest: %q", written)
+	}
+}
+
+// TestCopyOvertakenByFirstPublication completes the first publication after the copy has missed latest.
+func TestCopyOvertakenByFirstPublication(t *testing.T) {
+	from := objstore.NewMem(objstore.MemOptions{})
+	w := buckettest.New(t, from, buckettest.Options{})
+	w.Fill(300)
+	w.Publish()
+	for _, pointer := range []string{objstore.CheckpointName, objstore.LatestName} {
+		testkit.NoError(t, from.Delete(t.Context(), pointer))
+	}
+
+	source := &observedStore{Store: from}
+	source.beforeHead = func(key string) {
+		if key == objstore.CheckpointName {
+			w.Publish()
+		}
+	}
+	sum, err := runCopy(t, source, newDirStore(t))
+	if err != nil || len(sum.Failed) != 0 || sum.Published.Version != 1 {
+		t.Errorf("%+v, %v", sum, err)
+	}
+}
+
+// observedStore calls its hooks, if set, one at a time.
+type observedStore struct {
+	objstore.Store
+	mu                    sync.Mutex
+	beforePut, beforeHead func(key string)
+}
+
+func (s *observedStore) callHook(hook func(string), key string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if hook != nil {
+		hook(key)
+	}
+}
+
+func (s *observedStore) Head(ctx context.Context, key string) (objstore.Object, error) {
+	s.callHook(s.beforeHead, key)
+	return s.Store.Head(ctx, key)
+}
+
+func (s *observedStore) Put(ctx context.Context, key string, body objstore.Body, o objstore.PutOptions) (objstore.Object, error) {
+	s.callHook(s.beforePut, key)
+	return s.Store.Put(ctx, key, body, o)
 }
 
 // vanishingStore lists an object that no longer exists.
