@@ -42,7 +42,8 @@ func (in *inspector) classifyNames(names []string) (ids []uint64, origin bool) {
 			in.out.Spares = append(in.out.Spares, name)
 		} else if name == originName {
 			origin = true
-		} else if name != originName+".tmp" {
+		} else if name != originName+".tmp" && name != copyMarkName {
+			// The mark of a copy is not foreign, because fsck advises moving foreign files away.
 			in.out.Foreign = append(in.out.Foreign, name)
 		}
 	}

@@ -36,6 +36,7 @@ type Log struct {
 	countsNames atomic.Bool // the file system has reported that a file has a name
 	// hasUnstableNumbers indicates that the file system has given one file two inode numbers.
 	hasUnstableNumbers atomic.Bool
+	markCopyOnce       sync.Once
 
 	prepareMu    sync.Mutex // serializes Prepare
 	appendMu     sync.Mutex // held during Append, Reset and Close; guards buf and batchEntries

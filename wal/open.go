@@ -14,7 +14,8 @@ import (
 // whose header records where the old file ends. On a full disk it reuses the existing files.
 //
 // Open returns a *vfs.CorruptError if acknowledged bytes are corrupt or missing, and an *OwnerError
-// if the log belongs to another member. In both cases the files are left unchanged.
+// if the log belongs to another member. In both cases the files are left unchanged. Open also
+// rejects a copy that has replaced the log while it was open (see CheckPath).
 //
 // The caller must ensure that no other process or Log has the directory open.
 func Open(o Options) (*Log, error) {
@@ -40,6 +41,8 @@ type listing struct {
 	logs   []uint64 // ascending
 	spares []uint64
 	origin bool
+
+	hasCopyMark bool
 }
 
 func (l *Log) listDir() (ls listing, err error) {
@@ -55,6 +58,8 @@ func (l *Log) listDir() (ls listing, err error) {
 			l.spares.next = max(l.spares.next, n)
 		} else if name == originName {
 			ls.origin = true
+		} else if name == copyMarkName {
+			ls.hasCopyMark = true
 		} else if name != originName+".tmp" {
 			// The origin's temporary file is exempt. A crash in vfs.WriteFileAtomic can leave it
 			// behind, and the next write overwrites it.
@@ -85,6 +90,11 @@ func (l *Log) recoverFiles() error {
 	if err != nil {
 		return err
 	}
+	if ls.hasCopyMark {
+		if err := l.checkCopyMark(); err != nil {
+			return err
+		}
+	}
 	if ls.origin {
 		if err := l.readOrigin(); err != nil {
 			return err
@@ -96,6 +106,11 @@ func (l *Log) recoverFiles() error {
 	}
 	if err := l.openFiles(used); err != nil {
 		return err
+	}
+	if ls.hasCopyMark {
+		if err := l.removeCopyMark(); err != nil {
+			return err
+		}
 	}
 	if err := l.loadSpares(trimmed, ls.spares); err != nil {
 		return err

@@ -17,8 +17,8 @@ const comparedBytes = 32
 
 // CheckPath poisons the log if another file or another log has taken the place of the file that it appends
 // to, as when a copy replaces the directory. The next Open would not find the appends since that copy was made.
-// The error then wraps ErrPoisoned. Any other error means that the path cannot be looked up, and leaves the
-// log usable. CheckPath is safe for concurrent use.
+// The error then wraps ErrPoisoned, and the copy is marked so that Open rejects it. Any other error means
+// that the path cannot be looked up, and leaves the log usable. CheckPath is safe for concurrent use.
 //
 // Different inode numbers only raise the suspicion, because some file systems change the number of a file.
 // The log is poisoned only if the file at the path lacks a durable batch.
@@ -58,6 +58,9 @@ func (l *Log) checkPathForRoll(f *logFile, probe prober) error {
 	case isReplaced:
 		return l.poisonAsReplaced(f)
 	case errors.Is(err, fs.ErrNotExist):
+		if l.hasLogFilesAtPath() {
+			l.markCopy(f) // The copy is older than f.
+		}
 		return l.poison(fmt.Errorf("the log file %s was moved or deleted while this node was running, so the log cannot "+
 			"start its next file; %s", f.path, replacedAdvice))
 	}
@@ -66,7 +69,9 @@ func (l *Log) checkPathForRoll(f *logFile, probe prober) error {
 
 const replacedAdvice = "move the original back before you start the node, because a copy lacks the writes since it was made"
 
+// poisonAsReplaced marks the copy first, because the process may exit as soon as the log is poisoned.
 func (l *Log) poisonAsReplaced(f *logFile) error {
+	l.markCopy(f)
 	return l.poison(fmt.Errorf("the log file %s was replaced by another file while this node was running; %s", f.path, replacedAdvice))
 }
 
@@ -137,17 +142,29 @@ func (l *Log) appendProbeLocked(f *logFile) (bool, error) {
 
 // hasLastBatchAtPath reports whether the file at the path of f has the end of the last durable batch.
 func (l *Log) hasLastBatchAtPath(f *logFile) (bool, error) {
-	l.mu.RLock()
-	at := f.batchEnd - comparedBytes
-	l.mu.RUnlock()
-
-	var own, found [comparedBytes]byte
-	if _, err := f.file.ReadAt(own[:], at); err != nil {
+	at, own, err := l.readLastBatchEnd(f)
+	if err != nil {
 		return false, err
 	}
 
 	// Opening the file after the batch's sync makes a network file system show that batch.
-	other, err := l.opts.FS.Open(f.path)
+	return l.hasBytesAt(f.path, at, own)
+}
+
+// readLastBatchEnd returns the final bytes of the last durable batch of f, and their offset.
+func (l *Log) readLastBatchEnd(f *logFile) (at int64, end []byte, err error) {
+	l.mu.RLock()
+	at = f.batchEnd - comparedBytes
+	l.mu.RUnlock()
+
+	end = make([]byte, comparedBytes)
+	_, err = f.file.ReadAt(end, at)
+	return at, end, err
+}
+
+// hasBytesAt reports whether the named file has the wanted bytes at an offset.
+func (l *Log) hasBytesAt(name string, at int64, want []byte) (bool, error) {
+	other, err := l.opts.FS.Open(name)
 	if err != nil {
 		return false, err
 	}
@@ -157,8 +174,9 @@ func (l *Log) hasLastBatchAtPath(f *logFile) (bool, error) {
 	if err := other.DropCache(); err != nil {
 		return false, err
 	}
-	if _, err := other.ReadAt(found[:], at); err != nil && !errors.Is(err, io.EOF) {
+	found := make([]byte, len(want))
+	if _, err := other.ReadAt(found, at); err != nil && !errors.Is(err, io.EOF) {
 		return false, err
 	}
-	return bytes.Equal(own[:], found[:]), nil
+	return bytes.Equal(want, found), nil
 }

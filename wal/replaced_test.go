@@ -45,6 +45,24 @@ func replaceByCopy(t *testing.T, dir string) {
 	testkit.NoError(t, os.CopyFS(dir, os.DirFS(dir+".old")))
 }
 
+// checkRejectedAsCopy checks that Open rejects the log in dir, and that a rejection leaves the mark.
+func checkRejectedAsCopy(t *testing.T, dir string) {
+	t.Helper()
+	for range 2 {
+		_, err := Open(Options{FS: vfs.NewOS(), Dir: dir})
+		if err == nil || !strings.Contains(err.Error(), "is a copy that replaced the original") {
+			t.Fatalf("Open of the copy: %v", err)
+		}
+	}
+}
+
+func checkUnmarked(t *testing.T, dir string) {
+	t.Helper()
+	if _, err := os.Stat(filepath.Join(dir, copyMarkName)); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("%s is marked as a copy: %v", dir, err)
+	}
+}
+
 func TestCheckPathFindsTheCopyOfAnIdleLog(t *testing.T) {
 	dir, hard := filepath.Join(t.TempDir(), "wal"), raft.HardState{Term: 1, Vote: 1}
 	l := openAt(t, vfs.NewOS(), dir)
@@ -60,6 +78,14 @@ func TestCheckPathFindsTheCopyOfAnIdleLog(t *testing.T) {
 	}
 
 	l.Close()
+	if _, err := Open(Options{FS: vfs.NewOS(), Dir: dir, Owner: Owner{Node: 9}}); err == nil {
+		t.Error("another owner opens the copy")
+	}
+	checkRejectedAsCopy(t, dir)
+	testkit.NoError(t, os.Truncate(filepath.Join(dir, copyMarkName), 0))
+	checkRejectedAsCopy(t, dir)
+
+	checkUnmarked(t, dir+".old")
 	original := openAt(t, vfs.NewOS(), dir+".old")
 	if original.LastIndex() != 3 || original.HardState() != hard {
 		t.Errorf("the original has %d entries and %+v", original.LastIndex(), original.HardState())
@@ -76,6 +102,8 @@ func TestCheckPathLeavesARenamedLogUsable(t *testing.T) {
 		t.Errorf("CheckPath: %v", err)
 	}
 	mustAppend(t, l, nil, makeEntries(4, 1, 1, 10))
+	checkUnmarked(t, dir)
+	checkUnmarked(t, dir+".old")
 }
 
 func TestCheckPathWithUnstableInodeNumbers(t *testing.T) {
@@ -91,6 +119,7 @@ func TestCheckPathWithUnstableInodeNumbers(t *testing.T) {
 	if l.activeFile().end != end {
 		t.Error("a check has appended to the log again")
 	}
+	checkUnmarked(t, dir)
 
 	// The next append shows a copy on such a file system too.
 	replaceByCopy(t, dir)
@@ -134,6 +163,12 @@ func TestLogDoesNotContinueInACopy(t *testing.T) {
 			}
 
 			l.Close()
+			if name == "nothing" {
+				checkUnmarked(t, dir)
+			} else {
+				checkRejectedAsCopy(t, dir)
+			}
+			checkUnmarked(t, dir+".old")
 			if got := openAt(t, vfs.NewOS(), dir+".old").LastIndex(); got != last {
 				t.Errorf("the original has %d entries, want %d", got, last)
 			}
@@ -160,12 +195,14 @@ func TestCopyArrivesWhileTheLogStartsAFile(t *testing.T) {
 	fillFile(t, l, 5000)
 
 	fsys.swap = func() {
+		fsys.swap = func() {} // Marking the copy renames a file too.
 		testkit.NoError(t, os.Rename(dir, dir+".old"))
 		testkit.NoError(t, os.Rename(dir+".copy", dir))
 	}
 	if err := l.Append(nil, makeEntries(l.LastIndex()+1, 1, 1, 5000)); !errors.Is(err, ErrPoisoned) {
 		t.Errorf("Append: %v", err)
 	}
+	checkRejectedAsCopy(t, dir)
 }
 
 func TestCheckPathFindsACopyFromBeforeTheActiveFile(t *testing.T) {
@@ -186,6 +223,85 @@ func TestCheckPathFindsACopyFromBeforeTheActiveFile(t *testing.T) {
 	if err := l.CheckPath(); !errors.Is(err, ErrPoisoned) {
 		t.Errorf("CheckPath with the copy: %v", err)
 	}
+	checkRejectedAsCopy(t, dir)
+}
+
+func TestRollMarksACopyFromBeforeTheActiveFile(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "wal")
+	l := openAt(t, vfs.NewOS(), dir)
+	fillFile(t, l, 5000)
+	testkit.NoError(t, os.CopyFS(dir+".copy", os.DirFS(dir)))
+	mustAppend(t, l, nil, makeEntries(l.LastIndex()+1, 1, 1, 5000))
+	fillFile(t, l, 5000)
+
+	testkit.NoError(t, os.Rename(dir, dir+".old"))
+	testkit.NoError(t, os.Rename(dir+".copy", dir))
+	if err := l.Append(nil, makeEntries(l.LastIndex()+1, 1, 1, 5000)); !errors.Is(err, ErrPoisoned) {
+		t.Errorf("Append: %v", err)
+	}
+	checkRejectedAsCopy(t, dir)
+}
+
+// A markingFS calls beforeMark before it creates the mark of a copy, and fails with its error.
+type markingFS struct {
+	vfs.FS
+	beforeMark func() error
+}
+
+func (m markingFS) Create(name string) (vfs.File, error) {
+	if strings.HasPrefix(filepath.Base(name), copyMarkName) {
+		if err := m.beforeMark(); err != nil {
+			return nil, err
+		}
+	}
+	return m.FS.Create(name)
+}
+
+func TestLogStopsAndOpensIfTheMarkMissesTheCopy(t *testing.T) {
+	moveBack := func(dir string) error { return errors.Join(os.Rename(dir, dir+".copy"), os.Rename(dir+".old", dir)) }
+	cases := map[string]func(dir string) error{
+		"the original returns first": moveBack,
+		"the mark fails":             func(dir string) error { return errors.Join(moveBack(dir), fs.ErrPermission) },
+	}
+	for name, beforeMark := range cases {
+		t.Run(name, func(t *testing.T) {
+			dir := filepath.Join(t.TempDir(), "wal")
+			l := openAt(t, markingFS{vfs.NewOS(), func() error { return beforeMark(dir) }}, dir)
+			mustAppend(t, l, nil, makeEntries(1, 3, 1, 10))
+
+			replaceByCopy(t, dir)
+			if err := l.CheckPath(); !errors.Is(err, ErrPoisoned) {
+				t.Fatalf("CheckPath: %v", err)
+			}
+			l.Close()
+
+			testkit.NoError(t, vfs.NewOS().SyncDir(dir+".copy")) // This fails unless the original is back.
+			if got := openAt(t, vfs.NewOS(), dir).LastIndex(); got != 3 {
+				t.Errorf("the original has %d entries", got)
+			}
+			checkUnmarked(t, dir)
+		})
+	}
+}
+
+func TestAnotherMembersLogIsNoCopy(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "wal")
+	l := openAt(t, vfs.NewOS(), dir)
+	mustAppend(t, l, nil, makeEntries(1, 3, 1, 10))
+
+	opts := Options{FS: vfs.NewOS(), Dir: dir, FileBytes: 1 << 16, Owner: Owner{Node: 9}}
+	testkit.NoError(t, os.Rename(dir, dir+".old"))
+	other, err := Open(opts)
+	testkit.NoError(t, err)
+	testkit.NoError(t, other.Close())
+	if err := l.CheckPath(); !errors.Is(err, ErrPoisoned) {
+		t.Fatalf("CheckPath: %v", err)
+	}
+
+	other, err = Open(opts)
+	testkit.NoError(t, err)
+	testkit.NoError(t, other.Close())
+	checkUnmarked(t, dir)
 }
 
 // A listingFS calls beforeList before it lists a directory.
