@@ -37,7 +37,8 @@ type Step struct {
 	// directory must therefore not bootstrap.
 	Member uint64
 	// Replaced lists the members that have lost the directories named in the agreement. It is set
-	// only if too few of those directories remain to start the cluster.
+	// only if the cluster cannot start: too few of those directories remain, or one of them holds
+	// another agreement.
 	Replaced []uint64
 	// Waits lists the members that have not yet confirmed that they are empty, or that they agree.
 	Waits []uint64
@@ -88,7 +89,7 @@ func (p Plan) findAgreement(self uint64, s State, responses map[uint64]Response)
 // checkStart decides whether the agreed cluster may start.
 func (p Plan) checkStart(self uint64, s State, responses map[uint64]Response) (step Step) {
 	cluster := p.Cluster(s.Agreed)
-	var replaced []uint64
+	var replaced, disputed []uint64
 	for i, f := range p.Members {
 		a, ok := responses[f.NodeID]
 		switch {
@@ -99,15 +100,31 @@ func (p Plan) checkStart(self uint64, s State, responses map[uint64]Response) (s
 			return Step{Begin: true} // the peer started only after all members knew the agreement
 		case a.Instance != s.Agreed[i]:
 			replaced = append(replaced, f.NodeID)
+		case len(a.Agreed) == len(s.Agreed) && !slices.Equal(a.Agreed, s.Agreed):
+			disputed = p.membersThatDiffer(s.Agreed, a.Agreed)
 		case !slices.Equal(a.Agreed, s.Agreed):
 			step.Waits = append(step.Waits, f.NodeID)
 		}
 	}
 	switch {
+	case len(disputed) > 0:
+		// The first member has lost its directory, and its next one has made a second agreement. Each
+		// needs a member that holds the other, so waiting would never end.
+		return Step{Replaced: disputed}
 	case len(p.Members)-len(replaced) < len(p.Members)/2+1:
 		return Step{Replaced: replaced}
 	case len(step.Waits) > 0:
 		return step
 	}
 	return Step{Begin: true}
+}
+
+// membersThatDiffer returns the members for which two agreements name different directories.
+func (p Plan) membersThatDiffer(a, b []uint64) (ids []uint64) {
+	for i, m := range p.Members {
+		if a[i] != b[i] {
+			ids = append(ids, m.NodeID)
+		}
+	}
+	return ids
 }

@@ -193,8 +193,10 @@ func TestDecide(t *testing.T) {
 		"not all know":                      {1, State{11, []uint64{11, 22, 33}}, map[uint64]Response{2: agreed(22, 11, 22, 33), 3: empty(33)}, Step{Waits: []uint64{3}}},
 		"all know":                          {1, State{11, []uint64{11, 22, 33}}, map[uint64]Response{2: agreed(22, 11, 22, 33), 3: agreed(33, 11, 22, 33)}, Step{Begin: true}},
 		"one was replaced":                  {1, State{11, []uint64{11, 22, 33}}, map[uint64]Response{2: agreed(22, 11, 22, 33), 3: empty(34)}, Step{Begin: true}},
-		"two were replaced":                 {1, State{11, []uint64{11, 22, 33}}, map[uint64]Response{2: empty(23), 3: empty(34)}, Step{Replaced: []uint64{2, 3}}},
-		"already started elsewhere":         {1, State{11, []uint64{11, 22, 33}}, map[uint64]Response{3: member(33, p.Cluster([]uint64{11, 22, 33}))}, Step{Begin: true}},
+		"a peer has another agreement": {2, State{22, []uint64{11, 22, 33}},
+			map[uint64]Response{1: empty(13), 3: agreed(33, 12, 22, 33)}, Step{Replaced: []uint64{1}}},
+		"two were replaced":         {1, State{11, []uint64{11, 22, 33}}, map[uint64]Response{2: empty(23), 3: empty(34)}, Step{Replaced: []uint64{2, 3}}},
+		"already started elsewhere": {1, State{11, []uint64{11, 22, 33}}, map[uint64]Response{3: member(33, p.Cluster([]uint64{11, 22, 33}))}, Step{Begin: true}},
 	} {
 		before := maps.Clone(c.responses)
 		if got := Decide(p, c.self, c.state, c.responses); fmt.Sprint(got) != fmt.Sprint(c.want) {

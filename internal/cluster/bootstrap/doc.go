@@ -20,8 +20,9 @@
 // as one such directory remains.
 //
 // An agreement is never abandoned, so conclusions drawn from a response stay valid however old it
-// is. If a majority of the directories are replaced before the bootstrap completes, the bootstrap
-// fails with an error that explains what to do.
+// is. If a majority of the directories are replaced before the bootstrap completes, or if the first
+// member's replacement makes a second agreement, the bootstrap fails with an error that explains
+// what to do.
 //
 // Before any of this, and also before a node bootstraps alone, Evaluate must find no evidence of an
 // existing ledger.
