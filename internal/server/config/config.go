@@ -28,6 +28,7 @@ type Config struct {
 	Regions     Regions
 	Idempotency Idempotency
 	Erasure     Erasure
+	Tracing     Tracing
 
 	// Memory is the memory available to the process. Default sizes are scaled to it.
 	Memory Memory
@@ -124,10 +125,18 @@ type TLS struct {
 	KeyFile      string // PEM, set with CertFile
 	ClientCAFile string // if set, clients must present a certificate from these CAs
 	MinVersion   string // "1.2" or "1.3"
+
+	CloseExpiredClients bool // close a connection when its client certificate expires
 }
 
 // On reports whether clients are served over TLS.
 func (t *TLS) On() bool { return t.CertFile != "" }
+
+// Tracing configures the export of traces. The standard OTEL_* variables have the other settings.
+type Tracing struct {
+	// Enabled is explicit, because platforms inject OTEL_* variables into existing deployments.
+	Enabled bool
+}
 
 // Access configures access control. The access keys themselves are stored in the ledger.
 type Access struct {

@@ -40,7 +40,7 @@ func schemaFields(c *Config) []field {
 		tlsFields(&c.TLS), accessFields(&c.Access), signingFields(&c.Signing), logFields(&c.Log), limitFields(&c.Limits), storageFields(&c.Storage),
 		raftFields(&c.Raft), tierFields(&c.Tier), storeFields(&c.Tier.S3), policyFields(&c.Tier.Policy),
 		archiveFields(&c.Archive), witnessFields(&c.Witness), httpFields(&c.HTTP), idempotencyFields(&c.Idempotency),
-		erasureFields(&c.Erasure),
+		erasureFields(&c.Erasure), tracingFields(&c.Tracing),
 	} {
 		all = append(all, part...)
 	}
@@ -115,7 +115,16 @@ func tlsFields(c *TLS) []field {
 			help: "private key for cert_file; must not be readable by other users"},
 		{key: "tls.client_ca_file", flag: "tls-client-ca-file", to: pathValue(&c.ClientCAFile, "a PEM file"),
 			help: "CAs for client certificates; if set, every client must present a certificate from one of them"},
+		{key: "tls.close_expired_clients", to: boolValue{&c.CloseExpiredClients},
+			help: "close a client's connection when its certificate expires; otherwise, only new connections are rejected"},
 		{key: "tls.min_version", to: choiceValue{&c.MinVersion, []string{"1.3", "1.2"}}, help: "minimum TLS version"},
+	}
+}
+
+func tracingFields(c *Tracing) []field {
+	return []field{
+		{key: "tracing.enabled", to: boolValue{&c.Enabled},
+			help: "export OpenTelemetry traces of requests, as the standard OTEL_* variables configure"},
 	}
 }
 
