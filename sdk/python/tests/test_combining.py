@@ -149,9 +149,9 @@ def test_only_a_read_stops_with_its_last_caller(is_read: bool) -> None:
             return 0
 
         async with AsyncClient("http://127.0.0.1:1") as client:
-            layer = client._transport.io
-            read = SharedRead[int, int](layer, lambda items, _: send(items))
-            combiner = read._combiner if is_read else _combiner.Combiner(layer, send)
+            transport = client._transport
+            read = SharedRead[int, int](transport, lambda items, _: send(items))
+            combiner = read._combiner if is_read else _combiner.Combiner(transport, send)
             for leaving in 1, 2:
                 started.clear()
                 released.clear()

@@ -113,6 +113,9 @@ class AsyncClient:
             The logger `scribe_ledger` gets a warning if it stays empty.
         answer_sample: The fraction of the answers to keep, which are chosen at random.
         commit_adds: Makes the record of each add commit to its request, as `verify` always does.
+        no_sharing: Gives every call requests of its own, which are sent in its thread or task. By
+            default, concurrent transfers may share a request, which lacks their context variables.
+            Set it to keep each call in its own trace. It costs throughput.
 
     The files of `access_key`, `ca_file`, `cert_file` and `key_file` are reread when they change.
     Those of `verify` and `state_file` are reread when the client meets an untrusted checkpoint.
@@ -140,13 +143,15 @@ class AsyncClient:
         answer_log: FileName | None = None,
         answer_sample: float = 1.0,
         commit_adds: bool = False,
+        no_sharing: bool = False,
     ) -> None:
         check_int(attempts, "attempts", least=1)
         urls = parse_endpoints(endpoints)
         credentials = Credentials(urls, access_key, ca_file, cert_file, key_file)
         route = Route(urls, credentials, proxy, headers or {})
         layer, seconds = self._io_layer(route), to_seconds(timeout, "timeout")
-        self._transport = transport = Transport(layer, urls, route, seconds, attempts)
+        transport = Transport(layer, urls, route, seconds, attempts, can_share=not no_sharing)
+        self._transport = transport
         self._fetcher = fetcher = ProofFetcher(transport)
         self._trust: Trust | None = None
         if verify is not None or state_file is not None:
@@ -178,7 +183,7 @@ class AsyncClient:
         self._tenants = Tenants(transport)
         self._writes = Writes(transport, verified.writes if verified else None, commit_adds)
         self._lists = WriteLists(self._writes, verified.rejections if verified else None)
-        self._outcomes = Outcomes(layer, self._reads, verified.amounts if verified else None)
+        self._outcomes = Outcomes(transport, self._reads, verified.amounts if verified else None)
 
     async def __aenter__(self) -> "AsyncClient":
         return self
@@ -338,7 +343,8 @@ class AsyncClient:
 
         A decline and a conflict are results. After an OutcomeUnknownError, repeat the call. At most
         one call is told "applied", and after a crash or an unknown outcome possibly none.
-        A verifying client proves the result. Concurrent calls share requests, and have no order.
+        A verifying client proves the result. Concurrent calls have no order, and share requests
+        unless `no_sharing` is set.
         """
         request = TransferRequest(Transfer(key, adds, data=data, subject=subject))
         [result] = await Transfers(self._outcomes, self._lists, [request]).run()

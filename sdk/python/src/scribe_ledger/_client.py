@@ -136,6 +136,7 @@ class Client:
         answer_log: FileName | None = None,
         answer_sample: float = 1.0,
         commit_adds: bool = False,
+        no_sharing: bool = False,
     ) -> None:
         self._core = _BlockingCore(
             endpoints,
@@ -155,6 +156,7 @@ class Client:
             answer_log=answer_log,
             answer_sample=answer_sample,
             commit_adds=commit_adds,
+            no_sharing=no_sharing,
         )
 
     def __enter__(self) -> "Client":

@@ -23,6 +23,7 @@ from ._fork import STATE_LOCK
 from ._io import IO, Timer
 from ._list_wire import ListSize
 from ._time_limit import TimeLimit, TimeLimitReached
+from ._transport import Transport
 
 T = TypeVar("T")
 R = TypeVar("R")
@@ -69,10 +70,15 @@ class Combiner(Generic[T, R]):
     """`send` returns one result for each item. Safe for concurrent use."""
 
     def __init__(
-        self, layer: IO, send: Callable[[list[T]], Awaitable[list[R]]], *, is_read: bool = False
+        self,
+        transport: Transport,
+        send: Callable[[list[T]], Awaitable[list[R]]],
+        *,
+        is_read: bool = False,
     ) -> None:
         self._is_read = is_read
-        self._io = layer
+        self._can_share = transport.can_share
+        self._io = transport.io
         self._send = send
         self._last: _Group[T, R] | None = None  # guarded by STATE_LOCK
 
@@ -83,6 +89,10 @@ class Combiner(Generic[T, R]):
 
         Return None if the shared request has failed or is slow. It may still take effect.
         """
+        if not self._can_share:
+            # Even a group of one is sent by another thread or task, outside the caller's context.
+            return await alone()
+
         ticket = object()
         with STATE_LOCK:
             last = self._get_active_group()

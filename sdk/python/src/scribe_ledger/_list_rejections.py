@@ -6,13 +6,13 @@ from typing import NamedTuple
 from ._add_checks import is_add_rejected
 from ._consistency import Consistency
 from ._errors import AddRejectedError, ServerError
-from ._io import IO
 from ._key_prover import KeyProver
 from ._operations import Operation
 from ._place_prover import Place, PlaceProver
 from ._proofs.record import PUT, Record
 from ._reads import Reads
 from ._shared_read import SharedRead
+from ._transport import Transport
 
 
 class Rejection(NamedTuple):
@@ -30,11 +30,13 @@ class Rejection(NamedTuple):
 class RejectionChecks:
     """`verdicts` reports whether the proven state explains each rejection."""
 
-    def __init__(self, layer: IO, places: PlaceProver, keys: KeyProver, reads: Reads) -> None:
+    def __init__(
+        self, transport: Transport, places: PlaceProver, keys: KeyProver, reads: Reads
+    ) -> None:
         self._places = places
         self._keys = keys
         self._reads = reads
-        self.verdicts = SharedRead(layer, self._check)
+        self.verdicts = SharedRead(transport, self._check)
 
     async def _check(self, rejections: list[Rejection], consistency: Consistency) -> list[bool]:
         places = [Place(r.size, r.account) for r in rejections if r.size is not None]

@@ -7,8 +7,8 @@ from typing import Generic, TypeVar
 from ._combiner import Combiner
 from ._consistency import LINEARIZABLE, NO_STORE_RETRIES, Consistency
 from ._errors import ScribeError
-from ._io import IO
 from ._outage import Outage
+from ._transport import Transport
 
 T = TypeVar("T")
 R = TypeVar("R")
@@ -18,11 +18,11 @@ class SharedRead(Generic[T, R]):
     """`read` returns one result for each item, which is not None. Safe for concurrent use."""
 
     def __init__(
-        self, layer: IO, read: Callable[[list[T], Consistency], Awaitable[list[R]]]
+        self, transport: Transport, read: Callable[[list[T], Consistency], Awaitable[list[R]]]
     ) -> None:
         self._read = read
         self._combiner: Combiner[T, R | ScribeError] = Combiner(
-            layer, self._read_combined, is_read=True
+            transport, self._read_combined, is_read=True
         )
 
     async def run(

@@ -13,7 +13,6 @@ from ._balances import has_commitment, parse_balance
 from ._consistency import NO_STORE_RETRIES, Consistency
 from ._encoding import to_micros
 from ._errors import ScribeError, ServerError, VerificationError, is_distrust
-from ._io import IO
 from ._outage import Outage
 from ._place_prover import Place, PlaceProver
 from ._proofs.answer import MAX_INCLUDED
@@ -21,6 +20,7 @@ from ._proofs.record import PUT, Record
 from ._results import Entry
 from ._shared_read import SharedRead
 from ._transfer_records import AddTerms, parse_applied_adds
+from ._transport import Transport
 
 
 class Balance(NamedTuple):
@@ -123,11 +123,11 @@ def _find_breach(
 class AmountChecks:
     """Safe for concurrent use."""
 
-    def __init__(self, layer: IO, answers: Answers, places: PlaceProver) -> None:
+    def __init__(self, transport: Transport, answers: Answers, places: PlaceProver) -> None:
         self._answers = answers
         self._places = places
-        self._entries = SharedRead(layer, self._read_entries)
-        self._versions = SharedRead(layer, self._read_versions)
+        self._entries = SharedRead(transport, self._read_entries)
+        self._versions = SharedRead(transport, self._read_versions)
 
     async def check(self, records: list[Entry], outage: Outage) -> list[bool | ScribeError]:
         """Return the result of `Amounts.compare` for each applied record."""

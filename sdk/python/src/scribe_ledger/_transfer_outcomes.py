@@ -4,13 +4,13 @@ from dataclasses import replace
 
 from ._consistency import Consistency
 from ._errors import ScribeError, transfer_unknown
-from ._io import IO
 from ._outage import Outage
 from ._reads import Reads
 from ._results import Entry, TransferResult
 from ._shared_read import SharedRead
 from ._transfer_amounts import AmountChecks
 from ._transfer_records import TransferRequest
+from ._transport import Transport
 
 # The result of a transfer, the error of reading its record, or None if it has no record.
 Recorded = TransferResult | ScribeError | None
@@ -19,10 +19,10 @@ Recorded = TransferResult | ScribeError | None
 class Outcomes:
     """Safe for concurrent use."""
 
-    def __init__(self, layer: IO, reads: Reads, amounts: AmountChecks | None) -> None:
+    def __init__(self, transport: Transport, reads: Reads, amounts: AmountChecks | None) -> None:
         self._reads = reads
         self._amounts = amounts
-        self._records = SharedRead(layer, self._read_records)
+        self._records = SharedRead(transport, self._read_records)
 
     async def read(
         self, requests: list[TransferRequest], outage: Outage

@@ -104,8 +104,11 @@ class Transport:
         route: Route,
         timeout: float,
         attempts: int,
+        *,
+        can_share: bool,
     ) -> None:
         self.io = layer
+        self.can_share = can_share  # Concurrent calls may share a request.
         self.endpoints = endpoints
         self.route, self.credentials = route, route.credentials
         self._watchdog = Watchdog(route, endpoints, self.leave) if len(endpoints) > 1 else None

@@ -90,8 +90,8 @@ class Verification:
             transport, driver, inclusions, keys, sizes, ranges, queries, changes, subjects
         )
         self.statements = StatementChecks(answers, access)
-        self.amounts = AmountChecks(transport.io, answers, places)
-        self.rejections = RejectionChecks(transport.io, places, keys, plain)
+        self.amounts = AmountChecks(transport, answers, places)
+        self.rejections = RejectionChecks(transport, places, keys, plain)
         comparison = Comparison(driver, answers)
         self.evidence = EvidenceChecks(trust, own, access, sizes, pages, comparison, max_age)
         appended = AppendedChecks(answers, plain, subjects)

@@ -78,8 +78,8 @@ class WriteLists:
         self._transport = writes.transport
         [self._retention] = self._transport.retention_header().values()
         # A slow key store delays a whole list, so calls that do not need it have their own lists.
-        self._plain = Combiner(self._transport.io, self._exchange)
-        self._encrypted = Combiner(self._transport.io, self._exchange)
+        self._plain = Combiner(self._transport, self._exchange)
+        self._encrypted = Combiner(self._transport, self._exchange)
 
     def check_open(self) -> None:
         self._transport.check_open()
