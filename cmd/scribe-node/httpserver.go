@@ -19,6 +19,7 @@ func (p *process) serveHTTP(l net.Listener) {
 	opt := httpserver.Options{MaxConns: p.maxConnections(), StopListening: stopListening, Failed: newConnFailureLog(p.logs.Logger, nil).logFailure}
 	if server := p.access.server; server != nil {
 		opt.TLS, opt.Failed = server.Config(), newConnFailureLog(p.logs.Logger, server.String).logFailure
+		opt.CloseExpiredClients = p.config.TLS.CloseExpiredClients
 	}
 	api := p.apiOptions()
 	api.Hosts = p.hostPolicy(l)

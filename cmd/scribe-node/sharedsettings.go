@@ -17,9 +17,10 @@ func sharedSettings(c config.Config) map[string]string {
 		return "set"
 	}
 	out := map[string]string{
-		"access.read_log_file": presence(c.Access.ReadLogFile),
-		"access.audit_file":    presence(c.Access.AuditFile),
-		"tls.client_ca_file":   presence(c.TLS.ClientCAFile),
+		"access.read_log_file":      presence(c.Access.ReadLogFile),
+		"access.audit_file":         presence(c.Access.AuditFile),
+		"tls.client_ca_file":        presence(c.TLS.ClientCAFile),
+		"tls.close_expired_clients": fmt.Sprint(c.TLS.CloseExpiredClients),
 	}
 	if c.Archive.ReadOnly {
 		return out

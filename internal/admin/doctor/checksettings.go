@@ -28,6 +28,7 @@ var sharedSettings = []struct {
 	{"signing.wrap_key", Notice, "only some members wrap their signing key"},
 	{"tier.s3.sse", Notice, "the encryption of a segment in the store depends on which member leads"},
 	{"tls.client_ca_file", Notice, "only some members require a client certificate"},
+	{"tls.close_expired_clients", Notice, "only some members close a connection when its client certificate expires"},
 	{"regions.preferred", Notice, "members disagree about where the leader should run"},
 }
 

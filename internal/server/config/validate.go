@@ -115,6 +115,9 @@ func (l *loader) checkTLS() error {
 		return l.conflictError("requires a certificate in tls.cert_file", "tls.key_file")
 	case t.CertFile == "" && t.ClientCAFile != "":
 		return l.conflictError("client certificates require TLS: also set tls.cert_file and tls.key_file", "tls.client_ca_file")
+	case t.CloseExpiredClients && t.ClientCAFile == "":
+		return l.conflictError("applies only to client certificates: also set tls.client_ca_file, or remove this setting",
+			"tls.close_expired_clients")
 	}
 	return nil
 }

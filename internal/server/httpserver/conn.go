@@ -15,6 +15,7 @@ type conn struct {
 	// Guarded by slots.mu.
 	in         *queue        // nil once closed
 	since      time.Duration // when it entered the queue; not updated for the busy queue
+	expires    time.Time     // of the client's certificate; zero without Options.CloseExpiredClients
 	prev, next *conn
 	guarded    int  // requests since it was last idle that MarkEvictable was not called for
 	served     bool // it has had a request since it was last idle

@@ -15,6 +15,8 @@
 //     being rejected.
 //   - A connection is evicted only between requests or after MarkEvictable, and no handler is called
 //     for it afterwards.
+//   - With Options.CloseExpiredClients, no handler is called after the client's certificate has
+//     expired, and the connection is closed within a second (expiry.go).
 //
 // Serve accepts connections on the calling goroutine. Each connection has one goroutine, which
 // exits when net/http takes over, and a second one during a slow POST.

@@ -22,6 +22,9 @@ import (
 type Options struct {
 	// TLS, if set, makes the port accept only TLS.
 	TLS *tls.Config
+	// CloseExpiredClients closes a connection when its verified client certificate expires, by the
+	// clock of TLS. Otherwise a certificate is checked only in the handshake.
+	CloseExpiredClients bool
 	// NeedsTLS is the raw response to a client that sends plain HTTP to a TLS port.
 	NeedsTLS []byte
 	// MaxConns is the number of connection slots. The default is 20,000.
@@ -72,6 +75,9 @@ func New(server *http.Server, opt Options) *Server {
 		rejected:   set.Counter("scribe_http_connections_refused_total", "Connections rejected because all slots were in use."),
 		handedOver: set.Counter("scribe_http_connections_general_total", "Connections that left the fast path for the general HTTP server.")}
 	set.MustRegister(opt.Registerer)
+	if opt.TLS != nil && opt.TLS.Time != nil {
+		s.slots.now = opt.TLS.Time
+	}
 	s.open, s.stopAccepting = context.WithCancel(context.Background())
 	s.alive, s.cancelRequests = context.WithCancel(context.Background())
 	s.buffers.New = func() any { return new([]byte) }
@@ -99,6 +105,9 @@ func (s *Server) Serve(l net.Listener) error {
 	for _, g := range []fallbackServer{s.fallback, s.cleartext} {
 		g.listener.addr = l.Addr()
 		go func() { _ = g.Serve(g.listener) }() // returns at shutdown
+	}
+	if s.opt.CloseExpiredClients {
+		go s.closeExpiredClients() // outlives Serve, because requests continue during a shutdown
 	}
 	for s.slots.awaitCapacity(listening) {
 		raw, err := l.Accept()
@@ -154,6 +163,9 @@ func (s *Server) serveConn(c *conn) {
 			return
 		}
 		stream, state = secure, new(secure.ConnectionState())
+		if s.opt.CloseExpiredClients {
+			s.slots.setExpiry(c, expiryOfChains(state.VerifiedChains))
+		}
 		if state.NegotiatedProtocol == "h2" {
 			s.handOver(secure, s.fallback)
 			return

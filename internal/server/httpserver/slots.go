@@ -27,6 +27,7 @@ func MaxConnsFor(descriptors int) int { return max(1, (descriptors-1)/9*8) }
 type slotTable struct {
 	limit   int
 	start   time.Time
+	now     func() time.Time // the clock by which certificates expire
 	evicted prometheus.Counter
 	moved   chan struct{} // signaled when a connection leaves the waiting queue
 
@@ -35,10 +36,12 @@ type slotTable struct {
 	silent  queue // before the first request, while a request is arriving, or after MarkEvictable
 	idle    queue // between requests
 	busy    queue
+
+	nextExpiry time.Time // no connection expires earlier; zero if none expires
 }
 
 func newSlotTable(limit int, set *metricset.Set) *slotTable {
-	s := &slotTable{limit: limit, start: time.Now(), moved: make(chan struct{}, 1),
+	s := &slotTable{limit: limit, start: time.Now(), now: time.Now, moved: make(chan struct{}, 1),
 		evicted: set.Counter("scribe_http_connections_evicted_total", "Idle connections closed to admit new ones.")}
 	set.GaugeFunc("scribe_http_connections_limit", "Maximum number of concurrent connections.", func() float64 { return float64(limit) })
 	set.GaugeFunc("scribe_http_connections", "Connections currently being served.", func() float64 {
@@ -156,11 +159,16 @@ func (s *slotTable) markReceiving(c *conn) {
 	}
 }
 
-// markBusy records that c is serving a request. It returns false if c is already closed.
+// markBusy records that c is serving a request. It returns false if c is already closed, or if
+// its certificate has expired, in which case it closes c.
 func (s *slotTable) markBusy(c *conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if c.in == nil {
+		return false
+	}
+	if s.hasPassed(c.expires) {
+		s.close(c)
 		return false
 	}
 	c.guarded, c.served = c.guarded+1, true
