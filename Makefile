@@ -14,7 +14,7 @@ QUIET ?= 1h
 # Extra flags for `make bench-peers` and `make load`.
 PEERS ?=
 # Build tags of the tests that need root, other programs or a long time.
-TAGS := alerts,containers,disaster,etcd,java,keyservices,large,netns,proxies,regions,runbook,sdk,sql,upgrade,years
+TAGS := alerts,containers,disaster,etcd,identities,java,keyservices,large,netns,proxies,regions,runbook,sdk,sql,upgrade,years
 # With -trimpath, all checkouts and the test of `go install` share one build cache.
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 # By default, a program built with -race waits a second before it exits, and the tests run thousands.
@@ -288,7 +288,7 @@ ci-programs: ## build the programs of .ci/run
 	$(MAKE) -j1 build $(BIN)/versitygw
 
 .PHONY: release-tools
-release-tools: $(addprefix tool-,helm kube-apiserver kubectl minio vault weed) ## install the further tools of the release check
+release-tools: $(addprefix tool-,helm kube-apiserver kubectl minio oauth2-proxy vault weed) ## install the further tools of the release check
 	@[ "$$(id -u)" = 0 ] || { echo "the release check needs root, to create namespaces and mount file systems" >&2; exit 1; }
 	.ci/install-packages --release
 
@@ -424,6 +424,14 @@ $(KEY_TOOLS)/python/stamp: $(E2E)/keys/requirements.txt
 .PHONY: test-key-services
 test-key-services: $(KEY_TOOLS)/python/stamp tool-vault ## run the page on keys at rest against moto's KMS server and Vault (needs Python and micromamba)
 	PATH="$(KEY_TOOLS)/python/bin:$$PATH" $(GO) test $(E2E)/keys -tags keyservices -run '^Test(AWSKMS|Vault)' -count 1 -v
+
+$(E2E)/identities/node_modules/.installed: $(E2E)/identities/package-lock.json
+	npm ci --prefix $(<D) --ignore-scripts --no-audit --no-fund
+	touch $@
+
+.PHONY: test-identities
+test-identities: $(E2E)/identities/node_modules/.installed tool-oauth2-proxy tool-vault ## run the page on short-lived identities with Vault and oauth2-proxy (needs micromamba, Node.js, Chromium and nginx)
+	$(GO) test $(E2E)/identities -tags identities -count 1 -v
 
 .PHONY: e2e
 e2e: ## run the end-to-end tests at full size: 30 leaders killed, 100,000 operations under faults, 1 GiB to catch up
