@@ -79,7 +79,7 @@ func (s *site) startVault() (variable string) {
 
 func TestJobExchangesTokenForCertificate(t *testing.T) {
 	t.Parallel()
-	s, issuer := startSite(t), startTokenIssuer(t)
+	s, issuer := startSite(t, "docs/operations/identities.md"), startTokenIssuer(t)
 	s.examples = append(s.examples, "https://ci.example.com", issuer.url)
 	job := newShell(t, s.startVault(), "SCRIBE_ENDPOINT=https://"+s.addr, "SCRIBE_CA_FILE="+s.file("certs/ca.pem"))
 	s.run(s.block("job-setup"))

@@ -14,8 +14,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 )
 
-const page = "docs/operations/identities.md"
-
 // A shell runs commands in a directory.
 type shell struct {
 	t   *testing.T
@@ -64,14 +62,15 @@ func (s *shell) wantFailure(reason string, lines ...string) {
 // /etc/scribe.
 type site struct {
 	*shell
+	page     string // whose blocks it runs
 	node     *e2e.Process
 	addr     string
 	master   e2e.MasterKeyFile
 	examples []string // pairs of a name or address in the page, and its replacement
 }
 
-func startSite(t *testing.T) *site {
-	s := &site{addr: e2e.FreePorts(t, 1)[0], master: e2e.NewMasterKeyFile(t)}
+func startSite(t *testing.T, page string) *site {
+	s := &site{page: page, addr: e2e.FreePorts(t, 1)[0], master: e2e.NewMasterKeyFile(t)}
 	s.shell = newShell(t, "SCRIBE_ENDPOINT=https://"+s.addr, "SCRIBE_CA_FILE=certs/ca.pem",
 		"SCRIBE_CERT_FILE=certs/admin.pem", "SCRIBE_KEY_FILE=certs/admin-key.pem")
 	s.examples = []string{"/etc/scribe", s.dir}
@@ -110,9 +109,9 @@ var exampleURL = regexp.MustCompile(`://\S*example\S*`)
 // block returns the page's blocks with the given mark, localized.
 func (s *site) block(mark string) string {
 	s.t.Helper()
-	lines := e2e.Commands(s.t, page, mark)
+	lines := e2e.Commands(s.t, s.page, mark)
 	if len(lines) == 0 {
-		s.t.Fatalf("%s has no block %s", page, mark)
+		s.t.Fatalf("%s has no block %s", s.page, mark)
 	}
 	return s.localize(strings.Join(lines, "\n") + "\n")
 }

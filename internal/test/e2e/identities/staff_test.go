@@ -28,7 +28,7 @@ func (s *site) nginxConfig() string {
 
 func TestStaffSignInToConsole(t *testing.T) {
 	t.Parallel()
-	s, addrs := startSite(t), e2e.FreePorts(t, 3)
+	s, addrs := startSite(t, "docs/operations/identities.md"), e2e.FreePorts(t, 3)
 	console, oauth2Proxy := addrs[0], addrs[1]
 	provider := strings.Replace(addrs[2], "127.0.0.1", "127.0.0.2", 1) // another site, as in production
 	s.examples = append(s.examples, "https://login.example.com", "http://"+provider, "console.example.com", console,
