@@ -1,5 +1,5 @@
 // The browser's part of TestStaffSignInToConsole, which starts the servers and then checks the
-// ledger. Every write that must fail has a key under rejected/.
+// ledger. Every put that must fail has a key under rejected/.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
@@ -111,7 +111,10 @@ test("the cookie lasts eight hours, and nothing works without it", async (t) => 
 
   await send(page, "/oauth2/sign_out", { redirect: "manual" });
   assert.equal(await put(page, "rejected/signed-out"), 401);
-  assert.equal(await put(page, "rejected/claim", { "X-Auth-Request-Email": "bob@example.com" }), 401);
+  assert.equal(
+    await put(page, "rejected/claim", { "X-Auth-Request-Email": "bob@example.com" }),
+    401,
+  );
 });
 
 for (const account of ["carol@example.com", "Alice@example.com", "malice@example.com"]) {
@@ -135,7 +138,7 @@ for (const [site, host] of [
   ["another site", "127.0.0.2"],
 ]) {
   test(`a page of ${site} can link to the console, but not use it`, async (t) => {
-    const { page } = await signIn(t, "alice@example.com");
+    const { page } = await signIn(t, "bob@example.com"); // an admin
     const other = await serveOtherOrigin(t, host);
 
     /**
@@ -150,20 +153,21 @@ for (const [site, host] of [
       return response.status();
     }
 
+    // A browser sends these without a preflight. The routes for entries reject their content
+    // types, but those for admins do not.
     const postByScript = (url) => {
-      const body = JSON.stringify({ ops: [{ op: "put", key: "rejected/script", value: "1" }] });
+      const body = new Blob([JSON.stringify({ name: "intruder", role: "admin" })]);
       void fetch(url, { method: "POST", mode: "no-cors", credentials: "include", body });
     };
     const postByForm = (url) => {
-      document.body.innerHTML = `<form method="post" enctype="text/plain" action="${url}">
-        <input name='{"ops":[{"op":"put","key":"rejected/form","value":"' value='"}]}'></form>`;
+      document.body.innerHTML = `<form method="post" action="${url}"></form>`;
       setTimeout(() => document.forms[0].submit());
     };
     const embed = (url) => {
       document.body.innerHTML = `<iframe src="${url}"></iframe>`;
     };
-    assert.equal(await statusOf("/v1/batch", postByScript), 403);
-    assert.equal(await statusOf("/v1/batch", postByForm), 403);
+    assert.equal(await statusOf("/v1/admin/keys", postByScript), 403);
+    assert.equal(await statusOf("/v1/admin/seal", postByForm), 403);
     assert.equal(await statusOf("/v1/kv/greeting", embed), 403);
     assert.equal(await statusOf("/ui/", (url) => void setTimeout(() => location.assign(url))), 200);
   });

@@ -42,7 +42,7 @@ func TestStaffSignInToConsole(t *testing.T) {
 	s.run("cp certs/ca.pem ca.pem", "cp certs/node.pem console.pem", "cp certs/node-key.pem console-key.pem",
 		"printf test-secret > client-secret", "scribe put greeting hello")
 	addAlice := s.block("staff-person")
-	addBob := strings.ReplaceAll(addAlice, "alice", "bob")
+	addBob := strings.NewReplacer("alice", "bob", "--role writer", "--role admin").Replace(addAlice)
 	addDana := strings.NewReplacer("alice", "dana", "--role writer", "--role reader --prefix greeting").Replace(addAlice)
 	s.run(addAlice, addBob, addDana, s.block("staff-secrets"))
 
@@ -68,5 +68,8 @@ func TestStaffSignInToConsole(t *testing.T) {
 	s.wantWriter("notes//a/../b", "alice")
 	if out := s.run("scribe range --prefix rejected/ --json"); strings.Contains(out, "rejected/") {
 		t.Errorf("the ledger has writes that nginx must reject: %s", out)
+	}
+	if out := s.run("scribe key list"); strings.Contains(out, "intruder") {
+		t.Errorf("a page of another origin has added an access key:\n%s", out)
 	}
 }
