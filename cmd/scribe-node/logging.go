@@ -67,9 +67,7 @@ func newLogQueue(c config.Log, out io.Writer) *logflow.Queue {
 }
 
 func (l *logging) droppedMetric() prometheus.Collector {
-	return prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "scribe_log_dropped_lines_total",
-		Help: "Log lines lost because standard error or the log file stalled or failed."},
-		func() float64 { return float64(l.queue.Dropped()) })
+	return logflow.NewDroppedMetric(func() uint64 { return l.queue.Dropped() })
 }
 
 // recordSettings gives the recorder the effective settings and the secrets to redact.

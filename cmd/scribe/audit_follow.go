@@ -4,21 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"log"
-	"net"
-	"net/http"
 	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/admin/audit"
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 )
 
 // findingsBackoff sets the minimum pause after an audit that could not continue past a finding, as a
@@ -30,7 +23,7 @@ const findingsBackoff = 10
 func (ac *auditCmd) followLedger(ctx context.Context, from auditSource, auditor *persistentAuditor) error {
 	m := newAuditMetrics()
 	if ac.flags.metrics != "" {
-		at, end, err := m.startServer(ac.flags.metrics)
+		at, end, err := serveMetrics(ac.flags.metrics, m.registry)
 		if err != nil {
 			return err
 		}
@@ -171,56 +164,4 @@ func (m *auditMetrics) recordAudit(r *audit.Report, err error, audited uint64) {
 		m.steps.WithLabelValues("ok").Inc()
 		m.last.SetToCurrentTime()
 	}
-}
-
-// checkMetricsAddress rejects addresses that other machines could reach. The metrics are for a
-// local scraper.
-func checkMetricsAddress(address string) error {
-	host, _, err := net.SplitHostPort(address)
-	if ip := net.ParseIP(host); err != nil || (host != "localhost" && (ip == nil || !ip.IsLoopback())) {
-		return &usageError{fmt.Sprintf("--metrics %s is not a loopback address with a port; use 127.0.0.1:9101", address)}
-	}
-	return nil
-}
-
-// Limits of the metrics server.
-const (
-	metricsTimeout  = 10 * time.Second
-	maxMetricsConns = 64
-)
-
-// startServer serves the metrics until end is called.
-func (m *auditMetrics) startServer(address string) (at string, end func(), err error) {
-	l, err := net.Listen("tcp", address)
-	if err != nil {
-		return "", nil, err
-	}
-	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{}))
-	hosts := httpapi.NewHostPolicy(nil, nil)
-	server := httpserver.New(&http.Server{ReadTimeout: metricsTimeout, WriteTimeout: metricsTimeout, IdleTimeout: 2 * time.Minute,
-		MaxHeaderBytes: 16 << 10, ErrorLog: log.New(io.Discard, "", 0),
-		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			httpserver.MarkEvictable(w, r)
-			if !hosts.Allows(r.Host) {
-				http.Error(w, "the Host header must be localhost or an IP address, like that of --metrics", http.StatusForbidden)
-				return
-			}
-			mux.ServeHTTP(w, r)
-		}),
-	}, httpserver.Options{MaxConns: maxMetricsConns, Common: func(string) bool { return false },
-		Full: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			http.Error(w, "too many connections", http.StatusServiceUnavailable)
-		})})
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-			return // the audit continues without metrics
-		}
-	}()
-	return l.Addr().String(), func() {
-		server.Close()
-		<-done
-	}, nil
 }

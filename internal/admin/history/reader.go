@@ -5,11 +5,8 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/storage/system"
 )
 
 // Options selects the rows and their contents.
@@ -93,22 +90,15 @@ func (r *Reader) ForEach(ctx context.Context, handle func(Row) error) error {
 	return err
 }
 
-// isInternal reports whether e is one of the ledger's own entries. The records of access keys are
-// exported only if the prefix selects them explicitly.
-func (r *Reader) isInternal(e *client.Entry) bool {
-	return e.Op == client.OpSegment || system.IsPrincipal(e.Principal) || e.Principal == system.FilterPrincipal ||
-		(strings.HasPrefix(e.Key, access.DefaultPrefix) && !strings.HasPrefix(r.Prefix, access.DefaultPrefix))
-}
-
 // handleEntry handles the erasures before e, and then e.
 func (r *Reader) handleEntry(ctx context.Context, e *client.Entry, handle func(Row) error) error {
-	if r.isInternal(e) {
+	if r.IsInternal(e) {
 		return nil
 	}
 	if e.Batch.FirstSeq+e.Batch.Count > r.Checkpoint.Size {
 		return fmt.Errorf("the checkpoint of %d entries ends inside the batch of entry %d; try again", r.Checkpoint.Size, e.Seq)
 	}
-	row, err := entryRow(e, !r.SubjectValues)
+	row, err := r.EntryRow(e)
 	if err != nil {
 		return err
 	}
@@ -199,7 +189,7 @@ func (r *Reader) handleStatus(s *status, handle func(Row) error) error {
 
 // handleErasure handles the row of an erasure, and ends a watch whose prefix has become too narrow.
 func (r *Reader) handleErasure(e client.Erasure, handle func(Row) error) error {
-	if err := r.handleRow(erasureRow(e), handle); err != nil {
+	if err := r.handleRow(ErasureRow(e), handle); err != nil {
 		return err
 	}
 	watched := r.watchedPrefix()

@@ -8,7 +8,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 )
 
 const (
@@ -42,8 +44,15 @@ func (r *Row) Size() int64 {
 	return int64(n)
 }
 
-// entryRow converts a put or delete. isStored indicates that the entry was listed as it is stored.
-func entryRow(e *client.Entry, isStored bool) (Row, error) {
+// IsInternal reports whether e is one of the ledger's own entries, which have no row. The records of
+// access keys have rows only if the prefix selects them explicitly.
+func (o *Options) IsInternal(e *client.Entry) bool {
+	return e.Op == client.OpSegment || system.IsPrincipal(e.Principal) || e.Principal == system.FilterPrincipal ||
+		(strings.HasPrefix(e.Key, access.DefaultPrefix) && !strings.HasPrefix(o.Prefix, access.DefaultPrefix))
+}
+
+// EntryRow converts a put or delete. Without o.SubjectValues, e may have been listed as it is stored.
+func (o *Options) EntryRow(e *client.Entry) (Row, error) {
 	r := Row{Seq: int64(e.Seq), Time: e.Time, Op: string(e.Op), Writer: e.Principal, Batch: int64(e.Seq), Key: e.Key,
 		ContentType: e.ContentType, SubjectID: e.SubjectID}
 	if e.Batch.Count > 0 {
@@ -54,8 +63,11 @@ func entryRow(e *client.Entry, isStored bool) (Row, error) {
 	}
 	switch envelope, isEncrypted := erasure.ParseEnvelope(e.ContentType); {
 	case e.Op == client.OpDelete:
-	case isStored && isEncrypted:
+	case !o.SubjectValues && isEncrypted:
 		r.ContentType, r.SubjectID, r.Omitted = envelope.ContentType, envelope.Key.Subject.String(), "subject"
+	case !o.SubjectValues && e.SubjectID != "":
+		// A watch cannot deliver an entry as it is stored, so the node has decrypted this value.
+		r.Omitted = "subject"
 	case e.Expired:
 		r.Omitted = "expired"
 	case e.Erased:
@@ -66,7 +78,7 @@ func entryRow(e *client.Entry, isStored bool) (Row, error) {
 		return r, fmt.Errorf("the subject key of entry %d is missing; omit --subject-values, or run scribe subject restore "+
 			"unless the source is an archive or a backup from before the subject's erasure", e.Seq)
 	case !e.HasValue && e.Size > 0:
-		return r, errors.New("the ledger returned keys without values; an export requires a role that can read values")
+		return r, errors.New("the ledger returned keys without values; use an access key whose role can read values")
 	case utf8.Valid(e.Value):
 		r.Value = new(string(e.Value))
 	default:
@@ -76,7 +88,8 @@ func entryRow(e *client.Entry, isStored bool) (Row, error) {
 	return r, nil
 }
 
-func erasureRow(e client.Erasure) Row {
+// ErasureRow converts an erasure or an expiry.
+func ErasureRow(e client.Erasure) Row {
 	op := opErasure
 	if e.Expired {
 		op = opExpiry

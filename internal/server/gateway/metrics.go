@@ -11,6 +11,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/scribe-ledger/scribe/internal/base/logflow"
 )
 
 type metrics struct {
@@ -42,9 +44,7 @@ func newMetrics(opts Options, calls, turns chan struct{}) *metrics {
 		occupancy("scribe_gateway_large_calls_in_flight", "Lists and large calls that have their turn.", turns),
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	if opts.DroppedLogLines != nil {
-		registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Name: "scribe_log_dropped_lines_total", Help: "Log lines lost because standard error stalled or failed."},
-			func() float64 { return float64(opts.DroppedLogLines()) }))
+		registry.MustRegister(logflow.NewDroppedMetric(opts.DroppedLogLines))
 	}
 	if opts.AnswerLogBytes != nil {
 		registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{

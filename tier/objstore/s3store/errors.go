@@ -6,18 +6,15 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"strconv"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/base/dial"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
-
-// maxRetryAfter caps the delay that a store may request.
-const maxRetryAfter = 5 * time.Minute
 
 // writeInterval is the wait after a write that got status 429. Cloudflare R2 allows one write per
 // second to a name, and need not send Retry-After.
@@ -64,7 +61,7 @@ func (s *Store) classifyError(ctx context.Context, op, key string, err error) er
 
 	// The store has responded with an error. A Retry-After date is on the store's clock.
 	date, _ := http.ParseTime(resp.Response.Header.Get("Date"))
-	e.RetryAfter = retryAfter(resp.Response.Header, s.storeTime(date))
+	e.RetryAfter = backoff.RetryAfter(resp.Response.Header, s.storeTime(date))
 	isWrite := op == "put" || op == "replace" || op == "delete"
 	if isWrite && status == http.StatusTooManyRequests {
 		// A store may limit the rate of writes to one name without sending Retry-After.
@@ -181,18 +178,6 @@ func replaceCause(err, from, to error) error {
 		return err
 	}
 	return &objstore.Error{Op: e.Op, Key: e.Key, Temporary: e.Temporary, RetryAfter: e.RetryAfter, Err: to}
-}
-
-// retryAfter parses Retry-After, which is in seconds or a date (RFC 9110 §10.2.3).
-func retryAfter(h http.Header, now time.Time) time.Duration {
-	value := h.Get("Retry-After")
-	var d time.Duration
-	if seconds, err := strconv.ParseInt(value, 10, 32); err == nil {
-		d = time.Duration(seconds) * time.Second
-	} else if at, err := http.ParseTime(value); err == nil {
-		d = at.Sub(now)
-	}
-	return max(0, min(d, maxRetryAfter))
 }
 
 // credentialsError marks a failure to get credentials so that it is recognizable after the SDK
