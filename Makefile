@@ -14,7 +14,7 @@ QUIET ?= 1h
 # Extra flags for `make bench-peers` and `make load`.
 PEERS ?=
 # Build tags of the tests that need root, other programs or a long time.
-TAGS := alerts,containers,disaster,etcd,identities,java,keyservices,large,netns,proxies,regions,runbook,sdk,sql,upgrade,years
+TAGS := alerts,benthos,containers,disaster,etcd,identities,java,keyservices,large,netns,proxies,regions,runbook,sdk,sql,upgrade,years
 # With -trimpath, all checkouts and the test of `go install` share one build cache.
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 # By default, a program built with -race waits a second before it exits, and the tests run thousands.
@@ -115,12 +115,12 @@ nightly: ## search for new faults for MINUTES (60) with new seeds, fuzz targets 
 # every change must pass, and `make test-long` has the rest.
 E2E := ./internal/test/e2e
 SIM := ./internal/test/sim
-# The end-to-end suites other than smoke, gateway, java, sdk and sql, slowest first.
+# The end-to-end suites other than smoke, forward, gateway, java, sdk and sql, slowest first.
 SUITES ?= cluster security storage regions keys docs api cli alerts
 
 # These packages and tests take the most CPU time, or need the S3 server, which is slow to build.
 SLOW_PACKAGES := $(SIM)/regional ./internal/test/model ./tier/objstore/s3store \
-  ./embedded ./internal/admin/fsck ./internal/admin/reconcile ./bench/% ./examples/% $(E2E)/gateway
+  ./embedded ./internal/admin/fsck ./internal/admin/reconcile ./bench/% ./examples/% $(E2E)/forward $(E2E)/gateway
 SLOW_TESTS := TestCrashAtEveryStepOfStart TestCrashAtEveryStepOfRestore TestFullMemberRecoversAfterOutage \
   TestLedgerOutgrowsUnequalDisks TestScrubRespectsRate TestSnapshotFitsSmallerDisk TestPortable \
   TestMatrixDetectsWrongPermissions TestCopyThroughThrottledBucket TestRestore TestRestoreErrors TestTierOnS3 \
@@ -131,7 +131,7 @@ NODE_TESTS := $(filter-out func,$(shell grep -ohE '^func Test[[:alnum:]_]+' $(NO
 SLOW_PATTERN := ($(subst $() ,|,$(SLOW_TESTS) $(NODE_TESTS)))
 
 ALL_PACKAGES = $(patsubst $(shell $(GO) list -m)/%,./%,$(shell $(GO) list ./...))
-CI_PACKAGES = $(filter-out $(E2E)/% $(SIM),$(ALL_PACKAGES)) $(E2E)/smoke $(E2E)/gateway
+CI_PACKAGES = $(filter-out $(E2E)/% $(SIM),$(ALL_PACKAGES)) $(E2E)/smoke $(E2E)/forward $(E2E)/gateway
 QUICK_PACKAGES = $(filter-out $(SLOW_PACKAGES),$(CI_PACKAGES))
 WITH_SLOW_TESTS = $(sort $(dir $(shell grep -lE '^func $(SLOW_PATTERN)[^[:alnum:]]' $(wildcard $(QUICK_PACKAGES:%=%/*_test.go)))))
 
@@ -446,6 +446,13 @@ prism: ## run the contract test through Prism, a proxy that validates against op
 .PHONY: proxies
 proxies: ## test the configurations of docs/operations/proxies.md in rolling restarts under load (needs nginx and haproxy)
 	$(GO) test $(E2E)/api -tags proxies -run '^TestProxies' -count 1 -v
+
+$(TOOLS)/benthos: $(wildcard internal/tools/benthos/*)
+	$(GO) build -C internal/tools/benthos -o $(abspath $@) .
+
+.PHONY: test-benthos
+test-benthos: $(TOOLS)/benthos $(BIN)/versitygw ## run docs/guides/forwarding.md with Benthos: 100,000 entries under kills, a refusal and a restore
+	$(GO) test $(E2E)/forward -tags benthos -run '^TestBenthos' -count 1 -v -timeout 20m
 
 .PHONY: migration
 migration: $(TOOLS)/etcd ## import 100,000 revisions from etcd, kill the import halfway and compare every revision

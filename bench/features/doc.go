@@ -38,6 +38,12 @@
 //
 // Two nodes hold the same 20,000 keys, and one of them writes a read log. Callers read random keys.
 //
+// # Forward
+//
+// The scribe beside the node's program reads the whole ledger with proofs. The watch prints JSON into a
+// pipe, and the forwarder posts to a loopback receiver and syncs its position file. Both outputs are only
+// counted. The time includes the command's start.
+//
 // # Wrongkeys
 //
 // Valid clients of a protected node reuse their connections and send at a fixed rate, with latency

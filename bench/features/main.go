@@ -29,6 +29,7 @@ var commands = []command{
 	{erasureFlags, "the bytes that erasing a person reads from a large archive", 1, 0, runErasure},
 	{tenantFlags, "verified calls of tenants, beside those of an unlimited access key", 5, 0, runTenants},
 	{readLogFlags, "verified reads with and without the read log", 9, time.Second, runReadLog},
+	{forwardFlags, "scribe forward beside a verified scribe watch, on two sizes of backlog", 5, 0, runForward},
 	{floodFlags, "the effect of a flood of invalid access keys on valid clients", 10, 3 * time.Second, runFlood},
 }
 

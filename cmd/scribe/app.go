@@ -141,6 +141,7 @@ func (a *app) addCommands(root *cobra.Command) {
 		newIndexCommand(run, env, out, exit),
 		newEntriesCommand(run, env, out, exit),
 		newWatchCommand(run, env, out, exit),
+		newForwardCommand(env, conn, out, exit),
 		newImportCommand(run, env, out),
 		newExportCommand(run, env, out))
 	addGroup("Verification",

@@ -19,6 +19,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/audit"
+	"github.com/scribe-ledger/scribe/internal/admin/forward"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -96,7 +97,7 @@ func detailedExitCode(err error) int {
 		return exitOutcomeUnknown
 	case errors.As(err, new(*client.RollbackError)), errors.As(err, new(*client.StaleError)):
 		return exitBehind
-	case errors.As(err, new(*client.LostTailError)), errors.Is(err, audit.ErrEntriesLost):
+	case errors.As(err, new(*client.LostTailError)), errors.Is(err, audit.ErrEntriesLost), errors.Is(err, forward.ErrEntriesLost):
 		return exitEntriesLost
 	case errors.Is(err, client.ErrClientTooOld):
 		return exitClientTooOld

@@ -18,6 +18,7 @@ var (
 	// endlessCommands run until they are stopped. Each has the start of its notice of dropped lines.
 	endlessCommands = map[string]string{
 		"gateway":           `{"time":`,
+		"forward":           `{"time":`,
 		"watch":             "scribe: warning: dropped log lines",
 		"audit --follow=1m": "scribe: warning: dropped log lines",
 	}

@@ -32,4 +32,5 @@
 //	subject   subjects, erasure and the key store
 //	tenant    tenants, their legal holds, retentions and expiry
 //	gateway   the verifying gateway
+//	forward   forwarding to an HTTP endpoint
 package main

@@ -112,7 +112,7 @@ var layers = []map[string]string{
 		"internal/server/config":       "bootstrap objstore plaintext sign",
 		"ledger/command":               "access checklist erasure index integer manifest merkle sign tlog wire",
 		"tier/archive":                 "keyindex manifest merkle objstore sign tlog vfs wire",
-		"tier/objstore/s3store":        "dial objstore",
+		"tier/objstore/s3store":        "backoff dial objstore",
 		"witness":                      "cosig dial merkle metricset sign",
 	},
 	{
@@ -163,6 +163,7 @@ var layers = []map[string]string{
 		"internal/admin/books":     "client humanize integer position transfer",
 		"internal/admin/bulk":      "access client datafile erasure history integer tlog userfile",
 		"internal/admin/failback":  "client dial identity merkle raft recovery transport",
+		"internal/admin/forward":   "backoff client dial history plaintext position sign userfile vfs",
 		"internal/admin/fsck": `access archive bootstrap command discovery erasure humanize identity index keybackup ledger
 			manifest merkle objstore ownership raft signer sstable subject thintail tlog vfs wal`,
 		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger
@@ -174,7 +175,7 @@ var layers = []map[string]string{
 			nodeapi objstore quota raft sign stateproof subject tier tlog vfs`,
 	},
 	{
-		"internal/server/gateway": "calljson client erasure httpapi httpserver humanize position tlog",
+		"internal/server/gateway": "calljson client erasure httpapi httpserver humanize logflow position tlog",
 		"internal/admin/backup": `archive checklist client dial erasure humanize identity keybackup ledger manifest merkle node objstore
 			ownership readonly segfile sign subject system tier tlog vfs`,
 	},
@@ -193,7 +194,7 @@ var layers = []map[string]string{
 	{
 		"embedded/embeddedtest": "client embedded",
 		"cmd/scribe": `access archive audit auditfeed awskms backoff backup books bootstrap bulk calljson certs checklist client
-			config cosig datafile diag dial doctor erasure evidence failback fsck gateway history httpapi httpserver humanize identity index inspect integer jsonfilter keybackup lake masterkey migrate objopen
+			config cosig datafile diag dial doctor erasure evidence failback forward fsck gateway history httpapi httpserver humanize identity index inspect integer jsonfilter keybackup lake masterkey migrate objopen
 			logflow objstore plaintext position readlog readonly reconcile recovery reload segfile sign sstable subject system tlog trust userfile vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config identity signer vfs",

@@ -105,7 +105,7 @@ var (
 
 func findOptionalTests(t *testing.T) (tests []optionalTest) {
 	// The Makefile computes the list of the quick packages, which includes these.
-	alwaysRun := []string{"internal/test/e2e", "internal/test/e2e/smoke", "internal/test/e2e/gateway"}
+	alwaysRun := []string{"internal/test/e2e", "internal/test/e2e/smoke", "internal/test/e2e/forward", "internal/test/e2e/gateway"}
 	optionalRoots := []string{"internal/test/e2e"}
 	err := filepath.WalkDir(".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || name == "." {

@@ -64,7 +64,6 @@ type gateway struct {
 func (l *ledger) startGateway(name string, flags ...string) *gateway {
 	t, dir := l.T, l.T.TempDir()
 	g := &gateway{
-		Process: &e2e.Process{T: t, Log: &e2e.Output{}, Done: make(chan struct{})},
 		proxy:   startProxy(t, l.Nodes[0]),
 		secret:  l.Secret(name),
 		state:   filepath.Join(dir, "state"),
@@ -73,17 +72,9 @@ func (l *ledger) startGateway(name string, flags ...string) *gateway {
 	}
 	args := []string{"gateway", "--listen", "127.0.0.1:0", "--endpoint", g.proxy.URL, "--verifier-key", l.verifier,
 		"--state", g.state, "--access-key-file", l.File(name), "--answer-log", g.answers, "--call-timeout", "2m"}
-	g.Cmd = exec.Command(filepath.Join(e2e.BinDir(), "scribe"), append(args, flags...)...)
-	g.Cmd.Env = slices.DeleteFunc(e2e.CleanEnv(), func(v string) bool { return strings.HasPrefix(v, "GOMEMLIMIT=") })
-	g.Cmd.Stdout, g.Cmd.Stderr = g.Log, g.Log
-	if err := g.Cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	go func() {
-		_ = g.Cmd.Wait() // The result is in ProcessState.
-		close(g.Done)
-	}()
-	t.Cleanup(g.Kill)
+	cmd := exec.Command(filepath.Join(e2e.BinDir(), "scribe"), append(args, flags...)...)
+	cmd.Env = slices.DeleteFunc(e2e.CleanEnv(), func(v string) bool { return strings.HasPrefix(v, "GOMEMLIMIT=") })
+	g.Process = e2e.StartCommand(t, cmd)
 	g.Addr = strings.TrimPrefix(g.AwaitLine("listening on"), "listening on http://")
 	g.loadDocument()
 	return g

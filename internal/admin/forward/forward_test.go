@@ -1,0 +1,133 @@
+package forward
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+)
+
+func newTestFeed() *feed {
+	return &feed{lines: make(chan line, maxQueuedLines), space: semaphore.NewWeighted(maxQueuedBytes)}
+}
+
+// queueForever queues lines of one size until the test ends, and returns the number that it has queued.
+func queueForever(t *testing.T, f *feed, size int) *int {
+	queued := new(int)
+	text := make([]byte, size)
+	go func() {
+		for f.queue(t.Context(), line{text: text}) == nil {
+			*queued++
+		}
+	}()
+	return queued
+}
+
+func TestFeedReadsAheadWithinLimits(t *testing.T) {
+	for size, want := range map[int]int{1: maxQueuedLines, maxBatchBytes: 4, maxQueuedBytes + 1: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			queued := queueForever(t, newTestFeed(), size)
+			synctest.Wait()
+			if *queued != want {
+				t.Errorf("%d lines of %d bytes were queued, want %d", *queued, size, want)
+			}
+		})
+	}
+}
+
+func TestHalvedBatchGrowsAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newTestFeed()
+		queueForever(t, f, 100)
+		b := newBatcher(f)
+		wantBatches := func(batches, lines int) {
+			t.Helper()
+			for range batches {
+				batch := b.next()
+				if len(batch) != lines {
+					t.Fatalf("got a batch of %d lines, want %d", len(batch), lines)
+				}
+				b.accept(batch)
+			}
+		}
+
+		wantBatches(1, maxBatchLines)
+		b.halve(b.next())
+		b.halve(b.next())
+		wantBatches(batchesBeforeGrowth, maxBatchLines/4)
+		wantBatches(batchesBeforeGrowth, maxBatchLines/2)
+		wantBatches(2*batchesBeforeGrowth, maxBatchLines)
+	})
+}
+
+func TestSelection(t *testing.T) {
+	for _, c := range []struct {
+		prefix      string
+		scope, want []string
+	}{
+		{"", nil, []string{""}},
+		{"a/", nil, []string{"a/"}},
+		{"a/b/", []string{"a/", "c/"}, []string{"a/b/"}},
+		{"", []string{"c/", "a/"}, []string{"a/", "c/"}},
+		{"a/", []string{"c/"}, nil},
+		{"\xff", nil, []string{`\xff`}},
+	} {
+		if got := newSelection(c.prefix, c.scope, false).Prefixes; !slices.Equal(got, c.want) {
+			t.Errorf("the prefix %q with the scope %q selects %q, want %q", c.prefix, c.scope, got, c.want)
+		}
+	}
+}
+
+func TestParseHeader(t *testing.T) {
+	for text, wantError := range map[string]string{
+		"A: b\n\n# comment\nx-tag:one\nX-Tag : two:2 ": "",
+		"A: " + strings.Repeat("b", MaxHeaderBytes-3):  "",
+		"A: " + strings.Repeat("b", MaxHeaderBytes-2):  "exceed 64 KiB",
+		"":                     "there is no header",
+		"A: b\nsecret":         "line 2 is not a header",
+		"Authorization:":       "line 1 is not a header",
+		"Bearer secret: b":     "line 1 is not a header",
+		"A: secret\rB: c":      "line 1 is not a header",
+		"content-length: 1000": "Content-Length cannot be set",
+	} {
+		header, err := ParseHeader(text)
+		switch {
+		case wantError == "" && (err != nil || header.Get("A") == ""):
+			t.Errorf("%.40q: got %v, %v", text, header, err)
+		case wantError != "" && (err == nil || !strings.Contains(err.Error(), wantError) || strings.Contains(err.Error(), "secret")):
+			t.Errorf("%.40q: got the error %v, want %q", text, err, wantError)
+		case strings.Contains(text, "x-tag") && !slices.Equal(header["X-Tag"], []string{"one", "two:2"}):
+			t.Errorf("%.40q: got %v", text, header)
+		}
+	}
+}
+
+// FuzzPositionFile checks that an accepted file has a position, and means the same once it is saved again.
+func FuzzPositionFile(f *testing.F) {
+	f.Add([]byte(`{"version":1,"position":"58-3f2a5c0e1b7d9a44","ledger":"scribe/1","prefixes":["acme/"],"subject_values":true}`))
+	f.Add([]byte(`{"version":1,"prefixes":[""]}`))
+	f.Add([]byte(`null`))
+
+	f.Fuzz(func(t *testing.T, content []byte) {
+		saved, err := parsePosition(content)
+		if err != nil {
+			return
+		}
+		if saved.Position == "" {
+			t.Fatal("a file without a position would make a watch start at the end of the ledger")
+		}
+
+		encoded, err := json.Marshal(saved)
+		testkit.NoError(t, err)
+		again, err := parsePosition(encoded)
+		testkit.NoError(t, err)
+		if again.Position != saved.Position || !again.equals(saved.selection) {
+			t.Fatalf("got %+v, want %+v", again, saved)
+		}
+	})
+}

@@ -1,0 +1,100 @@
+package forward
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// The causes of a failure, as the metric labels them.
+const (
+	causeLedger   = "ledger"
+	causeReceiver = "receiver"
+	causeRejected = "rejected"
+	causePosition = "position"
+)
+
+// logInterval is the least time between two log lines about failures with the same cause.
+const logInterval = 10 * time.Second
+
+// A monitor shows an operator how far a forwarder is behind, and why. It is safe for concurrent use.
+type monitor struct {
+	logger   *slog.Logger
+	lines    prometheus.Counter
+	failures *prometheus.CounterVec
+	oldest   atomic.Pointer[time.Time] // of the oldest line that waits; nil if there is none
+
+	mu     sync.Mutex
+	logged map[string]time.Time // when each cause was last logged
+}
+
+func newMonitor(logger *slog.Logger, registry prometheus.Registerer) *monitor {
+	m := &monitor{logger: logger, logged: make(map[string]time.Time)}
+
+	m.lines = prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "scribe_forward_lines_total",
+		Help: "Lines that the receiver has accepted.",
+	})
+	m.failures = prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "scribe_forward_failures_total",
+		Help: "Attempts that will be repeated, by cause: ledger, receiver, rejected or position.",
+	}, []string{"cause"})
+	for _, cause := range []string{causeLedger, causeReceiver, causeRejected, causePosition} {
+		m.failures.WithLabelValues(cause)
+	}
+	delay := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "scribe_forward_delay_seconds",
+		Help: "Age of the oldest entry that has been read but not yet delivered, or 0.",
+	}, m.delaySeconds)
+
+	registry.MustRegister(m.lines, m.failures, delay)
+	return m
+}
+
+func (m *monitor) delaySeconds() float64 {
+	oldest := m.oldest.Load()
+	if oldest == nil {
+		return 0
+	}
+	return max(0, time.Since(*oldest).Seconds()) // The leader's clock may be ahead.
+}
+
+func (m *monitor) reportUnavailable(err error) {
+	m.reportFailure(slog.LevelWarn, causeLedger, "the ledger is unavailable", "error", err)
+}
+
+func (m *monitor) reportUnsaved(err error) {
+	m.reportFailure(slog.LevelError, causePosition, "cannot save the position; forwarding waits until it can", "error", err)
+}
+
+// reportUndelivered reports a batch that the receiver has not accepted.
+func (m *monitor) reportUndelivered(batch []line, err error) {
+	details := []any{"error", err, "first_id", batch[0].position, "lines", len(batch), "bytes", sizeOf(batch)}
+	response, isResponse := errors.AsType[*statusError](err)
+	if isResponse {
+		details = append(details, "status", response.status)
+	}
+
+	if isResponse && response.isPermanent() {
+		m.reportFailure(slog.LevelError, causeRejected, "the receiver rejects a batch, which is repeated until it is accepted", details...)
+		return
+	}
+	m.reportFailure(slog.LevelWarn, causeReceiver, "the receiver is unavailable", details...)
+}
+
+// reportFailure counts an attempt that will be repeated, and logs it unless its cause was logged recently.
+func (m *monitor) reportFailure(level slog.Level, cause, message string, details ...any) {
+	m.failures.WithLabelValues(cause).Inc()
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if time.Since(m.logged[cause]) >= logInterval {
+		m.logged[cause] = time.Now()
+		m.logger.Log(context.Background(), level, message, details...)
+	}
+}

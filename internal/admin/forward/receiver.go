@@ -1,0 +1,133 @@
+package forward
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
+	"github.com/scribe-ledger/scribe/internal/base/dial"
+)
+
+const (
+	// A request may take requestTimeout, and a second more for each slowestRate bytes.
+	requestTimeout = time.Minute
+	slowestRate    = 100 << 10
+	connectTimeout = 10 * time.Second
+	// maxResponseBytes is how much of a response is read, so that its connection can be reused.
+	maxResponseBytes = 64 << 10
+)
+
+// ReceiverOptions describes the endpoint that gets the lines.
+type ReceiverOptions struct {
+	URL string
+	TLS *tls.Config // nil trusts the system's CAs
+	// Header, if not nil, returns further headers for each request. With reread, it bypasses any cache.
+	Header func(reread bool) http.Header
+}
+
+// A Receiver is the endpoint that gets the lines. It has an HTTP client of its own, so that it never
+// gets the access key or the client certificate for the ledger.
+type Receiver struct {
+	url    string
+	header func(reread bool) http.Header
+	client *http.Client
+
+	wasRejected bool // the last request has got a rejection, perhaps for an outdated token
+}
+
+// NewReceiver checks the options, and sends nothing.
+func NewReceiver(o ReceiverOptions) (*Receiver, error) {
+	parsed, err := url.Parse(o.URL)
+	isHTTP := err == nil && (parsed.Scheme == "http" || parsed.Scheme == "https")
+	if !isHTTP || parsed.Hostname() == "" {
+		// The URL is not quoted, because it can hold a token.
+		return nil, errors.New("expected an http:// or https:// URL with a host, such as http://127.0.0.1:4195/scribe")
+	}
+	if o.TLS != nil && parsed.Scheme == "http" {
+		return nil, errors.New("an http:// URL is not encrypted, so its CA file would have no effect; use https://")
+	}
+
+	transport := &http.Transport{
+		Proxy:              http.ProxyFromEnvironment,
+		DialContext:        dial.Dialer{Timeout: connectTimeout}.DialContext,
+		TLSClientConfig:    o.TLS,
+		IdleConnTimeout:    30 * time.Second,
+		DisableCompression: true,
+	}
+	// A followed redirect would become a GET, whose 200 would pass for the acceptance of the lines.
+	keepRedirect := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+
+	return &Receiver{url: o.URL, header: o.Header, client: &http.Client{Transport: transport, CheckRedirect: keepRedirect}}, nil
+}
+
+// A statusError is a response other than 2xx.
+type statusError struct {
+	status     int
+	retryAfter time.Duration
+}
+
+func (e *statusError) Error() string {
+	return strings.TrimSpace(fmt.Sprintf("the receiver has responded with %d %s", e.status, http.StatusText(e.status)))
+}
+
+// isPermanent reports whether the same request is unlikely to succeed until a person acts.
+func (e *statusError) isPermanent() bool {
+	switch e.status {
+	case http.StatusRequestTimeout, http.StatusTooEarly, http.StatusTooManyRequests:
+		return false
+	}
+	return e.status < http.StatusInternalServerError
+}
+
+// post sends one request, and returns nil if the receiver has accepted all of its lines.
+func (r *Receiver) post(ctx context.Context, batch []line) error {
+	// The transport may still read the body after an early response, so each request has its own.
+	body := make([]byte, 0, sizeOf(batch))
+	for _, l := range batch {
+		body = append(body, l.text...)
+	}
+
+	timeout := requestTimeout + time.Duration(len(body)/slowestRate)*time.Second
+	ctx, cancel := dial.WithTimeoutCause(ctx, timeout, fmt.Errorf("the receiver has not responded within %v", timeout))
+	defer cancel()
+
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, r.url, bytes.NewReader(body))
+	if err != nil {
+		return withoutURL(err)
+	}
+	request.Header.Set("Content-Type", "application/x-ndjson")
+	if r.header != nil {
+		for name, values := range r.header(r.wasRejected) {
+			request.Header[name] = values
+		}
+	}
+
+	response, err := r.client.Do(request)
+	if err != nil {
+		return dial.WithProxy(withoutURL(err), r.client.Transport, request)
+	}
+	defer response.Body.Close()
+	_, _ = io.Copy(io.Discard, io.LimitReader(response.Body, maxResponseBytes)) // The status alone decides.
+
+	r.wasRejected = response.StatusCode/100 != 2
+	if r.wasRejected {
+		return &statusError{status: response.StatusCode, retryAfter: backoff.RetryAfter(response.Header, time.Now())}
+	}
+	return nil
+}
+
+// withoutURL removes the URL, which can hold a token, from an error of package http.
+func withoutURL(err error) error {
+	if inner, hasURL := errors.AsType[*url.Error](err); hasURL {
+		return inner.Err
+	}
+	return err
+}

@@ -1,0 +1,323 @@
+//go:build benthos
+
+package forward
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/storage/s3test"
+	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+)
+
+const (
+	guide = "docs/guides/forwarding.md"
+
+	rounds          = 10
+	entriesPerRound = 10_000
+	entriesPerBatch = 500
+	patience        = 5 * time.Minute
+)
+
+// A pipeline runs the commands and configurations of the guide in a directory.
+type pipeline struct {
+	t         *testing.T
+	dir       string
+	env       []string
+	addresses *strings.Replacer // from those of the guide to those of the test
+}
+
+// saveConfig saves the configuration that follows the first mention of a file in the guide.
+func (p *pipeline) saveConfig(name string) {
+	block := regexp.MustCompile("(?s)`" + regexp.QuoteMeta(name) + "`.*?```yaml\n(.*?)```")
+	config := block.FindStringSubmatch(e2e.ReadFiles(p.t, guide)[guide])[1]
+
+	e2e.WantLoopback(p.t, config)
+	writeFile(p.t, filepath.Join(p.dir, name), p.addresses.Replace(config))
+}
+
+func (p *pipeline) command(line string) *exec.Cmd {
+	cmd := exec.Command("bash", "-c", p.addresses.Replace(line))
+	cmd.Dir = p.dir
+	cmd.Env = append(slices.Clone(p.env), "PATH="+e2e.BinDir()+":"+os.Getenv("PATH"))
+	return cmd
+}
+
+func (p *pipeline) run(line string) string {
+	p.t.Helper()
+	var stderr strings.Builder
+	cmd := p.command(line)
+	cmd.Stderr = &stderr
+
+	out, err := cmd.Output()
+	if err != nil {
+		p.t.Fatalf("%s: %v\n%s", line, err, &stderr)
+	}
+	return string(out)
+}
+
+// start runs a line that ends with &, as a process that the test can kill.
+func (p *pipeline) start(line string) *e2e.Process {
+	return e2e.StartCommand(p.t, p.command("exec "+strings.TrimSuffix(line, "&")))
+}
+
+// A cluster is three nodes as in production, whose older segments are only in S3.
+type cluster struct {
+	*e2e.Production
+	t       *testing.T
+	options []e2e.Options
+	nodes   []*e2e.Process
+	urls    []string
+}
+
+func startCluster(t *testing.T) *cluster {
+	s3 := s3test.Start(t)
+	c := &cluster{Production: e2e.NewProduction(t, s3, s3.Endpoint), t: t}
+	for id := 1; id <= 3; id++ {
+		c.IssueNodeCert(id)
+		o := c.NodeOptions(id)
+		o.Dir = t.TempDir()
+		o.Args = append(o.Args, c.InitialCluster()...)
+		o.Env = append(o.Env, "SCRIBE_TIER_POLICY_MIN_AGE=0s")
+
+		c.options = append(c.options, o)
+		c.nodes = append(c.nodes, e2e.Launch(t, o))
+		c.urls = append(c.urls, c.URL(id))
+	}
+
+	c.awaitHealth(1, 2, 3)
+	return c
+}
+
+func (c *cluster) awaitHealth(ids ...int) {
+	for _, id := range ids {
+		testkit.Eventually(c.t, patience, func() string {
+			if status, text := c.Health(id); status != "ok" {
+				return fmt.Sprintf("node %d: %s", id, text)
+			}
+			return ""
+		})
+	}
+}
+
+func (c *cluster) connect(key string) *client.Client {
+	tls := c.HTTP.Transport.(*http.Transport).TLSClientConfig.Clone()
+	connected, err := client.New(c.urls, client.Options{Key: c.Secret(key), TLS: tls, Rounds: 30})
+	testkit.NoError(c.t, err)
+	c.t.Cleanup(connected.CloseIdleConnections)
+	return connected
+}
+
+// killLeader kills the leader, and starts it again.
+func (c *cluster) killLeader() {
+	status, err := c.connect("admin").Status(c.t.Context())
+	testkit.NoError(c.t, err)
+
+	leader := int(status.Leader) - 1
+	c.nodes[leader].Kill()
+	c.nodes[leader] = e2e.Launch(c.t, c.options[leader])
+}
+
+// writeRound writes a round's entries of the tenant. One in a hundred is about one of ten people.
+func writeRound(t *testing.T, tenant *client.Client, round int) {
+	for first := 0; first < entriesPerRound; first += entriesPerBatch {
+		ops := make([]client.BatchOp, entriesPerBatch)
+		for i := range ops {
+			n := round*entriesPerRound + first + i
+			ops[i] = client.BatchOp{Op: client.OpPut, Key: fmt.Sprint("acme/events/", n), Value: fmt.Appendf(nil, `{"n":%d}`, n)}
+			if n%100 == 0 {
+				ops[i].Subject, ops[i].Value = fmt.Sprint("person-", n/100%10), []byte("personal data")
+			}
+		}
+
+		_, err := tenant.Batch(t.Context(), ops, "")
+		testkit.NoError(t, err)
+	}
+}
+
+func TestBenthosGetsEveryLine(t *testing.T) {
+	c, siem := startCluster(t), startReceiver(t)
+	ports := e2e.FreePorts(t, 2)
+	p := &pipeline{t: t, dir: c.File(""), addresses: strings.NewReplacer(
+		"127.0.0.1:4195", ports[0], "127.0.0.1:9102", ports[1], "http://127.0.0.1:8088", siem.URL)}
+	p.env = c.Command(e2e.BinDir(), c.urls, "admin").Env
+
+	p.saveConfig("to-siem.yaml")
+	p.run("scribe tenant create acme && scribe key add acme-app --tenant acme --manage-subjects --to acme-app.key")
+	commands := e2e.Commands(t, guide, "forward")
+	p.run(commands[0] + " && " + commands[1])
+	tenant := c.connect("acme-app")
+
+	// The forwarder has to catch up from S3.
+	writeRound(t, tenant, 0)
+	p.run("scribe seal && scribe tier evict")
+	benthos, forwarder := p.start(commands[2]), p.start(commands[3])
+
+	// Each fault strikes while the SIEM holds a request, so a batch is in flight. That request then fails.
+	var fault atomic.Pointer[func()]
+	siem.setResponder(func(w http.ResponseWriter, _ *http.Request, _ []byte) bool {
+		hold := fault.Swap(nil)
+		if hold != nil {
+			(*hold)()
+			w.WriteHeader(http.StatusBadRequest)
+		}
+		return hold != nil
+	})
+	faults := []func(){
+		func() {
+			forwarder.Kill()
+			forwarder = p.start(commands[3])
+		},
+		func() {
+			benthos.Kill()
+			benthos = p.start(commands[2])
+		},
+		c.killLeader,
+	}
+	for round := 1; round < rounds; round++ {
+		isHeld, release := make(chan struct{}), make(chan struct{})
+		fault.Store(new(func() {
+			close(isHeld)
+			<-release
+		}))
+		writeRound(t, tenant, round)
+
+		select {
+		case <-isHeld:
+			func() {
+				defer close(release)
+				faults[round%len(faults)]()
+			}()
+		case <-time.After(patience):
+			t.Fatalf("the SIEM has got no request in round %d:\n%s", round, forwarder.Log)
+		}
+		if round == rounds/2 {
+			p.run("scribe erase person-3 --yes --access-key-file acme-app.key")
+		}
+	}
+
+	// The SIEM refuses a batch for longer than Benthos retries, so the refusal reaches the forwarder.
+	want := listIDs(t, tenant)
+	awaitIDs(t, siem, want)
+	siem.setResponder(respondWith(http.StatusBadRequest))
+	p.run("scribe put acme/refused 1")
+	forwarder.AwaitLine(`"status":502`)
+	siem.setResponder(nil)
+
+	want = listIDs(t, tenant)
+	awaitIDs(t, siem, want)
+	checkReceivedLines(t, siem.received(), want)
+
+	// A restore loses an entry that the SIEM has.
+	c.awaitHealth(1, 2, 3)
+	p.run("scribe backup " + c.Backup + " && scribe put acme/lost 1")
+	awaitIDs(t, siem, listIDs(t, tenant))
+	for _, node := range c.nodes {
+		node.Kill()
+	}
+	restored := c.Rehearsal()
+	restored.IssueNodeCert(1)
+	o := restored.NodeOptions(1)
+	o.Dir = filepath.Join(t.TempDir(), "restored")
+	o.Args = append(o.Args, "--listen", strings.TrimPrefix(c.urls[0], "https://"))
+	if out, err := restored.Command(e2e.BinDir(), nil, "", "restore", c.Backup, o.Dir).CombinedOutput(); err != nil {
+		t.Fatalf("restore: %v\n%s", err, out)
+	}
+	e2e.Launch(t, o)
+	wantExit(t, forwarder, 1, "a restore or failover has lost entries that were forwarded")
+}
+
+// listIDs returns the positions of a tenant's entries, from a list and not from a watch.
+func listIDs(t *testing.T, tenant *client.Client) (ids []string) {
+	for e, err := range tenant.Entries(t.Context(), client.EntriesOptions{Prefix: "acme/", KeysOnly: true}) {
+		testkit.NoError(t, err)
+		ids = append(ids, e.Position())
+	}
+	return ids
+}
+
+// awaitIDs waits until the receiver has the last of the ids.
+func awaitIDs(t *testing.T, r *receiver, ids []string) {
+	t.Helper()
+	last := ids[len(ids)-1]
+	testkit.Eventually(t, patience, func() string {
+		lines := r.received()
+		if len(lines) == 0 || lines[len(lines)-1].Get("id").String() != last {
+			return fmt.Sprintf("the receiver has %d lines, which do not end with %s", len(lines), last)
+		}
+		return ""
+	})
+}
+
+// checkReceivedLines checks that the lines, without their duplicates, are the wanted entries in order
+// and one erasure.
+func checkReceivedLines(t *testing.T, lines []gjson.Result, want []string) {
+	var entries, erased []string
+	var person3 string
+	isKnown := make(map[string]bool)
+	for _, line := range lines {
+		if strings.Contains(line.Raw, "person") {
+			t.Fatalf("a line has a subject's name or value: %s", line.Raw)
+		}
+
+		id := line.Get("id").String()
+		switch {
+		case isKnown[id]:
+		case line.Get("op").String() == "erasure":
+			erased = append(erased, line.Get("subject_id").String())
+		default:
+			entries = append(entries, id)
+		}
+		isKnown[id] = true
+
+		if line.Get("key").String() == "acme/events/300" {
+			person3 = line.Get("subject_id").String()
+		}
+	}
+
+	if len(want) <= rounds*entriesPerRound || !slices.Equal(entries, want) {
+		t.Errorf("the receiver has %d entries, which are not the ledger's %d in order", len(entries), len(want))
+	}
+	if person3 == "" || !slices.Equal(erased, []string{person3}) {
+		t.Errorf("the receiver has the erasures %q, want that of %q", erased, person3)
+	}
+	t.Logf("%d entries, %d erasure and %d duplicates", len(entries), len(erased), len(lines)-len(isKnown))
+}
+
+func TestBenthosWritesLogs(t *testing.T) {
+	l := startLedger(t)
+	p := &pipeline{t: t, dir: l.Dir, addresses: strings.NewReplacer("127.0.0.1:8001", l.node.Addr, "admin.key", "alice.key")}
+	p.env = append(e2e.CleanEnv(), "SCRIBE_ENDPOINT="+l.node.URL(""))
+	p.saveConfig("to-scribe.yaml")
+
+	events := append(numberedKeys("event ", 997), `{"json":true}`, "Latin-1: \xe9", "event 996")
+	writeFile(t, filepath.Join(p.dir, "events.log"), strings.Join(events, "\n")+"\n")
+
+	// The second run of Benthos repeats the same batches.
+	commands := e2e.Commands(t, guide, "ship")
+	for _, line := range append(commands, commands[1]) {
+		p.run(line)
+	}
+
+	var stored []string
+	for e, err := range l.admin.Entries(t.Context(), client.EntriesOptions{Prefix: "logs/"}) {
+		testkit.NoError(t, err)
+		stored = append(stored, string(e.Value))
+	}
+	if !slices.Equal(stored, events) {
+		t.Errorf("the ledger has %d events, which are not the file's %d in order", len(stored), len(events))
+	}
+}
