@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"strings"
 	"sync"
 	"testing"
 )
@@ -53,4 +54,10 @@ func FreePorts(t testing.TB, n int) (addrs []string) {
 		addrs = append(addrs, l.Addr().String())
 	}
 	return addrs
+}
+
+// FreeVaultAddress returns an address for Vault. Vault also listens on the next port, which another test
+// may be about to use on 127.0.0.1.
+func FreeVaultAddress(t testing.TB) string {
+	return strings.Replace(FreePorts(t, 1)[0], "127.0.0.1", "127.0.0.3", 1)
 }

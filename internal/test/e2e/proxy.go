@@ -14,7 +14,7 @@ http { access_log off; client_body_temp_path body; proxy_temp_path proxy; fastcg
 %s}`
 
 // LaunchProgram starts a third-party program without waiting. It is killed when the test ends.
-func LaunchProgram(t *testing.T, cmd *exec.Cmd) *Process {
+func LaunchProgram(t testing.TB, cmd *exec.Cmd) *Process {
 	p := &Process{T: t, Cmd: cmd, Log: &Output{}, Done: make(chan struct{})}
 	cmd.Stdout, cmd.Stderr = p.Log, p.Log
 	if err := cmd.Start(); err != nil {

@@ -99,6 +99,9 @@ func (s *Sample) MustRun(line string) string {
 		return s.runUntil("  API      http", fmt.Sprintf("SCRIBE_DATA_DIR=%q %s --listen 127.0.0.1:0 --raft-listen 127.0.0.1:0", s.T.TempDir(), line))
 	case strings.HasPrefix(line, "scribe gateway "):
 		return s.runUntil("http://", line+" --listen 127.0.0.1:0")
+	case strings.HasPrefix(line, "scribe forward "):
+		// The example's receiver becomes the node, which rejects the first batch.
+		return s.runUntil(`"first_id"`, line)
 	case strings.Contains(line, " --follow "):
 		// an audit prints nothing unless there are new entries
 		s.MustRun("scribe put news 1; scribe verify news")
@@ -114,15 +117,7 @@ func (s *Sample) MustRun(line string) string {
 // runUntil runs a command until it prints text, then stops it and expects a clean exit.
 func (s *Sample) runUntil(text, line string) string {
 	s.T.Helper()
-	p := &Process{T: s.T, Cmd: s.bash(s.T.Context(), "exec env "+line), Log: &Output{}, Done: make(chan struct{})}
-	p.Cmd.Stdout, p.Cmd.Stderr = p.Log, p.Log
-	if err := p.Cmd.Start(); err != nil {
-		s.T.Fatal(err)
-	}
-	go func() {
-		_ = p.Cmd.Wait() // the result is in ProcessState
-		close(p.Done)
-	}()
+	p := LaunchProgram(s.T, s.bash(s.T.Context(), "exec env "+line))
 	defer p.Kill()
 	p.AwaitLine(text)
 	p.Stop()

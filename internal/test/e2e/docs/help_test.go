@@ -173,6 +173,10 @@ func wantJSON(s *e2e.Sample, line string) {
 		}
 		return
 	}
+	if strings.HasPrefix(line, "scribe forward ") { // It only logs, and always as JSON.
+		wantJSONLines(s, line, s.MustRun(line+" --json"))
+		return
+	}
 	code, out := s.Try(`scribe() { command scribe --json "$@" | tee -a printed; }; ` + line)
 	printed, err := os.ReadFile(filepath.Join(s.Work, "printed"))
 	if len(printed) == 0 && strings.Contains(out, "--json") {
@@ -182,7 +186,12 @@ func wantJSON(s *e2e.Sample, line string) {
 	if code != 0 || err != nil || len(printed) == 0 {
 		s.T.Fatalf("%s: exit status %d, %v\n%s", line, code, err, out)
 	}
-	for object := range strings.Lines(string(printed)) {
+	wantJSONLines(s, line, string(printed))
+}
+
+func wantJSONLines(s *e2e.Sample, line, printed string) {
+	s.T.Helper()
+	for object := range strings.Lines(printed) {
 		if json.Unmarshal([]byte(object), new(map[string]any)) != nil {
 			s.T.Fatalf("%s printed a line that is not a JSON object: %s", line, object)
 		}

@@ -71,7 +71,7 @@ func (p *pipeline) run(line string) string {
 
 // start runs a line that ends with &, as a process that the test can kill.
 func (p *pipeline) start(line string) *e2e.Process {
-	return e2e.StartCommand(p.t, p.command("exec "+strings.TrimSuffix(line, "&")))
+	return e2e.LaunchProgram(p.t, p.command("exec "+strings.TrimSuffix(line, "&")))
 }
 
 // A cluster is three nodes as in production, whose older segments are only in S3.

@@ -210,7 +210,7 @@ func (l *ledger) command(r *receiver, flags ...string) *exec.Cmd {
 
 func (l *ledger) startForwarder(r *receiver, flags ...string) *e2e.Process {
 	l.T.Helper()
-	return e2e.StartCommand(l.T, l.command(r, flags...))
+	return e2e.LaunchProgram(l.T, l.command(r, flags...))
 }
 
 // wantExit waits until a forwarder has exited with the status, and has printed the texts.

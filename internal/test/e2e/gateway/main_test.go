@@ -74,7 +74,7 @@ func (l *ledger) startGateway(name string, flags ...string) *gateway {
 		"--state", g.state, "--access-key-file", l.File(name), "--answer-log", g.answers, "--call-timeout", "2m"}
 	cmd := exec.Command(filepath.Join(e2e.BinDir(), "scribe"), append(args, flags...)...)
 	cmd.Env = slices.DeleteFunc(e2e.CleanEnv(), func(v string) bool { return strings.HasPrefix(v, "GOMEMLIMIT=") })
-	g.Process = e2e.StartCommand(t, cmd)
+	g.Process = e2e.LaunchProgram(t, cmd)
 	g.Addr = strings.TrimPrefix(g.AwaitLine("listening on"), "listening on http://")
 	g.loadDocument()
 	return g

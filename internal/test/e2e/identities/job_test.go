@@ -66,8 +66,7 @@ func (i *tokenIssuer) sign(changes map[string]any) string {
 
 // startVault gives the admin's shell a Vault server, and returns the variable with its address.
 func (s *site) startVault() (variable string) {
-	// Vault also listens on the next port, which another test may be about to use on 127.0.0.1.
-	addr := strings.Replace(e2e.FreePorts(s.t, 1)[0], "127.0.0.1", "127.0.0.3", 1)
+	addr := e2e.FreeVaultAddress(s.t)
 	server := s.command("vault", "server", "-dev", "-dev-no-store-token", "-dev-root-token-id=test-token", "-dev-listen-address="+addr)
 	awaitPort(s.t, e2e.LaunchProgram(s.t, server), addr)
 

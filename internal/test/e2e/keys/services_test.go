@@ -225,7 +225,7 @@ func TestAWSKMSOtherRegion(t *testing.T) {
 }
 
 func startVault(t *testing.T) *keyService {
-	addr := e2e.FreePorts(t, 1)[0]
+	addr := e2e.FreeVaultAddress(t)
 	k := startKeyService(t, addr, []string{"VAULT_ADDR=http://" + addr, "VAULT_TOKEN=test-token"},
 		"vault", "server", "-dev", "-dev-no-store-token", "-dev-root-token-id=test-token", "-dev-listen-address="+addr)
 	e2e.Eventually(t, func() string {
