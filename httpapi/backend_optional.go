@@ -165,17 +165,14 @@ func consistencyBetween(b ProofReader, size, otherSize uint64) ([]merkle.Hash, e
 	return proof, err
 }
 
-// subjectKeys returns the subject keys of a backend, or nodeapi.ErrNoErasure. They look up statuses through
-// the backend, so that a read's lookups pass its gate.
+// subjectKeys returns the subject keys of a backend, or nodeapi.ErrNoErasure. Their lookups pass no gate, so
+// a read uses call.gatedSubjectKeys.
 func subjectKeys(backend any) (*subject.Keys, error) {
-	owner, ok := backend.(interface {
-		capability.SubjectKeyHolder
-		subject.Statuses
-	})
+	owner, ok := backend.(capability.SubjectKeyHolder)
 	if !ok || owner.Subjects() == nil {
 		return nil, nodeapi.ErrNoErasure
 	}
-	return owner.Subjects().WithStatuses(owner), nil
+	return owner.Subjects(), nil
 }
 
 func isArchive(backend any) bool {

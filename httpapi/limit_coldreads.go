@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/scribe-ledger/scribe/internal/base/quota"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/ledger"
 )
@@ -48,7 +49,10 @@ type coldGate struct {
 var errMustUnwind = errors.New("the read must release its memory before it waits for the object store")
 
 // A gatedBackend is a backend for the reads of one call. It is pooled with the call.
-type gatedBackend struct{ plain, gated Backend }
+type gatedBackend struct {
+	plain, gated         Backend
+	plainKeys, gatedKeys *subject.Keys // nil until a read needs them
+}
 
 // backendFor returns the backend for the handler of rt.
 func (c *call) backendFor(rt *route, plain Backend) Backend {
@@ -65,8 +69,22 @@ func (c *call) backendFor(rt *route, plain Backend) Backend {
 		// The backend has inherited WithGate, whose result lacks the backend's own methods.
 		return plain
 	}
-	c.cached = gatedBackend{plain, gated.(Backend)}
+	c.cached = gatedBackend{plain: plain, gated: gated.(Backend)}
 	return c.cached.gated
+}
+
+// gatedSubjectKeys is like subjectKeys for the call's backend. If that has a gate, so do the lookups of
+// the subjects' statuses.
+func (c *call) gatedSubjectKeys() (*subject.Keys, error) {
+	keys, err := subjectKeys(c.backend)
+	isGated := !c.req.route.writes && c.cached.plain == c.plain
+	if err != nil || !isGated {
+		return keys, err
+	}
+	if c.cached.plainKeys != keys {
+		c.cached.plainKeys, c.cached.gatedKeys = keys, keys.WithStatuses(c.backend)
+	}
+	return c.cached.gatedKeys, nil
 }
 
 // Context implements quota.Gate.

@@ -79,7 +79,7 @@ func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.R
 		coldGate: coldGate{slots: a.coldReads, req: &c.req, store: store}}
 	c.body = bodyReader{req: &c.req, auth: &c.auth, usage: &c.usage, chunkPool: &a.chunkPool}
 	c.read = readState{req: &c.req, auth: &c.auth, head: &c.resp.head, backend: c.backend}
-	c.subjects = decrypter{req: &c.req, auth: &c.auth, read: &c.read, backend: c.backend}
+	c.subjects = decrypter{req: &c.req, auth: &c.auth, read: &c.read, backend: c.backend, keys: c}
 	c.turn = scanTurn{queue: a.scans, req: &c.req}
 	c.resp = responseWriter{w: w, req: &c.req, usage: &c.usage, guard: c, fixed: &a.fixed,
 		closing: a.closing, unsent: a.budget.Unread(), head: c.resp.head, out: c.resp.out}

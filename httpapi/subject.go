@@ -25,7 +25,7 @@ func (h subjectHandler) writableKeys(c *call) (*subject.Keys, error) {
 	if err := c.read.checkAvailable(); err != nil {
 		return nil, err
 	}
-	return subjectKeys(h.backend)
+	return c.gatedSubjectKeys()
 }
 
 // A subjectAction does the work of a route under /v1/admin/subjects/, and returns the response.

@@ -76,12 +76,18 @@ func (v *protectedValue) appendFields(dst []byte, withValue bool) []byte {
 var errMayNotDecrypt error = forbidden("the request needs the plaintext of a value that has a subject, which your role " +
 	"is not allowed to decrypt; omit the values, request the stored bytes (stored=1), or use an access key with the role reader")
 
+// A subjectKeySource gives a decrypter the subject keys of its call.
+type subjectKeySource interface {
+	gatedSubjectKeys() (*subject.Keys, error)
+}
+
 // A decrypter decrypts the values of one request. No other code in the package does.
 type decrypter struct {
 	req      *requestInfo
 	auth     *authorization
 	read     *readState
 	backend  EntryReader
+	keys     subjectKeySource
 	asStored bool // the request has stored=1
 
 	reader    subject.Reader
@@ -112,7 +118,7 @@ func (d *decrypter) openReader() error {
 	if d.hasReader {
 		return nil
 	}
-	keys, err := subjectKeys(d.backend)
+	keys, err := d.keys.gatedSubjectKeys()
 	if err != nil {
 		return err
 	}

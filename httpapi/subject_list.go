@@ -270,7 +270,7 @@ func (h subjectHandler) findErasedSubjects(c *call) error {
 	}
 	erased := make([]bool, len(names))
 	if h.backend.Erasure().HasStatuses() {
-		keys, err := subjectKeys(h.backend)
+		keys, err := c.gatedSubjectKeys()
 		if err != nil {
 			return err
 		}

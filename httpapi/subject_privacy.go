@@ -15,7 +15,7 @@ import (
 // newPrivacyService connects package privacy to a request. The result must not outlive c.
 func newPrivacyService(c *call) *privacy.Service {
 	tenants := tenantHandler{}.withBackend(c.backend)
-	keys, _ := subjectKeys(c.backend) // CheckWritable reports the error.
+	keys, _ := c.gatedSubjectKeys() // CheckWritable reports the error.
 	host := privacy.Host{
 		Ledger: c.backend,
 		Keys:   keys,

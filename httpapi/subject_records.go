@@ -98,7 +98,7 @@ func (h subjectHandler) identifyPerson(c *call, r *privacy.Target, isFirstPage b
 		return nil, forbidden("finding a subject by name requires the admin role or a tenant's access key; give the subject's id")
 	}
 	r.Tenant = cmp.Or(own, r.Tenant)
-	keys, err := subjectKeys(h.backend)
+	keys, err := c.gatedSubjectKeys()
 	if err != nil || h.backend.Erasure().Revision == 0 { // No value has a subject yet.
 		return [][16]byte{{}}, err
 	}
