@@ -116,7 +116,7 @@ nightly: ## search for new faults for MINUTES (60) with new seeds, fuzz targets 
 E2E := ./internal/test/e2e
 SIM := ./internal/test/sim
 # The end-to-end suites other than smoke, forward, gateway, java, sdk and sql, slowest first.
-SUITES ?= cluster security storage regions keys docs api cli alerts
+SUITES ?= cluster security storage regions keys docs api cli alerts tracing
 
 # These packages and tests take the most CPU time, or need the S3 server, which is slow to build.
 SLOW_PACKAGES := $(SIM)/regional ./internal/test/model ./tier/objstore/s3store \

@@ -99,6 +99,11 @@ type Options struct {
 	Audit func(AuditEvent)
 	// ReadLog records the responses that carry values. By default, they are not recorded.
 	ReadLog ReadLog
+	// Trace decides whether to trace a request, given its traceparent header, which may be empty or
+	// malformed. It returns nil, or a function that receives the request when it has ended. Neither
+	// function may block, and Trace must not keep the header. Probes, scrapes, watches and requests
+	// that are not admitted are never recorded. By default, no request is traced.
+	Trace func(traceparent string) (record func(TracedRequest))
 
 	BudgetWait     time.Duration // maximum wait for memory under MaxInflightBytes; default 0.9 s
 	BodyTimeout    time.Duration // per 64 KiB of a request body after the first; default 10 s

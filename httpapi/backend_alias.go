@@ -3,6 +3,7 @@ package httpapi
 import (
 	"github.com/scribe-ledger/scribe/internal/base/checklist"
 	"github.com/scribe-ledger/scribe/internal/base/diag"
+	"github.com/scribe-ledger/scribe/internal/base/timeline"
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/security/access"
@@ -61,6 +62,9 @@ type (
 	IndexTuple       = index.Tuple
 	IndexType        = index.Type
 	IndexValue       = index.Value
+	TracedRequest    = timeline.Request
+	TracedStage      = timeline.Stage
+	TracedWait       = timeline.Wait
 )
 
 // These aliases name the types of state proofs.

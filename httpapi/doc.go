@@ -16,7 +16,7 @@
 //
 //	api          the route table, options and the port
 //	backend      the interfaces of the node
-//	request      the state of a request; parsing of targets, queries and bodies
+//	request      the state and trace of a request; parsing of targets, queries and bodies
 //	response     headers, JSON and problems
 //	access       authentication, permissions, access keys and browser origins
 //	limit        memory, rate and concurrency limits

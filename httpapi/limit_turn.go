@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/internal/base/quota"
+	"github.com/scribe-ledger/scribe/internal/base/timeline"
 	"github.com/scribe-ledger/scribe/internal/server/admission"
 )
 
@@ -140,6 +141,7 @@ func (t *scanTurn) wait() error {
 	if err := t.req.Request.Context().Err(); err != nil {
 		return err
 	}
+	defer timeline.Begin(t.req.Request.Context(), timeline.Queue).End()
 	queued := time.Now()
 	err := t.queue.Wait(t.req.Context(), t.req.origin.Caller)
 	t.began = time.Now()

@@ -13,6 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/logflow"
 	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/base/threshold"
+	"github.com/scribe-ledger/scribe/internal/base/timeline"
 	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 	"github.com/scribe-ledger/scribe/internal/server/request"
@@ -52,7 +53,8 @@ type call struct {
 	resp     responseWriter
 	subjects decrypter
 	sent     sentValues
-	lease    *lease // allocated separately, because the monitor reads it between requests
+	trace    *requestTrace // nil unless the request is sampled
+	lease    *lease        // allocated separately, because the monitor reads it between requests
 }
 
 // newCall takes a call from the pool and connects its parts to the request and to each other.
@@ -63,6 +65,7 @@ func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.R
 	}
 
 	c, _ := a.calls.Get().(*call) // the pool holds no other type
+	c.trace, r = a.beginTrace(rt, r)
 	if c.lease == nil {
 		c.lease = &lease{auth: &c.auth}
 	}
@@ -131,6 +134,9 @@ func (a *API) serve(rt *route, rawKey string, w http.ResponseWriter, r *http.Req
 // admitRequest returns an error if the request is unauthorized or exceeds a rate limit. Probes are
 // exempt from the limits, because an orchestrator restarts a node that fails them.
 func (a *API) admitRequest(c *call) error {
+	if c.trace != nil {
+		defer c.trace.timeline.Begin(timeline.Admission).End()
+	}
 	if c.req.route.probe {
 		return a.authorizeCall(c)
 	}
@@ -257,6 +263,7 @@ func (a *API) finishCall(c *call) {
 	if a.opt.Logger.Enabled(c.req.Request.Context(), slog.LevelDebug) {
 		c.traceLogger().Debug("request", "status", c.resp.status, "took", elapsed)
 	}
+	c.finishTrace(fault != nil)
 	c.reset()
 	a.calls.Put(c)
 	if fault != nil {

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/base/timeline"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -55,6 +56,7 @@ func (l *Ledger) lookUpVersions(ctx context.Context, w *Command) (Lookups, error
 
 // lookUpAll is like lookUpVersions for several commands. Its results are as for CheckAll.
 func (l *Ledger) lookUpAll(ctx context.Context, cmds []*Command, found []Lookups) (n int, err error) {
+	defer timeline.Begin(ctx, timeline.Lookup).End()
 	b := lookupBatch{ledger: l, size: l.published.Load()} // load the size before the view; see findVersion
 	defer b.release()
 	for ; n < len(cmds); n++ {
@@ -167,6 +169,7 @@ func (b *lookupBatch) finish(ctx context.Context) (incomplete int, _ error) {
 	if len(b.postponed) == 0 {
 		return 0, nil
 	}
+	defer timeline.Begin(ctx, timeline.ObjectStore).End()
 	tasks, v, size := b.postponed, b.view, b.size // keeps b off the heap
 	s := b.ledger.segments
 	err := s.runTasks(len(tasks), min(len(tasks), maxOverlap), s.lookups, func(i int) error {

@@ -49,7 +49,10 @@ func (p *process) resolveNodeID() error {
 	return nil
 }
 
-func (p *process) setID(id uint64) { p.config.Node.ID, p.slot.id = id, id }
+func (p *process) setID(id uint64) {
+	p.config.Node.ID, p.slot.id = id, id
+	p.tracer.SetNodeID(id)
+}
 
 // Enter implements lifecycle.Host.
 func (p *process) Enter(how lifecycle.Entry, opts *node.Options) error {

@@ -17,6 +17,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -61,7 +62,8 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 	case config.AskHealth, config.AskReady, config.AskLive, config.AwaitStoppable:
 		return runHealth(c, environ, stdout, stderr)
 	case config.CheckConfig:
-		if err := checkConfig(c); err != nil {
+		_, tracingErr := readTracingSettings(c, environ)
+		if err := cmp.Or(checkConfig(c), tracingErr); err != nil {
 			fmt.Fprintln(stderr, "scribe-node:", access.Redact(err.Error()))
 			return exitConfiguration
 		}
@@ -82,7 +84,7 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 	}
 	queued := newLogQueue(c.Log, stderr)
 	defer queued.Flush()
-	if err := run(c, queued); err != nil {
+	if err := run(c, environ, queued); err != nil {
 		fmt.Fprintln(queued, "scribe-node:", access.Redact(err.Error()))
 		if errors.As(err, new(*config.Error)) {
 			return exitConfiguration

@@ -43,6 +43,9 @@ func (p *process) apiOptions() httpapi.Options {
 	if p.access.audit != nil {
 		opts.Audit = p.access.audit.recordEvent
 	}
+	if p.tracer != nil {
+		opts.Trace = p.tracer.Sample
+	}
 	return opts
 }
 

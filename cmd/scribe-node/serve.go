@@ -23,6 +23,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/lifecycle"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/server/tracing"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly"
@@ -62,7 +63,8 @@ type process struct {
 	policy    *witness.Policy // nil without witnesses
 	witnesses *cosigning      // nil without witnesses
 
-	notifier *systemdNotifier // nil unless started by systemd
+	notifier *systemdNotifier  // nil unless started by systemd
+	tracer   *tracing.Exporter // nil unless tracing is on
 }
 
 // errStop indicates that a signal stopped the process.
@@ -85,7 +87,7 @@ func (p *process) setUp() (undo func()) {
 }
 
 // serveNode runs a node until a signal stops it or it fails.
-func serveNode(c config.Config, stderr *logflow.Queue) error {
+func serveNode(c config.Config, environ []string, stderr *logflow.Queue) error {
 	policy, err := witnessPolicy(c)
 	if err != nil {
 		return err
@@ -97,6 +99,10 @@ func serveNode(c config.Config, stderr *logflow.Queue) error {
 	defer logs.Close()
 	p := &process{config: c, logs: logs, stderr: stderr, slot: newSlot(c.Node.ID), policy: policy}
 	defer p.setUp()()
+	if err = p.startTracing(environ); err != nil {
+		return err
+	}
+	defer p.tracer.Close()
 	if err = p.openKeyStore(); err != nil {
 		return err
 	}
@@ -363,6 +369,7 @@ func (p *process) shutdown(serves bool) error {
 		p.logs.Warn("aborted in-flight requests", "error", err)
 		p.server.Close()
 	}
+	p.tracer.BeginClose() // the last spans are sent while the node closes
 	deadline, _ := ctx.Deadline()
 	if serves && isLast {
 		limited, cancel := context.WithDeadline(ctx, deadline.Add(-min(closeGrace, p.config.HTTP.ShutdownTimeout/2)))

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/internal/base/quota"
+	"github.com/scribe-ledger/scribe/internal/base/timeline"
 )
 
 // ReadAheadBytes is the default memory limit for read-ahead.
@@ -147,7 +148,7 @@ const (
 // them, it first passes gate, which may be nil.
 func (r *Ranges) readRange(o *SealedObject, p []byte, off int64, from cachePolicy, gate quota.Gate) error {
 	deadline := time.Now().Add(r.opts.Deadline)
-	if from != fromStore && r.ahead.read(o, p, off, deadline) {
+	if from != fromStore && r.ahead.read(o, p, off, deadline, gate) {
 		return nil
 	}
 	if from == allCaches && r.opts.Cache.Get(o, p, off) {
@@ -159,6 +160,7 @@ func (r *Ranges) readRange(o *SealedObject, p []byte, off int64, from cachePolic
 	if err := quota.Pass(gate); err != nil {
 		return err
 	}
+	defer timeline.Begin(quota.ContextOf(gate), timeline.ObjectStore).End()
 	ctx, cancel := context.WithTimeout(r.ctx, remaining)
 	defer cancel()
 

@@ -6,6 +6,9 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/quota"
+	"github.com/scribe-ledger/scribe/internal/base/timeline"
 )
 
 // readAhead prefetches the ranges that scans have announced. It fetches them concurrently in chunks
@@ -170,11 +173,15 @@ func (a *readAhead) dropUnlessAwaited(o *SealedObject, p *prefetchChunk) bool {
 
 // read fills b from the chunks that cover [off, off+len(b)), waiting for those in flight. It
 // returns false if the range is not covered, or if a chunk fails or does not arrive in time. It
-// waits at most half the time until deadline, leaving the rest for the reader's own request.
-func (a *readAhead) read(o *SealedObject, b []byte, off int64, deadline time.Time) bool {
+// waits at most half the time until deadline, leaving the rest for the reader's own request. The wait
+// appears in the trace of the client of gate, which may be nil.
+func (a *readAhead) read(o *SealedObject, b []byte, off int64, deadline time.Time, gate quota.Gate) bool {
 	end := off + int64(len(b))
 	var few [2]*prefetchChunk
 	cover := a.pinChunks(o, off, end, few[:0])
+	if slices.ContainsFunc(cover, func(p *prefetchChunk) bool { return !p.isDone() }) {
+		defer timeline.Begin(quota.ContextOf(gate), timeline.ObjectStore).End()
+	}
 	ok := len(cover) > 0 && a.waitForChunks(cover, deadline)
 	if ok {
 		for _, p := range cover {

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/timeline"
 )
 
 const (
@@ -100,6 +102,7 @@ func (b *Budget) tryAcquire(n, ceiling int64) bool {
 
 // awaitGrowth waits until c can grow by n bytes, and reports whether it did.
 func (b *Budget) awaitGrowth(ctx context.Context, c *Claim, n int64) bool {
+	defer timeline.Begin(ctx, timeline.Queue).End()
 	b.waiting.Add(1)
 	defer b.waiting.Add(-1)
 	w := &waiter{claim: c, n: n, granted: make(chan bool, 1)}

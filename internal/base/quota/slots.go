@@ -4,6 +4,8 @@ import (
 	"context"
 	"math"
 	"sync"
+
+	"github.com/scribe-ledger/scribe/internal/base/timeline"
 )
 
 // Slots is a semaphore that no caller can monopolize. One caller holds at most a share of the slots,
@@ -45,6 +47,7 @@ func (s *Slots) Acquire(ctx context.Context, o Origin, n int64) error {
 	w := s.waiters.Push(o, slotRequest{n, make(chan struct{})})
 	s.grant()
 	s.mu.Unlock()
+	defer timeline.Begin(ctx, timeline.Queue).End()
 	select {
 	case <-w.Value.granted:
 		return nil

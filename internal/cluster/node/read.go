@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/timeline"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
@@ -74,6 +75,7 @@ func (ri *readIndexer) barrier(ctx context.Context) error {
 
 // await passes r to the raft loop and waits until it is resolved.
 func (ri *readIndexer) await(ctx context.Context, r *readRequest) error {
+	defer timeline.Begin(ctx, timeline.ReadBarrier).End()
 	if ri.lifecycle.err() == nil {
 		ri.health.awaitReady(ctx)
 	}

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/timeline"
 	"github.com/scribe-ledger/scribe/internal/cluster/writeplan"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -61,6 +62,7 @@ func (s *submitter) submit(ctx context.Context, p *proposal) (ledger.Result, err
 	if err := s.enqueue(p); err != nil {
 		return ledger.Result{}, err
 	}
+	defer timeline.Begin(ctx, timeline.Commit).End()
 	return s.awaitOutcome(ctx, p)
 }
 
@@ -108,6 +110,7 @@ func (s *submitter) applyBackpressure(ctx context.Context, bytes int) {
 	if d == 0 {
 		return
 	}
+	defer timeline.Begin(ctx, timeline.Backpressure).End()
 	timeout := maxFlushWait
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(deadline)/2)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/scribe-ledger/scribe/internal/base/timeline"
 	"github.com/scribe-ledger/scribe/internal/cluster/writeplan"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -140,6 +141,9 @@ func (s *submitter) attempt(ctx context.Context, cmds []*ledger.Command, isCurre
 	proposals := append(make([]*proposal, 0, 1), a.proposals...)
 	a.release() // before the wait, so that the next write finds it in the CPU's cache
 
+	if len(proposals) > 0 {
+		defer timeline.Begin(ctx, timeline.Commit).End()
+	}
 	for i := range covered {
 		wasProposed := out[i].Err == nil
 		if !wasProposed {
@@ -186,6 +190,7 @@ func (s *submitter) settleRetries(ctx context.Context, cmds []*ledger.Command, o
 // just before the proposals are queued. After an error, nothing was proposed.
 func (s *submitter) propose(ctx context.Context, a *writeAttempt, cmds []*ledger.Command,
 	isCurrent bool, admit func(context.Context, ...*proposal)) error {
+	defer timeline.Begin(ctx, timeline.Prepare).End()
 	plan := &a.plan
 
 	// 1. Read the ledger's size, its erasure revision and its tenants.

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/timeline"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/raft"
@@ -170,6 +171,7 @@ func (d *Daemon) Covering(ctx context.Context, size uint64) (sign.Signed, error)
 	if s := d.servableCheckpoint(d.host.Ledger().Signing(), size); s.Note != "" {
 		return s, nil
 	}
+	defer timeline.Begin(ctx, timeline.Checkpoint).End()
 	deadline, _ := ctx.Deadline()
 	return d.Begin(size, deadline).wait(ctx)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/base/stepwise"
+	"github.com/scribe-ledger/scribe/internal/base/timeline"
 	"github.com/scribe-ledger/scribe/internal/base/watchdog"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -43,6 +44,7 @@ var errHung = errors.New("it does not respond")
 // request calls the store, and retries temporary failures. It returns in time even if call ignores
 // its context, so call must not share variables with the caller.
 func request[T any](ctx context.Context, s *store, slots *quota.Slots, timeout time.Duration, call func(context.Context) (T, error)) (result T, _ error) {
+	defer timeline.Begin(ctx, timeline.KeyStore).End()
 	ctx, cancel := enforceDeadline(ctx)
 	defer cancel()
 	retry := s.retry

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/scribe-ledger/scribe/internal/base/timeline"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -92,6 +93,8 @@ func (k *Keys) findCached(r *keyring, names []string) (keys []*Key, missing []in
 // fetchMissing concurrently reads or creates keys[i] for each i in missing.
 func (k *Keys) fetchMissing(ctx context.Context, r *keyring, names []string, missing []int,
 	keys []*Key) error {
+	// The requests to the store may be those of another write, whose choice this one shares.
+	defer timeline.Begin(ctx, timeline.KeyStore).End()
 	ctx, cancel := enforceDeadline(ctx)
 	defer cancel()
 	group, ctx := errgroup.WithContext(ctx)

@@ -110,11 +110,11 @@ func Launch(t testing.TB, o Options) *Process {
 	return s
 }
 
-// CleanEnv returns the environment without SCRIBE_ variables.
+// CleanEnv returns the environment without SCRIBE_ and OTEL_ variables.
 func CleanEnv() []string {
 	var out []string
 	for _, v := range os.Environ() {
-		if !strings.HasPrefix(v, "SCRIBE_") {
+		if !strings.HasPrefix(v, "SCRIBE_") && !strings.HasPrefix(v, "OTEL_") {
 			out = append(out, v)
 		}
 	}

@@ -23,6 +23,9 @@ const (
 // package to the names of the packages that it may import, all of which must be in lower layers.
 var layers = []map[string]string{
 	{
+		"internal/base/timeline": "",
+	},
+	{
 		"internal/admin/bulk/spool": "",
 		"internal/base/backoff":     "",
 		"internal/base/checklist":   "",
@@ -36,7 +39,7 @@ var layers = []map[string]string{
 		"internal/base/opfield":     "",
 		"internal/base/percent":     "",
 		"internal/base/plaintext":   "",
-		"internal/base/quota":       "",
+		"internal/base/quota":       "timeline",
 		"internal/base/readlog":     "",
 		"internal/base/reload":      "",
 		"internal/base/route":       "",
@@ -85,7 +88,7 @@ var layers = []map[string]string{
 		"internal/storage/memtable": "merkle tally tlog",
 		"sign":                      "merkle tlog",
 		"sstable":                   "merkle quota segfile tally tlog vfs wire",
-		"tier/objstore":             "backoff condition merkle metricset quota segfile tlog vfs wire",
+		"tier/objstore":             "backoff condition merkle metricset quota segfile timeline tlog vfs wire",
 	},
 	{
 		"internal/security/erasure":  "system tlog wire",
@@ -107,7 +110,7 @@ var layers = []map[string]string{
 		"internal/storage/thintail":    "merkle segfile sstable vfs wire",
 		"internal/storage/keyfilter":   "merkle stateproof tlog",
 		"internal/cluster/clock":       "merkle sign wire",
-		"internal/security/subject":    "access erasure merkle objstore plaintext quota stepwise vfs watchdog wire",
+		"internal/security/subject":    "access erasure merkle objstore plaintext quota stepwise timeline vfs watchdog wire",
 		"internal/security/retention":  "access erasure",
 		"internal/server/config":       "bootstrap objstore plaintext sign",
 		"ledger/command":               "access checklist erasure index integer manifest merkle sign tlog wire",
@@ -122,8 +125,9 @@ var layers = []map[string]string{
 		"internal/storage/keybackup":   "archive erasure manifest objstore subject vfs",
 		"internal/storage/objopen":     "config folder objstore reload s3store vfs",
 		"ledger": `access checklist command condition erasure extractfile hashindex index integer keyfilter keyindex manifest memtable merkle
-			metricset quota segfile sign sstable stateproof system tally thintail threshold tlog vfs`,
-		"ledger/nodeapi": "client condition identity merkle objstore",
+			metricset quota segfile sign sstable stateproof system tally thintail threshold timeline tlog vfs`,
+		"internal/server/tracing": "backoff certs config dial timeline",
+		"ledger/nodeapi":          "client condition identity merkle objstore",
 	},
 	{
 		"internal/cluster/catchup": `ledger manifest merkle metricset nodeapi quota raft vfs
@@ -134,7 +138,7 @@ var layers = []map[string]string{
 		"internal/cluster/membership": "humanize identity nodeapi raft wire",
 		"internal/cluster/writeplan":  "access command erasure index ledger merkle nodeapi subject tlog wire",
 		"internal/security/signer": `clock command condition cosig identity ledger merkle metricset nodeapi
-			plaintext raft sign subject tlog vfs wire`,
+			plaintext raft sign subject timeline tlog vfs wire`,
 		"internal/server/capability": "access ledger quota retention sign subject",
 		"internal/server/feed":       "access index ledger",
 		"tier": `archive condition humanize keyindex ledger manifest merkle metricset nodeapi
@@ -148,14 +152,14 @@ var layers = []map[string]string{
 	{
 		"internal/cluster/node": `access archive bootstrap catchup checklist clock command condition datadir diskspace
 			erasure failover identity index keystore ledger manifest membership merkle metricset nodeapi objstore ownership raft regions retention sign
-			signer stateproof stepwise subject threshold tier tlog vfs wal wire writeplan`,
+			signer stateproof stepwise subject threshold tier timeline tlog vfs wal wire writeplan`,
 		"internal/cluster/recovery": `bootstrap command humanize identity ledger manifest merkle nodeapi
 			ownership raft segfile tlog vfs wal`,
 		"internal/server/privacy": "access erasure feed index ledger retention subject threshold tlog",
 	},
 	{
 		"httpapi": `access admission capability checklist clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter listwire logflow
-			identity index integer ledger manifest merkle metricset nodeapi objstore percent position privacy quota readlog request retention runbook sign stateproof subject system threshold tlog trust vfs`,
+			identity index integer ledger manifest merkle metricset nodeapi objstore percent position privacy quota readlog request retention runbook sign stateproof subject system threshold timeline tlog trust vfs`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
 			segfile sign sstable stateproof system tlog trust userfile vfs wire`,
 		"internal/admin/auditfeed": "client merkle sstable tlog",
@@ -202,7 +206,7 @@ var layers = []map[string]string{
 		"cmd/scribe-node": `access archive awskms backoff backup bootstrap capability certs client clock
 			condition config console datadir diag dial discovery diskspace doctor erasure failover feed httpapi httpserver humanize identity index ledger
 			lifecycle logflow masterkey merkle node nodeapi objopen objstore quota raft readlog readonly recovery
-			plaintext reload sign signer socket subject tier transport vfs wiring witness`,
+			plaintext reload sign signer socket subject tier tracing transport vfs wiring witness`,
 	},
 }
 
@@ -210,6 +214,7 @@ var layers = []map[string]string{
 var testKits = []string{
 	"internal/cluster/bootstrap/bootstraptest",
 	"internal/server/httpserver/servertest",
+	"internal/server/tracing/collectortest",
 	"internal/storage/readonly/buckettest",
 	"internal/storage/s3test",
 	"internal/storage/storetest",
@@ -338,6 +343,17 @@ func TestOnlyLakeImportsParquet(t *testing.T) {
 	for _, f := range sourceFiles(t) {
 		if f.pkg != "internal/admin/lake" {
 			f.forbidImports(t, "only package lake may import it", "github.com/parquet-go/parquet-go")
+		}
+	}
+}
+
+// TestOnlyTracingImportsOpenTelemetry is like TestOnlyXLSXImportsExcelize.
+func TestOnlyTracingImportsOpenTelemetry(t *testing.T) {
+	for _, f := range sourceFiles(t) {
+		for _, imp := range f.imports {
+			if strings.HasPrefix(imp, "go.opentelemetry.io/") && f.pkg != "internal/server/tracing" {
+				t.Errorf("%s imports %s, which only package tracing may import", f.name, imp)
+			}
 		}
 	}
 }

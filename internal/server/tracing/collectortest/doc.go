@@ -1,0 +1,3 @@
+// Package collectortest receives OTLP over HTTP on a loopback port, and decodes it with OpenTelemetry's
+// protobufs. It is for tests.
+package collectortest
