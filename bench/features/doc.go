@@ -44,6 +44,11 @@
 // pipe, and the forwarder posts to a loopback receiver and syncs its position file. Both outputs are only
 // counted. The time includes the command's start.
 //
+// # Tracing
+//
+// Three nodes hold the same 20,000 keys. Two have tracing off, and their ratio shows the noise. The third
+// exports to a receiver in this process, which discards the spans. Each call is one unverified request.
+//
 // # Wrongkeys
 //
 // Valid clients of a protected node reuse their connections and send at a fixed rate, with latency

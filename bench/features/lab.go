@@ -60,6 +60,23 @@ func (l *lab) startLedger(ctx context.Context, o ledgerOptions) (_ *ledger, err 
 	return g, err
 }
 
+const filledKeys, fillBatch = 20_000, 1000
+
+// startFilledLedger starts one node, and writes filledKeys keys to its segments.
+func startFilledLedger(ctx context.Context, l *lab, env []string) (*ledger, error) {
+	g, err := l.startLedger(ctx, ledgerOptions{env: env})
+	if err != nil {
+		return nil, err
+	}
+	for first := 0; first < filledKeys; first += fillBatch {
+		err := g.PutBatch(first, first+fillBatch, func(i int) (key, value []byte) { return entryOf(uint64(i)) })
+		if err != nil {
+			return nil, err
+		}
+	}
+	return g, g.Settle()
+}
+
 // removeLedgers stops all nodes and deletes their temporary data.
 func (l *lab) removeLedgers() error {
 	l.nodes.Stop()

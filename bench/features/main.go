@@ -30,6 +30,7 @@ var commands = []command{
 	{tenantFlags, "verified calls of tenants, beside those of an unlimited access key", 5, 0, runTenants},
 	{readLogFlags, "verified reads with and without the read log", 9, time.Second, runReadLog},
 	{forwardFlags, "scribe forward beside a verified scribe watch, on two sizes of backlog", 5, 0, runForward},
+	{tracingFlags, "requests with tracing off, and with 1% sampled", 9, time.Second, runTracing},
 	{floodFlags, "the effect of a flood of invalid access keys on valid clients", 10, 3 * time.Second, runFlood},
 }
 

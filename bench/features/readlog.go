@@ -11,8 +11,6 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-const readLogKeys, readLogBatch = 20_000, 1000
-
 var (
 	readLogFlags   = flag.NewFlagSet("readlog", flag.ExitOnError)
 	readLogCallers = readLogFlags.Int("callers", 64, "concurrent callers")
@@ -20,11 +18,11 @@ var (
 
 // runReadLog compares reads from a node that has a read log with reads from one that has none.
 func runReadLog(ctx context.Context, l *lab) error {
-	off, err := startReadLogLedger(ctx, l, nil)
+	off, err := startFilledLedger(ctx, l, nil)
 	if err != nil {
 		return err
 	}
-	on, err := startReadLogLedger(ctx, l, []string{"SCRIBE_ACCESS_READ_LOG_FILE=" + filepath.Join(l.dir, "reads.log")})
+	on, err := startFilledLedger(ctx, l, []string{"SCRIBE_ACCESS_READ_LOG_FILE=" + filepath.Join(l.dir, "reads.log")})
 	if err != nil {
 		return err
 	}
@@ -34,7 +32,7 @@ func runReadLog(ctx context.Context, l *lab) error {
 			separate[g] = append(separate[g], g.connect(client.Options{Verifiers: g.verifiers}))
 		}
 	}
-	anyKey := func() string { return keyOf(rand.Uint64N(readLogKeys)) }
+	anyKey := func() string { return keyOf(rand.Uint64N(filledKeys)) }
 	table := measure.NewTable(os.Stdout, "verified calls per second", "log off", "log on", "ratio")
 	for _, row := range []struct {
 		name string
@@ -59,18 +57,4 @@ func runReadLog(ctx context.Context, l *lab) error {
 		table.Row(row.name, without, with, measure.Ratio(with, without))
 	}
 	return nil
-}
-
-func startReadLogLedger(ctx context.Context, l *lab, env []string) (*ledger, error) {
-	g, err := l.startLedger(ctx, ledgerOptions{env: env})
-	if err != nil {
-		return nil, err
-	}
-	for first := 0; first < readLogKeys; first += readLogBatch {
-		err := g.PutBatch(first, first+readLogBatch, func(i int) (key, value []byte) { return entryOf(uint64(i)) })
-		if err != nil {
-			return nil, err
-		}
-	}
-	return g, g.Settle()
 }
