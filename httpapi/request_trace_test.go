@@ -6,6 +6,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/base/timeline"
 )
 
 // TestUnsampledRequestAllocatesNothingMore keeps the commonest requests at the allocations that they
@@ -34,5 +36,17 @@ func TestUnsampledRequestAllocatesNothingMore(t *testing.T) {
 				t.Errorf("%s allocates %v times, want at most %v", c.method, n, c.most)
 			}
 		}
+	}
+}
+
+func TestTraceShowsTheWaitOfAScan(t *testing.T) {
+	r, q := newQueuedServer(t, 1)
+	close(q.start)
+	traced := make(chan TracedRequest, 1)
+	r.api.opt.Trace = func(string) func(TracedRequest) { return func(r TracedRequest) { traced <- r } }
+
+	r.get("/v1/range").wantStatus(t, http.StatusOK)
+	if waits := (<-traced).Waits; waits[len(waits)-1].Stage != timeline.Queue {
+		t.Errorf("the trace shows %v", waits)
 	}
 }

@@ -31,6 +31,7 @@ func runTracing(ctx context.Context, l *lab) error {
 		exportedBytes.Add(n)
 	}))
 	defer collector.Close()
+	defer l.nodes.Stop() // first, or the node warns of its lost collector
 
 	sampling := []string{"SCRIBE_TRACING_ENABLED=true", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT=" + collector.URL,
 		"OTEL_TRACES_SAMPLER=parentbased_traceidratio", fmt.Sprint("OTEL_TRACES_SAMPLER_ARG=", *tracingRatio),

@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/timeline"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
@@ -53,6 +55,33 @@ func TestGatedReads(t *testing.T) {
 		time.Sleep(time.Minute)
 		if s.count() != 3 {
 			t.Errorf("%d requests, want those of the first two reads and of one chunk", s.count())
+		}
+	})
+}
+
+func TestTraceShowsOnlyWaitsForTheStore(t *testing.T) {
+	s := newTestStore(t)
+	synctest.Test(t, func(t *testing.T) {
+		r, cold := s.open(t, objstore.RangesOptions{})
+		defer r.Close()
+		s.setIntercept(func(ctx context.Context, _ int, _ int64) error { return after(ctx, time.Second) })
+		var line timeline.Timeline
+		gated := cold.WithGate(clientGate{ctx: timeline.NewContext(t.Context(), &line)}).(*objstore.Cold)
+
+		testkit.NoError(t, s.read(t, gated, 0, 100))
+		gated.Prefetch(100, 200)
+		testkit.NoError(t, s.read(t, gated, 100, 100)) // waits for the read-ahead
+		testkit.NoError(t, s.read(t, gated, 200, 100)) // finds it complete
+
+		var request timeline.Request
+		line.Finish(&request)
+		for _, w := range request.Waits {
+			if w.Stage != timeline.ObjectStore || w.End.Sub(w.Start) != time.Second {
+				t.Errorf("got %v, want a second in the object store", w)
+			}
+		}
+		if len(request.Waits) != 2 {
+			t.Errorf("got %v, want two waits", request.Waits)
 		}
 	})
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/timeline"
 )
 
 const mib = 1 << 20
@@ -26,6 +28,24 @@ func TestShares(t *testing.T) {
 		}
 		if b.Rejected() != 4 {
 			t.Errorf("%d rejections", b.Rejected())
+		}
+	})
+}
+
+func TestTraceShowsTheWaitForMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var line timeline.Timeline
+		ctx := timeline.NewContext(t.Context(), &line)
+		b := NewBudget(16*mib, time.Minute)
+		first, second := b.Claim(), b.Claim()
+		first.Grow(ctx, 14*mib)
+		time.AfterFunc(time.Second, first.Release)
+		second.Grow(ctx, 14*mib)
+
+		var r timeline.Request
+		line.Finish(&r)
+		if len(r.Waits) != 1 || r.Waits[0] != (timeline.Wait{Stage: timeline.Queue, Start: r.End.Add(-time.Second), End: r.End}) {
+			t.Errorf("the trace shows %v", r.Waits)
 		}
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/timeline"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
@@ -53,9 +54,16 @@ func TestOnlyLargeWritesWaitForTheFlusher(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), c.timeout)
 			defer cancel()
 			began := time.Now()
-			s.applyBackpressure(ctx, c.bytes)
+			var line timeline.Timeline
+			s.applyBackpressure(timeline.NewContext(ctx, &line), c.bytes)
 			if waited := time.Since(began); waited != c.want {
 				t.Errorf("%s: waited %v, want %v", c.name, waited, c.want)
+			}
+
+			var r timeline.Request
+			line.Finish(&r)
+			if len(r.Waits) != 1 || r.Waits[0] != (timeline.Wait{Stage: timeline.Backpressure, Start: began, End: r.End}) {
+				t.Errorf("%s: the trace shows %v", c.name, r.Waits)
 			}
 		})
 	}

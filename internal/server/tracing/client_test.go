@@ -1,7 +1,6 @@
 package tracing
 
 import (
-	"context"
 	"crypto/tls"
 	"math"
 	"net/http"
@@ -89,19 +88,32 @@ func TestOnlyTemporaryFailuresAreRetried(t *testing.T) {
 	}
 }
 
+func TestRetryAfterIsHonored(t *testing.T) {
+	t.Parallel()
+	collector := collectortest.Start(t, func(n int, w http.ResponseWriter, _ *http.Request) {
+		if n == 1 {
+			w.Header().Set("Retry-After", "1")
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	})
+	f := startExporter(t, collector.URL)
+	began := time.Now()
+	f.recordRequest()
+	f.awaitOutcomes(2, 0, 0)
+	if waited := time.Since(began); waited < time.Second {
+		t.Errorf("the batch was repeated within %v", waited)
+	}
+}
+
 func TestCloseEndsTheWaitForRetryAfter(t *testing.T) {
 	collector := collectortest.Start(t, func(_ int, w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Retry-After", "3000")
 		w.WriteHeader(http.StatusTooManyRequests)
 	})
 	f := startExporter(t, collector.URL, "EXPORTER_OTLP_TIMEOUT=3600000|BSP_EXPORT_TIMEOUT=3600000")
-	if result := f.client.post(context.Background(), nil); result.retryAfter != 3000*time.Second {
-		t.Errorf("got %+v", result)
-	}
-
 	f.recordRequest()
 	collector.AwaitRequest(traceID)
-	f.client.stopRetries()
+	f.Close()
 	f.awaitOutcomes(0, 2, 0)
 }
 

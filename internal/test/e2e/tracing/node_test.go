@@ -111,6 +111,9 @@ func TestFastPathContinuesEachRequestsOwnTrace(t *testing.T) {
 		spans[1].TraceID == first || spans[1].ParentID != "" {
 		t.Errorf("got the spans %+v", spans)
 	}
+	if n := s.Metric("scribe_http_connections_general_total"); n != 1 {
+		t.Errorf("%v connections have left the fast path, want only that of this scrape", n)
+	}
 }
 
 // With these timeouts, a request or a shutdown that waited for the collector would not end in time.
