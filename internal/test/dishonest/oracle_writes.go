@@ -75,9 +75,23 @@ func (tr *trial) judgeTransfers() error {
 	if len(tr.result.Outcomes) != len(tr.call.Transfers) {
 		return errors.New("the number of outcomes differs from that of the transfers")
 	}
+
+	uncertain := make(map[string]bool) // the accounts of the unknown transfers so far
 	for i, transfer := range tr.call.Transfers {
-		if err := tr.judgeOutcome(transfer, tr.result.Outcomes[i]); err != nil {
-			return fmt.Errorf("%s: %w", transfer.Key, err)
+		outcome := tr.result.Outcomes[i]
+		isUnknown := outcome.Outcome == "unknown"
+
+		// The earlier transfer has been judged, so there is a reason why it is unknown.
+		followsUnknown := slices.ContainsFunc(transfer.Adds, func(add Write) bool { return uncertain[add.Key] })
+		isWithheld := isUnknown && outcome.Error == Failed && tr.ledger.entries.live(transfer.Key) == nil
+		if !withheldDecline.excuses(followsUnknown && isWithheld) {
+			if err := tr.judgeOutcome(transfer, outcome); err != nil {
+				return fmt.Errorf("%s: %w", transfer.Key, err)
+			}
+		}
+
+		for _, add := range transfer.Adds {
+			uncertain[add.Key] = uncertain[add.Key] || isUnknown
 		}
 	}
 	return nil
