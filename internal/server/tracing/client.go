@@ -11,7 +11,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
-	"strconv"
 	"time"
 
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
@@ -150,8 +149,8 @@ func (c *client) post(ctx context.Context, body []byte) postResult {
 	result := postResult{err: fmt.Errorf("the collector responded with %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))}
 	switch resp.StatusCode {
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
-		seconds, _ := strconv.ParseUint(resp.Header.Get("Retry-After"), 10, 16) // 0 if it is absent or a date
-		result.isTemporary, result.retryAfter = true, time.Duration(seconds)*time.Second
+		result.isTemporary = true
+		result.retryAfter = backoff.RetryAfter(resp.Header, time.Now())
 	}
 	return result
 }
