@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
@@ -38,7 +39,8 @@ type connector struct {
 	keyFrom       string
 	keyInClear    bool
 
-	resolved *target // cached by resolveTarget
+	resolved          *target       // cached by resolveTarget
+	credentialChanges atomic.Uint64 // the replaced access keys and certificates that a client has adopted
 }
 
 // target holds the resolved connection settings. Flags take precedence over environment variables,
@@ -219,7 +221,7 @@ func (cn *connector) newClient(o client.Options) (*client.Client, error) {
 	if o, err = r.clientOptions(o); err != nil {
 		return nil, err
 	}
-	if o.Credentials, err = r.followCredentials(o.TLS != nil, cn.warnOfCredentials); err != nil {
+	if o.Credentials, err = r.followCredentials(o.TLS != nil, cn.noteCredentialChange); err != nil {
 		return nil, err
 	}
 	if keySource != nil {
@@ -244,11 +246,13 @@ func (cn *connector) newClient(o client.Options) (*client.Client, error) {
 	return c, nil
 }
 
-// warnOfCredentials reports a change that has left the files of the credentials unusable.
-func (cn *connector) warnOfCredentials(err error) {
+// noteCredentialChange counts a change of the credentials' files, or warns that it has left them unusable.
+func (cn *connector) noteCredentialChange(err error) {
 	if err != nil {
 		fmt.Fprintf(cn.env.stderr, "scribe: warning: keeping the current credentials: %s\n", humanize.Line(err.Error()))
+		return
 	}
+	cn.credentialChanges.Add(1)
 }
 
 // selectLogin returns the context named by --context or its environment variable. Without a

@@ -173,6 +173,7 @@ func (fc *forwardCmd) forward(ctx context.Context, c *client.Client) error {
 
 	fc.opts.Metrics = registry
 	fc.opts.SignedAnswers = fc.trust.acceptsSigned
+	fc.opts.CredentialChanges = fc.conn.credentialChanges.Load
 	fc.opts.IsUnavailable = func(err error) bool { return detailedExitCode(err) == exitUnavailable }
 	forwarder, err := forward.Open(c, fc.opts)
 	if err != nil {

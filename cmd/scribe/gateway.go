@@ -114,7 +114,7 @@ func (gc *gatewayCmd) followAccessKey() (func(reread bool) string, error) {
 	if r.key == "" {
 		return nil, nil
 	}
-	source, err := r.followCredentials(false, gc.conn.warnOfCredentials)
+	source, err := r.followCredentials(false, gc.conn.noteCredentialChange)
 	if err != nil || source.Key != nil {
 		return source.Key, err
 	}

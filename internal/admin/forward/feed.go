@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -43,7 +44,14 @@ type feedOptions struct {
 	after       string
 	isSigned    bool // the client accepts signed answers, so an erasure may rest on one
 	interrupted func(error)
+
+	// isCredentialReplaced reports whether the client has another access key or certificate than the one
+	// whose prefixes were checked.
+	isCredentialReplaced func() bool
 }
+
+// errCredentialReplaced ends a feed, so that the next one checks the prefixes of the new credential.
+var errCredentialReplaced = errors.New("the credential was replaced")
 
 // A feed turns one watch into lines, in a goroutine of its own.
 type feed struct {
@@ -78,6 +86,11 @@ func (f *feed) watch(ctx context.Context, c *client.Client, o feedOptions) error
 	encoder.SetEscapeHTML(false)
 
 	queueRow := func(id string, row history.Row, isSigned bool) error {
+		// With fewer prefixes, this line would move the position past lines that the watch has omitted.
+		if o.isCredentialReplaced() {
+			return errCredentialReplaced
+		}
+
 		buffer.Reset()
 		if err := encoder.Encode(&event{ID: id, Row: row, Completeness: completenessOf(isSigned)}); err != nil {
 			return err

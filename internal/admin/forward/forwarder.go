@@ -44,6 +44,8 @@ type Options struct {
 	Metrics      prometheus.Registerer
 	// IsUnavailable reports whether an error of the client means that no node can respond for now.
 	IsUnavailable func(error) bool
+	// CredentialChanges counts how often the client's access key or certificate has been replaced.
+	CredentialChanges func() uint64
 }
 
 // A Forwarder sends the entries of one ledger to one receiver. It is not safe for concurrent use.
@@ -113,6 +115,8 @@ func (f *Forwarder) Run(ctx context.Context) error {
 			// watch from there shows whether they do.
 			suspect = f.saved.Position
 			f.opts.Logger.Warn("the ledger lacks an entry that was read; checking the saved position", "after", suspect)
+		case errors.Is(err, errCredentialReplaced):
+			// The next watch begins by checking what the new credential selects.
 		case f.opts.IsUnavailable(err):
 			f.monitor.reportUnavailable(err)
 			_ = backoff.Sleep(ctx, retryDelay(failures)) // The next watch notices a done context.
@@ -124,6 +128,7 @@ func (f *Forwarder) Run(ctx context.Context) error {
 
 // follow delivers the lines of one watch from the saved position, and returns the error that has ended it.
 func (f *Forwarder) follow(ctx context.Context) error {
+	checked := f.opts.CredentialChanges()
 	scope, err := f.client.KeyPrefixes(ctx)
 	if err != nil {
 		return err
@@ -137,6 +142,8 @@ func (f *Forwarder) follow(ctx context.Context) error {
 		after:       f.saved.Position,
 		isSigned:    f.opts.SignedAnswers || len(scope) > 0,
 		interrupted: f.monitor.reportUnavailable,
+
+		isCredentialReplaced: func() bool { return f.opts.CredentialChanges() != checked },
 	})
 	defer feed.stop()
 

@@ -65,7 +65,7 @@ func (m *monitor) delaySeconds() float64 {
 }
 
 func (m *monitor) reportUnavailable(err error) {
-	m.reportFailure(slog.LevelWarn, causeLedger, "the ledger is unavailable", "error", err)
+	m.reportFailure(slog.LevelWarn, causeLedger, "cannot read and verify entries for now", "error", err)
 }
 
 func (m *monitor) reportUnsaved(err error) {

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 	"github.com/scribe-ledger/scribe/internal/base/position"
 	"github.com/scribe-ledger/scribe/internal/base/userfile"
@@ -124,6 +125,9 @@ func (f *positionFile) load() (*savedPosition, error) {
 	}
 
 	saved, err := parsePosition(content)
+	if errors.Is(err, client.ErrClientTooOld) {
+		return nil, fmt.Errorf("%w for the position file %s; upgrade scribe", err, f.name)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s is not a valid position file: %w; %s", f.name, err, restartAdvice)
 	}
@@ -144,7 +148,7 @@ func parsePosition(content []byte) (*savedPosition, error) {
 		return nil, errors.New("it is damaged, or is another kind of file")
 	}
 	if saved.Version > positionVersion {
-		return nil, errors.New("a newer version of scribe has written it")
+		return nil, client.ErrClientTooOld
 	}
 
 	_, hasPosition := position.Parse(saved.Position)

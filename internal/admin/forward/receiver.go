@@ -2,6 +2,7 @@ package forward
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 
@@ -50,6 +52,9 @@ func NewReceiver(o ReceiverOptions) (*Receiver, error) {
 	if !isHTTP || parsed.Hostname() == "" {
 		// The URL is not quoted, because it can hold a token.
 		return nil, errors.New("expected an http:// or https:// URL with a host, such as http://127.0.0.1:4195/scribe")
+	}
+	if _, err := strconv.ParseUint(cmp.Or(parsed.Port(), "80"), 10, 16); err != nil {
+		return nil, errors.New("the port exceeds 65535")
 	}
 	if o.TLS != nil && parsed.Scheme == "http" {
 		return nil, errors.New("an http:// URL is not encrypted, so its CA file would have no effect; use https://")

@@ -75,7 +75,7 @@ func (o *Options) EntryRow(e *client.Entry) (Row, error) {
 	case e.Lost:
 		r.Omitted = "lost"
 	case e.KeyMissing:
-		return r, fmt.Errorf("the subject key of entry %d is missing; omit --subject-values, or run scribe subject restore "+
+		return r, fmt.Errorf("the subject key of entry %d is missing; start again without --subject-values, or run scribe subject restore "+
 			"unless the source is an archive or a backup from before the subject's erasure", e.Seq)
 	case !e.HasValue && e.Size > 0:
 		return r, errors.New("the ledger returned keys without values; use an access key whose role can read values")

@@ -5,6 +5,8 @@ package forward
 import (
 	"fmt"
 	"net/http"
+	"net/http/httptest"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -299,16 +301,27 @@ func checkReceivedLines(t *testing.T, lines []gjson.Result, want []string) {
 
 func TestBenthosWritesLogs(t *testing.T) {
 	l := startLedger(t)
-	p := &pipeline{t: t, dir: l.Dir, addresses: strings.NewReplacer("127.0.0.1:8001", l.node.Addr, "admin.key", "alice.key")}
+
+	// The response to the first batch is lost, so Benthos repeats that batch.
+	var responses atomic.Int64
+	proxy := testkit.NewProxy(&url.URL{Scheme: "http", Host: l.node.Addr})
+	proxy.ModifyResponse = func(response *http.Response) error {
+		if responses.Add(1) == 1 {
+			response.StatusCode = http.StatusBadGateway
+		}
+		return nil
+	}
+	server := httptest.NewServer(proxy)
+	defer server.Close()
+
+	p := &pipeline{t: t, dir: l.Dir, addresses: strings.NewReplacer("http://127.0.0.1:8001", server.URL, "admin.key", "alice.key")}
 	p.env = append(e2e.CleanEnv(), "SCRIBE_ENDPOINT="+l.node.URL(""))
 	p.saveConfig("to-scribe.yaml")
 
-	events := append(numberedKeys("event ", 997), `{"json":true}`, "Latin-1: \xe9", "event 996")
+	// Whole batches of equal events are no repetitions.
+	events := slices.Concat(numberedKeys("event ", 600), []string{`{"json":true}`, "Latin-1: \xe9"}, slices.Repeat([]string{"GET /health"}, 1500))
 	writeFile(t, filepath.Join(p.dir, "events.log"), strings.Join(events, "\n")+"\n")
-
-	// The second run of Benthos repeats the same batches.
-	commands := e2e.Commands(t, guide, "ship")
-	for _, line := range append(commands, commands[1]) {
+	for _, line := range e2e.Commands(t, guide, "ship") {
 		p.run(line)
 	}
 

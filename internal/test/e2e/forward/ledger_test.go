@@ -61,6 +61,30 @@ func TestRevokedKeyStopsForwarder(t *testing.T) {
 	wantExit(t, forwarder, 1, "provide a valid access key")
 }
 
+func TestReplacedKeyMustSelectTheSameKeys(t *testing.T) {
+	t.Parallel()
+	l, r := startLedger(t), startReceiver(t)
+	keyFile := l.File("current")
+	writeFile(t, keyFile, l.Secret("siem"))
+	forwarder := l.startForwarder(r, "--access-key-file", keyFile)
+	l.put(1, "acme/eu/1")
+	r.wantKeys("acme/eu/1")
+
+	// The revocation makes the forwarder reread the file.
+	writeFile(t, keyFile, l.Add("same", "--role", "reader", "--prefix", "acme/"))
+	l.MustRun("key", "revoke", "siem")
+	l.put(1, "acme/us/2")
+	r.wantKeys("acme/eu/1", "acme/us/2")
+
+	writeFile(t, keyFile, l.Add("narrow", "--role", "reader", "--prefix", "acme/eu/"))
+	l.MustRun("key", "revoke", "same")
+	l.put(1, "acme/us/3", "acme/eu/4")
+	wantExit(t, forwarder, 1, `select the keys under "acme/eu/"`)
+
+	l.startForwarder(r, "--access-key-file", l.File("alice"))
+	r.wantKeys("acme/eu/1", "acme/us/2", "acme/us/3", "acme/eu/4")
+}
+
 func TestVerifierKeyIsRequired(t *testing.T) {
 	t.Parallel()
 	command := "forward --to http://127.0.0.1:1 --endpoint 127.0.0.1:1 --position " + filepath.Join(t.TempDir(), "position")

@@ -42,7 +42,7 @@ func TestBadInputLosesNothing(t *testing.T) {
 	}{
 		{[]string{"--position", file("empty", "")}, 1, "not a valid position file: it is empty"},
 		{[]string{"--position", file("cut", saved[:len(saved)/2])}, 1, "not a valid position file: it is damaged"},
-		{[]string{"--position", file("newer", strings.Replace(saved, `"version":1`, `"version":2`, 1))}, 1, "a newer version"},
+		{[]string{"--position", file("newer", strings.Replace(saved, `"version":1`, `"version":2`, 1)), "--detailed-exit-codes"}, 9, "upgrade scribe"},
 		{[]string{"--position", l.File("alice")}, 1, "another kind of file"},
 		{[]string{"--position", filepath.Join(l.Dir, "missing", "position")}, 1, "no such file or directory"},
 		{[]string{"--position", filepath.Join(l.Dir, "new"), "--after", "1-0123456789abcdef"}, 1, "no entry at --after 1-0123456789abcdef"},
@@ -53,6 +53,7 @@ func TestBadInputLosesNothing(t *testing.T) {
 		{[]string{"--access-key-file", l.File("narrow")}, 1, `select the keys under "acme/eu/"`},
 		{[]string{"--access-key-file", l.File("stranger")}, 1, `can read no key under "acme/"`},
 		{[]string{"--to", "127.0.0.1:4195"}, 2, "expected an http:// or https:// URL"},
+		{[]string{"--to", "http://127.0.0.1:65536"}, 2, "the port exceeds"},
 		{[]string{"--to="}, 2, "requires --to and --position"},
 		{[]string{"--to-ca-file", l.verifier}, 1, "--to-ca-file"},
 		{[]string{"--header-file", l.File("alice")}, 1, "line 1 is not a header"},
