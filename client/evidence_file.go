@@ -33,7 +33,7 @@ var (
 	//go:embed evidence_page.html
 	evidencePage string // the newest template, which knows expiry and only erased uncovered documents
 	//go:embed evidence_page_v11.html
-	defaultPage string // the last template that the verifiers of release d8e5156 know; never changes
+	defaultPage string // the last template that the verifiers of release 0.7.0 know; never changes
 	//go:embed evidence_page_v3.html
 	compatiblePage string // the last template that verifiers of feature level 5 know; never changes
 	//go:embed evidence_pages.txt

@@ -11,7 +11,7 @@ import (
 )
 
 func TestWhoMayBackUp(t *testing.T) {
-	const machines = `,"archives":{"1":"s3://production"},"places":{"1":"here"},"marks":["boot"],"homes":["first"]` // of release 835182a
+	const machines = `,"archives":{"1":"s3://production"},"places":{"1":"here"},"marks":["boot"],"homes":["first"]` // of release 0.4.0
 	for name, c := range map[string]struct {
 		fields    string // of cluster a's record
 		from      sourceInfo
@@ -55,7 +55,7 @@ func TestWhoMayBackUp(t *testing.T) {
 	}
 }
 
-// The digests are those that release 835182a has recorded in backup locations.
+// The digests are those that release 0.4.0 has recorded in backup locations.
 func TestMarkOfRelease(t *testing.T) {
 	stores := node.Stores{Shared: "s3://keys", Boot: "k:1:2"}
 	if got := marksOf("a", stores); !slices.Equal(got, []string{"1294a403e7c5903d1665cb37", "935e1fc50d04446615dbcacb"}) {

@@ -92,7 +92,7 @@ func (s *Snapshot) preparePublication(ctx context.Context, n *node.Node) (err er
 	return err
 }
 
-// marksOf returns digests that identify a cluster. The scribe backup of release 835182a removes erased
+// marksOf returns digests that identify a cluster. The scribe backup of release 0.4.0 removes erased
 // keys only if it has recorded one of them, or none. That release's nodes gave it those of the boot and
 // of the shared store. The second no longer needs a store, so a later reboot changes nothing.
 func marksOf(cluster string, s node.Stores) (marks []string) {

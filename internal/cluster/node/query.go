@@ -29,7 +29,7 @@ func (n *Node) QueryMember(ctx context.Context, id uint64, query string) ([]byte
 	return n.queries.sendQuery(ctx, id, query)
 }
 
-// Members of release 835182a send describeQuery. They reject tenants and adds unless every other
+// Members of release 0.4.0 send describeQuery. They reject tenants and adds unless every other
 // member responds with description.
 const (
 	describeQuery = "describe"

@@ -34,7 +34,7 @@ type Record struct {
 	// those of an earlier one.
 	Declined bool `json:"declined,omitempty"`
 	// IncompleteAt is the number of entries of the newest backup if that may lack keys, or 0. Release
-	// 835182a does not clear it, so it does not apply to a backup with more entries.
+	// 0.4.0 does not clear it, so it does not apply to a backup with more entries.
 	IncompleteAt uint64 `json:"incomplete_at,omitempty"`
 	// Former lists the earlier values of Place that may still hold keys.
 	Former []string `json:"former_places,omitempty"`

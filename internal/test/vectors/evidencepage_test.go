@@ -1,6 +1,6 @@
 package vectors
 
-// The pages that release d8e5156 writes. The hashes cover all of a page except its document, so they
+// The pages that release 0.7.0 writes. The hashes cover all of a page except its document, so they
 // include the looks. They must never change.
 var (
 	page3  = object{"version": "3", "sha256": "adfde7eba1b9147b803382c4c643c43d9b4c6938f88eb1e712c69fb9ed66e2f7"}

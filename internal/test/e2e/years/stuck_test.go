@@ -22,11 +22,11 @@ const (
 // tightDisks are all smaller than the 176 MiB that a compaction of fanIn inputs needs.
 var tightDisks = [3]int{160, 166, 172}
 
-// TestUpgradeClearsStuckCompactions upgrades a cluster in which release 9cb518a has planned four
+// TestUpgradeClearsStuckCompactions upgrades a cluster in which release 0.6.0 has planned four
 // compactions that fit on no disk. The only command is the confirmation of the upgrade.
 func TestUpgradeClearsStuckCompactions(t *testing.T) {
 	if *e2e.Older == "" {
-		t.Fatal("set -older to the directory with the binaries of release 9cb518a")
+		t.Fatal("set -older to the directory with the binaries of release 0.6.0")
 	}
 	c := startCluster(t, *e2e.Older, tightDisks, noCompaction)
 	shop := openShop(c)
