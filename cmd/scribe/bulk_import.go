@@ -94,6 +94,8 @@ Records of erased subjects are skipped, unless --include-erased is set.`,
 		"column `NAMES` for a table without a header, or to replace those on --header-line")
 	f.BoolVar(&ic.opts.File.Pad, "pad", false, "pad short rows with empty cells")
 	f.BoolVar(&ic.opts.File.NoQuotes, "no-quotes", false, "treat quotes in a table as ordinary characters")
+	f.BoolVar(&ic.opts.File.LooseQuotes, "loose-quotes", false, "accept quotes inside a quoted cell that are not doubled")
+	cmd.MarkFlagsMutuallyExclusive("no-quotes", "loose-quotes")
 	addAmbiguityFlags(cmd, &ic.opts.File)
 	addContainerFlags(cmd, &ic.opts.File)
 	f.BoolVar(&ic.opts.File.Workbook.ZeroResults, "zero-results", false, "accept formula results of 0 that may be a workbook's placeholders")

@@ -37,17 +37,22 @@ func appendToRecord(text []byte, c byte) []byte {
 
 // rowScanner splits a table into cells according to RFC 4180. Unlike encoding/csv, it preserves
 // CRLF within a cell, accepts CR as a line ending, and limits the size of a row. A quote inside an
-// unquoted cell is literal text.
+// unquoted cell is literal text, and blanks after a closing quote are ignored.
 type rowScanner struct {
 	lineReader
 	separator byte
 	spaced    bool // one space after a separator is part of the separator
 	noQuotes  bool
+	loose     bool   // a quoted cell may have quotes that are not doubled
+	multiline bool   // such a cell may also have line breaks
 	titlesEnd int    // quotes above this line are literal, because those of a title may be unbalanced
 	skip      Lines  // discarded unparsed, if a row would start there
 	marked    bool   // a byte-order mark was removed since the last row
 	text      []byte // the cells of the row, joined
 	ends      []int  // end offset of each cell in text
+
+	firstLine    []byte // as much of the row's first line as has been read, unless it exceeds headBytes
+	hasFirstLine bool   // firstLine is complete
 }
 
 // next returns the next non-empty row, or io.EOF. The row's line is set even on error.
@@ -83,45 +88,57 @@ func (s *rowScanner) next() (row, error) {
 	}
 }
 
+var errLongRow = fmt.Errorf("the row has more than %d MiB; is a quote not closed?", MaxRecordBytes>>20)
+
 // scanRow reads a row into text and ends. The LF of a CRLF is read as a separate empty row.
 func (s *rowScanner) scanRow() error {
-	const (
-		beginning = iota
-		bare
-		quoted
-		closed // after a quote that ends the cell, unless another quote follows
-	)
 	s.text, s.ends = s.text[:0], s.ends[:0]
-	for state := beginning; len(s.text) <= MaxRecordBytes; {
+	s.firstLine, s.hasFirstLine = s.firstLine[:0], false
+
+	isLoose, err := s.needsLooseQuotes()
+	if err != nil {
+		return err
+	}
+
+	for isCellStart := true; len(s.text) <= MaxRecordBytes; {
 		before := s.last
-		c, err := s.readByte()
+		c, err := s.readRowByte()
+
+		opensQuote := err == nil && isCellStart && c == '"' && !s.noQuotes && s.ended+1 >= s.titlesEnd
+		if opensQuote {
+			c, err = s.scanQuoted(isLoose)
+		}
+
 		switch {
-		case state == quoted && errors.Is(err, io.EOF):
-			return fmt.Errorf("the quote that opens cell %d is never closed; if quotes are literal text, use --no-quotes", len(s.ends)+1)
-		case err != nil, state != quoted && (c == '\n' || c == '\r'):
+		case err != nil, c == '\n', c == '\r':
 			s.ends = append(s.ends, len(s.text))
 			return err
-		case state == quoted && c == '"':
-			state = closed
-		case state == quoted, state == closed && c == '"':
-			s.text, state = appendToRecord(s.text, c), quoted
 		case c == s.separator:
-			s.ends, state = append(s.ends, len(s.text)), beginning
+			s.ends, isCellStart = append(s.ends, len(s.text)), true
 			if len(s.ends) == maxColumns {
 				return fmt.Errorf("the row has more than %d cells", maxColumns)
 			}
-		case state == closed:
-			return fmt.Errorf("cell %d continues after its closing quote; double the quotes within a cell, or use --no-quotes", len(s.ends)+1)
-		case state == beginning && c == '"' && !s.noQuotes && s.ended+1 >= s.titlesEnd:
-			state = quoted
 		case s.spaced && c == ' ' && before == s.separator:
 		case c == byteOrderMark[2] && len(s.ends) == 0 && string(s.text) == byteOrderMark[:2]: // the start of a joined file
-			s.text, state, s.marked = s.text[:0], beginning, true
+			s.text, isCellStart, s.marked = s.text[:0], true, true
 		default:
-			s.text, state = appendToRecord(s.text, c), bare
+			s.text, isCellStart = appendToRecord(s.text, c), false
 		}
 	}
-	return fmt.Errorf("the row has more than %d MiB; is a quote not closed?", MaxRecordBytes>>20)
+	return errLongRow
+}
+
+// readRowByte is like readByte, and keeps the row's first line for the message of a quoteError.
+func (s *rowScanner) readRowByte() (byte, error) {
+	c, err := s.readByte()
+	switch {
+	case s.hasFirstLine || len(s.firstLine) > headBytes:
+	case err != nil || c == '\n' || c == '\r':
+		s.hasFirstLine = true
+	default:
+		s.firstLine = append(s.firstLine, c)
+	}
+	return c, err
 }
 
 // skipTo discards the lines before the given line, ignoring quotes.

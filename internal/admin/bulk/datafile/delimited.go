@@ -41,7 +41,7 @@ func (d *delimitedRows) next() (row, error) {
 	for {
 		next, err := d.scanner.next()
 		if err != nil {
-			return next, err
+			return next, d.scanner.explainQuotes(err, d.hasWidth)
 		}
 		if next.line >= d.start && d.KeepLines.has(next.line) {
 			d.unescapeFormulas(next)
@@ -68,6 +68,11 @@ func (d *delimitedRows) next() (row, error) {
 		d.unescapeFormulas(next)
 		return next, nil
 	}
+}
+
+// hasWidth reports whether r has the table's width, apart from empty cells at its end and from padding.
+func (d *delimitedRows) hasWidth(r row) bool {
+	return r.isBlankFrom(d.width) && (len(r.cells) >= d.width || d.Pad)
 }
 
 // isFilledTitleCell is like isFilled for a cell above the header, which keeps its quotes.

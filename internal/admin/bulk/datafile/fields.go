@@ -51,7 +51,10 @@ func (t *table) admitUnnamed(r row) error {
 		if name != "" || isBlank(r.cell(i)) {
 			continue
 		}
-		if t.Columns != nil || t.Key == nil || (t.isHeaderAssumed() && i > 0 && 2*t.header.named <= len(t.names)) {
+		if t.isHeaderAssumed() && i > 0 && 2*t.header.named <= len(t.names) {
+			return t.titleError(r, i)
+		}
+		if t.Columns != nil || t.Key == nil {
 			return fmt.Errorf("line %d: column %d holds %s but has no name; name it, or use --header-line with --columns",
 				r.line, i+1, quoteExcerpt(r.cell(i)))
 		}
@@ -59,6 +62,16 @@ func (t *table) admitUnnamed(r row) error {
 		t.notef("unnamed columns are named by position: column %d is imported as %q", i+1, t.fields[i])
 	}
 	return nil
+}
+
+// titleError reports an assumed header that has no name for a column in which r has a value.
+func (t *table) titleError(r row, column int) error {
+	remedy := "give the line of the header with --header-line"
+	if !slices.ContainsFunc(r.cells, isBlank) {
+		remedy = fmt.Sprintf("--header-line %d takes that line as the header", r.line)
+	}
+	return fmt.Errorf("line %d looks like a title, not a header: %s has no name for column %d, which holds %s in line %d; "+
+		"%s, or confirm line %[1]d that way", t.header.line, t.quoteRow(t.header.row), column+1, quoteExcerpt(r.cell(column)), r.line, remedy)
 }
 
 // emitRow emits a row as a JSON object. Its key and subject come from the cells as they are

@@ -91,7 +91,8 @@ func (r *reader) findLayoutFrom(head []byte, from int, candidates string) (layou
 }
 
 func (r *reader) newScanner(in *bufio.Reader, separator byte) *rowScanner {
-	return &rowScanner{lineReader: lineReader{in: in}, separator: separator, noQuotes: r.NoQuotes, skip: r.SkipLines}
+	return &rowScanner{lineReader: lineReader{in: in}, separator: separator, skip: r.SkipLines,
+		noQuotes: r.NoQuotes, loose: r.LooseQuotes, multiline: r.Multiline}
 }
 
 // tryLayout parses the first rows with one separator. The result has no first row if no row has the
@@ -112,7 +113,7 @@ func (r *reader) tryLayout(head []byte, separator byte, from int, wanted []strin
 		case err == nil && next.hasNames(wanted):
 			l.first = next
 		case wanted == nil || r.HeaderLine > 0:
-			return l, err
+			return l, s.explainQuotes(err, func(row) bool { return true }) // A header can have any width.
 		case err != nil:
 			_ = s.skipTo(s.ended + 2) // a title may have unbalanced quotes
 		}
@@ -140,11 +141,15 @@ func (r *reader) chooseLayout(found []layout, named bool) (layout, error) {
 		return found[0], nil
 	}
 	prefer(func(l layout) bool { return l.even })
+	// Where a tab follows each closing quote, it splits the rows as evenly as their real separator.
+	prefer(func(l layout) bool { return !slices.ContainsFunc(l.first.cells, startsWithSeparator) })
 	if len(found) > 1 {
 		return layout{}, fmt.Errorf("line %d: both %q and %q could be the separator; use --separator", line, found[0].separator, found[1].separator)
 	}
 	return found[0], nil
 }
+
+func startsWithSeparator(cell string) bool { return strings.IndexAny(cell, separators) == 0 }
 
 // hasSpacedHeader reports whether every separator in the header is followed by a space.
 func (r *reader) hasSpacedHeader(head []byte, l layout) bool {

@@ -92,14 +92,15 @@ type ReadOptions struct {
 	Flush func() error
 
 	// The remaining fields apply to tables.
-	Separator  byte        // 0 detects it from the header
-	HeaderLine int         // 0 selects the first row with the columns of Key
-	LastLine   int         // rows that start after it are skipped; 0 means no limit
-	Columns    []string    // replaces the header's names; without HeaderLine, there is no header
-	Pad        bool        // fill short rows with empty cells
-	NoQuotes   bool        // treat quotes as literal text
-	Multiline  bool        // accept quoted cells whose lines look like rows
-	Types      TypeOptions // requires Key
+	Separator   byte        // 0 detects it from the header
+	HeaderLine  int         // 0 selects the first row with the columns of Key
+	LastLine    int         // rows that start after it are skipped; 0 means no limit
+	Columns     []string    // replaces the header's names; without HeaderLine, there is no header
+	Pad         bool        // fill short rows with empty cells
+	NoQuotes    bool        // treat quotes as literal text
+	LooseQuotes bool        // accept quotes inside a quoted cell that are not doubled
+	Multiline   bool        // accept quoted cells whose lines look like rows
+	Types       TypeOptions // requires Key
 
 	Totals          Choice // totals, footers and rules
 	RepeatedHeaders Choice

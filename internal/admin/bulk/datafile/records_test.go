@@ -154,7 +154,9 @@ func TestReadRejectsInvalidFiles(t *testing.T) {
 		{text: "id,a,b\n1,Doe, Jo,\n2,x,", wantMessage: "line 2: the table has 3 columns"},
 		{text: "id,a\n1,x,\n2,y,z", wantMessage: "line 3: the table has 2 columns"},
 		{text: "Mar 12 07:00:00 up\nMar 12 07:00:01 down", key: "{#}", wantMessage: "--lines"},
-		{text: "Report,\n1,x", key: "{#}", wantMessage: `column 2 holds "x" but has no name`},
+		{text: "Report,\n1,x", key: "{#}", wantMessage: `line 1 looks like a title, not a header: "Report," has no name for column 2`},
+		{text: "Report,\nMarch,\n" + clean, key: "{#}", wantMessage: "--header-line 3 takes that line as the header"},
+		{text: "Report,,\nAccount,7,\nid,a,b", key: "{#}", wantMessage: "give the line of the header with --header-line"},
 		{text: clean + "3,\"a\n4,b", wantMessage: "line 4: the quote that opens cell 2"},
 		{text: clean + "3,\"a\"b", wantMessage: "after its closing quote"},
 		{text: clean + strings.Repeat(",", maxColumns), wantMessage: "more than 16384 cells"},
@@ -201,7 +203,7 @@ func FuzzRead(f *testing.F) {
 	f.Add("sep=;\na; \"b\"\n1;2", "{#}", uint8(2))
 	f.Add(`[{"key":"a","value_b64":"AA=="}]`, "-", uint8(0))
 	f.Fuzz(func(t *testing.T, text, key string, line uint8) {
-		readCase{text: text, key: key, o: ReadOptions{HeaderLine: int(line % 4), Pad: line > 127}}.read(t)
+		readCase{text: text, key: key, o: ReadOptions{HeaderLine: int(line % 4), Pad: line > 127, LooseQuotes: line&4 != 0}}.read(t)
 	})
 }
 
