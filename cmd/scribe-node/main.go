@@ -67,11 +67,10 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 			fmt.Fprintln(stderr, "scribe-node:", access.Redact(err.Error()))
 			return exitConfiguration
 		}
-		if warning := c.MemoryWarning(); warning != "" {
-			fmt.Fprintln(stderr, "scribe-node: warning:", warning)
-		}
-		if warning := c.Tier.BucketWarning(); warning != "" {
-			fmt.Fprintln(stderr, "scribe-node: warning:", warning)
+		for _, warning := range []string{c.MemoryWarning(), c.Tier.BucketWarning(), c.Tier.EndpointWarning(), c.KeyStore().EndpointWarning()} {
+			if warning != "" {
+				fmt.Fprintln(stderr, "scribe-node: warning:", warning)
+			}
 		}
 		fmt.Fprintln(stdout, "configuration is good")
 		return 0

@@ -78,8 +78,10 @@ func (p *process) setUp() (undo func()) {
 	p.registry.MustRegister(buildMetric(), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	p.reportMemory()
 	p.bucketWarning = p.config.Tier.BucketWarning()
-	if p.bucketWarning != "" {
-		p.logs.Warn(p.bucketWarning)
+	for _, warning := range []string{p.bucketWarning, p.config.Tier.EndpointWarning(), p.config.KeyStore().EndpointWarning()} {
+		if warning != "" {
+			p.logs.Warn(warning)
+		}
 	}
 	stopTuning := tuneCollector(p.config, os.Getenv)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -41,6 +42,8 @@ type environment struct {
 
 	answerKeeper *client.Client // the client that was given --answer-log, if any
 	drainTime    atomic.Int64   // the nanoseconds that a server needs to finish its calls after a signal
+
+	endpointWarning sync.Once // a command can open several buckets
 }
 
 // readHidden reads a line from the terminal without echo. It restores echo even after an interrupt.
@@ -102,11 +105,24 @@ func readAll(r io.Reader, name string) ([]byte, error) {
 	return value, nil
 }
 
-// openBucket opens the existing object store at url. Other settings are loaded as for a node.
-func (env *environment) openBucket(url string) (objstore.Store, error) {
+// loadStore returns the settings of the object store at url. Those that the URL lacks are loaded as for a node.
+func (env *environment) loadStore(url string) (config.Config, error) {
 	c, err := config.LoadStore(url, env.environ, config.ReadFile)
 	if err != nil {
-		return nil, &usageError{err.Error()}
+		return c, &usageError{err.Error()}
+	}
+
+	if warning := c.Tier.EndpointWarning(); warning != "" {
+		env.endpointWarning.Do(func() { fmt.Fprintln(env.stderr, "scribe: warning:", warning) })
+	}
+	return c, nil
+}
+
+// openBucket opens the existing object store at url.
+func (env *environment) openBucket(url string) (objstore.Store, error) {
+	c, err := env.loadStore(url)
+	if err != nil {
+		return nil, err
 	}
 	store, err := objopen.Store(c.Tier, objopen.Options{FS: vfs.Portable(vfs.NewOS()), Patient: true, Existing: true})
 	if errors.Is(err, objstore.ErrNoBucket) { // only a folder is checked when it is opened
@@ -150,9 +166,9 @@ func (env *environment) loadOwnStores() (config.Config, error) {
 
 // openOrCreateBucket is like openBucket, but the store does not have to exist yet.
 func (env *environment) openOrCreateBucket(url string) (objstore.Store, error) {
-	c, err := config.LoadStore(url, env.environ, config.ReadFile)
+	c, err := env.loadStore(url)
 	if err != nil {
-		return nil, &usageError{err.Error()}
+		return nil, err
 	}
 	return objopen.Store(c.Tier, objopen.Options{FS: vfs.Portable(vfs.NewOS()), Patient: true})
 }

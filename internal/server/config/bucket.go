@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -105,4 +106,30 @@ func (t Tier) BucketWarning() string {
 	}
 	return fmt.Sprintf(`the bucket in tier.s3 is ignored, because tier.backend is %q; to use the bucket, set tier.backend = "s3" `+
 		"(SCRIBE_TIER_BACKEND=s3)", t.Backend)
+}
+
+// noteIgnoredEndpoint sets IgnoredEndpoint if one of AWS's variables names an endpoint, and the setting
+// with this key does not. Following the variable would move the store of a node that has ignored it so far.
+func (s *S3) noteIgnoredEndpoint(key string, environ []string) {
+	if s.Endpoint != "" {
+		return
+	}
+
+	for _, name := range []string{"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"} {
+		isSet := slices.ContainsFunc(environ, func(item string) bool { return strings.HasPrefix(item, name+"=") && item != name+"=" })
+		if isSet {
+			setting := field{key: key}
+			s.IgnoredEndpoint = fmt.Sprintf("%s is ignored, so requests for the bucket go to AWS; to use another endpoint, set %s (%s)",
+				name, key, setting.envName())
+			return
+		}
+	}
+}
+
+// EndpointWarning reports an AWS variable that the store ignores, or returns "".
+func (t Tier) EndpointWarning() string {
+	if t.Backend != "s3" {
+		return ""
+	}
+	return t.S3.IgnoredEndpoint
 }

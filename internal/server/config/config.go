@@ -292,6 +292,10 @@ type S3 struct {
 	SSE                 string        // "", "AES256" or "aws:kms"
 	SSEKMSKeyID         string
 	PartBytes           int64 // part size for multipart uploads
+
+	// IgnoredEndpoint is a sentence that names the AWS variable which the user may expect to replace the
+	// empty Endpoint, or is empty. It is no setting; Load derives it.
+	IgnoredEndpoint string
 }
 
 // Policy configures when segments are uploaded and when their local files are evicted.

@@ -183,8 +183,8 @@ func TestEveryFieldIsInTheTable(t *testing.T) {
 		}
 	}
 	// except Mode, File, Settings, Invalid, ContinueInArchive, RestoreCopies, AnyID and Memory's two fields,
-	// and the five fields of Erasure.S3 that only the tier has
-	if leaves := countLeaves(reflect.TypeOf(c)) - 9 - 5; leaves != count {
+	// the five fields of Erasure.S3 that only the tier has, and IgnoredEndpoint of both buckets
+	if leaves := countLeaves(reflect.TypeOf(c)) - 9 - 5 - 2; leaves != count {
 		t.Fatalf("Config has %d settings, the table %d", leaves, count)
 	}
 }

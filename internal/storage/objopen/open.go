@@ -69,7 +69,7 @@ func s3Options(s config.S3, opts Options) s3store.Options {
 	o := s3store.Options{Bucket: s.Bucket, Prefix: s.Prefix, Region: s.Region, Endpoint: s.Endpoint,
 		PathStyle: s.PathStyle, AccessKeyID: s.AccessKeyID, SecretAccessKey: s.SecretAccessKey.Reveal(),
 		StorageClass: s.StorageClass, Encryption: s.SSE, KMSKeyID: s.SSEKMSKeyID, PartBytes: s.PartBytes,
-		Parallel: opts.Parallel, Now: opts.Now}
+		Parallel: opts.Parallel, Now: opts.Now, Hint: s.IgnoredEndpoint}
 	o.Retry = retryPolicy(opts.Patient)
 	if s.ObjectLock {
 		o.LockMode, o.Retention = s.ObjectLockMode, s.ObjectLockRetention

@@ -31,6 +31,15 @@ func (s *Store) classifyError(ctx context.Context, op, key string, err error) er
 		return objstore.ContextError(op, key, cerr)
 	}
 
+	e := s.interpretFailure(op, key, err)
+	if s.opts.Hint != "" {
+		e.Err = fmt.Errorf("%w; %s", e.Err, s.opts.Hint)
+	}
+	return e
+}
+
+// interpretFailure finds the cause of an SDK error, and whether that is temporary.
+func (s *Store) interpretFailure(op, key string, err error) *objstore.Error {
 	e := &objstore.Error{Op: op, Key: key, Err: err}
 	// This comes before the response is examined, because a response in such an error is that of
 	// the credentials provider, and says nothing about the object.

@@ -54,6 +54,9 @@ type Options struct {
 	Now func() time.Time
 	// Transport sends the requests. If nil, the store creates its own.
 	Transport http.RoundTripper
+	// Hint, if set, is appended to the error of each failed request. It names a likely mistake in the
+	// configuration.
+	Hint string
 }
 
 const (
