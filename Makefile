@@ -86,6 +86,15 @@ s3: $(BIN)/versitygw ## run an S3 server with buckets on 127.0.0.1:7070, data in
 console: ## rebuild the web console's bundle, which scribe-node embeds (needs Node.js)
 	@$(CONSOLE_MAKE) build
 
+SITE ?= $(BIN)/site
+SITE_MAKE = $(MAKE) -C internal/tools/site COMMANDS=$(abspath $(BIN))/commands.json SITE=$(abspath $(SITE))
+
+.PHONY: site
+site: ## build the documentation as a searchable site in SITE (.bin/site), and check its links (needs Node.js)
+	@mkdir -p $(BIN)
+	$(GO) test -vet=off ./cmd/scribe -run '^TestEveryCommandHasAReference$$' -count 1 -reference $(abspath $(BIN))/commands.json
+	@$(SITE_MAKE) build
+
 .PHONY: clean
 clean: ## remove build outputs
 	rm -rf $(BIN) dist cover.out

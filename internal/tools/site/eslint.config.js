@@ -1,0 +1,7 @@
+import js from "@eslint/js";
+import ts from "typescript-eslint";
+
+// tsc finds undefined names, and knows the globals of Node.js and of browsers.
+export default ts.config(js.configs.recommended, ts.configs.strict, {
+  rules: { "no-undef": "off" },
+});
