@@ -868,7 +868,11 @@ paths:
     get:
       operationId: proveIndex
       summary: Prove the answer to an index query
-      description: Without limit, start and end, the response is an evidence file.
+      description: >-
+        Without limit, start and end, the response is an evidence file. The response can show the answer to be complete
+        only with `supplement=1`. With `limit`, it proves one page. An archive reader returns `422 period_not_provable` if `as_of`
+        or the index's definition is in its last segment. See docs/reference/format/index-proof.md and
+        docs/reference/api.md#evidence.
       parameters:
         - $ref: '#/components/parameters/index_name'
         - {name: eq, in: query, explode: true, schema: {type: array, items: {type: string}},
@@ -960,6 +964,9 @@ paths:
     get:
       operationId: checkpoint
       summary: Read the latest signed checkpoint
+      description: >-
+        A write appears in the checkpoint within one second. The route returns 404 before the first checkpoint. `current=1` does
+        not wait with `consistency=stale` or on an archive reader.
       parameters:
         - name: current
           in: query
@@ -987,6 +994,8 @@ paths:
     get:
       operationId: verifierKeys
       summary: Read the ledger's verifier keys
+      description: >-
+        Lists the active verifier keys, newest first.
       security: []
       responses:
         '200':
@@ -1014,6 +1023,9 @@ paths:
     get:
       operationId: tile
       summary: Read a tile or an entry bundle
+      description: >-
+        Serves hashes and records as C2SP tlog-tiles (https://c2sp.org/tlog-tiles), at any partial width. See
+        docs/reference/format/record.md.
       parameters:
         - $ref: '#/components/parameters/tile'
         - $ref: '#/components/parameters/consistency'
@@ -1061,6 +1073,8 @@ paths:
     post:
       operationId: compact
       summary: Compact segments
+      description: >-
+        `segments` lists the new segments, `merged` counts those that they replaced, and `left` all that now exist.
       parameters:
         - $ref: '#/components/parameters/full'
       responses:
@@ -1073,6 +1087,9 @@ paths:
     get:
       operationId: tierStatus
       summary: Describe the cold tier
+      description: >-
+        Contacts neither other nodes nor the store. `waiting*` describes segments that are eligible for upload, `local_*` those
+        with a local file, and `cold_*` those only in the store.
       responses:
         '200':
           description: This node's view of the cold tier.
@@ -1082,6 +1099,9 @@ paths:
     post:
       operationId: tier
       summary: Upload segments and publish the archive
+      description: >-
+        The leader uploads and publishes. `published` counts the archive's entries. Any failure, or another owner of the archive,
+        is 502 `cold_unavailable`.
       parameters:
         - $ref: '#/components/parameters/evict'
       responses:
@@ -1104,6 +1124,8 @@ paths:
     post:
       operationId: takeStores
       summary: Make this cluster the owner of its archive and key store
+      description: >-
+        A rejection is 409 `membership_conflict`.
       parameters:
         - {name: discard_former, in: query, schema: {$ref: '#/components/schemas/Flag'},
            description: Also give up the data that only the former owner needs.}
@@ -1117,6 +1139,9 @@ paths:
     post:
       operationId: markChecklist
       summary: Declare the original cluster lost, or acknowledge a step after a restore or a recovery
+      description: >-
+        Records a `mark` in the steps after a restore or a recovery. A ledger without such steps responds with 409
+        `membership_conflict`. See docs/reference/backups.md#steps-after-a-restore-or-a-recovery.
       parameters:
         - {name: mark, in: query, required: true, schema: {type: string},
            description: 'original-lost, or the mark of a step: erasures, verifier-key or no-backup.'}
@@ -1140,6 +1165,9 @@ paths:
     post:
       operationId: backup
       summary: Seal, then send the data that is missing from a backup
+      description: >-
+        With `subject_keys`, it fails if the key store lacks a needed key. Without `confirms`, the backup counts as completed once
+        it is sent. See docs/alerts.md#scribebackupoverdue.
       requestBody:
         content:
           application/json: {schema: {$ref: '#/components/schemas/BackupRequest'}}
@@ -1349,6 +1377,9 @@ paths:
     get:
       operationId: listSubjects
       summary: List the subjects that were erased or held, or have expired values
+      description: >-
+        Lists the erased, expired and held subjects, or with `held=1` only the holds. An item with `marker` is no person, but a
+        replay needs it. See docs/reference/expiry.md.
       parameters:
         - {name: held, in: query, schema: {$ref: '#/components/schemas/Flag'}, description: List only the legal holds.}
         - $ref: '#/components/parameters/limit'
@@ -1368,6 +1399,11 @@ paths:
     post:
       operationId: describeSubject
       summary: Describe a subject
+      description: >-
+        `live_keys` counts the subject's keys that are not erased. For a name without a tenant, `namesakes` or the detail of a 404
+        names the tenants that have it, and `tenant` the one that is described. `"writer_prefixes":true` also lists the writers
+        whose values an erasure would reach; with two or more, the name may stand for different people. See
+        docs/reference/tenants.md#names-without-a-tenant.
       requestBody:
         required: true
         content:
@@ -1382,6 +1418,11 @@ paths:
     post:
       operationId: eraseSubject
       summary: Erase all values of a subject
+      description: >-
+        202 means that the erasure is pending. The `receipt` names the subject only if the request did. For the `User-Agent` of
+        the Python and TypeScript clients, a 202 calls it `pending_receipt`, because their older versions reject an incomplete
+        `receipt`. After an error, repeat the request, because the erasure may have started. See
+        docs/guides/erasure.md#pending-erasures and docs/reference/format/erasure.md#receipts.
       requestBody:
         required: true
         content:
@@ -1428,6 +1469,8 @@ paths:
     post:
       operationId: replaySubject
       summary: Repeat an erasure or a hold that a restore has lost
+      description: >-
+        Advances a subject's status to one that was listed before a restore. It never releases a hold.
       requestBody:
         required: true
         content:
@@ -1456,6 +1499,8 @@ paths:
     post:
       operationId: restoreKeyStore
       summary: Add objects of a backup to the key store
+      description: >-
+        Takes up to 1,000 objects of `keystore/backup`, in order. Call `keystore/sweep` after the last.
       requestBody:
         required: true
         content:
@@ -1470,6 +1515,9 @@ paths:
     post:
       operationId: sweepKeyStore
       summary: Destroy erased keys that have reappeared, and record lost erasures
+      description: >-
+        Runs the sweep. `held` counts lost erasures that a legal hold keeps from being recorded. See
+        docs/reference/key-store.md#after-a-restore.
       responses:
         '200':
           description: The numbers of subjects.
@@ -1493,6 +1541,8 @@ paths:
     post:
       operationId: rotateMasterKey
       summary: Wrap the keyring with the first master key
+      description: >-
+        Returns 409 if the new master key already encrypts the keyring.
       responses:
         '200':
           description: The keyring's new version.
@@ -1687,6 +1737,15 @@ paths:
     post:
       operationId: addAccessKey
       summary: Create an access key; the first one protects the ledger
+      description: >-
+        `neighbor_proofs` requires `prefixes`, `manage_subjects` a tenant, `append_only` a writer, and `allow_adds` an append-only
+        key. The entry of a tenant's or append-only key has an `expires` in 1970, so that older members reject it, and its real
+        expiry in `valid_until`. `open_tenants` requires a writer without a tenant. The entry of such a key has both times in
+        1970, and its real expiry in `open_tenants_until`. An access key with `certificate` gets no secret, unless it is the
+        ledger's first. The first access key must be a non-expiring admin, because it creates the others. Its request can set
+        `reserved_prefix`. A client can generate the secret and send `secret_sha256`, the hex SHA-256 of the 32 bytes that its 52
+        base32 characters encode. The request is then safe to retry. Do so for the first access key, and authenticate a retry with
+        that secret. See docs/guides/tenants.md and docs/operations/security.md#limit-a-backend-to-open-tenants.
       requestBody:
         required: true
         content:
@@ -1713,6 +1772,8 @@ paths:
     post:
       operationId: rotateAccessKey
       summary: Replace the secret of an access key
+      description: >-
+        A rotation keeps the previous secrets valid for `overlap`, by default `"24h"`.
       parameters:
         - $ref: '#/components/parameters/name'
       requestBody:
@@ -1728,6 +1789,10 @@ paths:
     post:
       operationId: rotateSigningKey
       summary: Replace the signing key
+      description: >-
+        Takes the options of a rotation: `overlap`, `lost`, and `key`, the public half of a key in `signing.key_file`. If
+        `replaces` is set and is not the ledger's newest public key, nothing changes, which makes the request safe to retry. See
+        docs/guides/signing.md#rotate-the-key.
       requestBody:
         content:
           application/json: {schema: {$ref: '#/components/schemas/SigningRotation'}}
@@ -1741,6 +1806,10 @@ paths:
     get:
       operationId: status
       summary: Describe this node and the members
+      description: >-
+        Only the leader knows other members' `healthy`, `match_index` and `lag`; every node reports liveness. `level` is the
+        cluster's feature level, or the highest that a member supports. Only `GET /v1/admin/stores` has a current
+        `surplus_entries`. See docs/reference/cluster.md#failure-detection and docs/reference/format/levels.md.
       responses:
         '200':
           description: This node's view of the cluster.
@@ -1803,6 +1872,10 @@ paths:
     post:
       operationId: join
       summary: Add a member
+      description: >-
+        Adds a learner and, unless `learner` is true, promotes it once it has caught up. `instance` is the random id of the data
+        directory; with it, the leader can assign the node id, and repeats that on a retry. Without it, the first new directory
+        that uses the node id becomes the member.
       requestBody:
         required: true
         content:
@@ -1817,6 +1890,10 @@ paths:
     post:
       operationId: leave
       summary: Remove a member
+      description: >-
+        Removes any member, even the leader. It needs `force` for the possibly last member that holds the signing key or opens the
+        key store, and `accept_split_brain` for one that may have failed over. See
+        docs/reference/failover.md#change-members-during-a-partition.
       requestBody:
         required: true
         content:
@@ -1845,6 +1922,8 @@ paths:
     post:
       operationId: demote
       summary: Demote a voter other than the leader to a learner
+      description: >-
+        Returns 409 for the leader, or if the other responsive voters would not form a majority.
       requestBody:
         required: true
         content:
@@ -1859,6 +1938,8 @@ paths:
     post:
       operationId: transfer
       summary: Transfer leadership
+      description: >-
+        Without a `node_id`, picks the most up-to-date voter.
       requestBody:
         required: true
         content:
