@@ -6,7 +6,7 @@ CHROMIUM ?= $(shell command -v chromium || command -v chromium-browser || comman
 BIN := node_modules/.bin
 FORMATTED := assets test *.js *.ts
 
-.PHONY: tools build lint format test-build test-browser
+.PHONY: tools build lint format test
 
 tools: node_modules/.installed ## install the pinned tools
 
@@ -25,9 +25,6 @@ lint: tools ## check formatting, types and lint rules
 format: tools
 	$(BIN)/prettier --log-level warn --write $(FORMATTED)
 
-test-build: tools ## test the build on a small manual
-	node --test test/build.test.js
-
-test-browser: tools ## test the built site; needs Chromium on PATH or in $CHROMIUM
+test: tools ## test the build, and the built site; needs Chromium on PATH or in $CHROMIUM
 	@[ -n "$(CHROMIUM)" ] || { echo "Chromium is missing: install it, or set CHROMIUM" >&2; exit 1; }
-	CHROMIUM="$(CHROMIUM)" TEST_SITE=$(SITE) node --test test/browser.test.js
+	CHROMIUM="$(CHROMIUM)" TEST_SITE=$(SITE) node --test --test-concurrency 1 test/*.test.js

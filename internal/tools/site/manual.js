@@ -35,9 +35,10 @@ const GENERATED_MARKER = /<!-- site:(\w+) -->/;
  * @param {string} source
  */
 export function siteUrl(source) {
+  if (source === CONTENTS) return "index.html";
   const isInDocs = source.startsWith("docs/");
   const path = isInDocs ? source.slice("docs/".length) : `project/${source.toLowerCase()}`;
-  return path.replace(/README\.md$/i, "index.md").replace(/\.md$/, ".html");
+  return path.replace(/\.md$/, ".html");
 }
 
 /**

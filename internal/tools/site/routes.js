@@ -249,7 +249,7 @@ export function routePages(yaml) {
       ...operation,
       path,
       name: `${method.toUpperCase()} ${path}`,
-      // The method keeps the operation "index" from taking the place of the folder's index.
+      // The method keeps the operation "index" from becoming the folder's default page.
       file: `${method}-${operation.operationId}.md`,
     })),
   );
