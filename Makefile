@@ -271,6 +271,18 @@ lint-console: ## check that the console's bundle is current, and lint its source
 test-console: lint-console build ## check that the console's bundle is current, lint it, and test it, or only the test files in VIEWS (needs Node.js, Chromium and curl)
 	@$(CONSOLE_MAKE) test VIEWS="$(VIEWS)"
 
+.PHONY: site-tools
+site-tools: ## install the site's tools
+	@$(SITE_MAKE) tools
+
+.PHONY: lint-site
+lint-site: ## lint the scripts that build the site
+	@$(SITE_MAKE) lint
+
+.PHONY: test-site
+test-site: site ## test that mistakes fail the site's build, and test its search, diagrams and layout (needs Node.js and Chromium)
+	@$(SITE_MAKE) test
+
 # The packages with the most concurrency, slowest first. `make race` covers all packages, and
 # also NODE_TESTS.
 CONCURRENT := ./internal/cluster/node ./httpapi ./ledger ./wal ./client ./tier ./witness \
@@ -291,7 +303,7 @@ check: lint portable test-dist race ## run the linters, the cross builds, the pa
 .PHONY: ci-tools ci-programs
 ci-tools: ## install the tools of .ci/run
 	.ci/install-packages
-	$(MAKE) -j1 sdk-tools console-tools $(SQL_TOOLS)/stamp
+	$(MAKE) -j1 sdk-tools console-tools site-tools $(SQL_TOOLS)/stamp
 
 ci-programs: ## build the programs of .ci/run
 	$(MAKE) -j1 build $(BIN)/versitygw

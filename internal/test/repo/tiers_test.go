@@ -216,12 +216,15 @@ func TestWorkflowsOnlyCallTheTiers(t *testing.T) {
 	}
 	var called []string
 	for _, workflow := range workflows {
-		for _, step := range regexp.MustCompile(`\brun: (\S+)`).FindAllStringSubmatch(readText(t, workflow), -1) {
+		for _, step := range regexp.MustCompile(`\brun: (make \S+|\S+)`).FindAllStringSubmatch(readText(t, workflow), -1) {
 			called = append(called, step[1])
 		}
 	}
 	slices.Sort(called)
-	if !slices.Equal(called, slices.Sorted(slices.Values(tierScripts))) {
-		t.Errorf("the workflows call %v, want each of %v once", called, tierScripts)
+
+	// The workflow that publishes the site checks nothing that .ci/run does not.
+	want := append(slices.Sorted(slices.Values(tierScripts)), "make site")
+	if !slices.Equal(called, want) {
+		t.Errorf("the workflows call %q, want each of %q once", called, want)
 	}
 }
