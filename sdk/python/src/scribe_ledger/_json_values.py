@@ -1,4 +1,4 @@
-"""JSON values as a filter compares them: see "How values compare" in docs/guides/queries.md."""
+"""JSON values as a filter compares them: see "How values compare" in docs/reference/queries.md."""
 
 import json
 import operator

@@ -1,4 +1,4 @@
-// The values that a filter compares, as docs/guides/queries.md defines them.
+// The values that a filter compares, as docs/reference/queries.md defines them.
 
 import { toByteString } from "../base/bytes.js";
 import { type Json, JsonNumber } from "../base/json.js";
