@@ -43,7 +43,7 @@ build: ## build scribe-node and scribe into .bin
 	@mkdir -p $(BIN)
 	$(GO) build -o $(BIN)/ ./cmd/...
 
-# Platforms and output directory of `make dist`. DIST_VERSION defaults to the version from git.
+# Platforms and output directory of `make dist`. DIST_VERSION overrides the version of the source.
 # docs/getting-started/install.md has more.
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 DIST ?= dist

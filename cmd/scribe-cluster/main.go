@@ -13,6 +13,7 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/scribe-ledger/scribe/internal/base/diag"
 	"github.com/scribe-ledger/scribe/internal/security/certs"
 )
 
@@ -52,8 +53,13 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	f.StringVar(&o.tls.Cert, "cert-file", os.Getenv("SCRIBE_CERT_FILE"), "PEM `file` of a client certificate, or SCRIBE_CERT_FILE")
 	f.StringVar(&o.tls.Key, "cert-key-file", os.Getenv("SCRIBE_KEY_FILE"), "PEM `file` of its private key, or SCRIBE_KEY_FILE")
 	f.StringVar(&o.tls.Key, "key-file", o.tls.Key, "the same `file` as -cert-key-file")
+	showsVersion := f.Bool("version", false, "print the version and exit")
 	if err := f.Parse(args); err != nil {
 		return 2
+	}
+	if *showsVersion {
+		fmt.Fprintln(stdout, "scribe-cluster", diag.ReadBuildInfo())
+		return 0
 	}
 	if o.nodes < 1 || o.nodes > maxNodes || f.NArg() > 0 || o.httpPort < 1 || o.httpPort+maxNodes > 65535 ||
 		o.raftPort < 1 || o.raftPort+maxNodes > 65535 {

@@ -13,6 +13,8 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+
+	"github.com/scribe-ledger/scribe/internal/base/diag"
 )
 
 func main() {
@@ -43,8 +45,13 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	f.IntVar(&o.workers, "workers", 32, "number of concurrent requests")
 	f.IntVar(&o.proofs, "proofs", 1000, "random entries whose proofs are verified")
 	f.Uint64Var(&o.seed, "seed", 1, "seed of the random choices")
+	showsVersion := f.Bool("version", false, "print the version and exit")
 	if err := f.Parse(args); err != nil {
 		return 2
+	}
+	if *showsVersion {
+		fmt.Fprintln(stdout, "scribe-demo", diag.ReadBuildInfo())
+		return 0
 	}
 	if o.tree == "" {
 		fmt.Fprintln(stderr, "scribe-demo: --tree is required: specify the directory to store")

@@ -5,18 +5,20 @@ import (
 	"runtime/debug"
 
 	"golang.org/x/mod/module"
+
+	"github.com/scribe-ledger/scribe/internal/base/release"
 )
 
 // BuildInfo identifies the source and toolchain of a binary.
 type BuildInfo struct {
-	Version  string // module version, such as v1.2.0 or a pseudo-version; (devel) if unknown
+	Version  string // see [release.Version]
 	Revision string // the commit, or its 12-digit prefix from a pseudo-version; empty if unknown
 	Go       string // such as go1.26.0
 }
 
-// version and revision are set by the linker in `make dist` and never change. The go command
-// records neither when building in a git worktree or from a source archive.
-var version, revision string
+// revision is set by the linker in `make dist` and never changes. The go command records no commit
+// when building in a git worktree.
+var revision string
 
 // ReadBuildInfo returns the build information of the running binary.
 func ReadBuildInfo() BuildInfo {
@@ -24,17 +26,14 @@ func ReadBuildInfo() BuildInfo {
 	if !ok {
 		info = &debug.BuildInfo{}
 	}
-	if version != "" {
-		return BuildInfo{Version: version, Revision: revision, Go: info.GoVersion}
+	if revision != "" {
+		return BuildInfo{Version: release.Version(), Revision: revision, Go: info.GoVersion}
 	}
-	return buildInfoFrom(info)
+	return buildInfoFrom(release.Version(), info)
 }
 
-func buildInfoFrom(b *debug.BuildInfo) BuildInfo {
-	i := BuildInfo{Version: b.Main.Version, Go: b.GoVersion}
-	if i.Version == "" {
-		i.Version = "(devel)"
-	}
+func buildInfoFrom(version string, b *debug.BuildInfo) BuildInfo {
+	i := BuildInfo{Version: version, Go: b.GoVersion}
 	if rev, err := module.PseudoVersionRev(i.Version); err == nil {
 		i.Revision = rev
 	}

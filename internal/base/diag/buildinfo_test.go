@@ -11,16 +11,15 @@ func TestBuildInfoFrom(t *testing.T) {
 		name, version, vcs, want string
 	}{
 		{"a tag, installed", "v1.2.0", "", "v1.2.0 (go1.26.0)"},
-		{"a commit, installed", "v0.0.0-20261221040000-146d0ee4a6b1", "", "v0.0.0-20261221040000-146d0ee4a6b1 (revision 146d0ee4a6b1, go1.26.0)"},
-		{"a checkout", "v0.0.0-20261221040000-146d0ee4a6b1+dirty", commit, "v0.0.0-20261221040000-146d0ee4a6b1+dirty (revision " + commit + ", go1.26.0)"},
-		{"a checkout, no commit noted", "(devel)", "", "(devel) (go1.26.0)"},
-		{"nothing noted", "", "", "(devel) (go1.26.0)"},
+		{"a commit, installed", "v1.2.0-0.20261221040000-146d0ee4a6b1", "", "v1.2.0-0.20261221040000-146d0ee4a6b1 (revision 146d0ee4a6b1, go1.26.0)"},
+		{"a checkout", "v1.2.0-0.20261221040000-146d0ee4a6b1+dirty", commit, "v1.2.0-0.20261221040000-146d0ee4a6b1+dirty (revision " + commit + ", go1.26.0)"},
+		{"a source archive", "v1.2.0+devel", "", "v1.2.0+devel (go1.26.0)"},
 	} {
-		b := &debug.BuildInfo{GoVersion: "go1.26.0", Main: debug.Module{Version: c.version}}
+		b := &debug.BuildInfo{GoVersion: "go1.26.0"}
 		if c.vcs != "" {
 			b.Settings = []debug.BuildSetting{{Key: "vcs", Value: "git"}, {Key: "vcs.revision", Value: c.vcs}}
 		}
-		if got := buildInfoFrom(b).String(); got != c.want {
+		if got := buildInfoFrom(c.version, b).String(); got != c.want {
 			t.Errorf("%s: %q, not %q", c.name, got, c.want)
 		}
 	}

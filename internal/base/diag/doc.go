@@ -1,9 +1,6 @@
 // Package diag provides diagnostic information about the running process. [ReadBuildInfo] returns
-// the module version, commit and Go version of the binary. A [Recorder] holds the recent log lines
+// the version, commit and Go version of the binary. A [Recorder] holds the recent log lines
 // and the settings, and takes profiles, for scribe debug.
-//
-// The go command records the version for `go install …@version`, and also the commit for a build in
-// a checkout.
 //
 // # Recorder invariants
 //

@@ -41,6 +41,7 @@ var layers = []map[string]string{
 		"internal/base/plaintext":   "",
 		"internal/base/quota":       "timeline",
 		"internal/base/readlog":     "",
+		"internal/base/release":     "",
 		"internal/base/reload":      "",
 		"internal/base/route":       "",
 		"internal/base/socket":      "",
@@ -80,7 +81,7 @@ var layers = []map[string]string{
 	},
 	{
 		"internal/security/cosig":   "tlog",
-		"internal/base/diag":        "access vfs",
+		"internal/base/diag":        "access release vfs",
 		"internal/base/runbook":     "condition",
 		"internal/base/evidence":    "merkle tlog",
 		"internal/cluster/identity": "bootstrap checklist merkle raft vfs wal",
@@ -105,7 +106,7 @@ var layers = []map[string]string{
 		"internal/security/verify":  "access erasure evidence index merkle sign stateproof system tlog",
 	},
 	{
-		"client":                       "access backoff certs cosig dial erasure evidence httppool index integer jsonfilter listwire merkle percent plaintext position reload route sign stateproof system threshold tlog transfer trust userfile verify",
+		"client":                       "access backoff certs cosig dial erasure evidence httppool index integer jsonfilter listwire merkle percent plaintext position release reload route sign stateproof system threshold tlog transfer trust userfile verify",
 		"internal/storage/extractfile": "merkle tlog wire",
 		"internal/storage/thintail":    "merkle segfile sstable vfs wire",
 		"internal/storage/keyfilter":   "merkle stateproof tlog",
@@ -201,8 +202,8 @@ var layers = []map[string]string{
 			config cosig datafile diag dial doctor erasure evidence failback forward fsck gateway history httpapi httpserver humanize identity index inspect integer jsonfilter keybackup lake masterkey migrate objopen
 			logflow objstore plaintext position readlog readonly reconcile recovery reload segfile sign sstable subject system tlog trust userfile vfs
 			wiring witness xlsx`,
-		"cmd/scribe-cluster": "certs client config identity signer vfs",
-		"cmd/scribe-demo":    "client",
+		"cmd/scribe-cluster": "certs client config diag identity signer vfs",
+		"cmd/scribe-demo":    "client diag",
 		"cmd/scribe-node": `access archive awskms backoff backup bootstrap capability certs client clock
 			condition config console datadir diag dial discovery diskspace doctor erasure failover feed httpapi httpserver humanize identity index ledger
 			lifecycle logflow masterkey merkle node nodeapi objopen objstore quota raft readlog readonly recovery

@@ -66,7 +66,7 @@ func (b *builder) build(platform string, files, results tree) error {
 // compile builds the binaries and returns their directory.
 func (b *builder) compile(platform string) (dir string, err error) {
 	dir = filepath.Join(b.work, platform) + "/"
-	link := fmt.Sprintf("-s -w -X %s/internal/base/diag.version=%s -X %[1]s/internal/base/diag.revision=%[3]s", modulePath, b.version, b.revision)
+	link := fmt.Sprintf("-s -w -X %s/internal/base/release.linkedVersion=%s -X %[1]s/internal/base/diag.revision=%[3]s", modulePath, b.version, b.revision)
 	_, err = b.goCommand(platform, "build", "-trimpath", "-ldflags", link, "-o", dir)
 	return dir, err
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,16 +15,28 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// history returns the releases of a repository as it grows. All its commits have the same
-// timestamp.
+const commit = "git add .; git -c user.name=test -c user.email= commit --allow-empty -m step"
+
+// declare returns a shell command that writes the declaration of a release's number.
+func declare(number string) string {
+	return fmt.Sprintf(`mkdir -p %s; echo 'const Number = "%s"' >%s; `, filepath.Dir(numberFile), number, numberFile)
+}
+
+// runStep runs shell commands in dir. All commits have the same timestamp.
+func runStep(t *testing.T, dir, step string) {
+	t.Helper()
+	env := append(os.Environ(), "GIT_CONFIG_GLOBAL=/dev/null", "GIT_COMMITTER_DATE=2026-01-02T05:04:05+02:00")
+	_, err := output(dir, env, "sh", "-ec", step)
+	check(t, err)
+}
+
+// history returns the releases of a repository as it grows.
 func history(t *testing.T) (releases []release) {
 	dir := t.TempDir()
-	env := append(os.Environ(), "GIT_CONFIG_GLOBAL=/dev/null", "GIT_COMMITTER_DATE=2026-01-02T05:04:05+02:00")
-	const commit = "git -c user.name=test -c user.email= commit --allow-empty -m step"
-	for _, step := range []string{"git init; " + commit, commit + "; git tag v9 ; git tag nightly", "git tag v1.9.0-rc.1", commit,
-		"git tag v1.9.0-rc.2", "git tag v1.9.0", commit, "git tag v1.10.0", "touch new.go"} {
-		_, err := output(dir, env, "sh", "-ec", step)
-		check(t, err)
+	for _, step := range []string{"git init; " + declare("1.9.0") + commit, commit + "; git tag v9 ; git tag nightly",
+		"git tag v1.9.0-rc.1", commit, "git tag v1.9.0-rc.2", "git tag v1.9.0", commit,
+		declare("1.10.0") + commit, "git tag v1.10.0", "touch new.go"} {
+		runStep(t, dir, step)
 		r, err := readRelease(dir, "", "")
 		check(t, err)
 		releases = append(releases, r)
@@ -33,13 +46,14 @@ func history(t *testing.T) (releases []release) {
 
 func TestVersions(t *testing.T) {
 	want := []string{
-		"v0.0.0-20260102030405-HASH 0.0.0+git20260102030405.1.HASH",
-		"v0.0.0-20260102030405-HASH 0.0.0+git20260102030405.2.HASH",
+		"v1.9.0-0.20260102030405-HASH 1.9.0~git20260102030405.1.HASH",
+		"v1.9.0-0.20260102030405-HASH 1.9.0~git20260102030405.2.HASH",
 		"v1.9.0-rc.1 1.9.0~rc.1",
 		"v1.9.0-rc.1.0.20260102030405-HASH 1.9.0~rc.1+git20260102030405.3.HASH",
 		"v1.9.0-rc.2 1.9.0~rc.2",
 		"v1.9.0 1.9.0",
 		"v1.9.1-0.20260102030405-HASH 1.9.0+git20260102030405.4.HASH",
+		"v1.10.0-0.20260102030405-HASH 1.10.0~git20260102030405.5.HASH",
 		"v1.10.0 1.10.0",
 		"v1.10.0+dirty 1.10.0+dirty",
 	}
@@ -47,6 +61,36 @@ func TestVersions(t *testing.T) {
 		if got := strings.ReplaceAll(r.version+" "+r.packaged, r.revision[:12], "HASH"); got != want[i] {
 			t.Errorf("step %d: %s, want %s", i, got, want[i])
 		}
+	}
+}
+
+func TestTagMustMatchDeclaredVersion(t *testing.T) {
+	for _, tag := range []string{"v1.8.0", "v1.9.1", "v2.0.0-rc.1"} {
+		dir := t.TempDir()
+		runStep(t, dir, "git init; "+declare("1.9.0")+commit+"; git tag "+tag)
+
+		_, err := readRelease(dir, "", "")
+		if err == nil || !strings.Contains(err.Error(), "tagged "+tag) {
+			t.Errorf("%s: got the error %v", tag, err)
+		}
+	}
+}
+
+func TestSourceArchiveHasDeclaredVersion(t *testing.T) {
+	dir := t.TempDir()
+	runStep(t, dir, declare("1.9.0"))
+
+	r, err := readRelease(dir, "", "1767323045")
+	check(t, err)
+	if r.version != "v1.9.0" || r.packaged != "1.9.0" {
+		t.Errorf("got %+v", r)
+	}
+}
+
+func TestRepositoryDeclaresVersion(t *testing.T) {
+	declared, err := readDeclaredVersion("../../..")
+	if err != nil || !isVersion(declared) {
+		t.Errorf("got %q, %v", declared, err)
 	}
 }
 

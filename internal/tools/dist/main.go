@@ -30,7 +30,7 @@ func main() {
 	flag.StringVar(&o.source, "source", "../../..", "the checkout")
 	flag.StringVar(&o.out, "out", "dist", "the `directory` of the results, absolute or in the checkout")
 	flag.StringVar(&o.platforms, "platforms", strings.Join(knownPlatforms, " "), "what to build for")
-	flag.StringVar(&o.version, "version", "", "a version such as v1.2.0, in place of git's")
+	flag.StringVar(&o.version, "version", "", "a version such as v1.2.0, in place of the source's")
 	flag.StringVar(&o.maintainer, "maintainer", "", "maintainer of the packages (default: the project's name)")
 	flag.Parse()
 	if err := dist(o); err != nil {

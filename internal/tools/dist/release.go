@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -21,18 +22,49 @@ type release struct {
 	time     time.Time
 }
 
-// readRelease reads the version and commit time from git, unless they are given.
+// numberFile declares the number of the release.
+const numberFile = "internal/base/release/release.go"
+
+var numberDeclaration = regexp.MustCompile(`(?m)^const Number = "(.+)"$`)
+
+// readDeclaredVersion returns the version that the source declares, such as v1.2.0.
+func readDeclaredVersion(source string) (string, error) {
+	text, err := os.ReadFile(filepath.Join(source, numberFile))
+	if err != nil {
+		return "", err
+	}
+
+	match := numberDeclaration.FindSubmatch(text)
+	if match == nil {
+		return "", fmt.Errorf("%s has no line that matches %s", numberFile, numberDeclaration)
+	}
+	return "v" + string(match[1]), nil
+}
+
+// readRelease derives the version from the source and from git, and reads the commit time. A given
+// version or epoch takes precedence.
 func readRelease(source, version, epoch string) (r release, err error) {
 	if version != "" && !isVersion(version) {
 		return r, fmt.Errorf("DIST_VERSION is %q; write it as v1.2.0 or v1.2.0-rc.1", version)
 	}
-	if _, missing := os.Stat(filepath.Join(source, ".git")); missing == nil {
-		if r, err = fromGit(source); err != nil {
+	_, err = os.Stat(filepath.Join(source, ".git"))
+	isCheckout := err == nil
+	if !isCheckout && epoch == "" {
+		return r, fmt.Errorf("%s is no git checkout; set SOURCE_DATE_EPOCH", source)
+	}
+
+	declared, err := readDeclaredVersion(source)
+	if err != nil {
+		return r, err
+	}
+	r.version, r.packaged = declared, packaged(declared)
+	if isCheckout {
+		r, err = fromGit(source, declared)
+		if err != nil {
 			return r, err
 		}
-	} else if version == "" || epoch == "" {
-		return r, fmt.Errorf("%s is no git checkout; set DIST_VERSION and SOURCE_DATE_EPOCH", source)
 	}
+
 	if version != "" {
 		r.version, r.packaged = version, packaged(version)
 	}
@@ -44,7 +76,8 @@ func readRelease(source, version, epoch string) (r release, err error) {
 	return r, nil
 }
 
-func fromGit(source string) (r release, err error) {
+// fromGit returns the release of the checked-out commit, whose source has the declared version.
+func fromGit(source, declared string) (r release, err error) {
 	git := func(args ...string) string {
 		out, failed := output(source, os.Environ(), "git", args...)
 		err = cmp.Or(err, failed)
@@ -60,15 +93,31 @@ func fromGit(source string) (r release, err error) {
 	if r.time, err = unixTime(seconds); err != nil {
 		return r, err
 	}
-	r.version, r.packaged = here, packaged(here)
-	if here == "" {
-		if shallow {
-			fmt.Fprintln(os.Stderr, "dist: warning: a shallow clone gets another version than a full one; run git fetch --unshallow --tags")
-		}
-		r.version = module.PseudoVersion(semver.Major(before), before, r.time, r.revision[:12])
-		// The commit count orders commits with the same timestamp, as a rebase produces.
-		r.packaged = fmt.Sprintf("%s+git%s.%s.%s", packaged(cmp.Or(before, "v0.0.0")), r.time.Format("20060102150405"), count, r.revision[:12])
+
+	if here == "" && shallow {
+		fmt.Fprintln(os.Stderr, "dist: warning: a shallow clone gets another version than a full one; run git fetch --unshallow --tags")
 	}
+	hash, stamp := r.revision[:12], r.time.Format("20060102150405")
+	// The commit count orders commits with the same timestamp, as a rebase produces.
+	packagedCommit := fmt.Sprintf("git%s.%s.%s", stamp, count, hash)
+	earliest := declared + "-0" // sorts before every other version with this number
+	switch {
+	case here != "":
+		// Otherwise the packages would have another version than the SDKs and the chart.
+		if strings.TrimSuffix(here, semver.Prerelease(here)) != declared {
+			return r, fmt.Errorf("the commit is tagged %s, but %s declares %s; correct one of them", here, numberFile, declared)
+		}
+		r.version, r.packaged = here, packaged(here)
+	case semver.Compare(before, earliest) >= 0:
+		// The release or one of its candidates is tagged, and this commit must sort after that tag.
+		r.version = module.PseudoVersion(semver.Major(before), before, r.time, hash)
+		r.packaged = packaged(before) + "+" + packagedCommit
+	default:
+		// The commit must sort before the release, or installing the release would be a downgrade.
+		r.version = earliest + "." + stamp + "-" + hash
+		r.packaged = packaged(declared) + "~" + packagedCommit
+	}
+
 	if dirty {
 		r.version, r.packaged = r.version+"+dirty", r.packaged+"+dirty"
 	}

@@ -8,12 +8,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/base/release"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 )
 
 // published is the version under which the test publishes this checkout. It is constant so that the
 // build cache stays effective.
-const published = "v0.0.1"
+const published = "v" + release.Number
 
 // TestInstall acts as a user without a checkout: it installs and runs both binaries from a module
 // archive, and imports the client library from another module.
@@ -50,6 +51,22 @@ func TestInstall(t *testing.T) {
 	mustExec(t, other, env, "go", "get", e2e.ModulePath+"/client@"+published)
 	mustExec(t, other, env, "go", "run", ".", s.URL(""))
 	s.Get("/v1/kv/greeting").WantStatus(200).WantBody("hello from another module")
+}
+
+func TestEveryProgramReportsTheRelease(t *testing.T) {
+	dir := t.TempDir()
+	mustExec(t, e2e.Root, nil, "go", "build", "-o", dir, "./cmd/...")
+	programs, err := os.ReadDir(dir)
+	if err != nil || len(programs) == 0 {
+		t.Fatalf("built %d programs: %v", len(programs), err)
+	}
+
+	for _, program := range programs {
+		got := mustExec(t, dir, e2e.CleanEnv(), filepath.Join(dir, program.Name()), "--version")
+		if !strings.HasPrefix(got, program.Name()+" ") || !strings.Contains(got, " v"+release.Number) {
+			t.Errorf("%s --version: %q, want release %s", program.Name(), got, release.Number)
+		}
+	}
 }
 
 // publishModule commits the working tree, which may be shallow, detached or modified, to a new git

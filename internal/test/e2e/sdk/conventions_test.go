@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/release"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
@@ -25,7 +26,7 @@ func sdkConventions(t *testing.T) {
 	ledger, verify := newLedgerReader(t, client.Options{}, node.URL("")), sdkRequest{"verify": []string{node.VerifierKey()}}
 	group.run("proxy-and-user-agent", func(t *testing.T, d *driver) {
 		s, g := newSession(t, d, node, ledger), startGateway(t, node)
-		agent := regexp.MustCompile(`^scribe-ledger-` + strings.TrimSuffix(d.name, "-async") + `/\S+`)
+		agent := regexp.MustCompile(`^scribe-ledger-` + strings.TrimSuffix(d.name, "-async") + `/` + regexp.QuoteMeta(release.Number))
 		g.use(&e2e.Meddler{Answer: func(r *http.Request) *http.Response {
 			if !agent.MatchString(r.UserAgent()) {
 				t.Errorf("%s has the User-Agent %q", r.URL.Path, r.UserAgent())
