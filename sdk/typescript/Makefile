@@ -40,7 +40,7 @@ frameworks/node_modules/.installed: frameworks/package.json frameworks/package-l
 	cd frameworks && npm ci --ignore-scripts --no-audit --no-fund
 	touch $@
 
-test-frameworks: tools frameworks/node_modules/.installed ## serve a Next.js application and a Cloudflare Worker
+test-frameworks: tools frameworks/node_modules/.installed ## serve a Next.js application and a Cloudflare Worker, and install with each package manager
 	$(BIN)/vitest run --dir frameworks
 
 bench: tools ## measure bulk writes and verified reads
