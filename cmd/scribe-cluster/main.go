@@ -48,7 +48,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	f.IntVar(&o.nodes, "nodes", 3, "number of nodes, 1 to 9")
 	f.IntVar(&o.httpPort, "http-port", 8001, "HTTP `port` of node 1; the other nodes use the following ports")
 	f.IntVar(&o.raftPort, "raft-port", 9001, "Raft `port` of node 1; the other nodes use the following ports")
-	f.BoolVar(&o.isSecure, "secure", false, "generate certificates and an admin access key in the data directory, and protect all ports with them")
+	f.BoolVar(&o.isSecure, "secure", false, "generate certificates and an admin access key in the data directory,\nand protect all ports with them")
 	f.StringVar(&o.tls.CA, "ca-file", os.Getenv("SCRIBE_CA_FILE"), "PEM `file` of the CA of the nodes' certificates, or SCRIBE_CA_FILE")
 	f.StringVar(&o.tls.Cert, "cert-file", os.Getenv("SCRIBE_CERT_FILE"), "PEM `file` of a client certificate, or SCRIBE_CERT_FILE")
 	f.StringVar(&o.tls.Key, "cert-key-file", os.Getenv("SCRIBE_KEY_FILE"), "PEM `file` of its private key, or SCRIBE_KEY_FILE")

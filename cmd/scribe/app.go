@@ -109,7 +109,7 @@ func (a *app) newRootCommand() *cobra.Command {
 	root.PersistentPreRunE = a.prepareCommand
 	root.SetFlagErrorFunc(flagError)
 	root.SetGlobalNormalizationFunc(renameFlag)
-	appendExitStatusHelp(root)
+	setUpHelp(root)
 	a.addBuiltins(root)
 	a.addCompletions(root)
 	return root
@@ -228,7 +228,8 @@ func (a *app) addBuiltins(root *cobra.Command) {
 	for _, cmd := range root.Commands() {
 		switch cmd.Name() {
 		case "help":
-			cmd.Example = "  scribe help put"
+			cmd.Example = "  scribe help put\n  scribe help " + verificationTopic
+			addHelpTopics(cmd)
 		case "completion":
 			cmd.Example = "  source <(scribe completion bash)"
 			for _, shell := range cmd.Commands() {
@@ -303,7 +304,7 @@ func (rn *runner) withClientOrArchive(cmd *cobra.Command, body func(ctx context.
 	cmd = rn.withClient(cmd, body)
 	fromNode := cmd.RunE
 	bucket := cmd.Flags().String("bucket", "", bucketHelp)
-	cmd.Long += bucketNote
+	referToTopics(cmd, archivesTopic)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if *bucket == "" {
 			return fromNode(cmd, args)

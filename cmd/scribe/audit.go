@@ -57,35 +57,8 @@ verifier key and the results of earlier audits. It checks that:
   - key filters, indexes, extracts and subjects' statuses are true.
 Each violation is reported with its segment, file, block, entry and key.
 
---verifier-key is the verifier key that the ledger's operator has published, or a file
-that contains it. Without --verifier-key, the key that the source presents is trusted on
-first use. A new key is trusted if the previous key signed the change. After a
-lost key or a restore, the audit exits with 1 until you pass the new key, and
-accept any lost entries with scribe trust accept-loss.
-
---state FILE stores the key, the checkpoint, the progress and the violations.
-The next audit reads only new entries, also after a violation. Keep the file
-and the folder FILE.catalog where the ledger's operator cannot change them.
---all rereads everything. It clears the violations in a copy that was repaired,
-and those about an answer or an extract that it proves true.
-Other commands can use the same file, but they wait while an audit runs.
-
---answers checks the signed answers that clients have kept with --answer-log.
-False ones are copied to FILE.lies, which anyone can pass to --answers. If a log
-is damaged, the audit checks and confirms everything else, and then exits with 1.
-
---cosign confirms each checkpoint that passes every check, with a key from
-scribe audit keygen, and publishes the confirmation at --endpoint.
-
-A protected ledger requires an access key with the confirmer role, which cannot
-decrypt subjects' values, or with the reader role and no prefixes.
---no-values is for access keys with the auditor role, which cannot read values.
-It skips values, indexes, subjects' statuses and queries.
-
---follow INTERVAL repeats the audit until it is stopped. With --metrics ADDRESS
-it serves Prometheus metrics on this machine; scribe_audit_findings is nonzero
-if there is a violation. After a restore it continues without a restart, once
-you have replaced the file of --verifier-key and accepted any loss in --state.
+Without --verifier-key, the ledger's key is trusted on first use. With --state,
+the next audit reads only new entries.
 
 The ledger is read from --endpoint, from its archive with --bucket URL, or with
 --data-dir DIR from the data directory of a stopped node or a copy of one.
@@ -102,6 +75,7 @@ be completed, 2 for a usage error.`,
   scribe audit --data-dir /backup/scribe-data --verifier-key ledger.pub`,
 		Args: cobra.NoArgs,
 	}
+	referToTopics(cmd, auditingTopic, archivesTopic)
 	f := cmd.Flags()
 	f.StringVar(&ac.flags.bucket, "bucket", "", bucketHelp)
 	f.StringVar(&ac.flags.dir, "data-dir", "", "read the segments in data directory `DIR`, which no node may be using")

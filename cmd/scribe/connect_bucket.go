@@ -15,17 +15,6 @@ import (
 
 const bucketHelp = "read from the archive at `URL` instead of a server: s3://bucket/prefix, dir:/path or a directory"
 
-// bucketNote is appended to the help of commands that can read from an archive.
-const bucketNote = `
-
-With --bucket URL, the command reads the latest publication in the ledger's
-archive, checked against its checkpoint, and needs no server. The endpoint and
-credentials of the object store are configured as for a node: by
-SCRIBE_TIER_S3_ENDPOINT, SCRIBE_TIER_S3_PATH_STYLE and related variables, by the
-file named in SCRIBE_CONFIG, or by the AWS SDK's default chain. Values with a
-subject need the erasure settings too, such as SCRIBE_ERASURE_MASTER_KEY_FILE
-and SCRIBE_ERASURE_DIR. For a backup, the master key is enough.`
-
 // withArchive opens an archive and calls do with a client for it. The client uses HTTP over an
 // in-memory pipe, so the responses and the client's checks are the same as with a server.
 func (env *environment) withArchive(ctx context.Context, store objstore.Store, keys *wiring.KeyStore,

@@ -12,7 +12,7 @@
 //
 // The prefix of a file's name is its topic:
 //
-//	app       the command tree, arguments, input and output, error messages and exit statuses
+//	app       the command tree, help, arguments, input and output, error messages and exit statuses
 //	connect   endpoints, credentials, login, contexts and --bucket
 //	read      get, history, range, entries and watch, their filters, and readers
 //	write     put, del, add, batch and outcome, and pay, which submits transfers

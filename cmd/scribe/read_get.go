@@ -43,12 +43,8 @@ func newGetCommand(run *runner, env *environment, out *printer, exit *exitPolicy
 standard output or a file. With --json, it prints an object with the seq, time,
 key, size, content type and, unless --output is given, the value.
 
-With --verifier-key, a proof shows that the value is the newest one, or was at the given
-seq or time, or that there is none. With --inclusion-only, it shows only that
-the value is a version of KEY. The field
-"proven" of --json says which. If --max-staleness is also given, a signed time
-proves that the result is at most that stale. Only a ledger with regions signs
-times.
+With --verifier-key, a proof shows that the value is the newest one, or was at
+the given seq or time, or that there is none.
 
 With --many, get takes any number of keys and reads them from one state of the
 ledger. It prints an object with that state's as_of_seq and one entry for each
@@ -68,6 +64,7 @@ key, which is null if the key has no value. An entry whose value was erased has
 			return cobra.ExactArgs(1)(cmd, args)
 		},
 	}
+	referToTopics(cmd, verificationTopic)
 	gc.cmd = cmd
 	cmd.Flags().StringVarP(&gc.output, "output", "o", "", "write the value to `FILE`, or - for standard output")
 	cmd.Flags().StringVar(&gc.seq, "seq", "", "read the version with exactly this `SEQ`")

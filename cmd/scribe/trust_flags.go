@@ -26,8 +26,8 @@ type trustFlags struct {
 
 func (t *trustFlags) addKeyFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringArrayVar(&t.keys, "verifier-key", nil, "trusted `VERIFIER_OR_FILE`: a verifier key, or a file of them (repeatable)")
-	f.StringVar(&t.policy, "policy", "", "C2SP tlog-policy `FILE` that lists the witnesses that must have cosigned")
+	f.StringArrayVar(&t.keys, "verifier-key", nil, "trusted `KEY_OR_FILE`: a verifier key, or a file of them (repeatable)")
+	f.StringVar(&t.policy, "policy", "", "C2SP tlog-policy `FILE` of the witnesses that must have cosigned")
 	f.StringVar(&t.state, "state", "", "keep the ledger's keys and latest checkpoint in `FILE`, and require consistency with them")
 }
 

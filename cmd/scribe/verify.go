@@ -46,59 +46,14 @@ func newVerifyCommand(run *runner, env *environment, out *printer, exit *exitPol
 	cmd := &cobra.Command{
 		Use:   "verify KEY | --prefix PREFIX | --proof FILE",
 		Short: "Verify that a version is in the ledger",
-		Long: `Verify proves that an entry is in the ledger, that its value is unchanged, and
-that it is the newest version of KEY. It makes each check on this machine, and
-prints it. With --seq or --inclusion-only, it does not prove that the version is
-the newest. For an access key with prefixes, a member only signs that claim.
-
-Verify remembers each ledger's key and latest checkpoint, as SSH remembers host
-keys. It trusts them on first use, and fails if a known ledger's history is later
-rewritten. A different ledger at a known address is a warning. scribe trust shows
-and forgets what is remembered. These flags are stricter:
-
---verifier-key gives the verifier key, or a file with it, that must have signed the
-checkpoint. Get it from the ledger's operator, or once from scribe checkpoint
---verifier-key. If that key has signed a key change, its successor is also accepted.
-
---policy FILE requires cosignatures from witnesses, which ensure that everyone
-sees the same ledger. FILE is a C2SP tlog-policy, and can also contain the
-ledger's key. With --verifier-key, both must be satisfied.
-
---state FILE keeps the keys and the checkpoint in FILE instead, and fails for any
-other ledger. Several commands can share it, using the lock file FILE.lock.
-
---latest prints only the conclusion, and also succeeds if KEY has no version.
---prefix, --start and --end prove the newest versions in a range, and list the
-live ones; --prefix '' selects the whole ledger. The last line states how many
-entries the result covers. These proofs rely on the signed segment roots, which
-scribe audit checks. A proven absence has exit status 0.
-
---save FILE writes a portable proof (C2SP tlog-proof) of who wrote what and
-when. Anyone can check it at any later time with --proof FILE and --verifier-key, without
-a server. It takes the key that signed the proof, or an earlier one. The proof
-does not contain the value: --save-value FILE writes it, and --value @FILE
-checks it. An encrypted value also needs the --subject and --salt that get --json
-prints.
-
-With --latest or a range, --save FILE writes an evidence file instead, as scribe
-evidence does: a page if FILE ends in .html, and otherwise JSON. It contains the
-values, unless you add --no-value. --proof FILE checks both forms. It needs the
-ledger's key from --verifier-key, from --fingerprint, or from a remembered ledger. It
-checks a receipt of scribe erase likewise; an argument is then the subject. The
-receipt of an expiry passes too, unless you add --require-erasure.
-
-With --verifier-key, --policy or --proof, the exit status is 5 if verification fails, and
-1 if it could not be completed, as when the server is behind.`,
+		Long: `Verify proves that an entry is in the ledger, that its value is unchanged, and that it is the newest
+version of KEY. It makes each check on this machine, and prints it. With --seq or --inclusion-only,
+it does not prove that the version is the newest. For an access key with prefixes, a member only
+signs that claim. Without --verifier-key, a ledger's key is trusted on first use.`,
 		Example: `  scribe verify greeting
   scribe checkpoint --verifier-key > ledger.pub
   scribe verify greeting --verifier-key ledger.pub --state ledger.trust
-  scribe verify greeting --verifier-key ledger.pub --save greeting.tlog-proof --save-value greeting.txt
-  scribe verify --proof greeting.tlog-proof --verifier-key ledger.pub --value @greeting.txt
-  scribe verify greeting --verifier-key ledger.pub --latest
-  scribe verify --prefix orders/ --verifier-key ledger.pub
-  scribe verify --proof statement.html --verifier-key ledger.pub
-  scribe verify greeting --seq 0 --no-value --json
-  scribe verify greeting --bucket s3://archive/ledger --state ledger.trust`,
+  scribe verify --prefix orders/ --verifier-key ledger.pub`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if isRangeProof(cmd) {
 				return cobra.ExactArgs(0)(cmd, args)
@@ -109,6 +64,7 @@ With --verifier-key, --policy or --proof, the exit status is 5 if verification f
 			return cobra.ExactArgs(1)(cmd, args)
 		},
 	}
+	referToTopics(cmd, verificationTopic, proofsTopic)
 	vc.cmd = cmd
 	f := cmd.Flags()
 	f.StringVar(&vc.flags.seq, "seq", "", "verify the version with this `SEQ` instead of the newest")
@@ -117,13 +73,13 @@ With --verifier-key, --policy or --proof, the exit status is 5 if verification f
 	f.BoolVar(&vc.flags.opts.NoValue, "no-value", false, "do not fetch the value to check its hash")
 	f.StringVar(&vc.flags.save, "save", "", "write a portable proof (*.tlog-proof) to `FILE`; with --latest or a range, an evidence file")
 	f.StringVar(&vc.flags.saveValue, "save-value", "", "write the verified value to `FILE`")
-	f.StringVar(&vc.flags.auditor, "auditor", "", "require that the auditor with the public `KEY_OR_FILE` has confirmed the evidence file")
-	f.StringVar(&vc.flags.file, "proof", "", "verify the portable proof, evidence or receipt of erasure in `FILE`, without a server")
-	f.BoolVar(&vc.flags.requiresErasure, "require-erasure", false, "with --proof, fail unless the file is the receipt of an erasure, and not of an expiry")
+	f.StringVar(&vc.flags.auditor, "auditor", "", "public `KEY_OR_FILE` of an auditor who must have confirmed the evidence")
+	f.StringVar(&vc.flags.file, "proof", "", "verify the proof, evidence or receipt of erasure in `FILE`, offline")
+	f.BoolVar(&vc.flags.requiresErasure, "require-erasure", false, "with --proof, accept only the receipt of an erasure, not of an expiry")
 	f.StringVar(&vc.flags.subject, "subject", "", "with --proof and --value, the `NAME` of an encrypted value's subject")
 	f.BytesBase64Var(&vc.flags.salt, "salt", nil, "with --subject, the value's `SALT` in base64")
 	cmd.MarkFlagsRequiredTogether("subject", "salt")
-	f.StringVar(&vc.flags.fingerprint, "fingerprint", "", "with --proof, trust the key that an evidence file names if it has this `FINGERPRINT`")
+	f.StringVar(&vc.flags.fingerprint, "fingerprint", "", "with --proof, trust an evidence file's key if it has this `FINGERPRINT`")
 	addInclusionFlag(cmd, &vc.flags.opts.InclusionOnly)
 	cmd.MarkFlagsMutuallyExclusive("value", "no-value")
 	cmd.MarkFlagsMutuallyExclusive("save-value", "no-value")

@@ -1,9 +1,6 @@
 package config
 
-import (
-	"fmt"
-	"strings"
-)
+import "strings"
 
 const configFlag = "config"
 
@@ -136,89 +133,4 @@ func (l *loader) applyFlags(set map[string]string) error {
 		}
 	}
 	return nil
-}
-
-// Usage returns the text of --help.
-func Usage() string {
-	var b strings.Builder
-	b.WriteString(`scribe-node runs a Scribe Ledger node. With --read-only, it serves reads from a ledger's bucket.
-
-Usage:
-  scribe-node [flags]
-  scribe-node config print [flags]    print every setting and its origin, with secrets redacted
-  scribe-node health [flags]          check the node running with these settings: exit 0 if it is serving, otherwise 1
-  scribe-node health ready [flags]    like health, but also exit 1 once the node is shutting down
-  scribe-node health live [flags]     exit 0 if the node responds at all
-  scribe-node health stoppable [flags]
-                                      wait until the node can stop without costing the quorum
-
-Flags:
-`)
-	c := Default()
-	row := func(flag, env, help string) { fmt.Fprintf(&b, "  %-28s %-28s %s\n", flag, env, help) }
-	row("--config FILE", configEnv, "TOML file to read")
-	for _, f := range schemaFields(&c) {
-		if f.flag == "" {
-			continue
-		}
-		help := f.help
-		if text := f.to.formatText(); text != "" && text != "false" {
-			help += " (default " + text + ")"
-		}
-		env := f.short
-		if env == "" {
-			env = f.envName()
-		}
-		row("--"+f.flag+flagPlaceholder(&f), env, help)
-	}
-	row("--check-config", "", "validate the configuration and exit")
-	row("--version", "", "print the version and exit")
-	row("--help", "", "print this help and exit")
-	b.WriteString(`
-Flags override the environment, which overrides the file, which overrides the defaults. Every key in the file also has
-a variable: limits.max_value_bytes is SCRIBE_LIMITS_MAX_VALUE_BYTES. docs/reference/configuration.md lists them all.
-
-Examples:
-  scribe-node
-  scribe-node --data-dir /var/lib/scribe --listen 0.0.0.0:8001
-  scribe-node --config /etc/scribe.toml --check-config
-  scribe-node config print --config /etc/scribe.toml
-  scribe-node health --config /etc/scribe.toml
-  scribe-node --listen 10.0.0.1:8001 --tls-cert-file certs/node1.pem --tls-key-file certs/node1-key.pem
-  scribe-node --node-id 1 --initial-cluster 1=10.0.0.1:9001,2=10.0.0.2:9001,3=10.0.0.3:9001
-  SCRIBE_LOG_LEVEL=debug scribe-node --join 10.0.0.1:8001 --node-id 4
-  SCRIBE_TIER_BACKEND=s3 SCRIBE_TIER_S3_BUCKET=archive scribe-node
-  scribe-node --data-dir /var/lib/scribe --restore-from s3://archive/ledger
-  scribe-node --read-only --bucket s3://archive/ledger
-
-Exit status: 0 after a clean stop, 1 if the node cannot start or fails, 2 for an invalid configuration.
-`)
-	return b.String()
-}
-
-func flagPlaceholder(f *field) string {
-	switch f.to.(type) {
-	case boolValue:
-		return ""
-	case idValue, countValue:
-		return " N"
-	case addrValue, joinValue:
-		return " ADDR"
-	case peersValue, seedsValue:
-		return " LIST"
-	case bucketValue:
-		return " URL"
-	case commandValue:
-		return " COMMAND"
-	case choiceValue:
-		return " LEVEL"
-	}
-	text, _ := f.to.(textValue)
-	switch {
-	case strings.HasSuffix(f.key, "dir"):
-		return " DIR"
-	case text.isPath:
-		return " FILE"
-	}
-	return " TEXT"
 }

@@ -9,10 +9,17 @@ import (
 )
 
 var (
-	heading     = regexp.MustCompile(`^[A-Z][a-z]+( [A-Z][a-z]+)?:$`)
+	heading     = regexp.MustCompile(`^[A-Z][A-Za-z]+( [A-Z][a-z]+){0,2}:$`)
 	commandList = regexp.MustCompile(`(?m)^[A-Z][a-z]+ Commands:\n(  .*\n)+`)
 	commandLine = regexp.MustCompile(`(?m)^  (\S+) +(.*)$`)
 	flagLine    = regexp.MustCompile(`^ +(-\S+(?: \S+)*?)(?: +(SCRIBE_\w+) +|  +)(.*)$`)
+	wrappedFlag = regexp.MustCompile(`(?m)^ {2,6}-\S.*(\n {8,}\S.*)+`)
+	lineBreak   = regexp.MustCompile(`\n +`)
+	globalFlags = regexp.MustCompile(`(?m)^Global Flags:\n(  .*\n)+`)
+	globalHint  = regexp.MustCompile(`(?m)^Use "scribe --help" for the global flags.*\n`)
+	topicList   = regexp.MustCompile(`(?m)^Help Topics:\n(  .*\n)+`)
+	topicHint   = regexp.MustCompile(`(?m)^More help: .*\n`)
+	topicName   = regexp.MustCompile(`scribe help (\w+)`)
 	nodeFlag    = regexp.MustCompile(`(?m)^  (--[a-z-]+)`)
 	nodeCommand = regexp.MustCompile(`(?m)^  scribe-node ([a-z]+)`)
 )
@@ -24,7 +31,7 @@ func (b *builder) addHelp(files tree) error {
 		return err
 	}
 	ask := func(words ...string) (string, error) { return output(dir, []string{}, dir+words[0], words[1:]...) }
-	if err := b.addPages(files, ask, []string{"scribe"}, "work with a Scribe Ledger"); err != nil {
+	if err := b.addScribePages(files, ask); err != nil {
 		return err
 	}
 	usage, err := ask("scribe-node", "--help")
@@ -54,15 +61,55 @@ func (b *builder) addHelp(files tree) error {
 	return nil
 }
 
+// sharedHelp holds the texts that scribe prints once, and to which the help of its commands refers.
+type sharedHelp struct {
+	globalFlags string
+	topics      map[string]string // by name
+}
+
+// expand replaces the references in the help of a command with their texts, so that its man page is
+// complete.
+func (s sharedHelp) expand(help string) string {
+	hint := topicHint.FindString(help)
+	help = topicHint.ReplaceAllLiteralString(help, "")
+	help = globalHint.ReplaceAllLiteralString(help, "\n"+s.globalFlags)
+	for _, m := range topicName.FindAllStringSubmatch(hint, -1) {
+		name := m[1]
+		title := strings.ToUpper(name[:1]) + name[1:]
+		help += "\n" + title + ":\n" + strings.Replace(s.topics[name], "\nExamples:\n", "\n", 1)
+	}
+	return help
+}
+
+// addScribePages adds the man pages of scribe, its help topics and its commands.
+func (b *builder) addScribePages(files tree, ask func(...string) (string, error)) error {
+	help, err := ask("scribe", "--help")
+	if err != nil {
+		return err
+	}
+
+	shared := sharedHelp{globalFlags: globalFlags.FindString(help), topics: map[string]string{}}
+	for _, m := range commandLine.FindAllStringSubmatch(topicList.FindString(help), -1) {
+		name, summary := m[1], m[2]
+		text, err := ask("scribe", "help", name)
+		if err != nil {
+			return err
+		}
+		shared.topics[name] = text
+		b.addPage(files, "scribe-help-"+name, 1, summary, roff(text))
+	}
+	return b.addPages(files, ask, shared, []string{"scribe"}, "work with a Scribe Ledger")
+}
+
 // addPages adds the man pages of a command and all its subcommands.
-func (b *builder) addPages(files tree, ask func(...string) (string, error), command []string, summary string) error {
+func (b *builder) addPages(files tree, ask func(...string) (string, error), shared sharedHelp, command []string, summary string) error {
 	help, err := ask(slices.Concat(command, []string{"--help"})...)
 	if err != nil {
 		return err
 	}
-	b.addPage(files, strings.Join(command, "-"), 1, summary, roff(help))
+	b.addPage(files, strings.Join(command, "-"), 1, summary, roff(shared.expand(help)))
 	for _, m := range commandLine.FindAllStringSubmatch(strings.Join(commandList.FindAllString(help, -1), ""), -1) {
-		if err := b.addPages(files, ask, slices.Concat(command, m[1:2]), m[2]); err != nil {
+		if err := b.addPages(files, ask, shared, slices.Concat(command, m[1:2]), m[2]); err != nil {
 			return err
 		}
 	}
@@ -86,6 +133,9 @@ func (b *builder) addPage(files tree, name string, section int, summary, body st
 // roff converts help text to a man page. Headings become sections, flags become a list, and other
 // indented lines are kept verbatim.
 func roff(help string) string {
+	// A man page is wrapped for its reader's terminal, so each flag needs its description in one line.
+	help = wrappedFlag.ReplaceAllStringFunc(help, func(flag string) string { return lineBreak.ReplaceAllString(flag, " ") })
+
 	var out strings.Builder
 	for line := range strings.SplitSeq(strings.TrimSpace(help), "\n") {
 		switch flag := flagLine.FindStringSubmatch(line); {
@@ -101,7 +151,7 @@ func roff(help string) string {
 			out.WriteString(escape(line) + "\n")
 		}
 	}
-	return strings.NewReplacer(".fi\n.nf\n", "", ".PP\n.SH", ".SH").Replace(out.String())
+	return strings.NewReplacer(".fi\n.nf\n", "", ".PP\n.PP\n.SH", ".SH", ".PP\n.SH", ".SH").Replace(out.String())
 }
 
 // escape prevents roff from interpreting text as requests, and from replacing characters that a

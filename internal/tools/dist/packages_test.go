@@ -112,6 +112,7 @@ func testFiles(m *machine) {
 	m.run(`cd /usr/local; grep $(sha256sum bin/scribe-node | cut -c-64) /dist/1/*.cdx.json; grep golang/github.com/spf13/cobra@ /dist/1/*.cdx.json
 		cd share; grep '==== golang.org/x/sys/LICENSE' doc/scribe/copyright; grep aws-sdk-go-v2/NOTICE doc/scribe/copyright
 		zgrep EXAMPLES man/man1/scribe-tier-copy.1.gz; zgrep SCRIBE_DATA_DIR man/man1/scribe-node.1.gz
+		zgrep SCRIBE_ENDPOINT man/man1/scribe-put.1.gz; zgrep SCRIBE_TIER_S3_ENDPOINT man/man1/scribe-get.1.gz
 		for f in bash-completion/completions/*; do source $f; done; complete -p scribe; complete -p scribe-node | grep -e --data-dir`)
 	// systemd does not run while an image is being built.
 	m.run(`unshare --mount sh -ec 'mount -t tmpfs none /run; dpkg -i /dist/1/*.deb; dpkg -i /dist/2/*.deb; dpkg --purge scribe'

@@ -76,7 +76,7 @@ func TestEveryFileParameterIsListed(t *testing.T) {
 
 var (
 	fileArgument = regexp.MustCompile(`^\n.*FILE`)
-	fileFlag     = regexp.MustCompile(`(?m)^ +(?:-\w, )?(--[\w-]+) \w*FILE`)
+	fileFlag     = regexp.MustCompile(`(?m)^ {2,6}(?:-\w, )?(--[\w-]+) \w*FILE`)
 	commandList  = regexp.MustCompile(`Commands:\n((?:  .*\n)+)`)
 )
 
@@ -85,7 +85,6 @@ var (
 func listFileParameters(t *testing.T, command ...string) (names []string) {
 	_, help, _ := e2e.Run(t, nil, "scribe", slices.Concat(command, []string{"--help"})...)
 	_, help, _ = strings.Cut(help, "Usage:")
-	help, _, _ = strings.Cut(help, "Global Flags:")
 	name := strings.Join(command, " ")
 	if fileArgument.MatchString(help) {
 		names = append(names, name)

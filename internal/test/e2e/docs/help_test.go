@@ -53,6 +53,18 @@ func (m manual) subcommands(command string) (lines []string) {
 	return lines
 }
 
+// hasFlag reports whether a command accepts a flag, according to its help and the global flags.
+func (m manual) hasFlag(command, flag string) bool {
+	lists := regexp.MustCompile(`(?m)^[\w ]*Flags:\n(  .*\n)+`).FindAllString(m[command], -1)
+	if command != "scribe-node" {
+		lists = append(lists, regexp.MustCompile(`(?m)^Global Flags:\n(  .*\n)+`).FindString(m["scribe"]))
+	}
+
+	// A deeper line continues a description, which may mention the flag of another command.
+	declaration := regexp.MustCompile(`(?m)^ {2,6}(-\w, )?` + regexp.QuoteMeta(flag) + ` `)
+	return slices.ContainsFunc(lists, declaration.MatchString)
+}
+
 // findMistakes returns the commands and flags in a shell line that do not exist.
 func (m manual) findMistakes(line string) (wrong []string) {
 	line = regexp.MustCompile(`'[^']*'|"[^"]*"| #.*`).ReplaceAllString(line, " _")
@@ -64,13 +76,12 @@ func (m manual) findMistakes(line string) (wrong []string) {
 		if len(words) > 0 && !strings.ContainsAny(words[0][:1], "-_>") && m.subcommands(command) != nil {
 			wrong = append(wrong, command+" "+words[0])
 		}
-		flags := strings.Join(append(m.section(command, "Flags"), m.section(command, "Global Flags")...), "\n")
 		for _, word := range words {
 			if word == "--" {
 				break
 			}
 			flag, _, _ := strings.Cut(word, "=")
-			if strings.HasPrefix(flag, "--") && !regexp.MustCompile(`(?m)^(-\w, )?`+regexp.QuoteMeta(flag)+` `).MatchString(flags) {
+			if strings.HasPrefix(flag, "--") && !m.hasFlag(command, flag) {
 				wrong = append(wrong, command+" "+flag)
 			}
 		}
@@ -162,6 +173,29 @@ func TestHelpExamples(t *testing.T) {
 		}
 	}
 	t.Logf("%d commands with %d lines of examples, of which %d run", len(m), all, ran)
+}
+
+// TestHelpTopicExamples checks the commands and flags in the examples of the help topics.
+func TestHelpTopicExamples(t *testing.T) {
+	m := readManual(t)
+	topics := m.section("scribe", "Help Topics")
+	if len(topics) == 0 {
+		t.Fatalf("the topics were not found in:\n%s", m["scribe"])
+	}
+
+	for _, summary := range topics {
+		topic := strings.Fields(summary)[0]
+		_, text, _ := e2e.Run(t, nil, "scribe", "help", topic)
+		examples := manual{topic: text}.section(topic, "Examples")
+		if len(examples) == 0 {
+			t.Errorf("scribe help %s has no example", topic)
+		}
+		for _, line := range examples {
+			if wrong := m.findMistakes(line); wrong != nil {
+				t.Errorf("scribe help %s: %s: %q does not exist", topic, line, wrong)
+			}
+		}
+	}
 }
 
 // wantJSON runs a line with --json, which must either print JSON or reject the flag.
