@@ -180,9 +180,17 @@ func (c *Client) Demote(ctx context.Context, id uint64) (Membership, error) {
 	return c.changeMembership(ctx, "demote", memberID{id})
 }
 
-// Transfer transfers leadership to a voter. An id of 0 selects the most up-to-date voter.
-func (c *Client) Transfer(ctx context.Context, id uint64) (Membership, error) {
+// TransferLeadership makes a voter the leader. An id of 0 selects the most up-to-date voter.
+func (c *Client) TransferLeadership(ctx context.Context, id uint64) (Membership, error) {
 	return c.changeMembership(ctx, "transfer", memberID{id})
+}
+
+// Transfer is the former name of [Client.TransferLeadership]. It moves no money.
+//
+// Deprecated: Use [Client.TransferLeadership] to move the leader, or [Client.SubmitTransfer] to
+// move money.
+func (c *Client) Transfer(ctx context.Context, id uint64) (Membership, error) {
+	return c.TransferLeadership(ctx, id)
 }
 
 type memberID struct {

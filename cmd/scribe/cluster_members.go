@@ -189,7 +189,7 @@ func (tc *transferCmd) run(ctx context.Context, c *client.Client, args []string)
 		}
 		done = fmt.Sprintf("node %d leads", id)
 	}
-	out, err := c.Transfer(ctx, id)
+	out, err := c.TransferLeadership(ctx, id)
 	return tc.out.printMembershipChange(done, out, err)
 }
 

@@ -145,7 +145,7 @@ func (r *execution) transferLeadership(ctx context.Context) error {
 		return err
 	}
 	for _, id := range r.plan.Leaders {
-		if _, err = r.client.Transfer(ctx, id); err == nil {
+		if _, err = r.client.TransferLeadership(ctx, id); err == nil {
 			break
 		}
 	}
