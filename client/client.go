@@ -27,6 +27,8 @@ const DefaultEndpoint = "http://127.0.0.1:8001"
 
 // Options configures a Client. The zero value of each field selects its documented default.
 type Options struct {
+	// --- Connecting and authenticating ---
+
 	// HTTPClient sends the requests. The default follows no redirects and disables compression.
 	HTTPClient *http.Client
 	// TLS configures https endpoints: the trusted CAs and a client certificate. The default uses
@@ -43,6 +45,9 @@ type Options struct {
 	// KeyInClear allows sending Key over plain HTTP to other machines. By default, New rejects
 	// plain HTTP endpoints other than loopback with ErrKeyInClear.
 	KeyInClear bool
+
+	// --- Routing and sending requests ---
+
 	// Regions lists the regions to read from, in order of preference. Other regions are used while
 	// these are slow, down or too far behind. It implies Measure. The default is the nearest
 	// region.
@@ -56,6 +61,9 @@ type Options struct {
 	NoSharing bool
 	// Header is added to every request. It can replace the User-Agent, scribe-ledger-go/VERSION.
 	Header http.Header
+
+	// --- Reporting errors and mistakes ---
+
 	// Name identifies the server in errors, for cases where its URL means nothing to the user. The
 	// default is the endpoint.
 	Name string
@@ -67,6 +75,9 @@ type Options struct {
 	// concurrently, and once for each page. It also receives the number of values whose time a
 	// filter could not read: at the end of a list, and during a watch whenever that has doubled.
 	Hint func(text string)
+
+	// --- Retrying and limiting calls ---
+
 	// Rounds is the number of times that a call tries each endpoint. The default is 4; 1 disables
 	// retries.
 	Rounds int
@@ -85,6 +96,9 @@ type Options struct {
 	// MaxResponseBytes limits a response that is held in memory. The default is 512 MiB, because a
 	// page with one 64 MiB value can take 384 MiB.
 	MaxResponseBytes int64
+
+	// --- Verifying responses ---
+
 	// Pin is a previously accepted checkpoint (see [Client.Pin]). By default, the first checkpoint
 	// is trusted.
 	Pin tlog.Checkpoint
@@ -133,8 +147,13 @@ type Options struct {
 	// verifier keys. A checkpoint that an earlier key may have signed then matches ErrInconclusive.
 	// An archive reader declares this itself.
 	Archive bool
+
+	// --- Closing ---
+
 	// OnClose, if set, is called by [Client.Close] to release what HTTPClient depends on.
 	OnClose func() error
+
+	// --- Replacing time and randomness, as in tests ---
 
 	// Sleep waits for d or until ctx is done. The default uses a timer.
 	Sleep func(ctx context.Context, d time.Duration) error

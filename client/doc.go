@@ -16,20 +16,87 @@
 //	case client.Refused(err): // the response failed verification
 //	}
 //
-// The most common calls are:
-//
-//   - [Client.Put], [Client.Get] and [Client.Delete] for one key, optionally with a [Condition] or
-//     for an earlier version ([Selector]);
-//   - [Client.Range] and [Client.History] to list keys and versions, and [Client.Watch] to follow
-//     new entries;
-//   - [Client.Statement] to list the changes of a balance, with their amounts;
-//   - [Client.Batch] and [Client.Transact] to change several keys atomically;
-//   - [Client.NewWriter] for bulk writes, and [Client.PutReader] and [Client.GetReader] for large
-//     values.
-//
 // Package [github.com/scribe-ledger/scribe/embedded] returns the same Client for a ledger inside
-// your program or your tests. The examples use it, so they run without a server.
-// docs/guides/go-client.md is a tour. The sections below specify the client's guarantees.
+// your program or your tests. The examples use it, so they run without a server. The
+// [Go client guide] is a tour. The sections after the index specify the client's guarantees.
+//
+// # Index by task
+//
+// To store and read data:
+//
+//   - One key, optionally with a [Condition] or at an earlier version ([Selector]): [Client.Put],
+//     [Client.Get], [Client.Delete].
+//   - Large values: [Client.PutReader], [Client.GetReader].
+//   - Several keys atomically: [Client.Batch], [Client.BatchProven], [Client.BatchProvenAfter],
+//     [Client.Transact], [Client.TransactWith], [Client.GetMany].
+//   - Bulk writes: [Client.NewWriter].
+//   - Look up a write whose outcome is unknown: [Client.Outcome].
+//   - List keys, versions or entries: [Client.Range], [Client.History], [Client.Entries],
+//     [Client.SizeBefore].
+//   - Follow new entries: [Client.Watch], [Client.WatchBatches].
+//   - Query JSON documents: [Client.Query], [Client.Uncovered].
+//   - Manage the indexes of queries: [Client.AddIndex], [Client.AwaitIndex], [Client.Indexes],
+//     [Client.RebuildIndex], [Client.DropIndex].
+//   - Move money: [Client.SubmitTransfer], [Client.SubmitTransfers].
+//   - Change one balance, or list its changes with their amounts: [Client.Add], [Client.Statement].
+//   - Close the client: [Client.Close], [Client.CloseIdleConnections].
+//
+// To erase personal data:
+//
+//   - Erase a subject, and prove it: [Client.Erase], [Client.EraseAllPrefixes],
+//     [Client.ErasureReceipt].
+//   - Find subjects and their data: [Client.Subjects], [Client.DescribeSubject],
+//     [Client.SubjectRecords], [Client.FindNamesakes], [Client.FindWriterPrefixes].
+//   - Prevent an erasure with a legal hold: [Client.Hold], [Client.Release], [Client.HeldSubjects].
+//   - Check which data is erased: [Client.FindErasedSubjects], [Client.FindErasedPuts].
+//   - Find unencrypted values, which no erasure reaches: [Client.PlaintextVersions],
+//     [Client.SearchPlaintext], [Client.CountPlaintext].
+//
+// To prove and audit:
+//
+//   - Prove records to someone else: [Client.MakeEvidence], [Client.FetchProof].
+//   - Get the proof of a read: [Client.Verify], [Client.VerifyLatest], [Client.VerifyRange].
+//   - Fetch and compare checkpoints: [Client.Checkpoint], [Client.CurrentCheckpoint],
+//     [Client.ConsistencyProof], [Client.Accept].
+//   - Audit the ledger: [Client.Audited], [Client.PublishAudit], [Client.ReplayRoot],
+//     [Client.FetchBundle], [Client.KeepAnswers].
+//
+// To control what the client trusts, beyond its [Options]:
+//
+//   - Verifier keys: [Client.Verifiers], [Client.SetVerifiers], [Client.AddVerifierFiles],
+//     [Client.FetchVerifiers], [Client.FetchKeyChanges], [Client.AddKeyChain].
+//   - The pin and the state file: [Client.Pin], [Client.PinNote], [Client.SetPin],
+//     [Client.SetStateFile], [Client.LoadState], [Client.SaveState], [Client.AcceptLoss].
+//   - Requirements for a response: [Client.SetPolicy], [Client.RequireSignedTime],
+//     [Client.AcceptSignedAnswers].
+//   - The client's own access key: [Client.KeyPrefixes], [Client.PinKeyName],
+//     [Client.CheckKeyName].
+//
+// To operate a cluster:
+//
+//   - Monitor it: [Client.Ping], [Client.Health], [Client.Status], [Client.Document].
+//   - Change its members: [Client.Members], [Client.Join], [Client.Promote], [Client.Demote],
+//     [Client.Leave], [Client.ForceLeave], [Client.LeaveAcceptingSplitBrain].
+//   - Move the leader: [Client.TransferLeadership], or the deprecated [Client.Transfer], which
+//     moves no money.
+//   - Finish an upgrade: [Client.ConfirmUpgrade].
+//   - Manage access keys: [Client.AddKey], [Client.Keys], [Client.ListKeys], [Client.RotateKey],
+//     [Client.RevokeKey].
+//   - Manage tenants: [Client.CreateTenant], [Client.CreateTenantIfAbsent],
+//     [Client.CreateTenantWithOptions], [Client.Tenant], [Client.Tenants], [Client.HoldTenant],
+//     [Client.ReleaseTenant], [Client.CloseTenant], [Client.CloseTenantWithProgress].
+//   - Expire values: [Client.SetRetention], [Client.ShortenRetention], [Client.Retentions],
+//     [Client.Expire], [Client.ResumeExpiry].
+//   - Rotate the ledger's own keys: [Client.RotateSigningKey], [Client.RotateMasterKey].
+//   - Maintain storage: [Client.Seal], [Client.Compact], [Client.Scrub], [Client.Tier],
+//     [Client.TierStatus].
+//   - Back up: [Client.Snapshot], [Client.SnapshotFor], [Client.ConfirmBackup],
+//     [Client.BackUpKeyStore].
+//   - Finish a restore or a recovery: [Client.InspectStores], [Client.TakeStores],
+//     [Client.RestoreKeyStore], [Client.RecordKeyLoss], [Client.ReplaySubject],
+//     [Client.ReplayRetention], [Client.MarkChecklist].
+//   - Fail over between regions: [Client.Failover], [Client.Failback], [Client.Tail],
+//     [Client.Reconcile].
 //
 // # Writes and retries
 //
@@ -44,7 +111,7 @@
 //
 // A resend states how long ago the first attempt was sent. If the ledger may have forgotten the
 // idempotency key since, as after a long suspension of the process, it appends nothing, and the
-// outcome is unknown. docs/reference/retries.md has the rules.
+// outcome is unknown. The [retry reference] has the rules.
 //
 // A [Writer] gives the same guarantees for many writes sent in few requests. [Client.Watch] follows
 // the ledger and resumes on another node after a failure. [Client.PutReader] and [Client.GetReader]
@@ -53,12 +120,12 @@
 // # Transfers
 //
 // [Client.SubmitTransfer] moves amounts between balances, and gives each payment id one outcome,
-// however often and by whichever client it is submitted. See docs/guides/transfers.md.
+// however often and by whichever client it is submitted. See the [transfers guide].
 //
 // # Transactions
 //
 // [Client.Transact] runs a function as a serializable transaction, and runs it again after a
-// conflict. [Client.GetMany] reads several keys from one state. See docs/guides/transactions.md.
+// conflict. [Client.GetMany] reads several keys from one state. See the [transactions guide].
 //
 // # Unresponsive endpoints
 //
@@ -118,7 +185,7 @@
 // as of a seq or a time. Entries and Watch prove each entry by its position in the ledger. They
 // also prove that no entry is omitted, even with a Prefix. The client applies a [Filter] itself, to
 // the proven list. A read whose proof the caller may not fetch fails with [ErrUnprovable].
-// docs/reference/proofs.md specifies the proofs, and the checks of receipts.
+// The [proof reference] specifies the proofs, and the checks of receipts.
 //
 // The following is not proven:
 //
@@ -208,9 +275,14 @@
 // [Client.Close] and [Client.CloseIdleConnections] end it. Keys are strings of arbitrary bytes. The
 // caller must not modify a value until the call that received it has returned.
 //
-// # Files
-//
-// A file's prefix names its subsystem:
+// [Go client guide]: https://github.com/scribe-ledger/scribe/blob/main/docs/guides/go-client.md
+// [retry reference]: https://github.com/scribe-ledger/scribe/blob/main/docs/reference/retries.md
+// [transfers guide]: https://github.com/scribe-ledger/scribe/blob/main/docs/guides/transfers.md
+// [transactions guide]: https://github.com/scribe-ledger/scribe/blob/main/docs/guides/transactions.md
+// [proof reference]: https://github.com/scribe-ledger/scribe/blob/main/docs/reference/proofs.md
+package client
+
+// For contributors: a file's prefix names its subsystem.
 //
 //	client       options and construction; provers.go connects the components that verify
 //	errors       server errors and verdicts
@@ -241,4 +313,3 @@
 //
 // Two commands build on this package, and have packages of their own: internal/admin/books implements
 // scribe books, and internal/server/gateway implements the verifying gateway.
-package client

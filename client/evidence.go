@@ -58,9 +58,10 @@ func (o *EvidenceOptions) newCall(target string, isExtract bool) *call {
 const maxClockSkew = 5 * time.Minute
 
 // MakeEvidence returns a file that proves which records a key range has in a period. Anyone with
-// the ledger's verifier key can check the file. See docs/guides/evidence.md. The file's Claim has
-// the real end of the period. An older node or an archive can only make a file that reveals
-// other records and has no totals, so check HasNeighbors before you hand it over.
+// the ledger's verifier key can check the file. The file's Claim has the real end of the period. An
+// older node or an archive can only make a file that reveals other records and has no totals, so
+// check HasNeighbors before you hand it over. See
+// https://github.com/scribe-ledger/scribe/blob/main/docs/guides/evidence.md.
 //
 // MakeEvidence verifies the file, and accepts its checkpoint as Verify does. With
 // Options.Verifiers, it also compares the records of a file without neighbors with a verified read.

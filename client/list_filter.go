@@ -26,7 +26,9 @@ type Filter struct {
 	// value, such as "user.id:42".
 	Where []string
 	// Expr is an expression that must hold for JSON values, such as `amount > 10 and "a" in tags`.
-	// See docs/guides/queries.md for the language. Values whose time a date comparison cannot read
+	// The language is described at
+	// https://github.com/scribe-ledger/scribe/blob/main/docs/guides/queries.md.
+	// Values whose time a date comparison cannot read
 	// are counted, and reported to Options.Hint or else logged as a warning. So are values in which
 	// a path of Expr or Where meets a list or a name with dots.
 	Expr string

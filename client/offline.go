@@ -128,8 +128,8 @@ type Complete struct {
 }
 
 // CheckComplete verifies a response from /v1/proof/range offline, in the default or the compact
-// form, using only the ledger's verifier keys. docs/reference/proofs.md describes what it proves.
-// [Refused] reports true for its verification errors.
+// form, using only the ledger's verifier keys. [Refused] reports true for its verification errors.
+// For what it proves, see https://github.com/scribe-ledger/scribe/blob/main/docs/reference/proofs.md.
 func CheckComplete(answer []byte, claim CompleteClaim) (*Complete, error) {
 	p, err := verify.CheckComplete(answer, verify.CompleteClaim{Start: claim.Start, End: claim.End,
 		Verifiers: claim.Verifiers, AsOf: claim.AsOf, AtMost: claim.atMost})

@@ -40,8 +40,9 @@ type Latest struct {
 func (l *Latest) Live() bool { return l.Newest != nil && l.Newest.Op == tlog.OpPut }
 
 // CheckLatest verifies a response from /v1/proof/latest offline, using only the ledger's verifier
-// keys. docs/reference/proofs.md describes what it proves. [Refused] reports true for its verification
-// errors. It rejects a response to a request with the since parameter, which it cannot verify.
+// keys. [Refused] reports true for its verification errors. It rejects a response to a request with
+// the since parameter, which it cannot verify. For what it proves, see
+// https://github.com/scribe-ledger/scribe/blob/main/docs/reference/proofs.md.
 func CheckLatest(answer []byte, claim LatestClaim) (*Latest, error) {
 	l, err := verify.CheckLatest(answer, verify.LatestClaim(claim), false)
 	return latestOf(l), convertError(err)

@@ -26,7 +26,8 @@ type Proven struct {
 	// Checkpoint is the signed checkpoint that the proof leads to.
 	Checkpoint tlog.Checkpoint
 	// Signed indicates that a Current result rests on a signed answer: its entries are proven, but that they are
-	// complete and current is only signed by a member. See docs/guides/proofs.md#trust-model.
+	// complete and current is only signed by a member. See
+	// https://github.com/scribe-ledger/scribe/blob/main/docs/guides/proofs.md#trust-model.
 	Signed bool
 }
 

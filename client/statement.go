@@ -48,7 +48,7 @@ const statementPageLines, maxStatementBatch = 100, 100
 // With Options.Verifiers, the client proves that no line is omitted, even with InclusionOnly, and so
 // proves the amounts. Each of the other entries is proven to be in the ledger, with the time and
 // principal of its line, but the extent of a batch is the server's claim. See
-// docs/reference/format/answer.md.
+// https://github.com/scribe-ledger/scribe/blob/main/docs/reference/format/answer.md.
 func (c *Client) Statement(ctx context.Context, key string, o StatementOptions) iter.Seq2[*StatementLine, error] {
 	return func(yield func(*StatementLine, error) bool) {
 		var page []*StatementLine

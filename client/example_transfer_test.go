@@ -1,0 +1,56 @@
+package client_test
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"math/big"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/embedded"
+)
+
+// A payment moves money at most once, however often it is submitted. A decline is a result, and not
+// an error.
+func ExampleClient_SubmitTransfer() {
+	ctx := context.Background()
+	c, err := embedded.OpenMemory()
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+
+	if _, _, err := c.Add(ctx, "accounts/alice", big.NewInt(100), client.AddOptions{}); err != nil {
+		log.Fatal(err)
+	}
+
+	// Payment 1 is delivered twice. Payment 2 would overdraw the account.
+	for _, id := range []string{"1", "1", "2"} {
+		result, err := c.SubmitTransfer(ctx, client.Transfer{
+			Key: "payments/" + id,
+			Adds: []client.TransferAdd{
+				{Key: "accounts/alice", Amount: big.NewInt(-70), Min: big.NewInt(0)},
+				{Key: "accounts/bob", Amount: big.NewInt(70)},
+			},
+		})
+		if err != nil {
+			log.Fatal(err) // The outcome is unknown. Submit the same transfer again.
+		}
+		fmt.Printf("payment %s: %s\n", id, result.Outcome)
+		if result.Outcome == client.TransferDeclined {
+			fmt.Printf("%s has only %d\n", result.Reason.Key, result.Reason.Balance)
+		}
+	}
+
+	balance, err := c.Get(ctx, "accounts/bob", client.GetOptions{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Printf("accounts/bob has %s, proven: %t\n", balance.Data, balance.Proven.Guarantee == client.Current)
+	// Output:
+	// payment 1: applied
+	// payment 1: applied_before
+	// payment 2: declined
+	// accounts/alice has only 30
+	// accounts/bob has 70, proven: true
+}
