@@ -23,7 +23,7 @@ const evidenceCopies = 3
 func newEvidenceLimits(reg prometheus.Registerer, maxMemory int64) *evidenceLimits {
 	l := &evidenceLimits{records: 100_000, leaves: 500_000, bytes: 128 << 20,
 		rejected: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "scribe_http_evidence_refusals_total",
-			Help: "Requests for evidence that were rejected as too large, by the limit that they exceeded."}, []string{"limit"})}
+			Help: "Requests for evidence that were rejected as too large, by the limit exceeded: records, leaves or bytes."}, []string{"limit"})}
 	if maxMemory > 0 {
 		l.bytes = int(min(int64(l.bytes), maxMemory/evidenceCopies))
 	}

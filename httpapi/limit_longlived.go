@@ -23,7 +23,7 @@ const mediaNDJSON = "application/x-ndjson"
 
 // A concurrencyLimit caps the number of open requests of one kind. See quota.HasCapacity.
 type concurrencyLimit struct {
-	kind string // plural noun, for messages and the metric name
+	kind string // plural noun, for messages
 	max  int
 
 	mu     sync.Mutex
@@ -31,11 +31,19 @@ type concurrencyLimit struct {
 	openBy map[quota.Caller]int
 }
 
+// openGauges declares the metric of each kind of concurrencyLimit.
+var openGauges = map[string]prometheus.GaugeOpts{
+	"watches": {Name: "scribe_http_open_watches", Help: "Open watches."},
+	"streams": {Name: "scribe_http_open_streams", Help: "Open write streams."},
+	"backups": {Name: "scribe_http_open_backups", Help: "Backups being sent."},
+}
+
 func newConcurrencyLimit(kind string, maxOpen int, reg prometheus.Registerer) *concurrencyLimit {
 	s := &concurrencyLimit{kind: kind, max: maxOpen, openBy: make(map[quota.Caller]int)}
 	if reg != nil {
-		reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "scribe_http_open_" + kind,
-			Help: fmt.Sprintf("Number of open %s (limit %d).", kind, maxOpen)}, func() float64 { return float64(s.open.Load()) }))
+		gauge := openGauges[kind]
+		gauge.Help += fmt.Sprintf(" The limit is %d.", maxOpen)
+		reg.MustRegister(prometheus.NewGaugeFunc(gauge, func() float64 { return float64(s.open.Load()) }))
 	}
 	return s
 }

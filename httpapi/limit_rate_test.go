@@ -128,7 +128,7 @@ func testInvalidKeyFlood(t *testing.T) {
 	doRequest(api, "GET /v1/range", "", forwardedFor("10.0.0.1"), bearer(ring["reader"])).wantStatus(t, 200)
 	doRequest(api, "GET /v1/range", "", forwardedFor("10.0.0.1")).wantStatus(t, 401)
 	doRequest(api, "GET /v1/range", "", forwardedFor("10.0.0.2"), wrong).wantStatus(t, 401)
-	want := `# HELP scribe_http_rate_limited_total Requests rejected with 429, by the scope and type of the limit.
+	want := `# HELP scribe_http_rate_limited_total Requests rejected with 429, by scope (address or caller) and limit (requests, bytes, open or wrong_keys).
 # TYPE scribe_http_rate_limited_total counter
 scribe_http_rate_limited_total{by="address",limit="wrong_keys"} ` + strconv.Itoa(count[429]+1) + "\n"
 	if err := testutil.GatherAndCompare(registry, strings.NewReader(want), "scribe_http_rate_limited_total"); err != nil {

@@ -43,7 +43,7 @@ func newScanQueue(opt *Options) *scanQueue {
 	turns := admission.NewQueue()
 	q := &scanQueue{turnQueue: turns, close: turns.Close, limit: opt.MaxQueuedScans,
 		waits: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "scribe_http_scan_wait_seconds",
-			Help:    "Time that a scan waited for a turn. A long scan waits many times.",
+			Help:    "Time that a scan, such as a list, waited for a turn on a CPU. A long scan waits many times.",
 			Buckets: prometheus.ExponentialBuckets(100e-6, 4, 9)}),
 		rejected: prometheus.NewCounter(prometheus.CounterOpts{Name: "scribe_http_scan_refusals_total",
 			Help: "Scans rejected because limits.max_queued_scans were waiting."}),

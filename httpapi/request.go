@@ -158,7 +158,8 @@ func newRequestLogs(opt *Options) requestLogs {
 		l := logflow.NewLimiter(opt.Logger, caller+" requests", perSecond)
 		if opt.Registerer != nil {
 			opt.Registerer.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
-				Name: "scribe_http_log_suppressed_total", Help: "Log lines about requests that were suppressed by the rate limit.",
+				Name:        "scribe_http_log_suppressed_total",
+				Help:        "Log lines suppressed by the log rate limit, for anonymous or authenticated requests.",
 				ConstLabels: prometheus.Labels{"caller": caller}}, func() float64 { return float64(l.Suppressed()) }))
 		}
 		return l

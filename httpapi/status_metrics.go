@@ -47,20 +47,21 @@ func newMetrics(a *API) *metrics {
 		frozen:  newFrozenUse(a),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "scribe_http_requests_total",
-			Help: "Requests by route class, method and status class.",
+			Help: "Requests by route class, method and status class (1xx to 5xx, or aborted).",
 		}, []string{"route", "method", "code"}),
 		limited: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "scribe_http_rate_limited_total",
-			Help: "Requests rejected with 429, by the scope and type of the limit.",
+			Help: "Requests rejected with 429, by scope (address or caller) and limit (requests, bytes, open or wrong_keys).",
 		}, []string{"by", "limit"}),
-		duration: prometheus.NewDesc("scribe_http_request_duration_seconds",
+		duration: metricset.NewHistogramDesc("scribe_http_request_duration_seconds",
 			"Time from receiving a request's headers to sending the last chunk of its response, by route class.",
-			[]string{"route"}, nil),
+			"route"),
 		inFlight: prometheus.NewDesc("scribe_http_requests_in_flight", "Requests being handled.", nil, nil),
 		bytes: prometheus.NewDesc("scribe_http_in_flight_bytes",
 			"Memory reserved for request bodies, pages and large values, in bytes.", nil, nil),
 		rejected: prometheus.NewDesc("scribe_http_in_flight_refusals_total",
-			"Waits for limits.max_inflight_bytes that timed out, and uploads that were evicted in favor of older ones.", nil, nil),
+			"Requests that timed out waiting for memory (limits.max_inflight_bytes). Also counts "+
+				"uploads aborted to free memory for earlier ones.", nil, nil),
 		text: promhttp.HandlerFor(a.opt.Gatherer, promhttp.HandlerOpts{}),
 	}
 	if a.opt.Registerer != nil {
@@ -198,7 +199,9 @@ func newHealthMetrics(a *API) *healthMetrics {
 	return &healthMetrics{
 		api:       a,
 		condition: desc("scribe_health_condition", "1 while /health lists a condition with this code.", "code"),
-		problem:   desc("scribe_health_problem", "1 while /health reports a problem with this part.", "part"),
+		problem: desc("scribe_health_problem",
+			"1 while /health reports a problem with this part: serving, tier, signing, key_holders, "+
+				"clock, audit_file or read_log.", "part"),
 		damaged: desc("scribe_health_damaged_copies",
 			"Segment files and objects that /health lists as corrupt and not yet repaired."),
 		hasLeader: desc("scribe_health_has_leader", "1 while this node knows of a leader. Not exported by an archive reader."),

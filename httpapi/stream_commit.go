@@ -302,9 +302,9 @@ type streamCommands struct {
 }
 
 func newStreamCommands(reg prometheus.Registerer) *streamCommands {
-	s := &streamCommands{capacity: quota.NewSlots(maxStreamCommands), inFlight: prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "scribe_http_stream_commands", Help: fmt.Sprintf("Stream commands waiting to commit (limit %d).",
-			maxStreamCommands)})}
+	gauge := prometheus.GaugeOpts{Name: "scribe_http_stream_commands", Help: "Stream commands waiting to commit."}
+	gauge.Help += fmt.Sprintf(" The limit is %d.", maxStreamCommands)
+	s := &streamCommands{capacity: quota.NewSlots(maxStreamCommands), inFlight: prometheus.NewGauge(gauge)}
 	if reg != nil {
 		reg.MustRegister(s.inFlight)
 	}

@@ -36,7 +36,7 @@ func newMetrics(l *Ledger, r prometheus.Registerer) *metrics {
 		compactSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "scribe_ledger_compaction_seconds",
 			Help: "Time to build one segment by compacting others.", Buckets: prometheus.ExponentialBuckets(0.01, 4, 10)}),
 	}
-	m.flushedBytes = m.Counter("scribe_ledger_flushed_bytes_total", "Bytes of segment files built.")
+	m.flushedBytes = m.Counter("scribe_ledger_flushed_bytes_total", "Segment bytes written by flushes.")
 	m.flushFailures = m.Counter("scribe_ledger_flush_failures_total", "Flush steps that failed and were retried.")
 	m.compactions = m.Counter("scribe_ledger_compactions_total",
 		"Compacted segments installed in place of their inputs.")
@@ -54,8 +54,10 @@ func newMetrics(l *Ledger, r prometheus.Registerer) *metrics {
 		"Evicted segments whose file was downloaded again.")
 	m.applyStalls = m.Counter("scribe_ledger_apply_stalls_total",
 		"Times that a committed write waited because its preconditions could not be read from the object store.")
-	m.trees = m.Counter("scribe_ledger_trees_total", "In-memory trees recorded for proofs. Each adds one entry to the ledger.")
-	m.treeEntries = m.Counter("scribe_ledger_tree_entries_total", "Entries hashed into in-memory trees, counting each merge.")
+	m.trees = m.Counter("scribe_ledger_trees_total",
+		"In-memory trees built for proofs. Each adds one entry with its root to the ledger.")
+	m.treeEntries = m.Counter("scribe_ledger_tree_entries_total",
+		"Entries hashed into in-memory trees. An entry counts again each time its tree is merged into a new one.")
 	m.extracts = m.Counter("scribe_ledger_extracts_total", "Extracts that this node has recorded for proofs.")
 	m.extractEntries = m.Counter("scribe_ledger_extract_entries_total", "Entries written to the extracts of tenants, counting each merge.")
 	m.extractFailures = m.Counter("scribe_ledger_extract_failures_total", "Extracts that could not be read or merged, and are built again.")
@@ -68,14 +70,22 @@ func newMetrics(l *Ledger, r prometheus.Registerer) *metrics {
 		return float64(bytes)
 	})
 	m.filtersBuilt = m.Counter("scribe_ledger_filters_built_total", "Key filter files built.")
-	m.filterFailures = m.Counter("scribe_ledger_filter_failures_total", "Key filter files that could not be built or read, and are built again.")
-	m.lookupPages = m.Counter("scribe_ledger_lookup_pages_total", "Pages of key filters and of the key index that lookups have read.")
-	m.keyIndexFailures = m.Counter("scribe_ledger_key_index_failures_total", "Files of the key index and digest lists that could not be built or read.")
+	m.filterFailures = m.Counter("scribe_ledger_filter_failures_total",
+		"Key filter files that could not be built or read. They are built again, and proofs read "+
+			"the segment meanwhile.")
+	m.lookupPages = m.Counter("scribe_ledger_lookup_pages_total",
+		"Pages of key filters and of the key index that lookups have read from the local disk.")
+	m.keyIndexFailures = m.Counter("scribe_ledger_key_index_failures_total",
+		"Files of the key index and digest lists that could not be built or read. They are built "+
+			"again, and lookups ask the filters meanwhile.")
 	m.GaugeFunc("scribe_ledger_key_index_segments", "Segments that the key index covers.", func() float64 { return float64(l.IndexedSegments()) })
 	m.GaugeFunc("scribe_ledger_filters", "Segments whose key filter file is ready.", func() float64 { return float64(len(l.FilterRoots())) })
 	m.Add(m.flushSeconds, m.compactSeconds)
 	m.Add(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "scribe_ledger_read_entries_total",
-		Help: "Entries that reads have visited in memtables and segments, including those that they skipped."},
+		Help: "Entries that reads have visited in memtables, segments and their subject indexes, " +
+			"whether returned or skipped. Includes the lookups of writes and of index builds, but not" +
+			" the scans of flushes, compactions, scrubs and key filter builds. It may lack 3% of a " +
+			"long scan."},
 		func() float64 { return float64(l.visits.Load()) }))
 	m.addState(l)
 	m.addBlockCache(l.cache)
@@ -87,7 +97,8 @@ func newMetrics(l *Ledger, r prometheus.Registerer) *metrics {
 
 // addState adds the gauges for the ledger's state.
 func (m *metrics) addState(l *Ledger) {
-	m.GaugeFunc("scribe_ledger_compactions_pending", "Compactions that are decided but not yet recorded.",
+	m.GaugeFunc("scribe_ledger_compactions_pending",
+		"Compactions that the Raft log has ordered, but whose output is not yet recorded in the ledger.",
 		func() float64 { return float64(len(l.partition.Load().compactions)) })
 	m.GaugeFunc("scribe_ledger_compactions_stuck", "Compactions that keep failing, or that do not fit on the disk.",
 		func() float64 { return float64(len(l.StuckCompactions())) })
@@ -112,27 +123,35 @@ func (m *metrics) addState(l *Ledger) {
 		func() float64 { return float64(len(l.peekView().sealed)) })
 	m.GaugeFunc("scribe_ledger_memory_bytes", "Bytes in the active memtable and the sealed ones.",
 		func() float64 { return float64(l.memoryBytes()) })
-	m.GaugeFunc("scribe_ledger_write_delay_seconds", "Current delay of a small write because the flusher is behind.",
+	m.GaugeFunc("scribe_ledger_write_delay_seconds",
+		"Current backpressure delay of a small write because the flusher is behind.",
 		func() float64 { return l.baseWriteDelay().Seconds() })
 	m.GaugeFunc("scribe_ledger_memtable_bytes", "Bytes in the active memtable.",
 		func() float64 { return float64(l.peekView().active.Bytes()) })
-	m.GaugeFunc("scribe_ledger_idempotency_keys", "Retained idempotency keys, including expired ones that are stored with unexpired ones.",
+	m.GaugeFunc("scribe_ledger_idempotency_keys",
+		"Retained idempotency keys. Expired keys count until every key in their segment has expired.",
 		func() float64 { keys, _ := l.peekView().retainedUsage(l.lastTime.Load()); return float64(keys) })
 	m.GaugeFunc("scribe_ledger_idempotency_memory_bytes", "Memory for retained idempotency keys: those of the memtables, and the segments' filters.",
 		func() float64 { _, bytes := l.peekView().retainedUsage(l.lastTime.Load()); return float64(bytes) })
 	for _, tier := range [...]manifest.Tier{manifest.Local, manifest.Both, manifest.Cold} {
-		m.Add(tierGauge("segments", "Segments", tier, func() float64 { n, _ := l.tierUsage(tier); return n }),
-			tierGauge("bytes", "Bytes of segments", tier, func() float64 { _, n := l.tierUsage(tier); return n }))
+		m.Add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "scribe_ledger_tier_segments",
+			Help:        "Segments by tier: on disk (local), in the object store (cold), or both.",
+			ConstLabels: prometheus.Labels{"tier": tier.String()}}, func() float64 { n, _ := l.tierUsage(tier); return n }))
+		m.Add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "scribe_ledger_tier_bytes",
+			Help:        "Bytes of segments by tier: on disk (local), in the object store (cold), or both.",
+			ConstLabels: prometheus.Labels{"tier": tier.String()}}, func() float64 { _, n := l.tierUsage(tier); return n }))
 	}
 }
 
 func (m *metrics) addResidentBudget(budget *sstable.ResidentBudget) {
 	m.GaugeFunc("scribe_ledger_segment_index_bytes", "Memory reserved for the indexes and filters of segments.",
 		func() float64 { return float64(budget.Stats().Bytes) })
-	m.GaugeFunc("scribe_ledger_segment_index_max_bytes", "Memory budget for the indexes and filters of all segments.",
+	m.GaugeFunc("scribe_ledger_segment_index_max_bytes",
+		"Memory budget for the indexes and filters of all segments: an eighth of the node's memory.",
 		func() float64 { return float64(budget.Stats().MaxBytes) })
 	m.GaugeFunc("scribe_ledger_segment_index_overflow_bytes",
-		"Indexes and filters that are read through the block cache because their budget is full.",
+		"Indexes and filters of segments that exceed their budget, and are read through the block"+
+			" cache. If lookups are slow, add eight times as much memory.",
 		func() float64 { return float64(budget.Stats().OverflowBytes) })
 }
 
@@ -162,18 +181,13 @@ func (m *metrics) addSeqCopies(copies *seqCopies) {
 		func() float64 { return float64(copies.Stats().MemoryBytes) })
 	count := func(outcome string, value func() uint64) {
 		m.Add(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "scribe_ledger_seq_copies_total",
-			Help:        "Copies in seq order by outcome: built, rejected for lack of space, or failed.",
+			Help: "Copies in seq order by outcome: built, rejected for lack of space, or failed on a read " +
+				"or write error. Without a copy, reads are correct but slower.",
 			ConstLabels: prometheus.Labels{"outcome": outcome}}, func() float64 { return float64(value()) }))
 	}
 	count("built", func() uint64 { return copies.Stats().Built })
 	count("rejected", func() uint64 { return copies.Stats().Rejected })
 	count("failed", func() uint64 { return copies.Stats().Failed })
-}
-
-func tierGauge(what, help string, tier manifest.Tier, value func() float64) prometheus.Collector {
-	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "scribe_ledger_tier_" + what,
-		Help:        help + " by tier: local file, object (cold), or both.",
-		ConstLabels: prometheus.Labels{"tier": tier.String()}}, value)
 }
 
 // tierUsage returns the number and total size of the segments in a tier.

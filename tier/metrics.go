@@ -28,7 +28,8 @@ func newMetrics(t *Daemon) *metrics {
 			"Tier daemon operations that failed and will be retried, by operation.",
 			prometheus.Labels{"operation": job.String()})
 	}
-	m.uploads = counter("scribe_tier_uploads_total", "Segments that this node uploaded to the object store, or found there, and read back.", nil)
+	m.uploads = counter("scribe_tier_uploads_total",
+		"Segments that this node uploaded to the object store, or found there, and verified.", nil)
 	m.uploadedBytes = counter("scribe_tier_uploaded_bytes_total", "Bytes of uploaded segment objects.", nil)
 	m.swept = counter("scribe_tier_swept_total", "Unreferenced objects and abandoned uploads that this node deleted from the object store.", nil)
 	gauge := func(name, help string, value func(*nodeapi.TierStatus) float64) {
@@ -56,7 +57,9 @@ func newMetrics(t *Daemon) *metrics {
 		func(st *nodeapi.TierStatus) float64 { return float64(st.Published) })
 	gauge("scribe_tier_archive_lag_seconds", "Age of the oldest write that the archive lacks. 0 except on the leader.",
 		func(st *nodeapi.TierStatus) float64 { return st.Lag.Seconds() })
-	m.set.GaugeFunc("scribe_tier_held_bytes", "Bytes of unreferenced objects that the leader's last sweep kept for absent members.",
+	m.set.GaugeFunc("scribe_tier_held_bytes",
+		"Bytes of unreferenced objects that the leader's last garbage collection kept, because "+
+			"absent members may need them.",
 		func() float64 {
 			t.mu.Lock()
 			defer t.mu.Unlock()

@@ -36,10 +36,11 @@ func newScrubMetrics(s *Scrubber) *scrubMetrics {
 		return c
 	}
 	m.bytes = counter("scribe_scrub_bytes_total", "Bytes read by the scrubber.", "what")
-	m.copies = counter("scribe_scrub_copies_total", "Files, meta tails and objects fully read by the scrubber.", "what")
-	m.findings = counter("scribe_scrub_findings_total", "Times the scrubber found a corrupt copy.", "what")
+	m.copies = counter("scribe_scrub_copies_total", "Copies that the scrubber has read in full.", "what")
+	m.findings = counter("scribe_scrub_findings_total",
+		"Times that the scrubber found a corrupt copy, including repeats.", "what")
 	m.repairs = counter("scribe_scrub_repairs_total",
-		"Corrupt copies replaced by an intact one, whether the scrubber or a read found them.", "what", "source")
+		"Corrupt copies replaced by an intact one, however they were detected.", "what", "source")
 	for _, what := range [...]string{whatFile, whatMeta, whatObject, whatDigests} {
 		m.bytes.WithLabelValues(what)
 		m.copies.WithLabelValues(what)

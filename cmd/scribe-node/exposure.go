@@ -57,7 +57,7 @@ func (e *exposure) String() string {
 func (e *exposure) metrics() []prometheus.Collector {
 	gauge := func(port string, open func() bool) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "scribe_open_port", ConstLabels: prometheus.Labels{"port": port},
-			Help: "1 if the port requires no authentication and may be reachable from other machines."}, func() float64 {
+			Help: "1 if the port, http or raft, requires no authentication and may be reachable from other machines."}, func() float64 {
 			if open() {
 				return 1
 			}

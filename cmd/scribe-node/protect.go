@@ -180,11 +180,11 @@ func (a *protection) metrics() []prometheus.Collector {
 	}
 	if a.server != nil {
 		expires("scribe_tls_certificate_expires_timestamp_seconds",
-			"Earliest expiry of the HTTP API's certificate and CAs, in seconds since the Unix epoch.", a.server)
+			"Earliest expiry of the HTTP certificate, its chain and the client CAs, in Unix time.", a.server)
 	}
 	if a.members != nil && !a.members.SecretAlone() {
 		expires("scribe_cluster_certificate_expires_timestamp_seconds",
-			"Earliest expiry of the certificate and CAs used between members, in seconds since the Unix epoch.", a.members.Server)
+			"Earliest expiry of the member certificate, its chain and the cluster CAs, in Unix time.", a.members.Server)
 	}
 	return all
 }

@@ -96,26 +96,29 @@ type auditMetrics struct {
 
 func newAuditMetrics() *auditMetrics {
 	gauge := func(name, help string) prometheus.Gauge {
-		return prometheus.NewGauge(prometheus.GaugeOpts{Namespace: "scribe", Subsystem: "audit", Name: name, Help: help})
+		return prometheus.NewGauge(prometheus.GaugeOpts{Name: name, Help: help})
 	}
 	counter := func(name, help string) prometheus.Counter {
-		return prometheus.NewCounter(prometheus.CounterOpts{Namespace: "scribe", Subsystem: "audit", Name: name, Help: help})
+		return prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
 	}
 	m := &auditMetrics{registry: prometheus.NewRegistry(),
-		findings:    gauge("findings", "Violations that the last audit found or knew."),
-		newFindings: counter("new_findings_total", "Violations that were not known before."),
-		answers:     counter("answers_checked_total", "Kept answers that were checked."),
-		skipped:     counter("answers_skipped_total", "Lines of answer logs that could not be checked."),
-		pending:     gauge("answers_pending", "Kept answers that wait for a later audit."),
-		newer:       gauge("newer_entries", "Entries that the last audit's checkpoint did not cover."),
-		confirmed:   gauge("confirmed_entries", "Size of the last checkpoint that this process has cosigned and published."),
-		audited:     gauge("entries", "Entries that have been audited successfully."),
-		checkpoint:  gauge("checkpoint_entries", "Size of the latest signed checkpoint that the ledger has presented."),
-		behind:      gauge("behind", "1 if the ledger has fewer entries than it had before."),
-		unaccepted:  gauge("unaccepted_change", "1 if the audit waits for the user to accept a new key or a loss of entries."),
-		last:        gauge("last_success_timestamp_seconds", "Time of the last audit that passed."),
-		steps: prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: "scribe", Subsystem: "audit", Name: "steps_total",
-			Help: "Audits by result: ok, findings, or failed if the audit could not be completed."}, []string{"result"}),
+		findings:    gauge("scribe_audit_findings", "Findings of the last completed pass, including known ones."),
+		newFindings: counter("scribe_audit_new_findings_total", "Findings that were not known before."),
+		answers:     counter("scribe_audit_answers_checked_total", "Kept answers that were checked."),
+		skipped: counter("scribe_audit_answers_skipped_total",
+			"Lines of answer logs that are unreadable, not signed by the ledger, or about lost entries."),
+		pending: gauge("scribe_audit_answers_pending", "Kept answers that wait for a later pass."),
+		newer: gauge("scribe_audit_newer_entries",
+			"Entries that existed when the last pass began, and that its checkpoint did not cover."),
+		confirmed:  gauge("scribe_audit_confirmed_entries", "Size of the last checkpoint that this process has cosigned and published."),
+		audited:    gauge("scribe_audit_entries", "Entries that have been audited successfully."),
+		checkpoint: gauge("scribe_audit_checkpoint_entries", "Size of the latest signed checkpoint that the ledger has presented."),
+		behind:     gauge("scribe_audit_behind", "1 if the ledger has fewer entries than the auditor saw earlier."),
+		unaccepted: gauge("scribe_audit_unaccepted_change", "1 if the audit waits for the user to accept a new key or a loss of entries."),
+		last: gauge("scribe_audit_last_success_timestamp_seconds",
+			"Time of the last successful pass, in Unix time."),
+		steps: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "scribe_audit_steps_total",
+			Help: "Passes by result: ok, findings or failed. A pass also fails if an answer log is not fully checked."}, []string{"result"}),
 	}
 	m.registry.MustRegister(m.findings, m.audited, m.checkpoint, m.behind, m.unaccepted, m.last, m.steps,
 		m.newFindings, m.answers, m.skipped, m.pending, m.newer, m.confirmed)

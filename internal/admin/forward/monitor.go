@@ -42,14 +42,17 @@ func newMonitor(logger *slog.Logger, registry prometheus.Registerer) *monitor {
 	})
 	m.failures = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "scribe_forward_failures_total",
-		Help: "Attempts that will be repeated, by cause: ledger, receiver, rejected or position.",
+		Help: "Attempts that will be repeated, by cause: ledger (it could not be read and verified), " +
+			"receiver (it was unavailable), rejected (the receiver rejected a batch) or position (it " +
+			"could not be saved).",
 	}, []string{"cause"})
 	for _, cause := range []string{causeLedger, causeReceiver, causeRejected, causePosition} {
 		m.failures.WithLabelValues(cause)
 	}
 	delay := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "scribe_forward_delay_seconds",
-		Help: "Age of the oldest entry that has been read but not yet delivered, or 0.",
+		Help: "Age of the oldest entry that has been read but not yet delivered, or 0. It does not show" +
+			" a ledger that is unavailable.",
 	}, m.delaySeconds)
 
 	registry.MustRegister(m.lines, m.failures, delay)

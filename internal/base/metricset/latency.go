@@ -99,6 +99,11 @@ func (l *Latency) Buckets() iter.Seq2[time.Duration, uint64] {
 	}
 }
 
+// NewHistogramDesc declares a metric for [Latency.Histogram].
+func NewHistogramDesc(name, help, label string) *prometheus.Desc {
+	return prometheus.NewDesc(name, help, []string{label}, nil)
+}
+
 // Histogram returns l as a Prometheus histogram. It is exact because its bounds coincide with those
 // of the fine buckets.
 func (l *Latency) Histogram(desc *prometheus.Desc, label string) (prometheus.Metric, error) {

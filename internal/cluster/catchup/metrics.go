@@ -42,7 +42,8 @@ func newMetrics(s *Copier) *metrics {
 	m.set.Add(m.dropped)
 	m.servedBytes = counter("scribe_node_snapshot_served_bytes_total",
 		"Bytes of manifests and segments served to other members.")
-	m.unsent = counter("scribe_node_snapshot_unsent_total", "Responses dropped because the network queue was full.")
+	m.unsent = counter("scribe_node_snapshot_unsent_total",
+		"Responses to other members' snapshot requests, dropped because the send queue was full.")
 	m.set.GaugeFunc("scribe_node_snapshot_fetching", "1 while this node is fetching a snapshot.", func() float64 {
 		if s.Progress() != "" {
 			return 1

@@ -58,8 +58,8 @@ type SignedTime struct {
 	Age  Staleness
 }
 
-// Name and help text of the metric that members and archive readers share.
-const (
-	StalenessMetricName = "scribe_staleness_seconds"
-	StalenessMetricHelp = "Upper bound on the age of the state that this node serves; -1 if unknown, as in a ledger without regions."
-)
+// StalenessMetric declares the metric that members and archive readers share.
+var StalenessMetric = struct{ Name, Help string }{
+	Name: "scribe_staleness_seconds",
+	Help: "Upper bound on the age of this node's state; -1 if unknown, which is always the case without regions.",
+}

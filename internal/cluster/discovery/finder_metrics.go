@@ -21,7 +21,8 @@ func newMetrics(f *Finder) *metrics {
 		m.received.WithLabelValues(string(v))
 	}
 	m.Add(m.received)
-	m.sent = m.Counter("scribe_discovery_datagrams_sent_total", "Beacons sent, counted once per network.")
+	m.sent = m.Counter("scribe_discovery_datagrams_sent_total",
+		"Datagrams sent to announce this node, counted once per network.")
 	m.calls = m.Counter("scribe_discovery_calls_total", "Calls to addresses suggested by discovery.")
 	m.failedCalls = m.Counter("scribe_discovery_call_failures_total", "Discovery calls that got no response or were rejected.")
 	m.failedLookups = m.Counter("scribe_discovery_lookup_failures_total", "DNS lookups that failed or returned no records.")

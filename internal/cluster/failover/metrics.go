@@ -13,8 +13,8 @@ type metrics struct {
 
 func newMetrics(a *Agent) *metrics {
 	m := &metrics{calls: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "scribe_failover_calls_total",
-		Help: "Failover calls by outcome: outgoing calls that were answered or unanswered, and " +
-			"incoming calls that were rejected."}, []string{"outcome"})}
+		Help: "Failover calls between nodes, by outcome: outgoing calls are answered or unanswered, and" +
+			" rejected incoming calls are refused."}, []string{"outcome"})}
 	for _, outcome := range []string{"answered", "unanswered", "refused"} {
 		m.calls.WithLabelValues(outcome)
 	}

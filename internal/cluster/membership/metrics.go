@@ -26,8 +26,9 @@ func NewMetrics(members func() raft.Membership, d *Detector, levels Levels) *Met
 		return prometheus.NewDesc(name, help, labels, nil)
 	}
 	return &Metrics{members: members, detector: d, levels: levels,
-		silent:      desc("scribe_member_silent_seconds", "Time since the last contact with that member by any member that this node can reach.", "member"),
-		level:       desc("scribe_cluster_level", "Feature level of the cluster."),
+		silent: desc("scribe_member_silent_seconds",
+			"Time since this node, or any member that it can reach, had contact with that member.", "member"),
+		level:       desc("scribe_cluster_level", "The cluster's feature level: the format version in use."),
 		waiting:     desc("scribe_upgrade_waiting_members", "Members not known to run the version that the cluster is being upgraded to."),
 		unconfirmed: desc("scribe_upgrade_unconfirmed", "1 while all members are upgraded and the upgrade is not confirmed."),
 	}

@@ -99,12 +99,13 @@ func (n *Node) expiryStatus() *nodeapi.ExpiryStatus {
 
 func (n *Node) registerExpiryMetrics() {
 	gauge := n.metrics.set.GaugeFunc
-	gauge("scribe_expiry_overdue_tenants", "Tenants whose expiry is more than three days late, or is stalled.", func() float64 {
-		if status := n.expiryStatus(); status != nil {
-			return float64(status.Overdue)
-		}
-		return 0
-	})
+	gauge("scribe_expiry_overdue_tenants",
+		"Tenants whose expiry is over three days late, or stalled by a wrong clock.", func() float64 {
+			if status := n.expiryStatus(); status != nil {
+				return float64(status.Overdue)
+			}
+			return 0
+		})
 	gauge("scribe_expiry_late_tenants", "Tenants with values that are readable past their date, and not held.", func() float64 {
 		if status := n.expiryStatus(); status != nil {
 			return float64(status.Late)

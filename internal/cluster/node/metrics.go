@@ -54,13 +54,15 @@ func newMetrics() *metrics {
 	m.backfillFailures = counter("scribe_index_backfill_failures_total",
 		"Attempts to index existing documents that failed on this node as the leader. They are retried.")
 	m.replaced = counter("scribe_members_replaced_total",
-		"Removals of dead members that this node proposed because of cluster.replace_after.")
+		"Removals that this node proposed because a member was unreachable for cluster.replace_after.")
 	m.erasureFailures = counter("scribe_erasure_failures_total",
-		"Attempts to complete an erasure, or to open or sweep the key store, that failed on this node.")
+		"Failed attempts by this node to complete an erasure, or to open or clean up the store of"+
+			" encryption keys. They are retried.")
 	m.filterMismatches = counter("scribe_node_filter_mismatches_total",
-		"Key filters that this node rebuilt because a majority of voters has another root.")
+		"Key filters that this node rebuilt because a majority of voters has another root. Check "+
+			"the node's memory and disk.")
 	m.regionTransfers = counter("scribe_region_transfers_total",
-		"Leadership transfers that this node started because of regions.preferred.")
+		"Leadership transfers that this node started to move the leader to a region in regions.preferred.")
 	return m
 }
 
@@ -77,13 +79,15 @@ func (n *Node) registerMetrics() {
 	for _, c := range n.owners.collectors() {
 		m.set.Add(c)
 	}
-	gauge("scribe_signing_key_holders", "Running voters that hold the newest signing key; 0 while that is unknown.", func() float64 {
-		return float64(n.keyHolders.status().Voters)
-	})
-	gauge("scribe_node_queued_writes", "Writes queued for the raft loop.", func() float64 {
+	gauge("scribe_signing_key_holders",
+		"Running voters that hold the newest signing key. 0 if unknown, as it is without a leader"+
+			" or while a member runs an older version.", func() float64 {
+			return float64(n.keyHolders.status().Voters)
+		})
+	gauge("scribe_node_queued_writes", "Writes queued for the Raft loop.", func() float64 {
 		return float64(n.queue.count.Load())
 	})
-	gauge("scribe_node_queued_write_bytes", "Size in bytes of the writes queued for the raft loop.", func() float64 {
+	gauge("scribe_node_queued_write_bytes", "Size in bytes of the writes queued for the Raft loop.", func() float64 {
 		return float64(n.queue.bytes.Load())
 	})
 	gauge("scribe_node_applied_index", "Raft index of the last applied entry.", func() float64 {
@@ -95,17 +99,18 @@ func (n *Node) registerMetrics() {
 		}
 		return rows
 	})
-	gauge("scribe_index_backfill_remaining_entries", "Entries that backfills have yet to cover, summed over the indexes.",
+	gauge("scribe_index_backfill_remaining_entries",
+		"Entries that existed when an index was added and are not yet indexed, summed over the indexes.",
 		func() (entries float64) {
 			for _, x := range n.ledger.Indexes().All() {
 				entries += float64(x.Added - x.Backfilled)
 			}
 			return entries
 		})
-	gauge("scribe_erasure_pending", "Erasures that are ordered, but whose keys are not known to be destroyed.", func() float64 {
+	gauge("scribe_erasure_pending", "Committed erasures whose encryption keys are not yet confirmed as destroyed.", func() float64 {
 		return float64(len(n.ledger.Erasure().Pending))
 	})
-	gauge("scribe_erasure_cached_subjects", "Subjects whose keys are in this node's memory.", func() float64 {
+	gauge("scribe_erasure_cached_subjects", "Subjects whose encryption keys are in this node's memory.", func() float64 {
 		if n.subjects == nil {
 			return 0
 		}
@@ -138,13 +143,18 @@ func (n *Node) registerMetrics() {
 			return 0
 		})
 	gauge("scribe_node_disk_free_bytes",
-		"Free bytes on the data directory's file system, measured about once per second.",
+		"Free space on the data directory's file system, or within a quota that the node has "+
+			"reached; 0 if unknown. It is measured about once per second.",
 		func() float64 { return float64(n.space.free.Load()) })
 	gauge("scribe_node_disk_reserve_bytes", "Bytes that must be free for client writes to be accepted.",
 		func() float64 { return float64(n.space.reserve.Load()) })
 	gauge("scribe_disk_size_bytes", "Size of the data directory's file system.",
 		func() float64 { return float64(n.space.lastUsage().TotalBytes) })
-	gauge("scribe_disk_unevictable_bytes", "Used bytes of the data directory's file system that eviction at the watermark cannot free.",
+	gauge("scribe_disk_unevictable_bytes",
+		"Used space of the data directory's file system that the watermark cannot free: meta "+
+			"tails as far as they cannot be thinned, pinned segments, the log, caches and other "+
+			"programs' files. Without a watermark, all segments count too. A running compaction's "+
+			"files never count.",
 		func() float64 { return float64(n.space.lastUsage().UnevictableBytes) })
 	gauge("scribe_clock_offset_seconds",
 		"How far this node's clock is ahead of the cluster's time; 0 while they agree.",

@@ -182,7 +182,7 @@ func (s *storeOwners) failures() (out []condition.Report) {
 func (s *storeOwners) collectors() (out []prometheus.Collector) {
 	for _, k := range s.all {
 		out = append(out, prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "scribe_store_owned",
-			Help: "1 while this node's cluster owns the store.", ConstLabels: prometheus.Labels{"store": string(k.Kind())}},
+			Help: "1 while this node's cluster owns the store: archive or keys.", ConstLabels: prometheus.Labels{"store": string(k.Kind())}},
 			func() float64 {
 				if k.State().Err == nil {
 					return 1

@@ -19,21 +19,20 @@ type Metrics struct {
 // Prometheus often attaches that label itself.
 func NewMetrics(region string, view func() *nodeapi.Regions) *Metrics {
 	m := &Metrics{region: region, view: view}
-	m.info = prometheus.NewDesc("scribe_region_info", "Always 1. The label gives this node's region.", []string{"node_region"}, nil)
-	m.all = append(m.all, m.info)
-	desc := func(name, help string) *prometheus.Desc {
-		d := prometheus.NewDesc(name, help, []string{"peer_region"}, nil)
+	desc := func(name, help, label string) *prometheus.Desc {
+		d := prometheus.NewDesc(name, help, []string{label}, nil)
 		m.all = append(m.all, d)
 		return d
 	}
-	m.members = desc("scribe_region_members", "Members in that region.")
-	m.voters = desc("scribe_region_voters", "Voters in that region.")
-	m.heard = desc("scribe_region_heard_members", "Members in that region that are in contact with any member that this node can reach.")
-	m.leads = desc("scribe_region_leads", "1 while the leader is in that region.")
-	m.entries = desc("scribe_region_lag_entries", "Committed log entries that no member in that region has acknowledged, as reported by the leader.")
-	m.bytes = desc("scribe_region_lag_bytes", "Bytes of the committed log entries that no member in that region has acknowledged.")
-	m.seconds = desc("scribe_region_lag_seconds", "Age of the oldest committed log entry that no member in that region has acknowledged.")
-	m.checkpoint = desc("scribe_region_checkpoint_age_seconds", "Time since that region saw a new signed checkpoint. It grows while the ledger is idle.")
+	m.info = desc("scribe_region_info", "Always 1. The label gives this node's region.", "node_region")
+	m.members = desc("scribe_region_members", "Members in that region.", "peer_region")
+	m.voters = desc("scribe_region_voters", "Voters in that region.", "peer_region")
+	m.heard = desc("scribe_region_heard_members", "Members in that region that are in contact with any member that this node can reach.", "peer_region")
+	m.leads = desc("scribe_region_leads", "1 while the leader is in that region.", "peer_region")
+	m.entries = desc("scribe_region_lag_entries", "Committed log entries that no member in that region has acknowledged, as reported by the leader.", "peer_region")
+	m.bytes = desc("scribe_region_lag_bytes", "Bytes of the committed log entries that no member in that region has acknowledged.", "peer_region")
+	m.seconds = desc("scribe_region_lag_seconds", "Age of the oldest committed log entry that no member in that region has acknowledged.", "peer_region")
+	m.checkpoint = desc("scribe_region_checkpoint_age_seconds", "Time since that region saw a new signed checkpoint. It grows while the ledger is idle.", "peer_region")
 	return m
 }
 

@@ -20,24 +20,22 @@ type metrics struct {
 }
 
 var (
-	byPeer = []string{"peer", "class"}
-
-	descSent       = desc("sent_bytes_total", "Bytes written to peers.", byPeer...)
-	descSentFrames = desc("sent_frames_total", "Messages, requests and bulk payloads written to peers.", byPeer...)
-	descReceived   = desc("received_bytes_total", "Bytes read from peers.", byPeer...)
-	descFrames     = desc("received_frames_total", "Messages, requests and bulk payloads read from peers.", byPeer...)
-	descDropped    = desc("dropped_frames_total", "Frames that were not sent.", "peer", "class", "reason")
-	descConnects   = desc("connects_total", "Connections to peers that were opened.", byPeer...)
-	descQueue      = desc("queue_bytes", "Bytes queued for peers.", byPeer...)
-	descConnected  = desc("connected", "1 while this node has a connection to the peer.", byPeer...)
-	descRefused    = desc("refused_total", "Connections that this node rejected.", "reason")
-	descRefusing   = desc("refused_by_peer_total", "Connections from this node that a peer rejected.", "reason")
-	descBad        = desc("bad_frames_total", "Invalid frames, each of which closed its connection.", "reason")
-	descInbound    = desc("accepted_connections", "Open inbound connections from peers.")
+	descSent       = desc("scribe_transport_sent_bytes_total", "Bytes written to peers.", "peer", "class")
+	descSentFrames = desc("scribe_transport_sent_frames_total", "Messages, requests and bulk payloads written to peers.", "peer", "class")
+	descReceived   = desc("scribe_transport_received_bytes_total", "Bytes read from peers.", "peer", "class")
+	descFrames     = desc("scribe_transport_received_frames_total", "Messages, requests and bulk payloads read from peers.", "peer", "class")
+	descDropped    = desc("scribe_transport_dropped_frames_total", "Frames that were not sent.", "peer", "class", "reason")
+	descConnects   = desc("scribe_transport_connects_total", "Connections to peers that were opened.", "peer", "class")
+	descQueue      = desc("scribe_transport_queue_bytes", "Bytes queued for peers.", "peer", "class")
+	descConnected  = desc("scribe_transport_connected", "1 while this node has a connection to the peer.", "peer", "class")
+	descRefused    = desc("scribe_transport_refused_total", "Connections that this node rejected.", "reason")
+	descRefusing   = desc("scribe_transport_refused_by_peer_total", "Connections from this node that a peer rejected.", "reason")
+	descBad        = desc("scribe_transport_bad_frames_total", "Invalid frames, each of which closed its connection.", "reason")
+	descInbound    = desc("scribe_transport_accepted_connections", "Open inbound connections from peers.")
 )
 
 func desc(name, help string, labels ...string) *prometheus.Desc {
-	return prometheus.NewDesc("scribe_transport_"+name, help, labels, nil)
+	return prometheus.NewDesc(name, help, labels, nil)
 }
 
 func (m *metrics) register(t *Transport) error {

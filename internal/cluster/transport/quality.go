@@ -100,16 +100,16 @@ func (s *stream) recordEcho(l *link, payload []byte) {
 
 // The label is not "region", because Prometheus often attaches that label to the scraped node.
 var (
-	byRegion = []string{"peer", "peer_region"}
-
-	descRoundTrip    = desc("link_round_trip_seconds", "Smoothed round trip to a peer, while it is connected.", byRegion...)
-	descVariation    = desc("link_variation_seconds", "Mean deviation of the round trip to a peer.", byRegion...)
-	descLinkBroken   = desc("link_broken_total", "Established connections to a peer that have closed.", byRegion...)
-	descLinkSent     = desc("link_sent_bytes_total", "Bytes written to a peer that has a region.", byRegion...)
-	descLinkReceived = desc("link_received_bytes_total", "Bytes read from a peer that has a region.", byRegion...)
-	descPlain        = desc("link_plain_bytes_total", "Bytes for a peer in another region, before compression.", byRegion...)
-	descExcess       = desc("link_excess_bytes_total", "Bytes that could not be delayed and exceeded regions.bytes_per_second.", byRegion...)
-	descThrottled    = desc("link_throttled_seconds_total", "Time that connections waited for regions.bytes_per_second.", byRegion...)
+	descRoundTrip    = desc("scribe_transport_link_round_trip_seconds", "Smoothed round trip to a peer, while it is connected.", "peer", "peer_region")
+	descVariation    = desc("scribe_transport_link_variation_seconds", "Mean deviation of the round trip to a peer.", "peer", "peer_region")
+	descLinkBroken   = desc("scribe_transport_link_broken_total", "Established connections to a peer that have closed.", "peer", "peer_region")
+	descLinkSent     = desc("scribe_transport_link_sent_bytes_total", "Bytes written to a peer that has a region.", "peer", "peer_region")
+	descLinkReceived = desc("scribe_transport_link_received_bytes_total", "Bytes read from a peer that has a region.", "peer", "peer_region")
+	descPlain        = desc("scribe_transport_link_plain_bytes_total", "Bytes for a peer in another region, before compression.", "peer", "peer_region")
+	descExcess       = desc("scribe_transport_link_excess_bytes_total",
+		"Bytes that could not be delayed and were sent in excess of regions.bytes_per_second.", "peer", "peer_region")
+	descThrottled = desc("scribe_transport_link_throttled_seconds_total",
+		"Time that sends waited for the rate limit regions.bytes_per_second.", "peer", "peer_region")
 )
 
 // collect emits the metrics of a link to a peer that has a region.

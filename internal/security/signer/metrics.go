@@ -53,7 +53,7 @@ func newMetrics(d *Daemon) *metrics {
 		}
 		return 0
 	})
-	m.set.GaugeFunc(clock.StalenessMetricName, clock.StalenessMetricHelp, func() float64 { return d.Staleness().Gauge() })
+	m.set.GaugeFunc(clock.StalenessMetric.Name, clock.StalenessMetric.Help, func() float64 { return d.Staleness().Gauge() })
 	return m
 }
 

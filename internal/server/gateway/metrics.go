@@ -34,21 +34,24 @@ func newMetrics(opts Options, calls, turns chan struct{}) *metrics {
 		transfers: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "scribe_gateway_transfers_total", Help: "Submitted transfers."}, []string{"outcome"}),
 		failures: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "scribe_gateway_verification_failures_total", Help: "Calls in which a verification failed."}),
+			Name: "scribe_gateway_verification_failures_total",
+			Help: "Calls in which a verification failed. Alert on any increase."}),
 	}
 	occupancy := func(name, help string, semaphore chan struct{}) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return float64(len(semaphore)) })
 	}
 	registry.MustRegister(m.calls, m.durations, m.transfers, m.failures,
-		occupancy("scribe_gateway_calls_in_flight", "Calls in progress.", calls),
-		occupancy("scribe_gateway_large_calls_in_flight", "Lists and large calls that have their turn.", turns),
+		occupancy("scribe_gateway_calls_in_flight",
+			"Calls in progress, which count against the limit on concurrent calls.", calls),
+		occupancy("scribe_gateway_large_calls_in_flight",
+			"Lists and large calls that have their turn, which count against their own limit.", turns),
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	if opts.DroppedLogLines != nil {
 		registry.MustRegister(logflow.NewDroppedMetric(opts.DroppedLogLines))
 	}
 	if opts.AnswerLogBytes != nil {
 		registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "scribe_gateway_answer_log_bytes", Help: "Size of the answer log, without its rotated files."},
+			Name: "scribe_gateway_answer_log_bytes", Help: "Size of the file of --answer-log, without its rotated files."},
 			func() float64 { return float64(opts.AnswerLogBytes()) }))
 	}
 	return m

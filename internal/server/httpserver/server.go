@@ -72,8 +72,10 @@ func New(server *http.Server, opt Options) *Server {
 	}
 	var set metricset.Set
 	s := &Server{opt: opt, handler: server.Handler, slots: newSlotTable(opt.MaxConns, &set),
-		rejected:   set.Counter("scribe_http_connections_refused_total", "Connections rejected because all slots were in use."),
-		handedOver: set.Counter("scribe_http_connections_general_total", "Connections that left the fast path for the general HTTP server.")}
+		rejected: set.Counter("scribe_http_connections_refused_total",
+			"Connections rejected because all others were busy."),
+		handedOver: set.Counter("scribe_http_connections_general_total",
+			"Connections that left the fast path for the general HTTP server, net/http.")}
 	set.MustRegister(opt.Registerer)
 	if opt.TLS != nil && opt.TLS.Time != nil {
 		s.slots.now = opt.TLS.Time

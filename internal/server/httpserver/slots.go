@@ -43,8 +43,8 @@ type slotTable struct {
 func newSlotTable(limit int, set *metricset.Set) *slotTable {
 	s := &slotTable{limit: limit, start: time.Now(), now: time.Now, moved: make(chan struct{}, 1),
 		evicted: set.Counter("scribe_http_connections_evicted_total", "Idle connections closed to admit new ones.")}
-	set.GaugeFunc("scribe_http_connections_limit", "Maximum number of concurrent connections.", func() float64 { return float64(limit) })
-	set.GaugeFunc("scribe_http_connections", "Connections currently being served.", func() float64 {
+	set.GaugeFunc("scribe_http_connections_limit", "Effective limit on concurrent connections.", func() float64 { return float64(limit) })
+	set.GaugeFunc("scribe_http_connections", "Open client connections.", func() float64 {
 		return float64(s.countConns(&s.silent, &s.idle, &s.busy))
 	})
 	return s

@@ -15,7 +15,7 @@ type metrics struct {
 
 func newMetrics(a *Archive, r prometheus.Registerer) *metrics {
 	m := &metrics{polls: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "scribe_reader_looks_total",
-		Help: "Polls for a newer publication, by result."}, []string{"result"})}
+		Help: "Polls for a newer publication, by result: ok or failed."}, []string{"result"})}
 	for _, result := range []string{"ok", "failed"} {
 		m.polls.WithLabelValues(result)
 	}
@@ -31,7 +31,7 @@ func newMetrics(a *Archive, r prometheus.Registerer) *metrics {
 			}
 			return 0
 		})
-	m.GaugeFunc(clock.StalenessMetricName, clock.StalenessMetricHelp, func() float64 { return a.Staleness().Gauge() })
+	m.GaugeFunc(clock.StalenessMetric.Name, clock.StalenessMetric.Help, func() float64 { return a.Staleness().Gauge() })
 	m.MustRegister(r)
 	return m
 }
