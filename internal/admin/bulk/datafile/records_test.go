@@ -157,6 +157,8 @@ func TestReadRejectsInvalidFiles(t *testing.T) {
 		{text: "Report,\n1,x", key: "{#}", wantMessage: `line 1 looks like a title, not a header: "Report," has no name for column 2`},
 		{text: "Report,\nMarch,\n" + clean, key: "{#}", wantMessage: "--header-line 3 takes that line as the header"},
 		{text: "Report,,\nAccount,7,\nid,a,b", key: "{#}", wantMessage: "give the line of the header with --header-line"},
+		{text: "Report,\nid,n\n1,2", key: "{#}", o: ReadOptions{Types: TypeOptions{Named: map[string]Type{"n": Number}}},
+			wantMessage: "if line 1 is a title, give the line of the header with --header-line"},
 		{text: clean + "3,\"a\n4,b", wantMessage: "line 4: the quote that opens cell 2"},
 		{text: clean + "3,\"a\"b", wantMessage: "after its closing quote"},
 		{text: clean + strings.Repeat(",", maxColumns), wantMessage: "more than 16384 cells"},

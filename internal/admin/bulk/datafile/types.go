@@ -155,8 +155,7 @@ func (t *table) initTypes() error {
 	for name, named := range t.Types.Named {
 		i := t.findColumn(name)
 		if i < 0 {
-			return fmt.Errorf("--types names the column %q, but the columns are %s; "+
-				"correct the name, or import this file separately", name, quoteExcerpt(strings.Join(t.fields, ",")))
+			return t.unknownColumnError(name)
 		}
 		if t.types[i].named != "" {
 			return fmt.Errorf("--types names the column %q twice", t.fields[i])
@@ -179,6 +178,15 @@ func (t *table) initTypes() error {
 		}
 	}
 	return nil
+}
+
+// unknownColumnError reports a name in --types that no column has.
+func (t *table) unknownColumnError(name string) error {
+	remedy := "correct the name, or import this file separately"
+	if t.isHeaderAssumed() {
+		remedy += fmt.Sprintf("; if line %d is a title, give the line of the header with --header-line", t.header.line)
+	}
+	return fmt.Errorf("--types names the column %q, but the columns are %s; %s", name, quoteExcerpt(strings.Join(t.fields, ",")), remedy)
 }
 
 // isTyped reports whether column i is converted.
