@@ -35,6 +35,10 @@ func NewMerger(inputs []*Table, file func(id string) string) *Merger {
 		if m.advanceInput(it) {
 			m.heap = append(m.heap, it)
 		}
+		if m.err != nil {
+			// With a stalled store, each further input would take a whole timeout, and delay the ledger's Close.
+			return &Merger{err: m.err}
+		}
 	}
 	for i := len(m.heap)/2 - 1; i >= 0; i-- {
 		m.siftDown(i)
