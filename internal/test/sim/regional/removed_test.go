@@ -19,7 +19,8 @@ import (
 // and publish again, even if the operator first discards the publication that describes that object.
 func TestFailoverAfterSweep(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // the goroutines take turns anyway
-	for seed := 1; seed <= 3; seed++ {
+	// Only about a third of the seeds leave a replica that has to rebuild a segment.
+	for seed := 1; seed <= 12; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { failOverAfterSweep(newOperator(t, seed, false)) })
 		})
