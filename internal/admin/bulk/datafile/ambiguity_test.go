@@ -269,3 +269,19 @@ func TestParseLines(t *testing.T) {
 		}
 	}
 }
+
+func TestTitleAsWideAsTheTable(t *testing.T) {
+	const notice = "line 1 may be a title, because line 2 looks like a header"
+	for text, hasTitle := range map[string]bool{
+		"Account,DE0212,EUR\nDate,Payee,Memo\n2026-01-02,Acme,rent\n":  true,
+		"Smith, John\nDate;Memo;Amount, EUR\n01.02.2026;a;5,00\n":      true,
+		"Date,Payee,Memo\n2026-01-02,Acme,rent\n2026-01-03,Bob,food\n": false,
+		"Payee,Memo\nAcme,rent\nBob,food\n":                            false,
+		"Payee,Memo,\nAcme,rent,late\nBob,food,paid\n":                 false,
+	} {
+		_, notes, err := readCase{text: text, key: "{#}"}.read(t)
+		if err != nil || strings.Contains(notes, notice) != hasTitle {
+			t.Errorf("%q: got the notices %q and the error %v", text, notes, err)
+		}
+	}
+}

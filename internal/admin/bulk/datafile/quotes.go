@@ -161,7 +161,7 @@ func (s *rowScanner) explainQuotes(err error, fits func(row) bool) error {
 		remedies = append(remedies, "--loose-quotes reads the quotes inside a quoted cell as text")
 	}
 	// Without quotes, a properly quoted cell such as "3.50" would keep its quotes, and be no number.
-	if r, isRead := reread(false, true); isRead && !slices.ContainsFunc(r.cells, isProperlyQuoted) {
+	if r, isRead := reread(false, true); isRead && !slices.ContainsFunc(r.cells, hasQuotedPart) {
 		remedies = append(remedies, "--no-quotes reads all quotes as text")
 	}
 
@@ -169,6 +169,13 @@ func (s *rowScanner) explainQuotes(err error, fits func(row) bool) error {
 		return fmt.Errorf("%w; close each quoted cell, and double the quotes inside it", err)
 	}
 	return fmt.Errorf("%w; %s", err, strings.Join(remedies, ", and "))
+}
+
+// hasQuotedPart reports whether a cell is properly quoted, or has such a part between other separators.
+// The separator is still a guess when a header is malformed.
+func hasQuotedPart(cell string) bool {
+	isSeparator := func(c rune) bool { return strings.ContainsRune(separators, c) }
+	return isProperlyQuoted(cell) || slices.ContainsFunc(strings.FieldsFunc(cell, isSeparator), isProperlyQuoted)
 }
 
 func isProperlyQuoted(cell string) bool {

@@ -120,3 +120,13 @@ func TestQuotedNotesAreReadExactly(t *testing.T) {
 		}
 	})
 }
+
+// Without quotes, these headers would be split inside their last name.
+func TestQuoteErrorOfHeaderDoesNotNameNoQuotes(t *testing.T) {
+	for _, header := range []string{`"Id"|"Size "in""|"Amount, EUR"`, `"Payee";"Size "in"";"Ref;No"`} {
+		_, _, err := readCase{text: header + "\n", key: "{#}"}.read(t)
+		if err == nil || !strings.Contains(err.Error(), "--loose-quotes") || strings.Contains(err.Error(), "--no-quotes") {
+			t.Errorf("%s: got %v", header, err)
+		}
+	}
+}

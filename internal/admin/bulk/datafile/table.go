@@ -111,6 +111,9 @@ func (t *table) readRow(next row) error {
 	if width > t.width || (width < t.width && !isPadded) || !next.isBlankFrom(len(t.names)) {
 		return t.widthError(next, width)
 	}
+	if t.profile.rows == 0 && !kept {
+		t.noteTitle(next)
+	}
 	t.trackFooter(next, found, kept)
 	if resembling != nil {
 		resembling.add(next.line)
@@ -158,7 +161,11 @@ func (t *table) widthError(r row, width int) error {
 		return fmt.Errorf("line %d: the table has %d columns, like line %d, but this row has %d; correct the row, or use --skip-lines %[1]d",
 			t.widthLine, width, r.line, t.width)
 	}
-	if width < len(t.names) {
+	// A separator in a title can be mistaken for the table's. --pad would then split amounts at their decimal comma.
+	mayFollowTitle := t.isHeaderAssumed() && t.profile.rows == 0 && r.hasOnlyNames()
+	if mayFollowTitle && width < len(t.names) {
+		advice = fmt.Sprintf("if line %d is a title, %s; otherwise --pad fills short rows with empty cells", t.header.line, titleAdvice(r))
+	} else if width < len(t.names) {
 		advice = fmt.Sprintf("--pad fills short rows with empty cells, and --last-line %d skips a footer", t.lastRecordLine())
 	} else if r.sparse {
 		advice = "name every column in the header, or give --header-line if the header is another line"
