@@ -16,6 +16,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/base/dial"
+	"github.com/scribe-ledger/scribe/internal/base/release"
 )
 
 const (
@@ -109,6 +110,7 @@ func (r *Receiver) post(ctx context.Context, batch []line) error {
 		return withoutURL(err)
 	}
 	request.Header.Set("Content-Type", "application/x-ndjson")
+	request.Header.Set("User-Agent", "scribe/"+strings.TrimPrefix(release.Version(), "v"))
 	if r.header != nil {
 		for name, values := range r.header(r.wasRejected) {
 			request.Header[name] = values

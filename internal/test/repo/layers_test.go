@@ -168,7 +168,7 @@ var layers = []map[string]string{
 		"internal/admin/books":     "client humanize integer position transfer",
 		"internal/admin/bulk":      "access client datafile erasure history integer tlog userfile",
 		"internal/admin/failback":  "client dial identity merkle raft recovery transport",
-		"internal/admin/forward":   "backoff client dial history plaintext position sign userfile vfs",
+		"internal/admin/forward":   "backoff client dial history plaintext position release sign userfile vfs",
 		"internal/admin/fsck": `access archive bootstrap command discovery erasure humanize identity index keybackup ledger
 			manifest merkle objstore ownership raft signer sstable subject thintail tlog vfs wal`,
 		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger

@@ -2,6 +2,8 @@ package cli
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -21,6 +23,12 @@ type fileWriter struct {
 	mustBeNew bool
 }
 
+// forwardOnce runs a forwarder until it has started and has a position, or has failed.
+const forwardOnce = `log=$(mktemp)
+	scribe forward orders/ --to $RECEIVER --verifier-key ../ledger.pub --position $F 2>$log & pid=$!
+	while kill -0 $pid && ! { grep -q forwarding $log && test -s $F; }; do sleep 0.05; done
+	kill $pid || true; wait $pid`
+
 var fileWriters = []fileWriter{
 	{name: "get --output", line: "scribe get greeting -o $F", mode: "644"},
 	{name: "get --output", line: "scribe get greeting --json -o $F", mode: "644"},
@@ -38,6 +46,7 @@ var fileWriters = []fileWriter{
 
 	{name: "--state", line: "scribe put n 1; scribe get n --verifier-key ../ledger.pub --state $F", isPrivate: true},
 	{name: "audit --state", line: "scribe audit --verifier-key ../ledger.pub --state $F", isPrivate: true},
+	{name: "forward --position", line: forwardOnce, isPrivate: true},
 	{name: "fsck --incremental", line: "scribe fsck --bucket ../backup --incremental $F", isPrivate: true},
 	{name: "key rotate --to", line: "scribe key rotate app --overlap 0s --to $F", isPrivate: true},
 	{name: "key add --to", line: "scribe key add k$$ --role reader --to $F", isPrivate: true, mustBeNew: true},
@@ -53,6 +62,7 @@ var otherFileParameters = []string{
 	"--former-access-key-file", "--policy", "--source-ca-file", "--source-cert-file", "--source-key-file",
 	"--source-password-file", "--verifier-key", "audit --cosign", "batch", "erase", "erase --replay", "import", "pay",
 	"put", "readers", "signing rotate --to", "subject restore", "verify", "verify --proof",
+	"forward --header-file", "forward --to-ca-file",
 	"audit keygen", "evidence", // Their usage repeats a flag.
 }
 
@@ -107,6 +117,9 @@ func TestFileWriters(t *testing.T) {
 		scribe put p/1 secret --subject ada; scribe erase ada --yes
 		scribe key add admin --role admin --to admin.key`)
 	s.Env = append(s.Env, "SCRIBE_KEY_FROM="+filepath.Join(s.Work, "admin.key"))
+	receiver := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer receiver.Close()
+	s.Env = append(s.Env, "RECEIVER="+receiver.URL)
 	s.MustRun(`scribe key add app --role reader; scribe backup ./backup; cp -a scribe-data stopped`)
 	for _, w := range fileWriters {
 		for situation, script := range w.scripts() {
