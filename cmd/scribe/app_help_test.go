@@ -132,6 +132,9 @@ func TestLongListsOfFlagsAreGrouped(t *testing.T) {
 
 func TestHelpTopics(t *testing.T) {
 	_, c := newTestCLI(t)
+	completing := *c
+	completing.warns = true // Cobra reports the end of each completion on standard error.
+
 	for topic, command := range map[string]string{
 		archivesTopic: "range", auditingTopic: "audit", proofsTopic: "verify", verificationTopic: "get",
 	} {
@@ -144,7 +147,7 @@ func TestHelpTopics(t *testing.T) {
 		if !strings.Contains(c.mustRun("help", command), "scribe help "+topic) {
 			t.Errorf("scribe help %s does not refer to the topic %s", command, topic)
 		}
-		if _, out, _ := c.run("__complete", "help", topic[:3]); !strings.Contains(out, topic+"\t") {
+		if _, out, _ := completing.run("__complete", "help", topic[:3]); !strings.Contains(out, topic+"\t") {
 			t.Errorf("the topic %s is not completed", topic)
 		}
 
