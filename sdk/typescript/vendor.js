@@ -56,7 +56,7 @@ function main() {
   project.manifest.dependencies["scribe-ledger"] = `file:./${COPY}`;
   writeManifest("package.json", project.manifest, project.indent);
   process.stdout.write(
-    `Copied scribe-ledger ${version} to ${COPY}. Now install the dependencies.\n`,
+    `Copied scribe-ledger ${version} to ${COPY}. Now install the dependencies; Yarn 1 needs --force to upgrade.\n`,
   );
 }
 

@@ -2,6 +2,7 @@
 // `make test-frameworks`.
 
 import {
+  appendFileSync,
   cpSync,
   existsSync,
   mkdirSync,
@@ -37,7 +38,8 @@ const MANAGERS = [
     name: "Deno",
     command: "deno",
     program: nativeProgram("@deno", "deno"),
-    runner: "deno run --allow-net --allow-read --allow-write",
+    runner:
+      "deno run --allow-net --allow-read --allow-write --allow-sys=uid --allow-run=flock --allow-env",
   },
 ];
 
@@ -93,7 +95,8 @@ async function isolatedEnv(command: string, program: string): Promise<NodeJS.Pro
   };
 }
 
-test.each(MANAGERS)("$name installs a verifying client", async ({ command, program, runner }) => {
+test.each(MANAGERS)("$name installs a verifying client", async (manager) => {
+  const { name, command, program, runner } = manager;
   const project = newProject();
   const env = await isolatedEnv(command, program);
   expect(installCommands).toContain(`${command} install`);
@@ -112,6 +115,14 @@ test.each(MANAGERS)("$name installs a verifying client", async ({ command, progr
   const { stdout } = await shell(`${runner} main.mjs`, project, env);
   expect(stdout).toBe(`${command} current\n`);
   expect(existsSync(join(project, "ledger.trust"))).toBe(true);
+
+  // An upgrade replaces the copy. A manager that kept the old code would keep its faults.
+  await shell(copyLine, project, env);
+  const index = join(project, "third_party/scribe-ledger/dist/index.js");
+  appendFileSync(index, 'console.log("upgraded");\n');
+  appendFileSync(join(dirname(index), "cjs/index.js"), 'console.log("upgraded");\n');
+  await shell(`${command} install ${name === "Yarn 1" ? "--force" : ""}`, project, env);
+  expect((await shell(`${runner} main.mjs`, project, env)).stdout).toContain("upgraded\n");
 });
 
 test("a copy replaces the earlier one, keeps the manifest, and is not ignored by git", async () => {

@@ -1,5 +1,7 @@
+import { fsync } from "node:fs";
 import { type FileHandle, constants, open, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
+import { promisify } from "node:util";
 import type { TrustStore } from "../proven/store.js";
 import { MAX_STATE_BYTES } from "../verify/state.js";
 import { hashFile } from "./hashfile.js";
@@ -49,7 +51,7 @@ async function replace(target: Target, text: string): Promise<void> {
 async function syncAndClose(file: FileHandle, text?: string): Promise<void> {
   try {
     if (text !== undefined) await file.writeFile(text);
-    await file.sync();
+    await promisify(fsync)(file.fd); // Yarn's Plug'n'Play does not implement file.sync.
   } finally {
     await file.close();
   }
