@@ -13,12 +13,6 @@ function fileName(command) {
   return `${command.path.replaceAll(" ", "-")}.md`;
 }
 
-/** @param {Command} command */
-function displayName(command) {
-  const isTopic = command.usage === "";
-  return isTopic ? command.path.replace(" ", " help ") : command.path;
-}
-
 /**
  * Converts plain text to Markdown, in which flags and variables are code.
  * @param {string} text
@@ -29,7 +23,8 @@ function formatText(text) {
     const isCode = i % 2 === 1;
     return isCode ? `\`${part}\`` : part.replace(/[\\`*_<>[\]&~]|^#/gm, "\\$&");
   });
-  return linkPages(formatted.join(""));
+  const topic = /(?<=More help: .*)scribe help (\w+)/g;
+  return linkPages(formatted.join("")).replace(topic, "[`$&`](scribe-help-$1.md)");
 }
 
 /**
@@ -63,7 +58,7 @@ function flagTable(command) {
 /** @param {Command[]} commands */
 function commandTable(commands) {
   const rows = commands.map((command) => [
-    `[\`${displayName(command)}\`](${fileName(command)})`,
+    `[\`${command.path}\`](${fileName(command)})`,
     formatText(command.short),
   ]);
   return table(["Command", "Purpose"], rows);
@@ -90,7 +85,7 @@ function commandPage(command, all) {
     "the [global flags](README.md#global-flags)",
   ];
   return joinBlocks([
-    `# ${displayName(command)}`,
+    `# ${command.path}`,
     `${formatText(command.short)}.`,
     codeBlock(command.usage),
     aliases && `Aliases: ${aliases}`,
@@ -104,7 +99,8 @@ function commandPage(command, all) {
 
 /** @param {Command} root */
 function indexPage(root) {
-  const commands = root.commands ?? [];
+  const topics = descendants(root).filter((command) => command.usage === "");
+  const commands = [...(root.commands ?? []), ...topics];
   const groups = [...new Set(commands.map((command) => command.group))];
   const groupSections = groups.map((group) => {
     const members = commands.filter((command) => command.group === group);

@@ -89,9 +89,13 @@ const pages = readdirSync(SITE, { recursive: true, encoding: "utf8" })
   .map((url) => ({ url, html: readFileSync(join(SITE, url), "utf8") }));
 
 for (const [query, wanted] of Object.entries({
-  "disk full": "runbook.html#a-full-disk",
-  "rotate master key": "operations/keys-at-rest.html#rotate-the-master-key",
-  "--keys-only": "reference/commands/scribe-range.html#flags",
+  "disk full": /runbook.html#a-full-disk$/,
+  "no space left on device": /runbook.html#a-full-disk$/,
+  "lost quorum": /(runbook|disaster).html#a-majority-is-lost$/,
+  "rotate master key": /operations\/keys-at-rest.html#rotate-the-master-key$/,
+  GDPR: /guides\/erasure.html$/,
+  // These are the commands that have the flag.
+  "--keys-only": /commands\/scribe-(range|entries|watch|index-query).html#flags$/,
 })) {
   test(`a search for ${query} lists ${wanted} among the first three results`, async (t) => {
     const page = await openWindow(t, DESKTOP);
@@ -108,11 +112,11 @@ for (const [query, wanted] of Object.entries({
       ),
     );
     const urls = await links.evaluateAll((all) => all.map((link) => link.getAttribute("href")));
-    const rank = urls.indexOf(PREFIX + wanted);
+    const rank = urls.findIndex((url) => url?.startsWith(PREFIX) && wanted.test(url));
     assert.ok(rank >= 0, `the first results are ${urls.join(", ")}`);
 
     await links.nth(rank).click();
-    await page.waitForURL(base + wanted);
+    await page.waitForURL(wanted);
   });
 }
 
