@@ -274,6 +274,7 @@ func TestTitleAsWideAsTheTable(t *testing.T) {
 	const notice = "line 1 may be a title, because line 2 looks like a header"
 	for text, hasTitle := range map[string]bool{
 		"Account,DE0212,EUR\nDate,Payee,Memo\n2026-01-02,Acme,rent\n":  true,
+		"Statement;March;\nDate;Memo;Amount\n01.02.2026;a;5,00\n":      true,
 		"Smith, John\nDate;Memo;Amount, EUR\n01.02.2026;a;5,00\n":      true,
 		"Date,Payee,Memo\n2026-01-02,Acme,rent\n2026-01-03,Bob,food\n": false,
 		"Payee,Memo\nAcme,rent\nBob,food\n":                            false,

@@ -51,12 +51,9 @@ func (t *table) admitUnnamed(r row) error {
 		if name != "" || isBlank(r.cell(i)) {
 			continue
 		}
-		if t.isHeaderAssumed() && i > 0 {
-			isMostlyUnnamed := 2*t.header.named <= len(t.names)
-			namesColumn := t.profile.rows == 1 && r.hasOnlyNames() && kindOf(t.window.ahead.cell(i)) == figureCell
-			if isMostlyUnnamed || namesColumn {
-				return t.titleError(r, i)
-			}
+		isMostlyUnnamed := 2*t.header.named <= len(t.names)
+		if t.isHeaderAssumed() && i > 0 && isMostlyUnnamed {
+			return t.titleError(r, i)
 		}
 		if t.Columns != nil || t.Key == nil {
 			return fmt.Errorf("line %d: column %d holds %s but has no name; name it, or use --header-line with --columns",

@@ -159,7 +159,6 @@ func TestReadRejectsInvalidFiles(t *testing.T) {
 		{text: "Report,,\nAccount,7,\nid,a,b", key: "{#}", wantMessage: "give the line of the header with --header-line"},
 		{text: "Amount,\n5.00,EUR\n6.00,USD", key: "{#}",
 			wantMessage: "give the line of the header with --header-line; if line 1 is the header, name that column, or use --header-line 1"},
-		{text: "Statement;March;\nDate;Memo;Amount\n01.02.2026;a;5,00", key: "{#}", wantMessage: "line 1 looks like a title"},
 		{text: "Smith, John\nDate;Memo;Amount\n01.02.2026;a;5,00", key: "{#}",
 			wantMessage: "if line 1 is a title, --header-line 2 takes that line as the header"},
 		{text: "Report,\nid,n\n1,2", key: "{#}", o: ReadOptions{Types: TypeOptions{Named: map[string]Type{"n": Number}}},
