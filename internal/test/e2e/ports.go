@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"strings"
+	"net/netip"
 	"sync"
 	"testing"
 )
@@ -56,8 +56,13 @@ func FreePorts(t testing.TB, n int) (addrs []string) {
 	return addrs
 }
 
-// FreeVaultAddress returns an address for Vault. Vault also listens on the next port, which another test
-// may be about to use on 127.0.0.1.
+// FreeVaultAddress returns an address for Vault. Vault also listens on the next port, so that one is
+// assigned too.
 func FreeVaultAddress(t testing.TB) string {
-	return strings.Replace(FreePorts(t, 1)[0], "127.0.0.1", "127.0.0.3", 1)
+	for {
+		addrs := FreePorts(t, 2)
+		if netip.MustParseAddrPort(addrs[1]).Port() == netip.MustParseAddrPort(addrs[0]).Port()+1 {
+			return addrs[0]
+		}
+	}
 }

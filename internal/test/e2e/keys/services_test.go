@@ -29,7 +29,7 @@ type keyService struct {
 func startKeyService(t *testing.T, addr string, env []string, program string, args ...string) *keyService {
 	k := &keyService{t: t, server: exec.Command(program, args...), dir: t.TempDir()}
 	// The settings of the user who runs the test must not lead any client to another server.
-	k.env = append(env, "HOME="+k.dir, "NO_PROXY=127.0.0.1,127.0.0.3", "no_proxy=127.0.0.1,127.0.0.3", "AWS_EC2_METADATA_DISABLED=true")
+	k.env = append(env, "HOME="+k.dir, "NO_PROXY=127.0.0.1", "no_proxy=127.0.0.1", "AWS_EC2_METADATA_DISABLED=true")
 	k.server.Env = append(e2e.CleanEnv(), k.env...)
 	testkit.NoError(t, k.server.Start())
 	t.Cleanup(func() {
