@@ -59,7 +59,7 @@ public final class NodeCalls {
 
     private BatchResult sendBatch(String idempotencyKey, Operation... ops) throws ApiException {
         return api.batch(new Batch().ops(Arrays.asList(ops)), null, null, null, null, null, idempotencyKey,
-                null, null, null, null, null, null, null, null);
+                null, null, null, null, null, null, null, null, null);
     }
 
     private void getValues() throws ApiException, IOException {
