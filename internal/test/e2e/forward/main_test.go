@@ -20,7 +20,6 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/base/release"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
@@ -78,9 +77,6 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 
 	if request.Method != http.MethodPost || request.Header.Get("Content-Type") != "application/x-ndjson" {
 		r.t.Errorf("got a %s of %q", request.Method, request.Header.Get("Content-Type"))
-	}
-	if !strings.HasPrefix(request.UserAgent(), "scribe/"+release.Number) {
-		r.t.Errorf("got the User-Agent %q", request.UserAgent())
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

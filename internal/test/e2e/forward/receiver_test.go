@@ -16,6 +16,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"github.com/scribe-ledger/scribe/internal/base/release"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
@@ -91,6 +92,22 @@ func TestRetryAfterIsHonored(t *testing.T) {
 		}
 		if waited := time.Since(*rejected.Load()); waited < time.Second {
 			t.Errorf("the batch was repeated after %v", waited)
+		}
+		return false
+	})
+
+	l.startForwarder(r)
+	r.wantKeys("acme/1")
+}
+
+func TestRequestsCarryTheVersion(t *testing.T) {
+	t.Parallel()
+	l, r := startLedger(t), startReceiver(t)
+	l.put(1, "acme/1")
+
+	r.setResponder(func(_ http.ResponseWriter, request *http.Request, _ []byte) bool {
+		if !strings.HasPrefix(request.UserAgent(), "scribe/"+release.Number) {
+			t.Errorf("got the User-Agent %q", request.UserAgent())
 		}
 		return false
 	})
