@@ -95,7 +95,7 @@ func TestOpenTenantsOption(t *testing.T) {
 
 	backend := admin.as("backend", "writer", openTenants)
 	admin.want(200, "POST /v1/admin/keys/backend/rotate").has(openTenants)
-	admin.want(200, "GET /v1/admin/keys").has(openTenants).lacks("1970")
+	admin.want(200, "GET /v1/admin/keys").has(openTenants).lacks("1970-")
 	backend.want(200, "GET /v1/whoami").has(openTenants)
 	backend.want(403, "PUT /v1/kv/first 1")
 	backend.want(200, "GET /v1/kv/first")

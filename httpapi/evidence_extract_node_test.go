@@ -40,18 +40,18 @@ func TestEvidenceShowsNoOtherCustomer(t *testing.T) {
 	c := startNode(t)
 	c.awaitIndex(c.connect(client.Options{}, nil).AddIndex(t.Context(), byCustomer()))
 	keys, root := c.verifiers(), c.as("root", "admin", "")
-	bank, rival := c.connect(client.Options{Verifiers: keys, Key: root.secret}, nil), root.as("rival-writer", "writer", "")
+	bank, rival := c.connect(client.Options{Verifiers: keys, Key: root.secret}, nil), root.as("rivalbank-writer", "writer", "")
 	// The rounds put the transfer at different positions in the ledger tree.
 	for round := range 10 {
-		rival.want(201, `PUT /v1/kv/t/a-rival {"customer":"a-rival","n":1}`)
+		rival.want(201, `PUT /v1/kv/t/a-rivalbank {"customer":"a-rivalbank","n":1}`)
 		for range round / 2 {
 			root.want(201, "PUT /v1/kv/filler")
 		}
 		_, err := bank.Batch(t.Context(), []client.BatchOp{
 			{Op: client.OpPut, Key: "t/own", Value: []byte(`{"customer":"own","n":-0.10}`)},
-			{Op: client.OpPut, Key: "t/rival", Value: []byte(`{"customer":"rival","n":0.10}`)}}, "")
+			{Op: client.OpPut, Key: "t/rivalbank", Value: []byte(`{"customer":"rivalbank","n":0.10}`)}}, "")
 		testkit.NoError(t, err)
-		other, err := c.node.Ledger().Get([]byte("t/rival"), ledger.Selector{})
+		other, err := c.node.Ledger().Get([]byte("t/rivalbank"), ledger.Selector{})
 		testkit.NoError(t, err)
 		valueHash, leafHash := other.Sum(), ledger.WithLeaf(other).Leaf
 		o := client.EvidenceOptions{Prefix: "t/own", History: true, Display: &client.EvidenceDisplay{Totals: []string{"n"}}}
@@ -64,14 +64,14 @@ func TestEvidenceShowsNoOtherCustomer(t *testing.T) {
 		if f.HasNeighbors || f.Totals[0] != want {
 			t.Fatalf("round %d: got %+v, want %+v", round, f.Totals, want)
 		}
-		for _, secret := range [][]byte{[]byte("rival"), valueHash[:], leafHash[:]} {
+		for _, secret := range [][]byte{[]byte("rivalbank"), valueHash[:], leafHash[:]} {
 			if reveals(f.JSON(), secret, 2) {
 				t.Fatalf("round %d: the file reveals %q:\n%s", round, secret, f.JSON())
 			}
 		}
 		if o.Neighbors, o.Display = true, nil; round < 2 {
 			f, err = bank.MakeEvidence(t.Context(), o)
-			if testkit.NoError(t, err); !f.HasNeighbors || !reveals(f.JSON(), []byte("rival"), 2) {
+			if testkit.NoError(t, err); !f.HasNeighbors || !reveals(f.JSON(), []byte("rivalbank"), 2) {
 				t.Fatal("the search misses the neighbors of version 1")
 			}
 		}
@@ -103,12 +103,12 @@ func (q *queryTap) RoundTrip(r *http.Request) (*http.Response, error) {
 func TestTenantQueriesASharedIndex(t *testing.T) {
 	c := startNode(t)
 	c.awaitIndex(c.connect(client.Options{}, nil).AddIndex(t.Context(), byCustomer()))
-	for _, prefix := range []string{"t/a-rival/", "t/own/", "t/rival/"} {
+	for _, prefix := range []string{"t/a-rivalbank/", "t/own/", "t/rivalbank/"} {
 		for i, n := range []string{"1", "[2,5]", "3", `"x"`, "4", "6"} {
 			c.want(201, fmt.Sprintf(`PUT /v1/kv/%s%d {"customer":42,"n":%s}`, prefix, i%5, n))
 		}
 	}
-	past, err := c.connect(client.Options{}, nil).Put(t.Context(), "t/rival/x", []byte(`{"customer":"42-rival","n":1}`), client.PutOptions{})
+	past, err := c.connect(client.Options{}, nil).Put(t.Context(), "t/rivalbank/x", []byte(`{"customer":"42-rivalbank","n":1}`), client.PutOptions{})
 	testkit.NoError(t, err)
 	c.want(200, "DELETE /v1/kv/t/own/2")
 	c.want(201, "PUT /v1/kv/t/own/"+strings.Repeat("k", 3000)+` {"customer":42,"n":3.5}`+strings.Repeat(" ", 40<<10))
@@ -137,7 +137,7 @@ func TestTenantQueriesASharedIndex(t *testing.T) {
 		!slices.Equal(f.Index.LimitedTo, []string{"t/own/"}) {
 		t.Errorf("the file has %d records and %+v", len(f.Records), f.Index)
 	}
-	if reveals([]byte(tap.received.String()), []byte("rival"), 2) {
+	if reveals([]byte(tap.received.String()), []byte("rivalbank"), 2) {
 		t.Error("a response reveals another tenant")
 	}
 	if _, err := answer(verifying, client.QueryOptions{Eq: []string{"42", "x"}}); !client.IsCode(err, client.CodeBadRequest) {

@@ -73,7 +73,7 @@ func TestListAndReplay(t *testing.T) {
 	c.want(400, `POST /v1/admin/subjects/replay {"subject_id":"`+id+`"}`)
 
 	c.want(200, "GET /v1/admin/subjects?limit=2").has(`{"subject_id":"`+first+`",`+status(3, true)+`,"seq":`, `"next":"`+id).lacks(last)
-	c.want(200, "GET /v1/admin/subjects?limit=1&cursor="+id).has(last).lacks("next", id)
+	c.want(200, "GET /v1/admin/subjects?limit=1&cursor="+id).has(last).lacks(`"next`, id)
 	c.want(400, "GET /v1/admin/subjects?cursor=7")
 }
 
@@ -112,7 +112,7 @@ func TestRolesAndPrefixes(t *testing.T) {
 	for _, target := range []string{"range", "entries", "entries?stored=1", "history/z/1?values=1", "proof/latest/z/1?value=1"} {
 		auditor.want(200, "GET /v1/"+target).lacks(name, "personal", `"salt"`, `"data"`, `"value_b64"`)
 	}
-	auditor.lines("/v1/watch?from=0&prefix=z/")().has(id).lacks(name, "personal", "salt")
+	auditor.lines("/v1/watch?from=0&prefix=z/")().has(id).lacks(name, "personal", `"salt`)
 	auditor.want(403, "GET /v1/kv/z/1?stored=1")
 
 	admin.want(400, "POST /v1/admin/subjects/erase?subject="+name+" {}").lacks(name)

@@ -68,7 +68,7 @@ func TestSubjectRecords(t *testing.T) {
 	admin.as("plain", "reader", "").want(403, records+` {"subject":"ann"}`)
 	admin.want(409, records+` {"subject":"ann"}`).has("clinic, shop")
 	first := decode[struct{ Next string }](shop, shop.want(200, records+`?limit=2 {"subject":"ann"}`).lacks(`"b"`).body)
-	shop.want(200, records+"?cursor="+first.Next+` {"subject":"ann"}`).has(`"b"`, `"n"`).lacks(`"a"`, "next")
+	shop.want(200, records+"?cursor="+first.Next+` {"subject":"ann"}`).has(`"b"`, `"n"`).lacks(`"a"`, `"next`)
 
 	admin.adminByID(200, "erase", foreign)
 	verifying := clinic.connect(client.Options{Key: clinic.secret, Verifiers: admin.verifiers()}, nil)

@@ -21,7 +21,7 @@ func TestEveryWriteTakesASubject(t *testing.T) {
 			if route == "batch" {
 				c.want(status, `POST /v1/batch {"ops":[`+strings.Join(ops, ",")+`]}`, headers...)
 			} else {
-				c.want(status, "POST /v1/stream "+strings.Join(ops, "\n"), append(headers, sendsLines)...).lacks("code")
+				c.want(status, "POST /v1/stream "+strings.Join(ops, "\n"), append(headers, sendsLines)...).lacks(`"code`)
 			}
 		}
 		send([]string{`{"op":"put","key":"b/1","value":"x","subject":"ann"}`, `{"op":"put","key":"b/2","value":"y","no_subject":true}`})
@@ -111,7 +111,7 @@ func TestRetriesWithSubjects(t *testing.T) {
 		fmt.Fprintf(&ops, `{"op":"put","key":"s/%d","value":"v","idempotency_key":"s%[1]d"}`+"\n", i)
 	}
 	stream := "POST /v1/stream " + ops.String()
-	results := c.want(200, stream, sendsLines, of("ann")).lacks("code")
+	results := c.want(200, stream, sendsLines, of("ann")).lacks(`"code`)
 	c.want(200, stream, sendsLines, of("ann")).has(results.body)
 	c.want(200, strings.ReplaceAll(stream, `"v"`, `"w"`), sendsLines, of("ann")).lacks(`"seq"`)
 
@@ -147,7 +147,7 @@ func TestManyNewSubjects(t *testing.T) {
 		c.isStoreDown.Store(true)
 		c.want([]int{503, 200}[i], "POST /v1/"+route+" "+string(ops), sendsBinary).has("key_store_unavailable").lacks(`"seq"`)
 		c.isStoreDown.Store(false)
-		c.want([]int{201, 200}[i], "POST /v1/"+route+" "+string(ops), sendsBinary).lacks("code")
+		c.want([]int{201, 200}[i], "POST /v1/"+route+" "+string(ops), sendsBinary).lacks(`"code`)
 	}
 	c.want(200, "GET /v1/admin/keystore/backup").has(fmt.Sprintf(`{"objects":%d}`, 1+2*subjects))
 	if n := len(c.list("GET /v1/history/k?values=1&limit=2000")); n != 2*subjects {

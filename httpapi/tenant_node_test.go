@@ -117,7 +117,7 @@ func TestTenantListsItsSubjectsInPages(t *testing.T) {
 	}
 	slices.Sort(ids)
 	shop.want(200, "GET /v1/admin/subjects?limit=2").has(ids[0], `"next":"`+ids[1]).lacks(ids[2:]...)
-	shop.want(200, "GET /v1/admin/subjects?limit=3&cursor="+ids[1]).has(ids[2:]...).lacks(ids[0], ids[1], "next")
+	shop.want(200, "GET /v1/admin/subjects?limit=3&cursor="+ids[1]).has(ids[2:]...).lacks(ids[0], ids[1], `"next`)
 }
 
 func TestAppendOnly(t *testing.T) {
@@ -288,12 +288,12 @@ func TestNameWithoutTenant(t *testing.T) {
 		}
 	}
 	shop.wantList("GET /v1/range", "shop/1! shop/2! shop/b=v@bob")
-	clinic.admin(200, "erase", "bob").lacks("left")
+	clinic.admin(200, "erase", "bob").lacks(`"left`)
 	shop.admin(200, "hold", "bob")
 	admin.admin(409, "erase", "bob").has("legal_hold")
 	admin.wantValue("z", "v", "bob")
 	shop.admin(200, "release", "bob")
-	admin.admin(200, "erase", "bob").lacks("left")
+	admin.admin(200, "erase", "bob").lacks(`"left`)
 	admin.want(410, "GET /v1/kv/z")
 	admin.want(410, "GET /v1/kv/shop/b")
 }
@@ -307,11 +307,11 @@ func TestNamesakesInOlderSegments(t *testing.T) {
 	admin.want(200, "POST /v1/admin/seal")
 	admin.upgrade()
 	admin.admin(404, "describe", "bob").has("in the tenant shop").lacks("clinic")
-	shop.admin(200, "erase", "bob").lacks("left")
+	shop.admin(200, "erase", "bob").lacks(`"left`)
 	shop.admin(200, "erase", "ann").has(`"left":{"subjects":[],"incomplete":"segments from before`)
 	admin.adminByID(200, "erase", shared)
 	shop.want(200, "GET /v1/proof/erasure/"+shared)
-	shop.admin(200, "erase", "ann").lacks("left")
+	shop.admin(200, "erase", "ann").lacks(`"left`)
 }
 
 func TestNamesakesNeedNoHistory(t *testing.T) {
@@ -324,7 +324,7 @@ func TestNamesakesNeedNoHistory(t *testing.T) {
 	foreign := clinic.put("clinic/1", "v", "ann")
 	admin.isArchiveDown.Store(true)
 	admin.admin(404, "describe", "ann").has("in the tenants clinic, shop")
-	clinic.admin(200, "erase", "ann").lacks("left")
+	clinic.admin(200, "erase", "ann").lacks(`"left`)
 	shop.want(404, "GET /v1/proof/erasure/"+foreign)
 	admin.admin(502, "erase", "bob").has("cold_unavailable")
 }

@@ -400,12 +400,12 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
 
   test("an erasure leaves the outcome, and a redelivery creates no new subject key", async () => {
     const subject = `person-${serial}`;
-    const options = { subject, data: { card: "4111" } };
+    const options = { subject, data: { card: "card of Ann" } };
     await admin.add(ann, 70);
     const client = connect();
     const both = [id, `${id}/late`].map((key) => ({ key, adds: pay(70), ...options }));
     expect(outcomesOf(await client.transferMany(both))).toEqual(["applied", "declined"]);
-    expect((await admin.get(id))?.text()).not.toContain("4111");
+    expect((await admin.get(id))?.text()).not.toContain(options.data.card);
     const data = await client.get(`${id}/data`);
     expect([data?.subject, data?.json()]).toEqual([subject, { data: options.data }]);
     const outcomeWith = async (content: object, amount = 70) =>
