@@ -14,6 +14,9 @@ const (
 	verificationTopic = "verification"
 )
 
+const verifyStatusHelp = `With --verifier-key, --policy or --proof, the exit status is 5 if verification
+fails, and 1 if it could not be completed, as when the server is behind.`
+
 // addHelpTopics adds the topics to the help command. As children of the root they would be accepted
 // as commands, so that a mistake such as "scribe archives" would succeed.
 func addHelpTopics(help *cobra.Command) {
@@ -121,8 +124,7 @@ ledger's key from --verifier-key, from --fingerprint, or from a remembered
 ledger. It checks a receipt of scribe erase likewise; an argument is then the
 subject. The receipt of an expiry passes too, unless you add --require-erasure.
 
-With --verifier-key, --policy or --proof, the exit status is 5 if verification
-fails, and 1 if it could not be completed, as when the server is behind.`,
+` + verifyStatusHelp,
 		Example: `  scribe verify greeting --verifier-key ledger.pub --save greeting.tlog-proof --save-value greeting.txt
   scribe verify --proof greeting.tlog-proof --verifier-key ledger.pub --value @greeting.txt
   scribe verify --proof statement.html --verifier-key ledger.pub`,
@@ -156,8 +158,7 @@ live ones; --prefix '' selects the whole ledger. The last line states how many
 entries the result covers. These proofs rely on the signed segment roots, which
 scribe audit checks. A proven absence has exit status 0.
 
-With --verifier-key, --policy or --proof, the exit status is 5 if verification
-fails, and 1 if it could not be completed, as when the server is behind.
+` + verifyStatusHelp + `
 
 With --verifier-key, scribe get proves that the value is the newest one, or was
 at the given seq or time, or that there is none. With --inclusion-only, it shows
