@@ -4,6 +4,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 func TestHelpFitsTerminal(t *testing.T) {
@@ -13,11 +15,5 @@ func TestHelpFitsTerminal(t *testing.T) {
 		t.Fatalf("the help lists no flags: %s", &help)
 	}
 
-	// Package flag indents a description with spaces and a tab, to column 8.
-	expanded := strings.ReplaceAll(help.String(), "    \t", "        ")
-	for line := range strings.SplitSeq(expanded, "\n") {
-		if len(line) > 100 {
-			t.Errorf("a line has more than 100 columns: %s", line)
-		}
-	}
+	testkit.CheckFitsTerminal(t, "scribe-cluster", help.String())
 }

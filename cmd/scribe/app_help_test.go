@@ -6,10 +6,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 func TestHelpOpensWithFirstSteps(t *testing.T) {
@@ -51,11 +52,7 @@ func TestHelpFitsTerminal(t *testing.T) {
 		if !strings.Contains(help, "Examples:\n"+cmd.Example) {
 			t.Errorf("%s --help omits its examples:\n%s", path, help)
 		}
-		for line := range strings.SplitSeq(strings.Replace(help, cmd.Example, "", 1), "\n") {
-			if utf8.RuneCountInString(line) > 100 {
-				t.Errorf("%s --help has a line of more than 100 columns: %s", path, line)
-			}
-		}
+		testkit.CheckFitsTerminal(t, path, strings.Replace(help, cmd.Example, "", 1))
 
 		isForFirstUse := slices.Contains([]string{"scribe put", "scribe get", "scribe verify"}, path)
 		if lines := strings.Count(help, "\n"); isForFirstUse && lines > 50 {

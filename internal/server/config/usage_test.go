@@ -3,6 +3,8 @@ package config
 import (
 	"strings"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 func TestUsageDescribesEveryFlagInOneGroup(t *testing.T) {
@@ -30,10 +32,6 @@ func TestUsageFitsTerminal(t *testing.T) {
 		if strings.Count(paragraph, "\n  --") > 15 {
 			t.Errorf("divide this list of flags in flagGroups:\n%s", paragraph)
 		}
-		for line := range strings.SplitSeq(paragraph, "\n") {
-			if len(line) > 100 {
-				t.Errorf("a line has more than 100 columns: %s", line)
-			}
-		}
+		testkit.CheckFitsTerminal(t, "scribe-node", paragraph)
 	}
 }
