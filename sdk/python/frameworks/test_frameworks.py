@@ -64,6 +64,12 @@ def run_script(script: str) -> None:
     subprocess.run([sys.executable, "-c", script], check=True, timeout=TIMEOUT)
 
 
+def assert_runs_quietly(script: str) -> None:
+    command = [sys.executable, "-W", "ignore", "-c", script]
+    ended = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT, check=False)
+    assert (ended.returncode, ended.stderr) == (0, "")
+
+
 def list_names(client: Client, prefix: str) -> list[str]:
     return [entry.key.removeprefix(prefix) for entry in client.range(prefix)]
 
@@ -158,10 +164,36 @@ for i in range(300):
     if i % 50 == 49: events.flush()
     time.sleep(0.002)
 """
-    command = [sys.executable, "-W", "ignore", "-c", script]
-    ended = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT, check=False)
-    assert (ended.returncode, ended.stderr) == (0, "")
+    assert_runs_quietly(script)
     assert set(list_names(client, "events/")) - {"early"} == {str(i) for i in range(300)}
+
+
+@pytest.mark.parametrize(
+    "start",
+    [
+        pytest.param("application.ledger.writer(flush_interval=1).put('early', '')", id="timer"),
+        pytest.param("application.ledger.put('early', '')", id="watchdog"),
+    ],
+)
+def test_thread_ends_quietly_after_late_patching(
+    client: Client, monkeypatch: pytest.MonkeyPatch, start: str
+) -> None:
+    """The script finds the threads in /proc, because `threading` loses track of them."""
+    # A client has a watchdog only if it has several endpoints.
+    monkeypatch.setenv("LEDGER_URL", os.environ["LEDGER_URL"], prepend=",")
+
+    script = f"""
+import application, gevent.monkey, os, time
+threads = lambda: set(os.listdir("/proc/self/task"))
+before = threads()
+{start}
+started = threads() - before
+gevent.monkey.patch_all()
+while started & threads():
+    time.sleep(0.01)
+"""
+    assert_runs_quietly(script)
+    assert client.get("early") is not None
 
 
 def test_late_patching_replaces_blocking_connections(client: Client) -> None:

@@ -129,6 +129,37 @@ class _ThreadLock:
         self._lock.release()
 
 
+def start_thread(function: Callable[[], None], name: str) -> bool:
+    """Call a function in a daemon thread. Return False if the interpreter exits, so none starts."""
+
+    def run_thread() -> None:
+        try:
+            function()
+        finally:
+            # If gevent has patched the process meanwhile, the thread has another identifier. This
+            # call registers it, so that `threading` prints no KeyError when it removes the thread.
+            threading.current_thread()
+
+    try:
+        threading.Thread(target=run_thread, name=name, daemon=True).start()
+    except RuntimeError:
+        return False
+    return True
+
+
+class _ThreadTimer:
+    def __init__(self, seconds: float, job: Job) -> None:
+        self._cancelled = threading.Event()
+        start_thread(lambda: self._run(seconds, job), "scribe-timer")
+
+    def _run(self, seconds: float, job: Job) -> None:
+        if not self._cancelled.wait(seconds):
+            run(job())
+
+    def cancel(self) -> None:
+        self._cancelled.set()
+
+
 class _ThreadEvent:
     def __init__(self) -> None:
         self._event = threading.Event()
@@ -358,11 +389,7 @@ class BlockingIO:
         return function()
 
     def call_later(self, seconds: float, job: Job) -> Timer:
-        timer = threading.Timer(seconds, lambda: run(job()))
-        timer.daemon = True
-        with suppress(RuntimeError):  # No thread can start while the interpreter exits.
-            timer.start()
-        return timer
+        return _ThreadTimer(seconds, job)
 
     def spawn(self, job: Job) -> Timer:
         return self.call_later(0, job)

@@ -11,12 +11,13 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
+from functools import partial
 from queue import Queue
 from typing import Any
 
 import httpx
 
-from ._io import IO, BlockingIO, Exchange, run
+from ._io import IO, BlockingIO, Exchange, run, start_thread
 from ._route import Route
 
 _PROBE_INTERVAL = 1.0  # the silence that causes a probe, and the timeout of the probe
@@ -131,10 +132,8 @@ class Watchdog:
             if self._is_running:
                 return
             self._is_running = True
-        # Under gevent, `start` switches greenlets, and the lock may predate the patching.
-        try:
-            threading.Thread(target=self._run, name="scribe-watchdog", daemon=True).start()
-        except RuntimeError:  # No thread can start while the interpreter exits.
+        # Under gevent, the start switches greenlets, and the lock may predate the patching.
+        if not start_thread(self._run, "scribe-watchdog"):
             self._is_running = False
 
     def _end(self, flight: _Flight, *, has_response: bool) -> None:
@@ -191,9 +190,7 @@ class Watchdog:
                 results.put(spare if responds else None)
 
         for spare in spares:
-            try:
-                threading.Thread(target=probe, args=(spare,), daemon=True).start()
-            except RuntimeError:  # The interpreter is exiting.
+            if not start_thread(partial(probe, spare), "scribe-probe"):
                 probe(spare)
         return next((found for _ in spares if (found := results.get()) is not None), None)
 
