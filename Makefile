@@ -481,7 +481,7 @@ migration: $(TOOLS)/etcd ## import 100,000 revisions from etcd, kill the import 
 
 # The commit of the last release, and those of all releases whose clients must keep working.
 # CONTRIBUTING.md says when to change them.
-RELEASE ?= 8415667
+RELEASE ?= 3c7cb96
 CLIENT_RELEASES ?= c9f35d4 835182a 3d4b01e 9cb518a d8e5156 $(RELEASE)
 COMPAT := internal/test/compat
 
@@ -591,10 +591,6 @@ interop: build ## check real clusters with Tessera, torchwood, litewitness and s
 .PHONY: cover
 cover: ## report test coverage
 	$(GO) test -coverprofile=cover.out ./... && $(GO) tool cover -func=cover.out | tail -1
-
-.PHONY: record-api
-record-api: | $(BIN)/release/$(RELEASE) ## write the Go API of RELEASE to internal/test/repo/testdata/api.txt
-	$(GO) test ./internal/test/repo -run '^TestReleasedAPIIsKept$$' -count 1 -record-api $(abspath $|)
 
 .PHONY: bench-payments
 bench-payments: build $(SQL_TOOLS)/stamp ## measure a tenant's transfers into one account beside PostgreSQL (needs Python and Debian's postgresql)

@@ -15,7 +15,7 @@ import (
 // TestPublicAPIIsNameable checks that every internal type that the exported API of a public package
 // reaches has an alias in a public package. Other modules could not name the type otherwise.
 func TestPublicAPIIsNameable(t *testing.T) {
-	w := walkAPI(loadPublicPackages(t, "."))
+	w := walkAPI(loadPublicPackages(t))
 	if len(w.aliases) == 0 {
 		t.Error("found no aliases")
 	}
@@ -32,9 +32,8 @@ func isInternal(importPath string) bool {
 
 // An apiWalker collects the types of this module that are reachable from exported declarations.
 type apiWalker struct {
-	declared []types.Object                        // the exported declarations of the public packages
-	reached  map[*types.TypeName]string            // the value is a declaration that reaches the type
-	aliases  map[*types.TypeName][]*types.TypeName // the public aliases of a type
+	reached map[*types.TypeName]string            // the value is a declaration that reaches the type
+	aliases map[*types.TypeName][]*types.TypeName // the public aliases of a type
 }
 
 // walkAPI walks the exported declarations of pkgs.
@@ -46,7 +45,6 @@ func walkAPI(pkgs []*types.Package) *apiWalker {
 			if !obj.Exported() {
 				continue
 			}
-			w.declared = append(w.declared, obj)
 			if alias, ok := obj.(*types.TypeName); ok && alias.IsAlias() {
 				if named, ok := types.Unalias(alias.Type()).(*types.Named); ok {
 					w.aliases[named.Obj()] = append(w.aliases[named.Obj()], alias)
@@ -123,12 +121,11 @@ func selectableFields(s *types.Struct) (fields []*types.Var) {
 	return fields
 }
 
-// loadPublicPackages imports the library packages outside internal/ from their export data. dir is a
-// source tree as for sourceFilesIn.
-func loadPublicPackages(t *testing.T, dir string) []*types.Package {
+// loadPublicPackages imports the library packages outside internal/ from their export data.
+func loadPublicPackages(t *testing.T) []*types.Package {
 	t.Helper()
 	var paths []string
-	for _, f := range sourceFilesIn(t, dir) {
+	for _, f := range sourceFiles(t) {
 		if !isInternal(f.pkg) && !isUnder(f.pkg, []string{"cmd"}) && !slices.Contains(paths, module+f.pkg) {
 			paths = append(paths, module+f.pkg)
 		}

@@ -413,15 +413,7 @@ func (f sourceFile) forbidImports(t *testing.T, reason string, forbidden ...stri
 // module's directory.
 func sourceFiles(t *testing.T) []sourceFile {
 	t.Helper()
-	return sourceFilesIn(t, ".")
-}
-
-// sourceFilesIn is like sourceFiles for the source tree in dir, which becomes the working directory.
-// A relative dir starts at the root of the repository.
-func sourceFilesIn(t *testing.T, dir string) []sourceFile {
-	t.Helper()
 	t.Chdir(root)
-	t.Chdir(dir)
 	skipped := slices.Concat(harnesses, testKits, []string{"internal/tools"})
 	var files []sourceFile
 	err := filepath.WalkDir(".", func(name string, d fs.DirEntry, err error) error {
