@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -19,7 +20,7 @@ import (
 )
 
 var (
-	errUnbalanced = errors.New("the transfers do not explain the balances")
+	errUnbalanced = errors.New("the books are not in order")
 	errNoAccounts = errors.New("no account has this prefix in the period; check --accounts")
 )
 
@@ -28,7 +29,12 @@ type booksCmd struct {
 	out    *printer
 	reader *periodReader
 	opts   books.Options
+
+	unaccepted []string // the seqs of the first findings that fail the command
 }
+
+// maxSuggestedSeqs limits the findings that the error offers to accept.
+const maxSuggestedSeqs = 20
 
 func newBooksCommand(run *runner, out *printer) *cobra.Command {
 	cmd := &cobra.Command{
@@ -38,13 +44,14 @@ func newBooksCommand(run *runner, out *printer) *cobra.Command {
 plus its applied transfers. A transfer counts only if the adds in its record sum
 to 0, match the entries that follow the record, and have kept their bounds.
 
-The command names every other change of a balance, with its writer, and prints
-the trial balance. It exits with 1 after a finding, or if an account cannot be
-read. That is not a failed verification: the ledger has recorded what was done.
+The command names every other change of a balance, with its writer, and every
+record that was deleted or overwritten, which lets its id pay twice. It prints
+the trial balance, and exits with 1 after a finding, or if it could not read
+everything. That is not a failed verification: the ledger has recorded what was
+done.
 
-A record that was deleted or overwritten lets its id pay twice. The command warns
-of that on standard error, and of accounts whose total does not open at 0.
-Warnings do not change the exit status.
+A finding stays in the ledger. Once you have dealt with it, pass its seq to
+--accept. It is then still printed, and any other finding still fails.
 
 ` + periodTrustHelp,
 		Example: `  scribe pay transfers/1 accounts/bank accounts/ann 100
@@ -55,13 +62,25 @@ Warnings do not change the exit status.
 	bc := &booksCmd{out: out, reader: newPeriodReader(cmd, run)}
 	cmd.Flags().StringArrayVar(&bc.opts.Accounts, "accounts", nil, "`PREFIX` of the accounts (repeatable)")
 	cmd.Flags().StringArrayVar(&bc.opts.Records, "records", nil, "`PREFIX` of the transfers' records (repeatable)")
+	cmd.Flags().Func("accept", "accept the findings of the entries with these comma-separated `SEQS` (repeatable)", bc.addAccepted)
 	return run.withClientOrArchive(cmd, bc.run)
+}
+
+func (bc *booksCmd) addAccepted(list string) error {
+	for item := range strings.SplitSeq(list, ",") {
+		seq, err := strconv.ParseUint(strings.TrimSpace(item), 10, 64)
+		if err != nil {
+			return errors.New("expected the seqs that the findings show, such as 17,42")
+		}
+		bc.opts.Accepted = append(bc.opts.Accepted, seq)
+	}
+	return nil
 }
 
 func (bc *booksCmd) run(ctx context.Context, c *client.Client, _ []string) (err error) {
 	o := bc.opts
-	if len(o.Accounts) == 0 || len(o.Records) == 0 || slices.Contains(slices.Concat(o.Accounts, o.Records), "") {
-		return &usageError{"--accounts and --records each require a prefix that is not empty"}
+	if len(o.Accounts) == 0 || len(o.Records) == 0 {
+		return &usageError{"--accounts and --records are both required"}
 	}
 	o.Period, err = bc.reader.begin(ctx, c)
 	if err != nil {
@@ -69,7 +88,10 @@ func (bc *booksCmd) run(ctx context.Context, c *client.Client, _ []string) (err 
 	}
 	out := bufio.NewWriter(bc.out.stdout) // Flush reports the first error of any write.
 	defer out.Flush()                     // for the findings before a failure
-	o.Report = func(f books.Finding) { bc.printFinding(out, f) }
+	o.Report = func(f books.Finding) {
+		bc.printFinding(out, f)
+		bc.rememberUnaccepted(f)
+	}
 	result, err := books.Check(ctx, c, o)
 	if err != nil {
 		return err
@@ -85,10 +107,25 @@ func (bc *booksCmd) run(ctx context.Context, c *client.Client, _ []string) (err 
 	if err := out.Flush(); err != nil {
 		return err
 	}
-	bc.reader.noteEnd(result.MayLackEnd)
+	bc.reader.noteEnd(result.End)
 	bc.out.noteSigned(client.Proven{Signed: result.IsSigned})
 	bc.noteEmptyPrefixes(result)
-	return verdictOfBooks(result)
+	err = verdictOfBooks(result)
+	if result.Findings > 0 {
+		return fmt.Errorf("%w; once you have dealt with a finding, accept it by its seq, as in --accept %s",
+			err, strings.Join(bc.unaccepted, ","))
+	}
+	return err
+}
+
+func (bc *booksCmd) rememberUnaccepted(f books.Finding) {
+	if !f.IsFault() || f.IsAccepted || len(bc.unaccepted) == maxSuggestedSeqs {
+		return
+	}
+	seq := strconv.FormatUint(f.Source.Seq, 10)
+	if !slices.Contains(bc.unaccepted, seq) {
+		bc.unaccepted = append(bc.unaccepted, seq)
+	}
 }
 
 // noteEmptyPrefixes warns about prefixes that may be mistyped, unless the command fails anyway.
@@ -113,7 +150,10 @@ func verdictOfBooks(b *books.TrialBalance) error {
 	case b.Findings > 0:
 		return fmt.Errorf("%w: %s", errUnbalanced, findings)
 	case !b.IsComplete:
-		return errors.New(incomplete + "; name every prefix with --accounts, and use an access key that reads them all")
+		return errors.New(incomplete + "; see the unreadable lines, name every prefix with --accounts, " +
+			"and use an access key that reads them all")
+	case b.LacksEntries:
+		return errLedgerTimeAhead
 	case len(b.Accounts) == 0:
 		return errNoAccounts // A mistyped prefix must not pass a nightly check.
 	}
@@ -138,6 +178,8 @@ func (bc *booksCmd) printFinding(out io.Writer, f books.Finding) {
 		bc.reader.trust.warn("%s", describeFinding(f))
 	case bc.out.json:
 		encodeFinding(out, f)
+	case f.IsAccepted:
+		fmt.Fprintf(out, "accepted %s  %s\n", f.Kind, describeFinding(f))
 	default:
 		fmt.Fprintf(out, "%s  %s\n", f.Kind, describeFinding(f))
 	}
@@ -147,12 +189,13 @@ func encodeFinding(out io.Writer, f books.Finding) {
 	doc := struct {
 		Kind books.Kind `json:"kind"`
 		humanize.JSONKey
-		Problem string  `json:"problem"`
-		Amount  string  `json:"amount,omitempty"`
-		Seq     *uint64 `json:"seq,omitempty"`
-		Time    string  `json:"time,omitempty"`
-		Writer  string  `json:"writer,omitempty"`
-	}{Kind: f.Kind, JSONKey: humanize.KeyJSON(f.Key), Problem: f.Problem, Amount: formatAmount(f.Amount)}
+		Problem  string  `json:"problem"`
+		Amount   string  `json:"amount,omitempty"`
+		Seq      *uint64 `json:"seq,omitempty"`
+		Time     string  `json:"time,omitempty"`
+		Writer   string  `json:"writer,omitempty"`
+		Accepted bool    `json:"accepted,omitempty"`
+	}{Kind: f.Kind, JSONKey: humanize.KeyJSON(f.Key), Problem: f.Problem, Amount: formatAmount(f.Amount), Accepted: f.IsAccepted}
 	if s := f.Source; s != nil {
 		doc.Seq, doc.Time, doc.Writer = &s.Seq, formatBookTime(s.Time), s.Writer
 	}
@@ -182,9 +225,14 @@ func printTrialBalance(out io.Writer, b *books.TrialBalance) {
 	}
 	printLine(columnsOfAccount(b.Total()), fmt.Sprintf("total of %s and %s",
 		humanize.Count(len(b.Accounts), "account", "accounts"), humanize.Count(int(b.Transfers), "transfer", "transfers")))
-	if verdictOfBooks(b) == nil {
-		fmt.Fprintln(out, "OK: each balance equals its opening balance plus its applied transfers")
+	if verdictOfBooks(b) != nil {
+		return
 	}
+	exception := ""
+	if b.Accepted > 0 {
+		exception = ", apart from " + humanize.Count(int(b.Accepted), "accepted finding", "accepted findings")
+	}
+	fmt.Fprintf(out, "OK: each balance equals its opening balance plus its applied transfers%s\n", exception)
 }
 
 func encodeTrialBalance(out io.Writer, b *books.TrialBalance) {
@@ -202,10 +250,11 @@ func encodeTrialBalance(out io.Writer, b *books.TrialBalance) {
 		Accounts     int    `json:"accounts"`
 		Transfers    uint64 `json:"transfers"`
 		Findings     uint64 `json:"findings"`
+		Accepted     uint64 `json:"accepted,omitempty"`
 		Complete     bool   `json:"complete"`
 		Completeness string `json:"completeness"`
 		FirstSeq     uint64 `json:"first_seq"`
 		EndSeq       uint64 `json:"end_seq"`
-	}{"total", columnsOfAccount(b.Total()), len(b.Accounts), b.Transfers, b.Findings, b.IsComplete,
+	}{"total", columnsOfAccount(b.Total()), len(b.Accounts), b.Transfers, b.Findings, b.Accepted, b.IsComplete && !b.LacksEntries,
 		calljson.CompletenessOf(b.IsSigned), b.FirstSeq, b.EndSeq})
 }

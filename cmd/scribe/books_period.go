@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -13,6 +12,10 @@ import (
 
 const periodTrustHelp = `Every read is verified. Without --verifier-key, the command trusts the key that
 the ledger presents at first use, as scribe verify does.`
+
+var errLedgerTimeAhead = errors.New("the closing balances are not the current ones: the period has not ended, " +
+	"but it leaves out entries with later times, because the ledger's clock is or was ahead of this machine's; " +
+	"omit --to-time to include them, and run scribe doctor")
 
 // A periodReader has the flags that scribe books and scribe statement share.
 type periodReader struct {
@@ -40,9 +43,6 @@ func (r *periodReader) begin(ctx context.Context, c *client.Client) (p books.Per
 	if !p.To.IsZero() && !p.From.Before(p.To) {
 		return p, &usageError{"--to-time must be later than --from-time, because the period ends just before it"}
 	}
-	if now := time.Now(); p.From.After(now) || p.To.After(now) {
-		r.trust.warn("the period has not ended, so the closing balances are the current ones")
-	}
 	if err := r.trust.establish(ctx, c); err != nil {
 		return p, err
 	}
@@ -55,10 +55,16 @@ func (r *periodReader) begin(ctx context.Context, c *client.Client) (p books.Per
 	return p, nil
 }
 
-// noteEnd warns if the result may lack the period's last entries.
-func (r *periodReader) noteEnd(mayLackEnd bool) {
-	if mayLackEnd {
+// noteEnd warns of the limits of a result that do not fail the command.
+func (r *periodReader) noteEnd(end books.End) {
+	switch {
+	case end.IsCurrent:
+		r.trust.warn("the period has not ended, so the closing balances are the current ones")
+	case end.MayLackEnd:
 		r.trust.warn("no proven entry follows the period, so the result is complete only if the ledger has been idle since; " +
 			"repeat the command after the next write")
+	case end.MayLackEntries:
+		r.trust.warn("all entries after the period have times in the future, because a clock is or was ahead, " +
+			"so some of them may have been written in the period; omit --to-time to include them")
 	}
 }

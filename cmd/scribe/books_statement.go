@@ -74,7 +74,7 @@ func (sc *statementCmd) run(ctx context.Context, c *client.Client, args []string
 	if _, err := sc.reader.trust.remember(ctx, c); err != nil {
 		return err
 	}
-	sc.reader.noteEnd(s.MayLackEnd)
+	sc.reader.noteEnd(s.End)
 	sc.out.noteSigned(client.Proven{Signed: s.IsSigned})
 	write, flush := sc.startRows()
 	if err := write(statementRow{Kind: "opening", Time: formatBookTime(period.From), Balance: formatAmount(s.Opening)}); err != nil {
@@ -89,7 +89,11 @@ func (sc *statementCmd) run(ctx context.Context, c *client.Client, args []string
 	}
 	err = write(statementRow{Kind: "closing", Time: formatBookTime(period.To), Balance: formatAmount(s.Closing),
 		Completeness: calljson.CompletenessOf(s.IsSigned)})
-	return cmp.Or(err, flush())
+	err = cmp.Or(err, flush())
+	if err == nil && s.LacksEntries {
+		return errLedgerTimeAhead
+	}
+	return err
 }
 
 // startRows returns the functions that print the chosen format. It buffers the header, so flush

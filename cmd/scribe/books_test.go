@@ -2,11 +2,16 @@ package main
 
 import (
 	"path/filepath"
+	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
@@ -79,13 +84,10 @@ func TestBooksAndStatement(t *testing.T) {
 func TestReportsWarnOnStandardError(t *testing.T) {
 	_, cli := newNodeCLI(t)
 	cli.warns = true
-	pay := func() { cli.mustRun("pay", "t/order-7", "a/ann", "a/till", "70") }
-	pay()
-	cli.mustRun("del", "t/order-7")
-	pay()
+	cli.mustRun("pay", "t/order-7", "a/ann", "a/till", "70")
 	verifier := strings.TrimSpace(cli.mustRun("checkpoint", "--verifier-key"))
 	end := time.Now().Format(time.RFC3339Nano)
-	const books, replaced, idle = "books --accounts a/ --records t/", "t/order-7: its record in entry", "no proven entry follows"
+	const books, idle = "books --accounts a/ --records t/", "no proven entry follows"
 	check := func(command string, wantWarnings ...string) {
 		t.Helper()
 		code, out, stderr := cli.run(append(strings.Fields(command), "--verifier-key", verifier)...)
@@ -98,10 +100,85 @@ func TestReportsWarnOnStandardError(t *testing.T) {
 			}
 		}
 	}
-	check(books, replaced)
-	check(books+" --json --to-time "+end, replaced, idle)
+	check(books)
+	check(books+" --json --to-time "+end, idle)
 	check("statement a/ann --to-time "+end, idle)
 	cli.mustRun("put", "later", "1")
-	check(books+" --to-time "+end, replaced)
+	check(books + " --to-time " + end)
 	check("statement a/ann --to-time " + end)
+}
+
+// checkReport runs a command, and returns its standard error. Its output must contain all texts.
+func checkReport(cli *testCLI, command string, status int, texts ...string) string {
+	cli.t.Helper()
+	code, out, stderr := cli.run(strings.Fields(command)...)
+	all := strings.Join(strings.Fields(out+stderr), " ")
+	for _, text := range texts {
+		if code != status || !strings.Contains(all, text) {
+			cli.t.Errorf("%s: want status %d and %q, got %d and\n%s%s", command, status, text, code, out, stderr)
+		}
+	}
+	return stderr
+}
+
+func TestBooksFailUntilEachFindingIsAccepted(t *testing.T) {
+	_, cli := newNodeCLI(t)
+	cli.warns = true
+	books := "books --accounts a/ --records t/"
+	acceptNext := func(finding string) {
+		t.Helper()
+		stderr := checkReport(cli, books, exitFailure, finding, "total of", "1 finding;")
+		books += regexp.MustCompile(` --accept \d+`).FindString(stderr)
+		checkReport(cli, books, exitOK, "accepted "+finding, "OK: ", "apart from")
+	}
+
+	cli.mustRun("pay", "t/7", "a/ann", "a/till", "70")
+	checkReport(cli, books, exitOK, "OK: ")
+	cli.mustRun("del", "t/7")
+	acceptNext("replaced t/7")
+	cli.mustRun("pay", "t/7", "a/ann", "a/till", "70")
+	acceptNext("repeated t/7")
+	cli.mustRun("put", "t/7", "{}")
+	acceptNext("replaced t/7")
+	cli.mustRun("add", "a/ann", "70")
+	acceptNext("change a/ann")
+
+	checkReport(cli, books+" --json", exitOK, `"accepted":true`, `"findings":0,"accepted":4`)
+	checkReport(cli, books+" --accept all", exitUsage, "seqs")
+}
+
+func TestReportsAfterAClockWasAhead(t *testing.T) {
+	var lead atomic.Int64
+	server := nodetest.Start(t, nodetest.ServerOptions{EditOptions: func(o *node.Options, _ *httpapi.Options) {
+		o.Wall = func() time.Time { return time.Now().Add(time.Duration(lead.Load())) }
+	}})
+	_, cli := newTestCLI(t)
+	cli.env[endpointEnv] = server.URL
+	cli.warns = true
+	const books, statement = "books --accounts a/ --records t/", "statement a/ann"
+	until := func(ahead time.Duration) string {
+		return " --to-time " + time.Now().Add(ahead).Format(time.RFC3339Nano)
+	}
+
+	cli.mustRun("pay", "t/1", "a/bank", "a/ann", "100")
+	closed := until(0)
+	cli.mustRun("put", "note", "1")
+	lead.Store(int64(48 * time.Hour))
+	cli.mustRun("put", "note", "2")
+	for _, report := range []string{books, statement} {
+		checkReport(cli, report+until(time.Hour), exitOK, " 100 ", "are the current ones")
+	}
+
+	cli.mustRun("pay", "t/2", "a/bank", "a/ann", "25")
+	for _, report := range []string{books, statement} {
+		stderr := checkReport(cli, report+until(time.Hour), exitFailure, " 100 ", "omit --to-time")
+		if strings.Contains(stderr, "are the current ones") {
+			t.Errorf("%s calls the balance current: %s", report, stderr)
+		}
+		checkReport(cli, report, exitOK, " 125 ")
+		checkReport(cli, report+until(0), exitOK, " 100 ", "times in the future")
+		if stderr := checkReport(cli, report+closed, exitOK, " 100 "); strings.Contains(stderr, "future") {
+			t.Errorf("%s doubts a period that ended before the fault: %s", report, stderr)
+		}
+	}
 }

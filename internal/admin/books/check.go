@@ -19,19 +19,20 @@ type Options struct {
 	Period
 	Accounts, Records []string      // prefixes
 	Report            func(Finding) // called for each finding, usually as it is found
+	// Accepted has the seqs of the entries whose findings an operator has dealt with.
+	Accepted []uint64
 }
 
 // A TrialBalance is the result of Check.
 type TrialBalance struct {
 	Accounts         []*Account // in key order
 	Transfers        uint64     // those that count
-	Findings         uint64     // of the kinds OtherChange and BadRecord
+	Findings         uint64     // the faults that are not accepted
+	Accepted         uint64     // the other faults
 	IsComplete       bool       // nothing was Unreadable
 	FirstSeq, EndSeq uint64     // the period has the entries [FirstSeq, EndSeq)
 	IsSigned         bool       // see client.Proven.Signed
-	// MayLackEnd indicates that the period has ended, but that no proven entry follows it. The ledger may
-	// have been idle, or a server or a proxy may withhold the period's last entries.
-	MayLackEnd bool
+	End
 }
 
 // Total returns the sums of all accounts.
@@ -54,6 +55,7 @@ func Check(ctx context.Context, c *client.Client, o Options) (*TrialBalance, err
 		return nil, err
 	}
 	var result *TrialBalance
+	var hasLaterEntries bool
 	// held has the findings of an attempt that may be discarded.
 	var held spool[Finding]
 	defer held.close()
@@ -67,13 +69,17 @@ func Check(ctx context.Context, c *client.Client, o Options) (*TrialBalance, err
 				}
 			}
 		}
-		result, err = newChecker(c, attempt, allowed).run(ctx, o.From, end.size)
+		k := newChecker(c, attempt, allowed)
+		result, err = k.run(ctx, o.From, end.size)
+		if err == nil && end.precedesFuture {
+			hasLaterEntries, err = k.hasLaterEntries(ctx)
+		}
 		return cmp.Or(err, holdErr)
 	})
 	if err != nil {
 		return nil, err
 	}
-	result.MayLackEnd = end.mayMove
+	result.End = end.describe(hasLaterEntries)
 	return result, held.visit(o.Report)
 }
 
@@ -95,12 +101,15 @@ func newChecker(c *client.Client, o Options, allowed prefixSet) *checker {
 		if f.Kind == OtherChange && lacksRecords {
 			return // A forbidden record may explain it, and the result is incomplete anyway.
 		}
-		if f.Kind == OtherChange || f.Kind == BadRecord {
+		f.IsAccepted = f.IsFault() && slices.Contains(o.Accepted, f.Source.Seq)
+		if f.IsAccepted {
+			k.result.Accepted++
+		} else if f.IsFault() {
 			k.result.Findings++
 		}
 		o.Report(f)
 	}
-	k.replacements = replacementFinder{client: c, report: k.report}
+	k.replacements = replacementFinder{client: c, report: k.report, replaced: make(map[string]uint64)}
 	k.accountPrefixes = k.selectReadable(o.Accounts, allowed)
 	k.recordPrefixes = k.selectReadable(o.Records, allowed)
 	k.result.IsSigned = len(allowed) > 0
@@ -128,7 +137,7 @@ func (k *checker) run(ctx context.Context, from time.Time, size uint64) (*TrialB
 	}
 	k.result.Accounts = slices.SortedFunc(maps.Values(k.accounts), func(a, b *Account) int { return strings.Compare(a.Key, b.Key) })
 	k.result.Transfers = k.transfers
-	k.result.IsComplete = len(k.unreadable) == 0
+	k.result.IsComplete = len(k.unreadable) == 0 && !k.replacements.hasFailed
 	k.result.IsSigned = k.result.IsSigned || k.replacements.isSigned
 	// The opening balances are not checked, but transfers alone would have left their sum at 0.
 	if opening := &k.result.Total().Opening; k.result.IsComplete && opening.Sign() != 0 {
@@ -136,6 +145,19 @@ func (k *checker) run(ctx context.Context, from time.Time, size uint64) (*TrialB
 			"check the earlier periods, and that --accounts covers all accounts", opening)})
 	}
 	return &k.result, nil
+}
+
+// hasLaterEntries reports whether an entry of the accounts or the records follows the period.
+func (k *checker) hasLaterEntries(ctx context.Context) (bool, error) {
+	for _, prefix := range slices.Concat(k.accountPrefixes, k.recordPrefixes).withoutOverlaps() {
+		for _, err := range k.client.Entries(ctx, client.EntriesOptions{Prefix: prefix, From: k.result.EndSeq, Limit: 1, KeysOnly: true}) {
+			if err != nil {
+				return false, fmt.Errorf("look for entries after the period: %w", err)
+			}
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // selectReadable returns the part of wanted that an access key with the allowed prefixes can read, and

@@ -126,17 +126,17 @@ func TestBooksFindReplacedRecordsAcrossPages(t *testing.T) {
 	app.commit(deleting("t/paid/1"))
 	app.payIDs(2, 3)
 
-	want := []string{"warning t/paid/0", "warning t/paid/1", "warning t/paid/2", "warning t/paid/1001"}
+	want := []string{"replaced t/paid/0", "replaced t/paid/1", "replaced t/paid/2", "replaced t/paid/1001", "repeated t/paid/2"}
 	for _, c := range []*caller{root, app} {
 		result, findings, err := c.checkBooks(books.Period{From: from}, nil)
 		testkit.NoError(t, err)
-		if !slices.Equal(findings, want) || result.Findings != 0 || result.Transfers != 1001 {
+		if !slices.Equal(findings, want) || result.Findings != 5 || result.Transfers != 1001 {
 			t.Errorf("got %q and %d transfers, want %q", findings, result.Transfers, want)
 		}
 	}
 }
 
-func TestBooksPassWithoutTheEarlierRecords(t *testing.T) {
+func TestBooksAreIncompleteWithoutTheEarlierRecords(t *testing.T) {
 	c := startNode(t, 0)
 	c.payIDs(0, 1)
 	from := time.Now()
@@ -153,7 +153,7 @@ func TestBooksPassWithoutTheEarlierRecords(t *testing.T) {
 	})
 	result, findings, err := c.checkBooks(books.Period{From: from}, failingOnce)
 	testkit.NoError(t, err)
-	if !slices.Equal(findings, []string{"warning"}) || !result.IsComplete || result.Transfers != 1 {
+	if !slices.Equal(findings, []string{"unreadable"}) || result.IsComplete || result.Transfers != 1 {
 		t.Errorf("got %q and %+v", findings, result)
 	}
 }

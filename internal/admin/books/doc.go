@@ -3,8 +3,8 @@
 //
 // [Check] reads the opening balances, and then the period's records and balances in seq order
 // (check.go). It passes them to a journal, which does the accounting without I/O (journal.go).
-// replaced.go finds the records that the period has deleted or overwritten. [ReadStatement] lists the
-// changes of one account. Both reports get their state from readPeriod (period.go).
+// replaced.go finds the records that the period has deleted, overwritten or written again. [ReadStatement]
+// lists the changes of one account. Both reports get their state from readPeriod (period.go).
 //
 // # Invariants
 //
@@ -12,5 +12,6 @@
 //     of the period that the client has seen by the end of the report.
 //   - In a complete result, every change of a balance belongs to a counted transfer or is reported.
 //   - An account's opening balance, debits, credits and other changes add up to its closing balance.
-//   - Memory grows with the number of accounts, but not with that of transfers, findings or lines.
+//   - Memory grows with the numbers of accounts and of replaced records, but not with that of transfers,
+//     other findings or lines.
 package books

@@ -31,7 +31,11 @@ const (
 	OtherChange Kind = "change"
 	// BadRecord is the record of an applied transfer that does not count.
 	BadRecord Kind = "record"
-	// Unreadable is a key or a prefix that makes the result incomplete.
+	// Replaced is an entry that has deleted or overwritten a record, which lets its id pay twice.
+	Replaced Kind = "replaced"
+	// Repeated is a new record of an id whose earlier record the period has replaced.
+	Repeated Kind = "repeated"
+	// Unreadable is a key, a prefix or a failed read that makes the result incomplete.
 	Unreadable Kind = "unreadable"
 	// Warning is something that the operator should know, although the books can be proven.
 	Warning Kind = "warning"
@@ -44,7 +48,13 @@ type Finding struct {
 	Problem string
 	Source  *Source  // nil unless the finding is about an entry
 	Amount  *big.Int // of an OtherChange
+
+	IsAccepted bool // Options.Accepted has its entry
 }
+
+// IsFault reports whether the finding is about an entry that should not have been written. Only such a
+// finding can be accepted, because the others show that the check itself is limited.
+func (f Finding) IsFault() bool { return f.Kind != Unreadable && f.Kind != Warning }
 
 // A Source identifies the entry of a Finding.
 type Source struct {

@@ -13,6 +13,21 @@ import (
 // A Period has the entries that were written at or after From, and before To. A zero time is unbounded.
 type Period struct{ From, To time.Time }
 
+// An End states how far a report can vouch for the end of its period. At most one field is set.
+type End struct {
+	// IsCurrent indicates that the period has not ended, and that the closing balances are the current ones.
+	IsCurrent bool
+	// MayLackEnd indicates that the period has ended, but that no proven entry follows it. The ledger may
+	// have been idle, or a server or a proxy may withhold the period's last entries.
+	MayLackEnd bool
+	// LacksEntries indicates that the period has not ended, but that the report leaves out entries whose
+	// times are after it. A clock that was once ahead gives its time to all later entries.
+	LacksEntries bool
+	// MayLackEntries is like LacksEntries for a period that has ended. All later entries have times in the
+	// future, so nothing shows which of them were written in the period.
+	MayLackEntries bool
+}
+
 // A periodEnd is where a period ends in the state that the client has last accepted. A report reads only
 // the entries before it, so all its parts describe that state.
 type periodEnd struct {
@@ -20,7 +35,20 @@ type periodEnd struct {
 	// mayMove indicates that the period had ended when its report began, but that no proven entry follows
 	// it. Either the ledger has been idle since, or the state is an old one that a proxy has replayed.
 	mayMove bool
+	isOpen  bool // the period ends in the future
+	// precedesFuture indicates that entries follow the period, and that all have times in the future.
+	precedesFuture bool
 }
+
+// describe returns the End of a report. hasLaterEntries indicates that entries of its keys follow the period.
+func (e periodEnd) describe(hasLaterEntries bool) End {
+	isCutOff := e.precedesFuture && hasLaterEntries
+	return End{IsCurrent: e.isOpen && !isCutOff, MayLackEnd: e.mayMove,
+		LacksEntries: e.isOpen && isCutOff, MayLackEntries: !e.isOpen && isCutOff}
+}
+
+// maxClockSkew is how far the ledger's clock may be ahead of this machine's without being wrong.
+const maxClockSkew = time.Minute
 
 // maxAttempts is how often a report is read before a moving end makes it inconclusive.
 const maxAttempts = 2
@@ -65,11 +93,45 @@ func proveEnd(ctx context.Context, c *client.Client, p Period, hasEnded bool) (e
 	if err != nil {
 		return end, fmt.Errorf("find the end of the period: %w", err)
 	}
-	if isFollowed := end.size < all; p.To.IsZero() || isFollowed {
+	if p.To.IsZero() {
+		end.isOpen = p.From.After(time.Now())
 		return end, nil
 	}
-	end.mayMove = hasEnded
-	return end, rejectArchive(ctx, c)
+	if isFollowed := end.size < all; !isFollowed {
+		end.mayMove, end.isOpen = hasEnded, !hasEnded
+		return end, rejectArchive(ctx, c)
+	}
+
+	// The clock is read again, because the period may have ended during the proofs.
+	now := time.Now()
+	if p.To.After(now) {
+		end.isOpen, end.precedesFuture = true, true
+		return end, nil
+	}
+	end.precedesFuture, err = isEntryAfter(ctx, c, end.size, now.Add(maxClockSkew))
+	if err != nil {
+		return end, fmt.Errorf("compare the ledger's time with the clock: %w", err)
+	}
+	return end, nil
+}
+
+// isEntryAfter reports whether the entry with a seq, which exists, has a time after t.
+func isEntryAfter(ctx context.Context, c *client.Client, seq uint64, t time.Time) (bool, error) {
+	prefixes, err := c.KeyPrefixes(ctx)
+	if err != nil {
+		return false, err
+	}
+	if len(prefixes) > 0 {
+		// The entry may be another tenant's, but a signed answer gives the size at a time.
+		size, err := c.SizeBefore(ctx, t)
+		return size <= seq, err
+	}
+
+	// A search for that size would read the newest segments, which a past period does not need.
+	for e, err := range c.Entries(ctx, client.EntriesOptions{From: seq, Limit: 1, KeysOnly: true}) {
+		return err == nil && e.Time.After(t), err
+	}
+	return false, nil
 }
 
 // rejectArchive fails if the client reads an archive, which may lack the period's last entries. The next

@@ -30,14 +30,18 @@ type recordChange struct {
 	isDelete, isRecord bool
 }
 
-// A replacementFinder warns of the records that a period has deleted or overwritten.
+// A replacementFinder reports the records that a period has deleted or overwritten, and the later
+// records of their ids.
 type replacementFinder struct {
 	client *client.Client
 	report func(Finding)
 
-	page     []recordChange
-	isSigned bool // a read rests on a signed answer
-	hasEnded bool // a read has failed, and a warning has said so
+	page []recordChange
+	// replaced has the seq of each key's last replaced record. The second payment is a finding of its own,
+	// or accepting a deletion would also accept every payment that the deletion later allows.
+	replaced  map[string]uint64
+	isSigned  bool // a read rests on a signed answer
+	hasFailed bool // a read has failed, which leaves the rest of the period unchecked
 }
 
 // note takes the period's next entry under the records' prefixes. flush must follow the last one.
@@ -57,7 +61,7 @@ func (f *replacementFinder) note(ctx context.Context, e *client.Entry) error {
 func (f *replacementFinder) flush(ctx context.Context) error {
 	page := f.page
 	f.page = nil
-	if len(page) == 0 || f.hasEnded {
+	if len(page) == 0 || f.hasFailed {
 		return nil
 	}
 	records := make(map[string]uint64) // the seq of each key's record
@@ -67,14 +71,19 @@ func (f *replacementFinder) flush(ctx context.Context) error {
 	}
 	if err != nil {
 		// The trial balance does not depend on this read, which can need older segments than the period has.
-		f.hasEnded = true
-		f.report(Finding{Kind: Warning, Problem: fmt.Sprintf(
-			"cannot check whether the entries from seq %d on have replaced a record: %v", page[0].source.Seq, err)})
+		f.hasFailed = true
+		f.report(Finding{Kind: Unreadable, Problem: fmt.Sprintf(
+			"cannot check whether the entries from seq %d on have replaced a record: %v; "+
+				"repeat the command once the node and its object store respond", page[0].source.Seq, err)})
 		return nil
 	}
 	for _, change := range page {
 		if seq, hasRecord := records[change.key]; hasRecord {
-			f.report(change.warnOfReplacing(seq))
+			f.report(change.describeReplacing(seq))
+			f.replaced[strings.Clone(change.key)] = seq
+		} else if seq, wasReplaced := f.replaced[change.key]; wasReplaced && change.isRecord {
+			f.report(Finding{Kind: Repeated, Key: change.key, Source: &change.source,
+				Problem: fmt.Sprintf("its id was decided again, after the record in entry %d", seq)})
 		}
 		delete(records, change.key)
 		if change.isRecord {
@@ -84,12 +93,12 @@ func (f *replacementFinder) flush(ctx context.Context) error {
 	return nil
 }
 
-func (c *recordChange) warnOfReplacing(recordSeq uint64) Finding {
+func (c *recordChange) describeReplacing(recordSeq uint64) Finding {
 	verb := "overwritten"
 	if c.isDelete {
 		verb = "deleted"
 	}
-	return Finding{Kind: Warning, Key: c.key, Source: &c.source,
+	return Finding{Kind: Replaced, Key: c.key, Source: &c.source,
 		Problem: fmt.Sprintf("its record in entry %d was %s, which lets the id pay twice", recordSeq, verb)}
 }
 

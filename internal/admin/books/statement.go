@@ -22,9 +22,10 @@ type Line struct {
 type Statement struct {
 	Opening, Closing *big.Int // nil if the value is not an integer
 	IsSigned         bool     // see client.Proven.Signed
-	MayLackEnd       bool     // as in TrialBalance
+	End
 
-	lines spool[Line] // newest first, as the client lists them
+	hasLaterLines bool        // the account has a version after the period
+	lines         spool[Line] // newest first, as the client lists them
 }
 
 // ReadStatement reads a whole statement. It fails with client.CodeKeyNotFound if the account has never existed.
@@ -34,7 +35,7 @@ func ReadStatement(ctx context.Context, c *client.Client, account string, p Peri
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	s.MayLackEnd = end.mayMove
+	s.End = end.describe(s.hasLaterLines)
 	return s, nil
 }
 
@@ -48,6 +49,7 @@ func (s *Statement) read(ctx context.Context, c *client.Client, account string, 
 			return err
 		}
 		s.IsSigned = e.Proven.Signed
+		s.hasLaterLines = e.Seq >= size
 	}
 	s.Opening = new(big.Int)
 	if !from.IsZero() {

@@ -7,7 +7,6 @@ import (
 	"io"
 	"iter"
 	"net/http"
-	"strings"
 	"testing"
 	"time"
 
@@ -418,21 +417,19 @@ func (g *goCall) period() books.Period { return books.Period{From: g.FromTime, T
 func (g *goCall) books() error {
 	report := &Report{Opening: map[string]int64{}, Closing: map[string]int64{}}
 	o := books.Options{Period: g.period(), Accounts: []string{accountPrefix}, Records: []string{recordPrefix}}
-	isUnchecked := false
 	o.Report = func(f books.Finding) {
 		if f.Kind == books.OtherChange {
 			report.Changes = append(report.Changes, f.Source.Seq)
 		}
-		if f.Kind == books.Warning && f.Source != nil {
+		if f.Kind == books.Replaced {
 			report.Replaced = append(report.Replaced, f.Source.Seq)
 		}
-		isUnchecked = isUnchecked || (f.Kind == books.Warning && strings.HasPrefix(f.Problem, "cannot check"))
 	}
 	balance, err := books.Check(g.ctx, g.c, o)
 	if err != nil {
 		return err
 	}
-	if !balance.IsComplete || isUnchecked {
+	if !balance.IsComplete {
 		return errors.New("the books are incomplete")
 	}
 	for _, a := range balance.Accounts {
