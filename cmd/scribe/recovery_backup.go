@@ -62,7 +62,8 @@ with the backup or admin role.
 The backup includes the keys of subjects, wrapped by the master key, and each run
 removes those that were erased. If DEST cannot delete objects, give the keys
 another place with --subject-keys-to, or decline them. If keys cannot be copied,
-the entries are still backed up, and the exit status is 1.
+or no member can sign the checkpoint, the entries are still backed up, and the
+exit status is 1.
 
 DEST belongs to one cluster, and passes to its successor after a failover. Any
 other cluster, such as a restored one, needs one run with --take-over.` + backupNote,
@@ -116,8 +117,8 @@ func (bc *backupCmd) takeBackup(ctx context.Context, store objstore.Store, opts 
 		Discarded   uint64            `json:"discarded_entries,omitempty"`
 	}{backupJSON: backupOf(store, r.Published), Copied: r.Copied, CopiedBytes: r.Bytes, PrunedBytes: r.PrunedBytes,
 		SubjectKeys: r.Keys, KeptUntil: r.KeptUntil, Discarded: r.Discarded}
-	if !out.Signed {
-		fmt.Fprintln(bc.env.stderr, "scribe: backup: the backup's checkpoint is not signed; see signing.problem in /health")
+	if !out.Signed && !errors.Is(failure, backup.ErrUnsigned) {
+		fmt.Fprintln(bc.env.stderr, "scribe: backup: the backup's checkpoint is not signed, because the ledger has never had a signing key")
 	}
 	if bc.out.json {
 		return cmp.Or(json.NewEncoder(bc.out.stdout).Encode(out), failure)

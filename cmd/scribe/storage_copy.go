@@ -10,6 +10,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/admin/backup"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
 	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -23,6 +24,7 @@ type tierCopyCmd struct {
 	exit *exitPolicy
 
 	segmentsOnly bool
+	declinesKeys bool
 }
 
 func newTierCopyCommand(env *environment, out *printer, exit *exitPolicy) *cobra.Command {
@@ -40,8 +42,10 @@ already exist at TO are skipped, so you can resume an interrupted copy by
 running it again. To verify those too, run scribe fsck --bucket TO.
 
 A publication becomes visible at TO only once all of it is there. The command
-fails if TO belongs to another ledger or is newer than FROM. It does not copy
-the subject keys of a backup; for a second whole backup, run scribe backup.
+fails if TO belongs to another ledger or is newer than FROM. It copies what it
+can, and then exits with 1, if FROM has no publication, if its checkpoint could
+not be signed, or if it is a backup with subject keys. Those are never copied,
+because no erasure would reach them: for a second whole backup, run scribe backup.
 
 To move a cold tier, copy it while the nodes are running, stop them, run the
 same copy again to pick up new objects, and start them with tier.* set to the
@@ -63,6 +67,7 @@ because no restore needs it and the leader builds it again.`,
 	}
 	cmd.Flags().BoolVar(&tc.segmentsOnly, "segments-only", false,
 		"copy only the segments, for a cluster that publishes at TO; TO may be newer")
+	cmd.Flags().BoolVar(&tc.declinesKeys, "no-subject-keys", false, "accept that the copy of a backup lacks its subject keys")
 	cmd.RunE = tc.run
 	return cmd
 }
@@ -129,8 +134,11 @@ func (tc *tierCopyCmd) copyArchive(ctx context.Context, from, to objstore.Store,
 		out.Failed = append(out.Failed, copyFailure{f.Object, oneLine(f.Err.Error())})
 		corrupt = corrupt || errors.As(f.Err, new(*vfs.CorruptError))
 	}
-	if err := tc.printSummary(&out); err != nil || len(out.Failed) == 0 {
+	if err := tc.printSummary(&out); err != nil {
 		return err
+	}
+	if len(out.Failed) == 0 {
+		return tc.checkRestorable(ctx, from, to, sum.Published)
 	}
 	text := fmt.Sprintf("%s could not be copied, so %s has no new publication; fix the cause and copy again",
 		humanize.Count(len(out.Failed), "object", "objects"), out.To)
@@ -138,6 +146,40 @@ func (tc *tierCopyCmd) copyArchive(ctx context.Context, from, to objstore.Store,
 		return &statusError{exitCorrupt, text}
 	}
 	return errors.New(text)
+}
+
+// checkRestorable fails unless a copy, which has every object of its source, can take the source's place.
+// An operator may delete the source after exit status 0.
+func (tc *tierCopyCmd) checkRestorable(ctx context.Context, from, to objstore.Store, latest archive.Latest) error {
+	if tc.segmentsOnly {
+		return nil // A cluster publishes its own state there.
+	}
+	if latest.Version == 0 {
+		return fmt.Errorf("%s cannot be read or restored, because %s has no publication; if its ledger is running, "+
+			"run scribe seal and scribe tier, and copy again; otherwise scribe fsck --bucket shows what the source has lost",
+			to.Name(), from.Name())
+	}
+
+	published, err := archive.ReadWithoutWindow(ctx, to, latest)
+	if err != nil {
+		return err
+	}
+	if err := backup.CheckSigned(published); err != nil {
+		return fmt.Errorf("%s has all entries, but %w; copy again once the ledger has published a signed one", to.Name(), err)
+	}
+
+	if tc.declinesKeys || !keybackup.HasSubjects(published.State) {
+		return nil
+	}
+	record, err := keybackup.ReadRecord(ctx, from)
+	if err != nil {
+		return err
+	}
+	if record.IsComplete() {
+		return fmt.Errorf("%s has all entries, but not the backup's subject keys, so it cannot restore the values that have a subject; "+
+			"run scribe backup for a second whole backup, or keep the keys and pass --no-subject-keys", to.Name())
+	}
+	return nil
 }
 
 func (tc *tierCopyCmd) printSummary(out *copyJSON) error {

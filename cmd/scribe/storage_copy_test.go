@@ -10,7 +10,10 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/admin/backup"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -160,5 +163,56 @@ func TestTierCopyWarnsOfCorruptDigestList(t *testing.T) {
 	err = json.Unmarshal([]byte(out), &again)
 	if code != 0 || err != nil || len(again.Failed) != 0 || len(again.Omitted) != 1 || again.Omitted[0].Object != name {
 		t.Errorf("exit %d, %q, %v", code, out, err)
+	}
+}
+
+func TestTierCopyWithoutPublicationFails(t *testing.T) {
+	s := newArchiveFixture(t)
+	for _, pointer := range []string{objstore.LatestName, objstore.CheckpointName} {
+		testkit.NoError(t, os.Remove(filepath.Join(s.dir, pointer)))
+	}
+
+	code, out, stderr := s.run("tier", "copy", s.url, t.TempDir())
+	if code != exitFailure || !strings.Contains(out, "copied ") || !strings.Contains(stderr, "has no publication") {
+		t.Errorf("exit %d, %q, %q", code, out, stderr)
+	}
+	s.mustRun("tier", "copy", s.url, t.TempDir(), "--segments-only")
+}
+
+func TestTierCopyOfSubjectKeysFails(t *testing.T) {
+	server := nodetest.Start(t, nodetest.ServerOptions{KeyStore: objstore.NewMem(objstore.MemOptions{})})
+	testkit.NoError(t, server.Node.ConfirmUpgrade(t.Context()))
+	_, cli := newTestCLI(t)
+	cli.env[endpointEnv] = server.URL
+	cli.warns = true
+	taken := t.TempDir()
+
+	cli.mustRun("put", "a", "1")
+	cli.mustRun("backup", taken)
+	cli.mustRun("tier", "copy", taken, t.TempDir())
+
+	cli.mustRun("put", "b", "2", "--subject", "ann")
+	cli.mustRun("backup", taken)
+	if code, _, stderr := cli.run("tier", "copy", taken, t.TempDir()); code != exitFailure || !strings.Contains(stderr, "--no-subject-keys") {
+		t.Errorf("exit %d, %q", code, stderr)
+	}
+	cli.mustRun("tier", "copy", taken, t.TempDir(), "--no-subject-keys")
+}
+
+func TestUnsignedBackupAndItsCopyFail(t *testing.T) {
+	server := nodetest.Start(t, nodetest.ServerOptions{})
+	_, cli := newTestCLI(t)
+	cli.env[endpointEnv] = server.URL
+	taken := t.TempDir()
+	cli.mustRun("put", "a", "1")
+	cli.mustRun("backup", taken)
+
+	server.Node.UseKeys(func([]*sign.Key) []*sign.Key { return nil })
+	cli.mustRun("put", "b", "2")
+	for _, args := range [][]string{{"backup", taken}, {"tier", "copy", taken, t.TempDir()}} {
+		code, out, stderr := cli.run(args...)
+		if code != exitFailure || !strings.Contains(out, "copied ") || !strings.Contains(stderr, "cannot be verified") {
+			t.Errorf("%q: exit %d, %q, %q", args, code, out, stderr)
+		}
 	}
 }

@@ -83,7 +83,7 @@ type backupRun struct {
 // Take updates the backup in store to include every write acknowledged before the call. After an
 // error, another call reuses the segments already copied. It returns ErrEmpty or an error from
 // archive.Read, archive.Publish or the node. If it has published the entries, but the subject keys are
-// not up to date, it returns both a Result and an error.
+// not up to date or the checkpoint is unsigned, it returns both a Result and an error.
 func Take(ctx context.Context, store objstore.Store, opts Options) (*Result, error) {
 	t := &backupRun{Options: opts, store: store, keys: keyBackup{KeyOptions: opts.Keys, backup: store}}
 	if t.Scratch == nil {
@@ -104,6 +104,10 @@ func Take(ctx context.Context, store objstore.Store, opts Options) (*Result, err
 	var incomplete error
 	if keybackup.HasSubjects(t.result.State) {
 		t.result.Keys, incomplete = &t.keys.result, t.keys.incompleteError(t.result.State.TreeSize)
+	}
+	if err := CheckSigned(t.result.Published); err != nil {
+		incomplete = errors.Join(incomplete, fmt.Errorf("the backup has all %d entries, but %w; "+
+			"see signing.problem in /health, and back up again once a member signs", t.result.State.TreeSize, err))
 	}
 	if err := t.removeObsolete(ctx); err != nil {
 		return nil, errors.Join(incomplete, err)
