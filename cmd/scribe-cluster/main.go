@@ -60,6 +60,16 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if err := f.Parse(args); err != nil {
 		return 2
 	}
+	empty := ""
+	f.Visit(func(given *flag.Flag) {
+		if given.Value.String() == "" {
+			empty = given.Name
+		}
+	})
+	if empty != "" {
+		fmt.Fprintf(stderr, "scribe-cluster: --%s is empty; give it a value, or omit the flag\n", empty)
+		return 2
+	}
 	if *showsVersion {
 		fmt.Fprintln(stdout, "scribe-cluster", diag.ReadBuildInfo())
 		return 0

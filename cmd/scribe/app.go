@@ -54,7 +54,13 @@ func (a *app) run(ctx context.Context, args []string) int {
 	if len(args) == 2 && slices.Contains(args, "--version") && slices.Contains(args, "--json") {
 		args = []string{"version", "--json"}
 	}
-	root.SetArgs(protectDashArgs(root, args))
+	protected := protectDashArgs(root, args)
+	if cmd, rest, err := root.Find(protected); err == nil { // ExecuteContextC reports an unknown command.
+		if err := checkEmptyFlags(cmd, rest); err != nil {
+			return a.exit.reportError(ctx, a.env.stderr, cmd, err)
+		}
+	}
+	root.SetArgs(protected)
 	root.SetIn(a.env.stdin)
 	root.SetOut(a.out.stdout)
 	root.SetErr(a.env.stderr)
@@ -210,10 +216,6 @@ func (a *app) prepareCommand(cmd *cobra.Command, _ []string) error {
 }
 
 func (a *app) checkGlobalFlags(cmd *cobra.Command) error {
-	// an unset shell variable must not select a different ledger
-	if cmd.Flags().Changed("context") && a.contexts.contextName == "" {
-		return &usageError{"--context must not be empty"}
-	}
 	if cmd.Flags().Changed("detailed-exit-codes") {
 		return nil
 	}

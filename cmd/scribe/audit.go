@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -96,9 +95,6 @@ be completed, 2 for a usage error.`,
 func (ac *auditCmd) run(cmd *cobra.Command, _ []string) error {
 	if (ac.flags.bucket != "" || ac.flags.dir != "") && cmd.Flags().Changed("endpoint") && ac.flags.cosign == "" {
 		return &usageError{"--endpoint cannot be combined with --bucket or --data-dir, which read without a server"}
-	}
-	if (cmd.Flags().Changed("cosign") && ac.flags.cosign == "") || slices.Contains(ac.flags.answers, "") {
-		return &usageError{"--cosign and --answers need a path, but got an empty value"}
 	}
 	if err := ac.flags.checkCosign(); err != nil {
 		return err

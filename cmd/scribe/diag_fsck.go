@@ -99,8 +99,8 @@ func (fc *fsckCmd) run(cmd *cobra.Command, args []string) error {
 	if (fc.bucket == "") != (len(args) == 1) {
 		return &usageError{"specify either a data directory or --bucket with the URL of an archive"}
 	}
-	if cmd.Flags().Changed("incremental") && (fc.bucket == "" || fc.stateFile == "") {
-		return &usageError{"--incremental needs the path of a state file, and --bucket"}
+	if cmd.Flags().Changed("incremental") && fc.bucket == "" {
+		return &usageError{"--incremental needs --bucket"}
 	}
 	if fc.bucket != "" {
 		return fc.checkBucket(cmd.Context(), fc.bucket)

@@ -37,7 +37,7 @@ appends nothing. To move an amount between keys, use scribe pay.
 ` + provenWriteHelp,
 		Example: `  scribe add credits/alice 100
   scribe add credits/alice -30 --min 0`,
-		Args: cobra.MatchAll(cobra.ExactArgs(2), checkConditionFlags),
+		Args: cobra.ExactArgs(2),
 	}
 	cmd.Flags().Var(&ac.min, "min", "fail if the new balance would be below `N`")
 	cmd.Flags().Var(&ac.max, "max", "fail if the new balance would be above `N`")

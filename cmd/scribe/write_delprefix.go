@@ -28,9 +28,6 @@ type prefixDelete struct {
 
 func (dc *deleteCmd) deletePrefix(ctx context.Context, c *client.Client) error {
 	prefix := dc.prefix
-	if prefix == "" {
-		return &usageError{"--prefix must not be empty, because that would delete every key"}
-	}
 	d := prefixDelete{c: c, send: c.Batch, scan: client.RangeOptions{Prefix: prefix, KeysOnly: true}, batchSize: 1000}
 	if dc.opts.Prove {
 		d.send = c.BatchProven

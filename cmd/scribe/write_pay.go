@@ -77,11 +77,6 @@ With --verifier-key, each outcome is proven.`,
 func checkPayArguments(cmd *cobra.Command, args []string) error {
 	switch len(args) {
 	case 4:
-		// An unset shell variable must not store personal data in clear.
-		subject := cmd.Flags().Lookup("subject")
-		if subject.Changed && subject.Value.String() == "" {
-			return errors.New("--subject is empty; omit it to store data that cannot be erased")
-		}
 		return nil
 	case 1:
 		for _, name := range singleTransferFlags {

@@ -65,7 +65,6 @@ of KEY inherit the subject, unless they name another or have --no-subject.
 	cmd.Flags().StringVar(&pc.opts.IdempotencyKey, "idempotency-key", "",
 		"idempotency key, for safely retrying a write whose outcome is unknown")
 	addConditionFlags(cmd, &pc.ifMatch, &pc.ifNoneMatch)
-	cmd.Args = cobra.MatchAll(cmd.Args, checkConditionFlags)
 	pc.trust.addFlags(cmd)
 	return run.withClient(cmd, pc.run)
 }
@@ -141,7 +140,6 @@ are not deleted. If the command is interrupted, you can run it again.
 	cmd.Flags().StringVar(&dc.prefix, "prefix", "", "delete all keys with this prefix")
 	cmd.Flags().BoolVarP(&dc.yes, "yes", "y", false, "with --prefix, do not ask for confirmation")
 	cmd.Flags().StringVar(&dc.ifMatch, "if-match", "", "delete only if the newest version has this `SEQ`")
-	cmd.Args = cobra.MatchAll(cmd.Args, checkConditionFlags)
 	dc.trust.addFlags(cmd)
 	return run.withClient(cmd, dc.run)
 }
@@ -173,17 +171,6 @@ func addConditionFlags(cmd *cobra.Command, ifMatch, ifNoneMatch *string) {
 	cmd.Flags().StringVar(ifMatch, "if-match", "", "write only if the newest version has this `SEQ` (SEQ-erased if it is erased), or with '*' if the key exists")
 	cmd.Flags().StringVar(ifNoneMatch, "if-none-match", "", "with `'*'`, write only if the key has no live version")
 	cmd.MarkFlagsMutuallyExclusive("if-match", "if-none-match")
-}
-
-// checkConditionFlags rejects an empty condition, such as an unset shell variable, which would make
-// the write unconditional.
-func checkConditionFlags(cmd *cobra.Command, _ []string) error {
-	for _, name := range []string{"if-match", "if-none-match"} {
-		if f := cmd.Flag(name); f != nil && f.Changed && f.Value.String() == "" {
-			return fmt.Errorf("--%s is empty; omit it to write unconditionally", name)
-		}
-	}
-	return nil
 }
 
 func parseCondition(ifMatch, ifNoneMatch string) (client.Condition, error) {

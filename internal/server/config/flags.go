@@ -51,7 +51,8 @@ func (l *loader) parseFlags(args []string) (map[string]string, error) {
 		default:
 			text, args = args[0], args[1:]
 		}
-		if f == nil && text == "" {
+		if text == "" {
+			// An unset shell variable must not silently replace the value from the file or the environment.
 			return nil, &Error{Source: "command line", Key: "--" + name, Problem: "needs a value: " + l.expectedValue(f)}
 		}
 		set[name] = text

@@ -34,7 +34,7 @@ func TestCLIConventions(t *testing.T) {
 		{`scribe bench -n 10 --yes`, 0, "10 puts by 10 clients"},
 		{`scribe put 'a$(b)' v >out; scribe __complete get ''`, 0, "-1\nbench/\ndocs/\ngreeting\nk\nlogs/\norders/\n:6\n"},
 		{`scribe __complete del --prefix docs/`, 0, "docs/plan.pdf\n:4\n"},
-		{`scribe del --prefix '' --yes`, 2, "every key"},
+		{`scribe del --prefix '' --yes`, 2, "--prefix is empty"},
 		{`echo y | scribe del --prefix bench/`, 1, "deletes 10 keys"},
 		{`scribe del --prefix bench/ --yes; scribe ls | wc -l`, 0, "10 keys deleted\n7\n"},
 		{`scribe --version --json`, 0, `{"version":`},

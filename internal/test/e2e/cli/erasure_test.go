@@ -22,7 +22,7 @@ func TestCLIErasure(t *testing.T) {
 		printf 'id,who\n1,ada\n2,bob\n' | scribe import - --key 'p/{id}' --subject-column who
 		echo '{"op":"put","key":"p/3","value":"x","subject":"ada"}' | scribe batch --key ledger.key
 		scribe put p/3 secret --subject ada --key ledger.key`)
-	check(`scribe put p/4 secret --subject ''`, 2, "the subject is empty")
+	check(`scribe put p/4 secret --subject ''`, 2, "--subject is empty")
 	check(`echo '{"op":"put","key":"p/4","value":"x","subject":null}' | scribe batch`, 1, "the subject is empty")
 
 	check(`scribe verify p/3 --key ledger.key --save p.proof --save-value p.txt`, 0, "match the record's commitment")

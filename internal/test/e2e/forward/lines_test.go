@@ -90,7 +90,9 @@ func TestOwnEntriesAreSentOnlyOnRequest(t *testing.T) {
 	l.put(1, "last")
 
 	everything := startReceiver(t)
-	l.startForwarder(everything, "--prefix=", "--access-key-file", l.File("alice"))
+	withoutPrefix := l.command(everything, "--access-key-file", l.File("alice"))
+	withoutPrefix.Args = slices.DeleteFunc(withoutPrefix.Args, func(arg string) bool { return arg == "--prefix" || arg == "acme/" })
+	e2e.LaunchProgram(t, withoutPrefix)
 	everything.wantKeys("last")
 
 	audit := startReceiver(t)
