@@ -38,16 +38,10 @@ func checkKeyStore(c config.Config) error {
 	return err
 }
 
-// openKeyStore opens the process's key store, and starts to call the key service if there is one. It
-// warns if other users can read the master key.
+// openKeyStore opens the process's key store, and starts to call the key service if there is one.
 func (p *process) openKeyStore() (err error) {
 	if p.keyStore, err = openKeyStore(p.config, p.logs.Logger); err != nil || p.keyStore == nil {
 		return err
-	}
-	file := p.config.Erasure.MasterKeyFile
-	hasPlainKeys := p.keyStore.Master() != nil
-	if info, err := os.Stat(file); hasPlainKeys && err == nil && info.Mode().Perm()&0o004 != 0 {
-		p.logs.Warn("other users can read erasure.master_key_file; restrict it with chmod 600", "file", file)
 	}
 	p.keyStore.Source.Start()
 	return nil

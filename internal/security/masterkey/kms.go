@@ -30,6 +30,8 @@ var errNoKMS = errors.New("this program does not include the AWS SDK; " +
 type parsedText struct {
 	lines   []string // a wrapped line is replaced with a placeholder key
 	wrapped []wrappedLine
+
+	hasPlainKey bool
 }
 
 // A wrappedLine is a line that AWS KMS must decrypt.
@@ -58,6 +60,7 @@ func parseText(text string, canDecrypt bool) (*parsedText, error) {
 		keys++
 		encoded, isWrapped := strings.CutPrefix(line, kmsPrefix)
 		if !isWrapped {
+			t.hasPlainKey = true
 			continue
 		}
 		if !canDecrypt {
@@ -78,16 +81,6 @@ func parseText(text string, canDecrypt bool) (*parsedText, error) {
 
 func parseLines(lines []string) (*subject.MasterKeys, error) {
 	return subject.ParseMasterKeys([]byte(strings.Join(lines, "\n")))
-}
-
-// parsePlainKeys validates every line of text without calling AWS KMS. It returns no keys if any of
-// them is wrapped.
-func parsePlainKeys(text string, canDecrypt bool) (*subject.MasterKeys, error) {
-	t, err := parseText(text, canDecrypt)
-	if err != nil || len(t.wrapped) > 0 {
-		return nil, err
-	}
-	return parseLines(t.lines)
 }
 
 // decryptKeys returns the keys of text, without the lines that AWS KMS does not decrypt. decrypt

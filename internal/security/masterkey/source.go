@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"math/rand/v2"
 	"os"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -106,29 +108,47 @@ func (s *Source) readLocally() (text string, _ *subject.MasterKeys, err error) {
 	if s.opts.File == "" {
 		return "", nil, findProgram(s.opts.Command[0])
 	}
-	text, err = readFile(s.opts.File)
+	text, mode, err := readFile(s.opts.File)
 	if err != nil {
 		return "", nil, fmt.Errorf("cannot be read: %w", err)
 	}
-	keys, err := parsePlainKeys(text, s.opts.DecryptKMS != nil)
+	parsed, err := parseText(text, s.opts.DecryptKMS != nil)
 	if err != nil {
 		return "", nil, fmt.Errorf("%s: %w", s.opts.File, err)
 	}
-	return text, keys, nil
+	if parsed.hasPlainKey && isExposed(mode) {
+		return "", nil, fmt.Errorf("%s holds a master key that others can read or change (mode %04o): run chmod 600 on it, "+
+			"and replace the master key if it may have been read", s.opts.File, mode.Perm())
+	}
+	if len(parsed.wrapped) > 0 {
+		return text, nil, nil
+	}
+	keys, err := parseLines(parsed.lines)
+	return text, keys, err
 }
 
-// readFile reads a file or a pipe.
-func readFile(name string) (string, error) {
+// isExposed reports whether other users can read or change a file. It may be group-readable, as secret
+// stores mount it. A pipe stores nothing, so its mode does not matter.
+func isExposed(mode fs.FileMode) bool {
+	return runtime.GOOS != "windows" && mode.IsRegular() && mode.Perm()&0o027 != 0
+}
+
+// readFile returns the content and the mode of a file or a pipe.
+func readFile(name string) (string, fs.FileMode, error) {
 	f, err := os.Open(name)
 	if err != nil {
-		return "", err
+		return "", 0, err
 	}
 	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return "", 0, err
+	}
 	content, err := io.ReadAll(io.LimitReader(f, maxTextBytes+1))
 	if len(content) > maxTextBytes {
-		return "", fmt.Errorf("%s has more than %d bytes", name, maxTextBytes)
+		return "", 0, fmt.Errorf("%s has more than %d bytes", name, maxTextBytes)
 	}
-	return string(content), err
+	return string(content), info.Mode(), err
 }
 
 // Keys returns the current keys, or nil if the key service has not delivered any yet.

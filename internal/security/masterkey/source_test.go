@@ -151,3 +151,26 @@ func TestCancellationKillsChildren(t *testing.T) {
 	}
 	child.Read(make([]byte, 1)) // returns once the child has ended
 }
+
+func TestPlainKeyFileMustBePrivate(t *testing.T) {
+	plain, wrapped := keyText(1)+"\n", kmsPrefix+keyText(2)+"\n"
+	for _, tc := range []struct {
+		text       string
+		mode       os.FileMode
+		isAccepted bool
+	}{
+		{plain, 0o600, true}, {plain, 0o440, true}, {wrapped, 0o644, true},
+		{plain, 0o644, false}, {plain, 0o660, false}, {wrapped + plain, 0o644, false},
+	} {
+		file := filepath.Join(t.TempDir(), "master.key")
+		if err := errors.Join(os.WriteFile(file, []byte(tc.text), 0o600), os.Chmod(file, tc.mode)); err != nil {
+			t.Fatal(err)
+		}
+		_, err := Open(Options{File: file, DecryptKMS: identity})
+		if !tc.isAccepted {
+			wantError(t, err, "chmod 600")
+		} else if err != nil {
+			t.Errorf("mode %04o: %v", tc.mode, err)
+		}
+	}
+}
