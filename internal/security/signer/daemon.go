@@ -148,6 +148,10 @@ func (d *Daemon) Step() (worked bool) {
 		worked = d.forwardDemand(state, st, now) || worked
 	}
 
+	if state != nil && !state.Inherited(d.host.ClusterID) {
+		d.recordLastCheckpointUse(state)
+	}
+
 	unsigned := state != nil && size > state.Newest.Size
 	if unsigned && d.pause == 0 {
 		d.pause = d.opts.Interval

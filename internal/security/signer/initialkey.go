@@ -32,6 +32,8 @@ type initialKeyState struct {
 	asked       time.Time
 	proposed    time.Time
 	originCheck originCheck
+
+	isUseRecorded bool // see recordLastCheckpointUse
 }
 
 // establishKey advances the process of giving the ledger a key that belongs to this cluster.

@@ -13,7 +13,8 @@ import (
 
 // A restored or recovered ledger keeps its origin only if it contains every entry covered by any
 // checkpoint that was ever served. The operator supplies the newest such checkpoint
-// (Options.LastCheckpoint), and the archive and witnesses are queried for a newer one.
+// (Options.LastCheckpoint), and the archive and witnesses are queried for a newer one. A checkpoint
+// serves only one cluster (checkpointuse.go).
 
 // externalCheckTimeout limits the queries to the archive and the witnesses.
 const externalCheckTimeout = 10 * time.Second
@@ -45,6 +46,10 @@ func (d *Daemon) keyToKeepOrigin(state *sign.State, origin string) (*sign.Key, e
 			"over from an earlier restore", last.Size, state.Shown.Size)
 	default:
 		problem, v.err = d.compareExternal(last)
+		if problem == "" && v.err == nil {
+			// The record must be durable before this cluster can sign anything.
+			problem, v.err = d.opts.LastCheckpointUse.claim(d.host.ClusterID, last.Checkpoint)
+		}
 	}
 	switch {
 	case v.err != nil:
@@ -55,6 +60,24 @@ func (d *Daemon) keyToKeepOrigin(state *sign.State, origin string) (*sign.Key, e
 			"origin", origin, "problem", problem)
 	}
 	return v.key, v.err
+}
+
+// recordLastCheckpointUse records once that this cluster signs under the origin of Options.LastCheckpoint.
+// The member that has kept the origin has done so already, but the others may have copies of the file,
+// and any of them could lead the next restore. state must belong to this cluster.
+func (d *Daemon) recordLastCheckpointUse(state *sign.State) {
+	if d.initialKey.isUseRecorded || d.opts.LastCheckpoint == "" {
+		return
+	}
+	d.initialKey.isUseRecorded = true
+	last, _, err := tlog.ParseCheckpoint(d.opts.LastCheckpoint)
+	if err != nil || last.Origin != state.Origin {
+		return
+	}
+	if _, err := d.opts.LastCheckpointUse.claim(d.host.ClusterID, last); err != nil {
+		d.host.Logger.Warn("cannot record that signing.last_checkpoint has been used; remove that setting, "+
+			"or a later restore could sign a fork", "error", err)
+	}
 }
 
 // signerOfLast returns a local, unretired key that signed Options.LastCheckpoint, or nil.

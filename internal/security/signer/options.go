@@ -33,6 +33,8 @@ type Options struct {
 	// ledger. The ledger keeps its origin if it contains every entry that the checkpoint covers and
 	// the node holds a key that signed it. By default the ledger gets a new origin.
 	LastCheckpoint string
+	// LastCheckpointUse keeps a second cluster from continuing the origin from LastCheckpoint. It may be nil.
+	LastCheckpointUse *CheckpointUse
 	// Objection asks the witnesses whether LastCheckpoint is the newest checkpoint they know. It
 	// describes any disagreement, or returns "".
 	Objection func(context.Context, sign.Signed) string

@@ -30,6 +30,7 @@ func SigningOptions(fsys vfs.FS, c config.Config, keys *KeyStore, logger *slog.L
 		if o.LastCheckpoint, err = readCheckpoint(fsys, file); err != nil {
 			return o, signingError("signing.last_checkpoint", err)
 		}
+		o.LastCheckpointUse = signer.NewCheckpointUse(fsys, file)
 	}
 	o.Store, o.Holders = o.Files.Add, c.Signing.Holders
 	o.Plaintext = c.Cluster.TLS == "off" // a cluster secret implies TLS
