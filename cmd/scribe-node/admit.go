@@ -68,15 +68,11 @@ func (a *admitter) auditJoin(ctx context.Context, r nodeapi.JoinRequest) error {
 	return nil
 }
 
-// Status adds the warnings of discovery and the configuration, and the wait for the first access key,
-// to the node's status.
+// Status adds the warnings of discovery, and the wait for access keys, to the node's status.
 func (o nodeBackend) Status() nodeapi.Status {
 	s := o.Node.Status()
 	if s.Ready && o.isAwaitingKeys() {
-		s.Ready, s.WarningCode, s.Warning = false, condition.Starting, awaitingFirstKey
-	}
-	if o.bucketWarning != "" {
-		s.Problems = append(s.Problems, condition.Report{Code: condition.BucketIgnored, Message: o.bucketWarning})
+		s.Ready, s.WarningCode, s.Warning = false, condition.Starting, o.required.reason
 	}
 	if o.finder == nil {
 		return s

@@ -18,12 +18,10 @@ import (
 // nodeBackend is the HTTP backend of an open node. It adds the services of the process.
 type nodeBackend struct {
 	wiring.Backend
-	required  *keyRequirement   // nil without access.admin_key_file
+	required  *keyRequirement   // nil if the ledger may be unprotected
 	witnesses *cosigning        // nil without witnesses
 	finder    *discovery.Finder // nil without discovery
 	rejoin    *recovery.RejoinService
-
-	bucketWarning string // see config.Tier.BucketWarning
 }
 
 // WithGate implements capability.Gateable.

@@ -108,7 +108,7 @@ func TestSlotReplacesNode(t *testing.T) {
 	if st := s.backend().Status(); st.Fault != "rebuilt" || st.Ready || st.ClusterID == "" || st.Leader != 1 {
 		t.Errorf("%+v", st)
 	}
-	s.setBackend(nodeBackend{wiring.NewBackend(m.Node), nil, nil, nil, nil, ""})
+	s.setBackend(nodeBackend{wiring.NewBackend(m.Node), nil, nil, nil, nil})
 	if err := write(); err != nil || s.backend().NextSeq() != 1 {
 		t.Errorf("%v, %d entries", err, s.backend().NextSeq())
 	}

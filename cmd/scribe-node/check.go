@@ -16,9 +16,53 @@ import (
 )
 
 // checkConfig runs the startup checks that config.Load does not run. It writes no files, binds no
-// ports and sends no requests, so it is safe to run next to a live node.
+// ports and at most resolves their names, so it is safe to run next to a live node.
 func checkConfig(c config.Config) error {
-	return cmp.Or(checkPaths(c), checkReadLogIsSeparate(c), checkFiles(c), checkKeyStore(c), checkJoin(c))
+	return cmp.Or(checkPaths(c), checkReadLogIsSeparate(c), checkFiles(c), checkKeyStore(c), checkJoin(c),
+		checkNewLedger(c), checkLastCheckpointDir(c), checkPorts(c))
+}
+
+// createsEmptyLedger reports whether the node is certain to bootstrap a ledger without entries.
+func createsEmptyLedger(c config.Config) bool {
+	getsLedgerElsewhere := c.Archive.ReadOnly || c.Archive.RestoreFrom != "" || c.Cluster.Join != "" || c.Seeks()
+	if getsLedgerElsewhere {
+		return false
+	}
+	cluster, err := identity.ClusterOf(vfs.NewOS(), c.Node.DataDir)
+	return err == nil && cluster == "" // opening the node explains an error
+}
+
+// checkNewLedger rejects the settings which show that the operator expects an existing ledger, if the node
+// would create an empty one instead. A later start accepts them, because they have done their work by then.
+func checkNewLedger(c config.Config) error {
+	var key, remedy string
+	switch {
+	case c.Cluster.Learner:
+		key, remedy = "cluster.learner", "set cluster.join"
+	case c.Archive.RestoreKeysFrom != "":
+		key, remedy = "archive.restore_keys_from", "set archive.restore_from"
+	case c.Signing.LastCheckpoint != "":
+		key, remedy = "signing.last_checkpoint", "set archive.restore_from or correct node.data_dir"
+	}
+	if key == "" || !createsEmptyLedger(c) {
+		return nil
+	}
+	return &config.Error{Source: "configuration", Key: key,
+		Problem: "has no effect, because this node would create a new, empty ledger; " + remedy + ", or remove this setting"}
+}
+
+// checkLastCheckpointDir returns an error if the node could not record that it has used
+// signing.last_checkpoint.
+func checkLastCheckpointDir(c config.Config) error {
+	if c.Signing.LastCheckpoint == "" {
+		return nil
+	}
+	if err := checkWritable(filepath.Dir(c.Signing.LastCheckpoint)); err != nil {
+		return &config.Error{Source: "configuration", Key: "signing.last_checkpoint", Problem: fmt.Sprintf(
+			"cannot record the checkpoint's use beside the file, which keeps a later restore from signing a fork: %v; "+
+				"move the file to a writable directory, or remove this setting if the ledger has started with it before", err)}
+	}
+	return nil
 }
 
 // checkPaths checks that the paths the node writes to are writable.

@@ -59,6 +59,10 @@ func (p *process) Enter(how lifecycle.Entry, opts *node.Options) error {
 	if how == lifecycle.Discover {
 		return p.discoverCluster(opts)
 	}
+	isUnprotectedBackup := opts.Restore != nil && len(opts.Restore.State.Access) == 0
+	if p.reliesOnLedgerKeys && isUnprotectedBackup {
+		return unprotectedHTTPError(p.config) // before the restore changes anything
+	}
 	p.endRestoreProtection(opts.Restore)
 	switch how {
 	case lifecycle.StartRestored:
@@ -79,8 +83,12 @@ func (p *process) Enter(how lifecycle.Entry, opts *node.Options) error {
 		return p.bootstrapCluster(opts)
 	}
 	p.slot.setPlaceholder(startingPlaceholder("this node is joining the cluster at " + p.joiner.contactList()))
+	p.joiner.needsKeys = p.reliesOnLedgerKeys
 	return p.runInterruptible(func(ctx context.Context) (err error) {
 		opts.Join, err = p.joiner.joinCluster(ctx)
+		if errors.Is(err, errJoinsUnprotected) {
+			return unprotectedHTTPError(p.config)
+		}
 		opts.NodeID = p.joiner.member.NodeID
 		return err
 	})

@@ -31,10 +31,18 @@ const (
 // errKeyNotNeeded ends the attempts to create an access key.
 var errKeyNotNeeded = errors.New("the ledger does not need this access key")
 
-// adminKey reads access.admin_key_file and returns the key's hash, or nil if no file is configured.
+// adminKey returns the hash of the key in access.admin_key or its file, or nil if neither is set.
 // The file may be missing once the ledger is protected, because removing the admin key from the
 // machine is good practice.
 func adminKey(c config.Config) (*access.Secret, error) {
+	if text := c.Access.AdminKey.Reveal(); text != "" {
+		hash, err := access.HashSecret(text)
+		if err != nil {
+			return nil, &config.Error{Source: "configuration", Key: "access.admin_key", Problem: err.Error()}
+		}
+		return &access.Secret{SHA256: hash}, nil
+	}
+
 	file := c.Access.AdminKeyFile
 	if file == "" || (isMissing(file) && isProtectedDir(c.Node.DataDir)) {
 		return nil, nil
@@ -143,13 +151,15 @@ func (p *process) hasKeys() bool {
 	return err == nil && keys.Protected()
 }
 
-// awaitingFirstKey is the reason why a node with a keyRequirement rejects requests.
+// awaitingFirstKey is the reason why a node with access.admin_key_file rejects requests.
 const awaitingFirstKey = "the ledger is waiting for its first access key, from access.admin_key_file; " +
 	"if this lasts, the node's log gives the reason"
 
-// A keyRequirement results from access.admin_key_file, which declares the ledger protected. The
-// node then serves no anonymous request, even while its ledger has no access keys.
+// A keyRequirement results from access.admin_key_file, which declares the ledger protected, or from an
+// HTTP port that relies on access keys. The node then serves no anonymous request, even while its ledger
+// has no access keys.
 type keyRequirement struct {
+	reason string // why the node rejects requests while it has no access keys
 	// keys holds only the key in that file, so that the key's owner can monitor the node until the
 	// ledger has access keys. It may be nil.
 	keys *access.Table
@@ -159,8 +169,11 @@ type keyRequirement struct {
 // It must be called before the HTTP server starts.
 func (p *process) requireKeys() error {
 	c, protected := p.config, isProtectedDir(p.config.Node.DataDir)
-	if c.Access.AdminKeyFile != "" {
-		p.required = new(keyRequirement)
+	switch {
+	case c.Access.HasAdminKey():
+		p.required = &keyRequirement{reason: awaitingFirstKey}
+	case p.reliesOnLedgerKeys:
+		p.required = &keyRequirement{reason: unknownProtection}
 	}
 	var keys *access.Table
 	if secret := p.access.firstKey; secret != nil && !protected { // a protected ledger may have revoked it
@@ -199,7 +212,7 @@ func (o nodeBackend) isAwaitingKeys() bool { return o.required != nil && o.Node.
 func (o nodeBackend) Access() (*access.Table, error) {
 	keys, err := o.Node.Access()
 	if o.required != nil && err == nil && keys == nil {
-		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: awaitingFirstKey}
+		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: o.required.reason}
 	}
 	return keys, err
 }

@@ -22,7 +22,7 @@ func (p *process) serveHTTP(l net.Listener) {
 		opt.CloseExpiredClients = p.config.TLS.CloseExpiredClients
 	}
 	api := p.apiOptions()
-	api.Hosts = p.hostPolicy(l)
+	api.Hosts = p.hostPolicy()
 	api.Debug = p.logs.recent
 	if api.Debug != nil {
 		p.registry.MustRegister(api.Debug.Metric(), p.logs.droppedMetric())

@@ -29,16 +29,17 @@ const (
 
 // A joiner asks a member to add this node to its cluster.
 type joiner struct {
-	endpoint string     // the member currently in use
-	contacts []*contact // all candidates
-	tries    int
-	tls      client.CredentialSource // for an https endpoint
-	key      string                  // access key; empty for an unprotected ledger
-	inClear  bool                    // the key may be sent without TLS
-	member   client.NewMember
-	instance uint64 // instance ID of the new data directory
-	logger   *slog.Logger
-	sleep    func(context.Context, time.Duration) error // backoff.Sleep, except in tests
+	endpoint  string     // the member currently in use
+	contacts  []*contact // all candidates
+	tries     int
+	tls       client.CredentialSource // for an https endpoint
+	key       string                  // access key; empty for an unprotected ledger
+	inClear   bool                    // the key may be sent without TLS
+	needsKeys bool                    // the node may join only a ledger that has access keys
+	member    client.NewMember
+	instance  uint64 // instance ID of the new data directory
+	logger    *slog.Logger
+	sleep     func(context.Context, time.Duration) error // backoff.Sleep, except in tests
 }
 
 // joinKey returns the access key for the join request, or "".
@@ -112,6 +113,9 @@ func (j *joiner) joinCluster(ctx context.Context) (*datadir.JoinInfo, error) {
 			j.member.NodeID = cmp.Or(as.NodeID, m.NodeID)
 			return j.buildJoinInfo(m)
 		}
+		if errors.Is(err, errJoinsUnprotected) {
+			return nil, err
+		}
 		var answer *client.Error
 		if errors.As(err, &answer) && answer.Status == http.StatusBadRequest && as.Region != "" {
 			as.Region = "" // older versions do not support regions
@@ -168,6 +172,11 @@ func (j *joiner) contactList() string {
 func (j *joiner) requestJoin(ctx context.Context, as client.NewMember) (client.Membership, error) {
 	if len(j.contacts) > 1 {
 		if err := j.chooseMember(ctx); err != nil {
+			return client.Membership{}, err
+		}
+	}
+	if j.needsKeys {
+		if err := j.checkMemberHasKeys(ctx); err != nil {
 			return client.Membership{}, err
 		}
 	}

@@ -47,6 +47,12 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 		fmt.Fprintln(stderr, "scribe-node:", access.Redact(err.Error()))
 		return exitConfiguration
 	}
+	if !c.Node.CoreDumps { // before any key is read
+		if err := disableCoreDumps(); err != nil {
+			fmt.Fprintf(stderr, "scribe-node: cannot disable core dumps, which would contain keys: %v; set node.core_dumps to allow them\n", err)
+			return exitFailed
+		}
+	}
 	switch c.Mode {
 	case config.ShowHelp:
 		fmt.Fprint(stdout, config.Usage())
@@ -67,7 +73,7 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 			fmt.Fprintln(stderr, "scribe-node:", access.Redact(err.Error()))
 			return exitConfiguration
 		}
-		for _, warning := range []string{c.MemoryWarning(), c.Tier.BucketWarning(), c.Tier.EndpointWarning(), c.KeyStore().EndpointWarning()} {
+		for _, warning := range []string{c.MemoryWarning(), c.Tier.EndpointWarning(), c.KeyStore().EndpointWarning()} {
 			if warning != "" {
 				fmt.Fprintln(stderr, "scribe-node: warning:", warning)
 			}

@@ -44,6 +44,12 @@ func serveArchive(c config.Config, environ []string, stderr *logflow.Queue) erro
 		return err
 	}
 	defer p.access.stop()
+	if err = p.checkListeners(listener, nil); err != nil {
+		return err
+	}
+	if p.reliesOnLedgerKeys {
+		p.slot.awaitKeys(nil)
+	}
 	remove, err := p.prepareCacheDir()
 	if err != nil {
 		return err
@@ -81,6 +87,9 @@ func (p *process) runReader(addr string) error {
 	})
 	if err != nil {
 		return err
+	}
+	if p.reliesOnLedgerKeys && !p.reader.LastAccess().Protected() {
+		return unprotectedHTTPError(p.config)
 	}
 	p.slot.setBackend(p.reader)
 	at := p.reader.Published()

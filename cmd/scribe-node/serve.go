@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,15 +51,15 @@ type process struct {
 	joiner   *joiner           // nil unless a new directory joins through cluster.join
 	finder   *discovery.Finder // nil without discovery
 	tier     *coldTier         // nil without a cold tier
-	// bucketWarning describes the configured store, which a recorded one may replace in config.
-	bucketWarning string
 	// restoreSource is the store of archive.restore_from, or nil if that is the cold tier.
 	restoreSource objstore.Store
 	keyStore      *wiring.KeyStore // nil without a master key
 	keyFiles      *signer.KeyFiles // nil when serving an archive
 
-	required  *keyRequirement // nil without access.admin_key_file
+	required  *keyRequirement // nil if the ledger may be unprotected
 	keysAdded bool            // addConfiguredKeys has been called
+	// reliesOnLedgerKeys indicates that the process must exit if the ledger has no access keys.
+	reliesOnLedgerKeys bool
 
 	policy    *witness.Policy // nil without witnesses
 	witnesses *cosigning      // nil without witnesses
@@ -77,8 +78,7 @@ func (p *process) setUp() (undo func()) {
 	p.registry, p.served, p.signals = prometheus.NewRegistry(), make(chan error, 1), signals
 	p.registry.MustRegister(buildMetric(), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	p.reportMemory()
-	p.bucketWarning = p.config.Tier.BucketWarning()
-	for _, warning := range []string{p.bucketWarning, p.config.Tier.EndpointWarning(), p.config.KeyStore().EndpointWarning()} {
+	for _, warning := range []string{p.config.Tier.EndpointWarning(), p.config.KeyStore().EndpointWarning()} {
 		if warning != "" {
 			p.logs.Warn(warning)
 		}
@@ -90,6 +90,9 @@ func (p *process) setUp() (undo func()) {
 
 // serveNode runs a node until a signal stops it or it fails.
 func serveNode(c config.Config, environ []string, stderr *logflow.Queue) error {
+	if err := cmp.Or(checkNewLedger(c), checkLastCheckpointDir(c)); err != nil {
+		return err
+	}
 	policy, err := witnessPolicy(c)
 	if err != nil {
 		return err
@@ -117,6 +120,9 @@ func serveNode(c config.Config, environ []string, stderr *logflow.Queue) error {
 		return err
 	}
 	defer p.access.stop()
+	if err = p.checkListeners(p.addrs.http, p.addrs.raft); err != nil {
+		return err
+	}
 	if err = p.requireKeys(); err != nil {
 		return err
 	}
@@ -184,10 +190,6 @@ func (p *process) run(life *lifecycle.Process) error {
 	if p.tier != nil {
 		opts.FS = p.tier.disk
 	}
-	if want, used := p.config.Storage.BlockBytes, int64(opts.Ledger.BlockBytes); want > used {
-		p.logs.Warn("storage.block_bytes exceeds the maximum block size; using the maximum", "configured", config.FormatSize(want),
-			"used", config.FormatSize(used))
-	}
 	opts.Tier, opts.KeyStore = p.tier.options(p.config), p.keyStore.Options()
 	opts.RestoreSource = p.restoreSource
 	if err := p.prepareSigning(&opts); err != nil {
@@ -230,7 +232,7 @@ func (p *process) run(life *lifecycle.Process) error {
 
 // newBackend returns the HTTP backend for the open node.
 func (p *process) newBackend() nodeBackend {
-	return nodeBackend{wiring.NewBackend(p.node.Node), p.required, p.witnesses, p.finder, p.node.rejoin, p.bucketWarning}
+	return nodeBackend{wiring.NewBackend(p.node.Node), p.required, p.witnesses, p.finder, p.node.rejoin}
 }
 
 // failoverWait is how long a survivor waits for a leader after a failover. After that it serves
@@ -252,10 +254,21 @@ func (p *process) superviseNode(first, failedOver bool) error {
 	}
 	ready := p.node.Ready()
 	var keyed <-chan struct{}
+	var verdictDue <-chan time.Time
+	if p.reliesOnLedgerKeys {
+		verdictDue = time.Tick(keyVerdictWait)
+	}
 	for {
 		select {
+		case <-verdictDue:
+			if err := p.checkLedgerKeys(); err != nil {
+				return err
+			}
 		case <-ready:
 			ready = nil
+			if err := p.checkLedgerKeys(); err != nil {
+				return err
+			}
 			p.addConfiguredKeys()
 			if first {
 				p.logExposure()

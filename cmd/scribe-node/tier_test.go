@@ -303,18 +303,3 @@ func TestDefaultFolderBecomesFormerStore(t *testing.T) {
 		t.Errorf("the new store returns %v", err)
 	}
 }
-
-func TestCheckConfigWarnsOfIgnoredBucket(t *testing.T) {
-	for environ, isIgnored := range map[string]bool{
-		"SCRIBE_TIER_S3_BUCKET=b":                          true,
-		"SCRIBE_TIER_S3_BUCKET=b SCRIBE_TIER_BACKEND=none": true,
-		"SCRIBE_TIER_S3_BUCKET=b SCRIBE_TIER_BACKEND=s3 SCRIBE_TIER_S3_ENDPOINT=http://127.0.0.1:1": false,
-		"SCRIBE_TIER_S3_ENDPOINT=http://127.0.0.1:1":                                                false,
-	} {
-		var stdout, stderr bytes.Buffer
-		status := run([]string{"--check-config", "--data-dir", t.TempDir()}, strings.Fields(environ), &stdout, &stderr)
-		if status != 0 || strings.Contains(stderr.String(), "tier.backend") != isIgnored {
-			t.Errorf("%s: status %d: %s", environ, status, &stderr)
-		}
-	}
-}

@@ -54,10 +54,6 @@ func (d *diagnosis) checkLocal() {
 			d.addFinding(Warning, runbook.Certificate, problem, evidence, steps...)
 		}
 	}
-	if l.BucketWarning != "" {
-		problem, steps := d.adviceFor(runbook.BucketIgnored, l.NodeID, "")
-		d.addFinding(Warning, runbook.BucketIgnored, problem, "on this machine, "+l.BucketWarning, steps...)
-	}
 	if l.Unreadable != "" {
 		d.addFinding(Notice, runbook.CannotAsk, "this user may not read the node's files", l.Unreadable, Step{"Run as a user who can", "sudo scribe doctor"})
 	} else if l.Unchecked {

@@ -77,8 +77,6 @@ func (d *diagnosis) checkSections() {
 			switch {
 			case c.Code == condition.SigningKeyNotWrapped:
 				tell(Notice, heading, "", c.Problem)
-			case c.Code == condition.BucketIgnored:
-				tell(Warning, heading, "", c.Problem)
 			case h.Status == "degraded" && (slices.Contains(keyHeadings, heading) || heading == runbook.CompactionStuck):
 				tell(Warning, heading, "", c.Problem)
 			}
@@ -216,9 +214,6 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 				"or correct the permissions. Delete no object, and evict nothing. Then check", "scribe scrub" + at}}
 	case runbook.JobFailing:
 		return "a background job keeps failing", []Step{{"Remove the cause. The notice ends when the job next succeeds; see its log, on its machine", logCommand}}
-	case runbook.BucketIgnored:
-		return "a bucket is configured, but ignored", []Step{
-			{`Set tier.backend = "s3", or remove the bucket and prefix from tier.s3, and restart the node`, "systemctl restart scribe"}}
 	case runbook.SweepHeld:
 		return "the object store keeps growing, because absent members may need its old objects",
 			[]Step{{"See which members are absent, and bring them back; never delete objects by hand", "scribe status" + at}}
@@ -268,7 +263,8 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 			[]Step{{"Replace it, which needs no restart; with the ledger's own CA", "scribe certs node NAME HOST --ledger LEDGER --node-id ID --overwrite"},
 				{"If a CA is named, rotate it as docs/operations/security.md describes, starting with", "scribe certs ca --dir NEW"}}
 	case runbook.OpenPort:
-		return "ports are open to anyone who can reach them", []Step{{"Follow docs/operations/security.md, which starts with", "scribe certs ca"}}
+		return "ports are open to anyone who can reach them", []Step{
+			{"Protect them, and then remove network.allow_unprotected. Follow docs/operations/security.md, which starts with", "scribe certs ca"}}
 	case runbook.KeyStore: // a restart would drop the keys that the node still has
 		return "values with a subject may be unavailable, and erasures may be incomplete",
 			[]Step{{"Restore access to the key store. If you changed the master key file, have the node reload it", "systemctl kill -s HUP scribe"}}

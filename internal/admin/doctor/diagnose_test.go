@@ -128,12 +128,6 @@ func TestDiagnose(t *testing.T) {
 		{"the store lacks segments", func(f *Facts) {
 			f.setStatus(1, "degraded", "archive_incomplete", "gap").Tier.Section = Section{"gap", "archive_incomplete"}
 		}, "warning The archive is incomplete;"},
-		{"a node ignores its bucket", func(f *Facts) {
-			f.Nodes[0].Health.Conditions = []Section{{"ignored", "bucket_ignored"}}
-		}, "warning The bucket is ignored;"},
-		{"the local configuration ignores its bucket", func(f *Facts) {
-			f.Local = &Local{BucketWarning: "ignored"}
-		}, "warning The bucket is ignored;"},
 		{"all run without a leader", func(f *Facts) { f.leaderless(1, 2, 3) }, "critical A majority is lost;"},
 		{"no node responds", func(f *Facts) { f.silent(1, 2, 3) }, "critical A node cannot be asked;"},
 		{"a protected survivor takes no key", func(f *Facts) {

@@ -94,8 +94,6 @@ type Local struct {
 	ConfigError string `json:"config_error,omitempty"`
 	Unreadable  string `json:"unreadable,omitempty"` // a permission error for this user
 
-	BucketWarning string `json:"bucket_warning,omitempty"` // see config.Tier.BucketWarning
-
 	Dir       string `json:"data_dir,omitempty"`
 	Empty     bool   `json:"empty"`   // Dir holds no ledger
 	Stopped   bool   `json:"stopped"` // no process holds Dir's lock

@@ -32,7 +32,6 @@ func ReadLocal(ctx context.Context, w Where) *Local {
 	c, loaded := l.readConfig(w)
 	if loaded {
 		l.Dir, l.settings, l.logFile, l.secrets = c.Node.DataDir, c.Shareable(), c.Log.File, c.Secrets(w.Environ, diag.ReadSecrets)
-		l.BucketWarning = c.Tier.BucketWarning()
 		l.readCertificate(certs.Files{Cert: c.TLS.CertFile, Key: c.TLS.KeyFile, CA: c.TLS.ClientCAFile})
 		if c.Cluster.TLS != "off" {
 			l.readCertificate(certs.Files{Cert: c.Cluster.TLSCertFile, Key: c.Cluster.TLSKeyFile, CA: c.Cluster.TLSCAFile})

@@ -56,7 +56,6 @@ const (
 	ArchiveOverdue   Code = "archive_overdue"  // it lacks a write that is older than tier.policy.min_age
 
 	ArchiveIncomplete Code = "archive_incomplete" // it lacks objects that the log has recorded
-	BucketIgnored     Code = "bucket_ignored"     // tier.s3 names a bucket, but tier.backend is not "s3"
 	ArchiveUnreadable Code = "archive_unreadable" // it has a segment, but does not deliver it
 	SegmentHidden     Code = "segment_hidden"     // a delete marker hides a segment
 )
@@ -106,7 +105,7 @@ var All = []Code{
 	DiskFull, DiskError, DiskStalled, Corrupt, TooManyOpenFiles, ClockSkew,
 	Fenced, FailoverPending, FailoverSwitch, FailoverVoid, LeaseExpired,
 	FencedByRecovery, RecoveryVoid,
-	StoreUnavailable, StoreIsBackup, StoreIsPrivate, SweepHeld, ArchiveOverdue, ArchiveIncomplete, BucketIgnored,
+	StoreUnavailable, StoreIsBackup, StoreIsPrivate, SweepHeld, ArchiveOverdue, ArchiveIncomplete,
 	ArchiveUnreadable, SegmentHidden,
 	ErasurePending, KeyStoreUnavailable, KeyStoreNotShared, KeyStoreAtRisk, SubjectKeysMissing,
 	MasterKeyUnavailable, SigningKeyLocked, SigningKeyNotWrapped,
@@ -120,7 +119,7 @@ func (c Code) IsInformational() bool {
 	switch c {
 	case StoreIsPrivate, StoreIsBackup: // no store is configured for the node to write to
 		return true
-	case SweepHeld, CertificateExpiring, SigningKeyNotWrapped, BucketIgnored, JobFailing:
+	case SweepHeld, CertificateExpiring, SigningKeyNotWrapped, JobFailing:
 		return true
 	}
 	return false

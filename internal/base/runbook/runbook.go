@@ -24,7 +24,6 @@ const (
 	SegmentHidden     Heading = "A delete marker hides a segment"
 	JobFailing        Heading = "A background job keeps failing"
 	SettingsDiffer    Heading = "Members have different settings"
-	BucketIgnored     Heading = "The bucket is ignored"
 	SweepHeld         Heading = "The sweep is held"
 	OtherOwner        Heading = "Another cluster owns a store"
 	KeyStore          Heading = "The key store cannot be used"
@@ -112,8 +111,6 @@ func For(code condition.Code) Heading {
 		return SegmentHidden
 	case condition.JobFailing:
 		return JobFailing
-	case condition.BucketIgnored:
-		return BucketIgnored
 	case condition.SweepHeld:
 		return SweepHeld
 	case condition.ErasurePending, condition.KeyStoreUnavailable:

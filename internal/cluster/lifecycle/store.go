@@ -54,7 +54,9 @@ func storeOf(t config.Tier) (s storeRecord, ok bool) {
 // applyTo returns t configured to use the recorded store.
 func (s *storeRecord) applyTo(t config.Tier) (config.Tier, error) {
 	t, err := t.At(s.Store)
-	if err == nil && t.Backend == "s3" && t.S3.Endpoint == "" {
+	// The AWS SDK's variables must not move a store whose location is recorded.
+	hasOwnEndpoint := t.S3.Endpoint != "" && !t.S3.IsEndpointFromAWS
+	if err == nil && t.Backend == "s3" && !hasOwnEndpoint {
 		t.S3.Endpoint, t.S3.Region, t.S3.PathStyle = s.Endpoint, s.Region, s.PathStyle
 	}
 	return t, err

@@ -3,7 +3,6 @@ package config
 import (
 	"fmt"
 	"path"
-	"slices"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -96,40 +95,3 @@ func (v bucketValue) setText(s string) bool {
 func (v bucketValue) formatText() string     { return *v.p }
 func (v bucketValue) describeValid() string  { return bucketForm }
 func (v bucketValue) acceptsType(t any) bool { return isString(t) }
-
-// BucketWarning reports a bucket or prefix that the backend ignores, or returns "". The other tier.s3
-// settings get no warning, because s3:// URLs use them with any backend.
-func (t Tier) BucketWarning() string {
-	hasLocation := t.S3.Bucket != "" || t.S3.Prefix != ""
-	if t.Backend == "s3" || !hasLocation {
-		return ""
-	}
-	return fmt.Sprintf(`the bucket in tier.s3 is ignored, because tier.backend is %q; to use the bucket, set tier.backend = "s3" `+
-		"(SCRIBE_TIER_BACKEND=s3)", t.Backend)
-}
-
-// noteIgnoredEndpoint sets IgnoredEndpoint if one of AWS's variables names an endpoint, and the setting
-// with this key does not. Following the variable would move the store of a node that has ignored it so far.
-func (s *S3) noteIgnoredEndpoint(key string, environ []string) {
-	if s.Endpoint != "" {
-		return
-	}
-
-	for _, name := range []string{"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"} {
-		isSet := slices.ContainsFunc(environ, func(item string) bool { return strings.HasPrefix(item, name+"=") && item != name+"=" })
-		if isSet {
-			setting := field{key: key}
-			s.IgnoredEndpoint = fmt.Sprintf("%s is ignored, so requests for the bucket go to AWS; to use another endpoint, set %s (%s)",
-				name, key, setting.envName())
-			return
-		}
-	}
-}
-
-// EndpointWarning reports an AWS variable that the store ignores, or returns "".
-func (t Tier) EndpointWarning() string {
-	if t.Backend != "s3" {
-		return ""
-	}
-	return t.S3.IgnoredEndpoint
-}

@@ -42,7 +42,7 @@ func TestMasterKeyConflicts(t *testing.T) {
 
 func TestMasterKeyProbe(t *testing.T) {
 	load := func(text string) (Config, error) {
-		return Load([]string{"--config", "s.toml"}, nil, fileOf("erasure.master_key_probe = "+text))
+		return Load([]string{"--config", "s.toml", "--master-key-file", "m"}, nil, fileOf("erasure.master_key_probe = "+text))
 	}
 	for text, want := range map[string]time.Duration{`"auto"`: ProbeAuto, `"Off"`: ProbeOff, "false": ProbeOff, `"5m"`: 5 * time.Minute} {
 		if c, err := load(text); err != nil || c.Erasure.MasterKeyProbe != want {

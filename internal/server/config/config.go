@@ -67,6 +67,8 @@ type Node struct {
 	// directory, or is assigned an unused one when it bootstraps or joins a cluster.
 	AnyID  bool
 	Region string // in lower case; empty for none
+
+	CoreDumps bool // let the kernel dump the process's memory, which has its keys
 }
 
 // Network holds the node's addresses, as host:port. An empty host means all interfaces, and port 0
@@ -78,6 +80,8 @@ type Network struct {
 	// always advertises its Raft address from Cluster.Initial.
 	AdvertiseHTTP string
 	AdvertiseRaft string
+
+	AllowUnprotected bool // a port without authentication may listen beyond loopback
 }
 
 // Cluster configures how the node finds its cluster. At most one of Initial, Bootstrap and Join is
@@ -126,7 +130,9 @@ type TLS struct {
 	ClientCAFile string // if set, clients must present a certificate from these CAs
 	MinVersion   string // "1.2" or "1.3"
 
-	CloseExpiredClients bool // close a connection when its client certificate expires
+	// CloseExpiredClients closes a connection when its client certificate expires. It defaults to
+	// true if ClientCAFile is set.
+	CloseExpiredClients bool
 }
 
 // On reports whether clients are served over TLS.
@@ -141,6 +147,7 @@ type Tracing struct {
 // Access configures access control. The access keys themselves are stored in the ledger.
 type Access struct {
 	AdminKeyFile   string        // first access key, which protects an unprotected ledger; optional
+	AdminKey       Secret        // that key itself, as an alternative to AdminKeyFile
 	ReservedPrefix string        // key prefix that only the protected ledger itself may write
 	OfflineGrace   time.Duration // how long a node without a leader keeps accepting known access keys
 
@@ -150,6 +157,9 @@ type Access struct {
 	AuditFile      string         // empty for none
 	ReadLogFile    string         // empty for none
 }
+
+// HasAdminKey reports whether the settings name the ledger's first access key.
+func (a *Access) HasAdminKey() bool { return a.AdminKeyFile != "" || a.AdminKey != "" }
 
 // Signing configures checkpoint signing.
 type Signing struct {
@@ -220,7 +230,7 @@ type Rates struct {
 	OpenRequests      int   // concurrent requests
 }
 
-// MaxBlockBytes is the largest effective storage.block_bytes. It matches the limit in package
+// MaxBlockBytes is the largest storage.block_bytes. It matches the limit in package
 // sstable.
 const MaxBlockBytes = 64 << 10
 
@@ -230,7 +240,7 @@ type Storage struct {
 	SealAge         time.Duration // or when its oldest client entry is this old; 0 never seals by age
 	WALFileBytes    int64
 	WALAppend       string // "pwrite" or "stores"
-	BlockBytes      int64  // uncompressed size of a data block, capped at MaxBlockBytes
+	BlockBytes      int64  // uncompressed size of a data block, at most MaxBlockBytes
 	BlockCacheBytes int64
 	Compression     string // "zstd", "s2" or "none"
 	// Size and age limits on sealed log entries that are retained for lagging members.
@@ -293,8 +303,12 @@ type S3 struct {
 	SSEKMSKeyID         string
 	PartBytes           int64 // part size for multipart uploads
 
+	// The remaining fields are no settings. Load derives them.
+
+	// IsEndpointFromAWS indicates that Endpoint comes from a variable of the AWS SDK.
+	IsEndpointFromAWS bool
 	// IgnoredEndpoint is a sentence that names the AWS variable which the user may expect to replace the
-	// empty Endpoint, or is empty. It is no setting; Load derives it.
+	// empty Endpoint, or is empty.
 	IgnoredEndpoint string
 }
 

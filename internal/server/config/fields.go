@@ -57,6 +57,8 @@ func identityFields(c *Config) []field {
 			help: "directory for the write-ahead log, segments and manifest"},
 		{key: "node.region", flag: "region", to: regionValue{&c.Node.Region},
 			help: "region of this node, such as eu-west; members in one region are assumed to be close to each other"},
+		{key: "node.core_dumps", to: boolValue{&c.Node.CoreDumps},
+			help: "allow a core dump after a crash; the dump contains the node's private keys, master keys and values"},
 		{key: "network.listen_addr", short: "SCRIBE_LISTEN_ADDR", flag: "listen",
 			to: addrValue{&c.Network.ListenAddr}, help: "address the HTTP API listens on"},
 		{key: "network.raft_addr", short: "SCRIBE_RAFT_ADDR", flag: "raft-listen",
@@ -66,6 +68,9 @@ func identityFields(c *Config) []field {
 		{key: "network.advertise_raft", to: advertiseValue{&c.Network.AdvertiseRaft},
 			help: "raft address advertised to other members; defaults to this node's address in " +
 				"cluster.initial, then to the listen address"},
+		{key: "network.allow_unprotected", flag: "allow-unprotected", to: boolValue{&c.Network.AllowUnprotected},
+			help: "start even if the HTTP or raft port listens beyond loopback without authentication, so that " +
+				"anyone who can reach the port controls the ledger"},
 		{key: "cluster.initial", short: "SCRIBE_INITIAL_CLUSTER", flag: "initial-cluster",
 			to:   peersValue{&c.Cluster.Initial},
 			help: "raft addresses of all initial members; must be the same on each of them"},
@@ -116,7 +121,8 @@ func tlsFields(c *TLS) []field {
 		{key: "tls.client_ca_file", flag: "tls-client-ca-file", to: pathValue(&c.ClientCAFile, "a PEM file"),
 			help: "CAs for client certificates; if set, every client must present a certificate from one of them"},
 		{key: "tls.close_expired_clients", to: boolValue{&c.CloseExpiredClients},
-			help: "close a client's connection when its certificate expires; otherwise, only new connections are rejected"},
+			help: "close a client's connection when its certificate expires; on by default if client_ca_file is set; " +
+				"false rejects only new connections"},
 		{key: "tls.min_version", to: choiceValue{&c.MinVersion, []string{"1.3", "1.2"}}, help: "minimum TLS version"},
 	}
 }
@@ -133,6 +139,7 @@ func accessFields(c *Access) []field {
 		{key: "access.admin_key_file", flag: "admin-key-file", to: pathValue(&c.AdminKeyFile, "a file"),
 			help: "file with the ledger's first access key, which is named admin; " +
 				"setting it turns on authentication permanently; must not be readable by other users"},
+		{key: "access.admin_key", to: secretValue{&c.AdminKey}, help: "the ledger's first access key, instead of admin_key_file; never logged"},
 		{key: "access.reserved_prefix", to: prefixValue{&c.ReservedPrefix},
 			help: "key prefix for the protected ledger's own entries, which clients cannot write"},
 		{key: "access.offline_grace", to: durationValue{&c.OfflineGrace, time.Second, 24 * time.Hour},
@@ -144,8 +151,8 @@ func accessFields(c *Access) []field {
 			help: "origins allowed to call the API from a browser; * allows any origin, but browsers then cannot use " +
 				"stored passwords or client certificates"},
 		{key: "access.allowed_hosts", to: hostsValue{&c.AllowedHosts},
-			help: "names accepted in the Host header while the ledger has no access keys, besides localhost, IP addresses and " +
-				"the node's own names; if empty, a node that listens beyond loopback accepts any name"},
+			help: "names accepted in the Host header while the node requires neither access keys nor client " +
+				"certificates, besides localhost, IP addresses and the node's own names"},
 		{key: "access.audit_file", to: pathValue(&c.AuditFile, "a file"),
 			help: "audit log file, in JSON lines; it records rejected requests, admin calls, and changes to access " +
 				"keys and membership; empty disables the audit log"},
@@ -246,8 +253,8 @@ func storageFields(c *Storage) []field {
 		{key: "storage.wal_append", to: choiceValue{&c.WALAppend, []string{"pwrite", "stores"}},
 			help: "write method of the write-ahead log; pwrite calls pwrite and fdatasync; " +
 				"stores writes to the memory-mapped file and calls msync"},
-		{key: "storage.block_bytes", to: cappedSizeValue{sizeValue{&c.BlockBytes, 1 << 10, MaxBlockBytes}, 1 << 20},
-			help: "uncompressed size of a segment's data blocks; a value between 64KiB and 1MiB is accepted but reduced to 64KiB"},
+		{key: "storage.block_bytes", to: sizeValue{&c.BlockBytes, 1 << 10, MaxBlockBytes},
+			help: "uncompressed size of a segment's data blocks"},
 		{key: "storage.block_cache_bytes", to: sizeValue{&c.BlockCacheBytes, 0, unbounded},
 			help: "size of the cache of decompressed blocks; 0 disables it"},
 		{key: "storage.compression", to: choiceValue{&c.Compression, []string{"zstd", "s2", "none"}},
@@ -307,8 +314,11 @@ func tierFields(c *Tier) []field {
 func storeFields(c *S3) []field {
 	return []field{
 		{key: "tier.s3.bucket", to: textValue{p: &c.Bucket, description: "the name of a bucket"}, help: "bucket for the s3 backend"},
-		{key: "tier.s3.region", to: textValue{p: &c.Region, description: "a region such as eu-central-1"}, help: "region of the bucket"},
-		{key: "tier.s3.endpoint", to: urlValue{&c.Endpoint}, help: "URL of the object store; empty means AWS"},
+		{key: "tier.s3.region", to: textValue{p: &c.Region, description: "a region such as eu-central-1"},
+			help: "region of the bucket; if neither region nor endpoint is set, AWS_REGION or AWS_DEFAULT_REGION applies"},
+		{key: "tier.s3.endpoint", to: urlValue{&c.Endpoint},
+			help: "URL of the object store; empty means AWS; if neither region nor endpoint is set, " +
+				"AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL applies"},
 		{key: "tier.s3.access_key_id", private: true, to: textValue{p: &c.AccessKeyID, description: "an access key id"},
 			help: "S3 access key ID; if it and the secret are empty, the AWS SDK's credential chain is used"},
 		{key: "tier.s3.secret_access_key", to: secretValue{&c.SecretAccessKey},
@@ -321,7 +331,7 @@ func storeFields(c *S3) []field {
 		{key: "tier.s3.prefix", to: objectPrefixValue{textValue{p: &c.Prefix, description: "a string"}},
 			help: "prefix for all object names"},
 		{key: "tier.s3.storage_class", to: textValue{p: &c.StorageClass, description: "a storage class such as STANDARD_IA"},
-			help: "storage class of uploaded segments; empty uses the bucket's default"},
+			help: "storage class of uploaded segments, other than GLACIER and DEEP_ARCHIVE; empty uses the bucket's default"},
 		{key: "tier.s3.object_lock", to: boolValue{&c.ObjectLock}, help: "request Object Lock retention on upload"},
 		{key: "tier.s3.object_lock_mode", to: choiceValue{&c.ObjectLockMode, []string{"governance", "compliance"}},
 			help: "Object Lock mode; compliance retention cannot be removed by any user"},

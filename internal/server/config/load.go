@@ -68,8 +68,8 @@ func load(args, environ []string, readFile func(string) ([]byte, error), validat
 		return Config{}, err
 	}
 	l.fitMemory()
-	c.Tier.S3.noteIgnoredEndpoint("tier.s3.endpoint", environ)
-	c.Erasure.S3.noteIgnoredEndpoint("erasure.s3.endpoint", environ)
+	l.applyAWSVariables("tier", &c.Tier.S3, environ)
+	l.applyAWSVariables("erasure", &c.Erasure.S3, environ)
 	given := l.fieldTexts()
 	for _, check := range []func(*loader) error{(*loader).readCredentials, validate} {
 		if c.Invalid == nil {

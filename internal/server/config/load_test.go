@@ -81,8 +81,6 @@ func sampleValues() map[string][2]string {
 		case sizeValue:
 			n := max(v.min, min(*v.p/2, v.max)) + 1
 			m[f.key] = [2]string{fmt.Sprint(n), fmt.Sprint(n)}
-		case cappedSizeValue:
-			m[f.key] = [2]string{fmt.Sprint(v.legacyMax), fmt.Sprint(v.legacyMax)}
 		case durationValue, optionalDuration, probeValue:
 			m[f.key] = [2]string{`"1501ms"`, "1501ms"}
 		case choiceValue:
@@ -183,8 +181,8 @@ func TestEveryFieldIsInTheTable(t *testing.T) {
 		}
 	}
 	// except Mode, File, Settings, Invalid, ContinueInArchive, RestoreCopies, AnyID and Memory's two fields,
-	// the five fields of Erasure.S3 that only the tier has, and IgnoredEndpoint of both buckets
-	if leaves := countLeaves(reflect.TypeOf(c)) - 9 - 5 - 2; leaves != count {
+	// the five fields of Erasure.S3 that only the tier has, and the two derived fields of both buckets
+	if leaves := countLeaves(reflect.TypeOf(c)) - 9 - 5 - 4; leaves != count {
 		t.Fatalf("Config has %d settings, the table %d", leaves, count)
 	}
 }
@@ -246,8 +244,8 @@ func TestInvalidConfigIsRejected(t *testing.T) {
 		{args: "--restore-from s3://", want: "--restore-from"},
 		{args: "--restore-from dir:", want: "--restore-from"},
 		{args: "--restore-from s3://key:hunter2@b/c", want: "--restore-from"},
-		{args: "--restore-from s3://b/p", environ: "SCRIBE_TIER_S3_PREFIX=q", want: "SCRIBE_TIER_S3_PREFIX: refers to a different store"},
-		{args: "--restore-from s3://b/p", environ: "SCRIBE_TIER_S3_BUCKET=b", want: "SCRIBE_TIER_S3_BUCKET: refers to a different store"},
+		{args: "--restore-from s3://b/p", environ: "SCRIBE_TIER_S3_PREFIX=q", want: "SCRIBE_TIER_S3_PREFIX: has no effect"},
+		{args: "--restore-from s3://b/p", environ: "SCRIBE_TIER_S3_BUCKET=b", want: "SCRIBE_TIER_S3_BUCKET: has no effect"},
 		{args: "--restore-from s3://b/p", environ: "SCRIBE_TIER_BACKEND=none", want: "SCRIBE_TIER_BACKEND: refers to a different store"},
 		{file: "[access]\ntrusted_proxies = \"10.0.0.0/33\"", want: "s.toml:2: access.trusted_proxies: invalid value \"10.0.0.0/33\""},
 		{file: "[access]\ntrusted_proxies = [\"proxy.example.com\"]", want: "it must be a list of addresses and networks"},
@@ -417,7 +415,9 @@ func TestExampleFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	for key := range l.byKey {
-		if _, ok := l.source[key]; !ok {
+		// This default depends on another setting, so a copy of the example must not fix it.
+		isComment := key == "tls.close_expired_clients" && strings.Contains(string(data), "\n#close_expired_clients = ")
+		if _, ok := l.source[key]; !ok && !isComment {
 			t.Errorf("the example leaves out %s", key)
 		}
 	}

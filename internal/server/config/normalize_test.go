@@ -42,7 +42,11 @@ func TestValuesAreNormalized(t *testing.T) {
 		{`archive.restore_from = "dir:~/cold"`, "tier.dir = /home/ann/cold"},
 		{`tier.s3.prefix = "~/a"`, "tier.s3.prefix = ~/a"},
 	} {
-		got, err := Load([]string{"--config", "s.toml"}, []string{"HOME=/home/ann"}, fileOf(c[0]))
+		environ := []string{"HOME=/home/ann"}
+		if strings.HasPrefix(c[0], "tier.s3.") {
+			environ = append(environ, "SCRIBE_TIER_BACKEND=s3", "SCRIBE_TIER_S3_BUCKET=archive")
+		}
+		got, err := Load([]string{"--config", "s.toml"}, environ, fileOf(c[0]))
 		if err != nil || !strings.Contains(got.String(), c[1]+"\n") {
 			t.Errorf("%q does not give %s: %v", c[0], c[1], err)
 		}

@@ -67,6 +67,8 @@ Flags override the environment, which overrides the file, which overrides the de
 - An unknown key, variable or flag, or an invalid value, makes the node exit with status 2 and a one-line error that
   names the source, the key and the expected value:
   'scribe.toml:5: limits.max_keybytes: unknown key; the closest match is limits.max_key_bytes'.
+- So does a [setting that would have no effect](#settings-that-need-others), and an
+  [unprotected port](security.md#unprotected-ports) beyond loopback.
 - 'scribe-node --check-config' validates the settings and the files and paths they refer to. It does not start the node,
   open ports or contact other machines.
 - 'scribe-node config print' prints every value and its origin as TOML. Secrets are never printed.
@@ -104,4 +106,23 @@ A file beyond one of these limits is rejected before it is parsed, with exit sta
 | Length of a key or table name | 256 bytes |
 | Keys, tables and arrays together | 1,000 |
 | Items in all lists, counted by their commas | 50,000 |
+
+## Settings that need others
+
+A node does not start if a setting names a place, a protection or a limit that it would not use. A setting at its
+default is always accepted, and so is one that only tunes a feature that is off, such as 'witness.timeout'.
+
+| setting | needs |
+|---|---|
+| 'tier.s3.bucket', 'prefix', 'object_lock', 'sse', 'storage_class' | 'tier.backend = "s3"' |
+| 'tier.s3.object_lock_mode', 'object_lock_retention' | 'tier.s3.object_lock' |
+| 'tier.dir', 'erasure.dir' | The backend 'dir' |
+| 'tier.policy.max_local_bytes' | Another backend than 'none' |
+| 'erasure.s3.bucket', 'prefix', 'sse' | 'erasure.backend = "s3"' |
+| 'erasure.master_key_probe' | A master key |
+| 'cluster.tls_cert_file', 'tls_key_file', 'tls_server_name' | Member certificates, and a value for 'cluster.tls' |
+| 'cluster.tls_ca_file' | Member certificates, 'cluster.join' or 'tls.cert_file' |
+| 'tls.min_version' | 'tls.cert_file' |
+| 'discovery.port' | Broadcast or multicast |
+| 'cluster.learner', 'archive.restore_keys_from', 'signing.last_checkpoint' | A ledger that exists already, or that the node joins or restores |
 `

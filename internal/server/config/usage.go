@@ -34,12 +34,12 @@ docs/reference/configuration.md lists them all.
 
 Examples:
   scribe-node
-  scribe-node --data-dir /var/lib/scribe --listen 0.0.0.0:8001
+  scribe-node --data-dir /var/lib/scribe --listen 0.0.0.0:8001 --admin-key-file admin-access.key
   scribe-node --config /etc/scribe.toml --check-config
   scribe-node config print --config /etc/scribe.toml
   scribe-node health --config /etc/scribe.toml
-  scribe-node --listen 10.0.0.1:8001 --tls-cert-file certs/node1.pem --tls-key-file certs/node1-key.pem
-  scribe-node --node-id 1 --initial-cluster 1=10.0.0.1:9001,2=10.0.0.2:9001,3=10.0.0.3:9001
+  scribe-node --tls-cert-file certs/node1.pem --tls-key-file certs/node1-key.pem
+  SCRIBE_CLUSTER_SECRET_FILE=ledger-secret scribe-node --node-id 1 --initial-cluster 1=10.0.0.1:9001,2=10.0.0.2:9001,3=10.0.0.3:9001
   SCRIBE_LOG_LEVEL=debug scribe-node --join 10.0.0.1:8001 --node-id 4
   SCRIBE_TIER_BACKEND=s3 SCRIBE_TIER_S3_BUCKET=archive scribe-node
   scribe-node --data-dir /var/lib/scribe --restore-from s3://archive/ledger
@@ -54,7 +54,7 @@ var flagGroups = []struct{ title, names string }{
 	{"Node", "data-dir listen raft-listen node-id region log-level"},
 	{"Cluster", "bootstrap join join-key-file initial-cluster initial-absent"},
 	{"Discovery", "seeds expect cluster-name"},
-	{"Access", "admin-key-file tls-cert-file tls-key-file tls-client-ca-file"},
+	{"Access", "admin-key-file tls-cert-file tls-key-file tls-client-ca-file allow-unprotected"},
 	{"Signing", "signing-key-file signing-origin last-checkpoint"},
 	{"Erasure", "master-key-file master-key-command"},
 	{"Archive", "restore-from restore-fetch read-only bucket"},

@@ -5,18 +5,20 @@ import (
 	"net"
 	"reflect"
 	"slices"
+	"time"
 )
 
 // validate rejects invalid combinations of settings.
 func (l *loader) validate() error {
-	return runChecks(l.checkCluster, l.checkAddrs, l.checkTLS, l.checkAccess, l.checkLimits, l.checkRaft, l.checkArchive,
-		l.checkDiscovery, l.checkTier, l.checkRegionTraffic, l.checkBucket, l.checkWitness, l.checkErasure)
+	return runChecks(l.checkCluster, l.checkAddrs, l.checkTLS, l.checkAccess, l.checkLimits, l.checkRaft,
+		l.checkTierLocation, l.checkArchive, l.checkDiscovery, l.checkTier, l.checkUploads, l.checkRegionTraffic, l.checkBucket,
+		l.checkWitness, l.checkErasure, l.checkIgnored)
 }
 
 // validateStore is like validate, but checks only the settings of the archive and the key store.
 func (l *loader) validateStore() error {
 	l.c.Cluster, l.c.Archive.RestoreFrom, l.c.Archive.RestoreFetch = Default().Cluster, "", false
-	return runChecks(l.checkArchive, l.checkTier, l.checkBucket, l.checkErasure)
+	return runChecks(l.checkArchive, l.checkTier, l.checkUploads, l.checkBucket, l.checkErasure)
 }
 
 // runChecks returns the error of the first check that fails.
@@ -40,6 +42,9 @@ func (l *loader) conflictError(problem string, keys ...string) error {
 	return &Error{Source: "defaults", Key: keys[0], Problem: problem}
 }
 
+// minReplaceAfter is how long a member must be silent before the others count it as down.
+const minReplaceAfter = 3 * time.Second
+
 func (l *loader) checkCluster() error {
 	c := &l.c.Cluster
 	switch {
@@ -55,6 +60,9 @@ func (l *loader) checkCluster() error {
 	case c.Learner && (c.Bootstrap || len(c.Initial) > 0):
 		return l.conflictError("an initial member must be a voter; use cluster.join to add a learner",
 			"cluster.learner", "cluster.bootstrap", "cluster.initial")
+	case c.ReplaceAfter > 0 && c.ReplaceAfter < minReplaceAfter:
+		return l.conflictError("is shorter than the time in which a failure is detected; use at least 3s, or 0 to disable "+
+			"replacement", "cluster.replace_after")
 	}
 	for _, id := range c.InitialAbsent {
 		switch {
@@ -101,6 +109,9 @@ func (l *loader) checkTLS() error {
 	if secretAlone && c.TLS == "off" {
 		c.TLS = "require" // authentication by secret requires TLS
 	}
+	if _, isSet := l.source["tls.close_expired_clients"]; !isSet {
+		t.CloseExpiredClients = t.ClientCAFile != ""
+	}
 	switch {
 	case c.Secret != "" && c.SecretFile != "":
 		return l.conflictError("and cluster.secret are both set; set only one of them", "cluster.secret_file")
@@ -129,8 +140,10 @@ func (l *loader) checkAccess() error {
 		return l.conflictError("and cluster.join_key are both set; set only one of them", "cluster.join_key_file")
 	case c.Join == "" && (c.JoinKey != "" || c.JoinKeyFile != ""):
 		return l.conflictError("requires cluster.join", "cluster.join_key_file", "cluster.join_key")
-	case l.c.Access.AdminKeyFile != "" && l.c.Archive.ReadOnly:
-		return l.conflictError("a read-only node cannot protect a ledger; remove this setting", "access.admin_key_file")
+	case l.c.Access.AdminKeyFile != "" && l.c.Access.AdminKey != "":
+		return l.conflictError("and access.admin_key are both set; set only one of them", "access.admin_key_file")
+	case l.c.Access.HasAdminKey() && l.c.Archive.ReadOnly:
+		return l.conflictError("a read-only node cannot protect a ledger; remove this setting", "access.admin_key_file", "access.admin_key")
 	case !reflect.ValueOf(l.c.Signing).IsZero() && l.c.Archive.ReadOnly:
 		return l.conflictError("a read-only node does not sign checkpoints; remove this setting",
 			"signing.key_file", "signing.origin", "signing.last_checkpoint", "signing.holders", "signing.wrap_key")
@@ -179,6 +192,9 @@ func (l *loader) checkS3(section, backend string, s *S3) error {
 		return l.conflictError("backend s3 needs "+s3+"bucket", section+".backend", s3+"bucket")
 	case backend == "s3" && s.Region == "":
 		return l.conflictError("backend s3 needs a region; use us-east-1 for a store without regions", s3+"region")
+	case backend == "s3" && s.Endpoint != "" && !isValidURL(s.Endpoint):
+		// Only an AWS variable gets here, because a setting is validated when it is parsed.
+		return l.conflictError("must be "+urlValue{}.describeValid()+"; correct it, or set "+s3+"endpoint or "+s3+"region", s3+"endpoint")
 	case s.AccessKeyID != "" && s.SecretAccessKey == "":
 		return l.conflictError("requires "+s3+"secret_access_key", s3+"access_key_id", s3+"access_key_id_file")
 	case s.AccessKeyID == "" && s.SecretAccessKey != "":

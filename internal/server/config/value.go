@@ -244,19 +244,6 @@ func (v sizeValue) describeValid() string {
 		FormatSize(v.min), FormatSize(v.max))
 }
 
-// cappedSizeValue is a size whose maximum has been lowered. For compatibility, values up to
-// legacyMax are still accepted and stored unchanged; the node uses max instead and logs the
-// substitution.
-type cappedSizeValue struct {
-	sizeValue
-	legacyMax int64
-}
-
-func (v cappedSizeValue) setText(s string) bool {
-	v.max = v.legacyMax
-	return v.sizeValue.setText(s)
-}
-
 type durationValue struct {
 	p        *time.Duration
 	min, max time.Duration

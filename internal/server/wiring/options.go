@@ -27,7 +27,7 @@ func NodeOptions(fsys vfs.FS, c config.Config) node.Options {
 		Heartbeat:        c.Raft.Heartbeat,
 		WAL:              wal.Options{FileBytes: c.Storage.WALFileBytes, Method: wal.ByPwrite},
 		Ledger: ledger.Options{SealBytes: c.Storage.SealBytes, SealAge: c.Storage.SealAge,
-			BlockCacheBytes: OrNone(c.Storage.BlockCacheBytes), BlockBytes: int(min(c.Storage.BlockBytes, config.MaxBlockBytes)),
+			BlockCacheBytes: OrNone(c.Storage.BlockCacheBytes), BlockBytes: int(c.Storage.BlockBytes),
 			CompactFanIn: c.Storage.CompactFanIn, CompactMaxBytes: c.Storage.CompactMaxBytes,
 			CompactBytesPerSecond: OrNone(c.Storage.CompactBytesPerSecond)},
 		KeepLogBytes: OrNone(c.Storage.KeepLogBytes), KeepLogAge: OrNone(c.Storage.KeepLogAge),

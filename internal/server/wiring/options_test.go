@@ -58,11 +58,9 @@ func TestScrubInterval(t *testing.T) {
 	}
 }
 
-// TestBlockBytes checks that the configuration and the segment writer agree on the limit. Larger
-// values that were once valid are still accepted and are clamped.
+// TestBlockBytes checks that the configuration and the segment writer agree on the limit.
 func TestBlockBytes(t *testing.T) {
-	for text, want := range map[string]int{"": sstable.DefaultBlockBytes, "1KiB": 1 << 10, "64KiB": sstable.MaxBlockBytes,
-		"65KiB": sstable.MaxBlockBytes, "1MiB": sstable.MaxBlockBytes} {
+	for text, want := range map[string]int{"": sstable.DefaultBlockBytes, "1KiB": 1 << 10, "64KiB": sstable.MaxBlockBytes} {
 		var env []string
 		if text != "" {
 			env = []string{"SCRIBE_STORAGE_BLOCK_BYTES=" + text}
@@ -75,8 +73,8 @@ func TestBlockBytes(t *testing.T) {
 			t.Errorf("block_bytes %q gives blocks of %d, want %d", text, got, want)
 		}
 	}
-	if _, err := config.Load(nil, []string{"SCRIBE_STORAGE_BLOCK_BYTES=1025KiB"}, nil); err == nil ||
+	if _, err := config.Load(nil, []string{"SCRIBE_STORAGE_BLOCK_BYTES=65KiB"}, nil); err == nil ||
 		!strings.Contains(err.Error(), "from 1KiB to 64KiB") {
-		t.Errorf("value above the historical limit: %v", err)
+		t.Errorf("value above the limit: %v", err)
 	}
 }

@@ -80,16 +80,17 @@ func testDiscovery(t *testing.T, machines ...*machine) {
 		host(t, `nsenter -n -t $1 ip link add port$3 up master switch type veth peer name lan netns $2
 			nsenter -n -t $2 sh -ec "ip address add 192.0.2.$3/24 broadcast + dev lan; ip link set lan up"`, first.pid, m.pid, strconv.Itoa(i+1))
 		m.run("dpkg -i /dist/1/*.deb; printf '%064d' 1 > /root/cluster.secret")
+		m.run("umask 077; echo scribe_" + strings.Repeat("a", 52) + " > /root/admin.key")
 		m.follow("docs/getting-started/install.md", "member", "/root")
 	}
 	for _, m := range machines {
 		m.await(show + "StatusText | grep ^node")
 	}
-	first.run("scribe put k v")
+	first.run("scribe put k v --access-key-file /root/admin.key")
 	for _, m := range machines {
-		m.run("scribe verify k; systemctl reload scribe")
+		m.run("scribe verify k --access-key-file /root/admin.key; systemctl reload scribe")
 	}
-	t.Log(first.run("scribe members"))
+	t.Log(first.run("scribe members --access-key-file /root/admin.key"))
 }
 
 func testFullDisk(m *machine) {

@@ -15,10 +15,10 @@ func TestIgnoredAWSEndpointIsReported(t *testing.T) {
 	// As a web proxy, this server keeps the requests for AWS on this machine. It is also a store that fails.
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
 	defer server.Close()
-	base := []string{"HTTPS_PROXY=" + server.URL, "NO_PROXY=127.0.0.1", "SCRIBE_TIER_S3_PATH_STYLE=true",
+	base := []string{"HTTPS_PROXY=" + server.URL, "NO_PROXY=127.0.0.1", "SCRIBE_TIER_S3_PATH_STYLE=true", "SCRIBE_TIER_S3_REGION=us-east-1",
 		"SCRIBE_TIER_S3_ACCESS_KEY_ID=id", "SCRIBE_TIER_S3_SECRET_ACCESS_KEY=secret"}
 	bucket := []string{"SCRIBE_TIER_BACKEND=s3", "SCRIBE_TIER_S3_BUCKET=ledger"}
-	const remedy = " is ignored, so requests for the bucket go to AWS; to use another endpoint, set "
+	const remedy = " is ignored because tier.s3.region is set, so requests for the bucket go to AWS; to use another endpoint, set "
 
 	for _, c := range []struct {
 		env  []string
@@ -55,9 +55,10 @@ func TestIgnoredAWSEndpointIsReported(t *testing.T) {
 	}
 
 	// Only a store that is a bucket is affected, and the key store has a setting of its own.
-	env := []string{"AWS_ENDPOINT_URL=" + server.URL, e2e.NewMasterKeyFile(t).Env(), "SCRIBE_ERASURE_BACKEND=s3", "SCRIBE_ERASURE_S3_BUCKET=keys"}
+	env := []string{"AWS_ENDPOINT_URL=" + server.URL, e2e.NewMasterKeyFile(t).Env(), "SCRIBE_ERASURE_BACKEND=s3", "SCRIBE_ERASURE_S3_BUCKET=keys",
+		"SCRIBE_ERASURE_S3_REGION=us-east-1"}
 	_, _, stderr := e2e.Run(t, env, "scribe-node", "--check-config", "--data-dir", t.TempDir())
-	if !strings.Contains(stderr, remedy+"erasure.s3.endpoint") || strings.Contains(stderr, "tier.s3.endpoint") {
+	if !strings.Contains(stderr, "set erasure.s3.endpoint") || strings.Contains(stderr, "tier.s3.endpoint") {
 		t.Errorf("with a key store in a bucket, the check of the configuration is:\n%s", stderr)
 	}
 }

@@ -102,7 +102,7 @@ func inNamespace(name string, open func() error) error {
 // start runs a node with the same settings as all others. ip netns exec gives it a private mount
 // namespace.
 func (h *lanHost) start(t *testing.T, env ...string) {
-	h.Process = e2e.Launch(t, e2e.Options{Dir: h.data, Args: []string{"--listen", "0.0.0.0:8001", "--raft-listen", "0.0.0.0:9001"},
+	h.Process = e2e.Launch(t, e2e.Options{Dir: h.data, Args: []string{"--listen", "0.0.0.0:8001", "--raft-listen", "0.0.0.0:9001", "--allow-unprotected"},
 		Wrap: []string{"ip", "netns", "exec", h.name, "sh", "-c", `mount --bind "$0" /etc/resolv.conf && exec "$@"`, h.resolvConf},
 		Env:  append([]string{sharedSecret, expectThree}, env...)})
 }
