@@ -1,6 +1,6 @@
 # Three nodes, an S3 server, Prometheus and Grafana on one machine, for evaluation.
 # See docs/operations/containers.md.
-# The ledger has no access keys and no client TLS, so ports are published on loopback only.
+# The ledger has access keys but no client TLS, so ports are published on loopback only.
 name: scribe
 
 x-service: &service
@@ -24,6 +24,9 @@ x-node: &node
 
 x-settings: &settings
   SCRIBE_NETWORK_RAFT_ADDR: 0.0.0.0:9001
+  SCRIBE_NETWORK_ALLOW_UNPROTECTED: ${ALLOW_UNPROTECTED:-false}
+  SCRIBE_ACCESS_ADMIN_KEY: ${ADMIN_KEY?run deploy/compose/secrets.sh first. For an existing ledger, either add ADMIN_KEY to .env, from scribe key new, or add ALLOW_UNPROTECTED=true and an empty ADMIN_KEY}
+  SCRIBE_KEY: ${ADMIN_KEY:-}
   SCRIBE_CLUSTER_NAME: scribe
   SCRIBE_CLUSTER_EXPECT: "3"
   SCRIBE_CLUSTER_SECRET: ${CLUSTER_SECRET:?run deploy/compose/secrets.sh first}
@@ -83,6 +86,10 @@ services:
   prometheus:
     <<: *service
     image: docker.io/prom/prometheus:v3.5.0
+    # Prometheus reads an access key only from a file.
+    entrypoint: [sh, -c, 'umask 077 && echo "$$ACCESS_KEY" >/tmp/access.key && exec prometheus --config.file /etc/prometheus/prometheus.yml --storage.tsdb.path /prometheus']
+    environment:
+      ACCESS_KEY: ${ADMIN_KEY:-}
     ports: ["127.0.0.1:9090:9090"]
     volumes:
       - prometheus:/prometheus

@@ -7,5 +7,7 @@ rule_files: [alerts.yml]
 scrape_configs:
   - job_name: scribe
     metrics_path: /metrics/prometheus
+    authorization:
+      credentials_file: /tmp/access.key
     static_configs:
       - targets: ["node1:8001", "node2:8001", "node3:8001"]

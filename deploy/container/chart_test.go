@@ -9,15 +9,38 @@ import (
 	"flag"
 	"fmt"
 	"os/exec"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 var olderChart = flag.String("older", "", "the directory of the previous release's chart")
+
+const allowUnprotected = "settings.network.allow_unprotected=true"
+
+func TestChartProtectsOnlyNewLedgers(t *testing.T) {
+	const adminKey, choices = "SCRIBE_ACCESS_ADMIN_KEY_FILE", "secrets.adminKey.*network.allow_unprotected"
+	for flags, want := range map[string]string{
+		"":                                      adminKey,
+		"--is-upgrade":                          choices,
+		"--set secrets.cluster=a":               choices,
+		"--is-upgrade --set secrets.adminKey=a": adminKey,
+		"--is-upgrade --set settings.tls.client_ca_file=a":                         "SCRIBE_TLS_CLIENT_CA_FILE",
+		"--is-upgrade --set settings.access.allowed_hosts=own," + allowUnprotected: `"scribe,scribe.ledger,scribe.ledger.svc,.*,own"`,
+		"--set " + allowUnprotected:                                                "SCRIBE_ACCESS_ALLOWED_HOSTS",
+	} {
+		out, _ := exec.Command("helm", strings.Fields("template scribe ../helm/scribe -n ledger "+flags)...).CombinedOutput()
+		hasKey := strings.Contains(string(out), adminKey)
+		if !regexp.MustCompile(want).Match(out) || hasKey != (want == adminKey) {
+			t.Errorf("%s: expected %s in:\n%s", flags, want, out)
+		}
+	}
+}
 
 func TestChartRejectsInvalidValues(t *testing.T) {
 	for value, named := range map[string]string{
@@ -34,6 +57,7 @@ func TestChartRejectsInvalidValues(t *testing.T) {
 		"backup.fsckStateFile=erasures.ndjson":                 "fsckStateFile",
 		"backup.secrets.accessKey=a":                           "set backup.destination",
 		"backup.secrets.replayKey=a":                           "set backup.destination",
+		"backup.destination=s3://a":                            "set backup.secrets.accessKey",
 		"backup.destination=s3://a,secrets.adminKey=a":         "set backup.secrets.accessKey",
 		"backup.destination=s3://a,backup.secrets.accessKey=a": "requires secrets.tls",
 		"backup.destination=s3://a,secrets.s3=a":               "set backup.secrets.s3",
@@ -56,7 +80,7 @@ func TestChartRejectsInvalidValues(t *testing.T) {
 
 func TestChartNamesFsckState(t *testing.T) {
 	for value, want := range map[string]string{"null": "fsck.state", "fsck-2.state": "fsck-2.state"} {
-		out, err := output(exec.Command("helm", "template", "../helm/scribe", "--set", "backup.destination=s3://a,backup.fsckStateFile="+value))
+		out, err := output(exec.Command("helm", "template", "../helm/scribe", "--set", allowUnprotected+",backup.destination=s3://a,backup.fsckStateFile="+value))
 		if err != nil || !strings.Contains(out, "--incremental, /var/lib/scribe/"+want+"]") {
 			t.Errorf("%s: %v\n%s", value, err, out)
 		}
@@ -68,6 +92,7 @@ func TestChart(t *testing.T) {
 	t.Run("secret", testSecretStays)
 	t.Run("upgrade", testUpgrade)
 	t.Run("production", testProduction)
+	t.Run("default", testDefaultLedger)
 	t.Run("open", testOpenLedger)
 	t.Run("protected", testProtectedLedger)
 }
@@ -75,7 +100,7 @@ func TestChart(t *testing.T) {
 func testSecretStays(t *testing.T) {
 	k := kubernetes{t}
 	k.install("a", "")
-	first := string(k.secret("a-scribe")["secret"])
+	first, adminKey := string(k.secret("a-scribe")["secret"]), string(k.secret("a-scribe-admin")["admin.key"])
 	k.install("a", `{spread: preferred, networkPolicy: false, serviceAccountName: a, priorityClassName: a, imagePullSecrets: [{name: a}],
   nodeSelector: {a: b}, tolerations: [{operator: Exists}], podAnnotations: {a: b}, extraEnv: [{name: A, value: b}],
   extraVolumes: [{name: a, emptyDir: {}}], extraVolumeMounts: [{name: a, mountPath: /a}]}`)
@@ -83,6 +108,9 @@ func testSecretStays(t *testing.T) {
 	k.install("a", "storage: {className: fast}")
 	if last := string(k.secret("a-scribe")["secret"]); len(first) != 64 || last != first {
 		t.Errorf("the secret was %q, and is %q", first, last)
+	}
+	if _, err := access.HashSecret(adminKey); err != nil || string(k.secret("a-scribe-admin")["admin.key"]) != adminKey {
+		t.Errorf("the admin key is invalid or has changed: %v", err)
 	}
 }
 
@@ -92,7 +120,7 @@ func testUpgrade(t *testing.T) {
 	k := kubernetes{t}
 	const values = `
 secrets: {tls: tls, s3: s3}
-settings: {erasure: {backend: s3, s3: {bucket: keys}}}
+settings: {network: {allow_unprotected: true}, erasure: {backend: s3, s3: {bucket: keys}}}
 extraEnv: [{name: SCRIBE_ERASURE_MASTER_KEY_FILE, value: /master/master.key}]
 extraVolumes: [{name: master-key, secret: {secretName: master}}]
 extraVolumeMounts: [{name: master-key, mountPath: /master}]
@@ -102,10 +130,15 @@ podLabels: {team: payments}
 backup: {destination: "s3://backup", secrets: {s3: backup}}
 expiry: {secrets: {accessKey: expiry}}
 auditor: {verifierKey: a+01234567+a}`
-	sh(t, `echo "$2" | helm install old "$1" -f -; helm upgrade old ../helm/scribe --reuse-values`, *olderChart, values)
-	if generation := sh(t, `kubectl get statefulset old-scribe -o 'jsonpath={.metadata.generation}'`); generation != "1" {
-		t.Errorf("the upgrade restarts the pods: generation %s", generation)
+	sh(t, `echo "$2" | helm install old "$1" -f -`, *olderChart, strings.Replace(values, "network: {allow_unprotected: true}, ", "", 1))
+	_, err := output(exec.Command("helm", "upgrade", "old", "../helm/scribe", "--reuse-values"))
+	if err == nil || !strings.Contains(err.Error(), allowUnprotected) {
+		t.Errorf("the upgrade of an unprotected ledger: %v", err)
 	}
+	if generation := sh(t, `kubectl get statefulset old-scribe -o 'jsonpath={.metadata.generation}'`); generation != "1" {
+		t.Errorf("the failed upgrade restarts the pods: generation %s", generation)
+	}
+	sh(t, `helm upgrade old ../helm/scribe --reuse-values --set $1`, allowUnprotected)
 	reused := sh(t, `echo "$1" | helm upgrade old ../helm/scribe --reuse-values -f - >&2; helm get manifest old`, added)
 	k.install("old", values+added)
 	if fresh := sh(t, `helm get manifest old`); reused != fresh {
@@ -119,12 +152,23 @@ auditor: {verifierKey: a+01234567+a, endpoint: "https://a", `+own+`, sidecars: [
   securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}}]}`)
 }
 
+func testDefaultLedger(t *testing.T) {
+	k, e := kubernetes{t}, newEngine(t)
+	k.scale(e, "scribe-default", "", 3)
+	pod := e.folders[0]
+	pod.must("scribe status")
+	if status := sh(t, `curl --silent -o /dev/null -w '%{http_code}' "http://$1:8001/v1/kv/k"`, pod.ip); status != "401" {
+		t.Errorf("an anonymous read gets %s", status)
+	}
+}
+
 // testOpenLedger starts with one pod and scales to three. A pod loses its volume, the ledger is
 // backed up, and then it gets TLS and an access key.
 func testOpenLedger(t *testing.T) {
 	k, e := kubernetes{t}, newEngine(t)
-	k.scale(e, "scribe-open", "", 1)
-	k.scale(e, "scribe-open", "", 3)
+	const open = "\nsettings: {network: {allow_unprotected: true}}\n"
+	k.scale(e, "scribe-open", open, 1)
+	k.scale(e, "scribe-open", open, 3)
 	lost := e.folders[0]
 	id := lost.member().ID
 	lost.stop(syscall.SIGTERM)
@@ -133,7 +177,7 @@ func testOpenLedger(t *testing.T) {
 	lost.start()
 	e.awaitLedger()
 	k.startS3()
-	k.install("scribe-open", `backup: {destination: "s3://scribe/backup", secrets: {s3: s3}, s3: {endpoint: "http://s3:7070", path_style: true}}`)
+	k.install("scribe-open", open+`backup: {destination: "s3://scribe/backup", secrets: {s3: s3}, s3: {endpoint: "http://s3:7070", path_style: true}}`)
 	k.mustRunJob(e, "scribe-open-backup", "")
 	k.makeKeys(e, "scribe-open")
 	k.scale(e, "scribe-open", "\nsecrets: {tls: tls, adminKey: admin}", 3)

@@ -22,6 +22,11 @@ func TestImageAlone(t *testing.T) {
 	f := e.add("alone")
 	f.probe = []string{"scribe-node", "health"}
 	data := f.volume("/var/lib/scribe")
+	f.connect()
+	if _, err := output(f.command(e.Entrypoint...)); err == nil || !strings.Contains(err.Error(), "network.allow_unprotected") {
+		t.Errorf("without settings: %v", err)
+	}
+	f.env = []string{"SCRIBE_NETWORK_ALLOW_UNPROTECTED=true"}
 	f.start()
 	testkit.AwaitSuccess(t, f.ready)
 	t.Log(f.must("scribe-node --version"), f.must("scribe-node health"))

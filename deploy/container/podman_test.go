@@ -75,7 +75,7 @@ func (p podman) await(line string, names ...string) {
 
 func TestPodmanAlone(t *testing.T) {
 	p := startPodman(t)
-	p.run("alone")
+	p.run("alone", "SCRIBE_NETWORK_ALLOW_UNPROTECTED=true")
 	p.await("scribe-node health ready", "alone")
 	ip := p.must("inspect --format {{.NetworkSettings.Networks." + privateNetwork + ".IPAddress}} alone")
 	sh(t, `curl --fail --silent --show-error --request PUT --data hello "http://$1:8001/v1/kv/greeting"`, ip)
@@ -84,7 +84,7 @@ func TestPodmanAlone(t *testing.T) {
 		t.Errorf("the node exited with %s", code)
 	}
 	p.must("rm alone")
-	p.run("alone")
+	p.run("alone", "SCRIBE_NETWORK_ALLOW_UNPROTECTED=true")
 	p.await("scribe verify greeting", "alone")
 }
 

@@ -5,10 +5,13 @@ package container
 import (
 	"io/fs"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
@@ -39,12 +42,16 @@ func TestSettingsAreAccepted(t *testing.T) {
 	placeholder := regexp.MustCompile(`{{.*?}}|\${.*?}|\$\(.*?\)`)
 	for _, file := range []string{"../compose/compose.yaml", "../helm/scribe/templates/_environment.tpl"} {
 		text := strings.ReplaceAll(read(t, file), "{{ .Values.replicas }}", "3")
+		text = strings.ReplaceAll(text, "${ALLOW_UNPROTECTED:-false}", "false")
 		var environ []string
 		for _, m := range regexp.MustCompile(`(?m)^ *(SCRIBE_\w+): (.+)$`).FindAllStringSubmatch(text, -1) {
 			environ = append(environ, m[1]+"="+strings.Trim(placeholder.ReplaceAllString(m[2], strings.Repeat("x", 40)), `"`))
 		}
 		if all := strings.Count(text, "SCRIBE_"); len(environ) != all {
 			t.Errorf("%s: %d of %d variables were understood", file, len(environ), all)
+		}
+		if strings.Contains(text, "SCRIBE_ERASURE_S3_") { // the chart demands these with secrets.keyStore
+			environ = append(environ, "SCRIBE_ERASURE_BACKEND=s3", "SCRIBE_ERASURE_S3_BUCKET=keys")
 		}
 		// The last value of a variable wins, so try each line in last position.
 		for _, last := range environ {
@@ -55,7 +62,29 @@ func TestSettingsAreAccepted(t *testing.T) {
 			if !c.Seeks() || c.Cluster.Expect != 3 || !strings.HasPrefix(c.Node.DataDir, "/var/lib/scribe/") {
 				t.Fatalf("%s forms no ledger of three on its volumes:\n%s", file, c)
 			}
+			if !c.Access.HasAdminKey() || c.Network.AllowUnprotected {
+				t.Fatalf("%s forms an unprotected ledger:\n%s", file, c)
+			}
 		}
+	}
+}
+
+func TestComposeSecrets(t *testing.T) {
+	dir := t.TempDir()
+	script, env := filepath.Join(dir, "secrets.sh"), filepath.Join(dir, ".env")
+	testkit.NoError(t, os.WriteFile(script, []byte(read(t, "../compose/secrets.sh")), 0o600))
+	for range 2 {
+		testkit.NoError(t, exec.Command("sh", script).Run())
+	}
+	older, key, _ := strings.Cut(read(t, env), "ADMIN_KEY=")
+	if _, err := access.HashSecret(key); err != nil {
+		t.Errorf("the admin key of a new installation: %v", err)
+	}
+
+	testkit.NoError(t, os.WriteFile(env, []byte(older), 0o600))
+	out, err := exec.Command("sh", script).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "ALLOW_UNPROTECTED=true") || read(t, env) != older {
+		t.Errorf("an installation without an admin key: %v, %s", err, out)
 	}
 }
 

@@ -35,7 +35,9 @@ secrets:
   cluster: ""
   # Has tls.crt, tls.key and ca.crt, and enables TLS for clients. Members use the cluster secret.
   tls: ""
-  # Has admin.key, from `scribe key new`. Every request then requires an access key.
+  # Has admin.key, from `scribe key new`. Every request requires an access key. If empty, a new
+  # installation generates the Secret RELEASE-admin, unless settings.network.allow_unprotected is true.
+  # An upgrade never generates one. Tools that use `helm template` must set one of the two.
   adminKey: ""
   # Has access_key_id and secret_access_key. If empty, the AWS SDK finds the credentials, for
   # example from a service account role.
@@ -79,7 +81,7 @@ backup:
   s3: {}
   secrets:
     # Has backup.key, an access key with the backup role, or with the admin role below feature
-    # level 8. Required with secrets.adminKey.
+    # level 8. Required if the ledger has access keys.
     accessKey: ""
     # Has admin.key, for the job that replays erasures after a restore, which the backup role cannot
     # do. The nightly job does not mount it. If empty, the replay uses backup.key.
@@ -124,7 +126,7 @@ auditor:
   answersClaim: ""
   secrets:
     # Has audit.key, an access key with the confirmer role, or with the reader role below feature
-    # level 8. Required with secrets.adminKey.
+    # level 8. Required if the ledger has access keys.
     accessKey: ""
     # Has auditor.private, from `scribe audit keygen`. If empty, the auditor confirms nothing.
     cosignKey: ""

@@ -62,7 +62,9 @@ spec:
 {{- define "scribe.client.pod" -}}
 {{- $all := .root.Values }}
 {{- $accessKey := (.values.secrets).accessKey }}
-{{- if and $all.secrets.adminKey (not $accessKey) }}
+{{- /* A client with an endpoint of its own may be for another ledger than this release's. */}}
+{{- $hasAccessKeys := or $all.secrets.adminKey (and (not .values.endpoint) (include "scribe.adminSecret" .root)) }}
+{{- if and $hasAccessKeys (not $accessKey) }}
   {{- fail (print "the ledger has access keys; set " .role ".secrets.accessKey to a Secret that has " .keyFile) }}
 {{- else if and $accessKey (not $all.secrets.tls) (not .values.endpoint) }}
   {{- fail (print .role ".secrets.accessKey requires secrets.tls, because scribe does not send an access key unencrypted") }}

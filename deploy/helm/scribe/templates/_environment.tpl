@@ -16,7 +16,7 @@ SCRIBE_TLS_KEY_FILE: /etc/scribe/tls/tls.key
 SCRIBE_ENDPOINT: https://$(POD_NAME).{{ $domain }}:8001
 SCRIBE_CA_FILE: /etc/scribe/tls/ca.crt
 {{- end }}
-{{- if .Values.secrets.adminKey }}
+{{- if include "scribe.adminSecret" . }}
 SCRIBE_ACCESS_ADMIN_KEY_FILE: /etc/scribe/admin/admin.key
 SCRIBE_KEY_FROM: /etc/scribe/admin/admin.key
 {{- end }}

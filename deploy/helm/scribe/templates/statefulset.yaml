@@ -1,13 +1,18 @@
 {{- include "scribe.checkKeyStore" . }}
 {{- $name := include "scribe.name" . }}
 {{- $given := .Values.secrets }}
-{{- $secrets := dict "cluster" (default $name $given.cluster) "tls" $given.tls "admin" $given.adminKey "s3" $given.s3 "master-key" $given.masterKey "key-store" $given.keyStore "signing-key" $given.signingKey }}
+{{- $secrets := dict "cluster" (default $name $given.cluster) "tls" $given.tls "admin" (include "scribe.adminSecret" .) "s3" $given.s3 "master-key" $given.masterKey "key-store" $given.keyStore "signing-key" $given.signingKey }}
 {{- $environment := include "scribe.environment" . | fromYaml }}
 {{- range $variable, $value := include "scribe.settings" (dict "prefix" "SCRIBE" "table" .Values.settings) | fromYaml }}
   {{- if and (hasKey $environment $variable) (ne (get $environment $variable) $value) }}
     {{- fail (print "the chart sets " $variable " itself; remove it from settings") }}
   {{- end }}
   {{- $_ := set $environment $variable $value }}
+{{- end }}
+{{- if include "scribe.allowsUnprotected" . }}
+  {{- /* Without access keys, a node serves only the host names that it knows. */}}
+  {{- $hosts := list (include "scribe.hostNames" .) (get $environment "SCRIBE_ACCESS_ALLOWED_HOSTS") }}
+  {{- $_ := set $environment "SCRIBE_ACCESS_ALLOWED_HOSTS" (compact $hosts | join ",") }}
 {{- end -}}
 apiVersion: apps/v1
 kind: StatefulSet
