@@ -46,6 +46,9 @@ func TestAmbiguousFilesNeedAFlag(t *testing.T) {
 	headerAt := func(line int, keys string) []reading {
 		return []reading{{fmt.Sprint("--header-line ", line), ReadOptions{HeaderLine: line}, keys}}
 	}
+	title := func(line int, below, all string) []reading {
+		return slices.Concat(headerAt(line, below), headerAt(1, all))
+	}
 	tableAbove := func(line int, above, all string) []reading {
 		return []reading{{fmt.Sprint("--last-line ", line-1), ReadOptions{LastLine: line - 1}, above},
 			{fmt.Sprint("--keep-lines ", line), ReadOptions{KeepLines: lines(line, line)}, all}}
@@ -62,6 +65,10 @@ func TestAmbiguousFilesNeedAFlag(t *testing.T) {
 		"quote in first column": {"t,id\n\"Best,1\n12\",2\n", "{id}", 2, quotes("1 2", "2")},
 		"quote in header":       {"id,\"t\n1,12\"\n2,x\n", "{id}", 1, quotes("1 2", "2")},
 		"quote ends elsewhere":  {"id\tt\tp\n1\t\"a\tx\n2\tb\t12\"\n", "{id}", 2, quotes("1 2", "")[:1]},
+		"spaces in the rows":    {"id,t\na, ok\nb,\"Rent\nc, Pipe 5\"\n", "{id}", 3, quotes("a b c", "a b")},
+		"spaces in the cell":    {"id,n,t\na,20,\"Rent\nb, 40, Pipe 5\"\n", "{id}", 2, quotes("a b", "a")},
+		"spaces, two columns":   {"id,t\n1,\"Rent\n2, Water\n3, Pipe 5\"\n", "{id}", 2, quotes("1 2 3", "1")},
+		"one irregular row":     {"id,t,p\n1,\"Best of, one,20\n2,x,30\n3,12\",40\n", "{id}", 2, quotes("", "1")[1:]},
 		"ditto marks":           {"id;t\n1;x\n2;\"\n3;\"\n", "{id}", 3, quotes("1 2 3", "1 2")},
 
 		"statement": {"Account;12345\nDate;2026-04-01\n\nDate;Amount\n2026-03-01;12,50\n2026-03-02;-3,00\n",
@@ -70,6 +77,13 @@ func TestAmbiguousFilesNeedAFlag(t *testing.T) {
 		"narrow preamble":        {"Date;2026-04-01\nNo;Date;Sum\n1;2026-03-01;5\n", "{Date}", 2, headerAt(2, "2026-03-01")},
 		"title is a column name": {"Date\nDate;Amount\n2026-03-01;5\n", "{Date}", 2, headerAt(2, "2026-03-01")},
 
+		"wide title":          {"Account,DE0212,EUR\nDate,Payee,Memo\n2026-01-02,Acme,rent\n", "{#}", 1, title(2, "1", "1 2")},
+		"title with a blank":  {"Statement;March;\nDate;Memo;Amount\n01.02.2026;a;5,00\n", "{#}", 1, title(2, "1", "1 2")},
+		"title with a comma":  {"Smith, John\nDate;Memo;Amount, EUR\n01.02.2026;a;5,00\n", "{#}", 1, headerAt(1, "1 2")},
+		"title of two lines":  {"Banque;Coop\nClient;Ann\n\nJour;Somme due\n2026-03-01;5\n", "{#}", 1, title(4, "1", "1 2 3")},
+		"title of one column": {"Orders\nid\n1\n2\n3\n4\n", "{#}", 1, title(2, "1 2 3 4", "1 2 3 4 5")},
+
+		"joined, other case": {"Name,Value\nfoo,1\nname,value\nbar,2\n", "{Name}", 3, repeats("foo bar", "foo name bar")},
 		"joined, renamed":    {clean + byteOrderMark + "id,town\n3,x\n", "{id}", 4, tableAbove(4, "1 2", "1 2 id 3")},
 		"table above":        {"no,name\n7,x\n" + clean, "{id}", 1, headerAt(3, "1 2")},
 		"joined":             {clean + "id,name\n3,x\n", "{id}", 4, repeats("1 2 3", "1 2 id 3")},
@@ -92,6 +106,12 @@ func TestAmbiguousFilesNeedAFlag(t *testing.T) {
 		"total and a mean":    {"id,n,price\na,70,2\nb,50,4\nTotal,120,3\n", "{id}", 4, totals("a b", "a b Total")},
 		"total of zero":       {"id,n\na,5\nb,-5\nTotal,0\n", "{id}", 4, totals("a b", "a b Total")},
 		"total on top":        {"id,n\nTotal,3\na,1\nb,2\n", "{id}", 2, []reading{{"--skip-lines 2", ReadOptions{SkipLines: lines(2, 2)}, "a b"}}},
+		"average":             {"id,n\na,10\nb,30\nAverage,20\n", "{id}", 4, totals("a b", "a b Average")},
+		"sum without a label": {"id,n\na,1\nb,2\n,3\n", "{#}", 4, totals("1 2", "1 2 3")},
+		"long sum in a table": {"id,n\na,1.5\nb,2.25\n,3.75\nc,9\n", "{#}", 4, totals("1 2 3", "1 2 3 4")},
+		"rule":                {"id,n\n--,-\na,1\n", "{id}", 2, totals("a", "-- a")},
+		"page number":         {clean + "Page 1 of 2,\n", "{#}", 4, totals("1 2", "1 2 3")},
+		"disclaimer":          {clean + "Prices may be delayed,\n", "{#}", 4, tableAbove(4, "1 2", "1 2 3")},
 		"psql":                {"id\na\nb\n(2 rows)\n", "{id}", 4, totals("a b", "a b (2 rows)")},
 	} {
 		for _, newline := range []string{"\n", "\r\n"} {
@@ -115,30 +135,32 @@ func TestAmbiguousFilesNeedAFlag(t *testing.T) {
 
 func TestUnambiguousFilesNeedNoFlag(t *testing.T) {
 	for text, want := range map[string]string{
-		"id,address\n1,\"12 Main St\nSpringfield, IL\"\n":                        "1",
-		"id,address,n\na,\"Main St, 12\nFlat 2, left, top\nRome, Italy\",5\n":    "a",
-		"id,note\n1,\"Dear Ann,\n\nwe paid 1,000 euros,\nBob\"\n":                "1",
-		"id,json\na,\"{\n  \"\"x\"\": 1,\n  \"\"y\"\": 2\n}\"\n":                 "a",
-		"id\tnote\tn\n1\t\"one\ntwo\"\t5\n":                                      "1",
-		"id,\"Amount\n(EUR)\"\n1,5\n":                                            "1",
-		"id,brand,n\n1,Esso,1\n2,Aral,5\n3,Total,4\n":                            "1 2 3",
-		"id,brand,n,qty\n1,Esso,1,1\n2,Aral,5,1\n3,Total,4,2\n":                  "1 2 3",
-		"id,n\nEsso,1\nTotal,4\nAral,5\n":                                        "Esso Total Aral",
-		"id,n\nTotal,4\nEsso,1\nAral,5\n":                                        "Total Esso Aral",
-		"id,country,n\nEsso,US,1\nTotal,France,4\n":                              "Esso Total",
-		"id,year\nAlien,1979\nTotal Recall,1990\n":                               "Alien Total Recall",
-		"id,a,n,note\n1,a,10,x\n2,b,20,y\n3,c,30,\n":                             "1 2 3",
-		"id,name\n1,'t Hooft\n2,'-\n3,=1+1\n4,'007\n":                            "1 2 3 4",
-		"id,name\nFR,France\nID,Indonesia\n":                                     "FR ID",
-		"id,name\nvalid,username\n":                                              "valid",
-		"id,age,size\nAl,3,90\nBob,unknown,n/a\nCy,old,\n":                       "Al Bob Cy",
-		"id,name\n1,Al\n2,Bob\nguest,Cy\n3,Di\n":                                 "1 2 guest 3",
-		"id,town\nAl,Rome\n\nBob,Oslo\n":                                         "Al Bob",
-		"id,name,n\n1,a,10\n2,b,20\n3,Colgate Total,30\n":                        "1 2 3",
-		"id,n\na,10\nb,20\nc,30\n":                                               "a b c",
-		"id\tcode\n1\t\"if x:\n\tprint(x)\"\n":                                   "1",
-		"id,2026\na,1\n":                                                         "a",
-		"id,2fa\na,on\n":                                                         "a",
+		"id,address\n1,\"12 Main St\nSpringfield, IL\"\n":                     "1",
+		"id,address,n\na,\"Main St, 12\nFlat 2, left, top\nRome, Italy\",5\n": "a",
+		"id,note\n1,\"Dear Ann,\n\nwe paid 1,000 euros,\nBob\"\n":             "1",
+		"id,json\na,\"{\n  \"\"x\"\": 1,\n  \"\"y\"\": 2\n}\"\n":              "a",
+		"id\tnote\tn\n1\t\"one\ntwo\"\t5\n":                                   "1",
+		"id,\"Amount\n(EUR)\"\n1,5\n":                                         "1",
+		"id,brand,n\n1,Esso,1\n2,Aral,5\n3,Total,4\n":                         "1 2 3",
+		"id,brand,n,qty\n1,Esso,1,1\n2,Aral,5,1\n3,Total,4,2\n":               "1 2 3",
+		"id,n\nEsso,1\nTotal,4\nAral,5\n":                                     "Esso Total Aral",
+		"id,n\nTotal,4\nEsso,1\nAral,5\n":                                     "Total Esso Aral",
+		"id,country,n\nEsso,US,1\nTotal,France,4\n":                           "Esso Total",
+		"id,year\nAlien,1979\nTotal Recall,1990\n":                            "Alien Total Recall",
+		"id,a,n,note\n1,a,10,x\n2,b,20,y\n3,c,30,\n":                          "1 2 3",
+		"id,name\n1,'t Hooft\n2,'-\n3,=1+1\n4,'007\n":                         "1 2 3 4",
+		"id,name\nFR,France\nID,Indonesia\n":                                  "FR ID",
+		"id,name\nvalid,username\n":                                           "valid",
+		"id,age,size\nAl,3,90\nBob,unknown,n/a\nCy,old,\n":                    "Al Bob Cy",
+		"id,name\n1,Al\n2,Bob\nguest,Cy\n3,Di\n":                              "1 2 guest 3",
+		"id,town\nAl,Rome\n\nBob,Oslo\n":                                      "Al Bob",
+		"id,name,n\n1,a,10\n2,b,20\n3,Colgate Total,30\n":                     "1 2 3",
+		"id,n\na,10\nb,20\nc,30\n":                                            "a b c",
+		"id\tcode\n1\t\"if x:\n\tprint(x)\"\n":                                "1",
+		"id,address\n1,\"Flat 2\n12, rue Haute\"\n":                           "1",
+		"id,address,n\na,\"Main St, 12\nRome, Italy\",5\n":                    "a",
+		"id,2026\na,1\n": "a",
+		"id,2fa\na,on\n": "a",
 		"id,type,channel\nAl,Lead,Web\nBo,Customer,Email\n":                      "Al Bo",
 		"id,country\nde,DE\nno,NO\n":                                             "de no",
 		"id,json\n1,\"{\n\"\"a\"\":1,\"\"b\"\":2\n}\"\n":                         "1",
@@ -270,18 +292,14 @@ func TestParseLines(t *testing.T) {
 	}
 }
 
-func TestTitleAsWideAsTheTable(t *testing.T) {
-	const notice = "line 1 may be a title, because line 2 looks like a header"
-	for text, hasTitle := range map[string]bool{
-		"Account,DE0212,EUR\nDate,Payee,Memo\n2026-01-02,Acme,rent\n":  true,
-		"Statement;March;\nDate;Memo;Amount\n01.02.2026;a;5,00\n":      true,
-		"Smith, John\nDate;Memo;Amount, EUR\n01.02.2026;a;5,00\n":      true,
-		"Date,Payee,Memo\n2026-01-02,Acme,rent\n2026-01-03,Bob,food\n": false,
-		"Payee,Memo\nAcme,rent\nBob,food\n":                            false,
-		"Payee,Memo,\nAcme,rent,late\nBob,food,paid\n":                 false,
+func TestPlainTableHasNoTitle(t *testing.T) {
+	for _, text := range []string{
+		"Date,Payee,Memo\n2026-01-02,Acme,rent\n2026-01-03,Bob,food\n",
+		"Payee,Memo\nAcme,rent\nBob,food\n",
+		"Payee,Memo,\nAcme,rent,late\nBob,food,paid\n",
 	} {
 		_, notes, err := readCase{text: text, key: "{#}"}.read(t)
-		if err != nil || strings.Contains(notes, notice) != hasTitle {
+		if err != nil || strings.Contains(notes, "may be a title") {
 			t.Errorf("%q: got the notices %q and the error %v", text, notes, err)
 		}
 	}

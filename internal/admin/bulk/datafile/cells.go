@@ -47,6 +47,7 @@ type rowScanner struct {
 	multiline bool   // such a cell may also have line breaks
 	titlesEnd int    // quotes above this line are literal, because those of a title may be unbalanced
 	skip      Lines  // discarded unparsed, if a row would start there
+	keep      Lines  // are read with loose quotes, even if they also start a well-formed row of several lines
 	marked    bool   // a byte-order mark was removed since the last row
 	text      []byte // the cells of the row, joined
 	ends      []int  // end offset of each cell in text
@@ -92,13 +93,17 @@ var errLongRow = fmt.Errorf("the row has more than %d MiB; is a quote not closed
 
 // scanRow reads a row into text and ends. The LF of a CRLF is read as a separate empty row.
 func (s *rowScanner) scanRow() error {
-	s.text, s.ends = s.text[:0], s.ends[:0]
-	s.firstLine, s.hasFirstLine = s.firstLine[:0], false
-
 	isLoose, err := s.needsLooseQuotes()
 	if err != nil {
 		return err
 	}
+	return s.scanCells(isLoose)
+}
+
+// scanCells is like scanRow, with or without loose quotes.
+func (s *rowScanner) scanCells(isLoose bool) error {
+	s.text, s.ends = s.text[:0], s.ends[:0]
+	s.firstLine, s.hasFirstLine = s.firstLine[:0], false
 
 	for isCellStart := true; len(s.text) <= MaxRecordBytes; {
 		before := s.last

@@ -13,6 +13,8 @@ type delimitedRows struct {
 	scanner *rowScanner
 	start   int // line of the header, or of the first row if there is none
 	width   int
+
+	hasSpacedRows bool // some row has a space after every separator, although the header does not
 }
 
 // readDelimited reads a CSV or TSV file whose first bytes are head.
@@ -106,19 +108,32 @@ func (d *delimitedRows) unescapeFormulas(r row) {
 	}
 }
 
-// checkQuotes fails if the lines of a quoted cell are also well-formed rows, so that its quotes may be
-// stray. If only some lines resemble rows, checkQuotes reports them.
+// checkQuotes fails if the lines of a quoted cell are also rows, so that its quotes may be stray. If only a
+// few lines resemble rows, checkQuotes reports them.
 func (d *delimitedRows) checkQuotes(r row) error {
 	column := slices.IndexFunc(r.cells, func(cell string) bool { return strings.ContainsAny(cell, "\r\n") })
-	if column < 0 || d.Multiline {
+	if column < 0 {
+		isUnspaced := func(cell string) bool { return !strings.HasPrefix(cell, " ") }
+		d.hasSpacedRows = d.hasSpacedRows || (len(r.cells) > 1 && !slices.ContainsFunc(r.cells[1:], isUnspaced))
 		return nil
 	}
+	if d.Multiline {
+		return nil
+	}
+
 	separator, cells := string(rune(d.detected)), slices.Clone(r.cells)
 	cells[column] = `"` + cells[column] + `"`
 	lines := strings.FieldsFunc(strings.Join(cells, separator), func(c rune) bool { return c == '\r' || c == '\n' })
+
+	// A space after a comma marks prose, unless the file's rows have one too, or the line has this row's figures.
+	// A single line of two cells is too little for that, because "12, Main Street" has them.
+	canHaveProse := !d.scanner.spaced && !d.hasSpacedRows && strings.Contains(",;", separator)
+	canCompareFigures := d.width > 2 || len(lines) > 2
 	isRow := func(line string) bool {
-		n := strings.Count(line, separator) + 1
-		isProse := !d.scanner.spaced && strings.Contains(",;", separator) && strings.Contains(line, separator+" ")
+		parts := strings.Split(line, separator)
+		hasSameFigures := canCompareFigures && r.hasFiguresLike(row{cells: parts}, column)
+		isProse := canHaveProse && strings.Contains(line, separator+" ") && !hasSameFigures
+		n := len(parts)
 		return !isProse && (n == d.width || (n == len(cells) && n > d.width) || (d.Pad && 1 < n && n < d.width))
 	}
 	// Below a numeric id, a line that starts with a word is prose.
@@ -127,8 +142,13 @@ func (d *delimitedRows) checkQuotes(r row) error {
 		id, _, _ := strings.Cut(line, separator)
 		return !isRow(line) || (isBlank(id) && column > 0) || (hasID && kindOf(id) != figureCell)
 	}
+
+	// One irregular line does not clear the others, except in two columns, where pairs such as coordinates fit.
+	rows := len(slices.DeleteFunc(slices.Clone(lines[1:]), isText))
+	isMostlyRows := d.width > 2 && rows >= 2 && 2*rows >= len(lines)
+	isAllRows := d.width > 1 && !slices.ContainsFunc(lines, isText)
 	// A quote within the cell was doubled in the file, so its writer leaves no stray quotes.
-	if d.width > 1 && !strings.Contains(r.cells[column], `"`) && !slices.ContainsFunc(lines, isText) {
+	if (isAllRows || isMostlyRows) && !strings.Contains(r.cells[column], `"`) {
 		return fmt.Errorf("line %d: the quote that opens cell %d encloses lines that look like rows, up to line %d: %s; "+
 			"--no-quotes reads them as rows, --multiline as one cell", r.line, column+1, r.lines().last, quoteExcerpt(r.cells[column]))
 	}
@@ -136,4 +156,20 @@ func (d *delimitedRows) checkQuotes(r row) error {
 		d.notef("lines %s are one quoted cell; if they are rows, use --no-quotes", r.lines())
 	}
 	return nil
+}
+
+// hasFiguresLike reports whether r has a figure before a column, and other has one wherever r has, apart
+// from that column.
+func (r row) hasFiguresLike(other row, column int) bool {
+	hasLeadingFigure := false
+	for i, cell := range r.cells {
+		if i == column || kindOf(cell) != figureCell {
+			continue
+		}
+		if kindOf(other.cell(i)) != figureCell {
+			return false
+		}
+		hasLeadingFigure = hasLeadingFigure || i < column
+	}
+	return hasLeadingFigure
 }

@@ -8,8 +8,8 @@
 //
 // Each row of a table is compared with the header and with a profile of the rows above it, to
 // recognize other headers, totals and footers. A word or a sum alone yields only a note. A row is
-// rejected only if the file's structure or both a label and a sum mark it, and dropped only if an
-// option says so.
+// rejected if the file's structure or both a label and a sum mark it, and dropped only if an option
+// says so.
 //
 // Invariants:
 //   - Cell text is preserved exactly, unless its column has a type. A workbook's cells have the

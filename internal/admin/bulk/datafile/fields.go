@@ -65,30 +65,6 @@ func (t *table) admitUnnamed(r row) error {
 	return nil
 }
 
-// hasOnlyNames reports whether every cell of r could be the name of a column.
-func (r row) hasOnlyNames() bool {
-	isNoName := func(cell string) bool { return kindOf(cell) == blankCell || kindOf(cell) == figureCell }
-	return !slices.ContainsFunc(r.cells, isNoName)
-}
-
-// noteTitle gives notice if the first row, r, looks like the real header below a title: it has only
-// names, and the next row has a figure.
-func (t *table) noteTitle(r row) {
-	isFigure := func(cell string) bool { return kindOf(cell) == figureCell }
-	if t.isHeaderAssumed() && r.hasOnlyNames() && slices.ContainsFunc(t.window.ahead.cells, isFigure) {
-		t.notef("line %d may be a title, because line %d looks like a header: %s; %s",
-			t.header.line, r.line, t.quoteRow(r), titleAdvice(r))
-	}
-}
-
-// titleAdvice returns how to read a table whose assumed header is a title. r is a row below it.
-func titleAdvice(r row) string {
-	if r.hasOnlyNames() {
-		return fmt.Sprintf("--header-line %d takes that line as the header", r.line)
-	}
-	return "give the line of the header with --header-line"
-}
-
 // titleError reports an assumed header that has no name for a column in which r has a value.
 func (t *table) titleError(r row, column int) error {
 	return fmt.Errorf("line %d looks like a title, not a header: %s has no name for column %d, which holds %s in line %d; "+

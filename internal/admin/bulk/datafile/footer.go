@@ -10,11 +10,15 @@ import (
 const sentenceWords = 4
 
 // A footer is a run of imported rows that are unlike the records above them, such as a disclaimer. If
-// the run lasts until the end of the table, one note names all of it. It never changes what is imported.
+// the run lasts until the end of the table, one note or error names all of it.
 type footer struct {
 	lines      lineRange
 	lastRecord int  // the last line of the record or header above it
 	body       body // the records above it
+	isApart    bool // it follows an empty line
+	// hasProse indicates that some row is a single sentence, which is set apart or in a column of figures.
+	// Elsewhere a sentence can be the title of a record that has no other cell.
+	hasProse bool
 
 	// The table's tallies before the footer. The footer's note replaces those for its single rows.
 	likeHeaders, likeSummaries tally
@@ -40,12 +44,26 @@ func (t *table) trackFooter(r row, found evidence, isKept bool) {
 		t.footer.lines.last = r.lines().last
 	case t.startsFooter(r, above, isSummary):
 		above.columns = slices.Clone(above.columns)
-		t.footer = &footer{lines: r.lines(), lastRecord: t.lastRecordLine(), body: above,
+		t.footer = &footer{lines: r.lines(), lastRecord: t.lastRecordLine(), body: above, isApart: r.apart,
 			likeHeaders: t.likeHeaders, likeSummaries: t.likeSummaries}
 	default:
 		// The records continue, so the run was a heading or a remark within the table.
 		t.footer = nil
 	}
+
+	isLoneSentence := t.footer != nil && t.profile.isLone && slices.ContainsFunc(r.cells, isSentence)
+	if isLoneSentence && t.isUnlike(t.footer.body) && (t.footer.isApart || t.hasTextAmongFigures(t.footer.body)) {
+		t.footer.hasProse = true
+	}
+}
+
+// checkFooter fails if the table ends with prose, such as a disclaimer.
+func (t *table) checkFooter() error {
+	if t.footer == nil || !t.footer.hasProse {
+		return nil
+	}
+	return fmt.Errorf("line %d looks like the start of a footer; --last-line %d leaves it out, and --keep-lines %s imports it as data",
+		t.footer.lines.first, t.footer.lastRecord, t.footer.lines)
 }
 
 // lastRecordLine returns the line on which the table would end without the current row.

@@ -45,7 +45,8 @@ func (h *header) hasAnchor(r row) bool {
 }
 
 // isAmbiguousRepeat reports whether more than its words marks r, which has the header's names, as a
-// header: it is an exact copy, it starts a file, or the next row fits the columns only in its order.
+// header: it is an exact copy, it starts a file, it has a name in a column of figures, or the next row fits
+// the columns only in its order.
 func (t *table) isAmbiguousRepeat(r row, order []int) bool {
 	switch {
 	case r.marked:
@@ -53,6 +54,8 @@ func (t *table) isAmbiguousRepeat(r row, order []int) bool {
 	case t.header.named == 1: // a value can equal the header by chance
 		return false
 	case t.header.line == 0 && t.profile.rows == 0:
+		return true
+	case order == nil && t.hasNameAmongFigures(r):
 		return true
 	case order == nil:
 		return !slices.ContainsFunc(t.header.cells, func(name string) bool { return isFilled(name) && !slices.Contains(r.cells, name) })
@@ -63,6 +66,16 @@ func (t *table) isAmbiguousRepeat(r row, order []int) bool {
 		gain += min(seen[kindOf(t.window.ahead.cell(from))], 1) - min(seen[kindOf(t.window.ahead.cell(i))], 1)
 	}
 	return gain > 0
+}
+
+// hasNameAmongFigures reports whether r repeats the name of a column that has only figures so far.
+func (t *table) hasNameAmongFigures(r row) bool {
+	for i, c := range t.profile.columns {
+		if hasOnlyFigures(c) && kindOf(r.cell(i)) == wordCell && sameName(r.cell(i), t.names[i]) {
+			return true
+		}
+	}
+	return false
 }
 
 // skipRepeatedHeader skips a repeated header if the options say so.

@@ -91,7 +91,7 @@ func (r *reader) findLayoutFrom(head []byte, from int, candidates string) (layou
 }
 
 func (r *reader) newScanner(in *bufio.Reader, separator byte) *rowScanner {
-	return &rowScanner{lineReader: lineReader{in: in}, separator: separator, skip: r.SkipLines,
+	return &rowScanner{lineReader: lineReader{in: in}, separator: separator, skip: r.SkipLines, keep: r.KeepLines,
 		noQuotes: r.NoQuotes, loose: r.LooseQuotes, multiline: r.Multiline}
 }
 

@@ -40,12 +40,6 @@ func isMissing(text string) bool {
 	return false
 }
 
-// needsDecimalComma reports whether trimmed text is a number only if the decimal mark is a comma.
-func needsDecimalComma(text string) bool {
-	return (strings.Contains(text, ",") || strings.Count(text, ".") > 1) &&
-		parseCommaNumber(text) != "" && parsePointNumber(text) == "" && !identifierPattern.MatchString(text)
-}
-
 func isCurrency(c rune) bool { return unicode.Is(unicode.Sc, c) }
 
 // cutSign returns the sign of an amount such as -$5, (5) or 5-, and the rest without its currency.

@@ -19,9 +19,9 @@ func (s *rowScanner) quoteErrorf(format string) error {
 	return &quoteError{fmt.Sprintf(format, len(s.ends)+1)}
 }
 
-// scanLine returns a scanner of one line, which has the separator of s and none of its options for quotes.
+// scanLine returns a scanner of some text, which has the separator of s and none of its options for quotes.
 func (s *rowScanner) scanLine(line []byte) *rowScanner {
-	in := bufio.NewReaderSize(bytes.NewReader(line), len(line))
+	in := bufio.NewReaderSize(bytes.NewReader(line), min(len(line), 4<<10))
 	return &rowScanner{lineReader: lineReader{in: in}, separator: s.separator, spaced: s.spaced}
 }
 
@@ -47,7 +47,59 @@ func (s *rowScanner) needsLooseQuotes() (bool, error) {
 	case err == nil:
 		return true, nil // The line is longer than the buffer.
 	}
-	return errors.As(s.scanLine(ahead).scanRow(), new(*quoteError)), nil
+	if !errors.As(s.scanLine(ahead).scanRow(), new(*quoteError)) {
+		return false, nil
+	}
+	return s.chooseLooseQuotes()
+}
+
+// chooseLooseQuotes is needsLooseQuotes for a row whose first line is malformed by itself. That line may
+// also start a well-formed row of several lines, which loose quotes would split at a doubled quote.
+func (s *rowScanner) chooseLooseQuotes() (bool, error) {
+	line := s.ended + 1
+	if line < s.titlesEnd || s.keep.has(line) {
+		return true, nil
+	}
+
+	strict, ahead, err := s.peekStrictRow()
+	if err != nil || strict == nil {
+		return true, err
+	}
+	if s.multiline {
+		return false, nil
+	}
+
+	loose := s.scanLine(ahead)
+	err = loose.scanCells(true)
+	isMalformed := err != nil && !errors.Is(err, io.EOF)
+	if isMalformed || (bytes.Equal(loose.text, strict.text) && slices.Equal(loose.ends, strict.ends)) {
+		return false, nil
+	}
+	return false, fmt.Errorf("--loose-quotes would split a well-formed cell of several lines at a doubled quote; "+
+		"--multiline reads it as one cell, and --keep-lines %d ends it at that quote", line)
+}
+
+// peekStrictRow scans the next row without loose quotes, and consumes nothing. It returns the scanner that
+// has the row, and the text from the row on. The scanner is nil if the row is malformed or exceeds the buffer.
+func (s *rowScanner) peekStrictRow() (strict *rowScanner, ahead []byte, _ error) {
+	// Filling the buffer moves all of its text, so that is done only for a row that reaches its end.
+	for _, size := range []int{s.in.Buffered(), s.in.Size()} {
+		ahead, err := s.in.Peek(size)
+		isLast := errors.Is(err, io.EOF)
+		if err != nil && !isLast {
+			return nil, nil, err
+		}
+
+		strict := s.scanLine(ahead)
+		err = strict.scanCells(false)
+		if err == nil || (isLast && errors.Is(err, io.EOF)) {
+			return strict, ahead, nil
+		}
+		if _, err := strict.in.Peek(1); err == nil {
+			break // The row is malformed whatever follows.
+		}
+	}
+	return nil, nil, nil
 }
 
 // scanQuoted appends a cell to text, after its opening quote has been read. It returns what ends the

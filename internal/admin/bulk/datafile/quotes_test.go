@@ -130,3 +130,27 @@ func TestQuoteErrorOfHeaderDoesNotNameNoQuotes(t *testing.T) {
 		}
 	}
 }
+
+func TestLooseQuotesDoNotSplitAWellFormedCell(t *testing.T) {
+	const text = "id,amount,note\n1,5,\"Invoice \"\"A7\"\"\nSmith,17,Main Street\"\n2,6,\"for \"rent\" May\"\n"
+	_, err := readNotes(text, ReadOptions{LooseQuotes: true})
+	if err == nil || !regexp.MustCompile(`^line 2: .*--multiline.*--keep-lines 2`).MatchString(err.Error()) {
+		t.Errorf("got %v", err)
+	}
+
+	for _, c := range []struct {
+		text string
+		o    ReadOptions
+		want []string
+	}{
+		{text, ReadOptions{Multiline: true}, []string{"Invoice \"A7\"\nSmith,17,Main Street", `for "rent" May`}},
+		{text, ReadOptions{KeepLines: lines(2, 2)}, []string{`Invoice ""A7"`, `Main Street"`, `for "rent" May`}},
+		{"id,note\n1,\"12\"\"\n2,\"15\"\"\n", ReadOptions{}, []string{`12"`, `15"`}},
+		{"id,note\n1,\"a \"\"b\"\" c\nd\"", ReadOptions{}, []string{"a \"b\" c\nd"}},
+	} {
+		c.o.LooseQuotes = true
+		if notes, err := readNotes(c.text, c.o); err != nil || !slices.Equal(notes, c.want) {
+			t.Errorf("%q with %+v: got %q, %v", c.text, c.o, notes, err)
+		}
+	}
+}

@@ -30,8 +30,8 @@ type table struct {
 	top      row   // the first row, if it is labeled as a total
 	topLabel int   // the column of that label
 
-	hasSubtotals    bool // a row of totals was skipped
-	hasDecimalComma bool // some cell is a number only with that mark
+	hasSubtotals bool             // a row of totals was skipped
+	candidate    *headerCandidate // nil unless a row looks like the header below a title
 
 	skippedHeaders             tally
 	likeHeaders, likeSummaries tally   // imported rows
@@ -111,14 +111,14 @@ func (t *table) readRow(next row) error {
 	if width > t.width || (width < t.width && !isPadded) || !next.isBlankFrom(len(t.names)) {
 		return t.widthError(next, width)
 	}
-	if t.profile.rows == 0 && !kept {
-		t.noteTitle(next)
-	}
 	t.trackFooter(next, found, kept)
 	if resembling != nil {
 		resembling.add(next.line)
 	}
 	t.profile.add(found != noEvidence)
+	if !kept {
+		t.trackTitle(next)
+	}
 	t.before = next
 	if t.opener.cells == nil {
 		t.opener = next
@@ -144,6 +144,10 @@ func (t *table) adoptWidth(r row, width int) {
 }
 
 func (t *table) finish() error {
+	// A title or a footer comes first, because it also distorts the types.
+	if err := cmp.Or(t.checkTitle(), t.checkFooter()); err != nil {
+		return err
+	}
 	if t.skippedHeaders.count > 0 {
 		t.notef("skipped repeated headers: line %s", t.skippedHeaders)
 	}

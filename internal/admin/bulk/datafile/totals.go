@@ -26,8 +26,8 @@ type evidence int
 const (
 	noEvidence  evidence = iota
 	resemblance          // a word or a sum alone: the row is always imported, with a note
-	likelihood           // structure marks it too: the row is imported with a note, unless Totals is Drop
-	proof                // a label and the sum: Totals must decide
+	likelihood           // a short sum without a label: the row is imported with a note, unless Totals is Drop
+	proof                // two of a label, a sum and the table's structure: Totals must decide
 )
 
 const totalsRow = "a row of totals"
@@ -38,7 +38,7 @@ func (t *table) classifySummary(r row) (evidence, string) {
 	case r.line == t.LastLine && t.Totals == Undecided: // the user named it as the last row
 		return noEvidence, ""
 	case isRule(r):
-		return likelihood, "a rule"
+		return proof, "a rule"
 	case footer != noEvidence:
 		return footer, "a footer"
 	}
@@ -64,7 +64,10 @@ func (t *table) totalEvidence(r row) (found evidence) {
 	}
 	switch c := &p.columns[lead]; {
 	case !p.hasOnly(lead, (*columnProfile).isSum):
+	case c.kind == blankCell && c.isNovel() && (t.window.isAtEnd() || p.hasOnly(lead, (*columnProfile).isLongSum)):
+		found = proof
 	case c.kind == blankCell && c.isNovel():
+		// Within a table, small counts often add up by chance beside an empty cell.
 		found = likelihood
 	case c.kind == wordCell && t.window.isAtEnd():
 		found = resemblance
@@ -94,10 +97,7 @@ func (t *table) labelEvidence(r row, column int, leads bool) evidence {
 		return c.all.count > 1 && math.Abs(c.amount-c.all.sum/float64(p.rows)) < 0.015
 	}
 	isOnlyAddend := func(c *columnProfile) bool { return c.group.count == 1 && c.amount == c.group.sum }
-	isLongSum := func(c *columnProfile) bool { // three significant digits rarely match by chance
-		return c.isSum() && len(strings.Trim(strconv.FormatFloat(c.amount/c.unit, 'f', 0, 64), "-0")) >= 3
-	}
-	if longSums, _ := p.matchAmounts(column, isLongSum); kind == phraseLabel && longSums > 0 {
+	if longSums, _ := p.matchAmounts(column, (*columnProfile).isLongSum); kind == phraseLabel && longSums > 0 {
 		kind = totalLabel
 	}
 	switch sums, others := p.matchAmounts(column, (*columnProfile).isSum); {
@@ -109,9 +109,14 @@ func (t *table) labelEvidence(r row, column int, leads bool) evidence {
 	case kind == meanLabel && t.window.isAtEnd() && p.hasOnly(column, isMean),
 		kind == totalLabel && t.window.isAtEnd() && (r.apart || slices.ContainsFunc(p.columns, columnProfile.isNovel)),
 		kind == totalLabel && t.hasSubtotals && p.hasOnly(column, isOnlyAddend):
-		return likelihood
+		return proof
 	}
 	return resemblance
+}
+
+// isLongSum is like isSum for an amount of three significant digits or more, which rarely matches by chance.
+func (c *columnProfile) isLongSum() bool {
+	return c.isSum() && len(strings.Trim(strconv.FormatFloat(c.amount/c.unit, 'f', 0, 64), "-0")) >= 3
 }
 
 // isGroup reports whether words are the name of a column, or a value in the last record or in the
@@ -135,7 +140,7 @@ func (t *table) footerEvidence(r row) evidence {
 	case isTrailer && t.window.isAtEnd() && strings.HasPrefix(strings.TrimLeft(text, " ("), strconv.Itoa(t.profile.rows)+" "):
 		return proof // it counts the rows above it
 	case isAlone && (isTrailer || (len(r.cells) < len(t.names) && !r.sparse)), text == "\x1a":
-		return likelihood
+		return proof
 	}
 	return resemblance
 }

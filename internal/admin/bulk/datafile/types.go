@@ -47,7 +47,9 @@ type columnType struct {
 
 	ambiguities   []ambiguity // at most one for each pair of candidates
 	hasOtherCells bool        // some cell does not look like a date with a two-digit year
-	pair          pairCell    // the first cell that could be a list; zero if there is none
+	list          listReading
+	// hasOtherWords indicates that some cell is not "no", which is also the code of Norway and Norwegian.
+	hasOtherWords bool
 }
 
 // An ambiguity is the first cell of a column for which two notations have different values.
@@ -125,14 +127,13 @@ func (c *columnType) observe(text, currencyName string, stored xlsx.Value, line 
 		fitting, values = append(fitting, n), append(values, value)
 	}
 	c.candidates = fitting
-	if c.pair.text == "" && isPair(text) {
-		c.pair = pairCell{strings.Clone(text), line}
-	}
+	c.list.observe(text, stored, line)
+	c.hasOtherWords = c.hasOtherWords || !strings.EqualFold(text, "no")
 }
 
 // result returns the type that all observed cells have.
 func (c *columnType) result() Type {
-	if len(c.candidates) == 0 || !c.hasValues {
+	if len(c.candidates) == 0 || !c.hasValues || !c.hasOtherWords {
 		return cmp.Or(c.named, Text)
 	}
 	return c.candidates[0].of
@@ -205,7 +206,6 @@ func (t *table) observeTypes(r row) error {
 	for i := range t.types {
 		c := &t.types[i]
 		text, currencyName := c.readCell(r.cell(i))
-		t.hasDecimalComma = t.hasDecimalComma || needsDecimalComma(text)
 		if t.Format == XLSX && c.named == "" && r.value(i).Text == "" && !isMissing(text) { // the workbook declares it no number
 			c.candidates = slices.DeleteFunc(c.candidates, func(n notation) bool { return n.of == Number })
 			c.hasValues = true
@@ -221,8 +221,8 @@ func (t *table) observeTypes(r row) error {
 
 var monthName = regexp.MustCompile(`^\d+-\pL+-`)
 
-// checkAmbiguity fails if column i has two readings, unless convention selects the first candidate: for
-// 01.02.2026 and 01-Feb-26, and for 1.234 in a comma-separated file. It then reports that assumption.
+// checkAmbiguity fails if column i has two readings. The exception is a column that is named a date and has
+// cells such as 01.02.2026 or 01-Feb-26, which start with the day by convention. It reports that assumption.
 func (t *table) checkAmbiguity(i int) error {
 	c := &t.types[i]
 	at := slices.IndexFunc(c.ambiguities, func(x ambiguity) bool { return x.isBetween(c.candidates...) })
@@ -233,8 +233,8 @@ func (t *table) checkAmbiguity(i int) error {
 	flag := map[Type]string{Number: "--decimal-mark", Date: "--date-order"}[x.a.of]
 	err := fmt.Errorf("line %d: %s in the column %q is ambiguous; %s '%s' reads it as %s, and %[4]s '%[7]s' as %s",
 		x.line, quoteExcerpt(x.text), t.fields[i], flag, x.a.variant, x.a.parse(x.text), x.b.variant, x.b.parse(x.text))
-	points := strings.Count(x.text, ".")
-	if isConventional := points > 1 || monthName.MatchString(x.text) || (points == 1 && x.a.of == Number && t.detected == ',' && !t.hasDecimalComma); !isConventional {
+	startsWithDay := strings.Count(x.text, ".") > 1 || monthName.MatchString(x.text)
+	if c.named != Date || !startsWithDay {
 		return err
 	}
 	if t.Note != nil { // notef would report only one column
@@ -252,10 +252,9 @@ func (t *table) finishTypes() error {
 		if t.isTyped(i) && c.currency != "" {
 			units.add(fmt.Sprintf("%s in %q", c.currency, t.fields[i]))
 		}
-		if err := t.checkAmbiguity(i); err != nil {
+		if err := cmp.Or(t.checkAmbiguity(i), t.checkList(i)); err != nil {
 			return err
 		}
-		t.notePossibleList(i)
 		if t.Types.Infer && t.Types.Century == 0 && c.named == "" && c.hasValues && !c.hasOtherCells && c.result() == Text {
 			undated.add(quoteExcerpt(t.fields[i]))
 		}

@@ -2,6 +2,7 @@ package datafile
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -63,20 +64,24 @@ func TestColumnTypes(t *testing.T) {
 		{"5", TypeOptions{Infer: true, Named: named(Text).Named}, `"5"`, ""},
 		{"5", TypeOptions{Named: map[string]Type{"w": Number}}, "", `names the column "w"`},
 		{"True|FALSE", infer, "true|false", ""},
+		{"NO|NA|NO", infer, `"NO"|"NA"|"NO"`, "v:text"},
+		{"NO|YES", infer, "false|true", ""},
+		{"NO", named(Boolean), "false", ""},
 		{"1|0", infer, "1|0", ""},
 		{"1|no", named(Boolean), "true|false", ""},
 		{"01/02/2026|1/30/2026|3 Apr 2026", infer, `"2026-01-02"|"2026-01-30"|"2026-04-03"`, ""},
 		{"01/02/2026", infer, "", "--date-order 'dmy' reads it as 2026-02-01"},
-		{"01.02.2026", infer, `"2026-02-01"`, "'mdy' as 2026-01-02; assuming --date-order 'dmy'"},
+		{"01.02.2026", infer, "", "--date-order 'mdy' as 2026-01-02"},
+		{"01.02.2026", named(Date), `"2026-02-01"`, "'mdy' as 2026-01-02; assuming --date-order 'dmy'"},
 		{"30/04/26|", infer, `"30/04/26"|""`, `the dates in "v" have two-digit years, and are stored as text; --century`},
 		{"30/04/26", named(Date), "", "--century"},
 		{"30/04/26", century(2000, ""), "", "'dmy' reads it as 2026-04-30, and --date-order 'ymd' as 2030-04-26"},
 		{"30/04/26 9:30Z|1-Feb-49|1 feb 50|1/2/1926", century(1950, "dmy"), `"2026-04-30T09:30:00Z"|"2049-02-01"|"1950-02-01"|"1926-02-01"`, ""},
-		{"26-Apr-30", century(2000, ""), `"2030-04-26"`, "assuming --date-order 'dmy'"},
+		{"26-Apr-30", century(2000, ""), "", "--date-order 'ymd' as 2026-04-30"},
 		{"26-Apr-30", century(2000, "ymd"), `"2026-04-30"`, ""},
 		{"4/30/26", century(2000, ""), `"2026-04-30"`, ""},
 		{"26-04-30", century(2000, "ymd"), `"2026-04-30"`, ""},
-		{"30.04.26", century(2000, ""), `"2026-04-30"`, "assuming --date-order 'dmy'"},
+		{"30.04.26", century(2000, ""), "", "--date-order 'dmy' reads it as 2026-04-30"},
 		{"01/01/26|02/02/99", century(1950, ""), `"2026-01-01"|"1999-02-02"`, ""},
 		{"01/01/26|01/02/99", century(1950, ""), "", `line 3: "01/02/99"`},
 		{"29/02/00", century(1900, "dmy"), `"29/02/00"`, "v:text"},
@@ -92,55 +97,53 @@ func TestColumnTypes(t *testing.T) {
 		readCase{text: "id;v\n1;" + strings.ReplaceAll(c.cells, "|", "\n1;"), o: ReadOptions{Types: c.o},
 			want: start + strings.ReplaceAll(c.want, "|", "} "+start) + "}", wantMessage: c.message}.check(t, c.want == "")
 	}
-	readCase{text: compressed(t, Gzip, "id,v\n30/04/2026,1.234"), o: ReadOptions{Types: infer},
-		want: `30/04/2026={"id":"2026-04-30","v":1.234}`}.check(t, false)
+	readCase{text: compressed(t, Gzip, "id,v\n30/04/2026,1.25"), o: ReadOptions{Types: infer},
+		want: `30/04/2026={"id":"2026-04-30","v":1.25}`}.check(t, false)
 	readCase{text: zoe, o: ReadOptions{Types: infer}, wantMessage: "only to tables"}.check(t, true)
 }
 
-func TestAssumedDecimalPointIsReported(t *testing.T) {
-	for _, c := range []struct {
-		rows, mark string
-		notices    int
-	}{{"1,12.990,1.500\n2,990,7", "", 2}, {"1,12.990,1.500\n2,9.5,0.125", "", 0}, {"1,12.990,1.500", ".", 0}} {
-		got, notes, err := readCase{text: "id,a,b\n" + c.rows, o: ReadOptions{Types: TypeOptions{Infer: true, DecimalMark: c.mark}}}.read(t)
-		if err != nil || !strings.Contains(got, `"a":12.990,"b":1.500`) || strings.Count(notes, "assuming --decimal-mark '.'") != c.notices {
-			t.Errorf("%+v: got %s, %q and the error %v", c, got, notes, err)
-		}
+func TestThreeDecimalsNeedAMark(t *testing.T) {
+	for _, types := range []TypeOptions{{Infer: true}, {Named: map[string]Type{"v": Number}}} {
+		o := ReadOptions{Types: types}
+		readCase{text: "id,v\n1,12.990\n2,990", o: o, wantMessage: "--decimal-mark ',' as 12990"}.check(t, true)
+		readCase{text: "id,v\n1,12.990\n2,9.5", o: o, want: `1={"id":"1","v":12.990} 2={"id":"2","v":9.5}`}.check(t, false)
+		o.Types.DecimalMark = "."
+		readCase{text: "id,v\n1,12.990", o: o, want: `1={"id":"1","v":12.990}`}.check(t, false)
 	}
 }
 
-func TestPossibleListIsReported(t *testing.T) {
-	const lists = "id,v\n1,3\n2,\"2,2\"\n3,\"1,4\""
-	const notice = `line 3: "2,2" in the column "v" is read as the number 2.2; if it is a list, --types v:text keeps the column as text`
+func TestPossibleListNeedsAType(t *testing.T) {
+	const lists, grouped = "id,v\n1,3\n2,\"2,2\"\n3,\"1,4\"", "id,v\n1,\"101,205\"\n2,\"100,200,300\""
 	infer := TypeOptions{Infer: true}
 	named := func(of Type) TypeOptions { return TypeOptions{Infer: true, Named: map[string]Type{"v": of}} }
 	for name, c := range map[string]struct {
-		text    string
-		types   TypeOptions
-		value   string
-		notices int
+		text  string
+		types TypeOptions
+		value string // empty for an error about line 3
 	}{
-		"one column":     {lists, infer, `2.2`, 1},
-		"compressed":     {compressed(t, Gzip, lists), infer, `2.2`, 1},
-		"two columns":    {"id,w,v\n1,3,3\n2,\"-1,0\",\"2,2\"", infer, `2.2`, 2},
-		"parentheses":    {"id,w,v\n1,\"(1,0)\",3\n2,3,\"2,2\"", infer, `2.2`, 2},
-		"named text":     {lists, named(Text), `"2,2"`, 0},
-		"named number":   {lists, named(Number), `2.2`, 0},
-		"named mark":     {lists, TypeOptions{Infer: true, DecimalMark: ","}, `2.2`, 0},
-		"no inference":   {lists, TypeOptions{}, `"2,2"`, 0},
-		"longer list":    {lists + "\n4,\"1,2,3\"", infer, `"2,2"`, 0},
-		"semicolons":     {"id;v\n1;2,2", infer, `2.2`, 0},
-		"tabs":           {"id\tv\n1\t2,2", infer, `2.2`, 0},
-		"currency":       {lists + "\n4,\"1,50 €\"", infer, `2.2`, 0},
-		"grouped digits": {"id,v\n1,\"1.234,50\"", infer, `1234.50`, 0},
-		"decimal point":  {"id,v\n1,\"1,234\"\n2,2.5", infer, `1234`, 0},
+		"pairs":                 {lists, infer, ""},
+		"compressed":            {compressed(t, Gzip, lists), infer, ""},
+		"parentheses":           {"id,v\n1,3\n2,\"(1,0)\"", infer, ""},
+		"tabs":                  {"id\tv\n1\t3\n2\t2,2", infer, ""},
+		"thousands":             {grouped, infer, ""},
+		"thousands and mark":    {grouped, TypeOptions{Infer: true, DecimalMark: "."}, ""},
+		"thousands, semicolons": {"id;v\n1;3\n2;100,200,300", infer, ""},
+		"named text":            {lists, named(Text), `"2,2"`},
+		"named number":          {grouped, named(Number), `100200300`},
+		"named mark":            {lists, TypeOptions{Infer: true, DecimalMark: ","}, `2.2`},
+		"no inference":          {lists, TypeOptions{}, `"2,2"`},
+		"longer list":           {lists + "\n4,\"1,2,3\"", infer, `"2,2"`},
+		"semicolons":            {"id;v\n1;2,2", infer, `2.2`},
+		"currency":              {lists + "\n4,\"1,50 €\"", infer, `2.2`},
+		"leading zero":          {grouped + "\n3,\"1,000\"", infer, `100200300`},
+		"grouped digits":        {"id,v\n1,\"1.234,50\"", infer, `1234.50`},
+		"decimal point":         {"id,v\n1,\"1,234\"\n2,2.5", infer, `1234`},
 	} {
-		got, notes, err := readCase{text: c.text, o: ReadOptions{Types: c.types}}.read(t)
-		if err != nil || !strings.Contains(got, `"v":`+c.value+"}") {
+		got, _, err := readCase{text: c.text, o: ReadOptions{Types: c.types}}.read(t)
+		isAsked := regexp.MustCompile(`^line 3: .*--types v:number.*--types v:text`).MatchString(fmt.Sprint(err))
+		isRead := err == nil && strings.Contains(got, `"v":`+c.value+"}")
+		if (c.value == "" && !isAsked) || (c.value != "" && !isRead) {
 			t.Errorf("%s: got %s and the error %v, want the value %s", name, got, err, c.value)
-		}
-		if strings.Count(notes, "if it is a list") != c.notices || strings.Contains(notes, notice) != (c.notices > 0) {
-			t.Errorf("%s: got the notes %q, want %d about lists", name, notes, c.notices)
 		}
 	}
 }

@@ -49,18 +49,18 @@ func TestImportTypesFillIndex(t *testing.T) {
 	d.WantOutput("scribe index query n --from 10", "pay/07")
 }
 
-// TestImportKeepsListsAsAdvised pastes the flags from the notices into a shell.
+// TestImportKeepsListsAsAdvised pastes the flags from the errors into a shell.
 func TestImportKeepsListsAsAdvised(t *testing.T) {
 	const command = "scribe import a.csv --key '{id}' --infer-types"
-	const followAdvice = `eval "` + command + ` $(sed -n 's/.*if it is a list, \(.*\) keeps .*/\1/p' notices | tr '\n' ' ')"; scribe get 1`
+	// Each attempt names one of the two columns.
+	const followAdvice = `flags=; for column in 1 2; do eval "` + command + ` $flags" 2> error && exit 1
+		flags+=" $(sed -n 's/.*, and \(--types .*\) keeps .*/\1/p' error)"; done; eval "` + command + ` $flags"; scribe get 1`
 	d := e2e.NewWorkspace(t)
 	d.WantOutput(`printf '%s\n' "id,n,sizes,\"Ann's \$5, net\"" '1,7,"2,2","1,5"' > a.csv`)
-	d.WantOutput(`out=$(` + command + ` 2> notices); test "$out" = '1 record: 1 added, 0 updated, 0 unchanged'`)
-	d.WantOutput("scribe get 1", `{"id":"1","n":7,"sizes":2.2,"Ann's $5, net":1.5}`)
 	d.WantOutput(followAdvice, `{"id":"1","n":7,"sizes":"2,2","Ann's $5, net":"1,5"}`)
 
 	// A spreadsheet's header can have a line break or a no-break space.
-	d.WantOutput(`printf 'id,"Ann'\''s\n(cm)",a\302\240b\n1,"2,2","1,5"\n' > a.csv; ` + command + ` 2> notices`)
+	d.WantOutput(`printf 'id,"Ann'\''s\n(cm)",a\302\240b\n1,"2,2","1,5"\n' > a.csv`)
 	d.WantOutput(followAdvice, `(cm)":"2,2"`, `b":"1,5"`)
 }
 

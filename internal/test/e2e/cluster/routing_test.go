@@ -43,7 +43,11 @@ func TestRouting(t *testing.T) {
 	env := []string{"SCRIBE_ENDPOINT=" + strings.Join(v.Endpoints, ","), "SCRIBE_KEY=" + *eu.Key.Load()}
 	for _, c := range []struct{ variable, flag, want string }{{"", "", "v"}, {"ap,eu", "", "only in eu"}, {"eu", "us", "v"}} {
 		e2e.Eventually(t, func() string {
-			_, out, errs := e2e.Run(t, append(env, "SCRIBE_PREFER_REGIONS="+c.variable), "scribe", "get", "visit", "--stale", "--prefer-regions="+c.flag)
+			args := []string{"get", "visit", "--stale"}
+			if c.flag != "" {
+				args = append(args, "--prefer-regions", c.flag)
+			}
+			_, out, errs := e2e.Run(t, append(env, "SCRIBE_PREFER_REGIONS="+c.variable), "scribe", args...)
 			if strings.TrimSpace(out) != c.want {
 				return fmt.Sprintf("%+v: %s%s", c, out, errs)
 			}
