@@ -40,6 +40,16 @@ func TestImportAfterExpiry(t *testing.T) {
 	testkit.NoError(t, err)
 	const people = `{"id":1,"who":"ann"}` + "\n" + `{"id":2,"who":"bob"}` + "\n"
 	wantImport(people, bulk.ImportOptions{File: datafile.ReadOptions{Key: key, Subject: who, Log: true}}, bulk.Result{Records: 2, Kept: 2})
-	wantImport(people, bulk.ImportOptions{File: datafile.ReadOptions{Key: key, Subject: who}}, bulk.Result{Records: 2, Updated: 1, Erased: 1})
+
+	rows := datafile.ReadOptions{Key: key, Subject: who}
+	const newcomer = `{"id":0,"who":"cy"}` + "\n"
+	_, err = bulk.Import(t.Context(), c, []string{"-"}, bulk.ImportOptions{File: rows, Stdin: strings.NewReader(newcomer + people)})
+	if err == nil || !strings.HasPrefix(err.Error(), "nothing was written: line 2") || !strings.Contains(err.Error(), "--include-expired") {
+		t.Errorf("got %v", err)
+	}
+	wantImport(`{"id":2,"who":"bob"}`, bulk.ImportOptions{File: rows}, bulk.Result{Records: 1, Erased: 1})
+	wantImport(people, bulk.ImportOptions{File: rows, KeepExisting: true}, bulk.Result{Records: 2, Kept: 2})
+	wantImport(newcomer+people, bulk.ImportOptions{File: rows, SkipExpired: true}, bulk.Result{Records: 3, Added: 1, Expired: 2})
+	wantImport(people, bulk.ImportOptions{File: rows, IncludeExpired: true}, bulk.Result{Records: 2, Updated: 1, Erased: 1})
 	n.wantValue("t/1", `{"id":1,"who":"ann"}`, "ann")
 }

@@ -54,7 +54,8 @@ pipe are validated and written as they arrive.
 
 With --subject or --subject-column, each value is encrypted for its subject, so
 that scribe erase can make it unreadable. A row without a subject is an error.
-Records of erased subjects are skipped, unless --include-erased is set.`,
+Records of erased subjects are skipped, unless --include-erased is set. A key
+whose value has expired is an error, unless a flag skips or writes its record.`,
 		Example: `  printf 'id,item\n1,book\n2,pen\n' | scribe import - --key 'orders/{id}'
   scribe export orders/ | scribe import - --prefix copy/ --dry-run`,
 		Args: cobra.MinimumNArgs(1),
@@ -78,7 +79,10 @@ Records of erased subjects are skipped, unless --include-erased is set.`,
 	f.StringVar((*string)(&ic.opts.Duplicates), "duplicates", "",
 		"`WHICH` record to keep if several have the same key: first or last (default fail)")
 	f.BoolVar(&ic.opts.KeepExisting, "keep-existing", false, "do not overwrite keys that have a different value")
-	f.BoolVar(&ic.opts.IncludeErased, "include-erased", false, "also write the records of erased subjects")
+	f.BoolVar(&ic.opts.IncludeErased, "include-erased", false, "also write the records of erased subjects, and of expired values")
+	f.BoolVar(&ic.opts.SkipExpired, "skip-expired", false, "skip the records whose keys have expired values")
+	f.BoolVar(&ic.opts.IncludeExpired, "include-expired", false, "write those records, which starts their retention again")
+	cmd.MarkFlagsMutuallyExclusive("skip-expired", "include-expired")
 	f.BoolVar(&ic.opts.DryRun, "dry-run", false, "validate and count records without writing")
 	f.Func("encoding", "`NAME` of the text encoding, such as windows-1252 (default from the byte-order mark, or UTF-8)", func(name string) error {
 		ic.opts.File.Encoding = name
@@ -101,7 +105,7 @@ Records of erased subjects are skipped, unless --include-erased is set.`,
 	f.BoolVar(&ic.opts.File.Workbook.ZeroResults, "zero-results", false, "accept formula results of 0 that may be a workbook's placeholders")
 	addTypeFlags(cmd, &ic.opts.File.Types)
 	f.BoolVar(&ic.opts.File.Log, "lines", false, "import a log, with one record per line")
-	for _, name := range strings.Fields("format csv tsv records separator columns header-line last-line types infer-types") {
+	for _, name := range strings.Fields("format csv tsv records separator columns header-line last-line types infer-types skip-expired include-expired") {
 		cmd.MarkFlagsMutuallyExclusive("lines", name)
 	}
 	return run.withClient(cmd, ic.addMigration(cmd))
@@ -151,6 +155,9 @@ func (ic *importCmd) printSummary(r bulk.Result, dry bool) error {
 	if r.Erased > 0 {
 		p.Printf(", %d skipped as erased", r.Erased)
 	}
+	if r.Expired > 0 {
+		p.Printf(", %d skipped as expired", r.Expired)
+	}
 	if r.Duplicates > 0 {
 		p.Printf(", %s left out", humanize.Count(int(r.Duplicates), "duplicate", "duplicates"))
 	}
@@ -174,7 +181,7 @@ func addAmbiguityFlags(cmd *cobra.Command, o *datafile.ReadOptions) {
 			return nil
 		})
 	}
-	addChoice(&o.Totals, "totals", "skip", "totals, footers and rules", "fail on a labeled sum")
+	addChoice(&o.Totals, "totals", "skip", "totals, footers and rules", "fail")
 	addChoice(&o.RepeatedHeaders, "repeated-headers", "skip", "rows that repeat the header", "fail")
 	addChoice(&o.FormulaEscapes, "formula-escapes", "remove", "the ' that export puts before formulas", "keep")
 	addChoice(&o.UnfinishedLine, "unfinished-line", "skip", "a log's last line if it has no line break", "keep")

@@ -47,7 +47,7 @@ func (m *importer) compareWithLedger(ctx context.Context) error {
 		m.notef("keys whose values were erased get new values (%d)", m.revived)
 	}
 	if err == nil && m.renewed > 0 {
-		m.notef("keys whose values have expired get new values (%d), unless their subject was erased; --keep-existing leaves them", m.renewed)
+		m.notef("keys whose values have expired get new values (%d), whose retention starts again", m.renewed)
 	}
 	if err == nil && m.encrypted > 0 {
 		m.notef("keys that get a subject already have versions without one (%d), which cannot be erased", m.encrypted)
@@ -74,7 +74,7 @@ func (m *importer) planWrite(ctx context.Context, live *cursor, it *item) error 
 		return fmt.Errorf("%s would replace the encrypted value of the key %q, but has no subject; "+
 			"use --subject or --subject-column", m.describeOrigin(it), it.Key)
 	case e.Expired:
-		m.renewed++
+		it.revivesExpired = true
 		it.replaces = replacesErased
 	case e.Erased:
 		m.revived++
@@ -101,8 +101,10 @@ func (m *importer) skipIfSettled(it *item, e *client.Entry) bool {
 	case e != nil && e.Expired && m.File.Log && m.Duplicates != Last:
 		// A log's lines never change, so this is the expired line itself. Writing it would undo the expiry.
 		m.result.Kept++
+	case e != nil && e.Expired && m.SkipExpired && !it.Delete:
+		m.result.Expired++
 	case e != nil && e.Expired:
-		// The record may be the new profile of a living person. queueWrite skips it if the person was erased.
+		// acceptWrite decides, unless the person was erased too.
 		return false
 	case e != nil && e.Erased && !it.Delete && !m.IncludeErased:
 		m.result.Erased++

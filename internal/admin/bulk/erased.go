@@ -48,7 +48,17 @@ func (m *importer) checkSubjects(ctx context.Context) error {
 	return nil
 }
 
+// acceptWrite plans the write of a record whose subject is not erased, or is to be written anyway.
 func (m *importer) acceptWrite(it *item) error {
+	if it.revivesExpired {
+		// The record is either a new one, or the expired value from an old file. The ledger can no longer tell.
+		isWanted := m.IncludeExpired || m.IncludeErased || m.File.Log
+		if !isWanted {
+			return fmt.Errorf("%s would replace the expired value of the key %q, and start its retention again; "+
+				"--skip-expired or --keep-existing skips such records, and --include-expired writes them", m.describeOrigin(it), it.Key)
+		}
+		m.renewed++
+	}
 	if m.DryRun {
 		m.result.countWrite(it)
 		return nil

@@ -58,7 +58,10 @@ type ImportOptions struct {
 	KeepExisting bool // do not overwrite a key that has a different value
 	// IncludeErased also writes the records of erased subjects, and replaces erased values.
 	IncludeErased bool
-	DryRun        bool // write nothing, but report what would be written
+	// Without one of these, or KeepExisting or IncludeErased, a key whose value has expired is an error,
+	// except in a log.
+	SkipExpired, IncludeExpired bool
+	DryRun                      bool // write nothing, but report what would be written
 }
 
 // Result counts the records by outcome. After a successful import, the other fields add up to
@@ -72,7 +75,8 @@ type Result struct {
 	Kept       int64 `json:"kept"`       // by KeepExisting
 	Duplicates int64 `json:"duplicates"` // skipped in favor of another record with the same key
 	Refused    int64 `json:"refused"`
-	Erased     int64 `json:"erased,omitempty"` // skipped, because the subject or the key's value was erased
+	Erased     int64 `json:"erased,omitempty"`  // skipped, because the subject or the key's value was erased
+	Expired    int64 `json:"expired,omitempty"` // by SkipExpired
 }
 
 func (r *Result) countWrite(it *item) {

@@ -24,6 +24,9 @@ type item struct {
 	order    uint64 // position in the input, or seq in an export
 	source   uint64 // index of its file or directory
 	replaces uint64 // 1 + the seq of its key's live version; 0 for none; or replacesErased
+
+	// revivesExpired indicates that the key's value has expired. A sorter does not keep it.
+	revivesExpired bool
 }
 
 // replacesErased marks a write over an erased value. It has no condition, because one on that
