@@ -138,7 +138,7 @@ func (p *writeProofs) selectBefore(keys []string, first uint64) []selection {
 	return before
 }
 
-// inheritHeader declares that the client can check a put that has inherited the subject of its key.
+// inheritHeader keeps a node of 0.9.0 from storing an update of a key with a subject unencrypted.
 const inheritHeader = "X-Scribe-Inherit-Subject"
 
 // An appendedOp is a requested operation and the seq that the server has reported for it.

@@ -173,7 +173,7 @@ func (h kvHandler) putKey(c *call) error {
 	c.resp.head.buf = appendEscapedKey(c.resp.head.buf, op.Key)
 	c.resp.head.buf = append(c.resp.head.buf, "?seq="...)
 	c.resp.head.addUint("Location", rc.FirstSeq)
-	isEncrypted := rc.Inherited || (op.Subject != "" && c.req.acceptsInheritance())
+	isEncrypted := rc.Inherited || op.Subject != ""
 	c.resp.out = appendReceipt(c.resp.out[:0], &rc, s.cmd.Principal, op.Key, len(op.Value), isEncrypted)
 	c.resp.out = h.appendEntryProofs(c, c.resp.out, s, &rc)
 	c.resp.sendJSON(http.StatusCreated, c.resp.out)

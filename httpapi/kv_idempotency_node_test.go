@@ -27,7 +27,6 @@ import (
 const (
 	replayed     = "X-Scribe-Replayed"
 	asksForMarks = replayed + ": 1"
-	mayInherit   = "X-Scribe-Inherit-Subject: 1"
 )
 
 func keyed(key string) string { return "Idempotency-Key: " + key }
@@ -67,8 +66,8 @@ func TestReplayIsMarked(t *testing.T) {
 		{201, batchOf(`{"op":"put","key":"p","value":"v","subject":"cy"}`)},
 	} {
 		key := keyed(fmt.Sprint("k", i))
-		first := n.want(w.status, w.request, key, mayInherit)
-		n.want(w.status, w.request, key, mayInherit).isReplayOf(first)
+		first := n.want(w.status, w.request, key)
+		n.want(w.status, w.request, key).isReplayOf(first)
 		n.want(422, "PUT /v1/kv/other v", key).hasHeader(replayed, "").has("that request was applied")
 	}
 }
@@ -142,7 +141,7 @@ func TestClientReportsReplays(t *testing.T) {
 
 func TestClaimOfAReplayDoesNotExcuseAnOldReceipt(t *testing.T) {
 	withEachProof(t, func(t *testing.T, n *caller, o client.Options) {
-		n.want(201, "PUT /v1/kv/t/k v", keyed("old"), mayInherit)
+		n.want(201, "PUT /v1/kv/t/k v", keyed("old"))
 		c := n.connect(o, transportFunc(func(r *http.Request) (*http.Response, error) {
 			if r.Method == http.MethodPut {
 				r.Header.Set("Idempotency-Key", "old")

@@ -210,6 +210,6 @@ func appendWriteResult(c *call, dst []byte, cmd *ledger.Command, r *ledger.Resul
 	}
 	rc, op := &r.Receipt, &cmd.Ops[0]
 	return listwire.AppendResult(dst, &listwire.Result{Seq: rc.FirstSeq, Time: rc.Time, Leaf: rc.LeafHash, Size: uint64(len(op.Value)),
-		Principal: []byte(cmd.Principal), IsEncrypted: rc.Inherited || (op.Subject != "" && !cmd.CannotInherit),
+		Principal: []byte(cmd.Principal), IsEncrypted: rc.Inherited || op.Subject != "",
 		IsReplayed: isMarked})
 }

@@ -2430,7 +2430,7 @@ components:
        description: Do not inherit the subject of the key. In a batch or stream it applies to each put that names no subject.}
     X-Scribe-Inherit-Subject:
       {name: X-Scribe-Inherit-Subject, in: header, schema: {type: string, enum: ['1']},
-       description: 'Lets a put with an idempotency key inherit the subject of its key. Otherwise it is stored unencrypted, or rejected under a tenant''s prefix and with erasure.strict_inheritance.'}
+       description: 'Has no effect, because a put always inherits the subject of its key. A node of 0.9.0 needs it for that.'}
     X-Scribe-Unless-Erased:
       {name: X-Scribe-Unless-Erased, in: header, schema: {type: string, enum: ['1']},
        description: Rejects a put that names a subject which was ever erased.}

@@ -247,7 +247,7 @@ func (s *writeStream) appendReceipts(r streamResult) (n uint64, err error) {
 		}
 		e := it.Entry()
 		c.resp.out = appendReceipt(c.resp.out, &ledger.Receipt{FirstSeq: e.Seq, Time: e.Time, LeafHash: e.Leaf},
-			e.Principal, e.Key, int(e.ValueSize), erasure.IsEnvelope(e.ContentType) && c.req.acceptsInheritance())
+			e.Principal, e.Key, int(e.ValueSize), erasure.IsEnvelope(e.ContentType))
 		if r.isReplayed {
 			c.resp.out = append(bytes.TrimSuffix(c.resp.out, []byte("}\n")), `,"replayed":true}`+"\n"...)
 		}

@@ -8,15 +8,10 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/httpapi"
-	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
-const (
-	optsOut  = "X-Scribe-No-Subject: 1"
-	inherits = "X-Scribe-Inherit-Subject: 1"
-)
+const optsOut = "X-Scribe-No-Subject: 1"
 
 // putOp returns a put in JSON. rest has further fields.
 func putOp(key, value, rest string) string {
@@ -85,7 +80,7 @@ func TestSubjectIsInheritedWithinARequest(t *testing.T) {
 	}
 	c.want(201, batchOf(ops("x", "")...)) // before the ledger has a subject
 	c.stream("", ops("y", ""))
-	c.stream("", ops("z", `,"if_match":null,"if_none_match":null,"idempotency_key":"i"`), inherits)
+	c.stream("", ops("z", `,"if_match":null,"if_none_match":null,"idempotency_key":"i"`))
 	c.wantList("GET /v1/range?start=x", "xa=2@ann xb=3 ya=2@ann yb=3 za=2@ann zb=3")
 }
 
@@ -124,7 +119,7 @@ func TestSubjectThatCannotBeInherited(t *testing.T) {
 	for i := range 40 {
 		run = append(run, putOp(map[bool]string{true: "erased", false: "r"}[i == 20], fmt.Sprint(i), fmt.Sprintf(`,"idempotency_key":"%d"`, i)))
 	}
-	if got, want := c.stream("", run, inherits), strings.Repeat("ok ", 20)+"subject_required"+strings.Repeat(" ok", 19); got != want {
+	if got, want := c.stream("", run), strings.Repeat("ok ", 20)+"subject_required"+strings.Repeat(" ok", 19); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 	c.wantValue("r", "39", "")
@@ -139,9 +134,8 @@ func TestRetriesKeepTheSubjectsOfTheFirstAttempt(t *testing.T) {
 	c := startNode(t)
 	plain := c.want(201, "PUT /v1/kv/k 0", "Idempotency-Key: plain").body
 	c.put("k", "1", "ann")
-	first := c.want(201, "PUT /v1/kv/k 2", "Idempotency-Key: i", inherits).body
-	c.want(422, "PUT /v1/kv/k 3", "Idempotency-Key: i", inherits)
-	c.want(422, "PUT /v1/kv/k 2", "Idempotency-Key: i")
+	first := c.want(201, "PUT /v1/kv/k 2", "Idempotency-Key: i").body
+	c.want(422, "PUT /v1/kv/k 3", "Idempotency-Key: i")
 	for _, change := range []func(){
 		func() {},
 		func() { c.admin(200, "erase", "ann") },
@@ -150,74 +144,36 @@ func TestRetriesKeepTheSubjectsOfTheFirstAttempt(t *testing.T) {
 	} {
 		change()
 		c.want(201, "PUT /v1/kv/k 0", "Idempotency-Key: plain").has(plain)
-		c.want(201, "PUT /v1/kv/k 2", "Idempotency-Key: i", inherits).has(first)
+		c.want(201, "PUT /v1/kv/k 2", "Idempotency-Key: i").has(first)
 	}
 }
 
-func TestOlderClientsUpdateUnencrypted(t *testing.T) {
-	c := startNode(t)
-	var id string
-	for _, key := range []string{"batch", "erased", "put", "stream"} {
-		id = c.put(key, "0", "ann")
-	}
-	requests := map[string]string{
-		"put": "PUT /v1/kv/put 1",
-		"batch": batchOf(putOp("batch", "1", ""), putOp("new", "0", `,"subject":"bob"`), putOp("new", "1", ""),
-			putOp("other", "1", `,"subject":"bob"`)),
-	}
-	receipts := make(map[string]string)
-	for key, request := range requests {
-		receipts[key] = c.want(201, request, "Idempotency-Key: "+key).lacks("encrypted").body
-	}
-	// The second operation has no idempotency key, so it follows the first.
-	ops := []string{putOp("stream", "1", `,"idempotency_key":"s"`), putOp("stream", "2", `,"if_none_match":null`)}
-	if got := c.stream("", ops); got != "ok ok" {
-		t.Errorf("got %s", got)
-	}
-	c.wantList("GET /v1/range", "batch=1 erased=0@ann first new=1 other=1@bob put=1 stream=2")
-
-	c.admin(200, "erase", "ann")
-	seq := c.want(410, "GET /v1/kv/erased").Get("X-Scribe-Seq")
-	c.want(409, "PUT /v1/kv/erased 1", "Idempotency-Key: e", `If-Match: "`+seq+`"`).has("value_erased")
-	c.want(201, "PUT /v1/kv/erased 1", "Idempotency-Key: e")
-	c.put("put", "2", "bob")
-	for key, request := range requests {
-		c.want(201, request, "Idempotency-Key: "+key).has(receipts[key])
-	}
-	c.want(422, "PUT /v1/kv/put 3", "Idempotency-Key: put")
-	c.stream("", ops[:1])
-	c.wantValue("put", "2", "bob")
-	c.wantValue("stream", "2", "")
-
-	var keys []string
-	for e, err := range c.connect(client.Options{}, nil).PlaintextVersions(t.Context(), id) {
-		testkit.NoError(t, err)
-		keys = append(keys, e.Key)
-	}
-	if got := strings.Join(keys, " "); got != "batch erased put stream stream" {
-		t.Errorf("the erasure has left versions of %s", got)
-	}
-}
-
-func TestOlderClientsCannotDropATenantsSubject(t *testing.T) {
+func TestErasureReachesUpdatesWithIdempotencyKeys(t *testing.T) {
 	admin, shop, _ := startTenants(t)
-	shop.put("shop/k", "0", "ann")
-	admin.put("k", "0", "ann")
-	shop.want(409, "PUT /v1/kv/shop/k 1", "Idempotency-Key: i").has("subject_required", "upgrade the client")
-	admin.want(409, batchOf(putOp("k", "1", ""), putOp("shop/k", "1", "")), "Idempotency-Key: i").has("subject_required", `"op_index":1`)
-	admin.wantValue("k", "0", "ann")
-	admin.want(201, "PUT /v1/kv/k 1", "Idempotency-Key: i")
-}
+	for prefix, c := range map[string]*caller{"shop/": shop, "other/": admin} {
+		keys := []string{prefix + "put", prefix + "batch", prefix + "stream"}
+		for _, key := range keys {
+			c.put(key, "0", "ann")
+		}
 
-func TestStrictInheritanceRejectsOlderClients(t *testing.T) {
-	c := startNode(t, func(o *node.Options, _ *httpapi.Options) { o.StrictInheritance = true })
-	c.put("k", "0", "ann")
-	c.want(409, "PUT /v1/kv/k 1", "Idempotency-Key: i").has("subject_required", "upgrade the client")
-	ops := []string{putOp("a", "1", `,"idempotency_key":"a"`), putOp("k", "1", `,"idempotency_key":"k"`)}
-	if got := c.stream("", ops); got != "ok subject_required" {
-		t.Errorf("got %s", got)
+		c.want(201, "PUT /v1/kv/"+keys[0]+" 1", "Idempotency-Key: put").has(`"encrypted":true`)
+		c.want(201, batchOf(putOp(keys[1], "1", "")), "Idempotency-Key: batch")
+		if got := c.stream("", []string{putOp(keys[2], "1", `,"idempotency_key":"stream"`)}); got != "ok" {
+			t.Errorf("the stream's result is %s", got)
+		}
+		for _, key := range keys {
+			c.wantValue(key, "1", "ann")
+		}
+
+		c.want(201, "PUT /v1/kv/"+prefix+"plain 1", "Idempotency-Key: plain").lacks("encrypted")
 	}
-	c.want(201, "PUT /v1/kv/k 1", "Idempotency-Key: i", optsOut)
+
+	admin.admin(200, "erase", "ann")
+	for _, key := range []string{"other/put", "other/batch", "other/stream"} {
+		admin.want(410, "GET /v1/kv/"+key)
+	}
+	admin.want(409, "PUT /v1/kv/other/put 2", "Idempotency-Key: later").has("subject_required")
+	admin.want(201, "PUT /v1/kv/other/put 2", "Idempotency-Key: opted-out", optsOut)
 }
 
 func TestErasureFailsTheConditionsOfEarlierReads(t *testing.T) {

@@ -15,7 +15,6 @@ import (
 //	Op.Subject             the put's "subject" in a batch or stream, or else X-Scribe-Subject
 //	Op.NoSubject           the put's "no_subject", or else X-Scribe-No-Subject
 //	Command.Tenant         the tenant of the caller's access key, which no header can change
-//	Command.CannotInherit  an idempotency key without X-Scribe-Inherit-Subject
 //	Command.UnlessErased   X-Scribe-Unless-Erased
 //
 // A single put or a batch is one command. In a list of writes, each item is a command with its own
@@ -30,7 +29,6 @@ const (
 	subjectHeader      = "X-Scribe-Subject"
 	subjectIDHeader    = "X-Scribe-Subject-Id"
 	noSubjectHeader    = "X-Scribe-No-Subject"
-	inheritHeader      = "X-Scribe-Inherit-Subject"
 	unlessErasedHeader = "X-Scribe-Unless-Erased"
 
 	// erasablePrefix starts the path of a put that requires a subject. If an older server or a proxy
@@ -55,16 +53,14 @@ func (d defaultSubject) applyTo(op *ledger.WriteOp) {
 }
 
 // parseSubjectHeaders returns the subject that a write names, or whether it opts out. It also
-// validates the headers that setSubjectRules reads.
+// validates the header that setSubjectRules reads.
 func parseSubjectHeaders(h http.Header) (defaultSubject, error) {
 	optsOut, err := parseFlagHeader(h, noSubjectHeader)
 	if err != nil {
 		return defaultSubject{}, err
 	}
-	for _, name := range [...]string{inheritHeader, unlessErasedHeader} {
-		if _, err := parseFlagHeader(h, name); err != nil {
-			return defaultSubject{}, err
-		}
+	if _, err := parseFlagHeader(h, unlessErasedHeader); err != nil {
+		return defaultSubject{}, err
 	}
 	switch names := h[subjectHeader]; {
 	case len(names) > 0 && optsOut:
@@ -93,18 +89,10 @@ func parseFlagHeader(h http.Header, name string) (bool, error) {
 	return len(v) == 1, nil
 }
 
-// acceptsInheritance reports whether the client has declared that it can check an inherited subject.
-func (ri *requestInfo) acceptsInheritance() bool { return ri.Header[inheritHeader] != nil }
-
-// setSubjectRules tells the node what the sender of cmd has read and can check. tenant is that of
-// the sender's access key, or "". The request's position must have been validated.
+// setSubjectRules tells the node what the sender of cmd has read. tenant is that of the
+// sender's access key, or "". The request's position must have been validated.
 func (ri *requestInfo) setSubjectRules(cmd *ledger.Command, tenant string) {
 	cmd.Tenant = tenant
-	// A client that predates inheritance takes an inherited subject for tampering. Every such client
-	// sends idempotency keys, so a write that has one inherits only with the inheritHeader. The
-	// current clients send that header. A write without an idempotency key does not need it.
-	hasIdempotencyKey := cmd.IdempotencyKey != "" || len(cmd.Claims) > 0
-	cmd.CannotInherit = hasIdempotencyKey && !ri.acceptsInheritance()
 	cmd.UnlessErased = ri.Header[unlessErasedHeader] != nil
 	if lines := ri.Header[ifPosition]; lines != nil {
 		at, _ := position.Parse(lines[0])

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -37,30 +36,6 @@ func TestSubjectHeadersAreTheDefaultForPuts(t *testing.T) {
 		got := defaultSubject{name: c.op.Subject, optsOut: c.op.NoSubject}
 		if err != nil || got != c.want {
 			t.Errorf("%s: got %+v, %v; want %+v", c.name, got, err, c.want)
-		}
-	}
-}
-
-func TestWhichWritesCanInherit(t *testing.T) {
-	declared := http.Header{inheritHeader: {"1"}}
-	keyed := ledger.Command{IdempotencyKey: "k"}
-	keyedOps := ledger.Command{Claims: []*command.Claim{{Key: "k"}}}
-	for _, c := range []struct {
-		name       string
-		header     http.Header
-		cmd        ledger.Command
-		canInherit bool
-	}{
-		{"a write without an idempotency key needs no header", nil, ledger.Command{}, true},
-		{"a write with an idempotency key may come from an old client", nil, keyed, false},
-		{"so may a stream whose operations have idempotency keys", nil, keyedOps, false},
-		{"the header identifies a current client", declared, keyed, true},
-		{"the header also holds for a stream", declared, keyedOps, true},
-	} {
-		ri := requestInfo{Request: &http.Request{Header: c.header}}
-		ri.setSubjectRules(&c.cmd, "")
-		if c.cmd.CannotInherit == c.canInherit {
-			t.Errorf("%s: CannotInherit is %v", c.name, c.cmd.CannotInherit)
 		}
 	}
 }

@@ -25,7 +25,6 @@ func sharedSettings(c config.Config) map[string]string {
 	if c.Archive.ReadOnly {
 		return out
 	}
-	out["erasure.strict_inheritance"] = fmt.Sprint(c.Erasure.StrictInheritance)
 	out["idempotency.retention"] = c.Idempotency.Retention.String()
 	out["regions.fence_after"] = c.Regions.FenceAfter.String()
 	out["regions.preferred"] = fmt.Sprint(c.Regions.Preferred)

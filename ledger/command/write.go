@@ -70,9 +70,6 @@ type Write struct {
 	Hashes *RequestHashes
 	// Tenant owns the subjects that the ops name. It may be empty.
 	Tenant string
-	// CannotInherit indicates that the client predates inheritance. If a put would inherit a subject,
-	// the node stores it unencrypted or rejects the write.
-	CannotInherit bool
 	// UnlessErased rejects the write if a put names a subject that was ever erased.
 	UnlessErased bool
 	// ReadSize is the ledger size at which the caller read the versions in its IfMatch conditions,

@@ -17,7 +17,6 @@ var sharedSettings = []struct {
 }{
 	{"access.read_log_file", Warning, "only some members keep a read log, so reads on the others are not recorded"},
 	{"access.audit_file", Warning, "only some members keep an audit file, so requests to the others are not recorded"},
-	{"erasure.strict_inheritance", Warning, "only some members reject a put that would store a subject's value unencrypted"},
 	{"idempotency.retention", Warning, "the time in which a retry is safe depends on the member that received the write"},
 	{"regions.fence_after", Warning, "members differ in their lease, so two regions may accept writes after a failover"},
 	{"tier.backend", Warning, "the archive depends on which member leads"},

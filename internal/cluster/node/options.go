@@ -106,9 +106,6 @@ type Options struct {
 	// KeyStore holds the keys of subjects. If it is nil, a write with a subject fails with
 	// nodeapi.ErrNoErasure.
 	KeyStore *subject.Store
-	// StrictInheritance rejects every put that would lose its key's subject because its client
-	// predates inheritance. Otherwise only those under a tenant's prefix are rejected.
-	StrictInheritance bool
 
 	// Signing configures how this node signs checkpoints.
 	Signing signer.Options

@@ -76,7 +76,7 @@ func (n *Node) createComponents() {
 	n.submitter = &submitter{
 		ledger: n.ledger, rebuilding: &n.rebuilding, lifecycle: n.lifecycle, clock: n.clock,
 		health: n.health, queue: n.queue, inbox: n.inbox, status: &n.status, barrier: n.Barrier,
-		planner:      &writeplan.Planner{Ledger: n.ledger, Keys: n.subjects, Clock: planClock{n.clock}, IsStrict: n.opts.StrictInheritance},
+		planner:      &writeplan.Planner{Ledger: n.ledger, Keys: n.subjects, Clock: planClock{n.clock}},
 		initialLevel: &initialLevel{status: &n.status, net: n.net, lifecycle: n.lifecycle},
 	}
 	n.extractRecorder = &extractRecorder{ledger: n.ledger, submitter: n.submitter, countWaiting: n.CountWaitingWrites}

@@ -47,13 +47,9 @@ func (p *Plan) Decide(cmd *ledger.Command, f Facts) {
 	if p.hasEnded || p.hasNoSubjects() {
 		return
 	}
-	if cmd.CannotInherit {
-		// A put that has dropped its subject changes the key's subject, like one that opts out.
-		p.addChosenKeys(w.Cmd.Ops)
-	} else {
-		// A put that has inherited changes nothing, although it has a Subject in w.Cmd.
-		p.addChosenKeys(cmd.Ops)
-	}
+
+	// A put that has inherited changes nothing, although it has a Subject in w.Cmd.
+	p.addChosenKeys(cmd.Ops)
 }
 
 // dependsOnPlannedWrites reports whether the planned writes could change the outcome of a

@@ -153,7 +153,7 @@ func (p *Plan) lookUpSources(ctx context.Context, cmd *ledger.Command) ([]subjec
 	sources := findSources(cmd.Ops, stored)
 
 	_, hasAdd := findAdd(cmd, sources)
-	needsKeys := p.Keys != nil && !cmd.CannotInherit && !hasAdd
+	needsKeys := p.Keys != nil && !hasAdd
 	if !needsKeys {
 		// No put will inherit, so an outage of the key store must not affect the write.
 		return sources, nil

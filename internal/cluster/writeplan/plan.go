@@ -17,9 +17,6 @@ type Planner struct {
 	Ledger *ledger.Ledger
 	Keys   *subject.Keys // nil without a key store
 	Clock  Clock
-	// IsStrict rejects every put that would lose its key's subject because its client predates
-	// inheritance. Otherwise only those under a tenant's prefix are rejected.
-	IsStrict bool
 }
 
 // A Plan covers a prefix of a chain of writes, as of one state of the ledger.

@@ -137,13 +137,13 @@ func (p *Planner) compareEncrypted(ctx context.Context, cmd *ledger.Command, fir
 
 	// Read the envelopes of the first attempt. If an op's key has no version at the seq that the op
 	// would have got, the first attempt was a different write. A put without a subject is read only
-	// if it could have inherited one, which the put of a client that predates inheritance cannot.
+	// if it could have inherited one.
 	at := func(i int) ledger.Selector {
 		return ledger.Selector{Kind: ledger.BySeq, Seq: first.FirstSeq + uint64(i)}
 	}
 	stored := make([]erasure.Envelope, len(cmd.Ops)) // zero unless the op's first attempt was encrypted here
 	for i := range cmd.Ops {
-		if op := &cmd.Ops[i]; op.Subject != "" || (op.CanInherit() && !cmd.CannotInherit) {
+		if op := &cmd.Ops[i]; op.Subject != "" || op.CanInherit() {
 			e, err := p.Ledger.Peek(op.Key, at(i))
 			if errors.Is(err, ledger.ErrVersionNotFound) || errors.As(err, new(*ledger.NotFoundError)) {
 				return ledger.ErrIdempotencyMismatch

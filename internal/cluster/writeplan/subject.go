@@ -14,7 +14,7 @@ import (
 
 // This file decides whether a put is encrypted, and for which subject of which tenant. It does no
 // I/O. httpapi/subject_write.go shows how a request sets the fields that these rules read:
-// Op.Subject, Op.NoSubject, Command.Tenant, Command.CannotInherit and Command.UnlessErased.
+// Op.Subject, Op.NoSubject, Command.Tenant and Command.UnlessErased.
 //
 // decideWrite first treats a command as a whole: a retry or a rejected command stores none of its
 // puts. In any other command, each put is one of four kinds:
@@ -27,7 +27,7 @@ import (
 //     stored as it is, and has the subject that its content type states.
 //  4. It is any other put, or an add (Op.CanInherit). findSources finds the previous put of its
 //     key. If there is none, or that put is unencrypted, this one is stored unencrypted too.
-//     Otherwise decideWrite rejects an add, and decideInheritance decides about a put.
+//     Otherwise decideWrite rejects an add, and a put inherits that subject or is rejected.
 //
 // A key's subject is that of its newest put, so every put also decides what the next one inherits.
 // A delete is never encrypted and does not change the key's subject, and neither does an erasure.
@@ -61,8 +61,8 @@ type subjectSource struct {
 
 	// The lookup of id in the key store sets one of these fields, if the put needs that key.
 	key       *subject.Key
-	isErased  bool
-	isMissing bool
+	isErased  bool // the previous put's value was erased, even if the subject has newer values
+	isMissing bool // the key store lacks that key, without an erasure
 
 	hasExpired bool // the erasure was an expiry
 }
@@ -131,7 +131,7 @@ func (p *Plan) decideWrite(cmd *ledger.Command, f Facts) Write {
 	}
 	if index, hasAdd := findAdd(cmd, f.sources); hasAdd {
 		// Members compute the sum when they apply the command, without encryption keys. An add
-		// cannot opt out, so this holds for every client, and after a delete or an erasure.
+		// cannot opt out, so this also holds after a delete or an erasure.
 		balance := command.Balance{Failure: command.HasSubject}
 		return Write{Cmd: cmd, Err: &ledger.AddError{OpIndex: index, Balance: balance}}
 	}
@@ -148,101 +148,45 @@ func findAdd(cmd *ledger.Command, sources []subjectSource) (index int, found boo
 	return 0, false
 }
 
-// inheritanceFacts describe a put that leaves its subject to its key, which has one.
-type inheritanceFacts struct {
-	isOldClient   bool // Command.CannotInherit: an idempotency key without the inheritance header
-	isUnderTenant bool // the put's key is under a tenant's prefix; set only for an old client
-	isStrict      bool // the setting erasure.strict_inheritance, which is off by default
-
-	hasKeyStore      bool // this node has one
-	contentTypeBytes int
-	// isErased indicates that the previous put's value was erased, even if other keys have been
-	// written for the subject since.
-	isErased   bool
-	hasExpired bool // that erasure was an expiry
-	isMissing  bool // the key store lacks the previous put's encryption key, without an erasure
-}
-
-// An inheritance is what happens to a put whose key has a subject.
-type inheritance int
-
-const (
-	// rejectWrite fails the whole command with a *ledger.SubjectError.
-	rejectWrite inheritance = iota
-	// keepSubject encrypts the put for the previous put's subject, in that subject's tenant.
-	// Neither the writer's tenant nor the tenant of the key's prefix changes that.
-	keepSubject
-	// dropSubject stores the put unencrypted, as if it had opted out.
-	dropSubject
-)
-
-// decideInheritance returns what happens to a put, and the reason for a rejection.
-func decideInheritance(f inheritanceFacts) (_ inheritance, reason string) {
-	forbidsDropping := f.isUnderTenant || f.isStrict
-	switch {
-	case f.isOldClient && forbidsDropping:
-		// The client would take an encrypted entry for tampering, and plaintext would escape the
-		// erasure of the subject or of the tenant.
-		return rejectWrite, "this client cannot check the receipt of a write that inherits it " +
-			"(upgrade the client, or send X-Scribe-Inherit-Subject: 1)"
-	case f.isOldClient:
-		// The client gets the behavior that it was written for. That needs no encryption key, so
-		// it also applies after an erasure.
-		return dropSubject, ""
-	case !f.hasKeyStore:
-		// This member is configured differently from the one that encrypted the previous put.
-		return rejectWrite, "this node has no key store"
-	case f.contentTypeBytes > erasure.MaxContentTypeBytes:
-		// The stored content type must also hold the parameters of the encryption.
-		return rejectWrite, fmt.Sprintf(
-			"the content type of a value with a subject can have at most %d bytes",
-			erasure.MaxContentTypeBytes)
-	case f.hasExpired:
-		// The subject's name is destroyed with the encryption key.
-		return rejectWrite, "its previous value has expired"
-	case f.isErased:
-		// The value may be a copy of the erased one. The writer must name a subject or opt out.
-		return rejectWrite, "that subject was erased"
-	case f.isMissing:
-		// The subject's name is stored only with its encryption key.
-		return rejectWrite, "the key store lacks that subject's key"
-	default:
-		return keepSubject, ""
-	}
-}
-
-// applyInheritance returns a write with a copy of cmd, in which each put of sources has inherited
-// or dropped its subject. It rejects the write at the first put that can do neither.
+// applyInheritance returns a write with a copy of cmd, in which each put of sources is encrypted for
+// the previous put's subject, in that subject's tenant. Neither the writer's tenant nor the tenant of
+// the key's prefix changes that. It rejects the write at the first put that cannot inherit.
 func (p *Plan) applyInheritance(cmd *ledger.Command, sources []subjectSource) Write {
 	copied := *cmd
 	copied.Ops = slices.Clone(cmd.Ops)
-	w := Write{Cmd: &copied}
+
 	for _, source := range sources {
 		op := &copied.Ops[source.index]
-		facts := inheritanceFacts{
-			isOldClient:      cmd.CannotInherit,
-			isStrict:         p.IsStrict,
-			hasKeyStore:      p.Keys != nil,
-			contentTypeBytes: len(op.ContentType),
-			isErased:         source.isErased,
-			hasExpired:       source.hasExpired,
-			isMissing:        source.isMissing,
-		}
-		if facts.isOldClient && p.access.HasTenants() {
-			facts.isUnderTenant = p.access.TenantOf(op.Key) != ""
-		}
-		decision, reason := decideInheritance(facts)
-		switch decision {
-		case rejectWrite:
+		if reason := p.findObstacle(op, source); reason != "" {
 			return Write{Cmd: cmd, Err: &ledger.SubjectError{OpIndex: source.index, Reason: reason}}
-		case dropSubject:
-			op.NoSubject = true
-		case keepSubject:
-			p.inherit(op, source)
-			w.Inherits = true
 		}
+		p.inherit(op, source)
 	}
-	return w
+	return Write{Cmd: &copied, Inherits: true}
+}
+
+// findObstacle returns the reason why op cannot inherit the subject of source, or "" if it can.
+func (p *Plan) findObstacle(op *ledger.WriteOp, source subjectSource) string {
+	switch {
+	case p.Keys == nil:
+		// This member is configured differently from the one that encrypted the previous put.
+		return "this node has no key store"
+	case len(op.ContentType) > erasure.MaxContentTypeBytes:
+		// The stored content type must also hold the parameters of the encryption.
+		return fmt.Sprintf("the content type of a value with a subject can have at most %d bytes",
+			erasure.MaxContentTypeBytes)
+	case source.hasExpired:
+		// The subject's name is destroyed with the encryption key.
+		return "its previous value has expired"
+	case source.isErased:
+		// The value may be a copy of the erased one. The writer must name a subject or opt out.
+		return "that subject was erased"
+	case source.isMissing:
+		// The subject's name is stored only with its encryption key.
+		return "the key store lacks that subject's key"
+	default:
+		return ""
+	}
 }
 
 // inherit gives op the subject of source.

@@ -27,8 +27,6 @@ var storedSubjects = map[string]string{
 }
 
 func TestSubjectOfAPut(t *testing.T) {
-	const oldClientRejected = "op 0 rejected: this client cannot check the receipt of a write " +
-		"that inherits it (upgrade the client, or send X-Scribe-Inherit-Subject: 1)"
 	for _, c := range []struct {
 		name  string
 		given string // see newPlan and parseCommand
@@ -42,8 +40,6 @@ func TestSubjectOfAPut(t *testing.T) {
 			ops: "put profile for bob", want: "bob"},
 		{name: "a subject can be named again after its erasure",
 			ops: "put erased for alice", want: "alice"},
-		{name: "an old client can name a subject",
-			given: "old-client strict", ops: "put profile for bob", want: "bob"},
 		{name: "a put can opt out, also after an erasure and under a tenant's prefix",
 			ops:  "put profile no-subject; put erased no-subject; put acme/profile no-subject",
 			want: "plain; plain; plain"},
@@ -83,30 +79,14 @@ func TestSubjectOfAPut(t *testing.T) {
 		// Adds.
 		{name: "an add is never encrypted",
 			ops: "add new", want: "plain"},
-		{name: "an add cannot drop a subject, even for an old client",
-			given: "old-client", ops: "add profile", want: "op 0 rejected: add"},
+		{name: "an add cannot drop a subject",
+			ops: "add profile", want: "op 0 rejected: add"},
 		{name: "an add sees the subject of an earlier put",
 			ops: "put new for bob; add new", want: "op 1 rejected: add"},
 		{name: "an add can follow a put that opts out",
 			ops: "put profile no-subject; add profile", want: "plain; plain"},
 		{name: "an add is reported before any other rejected put",
 			ops: "put erased; add profile", want: "op 1 rejected: add"},
-
-		// A client with an idempotency key and without the inheritance header.
-		{name: "an old client drops the subject, erased or not",
-			given: "old-client", ops: "put profile; put erased", want: "plain; plain"},
-		{name: "an old client does not even inherit from its own put",
-			given: "old-client", ops: "put new for bob; put new", want: "bob; plain"},
-		{name: "an old client needs no key store",
-			given: "old-client no-key-store", ops: "put profile", want: "plain"},
-		{name: "an old client cannot drop a subject under a tenant's prefix",
-			given: "old-client", ops: "put acme/older", want: oldClientRejected},
-		{name: "an old client cannot drop a subject if inheritance is strict",
-			given: "old-client strict", ops: "put profile", want: oldClientRejected},
-		{name: "an old client can always write a key without a subject",
-			given: "old-client strict", ops: "put acme/new", want: "plain"},
-		{name: "strict inheritance does not affect other clients",
-			given: "strict", ops: "put profile", want: "alice"},
 
 		// Tenants.
 		{name: "a tenant's access key names its tenant's subject, at any feature level",
@@ -154,7 +134,6 @@ func TestWriteReportsInheritance(t *testing.T) {
 		{ops: "put new for bob; put new", want: true},
 		{ops: "put profile for alice", want: false},
 		{ops: "put profile; put erased", want: false},
-		{given: "old-client", ops: "put profile", want: false},
 	} {
 		plan, cmd := newPlan(t, c.given, 1), parseCommand(c.given, c.ops)
 		plan.Decide(cmd, lookUpFacts(c.given, cmd))
@@ -164,7 +143,7 @@ func TestWriteReportsInheritance(t *testing.T) {
 	}
 }
 
-// newPlan returns an empty plan for a node that given describes, with the words "strict",
+// newPlan returns an empty plan for a node that given describes, with the words
 // "no-key-store" and "level-6".
 func newPlan(t *testing.T, given string, chainLength int) *Plan {
 	t.Helper()
@@ -180,7 +159,7 @@ func newPlan(t *testing.T, given string, chainLength int) *Plan {
 		}
 		table = table.With(change.Prefix, uint64(i), change.Key, change.Value)
 	}
-	planner := &Planner{IsStrict: strings.Contains(given, "strict")}
+	planner := new(Planner)
 	if !strings.Contains(given, "no-key-store") {
 		planner.Keys = new(subject.Keys)
 	}
@@ -193,10 +172,10 @@ func newPlan(t *testing.T, given string, chainLength int) *Plan {
 	return plan
 }
 
-// parseCommand returns a command of a writer that given describes, with the words "tenant" and
-// "old-client". Semicolons separate its ops.
+// parseCommand returns a command of a writer that given describes, with the word "tenant".
+// Semicolons separate its ops.
 func parseCommand(given, ops string) *ledger.Command {
-	cmd := &ledger.Command{CannotInherit: strings.Contains(given, "old-client")}
+	cmd := new(ledger.Command)
 	if strings.Contains(given, "tenant") {
 		cmd.Tenant = "acme"
 	}

@@ -21,8 +21,6 @@ type Erasure struct {
 	Backend string // "dir" or "s3"
 	Dir     string // for backend "dir"; empty means KeyStoreName in the data directory
 	S3      S3     // without Object Lock, a storage class or a part size
-
-	StrictInheritance bool
 }
 
 // The values of Erasure.MasterKeyProbe that are not intervals.
@@ -62,9 +60,6 @@ func erasureFields(c *Erasure) []field {
 		{key: "erasure.dir", to: pathValue(&c.Dir, "a directory"),
 			help: "directory for the dir backend, shared by all members; a single node defaults to the " +
 				KeyStoreName + " subdirectory of its data directory"},
-		{key: "erasure.strict_inheritance", to: boolValue{&c.StrictInheritance},
-			help: "reject an older client's put without a subject if its key has one, instead of storing it unencrypted; " +
-				"always applies under a tenant's prefix; use the same value on every member"},
 	}
 	onlyForTier := []string{"storage_class", "object_lock", "object_lock_mode", "object_lock_retention", "part_bytes"}
 	for _, f := range storeFields(&c.S3) {

@@ -36,7 +36,6 @@ func NodeOptions(fsys vfs.FS, c config.Config) node.Options {
 		ScrubBytesPerSecond:    OrNone(c.Tier.ScrubBytesPerSecond),
 		ScrubInterval:          c.Tier.ScrubInterval,
 		OfflineGrace:           c.Access.OfflineGrace,
-		StrictInheritance:      c.Erasure.StrictInheritance,
 		Failover:               failover.Options{FenceAfter: c.Regions.FenceAfter},
 	}
 	opts.Ledger.TotalResidentBytes = c.Memory.SegmentIndexBytes()
