@@ -21,20 +21,20 @@ type Tenant struct {
 
 	Hold      bool       `json:"hold,omitempty"`      // see [Client.HoldTenant]
 	Retention *Retention `json:"retention,omitempty"` // nil if its values do not expire
-	Existed   bool       `json:"existed,omitempty"`   // set by [Client.CreateTenant] if it has created nothing
+	Existed   bool       `json:"existed,omitempty"`   // see [TenantOptions.ExistOK]
 }
 
-// CreateTenant records a tenant. The default prefix is its name and a slash. It is safe to retry. It fails
-// with CodeTenantConflict if the name or a prefix is taken, or for a provisioner if a prefix was ever written.
+// CreateTenant records a tenant. The default prefix is its name and a slash.
 //
-// If the same access key has already created this tenant, the call succeeds and sets Existed. A sign-up
-// must use [Client.CreateTenantIfAbsent], or a new customer could be given another's tenant.
+// It fails with CodeTenantExists if an earlier call of the same access key has created this tenant, so
+// that a new customer cannot be given another's tenant. The call's own retries succeed. It fails with
+// CodeTenantConflict if the name is taken in another way or a prefix is taken, and for a provisioner if
+// a prefix was ever written.
 func (c *Client) CreateTenant(ctx context.Context, name string, prefixes ...string) (out Tenant, err error) {
 	return c.CreateTenantWithOptions(ctx, name, TenantOptions{Prefixes: prefixes})
 }
 
-// CreateTenantIfAbsent is like CreateTenant, but fails with CodeTenantExists if the name is taken. From
-// feature level 8, the call's own retry after a lost response still succeeds.
+// CreateTenantIfAbsent is like CreateTenant, but fails with CodeTenantExists however the name is taken.
 func (c *Client) CreateTenantIfAbsent(ctx context.Context, name string, prefixes ...string) (out Tenant, err error) {
 	return c.CreateTenantWithOptions(ctx, name, TenantOptions{Prefixes: prefixes, IfAbsent: true})
 }
@@ -43,6 +43,9 @@ func (c *Client) CreateTenantIfAbsent(ctx context.Context, name string, prefixes
 type TenantOptions struct {
 	Prefixes []string // the default is the name and a slash
 	IfAbsent bool     // see [Client.CreateTenantIfAbsent]
+	// ExistOK makes the call succeed, with Existed set, if the same access key has already created
+	// this tenant. It is for setup scripts, and not for a sign-up.
+	ExistOK bool
 	// Months is the new tenant's retention, unless it is 0. A provisioner can set it only here: a
 	// repetition with other months fails with CodeTenantConflict. See [Client.SetRetention].
 	Months int
@@ -50,10 +53,13 @@ type TenantOptions struct {
 
 // CreateTenantWithOptions is like CreateTenant, and can also give the new tenant a retention.
 func (c *Client) CreateTenantWithOptions(ctx context.Context, name string, opts TenantOptions) (Tenant, error) {
-	request := map[string]any{"name": name, "prefixes": opts.Prefixes}
+	// The id lets the node recognize a retry of this call.
+	request := map[string]any{"name": name, "prefixes": opts.Prefixes, "creation_id": rand.Text()}
 	if opts.IfAbsent {
 		request["if_absent"] = true
-		request["creation_id"] = rand.Text()
+	}
+	if opts.ExistOK {
+		request["exist_ok"] = true
 	}
 	if opts.Months != 0 { // An older node rejects the field.
 		request["months"] = opts.Months

@@ -42,7 +42,6 @@ type routeSpec struct {
 	brief    bool // never blocks on anything that an expired read deadline would cancel; not for HEAD
 	probe    bool // exempt from rate limits
 	repairs  bool // only repairs corrupt copies, so it can run without a quorum
-	onlyPuts bool // lists no deletions, so op=put selects everything
 
 	// common keeps a connection on the port's fast path, with any method. It is set for keys, batches
 	// and the proofs that verifying clients request with their reads and writes. It is also set for

@@ -135,7 +135,7 @@ func (h proofHandler) routes() []routeSpec {
 			needs:  anyOf(access.InspectNeighbors),
 			params: paramNames("as_of limit", versionParams, freshParams)},
 		{pattern: "GET /v1/proof/range", class: classRangeProof, handler: on(proofHandler.proveRange),
-			needs: anyOf(access.InspectNeighbors), onlyPuts: true, homeName: "complete",
+			needs: anyOf(access.InspectNeighbors), homeName: "complete",
 			params: paramNames("prefix start end as_of as_of_seq as_of_time compact", pageParams, freshParams)},
 		{pattern: "GET /v1/proof/changes", class: classRangeProof, handler: on(proofHandler.proveChanges),
 			needs:  anyOf(access.Inspect),

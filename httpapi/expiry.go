@@ -57,9 +57,6 @@ func readExpiryRequest(c *call) (r privacy.ExpiryRequest, _ error) {
 
 // resumeExpiry serves POST /v1/admin/expiry/resume.
 func (h tenantHandler) resumeExpiry(c *call) error {
-	if _, err := c.req.parseQuery(); err != nil {
-		return err
-	}
 	if err := c.requireLevel(h.keys.backend, erasure.LevelRetention, "expiry"); err != nil {
 		return err
 	}

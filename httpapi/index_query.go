@@ -1,10 +1,6 @@
 package httpapi
 
 import (
-	"fmt"
-	"slices"
-	"strings"
-
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -54,9 +50,6 @@ func (h listHandler) queryIndex(c *call, q *query, send listSink) error {
 	}
 	x, err := findReadyIndex(c, h.backend.Indexes(), name)
 	if err != nil {
-		return err
-	}
-	if err := checkIgnoredValues(c, x.Definition); err != nil {
 		return err
 	}
 	if iq.Span, err = q.parseSpan(x.Definition); err != nil {
@@ -125,22 +118,6 @@ func (h listHandler) sendDocuments(c *call, iq ledger.IndexQuery, only []index.S
 		return position.continueAt(c, rest.Start)
 	}
 	return send(it, p)
-}
-
-// checkIgnoredValues rejects a parameter that was meant as eq: either the path of a field, or eq in
-// the form in which some libraries send a list, such as eq[]. Ignoring the parameter would return
-// the documents for all values of the field.
-func checkIgnoredValues(c *call, d *index.Definition) error {
-	all, _ := parseQuery(c.req.rawQuery()) // validated by the caller
-	for _, p := range all.params {
-		name, _, _ := strings.Cut(p.name, "[")
-		isField := slices.ContainsFunc(d.Fields, func(f index.Field) bool { return f.Path == p.name })
-		if (isField || strings.EqualFold(name, "eq")) && !slices.Contains(c.req.route.params, p.name) {
-			return badRequest(fmt.Sprintf("a query does not support the parameter %.80q; send one eq for each field, in order: %s",
-				access.Redact(p.name), d.DescribeFields()))
-		}
-	}
-	return nil
 }
 
 // parseSpan returns the rows of d that eq, from and to select.

@@ -120,6 +120,12 @@ func (h kvHandler) newBatchCommand(c *call, ri *requestInfo, headers batchHeader
 	if err != nil {
 		return cmd, batch, err
 	}
+
+	if i, found := batch.FindOutdatedCondition(); found {
+		p := badRequest("the batch has already put or deleted this key, and if_match and if_none_match see only the " +
+			"state before the batch; write each key once with its final value, or use adds")
+		return cmd, batch, p.atOp(batch.IndexOfOp(i))
+	}
 	err = h.checkFeatureLevel(c, cmd.Ops)
 	return cmd, batch, err
 }

@@ -102,7 +102,7 @@ func parseWriteListRequest(c *call) (wait checkpointWait, _ error) {
 	if err == nil {
 		wait, err = q.parseCheckpointWait()
 	}
-	if err != nil || (c.req.rawQuery() != "" && wait.prove == "") || len(q.getAll("stop_on_error")) > 0 {
+	if err != nil || (len(q.params) > 0 && wait.prove == "") || len(q.getAll("stop_on_error")) > 0 {
 		return wait, cmp.Or[error](err, badRequest("a list of writes has no parameters, except for prove with wait, since and view"))
 	}
 	for name := range c.req.Header {

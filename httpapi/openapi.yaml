@@ -8,9 +8,9 @@ info:
     A key is 1 to 4,096 arbitrary bytes. In a path it is percent-decoded once, and a slash can be written as / or %2F. In JSON, a key
     or value that is not valid UTF-8 is base64-encoded, in a field whose name ends in `_b64`.
 
-    Every GET route also supports HEAD. Every response has an `X-Request-ID` header. Query parameters that a route does not recognize
-    are ignored and listed in `X-Scribe-Ignored`. Later versions may add fields to responses. Once a ledger has an access key, requests
-    must be authenticated.
+    Every GET route also supports HEAD. Every response has an `X-Request-ID` header. An unknown query parameter, other than `_`, is a 400
+    under `/v1/` and `/verify/` and in the short form of keys. The other routes ignore it, and list it in `X-Scribe-Ignored`. Later
+    versions may add fields to responses. Once a ledger has an access key, requests must be authenticated.
 servers:
   - url: /
 security: [{}, {bearer: []}, {basic: []}]
@@ -1587,11 +1587,12 @@ paths:
                 name: {type: string}
                 prefixes: {type: array, items: {type: string}, nullable: true, description: The default is the name and a slash.}
                 months: {type: integer, minimum: 0, maximum: 1200, description: 'The retention of the new tenant. A repetition with other months gets 409 `tenant_conflict`. 0 sets none.'}
-                if_absent: {type: boolean, description: Reject a name that is taken with 409 `tenant_exists`.}
-                creation_id: {type: string, minLength: 1, maxLength: 64, description: 'Random for each creation, so that its own retry passes `if_absent`.'}
+                if_absent: {type: boolean, description: 'Report `tenant_exists` instead of `tenant_conflict` for a tenant that is closed, or has another creator or other prefixes.'}
+                exist_ok: {type: boolean, description: 'Succeed if the same access key has created this tenant before, instead of 409 `tenant_exists`.'}
+                creation_id: {type: string, minLength: 1, maxLength: 64, description: 'Random for each creation, so that its own retry succeeds.'}
       responses:
         '201':
-          description: The tenant is recorded. A repetition by the same access key succeeds too, with `existed`.
+          description: The tenant is recorded. With `exist_ok`, a repetition by the same access key succeeds too, with `existed`.
           content:
             application/json: {schema: {$ref: '#/components/schemas/TenantRecord'}}
         default: {$ref: '#/components/responses/Problem'}

@@ -80,11 +80,6 @@ func (ri *requestInfo) clientAddr() netip.Addr {
 // parseQuery parses the query string and drops the parameters that the route does not recognize.
 func (ri *requestInfo) parseQuery() (query, error) {
 	q, err := parseQuery(ri.rawQuery())
-	if err == nil && ri.route.writes {
-		err = ri.checkWriteParams(&q)
-	} else if err == nil {
-		err = ri.checkSelectors(&q)
-	}
 	q.params = slices.DeleteFunc(q.params, func(p param) bool { return !slices.Contains(ri.route.params, p.name) })
 	return q, err
 }

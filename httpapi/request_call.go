@@ -119,16 +119,21 @@ func (a *API) serve(rt *route, rawKey string, w http.ResponseWriter, r *http.Req
 		if !rt.public {
 			a.leases.hold(c.lease)
 		}
-		if c.req.rawQuery() != "" && rt.path != "" {
-			c.resp.reportIgnoredParams()
-		}
-		err = rt.handler(c)
+		err = c.runHandler()
 	} else {
 		c.rejected, c.auth.rechecked, c.body.unread = true, true, r.ContentLength != 0
 	}
 	if err != nil {
 		c.fail(err)
 	}
+}
+
+// runHandler runs the route's handler, unless the query has a parameter that the route rejects.
+func (c *call) runHandler() error {
+	if err := c.checkParams(); err != nil {
+		return err
+	}
+	return c.req.route.handler(c)
 }
 
 // admitRequest returns an error if the request is unauthorized or exceeds a rate limit. Probes are

@@ -20,89 +20,82 @@ func serveOpenAPI(c *call) error {
 	return nil
 }
 
-// checkSelectors rejects a parameter that selects or orders entries on some routes if it is sent to
-// a list that does not support it, and ignoring it would answer a different question.
-func (ri *requestInfo) checkSelectors(q *query) error {
-	known := ri.route.params
-	for _, p := range q.params {
-		switch p.name {
-		case "reverse", "prefix", "start", "end", "from", "to", "before", "seq", "as_of", "as_of_seq", "as_of_time",
-			"from_time", "to_time", "op", "where", "filter", "subject", "subject_id":
-		default:
-			continue
-		}
-		isList := slices.Contains(known, "limit") || slices.Contains(known, "cursor") || slices.Contains(known, "json") ||
-			slices.Contains(known, "history")
-		if isList && !slices.Contains(known, p.name) && !ri.selectsAll(p) {
-			return badRequest("this route does not support the query parameter " + p.name + "; it takes " + strings.Join(known, ", "))
-		}
-	}
-	return nil
-}
+// cacheBuster is the parameter that some libraries add to every request. Every route ignores it.
+const cacheBuster = "_"
 
-// selectsAll reports whether a selector that the route does not support would have no effect.
-func (ri *requestInfo) selectsAll(p param) bool {
-	switch p.name {
-	case "reverse":
-		return slices.Contains([]string{"", "0", "false", "no", "off"}, strings.ToLower(p.value))
-	case "from":
-		return p.value == "" || p.value == "0"
-	case "op":
-		return p.value == "" || (strings.EqualFold(p.value, "put") && ri.route.onlyPuts)
-	case "prefix":
-		key, err := url.PathUnescape(ri.rawKey)
-		return p.value == "" || (err == nil && strings.HasSuffix(ri.route.path, "*key") && strings.HasPrefix(key, p.value))
-	}
-	return p.value == ""
-}
-
-// checkWriteParams rejects a query parameter that was meant to restrict a write. Ignoring it would
-// apply a write that the caller did not ask for, and that cannot be undone.
-func (ri *requestInfo) checkWriteParams(q *query) error {
-	for _, p := range q.params {
-		switch name := strings.ReplaceAll(strings.ToLower(p.name), "-", "_"); name {
-		case "if_match", "if_none_match", "if_unchanged_since", "idempotency_key":
-			header := ri.Header.Get(strings.ReplaceAll(name, "_", "-"))
-			if p.value == "" || strings.Trim(p.value, `"`) == strings.Trim(header, `"`) {
-				continue // it asks for nothing beyond the headers
-			}
-			return badRequest("a write does not support the query parameter " + p.name +
-				"; send If-Match, If-None-Match and Idempotency-Key as headers")
-		case "subject", "subject_id", "x_scribe_subject":
-			return badRequest("a write does not support the query parameter " + p.name +
-				", because proxies log URLs; send the subject in the header " + subjectHeader + ", or in a JSON body")
-		}
-	}
-	return nil
-}
-
-// Limits for X-Scribe-Ignored, which must fit in the 4 KiB that proxies allow for all headers.
+// Limits for the names that a response repeats. X-Scribe-Ignored must fit in the 4 KiB that proxies
+// allow for all headers.
 const (
-	maxIgnored      = 8
-	maxIgnoredBytes = 64 // per name, before percent-encoding
+	maxUnknownParams    = 8
+	maxUnknownNameBytes = 64 // before percent-encoding
 )
 
-// reportIgnoredParams lists the query parameters that the route does not recognize in the
-// X-Scribe-Ignored header. Error responses keep this header. It does not allocate if all parameters
-// are recognized.
-func (rw *responseWriter) reportIgnoredParams() {
-	var ignored []string
-	for n, rest := 0, rw.req.rawQuery(); rest != "" && n < maxParams && len(ignored) < maxIgnored; n++ {
-		var name string
-		name, rest, _ = strings.Cut(rest, "&")
-		name, _, _ = strings.Cut(name, "=")
+// checkParams rejects a request to the ledger's data or administration that has a parameter which
+// its route does not know. Ignoring a misspelled one would answer another question, or apply a write
+// that the caller did not ask for. The other routes, which probes and scrapers use, list such
+// parameters in X-Scribe-Ignored.
+func (c *call) checkParams() error {
+	rt := c.req.route
+	unknown := c.req.findUnknownParams()
+	if unknown == nil || rt.path == "" {
+		return nil
+	}
+
+	isStrict := strings.HasPrefix(rt.path, "/v1/") || strings.HasPrefix(rt.path, "/verify/")
+	if !isStrict {
+		c.resp.w.Header().Set("X-Scribe-Ignored", strings.Join(unknown, ", "))
+		return nil
+	}
+
+	c.body.unread = c.req.ContentLength != 0
+	if _, err := parseQuery(c.req.rawQuery()); err != nil {
+		// The unknown name may be only a consequence, as of an unescaped && in a filter.
+		return err
+	}
+	return badRequest(`this route does not support the query parameter "` + unknown[0] + `"; ` + rt.adviseOn(unknown[0]))
+}
+
+// findUnknownParams returns the first parameters that the route does not know, redacted and
+// percent-encoded. It does not allocate if there are none.
+func (ri *requestInfo) findUnknownParams() (unknown []string) {
+	for pair := range strings.SplitSeq(ri.rawQuery(), "&") {
+		name, _, _ := strings.Cut(pair, "=")
 		if plain, err := url.PathUnescape(name); err == nil {
 			name = plain
 		}
-		if name == "" || slices.Contains(rw.req.route.params, name) {
+		if pair == "" || name == cacheBuster || slices.Contains(ri.route.params, name) {
 			continue
 		}
+
 		name = access.Redact(name)
-		if name = url.PathEscape(name[:min(len(name), maxIgnoredBytes)]); !slices.Contains(ignored, name) {
-			ignored = append(ignored, name)
+		name = url.PathEscape(name[:min(len(name), maxUnknownNameBytes)])
+		if !slices.Contains(unknown, name) {
+			unknown = append(unknown, name)
+		}
+		if len(unknown) == maxUnknownParams {
+			break
 		}
 	}
-	if ignored != nil {
-		rw.w.Header().Set("X-Scribe-Ignored", strings.Join(ignored, ", "))
+	return unknown
+}
+
+// adviseOn returns what a caller should send instead of the unknown parameter name.
+func (rt *route) adviseOn(name string) string {
+	switch strings.ReplaceAll(strings.ToLower(name), "-", "_") {
+	case "if_match", "if_none_match", "if_unchanged_since", "idempotency_key":
+		return "send If-Match, If-None-Match and Idempotency-Key as headers"
+	case "subject", "subject_id", "x_scribe_subject":
+		if rt.writes {
+			return "proxies log URLs, so send the subject in the header " + subjectHeader + ", or in a JSON body"
+		}
 	}
+
+	if len(rt.params) == 0 {
+		return "it takes none"
+	}
+	advice := "it takes " + strings.Join(rt.params, ", ")
+	if slices.Contains(rt.params, "eq") {
+		advice += "; send one eq for each field of the index, in order"
+	}
+	return advice
 }

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -50,30 +51,76 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 	}
 }
 
+func TestEveryRouteChecksItsParameters(t *testing.T) {
+	api := New(Options{Backend: Always(newModel())})
+	patterns := []string{"GET /short", "PUT /short", "DELETE /short"}
+	for pattern := range declaredRoutes() {
+		if pattern != unroutedPattern {
+			patterns = append(patterns, pattern)
+		}
+	}
+
+	isLenient := regexp.MustCompile(`^\w+ /($|health|livez|readyz|metrics|cluster/|checkpoint|tile/)`)
+	for _, pattern := range patterns {
+		request := strings.NewReplacer(":", "", "*", "").Replace(pattern) + "?_=1&misspelled=1"
+		got := doRequest(api, request, "")
+		if isLenient.MatchString(pattern) {
+			if ignored := got.header.Get("X-Scribe-Ignored"); ignored != "misspelled" {
+				t.Errorf("%s ignores %q", request, ignored)
+			}
+			continue
+		}
+
+		got.wantStatus(t, http.StatusBadRequest)
+		if !strings.Contains(string(got.body), `query parameter \"misspelled\"`) {
+			t.Errorf("%s does not name the parameter: %s", request, got.body)
+		}
+	}
+	doRequest(api, "GET /v1/kv/short", "").wantStatus(t, http.StatusNotFound)
+}
+
+func TestKnownParametersAreAccepted(t *testing.T) {
+	api := New(Options{Backend: Always(newModel())})
+	doRequest(api, "PUT /a?_=1", "").wantStatus(t, http.StatusCreated)
+	for _, request := range []string{"GET /v1/range?", "GET /v1/range?limit=1&&%70refix=a&", "GET /a?as_of_seq=0&_=1700000000&_"} {
+		doRequest(api, request, "").wantStatus(t, http.StatusOK)
+	}
+}
+
+func TestUnknownParameterGetsAdvice(t *testing.T) {
+	api := New(Options{Backend: Always(newModel())})
+	for request, want := range map[string]string{
+		"GET /a?asof_seq=0":         "it takes proof, stored, seq, as_of_seq",
+		"GET /v1/entries?reverse=1": "it takes from",
+		"GET /v1/manifest?=1":       "it takes none",
+		"GET /v1/index/i?eq[]=1":    "one eq for each field",
+		"GET /v1/range?filter=a&&b": "ends the parameter",
+		"PUT /v1/kv/a?if_match=1":   "as headers",
+		"PUT /a?If-None-Match=*":    "as headers",
+		"PUT /a?idempotency_key=k":  "as headers",
+		"PUT /a?subject=ann":        subjectHeader,
+	} {
+		got := doRequest(api, request, "")
+		got.wantStatus(t, http.StatusBadRequest)
+		if !strings.Contains(string(got.body), want) {
+			t.Errorf("%s: got %s, want %q", request, got.body, want)
+		}
+	}
+	doRequest(api, "GET /v1/kv/a", "").wantStatus(t, http.StatusNotFound)
+}
+
 func TestIgnoredParameters(t *testing.T) {
 	api := New(Options{Backend: Always(newModel())})
 	for request, want := range map[string]string{
-		"GET /v1/range":                           "",
-		"GET /v1/range?limit=1&&%70refix=a":       "",
-		"GET /v1/range?limt=1&prefix=a&x&limt=2":  "limt, x",
-		"HEAD /v1/range?limit=0&from=1":           "from",
-		"GET /none?limit=1":                       "limit",
-		"PUT /v1/kv/a?seq=1":                      "seq",
+		"GET /livez":                              "",
+		"GET /livez?limt=1&x&limt=2":              "limt, x",
 		"GET /livez?a%0D%0Ab,c=1&%zz":             "a%0D%0Ab%2Cc, %25zz",
 		"GET /livez?a&b&c&d&e&f&g&h&i":            "a, b, c, d, e, f, g, h",
-		"GET /livez?" + strings.Repeat("n", 1000): strings.Repeat("n", maxIgnoredBytes),
+		"GET /livez?" + strings.Repeat("n", 1000): strings.Repeat("n", maxUnknownNameBytes),
 		"GET /v1/nothing?a":                       "",
 	} {
 		if got := doRequest(api, request, "").header.Get("X-Scribe-Ignored"); got != want {
 			t.Errorf("%.60s: ignored %q, want %q", request, got, want)
 		}
 	}
-}
-
-func TestConditionInTheQueryOfAWriteIsRejected(t *testing.T) {
-	api := New(Options{Backend: Always(newModel())})
-	for _, request := range []string{"PUT /v1/kv/a?if_match=1", "PUT /a?If-None-Match=*", "PUT /a?idempotency_key=k"} {
-		doRequest(api, request, "").wantStatus(t, http.StatusBadRequest)
-	}
-	doRequest(api, "GET /v1/kv/a", "").wantStatus(t, http.StatusNotFound)
 }

@@ -15,8 +15,8 @@ import (
 const maxParams = 64
 
 // query is a parsed query string. Unlike url.ParseQuery, the parser treats "+" literally, rejects
-// invalid percent-encoding and preserves the bytes of values. Unknown parameters are ignored. A
-// duplicated parameter is an error when it is read.
+// invalid percent-encoding and preserves the bytes of values. A duplicated
+// parameter is an error when it is read.
 type query struct {
 	params []param
 	// isProbe marks a variant of a request's query, which is read after the request's own barrier.

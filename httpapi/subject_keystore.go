@@ -97,9 +97,6 @@ func (h subjectHandler) recordKeyLoss(c *call) error {
 	if err != nil {
 		return err
 	}
-	if all, _ := parseQuery(c.req.rawQuery()); len(all.params) > len(q.params) { // it may be a misspelled dry_run
-		return badRequest("this request supports only the query parameters dry_run and whole_store")
-	}
 	var o subject.LossOptions
 	if o.IsDryRun, err = q.getBool("dry_run"); err != nil {
 		return err

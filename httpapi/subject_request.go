@@ -102,14 +102,9 @@ func scanGeneration(s *request.Scanner) (uint32, error) {
 	return uint32(n), err
 }
 
-// readJSONBody reads a body of at most limit bytes. It rejects query parameters that were meant to
-// be in the body.
+// readJSONBody reads a body of at most limit bytes.
 func readJSONBody(c *call, limit int) ([]byte, error) {
-	_, err := c.req.parseQuery()
-	if err == nil {
-		err = checkJSONType(c.req.Header.Get("Content-Type"))
-	}
-	if err != nil {
+	if err := checkJSONType(c.req.Header.Get("Content-Type")); err != nil {
 		c.body.unread = true
 		return nil, err
 	}

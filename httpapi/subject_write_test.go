@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 

@@ -15,12 +15,20 @@ import (
 // maxCreationIDBytes limits access.Tenant.CreationID.
 const maxCreationIDBytes = 64
 
+// A tenantRequest is the body of POST /v1/admin/tenants.
+type tenantRequest struct {
+	tenant   *access.Tenant // its retention has only its months
+	ifAbsent bool           // every way in which the name can be taken has the code tenant_exists
+	existOK  bool           // a repetition succeeds
+}
+
 // createTenant serves POST /v1/admin/tenants. A repetition by the same principal changes nothing.
 func (h tenantHandler) createTenant(c *call) error {
-	asked, ifAbsent, err := readTenantRequest(c)
+	r, err := readTenantRequest(c)
 	if err != nil {
 		return err
 	}
+	asked := r.tenant
 	c.auth.subject = asked.Name
 	if err := c.requireLevel(h.keys.backend, access.LevelTenantRecords, "creating a tenant"); err != nil {
 		return err
@@ -40,9 +48,13 @@ func (h tenantHandler) createTenant(c *call) error {
 		existing := keys.Tenant(asked.Name)
 		isRepetition := existing != nil && !existing.IsClosed && existing.CreatedBy == asked.CreatedBy && hasSamePrefixes(existing, asked)
 		isOwnRetry := isRepetition && asked.CreationID != "" && asked.CreationID == existing.CreationID
-		if existing != nil && ifAbsent && !isOwnRetry {
-			return access.Change{}, &problem{status: http.StatusConflict, code: codeTenantExists,
-				detail: "the name " + asked.Name + " is taken; choose another"}
+		if existing != nil && r.ifAbsent && !isOwnRetry {
+			return access.Change{}, tenantExists(asked.Name, "choose another")
+		}
+		if isRepetition && !isOwnRetry && !r.existOK {
+			// One service signs up every customer, so this may be a second customer with the same name.
+			return access.Change{}, tenantExists(asked.Name, "choose another, or set exist_ok (scribe tenant create --exist-ok) "+
+				"if you mean the existing tenant")
 		}
 		if isRepetition {
 			asksOtherMonths := months > 0 && months != existing.Retention.At(h.schedule().Now).Months
@@ -72,11 +84,14 @@ func (h tenantHandler) createTenant(c *call) error {
 	return c.resp.encodeJSON(http.StatusCreated, out)
 }
 
-// readTenantRequest returns the requested tenant, whose retention has only its months.
-func readTenantRequest(c *call) (_ *access.Tenant, ifAbsent bool, _ error) {
+func tenantExists(name, remedy string) *problem {
+	return &problem{status: http.StatusConflict, code: codeTenantExists, detail: "the name " + name + " is taken; " + remedy}
+}
+
+func readTenantRequest(c *call) (out tenantRequest, _ error) {
 	body, err := readJSONBody(c, maxKeyBody)
 	if err != nil {
-		return nil, false, err
+		return out, err
 	}
 	var r keyRequest
 	var creationID string
@@ -86,7 +101,9 @@ func readTenantRequest(c *call) (_ *access.Tenant, ifAbsent bool, _ error) {
 		case "name", "prefixes":
 			return r.decodeField(s, field, true)
 		case "if_absent":
-			ifAbsent, err = s.Boolean()
+			out.ifAbsent, err = s.Boolean()
+		case "exist_ok":
+			out.existOK, err = s.Boolean()
 		case "months":
 			months, err = s.Number("the number of months")
 		case "creation_id":
@@ -100,20 +117,25 @@ func readTenantRequest(c *call) (_ *access.Tenant, ifAbsent bool, _ error) {
 		return true, err
 	})
 	if err != nil {
-		return nil, false, err
+		return out, err
 	}
 	if months > access.MaxRetentionMonths {
-		return nil, false, invalidMonths()
+		return out, invalidMonths()
 	}
+	if out.ifAbsent && out.existOK {
+		return out, badRequest("if_absent and exist_ok exclude each other")
+	}
+
 	r.key.Tenant = r.key.Name
 	r.key.SetTenantDefaults()
-	return &access.Tenant{
+	out.tenant = &access.Tenant{
 		Name:       r.key.Name,
 		Prefixes:   r.key.Prefixes,
 		CreatedBy:  c.auth.principalName(),
 		CreationID: creationID,
 		Retention:  access.Retention{Months: int(months)},
-	}, ifAbsent, nil
+	}
+	return out, nil
 }
 
 func hasSamePrefixes(a, b *access.Tenant) bool {

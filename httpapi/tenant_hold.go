@@ -13,9 +13,6 @@ func (h tenantHandler) holdTenant(c *call) error { return h.setHold(c, "hold", t
 func (h tenantHandler) releaseTenant(c *call) error { return h.setHold(c, "release", false) }
 
 func (h tenantHandler) setHold(c *call, action string, hold bool) error {
-	if _, err := c.req.parseQuery(); err != nil {
-		return err
-	}
 	t, err := h.findNamedTenant(c)
 	if err != nil {
 		return err

@@ -162,7 +162,14 @@ func TestSignUpCanTellThatANameIsTaken(t *testing.T) {
 	}
 	rival.want(409, create).has("tenant_exists")
 	signup.want(409, `POST /v1/admin/tenants {"name":"acme","if_absent":true}`).has("tenant_exists")
-	signup.want(201, `POST /v1/admin/tenants {"name":"acme"}`).has(`"existed":true`)
+	signup.want(409, `POST /v1/admin/tenants {"name":"acme"}`).has("tenant_exists", "exist_ok")
+	signup.want(409, `POST /v1/admin/tenants {"name":"acme","creation_id":"another"}`).has("tenant_exists")
+	signup.want(201, `POST /v1/admin/tenants {"name":"acme","exist_ok":true}`).has(`"existed":true`)
+	rival.want(409, `POST /v1/admin/tenants {"name":"acme","exist_ok":true}`).has("tenant_conflict")
+	signup.want(400, `POST /v1/admin/tenants {"name":"new","if_absent":true,"exist_ok":true}`)
+	for range 2 {
+		signup.want(201, `POST /v1/admin/tenants {"name":"retried","creation_id":"one"}`).lacks("existed")
+	}
 	if _, err := signup.client().CreateTenantIfAbsent(t.Context(), "acme"); !client.IsCode(err, client.CodeTenantExists) {
 		t.Errorf("a second sign-up got %v", err)
 	}

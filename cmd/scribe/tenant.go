@@ -13,7 +13,7 @@ import (
 )
 
 const tenantExample = `  scribe key add root --role admin --to root-access.key
-  scribe tenant create acme --if-absent --access-key-file root-access.key`
+  scribe tenant create acme --access-key-file root-access.key`
 
 // errTenantReadable ends scribe tenant close if encrypted values remain readable.
 var errTenantReadable = errors.New("the tenant is closed, but some of its encrypted values remain readable")
@@ -97,8 +97,8 @@ func newTenantCreateCommand(run *runner, out *printer) *cobra.Command {
 		Long: `Create records a tenant. No other tenant can ever have its prefixes. A provisioner
 can choose only prefixes that were never written.
 
-Repeating the command succeeds, and says that the tenant existed. A sign-up must
-use --if-absent, or a new customer could be given another customer's tenant.
+The command fails if the name is taken, so that a new customer cannot be given
+another customer's tenant. A setup script that can run twice uses --exist-ok.
 
 --months gives the new tenant a retention. Only an admin can change it later, with
 scribe tenant retention. Repeating the creation with other months fails.`,
@@ -106,12 +106,14 @@ scribe tenant retention. Repeating the creation with other months fails.`,
 		Args:    cobra.ExactArgs(1),
 	}
 	cmd.Flags().StringArrayVar(&opts.Prefixes, "prefix", nil, "a `PREFIX` of the tenant's keys (repeatable; default NAME/)")
-	cmd.Flags().BoolVar(&opts.IfAbsent, "if-absent", false, "fail if a tenant already has this name")
+	cmd.Flags().BoolVar(&opts.IfAbsent, "if-absent", false, "report tenant_exists however the name is taken")
+	cmd.Flags().BoolVar(&opts.ExistOK, "exist-ok", false, "succeed if this access key has already created the tenant")
+	cmd.MarkFlagsMutuallyExclusive("if-absent", "exist-ok")
 	addMonthsFlag(cmd, &opts.Months)
 	return run.withClient(cmd, func(ctx context.Context, c *client.Client, args []string) error {
 		t, err := c.CreateTenantWithOptions(ctx, args[0], opts)
 		if t.Existed && !out.json {
-			fmt.Fprintln(out.stderr, "scribe: the tenant already existed; --if-absent refuses a name that is taken")
+			fmt.Fprintln(out.stderr, "scribe: the tenant already existed")
 		}
 		return out.printTenant(t, err)
 	})

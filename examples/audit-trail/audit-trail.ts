@@ -42,7 +42,7 @@ const provisioner = connect("signup");
 async function signUp(tenant: string) {
   try {
     // Without ifAbsent, a second customer of this name would get to read the first one's events.
-    await provisioner.createTenant(tenant, { ifAbsent: true });
+    await provisioner.createTenant(tenant);
   } catch (error) {
     const isTaken = error instanceof ServerError && error.code === "tenant_exists";
     if (!isTaken) throw error;

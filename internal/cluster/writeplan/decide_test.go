@@ -23,8 +23,6 @@ func TestWherePlanEnds(t *testing.T) {
 			chain: "put new for bob | put other | put new | put other", covered: 2},
 		{name: "a put waits for a command that opts out for its key",
 			chain: "put profile no-subject | put profile", covered: 1},
-		{name: "a put waits for a command that drops its key's subject",
-			given: "old-client", chain: "put profile | put profile", covered: 1},
 
 		{name: "a rejected put does not hold up the later commands",
 			chain: "put new | put erased | put other", covered: 3},

@@ -55,7 +55,9 @@ def test_taken_name(admin: Client, proxy: Proxy, name: str) -> None:
     assert len(proxy.calls) == 2
     with pytest.raises(ServerError, match="tenant_exists"):
         admin.create_tenant(name, if_absent=True)
-    assert admin.create_tenant(name).existed
+    with pytest.raises(ServerError, match="tenant_exists"):
+        admin.create_tenant(name)
+    assert admin.create_tenant(name, exist_ok=True).existed
 
 
 def test_retention_at_creation(node: Node, admin: Client, proxy: Proxy, name: str) -> None:

@@ -544,9 +544,9 @@ export class Client extends Closable {
   }
 
   /**
-   * Creates a tenant, which owns its prefixes permanently. A repetition succeeds, with `existed`
-   * set, so a sign-up must pass `ifAbsent`. The calls about tenants need the role admin or
-   * provisioner, and their results are not verified.
+   * Creates a tenant, which owns its prefixes permanently. A name that is taken throws a
+   * ServerError. The calls about tenants need the role admin or provisioner, and their results are
+   * not verified.
    */
   createTenant(name: string, options: TenantOptions = {}): Promise<Tenant> {
     return createTenant(this.#transport, name, options);

@@ -63,8 +63,10 @@ export interface TenantClosure extends Sweep {
 export interface TenantOptions extends CallOptions {
   /** The default is the tenant's name and a slash. */
   prefixes?: readonly string[];
-  /** Throws a ServerError with `tenant_exists` if another call has taken the name. */
+  /** Reports `tenant_exists` however the name is taken, and never `tenant_conflict`. */
   ifAbsent?: boolean;
+  /** Succeeds, with `existed`, if this access key has already created the tenant. Not for a sign-up. */
+  existOk?: boolean;
   /** The retention of the new tenant. Only an admin can change it later, with `setRetention`. */
   months?: number;
 }
@@ -93,17 +95,17 @@ export interface AccessKeyOptions extends CallOptions {
 }
 
 export async function createTenant(transport: Transport, name: string, options: TenantOptions) {
-  checkOptions(options, ["signal", "prefixes", "ifAbsent", "months"]);
+  checkOptions(options, ["signal", "prefixes", "ifAbsent", "existOk", "months"]);
   const { prefixes, months = 0 } = options;
   checkArgument(Number.isInteger(months), "months must be an integer");
   if (prefixes !== undefined) checkArray("prefixes", prefixes);
-  // The id lets the server recognize a retry of this call. An older server rejects both fields.
-  const condition = options.ifAbsent ? { if_absent: true, creation_id: randomKey() } : {};
   const request = newPost(TENANTS, {
     name: checkName(name),
     prefixes,
     months: months || undefined,
-    ...condition,
+    if_absent: options.ifAbsent || undefined,
+    exist_ok: options.existOk || undefined,
+    creation_id: randomKey(), // lets the server recognize a retry of this call
   });
   const tenant = parseTenant(await change(transport, request, options));
   if (months > 0 && tenant.retention?.months !== months) {

@@ -32,7 +32,9 @@ test.each(["admin", "signup"])("%s creates and closes a tenant", async (role) =>
   const erased = async () => (await collect(admin.range({ prefix }))).map((e) => !!e.erased);
   const created = await manager.createTenant(tenant);
   expect(created).toMatchObject({ name: tenant, prefixes: [prefix], closed: false, keys: [] });
-  expect(await manager.createTenant(tenant)).toEqual({ ...created, existed: true });
+  await expect(manager.createTenant(tenant)).rejects.toThrow("tenant_exists");
+  const repeated = await manager.createTenant(tenant, { existOk: true });
+  expect(repeated).toEqual({ ...created, existed: true });
   expect(await collect(manager.tenants())).toContainEqual(created);
 
   const app = connect(await manager.issueAccessKey(tenant, { tenant, manageSubjects: true }));

@@ -39,7 +39,7 @@ func (c *contract) walkSignUp() {
 	c.sendFor(201, `POST /v1/admin/keys {"name":"job","role":"expirer"}`)
 	c.sendFor(201, `POST /v1/admin/tenants {"name":"acme","if_absent":true,"creation_id":"a"}`)
 	c.sendFor(409, `POST /v1/admin/tenants {"name":"acme","if_absent":true,"creation_id":"b"}`, "tenant_exists")
-	c.sendFor(201, `POST /v1/admin/tenants {"name":"acme"}`, "existed")
+	c.sendFor(201, `POST /v1/admin/tenants {"name":"acme","exist_ok":true}`, "existed")
 	c.sendFor(201, `POST /v1/batch {"ops":[{"op":"put","key":"acme/1","value":"v","subject":"ann"},`+
 		`{"op":"put","key":"acme/2","value":"v","subject":"ben"}]}`)
 }

@@ -538,12 +538,14 @@ class AsyncClient:
         *,
         prefixes: Iterable[str] = (),
         if_absent: bool = False,
+        exist_ok: bool = False,
         months: int | None = None,
     ) -> Tenant:
         """Create a tenant, which owns its prefixes permanently.
 
-        A repetition succeeds, with `existed` set, so a sign-up must pass `if_absent`. A name that
-        another call has taken then raises ServerError with the code tenant_exists.
+        A name that is taken raises ServerError. Its code is tenant_exists if an earlier call of the
+        same access key has created this tenant, or with `if_absent`, and otherwise tenant_conflict.
+        With `exist_ok`, such a repetition succeeds with `existed` set; a sign-up must not use it.
 
         `months` sets the new tenant's retention, which only an admin can change later. A repetition
         with other months raises ServerError with the code tenant_conflict.
@@ -551,7 +553,7 @@ class AsyncClient:
         The default prefix is the name and a slash. This and the other calls about tenants need the
         role admin or provisioner, and their results are not verified.
         """
-        return await self._tenants.create(name, prefixes, if_absent, months)
+        return await self._tenants.create(name, prefixes, if_absent, exist_ok, months)
 
     async def tenant(self, name: str) -> Tenant:
         """Return a tenant, or raise ServerError with the code tenant_not_found.

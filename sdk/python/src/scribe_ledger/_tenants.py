@@ -60,7 +60,7 @@ class Tenant(Serializable):
 
     Attributes:
         keys: The names of its access keys.
-        existed: `create_tenant` found the tenant there already. An older server never reports it.
+        existed: `create_tenant` with `exist_ok` found the tenant there already.
         hold: A legal hold blocks erasures, expiry, and the destruction of keys by closing.
     """
 
@@ -104,13 +104,21 @@ class Tenants:
         self._transport = transport
 
     async def create(
-        self, name: str, prefixes: Iterable[str], if_absent: bool, months: int | None
+        self,
+        name: str,
+        prefixes: Iterable[str],
+        if_absent: bool,
+        exist_ok: bool,
+        months: int | None,
     ) -> Tenant:
         check_int(months, "months")
         body = omit_empty({"name": check_name(name), "prefixes": _to_list(prefixes)})
+        # The id lets the server recognize a retry of this call.
+        body |= {"creation_id": secrets.token_hex(16)}
         if if_absent:
-            # The id lets the server recognize a retry of this call.
-            body |= {"if_absent": True, "creation_id": secrets.token_hex(16)}
+            body |= {"if_absent": True}
+        if exist_ok:
+            body |= {"exist_ok": True}
         if months:  # An older node rejects the field.
             body |= {"months": months}
         tenant = _parse_tenant(await change(self._transport, "POST", _TENANTS, body))
