@@ -29,8 +29,8 @@ type EvidenceOptions struct {
 	// History then selects every matching put. Of the times, only AsOfTime can be set.
 	Query *IndexQuery
 
-	// Neighbors requests version 1 of the format, which older verifiers can read, and which needs no extract
-	// in the ledger. It reveals records next to the selected ones. It is not a part of a file's Claim.
+	// Neighbors requests version 1 of the format, which needs no extract in the ledger, so an
+	// archive can make it. It reveals records next to the selected ones. It is not a part of a file's Claim.
 	Neighbors bool
 	// Display cannot be combined with Neighbors, and is not a part of a file's Claim either.
 	Display *EvidenceDisplay
@@ -41,12 +41,12 @@ type EvidenceOptions struct {
 
 // EvidenceDisplay determines how the page and verifiers present the records of an evidence file.
 type EvidenceDisplay struct {
-	Totals []string // the paths of up to 16 JSON fields to add up, such as "amount" or "tax.amount"
+	Totals []string // the paths of up to 16 JSON fields to add up, such as "tax.amount"; "$" is the whole value
 }
 
 // newCall returns the request for a document, given a target without the totals.
-func (o *EvidenceOptions) newCall(target string, isExtract bool) *call {
-	if isExtract && o.Display != nil {
+func (o *EvidenceOptions) newCall(target string) *call {
+	if o.Display != nil {
 		for _, path := range o.Display.Totals {
 			target += "&total=" + percent.Encode(path)
 		}
@@ -58,15 +58,14 @@ func (o *EvidenceOptions) newCall(target string, isExtract bool) *call {
 const maxClockSkew = 5 * time.Minute
 
 // MakeEvidence returns a file that proves which records a key range has in a period. Anyone with
-// the ledger's verifier key can check the file. The file's Claim has the real end of the period. An
-// older node or an archive can only make a file that reveals other records and has no totals, so
-// check HasNeighbors before you hand it over. See
+// the ledger's verifier key can check the file. The file's Claim has the real end of the period. See
 // https://github.com/scribe-ledger/scribe/blob/main/docs/guides/evidence.md.
 //
 // MakeEvidence verifies the file, and accepts its checkpoint as Verify does. With
 // Options.Verifiers, it also compares the records of a file without neighbors with a verified read.
 // Without them, it verifies the file with the key that the file names. It returns an *Error with
-// CodeEvidenceTooLarge or CodePeriodNotProvable if the server cannot make the file.
+// CodeEvidenceTooLarge or CodePeriodNotProvable if the server cannot make the file, and with
+// CodeProofUnavailable if the server, such as an archive, can make it only with Neighbors.
 func (c *Client) MakeEvidence(ctx context.Context, o EvidenceOptions) (*EvidenceFile, error) {
 	totals, makeFile := cmp.Or(o.Display, new(EvidenceDisplay)).Totals, c.makeRangeEvidence
 	if len(totals) > 0 && (o.Neighbors || o.NoValues) {
@@ -91,9 +90,9 @@ func (c *Client) MakeEvidence(ctx context.Context, o EvidenceOptions) (*Evidence
 	}
 
 	// The totals are not a part of the claim, so no proof stops a server from making the page add up
-	// another field. A file with neighbors has no totals.
+	// another field.
 	hasPath := func(t EvidenceTotal, path string) bool { return t.Path == path }
-	if !f.HasNeighbors && !slices.EqualFunc(f.Totals, totals, hasPath) {
+	if !slices.EqualFunc(f.Totals, totals, hasPath) {
 		return nil, invalidProof("claim", "the evidence does not have the requested totals")
 	}
 
@@ -121,14 +120,7 @@ func (c *Client) makeRangeEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 		return nil, err
 	}
 	began, written, writtenAt := c.now(), c.own.receiptSize(), c.own.receiptTime()
-	a, err := c.do(ctx, o.newCall(evidenceTarget(&want), want.IsExtract))
-	if IsCode(err, CodeProofUnavailable) && want.IsExtract {
-		unavailable := err
-		want.IsExtract = false
-		if a, err = c.do(ctx, o.newCall(evidenceTarget(&want), false)); IsCode(err, CodeForbidden) {
-			err = unavailable
-		}
-	}
+	a, err := c.do(ctx, o.newCall(evidenceTarget(&want)))
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +129,6 @@ func (c *Client) makeRangeEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 		return nil, err
 	}
 	got := s.Claim
-	want.IsExtract = want.IsExtract && got.IsExtract // an older node ignores the parameter
 	got.To = max(got.To, want.To)
 	if got != want {
 		return nil, invalidProof("claim", "the evidence is not for the requested keys and period")
@@ -233,6 +224,7 @@ func evidenceTarget(c *evidence.Claim) string {
 	from, to, asOf := c.Times()
 	var q query
 	q.addFlag("extract", c.IsExtract)
+	q.addFlag("neighbors", !c.IsExtract)
 	q.addFlag("history", c.History)
 	q.addFlag("values", c.Values)
 	q.addIfSet("prefix", c.Prefix, "start", c.Start, "end", c.End, "from_time", from, "to_time", to, "as_of_time", asOf)

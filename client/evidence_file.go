@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
@@ -31,7 +32,7 @@ const looksOpen = `<script type="application/json" id="looks">`
 
 var (
 	//go:embed evidence_page.html
-	evidencePage string // the newest template, which knows expiry and only erased uncovered documents
+	evidencePage string // the newest template, which knows expiry, only erased uncovered documents and the total of whole values
 	//go:embed evidence_page_v11.html
 	defaultPage string // the last template that the verifiers of release 0.7.0 know; never changes
 	//go:embed evidence_page_v3.html
@@ -215,7 +216,8 @@ func (f *EvidenceFile) HTML() ([]byte, error) {
 // rejects any page that is newer than itself. docs/reference/format/evidence.md has the rule.
 func (f *EvidenceFile) chooseTemplate() string {
 	isOnlyErased := f.extract != nil && f.extract.OnlyErased
-	if f.hasExpired || isOnlyErased {
+	totalsWholeValues := slices.ContainsFunc(f.Totals, func(t EvidenceTotal) bool { return t.Path == evidence.WholeValue })
+	if f.hasExpired || isOnlyErased || totalsWholeValues {
 		return evidencePage
 	}
 	// compatiblePage lacks extracts, key chains, restores and the coverage of indexes.

@@ -95,14 +95,11 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 	}
 
 	if !o.Neighbors {
-		s, isMade, err := c.fetchExtract(ctx, p, o)
+		s, err := c.fetchExtract(ctx, p, o)
 		if err != nil {
 			return nil, err
 		}
-		if isMade {
-			return c.trustFile(ctx, indexAttestation(s))
-		}
-		// An archive reader cannot record an extract, and gives a file with neighbors instead.
+		return c.trustFile(ctx, indexAttestation(s))
 	}
 
 	// A file cannot be extended with later entries, so its segments must cover the whole answer.
@@ -126,12 +123,9 @@ func wholeAnswer(s *verify.IndexStatement) (*attestation, error) {
 	return indexAttestation(s), nil
 }
 
-// fetchExtract returns a current answer to p.want for a file of version 2, and accepts its checkpoint. It
-// reports whether the server can make one. p.want.Size must be the size that o selects under a current
-// checkpoint.
-func (c *Client) fetchExtract(
-	ctx context.Context, p queryProver, o *EvidenceOptions,
-) (_ *verify.IndexStatement, isMade bool, _ error) {
+// fetchExtract returns a current answer to p.want for a file of version 2, and accepts its checkpoint.
+// p.want.Size must be the size that o selects under a current checkpoint.
+func (c *Client) fetchExtract(ctx context.Context, p queryProver, o *EvidenceOptions) (*verify.IndexStatement, error) {
 	p.want.IsExtract = true
 	if o.Query.AsOfSeq != nil {
 		p.want.Size = *o.Query.AsOfSeq + 1
@@ -140,10 +134,7 @@ func (c *Client) fetchExtract(
 	}
 	for attempt := 1; ; attempt++ {
 		atLeast := c.own.knownSize()
-		a, err := c.do(ctx, o.newCall(p.target(atLeast), true))
-		if IsCode(err, CodeProofUnavailable, CodePeriodNotProvable) {
-			return nil, false, nil
-		}
+		a, err := c.do(ctx, o.newCall(p.target(atLeast)))
 		var s *verify.IndexStatement
 		if err == nil {
 			s, err = converted(verify.CheckIndexStatement(string(a.body)))
@@ -153,14 +144,14 @@ func (c *Client) fetchExtract(
 		}
 		switch {
 		case err != nil:
-			return nil, false, proofRequestError("proving the query", err)
+			return nil, proofRequestError("proving the query", err)
 		case s.AsOf == p.want.Size:
-			return s, true, nil
+			return s, nil
 		case s.AsOf < p.want.Size && p.want.Size <= s.Checkpoint.Size && attempt <= 3: // The pin now covers the requested state.
 		case c.opts.MaxAge <= 0 || c.age.isRecent(s.Extract.Until):
-			return s, true, nil
+			return s, nil
 		case attempt > 2: // On an idle ledger, the third extract has the time of the second one's record.
-			return nil, false, &StaleError{
+			return nil, &StaleError{
 				Checkpoint: s.Checkpoint,
 				MaxAge:     c.opts.MaxAge,
 				Newest:     time.UnixMicro(s.Extract.Until).UTC(),

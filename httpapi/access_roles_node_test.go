@@ -60,7 +60,7 @@ func TestConfirmerCannotDecryptOnAnyRoute(t *testing.T) {
 		"GET /v1/entries?prefix=t/",
 		"GET /v1/index/i?eq=a",
 		`POST /v1/subjects/records {"subject_id":"` + id + `"}`,
-		"GET /v1/proof/evidence?prefix=t/&values=1",
+		"GET /v1/proof/evidence?neighbors=1&prefix=t/&values=1",
 		"GET /v1/proof/evidence?prefix=t/&values=1&extract=1",
 	}
 	// A filter must fail in the same way for a right and a wrong guess.
@@ -83,7 +83,7 @@ func TestConfirmerCannotDecryptOnAnyRoute(t *testing.T) {
 		"GET /v1/proof/history/t/secret",
 		"GET /v1/proof/range?prefix=t/",
 		"GET /v1/proof/index/i?eq=a",
-		"GET /v1/proof/evidence?prefix=t/",
+		"GET /v1/proof/evidence?neighbors=1&prefix=t/",
 	}
 	for _, move := range []string{"scrub", "seal", "tier?evict=1"} {
 		root.want(200, "POST /v1/admin/"+move)

@@ -44,8 +44,8 @@ func (h proofHandler) proveEvidence(c *call) error {
 	if err := r.parseForm(&q); err != nil {
 		return err
 	}
-	if p := c.auth.principal; r.node == nil && p != nil && !p.May(access.InspectNeighbors) {
-		return forbidden("this form of evidence reveals neighboring keys; pass extract=1, or use an access key with neighbor_proofs")
+	if err := r.checkNeighbors(&q); err != nil {
+		return err
 	}
 	if r.claim, err = parseClaim(&q); err != nil {
 		return err
@@ -71,6 +71,29 @@ func (h proofHandler) proveEvidence(c *call) error {
 	}
 	defer c.usage.expansion.release()
 	return r.coveringErasures(r.send)
+}
+
+// checkNeighbors returns an error unless the request either asks for an extract, or asks for neighbors
+// and may see them. There is no default, because the clients of 0.9.0 ask for neighbors by saying
+// nothing, and would not understand an extract in their place.
+func (r *evidenceRequest) checkNeighbors(q *query) error {
+	wantsNeighbors, err := q.getBool("neighbors")
+	if err != nil {
+		return err
+	}
+
+	isExtract := r.node != nil
+	p := r.c.auth.principal
+	switch {
+	case isExtract && wantsNeighbors:
+		return badRequest("extract and neighbors exclude each other")
+	case !isExtract && p != nil && !p.May(access.InspectNeighbors):
+		return forbidden("this form of evidence reveals neighboring keys; pass extract=1, or use an access key with neighbor_proofs")
+	case !isExtract && !wantsNeighbors:
+		return badRequest("pass extract=1 for a file that names no key outside its range, or neighbors=1 for one that reveals " +
+			"adjacent keys; a client of 0.9.0 or older must be upgraded to ask for neighbors")
+	}
+	return nil
 }
 
 // send builds and sends the document.

@@ -51,8 +51,7 @@ func (r *evidenceWriter) appendProtected(dst []byte, rest []ledger.Entry, values
 	if v.isErased {
 		r.erased.add(v.Key)
 	} else if values {
-		r.c.noteSent(e)
-		dst = jsonenc.AppendBytesField(append(dst, ','), "value", v.Value)
+		dst = r.appendValue(dst, e, v.Value)
 	}
 	return append(dst, '}'), nil
 }

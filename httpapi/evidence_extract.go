@@ -21,12 +21,13 @@ func (c *call) extractor() (Extractor, error) {
 
 // extractError returns the problem for an error of a proof from extracts.
 func extractError(err error) error {
+	const alternative = "; or ask for neighbors (scribe evidence --neighbors), if the file may reveal adjacent keys"
 	switch {
 	case err == ledger.ErrNoExtract:
 		return &problem{status: http.StatusConflict, code: codeProofUnavailable,
-			detail: "this proof must be recorded in the ledger, which a read-only server cannot do; ask a member"}
+			detail: "this proof must be recorded in the ledger, which a read-only server cannot do; ask a member" + alternative}
 	case errors.Is(err, ledger.ErrNoExtract), errors.Is(err, ledger.ErrLargeProof):
-		return &problem{status: http.StatusConflict, code: codeProofUnavailable, detail: err.Error()}
+		return &problem{status: http.StatusConflict, code: codeProofUnavailable, detail: err.Error() + alternative}
 	}
 	return err
 }

@@ -23,6 +23,9 @@ type evidenceWriter struct {
 	node   Extractor // nil unless an extract is requested
 	totals []string
 
+	hasValue    bool     // the document has a readable value
+	emptyTotals []string // the totals to which no such value has contributed yet
+
 	minCovered uint64 // the checkpoint must cover this seq
 	erased     erasedSubjects
 	prefetched int // the number of encrypted records before the next read-ahead
@@ -58,6 +61,7 @@ func (r *evidenceWriter) sendDocument(dst []byte, e *ledger.Evidence, values boo
 		return err
 	}
 	dst, r.erased = append(dst, ",\n"+`"records":[`...), make(erasedSubjects)
+	r.hasValue, r.emptyTotals = false, slices.Clone(r.totals)
 	for i := range e.Versions {
 		if i > 0 {
 			dst = append(dst, ',')
@@ -75,6 +79,10 @@ func (r *evidenceWriter) sendDocument(dst []byte, e *ledger.Evidence, values boo
 			return err
 		}
 	}
+	if r.hasValue && len(r.emptyTotals) > 0 {
+		return badRequest(evidence.NoSummandError(r.emptyTotals[0]).Error())
+	}
+
 	dst = jsonenc.AppendString(append(dst, "],\n"+`"verifier_key":`...), key)
 	dst = jsonenc.AppendString(append(dst, `,"checkpoint":`...), e.Checkpoint.Note)
 	if e.Extract == nil {
@@ -140,10 +148,21 @@ func (r *evidenceWriter) appendVersion(dst []byte, e *ledger.Entry, values bool)
 				return nil, err
 			}
 		}
-		r.c.noteSent(e)
-		dst = jsonenc.AppendBytesField(append(dst, ','), "value", e.Value)
+		dst = r.appendValue(dst, e, e.Value)
 	}
 	return append(dst, '}'), nil
+}
+
+// appendValue appends the readable value of e to its record.
+func (r *evidenceWriter) appendValue(dst []byte, e *ledger.Entry, value []byte) []byte {
+	r.c.noteSent(e)
+
+	r.hasValue = true
+	r.emptyTotals = slices.DeleteFunc(r.emptyTotals, func(path string) bool {
+		_, _, contributes := evidence.Summand(value, path)
+		return contributes
+	})
+	return jsonenc.AppendBytesField(append(dst, ','), "value", value)
 }
 
 // appendRecordFields begins a record of the result.

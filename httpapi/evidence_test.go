@@ -159,12 +159,12 @@ func TestEvidenceAnswersTheRequest(t *testing.T) {
 	x := newLedgerFixture(t)
 	x.recordsTrees = true
 	x.writeKey("a/1", tlog.OpPut, "1")
-	x.get("/v1/proof/evidence")
+	x.get("/v1/proof/evidence?neighbors=1")
 	x.writeKey("a/2", tlog.OpPut, "2")
 	const first = "1970-01-01T00:00:00.001000Z"
-	o := client.EvidenceOptions{Prefix: "a/", History: true, ToTime: time.Unix(3600, 0)}
+	o := client.EvidenceOptions{Neighbors: true, Prefix: "a/", History: true, ToTime: time.Unix(3600, 0)}
 	for _, change := range [][2]string{{"prefix=", "start=a/2&prefix="}, {"history=1", ""}, {"values=1", ""},
-		{"to_time", "from_time=" + first + "&to_time"}, {"to_time", "as_of_time"}, {"T01", "T00%3A00%3A00.002Z&x="}} {
+		{"to_time", "from_time=" + first + "&to_time"}, {"to_time", "as_of_time"}, {"T01", "T00%3A00%3A00.002Z&_="}} {
 		c := x.evidenceClient(func(query string) string { return strings.Replace(query, change[0], change[1], 1) })
 		_, err := c.MakeEvidence(t.Context(), o)
 		if isStale := errors.As(err, new(*client.StaleError)); isStale != (change[0] == "T01") || !isStale && !client.Refused(err) {
@@ -174,7 +174,7 @@ func TestEvidenceAnswersTheRequest(t *testing.T) {
 
 	// A period that ends on an earlier bound passes only while that bound is recent.
 	bound := time.UnixMicro(x.all[2].Time).UTC().Format(time.RFC3339Nano)
-	c := x.evidenceClient(func(query string) string { return "history=1&values=1&prefix=a/&to_time=" + bound })
+	c := x.evidenceClient(func(query string) string { return "neighbors=1&history=1&values=1&prefix=a/&to_time=" + bound })
 	if f, err := c.MakeEvidence(t.Context(), o); err != nil || !f.Claim.ToTime.Equal(time.UnixMicro(x.all[2].Time)) {
 		t.Errorf("a recent bound: %v", err)
 	}
@@ -200,7 +200,7 @@ func TestEvidenceRejectsRequests(t *testing.T) {
 		"from_time=" + early:                         "422 has not begun yet; the latest provable time is 1970",
 	} {
 		status, detail, _ := strings.Cut(want, " ")
-		if p := doRequest(x.api, "GET /v1/proof/evidence?"+query, ""); fmt.Sprint(p.status) != status || !strings.Contains(p.body, detail) {
+		if p := doRequest(x.api, "GET /v1/proof/evidence?neighbors=1&"+query, ""); fmt.Sprint(p.status) != status || !strings.Contains(p.body, detail) {
 			t.Errorf("%s: %d %s, want %s", query, p.status, p.body, want)
 		}
 	}
@@ -227,7 +227,7 @@ func TestEvidenceLimits(t *testing.T) {
 		"prefix=large/1&values=1": "",
 		"prefix=large/2&values=1": "omit the values",
 	} {
-		p := doRequest(x.api, "GET /v1/proof/evidence?"+query, "")
+		p := doRequest(x.api, "GET /v1/proof/evidence?neighbors=1&"+query, "")
 		_, err := client.CheckEvidence([]byte(p.body), x.key.Verifier())
 		if want == "" && err != nil || want != "" && (p.status != 422 || !strings.Contains(p.body, want)) {
 			t.Errorf("%s: %d %.300s, %v; want %q", query, p.status, p.body, err, want)

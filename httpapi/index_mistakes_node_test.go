@@ -24,7 +24,7 @@ func TestMistypedIndexRequests(t *testing.T) {
 	t.Run("value in another parameter", func(t *testing.T) {
 		c := &indexCaller{c.Client, t, c.server, c.http, c.secret}
 		for _, query := range []string{"home.city=Oslo", "eq[]=Oslo", "eq%5B0%5D=Oslo", "EQ=Oslo"} {
-			c.want(400, "GET /v1/index/i?"+query, "one eq for each field", "home.city:text")
+			c.want(400, "GET /v1/index/i?"+query, "one eq for each field")
 		}
 		c.wantKeys("/v1/index/i?eq=Oslo&_=1", "t/2")
 	})

@@ -318,7 +318,7 @@ func TestDishonestAnswersAreRejected(t *testing.T) {
 		"answers the history":               ask("eq=x", "eq=x&history=1"),
 		"answers for the past":              ask("eq=x&values", "eq=x&as_of_seq=5&values"),
 		"starts with the last page":         ask("eq=x", "eq=x&reverse=1"),
-		"answers a later page for the past": ask("as_of_seq=", "as_of_seq=5&ignored="),
+		"answers a later page for the past": ask("as_of_seq=", "as_of_seq=5&_="),
 		"repeats a page": func(target string, serve serveFunc) *httptest.ResponseRecorder {
 			if !strings.Contains(target, "start=") {
 				firstPage = target

@@ -193,7 +193,7 @@ func TestSelectors(t *testing.T) {
 		{"as_of_time=2026-11-22T10:00:00+0100", "", codeBadRequest},
 		{"as_of_time=2026-11-22%2010:00:00Z", "", codeBadRequest},
 		{"as_of_time=2026-11-22T24:00:00Z", "", codeBadRequest},
-		{"unknown=1", "v4", ""},
+		{"_=1", "v4", ""},
 	} {
 		p := r.get("/v1/kv/a?" + c.query)
 		switch c.code {

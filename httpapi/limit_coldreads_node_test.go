@@ -54,7 +54,8 @@ func (f *coldFixture) reads() map[string]routeReads {
 	states := []string{state(stateproof.Request{Keys: [][]byte{[]byte("t/old/010"), []byte("t/old/200")}}),
 		state(stateproof.Request{Ranges: []stateproof.Range{{Span: stateproof.PrefixSpan("t/old/1"), Limit: 9}}}),
 		state(stateproof.Request{Histories: []stateproof.History{{Key: []byte("t/old/100"), Limit: 9}}})}
-	seqs := func(from uint64) string { return fmt.Sprintf("?from=%d&until=%d&limit=2", from, from+2) }
+	page := func(from uint64) string { return fmt.Sprintf("?from=%d&limit=2", from) }
+	seqs := func(from uint64) string { return fmt.Sprintf("?from=%d&until=%d", from, from+2) }
 	subjectID := `{"subject":"ann","tenant":"t"}`
 
 	return map[string]routeReads{
@@ -64,7 +65,7 @@ func (f *coldFixture) reads() map[string]routeReads {
 			local: []string{` {"keys":["t/recent/0","t/recent/1"]}`}},
 		"GET /v1/history/*key":      {cold: []string{"t/old/100"}, local: []string{"t/recent/0?limit=1"}},
 		"GET /v1/range":             {cold: []string{"?prefix=t/old/1&limit=9"}, local: []string{"?prefix=t/recent/"}},
-		"GET /v1/entries":           {cold: []string{seqs(f.oldSeq)}, local: []string{seqs(f.newSeq)}},
+		"GET /v1/entries":           {cold: []string{page(f.oldSeq)}, local: []string{page(f.newSeq)}},
 		"GET /v1/watch":             {cold: []string{seqs(f.oldSeq) + "&prefix=t/old/100"}, local: []string{seqs(f.newSeq)}},
 		"GET /v1/index/:name":       {cold: []string{"i?eq=c100"}},
 		"GET /v1/idempotency/*key":  {local: []string{"once"}, isTenants: true, needsNode: true},
@@ -75,7 +76,7 @@ func (f *coldFixture) reads() map[string]routeReads {
 		"GET /v1/proof/latest/*key":  {cold: []string{"t/old/100?value=1"}},
 		"GET /v1/proof/history/*key": {cold: []string{"t/old/100"}},
 		"GET /v1/proof/range":        {cold: []string{"?prefix=t/old/1&limit=9"}},
-		"GET /v1/proof/evidence":     {cold: []string{"?prefix=t/old/10&values=1"}},
+		"GET /v1/proof/evidence":     {cold: []string{"?prefix=t/old/10&values=1&neighbors=1"}},
 		"GET /v1/proof/index/:name":  {cold: []string{"i?eq=c100&values=1"}},
 		"GET /v1/proof/changes":      {cold: []string{fmt.Sprint("?prefix=t/old/10&from=0&at_least=", f.newSeq)}, needsNode: true},
 		"POST /v1/proof/state":       {cold: states, needsNode: true},

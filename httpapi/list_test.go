@@ -138,9 +138,9 @@ func TestRangeBounds(t *testing.T) {
 		"as_of_time=" + timeOfSeq(r, 2):   "a ab abc",
 		"as_of_time=1999-12-31T23:59:59Z": "",
 		"as_of_time=2999-12-31T23:59:59Z&prefix=b": "b",
-		"unknown=%20&prefix=b":                     "b",
-		"&&prefix=b&":                              "b",
-		"pre%66ix=b":                               "b",
+		"_=%20&prefix=b": "b",
+		"&&prefix=b&":    "b",
+		"pre%66ix=b":     "b",
 	} {
 		if got := keysOf(r.get("/v1/range?" + query).decodeList(t).Entries); got != want {
 			t.Errorf("%s: %q, want %q", query, got, want)

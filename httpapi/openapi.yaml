@@ -830,9 +830,13 @@ paths:
       summary: Make an evidence file for a key range and a period
       description: >-
         Without an end, or with an end in the future, the period ends now, and the claim states the
-        real end.
+        real end. The request needs either `extract` or `neighbors`.
       parameters:
         - $ref: '#/components/parameters/extract'
+        - name: neighbors
+          in: query
+          description: Make a file that needs no write, and reveals the records next to its range.
+          schema: {$ref: '#/components/schemas/Flag'}
         - $ref: '#/components/parameters/total'
         - $ref: '#/components/parameters/prefix'
         - $ref: '#/components/parameters/start'

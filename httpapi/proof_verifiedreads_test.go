@@ -141,7 +141,7 @@ func TestUnsealedEntriesCannotBeHidden(t *testing.T) {
 		}
 		size := x.l.NextSeq()
 		m := &interceptor{x: x, target: func(s string) string {
-			return withoutSealing(strings.NewReplacer("as_of=", "ignored=", "tail=", "unknown=").Replace(s))
+			return withoutSealing(strings.NewReplacer("as_of=", "_=", "tail=", "_=").Replace(s))
 		},
 			response: func(_ string, w *httptest.ResponseRecorder) {
 				w.Body = bytes.NewBuffer(bytes.Replace(w.Body.Bytes(), []byte("\x06hidden"), []byte("\x06hiddeN"), 1))

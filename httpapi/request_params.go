@@ -52,7 +52,7 @@ func (c *call) checkParams() error {
 		// The unknown name may be only a consequence, as of an unescaped && in a filter.
 		return err
 	}
-	return badRequest(`this route does not support the query parameter "` + unknown[0] + `"; ` + rt.adviseOn(unknown[0]))
+	return badRequest("this route does not support the query parameter " + unknown[0] + "; " + rt.adviseOn(unknown[0]))
 }
 
 // findUnknownParams returns the first parameters that the route does not know, redacted and

@@ -72,7 +72,7 @@ func TestEveryRouteChecksItsParameters(t *testing.T) {
 		}
 
 		got.wantStatus(t, http.StatusBadRequest)
-		if !strings.Contains(string(got.body), `query parameter \"misspelled\"`) {
+		if !strings.Contains(got.body, "query parameter misspelled") {
 			t.Errorf("%s does not name the parameter: %s", request, got.body)
 		}
 	}
@@ -102,7 +102,7 @@ func TestUnknownParameterGetsAdvice(t *testing.T) {
 	} {
 		got := doRequest(api, request, "")
 		got.wantStatus(t, http.StatusBadRequest)
-		if !strings.Contains(string(got.body), want) {
+		if !strings.Contains(got.body, want) {
 			t.Errorf("%s: got %s, want %q", request, got.body, want)
 		}
 	}

@@ -95,7 +95,7 @@ func TestBadTargets(t *testing.T) {
 		reply{status: w.Code, header: w.Header(), body: w.Body.String()}.wantProblem(t, 400, codeBadRequest)
 	}
 	r.get("/v1/kv/").wantProblem(t, 400, codeKeyEmpty)
-	r.put("/v1/kv/?x=1", "v").wantProblem(t, 400, codeKeyEmpty)
+	r.put("/v1/kv/?_=1", "v").wantProblem(t, 400, codeKeyEmpty)
 	r.get("/v1/history/").wantProblem(t, 400, codeKeyEmpty)
 	r.get("/verify/").wantProblem(t, 400, codeKeyEmpty)
 	key := strings.Repeat("%C3", 4096)

@@ -312,24 +312,6 @@ func TestHistoryFilters(t *testing.T) {
 	}
 }
 
-func TestUnsupportedSelectorsAreRejected(t *testing.T) {
-	r := newPeopleServer(t)
-	for _, target := range []string{"entries?reverse=1", "entries?as_of_seq=1", "entries?to=1", "range?from=1", "watch?start=a",
-		"proof/history/tel/+49?reverse=1", "proof/range?where=a:1", "proof/history/a?from_time=2001-03-01T00:00:00Z"} {
-		wantDetail(t, r.get("/v1/"+target), "does not support the query parameter")
-	}
-	wantDetail(t, r.get("/v1/history/tel/+49?prefix=users/"), "does not support the query parameter")
-	for _, target := range []string{"entries?reverse=0&start=&unknown=1", "entries?reverse=False", "range?from=0", "history/tel/+49?prefix=tel/"} {
-		r.get("/v1/"+target).wantStatus(t, 200)
-	}
-}
-
-func TestWriteParamsThatAskForNothingAreIgnored(t *testing.T) {
-	r := newTestServer(t, nil)
-	r.do("PUT", "/v1/kv/a?if_match=&idempotency_key=k", "1", "Idempotency-Key: k").wantStatus(t, 201)
-	wantDetail(t, r.do("PUT", "/v1/kv/a?if_match=1", "2", `If-Match: "0"`), "as headers")
-}
-
 func TestListsEmbedJSON(t *testing.T) {
 	r := newTestServer(t, nil)
 	for i, c := range [][3]string{ // the value, and its field in a page and in a line

@@ -102,7 +102,7 @@ func TestRetriesWithSubjects(t *testing.T) {
 	c.want(201, "PUT /v1/erasable/k secret", of("ann"), key).has(first.body)
 	c.want(422, "PUT /v1/kv/k SECRET", of("ann"), key)
 	c.want(422, "PUT /v1/kv/k secret", of("ben"), key)
-	c.want(422, "PUT /v1/kv/k secret", key)
+	c.want(422, "PUT /v1/kv/k secret", optsOut, key)
 	c.want(201, "PUT /v1/kv/plain v", "Idempotency-Key: plain")
 	c.want(422, "PUT /v1/kv/plain v", of("ann"), "Idempotency-Key: plain")
 

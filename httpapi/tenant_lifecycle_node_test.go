@@ -36,7 +36,7 @@ func TestProvisionerManagesOnlyItsOwnTenants(t *testing.T) {
 	root.as("former", "admin", "")
 	root.want(200, "DELETE /v1/admin/keys/former")
 	for range 2 {
-		signup.want(201, `POST /v1/admin/tenants {"name":"acme","prefixes":["b/","a/"]}`).has(`"prefixes":["a/","b/"]`, `"created_by":"signup"`)
+		signup.want(201, `POST /v1/admin/tenants {"name":"acme","prefixes":["b/","a/"],"exist_ok":true}`).has(`"prefixes":["a/","b/"]`, `"created_by":"signup"`)
 	}
 	for _, body := range []string{`{"name":"deleted"}`, `{"name":"billing"}`, `{"name":"acme"}`, `{"name":"x","prefixes":["a"]}`, `{"name":"scribe"}`} {
 		signup.want(409, "POST /v1/admin/tenants "+body)

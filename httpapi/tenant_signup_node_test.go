@@ -15,13 +15,13 @@ func TestSignUpSetsRetentionOnce(t *testing.T) {
 			has(`"months":13`, `"since":"2031-02-01`).lacks("existed")
 	}
 	for _, fields := range []string{``, `,"months":0`, `,"months":13`, `,"months":1,"creation_id":"a"`} {
-		signup.want(201, create+`{"name":"acme"`+fields+`}`).has(`"months":13`)
+		signup.want(201, create+`{"name":"acme","exist_ok":true`+fields+`}`).has(`"months":13`)
 	}
-	signup.want(409, create+`{"name":"acme","months":1}`)
-	signup.want(409, create+`{"name":"acme","months":84}`)
+	signup.want(409, create+`{"name":"acme","months":1,"exist_ok":true}`).has("tenant_conflict")
+	signup.want(409, create+`{"name":"acme","months":84,"exist_ok":true}`).has("tenant_conflict")
 	signup.want(403, `POST /v1/admin/tenants/acme/retention {"months":84}`)
 	signup.want(201, create+`{"name":"forever"}`).lacks("retention")
-	signup.want(409, create+`{"name":"forever","months":1}`)
+	signup.want(409, create+`{"name":"forever","months":1,"exist_ok":true}`).has("tenant_conflict")
 
 	r.admin.want(200, "POST /v1/admin/tenants/acme/hold")
 	portal := signup.as("portal", "reader", `,"tenant":"acme"`)

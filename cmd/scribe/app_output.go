@@ -2,6 +2,7 @@ package main
 
 import (
 	"io"
+	"io/fs"
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/base/userfile"
@@ -54,8 +55,11 @@ func (pr *printer) writeResult(name string, content userfile.Content, write func
 }
 
 // overwriteResult writes a value, a proof or a receipt in place, because its directory may be read-only.
-func (pr *printer) overwriteResult(name string, data []byte) error {
-	return pr.writeResult(name, userfile.Bytes(data), userfile.Target.Overwrite)
+// A new file gets mode.
+func (pr *printer) overwriteResult(name string, mode fs.FileMode, data []byte) error {
+	return pr.writeResult(name, userfile.Bytes(data), func(target userfile.Target, content userfile.Content) error {
+		return target.Overwrite(mode, content)
+	})
 }
 
 // replaceResult atomically replaces a file with a result that only its owner can read.

@@ -19,6 +19,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/admin/history"
 	"github.com/scribe-ledger/scribe/internal/admin/lake"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -239,7 +240,12 @@ func (ec *exportCmd) openParquetStore() (objstore.Store, error) {
 	if strings.HasPrefix(ec.flags.parquet, "s3://") {
 		return ec.env.openBucket(ec.flags.parquet)
 	}
-	return lake.OpenFolder(ec.flags.parquet)
+
+	mode := userfile.Public
+	if ec.flags.subjectValues {
+		mode = userfile.Private
+	}
+	return lake.OpenFolder(ec.flags.parquet, mode)
 }
 
 func (ec *exportCmd) writeParquet(ctx context.Context, c *client.Client) error {

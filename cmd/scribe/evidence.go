@@ -22,6 +22,7 @@ type evidenceCmd struct {
 	evidenceSaver
 
 	opts                   client.EvidenceOptions
+	prefix                 prefixGuard
 	query                  evidenceQueryFlags
 	asOf, from, to, output string
 }
@@ -47,8 +48,8 @@ and --history selects every matching put.
 
 A file is the issuer's claim until an auditor confirms it; --auditor waits for that.
 
-The ledger records the selection, so the file shows no other record. A file with
---neighbors, from an archive or from an older node reveals adjacent keys, hashes
+The ledger records the selection, so the file shows no other record. An archive
+cannot record it, and needs --neighbors. Such a file reveals adjacent keys, hashes
 of their values, and indexed field values. Evidence names those on standard error
 before it writes the file. It trusts and remembers the ledger as scribe verify does.`,
 		Example: `  scribe evidence --prefix customers/42/ --total amount -o statement.html
@@ -60,6 +61,7 @@ before it writes the file. It trusts and remembers the ledger as scribe verify d
 	ec := &evidenceCmd{evidenceSaver: evidenceSaver{out, newLedgerTrust(cmd, run)}}
 	f := cmd.Flags()
 	f.StringVar(&ec.opts.Prefix, "prefix", "", "include the keys with this prefix; '' selects all keys")
+	ec.prefix.addFlag(cmd)
 	f.StringVar(&ec.opts.Start, "start", "", "include the keys starting at this one")
 	f.StringVar(&ec.opts.End, "end", "", "include the keys before this one")
 	f.BoolVar(&ec.opts.History, "history", false, "include every put and delete, not only the newest version of each key")
@@ -68,8 +70,8 @@ before it writes the file. It trusts and remembers the ledger as scribe verify d
 	f.StringVar(&ec.from, "from-time", "", "include versions written at or after `TIME`")
 	f.StringVar(&ec.to, "to-time", "", "include versions written before `TIME`")
 	ec.opts.Display = new(client.EvidenceDisplay)
-	f.StringArrayVar(&ec.opts.Display.Totals, "total", nil, "show the exact sum of the JSON field at `PATH`; repeat it for more fields")
-	f.BoolVar(&ec.opts.Neighbors, "neighbors", false, "use the format that older verifiers read, which reveals neighboring records")
+	f.StringArrayVar(&ec.opts.Display.Totals, "total", nil, "show the exact sum of the JSON field at `PATH`, or with '$' of plain numbers (repeatable)")
+	f.BoolVar(&ec.opts.Neighbors, "neighbors", false, "use the format that needs no write, and reveals neighboring records")
 	f.StringVar(&ec.opts.Auditor, "auditor", "", "wait for the auditor with the public `KEY_OR_FILE`, and include its confirmation")
 	f.StringVarP(&ec.output, "output", "o", "", "write to `FILE`, which must end in .html or .json, or - for standard output")
 	ec.query.register(cmd)
@@ -94,6 +96,9 @@ func (ec *evidenceCmd) run(ctx context.Context, c *client.Client, _ []string) (e
 	}
 	if err := evidence.CheckTotals(ec.opts.Display.Totals); err != nil {
 		return &usageError{"--total: " + err.Error()}
+	}
+	if err := ec.prefix.check(ec.opts.Prefix); err != nil {
+		return err
 	}
 	if err := ec.parsePeriod(); err != nil {
 		return err
@@ -163,10 +168,6 @@ func (es evidenceSaver) fetch(ctx context.Context, c *client.Client, o client.Ev
 	}
 	if err != nil {
 		return nil, err
-	}
-	if f.HasNeighbors && !o.Neighbors {
-		fmt.Fprintln(es.out.stderr, "scribe: warning: the server cannot record this selection, as with an archive or an older node, "+
-			"so the file has no totals and can reveal other records; check the list below before you hand it over")
 	}
 	switch got := &f.Claim; {
 	case o.Query != nil:

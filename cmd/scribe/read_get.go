@@ -15,6 +15,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/calljson"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 )
 
 // getCmd implements scribe get.
@@ -116,7 +117,7 @@ func (gc *getCmd) run(ctx context.Context, c *client.Client, args []string) erro
 		_, err = gc.out.stdout.Write(v.Data)
 		return err
 	}
-	return gc.out.overwriteResult(gc.output, v.Data)
+	return gc.out.overwriteResult(gc.output, userfile.ModeOfValue(v.Subject), v.Data)
 }
 
 // valueJSON is the JSON form of a version.
@@ -162,7 +163,7 @@ func (gc *getCmd) printVersion(key string, v *client.Value, output string) error
 	doc := toValueJSON(key, v)
 	if output == "" {
 		doc.setValue(v.Data)
-	} else if err := gc.out.overwriteResult(output, v.Data); err != nil {
+	} else if err := gc.out.overwriteResult(output, userfile.ModeOfValue(v.Subject), v.Data); err != nil {
 		return err
 	}
 	return gc.out.printResult(doc, "")

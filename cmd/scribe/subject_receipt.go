@@ -12,6 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 	"github.com/scribe-ledger/scribe/witness"
 )
 
@@ -73,7 +74,7 @@ func (pr *printer) saveReceipt(r *client.ErasureReceipt, name string) error {
 	if name == "" {
 		return nil
 	}
-	return pr.overwriteResult(name, r.JSON())
+	return pr.overwriteResult(name, userfile.Private, r.JSON())
 }
 
 // printErasure prints what a receipt states, and a conclusion that starts with verdict. signed

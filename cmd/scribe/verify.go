@@ -12,6 +12,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -20,6 +21,7 @@ import (
 // verifyFlags holds the flags of scribe verify.
 type verifyFlags struct {
 	fingerprint, auditor  string
+	prefix                prefixGuard // for an evidence file
 	seq, value            string
 	save, saveValue, file string
 	subject               string
@@ -85,6 +87,7 @@ signs that claim. Without --verifier-key, a ledger's key is trusted on first use
 	cmd.MarkFlagsMutuallyExclusive("save-value", "no-value")
 	run.withClientOrArchive(cmd, vc.run)
 	vc.flags.addLatestFlags(cmd)
+	vc.flags.prefix.addFlag(cmd)
 	for _, flag := range []string{"seq", "state", "no-value", "save", "save-value", "bucket"} {
 		cmd.MarkFlagsMutuallyExclusive("proof", flag)
 	}
@@ -188,7 +191,7 @@ func (vc *verifyCmd) saveEvidence(ctx context.Context, c *client.Client, e *clie
 			return fmt.Errorf("cannot save the proof: %w", err)
 		}
 		_, note, _ := strings.Cut(text, "\n\n")
-		if err := vc.out.overwriteResult(v.save, []byte(text+trust.ChainLine(note, vc.trust.keyChanges(ctx, c)))); err != nil {
+		if err := vc.out.overwriteResult(v.save, userfile.Public, []byte(text+trust.ChainLine(note, vc.trust.keyChanges(ctx, c)))); err != nil {
 			return err
 		}
 	}
@@ -204,7 +207,7 @@ func (vc *verifyCmd) saveEvidence(ctx context.Context, c *client.Client, e *clie
 	if !e.ValueChecked {
 		return fmt.Errorf("cannot save the value: entry %d is a delete", e.Record.Seq)
 	}
-	return vc.out.overwriteResult(v.saveValue, e.Value)
+	return vc.out.overwriteResult(v.saveValue, userfile.ModeOfValue(e.Subject), e.Value)
 }
 
 // checkValue checks the value of a portable proof.

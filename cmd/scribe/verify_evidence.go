@@ -13,8 +13,10 @@ import (
 	"unicode"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -117,10 +119,29 @@ func (vc *verifyCmd) verifyEvidence(data []byte, keys []string, policy *witness.
 	if auditor == "" && r.file.HasConfirmation() {
 		defer fmt.Fprintln(vc.out.stderr, "scribe: the file claims a confirmation; to check it, pass your auditor's public key with --auditor")
 	}
-	if err := vc.printVerdict(&r); err != nil || auditor == "" || r.audited.Entries {
+	if err := vc.printVerdict(&r); err != nil {
 		return err
 	}
-	return fmt.Errorf("%s is %w; ask its issuer for a file that is made with --auditor", vc.flags.file, client.ErrNotAudited)
+
+	if auditor != "" && !r.audited.Entries {
+		return fmt.Errorf("%s is %w; ask its issuer for a file that is made with --auditor", vc.flags.file, client.ErrNotAudited)
+	}
+	return checkTotals(r.file)
+}
+
+// checkTotals returns an error if the file has readable values, and a total to which none contributes.
+func checkTotals(f *client.EvidenceFile) error {
+	isReadable := func(r client.EvidenceRecord) bool { return r.Op == tlog.OpPut && !r.Erased }
+	if f.Claim.NoValues || !slices.ContainsFunc(f.Records, isReadable) {
+		return nil
+	}
+
+	for _, total := range f.Totals {
+		if total.Count == 0 {
+			return evidence.NoSummandError(total.Path)
+		}
+	}
+	return nil
 }
 
 // printVerdict prints the records and the verdict of a valid file.
@@ -208,6 +229,10 @@ func parseFingerprints(text string) (fingerprints []string, err error) {
 // saveRange implements --save for a range: it writes an evidence file.
 func (vc *verifyCmd) saveRange(ctx context.Context, c *client.Client) error {
 	saver, span := evidenceSaver{vc.out, vc.trust}, &vc.flags.span
+	if err := vc.flags.prefix.check(span.Prefix); err != nil {
+		return err
+	}
+
 	f, err := saver.fetch(ctx, c, client.EvidenceOptions{Prefix: span.Prefix, Start: span.Start, End: span.End, NoValues: vc.flags.opts.NoValue})
 	if err != nil {
 		return err
@@ -233,7 +258,7 @@ func (vc *verifyCmd) saveLatest(ctx context.Context, c *client.Client, key strin
 	case f.Records[0].Erased:
 		err = errEncryptedValue(&f.Records[0])
 	default:
-		err = vc.out.overwriteResult(flags.saveValue, f.Records[0].Value)
+		err = vc.out.overwriteResult(flags.saveValue, userfile.ModeOfValue(f.Records[0].Subject), f.Records[0].Value)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(key), err)

@@ -122,7 +122,7 @@ for (const target of targets) {
 
 // Anyone who has the verifier key can check this file. It names nothing of another tenant.
 const evidence = await acme.evidence({ prefix: "acme/events/", totals: ["amount"] });
-writeFileSync("evidence.html", evidenceHtml(evidence));
+writeFileSync("evidence.html", evidenceHtml(evidence), { mode: 0o600 });
 console.log(`saved evidence.html with ${evidence.records.length} events`);
 
 // Alice asks acme for her data, and then for its erasure. The alice of globex is another person.

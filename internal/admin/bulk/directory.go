@@ -13,6 +13,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/bulk/datafile"
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 )
 
 // ExportDirectory writes each value to a file under dir, which must be new or empty, and returns
@@ -27,7 +28,7 @@ func ExportDirectory(ctx context.Context, c *client.Client, dir string, o Export
 	skip, unfit, hasSubjects := strings.LastIndexByte(o.Range.Prefix, '/')+1, 0, false
 	err = o.listLive(ctx, c, func(it *item) error {
 		hasSubjects = hasSubjects || it.Subject != ""
-		err := createFile(root, it.Key[skip:], it.Value)
+		err := createFile(root, it.Key[skip:], userfile.ModeOfValue(it.Subject), it.Value)
 		if why := invalidPathReason(err); why != "" {
 			unfit++
 			if unfit <= maxRejected {
@@ -74,7 +75,7 @@ var errNoPath = errors.New("the key is not a plain relative path")
 
 // createFile creates a file under root. It never overwrites one, even if the file system maps two
 // keys to the same name.
-func createFile(root *os.Root, path string, value []byte) error {
+func createFile(root *os.Root, path string, mode fs.FileMode, value []byte) error {
 	name, err := filepath.Localize(path)
 	if err != nil || name == "." {
 		return errNoPath
@@ -82,7 +83,7 @@ func createFile(root *os.Root, path string, value []byte) error {
 	if err := root.MkdirAll(filepath.Dir(name), 0o777); err != nil {
 		return err
 	}
-	f, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
+	f, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return err
 	}

@@ -26,6 +26,8 @@ type ExportOptions struct {
 	ByKey       bool // sort by key instead of by write order
 	// History, if set, replaces Range. The file then has the rows of the history.
 	History *history.Options
+
+	onDecrypted func() // if set, called for each value that the ledger stores encrypted
 }
 
 // A MissingKeysError indicates that an export has written everything except the values whose subject
@@ -72,6 +74,9 @@ func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each fun
 			return errors.New("the ledger returned keys without values; an export requires a role that can read values")
 		}
 		step(len(e.Value))
+		if e.Subject != "" && o.onDecrypted != nil {
+			o.onDecrypted()
+		}
 		rec := datafile.Record{Key: e.Key, Value: e.Value, ContentType: integer.WithoutCommitment(e.ContentType), Subject: e.Subject}
 		if err := each(&item{Record: rec, order: e.Seq}); err != nil {
 			return err
@@ -165,7 +170,8 @@ func (o *ExportOptions) writeRecords(ctx context.Context, c *client.Client, out 
 }
 
 // ExportFile runs Export into the named file. A regular file is created or replaced atomically. An
-// export that lacks values does not replace a file, which may be their last copy.
+// export that lacks values does not replace a file, which may be their last copy. A new file with
+// decrypted values is private.
 func ExportFile(ctx context.Context, c *client.Client, name string, o ExportOptions) (int64, error) {
 	target, err := userfile.Resolve(name)
 	if err != nil {
@@ -173,20 +179,30 @@ func ExportFile(ctx context.Context, c *client.Client, name string, o ExportOpti
 	}
 	if target.IsStream() {
 		var n int64
-		err := target.Overwrite(func(w io.Writer) (err error) {
+		err := target.Overwrite(userfile.Private, func(w io.Writer) (err error) {
 			n, err = Export(ctx, c, w, o)
 			return err
 		})
 		return n, err
 	}
+
 	draft, err := target.NewDraft(target.Mode())
 	if err != nil {
 		return 0, err
 	}
+
+	hasDecrypted := o.History != nil && o.History.SubjectValues
+	o.onDecrypted = func() { hasDecrypted = true }
 	n, err := Export(ctx, c, draft, o)
 	if err != nil && !isIncomplete(err) {
 		return 0, errors.Join(err, draft.Discard())
 	}
+	if !target.Exists() && !hasDecrypted {
+		if err := draft.Share(); err != nil {
+			return 0, errors.Join(err, draft.Discard())
+		}
+	}
+
 	var incomplete error
 	if err != nil {
 		if target.Exists() {

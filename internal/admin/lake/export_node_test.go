@@ -17,6 +17,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/admin/bulk"
 	"github.com/scribe-ledger/scribe/internal/admin/history"
 	"github.com/scribe-ledger/scribe/internal/admin/lake"
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
@@ -40,7 +41,7 @@ func (x historyExport) rows(t *testing.T) (text, files []history.Row) {
 		testkit.NoError(t, json.Unmarshal(line, &row))
 		text = append(text, row)
 	}
-	store, err := lake.OpenFolder(x.dir)
+	store, err := lake.OpenFolder(x.dir, userfile.Public)
 	testkit.NoError(t, err)
 	_, err = lake.Export(t.Context(), x.client, store, lake.Options{Options: x.o, FileBytes: 1})
 	testkit.NoError(t, err)

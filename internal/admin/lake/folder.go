@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,10 +19,12 @@ import (
 type folder struct {
 	*objstore.Dir
 	path string
+	mode fs.FileMode
 }
 
-// OpenFolder returns a store for Export in a directory, which it creates if necessary.
-func OpenFolder(path string) (objstore.Store, error) {
+// OpenFolder returns a store for Export in a directory, which it creates if necessary. Its files
+// get mode.
+func OpenFolder(path string, mode fs.FileMode) (objstore.Store, error) {
 	if err := os.MkdirAll(path, 0o777); err != nil {
 		return nil, err
 	}
@@ -29,7 +32,7 @@ func OpenFolder(path string) (objstore.Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	return folder{dir, path}, nil
+	return folder{dir, path, mode}, nil
 }
 
 func (f folder) Name() string { return f.path }
@@ -38,7 +41,7 @@ func (f folder) Name() string { return f.path }
 // the temporary file because of its leading dot or its extension.
 func (f folder) Put(_ context.Context, key string, body objstore.Body, _ objstore.PutOptions) (objstore.Object, error) {
 	o, name := objstore.Object{Key: key, Size: body.Size}, filepath.Join(f.path, key)
-	temp, err := os.Create(filepath.Join(f.path, "."+key+"."+rand.Text()+".partial"))
+	temp, err := os.OpenFile(filepath.Join(f.path, "."+key+"."+rand.Text()+".partial"), os.O_WRONLY|os.O_CREATE|os.O_EXCL, f.mode)
 	if err != nil {
 		return o, err
 	}

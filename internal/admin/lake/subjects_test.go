@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/admin/history"
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -26,7 +27,7 @@ func (s tracingStore) Get(ctx context.Context, key string, off, n int64) (*objst
 
 func TestSubjectsAreReadBackToTheLastList(t *testing.T) {
 	ctx := t.Context()
-	folder, err := OpenFolder(t.TempDir())
+	folder, err := OpenFolder(t.TempDir(), userfile.Public)
 	testkit.NoError(t, err)
 	store := tracingStore{folder, make(map[string]bool)}
 	want := make(history.SubjectSet)

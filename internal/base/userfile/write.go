@@ -17,6 +17,15 @@ const (
 	Public  fs.FileMode = 0o666
 )
 
+// ModeOfValue returns the mode of a new file with a value from the ledger. subject is that of the
+// value, or empty. Only the ledger's readers may see what it stores encrypted.
+func ModeOfValue(subject string) fs.FileMode {
+	if subject != "" {
+		return Private
+	}
+	return Public
+}
+
 // maxStemBytes leaves space for the suffix of a draft in a file name of 255 bytes.
 const maxStemBytes = 230
 
@@ -44,7 +53,7 @@ func WritePrivate(name string, data []byte) error {
 // is unchanged, unless only the sync of its directory failed. Of concurrent calls, the last one wins.
 func (t Target) Replace(mode fs.FileMode, content Content) error {
 	if t.isStream {
-		return t.Overwrite(content)
+		return t.Overwrite(mode, content)
 	}
 	d, err := t.NewDraft(mode)
 	if err != nil {
@@ -71,7 +80,7 @@ func (t Target) ReplaceLocked(content Content) error {
 // incomplete file.
 func (t Target) Create(content Content) error {
 	if t.isStream {
-		return t.Overwrite(content)
+		return t.Overwrite(Private, content)
 	}
 	d, err := t.createFile(t.Path, Private)
 	if err != nil {
@@ -87,8 +96,8 @@ func (t Target) Create(content Content) error {
 }
 
 // Overwrite writes the file in place, which works in a read-only directory but is not atomic. An
-// existing file keeps its mode, and a new one is Public.
-func (t Target) Overwrite(content Content) error {
+// existing file keeps its mode, and a new one gets mode.
+func (t Target) Overwrite(mode fs.FileMode, content Content) error {
 	if t.isStream {
 		f, err := os.OpenFile(t.Path, os.O_WRONLY|os.O_TRUNC, 0)
 		if err != nil {
@@ -96,7 +105,7 @@ func (t Target) Overwrite(content Content) error {
 		}
 		return errors.Join(content(f), f.Close())
 	}
-	f, err := t.openFile(os.O_WRONLY|os.O_CREATE|os.O_TRUNC, Public)
+	f, err := t.openFile(os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
 	if err != nil {
 		return err
 	}
@@ -185,6 +194,26 @@ func (d *Draft) Commit(to Target) error {
 		return errors.Join(err, os.Remove(d.file.Name()))
 	}
 	return syncName(to.Path)
+}
+
+// Share gives the draft the mode that a new Public file in its directory would get. A caller that
+// learns only while writing whether the content is private starts with a Private draft, because a
+// process that has opened a file can still read it after its mode is narrowed.
+func (d *Draft) Share() error {
+	// The umask and default ACLs are known only by their effect.
+	name := d.file.Name() + "~"
+	probe, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, Public)
+	if err != nil {
+		return err
+	}
+	info, err := probe.Stat()
+	if err := errors.Join(err, probe.Close(), os.Remove(name)); err != nil {
+		return err
+	}
+
+	// A file system without modes, such as FAT, rejects the change. The draft then stays as it is.
+	_ = d.file.Chmod(info.Mode().Perm())
+	return nil
 }
 
 // Discard removes the draft.

@@ -18,7 +18,7 @@ var writers = map[string]func(Target, Content) error{
 	"Replace":       func(t Target, c Content) error { return t.Replace(Private, c) },
 	"ReplaceLocked": Target.ReplaceLocked,
 	"Create":        Target.Create,
-	"Overwrite":     Target.Overwrite,
+	"Overwrite":     func(t Target, content Content) error { return t.Overwrite(Public, content) },
 }
 
 func TestRootAppendsThroughNoForeignLink(t *testing.T) {

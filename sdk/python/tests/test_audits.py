@@ -87,12 +87,16 @@ def test_confirmed_evidence(node: Node, proxy: Proxy, prefix: str) -> None:
         client.put(prefix, "1")
         with pytest.raises(scribe.UnavailableError, match="audit_timeout"):
             client.evidence(prefix, auditor=auditor.key, audit_timeout=0.001)
+        unconfirmed = client.evidence(prefix)
         proxy.handle = confirm_later
         file = client.evidence(prefix, auditor=auditor.key)
     found = check(scribe.evidence_html(file).replace('"size": 1', ""), auditor.key)
     assert found
     assert (found, found.auditor) == (file.confirmed, "acme")
-    assert check(file.json) is check(file.json, Auditor().key) is None
+    assert check(file.json) is None
+    for text, key in (file.json, Auditor().key), (unconfirmed.json, auditor.key):
+        with pytest.raises(scribe.InconclusiveError, match="not confirmed by this auditor"):
+            check(text, key)
     with pytest.raises(ValueError, match="witness"):
         check(file.json, Auditor("acme").key)
     signature, document = found.checkpoint.note.split()[-1], json.loads(file.json)

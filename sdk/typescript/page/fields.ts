@@ -11,8 +11,10 @@ const MAX_DEPTH = 4;
 /** The columns are chosen from about this many records, of which a fifth must have the field. */
 const SAMPLE = 1000;
 export const MAX_CELL_LENGTH = 120;
+/** The path of a value that is itself a number, such as a balance. */
+export const WHOLE_VALUE = "$";
 
-/** A record with its parsed value, if that is JSON without repeated names. */
+/** A record with its parsed value, if that is a JSON object or array. */
 export interface Item extends Row {
   json?: Json;
   /** Set if the record is a balance. Its amount is set only if the file proves that too. */
@@ -21,11 +23,16 @@ export interface Item extends Row {
 }
 
 export function toItem(row: Row): Item {
-  const text = (row.value && toExactText(row.value)) ?? "";
+  const json = parseValue(row);
+  return json instanceof Map || Array.isArray(json) ? { ...row, json } : row;
+}
+
+/** Returns the value of a record, if that is JSON without repeated names. */
+export function parseValue(row: Row): Json | undefined {
   try {
-    return /^\s*[{[]/.test(text) ? { ...row, json: parseJson(text) } : row;
+    return parseJson((row.value && toExactText(row.value)) ?? "");
   } catch {
-    return row;
+    return undefined;
   }
 }
 
@@ -59,8 +66,9 @@ export function chooseColumns(items: Item[], totals: string[]): string[] {
   const common = [...counts].filter(
     ([path, n]) => path && 5 * n >= sample.length && !totals.includes(path),
   );
-  const room = Math.max(0, MAX_COLUMNS - totals.length);
-  return [...common.slice(0, room).map(([path]) => path), ...totals];
+  const fields = totals.filter((path) => path !== WHOLE_VALUE);
+  const room = Math.max(0, MAX_COLUMNS - fields.length);
+  return [...common.slice(0, room).map(([path]) => path), ...fields];
 }
 
 /** Reports whether columns show everything in a value. */

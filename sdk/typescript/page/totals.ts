@@ -1,7 +1,7 @@
 // Adds up JSON fields in exact decimal arithmetic.
 
 import { byId, count, element, fill, showName } from "./dom.js";
-import { type Item, erasureOf, fieldOf, numberIn } from "./fields.js";
+import { type Item, WHOLE_VALUE, erasureOf, fieldOf, numberIn, parseValue } from "./fields.js";
 
 /** Bounds the digits and the exponent of a number, because 1e999999999 would never be added. */
 const MAX_DIGITS = 400;
@@ -11,7 +11,10 @@ export function showTotals(items: Item[], paths: string[]): void {
   byId("repeats").hidden = new Set(items.map(({ record }) => record.key)).size === items.length;
   fill(
     "totals",
-    ...paths.flatMap((path) => [element("dt", "", showName(path)), showTotal(items, path)]),
+    ...paths.flatMap((path) => [
+      element("dt", "", path === WHOLE_VALUE ? "Values" : showName(path)),
+      showTotal(items, path),
+    ]),
   );
 }
 
@@ -48,9 +51,10 @@ function termOf(item: Item, path: string): { units: bigint; scale: number } | st
   const erasure = erasureOf(item);
   if (erasure) return erasure;
   if (!item.value) return "whose value is not in this file";
-  if (item.json === undefined) return "without readable JSON fields";
-  const field = fieldOf(item, path);
-  if (field === undefined) return "without this field";
+  const isWhole = path === WHOLE_VALUE;
+  if (!isWhole && item.json === undefined) return "without readable JSON fields";
+  const field = isWhole ? parseValue(item) : fieldOf(item, path);
+  if (!isWhole && field === undefined) return "without this field";
   const text = numberIn(field);
   if (text === undefined) return "where it is not a number";
   const [mantissa, exponent = "0"] = text.split(/e/i);

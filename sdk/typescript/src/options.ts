@@ -194,7 +194,7 @@ export interface Erasure {
 export interface EvidenceForm {
   /** The paths of up to 16 JSON fields that the page adds up, such as `amount.cents`. */
   totals?: readonly string[];
-  /** Selects the form that older verifiers read. It reveals neighboring keys, and has no totals. */
+  /** Selects the form that an archive can make. It reveals neighboring keys, and has no totals. */
   neighbors?: boolean;
   /** Waits for the confirmation of the auditor with this public key, and adds it to the file. */
   auditor?: Data;

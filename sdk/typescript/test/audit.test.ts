@@ -43,10 +43,10 @@ test("evidence waits for its confirmation, which counts only with the reader's k
   const check = async (text: string, key?: string) =>
     (await scribe.checkEvidence(text, ledger.key, { auditor: key })).confirmed?.auditor;
   expect(await check(scribe.evidenceHtml(file).replace('"size": 1', ""), auditor.key)).toBe("acme");
-  expect([await check(file.json), await check(file.json, other.key)]).toEqual([
-    undefined,
-    undefined,
-  ]);
+  expect(await check(file.json)).toBeUndefined();
+  await expect(check(file.json, other.key)).rejects.toThrow("not confirmed by this auditor");
+  const unconfirmed = await client.evidence({ ...options, auditor: undefined });
+  await expect(check(unconfirmed.json, auditor.key)).rejects.toThrow(scribe.InconclusiveError);
   const document = JSON.parse(file.json) as { audit: { proofs: string[][] } };
   const [first] = document.audit.proofs;
   for (document.audit.proofs of [[first], [first, first]])

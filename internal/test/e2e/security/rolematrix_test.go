@@ -72,7 +72,7 @@ POST   /v1/proof/extract             401  401      403    415      403    415   
 GET    /v1/proof/changes?prefix=other/&at_least=1 401 401 200 403    200    403      200     403       200       403    403     403      200
 GET    /v1/proof/access              401  401      200    200      200    200      200     200       200       403    403     403      200
 GET    /v1/proof/range?prefix=orders 401  401      200    403      200    403      200     403       200       403    403     403      200 orders
-GET    /v1/proof/evidence?prefix=orders 401 401    200    403      200    403      200     403       200       403    403     403      200 orders
+GET    /v1/proof/evidence?neighbors=1&prefix=orders 401 401    200    403      200    403      200     403       200       403    403     403      200 orders
 GET    /v1/manifest                  401  401      200    403      200    403      200     403       200       403    403     200      200
 GET    /v1/segments                  401  401      200    403      200    403      200     403       200       403    403     200      200
 

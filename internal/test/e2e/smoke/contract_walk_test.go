@@ -144,9 +144,9 @@ func (c *contract) walkProofs() {
 	c.send(400, "GET /verify/v?as_of_seq=1")
 	c.send(400, "GET /v1/proof/latest/v?as_of_seq=1")
 	c.send(200, "GET /v1/proof/range?as_of_seq=1")
-	c.send(200, "GET /v1/proof/evidence?values=1&as_of_time="+walkLater)
-	c.send(200, "GET /v1/proof/evidence?prefix=%FF&start=%FF&end=%FF%FF&history=1&from_time=2020-01-01T00:00:00Z&to_time="+walkLater)
-	c.send(422, "GET /v1/proof/evidence?from_time="+walkLater)
+	c.send(200, "GET /v1/proof/evidence?neighbors=1&values=1&as_of_time="+walkLater)
+	c.send(200, "GET /v1/proof/evidence?neighbors=1&prefix=%FF&start=%FF&end=%FF%FF&history=1&from_time=2020-01-01T00:00:00Z&to_time="+walkLater)
+	c.send(422, "GET /v1/proof/evidence?neighbors=1&from_time="+walkLater)
 	c.send(200, "GET /v1/proof/consistency?from=1&to=3&"+walkFresh)
 	c.send(200, "GET /v1/proof/consistency?from=0")
 	c.send(400, "GET /v1/proof/consistency?from=3&to=1")
@@ -215,7 +215,7 @@ func (c *contract) walkQueries() {
 		c.send(200, "GET "+target+"&"+bound+"="+url.PathEscape(string(next)))
 	}
 	for _, target := range []string{"/v1/proof/evidence?prefix=a", "/v1/proof/index/users?eq=42"} {
-		c.send(200, "GET "+target+"&extract=1&values=1&total=user.id", "Accept", "application/vnd.scribe.evidence+json")
+		c.send(200, "GET "+target+"&extract=1&total=user.id", "Accept", "application/vnd.scribe.evidence+json")
 	}
 	c.send(400, "GET /v1/proof/index/users?as_of_time="+walkLater)
 	for _, path := range []string{"/v1/range", "/v1/entries"} {

@@ -393,8 +393,8 @@ class AsyncClient:
         With `index`, the records are those of a `query`, and `eq`, `from_`, `to` and `as_of` take
         the place of the keys and the period.
 
-        `totals` names the JSON fields that the page adds up. With `neighbors`, or from a server
-        that cannot record an extract, the file has version 1, which reveals neighboring keys.
+        `totals` names the JSON fields that the page adds up; "$" is the whole value. With
+        `neighbors`, which an archive requires, the file reveals neighboring keys.
 
         With `auditor`, a public key as text or a `Path`, the call waits up to `audit_timeout`
         seconds for that auditor's confirmation, and adds it to the file.

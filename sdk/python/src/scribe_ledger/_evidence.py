@@ -9,7 +9,7 @@ from importlib import resources
 from pathlib import Path
 
 from ._encoding import FileName, KeyRange, decode_key, from_micros
-from ._errors import VerificationError, require, too_old_for
+from ._errors import InconclusiveError, VerificationError, require, too_old_for
 from ._given_keys import Verify, load_verifiers
 from ._offline import Saved
 from ._proofs.audit import find_confirmation, load_auditor
@@ -35,15 +35,25 @@ _JSON_FORM = re.compile(r"[ \t\r\n]*\{")
 def check_evidence(file: Saved, verify: Verify, *, auditor: FileName | None = None) -> EvidenceFile:
     """Check an evidence file in its JSON or HTML form. Compare `claim` with what you expect.
 
-    `file` is a `Path` or the content. `verify` must name the file's key, or an earlier one. The
-    result has `confirmed` only if the auditor with the public key `auditor` has confirmed the file.
+    `file` is a `Path` or the content. `verify` must name the file's key, or an earlier one. With
+    `auditor`, a public key, it raises InconclusiveError unless that auditor has confirmed the file.
     """
     key = None if auditor is None else load_auditor(auditor)
     verifiers, text = load_verifiers(verify), _extract_document(file)
     statement = check_document(text)
     trusted = follow_chain(statement.head.checkpoint, verifiers)
-    checked, audit = accept_statement(text, statement, trusted), statement.head.audit
-    return replace(checked, confirmed=find_confirmation(audit, key)) if audit and key else checked
+    checked = accept_statement(text, statement, trusted)
+    if not key:
+        return checked
+
+    audit = statement.head.audit
+    confirmed = find_confirmation(audit, key) if audit else None
+    if not confirmed:
+        raise InconclusiveError(
+            "the file is not confirmed by this auditor; ask its issuer for a file that is made "
+            "with the auditor's key"
+        )
+    return replace(checked, confirmed=confirmed)
 
 
 def evidence_html(evidence: EvidenceFile) -> str:
@@ -97,7 +107,7 @@ def _choose_template(evidence: EvidenceFile) -> str:
     """Return the newest template only if a file needs it, because older verifiers reject it."""
     has_expired = any(record.expired for record in evidence.records)
     is_only_erased = isinstance(evidence.claim, IndexClaim) and evidence.claim.coverage.only_erased
-    if has_expired or is_only_erased:
+    if has_expired or is_only_erased or "$" in evidence.totals:
         return _read_resource("evidence_page.html")
     return _read_resource("evidence_page_v11.html")
 

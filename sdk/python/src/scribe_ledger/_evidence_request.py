@@ -1,7 +1,6 @@
 """Requests evidence, and checks that it answers the request."""
 
 from collections.abc import Iterable
-from contextlib import suppress
 from dataclasses import asdict
 from datetime import datetime, timedelta, timezone
 from typing import NamedTuple
@@ -9,13 +8,7 @@ from typing import NamedTuple
 from ._access import Access
 from ._consistency import LINEARIZABLE
 from ._encoding import AsOf, KeyRange, check_time, format_time, from_micros, to_bytes, to_micros
-from ._errors import (
-    ForbiddenError,
-    ServerError,
-    StaleError,
-    VerificationError,
-    require,
-)
+from ._errors import StaleError, VerificationError, require
 from ._evidence import MAX_EVIDENCE_BYTES, accept_statement
 from ._evidence_read import Comparison
 from ._own_writes import OwnWrites
@@ -66,19 +59,11 @@ class Form:
             raise ValueError("a file with neighbors cannot have totals")
 
     async def fetch(self, transport: Transport, path: str, params: Params) -> str:
-        """Fall back to version 1 if the server records no extract."""
-        if self.neighbors:
-            return await _fetch(transport, path, params)
-        try:
-            return await _fetch(transport, path, params | {"extract": True, "total": self.totals})
-        except ServerError as error:
-            if error.code == "proof_unavailable" and not self.totals:
-                with suppress(ForbiddenError):
-                    return await _fetch(transport, path, params)
-            raise
+        extract: Params = {} if self.neighbors else {"extract": True, "total": self.totals}
+        return await _fetch(transport, path, params | extract)
 
     def check(self, head: Head) -> None:
-        is_requested = head.totals == self.totals and (head.chain or not self.neighbors)
+        is_requested = head.totals == self.totals and bool(head.chain) == self.neighbors
         require(is_requested, "the evidence has another format or other totals than requested")
 
 
@@ -91,7 +76,8 @@ async def request_evidence(
     recent = datetime.now(timezone.utc) - timedelta(seconds=max_age)
     written, micros = (checks.own.size, checks.own.micros) if checks else (0, None)
     keys = {name: to_bytes(getattr(asked, name), name) for name in ("prefix", "start", "end")}
-    text = await form.fetch(transport, "/v1/proof/evidence", asdict(asked) | keys)
+    params = asdict(asked) | keys | {"neighbors": form.neighbors}
+    text = await form.fetch(transport, "/v1/proof/evidence", params)
     statement = check_document(text)
     if not isinstance(statement, RangeStatement):
         raise VerificationError("invalid proof: the evidence is that of a query, not of keys")
@@ -142,22 +128,23 @@ async def request_index_evidence(
     if not checks:
         text, statement = await _fetch_answer(transport, request, form, size)
         return accept_statement(text, statement, [statement.head.named_key])
-    found = None if form.neighbors else await _prove_answer(transport, checks, request, form)
-    if not found:
+    if form.neighbors:
         page = await checks.pages.prove_document(request, size)
         found = page.body.decode(), page.proof
+    else:
+        found = await _prove_answer(transport, checks, request, form)
     return accept_statement(*found, checks.trust.keys.valid_at(datetime.now(timezone.utc)))
 
 
 async def _prove_answer(
     transport: Transport, checks: EvidenceChecks, request: QueryRequest, form: Form
-) -> tuple[str, QueryStatement] | None:
-    """Return a current file of version 2, unless the server records no extract."""
+) -> tuple[str, QueryStatement]:
+    """Return a current file of version 2."""
     for _ in range(_ATTEMPTS):
         known = checks.own.known_size
         text, statement = await _fetch_answer(transport, request, form, request.size_in(known))
-        if not (x := statement.extract):
-            return None
+        x = statement.extract
+        assert x  # Form.check has rejected a file with neighbors.
         await checks.trust.accept(statement.head.checkpoint, LINEARIZABLE)
         require(x.record.seq >= known, "the proof covers too few entries")
         own = (await checks.access.prove(LINEARIZABLE, x.prefixes)).prefixes if x.prefixes else ()

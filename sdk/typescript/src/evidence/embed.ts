@@ -10,9 +10,9 @@ const ESCAPE = "\\u003c";
  * Reports whether evidence needs the newest template, which older verifiers reject. The rule is in
  * docs/reference/format/evidence.md.
  */
-export function needsExpiryPage({ records = [], claim }: Partial<Evidence>): boolean {
+export function needsExpiryPage({ records = [], claim, totals = [] }: Partial<Evidence>): boolean {
   const isOnlyErased = claim && "index" in claim && claim.coverage.onlyErased;
-  return !!isOnlyErased || records.some(({ expired }) => expired);
+  return !!isOnlyErased || totals.includes("$") || records.some(({ expired }) => expired);
 }
 
 /** Returns the page for a document. The console loads the template on demand. */

@@ -3,7 +3,7 @@
 import { type Data, checkData, toBytes } from "../base/bytes.js";
 import { serializable } from "../base/serialize.js";
 import { sha256 } from "../base/sha256.js";
-import { VerificationError, check, tooOldFor } from "../errors.js";
+import { InconclusiveError, VerificationError, check, tooOldFor } from "../errors.js";
 import { checkOptions } from "../options.js";
 import { findConfirmation, parseAuditor } from "../verify/audit.js";
 import { MAX_EVIDENCE_BYTES, namedKeyOf } from "../verify/document.js";
@@ -23,8 +23,8 @@ const PAGE_VERSION = /<meta name="scribe-page" content="(\d{1,4})"/;
 const FINAL_SPACE = /(?<![ \t\r\n])[ \t\r\n]+$/;
 
 /**
- * Verifies an evidence file in its JSON or HTML form. Check that `claim` is what you expect. The
- * result has `confirmed` only if the auditor with the public key `auditor` has confirmed the file.
+ * Verifies an evidence file in its JSON or HTML form. Check that `claim` is what you expect. With
+ * `auditor`, a public key, it throws an InconclusiveError unless that auditor has confirmed the file.
  */
 export async function checkEvidence(
   file: Data,
@@ -39,7 +39,13 @@ export async function checkEvidence(
     "query" in statement ? toIndexClaim(statement, json) : toRangeClaim(statement.claim);
   const trusted = await keysForFile(statement.checkpoint, verifiers);
   const evidence = await toEvidence(json, claim, statement, trusted);
-  return serializable({ ...evidence, confirmed: await findConfirmation(statement.audit, auditor) });
+  const confirmed = await findConfirmation(statement.audit, auditor);
+  if (auditor && !confirmed) {
+    throw new InconclusiveError(
+      "the file is not confirmed by this auditor; ask its issuer for a file that is made with the auditor's key",
+    );
+  }
+  return serializable({ ...evidence, confirmed });
 }
 
 /** Returns the verifier key that an evidence file names. A forged file names the forger's key. */

@@ -7,7 +7,8 @@ import { PAGE_TEMPLATE } from "./template.js";
 
 /**
  * Returns the HTML form: one page that verifies and shows the evidence without a network. If a value
- * has expired, or the coverage has `onlyErased`, older verifiers accept only the JSON form.
+ * has expired, the coverage has `onlyErased`, or a total is that of `$`, older verifiers accept only
+ * the JSON form.
  */
 export function evidenceHtml(evidence: Evidence): string {
   return embedDocument(needsExpiryPage(evidence) ? EXPIRY_TEMPLATE : PAGE_TEMPLATE, evidence.json);

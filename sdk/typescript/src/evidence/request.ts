@@ -3,7 +3,7 @@
 import { toByteString, toExactText } from "../base/bytes.js";
 import { isEmpty } from "../base/keyrange.js";
 import { type Time, formatNanos, toNanos } from "../base/time.js";
-import { StaleError, check, checkArgument, hasCode } from "../errors.js";
+import { StaleError, check, checkArgument } from "../errors.js";
 import type { Context, Transport } from "../http/transport.js";
 import { type Query, withQuery } from "../http/url.js";
 import { toSearch } from "../indexes.js";
@@ -55,12 +55,10 @@ export async function requestEvidence(
   await prover?.trust.load(context);
   const own = prover?.known.own;
   const { size: written = 0n, time: writtenAt } = own ?? {};
-  const json =
-    (form && (await fetchFile(transport, pathOf(asked, form), context).catch(ifUnavailable))) ??
-    (await fetchFile(transport, pathOf(asked), context));
+  const json = await fetchFile(transport, pathOf(asked, form ?? { neighbors: true }), context);
   const statement = await verifyRangeEvidence(parseProof(json));
   const claim = toRangeClaim(statement.claim);
-  verifyTotals(statement.totals, options);
+  verifyForm(statement.totals, options);
   const isOpenEnded = verifyAnswers(statement, asked, recent);
   if (!prover) return toEvidence(json, claim, statement, [statement.namedKey]);
   await prover.trust.accept(statement.checkpoint, context);
@@ -102,12 +100,11 @@ export async function requestIndexEvidence(
   const [request, needed] = [{ ...search, values, atMost }, min(size, atMost)];
   const fetchExtract = async (atLeast: bigint) => {
     const path = queryPath(request, atLeast, form);
-    const json = await fetchFile(transport, path, context).catch(ifUnavailable);
-    if (json === undefined) return undefined;
+    const json = await fetchFile(transport, path, context);
     const answer = await verifyQueryFile(parseProof(json));
     const { query, checkpoint, definition, limitedTo = [] } = answer;
     verifyRequested(query, request);
-    verifyTotals(answer.totals, options);
+    verifyForm(answer.totals, options);
     const isInRange = query.size >= needed && query.size <= (atMost ?? query.size);
     check(isInRange, "the proof is for another state than requested");
     await prover?.trust.accept(checkpoint, context);
@@ -148,18 +145,14 @@ function toForm({
   return neighbors ? undefined : { extract: true, total: totals.map(toByteString) };
 }
 
-function verifyTotals(got: string[] | undefined, { totals = [] }: EvidenceForm): void {
-  const isSame = !got || JSON.stringify(got) === JSON.stringify(totals);
-  check(isSame, "the evidence has other totals than requested");
+/** `got` is undefined in a file with neighbors. */
+function verifyForm(got: string[] | undefined, { totals = [], neighbors }: EvidenceForm): void {
+  const isRequested = JSON.stringify(got) === JSON.stringify(neighbors ? undefined : totals);
+  check(isRequested, "the evidence has another format or other totals than requested");
 }
 
 async function fetchFile(transport: Transport, path: string, context: Context): Promise<string> {
   return toExactText(await transport.get(path, context, MAX_EVIDENCE_BYTES)) ?? "";
-}
-
-/** Ignores the error of a server that cannot record an extract. */
-function ifUnavailable(error: unknown): undefined {
-  if (!hasCode(error, "proof_unavailable")) throw error;
 }
 
 function toClaim(options: EvidenceOptions): Claim {
@@ -196,7 +189,7 @@ function toLedgerTime(time: Time | undefined, direction: "up" | "down"): bigint 
   return nanos - (((nanos % MICROSECOND) + MICROSECOND) % MICROSECOND);
 }
 
-function pathOf({ fromTime, toTime, asOfTime, ...selection }: Claim, form?: Query): string {
+function pathOf({ fromTime, toTime, asOfTime, ...selection }: Claim, form: Query): string {
   return withQuery("/v1/proof/evidence", {
     ...selection,
     ...form,

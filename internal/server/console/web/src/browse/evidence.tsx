@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
-import type { Evidence } from "scribe-ledger";
+import { type Evidence, ServerError } from "scribe-ledger";
 // eslint-disable-next-line no-restricted-imports -- evidenceHtml without its template; see below
 import {
   embedDocument,
@@ -28,7 +28,8 @@ export function EvidenceDialog({ query, onClose }: { query: Query; onClose(): vo
   const bounds = key ? { start: key, end: afterKey(key) } : { prefix };
   const [history, setHistory] = useState(key !== undefined || query.view !== "keys");
   const [values, setValues] = useState(mayReadValues);
-  const [totals, totalsField] = useTotals(values);
+  const [neighbors, setNeighbors] = useState(false);
+  const [totals, totalsField] = useTotals(values && !neighbors);
   const [from, setFrom] = useState(query.fromTime ?? "");
   const [end, setEnd] = useState(query.asOfTime ?? query.toTime ?? "");
   const [made, setMade] = useState<Made>();
@@ -43,8 +44,8 @@ export function EvidenceDialog({ query, onClose }: { query: Query; onClose(): vo
       isSnapshot ? includeShownSecond(end.trim()) : end.trim(),
     ].map((text) => (text ? parseTime(text) : undefined));
     const period = isSnapshot ? { asOfTime: endTime } : { fromTime, toTime: endTime };
-    const options = { ...bounds, ...period, history, values, totals, signal: abort.signal };
-    const evidence = await verified?.evidence(options);
+    const options = { ...bounds, ...period, history, values, totals, neighbors };
+    const evidence = await verified?.evidence({ ...options, signal: abort.signal });
     if (!evidence) return;
     const { asOfTime, toTime = asOfTime } = evidence.claim;
     const isShortened = Date.parse(toTime ?? "") < Date.parse(endTime ?? "") - 1;
@@ -84,6 +85,7 @@ export function EvidenceDialog({ query, onClose }: { query: Query; onClose(): vo
           </Notice>
         )}
         {error !== undefined && <Failure title="No evidence was made" error={error} />}
+        <NeighborsChoice error={error} checked={neighbors} onChange={setNeighbors} />
         <div class="row end">
           <Button onClick={onClose}>Cancel</Button>
           <Button type="submit" variant="primary" busy={isBusy}>
@@ -100,13 +102,14 @@ export function QueryEvidenceDialog(props: { query: Query; search: Search; onClo
   const { query, search, onClose } = props;
   const { verified } = useLedger();
   const [values, setValues] = useState(true);
-  const [totals, totalsField] = useTotals(values);
+  const [neighbors, setNeighbors] = useState(false);
+  const [totals, totalsField] = useTotals(values && !neighbors);
   const [made, setMade] = useState<Made>();
   const abort = useMemo(() => new AbortController(), []);
   useEffect(() => () => abort.abort(), []);
   const { run, isBusy, error } = useAction(async () => {
     const options = { index: search.index, ...optionsOf(query, search), values, totals };
-    const evidence = await verified?.evidence({ ...options, signal: abort.signal });
+    const evidence = await verified?.evidence({ ...options, neighbors, signal: abort.signal });
     if (evidence) setMade(await withPage(evidence));
   });
 
@@ -121,6 +124,7 @@ export function QueryEvidenceDialog(props: { query: Query; search: Search; onClo
         <Checkbox label="Include the values" checked={values} onChange={setValues} />
         {totalsField}
         {error !== undefined && <Failure title="No evidence was made" error={error} />}
+        <NeighborsChoice error={error} checked={neighbors} onChange={setNeighbors} />
         <div class="row end">
           <Button onClick={onClose}>Cancel</Button>
           <Button type="submit" variant="primary" busy={isBusy}>
@@ -130,6 +134,18 @@ export function QueryEvidenceDialog(props: { query: Query; search: Search; onClo
       </form>
     </Dialog>
   );
+}
+
+/** Offers the form with neighbors once the server has said that it can make no other. */
+function NeighborsChoice(props: {
+  error: unknown;
+  checked: boolean;
+  onChange(checked: boolean): void;
+}) {
+  const { error, checked, onChange } = props;
+  const isNeeded = error instanceof ServerError && error.code === "proof_unavailable";
+  if (!isNeeded && !checked) return null;
+  return <Checkbox label="Reveal the neighboring keys" checked={checked} onChange={onChange} />;
 }
 
 /** Returns the JSON fields that the page should add up, and their input. */
