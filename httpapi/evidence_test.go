@@ -78,6 +78,7 @@ func (x *ledgerFixture) drawEvidenceOptions(t *rapid.T) (o client.EvidenceOption
 			o.End = ""
 		}
 	}
+	o.Neighbors = true // the fixture records no extracts
 	o.History, o.NoValues = rapid.Bool().Draw(t, "history"), rapid.Bool().Draw(t, "no values")
 	times := rapid.Custom(func(t *rapid.T) int64 {
 		return x.all[rapid.IntRange(0, len(x.all)-1).Draw(t, "seq")].Time + rapid.Int64Range(-1, 1).Draw(t, "offset")
@@ -139,7 +140,7 @@ func TestEvidenceOmitsWhatItDoesNotNeed(t *testing.T) {
 	for i := range 200 {
 		x.writeKey("hot", tlog.OpPut, fmt.Sprint(i))
 	}
-	o := client.EvidenceOptions{Prefix: "hot", History: true, FromTime: time.UnixMicro(x.all[100].Time), ToTime: time.UnixMicro(x.all[103].Time)}
+	o := client.EvidenceOptions{Neighbors: true, Prefix: "hot", History: true, FromTime: time.UnixMicro(x.all[100].Time), ToTime: time.UnixMicro(x.all[103].Time)}
 	c := x.evidenceClient(nil)
 	for _, appended := range []int{1, 0} { // the first request records a bound
 		x.writeKey("new neighbor", tlog.OpPut, "")

@@ -176,7 +176,7 @@ func TestProvenQueriesEqualPlainOnes(t *testing.T) {
 		if got, provenErr := describeList(proven.Range(ctx, keys)); err != nil || provenErr != nil || !slices.Equal(got, want) {
 			t.Fatalf("%+v:\ngot  %q, %v\nwant %q, %v", keys, got, provenErr, want, err)
 		}
-		if f, err := proven.MakeEvidence(ctx, client.EvidenceOptions{Start: keys.Start}); err != nil || len(f.Records) != len(want) {
+		if f, err := proven.MakeEvidence(ctx, client.EvidenceOptions{Neighbors: true, Start: keys.Start}); err != nil || len(f.Records) != len(want) {
 			t.Fatalf("evidence from %q: %v, want %q", keys.Start, err, want)
 		}
 	})
@@ -186,7 +186,7 @@ func (x provenIndex) checkEvidenceOfQuery(plain, proven *client.Client, o client
 	o.Reverse, o.Limit = false, 0
 	want, _ := describeList(plain.Query(context.Background(), "i", o))
 	began := time.UnixMicro(x.all[len(x.all)-1].Time)
-	f, err := proven.MakeEvidence(context.Background(), client.EvidenceOptions{History: o.History, NoValues: o.KeysOnly, AsOfTime: o.AsOfTime,
+	f, err := proven.MakeEvidence(context.Background(), client.EvidenceOptions{Neighbors: true, History: o.History, NoValues: o.KeysOnly, AsOfTime: o.AsOfTime,
 		Query: &client.IndexQuery{Index: "i", Eq: o.Eq, From: o.From, To: o.To, AsOfSeq: o.AsOfSeq}})
 	if err != nil {
 		x.t.Fatalf("evidence of %+v: %v", o, err)
@@ -248,7 +248,7 @@ func TestIndexEvidenceIsCurrentAfterCompaction(t *testing.T) {
 	x.seal()
 	x.runMaintenance(100)
 	f, err := x.newClient(withoutSorting, x.key.Verifier()).MakeEvidence(t.Context(),
-		client.EvidenceOptions{Query: &client.IndexQuery{Index: "i", AsOfSeq: &last.Seq}})
+		client.EvidenceOptions{Neighbors: true, Query: &client.IndexQuery{Index: "i", AsOfSeq: &last.Seq}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -338,7 +338,7 @@ func TestDishonestAnswersAreRejected(t *testing.T) {
 	}
 	x := newProvenIndex(t)
 	_, err := x.newClient(ask("eq=x", "eq=x&limit=2"), x.key.Verifier()).MakeEvidence(t.Context(),
-		client.EvidenceOptions{Query: &client.IndexQuery{Index: "i", Eq: []string{"x"}}})
+		client.EvidenceOptions{Neighbors: true, Query: &client.IndexQuery{Index: "i", Eq: []string{"x"}}})
 	if !client.Refused(err) {
 		t.Errorf("a page as evidence: %v", err)
 	}

@@ -31,24 +31,24 @@ func TestNeighborProofs(t *testing.T) {
 	m.put("own/1", "v")
 	m.enableSigning(t)
 	for target, status := range map[string]int{
-		"/v1/proof/latest/own/1":                200,
-		"/v1/proof/latest/own/none":             200,
-		"/v1/proof/range?prefix=own/":           200,
-		"/v1/proof/range?start=own/1&end=own/2": 200,
-		"/v1/proof/range?start=a&end=c":         200, // two adjacent prefixes
-		"/v1/proof/latest/own":                  403,
-		"/v1/proof/range":                       403,
-		"/v1/proof/range?prefix=own":            403,
-		"/v1/proof/evidence?prefix=own":         403,
-		"/v1/proof/evidence":                    403,
-		"/v1/proof/range?prefix=other/":         403,
-		"/v1/proof/range?start=own/":            403,
-		"/v1/proof/range?end=b":                 403,
-		"/v1/proof/range?start=a&end=c%00":      403,
-		"/v1/proof/range?start=b&end=own/2":     403,
-		"/tile/entries/000.p/1":                 403,
-		"/v1/manifest":                          403,
-		"/v1/segments":                          403,
+		"/v1/proof/latest/own/1":                    200,
+		"/v1/proof/latest/own/none":                 200,
+		"/v1/proof/range?prefix=own/":               200,
+		"/v1/proof/range?start=own/1&end=own/2":     200,
+		"/v1/proof/range?start=a&end=c":             200, // two adjacent prefixes
+		"/v1/proof/latest/own":                      403,
+		"/v1/proof/range":                           403,
+		"/v1/proof/range?prefix=own":                403,
+		"/v1/proof/evidence?neighbors=1&prefix=own": 403,
+		"/v1/proof/evidence?neighbors=1":            403,
+		"/v1/proof/range?prefix=other/":             403,
+		"/v1/proof/range?start=own/":                403,
+		"/v1/proof/range?end=b":                     403,
+		"/v1/proof/range?start=a&end=c%00":          403,
+		"/v1/proof/range?start=b&end=own/2":         403,
+		"/tile/entries/000.p/1":                     403,
+		"/v1/manifest":                              403,
+		"/v1/segments":                              403,
 	} {
 		if p := doRequest(api, "GET "+target, "", allowed); p.status != status {
 			t.Errorf("%s: %d %s, want %d", target, p.status, p.body, status)

@@ -93,12 +93,12 @@ var flagGroups = map[string][]flagGroup{
 		trustGroup,
 	},
 	"scribe verify": {
-		{"Selection", "seq latest inclusion-only prefix start end value no-value bucket"},
+		{"Selection", "seq latest inclusion-only prefix partial-prefix start end value no-value bucket"},
 		trustGroup,
 		{"Proof File", "save save-value proof fingerprint auditor require-erasure subject salt"},
 	},
 	"scribe evidence": {
-		{"Selection", "prefix start end history from-time to-time as-of-time bucket"},
+		{"Selection", "prefix partial-prefix start end history from-time to-time as-of-time bucket"},
 		{"Index", "index eq from to as-of-seq"},
 		{"Output", "output no-values total auditor neighbors"},
 		trustGroup,

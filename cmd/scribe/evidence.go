@@ -122,9 +122,6 @@ func (ec *evidenceCmd) parsePeriod() error {
 		name, text string
 		to         *time.Time
 	}{{"as-of-time", ec.asOf, &o.AsOfTime}, {"from-time", ec.from, &o.FromTime}, {"to-time", ec.to, &o.ToTime}} {
-		if flag.text == "" && ec.trust.cmd.Flags().Changed(flag.name) { // an unset shell variable must not widen the period
-			return &usageError{"--" + flag.name + " must not be empty"}
-		}
 		var err error
 		if *flag.to, err = ec.trust.env.parseTimeFlag("--"+flag.name, flag.text); err != nil {
 			return err

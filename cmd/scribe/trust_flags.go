@@ -62,8 +62,6 @@ func (env *environment) warnIfAnswerLogIsEmpty(cmd *cobra.Command) {
 	flag := cmd.Flags().Lookup("answer-log")
 	switch {
 	case flag == nil || !flag.Changed:
-	case flag.Value.String() == "":
-		fmt.Fprintln(env.stderr, "scribe: warning: --answer-log has kept nothing: its file name is empty")
 	case env.answerKeeper == nil:
 		fmt.Fprintln(env.stderr, "scribe: warning: --answer-log has kept nothing: the command has not asked a ledger for a verified result")
 	default:

@@ -52,8 +52,7 @@ func newVerifyCommand(run *runner, env *environment, out *printer, exit *exitPol
 version of KEY. It makes each check on this machine, and prints it. With --seq or --inclusion-only,
 it does not prove that the version is the newest. For an access key with prefixes, a member only
 signs that claim. Without --verifier-key, a ledger's key is trusted on first use.`,
-		Example: `  scribe verify greeting
-  scribe checkpoint --verifier-key > ledger.pub
+		Example: `  scribe checkpoint --verifier-key > ledger.pub
   scribe verify greeting --verifier-key ledger.pub --state ledger.trust
   scribe verify --prefix orders/ --verifier-key ledger.pub`,
 		Args: func(cmd *cobra.Command, args []string) error {

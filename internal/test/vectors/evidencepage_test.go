@@ -17,7 +17,7 @@ const (
 // evidencePageVectors tests which page a client writes for a valid evidence file.
 func evidencePageVectors(s *suite) {
 	s.rule = "Evidence: choice of the page"
-	page12 := object{"version": "12"}
+	page13 := object{"version": "13"}
 	add := func(name string, file, page object) *vector {
 		return s.accept(name, object{}, file, object{"page": page})
 	}
@@ -43,12 +43,15 @@ func evidencePageVectors(s *suite) {
 	addExtract("erased through the last generation of a period", erasedThrough(expiredOnly-1).extracted(), page11)
 	addExtract("erased after an expiry", erasedThrough(erasedAfterExpiry).extracted(), page11)
 	addExtract("expired record without values", withoutValues.extracted(), page11)
-	addExtract("expired value", erasedThrough(expiredOnly).extracted(), page12)
-	addExtract("expired after an erasure", erasedThrough(expiredAfterErasure).extracted(), page12)
-	addExtract("erased and expired values", erasedThrough(1, expiredOnly).extracted(), page12)
+	addExtract("expired value", erasedThrough(expiredOnly).extracted(), page13)
+	addExtract("expired after an erasure", erasedThrough(expiredAfterErasure).extracted(), page13)
+	addExtract("erased and expired values", erasedThrough(1, expiredOnly).extracted(), page13)
+	readable, _ := erasedThrough().extracted().build()
+	add("total of a field", readable.with("totals", []any{"n"}), page11)
+	add("total of whole values", readable.with("totals", []any{"n", "$"}), page13)
 	add("readable values with neighbors", erasedThrough().file(), page11).Want["go_page"] = page3
 	add("erased value with neighbors", erasedThrough(1).file(), page11).Want["go_page"] = page3
-	add("expired value with neighbors", erasedThrough(expiredOnly).file(), page12)
+	add("expired value with neighbors", erasedThrough(expiredOnly).file(), page13)
 
 	d := define(1, "by-name", "name", "text")
 	q := new(ledger).put("a").fence().define(d, true).write(d, "d/1", `{"name":"x"}`).seal().query(d, "x")
@@ -62,7 +65,7 @@ func evidencePageVectors(s *suite) {
 	addExtract("uncovered documents", uncovered(q, 2), page11)
 	addExtract("nonce of the claim without uncovered documents", q.extracted().changed(claim), page11)
 	addExtract("nonce of the claim in a key range", erasedThrough().extracted().changed(claim), page11)
-	addExtract("only erased documents are uncovered", uncovered(q, 2).changed(claim), page12)
-	addExtract("only erased documents, beyond the count", atLeast.changed(claim), page12)
-	addExtract("only erased documents, and no results", uncovered(q.l.query(d, "z"), 1).changed(claim), page12)
+	addExtract("only erased documents are uncovered", uncovered(q, 2).changed(claim), page13)
+	addExtract("only erased documents, beyond the count", atLeast.changed(claim), page13)
+	addExtract("only erased documents, and no results", uncovered(q.l.query(d, "z"), 1).changed(claim), page13)
 }

@@ -46,7 +46,7 @@ func TestPrefixThatIsGivenAwayEndsWithASeparator(t *testing.T) {
 	t.Parallel()
 	s := e2e.NewSample(t)
 	s.MustRun(`scribe key add root --role admin --to root.key`)
-	s.Env = append(s.Env, "SCRIBE_ACCESS_KEY_FILE=root.key")
+	s.Env = append(s.Env, "SCRIBE_KEY_FROM=root.key")
 
 	// N makes the names and the prefixes of each call unique.
 	for command, line := range map[string]string{
