@@ -431,6 +431,15 @@ describe.skipIf(skipsChromium).each(PAGES)("$name", ({ template }) => {
       expect(await legends()).toEqual([want.includes("Erased"), want.includes("Expired")]);
     });
 
+    test("adds up whole values", async () => {
+      const values = ["70", "-12.50", '"0.25"', '{"$":1}', "text"];
+      await client.batch(values.map((value, i) => ({ op: "put", key: `whole/${i}`, value })));
+      await open((await client.evidence({ prefix: "whole/", totals: ["$"] })).json);
+      expect(await page.innerText("#totals dd")).toBe(
+        "57.75 from 3 records. Not added: 2 where it is not a number.",
+      );
+    });
+
     test("separates them from erased values in totals and searches", async () => {
       const document = JSON.parse(documentOf("erased and expired values")) as object;
       await open(JSON.stringify({ ...document, totals: ["amount"] }));
