@@ -28,11 +28,12 @@ type migrateCmd struct {
 	*importCmd
 	cmd *cobra.Command
 
-	from           string
-	etcd           migrate.EtcdOptions
-	certs          certs.Files
-	passwordFile   string
-	printIonScript bool
+	from            string
+	etcd            migrate.EtcdOptions
+	certs           certs.Files
+	passwordFile    string
+	printIonScript  bool
+	allowIncomplete bool
 }
 
 // addMigration adds --from and its flags to the import command, and returns the command's body.
@@ -54,6 +55,7 @@ comparing the ledger with the source. Nothing else may have written under
 	f.StringVar(&mc.certs.CA, "source-ca-file", "", "PEM `FILE` with the CA that issued etcd's certificate")
 	f.StringVar(&mc.certs.Cert, "source-cert-file", "", "PEM `FILE` with a client certificate for etcd")
 	f.StringVar(&mc.certs.Key, "source-key-file", "", "PEM `FILE` with that certificate's private key")
+	f.BoolVar(&mc.allowIncomplete, "allow-incomplete", false, "accept a QLDB export that lacks the start of its journal")
 	f.BoolVar(&mc.printIonScript, "print-ion-script", false, "print a Python script that converts a QLDB export from Ion to JSON")
 	checkArgs := cmd.Args
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
@@ -101,7 +103,9 @@ func (mc *migrateCmd) checkFlags() (err error) {
 		case !f.Changed:
 		case isForEtcd && mc.from != "etcd":
 			err = &usageError{"--" + f.Name + " requires --from etcd"}
-		case !isForEtcd && mc.from != "" && !slices.Contains([]string{"from", "prefix", "dry-run"}, f.Name):
+		case f.Name == "allow-incomplete" && mc.from != "qldb-export":
+			err = &usageError{"--allow-incomplete requires --from qldb-export"}
+		case !isForEtcd && mc.from != "" && !slices.Contains([]string{"from", "prefix", "dry-run", "allow-incomplete"}, f.Name):
 			err = &usageError{"--" + f.Name + " cannot be combined with --from, which copies keys and values unchanged"}
 		}
 	})
@@ -113,7 +117,7 @@ func (mc *migrateCmd) openSource(args []string) (_ migrate.Source, err error) {
 	case mc.from == "qldb-export" && slices.Contains(args, "-"):
 		return nil, &usageError{"--from qldb-export cannot read standard input, because it reads the export several times"}
 	case mc.from == "qldb-export":
-		return migrate.NewQLDBExport(args), nil
+		return migrate.NewQLDBExport(args, mc.allowIncomplete), nil
 	case len(args) != 1:
 		return nil, &usageError{"--from etcd requires the URL of exactly one member"}
 	case (mc.certs.Cert == "") != (mc.certs.Key == ""):

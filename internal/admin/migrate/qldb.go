@@ -55,11 +55,15 @@ type revision struct {
 type qldbExport struct {
 	names []string
 	files []dataFile
+
+	allowsIncomplete bool
 }
 
 // NewQLDBExport returns the source for the named files and directories, which must together hold
-// consecutive blocks of one journal.
-func NewQLDBExport(names []string) Source { return &qldbExport{names: names} }
+// consecutive blocks of one journal. They must start at its beginning, unless allowIncomplete is set.
+func NewQLDBExport(names []string, allowIncomplete bool) Source {
+	return &qldbExport{names: names, allowsIncomplete: allowIncomplete}
+}
 
 func (q *qldbExport) keyPrefix() string { return "" }
 
@@ -76,8 +80,13 @@ func (q *qldbExport) inspect(ctx context.Context) (x extent, err error) {
 	x.name, x.last = "QLDB strand "+j.last.Address.StrandID, *j.last.Address.SequenceNo
 	if first > 1 { // block 0 has no documents, and exports may omit it
 		x.name += fmt.Sprintf(" from block %d", first)
-		x.notes = append(x.notes, fmt.Sprintf("the export starts at block %d: earlier revisions are missing, "+
-			"and so are the documents that have not changed since", first))
+		missing := fmt.Sprintf("the export starts at block %d: earlier revisions are missing, "+
+			"and so are the documents that have not changed since", first)
+		if !q.allowsIncomplete {
+			// The final comparison is with the export, so it would not notice them.
+			return x, fmt.Errorf("%s; pass the earlier exports too, or accept that with --allow-incomplete", missing)
+		}
+		x.notes = append(x.notes, missing)
 	}
 	if len(skipped) > 0 {
 		x.notes = append(x.notes, fmt.Sprintf("files that are not part of the export were skipped (%d), such as %s", len(skipped), skipped[0]))

@@ -46,14 +46,27 @@ func exportFiles() map[string]string {
 	}
 }
 
+// writeExport returns the source of an export, which may start at any block.
 func writeExport(t *testing.T, files map[string]string) migrate.Source {
+	return migrate.NewQLDBExport([]string{writeExportFiles(t, files)}, true)
+}
+
+func writeExportFiles(t *testing.T, files map[string]string) string {
 	dir := t.TempDir()
 	for name, text := range files {
 		path := filepath.Join(dir, name)
 		testkit.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
 		testkit.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 	}
-	return migrate.NewQLDBExport([]string{dir})
+	return dir
+}
+
+func TestQLDBExportMustStartAtTheBeginning(t *testing.T) {
+	f := newFixture(t)
+	f.wantRefused(migrate.NewQLDBExport([]string{writeExportFiles(t, exportFiles())}, false), "--allow-incomplete")
+
+	whole := writeExportFiles(t, map[string]string{"1.json": journalBlock(1, "INSERT", `A "data":{},`)})
+	f.wantWritten(migrate.NewQLDBExport([]string{whole}, false), 1)
 }
 
 func TestQLDBHistory(t *testing.T) {
