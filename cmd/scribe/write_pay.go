@@ -221,6 +221,9 @@ func (l *transferList) summarize(results []client.TransferResult) error {
 		cause := fmt.Errorf("%d of %d transfers have no outcome, so repeat the command; the first failed with: %w",
 			len(failures), len(results), failures[0])
 		return &client.OutcomeUnknownError{Err: cause}
+	case declined+conflicts == 0 && l.Unsettled > 0:
+		return fmt.Errorf("%s that a payer may have seen applied could not be submitted; "+
+			"scribe reconcile --transfers DIR writes them to files to complete or review", humanize.Count(l.Unsettled, "transfer", "transfers"))
 	case declined+conflicts == 0:
 		return nil
 	case isSingle && declined > 0:

@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/admin/reconcile"
 )
 
 func TestPayCommand(t *testing.T) {
@@ -74,6 +76,20 @@ func TestPayErrorsNameTheLine(t *testing.T) {
 		status, _, stderr := cli.run("pay", "-")
 		if status != exitFailure || !strings.Contains(stderr, want) {
 			t.Errorf("%q: exit %d with %q, want %q", rest, status, stderr, want)
+		}
+	}
+}
+
+func TestPayFailsAfterSkippingAnAppliedTransfer(t *testing.T) {
+	_, cli := newNodeCLI(t)
+	cli.warns = true
+	const row = `{"leaf_hash":"","state":"balance_conflict","transfer":{"adds":[{"key":"a","amount":-1},{"key":"b","amount":1}],`
+	for withheld, want := range map[reconcile.TransferGroup]int{
+		reconcile.GroupDeclined: exitOK, reconcile.GroupSubject: exitFailure, reconcile.GroupReview: exitFailure,
+	} {
+		cli.stdin = row + `"key":"t/1"}}` + "\n" + row + `"key":"t/2","withheld":"` + string(withheld) + `"}}`
+		if status, out, stderr := cli.run("pay", "-"); status != want || !strings.HasPrefix(out, "applied") {
+			t.Errorf("%s: exit %d with %q and %q", withheld, status, out, stderr)
 		}
 	}
 }

@@ -201,6 +201,9 @@ func FuzzParseTransfers(f *testing.F) {
 				// The report has nothing to submit in this line.
 			case plain.Withheld != "":
 				want.Withheld++
+				if plain.Withheld != "declined" {
+					want.Unsettled++
+				}
 			default:
 				want.Transfers = append(want.Transfers, plain.toTransfer(t))
 				want.Lines = append(want.Lines, lines[i])

@@ -15,6 +15,7 @@ type TransferFile struct {
 	Transfers []client.Transfer
 	Lines     []int // the line on which each transfer starts
 	Withheld  int   // the transfers in the output of scribe reconcile that must not be submitted
+	Unsettled int   // those of them that are not declines, and so need an operator
 }
 
 // ParseTransfers parses a sequence of JSON objects, which are transfers or lines of scribe reconcile.
@@ -85,6 +86,9 @@ func (f *TransferFile) addObject(object value) error {
 	}
 	if isInReport && fields.Withheld != "" {
 		f.Withheld++
+		if fields.Withheld != "declined" {
+			f.Unsettled++
+		}
 		return nil
 	}
 	transfer, err := fields.toTransfer()
