@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -85,4 +86,50 @@ func (w *publisher) putTile(ctx context.Context, t merkle.Tile) error {
 		return &ConflictError{Store: w.store.Name(), Object: name, Size: w.treeSize(), Own: w.root}
 	}
 	return err
+}
+
+// FindLostTiles returns the tiles of a published tree that are not in the store.
+func FindLostTiles(ctx context.Context, s objstore.Store, size uint64) (lost []merkle.Tile, err error) {
+	// Full tiles are nearly all objects of an archive, so each takes only a flag.
+	var hasFull [][]bool // by level and index
+	for count := size / merkle.TileWidth; count > 0; count /= merkle.TileWidth {
+		hasFull = append(hasFull, make([]bool, count))
+	}
+	hasPartial := make(map[merkle.Tile]bool)
+	edge := PartialTiles(size)
+
+	err = forEachObject(ctx, s, objstore.TilePrefix, "", func(name string) error {
+		t, malformed := objstore.ParseTileName(name)
+		switch {
+		case malformed != nil:
+			// A foreign object is for scribe fsck to report.
+		case t.Width < merkle.TileWidth && slices.Contains(edge, t):
+			hasPartial[t] = true
+		case t.Width == merkle.TileWidth && t.Level < len(hasFull) && t.Index < uint64(len(hasFull[t.Level])):
+			hasFull[t.Level][t.Index] = true
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	for t := range newTiles(0, size) {
+		isStored := hasPartial[t] || (t.Width == merkle.TileWidth && hasFull[t.Level][t.Index])
+		if !isStored {
+			lost = append(lost, t)
+		}
+	}
+	return lost, nil
+}
+
+// ReplaceTiles uploads lost tiles from the tree of a publication that extends the store's.
+func ReplaceTiles(ctx context.Context, s objstore.Store, p Publication, lost []merkle.Tile) error {
+	w := &publisher{store: s, p: p}
+	for _, t := range lost {
+		if err := w.putTile(ctx, t); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -44,6 +44,12 @@ func (t *backupRun) scanStore(ctx context.Context) (err error) {
 	if err := t.findWindowParts(ctx); err != nil {
 		return err
 	}
+	if size := t.publishedSize(); size > 0 {
+		t.lostTiles, err = archive.FindLostTiles(ctx, t.store, size)
+		if err != nil {
+			return err
+		}
+	}
 	return t.trustPublished(ctx)
 }
 

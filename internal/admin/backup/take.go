@@ -16,6 +16,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -74,10 +75,11 @@ type backupRun struct {
 	// broken points to the previous publication if that is corrupt, and is otherwise zero.
 	broken archive.Latest
 	// objects holds the segments in the store, by name. A zero Object has not been verified yet.
-	objects map[string]manifest.Object
-	parts   map[string]bool // true for the window parts in the store, by name
-	keys    keyBackup
-	result  Result
+	objects   map[string]manifest.Object
+	parts     map[string]bool // true for the window parts in the store, by name
+	lostTiles []merkle.Tile   // of before
+	keys      keyBackup
+	result    Result
 }
 
 // Take updates the backup in store to include every write acknowledged before the call. After an
@@ -185,6 +187,18 @@ func (t *backupRun) publishedSize() uint64 {
 	return t.before.State.TreeSize
 }
 
+// knownLeaves returns the number of entries up to which the backup has all leaf hashes. A snapshot has the
+// later ones, and all higher hashes.
+func (t *backupRun) knownLeaves() uint64 {
+	known := t.publishedSize()
+	for _, tile := range t.lostTiles {
+		if tile.Level == 0 {
+			known = min(known, tile.Index*merkle.TileWidth)
+		}
+	}
+	return known
+}
+
 // takeSnapshot copies and publishes one snapshot.
 func (t *backupRun) takeSnapshot(ctx context.Context) error {
 	leaves, err := t.Scratch()
@@ -243,6 +257,9 @@ func (t *backupRun) takeSnapshot(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := archive.ReplaceTiles(ctx, t.store, p, t.lostTiles); err != nil {
+		return err
+	}
 	assignObjects(p.State, t.objects)
 	if err := t.deleteBroken(ctx, &p); err != nil {
 		return err
@@ -268,7 +285,7 @@ func (t *backupRun) takeSnapshot(ctx context.Context) error {
 
 // request describes the existing backup.
 func (t *backupRun) request() client.BackupRequest {
-	r := client.BackupRequest{Entries: t.publishedSize(), Objects: slices.Collect(maps.Keys(t.objects)), SplitWindow: true, Confirms: true}
+	r := client.BackupRequest{Entries: t.knownLeaves(), Objects: slices.Collect(maps.Keys(t.objects)), SplitWindow: true, Confirms: true}
 	for name, has := range t.parts {
 		if has {
 			r.Objects = append(r.Objects, name)
@@ -293,7 +310,7 @@ func (t *backupRun) acceptSnapshot(in receiver, leaves spoolFile, from *sourceIn
 		return p, retryError{&HistoryError{fmt.Errorf("%w: %s has %d entries, but the node has %d", archive.ErrBehind, t.store.Name(),
 			t.publishedSize(), p.State.TreeSize)}}
 	}
-	hashes, err := in.readTree(leaves, t.publishedSize(), p.State.TreeSize)
+	hashes, err := in.readTree(leaves, t.knownLeaves(), p.State.TreeSize)
 	if err != nil {
 		return p, err
 	}

@@ -44,7 +44,7 @@ const (
 	remedyPointer  = "publish again from a cluster (scribe tier) to rewrite it"
 	remedyIdentity = "restore the original object, or delete it: reads and restores work without it, and the next backup or node start writes it again"
 	remedyMissing  = remedyPointer + "; if a copy was interrupted, run scribe tier copy again"
-	remedyTile     = "restore it from a copy of the bucket, or delete it and publish again from a cluster (scribe tier); for a backup, back up to a new location"
+	remedyTile     = "restore it from a copy of the bucket, or delete it and publish again from a cluster (scribe tier); for a backup, delete it and back up again"
 	remedyWindow   = "run scribe backup --recheck, or restore the object from a copy"
 	remedyForeign  = "find out where it came from and delete it if it is not needed, but not between a failover and its failback"
 	remedyArchive  = "compare with another copy of the archive: these objects were not all written by the same ledger"
