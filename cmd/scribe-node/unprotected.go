@@ -38,7 +38,8 @@ func unprotectedRaftError(c config.Config) error {
 }
 
 func unprotectedHTTPError(c config.Config) error {
-	protections := "access.admin_key_file (--admin-key-file, from scribe key new) or tls.client_ca_file"
+	protections := "access.admin_key_file (--admin-key-file, from scribe key new; every client then needs an access key) " +
+		"or tls.client_ca_file"
 	if c.Archive.ReadOnly {
 		protections = "tls.client_ca_file"
 	}

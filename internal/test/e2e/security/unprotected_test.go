@@ -98,3 +98,19 @@ func TestJoiningNodeServesNothingUntilItKnows(t *testing.T) {
 		}
 	}
 }
+
+// Its directory does not show that the ledger is protected, so the member must ask the leader.
+func TestMemberThatMissedFirstKeyStarts(t *testing.T) {
+	t.Parallel()
+	c := e2e.FormCluster(t, e2e.ClusterOptions{})
+	absent := c.Nodes[2]
+	absent.Stop()
+	c.Leader(c.Except(absent)...)
+	e2e.Protect(t, e2e.ProcessesOf(c.Except(absent))...)
+
+	wide := strings.Replace(absent.Addr, "127.0.0.1", "0.0.0.0", 1)
+	absent.Args = append(absent.Args, "--listen", wide)
+	absent.Start("SCRIBE_NETWORK_ADVERTISE_HTTP=" + absent.Addr)
+	absent.AwaitReady()
+	absent.AwaitStatus("", http.StatusUnauthorized)
+}
