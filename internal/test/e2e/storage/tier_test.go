@@ -62,7 +62,7 @@ func TestUnusableStore(t *testing.T) {
 		{"no S3", []string{"SCRIBE_TIER_S3_ENDPOINT=" + web}, "tier.s3.endpoint"},
 		{"a bucket of another ledger", []string{"SCRIBE_TIER_S3_PREFIX=taken"}, "is the archive of ledger"},
 		{"no Object Lock", []string{"SCRIBE_TIER_S3_OBJECT_LOCK=true"}, "Object Lock"},
-		{"a file instead of a directory", []string{"SCRIBE_TIER_BACKEND=dir", "SCRIBE_TIER_DIR=/dev/null/cold"}, "/dev/null/cold"},
+		{"a file instead of a directory", []string{"SCRIBE_TIER_BACKEND=dir", "SCRIBE_TIER_DIR=/dev/null/cold", "SCRIBE_TIER_S3_BUCKET="}, "/dev/null/cold"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			created := e2e.Start(t, e2e.Options{Env: []string{"SCRIBE_TIER_BACKEND=none"}}) // a bootstrap would wait for the store
