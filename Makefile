@@ -479,28 +479,35 @@ test-benthos: $(TOOLS)/benthos $(BIN)/versitygw ## run docs/guides/forwarding.md
 migration: $(TOOLS)/etcd ## import 100,000 revisions from etcd, kill the import halfway and compare every revision
 	$(GO) test $(E2E)/cli -tags etcd -run '^TestEtcd' -count 1 -v -timeout 30m
 
-# The commit of the last release, and those of all releases whose clients must keep working.
-# CONTRIBUTING.md says when to change them.
+# The commit of the last release. CONTRIBUTING.md says when to change it.
 RELEASE ?= 3c7cb96
-CLIENT_RELEASES ?= c9f35d4 835182a 3d4b01e 9cb518a d8e5156 $(RELEASE)
 COMPAT := internal/test/compat
+UPGRADED := $(BIN)/upgraded-release
 
 .PHONY: compat
-compat: compat-api compat-listings compat-clients ## check that programs written for RELEASE keep working (needs the git history, Python and Node.js)
+compat: compat-api compat-listings compat-examples compat-clients ## check that programs written for RELEASE keep working (needs the git history, and what test-sdk and test-java need)
+
+.PHONY: $(UPGRADED)
+$(UPGRADED):
+	$(COMPAT)/prepare.sh $(RELEASE) $@
 
 .PHONY: compat-api
-compat-api: | $(BIN)/release/$(RELEASE) ## compare the importable Go packages and the OpenAPI document with RELEASE
+compat-api: $(UPGRADED) ## compare the Go packages for applications and the OpenAPI document with RELEASE
 	$(GO) build -C internal/tools/compat -o $(abspath $(BIN))/ tool
-	$(COMPAT)/api.sh $| $(BIN)
+	$(COMPAT)/api.sh $(UPGRADED) $(BIN)
 
 .PHONY: compat-listings
 compat-listings: | $(BIN)/release/$(RELEASE) ## compare the piped output of the listing commands with that of RELEASE
 	$(GO) build -C $| -buildvcs=false -o .bin/listings/ ./cmd/scribe
 	$(GO) test $(E2E)/listings -tags upgrade -count 1 -older $(abspath $|)/.bin/listings
 
+.PHONY: compat-examples
+compat-examples: build sdk-tools $(BIN)/versitygw $(UPGRADED) ## run the documented examples of RELEASE with the current programs and libraries
+	$(COMPAT)/examples.sh $(UPGRADED) $(BIN)
+
 .PHONY: compat-clients
-compat-clients: build | $(CLIENT_RELEASES:%=$(BIN)/release/%) ## run the scribe command and the clients of CLIENT_RELEASES against the current node
-	for release in $|; do $(COMPAT)/clients.sh $$release $(BIN)/scribe-node || exit; done
+compat-clients: build sdk-tools $(UPGRADED) ## run the scribe command and the clients of RELEASE against the current node
+	$(COMPAT)/clients.sh $(UPGRADED) $(BIN)
 
 $(BIN)/release/%:
 	$(COMPAT)/extract.sh $* $@
