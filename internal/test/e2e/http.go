@@ -199,6 +199,8 @@ type Receipt struct {
 	KeyB64   []byte `json:"key_b64"`
 	Size     int    `json:"size"`
 	By       string `json:"principal"`
+
+	Encrypted bool `json:"encrypted"`
 }
 
 // Entry is an entry of a list.
