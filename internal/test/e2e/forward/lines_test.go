@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/test/e2e"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
