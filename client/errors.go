@@ -69,13 +69,13 @@ const (
 
 	CodeErased               Code = "erased" // 410: the value's subject was erased
 	CodeSubjectNotFound      Code = "subject_not_found"
-	CodeSubjectAmbiguous     Code = "subject_ambiguous" // an erasure without a tenant would reach several tenants
+	CodeSubjectAmbiguous     Code = "subject_ambiguous" // an erasure would reach several writers' or tenants' values
 	CodeLegalHold            Code = "legal_hold"
 	CodeSubjectRequired      Code = "subject_required" // a put cannot inherit the subject of its key
 	CodeSubjectErased        Code = "subject_erased"   // see Writer.UnlessErased
 	CodeValueErased          Code = "value_erased"     // a condition depends on a value that was erased
 	CodeErasureNotConfigured Code = "erasure_not_configured"
-	CodeKeyStoreUnavailable  Code = "key_store_unavailable" // 503; nothing is known to be lost
+	CodeKeyStoreUnavailable  Code = "key_store_unavailable" // 503, also while values are withheld after a restore; nothing is known to be lost
 	CodeReadLogUnavailable   Code = "read_log_unavailable"  // 503: the node cannot record reads of values
 	CodeSubjectKeyMissing    Code = "subject_key_missing"   // 500: a key is gone, but was not erased
 	CodeSubjectKeyLost       Code = "subject_key_lost"      // 500: like CodeSubjectKeyMissing, after Client.RecordKeyLoss

@@ -379,7 +379,7 @@ func (p *problem) title() string {
 	case codeValueErased:
 		return "A condition depends on an erased value"
 	case codeSubjectAmbiguous:
-		return "Several tenants have a subject of this name"
+		return "The name may stand for different people"
 	case codeLegalHold:
 		return "The subject is under a legal hold"
 	case codeSubjectNotFound:

@@ -174,6 +174,33 @@ func TestDescribeFindsTheWritersOfAName(t *testing.T) {
 	const describe = `POST /v1/admin/subjects/describe {"subject":"ann","writer_prefixes":true}`
 	admin.want(200, describe).has(`{"prefixes":[{"prefix":"crm/","writers":["crm"]},{"prefix":"shop/","writers":["shop"]}]}`)
 	shop.want(200, describe).has(`{"prefixes":[]}`)
-	admin.admin(200, "erase", "ann")
+	admin.admin(409, "erase", "ann").has("crm/ (crm), shop/ (shop)")
+	admin.eraseAll(200, "ann")
 	admin.want(200, describe).has(`{"prefixes":[]}`)
+}
+
+func TestErasureUnderSeveralWritersNeedsAllPrefixes(t *testing.T) {
+	admin := startNode(t).as("root", "admin", "")
+	shop := admin.as("shop", "writer", `,"prefixes":["shop/","orders/"]`)
+	clinic := admin.as("clinic", "writer", `,"prefixes":["clinic/"]`)
+	id := shop.put("shop/7", "v", "customer-7")
+	clinic.put("clinic/7", "v", "customer-7")
+
+	admin.admin(409, "erase", "customer-7").has("subject_ambiguous", "clinic/ (clinic), shop/ (shop)", "all_prefixes")
+	admin.want(409, `POST /v1/admin/subjects/erase {"subject_id":"`+id+`"}`)
+	admin.wantReads(200, "shop/7", "clinic/7")
+	admin.eraseAll(200, "customer-7")
+	admin.wantReads(410, "shop/7", "clinic/7")
+
+	// Erased values, the prefixes of one writer, and keys under no writer's prefix make no name ambiguous.
+	shop.put("shop/7", "v", "customer-7")
+	shop.put("orders/7", "v", "customer-7")
+	admin.put("notes/7", "v", "customer-7")
+	admin.admin(200, "erase", "customer-7")
+
+	// A replay repeats a decision that has been made.
+	id = shop.put("shop/8", "v", "customer-8")
+	clinic.put("clinic/8", "v", "customer-8")
+	admin.want(200, `POST /v1/admin/subjects/replay {"subject_id":"`+id+`","erased_through":1}`)
+	admin.wantReads(410, "shop/8", "clinic/8")
 }

@@ -108,7 +108,7 @@ func detailedExitCode(err error) int {
 			client.CodeIdempotencyKeyNotFound, client.CodeIndexNotFound, client.CodeErased, client.CodeSubjectNotFound):
 		return exitNotFound
 	case errors.Is(err, errNotTransferred), errors.Is(err, errUnbalanced),
-		errors.Is(err, errHeld), errors.Is(err, errSeveralTenants), errors.Is(err, errTenantReadable), client.IsCode(err, client.CodeLegalHold, client.CodeSubjectRequired, client.CodeValueErased,
+		errors.Is(err, errHeld), errors.Is(err, errTenantReadable), client.IsCode(err, client.CodeLegalHold, client.CodeSubjectRequired, client.CodeValueErased,
 			client.CodePreconditionFailed, client.CodeIdempotencyMismatch, client.CodeAttemptCancelled, client.CodeSubjectAmbiguous,
 			client.CodeBoundViolated, client.CodeIntegerOverflow, client.CodeNotAnInteger, client.CodeAddToSubject,
 			client.CodeAccessKeyConflict, client.CodeTenantConflict, client.CodeTenantExists,

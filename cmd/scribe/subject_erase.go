@@ -20,10 +20,7 @@ import (
 // maxCountTime limits the count of values that precedes the confirmation of an erasure.
 const maxCountTime = 10 * time.Second
 
-var (
-	errHeld           = errors.New("the subject is under a legal hold")
-	errSeveralTenants = errors.New("nothing was erased: access keys without a tenant have written this name in several tenants")
-)
+var errHeld = errors.New("the subject is under a legal hold")
 
 // eraseCmd implements scribe erase.
 type eraseCmd struct {
@@ -35,6 +32,7 @@ type eraseCmd struct {
 	subject          subjectFlags
 	yes, allPrefixes bool
 	scansOlder       bool
+	acceptsPlaintext bool
 	output, replay   string
 	trust            trustFlags
 }
@@ -56,10 +54,13 @@ may belong to different people, so erase then requires --all-prefixes. A legal
 hold on one of the subjects prevents the erasure of all.
 
 The entries remain, with their keys, sizes, times and writers, so all proofs stay
-valid. Values that were written without a subject are not affected; erase reports
-those under the subject's keys, and the fields that indexes keep in clear. A later
-write for SUBJECT gets a new key. Erase also reports the values under a tenant's
-prefixes that belong to another subject of the same name.
+valid. A later write for SUBJECT gets a new key. Erase reports the fields that
+indexes keep in clear, and the values under a tenant's prefixes that belong to
+another subject of the same name.
+
+Nothing can remove a version that was written without a subject. If the subject's
+keys have such versions, erase lists them after it has saved the receipt, and
+fails unless you pass --accept-plaintext.
 
 The values are unreadable immediately. While the key store is down, and for up to
 seven days after a takeover of it, the cluster destroys the keys later. Erase then
@@ -70,7 +71,9 @@ succeeds, and says when.
 
 --replay FILE repeats the erasures and legal holds that scribe subject list --json
 has listed. Run it after you restore a ledger to an earlier time. It restores the
-holds first, and ends with the expiries that the ledger lacks.`,
+holds first, and ends with the expiries that the ledger lacks. The ledger then
+serves the values that it has withheld since the restore. The list of another
+ledger is rejected.`,
 		Example: `  scribe put customers/7/address '12 Main St' --subject customer-7
   scribe erase customer-7 --yes --output receipt.json
   scribe subject list --json > erasures.ndjson
@@ -85,6 +88,7 @@ holds first, and ends with the expiries that the ledger lacks.`,
 	ec.subject.addFlags(cmd)
 	cmd.Flags().BoolVarP(&ec.yes, "yes", "y", false, "do not count the entries or ask for confirmation")
 	cmd.Flags().BoolVar(&ec.allPrefixes, "all-prefixes", false, "erase even if the values are under the prefixes of several writers or tenants")
+	cmd.Flags().BoolVar(&ec.acceptsPlaintext, "accept-plaintext", false, "succeed even if the subject's keys have versions in plaintext")
 	cmd.Flags().BoolVar(&ec.scansOlder, "scan-older", false, "also search the segments from before feature level 7, which are read in full")
 	cmd.Flags().StringVarP(&ec.output, "output", "o", "", "write the receipt to `FILE`")
 	cmd.Flags().StringVar(&ec.replay, "replay", "", "repeat the erasures and holds listed in `FILE`")
@@ -111,16 +115,33 @@ func (ec *eraseCmd) run(ctx context.Context, c *client.Client, args []string) er
 	return err
 }
 
-// isAmbiguousName reports whether an erasure was rejected because its name reaches several tenants.
+// isAmbiguousName reports whether an erasure was rejected because its name may stand for different people.
 func isAmbiguousName(err error) bool {
-	return errors.Is(err, errSeveralTenants) || client.IsCode(err, client.CodeSubjectAmbiguous)
+	return client.IsCode(err, client.CodeSubjectAmbiguous)
+}
+
+// warnOfWriters names the writers whose values an erasure would reach, if there are several. The node
+// decides whether to reject the erasure, so a failed search is no error here.
+func (ec *eraseCmd) warnOfWriters(ctx context.Context, c *client.Client, subject client.Subject) {
+	found, err := c.FindWriterPrefixes(ctx, subject)
+	if err != nil || len(found.Prefixes) < 2 {
+		return
+	}
+
+	var places []string
+	for _, p := range found.Prefixes {
+		places = append(places, fmt.Sprintf("%s (%.80s)", humanize.Key(p.Prefix), humanize.Line(strings.Join(p.Writers, " "))))
+	}
+	text := "the subject has values under the prefixes of several writers, such as " + strings.Join(places, ", ")
+	if !ec.allPrefixes {
+		text += "; the erasure needs --all-prefixes"
+	}
+	fmt.Fprintln(ec.env.stderr, "scribe: erase: "+text)
 }
 
 func (ec *eraseCmd) eraseSubject(ctx context.Context, c *client.Client, subject client.Subject) error {
-	if err := ec.checkPrefixes(ctx, c, subject); err != nil {
-		return err
-	}
 	if !ec.yes {
+		ec.warnOfWriters(ctx, c, subject)
 		if err := ec.confirm(ctx, c, subject, cmp.Or(subject.Name, subject.ID)); err != nil {
 			return err
 		}
@@ -157,7 +178,11 @@ func (ec *eraseCmd) eraseSubject(ctx context.Context, c *client.Client, subject 
 		r.Left = cmp.Or(scanForNamesake(ctx, c, subject, r.SubjectID), r.Left)
 	}
 	plaintext := findPlaintext(ctx, c, erased, r.Remains, ec.scansOlder)
-	return ec.out.printErasure(r, len(c.Verifiers()) > 0, "erased", plaintext, newNamesakeReport(r.Left, subject))
+	err = ec.out.printErasure(r, len(c.Verifiers()) > 0, "erased", plaintext, newNamesakeReport(r.Left, subject))
+	if err != nil || ec.acceptsPlaintext {
+		return err
+	}
+	return plaintext.checkNoVersions()
 }
 
 // sendErasure asks the server to erase the subject.
@@ -256,16 +281,6 @@ func findReach(ctx context.Context, c *client.Client, subject client.Subject) (e
 		return reach, err
 	}
 	return reach, nil
-}
-
-// ambiguityError returns the error for a name that reaches several tenants without --all-prefixes.
-func (r erasureReach) ambiguityError() error {
-	var tenants []string
-	for _, n := range r.others[:min(len(r.others), maxShownPrefixes)] {
-		tenants = append(tenants, humanize.Line(n.Tenant))
-	}
-	return fmt.Errorf("%w, such as %s; name one with --tenant, or if they all belong to one person, add --all-prefixes",
-		errSeveralTenants, strings.Join(tenants, ", "))
 }
 
 // countValues describes the values of a subject that are not erased yet.

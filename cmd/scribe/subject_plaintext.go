@@ -15,7 +15,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 )
 
@@ -36,8 +35,9 @@ type plaintextReport struct {
 	// SearchedFrom is the seq from which the subject's keys were searched, if older segments were skipped.
 	SearchedFrom uint64 `json:"searched_from,omitempty"`
 
-	subjectIDs []string
-	failure    error // why the search is incomplete
+	subjectIDs     []string
+	failure        error // why the report is incomplete
+	versionFailure error // why the search for versions has failed
 }
 
 // findPlaintext searches for the data that an erasure leaves. The erasure has succeeded, so an error
@@ -53,8 +53,9 @@ func findPlaintext(ctx context.Context, c *client.Client, subjectIDs []string, r
 		r.failure = r.addClearFields(ctx, c)
 	}
 	for _, id := range subjectIDs {
-		r.failure = cmp.Or(r.failure, r.addVersions(ctx, c, id, scansOlder))
+		r.versionFailure = cmp.Or(r.versionFailure, r.addVersions(ctx, c, id, scansOlder))
 	}
+	r.failure = cmp.Or(r.failure, r.versionFailure)
 	if r.failure != nil && ctx.Err() != nil {
 		r.failure = context.Cause(ctx)
 	}
@@ -63,6 +64,20 @@ func findPlaintext(ctx context.Context, c *client.Client, subjectIDs []string, r
 	}
 	r.Complete = r.failure == nil
 	return r
+}
+
+// checkNoVersions returns an error if the erasure leaves versions in plaintext, or the search for them has failed.
+func (r *plaintextReport) checkNoVersions() error {
+	switch {
+	case r.Count > 0:
+		return fmt.Errorf("the subject was erased, but its keys still have %s in plaintext, which nothing can remove; "+
+			"add --accept-plaintext to accept that", humanize.Count(r.Count, "version", "versions"))
+	case r.versionFailure != nil:
+		// The cause is not wrapped, because its exit status or hint could suggest that nothing was erased.
+		return fmt.Errorf("the subject was erased, but the search for plaintext versions of its keys failed: %v; "+
+			"run the command again, or add --accept-plaintext", r.versionFailure)
+	}
+	return nil
 }
 
 func (r *plaintextReport) addClearFields(ctx context.Context, c *client.Client) error {
@@ -167,121 +182,10 @@ read in full.`,
 	})
 }
 
-// maxShownPrefixes limits the prefixes that scribe erase names.
-const maxShownPrefixes = 10
-
-// checkPrefixes rejects the erasure of a subject with values under the prefixes of different writers,
-// which may have given one name to different people. With --all-prefixes, it only warns before the prompt.
-func (ec *eraseCmd) checkPrefixes(ctx context.Context, c *client.Client, subject client.Subject) error {
-	if (ec.allPrefixes && ec.yes) || subject.Tenant != "" || whoAmI(ctx, c).Tenant != "" {
-		return nil
-	}
-	prefixes, err := findWriterPrefixes(ctx, c, subject, ec.allPrefixes)
-	if err != nil || len(prefixes) < 2 {
-		return err
-	}
-	text := "the subject has values under the prefixes of several writers, such as " + strings.Join(prefixes, ", ")
-	if !ec.allPrefixes {
-		return fmt.Errorf("nothing was erased: %s; if they all belong to one person, add --all-prefixes", text)
-	}
-	fmt.Fprintln(ec.env.stderr, "scribe: erase: "+text)
-	return nil
-}
-
 // whoAmI describes the client's access key, as far as that is known.
 func whoAmI(ctx context.Context, c *client.Client) (caller struct{ Role, Tenant string }) {
 	if body, err := c.Document(ctx, "/v1/whoami"); err == nil {
 		_ = json.Unmarshal(body, &caller)
 	}
 	return caller
-}
-
-// findWriterPrefixes describes one prefix for each set of writers under whose prefixes the subject has
-// a value that is not erased. A value counts for its longest prefix. Unless allowsTenants is set, it
-// returns errSeveralTenants if the name reaches several tenants.
-func findWriterPrefixes(ctx context.Context, c *client.Client, subject client.Subject, allowsTenants bool) ([]string, error) {
-	found, err := c.FindWriterPrefixes(ctx, subject)
-	if err != nil || found.Incomplete != "" {
-		// The node is older, the name has no subject of its own, or one request was too short.
-		return searchWriterPrefixes(ctx, c, subject, allowsTenants)
-	}
-	if len(found.Prefixes) > 1 && !allowsTenants {
-		reach, err := findReach(ctx, c, subject)
-		if err != nil {
-			return nil, err
-		}
-		if len(reach.others) > 1 {
-			return nil, reach.ambiguityError()
-		}
-	}
-	var prefixes []string
-	for _, p := range found.Prefixes {
-		prefixes = append(prefixes, describeWriterPrefix(p.Prefix, p.Writers))
-	}
-	return prefixes, nil
-}
-
-func describeWriterPrefix(prefix string, writers []string) string {
-	return fmt.Sprintf("%s (%.80s)", humanize.Key(prefix), humanize.Line(strings.Join(writers, " ")))
-}
-
-// searchWriterPrefixes is like findWriterPrefixes, but reads the subject's records itself.
-func searchWriterPrefixes(ctx context.Context, c *client.Client, subject client.Subject, allowsTenants bool) ([]string, error) {
-	keys, err := c.Keys(ctx)
-	if err != nil {
-		return nil, err
-	}
-	for t, err := range c.Tenants(ctx) { // also those without access keys
-		if err != nil {
-			return nil, err
-		}
-		keys = append(keys, client.AccessKey{Role: string(access.Writer), Tenant: t.Name, Prefixes: t.Prefixes})
-	}
-	writers := make(map[string][]string) // by prefix
-	for _, k := range keys {
-		for _, prefix := range k.Prefixes {
-			if name := cmp.Or(k.Tenant, k.Name); k.Role == string(access.Writer) && !slices.Contains(writers[prefix], name) {
-				writers[prefix] = append(writers[prefix], name)
-			}
-		}
-	}
-	if len(writers) < 2 {
-		return nil, nil
-	}
-	reach, err := findReach(ctx, c, subject)
-	if err != nil {
-		return nil, err
-	}
-	if len(reach.others) > 1 && !allowsTenants {
-		return nil, reach.ambiguityError()
-	}
-	found := make(map[string]string) // by the names of the writers
-	add := func(key string) {
-		prefix := key[:min(len(key), access.MaxPrefixBytes)]
-		for prefix != "" && writers[prefix] == nil {
-			prefix = prefix[:len(prefix)-1]
-		}
-		if prefix != "" {
-			names := strings.Join(writers[prefix], " ")
-			found[names] = describeWriterPrefix(prefix, writers[prefix])
-		}
-	}
-	for _, n := range reach.others[:min(len(reach.others), maxShownPrefixes)] {
-		add(n.Key)
-	}
-	if reach.status.ID == "" {
-		return slices.Sorted(maps.Values(found)), nil
-	}
-	for e, err := range c.SubjectRecords(ctx, client.Subject{ID: reach.status.ID}, client.SubjectRecordsOptions{KeysOnly: true}) {
-		if err != nil {
-			return nil, fmt.Errorf("finding the subject's prefixes: %w; --all-prefixes --yes skips this check", err)
-		}
-		if !e.Erased {
-			add(e.Key)
-		}
-		if len(found) >= maxShownPrefixes {
-			break
-		}
-	}
-	return slices.Sorted(maps.Values(found)), nil
 }

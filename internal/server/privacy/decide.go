@@ -36,7 +36,7 @@ func decideReach(f reachFacts) ([]namesake, error) {
 	case len(found.shared) > 1:
 		return nil, &RejectedError{Reason: Ambiguous, Detail: "nothing was erased: access keys " +
 			"without a tenant have written this name " + describeOwners(found.shared) + ", where it may stand for different people; " +
-			"name a tenant, or set all_prefixes if it is one person (an older client or scribe command cannot)"}
+			"name a tenant, or set all_prefixes if it is one person"}
 	}
 	if n := found.findReached(f.hasOwnValues); n != nil {
 		return []namesake{*n}, nil

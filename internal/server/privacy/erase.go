@@ -50,6 +50,9 @@ func (s *Service) eraseReached(ctx context.Context, target *Target, left *Namesa
 	if err := s.checkHolds(ctx, targets); err != nil {
 		return Erasure{}, err
 	}
+	if err := s.checkWriters(ctx, target, targets); err != nil {
+		return Erasure{}, err
+	}
 	out, err := s.eraseTogether(ctx, target, targets, facts.hasOwnValues)
 	if err != nil {
 		return out, err

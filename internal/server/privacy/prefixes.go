@@ -3,8 +3,11 @@ package privacy
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
@@ -30,11 +33,7 @@ type writerPrefix struct {
 
 // findWriterPrefixes reports on the described subject, and on the namesakes for which its name stands.
 func (s *Service) findWriterPrefixes(ctx context.Context, target *Target, d Description) *prefixReport {
-	report := &prefixReport{Prefixes: []writerPrefix{}}
-	if target.Tenant != "" || !s.Caller.Table().Protected() {
-		return report
-	}
-	report.writers = listWriters(s.Caller.Table())
+	report := s.newPrefixReport(target)
 	if len(report.writers) == 0 {
 		return report
 	}
@@ -49,8 +48,76 @@ func (s *Service) findWriterPrefixes(ctx context.Context, target *Target, d Desc
 	if err := s.addValuePrefixes(ctx, d.Status, report); err != nil {
 		report.Incomplete = s.DescribeError(err)
 	}
-	slices.SortFunc(report.Prefixes, func(a, b writerPrefix) int { return cmp.Compare(a.Prefix, b.Prefix) })
 	return report
+}
+
+// newPrefixReport returns an empty report. It has no writers if target's name can be only one person's.
+func (s *Service) newPrefixReport(target *Target) *prefixReport {
+	report := &prefixReport{Prefixes: []writerPrefix{}}
+	if target.Tenant == "" && s.Caller.Table().Protected() {
+		report.writers = listWriters(s.Caller.Table())
+	}
+	return report
+}
+
+// checkWriters rejects the erasure of target and of the tenants' subjects in reached, if their values are
+// under the prefixes of several writers, unless the caller has stated that they are one person's.
+func (s *Service) checkWriters(ctx context.Context, target *Target, reached []namesake) error {
+	if target.AllPrefixes {
+		return nil
+	}
+	report := s.newPrefixReport(target)
+	if !report.hasSeveralWriters() {
+		return nil
+	}
+
+	// The erasure also covers the writes that another member has just acknowledged.
+	if err := s.Caller.Barrier(); err != nil {
+		return err
+	}
+	for _, n := range reached {
+		if n.IsShared {
+			report.add(n.Key)
+		}
+	}
+	status, err := s.Ledger.SubjectStatus(target.ID)
+	if err == nil {
+		err = s.addValuePrefixes(ctx, NewStatus(target.ID, status), report)
+	}
+
+	switch {
+	case len(report.Prefixes) > 1:
+		return &RejectedError{Reason: Ambiguous, Detail: "nothing was erased: the subject has values under the prefixes of several writers, " +
+			"such as " + report.describe() + "; if they all belong to one person, set all_prefixes"}
+	case err != nil:
+		// An erasure cannot be undone, so a search that has not finished must not pass.
+		return &StepError{Err: err, Prefix: "nothing was erased, because the search for the writers of the subject's values failed: ",
+			Suffix: "; try again, or if the name is one person everywhere, set all_prefixes"}
+	}
+	return nil
+}
+
+// hasSeveralWriters reports whether any two of the ledger's prefixes differ in their writers.
+func (r *prefixReport) hasSeveralWriters() bool {
+	var first []string
+	for _, writers := range r.writers {
+		if first == nil {
+			first = writers
+		}
+		if !slices.Equal(first, writers) {
+			return true
+		}
+	}
+	return false
+}
+
+// describe names the prefixes with their writers.
+func (r *prefixReport) describe() string {
+	var places []string
+	for _, p := range r.Prefixes {
+		places = append(places, fmt.Sprintf("%s (%.80s)", humanize.Key(p.Prefix), strings.Join(p.Writers, " ")))
+	}
+	return strings.Join(places, ", ")
 }
 
 // addValuePrefixes adds a subject's readable values. It takes at most half of the time that ctx has left.
@@ -106,5 +173,6 @@ func (r *prefixReport) add(key string) {
 	isListed := slices.ContainsFunc(r.Prefixes, func(p writerPrefix) bool { return slices.Equal(p.Writers, writers) })
 	if prefix != "" && !isListed && len(r.Prefixes) < maxWriterPrefixes {
 		r.Prefixes = append(r.Prefixes, writerPrefix{prefix, writers})
+		slices.SortFunc(r.Prefixes, func(a, b writerPrefix) int { return cmp.Compare(a.Prefix, b.Prefix) })
 	}
 }

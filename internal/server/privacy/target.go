@@ -18,10 +18,12 @@ type Target struct {
 	Name   string // empty if the request has the id
 	ID     erasure.SubjectID
 	Status erasure.Status // to replay
+	// LedgerID is that of the ledger whose list has Status, or empty if the list names none.
+	LedgerID string
 
 	WantsNamesakes      bool
 	WantsWriterPrefixes bool
-	AllPrefixes         bool // an erasure may reach the subjects of several tenants
+	AllPrefixes         bool // an erasure may reach the values of several writers or tenants
 
 	salt         erasure.Salt               // of Name
 	unknown      error                      // subject.ErrUnknown, if the key store that replaces a lost one does not know Name

@@ -79,7 +79,7 @@ func (g *growthLedger) erase(r *reader, person string) {
 			Examples []client.Entry
 		}
 	}
-	out := g.scribe(r.key, "erase", person, "--yes", "--json", "--verifier-key", "ledger.key")
+	out := g.scribe(r.key, "erase", person, "--yes", "--accept-plaintext", "--json", "--verifier-key", "ledger.key")
 	g.check("decode the erasure's report", json.Unmarshal([]byte(out), &report))
 	g.erased = append(g.erased, report.SubjectID)
 	if !report.Verified || !report.Complete {

@@ -40,7 +40,7 @@ func TestEraseStaysWithinATenant(t *testing.T) {
 	as("alice", 1, "erase cy --yes", "nothing was erased", "scribe erase cy --tenant clinic", "scribe erase cy --tenant shop")
 	as("alice", 1, "erase cy --all-prefixes", "1 value in the tenant clinic, and 1 value in the tenant shop; nothing was changed")
 	as("alice", 0, "put staff/c backend --subject cy")
-	as("alice", 1, "erase cy --yes", "nothing was erased", "such as clinic, shop", "--all-prefixes")
+	as("alice", 1, "erase cy --yes", "nothing was erased", "in the tenants clinic, shop", "--all-prefixes")
 	as("alice", 1, "key add other --tenant other --prefix sh", `overlaps the prefix "shop/" of the tenant shop`)
 	as("alice", 1, "erase ann --yes", "clinic/ (clinic), shop/ (shop)", "--all-prefixes")
 	as("alice", 0, "put shop/d backend --subject di")
@@ -53,7 +53,7 @@ func TestEraseStaysWithinATenant(t *testing.T) {
 	for _, put := range []string{"shop/e plain --no-subject", "shop/e backend --subject eve", "staff/e backend --subject eve"} {
 		as("alice", 0, "put "+put)
 	}
-	as("alice", 0, "erase eve --yes", "1 version in plaintext", "key shop/e")
+	as("alice", 1, "erase eve --yes", "--accept-plaintext", "1 version in plaintext", "key shop/e")
 	as("alice", 0, "put clinic/f plain --no-subject")
 	as("alice", 0, "put clinic/f backend --subject cy")
 	as("shop", 0, "subject hold cy")
@@ -61,7 +61,7 @@ func TestEraseStaysWithinATenant(t *testing.T) {
 	as("clinic", 0, "get clinic/c", "backend")
 	as("shop", 0, "subject release cy")
 	for range 2 {
-		as("alice", 0, "erase cy --yes --all-prefixes", "this name in the tenant clinic", "this name in the tenant shop", "key clinic/f")
+		as("alice", 0, "erase cy --yes --all-prefixes --accept-plaintext", "this name in the tenant clinic", "this name in the tenant shop", "key clinic/f")
 	}
 	for _, key := range []string{"shop/c", "clinic/c", "staff/c"} {
 		as("alice", 1, "get "+key, "erased")

@@ -14,14 +14,15 @@ interface Props {
   /** The tenants whose values of the same name the erasure reaches too. */
   reached: (string | undefined)[];
   findWriters(signal: AbortSignal): Promise<WriterPrefixes>;
-  onConfirm(): Promise<void>;
+  /** `allPrefixes` is set if the user has stated that the name is one person everywhere. */
+  onConfirm(allPrefixes: boolean): Promise<void>;
   onClose(): void;
 }
 
 const UNCHECKED: WriterPrefixes = { prefixes: [], incomplete: "the request has failed" };
 
 /** Confirms an erasure, once the node has said whether the name may stand for several people. */
-export function EraseDialog({ label, reached, findWriters, ...dialog }: Props) {
+export function EraseDialog({ label, reached, findWriters, onConfirm, onClose }: Props) {
   const { value, error } = useLoad(findWriters, []);
   const writers = error ? UNCHECKED : value;
   return (
@@ -30,7 +31,8 @@ export function EraseDialog({ label, reached, findWriters, ...dialog }: Props) {
       action="Erase"
       danger
       disabled={!writers}
-      {...dialog}
+      onConfirm={() => onConfirm(!!writers && needsStatement(writers))}
+      onClose={onClose}
     >
       <p>
         This destroys the subject's encryption keys. Every version of its values becomes unreadable,
@@ -54,29 +56,33 @@ export function EraseDialog({ label, reached, findWriters, ...dialog }: Props) {
   );
 }
 
-function WritersWarning({ prefixes, incomplete }: WriterPrefixes) {
-  if (prefixes.length >= 2) {
-    const places = prefixes.map(({ prefix, writers }) => `${prefix} (${writers.join(", ")})`);
-    return (
-      <>
+/** Reports whether the user must state that the values belong to one person. */
+function needsStatement({ prefixes, incomplete }: WriterPrefixes): boolean {
+  return prefixes.length >= 2 || !!incomplete;
+}
+
+function WritersWarning(writers: WriterPrefixes) {
+  if (!needsStatement(writers)) return null;
+  const places = writers.prefixes.map((place) => `${place.prefix} (${place.writers.join(", ")})`);
+  return (
+    <>
+      {places.length >= 2 ? (
         <Notice tone="warning" title="The name may stand for different people">
           <p>
             The subject has values under the prefixes of several writers, such as{" "}
             <UserText text={places.join(", ")} />. All of them will be erased.
           </p>
         </Notice>
-        <label class="checkbox">
-          <input type="checkbox" required />
-          These values belong to one person
-        </label>
-      </>
-    );
-  }
-  if (!incomplete) return null;
-  return (
-    <Notice tone="warning">
-      Whether the name stands for different people could not be checked:{" "}
-      <UserText text={incomplete} />.
-    </Notice>
+      ) : (
+        <Notice tone="warning">
+          Whether the name stands for different people could not be checked:{" "}
+          <UserText text={writers.incomplete ?? ""} />.
+        </Notice>
+      )}
+      <label class="checkbox">
+        <input type="checkbox" required />
+        These values belong to one person
+      </label>
+    </>
   );
 }

@@ -59,8 +59,8 @@ interface Erasure {
 /** Shows the status of one subject, and the actions that it allows. */
 export function Subject({ target }: { target: Target }) {
   const { request } = useSession();
-  const post = <T,>(action: string) =>
-    request<T>(`${SUBJECTS_PATH}/${action}`, { method: "POST", body: target });
+  const post = <T,>(action: string, options: object = {}) =>
+    request<T>(`${SUBJECTS_PATH}/${action}`, { method: "POST", body: { ...target, ...options } });
   const { value, error, reload } = useLoad(() => post<Description>("describe"), []);
   const [action, setAction] = useState<"erase" | "hold" | "release">();
   const [erasure, setErasure] = useState<Erasure>();
@@ -74,9 +74,9 @@ export function Subject({ target }: { target: Target }) {
   if (!value) return <Loading />;
 
   const label = <UserText text={"subject" in target ? target.subject : target.subject_id} />;
-  const confirm = async (action: string) => {
+  const confirm = async (action: string, options?: object) => {
     try {
-      const result = await post<Erasure>(action);
+      const result = await post<Erasure>(action, options);
       if (action === "erase") setErasure(result);
     } finally {
       onChange();
@@ -175,7 +175,13 @@ export function Subject({ target }: { target: Target }) {
         target={{ ...target, tenant: value.tenant ?? target.tenant }}
       />
       {action === "erase" && (
-        <EraseDialog label={label} reached={reached} findWriters={findWriters} {...dialog} />
+        <EraseDialog
+          label={label}
+          reached={reached}
+          findWriters={findWriters}
+          onConfirm={(allPrefixes) => confirm("erase", allPrefixes ? { all_prefixes: true } : {})}
+          onClose={dialog.onClose}
+        />
       )}
       {action === "hold" && (
         <ConfirmDialog title={<>Place a hold on {label}?</>} action="Place the hold" {...dialog}>
