@@ -110,8 +110,9 @@ func pendingErasureReceipt(t *testing.T) *ErasureReceipt {
 	}
 	testkit.NoError(t, json.Unmarshal(data, &vectors))
 	for _, v := range vectors {
-		if r, err := CheckErasureReceipt([]byte(v.Proof), v.Keys...); err == nil && !r.Complete && !r.Expired {
-			return r
+		_, err := CheckErasureReceipt([]byte(v.Proof), v.Keys...)
+		if other, ok := errors.AsType[*NotErasedError](err); ok && !other.Receipt.Expired {
+			return other.Receipt
 		}
 	}
 	t.Fatal("no vector has a pending erasure")

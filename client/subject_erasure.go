@@ -54,7 +54,8 @@ type ErasureReceipt struct {
 
 // CheckErasureReceipt verifies a receipt of erasure offline. One of the verifier keys must have
 // signed it, or have endorsed its signer through the receipt's key chain. The caller must
-// check that it is for the expected subject. [Refused] reports true for all errors except
+// check that it is for the expected subject. The error is a [*NotErasedError] if the receipt is genuine,
+// but shows only an expiry or a pending erasure. [Refused] reports true for all other errors except
 // those that match [ErrInconclusive].
 func CheckErasureReceipt(data []byte, verifiers ...string) (*ErasureReceipt, error) {
 	r, err := checkErasureReceipt(data)
@@ -64,6 +65,33 @@ func CheckErasureReceipt(data []byte, verifiers ...string) (*ErasureReceipt, err
 	verifiers = trust.FollowChain(r.Checkpoint.Note, strings.Fields(strings.Join(verifiers, " ")))
 	if r.VerifierKey, err = trustedSigner(r.Checkpoint, r.VerifierKey, verifiers); err != nil {
 		return nil, excuseSigner(err, r.Checkpoint.Note, verifiers)
+	}
+	return requireErasure(r)
+}
+
+// A NotErasedError indicates that a receipt is genuine, but shows only an expiry or a pending erasure. A
+// caller that accepts those takes the receipt from the error.
+type NotErasedError struct {
+	Receipt *ErasureReceipt // verified; either Expired is set, or Complete is not
+}
+
+func (e *NotErasedError) Error() string {
+	const expiry = "the receipt is for an expiry, which leaves newer values readable; "
+	switch {
+	case e.Receipt.WasErased:
+		// That erasure does not count, because the receipt shows neither its time nor what it covered.
+		return expiry + "the subject was erased earlier, but may have been written to since: " +
+			"use the receipt of that erasure, or erase the subject again"
+	case e.Receipt.Expired:
+		return expiry + "the subject was not erased"
+	}
+	return "the receipt is for a pending erasure, whose keys are not destroyed yet; fetch a new receipt once they are"
+}
+
+// requireErasure returns r if it shows a complete erasure of the person, and otherwise a *NotErasedError.
+func requireErasure(r *ErasureReceipt) (*ErasureReceipt, error) {
+	if r.Expired || !r.Complete {
+		return nil, &NotErasedError{Receipt: r}
 	}
 	return r, nil
 }
@@ -197,8 +225,9 @@ func archiveLacksErasureError(r *tlog.Record) error {
 		"repeat the call, or ask a node", ErrInconclusive, r.Seq)
 }
 
-// ErasureReceipt returns a receipt for the newest erasure or expiry of the subject with the given id.
-// If the subject has had neither, it returns an *Error with CodeSubjectNotFound, which is not proven.
+// ErasureReceipt returns a receipt for the newest erasure of the subject with the given id. It returns a
+// [*NotErasedError] if that erasure is pending, or if the subject's newest status is an expiry.
+// If the subject has had neither an erasure nor an expiry, it returns an *Error with CodeSubjectNotFound, which is not proven.
 //
 // It verifies the receipt, and accepts its checkpoint as Verify does. Without Options.Verifiers, it
 // verifies the receipt with the key that the receipt names.
@@ -208,7 +237,7 @@ func (c *Client) ErasureReceipt(ctx context.Context, subjectID string) (*Erasure
 		return r, err
 	}
 	c.embedKeyChain(ctx, &r.Checkpoint, &r.document)
-	return r, nil
+	return requireErasure(r)
 }
 
 func (vc *valueChecker) fetchErasureReceipt(

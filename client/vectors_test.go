@@ -182,6 +182,10 @@ func (v *vector) encrypted() (vectorResult, error) {
 
 func (v *vector) erasure() (vectorResult, error) {
 	r, err := CheckErasureReceipt([]byte(v.Proof), v.Keys...)
+	other, isNotErased := errors.AsType[*NotErasedError](err)
+	if isNotErased {
+		r, err = other.Receipt, nil
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -189,7 +193,8 @@ func (v *vector) erasure() (vectorResult, error) {
 		err = r.checkCovers(&value)
 	}
 	got := vectorResult{"checkpoint": describeCheckpoint(r.Checkpoint.Checkpoint), "record": describeRecord(&r.Record), "subject": nil,
-		"subject_id": r.SubjectID, "erased_through": fmt.Sprint(r.ErasedThrough), "complete": r.Complete, "hold": r.Hold}
+		"subject_id": r.SubjectID, "erased_through": fmt.Sprint(r.ErasedThrough), "complete": r.Complete, "hold": r.Hold,
+		"not_erased": isNotErased}
 	if r.Subject != "" {
 		got["subject"] = r.Subject
 	}

@@ -114,8 +114,12 @@ func wantExpiredInReads(t *testing.T, c *client.Client, want bool) {
 	testkit.NoError(t, err)
 	check("MakeEvidence", file.Records[0].Erased, file.Records[0].Expired)
 	receipt, err := c.ErasureReceipt(ctx, file.Records[0].SubjectID)
+	other, isNotErased := errors.AsType[*client.NotErasedError](err)
+	if isNotErased {
+		receipt, err = other.Receipt, nil
+	}
 	testkit.NoError(t, err)
-	check("ErasureReceipt", receipt.Complete, receipt.Expired)
+	check("ErasureReceipt", receipt.Complete, isNotErased)
 }
 
 func TestClientReportsExpiredValues(t *testing.T) {

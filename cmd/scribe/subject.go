@@ -159,15 +159,16 @@ func newSubjectReceiptCommand(run *runner, env *environment, out *printer, exit 
 Unlike the receipt of scribe erase, it has only the subject's id. With --id, any
 role that can fetch proofs may run it.
 
-An expiry leaves newer values readable. To confirm that a person was erased, add
---require-erasure, which fails and saves nothing if the receipt is for an expiry.`,
-		Example: subjectExample + "  scribe erase customer-7 --yes\n  scribe subject receipt customer-7 --require-erasure --output receipt.json",
+An expiry leaves newer values readable, and a pending erasure has not destroyed the
+keys yet. The command prints such a receipt, saves nothing and fails, unless you
+pass --require-erasure=false.`,
+		Example: subjectExample + "  scribe erase customer-7 --yes\n  scribe subject receipt customer-7 --output receipt.json",
 		Args:    subject.checkArgs,
 	}
 	subject.addFlags(cmd)
 	trust.addFlags(cmd)
 	output := cmd.Flags().StringP("output", "o", "", "write the receipt to `FILE`")
-	requiresErasure := cmd.Flags().Bool("require-erasure", false, "fail if the receipt is for an expiry")
+	requiresErasure := cmd.Flags().Bool("require-erasure", true, "fail if the receipt is for an expiry or a pending erasure")
 	return run.withClient(cmd, func(ctx context.Context, c *client.Client, args []string) error {
 		status, err := client.SubjectStatus{ID: args[0]}, trust.apply(env, exit, c)
 		if err != nil {
@@ -179,20 +180,20 @@ An expiry leaves newer values readable. To confirm that a person was erased, add
 				return err
 			}
 		}
-		r, err := c.ErasureReceipt(ctx, status.ID)
+		r, err := acceptAnyReceipt(c.ErasureReceipt(ctx, status.ID))
 		if err != nil {
 			return err
 		}
-		if *requiresErasure && r.Expired {
-			return explainExpiryReceipt(r)
+
+		shortfall := checkErased(r, *requiresErasure)
+		if shortfall == nil {
+			if err := out.saveReceipt(r, *output); err != nil {
+				return err
+			}
 		}
-		if err := out.saveReceipt(r, *output); err != nil {
+		if err := out.printErasure(r, len(c.Verifiers()) > 0, nameReceipt(r), nil, nil); err != nil {
 			return err
 		}
-		verdict := "erased"
-		if r.Expired {
-			verdict = "expired"
-		}
-		return out.printErasure(r, len(c.Verifiers()) > 0, verdict, nil, nil)
+		return shortfall
 	})
 }

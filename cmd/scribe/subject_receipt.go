@@ -34,14 +34,12 @@ func (vc *verifyCmd) verifyReceipt(data []byte, keys []string, policy *witness.P
 	}
 	var r *client.ErasureReceipt
 	err := vc.checkSignedFile(data, keys, func(keys []string) (_, _ string, err error) {
-		if r, err = client.CheckErasureReceipt(data, keys...); err != nil {
+		r, err = acceptAnyReceipt(client.CheckErasureReceipt(data, keys...))
+		if err != nil {
 			return "", "", err
 		}
 		if len(args) > 0 && (r.Subject == "" || args[0] != r.Subject) && !strings.EqualFold(args[0], r.SubjectID) {
 			return "", "", &client.ProofError{Step: "subject", Err: errors.New("the receipt does not name the subject " + humanize.Key(args[0]))}
-		}
-		if vc.flags.requiresErasure && r.Expired {
-			return "", "", &client.ProofError{Step: "erasure", Err: explainExpiryReceipt(r)}
 		}
 		if policy != nil {
 			err = r.CheckPolicy(policy)
@@ -51,22 +49,58 @@ func (vc *verifyCmd) verifyReceipt(data []byte, keys []string, policy *witness.P
 	if err != nil {
 		return err
 	}
-	return vc.out.printErasure(r, true, "verified", nil, nil)
+
+	isWaived := vc.cmd.Flags().Changed("require-erasure") && !vc.flags.requiresErasure
+	shortfall := checkErased(r, !isWaived)
+	verdict := "verified"
+	if shortfall != nil {
+		verdict = nameReceipt(r)
+	}
+	if err := vc.out.printErasure(r, true, verdict, nil, nil); err != nil {
+		return err
+	}
+	if errors.Is(shortfall, errExpiryReceipt) {
+		// Unlike a pending erasure, an expiry disproves the claim for which the file was presented.
+		return &statusError{exitCorrupt, shortfall.Error()}
+	}
+	return shortfall
 }
 
 var (
-	errExpiryReceipt       = errors.New("the receipt is for an expiry, which leaves newer values readable")
+	errExpiryReceipt       = errors.New("--require-erasure=false accepts the receipt of an expiry")
 	errErasureNeedsReceipt = &usageError{"--require-erasure applies only to --proof with a receipt of erasure"}
 )
 
-// explainExpiryReceipt returns the error of --require-erasure for the receipt of an expiry. An
-// earlier erasure does not count, because the receipt shows neither its time nor what it covered.
-func explainExpiryReceipt(r *client.ErasureReceipt) error {
-	if r.WasErased {
-		return fmt.Errorf("%w; the subject was erased earlier, but may have been written to since: "+
-			"use the receipt of that erasure, or run scribe erase again", errExpiryReceipt)
+// acceptAnyReceipt also returns the receipt of an expiry or a pending erasure, so that a command can print it.
+func acceptAnyReceipt(r *client.ErasureReceipt, err error) (*client.ErasureReceipt, error) {
+	if other, ok := errors.AsType[*client.NotErasedError](err); ok {
+		return other.Receipt, nil
 	}
-	return fmt.Errorf("%w; the subject was not erased", errExpiryReceipt)
+	return r, err
+}
+
+// checkErased implements --require-erasure.
+func checkErased(r *client.ErasureReceipt, isRequired bool) error {
+	switch {
+	case !isRequired:
+		return nil
+	case r.Expired:
+		return fmt.Errorf("%w; %w", &client.NotErasedError{Receipt: r}, errExpiryReceipt)
+	case !r.Complete:
+		return fmt.Errorf("%w; --require-erasure=false accepts this one", &client.NotErasedError{Receipt: r})
+	}
+	return nil
+}
+
+// nameReceipt returns one word for what a receipt shows.
+func nameReceipt(r *client.ErasureReceipt) string {
+	switch {
+	case r.Expired:
+		return "expired"
+	case !r.Complete:
+		return "pending"
+	}
+	return "erased"
 }
 
 // saveReceipt writes a receipt to a file, unless name is empty.

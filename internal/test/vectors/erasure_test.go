@@ -145,9 +145,11 @@ func receiptVectors(s *suite) {
 	first, ofBob := l.encrypt("a", alice, 1, "secret", ""), l.encrypt("b", bob, 1, "secret", "")
 	ordered, done := l.status(alice, 1, 0, false), l.status(alice, 1, 1, false)
 	second, held := l.encrypt("a", alice, 2, "again", ""), l.status(bob, 3, 3, true)
+	const expiry = 1<<20 - 2 // the next generation is an expiry after an erasure
+	expired, expiredLater := l.status(alice, expiry, expiry, false), l.status(bob, expiry+1, expiry+1, false)
 	want := func(who subject, e *entry, erased uint64, complete, hold bool) object {
 		return l.result(object{"subject_id": who.hexID(), "subject": nil, "erased_through": decimal(erased),
-			"complete": complete, "hold": hold, "record": e.describe()})
+			"complete": complete, "hold": hold, "not_erased": !complete || erased >= expiry, "record": e.describe()})
 	}
 	receipt, result := l.receipt(alice, done), want(alice, done, 1, true, false)
 	named := receipt.with("subject", string(alice)).with("salt", b64(alice.nameSalt()))
@@ -158,6 +160,8 @@ func receiptVectors(s *suite) {
 	s.rule = "Receipt"
 	s.accept("complete", object{}, receipt, result)
 	s.accept("ordered", object{}, l.receipt(alice, ordered), want(alice, ordered, 1, false, false))
+	s.accept("expired", object{}, l.receipt(alice, expired), want(alice, expired, expiry, true, false))
+	s.accept("expired after an erasure", object{}, l.receipt(bob, expiredLater), want(bob, expiredLater, expiry+1, true, false))
 	s.accept("with a hold", object{}, l.receipt(bob, held), want(bob, held, 3, true, true))
 	s.accept("with the name", object{}, named, result.with("subject", string(alice)))
 	s.accept("indented", object{}, encodeJSON(receipt, " "), result)

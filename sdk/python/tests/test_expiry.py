@@ -200,7 +200,9 @@ def test_expired_values(reader: Client, admin: Client, http: httpx.Client, name:
         with pytest.raises(ErasedError, match="has expired") as raised:
             read(keys[0])
         assert raised.value.expired
-    for status in admin.describe_subject(subject_id=ann), reader.erasure_receipt(ann):
+    with pytest.raises(scribe.NotErasedError, match="was not erased") as not_erased:
+        reader.erasure_receipt(ann)
+    for status in admin.describe_subject(subject_id=ann), not_erased.value.receipt:
         assert (status.expired, status.was_erased) == (True, False)
 
     # The reader remembers the receipt of the expiry, which this erasure supersedes.
@@ -232,7 +234,8 @@ def test_status_advances_during_read(
     proxy.handle = expire_before_receipt
     with Client(proxy.url, verify=node.verifier_key, access_key=ADMIN) as client:
         assert [entry.expired for entry in client.range(name)] == [True]
-        assert client.erasure_receipt(subject_id).was_erased
+        with pytest.raises(scribe.NotErasedError, match="erased earlier"):
+            client.erasure_receipt(subject_id)
 
 
 def test_watch(reader: Client, admin: Client, http: httpx.Client, name: str) -> None:

@@ -176,7 +176,10 @@ def run_encrypted(proof: str, keys: list[str], request: Fields) -> Result:
 
 
 def run_erasure(proof: str, keys: list[str], request: Fields) -> Result:
-    receipt = scribe.check_erasure_receipt(proof, keys)
+    try:
+        receipt, is_not_erased = scribe.check_erasure_receipt(proof, keys), False
+    except scribe.NotErasedError as error:
+        receipt, is_not_erased = error.receipt, True
     if "record_b64" in request:
         covered = parse_record(b64decode(request["record_b64"]))
         check_erased(covered, receipt.subject_id, receipt.erased_through)
@@ -186,6 +189,7 @@ def run_erasure(proof: str, keys: list[str], request: Fields) -> Result:
         name: getattr(receipt, name) for name in ("subject_id", "subject", "complete", "hold")
     }
     result |= {"erased_through": str(receipt.erased_through), "record": describe(record)}
+    result["not_erased"] = is_not_erased
     return receipt.checkpoint, result
 
 

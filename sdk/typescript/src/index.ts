@@ -13,7 +13,7 @@ export { fingerprint } from "./evidence/evidence.js";
 export { checkEvidence, evidenceKey } from "./evidence/file.js";
 export { evidenceHtml } from "./evidence/html.js";
 export { trustStorage } from "./proven/store.js";
-export { checkErasureReceipt } from "./subjects.js";
+export { NotErasedError, checkErasureReceipt } from "./subjects.js";
 export { tracePath } from "./trace.js";
 export {
   AddRejectedError,

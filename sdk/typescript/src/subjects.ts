@@ -8,7 +8,7 @@ import { formatJson } from "./base/json.js";
 import { isSet, textOf } from "./base/omitted.js";
 import { serializable } from "./base/serialize.js";
 import { formatNanos } from "./base/time.js";
-import { UnprovableError, check, checkArgument } from "./errors.js";
+import { ScribeError, UnprovableError, check, checkArgument } from "./errors.js";
 import { addKeyChain } from "./evidence/keychain.js";
 import type { Context, Transport } from "./http/transport.js";
 import { checkSubject } from "./operation.js";
@@ -88,12 +88,40 @@ export interface ErasureReceipt extends SubjectStatus {
   json: string;
 }
 
-/** Verifies a receipt of erasure offline. Check that it names the subject that you expect. */
+/** A receipt is genuine, but shows only an expiry or a pending erasure. */
+export class NotErasedError extends ScribeError {
+  override name = "NotErasedError";
+
+  /** @param receipt The verified receipt, for a caller that accepts it. */
+  constructor(readonly receipt: ErasureReceipt) {
+    super(describeShortfall(receipt));
+  }
+}
+
+function describeShortfall({ expired, wasErased }: ErasureReceipt): string {
+  if (!expired) {
+    return "the receipt is for a pending erasure, whose keys are not destroyed yet; fetch a new receipt once they are";
+  }
+  const expiry = "the receipt is for an expiry, which leaves newer values readable";
+  if (!wasErased) return `${expiry}; the subject was not erased`;
+  // That erasure does not count, because the receipt shows neither its time nor what it covered.
+  return `${expiry}; the subject was erased earlier, but may have been written to since: use the receipt of that erasure, or erase the subject again`;
+}
+
+function requireErasure(receipt: ErasureReceipt): ErasureReceipt {
+  if (receipt.expired || !receipt.complete) throw new NotErasedError(receipt);
+  return receipt;
+}
+
+/**
+ * Verifies a receipt of erasure offline. Check that it names the subject that you expect. Throws
+ * a `NotErasedError` if it shows only an expiry or a pending erasure.
+ */
 export async function checkErasureReceipt(file: Data, keys: VerifierKeys): Promise<ErasureReceipt> {
   const [verifiers, json] = [parseVerifiers(keys), decodeFile(file)];
   const erasure = await verifyErasure(parseProof(json));
   await verifySigned(erasure.checkpoint, await keysForFile(erasure.checkpoint, verifiers));
-  return serializable(toReceipt(erasure, json));
+  return requireErasure(serializable(toReceipt(erasure, json)));
 }
 
 /** The calls about subjects. Without a prover, a receipt is checked under the key that it names. */
@@ -168,7 +196,7 @@ export class Subjects {
     const json = toText(await this.transport.get(path, context, MAX_PROOF_BYTES));
     const receipt = await this.accept(json, context);
     check(receipt.subjectId === subjectId, "the receipt is that of another subject");
-    return receipt;
+    return requireErasure(receipt);
   }
 
   private async accept(json: string, context: Context): Promise<ErasureReceipt> {

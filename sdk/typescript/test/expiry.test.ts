@@ -178,7 +178,10 @@ test("a status that advances during a read is no violation", async () => {
     connect({ fetch: expireBeforeReceipt }).range({ prefix: "racing" }),
   );
   expect(entries.map(stateOf)).toEqual(["expired"]);
-  expect(await admin.erasureReceipt(id)).toMatchObject({ expired: true, wasErased: true });
+  await expect(admin.erasureReceipt(id)).rejects.toMatchObject({
+    name: "NotErasedError",
+    receipt: { expired: true, wasErased: true },
+  });
 });
 
 test("a statement shows an expired value", async () => {
@@ -229,9 +232,9 @@ describe.each(["unverified", "verified", "limited"])("a client that is %s", (ten
     }
     await expect(reader.get(keys[0])).rejects.toMatchObject({ code: "erased", expired: true });
     await expect(reader.getStream(keys[0])).rejects.toThrow("has expired");
-    for (const status of [await admin.describeSubject({ id }), await reader.erasureReceipt(id)]) {
-      expect(status).toMatchObject({ expired: true, wasErased: false });
-    }
+    const expiry = { expired: true, wasErased: false };
+    expect(await admin.describeSubject({ id })).toMatchObject(expiry);
+    await expect(reader.erasureReceipt(id)).rejects.toMatchObject({ receipt: expiry });
 
     // The reader remembers the receipt of the expiry, which this erasure supersedes.
     expect(await admin.erase({ id })).toMatchObject({ expired: false, wasErased: true });

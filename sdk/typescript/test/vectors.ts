@@ -256,7 +256,12 @@ const verifiers: Record<string, (vector: Vector) => Promise<object>> = {
     return { checkpoint: summarize(checkpoint), record: storedOf(record) };
   },
   async erasure({ proof, keys, request }) {
-    const receipt = await scribe.checkErasureReceipt(proof, keys);
+    let isNotErased = false;
+    const receipt = await scribe.checkErasureReceipt(proof, keys).catch((error: unknown) => {
+      if (!(error instanceof scribe.NotErasedError)) throw error;
+      isNotErased = true;
+      return error.receipt;
+    });
     if (request.record_b64) verifyErased(parseRecord(binary(request.record_b64)), receipt);
     const { record } = verifyPortable(parseProof(proof).string("proof"));
     return {
@@ -266,6 +271,7 @@ const verifiers: Record<string, (vector: Vector) => Promise<object>> = {
       erased_through: String(receipt.erasedThrough),
       complete: receipt.complete,
       hold: receipt.hold,
+      not_erased: isNotErased,
       record: { ...storedOf(record), seq: String(receipt.seq) },
     };
   },

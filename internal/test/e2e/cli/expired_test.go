@@ -42,9 +42,10 @@ func TestCLIShowsExpiriesAndHolds(t *testing.T) {
 	check(`scribe verify p/1 --key ledger.key`, 0, "records the expiry")
 	check(`scribe evidence --prefix p/ -o p.json; scribe verify --proof p.json --key ledger.key`, 0, "1 proven to be erased and 1 to have expired")
 	check(`scribe subject show ada`, 0, "erased  never; older values have expired")
-	check(`scribe subject receipt ada -o receipt.json`, 0, "expired: ")
-	check(`scribe verify --proof receipt.json --key ledger.key`, 0, "the subject was not erased")
-	check(`scribe subject receipt ada --require-erasure -o none.json`, 3, "the subject was not erased")
+	check(`scribe subject receipt ada --require-erasure=false -o receipt.json`, 0, "expired: ")
+	check(`scribe verify --proof receipt.json --key ledger.key --require-erasure=false`, 0, "the subject was not erased")
+	check(`scribe verify --proof receipt.json --key ledger.key`, 5, "expired: the ledger records")
+	check(`scribe subject receipt ada -o none.json`, 3, "expired: the ledger records")
 	s.MustRun(`test ! -e none.json`)
 	const verifyErasure = `scribe verify --require-erasure --key ledger.key `
 	check(verifyErasure+`--proof receipt.json`, 5, "the subject was not erased")

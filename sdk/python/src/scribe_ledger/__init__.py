@@ -9,6 +9,7 @@ The guide is docs/guides/python.md in the Scribe Ledger repository.
 
 from ._async_client import AsyncClient
 from ._client import Client, Transaction, Writer
+from ._erasure_receipt import NotErasedError
 from ._errors import (
     AddRejectedError,
     ClientTooOldError,
@@ -115,6 +116,7 @@ __all__ = [
     "LostTailError",
     "Namesake",
     "Namesakes",
+    "NotErasedError",
     "NotFoundError",
     "Operation",
     "OutcomeUnknownError",

@@ -27,6 +27,7 @@ from ._encoding import (
     to_bytes,
     to_seconds,
 )
+from ._erasure_receipt import require_erasure
 from ._evidence_request import Form, request_evidence, request_index_evidence
 from ._expiry import Expiry, expire, resume_expiry
 from ._given_keys import GivenKeys, Verify
@@ -483,17 +484,20 @@ class AsyncClient:
         receipt is not `complete`, the values are erased, and the cluster destroys the keys later.
         The keys of entries and the index fields in clear stay readable, as `remains` reports.
 
-        With `all_prefixes`, a name without a tenant reaches every tenant's subject that access keys
-        without a tenant have written to. Otherwise the call fails if there are several.
+        The call fails with subject_ambiguous if the values are under the prefixes of several
+        writers or tenants, unless `all_prefixes` states that they are all one person's.
         """
         known_size = self._verified.own.known_size if self._verified else 0
         receipt = await self._subjects.erase(subject, subject_id, tenant, known_size, all_prefixes)
         return await add_key_chain(self._transport, receipt)
 
     async def erasure_receipt(self, subject_id: str) -> ErasureReceipt:
-        """Return the receipt of an earlier erasure, which does not have the subject's name."""
+        """Return the receipt of an earlier erasure, which does not have the subject's name.
+
+        Raise NotErasedError if it shows only an expiry or a pending erasure.
+        """
         receipt = await self._subjects.fetch_receipt(subject_id, LINEARIZABLE)
-        return await add_key_chain(self._transport, receipt)
+        return require_erasure(await add_key_chain(self._transport, receipt))
 
     async def hold(
         self,

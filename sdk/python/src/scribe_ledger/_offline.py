@@ -20,6 +20,7 @@ from ._encoding import (
     read_text,
     to_bytes,
 )
+from ._erasure_receipt import require_erasure
 from ._errors import UnprovableError, VerificationError, require
 from ._given_keys import Verify, load_verifiers
 from ._proofs import erasure, inclusion, merkle, ranges, versions
@@ -65,10 +66,13 @@ def check_proof(
 
 
 def check_erasure_receipt(receipt: Saved, verify: Verify) -> ErasureReceipt:
-    """Check a receipt of erasure. Compare its subject with the one that you expect."""
+    """Check a receipt of erasure. Compare its subject with the one that you expect.
+
+    Raise NotErasedError if it shows only an expiry or a pending erasure.
+    """
     checked = erasure.check_receipt(_load(receipt))
     check_signature(checked.checkpoint, follow_chain(checked.checkpoint, load_verifiers(verify)))
-    return checked
+    return require_erasure(checked)
 
 
 def check_latest(proof: Saved, verify: Verify, key: Key, *, min_size: int = 0) -> Evidence:

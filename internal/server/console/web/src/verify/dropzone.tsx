@@ -151,8 +151,16 @@ function Result({ checked }: { checked: CheckedFile }) {
   const claim = receipt
     ? `The ledger has recorded this ${receipt.expired ? "expiry of older values" : "erasure"}. The receipt does not prove that nobody kept a copy.`
     : "The entry is in the ledger. The file does not prove that it is the newest version.";
+  const isNotErasure = !!receipt && (receipt.expired || !receipt.complete);
   return (
     <>
+      {isNotErasure && (
+        <Notice tone="warning" title="Not the receipt of a complete erasure">
+          {receipt.expired
+            ? "An expiry leaves the person's newer values readable."
+            : "The subject's keys are not destroyed yet."}
+        </Notice>
+      )}
       {evidence && (
         <Notice
           tone={confirmed && !mayOmitReadable && signer === "pinned" ? "ok" : "warning"}
@@ -170,7 +178,7 @@ function Result({ checked }: { checked: CheckedFile }) {
       )}
       {signer === "pinned" ? (
         !evidence && (
-          <Notice tone="ok" title="Verified, and signed by the pinned key">
+          <Notice tone={isNotErasure ? "info" : "ok"} title="Verified, and signed by the pinned key">
             {claim}
           </Notice>
         )

@@ -3,6 +3,7 @@
 import {
   type Checkpoint,
   type ErasureReceipt,
+  NotErasedError,
   type Evidence,
   type ProvenEntry,
   checkErasureReceipt,
@@ -41,7 +42,7 @@ export async function checkFile(
     if (!pin) throw new Error(`${reason}; pin the key first`);
     const check = async (signer: CheckedFile["signer"], keys: string[]): Promise<CheckedFile> => {
       if (!isProof) {
-        const receipt = await checkErasureReceipt(bytes, keys);
+        const receipt = await checkErasureReceipt(bytes, keys).catch(takeReceipt);
         return { signer, records: [], checkpoint: receipt.checkpoint, receipt };
       }
       const { entry, checkpoint } = await checkProof(bytes, keys);
@@ -63,6 +64,12 @@ export async function checkFile(
   return check("pinned", trusted).catch(() =>
     check(retired.includes(named) ? "retired" : "unknown", [named]),
   );
+}
+
+/** Returns the receipt of an expiry or a pending erasure, which the page shows with a warning. */
+function takeReceipt(error: unknown): ErasureReceipt {
+  if (error instanceof NotErasedError) return error.receipt;
+  throw error;
 }
 
 function isReceipt(bytes: Uint8Array): boolean {
