@@ -16,12 +16,15 @@ type Checklist struct {
 	OriginalLost bool `json:"original_lost"`
 	// Remaining has the names of the steps that are not done, in order. Later versions may add names.
 	Remaining []string `json:"remaining"`
+	// ValuesWithheld indicates that a read of a value with a subject fails with CodeKeyStoreUnavailable until
+	// the mark "erasures" is made, because the restored backup lacks later erasures.
+	ValuesWithheld bool `json:"values_withheld,omitempty"`
 }
 
 // MarkChecklist records an operator's statement about the latest restore or recovery, and returns the
 // steps that remain. The mark "original-lost" declares the original cluster lost, which a rehearsal must
-// never do. "erasures", "verifier-key" and "no-backup" each end a step. It needs the admin role and
-// feature level 8, and is safe to repeat.
+// never do. "erasures", "verifier-key" and "no-backup" each end a step, and "erasures" also ends
+// [Checklist.ValuesWithheld]. It needs the admin role and feature level 8, and is safe to repeat.
 func (c *Client) MarkChecklist(ctx context.Context, mark string) (out Checklist, err error) {
 	err = c.doJSON(ctx, &call{method: http.MethodPost, target: "/v1/admin/checklist?mark=" + url.QueryEscape(mark)}, &out)
 	return out, err

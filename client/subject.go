@@ -53,6 +53,8 @@ type SubjectStatus struct {
 	// Seq and Time are those of the entry that holds the status. Only Subjects sets them.
 	Seq  uint64    `json:"seq,omitempty"`
 	Time time.Time `json:"time,omitzero"`
+	// LedgerID identifies the ledger that has listed the status. Restores keep it. Only Subjects sets it.
+	LedgerID string `json:"ledger_id,omitempty"`
 }
 
 // The values of SubjectStatus.Marker. A replay needs these statuses too.
@@ -71,16 +73,19 @@ var ErrNoReceipt = errors.New("the subject was erased, but no member can sign a 
 // *OutcomeUnknownError, call it again. Check [ErasureReceipt.Left] for values that remain readable.
 //
 // A name without a tenant also reaches the one tenant's subject that access keys without a tenant have
-// written under that name. If there are several, use [Client.EraseAllPrefixes].
+// written under that name. If there are several, or if the values are under the prefixes of several
+// writers, the name may stand for different people. Erase then fails with CodeSubjectAmbiguous; use
+// [Client.EraseAllPrefixes] if it is one person.
 //
-// The receipt is verified as by [Client.ErasureReceipt]. It must be for this subject, and newer
+// The receipt's proof is verified as by [Client.ErasureReceipt]. It must be for this subject, and newer
 // than every entry that the client knew of. If it is not Complete, the values are erased, and the
 // cluster destroys the keys later: at DestroyAt, or when its key store responds again.
 func (c *Client) Erase(ctx context.Context, s Subject) (*ErasureReceipt, error) {
 	return c.erase(ctx, s, false)
 }
 
-// EraseAllPrefixes is like [Client.Erase], but a name without a tenant reaches every tenant's subject that
+// EraseAllPrefixes is like [Client.Erase], but states that the subject is one person under the prefixes
+// of all writers. A name without a tenant then reaches every tenant's subject that
 // access keys without a tenant have written to, with all of its values. It never reaches a subject that
 // only a tenant has written to. A legal hold on one of the subjects prevents the erasure of all. If the
 // hold is placed during the call, the error names the tenants whose subjects are already erased.
@@ -256,6 +261,7 @@ func (c *Client) listSubjects(ctx context.Context, onlyHeld bool) iter.Seq2[Subj
 			var page struct {
 				Subjects []SubjectStatus `json:"subjects"`
 				Next     string          `json:"next"`
+				LedgerID string          `json:"ledger_id"`
 			}
 			err := c.doJSON(ctx, &call{method: http.MethodGet, target: subjectsPath + q.String()}, &page)
 			if err == nil && cursor != "" && page.Next == cursor {
@@ -269,6 +275,7 @@ func (c *Client) listSubjects(ctx context.Context, onlyHeld bool) iter.Seq2[Subj
 				if onlyHeld && !s.Hold {
 					continue // An older server ignores the parameter.
 				}
+				s.LedgerID = page.LedgerID
 				if !yield(s, nil) {
 					return
 				}
@@ -282,9 +289,14 @@ func (c *Client) listSubjects(ctx context.Context, onlyHeld bool) iter.Seq2[Subj
 }
 
 // ReplaySubject repeats the erasure and the hold that s records, in a ledger that was restored to an
-// earlier time. It never releases a hold. It is idempotent, and requires the admin role.
+// earlier time. It never releases a hold. It is idempotent, and requires the admin role. It fails with
+// CodeBadRequest if s.LedgerID is another ledger's. After the last status, make the mark "erasures" with
+// [Client.MarkChecklist], so that the ledger serves the values that it has withheld.
 func (c *Client) ReplaySubject(ctx context.Context, s SubjectStatus) (out SubjectStatus, err error) {
 	request := map[string]any{"subject_id": s.ID, "erased_through": s.ErasedThrough, "hold": s.Hold}
+	if s.LedgerID != "" {
+		request["ledger_id"] = s.LedgerID
+	}
 	err = c.postErasure(ctx, subjectsPath+"/replay", request, true, &out)
 	return out, err
 }

@@ -82,6 +82,10 @@ type RestoreOptions struct {
 // Restore creates the data directory dir from the backup in the directory source, which it only reads.
 // dir must be new, empty or left by an interrupted call. [Open] then serves the ledger with a new signing
 // key, and with [WithMasterKeyFile] also the values that have a subject.
+//
+// The backup has the keys of people who were erased after it was taken, so the ledger withholds those values
+// at first. Repeat the saved erasures with [client.Client.ReplaySubject], and then call
+// [client.Client.MarkChecklist] with "erasures". If there are none, open the ledger with [WithErasuresDone].
 func Restore(ctx context.Context, source, dir string, opts RestoreOptions) (info BackupInfo, err error) {
 	defer wrapError(&err, "restore")
 	store, err := openFolder(ctx, source, true)

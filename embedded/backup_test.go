@@ -92,7 +92,7 @@ func (s *backupSite) restore(subjects ...string) *backupSite {
 	r := &backupSite{t: s.t, dir: s.t.TempDir(), master: s.master, dest: s.dest}
 	_, err := Restore(s.t.Context(), s.dest, r.dir, RestoreOptions{})
 	testkit.NoError(s.t, err)
-	r.Client = mustOpen(s.t, r.dir, WithMasterKeyFile(s.master))
+	r.Client = mustOpen(s.t, r.dir, WithMasterKeyFile(s.master), WithErasuresDone())
 	for _, name := range subjects {
 		wantValue(s.t, r.Client, name, "of "+name)
 	}
@@ -465,4 +465,40 @@ func TestLossOfARestoreIsAccepted(t *testing.T) {
 	wantError(t, err, "embedded.WithAcceptLoss")
 	testkit.NoError(t, openSmall(t, restored, state, key, WithAcceptLoss()).Close())
 	testkit.NoError(t, openSmall(t, restored, state).Close())
+}
+
+func TestRestoredLedgerWithholdsValues(t *testing.T) {
+	s, ctx := newBackupSite(t), t.Context()
+	s.write("ann", "bob")
+	s.backUp(BackupOptions{})
+	s.erase("ann")
+	dir := t.TempDir()
+	_, err := Restore(ctx, s.dest, dir, RestoreOptions{})
+	testkit.NoError(t, err)
+
+	for range 2 {
+		c := mustOpen(t, dir, WithMasterKeyFile(s.master))
+		_, err = c.Get(ctx, "ann", client.GetOptions{})
+		wantError(t, err, "WithErasuresDone")
+		testkit.NoError(t, c.Close())
+	}
+
+	c := mustOpen(t, dir, WithMasterKeyFile(s.master))
+	for status, err := range s.Subjects(ctx) {
+		testkit.NoError(t, err)
+		foreign := status
+		foreign.LedgerID = "other"
+		_, err = c.ReplaySubject(ctx, foreign)
+		wantError(t, err, `the list is that of the ledger "other"`)
+		_, err = c.ReplaySubject(ctx, status)
+		testkit.NoError(t, err)
+	}
+	_, err = c.MarkChecklist(ctx, "erasures")
+	testkit.NoError(t, errors.Join(err, c.Close()))
+
+	c = mustOpen(t, dir, WithMasterKeyFile(s.master))
+	wantValue(t, c, "bob", "of bob")
+	if _, err := c.Get(ctx, "ann", client.GetOptions{}); !client.IsCode(err, client.CodeErased) {
+		t.Errorf("get of the erased value: %v", err)
+	}
 }

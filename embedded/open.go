@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/checklist"
 	"github.com/scribe-ledger/scribe/internal/security/masterkey"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/internal/server/config"
@@ -97,6 +98,13 @@ func open(fsys vfs.FS, dir string, opts []Option, adjust func(*config.Config)) (
 	connected, err := connect(l, s)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("data directory %s: %w", dir, err), l.close())
+	}
+
+	// This follows the checks of connect, so that an Open that is rejected exposes nothing.
+	if s.hasErasures && l.node.WithholdsValues() {
+		if err := l.node.MarkChecklist(context.Background(), checklist.ErasuresDone); err != nil {
+			return nil, errors.Join(fmt.Errorf("data directory %s: %w", dir, err), connected.Close())
+		}
 	}
 	return connected, nil
 }

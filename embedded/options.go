@@ -23,6 +23,7 @@ type settings struct {
 	wrapsKey         bool
 	verifiers        []string
 	acceptsLoss      bool
+	hasErasures      bool
 	isPinned         bool // verifiers or stateFile identify an existing ledger
 }
 
@@ -69,6 +70,16 @@ func WithVerifiers(keys ...string) Option {
 func WithAcceptLoss() Option {
 	return func(s *settings) error {
 		s.acceptsLoss = true
+		return nil
+	}
+}
+
+// WithErasuresDone states that a restored ledger lacks no erasure, like scribe disaster done erasures. Until
+// then, the ledger withholds the values that have a subject; see [Restore]. Use it once, and only if nobody
+// was erased after the backup. It has no effect on another ledger.
+func WithErasuresDone() Option {
+	return func(s *settings) error {
+		s.hasErasures = true
 		return nil
 	}
 }

@@ -32,11 +32,20 @@ func (h adminHandler) markChecklist(c *call) error {
 		return &nodeapi.Unavailable{Reason: nodeapi.ReadOnly,
 			Detail: "this server reads from an archive and keeps no steps; ask a member of the cluster"}
 	}
-	if err := c.requireLevel(h.backend, command.LevelChecklist, "recording the steps after a restore or a recovery"); err != nil {
-		return err
+	// A ledger of any level can withhold values, so the node decides about the mark that ends that.
+	if mark != checklist.ErasuresDone {
+		if err := c.requireLevel(h.backend, command.LevelChecklist, "recording the steps after a restore or a recovery"); err != nil {
+			return err
+		}
 	}
 	if err := node.MarkChecklist(c.req.deadlineContext(), mark); err != nil {
 		return err
 	}
-	return c.resp.encodeJSON(http.StatusOK, c.backend.Status().Checklist)
+
+	list := c.backend.Status().Checklist
+	if list == nil {
+		// An embedded ledger keeps no list, and has had no other step.
+		list = &nodeapi.Checklist{Cause: checklist.Restore, Remaining: []string{}}
+	}
+	return c.resp.encodeJSON(http.StatusOK, list)
 }

@@ -1474,7 +1474,8 @@ paths:
       operationId: replaySubject
       summary: Repeat an erasure or a hold that a restore has lost
       description: >-
-        Advances a subject's status to one that was listed before a restore. It never releases a hold.
+        Advances a subject's status to one that was listed before a restore. It never releases a hold. After the last status, make
+        the mark `erasures` at /v1/admin/checklist, so that the ledger serves the values that it withholds.
       requestBody:
         required: true
         content:
@@ -2859,8 +2860,9 @@ components:
         all_prefixes:
           type: boolean
           description: >-
-            Only for erase. A name without a tenant then reaches every tenant's subject that access keys without a tenant wrote to,
-            instead of failing with subject_ambiguous if there are several.
+            Only for erase. States that the subject is one person, although its values are under the prefixes of several writers.
+            A name without a tenant then also reaches every tenant's subject that access keys without a tenant wrote to. Without
+            it, such an erasure fails with subject_ambiguous.
     SubjectReplay:
       type: object
       required: [subject_id, erased_through]
@@ -2868,6 +2870,7 @@ components:
         subject_id: {$ref: '#/components/schemas/SubjectID'}
         erased_through: {type: integer, format: int64, minimum: 0}
         hold: {type: boolean}
+        ledger_id: {type: string, description: That of the list. The request fails with 400 if it is another ledger's.}
     SubjectStatus:
       type: object
       required: [subject_id, erased_through, destroyed_through, hold]
@@ -2936,6 +2939,7 @@ components:
       type: object
       required: [subjects]
       properties:
+        ledger_id: {type: string, description: Identifies the ledger to a replay. Restores keep it.}
         subjects: {type: array, items: {$ref: '#/components/schemas/SubjectStatus'}}
         retentions:
           type: array
@@ -3295,6 +3299,7 @@ components:
         backup: {type: string, description: The backup that was restored.}
         original_lost: {type: boolean, description: An operator has declared that the original cluster will never run again.}
         remaining: {type: array, items: {type: string}, description: 'The steps that are not done, in order: archive, key-store, erasures, backup, verifier-key.'}
+        values_withheld: {type: boolean, description: Reads of values that have a subject fail with 503 until the mark erasures is made.}
     StoreOwner:
       type: object
       required: [kind, store, owned]

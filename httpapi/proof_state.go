@@ -9,6 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/position"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -244,7 +245,7 @@ func (c *call) sendProof(mediaType string, appendTo func([]byte) []byte) error {
 }
 
 // provenValues returns the values of puts, except those that are erased, whose key is missing, or
-// that the caller may not decrypt.
+// that are withheld or that the caller may not decrypt.
 func (d *decrypter) provenValues(puts []ledger.Entry) ([]stateproof.Value, error) {
 	values := make([]stateproof.Value, 0, len(puts))
 	for i := range puts {
@@ -257,7 +258,7 @@ func (d *decrypter) provenValues(puts []ledger.Entry) ([]stateproof.Value, error
 			d.readAheadOf(puts[i:])
 		}
 		v, err := d.decrypt(e)
-		if errors.Is(err, errMayNotDecrypt) {
+		if errors.Is(err, errMayNotDecrypt) || errors.Is(err, subject.ErrWithheld) {
 			// Several reads can share this proof. Only the one that needs the value must fail, and
 			// it does when it requests the value.
 			continue

@@ -152,7 +152,7 @@ func subjectProblem(err error) *problem {
 		return answer(http.StatusConflict, codeTenantConflict)
 	case errors.As(err, new(*subject.BlockedError)):
 		return answer(http.StatusConflict, codeExpiryBlocked)
-	case errors.Is(err, erasure.ErrTooManyPending):
+	case errors.Is(err, erasure.ErrTooManyPending), errors.Is(err, subject.ErrWithheld):
 		return answer(http.StatusServiceUnavailable, codeKeyStore)
 	}
 	return nil

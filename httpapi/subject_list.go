@@ -26,6 +26,7 @@ const (
 )
 
 type statusPage struct {
+	LedgerID string         `json:"ledger_id,omitempty"` // lets a replay recognize the list of another ledger
 	Subjects []listedStatus `json:"subjects"`
 	Next     string         `json:"next,omitempty"`
 
@@ -90,7 +91,7 @@ func (h subjectHandler) listSubjects(c *call) error {
 	if err := c.usage.reserveMemory(limit * listedStatusBytes); err != nil {
 		return err
 	}
-	page := statusPage{Subjects: []listedStatus{}, onlyHeld: onlyHeld}
+	page := statusPage{LedgerID: h.backend.Status().LedgerID, Subjects: []listedStatus{}, onlyHeld: onlyHeld}
 	if err = c.read.checkAvailable(); err == nil && h.backend.Erasure().HasStatuses() {
 		statuses := feed.Scan(h.backend, ledger.ScanOptions{AsOf: h.backend.NextSeq() - 1, Yield: c.turn.yield}, []access.Span{span})
 		if c.auth.tenant() != "" {

@@ -50,6 +50,11 @@ func readSubjectRequest(c *call, isReplay bool) (*privacy.Target, error) {
 		case name == "erased_through" && isReplay:
 			hasStatus = true
 			r.Status.Erased, err = scanGeneration(s)
+		case name == "ledger_id" && isReplay:
+			r.LedgerID, err = s.Text()
+			if err == nil && r.LedgerID == "" {
+				err = s.Errorf("the ledger id is empty")
+			}
 		case name == "hold" && isReplay:
 			r.Status.Hold, err = s.Boolean()
 		default:

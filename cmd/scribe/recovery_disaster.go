@@ -13,6 +13,9 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/checklist"
 )
 
+// withheldAdvice follows the label "withheld".
+const withheldAdvice = "values with a subject, until scribe erase --replay FILE or scribe disaster done erasures"
+
 // disasterCmd implements scribe disaster.
 type disasterCmd struct {
 	prompt *prompter
@@ -56,6 +59,10 @@ command itself takes nothing over. It needs the admin role.`,
 		Short: "Acknowledge a step that scribe doctor cannot observe",
 		Long: `Done removes a step from the findings of scribe doctor, which says when that is
 right. It needs the admin role.
+
+After the restore of a backup with its subject keys, the ledger withholds the
+values that have a subject. The step erasures ends that. Acknowledge it only if
+no erasure has followed the backup; otherwise run scribe erase --replay.
 
 STEP is one of ` + strings.Join(checklist.StepMarks(), ", ") + `.`,
 		Example:   `  scribe disaster done verifier-key`,
@@ -115,5 +122,9 @@ func (dc *disasterCmd) print(list client.Checklist) error {
 		original = "declared lost"
 	}
 	remaining := cmp.Or(strings.Join(list.Remaining, ", "), "none")
-	return dc.out.printResult(list, "cause     %s\noriginal  %s\nremaining %s", oneLine(list.Cause), original, oneLine(remaining))
+	text := fmt.Sprintf("cause     %s\noriginal  %s\nremaining %s", oneLine(list.Cause), original, oneLine(remaining))
+	if list.ValuesWithheld {
+		text += "\nwithheld  " + withheldAdvice
+	}
+	return dc.out.printResult(list, "%s", text)
 }

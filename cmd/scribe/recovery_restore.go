@@ -42,7 +42,9 @@ fence the original: see scribe disaster declare-lost.
 
 The ledger keeps its access keys, and continues with a new signing key and
 origin. On its first start with the master key, the node moves the backup's
-subject keys from DIR into its key store.
+subject keys from DIR into its key store. It withholds the values that have a
+subject until scribe erase --replay or scribe disaster done erasures, because the
+backup lacks later erasures.
 
 Run it with the settings of the lost nodes (SCRIBE_CONFIG or variables). If their
 archive or key store has survived, it reports newer entries, and keeps the
@@ -156,6 +158,9 @@ func (rc *restoreCmd) restoreBackup(ctx context.Context, store objstore.Store, o
 	p := out.printSummary(rc.out.stdout)
 	if from.Keys.Keys > 0 {
 		p.Printf("keys      %d, which the node moves into its key store; give it the master key\n", from.Keys.Keys)
+	}
+	if from.Keys.MayUndoErasures {
+		p.Printf("withheld  %s\n", withheldAdvice)
 	}
 	p.Printf("restored  start it with: scribe-node --data-dir %s --node-id %d\n", humanize.Key(opts.Dir), opts.NodeID)
 	return cmp.Or(p.Err, lost)

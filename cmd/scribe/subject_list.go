@@ -7,12 +7,15 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"io/fs"
 	"iter"
+	"os"
 
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
 func newSubjectListCommand(run *runner, out *printer) *cobra.Command {
@@ -24,7 +27,9 @@ func newSubjectListCommand(run *runner, out *printer) *cobra.Command {
 legal hold, or whose older values have expired. It also shows the holds of whole
 tenants. The ledger does not store names. Keep the output of --json apart from
 your backups: scribe erase --replay repeats it in a restored ledger. For an
-admin or a backup key, that output includes the retentions of all tenants.`,
+admin or a backup key, that output includes the retentions of all tenants.
+
+--output does not replace a list that has an erasure which the ledger lacks.`,
 		Example: subjectExample + "  scribe subject hold customer-7\n  scribe subject list",
 		Args:    cobra.NoArgs,
 	}
@@ -37,15 +42,71 @@ admin or a backup key, that output includes the retentions of all tenants.`,
 			list = c.HeldSubjects(ctx)
 		}
 		if cmd.Flags().Changed("output") {
+			if err := checkListIsNewer(ctx, c, *output); err != nil {
+				return err
+			}
 			return out.replaceResult(*output, func(w io.Writer) error { return writeSavedList(ctx, c, w, true) })
 		}
 		if out.json && !*onlyHeld {
-			return writeSavedList(ctx, c, out.stdout, false)
+			return writeSavedList(ctx, c, out.stdout, isRegularFile(out.stdout))
 		}
 		isTable := !out.json && out.isTerminal(out.stdout)
 		format := subjectListFormat{isJSON: out.json, hasHeader: isTable, hasTenants: isTable || *onlyHeld}
 		return format.write(out.stdout, list)
 	})
+}
+
+// checkListIsNewer returns an error if a file has a list with an erasure that the ledger lacks, as after a
+// restore. The file may then be the only record of that erasure.
+func checkListIsNewer(ctx context.Context, c *client.Client, name string) error {
+	if isStream(name) {
+		return nil
+	}
+	file, err := os.Open(name)
+	if err != nil {
+		return nil // The file is new, or its replacement reports the problem.
+	}
+	defer file.Close()
+	saved, err := readSubjectList(file)
+	if err != nil {
+		return nil // The file holds no list.
+	}
+
+	lacking := make(map[string]erasure.Status)
+	for _, s := range saved.statuses {
+		status := erasure.Status{Erased: s.ErasedThrough}
+		if status.WasErased() {
+			lacking[s.ID] = status
+		}
+	}
+	if len(lacking) == 0 {
+		return nil
+	}
+	for s, err := range c.Subjects(ctx) {
+		if err != nil {
+			return err
+		}
+		// A replay can postpone an expiry, so the generations of one are not compared.
+		current, listed := erasure.Status{Erased: s.ErasedThrough}, lacking[s.ID]
+		if current.WasErased() && (listed.IsExpiry() || current.Erased >= listed.Erased) {
+			delete(lacking, s.ID)
+		}
+	}
+	if len(lacking) > 0 {
+		return fmt.Errorf("%s was not replaced, because it has %s that this ledger lacks; run scribe erase --replay with it, "+
+			"or choose another file if it is another ledger's", name, humanize.Count(len(lacking), "erasure", "erasures"))
+	}
+	return nil
+}
+
+// isRegularFile reports whether w is a file on a disk, as after a shell's redirection.
+func isRegularFile(w io.Writer) bool {
+	file, ok := w.(interface{ Stat() (fs.FileInfo, error) })
+	if !ok {
+		return false
+	}
+	info, err := file.Stat()
+	return err == nil && info.Mode().IsRegular()
 }
 
 // A subjectListFormat selects the output of scribe subject list.

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/checklist"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
@@ -25,6 +26,9 @@ func (ec *eraseCmd) replayList(ctx context.Context, c *client.Client) error {
 		return list, err
 	})
 	if err != nil {
+		return fmt.Errorf("nothing was changed: %s: %w", ec.replay, err)
+	}
+	if err := list.checkLedger(ctx, c); err != nil {
 		return fmt.Errorf("nothing was changed: %s: %w", ec.replay, err)
 	}
 	subjects := humanize.Count(len(list.statuses), "subject", "subjects")
@@ -45,11 +49,30 @@ func (ec *eraseCmd) replayList(ctx context.Context, c *client.Client) error {
 	if r.held > 0 {
 		return fmt.Errorf("%d of %s were not erased; end their holds with scribe subject release --id, and run the command again", r.held, subjects)
 	}
+	if err := ec.releaseValues(ctx, c); err != nil {
+		return fmt.Errorf("%s replayed, but the ledger may still withhold values: %w; run scribe disaster done erasures", subjects, err)
+	}
 	result := struct {
 		Subjects   int                     `json:"subjects"`
 		Retentions []client.SavedRetention `json:"retentions,omitempty"`
 	}{len(list.statuses), r.lengthened}
 	return ec.out.printResult(result, "%s replayed", subjects)
+}
+
+// releaseValues makes the ledger serve the values that it has withheld since its restore, if any.
+func (ec *eraseCmd) releaseValues(ctx context.Context, c *client.Client) error {
+	status, err := c.Status(ctx)
+	if err != nil {
+		return err
+	}
+	if status.Checklist == nil || !status.Checklist.ValuesWithheld {
+		return nil
+	}
+	if _, err := c.MarkChecklist(ctx, checklist.ErasuresDone); err != nil {
+		return err
+	}
+	fmt.Fprintln(ec.env.stderr, "scribe: erase: the ledger now serves the values that it has withheld since its restore")
+	return nil
 }
 
 // A replayer repeats a list of statuses in a ledger.
@@ -149,6 +172,69 @@ func (r *replayer) replay(ctx context.Context, s client.SubjectStatus) error {
 type savedList struct {
 	statuses   []client.SubjectStatus
 	retentions []client.SavedRetention
+	ledgerIDs  []string // that the lines name, without repetitions
+}
+
+// checkLedger returns an error unless the list is that of c's ledger. A replay of another list would erase
+// nobody, and then release the values of those who should have been erased.
+func (l *savedList) checkLedger(ctx context.Context, c *client.Client) error {
+	if len(l.ledgerIDs) == 0 {
+		return l.checkKnownSubject(ctx, c)
+	}
+	own, err := fetchLedgerID(ctx, c)
+	if err != nil {
+		return err
+	}
+	if own == "" {
+		return errors.New("the node is too old to check whether the list is its ledger's; upgrade it")
+	}
+	for _, id := range l.ledgerIDs {
+		if id != own {
+			return fmt.Errorf("the list is that of another ledger, %s, and this is the ledger %s; replay this ledger's list, or check the endpoint",
+				humanize.Line(id), humanize.Line(own))
+		}
+	}
+	return nil
+}
+
+// checkKnownSubject checks a list that names no ledger. Each ledger computes the ids of its subjects with
+// its own secret, so one id that the ledger knows identifies the list. A list without subjects passes.
+func (l *savedList) checkKnownSubject(ctx context.Context, c *client.Client) error {
+	hasSubjects := false
+	for _, s := range l.statuses {
+		id, _ := erasure.ParseSubjectID(s.ID) // validated by readSubjectList
+		if id.IsRetentionMarker() {
+			// Markers have the same ids in all ledgers.
+			continue
+		}
+		hasSubjects = true
+		isKnown, err := isKnownSubject(ctx, c, client.Subject{ID: s.ID})
+		if err != nil || isKnown {
+			return err
+		}
+	}
+	if !hasSubjects {
+		return nil
+	}
+	return errors.New("the list names no ledger, and this ledger knows none of its subjects, so it may be another ledger's; " +
+		"check the file and the endpoint, or if all of these subjects are newer than the backup, run scribe disaster done erasures")
+}
+
+// isKnownSubject reports whether the ledger or its key store has a value, a status or a key of a subject.
+func isKnownSubject(ctx context.Context, c *client.Client, subject client.Subject) (bool, error) {
+	_, describeErr := c.DescribeSubject(ctx, subject)
+	if describeErr == nil {
+		return true, nil
+	}
+
+	// The key store can be down, or lack the keys of values that the ledger has.
+	for _, err := range c.SubjectRecords(ctx, subject, client.SubjectRecordsOptions{KeysOnly: true}) {
+		return err == nil, err
+	}
+	if client.IsCode(describeErr, client.CodeSubjectNotFound) {
+		return false, nil
+	}
+	return false, describeErr
 }
 
 // readSubjectList reads the output of scribe subject list --json, or pages of the HTTP API's list.
@@ -173,11 +259,15 @@ func (l *savedList) readNext(d *json.Decoder) error {
 	}
 	var page struct {
 		item
+		LedgerID   string            `json:"ledger_id"`
 		Subjects   []item            `json:"subjects"`
 		Retentions []json.RawMessage `json:"retentions"`
 	}
 	if err := d.Decode(&page); err != nil {
 		return err
+	}
+	if page.LedgerID != "" && !slices.Contains(l.ledgerIDs, page.LedgerID) {
+		l.ledgerIDs = append(l.ledgerIDs, page.LedgerID)
 	}
 	if page.Subjects == nil {
 		page.Subjects = []item{page.item}

@@ -27,17 +27,18 @@ func writeSavedList(ctx context.Context, c *client.Client, to io.Writer, isFile 
 		return err
 	}
 	list := c.Subjects(ctx)
-	// Without any status, the retentions need a line of their own, which older versions replay without
-	// effect. The piped list of a ledger that makes no use of expiry stays empty.
+	// Without any status, the retentions and the ledger's id need a line of their own, which older versions
+	// replay without effect. The piped list of a ledger that makes no use of expiry stays empty.
 	usesExpiry := slices.ContainsFunc(retentions, func(r client.SavedRetention) bool { return r.Months > 0 })
-	if len(retentions) > 0 && (usesExpiry || isFile) {
-		list = withMarkerIfEmpty(list)
+	if usesExpiry || isFile {
+		list = withMarkerIfEmpty(ctx, c, list)
 	}
 	return subjectListFormat{isJSON: true, retentions: retentions}.write(to, list)
 }
 
-// withMarkerIfEmpty returns the statuses of list or, if it has none, the marker that carries the retentions.
-func withMarkerIfEmpty(list iter.Seq2[client.SubjectStatus, error]) iter.Seq2[client.SubjectStatus, error] {
+// withMarkerIfEmpty returns the statuses of list or, if it has none, the marker that carries the retentions
+// and the ledger's id.
+func withMarkerIfEmpty(ctx context.Context, c *client.Client, list iter.Seq2[client.SubjectStatus, error]) iter.Seq2[client.SubjectStatus, error] {
 	return func(yield func(client.SubjectStatus, error) bool) {
 		isEmpty := true
 		for s, err := range list {
@@ -47,9 +48,23 @@ func withMarkerIfEmpty(list iter.Seq2[client.SubjectStatus, error]) iter.Seq2[cl
 			}
 		}
 		if isEmpty {
-			yield(client.SubjectStatus{ID: erasure.SavedRetentionsMarker.String(), Marker: "retentions"}, nil)
+			ledgerID, err := fetchLedgerID(ctx, c)
+			yield(client.SubjectStatus{ID: erasure.SavedRetentionsMarker.String(), Marker: "retentions", LedgerID: ledgerID}, err)
 		}
 	}
+}
+
+// fetchLedgerID returns the id with which the ledger marks its lists, or "" from an older node.
+func fetchLedgerID(ctx context.Context, c *client.Client) (string, error) {
+	body, err := c.Document(ctx, "/v1/admin/subjects?limit=1")
+	if err != nil {
+		return "", err
+	}
+	var page struct {
+		LedgerID string `json:"ledger_id"`
+	}
+	err = json.Unmarshal(body, &page)
+	return page.LedgerID, err
 }
 
 func fetchRetentions(ctx context.Context, c *client.Client) ([]client.SavedRetention, error) {

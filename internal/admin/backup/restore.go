@@ -137,6 +137,9 @@ func (o *RestoreOptions) stageFiles(ctx context.Context, store objstore.Store, r
 	if r.Keys, err = keybackup.Stage(ctx, store, r.Published, o.Keys, o.FS, o.Dir); err != nil {
 		return err
 	}
+	if err := o.stageWithholding(r); err != nil {
+		return err
+	}
 	if o.OnStaged != nil {
 		o.OnStaged(r)
 	}
@@ -154,9 +157,26 @@ func (o *RestoreOptions) stageFiles(ctx context.Context, store objstore.Store, r
 			"--restore-from, and with the source or no store as its cold tier", err)
 	}
 	if err != nil { // no erasure would reach the keys in an abandoned directory
-		return errors.Join(err, keybackup.RemoveStaged(o.FS, o.Dir))
+		return errors.Join(err, keybackup.RemoveStaged(o.FS, o.Dir), keybackup.RemoveWithheld(o.FS, o.Dir))
 	}
 	return nil
+}
+
+// stageWithholding makes the node withhold the values that have a subject, if the staged keys may undo erasures.
+func (o *RestoreOptions) stageWithholding(r *Restored) error {
+	if !r.Keys.MayUndoErasures {
+		return keybackup.RemoveWithheld(o.FS, o.Dir) // of an interrupted restore
+	}
+	inherited, err := checklist.Decode(r.State.Setting(checklist.Setting))
+	if err != nil {
+		return err
+	}
+
+	var withheld keybackup.Withheld
+	if inherited != nil {
+		withheld.InheritedList = inherited.Cluster
+	}
+	return withheld.Write(o.FS, o.Dir)
 }
 
 // removeUnlistedDownloads removes the segments of an earlier attempt that have been compacted since. They

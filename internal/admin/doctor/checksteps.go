@@ -42,6 +42,9 @@ func (d *diagnosis) checkSteps() {
 				evidence, Step{"Run again with the nodes' version of scribe", "scribe doctor" + d.bestEndpoint()})
 		case steps[at].IsStore && hasOwnerFinding:
 			// That finding also knows whether a takeover would lose entries.
+		case name == checklist.ErasuresStep && list.ValuesWithheld:
+			d.addFinding(urgency, runbook.StepsRemain, steps[at].Problem+", so the values that have a subject are withheld",
+				evidence, d.adviceForStep(steps[at], list)...)
 		default:
 			d.addFinding(urgency, runbook.StepsRemain, steps[at].Problem, evidence, d.adviceForStep(steps[at], list)...)
 		}

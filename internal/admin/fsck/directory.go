@@ -38,6 +38,7 @@ func (c *checker) checkDirectory() error {
 		case ownership.MarkPrefix + string(ownership.Archive), ownership.MarkPrefix + string(ownership.Keys):
 		case keybackup.StagedName:
 			c.addNotice(KindNote, c.path(name), "start the node with its master key", "the subject keys of the backup are not in the key store yet")
+		case keybackup.WithheldName:
 		case identity.FailbackName:
 			c.addNotice(KindIdentity, c.path(name), "start the node to finish it", "a failback was interrupted, so files may be missing")
 		case bootstrap.RecordName:

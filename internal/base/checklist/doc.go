@@ -8,7 +8,8 @@
 //
 // # Invariants
 //
-//   - A List belongs to one Event. The List of a later Event replaces it, and inherits no mark.
+//   - A List belongs to one Event. The List of a later Event replaces it, and inherits none of the
+//     operator's marks. A ledger that withholds values continues to do so.
 //   - A failover or a change of addresses is no Event, so the List stays as it is.
 //   - The steps of a List are chosen once, so a later version adds none to an old List.
 //   - A List is immutable.

@@ -39,7 +39,7 @@ func (e Event) Time() time.Time { return time.UnixMicro(e.Micros).UTC() }
 type List struct {
 	Event
 	Steps []string `json:"steps,omitempty"` // the names of the steps that apply
-	Marks []string `json:"marks,omitempty"` // OriginalLost, and the marks of steps
+	Marks []string `json:"marks,omitempty"` // OriginalLost, keysRestored, and the marks of steps
 }
 
 // Begin returns the List for an event.
@@ -50,8 +50,15 @@ func Begin(e Event, f Facts) *List {
 			l.Steps = append(l.Steps, step.Name)
 		}
 	}
+	if f.WithholdsValues {
+		l.Marks = []string{keysRestored}
+	}
 	return l
 }
+
+// WithholdsValues reports whether the ledger must decrypt no value, because its keys come from a backup and
+// the later erasures may be missing. l may be nil.
+func (l *List) WithholdsValues() bool { return l.HasMark(keysRestored) && !l.HasMark(ErasuresDone) }
 
 // HasMark reports whether the operator has made a mark. l may be nil.
 func (l *List) HasMark(mark string) bool { return l != nil && slices.Contains(l.Marks, mark) }

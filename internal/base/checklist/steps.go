@@ -4,8 +4,19 @@ package checklist
 // again. A rehearsal looks like a real restore in every other respect.
 const OriginalLost = "original-lost"
 
+// ErasuresDone is the mark with which the operator states that the ledger has the erasures which followed
+// its backup.
+const ErasuresDone = "erasures"
+
+// keysRestored is the mark with which a List begins if its ledger withholds values. It is a mark, and not a
+// field, because earlier versions reject a List with an unknown field. No operator can make it.
+const keysRestored = "keys-restored"
+
 // BackupStep is the name of the step that ends with the cluster's first backup.
 const BackupStep = "backup"
+
+// ErasuresStep is the name of the step that ErasuresDone ends.
+const ErasuresStep = "erasures"
 
 // BackupPlaceholder stands for the backup's location in Step.Command. It is the manual's shell
 // variable, because a pasted command would take a plain word for the name of a directory.
@@ -17,6 +28,7 @@ type Facts struct {
 	LacksArchive, LacksKeyStore bool
 	HasSubjects                 bool
 	HasBackup                   bool // a backup was completed after the event
+	WithholdsValues             bool // see List.WithholdsValues
 	// HasTrustedKey indicates that clients need no new verifier key, because the ledger has kept its
 	// origin, or the former key has endorsed the new one.
 	HasTrustedKey bool
@@ -62,13 +74,13 @@ func Steps() []Step {
 		IsStore:   true,
 		isDone:    func(f Facts) bool { return !f.LacksKeyStore },
 	}, {
-		Name:     "erasures",
+		Name:     ErasuresStep,
 		Problem:  "the latest erasures and legal holds may be missing",
 		Do:       "Before clients connect, repeat them from the newest list that you have saved",
 		Command:  "scribe erase --replay erasures.ndjson",
-		Mark:     "erasures",
+		Mark:     ErasuresDone,
 		MarkWhen: "Once you have replayed the list, acknowledge that",
-		applies:  func(f Facts) bool { return f.HasSubjects },
+		applies:  func(f Facts) bool { return f.HasSubjects || f.WithholdsValues },
 	}, {
 		Name:    BackupStep,
 		Problem: "this cluster has no backup, and the original's backup location rejects it",

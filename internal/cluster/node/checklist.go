@@ -17,16 +17,29 @@ import (
 // checklistTicks is the number of heartbeats between two attempts to put a new checklist into the log.
 const checklistTicks = 5
 
-// MarkChecklist stores an operator's mark on a quorum. The cluster must be at feature level 8. It
-// returns a *nodeapi.ChangeError if the ledger has no checklist, and otherwise the errors of a write.
+// MarkChecklist stores an operator's mark on a quorum. It returns a *nodeapi.ChangeError if the ledger has
+// no checklist or is below feature level 8, and otherwise the errors of a write. Neither is an error for
+// the mark with which a ledger's only member stops withholding values.
 func (n *Node) MarkChecklist(ctx context.Context, mark string) error {
 	list, isRecorded := n.currentChecklist()
-	if list == nil {
+	canRecord := list != nil && n.FeatureLevel() >= command.LevelChecklist
+	endsWithholding := mark == checklist.ErasuresDone && n.withheld.Load() != nil
+	isOnlyMember := len(n.status.Load().Members.Members) == 1
+	switch {
+	case canRecord:
+	case endsWithholding && isOnlyMember:
+		// No other member needs to learn of the mark.
+		return n.removeWithheldFile()
+	case list == nil:
 		return &nodeapi.ChangeError{Problem: nodeapi.Conflict,
 			Reason: "this cluster does not come from a restore or a recovery, so it has no steps to finish; check the endpoint"}
+	default:
+		return &nodeapi.ChangeError{Problem: nodeapi.Conflict,
+			Reason: "recording the steps after a restore or a recovery requires a cluster at feature level 8; run scribe upgrade confirm"}
 	}
+
 	change := checklist.Change{List: *list, Begins: !isRecorded}
-	change.List.Marks = []string{mark}
+	change.List.Marks = append(slices.Clone(list.Marks), mark)
 	data, err := command.EncodeChecklist(change)
 	if err != nil {
 		return err
@@ -42,6 +55,9 @@ func (n *Node) MarkChecklist(ctx context.Context, mark string) error {
 		return &nodeapi.ChangeError{Problem: nodeapi.Conflict,
 			Reason: "the steps of a later restore or recovery have replaced the list; run scribe doctor again"}
 	}
+	if endsWithholding {
+		return n.removeWithheldFile()
+	}
 	return nil
 }
 
@@ -52,7 +68,8 @@ type checklistRecording struct {
 }
 
 // recordChecklist is the step that puts the checklist of this node's restore or recovery into the
-// log, so that the list no longer depends on this node.
+// log, so that the list no longer depends on this node. It also removes the file that withholds values,
+// once another member has taken the operator's mark.
 func (n *Node) recordChecklist() (worked bool) {
 	r := &n.checklistRecording
 	if r.pending != nil {
@@ -61,6 +78,11 @@ func (n *Node) recordChecklist() (worked bool) {
 			n.finishChecklistAttempt(err)
 		}
 		return done
+	}
+	if n.isObsolete(n.withheld.Load()) && r.next.IsDue(n.opts.Now()) {
+		// The file would otherwise withhold the values again after a later recovery.
+		n.finishChecklistAttempt(n.removeWithheldFile())
+		return false
 	}
 	if n.pendingDisaster().Cluster == "" {
 		n.jobs.Forget(checklistJob) // Another member may have recorded the list.
@@ -72,7 +94,9 @@ func (n *Node) recordChecklist() (worked bool) {
 	// The cluster's first signing key decides whether clients need a new verifier key.
 	signing := n.ledger.Signing()
 	hasOwnKey := signing != nil && !signing.Inherited(n.ClusterID())
-	if !hasOwnKey || n.FeatureLevel() < command.LevelChecklist {
+	// A member that joins learns only from the list that values are withheld, so that list cannot wait.
+	waitsForKey := !hasOwnKey && !n.WithholdsValues()
+	if waitsForKey || n.FeatureLevel() < command.LevelChecklist {
 		n.finishChecklistAttempt(nil)
 		return false
 	}
@@ -97,13 +121,16 @@ func (n *Node) finishChecklistAttempt(err error) {
 	n.checklistRecording.next.Set(n.opts.Now(), checklistTicks*n.opts.Heartbeat)
 }
 
-// checklistPause returns the time until the next step of recordChecklist, or 0 once the log has the list.
+// checklistPause returns the time until the next step of recordChecklist, or 0 if it has no more work.
 func (n *Node) checklistPause() time.Duration {
 	r := &n.checklistRecording
 	switch {
 	case r.pending != nil:
 		return n.opts.Heartbeat
-	case n.pendingDisaster().Cluster == "":
+	case n.pendingDisaster().Cluster != "":
+	case n.withheld.Load() != nil:
+		return checklistTicks * n.opts.Heartbeat
+	default:
 		return 0
 	}
 	return r.next.Remaining(n.opts.Now())
@@ -143,7 +170,8 @@ func (n *Node) checklistStatus() *nodeapi.Checklist {
 		return nil
 	}
 	return &nodeapi.Checklist{Cause: list.Cause, Time: list.Time(), Backup: list.Backup,
-		OriginalLost: list.HasMark(checklist.OriginalLost), Remaining: list.Remaining(n.checklistFacts(list.Event))}
+		OriginalLost: list.HasMark(checklist.OriginalLost), Remaining: list.Remaining(n.checklistFacts(list.Event)),
+		ValuesWithheld: n.WithholdsValues()}
 }
 
 func (n *Node) checklistFacts(event checklist.Event) checklist.Facts {
@@ -157,11 +185,12 @@ func (n *Node) checklistFacts(event checklist.Event) checklist.Facts {
 	}
 	lastBackup, _ := n.lastBackup()
 	return checklist.Facts{
-		LacksArchive:  lacks(ownership.Archive),
-		LacksKeyStore: lacks(ownership.Keys),
-		HasSubjects:   n.ledger.Erasure().Revision > 0,
-		HasBackup:     !lastBackup.IsZero(),
-		HasTrustedKey: hasTrustedKey(n.ledger.Signing(), event.Cluster),
+		LacksArchive:    lacks(ownership.Archive),
+		LacksKeyStore:   lacks(ownership.Keys),
+		HasSubjects:     n.ledger.Erasure().Revision > 0,
+		WithholdsValues: n.WithholdsValues(),
+		HasBackup:       !lastBackup.IsZero(),
+		HasTrustedKey:   hasTrustedKey(n.ledger.Signing(), event.Cluster),
 	}
 }
 

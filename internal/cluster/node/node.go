@@ -17,6 +17,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/regions"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
@@ -117,7 +118,8 @@ type Node struct {
 	cleaner    *logCleaner
 
 	checklistRecording checklistRecording
-	steppedAttempts    []steppedAttempt // only in manual mode; owned by the caller of the steps
+	withheld           atomic.Pointer[keybackup.Withheld] // the file of the data directory, or nil
+	steppedAttempts    []steppedAttempt                   // only in manual mode; owned by the caller of the steps
 
 	expiryCounts expiryCounts
 }

@@ -87,6 +87,9 @@ func (n *Node) open() (err error) {
 			lo.MaxObjectBytes = store.MaxObjectBytes
 		}
 	}
+	if err := n.loadWithheldFile(); err != nil {
+		return err
+	}
 	n.openSubjects(&lo)
 	if err = n.openLedger(lo); err != nil {
 		return err

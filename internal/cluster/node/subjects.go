@@ -44,7 +44,7 @@ func (n *Node) openSubjects(lo *ledger.Options) {
 	if o.Tier != nil {
 		host.Archive = o.Tier.Store
 	}
-	n.keyStore = keystore.New(host, subject.Options{Ledger: subjectLedger{n}, Level: n.FeatureLevel,
+	n.keyStore = keystore.New(host, subject.Options{Ledger: subjectLedger{n}, Level: n.FeatureLevel, IsWithheld: n.WithholdsValues,
 		Access: func() *access.Table { return n.ledger.Access() },
 		Index:  subject.IndexOptions{History: subjectLedger{n}, FS: o.FS, Dir: path.Join(o.Dir, "cache")}})
 	n.subjects = n.keyStore.Keys

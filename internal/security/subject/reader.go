@@ -1,6 +1,7 @@
 package subject
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -36,9 +37,14 @@ func (k *Keys) NewReader(isCurrent bool) Reader {
 	return Reader{keys: k, isCurrent: isCurrent && !k.isArchive}
 }
 
-// Decrypt returns the plaintext of an entry. Its errors include ErrErased, ErrCorrupt,
+// Decrypt returns the plaintext of an entry. Its errors include ErrErased, ErrWithheld, ErrCorrupt,
 // *MissingKeyError and *StoreError.
 func (r *Reader) Decrypt(ctx context.Context, entryKey []byte, e *erasure.Envelope, ciphertext []byte) (Plaintext, error) {
+	if r.keys.isWithheld() {
+		// An erasure that the ledger records is certain. The store is not asked, because it may lack a
+		// key only until the restore or the replay has finished.
+		return Plaintext{}, cmp.Or(r.checkStatus(e.Key), ErrWithheld)
+	}
 	key, err := r.Key(ctx, e.Key)
 	if err != nil {
 		return Plaintext{}, err
@@ -64,6 +70,14 @@ func (r *Reader) DecryptIfReadable(ctx context.Context, entryKey []byte, e *eras
 // Held returns a key with which r may decrypt now, or nil. It sends no request to the store, and
 // leaves errors to Decrypt.
 func (r *Reader) Held(ctx context.Context, id erasure.KeyID) *Key {
+	if r.keys.isWithheld() {
+		return nil
+	}
+	return r.cachedKey(ctx, id)
+}
+
+// cachedKey returns a key that is in memory and is not erased, or nil.
+func (r *Reader) cachedKey(ctx context.Context, id erasure.KeyID) *Key {
 	r.confirm(ctx)
 	key, _ := r.keys.unlessErased(r.lookUp(id))
 	return key
@@ -83,7 +97,7 @@ func (r *Reader) Prefetch(ctx context.Context, ids []erasure.KeyID) {
 	var group errgroup.Group
 	group.SetLimit(maxRequests)
 	for i, id := range ids[:len(keys)] {
-		if !requested[id] && !r.KnowsMissing(id) && r.Held(ctx, id) == nil && r.checkStatus(id) == nil {
+		if !requested[id] && !r.KnowsMissing(id) && r.cachedKey(ctx, id) == nil && r.checkStatus(id) == nil {
 			requested[id] = true
 			group.Go(func() error {
 				keys[i], failures[i] = r.keys.readForValue(ctx, id, r.isCurrent)
@@ -97,9 +111,10 @@ func (r *Reader) Prefetch(ctx context.Context, ids []erasure.KeyID) {
 	}
 }
 
-// Key returns a key that is not erased. Its errors are those of Decrypt.
+// Key returns a key that is not erased. It also does so while values are withheld, because writes
+// continue. Its other errors are those of Decrypt.
 func (r *Reader) Key(ctx context.Context, id erasure.KeyID) (*Key, error) {
-	if key := r.Held(ctx, id); key != nil {
+	if key := r.cachedKey(ctx, id); key != nil {
 		return key, nil
 	}
 	if err := r.checkStatus(id); err != nil {

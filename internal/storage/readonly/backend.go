@@ -270,7 +270,7 @@ func (a *Archive) Undecided(start, end []byte) error { return nil }
 // Status describes the current publication. Warning explains why no newer one is served.
 func (a *Archive) Status() nodeapi.Status {
 	e := a.current.Load()
-	s := nodeapi.Status{ClusterID: e.State.ClusterID, Role: Role, TreeSize: e.Checkpoint.Size, Root: e.Checkpoint.Root,
+	s := nodeapi.Status{ClusterID: e.State.ClusterID, LedgerID: e.Identity.LedgerID, Role: Role, TreeSize: e.Checkpoint.Size, Root: e.Checkpoint.Root,
 		CommitIndex: e.State.AppliedIndex, AppliedIndex: e.State.AppliedIndex, Ready: true}
 	if err := a.subjects.KeyServiceProblem(); err != nil {
 		s.Problems = []condition.Report{{Code: condition.MasterKeyUnavailable, Message: err.Error()}}

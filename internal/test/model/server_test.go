@@ -85,6 +85,10 @@ func (w *world) start(s *server) {
 	o.WrapBackend = func(b wiring.Backend) httpapi.Backend { return backend{b, s} }
 	running := nodetest.Start(w.t, o)
 	s.RoundTripper, s.stop = running.Transport, running.Stop
+	if running.Node.WithholdsValues() {
+		// The checks for leaks would find nothing while a restored ledger withholds its values.
+		w.must(running.Node.MarkChecklist(w.ctx, "erasures"))
+	}
 	testkit.AwaitSuccess(w.t, func() error {
 		_, err := w.connect(s).Document(w.ctx, "/checkpoint?current=1")
 		return err

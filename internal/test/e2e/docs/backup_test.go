@@ -111,7 +111,7 @@ func TestBackupPage(t *testing.T) {
 	d.shell("", nightly...)
 
 	d.prepare("rehearsal", "10.1.0.1", "rehearsal", "rehearsal", 1)
-	d.shell("", "cp ledger.pub rehearsal")
+	d.shell("", "cp ledger.pub erasures.ndjson rehearsal")
 	lines := e2e.Commands(t, backupPage, "backup-rehearse")
 	d.shell("rehearsal", lines[:2]...)
 	rehearsal := d.launch("rehearsal", lines[2], 1)

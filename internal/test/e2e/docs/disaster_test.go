@@ -124,7 +124,7 @@ func TestDisasterPage(t *testing.T) {
 		"sed -i 's,second/keys,third/keys,; s,payments/archive,third/archive,' node?/scribe.toml", "unset SCRIBE_ARCHIVE_RESTORE_KEYS_FROM")
 	d.add(d.block("disaster-from-backup")...)
 	d.serve("disaster-restore", "1", "2", "3")
-	d.add("scribe get shop/customers/bob") // only the replay knows of this erasure
+	d.add("if scribe get shop/customers/bob 2> refusal; then exit 1; fi", "grep withheld refusal") // only the replay knows of this erasure
 	d.finish(stepsAfterAll)
 	d.add("is_erased shop/customers/bob", "scribe get shop/after-backup --verifier-key ledger.pub",
 		`test "$(scribe get shop/customers/ann --access-key-file shop-access.key --verifier-key ledger.pub)" = 'Ann Lee'`)

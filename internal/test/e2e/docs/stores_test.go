@@ -37,6 +37,7 @@ configure second ${HOST[4]} second 1
 scribe restore $BACKUP second/scribe-data
 start second
 ready ${HOST[4]}
+scribe disaster done erasures --endpoint https://${HOST[4]}:8001
 scribe tier evict
 for endpoint in ${HOST[1]} ${HOST[4]}; do
   export SCRIBE_ENDPOINT=https://$endpoint:8001

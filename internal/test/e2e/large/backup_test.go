@@ -30,5 +30,6 @@ func (l *ledger) restoreRehearsal() *ledger {
 	restored.scribe("", "restore", l.Backup, o.Dir)
 	restored.launch(1, o)
 	restored.connect()
+	restored.scribe("", "disaster", "done", "erasures")
 	return restored
 }

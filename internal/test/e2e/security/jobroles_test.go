@@ -93,9 +93,9 @@ func TestBackupRoleRunsTheNightlyJob(t *testing.T) {
 	dir := l.file("restored")
 	e2e.WantOutput(t, []string{l.masterKey}, 0, "restore "+location+" "+dir)
 	restored := e2e.Start(t, e2e.Options{Dir: dir, Env: []string{l.masterKey}})
-	l.runAt(restored, "shop", 0, "get shop/ann", "Ann-Lee")
 	l.runAt(restored, "shop", 1, "get shop/bob", "erased")
 	l.runAt(restored, "alice", 0, "erase --yes --replay "+erasures)
+	l.runAt(restored, "shop", 0, "get shop/ann", "Ann-Lee")
 	l.runAt(restored, "backup", 1, job, "--take-over")
 	l.runAt(restored, "backup", 0, job+" --take-over")
 }

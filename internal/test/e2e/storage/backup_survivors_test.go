@@ -33,6 +33,7 @@ func TestRestoreNoticesSurvivingStores(t *testing.T) {
 
 	start := func(dir string) *e2e.Process {
 		r := e2e.Start(t, e2e.Options{Dir: dir, Env: []string{master}})
+		r.CLI(0, "disaster", "done", "erasures")
 		r.Get("/v1/kv/bob").WantBody("of bob")
 		r.Get("/v1/kv/ada").WantStatus(410)
 		return r
@@ -108,6 +109,7 @@ func TestBackupKeepsWhatTheKeyStoreKeeps(t *testing.T) {
 		t.Errorf("a backup during the wait: %s", out)
 	}
 	r := e2e.Start(t, e2e.Options{Env: []string{master}, Args: []string{"--restore-from", place}})
+	r.CLI(0, "disaster", "done", "erasures")
 	r.Get("/v1/kv/bob").WantBody("of bob")
 	r.Get("/v1/kv/ada").WantStatus(410)
 

@@ -44,6 +44,10 @@ func TestBackupKeysBesideALockedBucket(t *testing.T) {
 	})
 	c := e2e.FormCluster(t, e2e.ClusterOptions{Env: append(access, master, "SCRIBE_ERASURE_DIR="+keyStore, "SCRIBE_ARCHIVE_RESTORE_FROM="+place.URL)})
 	for _, p := range c.Nodes {
+		p.Get("/v1/kv/bob").WantStatus(503)
+	}
+	c.Nodes[0].CLI(0, "disaster", "done", "erasures")
+	for _, p := range c.Nodes {
 		p.Get("/v1/kv/bob").WantBody("of bob")
 		p.Get("/v1/kv/ada").WantStatus(410)
 	}
@@ -69,6 +73,7 @@ func TestRehearsalCannotUseProductionsStores(t *testing.T) {
 	testkit.NoError(t, os.Remove(filepath.Join(place.URL, "owner"))) // as if an earlier version had written it
 
 	r := e2e.Start(t, e2e.Options{Dir: dir, Env: env})
+	r.CLI(0, "disaster", "done", "erasures")
 	r.Get("/v1/kv/ada").WantBody("of ada")
 	place.WantExit(t, 1, "--take-over", "backup", place.URL, "--endpoint", r.URL(""))
 	place.RunJSON(t, "backup", place.URL)
@@ -105,6 +110,7 @@ func TestBackupThatBecomesAnArchiveKeepsNoKeys(t *testing.T) {
 	testkit.NoError(t, os.Remove(filepath.Join(place, "ledger.json")))
 
 	r := e2e.Start(t, e2e.Options{Env: append(env, "SCRIBE_TIER_DIR="+place), Args: []string{"--restore-from", place}})
+	r.CLI(0, "disaster", "done", "erasures")
 	r.Get("/v1/kv/ada").WantBody("of ada")
 	await := func(keys int) {
 		t.Helper()

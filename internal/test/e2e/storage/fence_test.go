@@ -157,12 +157,6 @@ func TestErasureNeedsTheKeyStore(t *testing.T) {
 	restore := func() *e2e.Process {
 		return e2e.Start(t, e2e.Options{Dir: filepath.Join(t.TempDir(), "restored"), Env: env, Args: []string{"--restore-from", cold}})
 	}
-	wantOutput := func(s *e2e.Process, status int, text string, args ...string) {
-		t.Helper()
-		if out := s.CLI(status, args...); !strings.Contains(out, text) {
-			t.Fatalf("scribe %s lacks %q: %s", args, text, out)
-		}
-	}
 	settings := e2e.Options{Dir: filepath.Join(t.TempDir(), "production"), Env: env}
 	production := e2e.Start(t, settings)
 	production.CLI(0, "put", "users/7", "Ann", "--subject", "ann")
@@ -180,6 +174,10 @@ func TestErasureNeedsTheKeyStore(t *testing.T) {
 	restored := restore()
 	restored.CLI(0, "put", "users/8", "Bo", "--subject", "bo")
 	wantOutput(restored, 0, "the keys will be destroyed at", "erase", "ann", "--yes")
+	wantOutput(restored, 1, "pending erasure", "subject", "receipt", "ann")
+	receipt := filepath.Join(t.TempDir(), "receipt.json")
+	restored.CLI(0, "subject", "receipt", "ann", "--require-erasure=false", "-o", receipt)
+	wantOutput(restored, 1, "pending erasure", "verify", "--proof", receipt, "--verifier-key", restored.VerifierKey())
 	production = e2e.Start(t, settings)
 	wantOutput(production, 0, "Ann", "get", "users/7")
 	wantOutput(production, 1, "withdraws 1 erasure", "store", "take")

@@ -65,16 +65,16 @@ func describeEnd(t *testing.T, s *e2e.Process) string {
 func TestBothRestoresEndTheSame(t *testing.T) {
 	t.Parallel()
 	const (
-		behindArchive = "owns keys, ada 410, bob 200, payment 404, [archive erasures backup verifier-key]"
+		behindArchive = "owns keys, ada 410, bob 503, payment 404, [archive erasures backup verifier-key]"
 		whole         = "owns archive, owns keys, ada 410, bob 200, payment 200, [erasures backup verifier-key]"
 	)
 	situations := []struct{ source, archive, keys, want string }{
 		{"backup", "archive", "keys", behindArchive},
 		{"backup", "archive", "new-keys", behindArchive},
-		{"backup", "new-archive", "keys", "owns archive, owns keys, ada 410, bob 200, payment 404, [erasures backup verifier-key]"},
-		{"backup", "new-archive", "new-keys", "owns archive, owns keys, ada 200, bob 200, payment 404, [erasures backup verifier-key]"},
+		{"backup", "new-archive", "keys", "owns archive, owns keys, ada 410, bob 503, payment 404, [erasures backup verifier-key]"},
+		{"backup", "new-archive", "new-keys", "owns archive, owns keys, ada 503, bob 503, payment 404, [erasures backup verifier-key]"},
 		{"archive", "archive", "keys", whole},
-		{"archive", "archive", "new-keys", whole},
+		{"archive", "archive", "new-keys", strings.Replace(whole, "bob 200", "bob 503", 1)},
 	}
 	for kind, s3 := range map[string]*s3test.Server{"dir": nil, "s3": s3test.Start(t)} {
 		for _, c := range situations {
@@ -95,7 +95,11 @@ func TestBothRestoresEndTheSame(t *testing.T) {
 						keysFrom = site.url("backup/subject-keys")
 					}
 					if way == "command" {
-						e2e.WantOutput(t, o.Env, 0, fmt.Sprintf("restore %s %s --subject-keys-from=%s", site.url(c.source), o.Dir, keysFrom))
+						command := fmt.Sprintf("restore %s %s", site.url(c.source), o.Dir)
+						if keysFrom != "" {
+							command += " --subject-keys-from=" + keysFrom
+						}
+						e2e.WantOutput(t, o.Env, 0, command)
 					} else {
 						o.Args = []string{"--restore-from", site.url(c.source)}
 						o.Env = append(o.Env, "SCRIBE_ARCHIVE_RESTORE_KEYS_FROM="+keysFrom)
@@ -141,7 +145,7 @@ func TestRestoreWaitsForSurvivingArchive(t *testing.T) {
 	isDown.Store(false)
 	restored.AwaitReady()
 	e2e.Eventually(t, func() string {
-		if end := describeEnd(t, restored); !strings.Contains(end, "ada 410, bob 200") {
+		if end := describeEnd(t, restored); !strings.Contains(end, "ada 410, bob 503") {
 			return end
 		}
 		return ""

@@ -1,0 +1,147 @@
+package storage
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
+	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+)
+
+// A lostLedger has erased ann after its backup.
+type lostLedger struct {
+	*e2e.Process
+	env          []string
+	backup, list string
+}
+
+func newLostLedger(t *testing.T) *lostLedger {
+	l := &lostLedger{env: []string{e2e.NewMasterKeyFile(t).Env()}, backup: t.TempDir(), list: filepath.Join(t.TempDir(), "erasures.ndjson")}
+	l.Process = e2e.Start(t, e2e.Options{Env: l.env})
+	for _, name := range []string{"ann", "bob"} {
+		l.Put("p/"+name, `{"city":"Street of `+name+`"}`, "X-Scribe-Subject", name)
+	}
+	l.Put("plain", "1")
+	l.CLI(0, "backup", l.backup)
+	l.CLI(0, "erase", "ann", "--yes")
+	l.CLI(0, "subject", "list", "-o", l.list)
+	return l
+}
+
+func (l *lostLedger) restore() e2e.Options {
+	dir := l.T.TempDir()
+	wantOutput(l.Process, 0, "withheld", "restore", l.backup, dir)
+	return e2e.Options{Dir: dir, Env: append(l.env, "SCRIBE_ERASURE_DIR="+l.T.TempDir())}
+}
+
+func wantOutput(s *e2e.Process, status int, text string, args ...string) {
+	s.T.Helper()
+	if out := s.CLI(status, args...); !strings.Contains(out, text) {
+		s.T.Fatalf("scribe %s lacks %q: %s", args, text, out)
+	}
+}
+
+func TestRestoreWithholdsValuesUntilReplay(t *testing.T) {
+	t.Parallel()
+	l := newLostLedger(t)
+	options := l.restore()
+	r := e2e.Start(t, options)
+	for _, target := range []string{"/v1/kv/p/ann", "/v1/kv/p/ann?consistency=stale", "/v1/range?prefix=p/", "/v1/history/p/ann?values=1",
+		"/v1/range?prefix=p/&values=0&where=city:x", "/v1/proof/latest/p/ann?value=1"} {
+		if body := string(r.Get(target).WantStatus(503).Body); !strings.Contains(body, "scribe disaster done erasures") {
+			t.Errorf("%s: %s", target, body)
+		}
+	}
+
+	// Everything else continues.
+	key := r.VerifierKey()
+	r.Get("/v1/kv/plain").WantBody("1")
+	r.CLI(0, "put", "p/cy", "new", "--subject", "cy")
+	r.CLI(0, "put", "p/bob", "inherited")
+	r.CLI(0, "put", "plain", "2", "--verifier-key", key)
+	wantOutput(r, 1, "are withheld", "export", "--verifier-key", key)
+	wantOutput(r, 1, "are withheld", "evidence", "--prefix", "p/", "-o", filepath.Join(t.TempDir(), "evidence.json"))
+	r.CLI(0, "audit", "--verifier-key", key)
+	second := t.TempDir()
+	r.CLI(0, "backup", second)
+	wantOutput(r, 0, "withheld", "disaster")
+	wantOutput(r, 1, "1 erasure that this ledger lacks", "subject", "list", "-o", l.list)
+
+	r.Stop()
+	r = e2e.Start(t, options)
+	r.Get("/v1/kv/p/ann").WantStatus(503)
+	wantOutput(r, 0, "now serves", "erase", "--replay", l.list, "--yes")
+	r.Get("/v1/kv/p/ann").WantStatus(410)
+	r.Get("/v1/kv/p/bob").WantBody("inherited")
+	r.CLI(0, "subject", "list", "-o", l.list)
+
+	// The next backup has a finished list of steps, which must not count for its own restore.
+	r.Put("later", "1")
+	r.CLI(0, "backup", second)
+	again := e2e.Start(t, e2e.Options{Env: l.env, Args: []string{"--restore-from", second}})
+	again.Get("/v1/kv/p/bob").WantStatus(503)
+	again.CLI(0, "disaster", "done", "erasures")
+	again.Get("/v1/kv/p/bob").WantBody("inherited")
+}
+
+// TestWithholdingDependsOnTheRestoreOnly removes the file that a restore of this version leaves.
+func TestWithholdingDependsOnTheRestoreOnly(t *testing.T) {
+	t.Parallel()
+	l := newLostLedger(t)
+
+	// Without the file from the start, the directory is like one that an earlier version has restored.
+	options := l.restore()
+	testkit.NoError(t, os.Remove(filepath.Join(options.Dir, keybackup.WithheldName)))
+	e2e.Start(t, options).Get("/v1/kv/p/bob").WantStatus(200)
+
+	// Without it later, the node is like a member that has joined, and has only the log.
+	options = l.restore()
+	r := e2e.Start(t, options)
+	r.CLI(0, "disaster", "done", "no-backup") // The log now has the list.
+	r.Stop()
+	testkit.NoError(t, os.Remove(filepath.Join(options.Dir, keybackup.WithheldName)))
+	r = e2e.Start(t, options)
+	r.Get("/v1/kv/p/bob").WantStatus(503)
+	r.Stop()
+
+	e2e.WantOutput(t, nil, 0, "recover --yes --from-copy "+options.Dir)
+	r = e2e.Start(t, options)
+	r.CLI(0, "disaster", "done", "no-backup")
+	r.Get("/v1/kv/p/bob").WantStatus(503)
+	r.CLI(0, "disaster", "done", "erasures")
+	r.Get("/v1/kv/p/bob").WantStatus(200)
+}
+
+func TestReplayRejectsTheListOfAnotherLedger(t *testing.T) {
+	t.Parallel()
+	l, other := newLostLedger(t), newLostLedger(t)
+	r := e2e.Start(t, l.restore())
+	withoutLedger := func(list string) string {
+		text, err := os.ReadFile(list)
+		testkit.NoError(t, err)
+		return e2e.SaveText(t, list+".old", strings.ReplaceAll(string(text), `"ledger_id"`, `"unknown"`))
+	}
+	empty := filepath.Join(t.TempDir(), "empty.ndjson")
+	e2e.Start(t, e2e.Options{}).CLI(0, "subject", "list", "-o", empty)
+
+	wantOutput(r, 1, "the list is that of another ledger", "erase", "--yes", "--replay", other.list)
+	wantOutput(r, 1, "the list is that of another ledger", "erase", "--yes", "--replay", empty)
+	wantOutput(r, 1, "knows none of its subjects", "erase", "--yes", "--replay", withoutLedger(other.list))
+	r.Get("/v1/kv/p/ann").WantStatus(503)
+
+	wantOutput(r, 0, "1 subject replayed", "erase", "--yes", "--replay", withoutLedger(l.list))
+	r.Get("/v1/kv/p/ann").WantStatus(410)
+	wantOutput(r, 0, "0 subjects replayed", "erase", "--yes", "--replay", e2e.SaveText(t, empty, ""))
+}
+
+func TestErasureFailsForPlaintextAfterSavingItsReceipt(t *testing.T) {
+	t.Parallel()
+	l, receipt := newLostLedger(t), filepath.Join(t.TempDir(), "receipt.json")
+	l.CLI(0, "put", "p/bob", "public", "--no-subject")
+	wantOutput(l.Process, 1, "--accept-plaintext", "erase", "bob", "--yes", "-o", receipt)
+	wantOutput(l.Process, 0, "verified: ", "verify", "--proof", receipt, "--verifier-key", l.VerifierKey())
+	wantOutput(l.Process, 0, "1 version in plaintext", "erase", "bob", "--yes", "--accept-plaintext")
+}
