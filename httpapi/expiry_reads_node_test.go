@@ -53,7 +53,7 @@ func TestExpiredIsSentOnlyWhereOlderClientsTolerateIt(t *testing.T) {
 		n.want(200, "GET /v1/"+list+"t/1").has(`"erased":true,"expired":true`)
 		n.want(200, "GET /v1/"+list+"u/1").has(`"erased":true`).lacks("expired")
 	}
-	for _, proof := range []string{"latest/t/1?value=1", "evidence?prefix=t/", "erasure/" + ann} {
+	for _, proof := range []string{"latest/t/1?value=1", "evidence?neighbors=1&prefix=t/", "erasure/" + ann} {
 		n.want(200, "GET /v1/proof/"+proof).lacks("expired")
 	}
 	for parameter, want := range map[string]listwire.Flags{"": listwire.Erased, ";expired=1": listwire.Erased | listwire.Expired} {

@@ -231,7 +231,7 @@ func TestNamesakesStayWithinPrefixes(t *testing.T) {
 	find(admin, ann+`,"tenant":"gone"`).has("incomplete")
 	shop.want(404, `POST /v1/admin/subjects/describe {"namesakes":true,"subject_id":"`+foreign+`"}`)
 	shop.want(400, `POST /v1/admin/subjects/erase {"namesakes":true,`+ann+`}`)
-	admin.admin(200, "erase", "ann")
+	admin.eraseAll(200, "ann")
 	find(shop, ann).has(none)
 }
 
