@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"slices"
 	"strings"
 	"sync"
 
@@ -139,7 +140,7 @@ func (c *copier) copyPublication(ctx context.Context) (*Copied, error) {
 			return nil, err
 		}
 	}
-	if err := c.copyObjects(ctx); err != nil {
+	if err := c.copyObjects(ctx, latest); err != nil {
 		return nil, err
 	}
 	for name := range c.uncopied {
@@ -344,10 +345,9 @@ func (c *copier) readTarget(ctx context.Context, latest *Latest) (now Latest, et
 	return now, etag, nil
 }
 
-// copyObjects copies all immutable objects.
-func (c *copier) copyObjects(ctx context.Context) error {
+// copyObjects copies all immutable objects, apart from the records of publications after latest.
+func (c *copier) copyObjects(ctx context.Context, latest Latest) error {
 	var all []objstore.Object
-	var total int64
 	for page, err := range objstore.Pages(ctx, c.from, "", "") {
 		if err != nil {
 			return storeError(c.from, "list objects", err)
@@ -357,12 +357,21 @@ func (c *copier) copyObjects(ctx context.Context) error {
 				continue
 			}
 			if isImmutable(o.Key) {
-				all, total = append(all, o), total+o.Size
+				all = append(all, o)
 			} else if !isPointer(o.Key) && !strings.HasPrefix(o.Key, objstore.ScratchPrefix) {
 				c.result.Foreign++
 			}
 		}
 	}
+	all, err := c.omitLaterPublications(ctx, all, latest)
+	if err != nil {
+		return err
+	}
+	var total int64
+	for _, o := range all {
+		total += o.Size
+	}
+
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(cmp.Or(c.Parallel, 8))
 	for _, o := range all {
@@ -378,6 +387,37 @@ func (c *copier) copyObjects(ctx context.Context) error {
 		})
 	}
 	return group.Wait()
+}
+
+// omitLaterPublications removes the manifests and checkpoints that the source has published since latest. In
+// the target, they would show that its pointer is out of date. Those beyond the source's own pointer stay,
+// because they may be the only record of its newest entries.
+func (c *copier) omitLaterPublications(ctx context.Context, all []objstore.Object, latest Latest) ([]objstore.Object, error) {
+	isLater := func(o objstore.Object) bool { return publishedSizeOf(o.Key) > latest.TreeSize }
+	if latest.Version == 0 || !slices.ContainsFunc(all, isLater) {
+		return all, nil
+	}
+
+	var now Latest
+	err := c.Retry.Do(ctx, func(ctx context.Context) (err error) {
+		now, err = ReadLatest(ctx, c.from)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(all, func(o objstore.Object) bool { return isLater(o) && publishedSizeOf(o.Key) <= now.TreeSize }), nil
+}
+
+// publishedSizeOf returns the tree size in the name of a manifest or a checkpoint, and 0 for any other name.
+func publishedSizeOf(name string) uint64 {
+	if parsed, err := objstore.ParseManifestName(name); err == nil {
+		return parsed.TreeSize
+	}
+	if size, err := objstore.ParseCheckpointName(name); err == nil {
+		return size
+	}
+	return 0
 }
 
 // recordOutcome records the result for one object. An error stops the copy.

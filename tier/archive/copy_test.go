@@ -420,3 +420,27 @@ func TestCopySegmentsIntoPublishedArchive(t *testing.T) {
 	testkit.NoError(t, err)
 	sameObjects(t, from, to)
 }
+
+// TestCopyOmitsALaterPublication publishes between the copy's read of latest and its listing.
+func TestCopyOmitsALaterPublication(t *testing.T) {
+	from, w := newArchive(t, objstore.MemOptions{})
+	to := &observedStore{Store: newDirStore(t)}
+	var later *archive.Published
+	to.beforePut = func(string) { // The first object is the target's identity.
+		if later == nil {
+			w.Fill(10)
+			later = w.Publish()
+		}
+	}
+
+	sum, err := runCopy(t, from, to)
+	testkit.NoError(t, err)
+	if len(sum.Failed) != 0 || sum.Published.Version == 0 || sum.Published.TreeSize >= later.State.TreeSize {
+		t.Fatalf("%+v", sum)
+	}
+	for _, name := range []string{later.Name, objstore.CheckpointNameAt(later.State.TreeSize)} {
+		if _, err := to.Head(t.Context(), name); !errors.Is(err, objstore.ErrNotFound) {
+			t.Errorf("%s: got %v, want it left out", name, err)
+		}
+	}
+}
