@@ -24,7 +24,6 @@ type tierCopyCmd struct {
 	exit *exitPolicy
 
 	segmentsOnly bool
-	declinesKeys bool
 }
 
 func newTierCopyCommand(env *environment, out *printer, exit *exitPolicy) *cobra.Command {
@@ -43,9 +42,9 @@ running it again. To verify those too, run scribe fsck --bucket TO.
 
 A publication becomes visible at TO only once all of it is there. The command
 fails if TO belongs to another ledger or is newer than FROM. It copies what it
-can, and then exits with 1, if FROM has no publication, if its checkpoint could
-not be signed, or if it is a backup with subject keys. Those are never copied,
-because no erasure would reach them: for a second whole backup, run scribe backup.
+can, and then exits with 1, if FROM has no publication or its checkpoint could
+not be signed. The subject keys of a backup stay at FROM, where erasures reach
+them; for a second whole backup, run scribe backup.
 
 To move a cold tier, copy it while the nodes are running, stop them, run the
 same copy again to pick up new objects, and start them with tier.* set to the
@@ -67,7 +66,6 @@ because no restore needs it and the leader builds it again.`,
 	}
 	cmd.Flags().BoolVar(&tc.segmentsOnly, "segments-only", false,
 		"copy only the segments, for a cluster that publishes at TO; TO may be newer")
-	cmd.Flags().BoolVar(&tc.declinesKeys, "no-subject-keys", false, "accept that the copy of a backup lacks its subject keys")
 	cmd.RunE = tc.run
 	return cmd
 }
@@ -100,6 +98,8 @@ type copyJSON struct {
 	TreeSize uint64        `json:"tree_size"`
 	Failed   []copyFailure `json:"failed"`
 	Omitted  []copyFailure `json:"omitted"` // corrupt digest lists
+
+	LacksSubjectKeys bool `json:"lacks_subject_keys,omitempty"` // FROM is a backup that has some
 }
 
 type copyFailure struct {
@@ -129,6 +129,8 @@ func (tc *tierCopyCmd) copyArchive(ctx context.Context, from, to objstore.Store,
 		fmt.Fprintf(tc.env.stderr, "scribe: warning: omitted %s, a digest list that no restore needs: %s\n",
 			humanize.Key(f.Object), humanize.Line(f.Err.Error()))
 	}
+	keys, err := keybackup.ReadRecord(ctx, from)
+	out.LacksSubjectKeys = err != nil || keys.IsComplete() // An unreadable record must not hide the copy's result.
 	corrupt := false
 	for _, f := range sum.Failed {
 		out.Failed = append(out.Failed, copyFailure{f.Object, oneLine(f.Err.Error())})
@@ -167,18 +169,6 @@ func (tc *tierCopyCmd) checkRestorable(ctx context.Context, from, to objstore.St
 	if err := backup.CheckSigned(published); err != nil {
 		return fmt.Errorf("%s has all entries, but %w; copy again once the ledger has published a signed one", to.Name(), err)
 	}
-
-	if tc.declinesKeys || !keybackup.HasSubjects(published.State) {
-		return nil
-	}
-	record, err := keybackup.ReadRecord(ctx, from)
-	if err != nil {
-		return err
-	}
-	if record.IsComplete() {
-		return fmt.Errorf("%s has all entries, but not the backup's subject keys, so it cannot restore the values that have a subject; "+
-			"run scribe backup for a second whole backup, or keep the keys and pass --no-subject-keys", to.Name())
-	}
 	return nil
 }
 
@@ -197,6 +187,9 @@ func (tc *tierCopyCmd) printSummary(out *copyJSON) error {
 	p.Printf("present   %s\n", humanize.Count(out.Present, "object", "objects"))
 	if out.Foreign > 0 {
 		p.Printf("left out  %s that do not belong to the ledger\n", humanize.Count(out.Foreign, "object", "objects"))
+	}
+	if out.LacksSubjectKeys {
+		p.Printf("keys      not copied: keep the backup's subject keys, and restore with --subject-keys-from\n")
 	}
 	p.Printf("archive   %s\n", formatPublished(out.TreeSize))
 	return p.Err

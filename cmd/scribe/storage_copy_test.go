@@ -179,7 +179,7 @@ func TestTierCopyWithoutPublicationFails(t *testing.T) {
 	s.mustRun("tier", "copy", s.url, t.TempDir(), "--segments-only")
 }
 
-func TestTierCopyOfSubjectKeysFails(t *testing.T) {
+func TestTierCopyReportsThatItLacksSubjectKeys(t *testing.T) {
 	server := nodetest.Start(t, nodetest.ServerOptions{KeyStore: objstore.NewMem(objstore.MemOptions{})})
 	testkit.NoError(t, server.Node.ConfirmUpgrade(t.Context()))
 	_, cli := newTestCLI(t)
@@ -189,14 +189,15 @@ func TestTierCopyOfSubjectKeysFails(t *testing.T) {
 
 	cli.mustRun("put", "a", "1")
 	cli.mustRun("backup", taken)
-	cli.mustRun("tier", "copy", taken, t.TempDir())
+	if out := cli.mustRun("tier", "copy", taken, t.TempDir()); strings.Contains(out, "not copied") {
+		t.Error(out)
+	}
 
 	cli.mustRun("put", "b", "2", "--subject", "ann")
 	cli.mustRun("backup", taken)
-	if code, _, stderr := cli.run("tier", "copy", taken, t.TempDir()); code != exitFailure || !strings.Contains(stderr, "--no-subject-keys") {
-		t.Errorf("exit %d, %q", code, stderr)
+	if out := cli.mustRun("tier", "copy", taken, t.TempDir()); !strings.Contains(out, "keys      not copied") {
+		t.Error(out)
 	}
-	cli.mustRun("tier", "copy", taken, t.TempDir(), "--no-subject-keys")
 }
 
 func TestUnsignedBackupAndItsCopyFail(t *testing.T) {

@@ -153,7 +153,7 @@ func (p *production) restore() {
 	}
 	p.run(`helm uninstall scribe
 		export AWS_ACCESS_KEY_ID=scribe AWS_SECRET_ACCESS_KEY=$(cat secret_access_key) SCRIBE_TIER_S3_ENDPOINT=http://s3:7070 SCRIBE_TIER_S3_PATH_STYLE=true
-		scribe tier copy s3://acme-backup/payments s3://acme-archive/restored --no-subject-keys`)
+		scribe tier copy s3://acme-backup/payments s3://acme-archive/restored`)
 	p.start(strings.NewReplacer("prefix: payments", "prefix: restored", "settings:\n",
 		"settings:\n  archive: {restore_from: s3://acme-archive/restored, restore_keys_from: s3://acme-backup/payments/subject-keys}\n").Replace(p.values))
 

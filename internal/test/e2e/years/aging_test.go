@@ -193,7 +193,7 @@ func (h *history) checkThinLedger() {
 	restored := *h
 	restored.cluster = &cluster{Production: h.Rehearsal(), t: h.t, s3: h.s3, adminKey: h.adminKey, binDir: h.binDir, env: h.env}
 	disk := e2e.MountSmallDisk(h.t, agedDisk)
-	restored.scribe("", "tier", "copy", backup, restored.Archive(), "--no-subject-keys")
+	restored.scribe("", "tier", "copy", backup, restored.Archive())
 	restored.addMember(disk.Inside("data"), disk.Enter, "--restore-from", restored.Archive())
 	restored.awaitSettled()
 	restored.awaitHealth()
