@@ -80,9 +80,9 @@ var flagGroups = map[string][]flagGroup{
 		{"Workbook", "sheet numbers date-format zero-results"},
 		{"Log", "lines unfinished-line"},
 		{"Directory", "all-files secrets"},
-		{"Subject", "subject subject-column include-erased"},
+		{"Subject", "subject subject-column include-erased skip-expired include-expired"},
 		{"Migration", "from source-prefix source-user source-password-file source-ca-file source-cert-file " +
-			"source-key-file print-ion-script"},
+			"source-key-file allow-incomplete print-ion-script"},
 	},
 	"scribe export": {
 		{"Selection", "prefix history subject-values as-of-seq as-of-time bucket"},

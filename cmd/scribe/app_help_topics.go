@@ -122,7 +122,8 @@ evidence does: a page if FILE ends in .html, and otherwise JSON. It contains the
 values, unless you add --no-value. --proof FILE checks both forms. It needs the
 ledger's key from --verifier-key, from --fingerprint, or from a remembered
 ledger. It checks a receipt of scribe erase likewise; an argument is then the
-subject. The receipt of an expiry passes too, unless you add --require-erasure.
+subject. The receipt of an expiry or a pending erasure fails, unless you add
+--require-erasure=false.
 
 ` + verifyStatusHelp,
 		Example: `  scribe verify greeting --verifier-key ledger.pub --save greeting.tlog-proof --save-value greeting.txt

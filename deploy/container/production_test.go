@@ -164,7 +164,9 @@ func (p *production) restore() {
 		p.Fatalf("the expiry job of a restored ledger: %v", err)
 	}
 	node := p.e.folders[0]
-	node.must("scribe get shop/customers/eve")
+	if _, err := output(node.command("scribe", "get", "shop/customers/eve")); err == nil || !strings.Contains(err.Error(), "withheld") {
+		p.Errorf("an erased value before the replay: %v", err)
+	}
 	// The list has the two erased people, and the period marker that the expiry job has written.
 	p.mustRunJob(p.e, "scribe-replay", "3 subjects replayed")
 	if got := node.must("scribe get shop/customers/ann"); got != "ann" {

@@ -512,7 +512,10 @@ export class Client extends Closable {
     return repeatIfRetired(() => this.#subjects.erase(subject, allPrefixes, { signal }));
   }
 
-  /** Returns the receipt of an earlier erasure, which does not have the subject's name. */
+  /**
+   * Returns the receipt of an earlier erasure, which does not have the subject's name. Throws a
+   * `NotErasedError` if it shows only an expiry or a pending erasure.
+   */
   async erasureReceipt(subjectId: string, options: CallOptions = {}): Promise<ErasureReceipt> {
     return repeatIfRetired(() => this.#subjects.fetchReceipt(subjectId, toContext(options)));
   }

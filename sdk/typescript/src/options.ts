@@ -60,8 +60,8 @@ export interface GetOptions extends AsOfOptions, ReadOptions {
 
 export interface EraseOptions extends CallOptions {
   /**
-   * Lets a name reach every tenant's subject that access keys without a tenant have written to.
-   * Otherwise the erasure fails if there are several.
+   * States that the subject is one person everywhere. Otherwise the erasure fails with
+   * `subject_ambiguous` if its values are under the prefixes of several writers or tenants.
    */
   allPrefixes?: boolean;
 }
