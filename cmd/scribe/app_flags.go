@@ -28,7 +28,7 @@ func canBeEmpty(cmd *cobra.Command, flag string) bool {
 	case "scribe verify":
 		meaningful = []string{"prefix", "start", "end", "value"}
 	case "scribe evidence":
-		meaningful = []string{"prefix"} // The command needs a selection, and this is the one of all keys.
+		meaningful = []string{"prefix"} // prefixGuard asks for a confirmation.
 	case "scribe put":
 		meaningful = []string{"content-type"}
 	}

@@ -33,3 +33,13 @@ func (g *prefixGuard) check(prefixes ...string) error {
 	}
 	return nil
 }
+
+// checkRange is like check for the keys of an evidence file, which an empty prefix does not limit.
+func (g *prefixGuard) checkRange(prefix, start, end string) error {
+	selectsAll := prefix == "" && start == "" && end == ""
+	if selectsAll && !g.allowsPartial {
+		return &usageError{"an empty prefix, as after an unset shell variable, puts all keys into the file; " +
+			"give it a value, or confirm it with --partial-prefix"}
+	}
+	return g.check(prefix)
+}

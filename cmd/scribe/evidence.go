@@ -60,7 +60,7 @@ before it writes the file. It trusts and remembers the ledger as scribe verify d
 	}
 	ec := &evidenceCmd{evidenceSaver: evidenceSaver{out, newLedgerTrust(cmd, run)}}
 	f := cmd.Flags()
-	f.StringVar(&ec.opts.Prefix, "prefix", "", "include the keys with this prefix; '' selects all keys")
+	f.StringVar(&ec.opts.Prefix, "prefix", "", "include the keys with this prefix")
 	ec.prefix.addFlag(cmd)
 	f.StringVar(&ec.opts.Start, "start", "", "include the keys starting at this one")
 	f.StringVar(&ec.opts.End, "end", "", "include the keys before this one")
@@ -88,7 +88,7 @@ func (ec *evidenceCmd) run(ctx context.Context, c *client.Client, _ []string) (e
 	case err != nil:
 		return err
 	case ec.opts.Query == nil && !isRangeProof(ec.trust.cmd):
-		return &usageError{"select the keys with --prefix, --start or --end; --prefix '' selects all keys; or select documents with --index"}
+		return &usageError{"select the keys with --prefix, --start or --end, or select documents with --index"}
 	case ec.output == "":
 		return &usageError{"name the file to write with -o FILE.html or -o FILE.json"}
 	case !isPageName(ec.output) && !strings.EqualFold(filepath.Ext(ec.output), ".json") && !isStream(ec.output):
@@ -97,8 +97,10 @@ func (ec *evidenceCmd) run(ctx context.Context, c *client.Client, _ []string) (e
 	if err := evidence.CheckTotals(ec.opts.Display.Totals); err != nil {
 		return &usageError{"--total: " + err.Error()}
 	}
-	if err := ec.prefix.check(ec.opts.Prefix); err != nil {
-		return err
+	if ec.opts.Query == nil {
+		if err := ec.prefix.checkRange(ec.opts.Prefix, ec.opts.Start, ec.opts.End); err != nil {
+			return err
+		}
 	}
 	if err := ec.parsePeriod(); err != nil {
 		return err

@@ -229,7 +229,7 @@ func parseFingerprints(text string) (fingerprints []string, err error) {
 // saveRange implements --save for a range: it writes an evidence file.
 func (vc *verifyCmd) saveRange(ctx context.Context, c *client.Client) error {
 	saver, span := evidenceSaver{vc.out, vc.trust}, &vc.flags.span
-	if err := vc.flags.prefix.check(span.Prefix); err != nil {
+	if err := vc.flags.prefix.checkRange(span.Prefix, span.Start, span.End); err != nil {
 		return err
 	}
 

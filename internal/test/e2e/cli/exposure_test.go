@@ -63,6 +63,7 @@ func TestPrefixThatIsGivenAwayEndsWithASeparator(t *testing.T) {
 			{"--prefix N/café", "--partial-prefix", 2},
 			{"--prefix ' N/' --partial-prefix", "blank", 2},
 			{"--prefix 'N/ '", "blank", 2},
+			{"--prefix ''", "unset shell variable", 2},
 			{"--prefix N/4/", "", 0},
 			{"--prefix N:", "", 0},
 			{"--prefix N/4 --partial-prefix", "", 0},

@@ -73,7 +73,7 @@ func wantText(t *testing.T, text string, parts ...string) {
 func TestEvidenceCommands(t *testing.T) {
 	t.Parallel()
 	s, dir := e2e.Start(t, e2e.Options{}), t.TempDir()
-	wantText(t, s.CLI(1, "evidence", "--prefix", "", "-o", "a.json"), "the ledger has no entries")
+	wantText(t, s.CLI(1, "evidence", "--prefix", "", "--partial-prefix", "-o", "a.json"), "the ledger has no entries")
 	s.Put("c/41/a", "neighborsvalue")
 	s.Put("c/42/a", "one")
 	second := s.Put("c/42/a", "two")

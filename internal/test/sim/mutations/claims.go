@@ -11,7 +11,7 @@ func claimMutations() []Mutation {
 				Old: " && !v.hasIgnoredValues && !d.hasAmbiguousField(v.document):", New: ":"}),
 		mutation(128, "update-drops-subject", "a put that should inherit its subject is stored unencrypted",
 			Edit{File: "internal/cluster/writeplan/subject.go", In: "func (p *Plan) applyInheritance(",
-				Old: "p.inherit(op, source)\n\t\t\tw.Inherits = true", New: ""}),
+				Old: "p.inherit(op, source)", New: ""}),
 		mutation(128, "backup-keeps-erased-key", "the backup after an erasure still has the subject's key",
 			Edit{File: "internal/admin/backup/keys.go", In: "func (k *keyBackup) finish(",
 				Old: "k.copy.Commit(ctx)", New: "ctx.Err()"}),
