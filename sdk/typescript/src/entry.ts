@@ -2,7 +2,7 @@ import { type ByteString, type Bytes, fromByteString, toExactText, toText } from
 import type { Fields } from "./base/fields.js";
 import { isSet } from "./base/omitted.js";
 import { isBytes } from "./base/runtime.js";
-import { parseExactly, serializable, toJsonFields } from "./base/serialize.js";
+import { hasRoundedInteger, parseExactly, serializable, toJsonFields } from "./base/serialize.js";
 import { formatNanos } from "./base/time.js";
 import { ErasedError, ProtocolError, ScribeError, ServerError } from "./errors.js";
 import { type SubjectClaim, parseEnvelope, parseSubjectClaim } from "./verify/envelope.js";
@@ -121,10 +121,19 @@ export class Version<Value = Bytes> {
 
   /**
    * Parses the value as JSON. The type is the caller's claim, and is not checked. With `bigint`,
-   * every integer becomes a bigint, so that none is rounded.
+   * every integer becomes a bigint. Without it, an integer that a number would round is an error.
    */
   json<T = unknown>(options?: { bigint?: boolean }): T {
-    return (options?.bigint ? parseExactly : JSON.parse)(this.text().replace(/^\ufeff/, "")) as T;
+    const text = this.text().replace(/^\ufeff/, "");
+    if (options?.bigint) return parseExactly(text) as T;
+
+    const value = JSON.parse(text) as T;
+    if (hasRoundedInteger(text)) {
+      throw new ScribeError(
+        `the value of entry ${this.seq} has an integer that a number cannot hold; read it with json({ bigint: true })`,
+      );
+    }
+    return value;
   }
 
   /** Has the key and the value as text or, if they are not UTF-8, in `keyBase64` and `valueBase64`. */

@@ -31,6 +31,19 @@ const retagged = (name: string) =>
   foreign(`new (class extends ${name} { get [Symbol.toStringTag]() { return "Own"; } })()`);
 const shared = { cents: 1 };
 
+class Money {
+  readonly #cents = 7;
+  get cents() {
+    return this.#cents;
+  }
+}
+
+class Command {
+  run() {
+    return 7;
+  }
+}
+
 test.each<[unknown, string]>([
   [NaN, "value is NaN, which JSON cannot hold; pass a finite number"],
   [{ id: 1n, lines: [0, { cents: Infinity }] }, "value.lines[1].cents is Infinity"],
@@ -47,6 +60,22 @@ test.each<[unknown, string]>([
   [retagged("Set"), "value is a Set"],
   [{ total: { toJSON: () => NaN } }, "value.total is NaN"],
   [{ toJSON: () => ({ tags: new Set() }) }, "value.tags is a Set"],
+  [{ cause: new Error("declined") }, "value.cause is an Error, whose message JSON would lose"],
+  [Object.assign(new TypeError("declined"), { code: 7 }), "value is an Error"],
+  [foreign("new Error('declined')"), "value is an Error"],
+  [new DOMException("declined"), "value is an Error"],
+  [{ total: Promise.resolve(7) }, "value.total is a Promise, which JSON cannot hold; await it"],
+  [{ at: new Date("") }, "value.at is an invalid Date"],
+  [new Date(NaN), "value is an invalid Date"],
+  [[new Headers({ id: "7" })], "value[0] is of the class Headers, which JSON would store as {}"],
+  [new ArrayBuffer(1), "value is of the class ArrayBuffer"],
+  [new URLSearchParams("a=1"), "value is of the class URLSearchParams"],
+  [new Blob(["a"]), "value is of the class Blob"],
+  [/a/, "value is of the class RegExp"],
+  [[1].values(), "which JSON would store as {}"],
+  [new Money(), "value is of the class Money"],
+  [{ total: () => 7 }, "value.total is a function"],
+  [[Symbol("paid")], "value[0] is a symbol"],
 ])("every write rejects lossy value %#", async (value, message) => {
   for (const write of writes) {
     const error = await write(value).catch((thrown: unknown) => thrown);
@@ -69,7 +98,33 @@ test.each<[unknown, string]>([
   [{ hidden: NaN, toJSON: () => 1 }, "1"],
   [[new Number(1.5), 2n ** 64n, "NaN"], '[1.5,18446744073709551616,"NaN"]'],
   [{ [Symbol.toStringTag]: "Order", id: 7 }, '{"id":7}'],
+  [[{}, [], Object.create(null), foreign("({})"), new Command()], "[{},[],{},{},{}]"],
+  [Object.assign(new Money(), { currency: "EUR" }), '{"currency":"EUR"}'],
+  [Object.assign(new Error("declined"), { toJSON: () => "declined" }), '"declined"'],
+  [new URL("https://example.com/"), '"https://example.com/"'],
 ])("value %# is stored", async (value, text) => {
   await client.putJson("kept", value);
   expect((await client.get("kept"))?.text()).toBe(text);
+});
+
+test.each(["9007199254740993", "-9007199254740993", "1152921504606846976", "9".repeat(400)])(
+  "json() rejects integer %#, which it would change",
+  async (digits) => {
+    await client.put("large", `{"a\\"":[${digits}]}`);
+    const version = await client.get("large");
+    expect(() => version?.json()).toThrow("bigint: true");
+    expect(version?.json({ bigint: true })).toEqual({ 'a"': [BigInt(digits)] });
+  },
+);
+
+test.each([
+  "9007199254740991",
+  "9007199254740992",
+  "100000000000000000000",
+  "0.12345678901234567890",
+  "1e300",
+  '{"9007199254740993":"a\\"9007199254740993"}',
+])("json() reads %s", async (text) => {
+  await client.put("fitting", text);
+  expect((await client.get("fitting"))?.json()).toEqual(JSON.parse(text));
 });
