@@ -68,7 +68,7 @@
 //   - The pin and the state file: [Client.Pin], [Client.PinNote], [Client.SetPin],
 //     [Client.SetStateFile], [Client.LoadState], [Client.SaveState], [Client.AcceptLoss].
 //   - Requirements for a response: [Client.SetPolicy], [Client.RequireSignedTime],
-//     [Client.AcceptSignedAnswers].
+//     [Client.AcceptSignedAnswers], [Client.AcceptUnsigned].
 //   - The client's own access key: [Client.KeyPrefixes], [Client.PinKeyName],
 //     [Client.CheckKeyName].
 //
@@ -207,7 +207,7 @@
 //
 // Without verifier keys, Get trusts the server. Verify performs every check except the signature
 // check: it trusts the first checkpoint that the server sends, and checks later ones against the
-// pin.
+// pin. While no node can sign, it fails too, unless [Client.AcceptUnsigned] was called.
 //
 // # Evidence files
 //

@@ -110,6 +110,10 @@ func (c *Client) MakeEvidence(ctx context.Context, o EvidenceOptions) (*Evidence
 			return nil, c.excuseIfReplaced(began, err)
 		}
 	}
+
+	if o.Query != nil && !o.Query.AllowIncomplete {
+		return f, f.checkComplete()
+	}
 	return f, nil
 }
 

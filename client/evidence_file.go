@@ -131,7 +131,10 @@ type EvidenceRecord struct {
 // CheckEvidence verifies an evidence file offline, in the JSON or the HTML form. One of the verifier
 // keys must have signed it, or have endorsed its signer through the file's key chain. The
 // caller must check that the file's Claim is the one that it expects. [Refused] reports true for
-// all errors except those that match [ErrInconclusive].
+// all errors except those that match [ErrInconclusive] or [ErrIncomplete].
+//
+// ErrIncomplete comes with the verified file, whose index could not evaluate some documents. To accept
+// such a file, ignore that error.
 func CheckEvidence(data []byte, verifiers ...string) (*EvidenceFile, error) {
 	document, err := documentOf(data)
 	if err != nil {
@@ -143,7 +146,10 @@ func CheckEvidence(data []byte, verifiers ...string) (*EvidenceFile, error) {
 	}
 	verifiers = trust.FollowChain(a.file.Checkpoint.Note, strings.Fields(strings.Join(verifiers, " ")))
 	f, err := a.trust(verifiers)
-	return f, excuseSigner(err, a.file.Checkpoint.Note, verifiers)
+	if err != nil {
+		return f, excuseSigner(err, a.file.Checkpoint.Note, verifiers)
+	}
+	return f, f.checkComplete()
 }
 
 // EvidenceKey returns the verifier key that an evidence file or a receipt of erasure names, without

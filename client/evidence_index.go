@@ -18,6 +18,9 @@ type IndexQuery struct {
 	Eq       []string // the values of the leading fields
 	From, To string   // bound the next field unless they are empty; To is exclusive
 	AsOfSeq  *uint64  // nil means now; cannot be combined with AsOfTime
+	// AllowIncomplete accepts an answer although the index could not evaluate some documents. Otherwise
+	// MakeEvidence returns the file together with ErrIncomplete. It is not a part of a file's Claim.
+	AllowIncomplete bool
 }
 
 // IndexEvidence describes the answer to an IndexQuery.
@@ -82,7 +85,9 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 	}
 	p.want.Size = now.Size
 	switch {
-	case q.AsOfSeq != nil && *q.AsOfSeq < now.Size:
+	case q.AsOfSeq != nil && *q.AsOfSeq >= now.Size:
+		return nil, notReachedError(*q.AsOfSeq, now.Size)
+	case q.AsOfSeq != nil:
 		p.want.Size = *q.AsOfSeq + 1
 	case !o.AsOfTime.IsZero():
 		if p.want.Size, err = c.times.proveSize(ctx, c.direct(), o.AsOfTime, now); err != nil {

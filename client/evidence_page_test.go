@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -26,7 +27,7 @@ func TestChoiceOfEvidencePage(t *testing.T) {
 	}
 	for _, row := range rows {
 		t.Run(row.Name, func(t *testing.T) {
-			f, err := CheckEvidence([]byte(row.Proof), row.Keys...)
+			f, err := checkAnyEvidence([]byte(row.Proof), row.Keys...)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -46,9 +47,18 @@ func TestChoiceOfEvidencePage(t *testing.T) {
 			} else if !strings.Contains(head, `"scribe-page" content="`+want.Version+`"`) {
 				t.Errorf("the page does not have version %s", want.Version)
 			}
-			if _, err := CheckEvidence(html, row.Keys...); err != nil {
+			if _, err := checkAnyEvidence(html, row.Keys...); err != nil {
 				t.Error(err)
 			}
 		})
 	}
+}
+
+// checkAnyEvidence is like CheckEvidence, but accepts the answer to a query that may omit documents.
+func checkAnyEvidence(data []byte, verifiers ...string) (*EvidenceFile, error) {
+	f, err := CheckEvidence(data, verifiers...)
+	if errors.Is(err, ErrIncomplete) {
+		return f, nil
+	}
+	return f, err
 }

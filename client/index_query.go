@@ -31,10 +31,14 @@ type QueryOptions struct {
 	Reverse  bool      // descending order
 	KeysOnly bool      // omit values
 	// OnCoverage, if set, is called before the first result. It learns whether the answer may omit
-	// documents. If a later page weakens that guarantee, it is called again. Without it, such an
-	// answer is reported to Options.Hint, or else logged as a warning, unless it omits only erased documents.
+	// documents. If a later page weakens that guarantee, it is called again. Setting it accepts such an
+	// answer. Without it, an answer that may omit a readable document is reported to Options.Hint, or else
+	// logged as a warning, and if it is verified, it ends with ErrIncomplete.
 	OnCoverage func(IndexCoverage)
 	Proven     *Proven // as in RangeOptions
+	// AllowIncomplete accepts a verified answer although the index or the Filter could not evaluate some
+	// documents.
+	AllowIncomplete bool
 	Consistency
 	Paging
 }
@@ -46,21 +50,36 @@ type QueryOptions struct {
 // With Options.Verifiers, the client proves each entry, and proves that the index has no other
 // result. It also proves the coverage that QueryOptions.OnCoverage receives.
 func (c *Client) Query(ctx context.Context, name string, o QueryOptions) iter.Seq2[*Entry, error] {
-	if o.OnCoverage == nil {
-		o.OnCoverage = func(v IndexCoverage) {
-			switch hint := "the answer may omit documents that the index " + name + " cannot evaluate"; {
-			case v.IsComplete() || v.OnlyErased:
-			case c.opts.Hint != nil:
-				c.opts.Hint(hint)
-			default:
-				slog.WarnContext(ctx, hint)
-			}
-		}
-	}
 	if err := o.validate(name); err != nil {
 		return failedList(err)
 	}
-	return listOf(func(yield func(*Entry) bool) error { return c.pageQuery(ctx, name, o, yield) })
+	list := c.requireComplete(o.AllowIncomplete, func(via sender) iter.Seq2[*Entry, error] {
+		o := o // Each iteration has its own callback.
+		if o.OnCoverage == nil {
+			o.OnCoverage = func(v IndexCoverage) { c.noteCoverage(ctx, via, name, v) }
+		}
+		return listOf(func(yield func(*Entry) bool) error { return c.pageQuery(ctx, via, name, o, yield) })
+	})
+	return c.listReached(ctx, o.unlessContinued(o.AsOfSeq), o.Consistency, list)
+}
+
+// noteCoverage is the default for QueryOptions.OnCoverage. It also warns if the list will fail, because
+// the caller may stop before its end.
+func (c *Client) noteCoverage(ctx context.Context, via sender, name string, v IndexCoverage) {
+	cause := v.describeOmission(name)
+	if cause == "" {
+		return
+	}
+	if via.omissions != nil {
+		via.omissions.uncovered = cause
+	}
+
+	hint := "the answer may omit documents that the index " + name + " cannot evaluate"
+	if c.opts.Hint != nil {
+		c.opts.Hint(hint)
+	} else {
+		slog.WarnContext(ctx, hint)
+	}
 }
 
 // Uncovered iterates over the documents that may match a query, but that the index cannot evaluate.
@@ -92,7 +111,7 @@ func (c *Client) listQuery(ctx context.Context, via sender, name string, o Query
 		f, prefix := c.newLocalFilter(cmp.Or(o.Filter, new(Filter)), unordered, o.Limit, o.KeysOnly), o.Prefix
 		o.Filter, o.Prefix, o.Limit, o.KeysOnly = nil, "", 0, !f.needsValues()
 		all := via.closingTime(ctx, f.To, o.Consistency, c.listQuery(ctx, via.filteredBy(f.Filter, prefix), name, o))
-		return f.apply(keepEntries(all, func(e *Entry) bool { return strings.HasPrefix(e.Key, prefix) }))
+		return f.apply(via, keepEntries(all, func(e *Entry) bool { return strings.HasPrefix(e.Key, prefix) }))
 	}
 	return c.provenList(func(yield func(*Entry) bool) error { return c.indexes.query(ctx, via, name, o, yield) })
 }

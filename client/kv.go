@@ -257,12 +257,15 @@ func (v *Value) toContent() content {
 //
 // With Options.Verifiers, the version is proven to be the newest one that o selects, and "not
 // found" and "erased" are proven too. Value.Proven and Error.Proven describe the proof. [Refused]
-// reports true for an invalid proof, and ErrUnprovable indicates that no proof exists.
+// reports true for an invalid proof, and ErrUnprovable indicates that no proof exists. A seq that
+// the ledger has not reached fails with ErrNotReached.
 func (c *Client) Get(ctx context.Context, key string, o GetOptions) (*Value, error) {
 	if !c.verifiesReads() {
 		return c.getShared(ctx, key, o)
 	}
-	v, err := c.versions.get(ctx, c.direct(), newKeyRead(key, o))
+	v, err := readReached(ctx, c, o.Version, o.Consistency, func() (*Value, error) {
+		return c.versions.get(ctx, c.direct(), newKeyRead(key, o))
+	})
 	if err == nil && v.Erased {
 		return nil, c.erasedError(v)
 	}

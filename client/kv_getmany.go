@@ -44,7 +44,9 @@ func (c *Client) GetMany(ctx context.Context, keys []string, o GetOptions) (*Val
 	if o.Version.isExact() {
 		return nil, errors.New("client: GetMany cannot use AtSeq, which selects a version of one key; use AsOfSeq")
 	}
-	return c.getManyVia(ctx, c.direct(), keys, o)
+	return readReached(ctx, c, o.Version, o.Consistency, func() (*Values, error) {
+		return c.getManyVia(ctx, c.direct(), keys, o)
+	})
 }
 
 func (c *Client) getManyVia(ctx context.Context, via sender, keys []string, o GetOptions) (*Values, error) {

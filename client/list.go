@@ -30,6 +30,9 @@ type RangeOptions struct {
 	// Proven, if set, must point to a zero value. It receives what is proven about the list, even if that
 	// has no entries. It stays zero if the options can select nothing, and is void after an error.
 	Proven *Proven
+	// AllowIncomplete accepts a verified list whose Filter could not evaluate some values. Options.Hint
+	// then gets their count. Otherwise the list ends with ErrIncomplete.
+	AllowIncomplete bool
 	Paging
 }
 
@@ -43,6 +46,8 @@ type HistoryOptions struct {
 	InclusionOnly bool    // like Options.InclusionOnly, for this read
 	Filter        *Filter // optional
 	Reverse       bool    // oldest first
+
+	AllowIncomplete bool // as in RangeOptions
 	Paging
 }
 
@@ -58,7 +63,8 @@ type EntriesOptions struct {
 	// After, if set, replaces From. It is the [Entry.Position] of the last entry that the caller has.
 	// If the ledger no longer has that entry, the list fails with CodeHistoryChanged.
 	After string
-	// BeyondEnd, if set, is called with the size of the ledger if From is greater.
+	// BeyondEnd, if set, is called with the size of the ledger if From is greater. Without it, a verified
+	// list then fails with ErrNotReached.
 	BeyondEnd func(size uint64)
 	// IndexRows includes the entries that store indexes even if the list is filtered by prefix,
 	// operation or value.
@@ -68,6 +74,8 @@ type EntriesOptions struct {
 	Stored    bool
 	ReadAhead bool    // as in RangeOptions
 	Proven    *Proven // likewise
+
+	AllowIncomplete bool // likewise
 	// OnSkip, if set, is called whenever the client has proven that a run of entries lacks the Prefix.
 	// position follows that run, and can be a later call's After. The list ends if OnSkip returns false.
 	// Lists from signed answers and unverified lists skip entries without work, and do not call it.
@@ -85,9 +93,14 @@ const defaultPageSize = 1000
 // a request, and a *ProtocolError for an invalid response. Network and context errors are passed
 // on.
 //
-// With Options.Verifiers, each entry and the completeness of the range are proven.
+// With Options.Verifiers, each entry and the completeness of the range are proven. The list then fails
+// with ErrNotReached if the ledger lacks entry AsOfSeq, and ends with ErrIncomplete if the Filter could
+// not evaluate a value. History, Entries and Query do the same.
 func (c *Client) Range(ctx context.Context, o RangeOptions) iter.Seq2[*Entry, error] {
-	return c.rangeVia(ctx, c.direct(), o)
+	list := c.requireComplete(o.AllowIncomplete, func(via sender) iter.Seq2[*Entry, error] {
+		return c.rangeVia(ctx, via, o)
+	})
+	return c.listReached(ctx, o.unlessContinued(o.AsOfSeq), o.Consistency, list)
 }
 
 func (c *Client) rangeVia(ctx context.Context, via sender, o RangeOptions) iter.Seq2[*Entry, error] {
@@ -103,7 +116,7 @@ func (c *Client) rangeVia(ctx context.Context, via sender, o RangeOptions) iter.
 	if c.verifiesReads() && o.Filter.isSet() {
 		f := c.newLocalFilter(o.Filter, unordered, o.Limit, o.KeysOnly)
 		o.Filter, o.Limit, o.KeysOnly = nil, 0, !f.needsValues()
-		return f.apply(via.closingTime(ctx, f.To, o.Consistency, c.rangeVia(ctx, via.filteredBy(f.Filter, ""), o)))
+		return f.apply(via, via.closingTime(ctx, f.To, o.Consistency, c.rangeVia(ctx, via.filteredBy(f.Filter, ""), o)))
 	}
 	if c.verifiesReads() {
 		return c.provenList(func(yield func(*Entry) bool) error {
@@ -123,7 +136,10 @@ func (via sender) listRange(ctx context.Context, o RangeOptions) iter.Seq2[*Entr
 // With Options.Verifiers, the client proves that the list omits no version, or that the key is
 // absent. Entry.Proven describes the proof.
 func (c *Client) History(ctx context.Context, key string, o HistoryOptions) iter.Seq2[*Entry, error] {
-	return c.historyVia(ctx, c.direct(), key, o)
+	list := c.requireComplete(o.AllowIncomplete, func(via sender) iter.Seq2[*Entry, error] {
+		return c.historyVia(ctx, via, key, o)
+	})
+	return c.listReached(ctx, o.unlessContinued(seqBefore(o.Before)), o.Consistency, list)
 }
 
 func (c *Client) historyVia(ctx context.Context, via sender, key string, o HistoryOptions) iter.Seq2[*Entry, error] {
@@ -148,6 +164,17 @@ func (via sender) listHistory(ctx context.Context, key string, o HistoryOptions)
 // With Options.Verifiers, the client proves each entry, and proves that none is omitted. With a
 // Prefix, the client reads the records of the other entries too, unless it uses signed answers.
 func (c *Client) Entries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry, error] {
+	list := c.requireComplete(o.AllowIncomplete, func(via sender) iter.Seq2[*Entry, error] {
+		return c.entriesVia(ctx, via, o)
+	})
+	if o.After != "" || o.BeyondEnd != nil {
+		// A position has a proof of its own, and the callback accepts a start beyond the end.
+		return list
+	}
+	return c.listReached(ctx, seqBefore(&o.From), o.Consistency, list)
+}
+
+func (c *Client) entriesVia(ctx context.Context, via sender, o EntriesOptions) iter.Seq2[*Entry, error] {
 	if o.After != "" {
 		var err error
 		if o.From, err = seqAfter(o.After); err != nil {
@@ -158,14 +185,14 @@ func (c *Client) Entries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry
 		f := c.newLocalFilter(o.Filter, oldestFirst, o.Limit, o.KeysOnly)
 		o.Filter, o.Limit, o.KeysOnly = nil, 0, !f.needsValues()
 		showsRows := o.IndexRows || (f.Op == "" && f.SubjectID == "" && !f.hasValueConditions())
-		via := c.direct().filteredBy(f.Filter, "")
+		via := via.filteredBy(f.Filter, "")
 		all := via.closingTime(ctx, f.To, o.Consistency, c.listProvenEntries(ctx, via, o))
-		return f.apply(keepEntries(all, func(e *Entry) bool { return showsRows || !system.IsPrincipal(e.Principal) }))
+		return f.apply(via, keepEntries(all, func(e *Entry) bool { return showsRows || !system.IsPrincipal(e.Principal) }))
 	}
 	if c.verifiesReads() {
-		return c.listProvenEntries(ctx, c.direct(), o)
+		return c.listProvenEntries(ctx, via, o)
 	}
-	return c.direct().listEntries(ctx, o)
+	return via.listEntries(ctx, o)
 }
 
 // listProvenEntries implements Entries, without its filter, for a client with verifier keys.

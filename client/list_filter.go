@@ -161,8 +161,12 @@ type localFilter struct {
 // needsValues reports whether the unfiltered list must include values.
 func (f localFilter) needsValues() bool { return !f.keysOnly || f.hasValueConditions() }
 
-// apply returns the matching entries of list, and reports the values that it could not read.
-func (f localFilter) apply(list iter.Seq2[*Entry, error]) iter.Seq2[*Entry, error] {
+// apply returns the matching entries of list. It adds the values that it could not read to the omissions
+// of via, or else reports them itself.
+func (f localFilter) apply(via sender, list iter.Seq2[*Entry, error]) iter.Seq2[*Entry, error] {
+	if via.omissions != nil {
+		return f.applyCounting(list, &via.omissions.unreadable)
+	}
 	return func(yield func(*Entry, error) bool) {
 		unreadable := f.unreadable
 		defer unreadable.report()
@@ -267,7 +271,7 @@ func watchLocally(ctx context.Context, c *Client, o WatchOptions) iter.Seq2[*Ent
 	if err != nil {
 		return failedList(err)
 	}
-	return f.apply(c.Watch(ctx, o))
+	return f.apply(c.direct(), c.Watch(ctx, o))
 }
 
 // takeWatchFilter validates the filter of o and removes it, so that o selects every entry that the

@@ -36,7 +36,7 @@ func (c *Client) filterHistory(ctx context.Context, via sender, key string, o Hi
 			return yield(e)
 		})
 	})
-	return f.apply(via.closingTime(ctx, f.To, o.Consistency, unfiltered))
+	return f.apply(via, via.closingTime(ctx, f.To, o.Consistency, unfiltered))
 }
 
 // withSkippedVersions extends what is proven about a period to the later entries, up to the seq before
@@ -158,7 +158,7 @@ func (c *Client) listOldestFirst(
 	if !o.Filter.isSet() {
 		return c.provenList(walk)
 	}
-	return c.newLocalFilter(o.Filter, oldestFirst, 0, !o.Values).apply(c.provenList(walk))
+	return c.newLocalFilter(o.Filter, oldestFirst, 0, !o.Values).apply(via, c.provenList(walk))
 }
 
 // yieldListed yields the versions as the server lists and filters them.

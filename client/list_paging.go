@@ -158,7 +158,7 @@ func (p *pager) endAt(newest *Entry) {
 // pageQuery yields the results of a query that follow o.After, and issues their cursors. A result has
 // no place from which a query could start. The query therefore restarts at an earlier page, and drops
 // its results up to the cursor's. See "Queries" in docs/reference/format/cursor.md.
-func (c *Client) pageQuery(ctx context.Context, name string, o QueryOptions, yield func(*Entry) bool) error {
+func (c *Client) pageQuery(ctx context.Context, via sender, name string, o QueryOptions, yield func(*Entry) bool) error {
 	kind, placeKind := "query", placePage
 	if o.History {
 		kind = "versions"
@@ -186,7 +186,7 @@ func (c *Client) pageQuery(ctx context.Context, name string, o QueryOptions, yie
 				o.OnCoverage(v)
 			}
 		}
-		return c.listQuery(ctx, p.follow(c.direct(), t), name, part)
+		return c.listQuery(ctx, p.follow(via, t), name, part)
 	}
 
 	t, rest := new(trail), o

@@ -37,16 +37,32 @@ func (u *unreadableValues) report() {
 }
 
 func (u *unreadableValues) reportCause(cause jsonfilter.Cause) {
-	if u.count[cause] == u.reported[cause] {
-		return
-	}
-	u.reported[cause] = u.count[cause]
-	text := cause.Describe(u.count[cause])
-	if u.hint != nil {
+	switch text := u.takeWarning(cause); {
+	case text == "":
+	case u.hint != nil:
 		u.hint(text)
-	} else {
+	default:
 		slog.Warn(text)
 	}
+}
+
+// takeWarnings returns the warnings that report would issue, and leaves them to the caller.
+func (u *unreadableValues) takeWarnings() (texts []string) {
+	for cause := range jsonfilter.NumCauses {
+		if text := u.takeWarning(cause); text != "" {
+			texts = append(texts, text)
+		}
+	}
+	return texts
+}
+
+// takeWarning returns the warning about a count, or "" if that has not grown since its last warning.
+func (u *unreadableValues) takeWarning(cause jsonfilter.Cause) string {
+	if u.count[cause] == u.reported[cause] {
+		return ""
+	}
+	u.reported[cause] = u.count[cause]
+	return cause.Describe(u.count[cause])
 }
 
 // addPage adds the counts of a page that a node has filtered.

@@ -17,8 +17,8 @@ type CompleteOptions struct {
 	AsOf               uint64 // minimum number of entries that the proofs must cover
 	SealedOnly         bool   // as in LatestOptions
 	Consistency
-	// AsOfSeq, if set, selects the versions that were newest at that seq. If the ledger does not
-	// reach it, the result's AsOf is smaller than AsOfSeq+1.
+	// AsOfSeq, if set, selects the versions that were newest at that seq. With Options.Verifiers, a seq
+	// that the ledger has not reached fails with ErrNotReached.
 	AsOfSeq *uint64
 }
 
@@ -30,6 +30,12 @@ func (o *CompleteOptions) pageSize() uint64 { return cmp.Or(o.PageSize, defaultP
 // no parts. The range must be within the prefixes of the access key.
 func (c *Client) VerifyRange(ctx context.Context, o CompleteOptions) iter.Seq2[*Complete, error] {
 	return func(yield func(*Complete, error) bool) {
+		if o.AsOfSeq != nil {
+			if err := c.requireReached(ctx, *o.AsOfSeq, o.Consistency); err != nil {
+				yield(nil, err)
+				return
+			}
+		}
 		began := c.currentCredential()
 		err := c.ranges.verify(ctx, c.direct(), o, func(p *Complete) bool { return yield(p, nil) })
 		if err != nil {

@@ -28,6 +28,15 @@ type VerifyOptions struct {
 // The record of an erased value is still proven, and Evidence.Erased is set. An expected value can
 // then no longer be checked, so passing one results in an *Error with CodeErased.
 func (c *Client) Verify(ctx context.Context, key string, o VerifyOptions) (*Evidence, error) {
+	var sel Selector
+	if o.Seq != nil {
+		sel = AtSeq(*o.Seq)
+	}
+	return readReached(ctx, c, sel, Consistency{}, func() (*Evidence, error) { return c.verifySelected(ctx, key, sel, o) })
+}
+
+// verifySelected implements Verify. sel is the selector of o.Seq.
+func (c *Client) verifySelected(ctx context.Context, key string, sel Selector, o VerifyOptions) (*Evidence, error) {
 	e, err := c.verifyIncluded(ctx, key, o)
 	if !c.verifiesReads() || (err != nil && !isNotFound(err)) {
 		return e, err
@@ -35,10 +44,6 @@ func (c *Client) Verify(ctx context.Context, key string, o VerifyOptions) (*Evid
 
 	// So far the server has chosen the version, or has only claimed that there is none. It could
 	// be hiding a later write, so the version that the options select needs a proof of its own.
-	var sel Selector
-	if o.Seq != nil {
-		sel = AtSeq(*o.Seq)
-	}
 	via := c.direct()
 	plan := c.chooser.plan(via, readKey, sel.point()).allowingInclusion(o.InclusionOnly)
 	if err == nil && plan.settlesForInclusion() {

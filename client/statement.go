@@ -102,6 +102,11 @@ func (c *Client) statementVersions(ctx context.Context, key string, o StatementO
 		list.Filter = &Filter{To: o.To}
 		return c.direct().listHistory(ctx, key, list)
 	}
+	if last := seqBefore(o.Before); last != nil {
+		if err := c.requireReached(ctx, *last, Consistency{}); err != nil {
+			return failedList(err)
+		}
+	}
 	if !o.To.IsZero() { // A filter would take more requests, and could settle for inclusion.
 		s, err := c.versions.proveSelected(ctx, c.direct(), key, AsOfTime(o.To.Add(-time.Nanosecond)), Consistency{})
 		if err != nil {

@@ -26,6 +26,8 @@ type dispatcher struct {
 	// needsSignature, if set, reports whether a proof with an unsigned checkpoint would be
 	// rejected.
 	needsSignature func() bool
+	// acceptsUnsigned is set by Client.AcceptUnsigned.
+	acceptsUnsigned atomic.Bool
 
 	// hasUsedArchive indicates that an archive reader has responded to a linearizable request.
 	hasUsedArchive atomic.Bool

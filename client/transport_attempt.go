@@ -67,9 +67,11 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 		req.Header.Set("Authorization", "Bearer "+accessKey)
 	}
 	if d.needsSignature != nil && d.needsSignature() {
-		// This client would reject a proof with an unsigned checkpoint. With the header, a node
-		// that has no signature responds with 503 instead, which can be retried.
+		// This client would reject a proof with an unsigned checkpoint. Without the header, an older
+		// node that has no signature would send one, instead of a 503 that can be retried.
 		req.Header.Set("X-Scribe-Signature", "required")
+	} else if d.acceptsUnsigned.Load() {
+		req.Header.Set("X-Scribe-Signature", "optional")
 	}
 	for name, v := range r.header {
 		req.Header.Set(name, v)

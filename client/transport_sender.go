@@ -32,6 +32,8 @@ type sender struct {
 	filter *recordFilter
 	// unreadable, if set, adds up the unreadable values of the pages of a list.
 	unreadable *unreadableValues
+	// omissions, if set, learns why a verified list may omit documents.
+	omissions *omissions
 	// attached, if set, replaces the request for one consistency proof.
 	attached *attachedConsistency
 	// isAfterWrite indicates that the checkpoint being accepted came with the receipt of a write.

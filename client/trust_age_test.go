@@ -107,7 +107,7 @@ func TestMaxAgeOfCurrentReads(t *testing.T) {
 	now := time.UnixMicro(1_700_000_000_000_000)
 	_, c, _ := signedFake(t, Options{MaxAge: time.Minute, Now: func() time.Time { return now }})
 	for _, stale := range []bool{false, true} {
-		for _, version := range []Selector{{}, AsOfSeq(100), AsOfTime(now.Add(time.Second))} {
+		for _, version := range []Selector{{}, AsOfTime(now.Add(time.Second))} {
 			if _, err := c.Get(t.Context(), "k1", GetOptions{Version: version}); (err != nil) != stale || stale && !errors.As(err, new(*StaleError)) {
 				t.Errorf("%s, stale %v: %v", version.name, stale, err)
 			}

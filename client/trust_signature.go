@@ -190,3 +190,7 @@ func trustedOf(text string, verifiers []string) []string {
 		return !slices.ContainsFunc(verifiers, func(v string) bool { return strings.HasPrefix(v, name+"+") })
 	})
 }
+
+// AcceptUnsigned lets a client without Options.Verifiers get proofs while no member can sign, instead of
+// CodeNoSigner. Such a proof leads only to the server's own root.
+func (c *Client) AcceptUnsigned() { c.acceptsUnsigned.Store(true) }

@@ -276,8 +276,8 @@ func (v *vector) keyRange() (vectorResult, error) {
 // evidence also checks that the HTML form has the same outcome.
 func (v *vector) evidence() (vectorResult, error) {
 	page, err := (&EvidenceFile{document: v.Proof}).HTML()
-	fromPage, pageErr := CheckEvidence(page, v.Keys...)
-	f, fileErr := CheckEvidence([]byte(v.Proof), v.Keys...)
+	fromPage, pageErr := checkAnyEvidence(page, v.Keys...)
+	f, fileErr := checkAnyEvidence([]byte(v.Proof), v.Keys...)
 	if err != nil || (pageErr == nil) != (fileErr == nil) || f != nil && !reflect.DeepEqual(f.Records, fromPage.Records) {
 		v.t.Errorf("%s: the page (%v, %v) differs from the document (%v)", v.Name, err, pageErr, fileErr)
 	}

@@ -79,7 +79,7 @@ func TestPageForOlderVerifiers(t *testing.T) {
 			t.Fatal(err)
 		}
 		v := vectors[slices.IndexFunc(vectors, func(v *vector) bool { return !v.Reject && strings.HasPrefix(v.Name, c.name) })]
-		f, err := CheckEvidence([]byte(v.Proof), v.Keys...)
+		f, err := checkAnyEvidence([]byte(v.Proof), v.Keys...)
 		if err != nil {
 			t.Fatal(err)
 		}

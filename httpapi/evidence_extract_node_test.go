@@ -131,7 +131,7 @@ func TestTenantQueriesASharedIndex(t *testing.T) {
 			t.Errorf("%+v: got %.300s, %v, want %.300s", o, got, err, want)
 		}
 	}
-	query := client.EvidenceOptions{Query: &client.IndexQuery{Index: "i", Eq: eq, From: "4"}}
+	query := client.EvidenceOptions{Query: &client.IndexQuery{Index: "i", Eq: eq, From: "4", AllowIncomplete: true}}
 	f, err := verifying.MakeEvidence(t.Context(), query)
 	if testkit.NoError(t, err); len(f.Records) != 3 || f.Index.Coverage != (client.IndexCoverage{Uncovered: 1, Exact: true}) ||
 		!slices.Equal(f.Index.LimitedTo, []string{"t/own/"}) {

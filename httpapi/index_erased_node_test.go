@@ -51,7 +51,7 @@ func (a answerer) answer(o client.QueryOptions) (entries []*client.Entry, covera
 	for _, neighbors := range []bool{false, true} {
 		coverage.OnlyErased = coverage.OnlyErased && !neighbors // Only an extract states it.
 		made, err := a.verifying.MakeEvidence(a.t.Context(), client.EvidenceOptions{History: o.History, Neighbors: neighbors,
-			Query: &client.IndexQuery{Index: "i", Eq: o.Eq, From: o.From, To: o.To}})
+			Query: &client.IndexQuery{Index: "i", Eq: o.Eq, From: o.From, To: o.To, AllowIncomplete: true}})
 		testkit.NoError(a.t, err)
 		if lists[0] != lists[1] || len(made.Records) != len(entries) || made.Index.Coverage != coverage {
 			a.t.Fatalf("%+v:\n   plain %.900s\nverified %.900s\nevidence %d records, %v", o, lists[0], lists[1], len(made.Records), made.Index.Coverage)
@@ -83,7 +83,7 @@ func TestClearFieldsOutliveErasure(t *testing.T) {
 	a.wantAnswer(customer, "t/1", 2, true)
 	var hint string
 	hinted := c.connect(client.Options{Verifiers: c.verifiers(), Hint: func(text string) { hint = text }}, nil)
-	for _, err := range hinted.Query(t.Context(), "i", customer) {
+	for _, err := range hinted.Query(t.Context(), "i", client.QueryOptions{Eq: customer.Eq, AllowIncomplete: true}) {
 		testkit.NoError(t, err)
 	}
 	if !strings.Contains(hint, "may omit") {
@@ -124,7 +124,8 @@ func TestUncoveredDocumentsAreCountedUpToALimit(t *testing.T) {
 	writeAll(client.OpPut, []byte("not JSON"))
 	c.want(200, "GET /v1/index/i?eq=42").hasHeader("X-Scribe-Uncovered", "100+")
 	for _, neighbors := range []bool{true, false} {
-		f, err := a.verifying.MakeEvidence(t.Context(), client.EvidenceOptions{Neighbors: neighbors, Query: &client.IndexQuery{Index: "i", Eq: customer.Eq}})
+		query := &client.IndexQuery{Index: "i", Eq: customer.Eq, AllowIncomplete: true}
+		f, err := a.verifying.MakeEvidence(t.Context(), client.EvidenceOptions{Neighbors: neighbors, Query: query})
 		testkit.NoError(t, err)
 		if v := f.Index.Coverage; v.Exact || v.Uncovered < 100 || v.Uncovered > 102 { // The proof shows the neighbors too.
 			t.Errorf("the evidence has the coverage %+v", v)

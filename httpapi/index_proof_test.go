@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -132,6 +133,7 @@ func (x provenIndex) runRandomOps(t *rapid.T) {
 }
 
 func (x provenIndex) drawQuery(t *rapid.T) (o client.QueryOptions) {
+	o.AllowIncomplete = true // The index has no supplement.
 	switch bounds := rapid.SampledFrom([]string{"", "-1", "2", "3"}); rapid.IntRange(0, 3).Draw(t, "shape") {
 	case 1:
 		o.From = "y"
@@ -187,7 +189,7 @@ func (x provenIndex) checkEvidenceOfQuery(plain, proven *client.Client, o client
 	want, _ := describeList(plain.Query(context.Background(), "i", o))
 	began := time.UnixMicro(x.all[len(x.all)-1].Time)
 	f, err := proven.MakeEvidence(context.Background(), client.EvidenceOptions{Neighbors: true, History: o.History, NoValues: o.KeysOnly, AsOfTime: o.AsOfTime,
-		Query: &client.IndexQuery{Index: "i", Eq: o.Eq, From: o.From, To: o.To, AsOfSeq: o.AsOfSeq}})
+		Query: &client.IndexQuery{Index: "i", Eq: o.Eq, From: o.From, To: o.To, AsOfSeq: o.AsOfSeq, AllowIncomplete: true}})
 	if err != nil {
 		x.t.Fatalf("evidence of %+v: %v", o, err)
 	}
@@ -202,7 +204,7 @@ func (x provenIndex) checkEvidenceOfQuery(plain, proven *client.Client, o client
 	if until := f.Index.CompleteBefore; until.UnixMicro() != x.all[bound].Time || o.AsOfSeq == nil && o.AsOfTime.IsZero() && until.Before(began) {
 		x.t.Fatalf("evidence of %+v is complete before %v, want the time of entry %d", o, until, bound)
 	}
-	if again, err := client.CheckEvidence(f.JSON(), x.key.Verifier()); err != nil || !reflect.DeepEqual(again, f) {
+	if again, err := client.CheckEvidence(f.JSON(), x.key.Verifier()); !errors.Is(err, client.ErrIncomplete) || !reflect.DeepEqual(again, f) {
 		x.t.Fatalf("evidence of %+v differs offline: %v", o, err)
 	}
 }
@@ -248,7 +250,7 @@ func TestIndexEvidenceIsCurrentAfterCompaction(t *testing.T) {
 	x.seal()
 	x.runMaintenance(100)
 	f, err := x.newClient(withoutSorting, x.key.Verifier()).MakeEvidence(t.Context(),
-		client.EvidenceOptions{Neighbors: true, Query: &client.IndexQuery{Index: "i", AsOfSeq: &last.Seq}})
+		client.EvidenceOptions{Neighbors: true, Query: &client.IndexQuery{Index: "i", AsOfSeq: &last.Seq, AllowIncomplete: true}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -368,7 +370,7 @@ func TestReplayedAnswers(t *testing.T) {
 			replay.Body.Write(saved.Body.Bytes())
 			return replay
 		}, x.key.Verifier())
-		o := client.QueryOptions{Eq: []string{"x"}, AsOfSeq: test.asOf}
+		o := client.QueryOptions{Eq: []string{"x"}, AsOfSeq: test.asOf, AllowIncomplete: true}
 		_, err := describeList(c.Query(t.Context(), "i", o))
 		test.change(x)
 		if _, pinErr := c.Checkpoint(t.Context()); err != nil || pinErr != nil {

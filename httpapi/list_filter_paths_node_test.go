@@ -27,10 +27,10 @@ func TestUnreadablePathsAreCountedOnce(t *testing.T) {
 		reader := c.with(client.Options{Verifiers: verifiers, Hint: func(text string) { hints = append(hints, text) }})
 		for _, filter := range []*client.Filter{{Expr: `a.b == "x"`}, {Where: []string{"a.b:x"}}} {
 			for name, list := range map[string]iter.Seq2[*client.Entry, error]{
-				"range":         reader.Range(ctx, client.RangeOptions{Prefix: "d/", Filter: filter, PageSize: 1}),
-				"indexed range": reader.Range(ctx, client.RangeOptions{Prefix: "indexed/", Filter: filter, PageSize: 1}),
-				"entries":       reader.Entries(ctx, client.EntriesOptions{Prefix: "d/", Filter: filter}),
-				"history":       reader.History(ctx, "versions", client.HistoryOptions{Filter: filter, PageSize: 1}),
+				"range":         reader.Range(ctx, client.RangeOptions{Prefix: "d/", Filter: filter, PageSize: 1, AllowIncomplete: true}),
+				"indexed range": reader.Range(ctx, client.RangeOptions{Prefix: "indexed/", Filter: filter, PageSize: 1, AllowIncomplete: true}),
+				"entries":       reader.Entries(ctx, client.EntriesOptions{Prefix: "d/", Filter: filter, AllowIncomplete: true}),
+				"history":       reader.History(ctx, "versions", client.HistoryOptions{Filter: filter, PageSize: 1, AllowIncomplete: true}),
 			} {
 				hints = nil
 				if got := count(t, list, 0); got != 2 || !slices.Equal(hints, []string{want}) {

@@ -60,12 +60,12 @@ func TestUnreadableTimesAreCountedOnce(t *testing.T) {
 				entries iter.Seq2[*client.Entry, error]
 				want    int
 			}{
-				"range":         {reader.Range(ctx, client.RangeOptions{Prefix: "d/", Filter: filter, PageSize: size}), 5},
-				"indexed range": {reader.Range(ctx, client.RangeOptions{Prefix: "indexed/", Filter: filter, PageSize: size, Reverse: true}), 4},
-				"entries":       {reader.Entries(ctx, client.EntriesOptions{Prefix: "d/", Filter: filter, PageSize: size}), 5},
-				"history":       {reader.History(ctx, "versions", client.HistoryOptions{Filter: filter, PageSize: size}), 4},
-				"query":         {reader.Query(ctx, "kinds", client.QueryOptions{Eq: []string{"payment"}, Filter: filter, PageSize: size}), 5},
-				"negated query": {reader.Query(ctx, "kinds", client.QueryOptions{Filter: &client.Filter{Expr: "not (" + april + ")"}, PageSize: size}), 5},
+				"range":         {reader.Range(ctx, client.RangeOptions{Prefix: "d/", Filter: filter, PageSize: size, AllowIncomplete: true}), 5},
+				"indexed range": {reader.Range(ctx, client.RangeOptions{Prefix: "indexed/", Filter: filter, PageSize: size, Reverse: true, AllowIncomplete: true}), 4},
+				"entries":       {reader.Entries(ctx, client.EntriesOptions{Prefix: "d/", Filter: filter, PageSize: size, AllowIncomplete: true}), 5},
+				"history":       {reader.History(ctx, "versions", client.HistoryOptions{Filter: filter, PageSize: size, AllowIncomplete: true}), 4},
+				"query":         {reader.Query(ctx, "kinds", client.QueryOptions{Eq: []string{"payment"}, Filter: filter, PageSize: size, AllowIncomplete: true}), 5},
+				"negated query": {reader.Query(ctx, "kinds", client.QueryOptions{Filter: &client.Filter{Expr: "not (" + april + ")"}, PageSize: size, AllowIncomplete: true}), 5},
 			} {
 				hints = nil
 				got := count(t, list.entries, 0)

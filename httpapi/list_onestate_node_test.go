@@ -204,13 +204,11 @@ func TestNewClientContinuesAListOfAPastState(t *testing.T) {
 	tenant, verifiers := admin.as("app", "reader", `,"prefixes":["t/"]`), admin.verifiers()
 	newest, err := clients[0].Get(t.Context(), "t/5", client.GetOptions{})
 	testkit.NoError(t, err)
-	beyondEnd := uint64(1 << 20)
 
 	lists := make(map[string]func(*client.Client, uint64, client.Paging) entries)
 	for name, state := range map[string]client.RangeOptions{
-		"a seq":                {AsOfSeq: &newest.Seq},
-		"a seq beyond the end": {AsOfSeq: &beyondEnd},
-		"a time":               {AsOfTime: newest.Time},
+		"a seq":  {AsOfSeq: &newest.Seq},
+		"a time": {AsOfTime: newest.Time},
 	} {
 		lists["range as of "+name] = func(c *client.Client, limit uint64, p client.Paging) entries {
 			o := client.RangeOptions{Prefix: "t/", AsOfSeq: state.AsOfSeq, AsOfTime: state.AsOfTime, Limit: limit, Paging: p}
@@ -221,7 +219,7 @@ func TestNewClientContinuesAListOfAPastState(t *testing.T) {
 			return c.Query(t.Context(), "i", o)
 		}
 	}
-	for name, before := range map[string]*uint64{"a seq": &newest.Seq, "a seq beyond the end": &beyondEnd} {
+	for name, before := range map[string]*uint64{"a seq": &newest.Seq, "the next seq": new(newest.Seq + 1)} {
 		for _, reverse := range []bool{false, true} {
 			lists[fmt.Sprint("history before ", name, ", reverse ", reverse)] = func(c *client.Client, limit uint64, p client.Paging) entries {
 				return c.History(t.Context(), "t/h", client.HistoryOptions{Before: before, Reverse: reverse, Limit: limit, Paging: p})

@@ -21,6 +21,7 @@ func drawPastReads(t *rapid.T, x *ledgerFixture) []func(*client.Client) (any, er
 	key := rapid.SampledFrom([]string{"hot", "hot", "a", "\xff", "first", "none"}).Draw(t, "key")
 	seq := rapid.Uint64Range(0, uint64(len(x.all))+2).Draw(t, "seq")
 	at := time.UnixMicro(int64(seq)*1000 + rapid.Int64Range(-1, 1).Draw(t, "offset"))
+	seq = min(seq, uint64(len(x.all))-1) // Unlike a time, a seq must not be in the future.
 	history := client.HistoryOptions{Limit: rapid.Uint64Range(0, 3).Draw(t, "limit") * 7, PageSize: rapid.Uint64Range(0, 3).Draw(t, "page") * 3,
 		Values: rapid.Bool().Draw(t, "values")}
 	before := history
@@ -112,6 +113,10 @@ func TestHistoryProofIsPaged(t *testing.T) {
 	x.runMaintenance(1000)
 	requests, size := 0, 0
 	c := (&interceptor{x: x, response: func(_ string, w *httptest.ResponseRecorder) { requests, size = requests+1, size+w.Body.Len() }}).verifyingClient()
+	if _, err := c.CurrentCheckpoint(t.Context()); err != nil { // Otherwise the read first checks that the ledger has the seq.
+		t.Fatal(err)
+	}
+	requests, size = 0, 0
 	seq := x.newestVersion("hot", 150).Seq
 	if v, err := c.Get(t.Context(), "hot", client.GetOptions{Version: client.AsOfSeq(seq)}); err != nil || v.Seq != seq || requests != 2 || size > 4<<10 {
 		t.Errorf("%+v, %v, with %d requests and %d bytes", v, err, requests, size)

@@ -96,7 +96,7 @@ func TestVerifiedReadsMatchPlainReads(t *testing.T) {
 		for range 2 {
 			x.runRandomOps(t)
 			key := rapid.SampledFrom(fixtureKeys()).Draw(t, "key")
-			seq, limit := rapid.Uint64Range(0, uint64(len(x.all))).Draw(t, "seq"), rapid.Uint64Range(0, 3).Draw(t, "limit")
+			seq, limit := rapid.Uint64Range(0, uint64(len(x.all))-1).Draw(t, "seq"), rapid.Uint64Range(0, 3).Draw(t, "limit")
 			span := client.RangeOptions{Prefix: rapid.SampledFrom([]string{"", "a", "\xff"}).Draw(t, "prefix"), Limit: limit, PageSize: 2,
 				KeysOnly: rapid.Bool().Draw(t, "keys only"), Reverse: rapid.Bool().Draw(t, "reverse")}
 			past := span

@@ -351,9 +351,10 @@ func TestClientsAgreeOnFilters(t *testing.T) {
 		{client.Filter{Where: []string{"tags:a"}}, 0}, {client.Filter{Expr: `n = 1`}, -1}, {client.Filter{Op: "get"}, -1},
 	} {
 		read := func(cl *client.Client) (out string) {
-			history, err1 := collectEntries(cl.History(t.Context(), "doc", client.HistoryOptions{Filter: &c.filter, PageSize: 1}))
-			keys, err2 := collectEntries(cl.Range(t.Context(), client.RangeOptions{Prefix: "doc", Filter: &c.filter, Limit: 2, KeysOnly: true}))
-			entries, err3 := collectEntries(cl.Entries(t.Context(), client.EntriesOptions{Prefix: "doc", Filter: &c.filter}))
+			history, err1 := collectEntries(cl.History(t.Context(), "doc", client.HistoryOptions{Filter: &c.filter, PageSize: 1, AllowIncomplete: true}))
+			keys, err2 := collectEntries(cl.Range(t.Context(), client.RangeOptions{Prefix: "doc", Filter: &c.filter, Limit: 2, KeysOnly: true,
+				AllowIncomplete: true}))
+			entries, err3 := collectEntries(cl.Entries(t.Context(), client.EntriesOptions{Prefix: "doc", Filter: &c.filter, AllowIncomplete: true}))
 			for _, err := range []error{err1, err2, err3} {
 				if c.versions < 0 && !client.IsCode(err, client.CodeBadRequest) || c.versions >= 0 && (err != nil || len(history) != c.versions) {
 					t.Errorf("%+v: %d versions, %v", c.filter, len(history), err)

@@ -95,7 +95,7 @@ func detailedExitCode(err error) int {
 	switch {
 	case errors.As(err, new(*client.OutcomeUnknownError)):
 		return exitOutcomeUnknown
-	case errors.As(err, new(*client.RollbackError)), errors.As(err, new(*client.StaleError)):
+	case errors.As(err, new(*client.RollbackError)), errors.As(err, new(*client.StaleError)), errors.Is(err, client.ErrNotReached):
 		return exitBehind
 	case errors.As(err, new(*client.LostTailError)), errors.Is(err, audit.ErrEntriesLost), errors.Is(err, forward.ErrEntriesLost):
 		return exitEntriesLost

@@ -22,6 +22,9 @@ type flagGroup struct {
 
 var trustGroup = flagGroup{"Trust", "verifier-key state policy signed-answers answer-log"}
 
+// listTrustGroup is the trustGroup of the commands whose result can omit documents.
+var listTrustGroup = flagGroup{"Trust", trustGroup.names + " allow-incomplete"}
+
 // flagGroups holds the groups of each command that has many flags, by command path. If a command is
 // listed, each of its flags must be in a group.
 var flagGroups = map[string][]flagGroup{
@@ -37,27 +40,27 @@ var flagGroups = map[string][]flagGroup{
 	"scribe history": {
 		{"Selection", "before from-time to-time op where filter subject-id bucket"},
 		{"Output", "values reverse limit after show-cursor"},
-		{"Trust", trustGroup.names + " inclusion-only"},
+		{"Trust", listTrustGroup.names + " inclusion-only"},
 	},
 	"scribe range": {
 		{"Key", "prefix start end index-rows"},
 		{"Snapshot", "as-of-seq as-of-time bucket"},
 		{"Filter", "where filter from-time to-time op subject-id"},
 		{"Output", "keys-only reverse limit after show-cursor"},
-		trustGroup,
+		listTrustGroup,
 	},
 	"scribe index query": {
 		{"Query", "eq from to history uncovered"},
 		{"Snapshot", "as-of-seq as-of-time bucket"},
 		{"Filter", "prefix where filter from-time to-time op subject-id"},
 		{"Output", "keys-only reverse limit after show-cursor"},
-		trustGroup,
+		listTrustGroup,
 	},
 	"scribe entries": {
 		{"Position", "from after bucket"},
 		{"Filter", "prefix where filter from-time to-time op subject-id index-rows"},
 		{"Output", "keys-only limit"},
-		trustGroup,
+		listTrustGroup,
 	},
 	"scribe watch": {
 		{"Position", "from after"},
@@ -90,18 +93,18 @@ var flagGroups = map[string][]flagGroup{
 		{"Output", "output dir format csv tsv rows entries by-key"},
 		{"Table", "key-column separator bom crlf exact"},
 		{"Parquet", "parquet file-size new-origin"},
-		trustGroup,
+		listTrustGroup,
 	},
 	"scribe verify": {
 		{"Selection", "seq latest inclusion-only prefix partial-prefix start end value no-value bucket"},
-		trustGroup,
+		listTrustGroup,
 		{"Proof File", "save save-value proof fingerprint auditor require-erasure subject salt"},
 	},
 	"scribe evidence": {
 		{"Selection", "prefix partial-prefix start end history from-time to-time as-of-time bucket"},
 		{"Index", "index eq from to as-of-seq"},
 		{"Output", "output no-values total auditor neighbors"},
-		trustGroup,
+		listTrustGroup,
 	},
 	"scribe audit": {
 		{"Trust", "verifier-key state policy"},

@@ -138,7 +138,7 @@ func newVerificationTopic() *cobra.Command {
 		Short: "Choose which keys and witnesses to trust, and what to prove",
 		Long: `scribe verify remembers each ledger's key and latest checkpoint, as SSH
 remembers host keys. It trusts them on first use, and fails if a known ledger's
-history is later rewritten. A different ledger at a known address is a warning.
+history is later rewritten, or if a different ledger is at a known address.
 scribe trust shows and forgets what is remembered. These flags are stricter:
 
 --verifier-key gives the verifier key, or a file with it, that must have signed

@@ -75,7 +75,7 @@ continues where the last run ended. Both leave out the values that have a
 subject, unless --subject-values is given.
 
 With --verifier-key, every entry is proven before it is written, and so is that none is
-omitted.`,
+omitted. If a filter cannot evaluate some values, the command then fails in the same way.`,
 		Example: `  scribe export > all.ndjson
   scribe export orders/ --csv --exact
   scribe export orders/ --output orders.csv --separator ';' --bom
@@ -102,6 +102,7 @@ omitted.`,
 	f.BoolVar(&ec.flags.subjectValues, "subject-values", false, "include values with a subject in the history; an erasure cannot reach the copy")
 	ec.flags.addParquetFlags(cmd)
 	ec.flags.trust.addFlags(cmd)
+	addIncompleteFlag(cmd, &ec.flags.Range.AllowIncomplete)
 	return run.withClientOrArchive(cmd, ec.run)
 }
 

@@ -44,7 +44,8 @@ By default, the file has the newest version of each key that is not deleted.
 period count, and the period ends now unless a flag sets an earlier end.
 
 With --index, the file has the answer to a query, as scribe index query gives it,
-and --history selects every matching put.
+and --history selects every matching put. If the index could not evaluate some
+documents, the command writes the file and then fails.
 
 A file is the issuer's claim until an auditor confirms it; --auditor waits for that.
 
@@ -115,7 +116,10 @@ func (ec *evidenceCmd) run(ctx context.Context, c *client.Client, _ []string) (e
 	if err != nil {
 		return err
 	}
-	return ec.save(f, ec.output, ec.opts.Auditor)
+	if err := ec.save(f, ec.output, ec.opts.Auditor); err != nil {
+		return err
+	}
+	return checkCoverage(f, ec.query.allowsIncomplete)
 }
 
 func (ec *evidenceCmd) parsePeriod() error {
@@ -170,9 +174,7 @@ func (es evidenceSaver) fetch(ctx context.Context, c *client.Client, o client.Ev
 	}
 	switch got := &f.Claim; {
 	case o.Query != nil:
-		if asked := o.Query.AsOfSeq; asked != nil && *asked > *got.Query.AsOfSeq {
-			fmt.Fprintf(es.out.stderr, "scribe: the ledger has not reached entry %d, so the file is as of entry %d\n", *asked, *got.Query.AsOfSeq)
-		}
+		// A query has no period.
 	case o.ToTime.After(got.ToTime) || o.AsOfTime.Sub(got.AsOfTime) >= time.Microsecond:
 		fmt.Fprintf(es.out.stderr, "scribe: the ledger has not reached the requested end, so the period was shortened: %s\n", describePeriod(got))
 	case es.trust.exit.offline && o.ToTime.IsZero() && o.AsOfTime.IsZero():

@@ -16,7 +16,8 @@ import (
 // evidenceQueryFlags holds the flags of scribe evidence that select the answer to an index query.
 type evidenceQueryFlags struct {
 	client.IndexQuery
-	seq uint64
+	seq              uint64
+	allowsIncomplete bool
 }
 
 func (q *evidenceQueryFlags) register(cmd *cobra.Command) {
@@ -26,6 +27,7 @@ func (q *evidenceQueryFlags) register(cmd *cobra.Command) {
 	f.StringVar(&q.From, "from", "", "with --index, the least `VALUE` of the field after those of --eq")
 	f.StringVar(&q.To, "to", "", "with --index, the `VALUE` before which that field ends")
 	f.Uint64Var(&q.seq, "as-of-seq", 0, "with --index, include the documents as of this `SEQ`")
+	addIncompleteFlag(cmd, &q.allowsIncomplete)
 	for _, name := range []string{"prefix", "start", "end", "from-time", "to-time"} {
 		cmd.MarkFlagsMutuallyExclusive("index", name)
 	}
@@ -52,7 +54,17 @@ func (q *evidenceQueryFlags) parse(cmd *cobra.Command) (*client.IndexQuery, erro
 	if f.Changed("as-of-seq") {
 		q.AsOfSeq = &q.seq
 	}
+	q.AllowIncomplete = true // The command checks the coverage itself, once it has written the file.
 	return &q.IndexQuery, nil
+}
+
+// checkCoverage returns an error if f is the answer to a query that may omit a readable document,
+// unless the user allows that.
+func checkCoverage(f *client.EvidenceFile, allowsIncomplete bool) error {
+	if allowsIncomplete || f.Index == nil || !mayOmitReadable(f.Index.Coverage) {
+		return nil
+	}
+	return incompleteAnswerError(f.Claim.Query.Index, f.Index.Coverage)
 }
 
 // describeAnswer returns the lines of a summary that state the claim of an index query.

@@ -194,9 +194,22 @@ func describeOmissions(v client.IndexCoverage) string {
 		"(encrypted, not JSON, or without a usable value in a queried field)", count)
 }
 
+// mayOmitReadable reports whether the answer to a query may omit a document that is not erased.
+func mayOmitReadable(v client.IndexCoverage) bool { return !v.IsComplete() && !v.OnlyErased }
+
+// incompleteAnswerError returns the error of a verified answer for which mayOmitReadable holds.
+func incompleteAnswerError(name string, v client.IndexCoverage) error {
+	remedy := "list them with scribe index query --uncovered and correct them"
+	if v.Uncovered == 0 {
+		remedy = "run scribe index rebuild if it has no supplement"
+	}
+	return fmt.Errorf("%w: the index %s could not evaluate some documents; %s, or accept the result with --allow-incomplete",
+		client.ErrIncomplete, name, remedy)
+}
+
 // noteOmissions warns if the answer to a query may omit a document that is not erased.
 func (pr *printer) noteOmissions(name string, v client.IndexCoverage) {
-	if v.IsComplete() || v.OnlyErased {
+	if !mayOmitReadable(v) {
 		return
 	}
 	fmt.Fprintf(pr.stderr, "scribe: the answer %s; see scribe index status %s\n", describeOmissions(v), name)

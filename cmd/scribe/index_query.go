@@ -32,8 +32,8 @@ field values. Each --eq fixes the next field, starting with the first. --from an
 --to bound the field after those. For a time field, a date means midnight UTC.
 
 A warning states if the index cannot evaluate some documents that may match, and
---uncovered lists them.
-With --verifier-key, every document is proven, and so is that the index has no other.`,
+--uncovered lists them. With --verifier-key, the command then fails after its output.
+Every document is proven, and so is that the index has no other.`,
 		Example: `  scribe index query by-customer --eq 42
   scribe index query by-customer --eq 42 --from 2026-03-01 --to 2026-04-01 --json
   scribe index query by-customer --eq 42 --reverse --limit 10
@@ -53,6 +53,7 @@ With --verifier-key, every document is proven, and so is that the index has no o
 	qc.paging.addFlags(cmd)
 	qc.point.addFlags(cmd)
 	qc.trust.addFlags(cmd)
+	addIncompleteFlag(cmd, &qc.opts.AllowIncomplete)
 	qc.conditions.addAllFlags(cmd)
 	return run.withClientOrArchive(cmd, qc.run)
 }
@@ -74,25 +75,32 @@ func (qc *indexQueryCmd) run(ctx context.Context, c *client.Client, args []strin
 	}
 	qc.opts.Paging = qc.paging.begin(qc.out, qc.opts.Limit)
 	defer qc.paging.report(qc.out, &err)
-	mayOmit := false
+	var coverage *client.IndexCoverage // set if the answer may omit a readable document
 	qc.opts.OnCoverage = func(v client.IndexCoverage) {
-		mayOmit = !v.IsComplete() && !v.OnlyErased
+		if mayOmitReadable(v) {
+			coverage = &v
+		}
 		qc.out.noteOmissions(args[0], v)
 	}
-	qc.opts.Proven = new(client.Proven)
-	if err := qc.out.printEntries(c.Query(ctx, args[0], qc.opts), nil); err != nil {
+	err = qc.out.printEntries(c.Query(ctx, args[0], qc.opts), nil)
+	if err != nil || coverage == nil {
 		return err
 	}
-	qc.out.noteEarlierState(qc.opts.AsOfSeq, qc.opts.Proven)
-	if !mayOmit {
+
+	qc.explainOmissions(ctx, c, args[0])
+	if len(c.Verifiers()) == 0 || qc.opts.AllowIncomplete {
 		return nil
 	}
+	return incompleteAnswerError(args[0], *coverage)
+}
+
+// explainOmissions prints the likely reasons why an index cannot evaluate some documents.
+func (qc *indexQueryCmd) explainOmissions(ctx context.Context, c *client.Client, name string) {
 	indexes, _ := c.Indexes(ctx) // the explanation is optional
 	for _, x := range indexes {
-		if x.Name == args[0] {
+		if x.Name == name {
 			qc.out.noteTypeMismatch(x)
 			qc.out.noteTimeForms(x)
 		}
 	}
-	return nil
 }

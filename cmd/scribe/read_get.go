@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -102,13 +101,9 @@ func (gc *getCmd) run(ctx context.Context, c *client.Client, args []string) erro
 		return gc.printMany(ctx, c, args, opts)
 	}
 	v, err := c.Get(ctx, args[0], opts)
-	if absence, isResponse := errors.AsType[*client.Error](err); isResponse {
-		gc.noteEarlierState(&absence.Proven)
-	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
 	}
-	gc.noteEarlierState(&v.Proven)
 	gc.out.noteSigned(v.Proven)
 	if gc.out.json {
 		return gc.printVersion(args[0], v, gc.output)
@@ -202,18 +197,12 @@ func optionalSeq(flag, text string) (*uint64, error) {
 	return &n, err
 }
 
-func (gc *getCmd) noteEarlierState(p *client.Proven) {
-	lastSeq, _ := optionalSeq("--as-of-seq", gc.asOfSeq) // parseSelector has accepted it.
-	gc.out.noteEarlierState(lastSeq, p)
-}
-
 // printMany implements scribe get --many.
 func (gc *getCmd) printMany(ctx context.Context, c *client.Client, keys []string, o client.GetOptions) error {
 	got, err := c.GetMany(ctx, keys, o)
 	if err != nil {
 		return err
 	}
-	gc.noteEarlierState(&got.Proven)
 	doc := struct {
 		AsOfSeq *uint64      `json:"as_of_seq"`
 		Entries []*valueJSON `json:"entries"`

@@ -55,6 +55,7 @@ missing. With --inclusion-only, they show only the former.`,
 	hc.trust.addFlags(cmd)
 	cmd.Flags().BoolVar(&hc.opts.Reverse, "reverse", false, "list oldest first")
 	hc.paging.addFlags(cmd)
+	addIncompleteFlag(cmd, &hc.opts.AllowIncomplete)
 	addInclusionFlag(cmd, &hc.opts.InclusionOnly)
 	return run.withClientOrArchive(cmd, hc.run)
 }
@@ -123,6 +124,7 @@ With --verifier-key, every entry is proven, and so is that no key is omitted.`,
 	rc.paging.addFlags(cmd)
 	rc.point.addFlags(cmd)
 	rc.trust.addFlags(cmd)
+	addIncompleteFlag(cmd, &rc.opts.AllowIncomplete)
 	rc.conditions.addAllFlags(cmd)
 	return run.withClientOrArchive(cmd, rc.run)
 }
@@ -143,12 +145,7 @@ func (rc *rangeCmd) run(ctx context.Context, c *client.Client, args []string) (e
 	rc.opts.KeysOnly = rc.opts.KeysOnly || !rc.out.json
 	rc.opts.Paging = rc.paging.begin(rc.out, rc.opts.Limit)
 	defer rc.paging.report(rc.out, &err)
-	rc.opts.Proven = new(client.Proven)
-	if err := rc.out.printEntries(c.Range(ctx, rc.opts), nil); err != nil {
-		return err
-	}
-	rc.out.noteEarlierState(rc.opts.AsOfSeq, rc.opts.Proven)
-	return nil
+	return rc.out.printEntries(c.Range(ctx, rc.opts), nil)
 }
 
 // entriesCmd implements scribe entries.
@@ -184,6 +181,7 @@ every entry is proven, and so is that none is omitted.`,
 	addIndexRowsFlag(cmd, &ec.opts.IndexRows)
 	ec.conditions.addAllFlags(cmd)
 	ec.trust.addFlags(cmd)
+	addIncompleteFlag(cmd, &ec.opts.AllowIncomplete)
 	return run.withClientOrArchive(cmd, ec.run)
 }
 
@@ -195,7 +193,9 @@ func (ec *entriesCmd) run(ctx context.Context, c *client.Client, _ []string) (er
 		return err
 	}
 	ec.opts.KeysOnly = ec.opts.KeysOnly || !ec.out.json
-	ec.opts.BeyondEnd = ec.env.warnBeyondEnd
+	if len(c.Verifiers()) == 0 { // A verified list fails instead.
+		ec.opts.BeyondEnd = ec.env.warnBeyondEnd
+	}
 	return ec.out.printEntries(c.Entries(ctx, ec.opts), nil)
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -28,9 +29,10 @@ func (f *pagingFlags) begin(pr *printer, limit uint64) client.Paging {
 	return client.Paging{After: f.after}
 }
 
-// report prints the cursor of the last entry, unless the list has failed.
+// report prints the cursor of the last entry, unless the list has failed before its end.
 func (f *pagingFlags) report(pr *printer, err *error) {
-	if f.cursor != "" && *err == nil {
+	hasEnded := *err == nil || errors.Is(*err, client.ErrIncomplete)
+	if f.cursor != "" && hasEnded {
 		fmt.Fprintf(pr.stderr, "scribe: continue with --after %s\n", f.cursor)
 	}
 }

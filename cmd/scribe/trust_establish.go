@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"os"
 	"slices"
@@ -30,6 +31,8 @@ type ledgerTrust struct {
 	keyed    bool // the keys were given or remembered, rather than presented by the server just now
 	unsigned bool // the ledger cannot sign, and the run continues without keys
 
+	signingErr error // the error that has shown that
+
 	changes []string // the result of keyChanges
 
 	// The remaining fields are unset with --state.
@@ -37,7 +40,7 @@ type ledgerTrust struct {
 	archive   string       // the --bucket URL
 	origin    string       // the origin that the ledger claims; empty if it presents no key
 	file      string       // the ledger's state file among the known ledgers
-	former    knownAddress // another ledger that was at one of the addresses, if any
+	former    knownAddress // the ledger with another state file that was at one of the addresses, if any
 	unusable  error        // why the known ledgers cannot be read
 }
 
@@ -129,11 +132,12 @@ func (t *ledgerTrust) loadKnownLedger(ctx context.Context, c *client.Client, pre
 		return err
 	}
 	addresses, err := t.env.known.readAddresses()
-	if err != nil {
-		t.warn("cannot tell which ledger was at this address before: %v", err)
+	if err != nil && !t.exit.hasTrustedKey {
+		return fmt.Errorf("cannot tell which ledger was at this address before: %w", err)
 	}
 	var changes []string
-	if t.file == "" && t.origin != "" && (len(files) > 0 || slices.ContainsFunc(addresses, t.isAt)) {
+	mayHaveNewKey := t.file == "" && len(files) > 0
+	if t.origin != "" && (mayHaveNewKey || slices.ContainsFunc(addresses, t.hadOtherLedger)) {
 		if changes, err = c.FetchKeyChanges(ctx); err != nil && !isMissing(err) {
 			return err
 		}
@@ -141,8 +145,8 @@ func (t *ledgerTrust) loadKnownLedger(ctx context.Context, c *client.Client, pre
 			return err
 		}
 	}
-	if i := slices.IndexFunc(addresses, func(a knownAddress) bool { return t.isAt(a) && a.File != t.file }); i >= 0 {
-		t.former = addresses[i]
+	if err := t.checkAddresses(addresses, changes); err != nil {
+		return err
 	}
 	if t.file != "" {
 		return c.LoadState(t.env.known.path(t.file))
@@ -186,15 +190,60 @@ func isMissing(err error) bool {
 
 func (t *ledgerTrust) isAt(a knownAddress) bool { return slices.Contains(t.addresses, a.Address) }
 
-// continueFormer handles a ledger that claims to continue the one that was last seen at its
-// address, as after a failover, a restore or the loss of a key. It pins the former ledger's
-// checkpoint, which the new ledger must then extend.
-func (t *ledgerTrust) continueFormer(c *client.Client, keys, changes []string) error {
+// hadOtherLedger reports whether a is one of the command's addresses, and names another state file than
+// the ledger's. A file that the user has deleted is forgotten.
+func (t *ledgerTrust) hadOtherLedger(a knownAddress) bool {
+	if !t.isAt(a) || a.File == t.file {
+		return false
+	}
+	_, err := os.Stat(t.env.known.path(a.File))
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// checkAddresses returns an error if one of the command's addresses is remembered for another ledger,
+// and sets t.former if it is remembered for a predecessor. A user who gives the ledger's key has chosen
+// the ledger, whatever was at the address before.
+func (t *ledgerTrust) checkAddresses(addresses []knownAddress, changes []string) error {
+	for _, a := range addresses {
+		switch {
+		case !t.hadOtherLedger(a):
+		case t.claimsToContinue(a.Origin, changes):
+			t.former = a
+		case !t.exit.hasTrustedKey:
+			return t.replacedError(a)
+		}
+	}
+	return nil
+}
+
+// replacedError returns the error for an address that now serves another ledger than a.
+func (t *ledgerTrust) replacedError(a knownAddress) error {
+	change := "is now " + humanize.Key(t.origin)
+	switch t.origin {
+	case "":
+		change = "now presents no key"
+	case a.Origin:
+		change = "now has another key"
+	}
+	return fmt.Errorf("the ledger at %s is not the one seen before: it was %s, and %s; if it was replaced on purpose, "+
+		"run scribe trust forget %s, or pass the new ledger's key with --verifier-key",
+		humanize.Key(a.Address), humanize.Key(a.Origin), change, humanize.Key(a.Address))
+}
+
+// claimsToContinue reports whether the ledger claims to continue the one with the origin former, as after
+// a failover, a restore or the loss of a key.
+func (t *ledgerTrust) claimsToContinue(former string, changes []string) bool {
 	lostKey := slices.ContainsFunc(changes, func(text string) bool {
 		change, _, err := sign.ParseChange(text)
 		return err == nil && change.Reason == sign.Lost
 	})
-	if t.former.File == "" || !sign.Descends(t.former.Origin, t.origin) || (t.former.Origin == t.origin && !lostKey) {
+	return sign.Descends(former, t.origin) && (former != t.origin || lostKey)
+}
+
+// continueFormer pins the checkpoint of the ledger's predecessor, if it has one. The ledger must then
+// extend that checkpoint.
+func (t *ledgerTrust) continueFormer(c *client.Client, keys, changes []string) error {
+	if t.former.File == "" {
 		return nil
 	}
 	s, err := trust.Load(t.env.known.path(t.former.File))
@@ -231,16 +280,36 @@ func (t *ledgerTrust) sourceAddresses() (addresses []string, archive string, err
 }
 
 // continueUnsigned drops the keys if err indicates that the ledger cannot sign and no flag requires
-// a signature. It reports whether the caller should try again. The pin still applies.
+// a signature. It reports whether the caller should try again. The pin still applies. The caller prints
+// what it can check without a signature, and then calls checkSigned.
 func (t *ledgerTrust) continueUnsigned(c *client.Client, err error) bool {
 	unsigned, ok := errors.AsType[*client.UnsignedError](err)
 	required := t.exit.hasTrustedKey || (t.flags.state != "" && t.keyed)
 	if required || t.unsigned || (!client.IsCode(err, client.CodeNoSigner) && (!ok || len(unsigned.By) > 0)) {
 		return false
 	}
-	t.warn("the ledger does not sign at present, so the newest entries are checked only against the server's own root")
+
+	// An archive cannot be signed later. It stays readable, unless it was signed when it was last read.
+	isNeverSigned := t.exit.offline && !t.keyed
+	if !isNeverSigned {
+		t.signingErr = err
+	}
 	t.unsigned, t.keyed = true, false
+	c.AcceptUnsigned()
 	return c.SetVerifiers() == nil
+}
+
+// checkSigned returns an error if the run has continued without the signature that the ledger should have.
+func (t *ledgerTrust) checkSigned() error {
+	if t.signingErr == nil {
+		return nil
+	}
+	const problem = "not verified: the ledger does not sign at present, so the result was checked only against the server's own root"
+	if client.IsCode(t.signingErr, client.CodeNoSigner) {
+		return fmt.Errorf("%s: %w", problem, t.signingErr)
+	}
+	// An *UnsignedError would be reported as a forgery.
+	return errors.New(problem + "; see scribe doctor")
 }
 
 // remember saves the state of a verified ledger among the known ones. It returns the file that
@@ -258,9 +327,9 @@ func (t *ledgerTrust) remember(ctx context.Context, c *client.Client) (file stri
 				Err: fmt.Errorf("the checkpoint is of the known ledger %s, but the server did not present its key", origin)}
 		}
 	}
-	if t.former.File != "" {
-		t.warn("a different ledger, or one with a different key, is at %s: it was %s and is now %s; if you did not expect "+
-			"that, do not trust this result, and get the ledger's key from its operator for --verifier-key",
+	if t.former.File != "" && !t.exit.hasTrustedKey {
+		t.warn("the ledger at %s has a new key, as after a restore: it was %s and is now %s; if you did not expect "+
+			"that, get the ledger's key from its operator for --verifier-key",
 			humanize.Key(t.former.Address), humanize.Key(t.former.Origin), humanize.Key(origin))
 	}
 	if origin != t.origin || t.unsigned {

@@ -16,6 +16,10 @@ func addInclusionFlag(cmd *cobra.Command, inclusionOnly *bool) {
 	cmd.Flags().BoolVar(inclusionOnly, "inclusion-only", false, "when verifying, prove only that the result is in the ledger, not that it is current")
 }
 
+func addIncompleteFlag(cmd *cobra.Command, allowsIncomplete *bool) {
+	cmd.Flags().BoolVar(allowsIncomplete, "allow-incomplete", false, "accept a verified result that may omit documents")
+}
+
 // applyToWrite is like apply, and reports whether the write must be proven. If so, it pins the
 // published checkpoint, so that the receipt of an earlier write is not accepted.
 func (t *trustFlags) applyToWrite(ctx context.Context, env *environment, exit *exitPolicy, c *client.Client) (prove bool, _ error) {
@@ -44,14 +48,6 @@ func (pr *printer) noteSigned(p client.Proven) {
 	if p.Signed && !pr.hasNotedSigned && !pr.json && pr.isTerminal(pr.stderr) {
 		pr.hasNotedSigned = true
 		fmt.Fprintln(pr.stderr, "scribe: "+signedNote)
-	}
-}
-
-// noteEarlierState warns if a verified read as of lastSeq, which may be nil, has described an earlier state.
-func (pr *printer) noteEarlierState(lastSeq *uint64, p *client.Proven) {
-	if lastSeq != nil && p.Guarantee == client.Current && p.AsOf <= *lastSeq {
-		fmt.Fprintf(pr.stderr, "scribe: warning: the server has not reached entry %d, so the result is that of its first %d entries\n",
-			*lastSeq, p.AsOf)
 	}
 }
 

@@ -91,11 +91,32 @@ func TestDifferentLedgerAtKnownAddress(t *testing.T) {
 		l.key, l.salt = otherKey(t, origin), "fresh"
 		c.expect(exitCorrupt, "not by a trusted key", "verify", "a", "--key", first.Verifier())
 		c.expect(exitFailure, "not by a trusted key", "verify", "a", "--state", file("state"))
-		c.expect(exitOK, "warning: a different ledger", "verify", "a")
+		for _, command := range []string{"verify a", "verify a", "verify absent", "verify --prefix a", "evidence --prefix a/ -o -",
+			"statement a", "books --accounts a/ --records t/", "trust accept-loss"} {
+			c.expect(exitFailure, "scribe trust forget "+c.env[endpointEnv], strings.Fields(command)...)
+		}
+		c.expect(exitOK, "", "verify", "a", "--key", l.key.Verifier())
 		c.expect(exitOK, "", "verify", "a")
 		l.key = first // The first ledger is still known.
 		c.expect(exitFailure, "not the one seen before", "verify", "a")
+		l.salt = ""
+		c.expect(exitFailure, "scribe trust forget", "verify", "a")
+		c.expect(exitOK, "", "trust", "forget", c.env[endpointEnv])
+		c.expect(exitOK, "", "verify", "a")
+		l.key = nil
+		c.expect(exitFailure, "presents no key", "verify", "a")
 	}
+}
+
+func TestDeletedStateFileIsForgotten(t *testing.T) {
+	l, c, _ := newSignedCLI(t)
+	c.mustRun("verify", "a")
+	states, _ := filepath.Glob(filepath.Join(filepath.Dir(c.login), "ledgers", "*"+ledgerSuffix))
+	if err := os.Remove(states[0]); err != nil {
+		t.Fatal(err)
+	}
+	l.key, l.salt = otherKey(t, "other.test"), "fresh"
+	c.expect(exitOK, "", "verify", "a")
 }
 
 func TestGeneratedOriginKeepsItsHistoryUnderAnyKey(t *testing.T) {
@@ -204,7 +225,8 @@ func TestVerifyWhileNoMemberCanSign(t *testing.T) {
 	}))
 	defer server.Close()
 	c.env[endpointEnv], l.key, l.size = server.URL, nil, 6
-	if out := c.expect(exitOK, "does not sign", "verify", "a"); !strings.Contains(out, "server's own root") || strings.Contains(out, "remembered") {
+	if out := c.expect(exitFailure, "server's own root", "verify", "a"); !strings.HasPrefix(out, "ok ") ||
+		strings.Contains(out, "verified") || strings.Contains(out, "remembered") {
 		t.Error(out)
 	}
 	c.expect(exitCorrupt, "unsigned", "verify", "a", "--key", key)

@@ -28,6 +28,7 @@ type verifyFlags struct {
 	salt                  []byte
 	latest                bool
 	requiresErasure       bool
+	allowsIncomplete      bool
 	span                  client.CompleteOptions
 	opts                  client.VerifyOptions
 }
@@ -53,8 +54,7 @@ version of KEY. It makes each check on this machine, and prints it. With --seq o
 it does not prove that the version is the newest. For an access key with prefixes, a member only
 signs that claim. Without --verifier-key, a ledger's key is trusted on first use.`,
 		Example: `  scribe checkpoint --verifier-key > ledger.pub
-  scribe verify greeting --verifier-key ledger.pub --state ledger.trust
-  scribe verify --prefix orders/ --verifier-key ledger.pub`,
+  scribe verify greeting --verifier-key ledger.pub --state ledger.trust`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if isRangeProof(cmd) {
 				return cobra.ExactArgs(0)(cmd, args)
@@ -81,6 +81,7 @@ signs that claim. Without --verifier-key, a ledger's key is trusted on first use
 	f.BytesBase64Var(&vc.flags.salt, "salt", nil, "with --subject, the value's `SALT` in base64")
 	cmd.MarkFlagsRequiredTogether("subject", "salt")
 	f.StringVar(&vc.flags.fingerprint, "fingerprint", "", "with --proof, trust an evidence file's key if it has this `FINGERPRINT`")
+	addIncompleteFlag(cmd, &vc.flags.allowsIncomplete)
 	addInclusionFlag(cmd, &vc.flags.opts.InclusionOnly)
 	cmd.MarkFlagsMutuallyExclusive("value", "no-value")
 	cmd.MarkFlagsMutuallyExclusive("save-value", "no-value")
@@ -153,6 +154,9 @@ func (vc *verifyCmd) verifyKey(ctx context.Context, c *client.Client, key string
 		if file != "" {
 			e.Steps = append(e.Steps, client.Step{Name: "state", Detail: "the checkpoint is remembered in " + file})
 		}
+	}
+	if err == nil {
+		err = vc.trust.checkSigned()
 	}
 	if err == nil {
 		err = vc.saveEvidence(ctx, c, e)

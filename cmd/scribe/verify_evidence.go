@@ -109,7 +109,8 @@ func (vc *verifyCmd) verifyEvidence(data []byte, keys []string, policy *witness.
 	}
 	r := evidenceReport{name: vc.flags.file, trusted: true, policy: policy != nil}
 	if err := vc.checkSignedFile(data, keys, func(keys []string) (_, _ string, err error) {
-		if r.file, err = client.CheckEvidence(data, keys...); err != nil {
+		r.file, err = client.CheckEvidence(data, keys...)
+		if err != nil && !errors.Is(err, client.ErrIncomplete) { // That error follows the verdict.
 			return "", "", err
 		}
 		return r.file.VerifierKey, r.file.Checkpoint.Note, cmp.Or(vc.checkExpectations(r.file, policy, args), r.checkAuditor(auditor))
@@ -126,7 +127,7 @@ func (vc *verifyCmd) verifyEvidence(data []byte, keys []string, policy *witness.
 	if auditor != "" && !r.audited.Entries {
 		return fmt.Errorf("%s is %w; ask its issuer for a file that is made with --auditor", vc.flags.file, client.ErrNotAudited)
 	}
-	return checkTotals(r.file)
+	return cmp.Or(checkTotals(r.file), checkCoverage(r.file, vc.flags.allowsIncomplete))
 }
 
 // checkTotals returns an error if the file has readable values, and a total to which none contributes.

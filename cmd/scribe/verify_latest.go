@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -53,13 +54,20 @@ type extentJSON struct {
 }
 
 func (vc *verifyCmd) extentOf(asOf uint64, under tlog.Checkpoint, isSigned bool) extentJSON {
-	return extentJSON{true, asOf, under.Size, under.Root.String(), vc.trust.pinned, vc.trust.keyed, calljson.CompletenessOf(isSigned)}
+	return extentJSON{vc.trust.checkSigned() == nil, asOf, under.Size, under.Root.String(), vc.trust.pinned, vc.trust.keyed, calljson.CompletenessOf(isSigned)}
 }
 
-// printConclusion prints the last line: the finding and its extent, or doc as JSON.
+// printConclusion prints the last line: the finding and its extent, or doc as JSON. It then fails if
+// the finding rests only on the server's own root.
 func (vc *verifyCmd) printConclusion(finding string, x extentJSON, doc any) error {
+	unsigned := vc.trust.checkSigned()
 	if vc.out.json {
-		return json.NewEncoder(vc.out.stdout).Encode(doc)
+		return cmp.Or(json.NewEncoder(vc.out.stdout).Encode(doc), unsigned)
+	}
+
+	verdict := vc.describeVerdict(x.Pinned || x.Signed)
+	if unsigned != nil {
+		verdict = "not verified, but according to the server"
 	}
 	where := fmt.Sprintf("in the ledger of %d entries", x.TreeSize)
 	if x.AsOf < x.TreeSize {
@@ -68,8 +76,8 @@ func (vc *verifyCmd) printConclusion(finding string, x extentJSON, doc any) erro
 	if x.Completeness == calljson.CompletenessOf(true) {
 		where += " (" + signedNote + ")"
 	}
-	_, err := fmt.Fprintf(vc.out.stdout, "%s: %s %s, root %s\n", vc.describeVerdict(x.Pinned || x.Signed), finding, where, x.Root)
-	return err
+	_, err := fmt.Fprintf(vc.out.stdout, "%s: %s %s, root %s\n", verdict, finding, where, x.Root)
+	return cmp.Or(err, unsigned)
 }
 
 // versionJSON is a key and its newest version, if any.
@@ -104,8 +112,10 @@ func (vc *verifyCmd) verifyLatest(ctx context.Context, c *client.Client, key str
 	if _, err := vc.trust.remember(ctx, c); err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(key), err)
 	}
-	if err := vc.saveEvidence(ctx, c, e); err != nil {
-		return fmt.Errorf("%s: %w", humanize.Key(key), err)
+	if vc.trust.checkSigned() == nil { // Otherwise the conclusion fails.
+		if err := vc.saveEvidence(ctx, c, e); err != nil {
+			return fmt.Errorf("%s: %w", humanize.Key(key), err)
+		}
 	}
 	version, finding := versionJSON{JSONKey: humanize.KeyJSON(key)}, humanize.Key(key)+" has no version"
 	if r := l.Newest; r != nil {
@@ -137,8 +147,9 @@ func (vc *verifyCmd) listRange(ctx context.Context, c *client.Client) error {
 		Deleted int `json:"deleted"`
 		extentJSON
 	}
+	hasParts := false
 	for p, err := range c.VerifyRange(ctx, vc.flags.span) {
-		if !sum.Verified && vc.trust.continueUnsigned(c, err) {
+		if !hasParts && vc.trust.continueUnsigned(c, err) {
 			return vc.listRange(ctx, c)
 		}
 		if err != nil {
@@ -151,8 +162,9 @@ func (vc *verifyCmd) listRange(ctx context.Context, c *client.Client) error {
 		}
 		sum.Live, sum.Deleted = sum.Live+live, sum.Deleted+len(p.Newest)-live
 		sum.extentJSON = vc.extentOf(p.AsOf, p.Checkpoint, p.Signed)
+		hasParts = true
 	}
-	if !sum.Verified {
+	if !hasParts {
 		return errEmptyRange
 	}
 	if _, err := vc.trust.remember(ctx, c); err != nil {

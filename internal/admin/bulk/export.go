@@ -49,8 +49,12 @@ func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each fun
 	var own, erased, expired, lost, missing int
 	isVerified := len(c.Verifiers()) > 0
 	o.Range.ReadAhead = true
+	var incomplete error
 	for e, err := range c.Range(ctx, o.Range) {
 		switch {
+		case errors.Is(err, client.ErrIncomplete):
+			incomplete = err // It follows the last entry.
+			continue
 		case err != nil:
 			return err
 		case isVerified && e.Proven.Guarantee != client.Current:
@@ -95,9 +99,9 @@ func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each fun
 		o.notef("keys under the ledger's reserved prefix %s were skipped (%d); specify that prefix to export them", access.DefaultPrefix, own)
 	}
 	if missing > 0 {
-		return &MissingKeysError{missing}
+		return errors.Join(&MissingKeysError{missing}, incomplete)
 	}
-	return nil
+	return incomplete
 }
 
 // listHistory calls each for every row of the history, as a JSON value.
@@ -134,7 +138,10 @@ func Export(ctx context.Context, c *client.Client, out io.Writer, o ExportOption
 	return n, cmp.Or(err, incomplete)
 }
 
-func isIncomplete(err error) bool { return errors.As(err, new(*MissingKeysError)) }
+// isIncomplete reports whether err ends an export that has all the records that could be selected.
+func isIncomplete(err error) bool {
+	return errors.As(err, new(*MissingKeysError)) || errors.Is(err, client.ErrIncomplete)
+}
 
 func (o *ExportOptions) writeRecords(ctx context.Context, c *client.Client, out io.Writer) (int64, error) {
 	all := sorter{compare: byOrder}

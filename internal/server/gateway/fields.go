@@ -1,11 +1,7 @@
 package gateway
 
 import (
-	"context"
-	"fmt"
 	"unicode/utf8"
-
-	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/calljson"
 	"github.com/scribe-ledger/scribe/internal/base/position"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -57,26 +53,6 @@ func lastSeqOf(asOf *int64) (*uint64, error) {
 		return nil, badRequest("as_of must be at least 1; omit it to read the newest state")
 	}
 	return new(uint64(*asOf - 1)), nil
-}
-
-// pinState moves the pin up to the state asOf, which may be nil, if the ledger has reached that state. Some
-// proofs end at the pin or at the last published checkpoint, and either may be older.
-func (s *server) pinState(ctx context.Context, asOf *int64) error {
-	if asOf == nil || s.client.Pin().Size >= uint64(*asOf) {
-		return nil
-	}
-	_, err := s.client.CurrentCheckpoint(ctx)
-	return err
-}
-
-// checkReached returns an error if a read has described an earlier state than its as_of, which may be nil. A
-// transaction would otherwise take a lagging server's state for that of its other reads.
-func checkReached(asOf *int64, proven client.Proven) error {
-	if asOf == nil || proven.Guarantee != client.Current || proven.AsOf >= uint64(*asOf) {
-		return nil
-	}
-	return fmt.Errorf("%w: as_of is %d, but the server has proven only %d entries; it lags, or the ledger has not "+
-		"reached that state", client.ErrInconclusive, *asOf, proven.AsOf)
 }
 
 // content is the value of a version in a response, or the reason why it has none.

@@ -59,14 +59,8 @@ func (s *server) readKeys(ctx context.Context, c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.pinState(ctx, request.AsOf); err != nil {
-		return nil, err
-	}
 	read, err := s.getWithinLimits(ctx, c, keys, lastSeq)
 	if err != nil {
-		return nil, err
-	}
-	if err := checkReached(request.AsOf, read.Proven); err != nil {
 		return nil, err
 	}
 	proven, err := c.stateGuarantee(read.Proven)

@@ -36,15 +36,12 @@ func (s *server) readRange(ctx context.Context, c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.pinState(ctx, r.AsOf); err != nil {
-		return nil, err
-	}
 	o := client.RangeOptions{Prefix: prefix, Start: start, End: end, AsOfSeq: lastSeq, Reverse: r.Reverse,
 		KeysOnly: r.KeysOnly, Limit: b.readLimit(), Paging: b.paging(), Proven: &b.proven}
 	if err := b.collect(s.client.Range(ctx, o)); err != nil {
 		return nil, err
 	}
-	if err := b.checkReached(r.AsOf); err != nil {
+	if err := b.checkCursorState(r.AsOf); err != nil {
 		return nil, err
 	}
 	return b.finish()
@@ -116,6 +113,8 @@ type queryRequest struct {
 	History bool      `json:"history"`
 	AsOf    *int64    `json:"as_of"`
 	Reverse bool      `json:"reverse"`
+
+	AllowIncomplete bool `json:"allow_incomplete"`
 	pageFields
 }
 
@@ -135,9 +134,6 @@ func (s *server) readQuery(ctx context.Context, c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.pinState(ctx, r.AsOf); err != nil {
-		return nil, err
-	}
 	o := client.QueryOptions{From: r.From, To: r.To, History: r.History, AsOfSeq: lastSeq, Reverse: r.Reverse,
 		KeysOnly: r.KeysOnly, Limit: b.readLimit(), Paging: b.paging(), Proven: &b.proven}
 	for _, value := range r.Eq {
@@ -149,11 +145,18 @@ func (s *server) readQuery(ctx context.Context, c *call) (any, error) {
 	if err := b.collect(s.client.Query(ctx, r.Index, o)); err != nil {
 		return nil, err
 	}
-	if err := b.checkReached(r.AsOf); err != nil {
+	if err := b.checkCursorState(r.AsOf); err != nil {
 		return nil, err
 	}
-	// A proof that leaves out the index's supplement cannot even count what the result omits.
+
+	// Every page fails, because a caller may stop at any of them.
 	v := b.page.Coverage
+	mayOmitReadable := v != nil && !v.Complete && !v.OnlyErased
+	if mayOmitReadable && !r.AllowIncomplete {
+		return nil, incomplete(r.Index, v)
+	}
+
+	// A proof that leaves out the index's supplement cannot even count what the result omits.
 	mayLackSupplement := v != nil && !v.Exact && v.Uncovered == 0
 	if mayLackSupplement && b.proven.Guarantee == client.Current {
 		b.proven = client.Proven{Guarantee: client.Included, Checkpoint: b.proven.Checkpoint}

@@ -318,6 +318,7 @@ components:
         from: {type: string, description: "The lower bound of the next field."}
         to: {type: string, description: "Its exclusive upper bound."}
         history: {type: boolean, description: "Include replaced and deleted versions."}
+        allow_incomplete: {type: boolean, description: "Accept a result although the index could not evaluate some documents. Otherwise the call fails with 409 incomplete."}
         as_of: {type: integer, format: int64, description: "Read the state with this many entries, at least 1. If the server has fewer, the call is inconclusive. The default is the newest state."}
         after: {type: string, description: "The cursor of the preceding page."}
         reverse: {type: boolean}
@@ -421,4 +422,5 @@ components:
         op_index: {type: integer, format: int32, description: "The operation that was rejected."}
         seq: {type: integer, format: int64, description: "The version that caused a proven rejection."}
         balance: {type: string, description: "Before an add whose rejection is proven."}
+        coverage: {$ref: '#/components/schemas/Coverage'}
         proven: {$ref: '#/components/schemas/Proven'}

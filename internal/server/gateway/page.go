@@ -120,14 +120,13 @@ func (b *pageBuilder) add(e *client.Entry) {
 	b.proven.Signed = b.proven.Signed || wasSigned
 }
 
-// checkReached is checkReached for a list.
-func (b *pageBuilder) checkReached(asOf *int64) error {
-	err := checkReached(asOf, b.proven)
-	if err != nil && b.fields.After != "" {
-		// The client has read the cursor's state, so repeating the call would not help.
-		return badRequest("the cursor is from an earlier state than as_of; repeat the call that returned it")
+// checkCursorState returns an error if the list has continued in an earlier state than asOf, which may be
+// nil. A transaction would otherwise take that state for the one of its other reads.
+func (b *pageBuilder) checkCursorState(asOf *int64) error {
+	if asOf == nil || b.proven.Guarantee != client.Current || b.proven.AsOf >= uint64(*asOf) {
+		return nil
 	}
-	return err
+	return badRequest("the cursor is from an earlier state than as_of; repeat the call that returned it")
 }
 
 // finish returns the page with its guarantee.

@@ -16,6 +16,7 @@ import (
 const (
 	codeVerificationFailed client.Code = "verification_failed"
 	codeInconclusive       client.Code = "inconclusive"
+	codeIncomplete         client.Code = "incomplete"
 	codeUnavailable        client.Code = "unavailable"
 	codeRestartRequired    client.Code = "restart_required"
 	codeRequestTooLarge    client.Code = "request_too_large"
@@ -35,6 +36,7 @@ type problem struct {
 	OpIndex        *int             `json:"op_index,omitempty"`
 	Seq            *uint64          `json:"seq,omitempty"`
 	Balance        string           `json:"balance,omitempty"`
+	Coverage       *coverage        `json:"coverage,omitempty"`
 	Proven         *calljson.Proven `json:"proven,omitempty"`
 
 	retryAfter time.Duration
@@ -52,6 +54,15 @@ func badRequest(format string, args ...any) *problem {
 
 func overloaded(detail string) *problem {
 	return newProblem(http.StatusServiceUnavailable, client.CodeOverloaded, detail)
+}
+
+// incomplete returns the problem of a query that may omit readable documents.
+func incomplete(index string, v *coverage) *problem {
+	p := newProblem(http.StatusConflict, codeIncomplete, "the result may be incomplete: the index "+index+
+		" could not evaluate some documents; list them with scribe index query --uncovered and correct them, "+
+		"or accept the result with allow_incomplete")
+	p.Coverage = v
+	return p
 }
 
 // classify converts the error of a call. The order matters, because the client's errors wrap each other.

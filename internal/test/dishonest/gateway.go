@@ -111,6 +111,7 @@ func (g *Gateway) toRequest(c *Call) fields {
 		maps.Copy(request, fields{"prefix": c.Prefix, "as_of": asOf, "reverse": c.Reverse})
 	case Query:
 		maps.Copy(request, fields{"index": c.Index, "eq": []string{c.Eq}, "history": c.History, "as_of": asOf, "reverse": c.Reverse})
+		request["allow_incomplete"] = true // The oracle checks the coverage.
 	case Entries, Watch, WatchBatches:
 		maps.Copy(request, fields{"prefix": c.Prefix, "after": g.startOfFeed(c), "erasures": c.Op != Entries, "whole_batches": c.Op == WatchBatches})
 	case Batch:

@@ -87,14 +87,14 @@ func (w *ProxiedLedger) RandomPrefix() string {
 	return Pick(w.Rand, "", "", "a", "a/", "0", "\xff", "r")
 }
 
-// RandomSeq returns a seq that is usually recent, and sometimes beyond the ledger.
+// RandomSeq returns a seq that the ledger has reached, and usually a recent one.
 func (w *ProxiedLedger) RandomSeq() uint64 {
-	return uint64(max(0, len(w.Entries)+2-w.Rand.IntN(Pick(w.Rand, 8, 40, len(w.Entries)+3))))
+	return uint64(max(0, len(w.Entries)-1-w.Rand.IntN(Pick(w.Rand, 8, 40, len(w.Entries)+1))))
 }
 
-// RandomTime returns a time at or next to that of an entry.
+// RandomTime returns a time that is usually at or next to that of an entry.
 func (w *ProxiedLedger) RandomTime() time.Time {
-	if seq := w.RandomSeq(); seq < uint64(len(w.Entries)) {
+	if seq := w.RandomSeq(); seq < uint64(len(w.Entries)) && w.Rand.IntN(6) > 0 {
 		return w.Entries[seq].Time.Add(Pick(w.Rand, 0, -time.Nanosecond, time.Nanosecond))
 	}
 	return time.Now().Add(Pick(w.Rand, -time.Hour, time.Hour))

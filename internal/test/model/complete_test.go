@@ -70,6 +70,7 @@ func (w *world) checkFilter() {
 	if w.oneIn(2) {
 		o.Filter = &client.Filter{Where: []string{fmt.Sprint(field, ":", value)}}
 	}
+	o.AllowIncomplete = true // The filter cannot evaluate every irregular document.
 	read := fmt.Sprintf("filter %+v", o.Filter)
 	got := w.collect(w.plain.Range(w.ctx, o))
 	w.wantResults(read, got, w.collect(w.verifying.Range(w.ctx, o)))

@@ -92,11 +92,14 @@ func (w *world) checkOffline(check func(key string) error) {
 // makeEvidence returns an evidence file and its records, as its recipient sees them.
 func (w *world) makeEvidence(o client.EvidenceOptions) (file *client.EvidenceFile, results []result) {
 	w.t.Helper()
+	if o.Query != nil {
+		o.Query.AllowIncomplete = true // The caller checks the coverage.
+	}
 	made, err := w.verifying.MakeEvidence(w.ctx, o)
 	w.must(err)
 	w.checkOffline(func(key string) error {
 		checked, err := client.CheckEvidence(made.JSON(), key)
-		if err != nil {
+		if err != nil && !errors.Is(err, client.ErrIncomplete) {
 			return err
 		}
 		file = checked

@@ -28,6 +28,7 @@ ERROR_KINDS: list[tuple[type[Exception], str]] = [
     (scribe.VerificationError, "verification"),
     (scribe.ProtocolError, "server"),
     (scribe.InconclusiveError, "inconclusive"),
+    (scribe.IncompleteError, "incomplete"),
     (scribe.UnprovableError, "unprovable"),
     (scribe.StateFileError, "invalid"),
     (ValueError, "invalid"),
@@ -261,7 +262,7 @@ class Driver:
         return [encode_entry(entry) for entry in evidence.records]
 
     async def check_evidence(self, fields: Fields) -> list[Fields | None]:
-        evidence = scribe.check_evidence(Path(fields["path"]), fields["verify"])
+        evidence = scribe.check_evidence(Path(fields.pop("path")), **fields)
         return [encode_entry(entry) for entry in evidence.records]
 
     async def put_file(self, fields: Fields) -> Fields:

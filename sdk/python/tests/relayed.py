@@ -173,7 +173,9 @@ class RelayedCall:
     async def _evidence(self) -> None:
         arguments = self._select("prefix", "index", "eq", "history")
         as_of_time = self._call.get("as_of_time")
-        file = await result_of(self._client.evidence(as_of_time=as_of_time, **arguments))
+        file = await result_of(
+            self._client.evidence(as_of_time=as_of_time, allow_incomplete=True, **arguments)
+        )
         self._result["checkpoint"] = file.checkpoint.size
         if isinstance(file.claim, scribe.IndexClaim):
             self._result["as_of"] = file.claim.size

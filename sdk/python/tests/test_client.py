@@ -26,7 +26,6 @@ def time_of(receipt: Receipt) -> datetime:
 
 def test_empty_ledger(ledger: Client) -> None:
     assert ledger.get("a") is None
-    assert ledger.get("a", seq=0) is None
     assert ledger.get_many(["a"]) == [None]
     assert not [*ledger.history("a"), *ledger.range(), *ledger.range(reverse=True)]
     assert not list(ledger.entries())
@@ -73,7 +72,7 @@ def test_time_travel(client: Client, prefix: str) -> None:
     elsewhere = time_of(first).astimezone(timezone(timedelta(hours=-7)))
     earlier = elsewhere - datetime.resolution
     expected: list[tuple[int | datetime, bytes | None]] = [(earlier, None), (elsewhere, b"null")]
-    expected += [(second.seq, b""), (tombstone.seq, None), (tombstone.seq + 10**9, None)]
+    expected += [(second.seq, b""), (tombstone.seq, None)]
     for as_of, want in expected:
         assert values([client.get(key, as_of=as_of)]) == [want]
         assert values(client.get_many([key], as_of=as_of)) == [want]

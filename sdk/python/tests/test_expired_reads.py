@@ -21,6 +21,7 @@ from scribe_ledger import (
     Client,
     Entry,
     Erasure,
+    IncompleteError,
     IndexClaim,
     IndexCoverage,
     Put,
@@ -198,7 +199,8 @@ def test_only_erased_needs_a_signature(
     proxy.has_state_proofs = True
     proxy.handle = claim_only_erased
     with Client(proxy.url, verify=node.verifier_key, access_key=secret) as client:
-        list(client.query(name))
+        with pytest.raises(IncompleteError):
+            list(client.query(name))
         assert "may omit" in caplog.text
 
         admin.erase("ann", tenant=name)

@@ -54,7 +54,7 @@ def test_selects_what_the_server_selects(
 ) -> None:
     def select(client: Client) -> tuple[list[bytes | None], list[str]]:
         caplog.clear()
-        values = [e.value for e in client.range("filter/", filter=text)]
+        values = [e.value for e in client.range("filter/", filter=text, allow_incomplete=True)]
         return values, caplog.messages
 
     server, local = map(select, clients)
@@ -70,7 +70,9 @@ def test_rejects_what_the_server_rejects(clients: tuple[Client, Client], text: s
 
 def test_limit_counts_matches(clients: tuple[Client, Client]) -> None:
     for client in clients:
-        entries = client.entries("filter/", filter="a == true", keys_only=True, limit=2)
+        entries = client.entries(
+            "filter/", filter="a == true", keys_only=True, limit=2, allow_incomplete=True
+        )
         assert [(e.key, e.value) for e in entries] == [("filter/05", None), ("filter/36", None)]
 
 
@@ -91,10 +93,10 @@ def test_unreadable_times_are_counted(
         return counts
 
     for entries in (
-        client.range(prefix, filter=april, page_size=1),
-        client.range(prefix, filter=april, limit=2),
-        client.entries(prefix, filter=april, page_size=1),
-        client.history(prefix[:-1], filter=april, page_size=1),
+        client.range(prefix, filter=april, page_size=1, allow_incomplete=True),
+        client.range(prefix, filter=april, limit=2, allow_incomplete=True),
+        client.entries(prefix, filter=april, page_size=1, allow_incomplete=True),
+        client.history(prefix[:-1], filter=april, page_size=1, allow_incomplete=True),
     ):
         assert len(list(entries)) == 2
         assert take_counts() == [3]

@@ -28,7 +28,7 @@ def test_answers_account_for_every_document(
             reported: list[IndexCoverage] = []
             entries = client.query("i", eq=42, page_size=1, on_coverage=reported.append, **terms)
             keys = " ".join(entry.key + "!" * entry.erased for entry in entries)
-            claim = client.evidence(index="i", eq=42, **terms).claim
+            claim = client.evidence(index="i", eq=42, allow_incomplete=True, **terms).claim
             assert isinstance(claim, scribe.IndexClaim)
             assert reported == [claim.coverage]
             return keys, claim.coverage
@@ -41,7 +41,7 @@ def test_answers_account_for_every_document(
         assert answer() == ("b c a", IndexCoverage(1, True))
         assert answer(to=9) == ("a", IndexCoverage(2, True))
         assert "may omit" not in caplog.text
-        list(client.query("i", eq=42))
+        list(client.query("i", eq=42, allow_incomplete=True))
         assert "may omit" in caplog.text
 
         assert client.rebuild_index("i", clear=["customer"]).clear == ("customer",)

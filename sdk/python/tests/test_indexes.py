@@ -89,13 +89,18 @@ QUERIES: list[tuple[str, dict[str, Any], str]] = [
 
 def test_queries(client: Client) -> None:
     for index, options, want in QUERIES:
-        assert keys_of(client.query(index, **options)) == want, options
+        assert keys_of(client.query(index, allow_incomplete=True, **options)) == want, options
 
 
 def test_asyncio_reads_the_past_from_before_the_index(node: Node, early: Receipt) -> None:
     async def query() -> list[Entry]:
         async with AsyncClient(node.url, verify=node.verifier_key) as client:
-            return [entry async for entry in client.query("by-customer", eq=42, as_of=early.time)]
+            return [
+                entry
+                async for entry in client.query(
+                    "by-customer", eq=42, as_of=early.time, allow_incomplete=True
+                )
+            ]
 
     entries = asyncio.run(query())
     assert keys_of(entries) == "moved gone a"
@@ -135,7 +140,7 @@ def test_other_lists_have_no_index_entries(client: Client) -> None:
 
 
 def test_evidence(client: Client, node: Node, early: Receipt) -> None:
-    evidence = client.evidence(index="by-customer", eq=42, to="2026-04-01")
+    evidence = client.evidence(index="by-customer", eq=42, to="2026-04-01", allow_incomplete=True)
     claim = evidence.claim
     assert isinstance(claim, scribe.IndexClaim)
     assert (claim.index_prefix, claim.eq, claim.from_, claim.to) == (
@@ -146,11 +151,17 @@ def test_evidence(client: Client, node: Node, early: Receipt) -> None:
     )
     assert keys_of(evidence.records) == "b a"
     assert (evidence.neighbor_keys, evidence.other_rows, claim.limited_to) == ([], 0, ())
-    released = client.evidence(index="by-customer", eq=42, to="2026-04-01", neighbors=True)
+    released = client.evidence(
+        index="by-customer", eq=42, to="2026-04-01", neighbors=True, allow_incomplete=True
+    )
     assert "t/moved" in released.neighbor_keys
-    checked = scribe.check_evidence(scribe.evidence_html(evidence), node.verifier_key)
+    checked = scribe.check_evidence(
+        scribe.evidence_html(evidence), node.verifier_key, allow_incomplete=True
+    )
     assert (checked.claim, checked.records) == (claim, evidence.records)
-    past = client.evidence(index="by-customer", eq=42, as_of=early.time, values=False)
+    past = client.evidence(
+        index="by-customer", eq=42, as_of=early.time, values=False, allow_incomplete=True
+    )
     assert (keys_of(past.records), past.records[0].value) == ("moved gone a", None)
 
 
@@ -166,7 +177,9 @@ def test_evidence_of_the_past_needs_no_later_segment(
     proxy.handle = act_as_archive
     for verify in node.verifier_key, None:
         with Client(proxy.url, verify=verify) as client:
-            past = client.evidence(index="by-customer", eq=42, as_of=early.seq)
+            past = client.evidence(
+                index="by-customer", eq=42, as_of=early.seq, allow_incomplete=True
+            )
             assert keys_of(past.records) == "moved gone a"
 
 
@@ -252,7 +265,7 @@ def test_rows_fail_no_transaction_and_confuse_no_writer(node: Node) -> None:
 
     with Client(node.url, verify=node.verifier_key) as client:
         client.transact(write, attempts=1)
-        assert keys_of(client.query("by-customer", eq=7)) == "e f g"
+        assert keys_of(client.query("by-customer", eq=7, allow_incomplete=True)) == "e f g"
 
 
 @pytest.mark.parametrize("verifies", [False, True])

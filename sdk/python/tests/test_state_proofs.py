@@ -92,6 +92,13 @@ def take_routes(proxy: Proxy) -> list[str]:
     return routes
 
 
+def pin_the_past(name: str, client: Client, proxy: Proxy) -> None:
+    """Spare a read as of a seq the request that shows that the ledger has reached the seq."""
+    if "past" in name:
+        list(client.entries(limit=1))
+        proxy.calls.clear()
+
+
 def forward_with(call: Call, body: bytes) -> Reply:
     headers = call.headers | {"Content-Length": str(len(body))}
     return replace(call, headers=headers, body=body).forward()
@@ -111,6 +118,7 @@ def read_with_json(node: Node, read: Read) -> list[Entry | None]:
 @pytest.mark.parametrize("name", READS)
 def test_requests_of_a_read(name: str, client: Client, proxy: Proxy, node: Node) -> None:
     read, count = READS[name]
+    pin_the_past(name, client, proxy)
     found = describe(read(client))
     assert take_routes(proxy) == [STATE] * count
     if name == "many in two parts":  # JSON proofs would need a request for each key.
@@ -134,6 +142,7 @@ def test_values_that_a_proof_omits(name: str, client: Client, proxy: Proxy, node
 def test_signed_answers_agree(name: str, client: Client, proxy: Proxy, node: Node) -> None:
     read, count = READS[name]
     with Client(proxy.url, verify=node.verifier_key, signed_answers=True) as signed:
+        pin_the_past(name, signed, proxy)
         found = describe(read(signed))
         assert describe(read(signed)) == found  # with the segment records that it now holds
     assert take_routes(proxy) == ["POST /v1/proof/answer"] * count * 2
@@ -291,6 +300,7 @@ def test_altered_proof(name: str, lie: str, client: Client, proxy: Proxy) -> Non
         }[lie]
         return reply
 
+    pin_the_past(name, client, proxy)
     proxy.handle = alter
     with pytest.raises(VerificationError):
         list(client.query("by-n", eq=0) if name == "query" else READS[name][0](client))
@@ -312,6 +322,7 @@ def test_altered_proof(name: str, lie: str, client: Client, proxy: Proxy) -> Non
 def test_proof_of_another_question(
     name: str, question: Question, client: Client, proxy: Proxy
 ) -> None:
+    pin_the_past(name, client, proxy)
     proxy.handle = lambda call: forward_with(call, question.encode(0, b""))
     with pytest.raises(VerificationError):
         list(READS[name][0](client))

@@ -103,12 +103,15 @@ def test_reads(tenant: Client, own: str) -> None:
     for as_of in past.seq, past.time:
         assert names([tenant.get(own + "3", as_of=as_of)]) == "3"
         assert names(tenant.range(as_of=as_of)) == "1234"
-        assert names(tenant.query("tags", as_of=as_of, page_size=1)) == "132"
+        assert names(tenant.query("tags", as_of=as_of, page_size=1, allow_incomplete=True)) == "132"
     assert names(tenant.range(as_of=past.time + timedelta(days=1))) == "124"
     assert tenant.get(own + "1", as_of=past.time - timedelta(days=1)) is None
-    assert names(tenant.query("tags", history=True, reverse=True, page_size=2)) == "123"
+    assert (
+        names(tenant.query("tags", history=True, reverse=True, page_size=2, allow_incomplete=True))
+        == "123"
+    )
     assert len(tenant.evidence(own, history=True).records) == 5
-    claim = tenant.evidence(index="tags", eq="a").claim
+    claim = tenant.evidence(index="tags", eq="a", allow_incomplete=True).claim
     assert isinstance(claim, scribe.IndexClaim)
     assert (claim.limited_to, claim.coverage) == ((own,), scribe.IndexCoverage(1, True))
 
@@ -121,7 +124,7 @@ def test_reads_take_one_request_and_append_nothing(tenant: Client, own: str, pro
         assert names(tenant.get_many([own + "1", own + "9"], as_of=as_of)) == "1-"
         assert names(tenant.range(as_of=as_of)) == "1234"
         assert names(tenant.history(own + "1", as_of=as_of)) == "1"
-        assert names(tenant.query("tags", eq="a", as_of=as_of)) == "1"
+        assert names(tenant.query("tags", eq="a", as_of=as_of, allow_incomplete=True)) == "1"
         assert take_routes(proxy) == [ANSWER] * 5
     assert names(tenant.entries(page_size=3)) == "1234"
     assert names([tenant.get(own + "1", stale=True)]) == "1"
@@ -148,7 +151,7 @@ def test_requests_of_writes(node: Node, proxy: Proxy, own: str, is_tenant: bool)
     proxy.has_state_proofs, secret = True, add_key(node, own) if is_tenant else ADMIN
     with Client(proxy.url, verify=node.verifier_key, access_key=secret) as client:
         client.put(own + "s", "1", subject="eve", prove=True)
-        assert list(client.query("tags", eq="a"))
+        assert list(client.query("tags", eq="a", allow_incomplete=True))
         assert len(take_routes(proxy)) <= 4
         client.put(own + "s", "3", if_seq=client.put(own + "s", "2").seq, prove=True)
         client.add(own + "a", 5, prove=True)
@@ -408,7 +411,10 @@ def test_old_stale_answer_is_repeated(tenant: Client, proxy: Proxy, own: str) ->
 @pytest.mark.parametrize("is_signed", [False, True])
 def test_lists_agree_with_plain_ones(node: Node, admin: Client, own: str, is_signed: bool) -> None:
     def describe(client: Client) -> object:
-        listed = *client.range(own, filter="n > 0", keys_only=True), *client.query("tags", eq="m")
+        listed = (
+            *client.range(own, filter="n > 0", keys_only=True),
+            *client.query("tags", eq="m", allow_incomplete=True),
+        )
         return [(entry.subject, entry.batch) for entry in listed]
 
     admin.put(own + "4", json={"n": 1}, subject="eve")

@@ -147,8 +147,9 @@ def run_range(proof: str, keys: list[str], request: Fields) -> Result:
 
 
 def run_evidence(proof: str, keys: list[str], request: Fields) -> Result:
-    file = scribe.check_evidence(proof, keys)
-    assert scribe.check_evidence(scribe.evidence_html(file), keys).records == file.records
+    file = scribe.check_evidence(proof, keys, allow_incomplete=True)
+    page = scribe.evidence_html(file)
+    assert scribe.check_evidence(page, keys, allow_incomplete=True).records == file.records
     encrypted = [describe_encrypted(entry) for entry in file.records if entry.subject_id]
     return file.checkpoint, {
         "id": file.id,
@@ -194,7 +195,8 @@ def run_erasure(proof: str, keys: list[str], request: Fields) -> Result:
 
 
 def run_index(proof: str, keys: list[str], request: Fields) -> Result:
-    file = None if request.get("page") else scribe.check_evidence(proof, keys)
+    is_page = request.get("page")
+    file = None if is_page else scribe.check_evidence(proof, keys, allow_incomplete=True)
     document = parse_document(file.json if file else proof)
     statement = query.check_query(document, Head(document))
     file = file or accept_statement(proof, statement, map(parse_verifier, keys))
@@ -210,7 +212,7 @@ def run_index(proof: str, keys: list[str], request: Fields) -> Result:
 
 
 def run_evidence_v2(proof: str, keys: list[str], request: Fields) -> Result:
-    file = scribe.check_evidence(proof, keys)
+    file = scribe.check_evidence(proof, keys, allow_incomplete=True)
     if isinstance(file.claim, scribe.IndexClaim):
         _, result = run_index(proof, keys, request)
         if prefixes := file.claim.limited_to:

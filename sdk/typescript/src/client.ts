@@ -23,8 +23,8 @@ import {
   type Index,
   addIndex,
   dropIndex,
-  hintIfIncomplete,
   listIndexes,
+  noteCoverage,
   rebuildIndex,
   toSearch,
 } from "./indexes.js";
@@ -70,6 +70,7 @@ import {
 import { type Auditable, type Audited, addConfirmation, checkAudited } from "./proven/audits.js";
 import { type Inclusion, proveInclusion } from "./proven/inclusion.js";
 import { type Prover, newProver } from "./proven/prover.js";
+import { requireReached } from "./proven/reached.js";
 import { ProvenReader } from "./proven/reader.js";
 import { repeatIfRetired } from "./proven/retired.js";
 import { type CheckedWrite, sendChecked } from "./proven/writes.js";
@@ -187,7 +188,8 @@ export class Client extends Closable {
 
   /** Returns the live version of a key, or null if it has none. It may throw an ErasedError. */
   async get(key: Data, options: GetOptions = {}): Promise<Version | null> {
-    return this.#reader.get(toKey(key), toTarget(options), this.#readContext(options));
+    const [name, target, context] = [toKey(key), toTarget(options), this.#readContext(options)];
+    return this.#getReached(target, context, () => this.#reader.get(name, target, context));
   }
 
   /**
@@ -198,7 +200,8 @@ export class Client extends Closable {
     key: Data,
     options: GetOptions = {},
   ): Promise<Version<ReadableStream<Uint8Array>> | null> {
-    return this.#reader.getStream(toKey(key), toTarget(options), this.#readContext(options));
+    const [name, target, context] = [toKey(key), toTarget(options), this.#readContext(options)];
+    return this.#getReached(target, context, () => this.#reader.getStream(name, target, context));
   }
 
   /** Reads several keys from one state of the ledger. Erased versions have `erased` set. */
@@ -210,24 +213,25 @@ export class Client extends Closable {
     checkArray("keys", keys);
     const context = this.#readContext(options);
     const selector = toSelector(options);
-    return versionsOf(await this.#reader.getMany(keys.map(toKey), selector, context, true));
+    const names = keys.map(toKey);
+    const read = () => this.#reader.getMany(names, selector, context, true);
+    return versionsOf(await this.#getReached(selector, context, read));
   }
 
   /** Lists the puts and deletes of a key, newest first unless `reverse` is set. */
   async *history(key: Data, options: HistoryOptions = {}): AsyncGenerator<Entry, void> {
     checkOptions(options, KNOWN.history);
-    yield* selectEntries(
-      options,
-      options.reverse ? "oldestFirst" : "newestFirst",
-      this.#filtering,
-      (listing) =>
-        withCursors(this.#reader, options).history(
-          toKey(key),
-          toSelector(options),
-          listing,
-          this.#readContext(options),
-        ),
-    );
+    const order = options.reverse ? "oldestFirst" : "newestFirst";
+    yield* selectEntries(options, order, this.#filtering, (listing) => {
+      const [selector, context] = [toSelector(options), this.#readContext(options)];
+      const list = withCursors(this.#reader, options).history(
+        toKey(key),
+        selector,
+        listing,
+        context,
+      );
+      return this.#listReached(selector.seq, options, list);
+    });
   }
 
   /**
@@ -252,32 +256,26 @@ export class Client extends Closable {
   async *range(options: RangeOptions = {}): AsyncGenerator<Entry, void> {
     checkOptions(options, KNOWN.range);
     const { reverse = false } = options;
-    yield* selectEntries(options, "byKey", this.#filtering, (listing) =>
-      withCursors(this.#reader, options).range(
-        rangeOf(options),
-        toSelector(options),
-        reverse,
-        listing,
-        this.#readContext(options),
-      ),
-    );
+    yield* selectEntries(options, "byKey", this.#filtering, (listing) => {
+      const [selector, context] = [toSelector(options), this.#readContext(options)];
+      const lists = withCursors(this.#reader, options);
+      const list = lists.range(rangeOf(options), selector, reverse, listing, context);
+      return this.#listReached(selector.seq, options, list);
+    });
   }
 
   /** Lists the documents that an index selects, ordered by their fields, from one state. */
   async *query(index: string, options: QueryOptions = {}): AsyncGenerator<Entry, void> {
     checkOptions(options, KNOWN.query);
     const { reverse = false } = options;
-    const onCoverage = options.onCoverage ?? hintIfIncomplete(this.#transport, index);
-    const search = { ...toSearch(index, options), onCoverage };
-    yield* selectEntries(options, "byKey", this.#filtering, (listing) =>
-      withCursors(this.#reader, options).query(
-        search,
-        toSelector(options),
-        reverse,
-        listing,
-        this.#readContext(options),
-      ),
-    );
+    const terms = toSearch(index, options);
+    yield* selectEntries(options, "byKey", this.#filtering, (listing, omissions) => {
+      const [selector, context] = [toSelector(options), this.#readContext(options)];
+      const onCoverage = options.onCoverage ?? noteCoverage(this.#transport, index, omissions);
+      const lists = withCursors(this.#reader, options);
+      const list = lists.query({ ...terms, onCoverage }, selector, reverse, listing, context);
+      return this.#listReached(selector.seq, options, list);
+    });
   }
 
   /**
@@ -303,9 +301,10 @@ export class Client extends Closable {
       after,
       withSegments: options.op === "segment",
     };
-    yield* selectEntries(options, "oldestFirst", this.#filtering, (listing) =>
-      this.#reader.entries(feed, listing, this.#readContext(options)),
-    );
+    yield* selectEntries(options, "oldestFirst", this.#filtering, (listing) => {
+      const list = this.#reader.entries(feed, listing, this.#readContext(options));
+      return this.#listReached(feed.from > 0n ? feed.from - 1n : undefined, options, list);
+    });
   }
 
   /**
@@ -693,6 +692,33 @@ export class Client extends Closable {
     return proveInclusion(this.#prover, toKey(key), toSeq(seq), { value, erased }, { signal }).then(
       serializable,
     );
+  }
+
+  /** Calls `read`. A verifying client also requires the seq that `target` names, if any. */
+  async #getReached<T>(target: Target, context: Context, read: () => Promise<T>): Promise<T> {
+    const { seq, isExact } = target;
+    if (!this.#prover || seq === undefined || seq < this.#prover.known.size) return read();
+
+    // The proof of an exact version also shows that the ledger has its seq, unlike an absence.
+    const found = isExact ? await read() : undefined;
+    if (found) return found;
+
+    await requireReached(this.#prover, seq, context);
+    return read();
+  }
+
+  /** Is like `#getReached` for a list. A cursor or a position fixes the state, and has its own checks. */
+  #listReached<T>(
+    seq: bigint | undefined,
+    options: ReadOptions & { after?: string },
+    list: AsyncIterable<T>,
+  ): AsyncIterable<T> {
+    const [prover, context] = [this.#prover, this.#readContext(options)];
+    if (!prover || seq === undefined || options.after !== undefined) return list;
+    return (async function* () {
+      await requireReached(prover, seq, context);
+      yield* list;
+    })();
   }
 
   get #filtering(): Filtering {

@@ -203,6 +203,14 @@ export class UnknownKeyError extends VerificationError {
   override name = "UnknownKeyError";
 }
 
+/**
+ * A filter or an index could not evaluate some documents, so a verified result may omit them. A list
+ * throws it after its last entry. The option `allowIncomplete` accepts such a result.
+ */
+export class IncompleteError extends ScribeError {
+  override name = "IncompleteError";
+}
+
 /** The client rejected a response or a file that an honest ledger could have produced. */
 export class InconclusiveError extends ScribeError {
   override name = "InconclusiveError";

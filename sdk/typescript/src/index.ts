@@ -23,6 +23,7 @@ export {
   ErasedError,
   ForbiddenError,
   ForkError,
+  IncompleteError,
   InconclusiveError,
   InvalidArgumentError,
   type Loss,

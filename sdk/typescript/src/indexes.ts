@@ -6,6 +6,7 @@ import { Fields } from "./base/fields.js";
 import { JsonNumber } from "./base/json.js";
 import { isDate } from "./base/runtime.js";
 import { ProtocolError, ScribeError, checkArgument } from "./errors.js";
+import { describeCoverage } from "./filter/omissions.js";
 import { type Context, type Transport, retryDelay } from "./http/transport.js";
 import type { Query } from "./http/url.js";
 import {
@@ -189,10 +190,20 @@ function parseIndex(json: Fields): Index {
   return { ...index, documents: count("documents"), rows: count("rows"), skipped };
 }
 
-/** Returns the default for `onCoverage`. */
-export function hintIfIncomplete(transport: Transport, index: string): Search["onCoverage"] {
+/**
+ * Returns the default for `onCoverage`, which adds to the `omissions` of a list. It also warns if the
+ * list will fail, because the caller may stop before its end.
+ */
+export function noteCoverage(
+  transport: Transport,
+  index: string,
+  omissions: Set<string>,
+): Search["onCoverage"] {
   const hint = `the answer may omit documents that the index ${index} cannot evaluate`;
-  return ({ complete, onlyErased }) => {
-    if (!complete && !onlyErased) (transport.onHint ?? console.warn)(hint);
+  return (coverage) => {
+    for (const cause of describeCoverage(index, coverage)) {
+      omissions.add(cause);
+      (transport.onHint ?? console.warn)(hint);
+    }
   };
 }

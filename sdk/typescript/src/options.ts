@@ -91,6 +91,11 @@ export interface FilterOptions extends CallOptions {
 export interface ListOptions extends FilterOptions, ReadOptions {
   /** The number of entries per request, up to 10,000. The default is 1,000. */
   pageSize?: number;
+  /**
+   * Accepts a verified list although its filter or index could not evaluate some documents. Otherwise
+   * the list throws an IncompleteError after its last entry.
+   */
+  allowIncomplete?: boolean;
 }
 
 export interface CursorOption {
@@ -148,7 +153,7 @@ export interface QueryOptions
   extends Omit<ListOptions, "op">, AsOfOptions, IndexTerms, CursorOption {
   /** Lists in descending order of the fields. */
   reverse?: boolean;
-  /** Learns, before the first result, whether the answer may omit documents. */
+  /** Learns, before the first result, whether the answer may omit documents, and accepts that. */
   onCoverage?: (coverage: IndexCoverage) => void;
 }
 
@@ -219,6 +224,8 @@ export interface EvidenceOptions extends CallOptions, Bounds, EvidenceForm {
 /** Selects the query of evidence. */
 export interface IndexEvidenceOptions extends AsOfOptions, IndexTerms, EvidenceForm {
   index: string;
+  /** Accepts an answer although the index could not evaluate some documents. */
+  allowIncomplete?: boolean;
   /** Includes the values, and not only their hashes. The default is true. */
   values?: boolean;
 }
@@ -321,7 +328,7 @@ export const VERIFYING = [
 const FORM = ["totals", "neighbors", "auditor", "auditTimeoutMs"];
 const BOUNDS = ["prefix", "start", "end"];
 const FILTER = ["signal", "filter", "op", "fromTime", "keysOnly", "limit"];
-const LIST = [...FILTER, ...STALE, "toTime", "pageSize"];
+const LIST = [...FILTER, ...STALE, "toTime", "pageSize", "allowIncomplete"];
 const PAGED = [...AS_OF, "reverse", "after"];
 const TERMS = ["eq", "from", "to", "history"];
 const FEED = ["prefix", "from", "after"];
@@ -357,7 +364,7 @@ export const KNOWN = {
   checkpoint: ["signal"],
   prove: ["signal", "value", "erased"],
   evidence: ["signal", ...FORM, ...BOUNDS, "history", "values", "asOfTime", "fromTime", "toTime"],
-  indexEvidence: ["signal", ...FORM, "index", ...TERMS, ...AS_OF, "values"],
+  indexEvidence: ["signal", ...FORM, "index", ...TERMS, ...AS_OF, "values", "allowIncomplete"],
   addIndex: ["signal", "prefix", "fields", "clear", "wait"],
   rebuildIndex: ["signal", "clear", "wait"],
   indexes: ["signal"],

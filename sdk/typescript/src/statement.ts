@@ -14,6 +14,7 @@ import { timeParameter } from "./http/url.js";
 import { GUARANTEES } from "./proven/choice.js";
 import { failProof } from "./proven/failure.js";
 import type { Using } from "./proven/prover.js";
+import { requireReached } from "./proven/reached.js";
 import { PlainReader, type Reader } from "./reader.js";
 import { type Line, type Shown, findTransfers } from "./transfer/lines.js";
 import { envelopeOf } from "./verify/envelope.js";
@@ -62,7 +63,7 @@ export interface StatementLine {
 interface Source {
   transport: Transport;
   reader: Reader;
-  prover?: Using<"trust" | "access" | "answers">;
+  prover?: Using<"transport" | "trust" | "known" | "access" | "answers">;
 }
 
 /** A version of the account, with the preceding one if there is any. */
@@ -79,6 +80,7 @@ export async function* readStatement(
   const before = toSeq(options.before);
   const [from, to] = [fromTime, toTime].map((time) => (time === undefined ? time : toNanos(time)));
   if (limit === 0 || before === 0n) return;
+  if (source.prover && before) await requireReached(source.prover, before - 1n, context);
   const selector = before ? { seq: before - 1n } : { time: to === undefined ? to : to - 1n };
   // A history is read as of a seq or a time. With both, the time is a filter.
   const period = before ? { toTime: to, query: { to_time: timeParameter(to) } } : {};

@@ -312,7 +312,7 @@ test("the client's filters select what the server's do", async () => {
   ];
   await plain.batch(values.map((value, i) => ({ op: "put", key: `filter/${i}`, value })));
   const select = (client: Client, filter: string) =>
-    keysOf(client.range({ prefix: "filter/", filter }));
+    keysOf(client.range({ prefix: "filter/", filter, allowIncomplete: true }));
   const valid = [
     "a == 10.5",
     "a > 9007199254740992",

@@ -125,7 +125,7 @@ describe("a ledger with one history", () => {
     test.each(CASES)("a $name needs its cursor's state, reverse: $reverse", async (c) => {
       const { read, terms } = LISTS[c.name];
       const { reverse } = c;
-      const all = await collect(read(connect(ledger, mode), { reverse }));
+      const all = await collect(read(connect(ledger, mode), { reverse, allowIncomplete: true }));
       // To a cursor of a state that the ledger has not reached, every proof is an older one.
       for (const { cursor = "" } of [all[2], all[all.length - 1]]) {
         const later = { ...decodeCursor(terms(reverse), cursor), size: 1000n };
@@ -162,7 +162,9 @@ describe("a ledger with one history", () => {
         .next();
       await admin.dropIndex(mode);
       await define();
-      const { cursor: after } = (await collect(admin.query(mode, terms)))[2];
+      const { cursor: after } = (
+        await collect(admin.query(mode, { ...terms, allowIncomplete: true }))
+      )[2];
       const replaying: Fetch = async (url, init) =>
         (isQuery(url) && tape.shift()) || fetch(url, init);
       const rest = connect(ledger, mode, replaying).query(mode, { ...terms, after });

@@ -122,8 +122,10 @@ test.each(MODES)("only an unreadable document makes a query warn: %s", async (mo
   onTestFinished(() => warn.mockRestore());
   const [client, key] = [connect(mode), `a/x/${mode}`];
   await client.putJson(key, { tags: ["m", "n"] }, { subject: mode });
-  const all = await collect(client.query("tags", { eq: "m", pageSize: 1 }));
-  await collect(client.query("tags", { eq: "m", after: all.at(-1)?.cursor }));
+  const all = await collect(client.query("tags", { eq: "m", pageSize: 1, allowIncomplete: true }));
+  await collect(
+    client.query("tags", { eq: "m", after: all.at(-1)?.cursor, allowIncomplete: true }),
+  );
   expect(warn.mock.calls).toEqual(Array(2).fill([expect.stringContaining("may omit")]));
   const uncovered = () => collect(client.uncovered("tags", { eq: "m" }));
   expect(await uncovered()).toMatchObject([{ key, erased: false }]);

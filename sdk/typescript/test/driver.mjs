@@ -21,6 +21,7 @@ const KINDS = [
   [scribe.OutcomeUnknownError, "outcome_unknown"],
   [scribe.VerificationError, "verification"],
   [scribe.InconclusiveError, "inconclusive"],
+  [scribe.IncompleteError, "incomplete"],
   [scribe.UnprovableError, "unprovable"],
   [scribe.InvalidArgumentError, "invalid"],
   [scribe.TrustStoreError, "invalid"],
@@ -36,6 +37,12 @@ const staleness = (r) => ({ stale: r.stale, maxStalenessMs: r.max_staleness_ms }
 const cancel = (r) => ({ signal: r.cancel_ms && AbortSignal.timeout(r.cancel_ms) });
 const bounds = (r) => defined({ min: r.min && BigInt(r.min), max: r.max && BigInt(r.max) });
 const writing = (r) => ({ idempotencyKey: r.idempotency_key, prove: r.prove });
+const accepting = (r) => defined({ allowIncomplete: r.allow_incomplete });
+const selecting = (r) => ({
+  filter: r.filter?.map((expression) => `(${expression})`).join(" and "),
+  limit: r.limit,
+  ...accepting(r),
+});
 const watching = (r) => ({
   from: r.from,
   prefix: decode(r.prefix),
@@ -128,21 +135,27 @@ const operations = {
     ),
   get_many: async (r) => (await client.getMany((r.keys ?? []).map(decode), asOf(r))).map(entryOf),
   history: (r) =>
-    collect(client.history(decode(r.key), { pageSize: r.page_size, toTime: r.to_time })),
+    collect(
+      client.history(decode(r.key), {
+        pageSize: r.page_size,
+        toTime: r.to_time,
+        asOf: r.as_of,
+        ...selecting(r),
+      }),
+    ),
   statement: (r) =>
     collect(client.statement(decode(r.key), { before: r.before, toTime: r.to_time }), (line) =>
       entryOf(line.entry),
     ),
   range(r) {
     const [prefix, start, end] = [r.prefix, r.start, r.end].map(decode);
-    const filter = r.filter?.map((expression) => `(${expression})`).join(" and ");
     return collect(
       client.range({
         prefix,
         start,
         end,
         reverse: r.reverse,
-        filter,
+        ...selecting(r),
         pageSize: r.page_size,
         ...asOf(r),
         ...staleness(r),
@@ -154,6 +167,7 @@ const operations = {
       client.query(r.index, {
         eq: r.eq ?? [],
         after: r.after,
+        ...selecting(r),
         reverse: r.reverse,
         pageSize: r.page_size,
         ...asOf(r),
@@ -166,6 +180,7 @@ const operations = {
         prefix: decode(r.prefix),
         pageSize: r.page_size,
         toTime: r.to_time,
+        ...selecting(r),
       }),
     ),
   watch: (r) => collect(client.watch(watching(r))),
@@ -269,7 +284,7 @@ const operations = {
   async evidence(r) {
     const [prefix, start, end] = [r.prefix, r.start, r.end].map(decode);
     const period = { asOfTime: r.as_of_time, fromTime: r.from_time, toTime: r.to_time };
-    const query = { index: r.index, eq: r.eq, asOfTime: r.as_of_time };
+    const query = { index: r.index, eq: r.eq ?? [], ...asOf(r), ...accepting(r) };
     const selection = r.index ? query : { prefix, start, end, ...period };
     const { history, neighbors, auditor } = r;
     const evidence = await client.evidence({ ...selection, history, neighbors, auditor });
@@ -277,7 +292,7 @@ const operations = {
     return evidence.records.map(entryOf);
   },
   check_evidence: async (r) =>
-    (await scribe.checkEvidence(readFileSync(r.path), r.verify)).records.map(entryOf),
+    (await scribe.checkEvidence(readFileSync(r.path), r.verify, accepting(r))).records.map(entryOf),
   put_file: async (r) => ({
     seq: (await client.putStream(decode(r.key), await openAsBlob(r.path))).seq,
   }),

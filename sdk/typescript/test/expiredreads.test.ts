@@ -169,7 +169,7 @@ describe("an index that is added after the expiry", () => {
       complete: false,
       onlyErased: false,
     });
-    const { claim } = await client.evidence({ index: "opaque", eq: "paid" });
+    const { claim } = await client.evidence({ index: "opaque", eq: "paid", allowIncomplete: true });
     expect(claim.coverage.onlyErased).toBeUndefined();
   });
 });

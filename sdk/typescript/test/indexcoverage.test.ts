@@ -12,7 +12,12 @@ test.each(["unverified", "verified"])("%s answers account for every document", a
     const reported: IndexCoverage[] = [];
     const onCoverage = (coverage: IndexCoverage) => reported.push(coverage);
     const entries = await collect(client.query("i", { eq: 42, pageSize: 1, onCoverage, ...terms }));
-    const { claim } = await client.evidence({ index: "i", eq: 42, ...terms });
+    const { claim } = await client.evidence({
+      index: "i",
+      eq: 42,
+      ...terms,
+      allowIncomplete: true,
+    });
     expect(reported).toEqual([claim.coverage]);
     return [entries.map(({ key, erased }) => (erased ? `${key}!` : key)).join(" "), claim.coverage];
   };
@@ -26,7 +31,7 @@ test.each(["unverified", "verified"])("%s answers account for every document", a
   expect(added.supplement).toBe("ready");
   expect(await answer()).toEqual(["b c a", lacking(1)]);
   expect(await answer({ to: 9 })).toEqual(["a", lacking(2)]);
-  await collect(client.query("i", { eq: 42 }));
+  await collect(client.query("i", { eq: 42, allowIncomplete: true }));
   expect(hints).toEqual([expect.stringContaining("may omit")]);
 
   expect((await client.rebuildIndex("i", { clear: ["customer"] })).clear).toEqual(["customer"]);

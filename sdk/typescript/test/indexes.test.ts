@@ -70,11 +70,13 @@ describe.each(["unverified", "verified"])("%s", (mode) => {
     ["by-tag", { pageSize: 1 }, "a b"],
     ["by-tag", { reverse: true, from: "y" }, "a b"],
   ])("%s %o", async (index, options, want) => {
-    expect(await keysOf(client().query(index, options))).toBe(want);
+    expect(await keysOf(client().query(index, { ...options, allowIncomplete: true }))).toBe(want);
   });
 
   test("a query has values, and reads the past from before its index", async () => {
-    const entries = await collect(client().query("by-customer", { eq: 42, asOfTime: early.time }));
+    const entries = await collect(
+      client().query("by-customer", { eq: 42, asOfTime: early.time, allowIncomplete: true }),
+    );
     expect(entries.map(({ key }) => key)).toEqual(["t/moved", "t/gone", "t/a"]);
     expect(entries[0].json()).toEqual(transfer(42, "2026-03-02"));
     expect(entries[0].proven).toBe(mode === "verified" ? "current" : undefined);
@@ -116,16 +118,23 @@ describe.each(["unverified", "verified"])("%s", (mode) => {
 
   test("evidence of a query is checked offline", async () => {
     const terms = { index: "by-customer", eq: 42, to: "2026-04-01" };
-    const evidence = await client().evidence(terms);
+    const evidence = await client().evidence({ ...terms, allowIncomplete: true });
     expect(evidence.claim).toMatchObject({ ...terms, eq: ["42"], definition: { prefix: "t/" } });
     expect(evidence.records.map(({ key }) => key)).toEqual(["t/b", "t/a"]);
     expect(evidence.neighborKeys).toEqual([]);
-    expect((await client().evidence({ ...terms, neighbors: true })).neighborKeys).toContain(
-      "t/moved",
-    );
-    const checked = await checkEvidence(evidenceHtml(evidence), ledger.key);
+    expect(
+      (await client().evidence({ ...terms, neighbors: true, allowIncomplete: true })).neighborKeys,
+    ).toContain("t/moved");
+    const checked = await checkEvidence(evidenceHtml(evidence), ledger.key, {
+      allowIncomplete: true,
+    });
     expect(checked).toEqual({ ...evidence, json: evidence.json.trim() });
-    const past = await client().evidence({ ...terms, asOfTime: early.time, values: false });
+    const past = await client().evidence({
+      ...terms,
+      asOfTime: early.time,
+      values: false,
+      allowIncomplete: true,
+    });
     expect([past.claim.size, past.records.length]).toEqual([early.seq + 1n, 3]);
     expect(past.records[0].value).toBeUndefined();
     const page = await ledger.read("/v1/proof/index/by-customer?limit=1");
@@ -141,7 +150,12 @@ test("evidence of the past needs no later segment, which an archive cannot prove
       : fetch(url, init);
   };
   for (const client of [verifying(archive), new Client(ledger.url, { fetch: archive })]) {
-    const past = await client.evidence({ index: "by-customer", eq: 42, asOf: early.seq });
+    const past = await client.evidence({
+      index: "by-customer",
+      eq: 42,
+      asOf: early.seq,
+      allowIncomplete: true,
+    });
     expect(past.records).toHaveLength(3);
   }
 });
@@ -243,7 +257,9 @@ test("rows fail no range check, and confuse no bulk writer", async () => {
   await writer.batch([check, { op: "put", key: "t/i", json: transfer(7, "2026-01-04") }], {
     prove: true,
   });
-  expect(await keysOf(writer.query("by-customer", { eq: 7 }))).toBe("e f g h i");
+  expect(await keysOf(writer.query("by-customer", { eq: 7, allowIncomplete: true }))).toBe(
+    "e f g h i",
+  );
 });
 
 test.each([false, true])(

@@ -179,7 +179,8 @@ const CALLS = {
     }));
   },
   async evidence(client, c, result) {
-    const selection = c.index ? { index: c.index, eq: c.eq ?? "" } : { prefix: c.prefix };
+    const query = { index: c.index, eq: c.eq ?? "", allowIncomplete: true };
+    const selection = c.index ? query : { prefix: c.prefix };
     const options = { ...selection, history: c.history, asOfTime: c.as_of_time };
     const { claim, records, checkpoint } = await client.evidence(options);
     result.checkpoint = checkpoint.size;

@@ -217,7 +217,7 @@ test("a read outlasts members that cannot sign", async () => {
 test.each(["tenant", "admin"])("a write of the %s comes with its proofs", async (name) => {
   const [[client, requests], prove, dir] = [counting(name), true, `a/${name}/`];
   await client.put(dir + "person", "1", { subject: "payer", ifAbsent: true, prove });
-  await collect(client.query("by-n", { eq: 3 }));
+  await collect(client.query("by-n", { eq: 3, allowIncomplete: true }));
   expect(requests()).toHaveLength(3);
   const payment = (id: number) =>
     [

@@ -207,7 +207,7 @@ const verifiers: Record<string, (vector: Vector) => Promise<object>> = {
       const statement = await verifyQuery(parseProof(proof));
       return toEvidence(proof, toIndexClaim(statement, proof), statement, keys);
     };
-    const evidence = await (request.page ? checkPage() : scribe.checkEvidence(proof, keys));
+    const evidence = await (request.page ? checkPage() : checkAnyEvidence(proof, keys));
     const { rows } = await (request.page ? verifyQuery(parseProof(proof)) : verifyEvidence(proof));
     const coverage = "index" in evidence.claim && evidence.claim.coverage;
     return {
@@ -223,8 +223,8 @@ const verifiers: Record<string, (vector: Vector) => Promise<object>> = {
     };
   },
   async evidence({ proof, keys }) {
-    const evidence = await scribe.checkEvidence(proof, keys);
-    const { id, records } = await scribe.checkEvidence(scribe.evidenceHtml(evidence), keys);
+    const evidence = await checkAnyEvidence(proof, keys);
+    const { id, records } = await checkAnyEvidence(scribe.evidenceHtml(evidence), keys);
     const encrypted = records.filter(({ subjectId }) => subjectId).map(encryptedOf);
     const { rows } = await verifyEvidence(evidence.json);
     return {
@@ -239,7 +239,7 @@ const verifiers: Record<string, (vector: Vector) => Promise<object>> = {
     };
   },
   async evidence_v2(vector) {
-    const { claim, totals } = await scribe.checkEvidence(vector.proof, vector.keys);
+    const { claim, totals } = await checkAnyEvidence(vector.proof, vector.keys);
     const limitedTo = "index" in claim ? claim.limitedTo : undefined;
     return {
       ...(await verifiers["index" in claim ? "index" : "evidence"](vector)),
@@ -296,6 +296,9 @@ const verifiers: Record<string, (vector: Vector) => Promise<object>> = {
     };
   },
 };
+
+const checkAnyEvidence = (file: string, keys: string[]) =>
+  scribe.checkEvidence(file, keys, { allowIncomplete: true });
 
 export const KINDS = Object.keys(verifiers);
 

@@ -43,7 +43,7 @@ func TestGettingStarted(t *testing.T) {
 			"make cluster; verify_with cluster.pub; stop",
 			strings.ReplaceAll(page(productionPage), "http://127.0.0.1:7070", s3test.Start(t).Endpoint),
 			page(customersPage))
-		for _, want := range []string{"one book", "hello, cluster", "a different ledger", "Eve Park", "confirmed by auditor acme"} {
+		for _, want := range []string{"one book", "hello, cluster", "forgot scribe/", "Eve Park", "confirmed by auditor acme"} {
 			if !strings.Contains(out, want) {
 				t.Errorf("the output lacks %q:\n%s", want, out)
 			}

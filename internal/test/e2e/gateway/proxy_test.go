@@ -125,5 +125,7 @@ func TestQueryWithoutItsSupplementIsNotCalledCurrent(t *testing.T) {
 	const query = `{"index":"by-kind","eq":["a"]}`
 	g.call("query", query, 200, "entries.#=9", "coverage.complete=true", "proven.guarantee=current")
 	g.proxy.editQuery.Store(replacing("supplement=1", "supplement=0"))
-	g.call("query", query, 200, "entries.#=1", "coverage.complete=false", "proven.guarantee=inclusion")
+	g.call("query", query, 409, "code=incomplete")
+	accepting := strings.Replace(query, "{", `{"allow_incomplete":true,`, 1)
+	g.call("query", accepting, 200, "entries.#=1", "coverage.complete=false", "proven.guarantee=inclusion")
 }

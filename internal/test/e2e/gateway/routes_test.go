@@ -129,7 +129,8 @@ func (g *gateway) checkErasures(l *ledger, tenantFlags ...string) {
 	g.call("batch", batchOf("subjects", `{"op":"put","key":"shop/d/s1","value":"x","subject":"ada"}`,
 		`{"op":"put","key":"shop/d/s2","value":"y","subject":"ben"}`), 200)
 	g.call("get", both, 200, `values.#.value=["x","y"]`, `values.#.subject=["ada","ben"]`)
-	g.call("query", `{"index":"by-kind","eq":["a"]}`, 200, "coverage.uncovered=2", "coverage.only_erased=false")
+	g.call("query", `{"index":"by-kind","eq":["a"]}`, 409, "code=incomplete", "coverage.uncovered=2")
+	g.call("query", `{"index":"by-kind","eq":["a"],"allow_incomplete":true}`, 200, "coverage.uncovered=2", "coverage.only_erased=false")
 
 	// A replay expires a value without months having to pass.
 	inTenant := func(args ...string) string { return l.MustRun(append(args, tenantFlags...)...) }

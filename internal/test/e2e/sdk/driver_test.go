@@ -65,6 +65,9 @@ import (
 // "v" + i for each i below count, with the bulk writer. The history of an unknown key is empty.
 // open closes the previous client. value_size pads each value with dots.
 //
+// history, range, query and entries also take filter, limit and allow_incomplete, and all but entries take as_of.
+// get_many takes as_of, evidence takes as_of and allow_incomplete, and check_evidence takes allow_incomplete.
+//
 // pay makes a transfer call for each sdkTransfer. If there are several, it uses the form for many.
 // With details, each outcome is an sdkOutcome.
 //
@@ -90,6 +93,8 @@ func TestSDK(t *testing.T) {
 		"gateway-pages": sdkGatewayPages, "gateway-key": sdkGatewayKey, "replaced-key": sdkReplacedKey,
 		"resume":        sdkResume,
 		"resumed-query": sdkResumedQuery,
+		"incomplete":    sdkIncomplete,
+		"not-reached":   sdkNotReached,
 		"lists":         sdkLists,
 		"bank":          sdkBank,
 		"expiry":        sdkExpiry,
@@ -168,7 +173,7 @@ func (g driverGroup) run(stage string, test func(t *testing.T, d *driver)) {
 type sdkAnswer struct {
 	OK json.RawMessage `json:"ok"`
 	// Kind is condition_failed, unauthenticated, forbidden, server, unavailable, outcome_unknown,
-	// verification, inconclusive, unprovable, add_rejected, cancelled, invalid (rejected before
+	// verification, inconclusive, incomplete, unprovable, add_rejected, cancelled, invalid (rejected before
 	// sending), or crash for anything else.
 	Kind           string `json:"error"`
 	Message        string `json:"message"`

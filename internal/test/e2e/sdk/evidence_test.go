@@ -5,6 +5,7 @@ package sdk
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -89,7 +90,8 @@ func (g *goDriver) makeEvidence(ctx context.Context, r sdkRequest) ([]*sdkEntry,
 		FromTime: fieldOf[time.Time](r, "from_time"), ToTime: fieldOf[time.Time](r, "to_time"),
 		Neighbors: fieldOf[bool](r, "neighbors"), Auditor: fieldOf[string](r, "auditor")}
 	if index := fieldOf[string](r, "index"); index != "" {
-		o.Query = &client.IndexQuery{Index: index, Eq: fieldOf[[]string](r, "eq")}
+		o.Query = &client.IndexQuery{Index: index, Eq: fieldOf[[]string](r, "eq"), AsOfSeq: r.seq("as_of"),
+			AllowIncomplete: fieldOf[bool](r, "allow_incomplete")}
 	}
 	file, err := g.c.MakeEvidence(ctx, o)
 	if err != nil {
@@ -108,7 +110,8 @@ func (g *goDriver) checkEvidence(r sdkRequest) ([]*sdkEntry, error) {
 		return nil, err
 	}
 	file, err := client.CheckEvidence(page, fieldOf[[]string](r, "verify")...)
-	if err != nil {
+	isAccepted := errors.Is(err, client.ErrIncomplete) && fieldOf[bool](r, "allow_incomplete")
+	if err != nil && !isAccepted {
 		return nil, err
 	}
 	return evidenceEntries(file), nil

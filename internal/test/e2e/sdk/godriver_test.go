@@ -64,6 +64,8 @@ func (g *goDriver) serve(r sdkRequest) sdkAnswer {
 		a.Kind = "verification"
 	case errors.Is(err, client.ErrInconclusive):
 		a.Kind = "inconclusive"
+	case errors.Is(err, client.ErrIncomplete):
+		a.Kind = "incomplete"
 	case errors.Is(err, client.ErrUnprovable):
 		a.Kind = "unprovable"
 	case errors.Is(err, integer.ErrRange):
@@ -83,7 +85,11 @@ func (g *goDriver) serve(r sdkRequest) sdkAnswer {
 func (g *goDriver) dispatch(ctx context.Context, r sdkRequest) (any, error) {
 	key, prefix, pageSize := r.text("key"), r.text("prefix"), uint64(fieldOf[int](r, "page_size"))
 	consistency := client.Consistency{Stale: fieldOf[bool](r, "stale"), MaxStaleness: r.duration("max_staleness_ms")}
-	period := &client.Filter{To: fieldOf[time.Time](r, "to_time")}
+	filter := &client.Filter{To: fieldOf[time.Time](r, "to_time")}
+	if exprs := fieldOf[[]string](r, "filter"); exprs != nil {
+		filter.Expr = "(" + strings.Join(exprs, ") and (") + ")"
+	}
+	limit, allowsIncomplete := uint64(fieldOf[int](r, "limit")), fieldOf[bool](r, "allow_incomplete")
 	subject := client.Subject{Name: fieldOf[string](r, "subject"), ID: fieldOf[string](r, "subject_id")}
 	switch idempotencyKey := fieldOf[string](r, "idempotency_key"); r["op"] {
 	case "open":
@@ -99,23 +105,28 @@ func (g *goDriver) dispatch(ctx context.Context, r sdkRequest) (any, error) {
 	case "get_many":
 		return g.getMany(ctx, fieldOf[[][]byte](r, "keys"), r.selector())
 	case "history":
-		versions, err := collectEntries(g.c.History(ctx, key, client.HistoryOptions{PageSize: pageSize, Values: true, Filter: period}), 0)
+		o := client.HistoryOptions{PageSize: pageSize, Values: true, Filter: filter, Limit: limit, AllowIncomplete: allowsIncomplete}
+		if seq := r.seq("as_of"); seq != nil {
+			o.Before = new(*seq + 1)
+		}
+		versions, err := collectEntries(g.c.History(ctx, key, o), 0)
 		return versions, ignoreNotFound(err)
 	case "range":
 		o := client.RangeOptions{Prefix: prefix, Start: r.text("start"), End: r.text("end"), Reverse: fieldOf[bool](r, "reverse"),
 			AsOfSeq: r.seq("as_of"), AsOfTime: fieldOf[time.Time](r, "as_of_time"), PageSize: pageSize, Consistency: consistency}
-		if filter := fieldOf[[]string](r, "filter"); filter != nil {
-			o.Filter = &client.Filter{Expr: "(" + strings.Join(filter, ") and (") + ")"}
-		}
+		o.Filter, o.Limit, o.AllowIncomplete = filter, limit, allowsIncomplete
 		return collectEntries(g.c.Range(ctx, o), 0)
 	case "query":
 		o := client.QueryOptions{Eq: fieldOf[[]string](r, "eq"), PageSize: pageSize, AsOfTime: fieldOf[time.Time](r, "as_of_time")}
-		o.After = fieldOf[string](r, "after")
+		o.After, o.AsOfSeq = fieldOf[string](r, "after"), r.seq("as_of")
+		o.Filter, o.Limit, o.AllowIncomplete = filter, limit, allowsIncomplete
 		return collectEntries(g.c.Query(ctx, fieldOf[string](r, "index"), o), 0)
 	case "statement":
-		return g.statement(ctx, key, client.StatementOptions{Before: r.seq("before"), To: period.To})
+		return g.statement(ctx, key, client.StatementOptions{Before: r.seq("before"), To: filter.To})
 	case "entries":
-		return collectEntries(g.c.Entries(ctx, client.EntriesOptions{From: fieldOf[uint64](r, "from"), Prefix: prefix, PageSize: pageSize, Filter: period}), 0)
+		o := client.EntriesOptions{From: fieldOf[uint64](r, "from"), Prefix: prefix, PageSize: pageSize}
+		o.Filter, o.Limit, o.AllowIncomplete = filter, limit, allowsIncomplete
+		return collectEntries(g.c.Entries(ctx, o), 0)
 	case "watch":
 		return collectEntries(g.c.Watch(ctx, r.watchOptions()), fieldOf[int](r, "count"))
 	case "watch_erasures":

@@ -10,7 +10,8 @@ from typing import Any, TypeVar
 from ._access import excusing_replacement
 from ._answer_log import AnswerLog
 from ._audits import add_confirmation, check_audited
-from ._consistency import LINEARIZABLE
+from ._complete import Omissions, require_complete
+from ._consistency import LINEARIZABLE, Consistency
 from ._credentials import DEFAULT_ENDPOINT, Credentials, parse_endpoints
 from ._encoding import (
     AsOf,
@@ -50,7 +51,7 @@ from ._proof_choice import ProofOptions
 from ._proof_fetcher import ProofFetcher
 from ._proofs.audit import load_auditor
 from ._proofs.policy import Policy
-from ._reads import Listing, Reads, take
+from ._reads import Entries, Listing, Reads, StartList, take
 from ._results import (
     Audited,
     Checkpoint,
@@ -59,6 +60,7 @@ from ._results import (
     EvidenceClaim,
     EvidenceFile,
     Index,
+    IndexCoverage,
     IndexField,
     Proven,
     Receipt,
@@ -68,7 +70,7 @@ from ._results import (
 )
 from ._retired import repeat_if_retired
 from ._route import Route
-from ._stale_reads import StaleReads
+from ._stale_reads import Bound, StaleReads
 from ._statefile import StateFile
 from ._statement import StatementLine, read_statement
 from ._streams import Source, Spool, ValueStream
@@ -385,6 +387,7 @@ class AsyncClient:
         neighbors: bool = False,
         auditor: FileName | None = None,
         audit_timeout: float | timedelta = 600,
+        allow_incomplete: bool = False,
     ) -> EvidenceFile:
         """Return records with proof that none is altered or missing, for others to check.
 
@@ -392,7 +395,8 @@ class AsyncClient:
         the evidence is checked against the key that the server names.
 
         With `index`, the records are those of a `query`, and `eq`, `from_`, `to` and `as_of` take
-        the place of the keys and the period.
+        the place of the keys and the period. If the index could not evaluate some documents, the
+        call raises IncompleteError, unless `allow_incomplete` is set.
 
         `totals` names the JSON fields that the page adds up; "$" is the whole value. With
         `neighbors`, which an archive requires, the file reveals neighboring keys.
@@ -424,6 +428,8 @@ class AsyncClient:
                 file = await repeat_if_retired(request_evidence)(
                     self._transport, checks, asked, form
                 )
+        if not allow_incomplete:
+            require_complete(file)
         file = await add_key_chain(self._transport, file)
         return await add_confirmation(self._transport, file, key, seconds) if key else file
 
@@ -700,7 +706,7 @@ class AsyncClient:
         _check_version(seq, as_of)
         encoded = encode_key(key)
         consistency = await self._stale.begin(stale, max_staleness)
-        return await self._reads.get(encoded, seq, as_of, consistency)
+        return await self._get(encoded, seq, as_of, consistency)
 
     async def get_stream(
         self,
@@ -718,7 +724,7 @@ class AsyncClient:
             cleanup.enter_context(spool.file)
             encoded = encode_key(key)
             consistency = await self._stale.begin(stale, max_staleness)
-            if not (entry := await self._reads.get(encoded, seq, as_of, consistency, spool)):
+            if not (entry := await self._get(encoded, seq, as_of, consistency, spool)):
                 return None
             cleanup.pop_all()
         return ValueStream(spool, entry)
@@ -738,6 +744,8 @@ class AsyncClient:
         check_as_of(as_of)
         encoded = encode_keys(keys)
         consistency = await self._stale.begin(stale, max_staleness)
+        if self._verified:
+            await self._verified.reached.require(as_of, consistency)
         entries, _ = await self._reads.get_many(encoded, as_of, consistency)
         return entries
 
@@ -756,15 +764,20 @@ class AsyncClient:
         max_staleness: float | timedelta | None = None,
         reverse: bool = False,
         after: str | None = None,
+        allow_incomplete: bool = False,
     ) -> AsyncGenerator[Entry, None]:
         """Iterate over the versions of a key, including tombstones, newest first.
 
         `reverse` lists oldest first. The other arguments are those of `range`.
         """
         check_as_of(as_of)
-        listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)
+        omissions = Omissions()
+        listing = Listing(
+            filter, from_time, to_time, keys_only, limit, page_size, unreadable=omissions.unreadable
+        )
         read = list_history(self._reads, encode_key(key), as_of, listing, reverse, after)
-        return take(self._stale.iterate(read, stale, max_staleness), limit)
+        entries = self._start_list(read, as_of, after, stale, max_staleness, limit)
+        return self._check_complete(entries, omissions, allow_incomplete)
 
     def statement(
         self,
@@ -783,8 +796,9 @@ class AsyncClient:
         check_int(before, "before")
         listing = Listing(from_time=from_time, to_time=to_time, limit=limit)
         checks = self._verified.statements if self._verified else None
+        reached = self._verified.reached if self._verified else None
         return read_statement(
-            self._transport, checks, self._reads, encode_key(key), before, listing
+            self._transport, checks, reached, self._reads, encode_key(key), before, listing
         )
 
     def range(
@@ -804,6 +818,7 @@ class AsyncClient:
         stale: bool = False,
         max_staleness: float | timedelta | None = None,
         after: str | None = None,
+        allow_incomplete: bool = False,
     ) -> AsyncGenerator[Entry, None]:
         """Iterate in key order over the live keys with a prefix, from `start` to before `end`.
 
@@ -812,12 +827,20 @@ class AsyncClient:
         `after` is the `Entry.cursor` of a result of the same call, and may be untrusted input.
         A verifying client then raises InconclusiveError if the server proves an older state than
         the cursor's. If a restore has lost that state, ServerError has the code history_changed.
+
+        A verifying client raises InconclusiveError if the ledger has not reached the seq `as_of`.
+        If the filter could not evaluate some values, it raises IncompleteError after the last
+        entry, unless `allow_incomplete` is set.
         """
         check_as_of(as_of)
         keys = KeyRange.of(prefix, start, end)
-        listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)
+        omissions = Omissions()
+        listing = Listing(
+            filter, from_time, to_time, keys_only, limit, page_size, unreadable=omissions.unreadable
+        )
         read = list_range(self._reads, keys, as_of, listing, reverse, after)
-        return take(self._stale.iterate(read, stale, max_staleness), limit)
+        entries = self._start_list(read, as_of, after, stale, max_staleness, limit)
+        return self._check_complete(entries, omissions, allow_incomplete)
 
     def query(
         self,
@@ -839,6 +862,7 @@ class AsyncClient:
         stale: bool = False,
         max_staleness: float | timedelta | None = None,
         after: str | None = None,
+        allow_incomplete: bool = False,
     ) -> AsyncGenerator[Entry, None]:
         """Iterate over the documents that an index selects, ordered by their fields.
 
@@ -846,15 +870,25 @@ class AsyncClient:
         from `from_` to before `to`. `history` also selects replaced and deleted versions. The other
         arguments are those of `range`.
 
-        Before the first result, `on_coverage` learns whether the answer may omit documents.
-        By default, such an answer logs a warning.
+        Before the first result, `on_coverage` learns whether the answer may omit documents, and
+        thereby accepts such an answer. Without it, the answer logs a warning, and a verifying
+        client raises IncompleteError after the last result, unless `allow_incomplete` is set.
         """
         check_as_of(as_of)
         search = to_search(index, eq, from_, to, history)
-        listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)
-        on_coverage = on_coverage or warn_if_incomplete(self._transport, index)
-        read = list_query(self._reads, search, as_of, listing, reverse, after, on_coverage)
-        return take(self._stale.iterate(read, stale, max_staleness), limit)
+        omissions = Omissions()
+        listing = Listing(
+            filter, from_time, to_time, keys_only, limit, page_size, unreadable=omissions.unreadable
+        )
+
+        def note_coverage(coverage: IndexCoverage) -> None:
+            omissions.note_coverage(index, coverage)
+            warn_if_incomplete(self._transport, index, coverage)  # The caller may stop early.
+
+        report = on_coverage or note_coverage
+        read = list_query(self._reads, search, as_of, listing, reverse, after, report)
+        entries = self._start_list(read, as_of, after, stale, max_staleness, limit)
+        return self._check_complete(entries, omissions, allow_incomplete)
 
     def uncovered(
         self,
@@ -891,16 +925,22 @@ class AsyncClient:
         page_size: int = 1000,
         stale: bool = False,
         max_staleness: float | timedelta | None = None,
+        allow_incomplete: bool = False,
     ) -> AsyncGenerator[Entry, None]:
         """Iterate in seq order over puts and deletes, from a seq or after an `Entry.position`.
 
         If a restore has lost the position, ServerError has the code history_changed. A verifying
-        client proves the position itself.
+        client proves the position itself. The other arguments are those of `range`.
         """
-        listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)
+        omissions = Omissions()
+        listing = Listing(
+            filter, from_time, to_time, keys_only, limit, page_size, unreadable=omissions.unreadable
+        )
         first = _first_seq(from_seq, after) or 0
         read = partial(self._reads.entries, to_bytes(prefix, "prefix"), first, after, listing)
-        return take(self._stale.iterate(read, stale, max_staleness), limit)
+        preceding = first - 1 if first else None
+        entries = self._start_list(read, preceding, after, stale, max_staleness, limit)
+        return self._check_complete(entries, omissions, allow_incomplete)
 
     def watch(
         self,
@@ -982,6 +1022,43 @@ class AsyncClient:
             async for version in self.history(key, keys_only=True):
                 if not version.deleted and not version.subject_id:
                     yield version
+
+    async def _get(
+        self,
+        key: bytes,
+        seq: int | None,
+        as_of: AsOf,
+        consistency: Consistency,
+        sink: Spool | None = None,
+    ) -> Entry | None:
+        read = partial(self._reads.get, key, seq, as_of, consistency, sink)
+        if not self._verified:
+            return await read()
+        if seq is not None:
+            return await self._verified.reached.read_version(seq, consistency, read)
+        await self._verified.reached.require(as_of, consistency)
+        return await read()
+
+    def _start_list(
+        self,
+        read: StartList,
+        as_of: AsOf,
+        after: str | None,
+        stale: bool,
+        max_staleness: Bound,
+        limit: int | None,
+    ) -> Entries:
+        # A cursor or a position fixes the state, and has its own checks.
+        if self._verified and isinstance(as_of, int) and after is None:
+            read = self._verified.reached.guard_list(as_of, read)
+        return take(self._stale.iterate(read, stale, max_staleness), limit)
+
+    def _check_complete(
+        self, entries: Entries, omissions: Omissions, allow_incomplete: bool
+    ) -> Entries:
+        if not self._verified:
+            return entries
+        return omissions.check_after(entries, allow_incomplete=allow_incomplete)
 
 
 def _check_version(seq: int | None, as_of: AsOf) -> None:

@@ -126,6 +126,13 @@ class ProtocolError(ScribeError):
     """A response is malformed or too large."""
 
 
+class IncompleteError(ScribeError):
+    """A filter or an index could not evaluate some documents, so a verified result may omit them.
+
+    A list raises it after its last entry. `allow_incomplete=True` accepts such a result.
+    """
+
+
 class StateFileError(ScribeError):
     """The trust state cannot be read, locked or written."""
 

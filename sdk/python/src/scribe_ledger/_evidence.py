@@ -8,6 +8,7 @@ from hashlib import sha256
 from importlib import resources
 from pathlib import Path
 
+from ._complete import require_complete
 from ._encoding import FileName, KeyRange, decode_key, from_micros
 from ._errors import InconclusiveError, VerificationError, require, too_old_for
 from ._given_keys import Verify, load_verifiers
@@ -32,17 +33,24 @@ _PAGE_VERSION = re.compile('<meta name="scribe-page" content="([0-9]{1,4})"')
 _JSON_FORM = re.compile(r"[ \t\r\n]*\{")
 
 
-def check_evidence(file: Saved, verify: Verify, *, auditor: FileName | None = None) -> EvidenceFile:
+def check_evidence(
+    file: Saved, verify: Verify, *, auditor: FileName | None = None, allow_incomplete: bool = False
+) -> EvidenceFile:
     """Check an evidence file in its JSON or HTML form. Compare `claim` with what you expect.
 
     `file` is a `Path` or the content. `verify` must name the file's key, or an earlier one. With
     `auditor`, a public key, it raises InconclusiveError unless that auditor has confirmed the file.
+
+    If the file's index could not evaluate some documents, it raises IncompleteError, unless
+    `allow_incomplete` is set.
     """
     key = None if auditor is None else load_auditor(auditor)
     verifiers, text = load_verifiers(verify), _extract_document(file)
     statement = check_document(text)
     trusted = follow_chain(statement.head.checkpoint, verifiers)
     checked = accept_statement(text, statement, trusted)
+    if not allow_incomplete:
+        require_complete(checked)
     if not key:
         return checked
 

@@ -19,6 +19,7 @@ from ._proofs.prefixes import check_scope
 from ._proofs.query import QueryStatement
 from ._proofs.statement import Head, are_valid_totals
 from ._query_pages import QueryPages, QueryRequest
+from ._reached import not_reached
 from ._reads import Reads
 from ._records import is_recent
 from ._results import EvidenceClaim, EvidenceFile
@@ -123,6 +124,8 @@ async def request_index_evidence(
         size = (await checks.own.fetch_current(LINEARIZABLE)).size
     else:
         size = await count_entries(None)
+    if as_of is not None and as_of >= size:
+        raise not_reached(as_of, size)
     request = QueryRequest(search, values, as_of)
     size = request.size_in(size)
     if not checks:

@@ -69,7 +69,7 @@ async def _select(
     order: str | None,
 ) -> Entries:
     unreadable = UnreadableValues()
-    select = compile_selector(transport, listing, unreadable)
+    select = compile_selector(transport, listing, listing.unreadable or unreadable)
     async with aclosing(entries), unreadable:
         await close_time(transport, listing.to_time, consistency)
         async for entry in entries:

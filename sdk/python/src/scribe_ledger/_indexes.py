@@ -22,10 +22,11 @@ Equal = IndexValue | Sequence[IndexValue]
 OnCoverage = Callable[[IndexCoverage], object] | None
 
 
-def warn_if_incomplete(transport: Transport, index: str) -> Callable[[IndexCoverage], object]:
-    """Return the default for `on_coverage`."""
-    hint = f"the answer may omit documents that the index {index} cannot evaluate"
-    return lambda found: transport.report_hint("" if found.complete or found.only_erased else hint)
+def warn_if_incomplete(transport: Transport, index: str, coverage: IndexCoverage) -> None:
+    if not coverage.complete and not coverage.only_erased:
+        transport.report_hint(
+            f"the answer may omit documents that the index {index} cannot evaluate"
+        )
 
 
 async def list_indexes(transport: Transport) -> list[Index]:

@@ -73,6 +73,8 @@ class Listing:
     page_size: int = 1000
     # The caller drops the entries of other times, so a verified list fetches nothing for them.
     needed: Period = ALWAYS
+    # If set, a verified list counts in it, and leaves the report to the caller.
+    unreadable: UnreadableValues | None = None
 
     def __post_init__(self) -> None:
         if not isinstance(self.filter, str | None):

@@ -20,6 +20,7 @@ from ._proofs.envelope import SubjectClaim
 from ._proofs.erasure import check_status
 from ._proofs.expiry import is_expiry
 from ._proofs.stateproof import View
+from ._reached import ReachedCheck
 from ._reads import Listing, Reads, take
 from ._results import Entry
 from ._serializable import Serializable
@@ -71,11 +72,14 @@ class StatementChecks(NamedTuple):
 async def read_statement(
     transport: Transport,
     checks: StatementChecks | None,
+    reached: ReachedCheck | None,
     reads: Reads,
     key: bytes,
     before: int | None,
     listing: Listing,
 ) -> Lines:
+    if reached and before:
+        await reached.require(before - 1, LINEARIZABLE)
     page: list[StatementLine] = []
     async with aclosing(take(_read_lines(reads, key, before, listing), listing.limit)) as lines:
         while True:

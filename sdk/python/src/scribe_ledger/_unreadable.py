@@ -56,12 +56,19 @@ class UnreadableValues:
             self._next_seq[cause] = unseen[-1] + 1
             self.add(cause, len(unseen))
 
+    def take_warnings(self) -> list[str]:
+        """Return the warnings that are due, and leave them to the caller."""
+        return [text for cause in _ADVICE if (text := self._take_warning(cause))]
+
     def _report(self, cause: Cause) -> None:
+        if text := self._take_warning(cause):
+            LOG.warning("%s", text)
+
+    def _take_warning(self, cause: Cause) -> str:
+        """Return the warning about a count, or "" if that has not grown since its last warning."""
         count = self._count[cause]
         if count == self._reported[cause]:
-            return
+            return ""
         self._reported[cause] = count
         noun = "value" if count == 1 else "values"
-        LOG.warning(
-            "the filter could not read the %s in %d %s; %s", cause, count, noun, _ADVICE[cause]
-        )
+        return f"the filter could not read the {cause} in {count} {noun}; {_ADVICE[cause]}"

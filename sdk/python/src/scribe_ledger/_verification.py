@@ -27,6 +27,7 @@ from ._proven_ranges import ProvenRanges
 from ._proven_reads import ProvenReads
 from ._query_pages import QueryPages
 from ._questions import Questions
+from ._reached import ReachedCheck
 from ._reads import Reads
 from ._records import Records
 from ._segment_prover import SegmentProver
@@ -84,6 +85,7 @@ class Verification:
 
         self.own = own
         self.log = log
+        self.reached = ReachedCheck(fetcher, trust, own)
         self.pages = PageProver(answers, inclusions)
         self.signed_times = SignedTimes(transport, trust, own)
         self.reads = ProvenReads(

@@ -4,6 +4,7 @@ import { type Data, checkData, toBytes } from "../base/bytes.js";
 import { serializable } from "../base/serialize.js";
 import { sha256 } from "../base/sha256.js";
 import { InconclusiveError, VerificationError, check, tooOldFor } from "../errors.js";
+import { describeCoverage, requireComplete } from "../filter/omissions.js";
 import { checkOptions } from "../options.js";
 import { findConfirmation, parseAuditor } from "../verify/audit.js";
 import { MAX_EVIDENCE_BYTES, namedKeyOf } from "../verify/document.js";
@@ -12,7 +13,13 @@ import { parseProof } from "../verify/inclusion.js";
 import { keysForFile } from "../verify/keychain.js";
 import { type VerifierKeys, parseVerifiers } from "../verify/note.js";
 import { OPEN } from "./embed.js";
-import { type Evidence, toEvidence, toIndexClaim, toRangeClaim } from "./evidence.js";
+import {
+  type Evidence,
+  type IndexClaim,
+  toEvidence,
+  toIndexClaim,
+  toRangeClaim,
+} from "./evidence.js";
 import { PAGE_HASHES } from "./hashes.js";
 
 const CLOSE = "</script>";
@@ -25,13 +32,16 @@ const FINAL_SPACE = /(?<![ \t\r\n])[ \t\r\n]+$/;
 /**
  * Verifies an evidence file in its JSON or HTML form. Check that `claim` is what you expect. With
  * `auditor`, a public key, it throws an InconclusiveError unless that auditor has confirmed the file.
+ *
+ * If the file's index could not evaluate some documents, it throws an IncompleteError, unless
+ * `allowIncomplete` is set.
  */
 export async function checkEvidence(
   file: Data,
   keys: VerifierKeys,
-  options: { auditor?: Data } = {},
+  options: { auditor?: Data; allowIncomplete?: boolean } = {},
 ): Promise<Evidence> {
-  checkOptions(options, ["auditor"]);
+  checkOptions(options, ["auditor", "allowIncomplete"]);
   const auditor = options.auditor === undefined ? undefined : parseAuditor(options.auditor);
   const [verifiers, json] = [parseVerifiers(keys), extractDocument(file)];
   const statement = await verifyEvidence(json);
@@ -44,6 +54,10 @@ export async function checkEvidence(
     throw new InconclusiveError(
       "the file is not confirmed by this auditor; ask its issuer for a file that is made with the auditor's key",
     );
+  }
+  if ("query" in statement && !options.allowIncomplete) {
+    const { index, coverage } = claim as IndexClaim;
+    requireComplete(describeCoverage(index, coverage));
   }
   return serializable({ ...evidence, confirmed });
 }

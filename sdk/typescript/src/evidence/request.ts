@@ -4,6 +4,7 @@ import { toByteString, toExactText } from "../base/bytes.js";
 import { isEmpty } from "../base/keyrange.js";
 import { type Time, formatNanos, toNanos } from "../base/time.js";
 import { StaleError, check, checkArgument } from "../errors.js";
+import { describeCoverage, requireComplete } from "../filter/omissions.js";
 import type { Context, Transport } from "../http/transport.js";
 import { type Query, withQuery } from "../http/url.js";
 import { toSearch } from "../indexes.js";
@@ -16,6 +17,7 @@ import {
 } from "../options.js";
 import type { Using } from "../proven/prover.js";
 import { fetchQuery, proveCurrentQuery, queryPath, verifyRequested } from "../proven/queries.js";
+import { notReached } from "../proven/reached.js";
 import { min } from "../proven/records.js";
 import type { Reader } from "../reader.js";
 import { type Claim, MICROSECOND, endOf, keysOf } from "../verify/claim.js";
@@ -96,6 +98,7 @@ export async function requestIndexEvidence(
   await prover?.trust.load(context);
   const { size } = await (prover?.known.currentCheckpoint(context) ??
     reader.getMany([], {}, context));
+  if (selector.seq !== undefined && selector.seq >= size) throw notReached(selector.seq, size);
   // A file cannot be extended with later entries, so its segments must cover the whole answer.
   const [request, needed] = [{ ...search, values, atMost }, min(size, atMost)];
   const fetchExtract = async (atLeast: bigint) => {
@@ -126,7 +129,10 @@ export async function requestIndexEvidence(
       : fetchQuery(transport, request, needed, context)));
   check(proof.query.size >= needed, "the proof covers fewer entries than are known to exist");
   const trusted = prover?.trust.keysFor(proof.checkpoint) ?? [proof.namedKey];
-  return toEvidence(proof.json, toIndexClaim(proof, proof.json), proof, trusted);
+  const file = await toEvidence(proof.json, toIndexClaim(proof, proof.json), proof, trusted);
+  if (!options.allowIncomplete)
+    requireComplete(describeCoverage(search.index, file.claim.coverage));
+  return file;
 }
 
 /** Returns the parameters that request an extract, or undefined for the form with neighbors. */

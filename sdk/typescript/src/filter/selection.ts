@@ -7,6 +7,7 @@ import type { ListOptions } from "../options.js";
 import type { Listing } from "../reader.js";
 import { OPS, isSystemRecord } from "../verify/record.js";
 import { compileFilter } from "./expression.js";
+import { requireComplete } from "./omissions.js";
 import { UnreadableValues } from "./unreadable.js";
 import { causeOf, isMatch } from "./verdict.js";
 
@@ -23,26 +24,35 @@ export interface Filtering {
   onHint?: (text: string) => void;
 }
 
-/** Reads a list and applies the options that select among its entries. */
+/**
+ * Reads a list and applies the options that select among its entries. A verified list then fails if
+ * it may omit documents, for which `read` can add causes to `omissions`.
+ */
 export async function* selectEntries(
   options: ListOptions,
   order: Order,
   filtering: Filtering,
-  read: (listing: Listing) => AsyncIterable<Listed>,
+  read: (listing: Listing, omissions: Set<string>) => AsyncIterable<Listed>,
 ): AsyncGenerator<Entry, void> {
   const unreadable = new UnreadableValues(filtering.onHint);
   const selection = compileSelection(options, filtering, unreadable);
   if (!selection) return;
+  const omissions = new Set<string>();
   let count = 0;
   try {
-    for await (const listed of read(selection.listing)) {
+    for await (const listed of read(selection.listing, omissions)) {
       options.signal?.throwIfAborted();
-      if (selection.isBeyond(listed, order)) return;
+      if (selection.isBeyond(listed, order)) break;
       const entry = selection.select(listed);
       if (!entry) continue;
       yield entry;
-      if (++count === options.limit) return;
+      if (++count === options.limit) break;
     }
+
+    // A list that ends at its limit fails too, because an omitted document may belong before the
+    // last result. The error replaces the filter's warnings.
+    if (filtering.isLocal && !options.allowIncomplete)
+      requireComplete([...unreadable.takeWarnings(), ...omissions]);
   } finally {
     unreadable.report();
   }

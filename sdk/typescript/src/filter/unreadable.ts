@@ -38,12 +38,23 @@ export class UnreadableValues {
     this.reportCause("path");
   }
 
+  /** Returns the warnings that `report` would issue, and leaves them to the caller. */
+  takeWarnings(): string[] {
+    return [this.takeWarning("time"), this.takeWarning("path")].filter((text) => text !== "");
+  }
+
   private reportCause(cause: Cause): void {
     const { warn } = this;
+    const text = this.takeWarning(cause);
+    if (text) warn(text);
+  }
+
+  /** Returns the warning about a count, or "" if that has not grown since its last warning. */
+  private takeWarning(cause: Cause): string {
     const count = this.count[cause];
-    if (count === this.reported[cause]) return;
+    if (count === this.reported[cause]) return "";
     this.reported[cause] = count;
     const noun = count === 1 ? "value" : "values";
-    warn(`the filter could not read the ${cause} in ${count} ${noun}; ${ADVICE[cause]}`);
+    return `the filter could not read the ${cause} in ${count} ${noun}; ${ADVICE[cause]}`;
   }
 }

@@ -1,6 +1,6 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
-import type { Client } from "scribe-ledger";
-import { Button, Dialog, Field, formatBytes, formatCount, plural, useAction } from "../ui/index.js";
+import { type Client, IncompleteError } from "scribe-ledger";
+import { Button, Checkbox, Dialog, Field, formatBytes, formatCount, plural, useAction } from "../ui/index.js";
 import { type Ledger, lacksListProof, useLedger } from "../verify/ledger.js";
 import { Failure } from "../verify/verdict.js";
 import { optionsOf } from "./matches.js";
@@ -19,13 +19,15 @@ export function DownloadDialog({ query, onClose }: { query: Query; onClose(): vo
   const [format, setFormat] = useState<TableFormat>("csv");
   const noun = query.search ? "results" : query.view;
   const [count, setCount] = useState(0);
+  // It is undefined until a list has turned out to be incomplete.
+  const [allowIncomplete, setAllowIncomplete] = useState<boolean>();
   const abort = useMemo(() => new AbortController(), []);
   useEffect(() => () => abort.abort(), []);
 
-  const { run, isBusy, error } = useAction(async () => {
+  const save = async () => {
     const parts = [encodeHeader(format)];
     let bytes = 0;
-    for await (const row of readAll(ledger, query, abort.signal)) {
+    for await (const row of readAll(ledger, query, !!allowIncomplete, abort.signal)) {
       bytes += row.value?.length ?? 0;
       if (parts.push(encodeEntry(format, row)) > MAX_ROWS + 1 || bytes > MAX_BYTES) {
         const limits = `${formatCount(MAX_ROWS)} rows or ${formatBytes(MAX_BYTES)}`;
@@ -37,7 +39,14 @@ export function DownloadDialog({ query, onClose }: { query: Query; onClose(): vo
     const name = query.search?.index ?? fileName(query.prefix, "ledger");
     saveFile(`${name}-${noun}.${format}`, parts);
     onClose();
-  });
+  };
+  const { run, isBusy, error } = useAction(() =>
+    save().catch((failure: unknown) => {
+      if (!(failure instanceof IncompleteError)) throw failure;
+      setAllowIncomplete(false);
+      throw new Error("some documents could not be evaluated, so the list may lack them");
+    }),
+  );
 
   return (
     <Dialog title={`Download these ${noun}`} onClose={onClose}>
@@ -58,6 +67,9 @@ export function DownloadDialog({ query, onClose }: { query: Query; onClose(): vo
           </select>
         </Field>
         {error !== undefined && <Failure title="Nothing was saved" error={error} />}
+        {allowIncomplete !== undefined && (
+          <Checkbox label="Save the list although it may be incomplete" checked={allowIncomplete} onChange={setAllowIncomplete} />
+        )}
         <div class="row end">
           {isBusy && <span class="muted small">{plural(count, "row")}</span>}
           <Button onClick={onClose}>Cancel</Button>
@@ -71,14 +83,24 @@ export function DownloadDialog({ query, onClose }: { query: Query; onClose(): vo
 }
 
 /** Yields a whole list with its values, and proves as much as the access key allows. */
-async function* readAll(ledger: Ledger, query: Query, signal: AbortSignal): AsyncGenerator<Row> {
+async function* readAll(
+  ledger: Ledger,
+  query: Query,
+  allowIncomplete: boolean,
+  signal: AbortSignal,
+): AsyncGenerator<Row> {
   const { plain, verified } = ledger;
   const { view, prefix, filter, op, fromTime, toTime, search } = query;
   const options = { prefix, filter, fromTime, toTime, keysOnly: !ledger.mayReadValues, signal };
   const list = (client: Client) =>
     search
-      ? client.query(search.index, { ...optionsOf(query, search), reverse: search.reverse, signal })
-      : client.range({ ...options, ...momentOf(query) });
+      ? client.query(search.index, {
+          ...optionsOf(query, search),
+          reverse: search.reverse,
+          allowIncomplete,
+          signal,
+        })
+      : client.range({ ...options, ...momentOf(query), allowIncomplete });
   if (view !== "changes" && verified) {
     let hasBegun = false;
     try {

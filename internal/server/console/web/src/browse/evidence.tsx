@@ -109,7 +109,13 @@ export function QueryEvidenceDialog(props: { query: Query; search: Search; onClo
   useEffect(() => () => abort.abort(), []);
   const { run, isBusy, error } = useAction(async () => {
     const options = { index: search.index, ...optionsOf(query, search), values, totals };
-    const evidence = await verified?.evidence({ ...options, neighbors, signal: abort.signal });
+    // The next dialog shows the coverage before anything is saved.
+    const evidence = await verified?.evidence({
+      ...options,
+      neighbors,
+      allowIncomplete: true,
+      signal: abort.signal,
+    });
     if (evidence) setMade(await withPage(evidence));
   });
 

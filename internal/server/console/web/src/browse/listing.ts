@@ -57,7 +57,7 @@ export async function listKeys(ledger: Ledger, query: Query, signal: AbortSignal
   // All requests read one state. This also checks the key and the history if the page is empty.
   const size = (await verified?.checkpoint({ signal }))?.size;
   if (size === 0n) return { rows: [], proven: "current" };
-  if (size && !moment.asOfTime && (moment.asOf ?? size) >= size) moment.asOf = size - 1n;
+  if (size && !moment.asOfTime) moment.asOf ??= size - 1n;
 
   const listed = await scan(ledger.plain, query, moment, signal);
   const following = listed.splice(PAGE_SIZE).at(0);

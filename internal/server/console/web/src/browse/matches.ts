@@ -27,12 +27,14 @@ export async function listMatches(
   if (verified) {
     // Both requests read one state.
     const { size } = await verified.checkpoint({ signal });
-    if (!options.asOfTime && (options.asOf ?? size) >= size) options.asOf = size - 1n;
+    if (!options.asOfTime) options.asOf ??= size - 1n;
     try {
       const listed = await collect(verified.query(search.index, { ...options, ...plan }));
       const hasMore = listed.splice(limit).length > 0;
       const count = listed.every(isSmall) ? listed.length : 0;
-      let loaded: Row[] = await collect(verified.query(search.index, { ...options, limit: count }));
+      let loaded: Row[] = await collect(
+        verified.query(search.index, { ...options, limit: count, onCoverage }),
+      );
       // The state of a time that the ledger has not reached can have changed.
       if (!haveSameEntries(loaded, listed)) loaded = await proveRows(ledger, listed, signal);
       const rows = loaded.map((row) => toRow(row, { proven: row.proven && "current" }));

@@ -73,7 +73,10 @@ export function PastNotice({ query }: { query: Query }) {
   return (
     <Notice tone={isFuture ? "warning" : "info"}>
       {isFuture ? (
-        <>The ledger has not reached {moment}, so this is its newest state.</>
+        <>
+          The ledger has not reached {moment}
+          {asOfTime && ", so this is its newest state"}.
+        </>
       ) : (
         <>This is the ledger as of {moment}.</>
       )}{" "}
