@@ -404,6 +404,7 @@ func TestConsistencyLevels(t *testing.T) {
 	m := r.model
 	m.put("a", "x")
 	m.put("b", "y")
+	m.enableSigning(t)
 	routes := []string{"/v1/kv/a", "/v1/history/a", "/v1/range", "/v1/entries", "/verify/a"}
 	for _, route := range routes {
 		m.barriers = 0

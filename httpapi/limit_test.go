@@ -127,6 +127,7 @@ func TestKeyLimitLowered(t *testing.T) {
 	r := newTestServer(t, func(o *Options) { o.MaxKeyBytes = 10 })
 	long := strings.Repeat("k", 40)
 	r.model.put(long, "x")
+	r.model.enableSigning(t)
 	r.get("/v1/kv/"+long).wantStatus(t, 200)
 	r.get("/v1/history/"+long).wantStatus(t, 200)
 	r.get("/verify/"+long).wantStatus(t, 200)

@@ -126,8 +126,10 @@ func (rs *readState) awaitSignedIfEmpty() error {
 	return nil
 }
 
+// requiresSignature reports whether the caller has not accepted an unsigned checkpoint. Such a checkpoint
+// is only this node's word, and a caller that looks at the status alone would take it for a proof.
 func (rs *readState) requiresSignature() bool {
-	return rs.req.Header.Get("X-Scribe-Signature") == "required"
+	return rs.req.Header.Get("X-Scribe-Signature") != "optional"
 }
 
 func notSigned(detail string) *problem {
@@ -136,8 +138,8 @@ func notSigned(detail string) *problem {
 
 // checkpointFor returns a signed checkpoint that covers entry seq. It uses the published checkpoint
 // if possible, and otherwise has a new one signed for this request. While no member can sign, it
-// returns the zero value, so that the proof gets an unsigned checkpoint. If the request has
-// X-Scribe-Signature: required, it returns sign.ErrNoSigner instead.
+// returns sign.ErrNoSigner. If the request has X-Scribe-Signature: optional, it returns the zero value
+// instead, so that the proof gets an unsigned checkpoint.
 func (rs *readState) checkpointFor(seq uint64) (sign.Signed, error) {
 	signed, err := rs.awaitCheckpoint(seq)
 	if errors.Is(err, sign.ErrNoSigner) && !rs.requiresSignature() {

@@ -9,8 +9,11 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
+// acceptUnsigned is the header with which a model that has no signing key serves proofs.
+const acceptUnsigned = "X-Scribe-Signature: optional"
+
 // TestNoSigner checks the responses while no member can sign. A request that needs a signature gets
-// 503 no_signer, the proof routes otherwise send an unsigned checkpoint, and writes succeed once.
+// 503 no_signer, as does a proof unless its caller accepts an unsigned checkpoint. Writes succeed once.
 func TestNoSigner(t *testing.T) {
 	const required = "X-Scribe-Signature: required"
 	m := newModel()
@@ -26,7 +29,9 @@ func TestNoSigner(t *testing.T) {
 	}
 	doRequest(api, "GET /v1/kv/signed?proof=1", "", required).wantStatus(t, 200)
 	doRequest(api, "GET /v1/kv/unsigned", "", required).wantStatus(t, 200)
-	doRequest(api, "GET /verify/unsigned", "").wantStatus(t, 200)
+	doRequest(api, "GET /verify/signed", "").wantStatus(t, 200)
+	doRequest(api, "GET /verify/unsigned", "").wantProblem(t, 503, codeNoSigner)
+	doRequest(api, "GET /verify/unsigned", "", acceptUnsigned).wantStatus(t, 200)
 	doRequest(api, "GET /verify/unsigned", "", required).wantProblem(t, 503, codeNoSigner)
 
 	size := m.NextSeq()
@@ -52,7 +57,7 @@ func (b *unsignedBackend) Covering(context.Context, uint64) (sign.Signed, error)
 func TestProofOfNewLedgerAwaitsSignature(t *testing.T) {
 	for _, route := range []string{"/v1/proof/latest/a", "/v1/proof/range?prefix=a", "/v1/proof/history/a"} {
 		b := &unsignedBackend{model: newModel()}
-		p := doRequest(New(Options{Backend: Always(b)}), "GET "+route, "", "X-Scribe-Signature: required")
+		p := doRequest(New(Options{Backend: Always(b)}), "GET "+route, "")
 		if p.wantProblem(t, 503, codeNoSigner); b.requests != 1 {
 			t.Errorf("%s waited for %d signatures, want 1", route, b.requests)
 		}

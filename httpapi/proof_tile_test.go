@@ -146,7 +146,7 @@ func TestVerifyUnderCheckpoint(t *testing.T) {
 	r.model.signing.unavailable = true
 	r.model.put("c", "x")
 	var p proofJSON
-	if r.get("/verify/c").wantStatus(t, 200).decodeInto(t, &p); p.Ledger.TreeSize != 3 || p.Ledger.Checkpoint != "model\n\"note\"\n" {
+	if r.get("/verify/c", acceptUnsigned).wantStatus(t, 200).decodeInto(t, &p); p.Ledger.TreeSize != 3 || p.Ledger.Checkpoint != "model\n\"note\"\n" {
 		t.Errorf("without a signer: %+v", p.Ledger)
 	}
 	check("/verify/a", 2)

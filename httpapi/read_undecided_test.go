@@ -15,7 +15,7 @@ func TestStaleReadsDoNotDenyWhatIsUndecided(t *testing.T) {
 			if status == 503 {
 				r.get(target).wantProblem(t, 503, codeNotReady)
 			} else {
-				r.get(target).wantStatus(t, status)
+				r.get(target, acceptUnsigned).wantStatus(t, status)
 			}
 			if t.Failed() {
 				t.Fatalf("%s, ledger with %s", target, size)

@@ -75,7 +75,7 @@ func TestOddTargetsAreExactKeys(t *testing.T) {
 		if p := r.get("/v1/history/" + raw).decodeList(t); len(p.Entries) == 0 || p.Entries[0].key() != key {
 			t.Errorf("history of %q: %+v", raw, p)
 		}
-		if m := r.get("/verify/"+raw).wantStatus(t, 200).decodeJSON(t); m["seq"] != float64(last.Seq) {
+		if m := r.get("/verify/"+raw, acceptUnsigned).wantStatus(t, 200).decodeJSON(t); m["seq"] != float64(last.Seq) {
 			t.Errorf("verify of %q: %v", raw, m)
 		}
 		r.do("DELETE", "/v1/kv/"+raw, "").wantStatus(t, 200)

@@ -69,7 +69,7 @@ func TestVerify(t *testing.T) {
 	for target, seq := range map[string]uint64{"/verify/a": 10, "/verify/a?seq=10": 10, "/verify/a?seq=4": 4,
 		"/verify/%ff": 9, "/verify/%ff?seq=1": 1} {
 		var p proofJSON
-		r.get(target).wantStatus(t, 200).decodeInto(t, &p)
+		r.get(target, acceptUnsigned).wantStatus(t, 200).decodeInto(t, &p)
 		want := m.log[seq]
 		record, err := base64.StdEncoding.DecodeString(p.Record)
 		if err != nil {
@@ -96,7 +96,7 @@ func TestVerify(t *testing.T) {
 				parseHashes(t, []string{s.Root})[0]); err != nil || s.ID != tlog.SegmentID(0, 6) {
 				t.Errorf("%s: %v", target, err)
 			}
-		} else if !strings.Contains(r.get(target).body, `"segment":null`) {
+		} else if !strings.Contains(r.get(target, acceptUnsigned).body, `"segment":null`) {
 			t.Errorf("segment is left out")
 		}
 	}
@@ -105,7 +105,7 @@ func TestVerify(t *testing.T) {
 	r.get("/verify/a?seq=99").wantProblem(t, 404, codeVersionNotFound)
 	r.get("/verify/a?as_of_seq=1").wantProblem(t, 400, codeBadRequest)
 	m.badProof = true
-	r.get("/verify/a").wantProblem(t, 500, codeCorrupt)
+	r.get("/verify/a", acceptUnsigned).wantProblem(t, 500, codeCorrupt)
 }
 
 // A proof with any defect is never returned as verified.
