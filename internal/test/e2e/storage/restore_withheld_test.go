@@ -50,7 +50,7 @@ func TestRestoreWithholdsValuesUntilReplay(t *testing.T) {
 	options := l.restore()
 	r := e2e.Start(t, options)
 	for _, target := range []string{"/v1/kv/p/ann", "/v1/kv/p/ann?consistency=stale", "/v1/range?prefix=p/", "/v1/history/p/ann?values=1",
-		"/v1/range?prefix=p/&values=0&where=city:x", "/v1/proof/latest/p/ann?value=1"} {
+		"/v1/range?prefix=p/&keys_only=1&where=city:x", "/v1/proof/latest/p/ann?value=1"} {
 		if body := string(r.Get(target).WantStatus(503).Body); !strings.Contains(body, "scribe disaster done erasures") {
 			t.Errorf("%s: %s", target, body)
 		}
