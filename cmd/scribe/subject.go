@@ -41,7 +41,7 @@ hold. Pass the id to --subject-id of range, entries or export to see its values.
 			Use:   "release SUBJECT",
 			Short: "Release a legal hold",
 			Long:  `Release ends the legal hold on SUBJECT. It does not erase anything.`}),
-		newSubjectListCommand(run, out), newSubjectPlaintextCommand(run, out), newSubjectRecordsCommand(run, env, out, exit),
+		newSubjectListCommand(run, env, out), newSubjectPlaintextCommand(run, out), newSubjectRecordsCommand(run, env, out, exit),
 		newSubjectReceiptCommand(run, env, out, exit),
 		newKeyStoreBackupCommand(run, out), newKeyStoreRestoreCommand(run, env, out), newRotateMasterCommand(run, out),
 		newRecordLossCommand(run, prompt, out))

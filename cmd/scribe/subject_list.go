@@ -9,7 +9,6 @@ import (
 	"io"
 	"io/fs"
 	"iter"
-	"os"
 
 	"github.com/spf13/cobra"
 
@@ -18,7 +17,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
-func newSubjectListCommand(run *runner, out *printer) *cobra.Command {
+func newSubjectListCommand(run *runner, env *environment, out *printer) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "list",
 		Aliases: []string{"ls"},
@@ -42,7 +41,7 @@ admin or a backup key, that output includes the retentions of all tenants.
 			list = c.HeldSubjects(ctx)
 		}
 		if cmd.Flags().Changed("output") {
-			if err := checkListIsNewer(ctx, c, *output); err != nil {
+			if err := checkListIsNewer(ctx, env, c, *output); err != nil {
 				return err
 			}
 			return out.replaceResult(*output, func(w io.Writer) error { return writeSavedList(ctx, c, w, true) })
@@ -58,18 +57,14 @@ admin or a backup key, that output includes the retentions of all tenants.
 
 // checkListIsNewer returns an error if a file has a list with an erasure that the ledger lacks, as after a
 // restore. The file may then be the only record of that erasure.
-func checkListIsNewer(ctx context.Context, c *client.Client, name string) error {
+func checkListIsNewer(ctx context.Context, env *environment, c *client.Client, name string) error {
 	if isStream(name) {
 		return nil
 	}
-	file, err := os.Open(name)
+	saved, err := env.loadSubjectList(name)
 	if err != nil {
-		return nil // The file is new, or its replacement reports the problem.
-	}
-	defer file.Close()
-	saved, err := readSubjectList(file)
-	if err != nil {
-		return nil // The file holds no list.
+		// The file is new, or holds no list.
+		return nil
 	}
 
 	lacking := make(map[string]erasure.Status)

@@ -18,13 +18,7 @@ import (
 
 // replayList implements scribe erase --replay.
 func (ec *eraseCmd) replayList(ctx context.Context, c *client.Client) error {
-	list, err := readInterruptibly(ec.env.interrupted, func() (list savedList, err error) {
-		err = ec.env.withTextStream(ec.replay, func(in io.Reader) (err error) {
-			list, err = readSubjectList(in)
-			return err
-		})
-		return list, err
-	})
+	list, err := readInterruptibly(ec.env.interrupted, func() (savedList, error) { return ec.env.loadSubjectList(ec.replay) })
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %s: %w", ec.replay, err)
 	}
@@ -235,6 +229,15 @@ func isKnownSubject(ctx context.Context, c *client.Client, subject client.Subjec
 		return false, nil
 	}
 	return false, describeErr
+}
+
+// loadSubjectList reads a saved list from a file, or from standard input for "-".
+func (env *environment) loadSubjectList(name string) (list savedList, err error) {
+	err = env.withTextStream(name, func(in io.Reader) (err error) {
+		list, err = readSubjectList(in)
+		return err
+	})
+	return list, err
 }
 
 // readSubjectList reads the output of scribe subject list --json, or pages of the HTTP API's list.

@@ -152,11 +152,11 @@ var layers = []map[string]string{
 	},
 	{
 		"internal/cluster/node": `access archive bootstrap catchup checklist clock command condition datadir diskspace
-			erasure failover identity index keystore ledger manifest membership merkle metricset nodeapi objstore ownership raft regions retention sign
+			erasure failover identity index keybackup keystore ledger manifest membership merkle metricset nodeapi objstore ownership raft regions retention sign
 			signer stateproof stepwise subject threshold tier timeline tlog vfs wal wire writeplan`,
 		"internal/cluster/recovery": `bootstrap command humanize identity ledger manifest merkle nodeapi
 			ownership raft segfile tlog vfs wal`,
-		"internal/server/privacy": "access erasure feed index ledger retention subject threshold tlog",
+		"internal/server/privacy": "access erasure feed humanize index ledger retention subject threshold tlog",
 	},
 	{
 		"httpapi": `access admission capability checklist clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter listwire logflow
@@ -193,7 +193,7 @@ var layers = []map[string]string{
 			objstore quota regions segfile sign signer stateproof subject tier tlog trust vfs wal`,
 	},
 	{
-		"embedded": `backup client condition config folder httpapi httpserver identity keybackup manifest masterkey node nodeapi objstore quota raft recovery
+		"embedded": `backup checklist client condition config folder httpapi httpserver identity keybackup manifest masterkey node nodeapi objstore quota raft recovery
 			sign signer tlog trust vfs wiring`,
 	},
 	{

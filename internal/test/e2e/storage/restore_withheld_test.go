@@ -73,7 +73,7 @@ func TestRestoreWithholdsValuesUntilReplay(t *testing.T) {
 	r.Stop()
 	r = e2e.Start(t, options)
 	r.Get("/v1/kv/p/ann").WantStatus(503)
-	wantOutput(r, 0, "now serves", "erase", "--replay", l.list, "--yes")
+	wantOutput(r, 0, "1 subject replayed", "erase", "--replay", l.list, "--yes")
 	r.Get("/v1/kv/p/ann").WantStatus(410)
 	r.Get("/v1/kv/p/bob").WantBody("inherited")
 	r.CLI(0, "subject", "list", "-o", l.list)
