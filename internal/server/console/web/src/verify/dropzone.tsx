@@ -178,7 +178,10 @@ function Result({ checked }: { checked: CheckedFile }) {
       )}
       {signer === "pinned" ? (
         !evidence && (
-          <Notice tone={isNotErasure ? "info" : "ok"} title="Verified, and signed by the pinned key">
+          <Notice
+            tone={isNotErasure ? "info" : "ok"}
+            title="Verified, and signed by the pinned key"
+          >
             {claim}
           </Notice>
         )
