@@ -518,6 +518,7 @@ paths:
     get:
       operationId: verify
       summary: Prove that a version is in the ledger
+      description: "While no member can sign a checkpoint that covers the entry, this and the other proof routes return 503 `no_signer`. With the header `X-Scribe-Signature: optional`, a proof of an entry or a range has an unsigned checkpoint instead."
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/seq'

@@ -56,7 +56,8 @@ export async function checkFile(
 
   const named = evidenceKey(bytes);
   const check = async (signer: CheckedFile["signer"], keys: string[]) => {
-    const evidence = await checkEvidence(bytes, keys, { auditor });
+    // The verdict warns if the file may omit documents.
+    const evidence = await checkEvidence(bytes, keys, { auditor, allowIncomplete: true });
     return { signer, records: evidence.records, checkpoint: evidence.checkpoint, evidence };
   };
   if (trusted.includes(named)) return check("pinned", trusted);
