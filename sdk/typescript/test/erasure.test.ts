@@ -472,7 +472,7 @@ test.each([
       return new Response('{"status":409,"code":"proof_unavailable"}', { status: 409, headers });
     }
     // The proofs of an older server are in the segment's tree.
-    return fetch(server === "older" ? url.replace("ledger_tree", "unknown") : url, init);
+    return fetch(server === "older" ? url.replace("ledger_tree", "_") : url, init);
   });
   expect((await collect(c.subjectRecords(name))).map((e) => e.text())).toEqual(["a", "b", "c"]);
   expect(urls.filter((url) => url.includes("/v1/proof/answer"))).toHaveLength(1);

@@ -99,7 +99,8 @@ test("a sign-up sets a retention once, and the tenant can read it", async () => 
   const tenant = "signed-up";
   await expect(admin.createTenant(tenant, { months: NaN })).rejects.toThrow(InvalidArgumentError);
   await admin.createTenant(tenant, { months: 13 });
-  await expect(admin.createTenant(tenant, { months: 1 })).rejects.toThrow("tenant_conflict");
+  const shorter = { months: 1, existOk: true };
+  await expect(admin.createTenant(tenant, shorter)).rejects.toThrow("tenant_conflict");
   const own = connect({ accessKey: await admin.issueAccessKey(tenant, { tenant }) });
   expect((await own.tenant(tenant)).retention?.months).toBe(13);
   await admin.setRetention(tenant, 0);
