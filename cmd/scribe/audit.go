@@ -184,7 +184,7 @@ func (ac *auditCmd) finishAudit(source, known, shown string, r *audit.Report) er
 		return &statusError{exitCorrupt,
 			fmt.Sprintf("%s in %s", humanize.Count(len(r.Findings), "violation", "violations"), source)}
 	}
-	return cmp.Or(lagError(source, r), answerLogError(r))
+	return cmp.Or(ac.lagError(source, r), answerLogError(r))
 }
 
 // answerLogError returns an error if an answer log could not be checked in full.
@@ -211,13 +211,17 @@ func (f *auditFlags) missingLogError() error {
 }
 
 // lagError returns an error if the source has fewer entries than an earlier audit saw.
-func lagError(source string, r *audit.Report) error {
+func (ac *auditCmd) lagError(source string, r *audit.Report) error {
 	if !r.Behind {
 		return nil
 	}
-	return fmt.Errorf("%s has %d entries, fewer than seen before: the source is lagging or was restored from an old "+
-		"copy; use another node, or try again later", source,
-		r.Checkpoint.Size)
+
+	status := exitFailure
+	if ac.exit.detailed {
+		status = exitBehind
+	}
+	return &statusError{status, fmt.Sprintf("%s has %d entries, fewer than seen before: the source is lagging or was "+
+		"restored from an old copy; use another node, or try again later", source, r.Checkpoint.Size)}
 }
 
 func auditScratch() (audit.Scratch, error) {

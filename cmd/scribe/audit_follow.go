@@ -44,7 +44,7 @@ func (ac *auditCmd) followLedger(ctx context.Context, from auditSource, auditor 
 		}
 		m.recordAudit(r, err, auditor.State().Audited())
 		if err == nil {
-			err = lagError(from.name(), r)
+			err = ac.lagError(from.name(), r)
 		}
 		last = err
 		if err == nil {

@@ -81,6 +81,9 @@ func TestAudit(t *testing.T) {
 	if code, _, stderr := c.run("audit", "--state", state); code != exitFailure || !strings.Contains(stderr, "is lagging") {
 		t.Errorf("lagging node: exit %d, %q", code, stderr)
 	}
+	if code, _, stderr := c.run("audit", "--state", state, "--detailed-exit-codes"); code != exitBehind {
+		t.Errorf("lagging node, with detailed exit codes: exit %d, %q", code, stderr)
+	}
 	l.size, l.salt = 12, "!"
 	code, out, _ := c.run("audit", "--state", state)
 	if code != exitCorrupt || !strings.Contains(out, "DOES NOT HOLD  history") || strings.Count(out, "— ledger.test") != 2 {
