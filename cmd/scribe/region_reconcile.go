@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -34,13 +35,15 @@ type reconcileCmd struct {
 	limit               uint
 	yes, incomplete     bool
 	ignoresUnknownReads bool
+	acceptsSkipped      bool
 	transfersDir        string
 
 	transfers *reconcile.TransferFiles // nil without --transfers
+	skipped   reconcile.Counts         // the rows of all tails that the choice leaves to the operator
 }
 
 func newReconcileCommand(run *runner, env *environment, conn *connector, prompt *prompter, out *printer) *cobra.Command {
-	r := &reconcileCmd{prompt: prompt, out: out, fencedDialer: fencedDialer{env: env, conn: conn}}
+	r := &reconcileCmd{prompt: prompt, out: out, skipped: reconcile.Counts{}, fencedDialer: fencedDialer{env: env, conn: conn}}
 	cmd := &cobra.Command{
 		Use:   "reconcile",
 		Short: "Show and optionally append the writes that only lost members had",
@@ -56,9 +59,13 @@ has been written since. It changes nothing unless --append is given:
 Each appended write is followed by entries that record its origin. A batch is
 appended atomically or not at all. No write is appended twice, so the command is
 safe to repeat, and a write that its client has retried is skipped. After several
-failovers, their tails are processed oldest first. Access key changes are
-reported but never appended. The command requires an access key with the admin
-role.
+failovers, their tails are processed oldest first. The command requires an access
+key with the admin role.
+
+Erasures, legal holds, and changes of access keys, tenants and indexes are never
+appended. If the tail has one, or another write that the choice covers but that
+cannot be appended, the command appends the rest and exits with 1. Repeat those
+writes yourself, and then add --accept-skipped.
 
 A transfer whose balances have changed is never appended. --transfers writes the
 applied ones to files for scribe pay, in their order and with their keys, bounds
@@ -82,6 +89,8 @@ scribe pay rejects.`,
 	flags.BoolVar(&r.incomplete, "incomplete", false, "append even if too few members were read to have every acknowledged write")
 	flags.BoolVar(&r.ignoresUnknownReads, "ignore-unknown-reads", false,
 		"treat uncertain writes, which may be transactions, as if they had read nothing")
+	flags.BoolVar(&r.acceptsSkipped, "accept-skipped", false,
+		"exit with 0 although writes that cannot be appended remain, once you have dealt with them")
 	flags.BoolVar(&r.yes, "yes", false, "do not ask for confirmation")
 	return run.withClient(cmd, r.run)
 }
@@ -127,7 +136,42 @@ func (r *reconcileCmd) run(ctx context.Context, c *client.Client, _ []string) er
 		}
 		return errors.New(text)
 	}
-	return r.reconcileClusters(ctx, survey, clusters)
+	if err := r.reconcileClusters(ctx, survey, clusters); err != nil {
+		return err
+	}
+	return r.skippedError()
+}
+
+// countSkipped adds the rows of one tail that the choice leaves to the operator.
+func (r *reconcileCmd) countSkipped(counts reconcile.Counts) {
+	if r.choice != reconcile.All && r.choice != reconcile.Unchanged {
+		return
+	}
+
+	states := []reconcile.State{reconcile.KeyChange, reconcile.IndexChange, reconcile.SubjectChange, reconcile.Uncertain}
+	if r.choice == reconcile.All {
+		// The keys of these writes have changed, so the other choice asks to leave them out.
+		states = append(states, reconcile.BalanceConflict, reconcile.SubjectConflict)
+	}
+	for _, state := range states {
+		if n := counts[state]; n > 0 {
+			r.skipped[state] += n
+		}
+	}
+}
+
+// skippedError returns an error if the ledger lacks writes that the operator has chosen to append.
+func (r *reconcileCmd) skippedError() error {
+	if len(r.skipped) == 0 || r.acceptsSkipped {
+		return nil
+	}
+
+	var parts []string
+	for _, state := range slices.Sorted(maps.Keys(r.skipped)) {
+		parts = append(parts, fmt.Sprintf("%d %s", r.skipped[state], state))
+	}
+	return fmt.Errorf("some writes cannot be appended (%s), and the others are done; list them with scribe reconcile, "+
+		"repeat those that you need, and then add --accept-skipped", strings.Join(parts, ", "))
 }
 
 // reconcileClusters processes the newest tail of each cluster, and writes the files of --transfers.
@@ -337,6 +381,9 @@ func (r *reconcileCmd) processTail(ctx context.Context, c *client.Client, t *rec
 	}
 	if err = cmp.Or(err, table.Flush()); err != nil {
 		return err
+	}
+	if !isPreview {
+		r.countSkipped(counts)
 	}
 	return r.printSummary(ctx, t, counts, rows > 0)
 }

@@ -74,3 +74,30 @@ func TestLongTailIsAlignedInParts(t *testing.T) {
 		}
 	}
 }
+
+func TestReconcileFailsForSkippedWrites(t *testing.T) {
+	failingChoices := map[reconcile.State]string{
+		reconcile.KeyChange: "all unchanged", reconcile.IndexChange: "all unchanged",
+		reconcile.SubjectChange: "all unchanged", reconcile.Uncertain: "all unchanged",
+		reconcile.BalanceConflict: "all", reconcile.SubjectConflict: "all",
+		reconcile.Appended: "", reconcile.Reconciled: "", reconcile.Void: "", reconcile.Conflict: "", reconcile.Retried: "",
+		reconcile.Declined: "", reconcile.Superseded: "", reconcile.Expiry: "", reconcile.Reserved: "",
+	}
+	for state, want := range failingChoices {
+		var failed []string
+		for _, choice := range []reconcile.Choice{"", reconcile.All, reconcile.Unchanged, reconcile.None} {
+			cmd := &reconcileCmd{choice: choice, skipped: reconcile.Counts{}}
+			cmd.countSkipped(reconcile.Counts{state: 1})
+			cmd.countSkipped(reconcile.Counts{reconcile.Appended: 1}) // a later tail
+			if cmd.skippedError() != nil {
+				failed = append(failed, string(choice))
+			}
+
+			cmd.acceptsSkipped = true
+			testkit.NoError(t, cmd.skippedError())
+		}
+		if got := strings.Join(failed, " "); got != want {
+			t.Errorf("%s fails the choices %q, want %q", state, got, want)
+		}
+	}
+}

@@ -66,7 +66,9 @@ func TestFailbackOfAProtectedLedger(t *testing.T) {
 	e2e.WantOutput(t, asCarol, 0, "reconcile", `put "2" by bob`)
 	e2e.WantOutput(t, at(us, "bob"), 1, "region tail https://"+eu.Addr+" tail", "401")
 	e2e.WantOutput(t, asCarol, 0, "reconcile"+former, `put "2" by bob`, `put "3" by alice`, "is NOT in effect here: delete scribe/audit/keys/bob")
-	e2e.WantOutput(t, atEU, 0, "reconcile --append all --yes", "1 appended", "KEY CHANGES")
+	e2e.WantOutput(t, atEU, 1, "reconcile --append all --yes", "1 appended", "KEY CHANGES", "--accept-skipped")
+	e2e.WantOutput(t, atEU, 1, "reconcile --append all --yes", "1 reconciled", "--accept-skipped")
+	e2e.WantOutput(t, atEU, 0, "reconcile --append all --yes --accept-skipped", "1 reconciled", "KEY CHANGES")
 	// A file in place of this directory stops the node while it moves its state aside.
 	obstacle := filepath.Join(eu.Dir, "former")
 	if err := os.WriteFile(obstacle, nil, 0o600); err != nil {
