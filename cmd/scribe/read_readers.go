@@ -47,8 +47,8 @@ is set. Each node logs only its own responses, so give the files of all members 
 archive readers, including the rotated ones, which may stay compressed.
 
 It prints one line for each read of a version, in the order of the files. Skipped
-lines are reported on standard error. If a file cannot be read to its end, the other
-files are still searched, and the exit status is 1.`,
+lines are reported on standard error. If a file cannot be read to its end, or is
+another ledger's, the other files are still searched, and the exit status is 1.`,
 		Example: `  scribe readers greeting reads.log
   scribe readers greeting reads*.log* --json`,
 		Args: cobra.MinimumNArgs(2),
@@ -171,6 +171,11 @@ func (rc *readersCmd) searchFile(ctx context.Context, search *readlog.Search, na
 	// A crash can leave a file with nothing but one torn line.
 	if counts.Valid == 0 && counts.Malformed > 1 {
 		return fmt.Errorf("%s is not a read log; give the files of access.read_log_file", name)
+	}
+	// Such a file would otherwise seem to show that the key was never read.
+	isOfOtherLedger := counts.Valid > 0 && counts.Foreign == counts.Valid
+	if isOfOtherLedger {
+		return fmt.Errorf("%s has no line with an origin of this ledger; omit the file, or select its ledger with --endpoint", name)
 	}
 	warn := func(lines int, kind string) {
 		if isFirstPass && lines > 0 {

@@ -2,10 +2,15 @@ package main
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/readlog"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 func TestReadersSearchVersionsInGroups(t *testing.T) {
@@ -20,5 +25,23 @@ func TestReadersSearchVersionsInGroups(t *testing.T) {
 	}
 	if got != "[{7 1} {9 1}][{6 1}]" {
 		t.Errorf("got %s", got)
+	}
+}
+
+func TestReadersRejectsLogOfOtherLedger(t *testing.T) {
+	const line = `{"time":"2030-01-01T12:00:00Z","origin":%q,"route":"/v1/kv","seqs":[[1,1]],"last_written":"2029-12-24T09:30:00Z"}` + "\n"
+	search := &readlog.Search{Origins: readlog.Origins{Current: "ours", Ends: map[string]uint64{"ours": 9}}}
+	for origins, wantError := range map[string]bool{"": false, "ours": false, "theirs ours": false, "theirs theirs": true} {
+		var lines []byte
+		for origin := range strings.FieldsSeq(origins) {
+			lines = fmt.Appendf(lines, line, origin)
+		}
+		name := filepath.Join(t.TempDir(), "reads.log")
+		testkit.NoError(t, os.WriteFile(name, lines, 0o600))
+
+		err := new(readersCmd).searchFile(t.Context(), search, name, false)
+		if (err != nil) != wantError {
+			t.Errorf("lines of %q: %v", origins, err)
+		}
 	}
 }
