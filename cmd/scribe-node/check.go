@@ -19,7 +19,7 @@ import (
 // ports and at most resolves their names, so it is safe to run next to a live node.
 func checkConfig(c config.Config) error {
 	return cmp.Or(checkPaths(c), checkReadLogIsSeparate(c), checkFiles(c), checkKeyStore(c), checkJoin(c),
-		checkNewLedger(c), checkLastCheckpointDir(c), checkPorts(c))
+		checkNewLedger(c), checkLastCheckpointDir(c), checkLocalLimit(c), checkPorts(c))
 }
 
 // createsEmptyLedger reports whether the node is certain to bootstrap a ledger without entries.

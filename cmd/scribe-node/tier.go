@@ -5,12 +5,14 @@ import (
 	"io"
 	"log/slog"
 	"math"
+	"os"
 	"path/filepath"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
@@ -37,10 +39,32 @@ type coldTier struct {
 	isClosed atomic.Bool
 }
 
+var errLimitWithoutStore = &config.Error{Source: "configuration", Key: "tier.policy.max_local_bytes",
+	Problem: "has no effect, because this cluster member has no cold tier to evict segments to; configure a " +
+		"store that all members can reach with tier.dir or tier.s3, or remove the setting"}
+
+// checkLocalLimit predicts for --check-config whether openTier would return errLimitWithoutStore.
+func checkLocalLimit(c config.Config) error {
+	if c.Tier.Policy.MaxLocalBytes == 0 || !c.Tier.Private() || wiring.CanUsePrivateStore(vfs.NewOS(), c) {
+		return nil
+	}
+
+	// At its start, the node can take a store from its data directory or from a restore.
+	_, err := os.Stat(filepath.Join(c.Node.DataDir, identity.StoreName))
+	mayFindStore := err == nil || c.Archive.RestoreFrom != ""
+	if mayFindStore {
+		return nil
+	}
+	return errLimitWithoutStore
+}
+
 // openTier opens the configured store without contacting it, or returns nil if there is none. Store
 // problems surface later and affect only the data in the store.
 func openTier(c config.Config, logger *slog.Logger, registry prometheus.Registerer) (*coldTier, error) {
 	if c.Tier.Private() && !wiring.CanUsePrivateStore(vfs.NewOS(), c) {
+		if c.Tier.Policy.MaxLocalBytes > 0 {
+			return nil, errLimitWithoutStore
+		}
 		logger.Info("this cluster member has no cold tier: configure a store that all members can reach with " +
 			"tier.backend, tier.dir or tier.s3")
 		return nil, nil

@@ -303,3 +303,24 @@ func TestDefaultFolderBecomesFormerStore(t *testing.T) {
 		t.Errorf("the new store returns %v", err)
 	}
 }
+
+func TestLocalLimitNeedsStore(t *testing.T) {
+	for settings, isRejected := range map[string]bool{
+		"":                   false,
+		"--join=127.0.0.1:1": true,
+		"--join=127.0.0.1:1 SCRIBE_TIER_DIR=" + t.TempDir(): false,
+	} {
+		c := loadSettings(t, settings+" SCRIBE_TIER_POLICY_MAX_LOCAL_BYTES=1GiB")
+		if err := checkLocalLimit(c); (err != nil) != isRejected {
+			t.Errorf("--check-config with %s: %v", settings, err)
+		}
+
+		cold, err := openTier(c, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+		if errors.As(err, new(*config.Error)) != isRejected {
+			t.Errorf("%s: %v", settings, err)
+		}
+		if err := cold.close(); err != nil {
+			t.Error(err)
+		}
+	}
+}

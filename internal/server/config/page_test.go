@@ -117,7 +117,7 @@ default is always accepted, and so is one that only tunes a feature that is off,
 | 'tier.s3.bucket', 'prefix', 'object_lock', 'sse', 'storage_class' | 'tier.backend = "s3"' |
 | 'tier.s3.object_lock_mode', 'object_lock_retention' | 'tier.s3.object_lock' |
 | 'tier.dir', 'erasure.dir' | The backend 'dir' |
-| 'tier.policy.max_local_bytes' | Another backend than 'none' |
+| 'tier.policy.max_local_bytes' | A cold tier, which a cluster member has only with 'tier.dir' or 'tier.s3' |
 | 'erasure.s3.bucket', 'prefix', 'sse' | 'erasure.backend = "s3"' |
 | 'erasure.master_key_probe' | A master key |
 | 'cluster.tls_cert_file', 'tls_key_file', 'tls_server_name' | Member certificates, and a value for 'cluster.tls' |
