@@ -109,7 +109,8 @@ func (p *process) startFinder(state discovery.State, cluster string, alone bool)
 			Learner: c.Cluster.Learner, Region: c.Node.Region, Cluster: cluster, State: state, Alone: alone},
 		Bound: p.addrs.raft.Addr().(*net.TCPAddr).AddrPort(), Seeds: c.Discovery.Seeds, DNS: c.Discovery.DNS,
 		Broadcast: c.Discovery.Broadcast, Multicast: group, Port: uint16(c.Discovery.Port), Fenced: p.isFenced,
-		Admit: (&admitter{slot: p.slot, logger: p.logs.Logger}).admitNode, Logger: p.logs.Logger, Registerer: p.registry}
+		Admit: (&admitter{slot: p.slot, logger: p.logs.Logger}).admitNode, IsProtected: p.isLedgerProtected,
+		Logger: p.logs.Logger, Registerer: p.registry}
 	if m := p.access.members; m != nil {
 		o.Guard = m
 	}
@@ -125,6 +126,21 @@ func (p *process) startFinder(state discovery.State, cluster string, alone bool)
 func (p *process) isFenced() bool {
 	o, ok := p.slot.backend().(nodeBackend)
 	return ok && o.Node.Status().Fenced != nil
+}
+
+// isLedgerProtected reports whether the ledger has access keys. It returns an error unless the node
+// is ready, because a node that is starting or catching up may not have seen the first key.
+func (p *process) isLedgerProtected() (bool, error) {
+	backend := p.slot.backend()
+	isReady := backend.Status().Ready
+	keys, err := backend.Access()
+	if err != nil {
+		return false, err
+	}
+	if !keys.Protected() && !isReady {
+		return false, errors.New("that member is not ready, and cannot tell yet whether the ledger has access keys")
+	}
+	return keys.Protected(), nil
 }
 
 // discoveryHandler returns the handler for discovery calls on the raft port, or nil if discovery is
@@ -189,6 +205,9 @@ func (p *process) discoverCluster(opts *node.Options) error {
 	var outcome discovery.Outcome
 	err = p.runInterruptible(func(ctx context.Context) (err error) {
 		outcome, err = p.finder.Seek(ctx, p.newSeeker(opts, store))
+		if errors.Is(err, discovery.ErrUnprotected) {
+			return unprotectedHTTPError(p.config)
+		}
 		if err != nil {
 			return err
 		}
@@ -248,7 +267,7 @@ func (p *process) newSeeker(opts *node.Options, store *storeWatch) discovery.See
 	report := p.discoveryReporter()
 	var verdict bootstrap.Verdict
 	var announced *archive.Published
-	return discovery.Seeker{HTTPAddr: opts.HTTPAddr,
+	return discovery.Seeker{HTTPAddr: opts.HTTPAddr, NeedsKeys: p.reliesOnLedgerKeys,
 		Save:   func(s discovery.State) error { return discovery.WriteState(opts.FS, opts.Dir, s) },
 		Waits:  func(why string) { report(condition.Starting, why) },
 		Vetoed: func() { report(store.conditionOf(verdict), verdict.Reason) },

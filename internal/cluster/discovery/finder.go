@@ -39,6 +39,9 @@ type FinderOptions struct {
 	Guard Guard
 	// Admit adds a node that has requested to join.
 	Admit func(ctx context.Context, r nodeapi.JoinRequest, authenticated bool) (nodeapi.JoinResult, error)
+	// IsProtected reports whether this member's ledger has access keys, or returns an error if that
+	// is not known yet. It is required together with Admit.
+	IsProtected func() (bool, error)
 
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer

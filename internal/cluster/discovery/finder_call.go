@@ -31,11 +31,14 @@ type message struct {
 	Join    *joinRequest  `json:"join,omitempty"`
 	Joined  *joinResponse `json:"joined,omitempty"`
 	Refusal string        `json:"refusal,omitempty"` // why the join was rejected
+	// IsUnprotected indicates that the join was rejected with ErrUnprotected.
+	IsUnprotected bool `json:"unprotected,omitempty"`
 }
 
 // joinRequest asks to add the node on the card to the cluster.
 type joinRequest struct {
-	HTTPAddr string `json:"http_addr"`
+	HTTPAddr  string `json:"http_addr"`
+	NeedsKeys bool   `json:"needs_keys,omitempty"` // see Seeker.NeedsKeys
 }
 
 // joinResponse confirms that the caller is a member of the cluster on the card.
@@ -144,6 +147,7 @@ func (f *Finder) Guest(ctx context.Context, conn net.Conn) error {
 	if m.Join != nil {
 		if answer.Joined, err = f.handleJoin(ctx, conn, &m); err != nil {
 			answer.Refusal = err.Error()
+			answer.IsUnprotected = errors.Is(err, ErrUnprotected)
 		}
 	}
 	return f.sendMessage(conn, answer)
@@ -152,6 +156,16 @@ func (f *Finder) Guest(ctx context.Context, conn net.Conn) error {
 func (f *Finder) handleJoin(ctx context.Context, conn net.Conn, m *message) (*joinResponse, error) {
 	if m.Card.Name != f.o.Self.Name {
 		return nil, errors.New("the joining node has another cluster.name")
+	}
+	if m.Join.NeedsKeys {
+		// A node that found this out as a member would exit, and could cost the cluster its quorum.
+		isProtected, err := f.o.IsProtected()
+		if err != nil {
+			return nil, err
+		}
+		if !isProtected {
+			return nil, ErrUnprotected
+		}
 	}
 	if err := conn.SetDeadline(time.Now().Add(joinTimeout + callTimeout)); err != nil {
 		return nil, err

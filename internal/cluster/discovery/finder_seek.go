@@ -15,6 +15,8 @@ import (
 // Seeker describes the empty node that Seek acts for.
 type Seeker struct {
 	HTTPAddr string
+	// NeedsKeys indicates that the node may join only a ledger that has access keys.
+	NeedsKeys bool
 	// Save persists a state.
 	Save func(State) error
 	// Waits is called repeatedly with the reason that the node has no cluster yet.
@@ -31,6 +33,10 @@ type Outcome struct {
 	Joined    *nodeapi.JoinResult
 }
 
+// ErrUnprotected indicates that a node with Seeker.NeedsKeys has found a ledger without access keys,
+// and has not joined it.
+var ErrUnprotected = errors.New("the ledger has no access keys")
+
 // Backoff between join attempts.
 const (
 	minJoinPause = 100 * time.Millisecond
@@ -38,8 +44,9 @@ const (
 )
 
 // Seek looks for a cluster on behalf of an empty node. It returns once the node can bootstrap a
-// cluster or has joined one. It also returns if Save fails or ctx is done. It retries a rejected
-// join, because the cluster may elect a leader or remove the member that had this node's address.
+// cluster or has joined one. It also returns if Save fails, if ctx is done, or with ErrUnprotected.
+// It retries any other rejected join, because the cluster may elect a leader or remove the member
+// that had this node's address.
 func (f *Finder) Seek(ctx context.Context, s Seeker) (Outcome, error) {
 	for tries := 0; ctx.Err() == nil; {
 		var step Step
@@ -65,9 +72,12 @@ func (f *Finder) Seek(ctx context.Context, s Seeker) (Outcome, error) {
 			if tries == 1 {
 				s.Waits("a ledger exists, and this node is joining it at " + addr)
 			}
-			joined, err := f.requestJoin(ctx, addr, s.HTTPAddr)
+			joined, err := f.requestJoin(ctx, addr, joinRequest{HTTPAddr: s.HTTPAddr, NeedsKeys: s.NeedsKeys})
 			if err == nil {
 				return Outcome{Joined: joined}, nil
+			}
+			if errors.Is(err, ErrUnprotected) {
+				return Outcome{}, err
 			}
 			s.Waits(fmt.Sprintf("a ledger exists, but its member at %s has not admitted this node: %v", addr, err))
 			sleep(ctx, min(time.Duration(tries)*minJoinPause, maxJoinPause), nil)
@@ -82,13 +92,15 @@ func (f *Finder) Seek(ctx context.Context, s Seeker) (Outcome, error) {
 	return Outcome{}, context.Cause(ctx)
 }
 
-func (f *Finder) requestJoin(ctx context.Context, addr, httpAddr string) (*nodeapi.JoinResult, error) {
+func (f *Finder) requestJoin(ctx context.Context, addr string, request joinRequest) (*nodeapi.JoinResult, error) {
 	ctx, cancel := dial.WithTimeout(ctx, joinTimeout+callTimeout)
 	defer cancel()
-	answer, err := f.callPeer(ctx, addr, message{Join: &joinRequest{httpAddr}})
+	answer, err := f.callPeer(ctx, addr, message{Join: &request})
 	switch {
 	case err != nil:
 		return nil, err
+	case answer.IsUnprotected:
+		return nil, ErrUnprotected
 	case answer.Refusal != "":
 		return nil, errors.New(answer.Refusal)
 	case answer.Joined == nil || answer.Joined.NodeID == 0 || answer.Card.Cluster == "":

@@ -85,6 +85,25 @@ func TestKeysInLedgerProtectHTTPPort(t *testing.T) {
 	}
 }
 
+func TestDiscoveryChecksForKeysBeforeJoining(t *testing.T) {
+	t.Parallel()
+	seed := e2e.FreePorts(t, 1)[0]
+	shared := []string{"SCRIBE_CLUSTER_NAME=keys", "SCRIBE_CLUSTER_EXPECT=1", "SCRIBE_DISCOVERY_SEEDS=" + seed,
+		"SCRIBE_CLUSTER_SECRET=" + strings.Repeat("0123456789abcdef", 4)}
+	first := e2e.Start(t, e2e.Options{Env: shared, Args: []string{"--raft-listen", seed}})
+	first.Put("k", "v")
+
+	joiner := listenWide(t.TempDir())
+	joiner.Env = shared
+	wantUnprotectedExit(t, joiner)
+	if members := first.Status().Members; len(members) != 1 {
+		t.Fatalf("the rejected node has become a member: %+v", members)
+	}
+
+	e2e.Protect(t, first)
+	e2e.Start(t, joiner).AwaitStatus("", http.StatusUnauthorized)
+}
+
 func TestJoiningNodeServesNothingUntilItKnows(t *testing.T) {
 	t.Parallel()
 	ports := e2e.FreePorts(t, 2)
