@@ -27,7 +27,12 @@ func (w *world) eraseAnySubject() {
 func (w *world) erase(subject string) {
 	w.logf("erase %s", subject)
 	before := w.readObjects(w.server.keyStore)
-	receipt, err := pick(w.rand, w.clients()).Erase(w.ctx, client.Subject{Name: subject})
+	c := pick(w.rand, w.clients())
+	receipt, err := c.Erase(w.ctx, client.Subject{Name: subject})
+	if client.IsCode(err, client.CodeSubjectAmbiguous) {
+		// In the model, a name is one person under the prefixes of all writers.
+		receipt, err = c.EraseAllPrefixes(w.ctx, client.Subject{Name: subject})
+	}
 	w.must(err)
 	after := w.readObjects(w.server.keyStore)
 	destroyed := filter(before, func(object string) bool { return !slices.Contains(after, object) })

@@ -460,7 +460,7 @@ def test_records_are_proven_by_page(
         if server == "archive" and "ledger_tree" in call.target:
             return problem(409, "proof_unavailable")
         if server == "older":  # Its proofs are in the segment's tree.
-            call.target = call.target.replace("ledger_tree", "unknown")
+            call.target = call.target.replace("ledger_tree", "_")
         return call.forward()
 
     with Client(node.url) as writer:

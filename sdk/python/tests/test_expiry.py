@@ -65,7 +65,7 @@ def test_retention_at_creation(node: Node, admin: Client, proxy: Proxy, name: st
     assert retention
     assert retention.months == 13
     with pytest.raises(ServerError, match="tenant_conflict"):
-        admin.create_tenant(name, months=1)
+        admin.create_tenant(name, months=1, exist_ok=True)
     with Client(node.url, access_key=admin.issue_access_key(name, tenant=name)) as own:
         assert own.tenant(name).retention == retention
 
