@@ -169,8 +169,6 @@ def test_evidence_of_the_past_needs_no_later_segment(
     node: Node, proxy: Proxy, early: Receipt
 ) -> None:
     def act_as_archive(call: Call) -> Reply:
-        if "extract=" in call.target:
-            return problem(409, "proof_unavailable")
         as_of = int(parse_qs(call.target).get("as_of", ["0"])[0])
         return problem(422, "period_not_provable") if as_of > early.seq + 1 else call.forward()
 
@@ -178,7 +176,7 @@ def test_evidence_of_the_past_needs_no_later_segment(
     for verify in node.verifier_key, None:
         with Client(proxy.url, verify=verify) as client:
             past = client.evidence(
-                index="by-customer", eq=42, as_of=early.seq, allow_incomplete=True
+                index="by-customer", eq=42, as_of=early.seq, neighbors=True, allow_incomplete=True
             )
             assert keys_of(past.records) == "moved gone a"
 
