@@ -50,8 +50,7 @@ func (vc *verifyCmd) verifyReceipt(data []byte, keys []string, policy *witness.P
 		return err
 	}
 
-	isWaived := vc.cmd.Flags().Changed("require-erasure") && !vc.flags.requiresErasure
-	shortfall := checkErased(r, !isWaived)
+	shortfall := checkErased(r, vc.flags.requiresErasure)
 	verdict := "verified"
 	if shortfall != nil {
 		verdict = nameReceipt(r)
