@@ -86,7 +86,7 @@ func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 	p.want.Size = now.Size
 	switch {
 	case q.AsOfSeq != nil && *q.AsOfSeq >= now.Size:
-		return nil, notReachedError(*q.AsOfSeq, now.Size)
+		return nil, notReachedError(now.Size)
 	case q.AsOfSeq != nil:
 		p.want.Size = *q.AsOfSeq + 1
 	case !o.AsOfTime.IsZero():

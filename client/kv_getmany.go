@@ -22,6 +22,9 @@ type Values struct {
 	// Values has one element per requested key, which is nil if the key has no live version. Check
 	// Value.Erased and Value.KeyMissing before you use Data.
 	Values []*Value
+	// Deleted has, for each key, whether its newest version is a delete. It is nil without Options.Verifiers,
+	// and if the state is empty.
+	Deleted []bool
 	// AsOf is the number of entries in the state that was read. Unless it is 0, AsOfSeq(AsOf-1)
 	// selects the same state.
 	AsOf uint64

@@ -93,10 +93,12 @@ func (kp *keyProver) getTogether(
 		return nil, err
 	}
 	out := &Values{Values: make([]*Value, len(keys)), AsOf: found.size, Proven: found.proven, position: found.position}
+	out.Deleted = make([]bool, len(keys))
 	var omitted []int
 	for i := range found.selections {
 		s := &found.selections[i]
 		if !isLive(s.record) {
+			out.Deleted[i] = s.record != nil
 			continue
 		}
 		if s.hasContent() {
@@ -211,6 +213,7 @@ func (kp *keyProver) getEach(
 	}
 	o.Version = AsOfSeq(size - 1)
 	via = via.withMinEntries(size)
+	out.Deleted = make([]bool, len(keys))
 	proofs := make([]Proven, len(keys))
 	var bytesRead atomic.Uint64
 	err := proveEach(ctx, len(keys), func(ctx context.Context, i int) error {
@@ -218,7 +221,7 @@ func (kp *keyProver) getEach(
 		r.acceptsMissingKey = true
 		v, err := kp.get(ctx, via, r)
 		if absence, ok := errors.AsType[*Error](err); ok && isNotFound(err) && !isVerdict(err) {
-			proofs[i] = absence.Proven
+			proofs[i], out.Deleted[i] = absence.Proven, absence.HasSeq
 			return nil
 		}
 		if err != nil {

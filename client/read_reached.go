@@ -10,8 +10,8 @@ import (
 // The seq is wrong, or the server lags. It wraps ErrInconclusive.
 var ErrNotReached = fmt.Errorf("%w: the ledger has not reached the requested seq", ErrInconclusive)
 
-func notReachedError(seq, size uint64) error {
-	return fmt.Errorf("%w, %d: it has %d entries; correct the seq, or retry once the server has caught up", ErrNotReached, seq, size)
+func notReachedError(size uint64) error {
+	return fmt.Errorf("%w: it has %d entries; correct the seq, or retry once the server has caught up", ErrNotReached, size)
 }
 
 // requireReached returns an ErrNotReached unless the ledger has entry seq. A client that does not verify
@@ -44,7 +44,7 @@ func (c *Client) requireReached(ctx context.Context, seq uint64, consistency Con
 		return err
 	}
 	if seq >= pin.Size {
-		return notReachedError(seq, pin.Size)
+		return notReachedError(pin.Size)
 	}
 	return nil
 }

@@ -1595,7 +1595,7 @@ paths:
                 months: {type: integer, minimum: 0, maximum: 1200, description: 'The retention of the new tenant. A repetition with other months gets 409 `tenant_conflict`. 0 sets none.'}
                 if_absent: {type: boolean, description: 'Report `tenant_exists` instead of `tenant_conflict` for a tenant that is closed, or has another creator or other prefixes.'}
                 exist_ok: {type: boolean, description: 'Succeed if the same access key has created this tenant before, instead of 409 `tenant_exists`.'}
-                creation_id: {type: string, minLength: 1, maxLength: 64, description: 'Random for each creation, so that its own retry succeeds.'}
+                creation_id: {type: string, minLength: 1, maxLength: 64, description: 'Random for each creation, so that its own retry succeeds. The default is the `Idempotency-Key`.'}
       responses:
         '201':
           description: The tenant is recorded. With `exist_ok`, a repetition by the same access key succeeds too, with `existed`.

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -55,6 +56,10 @@ func (h tenantHandler) createTenant(c *call) error {
 			// One service signs up every customer, so this may be a second customer with the same name.
 			return access.Change{}, tenantExists(asked.Name, "choose another, or set exist_ok (scribe tenant create --exist-ok) "+
 				"if you mean the existing tenant")
+		}
+		if existing != nil && r.existOK && !isRepetition {
+			return access.Change{}, fmt.Errorf("%w: the name %s is taken, and exist_ok accepts only an open tenant that this access "+
+				"key has created with the same prefixes; choose another name", access.ErrTenantConflict, asked.Name)
 		}
 		if isRepetition {
 			asksOtherMonths := months > 0 && months != existing.Retention.At(h.schedule().Now).Months
@@ -126,13 +131,18 @@ func readTenantRequest(c *call) (out tenantRequest, _ error) {
 		return out, badRequest("if_absent and exist_ok exclude each other")
 	}
 
+	idempotency, err := idempotencyKey(c.req.Header)
+	if err != nil {
+		return out, err
+	}
+
 	r.key.Tenant = r.key.Name
 	r.key.SetTenantDefaults()
 	out.tenant = &access.Tenant{
 		Name:       r.key.Name,
 		Prefixes:   r.key.Prefixes,
 		CreatedBy:  c.auth.principalName(),
-		CreationID: creationID,
+		CreationID: cmp.Or(creationID, idempotency),
 		Retention:  access.Retention{Months: int(months)},
 	}
 	return out, nil

@@ -165,11 +165,13 @@ func TestSignUpCanTellThatANameIsTaken(t *testing.T) {
 	signup.want(409, `POST /v1/admin/tenants {"name":"acme"}`).has("tenant_exists", "exist_ok")
 	signup.want(409, `POST /v1/admin/tenants {"name":"acme","creation_id":"another"}`).has("tenant_exists")
 	signup.want(201, `POST /v1/admin/tenants {"name":"acme","exist_ok":true}`).has(`"existed":true`)
-	rival.want(409, `POST /v1/admin/tenants {"name":"acme","exist_ok":true}`).has("tenant_conflict")
+	rival.want(409, `POST /v1/admin/tenants {"name":"acme","exist_ok":true}`).has("tenant_conflict", "exist_ok accepts only")
 	signup.want(400, `POST /v1/admin/tenants {"name":"new","if_absent":true,"exist_ok":true}`)
 	for range 2 {
 		signup.want(201, `POST /v1/admin/tenants {"name":"retried","creation_id":"one"}`).lacks("existed")
+		signup.want(201, `POST /v1/admin/tenants {"name":"keyed"}`, "Idempotency-Key: one").lacks("existed")
 	}
+	signup.want(409, `POST /v1/admin/tenants {"name":"keyed"}`, "Idempotency-Key: two").has("tenant_exists")
 	if _, err := signup.client().CreateTenantIfAbsent(t.Context(), "acme"); !client.IsCode(err, client.CodeTenantExists) {
 		t.Errorf("a second sign-up got %v", err)
 	}

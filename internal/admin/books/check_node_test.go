@@ -136,6 +136,25 @@ func TestBooksFindReplacedRecordsAcrossPages(t *testing.T) {
 	}
 }
 
+func TestBooksFindASecondPaymentAfterAnEarlierDeletion(t *testing.T) {
+	root := startNode(t, 0).as(client.AccessKey{Name: "root", Role: "admin"})
+	app := root.as(client.AccessKey{Name: "app", Role: "writer", Tenant: "t"})
+	app.payIDs(0, 1)
+	app.commit(putting("t/paid/1", "not a record"))
+	app.commit(deleting("t/paid/0"), deleting("t/paid/1"))
+
+	from := time.Now()
+	app.payIDs(0, 3)
+
+	for _, c := range []*caller{root, app} {
+		_, findings, err := c.checkBooks(books.Period{From: from}, nil)
+		testkit.NoError(t, err)
+		if want := []string{"repeated t/paid/0"}; !slices.Equal(findings, want) {
+			t.Errorf("got %q, want %q", findings, want)
+		}
+	}
+}
+
 func TestBooksAreIncompleteWithoutTheEarlierRecords(t *testing.T) {
 	c := startNode(t, 0)
 	c.payIDs(0, 1)

@@ -30,8 +30,8 @@ type recordChange struct {
 	isDelete, isRecord bool
 }
 
-// A replacementFinder reports the records that a period has deleted or overwritten, and the later
-// records of their ids.
+// A replacementFinder reports the records that a period has deleted or overwritten, and its second
+// records of ids.
 type replacementFinder struct {
 	client *client.Client
 	report func(Finding)
@@ -136,6 +136,34 @@ func (f *replacementFinder) readRecords(ctx context.Context, keys []string, size
 	for i, v := range read.Values {
 		if v != nil && transfer.HasRecordType(v.ContentType, v.SubjectID) {
 			records[keys[i]] = v.Seq
+		}
+	}
+
+	for i, isDeleted := range read.Deleted {
+		if !isDeleted {
+			continue
+		}
+		if err := f.recallReplaced(ctx, keys[i], size); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// recallReplaced looks for a record among the versions of a key that was deleted in the ledger's first
+// size entries. The deletion may precede the period, whose second payment would then go unnoticed.
+func (f *replacementFinder) recallReplaced(ctx context.Context, key string, size uint64) error {
+	if _, isKnown := f.replaced[key]; isKnown {
+		return nil
+	}
+
+	for e, err := range f.client.History(ctx, key, client.HistoryOptions{Before: &size}) {
+		if err != nil {
+			return err
+		}
+		if transfer.HasRecordType(e.ContentType, e.SubjectID) {
+			f.replaced[strings.Clone(key)] = e.Seq
+			return nil
 		}
 	}
 	return nil

@@ -193,7 +193,8 @@ func ExportFile(ctx context.Context, c *client.Client, name string, o ExportOpti
 		return n, err
 	}
 
-	draft, err := target.NewDraft(target.Mode())
+	mode := target.Mode()
+	draft, err := target.NewDraft(userfile.Private)
 	if err != nil {
 		return 0, err
 	}
@@ -204,18 +205,21 @@ func ExportFile(ctx context.Context, c *client.Client, name string, o ExportOpti
 	if err != nil && !isIncomplete(err) {
 		return 0, errors.Join(err, draft.Discard())
 	}
-	if !target.Exists() && !hasDecrypted {
-		if err := draft.Share(); err != nil {
-			return 0, errors.Join(err, draft.Discard())
-		}
-	}
 
+	replaces := target.Exists() && err == nil
 	var incomplete error
 	if err != nil {
 		if target.Exists() {
 			target = target.Sibling(".incomplete")
 		}
 		incomplete = fmt.Errorf("%s is incomplete: %w", target.Path, err)
+	}
+
+	// A replacement keeps the mode of its file, and a sibling gets at most that mode.
+	if replaces || !hasDecrypted {
+		if err := draft.Widen(mode); err != nil {
+			return 0, errors.Join(err, draft.Discard())
+		}
 	}
 	if err := draft.Commit(target); err != nil {
 		return 0, err

@@ -191,10 +191,10 @@ func (t Target) IsForeign() bool { return t.owner != nil && t.owner.uid != 0 }
 // IsStream reports whether the target is a pipe or a device, which is written to and never replaced.
 func (t Target) IsStream() bool { return t.isStream }
 
-// Mode returns the permissions of the file, or Private if it does not exist.
+// Mode returns the permissions of the file, or Public if it does not exist.
 func (t Target) Mode() fs.FileMode {
 	if !t.Exists() {
-		return Private
+		return Public
 	}
 	return t.info.Mode().Perm()
 }

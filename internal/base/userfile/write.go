@@ -196,13 +196,13 @@ func (d *Draft) Commit(to Target) error {
 	return syncName(to.Path)
 }
 
-// Share gives the draft the mode that a new Public file in its directory would get. A caller that
-// learns only while writing whether the content is private starts with a Private draft, because a
-// process that has opened a file can still read it after its mode is narrowed.
-func (d *Draft) Share() error {
+// Widen gives a Private draft the permissions that a file would get which is created with mode. It is
+// for a caller that learns only while writing whether the content is private. Narrowing a draft instead
+// would not stop a process that has already opened it.
+func (d *Draft) Widen(mode fs.FileMode) error {
 	// The umask and default ACLs are known only by their effect.
 	name := d.file.Name() + "~"
-	probe, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, Public)
+	probe, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return err
 	}

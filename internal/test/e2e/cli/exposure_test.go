@@ -23,6 +23,9 @@ func TestNewFilesWithPersonalDataArePrivate(t *testing.T) {
 		{"scribe export people/ --dir OUT", private},
 		{"scribe export people/ --history --subject-values -o OUT", private},
 		{"scribe export people/ --parquet OUT --subject-values", private},
+		{`scribe put people/cy '{"at":"2026-03-01T10:00:00Z"}' --subject cy; scribe put people/dee '{"at":"2026-03-01 10:00"}'
+			scribe checkpoint --verifier-key >ledger.pub; touch old
+			! scribe export people/ -o old --filter 'at > date("2026-01-01")' --verifier-key ledger.pub; mv old.incomplete OUT`, private},
 		{"scribe erase bob --yes -o OUT", private},
 		{"scribe subject receipt bob -o OUT", private},
 

@@ -125,7 +125,7 @@ async def request_index_evidence(
     else:
         size = await count_entries(None)
     if as_of is not None and as_of >= size:
-        raise not_reached(as_of, size)
+        raise not_reached(size)
     request = QueryRequest(search, values, as_of)
     size = request.size_in(size)
     if not checks:

@@ -69,11 +69,11 @@ class ReachedCheck:
 
         pin = await self._own.fetch_current(LINEARIZABLE)
         if seq >= pin.size:
-            raise not_reached(seq, pin.size)
+            raise not_reached(pin.size)
 
 
-def not_reached(seq: int, size: int) -> InconclusiveError:
+def not_reached(size: int) -> InconclusiveError:
     return InconclusiveError(
-        f"the ledger has not reached the requested seq, {seq}: it has {size} entries; "
+        f"the ledger has not reached the requested seq: it has {size} entries; "
         "correct the seq, or retry once the server has caught up"
     )

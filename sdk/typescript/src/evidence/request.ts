@@ -98,7 +98,7 @@ export async function requestIndexEvidence(
   await prover?.trust.load(context);
   const { size } = await (prover?.known.currentCheckpoint(context) ??
     reader.getMany([], {}, context));
-  if (selector.seq !== undefined && selector.seq >= size) throw notReached(selector.seq, size);
+  if (selector.seq !== undefined && selector.seq >= size) throw notReached(size);
   // A file cannot be extended with later entries, so its segments must cover the whole answer.
   const [request, needed] = [{ ...search, values, atMost }, min(size, atMost)];
   const fetchExtract = async (atLeast: bigint) => {

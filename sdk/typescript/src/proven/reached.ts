@@ -10,9 +10,9 @@ import { repeatIfRetired } from "./retired.js";
 
 type Prover = Using<"transport" | "trust" | "known">;
 
-export function notReached(seq: bigint, size: bigint): InconclusiveError {
+export function notReached(size: bigint): InconclusiveError {
   return new InconclusiveError(
-    `the ledger has not reached the requested seq, ${seq}: it has ${size} entries; correct the seq, or retry once the server has caught up`,
+    `the ledger has not reached the requested seq: it has ${size} entries; correct the seq, or retry once the server has caught up`,
   );
 }
 
@@ -40,5 +40,5 @@ async function pinCovering({ transport, trust, known }: Prover, seq: bigint, con
   if (seq < known.size) return;
 
   const { size } = await known.currentCheckpoint(linearizable(context));
-  if (seq >= size) throw notReached(seq, size);
+  if (seq >= size) throw notReached(size);
 }
