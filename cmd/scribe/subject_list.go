@@ -50,7 +50,7 @@ admin or a backup key, that output includes the retentions of all tenants.
 			return writeSavedList(ctx, c, out.stdout, isRegularFile(out.stdout))
 		}
 		isTable := !out.json && out.isTerminal(out.stdout)
-		format := subjectListFormat{isJSON: out.json, hasHeader: isTable, hasTenants: isTable || *onlyHeld}
+		format := subjectListFormat{isJSON: out.json, isPartial: *onlyHeld, hasHeader: isTable, hasTenants: isTable || *onlyHeld}
 		return format.write(out.stdout, list)
 	})
 }
@@ -89,7 +89,7 @@ func checkListIsNewer(ctx context.Context, env *environment, c *client.Client, n
 	}
 	if len(lacking) > 0 {
 		return fmt.Errorf("%s was not replaced, because it has %s that this ledger lacks; run scribe erase --replay with it, "+
-			"or choose another file if it is another ledger's", name, humanize.Count(len(lacking), "erasure", "erasures"))
+			"or choose another file if it is another ledger's, or was written with another access key", name, humanize.Count(len(lacking), "erasure", "erasures"))
 	}
 	return nil
 }
@@ -107,6 +107,7 @@ func isRegularFile(w io.Writer) bool {
 // A subjectListFormat selects the output of scribe subject list.
 type subjectListFormat struct {
 	isJSON     bool
+	isPartial  bool // the list leaves out erasures, so its replay must not release withheld values
 	hasHeader  bool
 	hasTenants bool // not by default in a pipe, where scripts parse the last column
 
@@ -136,7 +137,7 @@ func (f subjectListFormat) write(to io.Writer, list iter.Seq2[client.SubjectStat
 
 func (f subjectListFormat) writeStatus(w io.Writer, s client.SubjectStatus) error {
 	if f.isJSON {
-		return json.NewEncoder(w).Encode(savedLine{s, f.retentions})
+		return json.NewEncoder(w).Encode(savedLine{s, f.retentions, f.isPartial})
 	}
 	erased := describeErasure(s)
 	switch {

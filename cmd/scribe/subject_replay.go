@@ -9,6 +9,7 @@ import (
 	"io"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/checklist"
@@ -43,8 +44,9 @@ func (ec *eraseCmd) replayList(ctx context.Context, c *client.Client) error {
 	if r.held > 0 {
 		return fmt.Errorf("%d of %s were not erased; end their holds with scribe subject release --id, and run the command again", r.held, subjects)
 	}
-	if err := ec.releaseValues(ctx, c); err != nil {
-		return fmt.Errorf("%s replayed, but the ledger may still withhold values: %w; run scribe disaster done erasures", subjects, err)
+	if err := ec.releaseValues(ctx, c, &list); err != nil {
+		return fmt.Errorf("%s replayed, but the ledger may still withhold values: %w; replay the newest complete list, "+
+			"or if no erasure is missing, run scribe disaster done erasures", subjects, err)
 	}
 	result := struct {
 		Subjects   int                     `json:"subjects"`
@@ -54,13 +56,17 @@ func (ec *eraseCmd) replayList(ctx context.Context, c *client.Client) error {
 }
 
 // releaseValues makes the ledger serve the values that it has withheld since its restore, if any.
-func (ec *eraseCmd) releaseValues(ctx context.Context, c *client.Client) error {
+func (ec *eraseCmd) releaseValues(ctx context.Context, c *client.Client, list *savedList) error {
 	status, err := c.Status(ctx)
 	if err != nil {
 		return err
 	}
 	if status.Checklist == nil || !status.Checklist.ValuesWithheld {
 		return nil
+	}
+
+	if err := list.checkComplete(ctx, c, status.Checklist.Time); err != nil {
+		return err
 	}
 	if _, err := c.MarkChecklist(ctx, checklist.ErasuresDone); err != nil {
 		return err
@@ -167,6 +173,30 @@ type savedList struct {
 	statuses   []client.SubjectStatus
 	retentions []client.SavedRetention
 	ledgerIDs  []string // that the lines name, without repetitions
+	isPartial  bool     // it is a tenant's, or has only holds
+}
+
+// checkComplete returns an error if the list cannot be the newest one of the whole ledger, which was
+// restored at a given time. Releasing the values after such a list would serve people who were erased.
+func (l *savedList) checkComplete(ctx context.Context, c *client.Client, restored time.Time) error {
+	if l.isPartial {
+		return errors.New("the list has only one tenant's subjects, or only legal holds")
+	}
+
+	isListed := make(map[string]bool)
+	for _, s := range l.statuses {
+		isListed[s.ID] = true
+	}
+	for s, err := range c.Subjects(ctx) {
+		if err != nil {
+			return err
+		}
+		wasErasedInBackup := erasure.Status{Erased: s.ErasedThrough}.WasErased() && s.Marker == "" && s.Time.Before(restored)
+		if wasErasedInBackup && !isListed[s.ID] {
+			return fmt.Errorf("the list is cut off or older than the backup, because it lacks the backup's erasure of subject %s", s.ID)
+		}
+	}
+	return nil
 }
 
 // checkLedger returns an error unless the list is that of c's ledger. A replay of another list would erase
@@ -263,6 +293,7 @@ func (l *savedList) readNext(d *json.Decoder) error {
 	var page struct {
 		item
 		LedgerID   string            `json:"ledger_id"`
+		IsPartial  bool              `json:"partial"`
 		Subjects   []item            `json:"subjects"`
 		Retentions []json.RawMessage `json:"retentions"`
 	}
@@ -272,6 +303,7 @@ func (l *savedList) readNext(d *json.Decoder) error {
 	if page.LedgerID != "" && !slices.Contains(l.ledgerIDs, page.LedgerID) {
 		l.ledgerIDs = append(l.ledgerIDs, page.LedgerID)
 	}
+	l.isPartial = l.isPartial || page.IsPartial
 	if page.Subjects == nil {
 		page.Subjects = []item{page.item}
 	}

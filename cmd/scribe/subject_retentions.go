@@ -18,14 +18,22 @@ import (
 type savedLine struct {
 	client.SubjectStatus
 	Retentions []client.SavedRetention `json:"retentions,omitempty"`
+	IsPartial  bool                    `json:"partial,omitempty"`
 }
 
 // writeSavedList writes everything that scribe erase --replay repeats.
 func writeSavedList(ctx context.Context, c *client.Client, to io.Writer, isFile bool) error {
-	retentions, err := fetchRetentions(ctx, c)
-	if err != nil {
-		return err
+	// A tenant gets no retentions, and its request would repeat a search.
+	isTenant := whoAmI(ctx, c).Tenant != ""
+	var retentions []client.SavedRetention
+	if !isTenant {
+		var err error
+		retentions, err = c.Retentions(ctx)
+		if err != nil {
+			return err
+		}
 	}
+
 	list := c.Subjects(ctx)
 	// Without any status, the retentions and the ledger's id need a line of their own, which older versions
 	// replay without effect. The piped list of a ledger that makes no use of expiry stays empty.
@@ -33,7 +41,7 @@ func writeSavedList(ctx context.Context, c *client.Client, to io.Writer, isFile 
 	if usesExpiry || isFile {
 		list = withMarkerIfEmpty(ctx, c, list)
 	}
-	return subjectListFormat{isJSON: true, retentions: retentions}.write(to, list)
+	return subjectListFormat{isJSON: true, isPartial: isTenant, retentions: retentions}.write(to, list)
 }
 
 // withMarkerIfEmpty returns the statuses of list or, if it has none, the marker that carries the retentions
@@ -65,13 +73,6 @@ func fetchLedgerID(ctx context.Context, c *client.Client) (string, error) {
 	}
 	err = json.Unmarshal(body, &page)
 	return page.LedgerID, err
-}
-
-func fetchRetentions(ctx context.Context, c *client.Client) ([]client.SavedRetention, error) {
-	if whoAmI(ctx, c).Tenant != "" {
-		return nil, nil // A tenant gets no retentions, and its request would repeat a search.
-	}
-	return c.Retentions(ctx)
 }
 
 // parseSavedRetention rejects an item without months, which would otherwise remove a retention.

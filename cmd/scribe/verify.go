@@ -76,7 +76,7 @@ signs that claim. Without --verifier-key, a ledger's key is trusted on first use
 	f.StringVar(&vc.flags.saveValue, "save-value", "", "write the verified value to `FILE`")
 	f.StringVar(&vc.flags.auditor, "auditor", "", "public `KEY_OR_FILE` of an auditor who must have confirmed the evidence")
 	f.StringVar(&vc.flags.file, "proof", "", "verify the proof, evidence or receipt of erasure in `FILE`, offline")
-	f.BoolVar(&vc.flags.requiresErasure, "require-erasure", true, "fail if the --proof is the receipt of an expiry or a pending erasure")
+	f.BoolVar(&vc.flags.requiresErasure, "require-erasure", true, "reject the receipt of an expiry or a pending erasure")
 	f.StringVar(&vc.flags.subject, "subject", "", "with --proof and --value, the `NAME` of an encrypted value's subject")
 	f.BytesBase64Var(&vc.flags.salt, "salt", nil, "with --subject, the value's `SALT` in base64")
 	cmd.MarkFlagsRequiredTogether("subject", "salt")

@@ -87,6 +87,33 @@ func TestRestoreWithholdsValuesUntilReplay(t *testing.T) {
 	again.Get("/v1/kv/p/bob").WantBody("inherited")
 }
 
+func TestIncompleteListReleasesNoValues(t *testing.T) {
+	t.Parallel()
+	l := newLostLedger(t)
+	older := filepath.Join(t.TempDir(), "older.ndjson")
+	l.CLI(0, "subject", "list", "-o", older)
+	l.Put("p/cy", "1", "X-Scribe-Subject", "cy")
+	l.CLI(0, "erase", "cy", "--yes")
+	l.CLI(0, "backup", l.backup)
+	l.CLI(0, "subject", "list", "-o", l.list)
+
+	l.CLI(0, "subject", "hold", "bob")
+	held := filepath.Join(t.TempDir(), "held.ndjson")
+	testkit.NoError(t, os.WriteFile(held, []byte(l.CLI(0, "subject", "list", "--held", "--json")), 0o600))
+
+	r := e2e.Start(t, l.restore())
+	for list, cause := range map[string]string{older: "older than the backup", os.DevNull: "cut off", held: "only legal holds"} {
+		wantOutput(r, 1, cause, "erase", "--replay", list, "--yes")
+		r.Get("/v1/kv/p/bob").WantStatus(503)
+	}
+
+	// An erasure since the restore is in no saved list.
+	r.CLI(0, "put", "p/dee", "1", "--subject", "dee")
+	r.CLI(0, "erase", "dee", "--yes")
+	wantOutput(r, 0, "now serves", "erase", "--replay", l.list, "--yes")
+	r.Get("/v1/kv/p/bob").WantStatus(200)
+}
+
 // TestWithholdingDependsOnTheRestoreOnly removes the file that a restore of this version leaves.
 func TestWithholdingDependsOnTheRestoreOnly(t *testing.T) {
 	t.Parallel()
