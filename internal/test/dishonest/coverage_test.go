@@ -27,7 +27,7 @@ var coveredMethods = map[Op]string{
 
 // unverifiedMethods has the other methods, by the reason why the search does not call them.
 var unverifiedMethods = map[string]string{
-	"sends no request, or only changes what the client trusts": `AcceptLoss AcceptSignedAnswers AddKeyChain
+	"sends no request, or only changes what the client trusts": `AcceptLoss AcceptSignedAnswers AcceptUnsigned AddKeyChain
 		AddVerifierFiles Close CloseIdleConnections KeepAnswers LoadState Pin PinKeyName PinNote RequireSignedTime
 		SaveState SetPin SetPolicy SetStateFile SetVerifiers Verifiers`,
 	"returns the server's claim, as its documentation says": `AwaitIndex CheckKeyName ConsistencyProof CountPlaintext
