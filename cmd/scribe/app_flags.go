@@ -53,3 +53,11 @@ func checkEmptyFlags(cmd *cobra.Command, args []string) (empty error) {
 	})
 	return empty
 }
+
+// checkPrefixArgument applies the same rule to the optional argument that stands for --prefix.
+func checkPrefixArgument(cmd *cobra.Command, args []string) error {
+	if slices.Contains(args, "") {
+		return &usageError{"the prefix is empty, as after an unset shell variable; give it a value, or omit it"}
+	}
+	return cobra.MaximumNArgs(1)(cmd, args)
+}

@@ -70,3 +70,12 @@ func TestEmptyValueIsFoundInEveryForm(t *testing.T) {
 	cli.mustRun("put", "a", "--", "--subject=")
 	cli.mustRun("ls", "--prefix", "", "--after", "")
 }
+
+func TestEmptyPrefixArgumentSendsNothingAway(t *testing.T) {
+	_, cli := newTestCLI(t)
+	for _, command := range []string{"export", "forward"} {
+		if code, _, stderr := cli.run(command, ""); code != exitUsage || !strings.Contains(stderr, "the prefix is empty") {
+			t.Errorf("%s: exit %d, %s", command, code, stderr)
+		}
+	}
+}

@@ -80,7 +80,7 @@ omitted. If a filter cannot evaluate some values, the command then fails in the 
   scribe export orders/ --csv --exact
   scribe export orders/ --output orders.csv --separator ';' --bom
   scribe export orders/ --parquet orders --verifier-key ledger.pub`,
-		Args: cobra.MaximumNArgs(1),
+		Args: checkPrefixArgument,
 	}
 	f := cmd.Flags()
 	f.StringVar(&ec.flags.Range.Prefix, "prefix", "", "include only keys with this prefix")

@@ -51,7 +51,7 @@ It sends no subject's name, and omits values that have a subject unless
 the request in progress and exits.`,
 		Example: `  scribe checkpoint --verifier-key > ledger.pub
   scribe forward orders/ --to http://127.0.0.1:4195/scribe --position orders.position --verifier-key ledger.pub`,
-		Args:        cobra.MaximumNArgs(1),
+		Args:        checkPrefixArgument,
 		Annotations: map[string]string{logFormatKey: logAsJSON},
 		// runner.withClient would give all requests one start time, as if they were one call.
 		RunE: func(cmd *cobra.Command, args []string) error { return fc.run(cmd.Context(), args) },

@@ -3,6 +3,7 @@ package datafile
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/admin/bulk/xlsx"
@@ -38,7 +39,7 @@ func (t *table) checkList(i int) error {
 	}
 
 	// Programs separate cells with semicolons because their numbers have decimal commas.
-	isDecimalByConvention := t.detected == ';' && c.candidates[0].variant == ","
+	isDecimalByConvention := t.detected == ';' && c.candidates[0].variant == "," && !t.hasDecimalPoints()
 	// The option says what a single comma means. It may have been passed for another column than a longer list's.
 	isDecided := t.Types.DecimalMark != "" && strings.Count(c.list.text, ",") == 1
 	if isDecimalByConvention || isDecided {
@@ -47,4 +48,16 @@ func (t *table) checkList(i int) error {
 	return fmt.Errorf("line %d: %s in the column %q is a number or a list; --types %s reads it as %s, and --types %s keeps it as text",
 		c.list.line, quoteExcerpt(c.list.text), t.fields[i], humanize.ShellWord(t.fields[i]+":number"),
 		c.candidates[0].parse(c.list.text), humanize.ShellWord(t.fields[i]+":text"))
+}
+
+// hasDecimalPoints reports whether some column holds numbers only if the decimal mark is a point.
+func (t *table) hasDecimalPoints() bool {
+	usesComma := func(n notation) bool { return n.variant == "," }
+	for i := range t.types {
+		c := &t.types[i]
+		if t.isTyped(i) && c.result() == Number && !slices.ContainsFunc(c.candidates, usesComma) {
+			return true
+		}
+	}
+	return false
 }

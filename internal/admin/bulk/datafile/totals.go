@@ -96,6 +96,8 @@ func (t *table) labelEvidence(r row, column int, leads bool) evidence {
 	isMean := func(c *columnProfile) bool {
 		return c.all.count > 1 && math.Abs(c.amount-c.all.sum/float64(p.rows)) < 0.015
 	}
+	// Within a table, a rating such as Average is too often the mean of the two rows above it.
+	canBeMean := t.window.isAtEnd() || p.rows > 2
 	isOnlyAddend := func(c *columnProfile) bool { return c.group.count == 1 && c.amount == c.group.sum }
 	if longSums, _ := p.matchAmounts(column, (*columnProfile).isLongSum); kind == phraseLabel && longSums > 0 {
 		kind = totalLabel
@@ -106,7 +108,7 @@ func (t *table) labelEvidence(r row, column int, leads bool) evidence {
 	case !leads:
 	case kind == totalLabel && p.rows == 0:
 		t.top, t.topLabel = r, column
-	case kind == meanLabel && t.window.isAtEnd() && p.hasOnly(column, isMean),
+	case kind == meanLabel && canBeMean && p.hasOnly(column, isMean),
 		kind == totalLabel && t.window.isAtEnd() && (r.apart || slices.ContainsFunc(p.columns, columnProfile.isNovel)),
 		kind == totalLabel && t.hasSubtotals && p.hasOnly(column, isOnlyAddend):
 		return proof

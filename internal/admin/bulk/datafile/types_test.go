@@ -128,6 +128,7 @@ func TestPossibleListNeedsAType(t *testing.T) {
 		"thousands":             {grouped, infer, ""},
 		"thousands and mark":    {grouped, TypeOptions{Infer: true, DecimalMark: "."}, ""},
 		"thousands, semicolons": {"id;v\n1;3\n2;100,200,300", infer, ""},
+		"semicolons and points": {"id;v;price\n1;3;2.50\n2;2,2;1.25", infer, ""},
 		"named text":            {lists, named(Text), `"2,2"`},
 		"named number":          {grouped, named(Number), `100200300`},
 		"named mark":            {lists, TypeOptions{Infer: true, DecimalMark: ","}, `2.2`},
