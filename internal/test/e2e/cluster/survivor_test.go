@@ -53,7 +53,7 @@ func TestSurvivor(t *testing.T) {
 			key := url.PathEscape(fmt.Sprintf("k/%02d", i))
 			p.Get("/v1/kv/" + key + "?consistency=stale").WantStatus(200).WantBody(fmt.Sprint("value ", i))
 			p.Get("/v1/history/" + key + "?consistency=stale").WantStatus(200)
-			p.Get("/verify/" + key + "?consistency=stale").WantStatus(200)
+			p.Get("/verify/"+key+"?consistency=stale", "X-Scribe-Signature", "optional").WantStatus(200)
 		}
 		var list e2e.List
 		p.Get("/v1/range?prefix=k/&consistency=stale").WantStatus(200).Decode(&list)

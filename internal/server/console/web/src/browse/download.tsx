@@ -1,6 +1,15 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { type Client, IncompleteError } from "scribe-ledger";
-import { Button, Checkbox, Dialog, Field, formatBytes, formatCount, plural, useAction } from "../ui/index.js";
+import {
+  Button,
+  Checkbox,
+  Dialog,
+  Field,
+  formatBytes,
+  formatCount,
+  plural,
+  useAction,
+} from "../ui/index.js";
 import { type Ledger, lacksListProof, useLedger } from "../verify/ledger.js";
 import { Failure } from "../verify/verdict.js";
 import { optionsOf } from "./matches.js";
@@ -68,7 +77,11 @@ export function DownloadDialog({ query, onClose }: { query: Query; onClose(): vo
         </Field>
         {error !== undefined && <Failure title="Nothing was saved" error={error} />}
         {allowIncomplete !== undefined && (
-          <Checkbox label="Save the list although it may be incomplete" checked={allowIncomplete} onChange={setAllowIncomplete} />
+          <Checkbox
+            label="Save the list although it may be incomplete"
+            checked={allowIncomplete}
+            onChange={setAllowIncomplete}
+          />
         )}
         <div class="row end">
           {isBusy && <span class="muted small">{plural(count, "row")}</span>}
