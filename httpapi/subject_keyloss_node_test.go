@@ -94,7 +94,7 @@ func TestMissingKeyFailsOnlyItsEntry(t *testing.T) {
 	n.want(200, "POST /v1/admin/keystore/loss?whole_store=1").has(`{"keys":1,"whole_store":false}`)
 	n.want(200, "GET /health").has(`"status":"ok"`)
 	n.want(200, "POST /v1/admin/scrub").has(`"findings":[]`)
-	n.want(200, "GET /v1/admin/subjects").has(`{"subjects":[]}`)
+	n.want(200, "GET /v1/admin/subjects").has(`"subjects":[]}`)
 	n.wantList("GET /v1/range?prefix=u/&where=a:1", "")
 	for _, c := range clients {
 		wantListsFlag(t, c, client.CodeSubjectKeyLost)

@@ -83,7 +83,7 @@ func TestNodeWithoutKeyStore(t *testing.T) {
 		{"op":"put","key":"k","value":"v","subject":"ann"}
 		{"op":"put","key":"b","value":"2"}`, sendsLines).has("erasure_not_configured")
 	c.admin(409, "erase", "ann")
-	c.want(200, "GET /v1/admin/subjects").has(`{"subjects":[]}`)
+	c.want(200, "GET /v1/admin/subjects").has(`"subjects":[]}`)
 
 	envelope := erasure.Envelope{Key: erasure.KeyID{Generation: 1}}
 	reconcile := `POST /v1/admin/reconcile {"batch":{"ops":[{"op":"put","key":"lost","value":"ciphertext","content_type":"%s"}]}}`

@@ -185,8 +185,10 @@ func (w *ProxiedLedger) CheckCall(pinned uint64, call func() CallResult) {
 		}
 		correct = slices.Equal(o.Got, want)
 	}
+	// RandomSeq names a seq that does not exist only while the ledger is empty.
+	isBeyondEnd := known == 0 && errors.Is(o.Err, client.ErrNotReached)
 	switch {
-	case !correct || (honest && o.Err != nil):
+	case !correct || (honest && o.Err != nil && !isBeyondEnd):
 		w.T.Fatalf("%.500s, knowing %d of %d entries:\ngot  %.200q, %v\nwant %.200q\n%s", o.Call, known, len(w.Entries), o.Got, o.Err,
 			o.Want(w.Entries), strings.Join(w.Proxy.Log, "\n"))
 	case !honest && o.Err != nil:

@@ -16,7 +16,7 @@ func TestBatchJSON(t *testing.T) {
 	s.Batch(`{"ops":[
 		{"op":"put","key":"a","value":"1","content_type":"text/plain"},
 		{"op":"put","key_b64":"/w==","value_b64":"/v8="},
-		{"op":"put","key":"a","value":"two \u00e9 \ud83d\ude00\n","if_none_match":"*"},
+		{"op":"put","key":"a","value":"two \u00e9 \ud83d\ude00\n","if_unchanged_since":1},
 		{"op":"delete","key":"gone","if_match":0},
 		{"op":"put","key":"bare","value":""}
 	]}`).WantStatus(201).WantHeader("Content-Type", "application/json").Decode(&r)

@@ -54,7 +54,7 @@ func TestGettingStarted(t *testing.T) {
 		t.Parallel()
 		runInCheckout(t, launcher,
 			"make cluster; save_key cluster.pub; stop",
-			"make run; save_key node.pub",
+			"scribe trust forget --all; make run; save_key node.pub",
 			"rejects 'stop the node' cluster; stop",
 			`test "$(cat node.pub)" != "$(cat cluster.pub)"`)
 	})

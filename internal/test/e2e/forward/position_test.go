@@ -54,7 +54,7 @@ func TestBadInputLosesNothing(t *testing.T) {
 		{[]string{"--access-key-file", l.File("stranger")}, 1, `can read no key under "acme/"`},
 		{[]string{"--to", "127.0.0.1:4195"}, 2, "expected an http:// or https:// URL"},
 		{[]string{"--to", "http://127.0.0.1:65536"}, 2, "the port exceeds"},
-		{[]string{"--to="}, 2, "requires --to and --position"},
+		{[]string{"--to="}, 2, "--to is empty"},
 		{[]string{"--to-ca-file", l.verifier}, 1, "--to-ca-file"},
 		{[]string{"--header-file", l.File("alice")}, 1, "line 1 is not a header"},
 		{[]string{"--metrics", ":9102"}, 2, "not a loopback address"},

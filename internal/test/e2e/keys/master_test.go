@@ -140,6 +140,7 @@ func TestNoKeyInPlaintext(t *testing.T) {
 	restoredEnv, restoredDir := []string{service.setting(), wrapOn}, filepath.Join(t.TempDir(), "restored")
 	e2e.WantOutput(t, restoredEnv, 0, "restore "+backup+" "+restoredDir)
 	restored := e2e.Start(t, e2e.Options{Dir: restoredDir, Env: restoredEnv})
+	restored.CLI(0, "disaster", "done", "erasures")
 	restored.Get("/v1/kv/ann").WantBody("Ann")
 	restored.AwaitSigned()
 	awaitWrapped(restored, current, 1)

@@ -135,7 +135,7 @@ func TestConfirmerAuditsWithoutPersonalData(t *testing.T) {
 	l.wantNoChanges("confirmer")
 	l.runAs("confirmer", 1, "backup "+l.file("location"), "yours has the role confirmer")
 	l.runAs("confirmer", 1, "subject backup "+l.file("key-store"), "yours has the role confirmer")
-	l.runAs("confirmer", 1, "evidence --prefix shop/ann -o "+l.file("statement.html")+verifier, "not allowed to decrypt")
+	l.runAs("confirmer", 1, "evidence --prefix shop/ann --partial-prefix -o "+l.file("statement.html")+verifier, "not allowed to decrypt")
 
 	// An archive reader that has the master key enforces the same rule.
 	l.keys.MustRun("tier")

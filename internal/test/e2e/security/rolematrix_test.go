@@ -59,11 +59,11 @@ POST   /v1/get                       401  401      200    200      200    200   
 POST   /v1/get                       401  401      200    403      200    403      403     403       200       403    403     403      200 {"keys":["orders/1","other/1"]}
 GET    /v1/range                     401  401      200    200      200    200      200     200       200       403    403     403      200 orders/1
 GET    /v1/range?reverse=1&end=p     401  401      200    200      200    200      200     200       200       403    403     403      200 orders/1
-GET    /v1/range?start=orders&ndjson 401  401      200    200      200    200      200     200       200       403    403     403      200 orders/1
+GET    /v1/range?start=orders&_=ndjson 401  401      200    200      200    200      200     200       200       403    403     403      200 orders/1
 GET    /v1/range?prefix=other/       401  401      200    200      200    200      200     200       200       403    403     403      200
 GET    /v1/range?cursor=PAGE         401  401      200    200      200    200      200     200       200       403    403     403      200 orders/1
 GET    /v1/entries                   401  401      200    200      200    200      200     200       200       403    403     403      200 orders/1
-GET    /v1/entries?ndjson            401  401      200    200      200    200      200     200       200       403    403     403      200 orders/1
+GET    /v1/entries?_=ndjson          401  401      200    200      200    200      200     200       200       403    403     403      200 orders/1
 GET    /v1/proof/consistency?from=1  401  401      200    200      200    200      200     200       200       403    403     403      200
 GET    /v1/proof/latest/orders/1     401  401      200    403      200    403      200     403       200       403    403     403      200 orders/1
 GET    /v1/proof/history/orders/1    401  401      200    403      200    403      200     403       200       403    403     403      200 orders/1

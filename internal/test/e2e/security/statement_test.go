@@ -145,9 +145,9 @@ func TestEvidenceCommands(t *testing.T) {
 	wantText(t, s.CLI(0, "verify", "--proof", file, "--key", key, "--json"), `"sum":"9007199254740993.30"`)
 	for args, want := range map[string]string{
 		"-o a.json": "--prefix", "--prefix a": "-o FILE", "--prefix a -o a.pdf": ".html or .json",
-		"--start b --end a -o a.json": "range is empty", "--prefix a -o a.json --to-time=": "must not be empty",
-		"--prefix a -o a.json --from-time 2026-02-01Z --to-time 2026-01-01": "--from-time must be",
-		"--prefix a -o a.json --to-time 0001-01-01T00:00:00Z":               "--to-time must be after",
+		"--start b --end a -o a.json": "range is empty", "--prefix a/ -o a.json --to-time=": "--to-time is empty",
+		"--prefix a/ -o a.json --from-time 2026-02-01Z --to-time 2026-01-01": "--from-time must be",
+		"--prefix a/ -o a.json --to-time 0001-01-01T00:00:00Z":               "--to-time must be after",
 	} {
 		wantText(t, s.CLI(2, append([]string{"evidence"}, strings.Fields(args)...)...), want)
 	}
@@ -187,12 +187,13 @@ func TestEvidenceAcrossStorage(t *testing.T) {
 	s.Stop()
 
 	reader := e2e.Start(t, e2e.Options{Args: []string{"--read-only", "--bucket", store}})
-	file, _ = makeStatement(reader, "reader.json", "--key", first)
+	wantText(t, reader.CLI(1, "evidence", "--prefix", "c/42/", "-o", "a.json"), "proof_unavailable", "--neighbors")
+	file, _ = makeStatement(reader, "reader.json", "--key", first, "--neighbors")
 	wantStatement(t, file, all, "--key", key)
-	wantText(t, reader.CLI(1, "evidence", "--prefix", "c/", "-o", "a.json", "--to-time", time.Now().Format(time.RFC3339Nano)),
+	wantText(t, reader.CLI(1, "evidence", "--prefix", "c/", "--neighbors", "-o", "a.json", "--to-time", time.Now().Format(time.RFC3339Nano)),
 		"the archive ends too early", "the latest provable time is")
-	file, notes := makeStatement(s, "bucket.json", "--bucket", store)
-	wantText(t, notes, "the archive may have newer records", "can reveal other records")
+	file, notes := makeStatement(s, "bucket.json", "--bucket", store, "--neighbors")
+	wantText(t, notes, "the archive may have newer records", "the file reveals")
 	wantStatement(t, file, all, "--key", key)
 
 	restored := e2e.Start(t, e2e.Options{Args: []string{"--restore-from", store}})

@@ -227,7 +227,8 @@ func TestErasureLeavesNoTrace(t *testing.T) {
 
 	// The backup predates the erasure, and so does the backup of the key store.
 	s.scribe("restore", s.path("backup"), s.path("restored"))
-	restored := e2e.Start(t, e2e.Options{Dir: s.path("restored"), Env: append(slices.Concat(e2e.SmallFiles(), s.reader), "SCRIBE_TIER_BACKEND=none")})
+	restored := e2e.Start(t, e2e.Options{Dir: s.path("restored"), Env: append(slices.Concat(e2e.SmallFiles(), s.reader), "SCRIBE_TIER_BACKEND=none",
+		"SCRIBE_TIER_S3_BUCKET=")})
 	restored.CLI(0, "disaster", "done", "erasures")
 	awaitErased(restored, "p/put")
 	s.scribe("subject", "restore", s.path("keys.ndjson"), "--endpoint", restored.URL(""))

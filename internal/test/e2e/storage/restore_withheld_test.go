@@ -110,7 +110,7 @@ func TestIncompleteListReleasesNoValues(t *testing.T) {
 	// An erasure since the restore is in no saved list.
 	r.CLI(0, "put", "p/dee", "1", "--subject", "dee")
 	r.CLI(0, "erase", "dee", "--yes")
-	wantOutput(r, 0, "now serves", "erase", "--replay", l.list, "--yes")
+	wantOutput(r, 0, "2 subjects replayed", "erase", "--replay", l.list, "--yes")
 	r.Get("/v1/kv/p/bob").WantStatus(200)
 }
 
