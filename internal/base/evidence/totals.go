@@ -48,8 +48,8 @@ func Summand(value []byte, path string) (number *big.Rat, decimals int, ok bool)
 // NoSummandError returns the error for a total to which none of the readable values contributes. Its sum
 // of 0 would pass for a result.
 func NoSummandError(path string) error {
-	return fmt.Errorf("none of the readable values has a number at %q, so there is nothing to total; check the path, "+
-		"or use %q for values that are plain numbers, such as balances", path, WholeValue)
+	return fmt.Errorf("none of the readable values has a number at %q, so there is nothing to total; check the path "+
+		"and that the values are JSON without repeated names, or use %q for plain numbers, such as balances", path, WholeValue)
 }
 
 // parseSummand returns the value of a JSON number and its decimal places: 2 for 1.50, and -3 for 1e3.

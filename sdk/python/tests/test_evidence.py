@@ -83,15 +83,16 @@ def test_forms(node: Node, proxy: Proxy) -> None:
     neighbors, declined = ["b/neighbor", "d/neighbor"], problem(409, "proof_unavailable")
     with Client(proxy.url, verify=node.verifier_key) as client:
         assert client.evidence("c/", neighbors=True).neighbor_keys == neighbors
-        file = client.evidence("c/", totals=["amount", "fee"])
+        file = client.evidence("none/", totals=["amount", "fee"])
         assert scribe.check_evidence(file.json, node.verifier_key).totals == ("amount", "fee")
+        with pytest.raises(scribe.ServerError, match="nothing to total"):
+            client.evidence("c/", totals="amount")
         mislead(proxy, total="fee")
         with pytest.raises(VerificationError, match="other totals"):
-            client.evidence("c/", totals="amount")
+            client.evidence("none/", totals="amount")
         proxy.handle = lambda call: declined if "extract=" in call.target else call.forward()
-        assert client.evidence("c/").neighbor_keys == neighbors
-        with pytest.raises(scribe.ServerError):
-            client.evidence("c/", totals="amount")
+        with pytest.raises(scribe.ServerError, match="proof_unavailable"):
+            client.evidence("c/")
 
 
 def test_options(client: Client, times: list[Any]) -> None:

@@ -46,7 +46,7 @@ class Ledger:
         self.changes = [f"{body}\n{self.sign(body)}"]
 
     def serve(self, call: Call) -> Reply:
-        if call.target.startswith("/checkpoint?"):
+        if call.target.partition("?")[0] == "/checkpoint":
             root = b64encode(root_of(self.leaves)).decode()
             body = f"{self.origin}\n{len(self.leaves)}\n{root}\n"
             return Reply(body=f"{body}\n{self.sign(body)}".encode())
@@ -59,7 +59,7 @@ def visit(proxy: Proxy, ledger: Ledger, key: str, folder: Path) -> str:
     """Read the ledger with a new client, and return the pinned origin."""
     proxy.handle = ledger.serve
     with scribe.Client(proxy.url, verify=key, state_file=folder / "trust") as client:
-        assert not list(client.entries(from_seq=2))
+        assert not list(client.entries(from_seq=len(ledger.leaves)))
         assert client.pin
         return client.pin.origin
 
@@ -160,7 +160,7 @@ def test_signed_time(proxy: Proxy, lie: str, kind: type[Exception]) -> None:
         note = f"{body}\n{(other if lie == 'signer' else ledger).sign(body)}".encode()
         headers = {} if lie == "missing" else {"X-Scribe-Signed-Time": b64encode(note).decode()}
         proxy.handle = lambda call: Reply(200, ledger.serve(call).body, headers)
-        assert not list(client.entries(from_seq=2, max_staleness=3600))
+        assert not list(client.entries(from_seq=1, max_staleness=3600))
 
     with scribe.Client(proxy.url, verify=ledger.verifier) as client:
         read("")

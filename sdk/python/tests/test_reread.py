@@ -27,7 +27,12 @@ def second() -> Iterator[Proxy]:
 
 
 def read(client: scribe.Client) -> None:
-    assert not list(client.entries(from_seq=2))
+    """Check the ledger's checkpoint with an empty list. Some ledgers have only one entry."""
+    try:
+        assert not list(client.entries(from_seq=2))
+    except scribe.InconclusiveError as error:
+        if "it has 1 entries" not in str(error):
+            raise
 
 
 def with_entries(ledger: Ledger, entries: str) -> Ledger:

@@ -59,7 +59,7 @@ def test_lifecycle(role: str, node: Node, admin: Client, provisioner: str, name:
     with Client(node.url, verify=node.verifier_key, access_key=secret) as manager:
         created = manager.create_tenant(name)
         assert (created.prefixes, created.closed, created.keys) == ((f"{name}/",), False, ())
-        assert manager.create_tenant(name) == created == manager.tenant(name)
+        assert manager.create_tenant(name, exist_ok=True) == created == manager.tenant(name)
         assert created in manager.tenants()
 
         secret = manager.issue_access_key(name, tenant=name, manage_subjects=True)

@@ -75,8 +75,11 @@ test("evidence has the newest versions, and names what else it reveals", async (
     records: evidence.records,
     neighborKeys: ["b/neighbor", "d/neighbor"],
   });
-  const older = misled((query) => ["extract", "total"].forEach((name) => query.delete(name)));
-  expect((await older.evidence({ prefix: "c/", totals: ["n"] })).totals).toBeUndefined();
+  const revealing = misled((query) => {
+    query.delete("extract");
+    query.set("neighbors", "1");
+  });
+  await expect(revealing.evidence({ prefix: "c/" })).rejects.toThrow("another format");
   expect(evidence.json).not.toContain("secret");
   const { cosigners } = await checkEvidence(cosigned(evidence.json, "bank.example"), ledger.key);
   expect(cosigners).toEqual(["bank.example"]);

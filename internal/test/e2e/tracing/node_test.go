@@ -48,7 +48,7 @@ func TestSpansContainNothingOfTheCaller(t *testing.T) {
 		span    string
 	}{
 		{"PUT /v1/kv/marked-key marked-value", 201, "PUT /v1/kv/{key}"},
-		{"GET /marked-key?marked=marked", 200, "GET /v1/kv/{key}"},
+		{"GET /marked-key?_=marked", 200, "GET /v1/kv/{key}"},
 		{"GET /v1/kv/marked-missing", 404, "GET /v1/kv/{key}"},
 		{"GET /v1/range?prefix=marked&limit=marked", 400, "GET /v1/range"},
 		{"GET /v1/index/marked?eq=marked", 404, "GET /v1/index/{name}"},

@@ -209,6 +209,10 @@ test("downloads have the whole list, and evidence names no other keys", async ()
   await page.getByLabel("Every version").check();
   await field(page, "Totals").fill("cents, id");
   await field(page, "Before (UTC)").fill("2200-01-01");
+  // The orders repeat a member's name, so they have no fields that count.
+  await button(page, "Continue").click();
+  await seeText(page, "nothing to total");
+  await client.putJson("customers/42/refund", { id: 1, cents: -900 });
   await button(page, "Continue").click();
   await seeText(page, "The period was shortened");
   await seeText(page, "The file names no other keys");
@@ -217,7 +221,7 @@ test("downloads have the whole list, and evidence names no other keys", async ()
     (await download(button(page, "Save as HTML"))).text,
     ledger.key,
   );
-  expect(evidence.records).toHaveLength(7);
+  expect(evidence.records).toHaveLength(8);
   expect([evidence.neighborKeys, evidence.totals]).toEqual([[], ["cents", "id"]]);
 });
 

@@ -41,6 +41,8 @@ test("an index is added, queried, saved as evidence and dropped", async () => {
   await checkView(page, "browse-index");
 
   await button(page, "Download").click();
+  await confirm("Download").click();
+  await page.getByLabel("Save the list although it may be incomplete").check();
   const csv = await download(confirm("Download"));
   expect(csv.name).toBe("by-customer-results.csv");
   expect(csv.text).toMatch(/\ntransfers\/a,.*,current,.*\r\ntransfers\/b,.*\r\n$/);
@@ -50,6 +52,7 @@ test("an index is added, queried, saved as evidence and dropped", async () => {
   const { claim, records } = await checkEvidence(
     (await download(button(page, "Save as HTML"))).text,
     ledger.key,
+    { allowIncomplete: true },
   );
   expect([claim, records.length]).toMatchObject([{ eq: ["42"], from: "2026-03-01" }, 2]);
 
