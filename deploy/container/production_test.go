@@ -139,7 +139,7 @@ func (p *production) audit() string {
 	cmd := p.clientCommand(p.e, pod, pod.Spec.Containers[0])
 	stop := background(p.T, "auditor", cmd)
 	node, keys := p.e.folders[0], p.run(`echo --key $(cat ledger.pub) --auditor $(cat auditor.pub)`)
-	node.must("scribe evidence --prefix shop/balances/ann --history --key-from /tmp/shop.key -o /tmp/statement.html " + keys)
+	node.must("scribe evidence --prefix shop/balances/ann --partial-prefix --history --key-from /tmp/shop.key -o /tmp/statement.html " + keys)
 	node.must("scribe verify --proof /tmp/statement.html " + keys)
 	testkit.NoError(p.T, stop(syscall.SIGTERM))
 	return read(p.T, cmd.Stdout.(*os.File).Name())
