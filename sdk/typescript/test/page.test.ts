@@ -182,7 +182,9 @@ describe.skipIf(skipsChromium).each(PAGES)("$name", ({ template }) => {
     expect(meaning).not.toContain("period");
 
     await client.put("t/3", "not JSON");
-    await open((await client.evidence({ index: "by-who", eq: MARKUP })).json);
+    await open(
+      (await client.evidence({ index: "by-who", eq: MARKUP, allowIncomplete: true })).json,
+    );
     expect(await page.innerText(".result")).toBe("1 record, possibly incomplete");
     expect(await page.innerText("#detail")).toContain("does not cover 1 record");
     await page.evaluate(axe.source);

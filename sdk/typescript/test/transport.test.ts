@@ -211,11 +211,12 @@ test.each([false, true])("unreadable times are counted, verifying: %s", async (v
     await client.putJson(key, { at });
   }
   const filter = 'at >= date("2026-04-01")';
+  const options = { filter, allowIncomplete: true };
   for (const list of [
-    client.range({ prefix, filter, pageSize: 1 }),
-    client.range({ prefix, filter, limit: 2 }),
-    client.entries({ prefix, filter, pageSize: 1 }),
-    client.history(key, { filter, pageSize: 1 }),
+    client.range({ ...options, prefix, pageSize: 1 }),
+    client.range({ ...options, prefix, limit: 2 }),
+    client.entries({ ...options, prefix, pageSize: 1 }),
+    client.history(key, { ...options, pageSize: 1 }),
   ]) {
     expect(await collect(list)).toHaveLength(2);
     expect(counts.splice(0)).toEqual([3]);
@@ -235,7 +236,7 @@ test.each([false, true])("unreadable paths are counted, verifying: %s", async (v
   const options = { prefix: `paths-${verifies}/`, filter: "a.b == 1" };
   const values = [{ a: [{ b: 1 }] }, { "a.b": 1 }, {}, { a: { b: 1 } }];
   for (const [i, value] of values.entries()) await client.putJson(options.prefix + i, value);
-  expect(await collect(client.range(options))).toHaveLength(1);
+  expect(await collect(client.range({ ...options, allowIncomplete: true }))).toHaveLength(1);
   expect(hints.splice(0)).toEqual([expect.stringContaining("the path in 2 values")]);
   const watch = client.watch({ ...options, from: 0 });
   await watch.next();

@@ -134,9 +134,9 @@ func (j *certJob) wantWatched() {
 	}
 }
 
-// sdkCertificateOutlived checks that by default, open connections outlive their certificate.
+// sdkCertificateOutlived checks that without tls.close_expired_clients, open connections outlive their certificate.
 func sdkCertificateOutlived(t *testing.T) {
-	ledger := startCertLedger(t)
+	ledger := startCertLedger(t, "SCRIBE_TLS_CLOSE_EXPIRED_CLIENTS=false")
 	newDriverGroup(t).run("outlives", func(t *testing.T, d *driver) {
 		j := ledger.startJob(t, d, certJobOptions{entries: 2})
 		j.write(j.put("before", "1"))
@@ -147,10 +147,10 @@ func sdkCertificateOutlived(t *testing.T) {
 	})
 }
 
-// sdkCertificateExpired checks that tls.close_expired_clients cuts a client off until it renews its
+// sdkCertificateExpired checks that by default, a node cuts a client off until it renews its
 // certificate.
 func sdkCertificateExpired(t *testing.T) {
-	ledger := startCertLedger(t, "SCRIBE_TLS_CLOSE_EXPIRED_CLIENTS=true")
+	ledger := startCertLedger(t)
 	newDriverGroup(t).run("cut-off", func(t *testing.T, d *driver) {
 		relay := startMutingRelay(t, ledger.node.Addr)
 		j := ledger.startJob(t, d, certJobOptions{watchAddr: relay.addr, entries: 3})
@@ -173,7 +173,7 @@ func sdkCertificateExpired(t *testing.T) {
 // sdkCertificateRenewed checks that a client that renews its certificate loses and repeats nothing
 // when its connections are closed. One of its writes is applied, and still lacks a response then.
 func sdkCertificateRenewed(t *testing.T) {
-	ledger := startCertLedger(t, "SCRIBE_TLS_CLOSE_EXPIRED_CLIENTS=true")
+	ledger := startCertLedger(t)
 	newDriverGroup(t).run("continues", func(t *testing.T, d *driver) {
 		relay := startMutingRelay(t, ledger.node.Addr)
 		j := ledger.startJob(t, d, certJobOptions{writeAddr: relay.addr, entries: 3, verifies: true})
