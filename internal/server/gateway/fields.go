@@ -1,10 +1,10 @@
 package gateway
 
 import (
-	"unicode/utf8"
 	"github.com/scribe-ledger/scribe/internal/admin/calljson"
 	"github.com/scribe-ledger/scribe/internal/base/position"
 	"github.com/scribe-ledger/scribe/tlog"
+	"unicode/utf8"
 )
 
 // An amount is an integer in a string. A JSON number is rejected, because it may have been rounded, and
