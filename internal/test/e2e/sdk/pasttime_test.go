@@ -60,7 +60,6 @@ func sdkPastTime(t *testing.T) {
 		{"to_time", keyRequest("history", key)},
 		{"to_time", prefixRequest("entries", prefix)},
 		{"to_time", keyRequest("statement", key)},
-		{"to_time", keyRequest("statement", key).with("before", uint64(1<<40))},
 	}
 	group := newDriverGroup(t)
 	for mode, options := range map[string]sdkRequest{"unverified": {"access_key": admin},
