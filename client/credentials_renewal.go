@@ -95,13 +95,18 @@ func (r *renewal) awaitNewKey(ctx context.Context, sleep func(context.Context, t
 	return false
 }
 
-// renewTLS handles a failed handshake, and reports whether the TLS settings have changed since.
-func (r *renewal) renewTLS() bool {
+// installedTLS returns the transport with the current TLS settings, or nil if those are fixed.
+func (r *renewal) installedTLS() *defaultTransport {
 	if r.transport == nil {
-		return false
+		return nil
 	}
-	before := r.transport.current.Load()
-	return r.transport.currentTransport(true) != before
+	return r.transport.current.Load()
+}
+
+// renewTLS handles a failed handshake, and reports whether the TLS settings have changed since the attempt
+// began with used. Another request may have installed the new ones meanwhile.
+func (r *renewal) renewTLS(used *defaultTransport) bool {
+	return r.transport != nil && r.transport.currentTransport(true) != used
 }
 
 // A renewingTransport replaces its connection pool when the TLS settings change. Requests in flight

@@ -65,6 +65,7 @@ type retryState struct {
 
 	hanging []string // the endpoints that the call has abandoned; never all of them
 	checks  failedChecks
+	usedTLS *defaultTransport // at the start of the last attempt; nil if the TLS settings are fixed
 
 	roundsLeft     int           // after the current one
 	backoffs       int           // the number of waits between rounds, which determines the next one
@@ -95,6 +96,7 @@ func (s *retryState) tryEndpoint(ctx context.Context, at uint32) *response {
 		return nil
 	}
 
+	s.usedTLS = d.renewal.installedTLS()
 	began := time.Now()
 	a, err := d.attempt(ctx, d.endpoints[at], spare, r)
 	isSilent := d.liveness.recordAttempt(ctx, d.endpoints[at], began, err)
@@ -217,7 +219,7 @@ func (s *retryState) continueOrEnd(ctx context.Context, at uint32, canRetry, isS
 func (s *retryState) recordTransientFailure(endpoint string) {
 	switch err := s.err; {
 	case isHandshake(err):
-		if !s.d.renewal.renewTLS() {
+		if !s.d.renewal.renewTLS(s.usedTLS) {
 			s.failedHandshakes++
 		}
 	case errors.Is(err, errHangs):
