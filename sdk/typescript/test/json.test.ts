@@ -117,7 +117,15 @@ test.each(["9007199254740993", "-9007199254740993", "1152921504606846976", "9".r
   },
 );
 
+test("json() rejects an integer with a fraction of zeros, which it would change", async () => {
+  await client.put("large", "[-9007199254740993.00, 2.0]");
+  const version = await client.get("large");
+  expect(() => version?.json()).toThrow("bigint: true");
+  expect(version?.json({ bigint: true })).toEqual([-9007199254740993n, 2]);
+});
+
 test.each([
+  "9007199254740992.0",
   "9007199254740991",
   "9007199254740992",
   "100000000000000000000",

@@ -29,11 +29,16 @@ export function serializable<T>(result: T): T {
   return result;
 }
 
-/** Is like `JSON.parse`, but a number without a fraction or exponent becomes a bigint. */
+/**
+ * Is like `JSON.parse`, but a number without a fraction or exponent becomes a bigint. So does one
+ * such as `9007199254740993.0`, which a number would round.
+ */
 export function parseExactly(text: string): unknown {
   const convert = (value: Json): unknown => {
-    if (value instanceof JsonNumber)
-      return (/[.e]/i.test(value.text) ? Number : BigInt)(value.text);
+    if (value instanceof JsonNumber) {
+      const isInteger = !/[.e]/i.test(value.text) || isRoundedInteger(value.text);
+      return isInteger ? BigInt(value.text.split(".")[0]) : Number(value.text);
+    }
     if (value instanceof Map)
       return Object.fromEntries([...value].map(([name, member]) => [name, convert(member)]));
     return Array.isArray(value) ? value.map(convert) : value;
@@ -47,9 +52,15 @@ export function hasRoundedInteger(text: string): boolean {
   let isInString = false;
   for (const [token] of text.matchAll(/\\.|"|\d[\d.eE+-]*/g)) {
     if (token === '"') isInString = !isInString;
-    else if (!isInString && /^\d{16,}$/.test(token) && !fitsNumber(token)) return true;
+    else if (!isInString && isRoundedInteger(token)) return true;
   }
   return false;
+}
+
+/** Reports whether a JSON number is an integer, perhaps followed by `.0`, that a number would round. */
+function isRoundedInteger(text: string): boolean {
+  const digits = /^-?(\d{16,})(\.0+)?$/.exec(text)?.[1];
+  return digits !== undefined && !fitsNumber(digits);
 }
 
 /** Reports whether an integer is unchanged both as a number, and when that is written as JSON again. */
