@@ -11,6 +11,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/server/privacy"
 )
 
 // API is the HTTP handler. It is safe for concurrent use and does not need to be closed.
@@ -25,8 +26,9 @@ type API struct {
 	fixed     fixedHeaders
 	ids       requestIDs
 
-	erasedRuns erasedRuns
-	ownOrigin  ownOrigin
+	erasedRuns    erasedRuns
+	ownOrigin     ownOrigin
+	writerHistory privacy.WriterHistory
 
 	// keyRoutes serves single keys, and fallbackRoutes serves paths that match no route. Both are
 	// indexed by method, with "" for unknown methods. They are read-only after New returns.

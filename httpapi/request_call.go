@@ -16,6 +16,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/timeline"
 	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
+	"github.com/scribe-ledger/scribe/internal/server/privacy"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 )
@@ -33,13 +34,14 @@ const (
 // A call holds the state of one request. It is owned by the request's goroutine and is pooled. A
 // handler either sends a response through resp, or returns an error, which is sent as a problem.
 type call struct {
-	backend    Backend // for the handler; fixed for the duration of the request
-	plain      Backend // the same without a gate, as Options.Backend returned it; use it for comparisons
-	cached     gatedBackend
-	logs       *requestLogs
-	frozen     *frozenUse
-	erasedRuns *erasedRuns
-	ownOrigin  *ownOrigin
+	backend       Backend // for the handler; fixed for the duration of the request
+	plain         Backend // the same without a gate, as Options.Backend returned it; use it for comparisons
+	cached        gatedBackend
+	logs          *requestLogs
+	frozen        *frozenUse
+	erasedRuns    *erasedRuns
+	ownOrigin     *ownOrigin
+	writerHistory *privacy.WriterHistory
 
 	rejected bool // the request was not admitted, and its handler did not run
 	yielded  bool // the connection was marked as evictable
@@ -73,6 +75,7 @@ func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.R
 	c.backend = c.backendFor(rt, c.plain)
 	store, _ := c.plain.(coldReader)
 	c.erasedRuns, c.ownOrigin = &a.erasedRuns, &a.ownOrigin
+	c.writerHistory = &a.writerHistory
 	c.req = requestInfo{Request: r, conn: w, lease: c.lease, opt: &a.opt, route: rt, rawKey: rawKey,
 		start: time.Now(), id: a.ids.appendFor(c.req.id[:0], r), key: c.req.key}
 	c.auth = authorization{req: &c.req, backend: c.plain, synced: &a.synced}

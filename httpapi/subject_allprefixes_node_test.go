@@ -204,3 +204,46 @@ func TestErasureUnderSeveralWritersNeedsAllPrefixes(t *testing.T) {
 	admin.want(200, `POST /v1/admin/subjects/replay {"subject_id":"`+id+`","erased_through":1}`)
 	admin.wantReads(410, "shop/8", "clinic/8")
 }
+
+// A revoked access key is no longer in the key table, but the values that it wrote remain.
+func TestErasureCountsRevokedWriters(t *testing.T) {
+	admin := startNode(t).as("root", "admin", "")
+	shop := admin.as("shop", "writer", `,"prefixes":["shop/"]`)
+	shop.put("shop/6", "v", "customer-6")
+	admin.admin(200, "erase", "customer-6") // The node has read the history of access keys up to here.
+
+	clinic := admin.as("clinic", "writer", `,"prefixes":["clinic/"]`)
+	shop.put("shop/7", "v", "customer-7")
+	clinic.put("clinic/7", "v", "customer-7")
+	for _, name := range []string{"clinic", "shop"} {
+		admin.want(200, "DELETE /v1/admin/keys/"+name)
+		admin.want(200, "POST /v1/admin/seal")
+		admin.want(200, "POST /v1/admin/tier?evict=1")
+		admin.admin(409, "erase", "customer-7").has("subject_ambiguous", "clinic/ (clinic), shop/ (shop)")
+	}
+	admin.wantReads(200, "shop/7", "clinic/7")
+	admin.eraseAll(200, "customer-7")
+}
+
+func TestErasureAfterAnAccessKeyWasReplaced(t *testing.T) {
+	admin := startNode(t).as("root", "admin", "")
+	const prefixes = `,"prefixes":["shop/","orders/"]`
+	admin.as("shop-1", "writer", prefixes).put("shop/7", "v", "customer-7")
+	admin.as("shop-2", "writer", prefixes).put("orders/7", "v", "customer-7")
+	admin.want(200, "DELETE /v1/admin/keys/shop-1")
+
+	admin.admin(200, "erase", "customer-7")
+	admin.wantReads(410, "shop/7", "orders/7")
+}
+
+func TestOneWriterErasesWhileTheArchiveIsDown(t *testing.T) {
+	admin := startNode(t).as("root", "admin", "")
+	shop := admin.as("shop", "writer", `,"prefixes":["shop/"]`)
+	admin.want(200, "POST /v1/admin/seal")
+	admin.want(200, "POST /v1/admin/tier?evict=1")
+	shop.put("shop/7", "v", "customer-7")
+
+	admin.isArchiveDown.Store(true)
+	admin.admin(200, "erase", "customer-7")
+	admin.wantReads(410, "shop/7")
+}

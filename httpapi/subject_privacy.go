@@ -23,6 +23,7 @@ func newPrivacyService(c *call) *privacy.Service {
 			_, err := tenants.subjects.writableKeys(c)
 			return err
 		},
+		WriterHistory:            c.writerHistory,
 		DescribeError:            func(err error) string { return classifyError(err, false).detail },
 		Schedule:                 tenants.schedule,
 		FeatureLevel:             func() uint16 { return featureLevel(c.backend) },

@@ -165,9 +165,9 @@ func (k *Key) encode() ([]byte, error) {
 	return json.Marshal(stored)
 }
 
-// parseKey parses an entry's value. An access key that this version does not understand grants
+// ParseKey parses an entry's value. An access key that this version does not understand grants
 // nothing.
-func parseKey(value []byte) (*Key, bool) {
+func ParseKey(value []byte) (*Key, bool) {
 	var k storedKey
 	if err := json.Unmarshal(value, &k); err != nil || k.Validate() != nil {
 		return nil, false

@@ -187,7 +187,7 @@ func (t *Table) setKey(name string, value []byte, isCopy bool) {
 	}
 	values[name] = slices.Clone(value)
 	t.count, t.totalBytes = t.count+1, t.totalBytes+len(value)
-	k, ok := parseKey(value)
+	k, ok := ParseKey(value)
 	if !ok || k.Name != name {
 		return
 	}

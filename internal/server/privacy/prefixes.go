@@ -38,7 +38,7 @@ func (s *Service) findWriterPrefixes(ctx context.Context, target *Target, d Desc
 		return report
 	}
 	if target.isBareName() && d.Namesakes != nil {
-		report.Incomplete = d.Namesakes.Incomplete
+		report.Incomplete = cmp.Or(d.Namesakes.Incomplete, report.Incomplete)
 		for _, n := range d.Namesakes.Subjects {
 			if n.IsShared && n.ID != d.SubjectID {
 				report.add(n.Key)
@@ -54,9 +54,17 @@ func (s *Service) findWriterPrefixes(ctx context.Context, target *Target, d Desc
 // newPrefixReport returns an empty report. It has no writers if target's name can be only one person's.
 func (s *Service) newPrefixReport(target *Target) *prefixReport {
 	report := &prefixReport{Prefixes: []writerPrefix{}}
-	if target.Tenant == "" && s.Caller.Table().Protected() {
-		report.writers = listWriters(s.Caller.Table())
+	if target.Tenant != "" || !s.Caller.Table().Protected() {
+		return report
 	}
+
+	// If the archive is down, the writers that are known must do. A ledger that has only ever had one
+	// writer could otherwise erase nothing during the outage.
+	past, err := s.readPastWriters()
+	if err != nil {
+		report.Incomplete = s.DescribeError(err)
+	}
+	report.writers = listWriters(s.Caller.Table(), past)
 	return report
 }
 
@@ -142,8 +150,9 @@ func (s *Service) addValuePrefixes(ctx context.Context, status Status, report *p
 	return search.runPass(searchPass{feed.OfSubjects, pending, visit})
 }
 
-// listWriters returns the sorted names of the writers of each prefix.
-func listWriters(table *access.Table) map[string][]string {
+// listWriters returns the sorted names of the writers of each prefix. A past writer counts only for a
+// prefix that no current one has, so that an access key can be replaced under another name.
+func listWriters(table *access.Table, past map[string]string) map[string][]string {
 	writers := make(map[string][]string)
 	add := func(name string, prefixes []string) {
 		for _, prefix := range prefixes {
@@ -154,14 +163,22 @@ func listWriters(table *access.Table) map[string][]string {
 	}
 	for _, k := range table.Keys() {
 		if k.Role == access.Writer {
-			add(cmp.Or(k.Tenant, k.Name), k.Prefixes)
+			add(writerName(&k), k.Prefixes)
 		}
 	}
 	for _, name := range table.Tenants() { // also those without access keys
 		add(name, table.Tenant(name).Prefixes)
 	}
+	for prefix, name := range past {
+		if writers[prefix] == nil {
+			writers[prefix] = []string{name}
+		}
+	}
 	return writers
 }
+
+// writerName returns the name under which an access key counts as a writer.
+func writerName(k *access.Key) string { return cmp.Or(k.Tenant, k.Name) }
 
 // add adds the longest prefix of key that has writers, unless the report has the same writers already.
 func (r *prefixReport) add(key string) {

@@ -58,6 +58,8 @@ type Host struct {
 	CheckWritable func() error
 	// SubjectIndex returns the ledger that finds a subject's entries. It is nil on an archive reader.
 	SubjectIndex func() *ledger.Ledger
+	// WriterHistory is shared by all requests to the server.
+	WriterHistory *WriterHistory
 	// DescribeError returns a text for the caller, which omits the key store's location.
 	DescribeError func(error) string
 
