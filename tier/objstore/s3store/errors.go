@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	awsretry "github.com/aws/aws-sdk-go-v2/aws/retry"
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
@@ -130,6 +131,11 @@ func summarizeResponse(status int, api smithy.APIError) error {
 // temporary. cause is nil if no objstore error applies. The codes are from "Error responses" in the
 // S3 API reference.
 func interpretStatus(status int, code string) (cause error, temporary bool) {
+	// Only some of these codes come with status 429 or 503. KMS's, which S3 passes on, has 400.
+	if _, isThrottled := awsretry.DefaultThrottleErrorCodes[code]; isThrottled {
+		return nil, true
+	}
+
 	switch code {
 	case "NoSuchKey", "NoSuchUpload", "NoSuchVersion":
 		return objstore.ErrNotFound, false
@@ -144,8 +150,7 @@ func interpretStatus(status int, code string) (cause error, temporary bool) {
 	case "ExpiredToken", "InvalidToken", "TokenRefreshRequired", "XAdminUserNotFound":
 		// the last is specific to versitygw
 		return objstore.ErrAccessDenied, false
-	case "ConditionalRequestConflict", "OperationAborted", "RequestTimeout", "IncompleteBody", "SlowDown", "Throttling",
-		"InternalError", "ServiceUnavailable":
+	case "ConditionalRequestConflict", "OperationAborted", "RequestTimeout", "IncompleteBody", "InternalError", "ServiceUnavailable":
 		return nil, true
 	case "Conflict": // the SDK's code for a 409 without a body, such as the response to a HEAD
 		return nil, true

@@ -75,6 +75,8 @@ func TestErrorResponses(t *testing.T) {
 		{429, "TooManyRequests", "1", nil, true, time.Second},
 		{409, "ConditionalRequestConflict", "", nil, true, 0},
 		{400, "RequestTimeout", "", nil, true, 0},
+		{400, "ThrottlingException", "", nil, true, 0},
+		{403, "RequestThrottled", "", nil, true, 0},
 		{400, "BadDigest", "", objstore.ErrMismatch, true, 0},
 		{400, "ExpiredToken", "", objstore.ErrAccessDenied, false, 0},
 		{403, "AccessDenied", "", objstore.ErrAccessDenied, false, 0},
