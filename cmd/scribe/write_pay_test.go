@@ -59,13 +59,18 @@ func TestPayErrorsNameTheLine(t *testing.T) {
 	// Four lines hold one transfer, and a row of scribe reconcile that has none.
 	const start = "\ufeff\r\n" + `{"key":"t/1",` + "\r\n" + adds + "}\n" + `{"leaf_hash":"","state":"missing"}` + "\n"
 	for rest, want := range map[string]string{
-		`{"kee":1}`:      "line 5: unknown field",
-		"\n[]":           "line 6: unexpected JSON array",
-		"{\n\n":          "line 5: unexpected EOF",
-		"{\n\n?}":        "on line 7;",
-		"{\"key\n":       "in string literal;",
-		"{\n\"\xff\":1}": "line 6: the transfers are not valid UTF-8",
-		"{" + adds + "}": "line 5: invalid transfer: its key is empty",
+		`{"kee":1}`:             "line 5: unknown field",
+		"\n[]":                  "line 6: unexpected JSON array",
+		"{\n\n":                 "line 5: invalid JSON: the input ends before this value does",
+		"{\n\n?}":               "on line 7;",
+		"{\"key\n":              "line 5: invalid JSON: a closing quote is missing",
+		"key,from,to\n":         `line 5: expected a JSON object, which starts with {, but found "key,from,to"`,
+		",{}":                   "without a comma",
+		`{"key":"t",}`:          "remove the comma before }",
+		"{“key”:1}":             "use straight double quotes instead of “",
+		`{"key":"t" "adds":[]}`: `check the quotes, commas and brackets before "\"adds\":[]}"`,
+		"{\n\"\xff\":1}":        "line 6: the transfers are not valid UTF-8",
+		"{" + adds + "}":        "line 5: invalid transfer: its key is empty",
 
 		`{"key":"text",` + adds + "}":                      "the first is on line 5",
 		`{"leaf_hash":"","state":"missing","transfer":{}}`: "line 5: invalid transfer",

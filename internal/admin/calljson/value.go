@@ -114,11 +114,13 @@ func (in *input) readValue() (value, error) {
 	decoder := json.NewDecoder(bytes.NewReader(in.rest))
 	err := decoder.Decode(new(skipped))
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		accepted := in.rest[:max(syntax.Offset-1, 0)]
-		err = &lineError{in.line + bytes.Count(accepted, []byte("\n")), err}
+		at := max(syntax.Offset-1, 0)
+		accepted, rest := in.rest[:at], in.rest[at:]
+		mistake := &lineError{in.line + bytes.Count(accepted, []byte("\n")), describeSyntaxError(accepted, rest)}
+		return value{}, locateError(in.line, mistake)
 	}
 	if err != nil {
-		return value{}, locateError(in.line, err)
+		return value{}, locateError(in.line, errUnfinished)
 	}
 	return in.take(int(decoder.InputOffset())), nil
 }
