@@ -240,8 +240,11 @@ func (h keysHandler) changeKeys(c *call, change func(*access.Table) (access.Chan
 		made, err := change(keys)
 		return made, keyProblem(err)
 	})
-	if errors.Is(err, errAlreadyApplied) {
+	switch {
+	case errors.Is(err, errAlreadyApplied):
 		return nil
+	case errors.Is(err, access.ErrPrefixInUse):
+		return &problem{status: http.StatusConflict, code: codeKeyConflict, detail: err.Error()}
 	}
 	return err
 }

@@ -25,7 +25,7 @@ import (
 // first, change is called again. The first change, which protects the ledger, needs no principal;
 // all later changes do.
 //
-// It returns an error from change, ledger.ErrAnonymous or a *nodeapi.Unavailable.
+// It returns an error from change, access.ErrPrefixInUse, ledger.ErrAnonymous or a *nodeapi.Unavailable.
 func (n *Node) ChangeKeys(ctx context.Context, principal string, change func(*access.Table) (access.Change, error)) error {
 	return n.keyChanger.changeAccessKeys(ctx, principal, change)
 }
@@ -149,7 +149,8 @@ func (kc *keyChanger) checkPrefix(prefix string) error {
 	defer it.Close()
 	for it.Next() {
 		if key := it.Entry().Key; !bytes.Equal(key, command.SignersKey(prefix)) {
-			return fmt.Errorf("the ledger already has entries under %s, such as %.100q; choose another reserved prefix", prefix, key)
+			return fmt.Errorf("%w: the ledger already has entries under %s, such as %.100q; nothing was changed; choose another prefix "+
+				"with --reserved-prefix, the field reserved_prefix or the setting access.reserved_prefix", access.ErrPrefixInUse, prefix, key)
 		}
 	}
 	return it.Err()

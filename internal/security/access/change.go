@@ -27,6 +27,9 @@ var (
 	ErrNotAdmin  = errors.New("the first access key must have the admin role and must not expire, because it is needed to create other keys")
 )
 
+// ErrPrefixInUse means that the first access key would reserve a prefix under which clients have written.
+var ErrPrefixInUse = errors.New("the reserved prefix is in use")
+
 var errSecretInUse = errors.New("an access key already has this secret")
 
 // Add returns the change that creates k. On an unprotected ledger, the change enables protection
