@@ -56,7 +56,11 @@ func (e *sessionExchange) handleRequest(from uint64, payload []byte) error {
 	if len(sessions)%8 != 0 || len(sessions) > 8*maxAnnouncedSessions {
 		return errMalformedRequest
 	}
-	if _, isMember := e.status.Load().Members.Get(from); !isMember {
+
+	// A member that has just joined knows its leader long before it knows the members. If it missed the
+	// session and the only voter restarted, the running cluster would look absent for a lease.
+	status := e.status.Load()
+	if _, isMember := status.Members.Get(from); !isMember && from != status.Leader {
 		return nil
 	}
 	for ; len(sessions) > 0; sessions = sessions[8:] {

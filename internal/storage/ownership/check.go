@@ -23,6 +23,8 @@ type check struct {
 // checkRecord is the action that applies decide to the result of Read. It returns the record that
 // the store then holds, and an error unless this member may change the store.
 func (k *Keeper) checkRecord(ctx context.Context, r Record, readErr error) (Record, error) {
+	k.watch.timeLease(&r)
+
 	c := check{keeper: k, record: r, readErr: readErr, facts: k.gatherFacts(&r, readErr)}
 	for {
 		switch v := decide(c.facts); v {
@@ -75,7 +77,7 @@ func (k *Keeper) isOtherUse(r *Record) bool {
 // this data directory becomes a reader.
 func (c *check) observeRival() {
 	host, watch, r := c.keeper.host, &c.keeper.watch, &c.record
-	isLeaseExpired := watch.observe(r)
+	watch.observeRival(r)
 	c.facts.isReader = watch.IsReader
 	c.facts.rival = &rival{
 		isVoid:              host.IsVoid(r.Cluster),
@@ -84,7 +86,7 @@ func (c *check) observeRival() {
 		hasUsAsMember:       r.Members == nil || slices.Contains(r.Members, host.Instance),
 		isSessionInMark:     watch.Session == r.Session && watch.Place == host.Place,
 		isAtSamePlace:       host.isAt(cmp.Or(watch.Place, r.Place)),
-		isLeaseExpired:      isLeaseExpired,
+		isLeaseExpired:      watch.isLeaseExpired(),
 		wasLeaseInterrupted: watch.hasFailed && r.lease() > 0,
 	}
 }
@@ -179,7 +181,7 @@ func (c *check) restartRivalLease(ctx context.Context) error {
 	if err != nil && !errors.Is(err, objstore.ErrChanged) {
 		return err
 	}
-	k.watch.last = Record{}
+	k.watch.unchanged, k.watch.rival = Record{}, Record{}
 	return k.waitingError()
 }
 

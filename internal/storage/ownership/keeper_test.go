@@ -180,6 +180,27 @@ func TestTakeoverWaitsForTheLease(t *testing.T) {
 	}
 }
 
+func TestRestartedOwnerWinsAgainstALaterRehearsal(t *testing.T) {
+	w := newWorld(t)
+	crashed := w.start(production)
+	w.run(crashed)
+
+	// Production restarts first, but needs longer for its election.
+	restarted, role := w.start(member{cluster: "a", entries: "xyz", place: production.place, disk: crashed.disk}), Isolated
+	restarted.host.Role = func() Role { return role }
+	w.verdict(restarted)
+	w.now = w.now.Add(RetryPause)
+	rehearsal := w.start(member{cluster: "b", entries: "xyz"})
+	w.verdict(rehearsal)
+	w.now = w.now.Add(time.Second)
+	role = Leading
+
+	w.run(rehearsal, restarted)
+	if owner, other := w.verdict(restarted), w.verdict(rehearsal); owner != "deletes" || other != "reads" {
+		t.Errorf("production %s, and the rehearsal %s", owner, other)
+	}
+}
+
 func TestRehearsalNeedsACommand(t *testing.T) {
 	w := newWorld(t)
 	first, rehearsal := w.start(production), w.start(member{cluster: "b"})

@@ -148,3 +148,8 @@ func (r Record) withWrongTag() Record {
 func (r *Record) lease() time.Duration {
 	return time.Duration(min(max(r.LeaseMillis, 0), maxLease.Milliseconds())) * time.Millisecond
 }
+
+// hasSameOwner reports whether the same running cluster has written both records.
+func (r *Record) hasSameOwner(other *Record) bool {
+	return r.Session == other.Session && r.Cluster == other.Cluster
+}

@@ -38,11 +38,13 @@ type ownerWatch struct {
 	loadErr error // why the file could not be read, unless hold has superseded its content since
 
 	readAt time.Time // when the current read of the record began
-	// last is the last observed record of another owner, which was first seen at lastAt.
-	last   Record
-	lastAt time.Time
+	// unchanged is the record that every read has returned since unchangedAt.
+	unchanged   Record
+	unchangedAt time.Time
 	// hasFailed indicates that the store has failed since, so the owner may have been unable to renew it.
 	hasFailed bool
+	// rival is the last record that this member has judged to be another owner's.
+	rival Record
 }
 
 func newOwnerWatch(host *Host, opts Options) ownerWatch {
@@ -69,27 +71,37 @@ func (w *ownerWatch) load() {
 	}
 }
 
-// observe notes another owner's record that has just been read, and reports whether it has been
-// unchanged for its lease.
-func (w *ownerWatch) observe(r *Record) (isExpired bool) {
-	isSameOwner := r.Session == w.last.Session && r.Cluster == w.last.Cluster
-	wasRewritten := isSameOwner && r.Version != w.last.Version
+// timeLease notes a record that has just been read. The lease runs from the first read of that record,
+// also while this member has no leader or awaits a session. An owner that has restarted would otherwise
+// lose its store to a rehearsal that started later, but elected a leader sooner.
+func (w *ownerWatch) timeLease(r *Record) {
+	if !r.hasSameOwner(&w.unchanged) || r.Version != w.unchanged.Version {
+		w.unchanged, w.unchangedAt, w.hasFailed = *r, w.host.Now(), false
+	}
+}
+
+// isLeaseExpired reports whether the record that has just been read has been unchanged for its lease.
+func (w *ownerWatch) isLeaseExpired() bool {
+	lease := w.unchanged.lease()
+	return lease == 0 || w.readAt.Sub(w.unchangedAt) >= lease
+}
+
+// observeRival notes another owner's record that has just been read.
+func (w *ownerWatch) observeRival(r *Record) {
+	wasRewritten := r.hasSameOwner(&w.rival) && r.Version != w.rival.Version
 	if wasRewritten && !r.Stopped {
 		// Only a running owner renews its record.
 		w.IsReader = true
 	}
-	if wasRewritten || !isSameOwner {
-		w.last, w.lastAt, w.hasFailed = *r, w.host.Now(), false
-	}
+	w.rival = *r
 	if w.IsReader {
 		w.save()
 	}
-	return r.lease() == 0 || w.readAt.Sub(w.lastAt) >= r.lease()
 }
 
 // hold notes that a session of this cluster holds the store.
 func (w *ownerWatch) hold(session Session) {
-	w.last, w.loadErr, w.mark = Record{}, nil, mark{Store: w.Store, Session: session, Place: w.host.Place}
+	w.rival, w.loadErr, w.mark = Record{}, nil, mark{Store: w.Store, Session: session, Place: w.host.Place}
 	w.save()
 }
 
