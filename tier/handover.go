@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,9 +15,34 @@ import (
 // without an operator. hasFormer reports whether another cluster has published there.
 func (t *Daemon) Admit(ctx context.Context) (hasFormer bool, err error) {
 	now, err := t.owner.readLatest(ctx)
+	if err == nil {
+		hasFormer, err = t.admitAfter(now)
+	}
+	if mayBeCorruptLatest(err) {
+		return t.admitWithoutLatest(ctx, now, err)
+	}
 	if err != nil {
+		return hasFormer, err
+	}
+	return hasFormer, t.checkClaim(ctx)
+}
+
+// admitWithoutLatest judges the archive by its newest manifest if `latest` is corrupt, and otherwise
+// returns rejection. Without it, an owner whose members have all restarted could not resume, and so could
+// never repair that object.
+func (t *Daemon) admitWithoutLatest(ctx context.Context, now archive.Latest, rejection error) (hasFormer bool, _ error) {
+	corrupt, err := t.owner.findCorruptLatest(ctx, now)
+	if corrupt == nil {
+		return false, cmp.Or(err, rejection)
+	}
+	if err := archive.CheckNewestManifest(ctx, t.opts.Store, t.host.Ledger()); err != nil {
 		return false, err
 	}
+	return true, t.checkClaim(ctx) // The last publisher is unknown.
+}
+
+// admitAfter is the part of Admit that concerns the newest publication.
+func (t *Daemon) admitAfter(now archive.Latest) (hasFormer bool, err error) {
 	hasFormer = !now.Owner.Allows(t.host.ClusterID)
 	if hasFormer && !t.host.MayTakeOver(&now) {
 		return true, &archive.OwnerError{Store: t.opts.Store.Name(), Owner: now.Owner, Own: t.host.ClusterID}
@@ -24,11 +50,9 @@ func (t *Daemon) Admit(ctx context.Context) (hasFormer bool, err error) {
 	// A partitioned region may have published more entries than the cluster that has replaced it.
 	mayLackEntries := hasFormer && t.host.FailedOver
 	if now.Version > 0 && !mayLackEntries {
-		if _, err := t.owner.checkExtends(now.Manifest, now.TreeSize, now.Root); err != nil {
-			return hasFormer, err
-		}
+		_, err = t.owner.checkExtends(now.Manifest, now.TreeSize, now.Root)
 	}
-	return hasFormer, t.checkClaim(ctx)
+	return hasFormer, err
 }
 
 // checkClaim returns an error unless the store is claimed for this ledger.

@@ -46,6 +46,9 @@ type ownerChecker struct {
 	// checkedLatest is the newest publication verified to be a prefix of this ledger. The value that it
 	// points to is immutable.
 	checkedLatest atomic.Pointer[archive.Latest]
+	// intactLatest is the newest publication whose pointer was suspected, and is not corrupt. The value
+	// that it points to is immutable.
+	intactLatest atomic.Pointer[archive.Latest]
 }
 
 // claimStore makes an empty store this ledger's archive. It fails if the store is the archive of
@@ -79,24 +82,36 @@ func (j *ownerChecker) readLatest(ctx context.Context) (archive.Latest, error) {
 
 // check returns the result of readLatest after checking two things: no other cluster owns the
 // archive, and the published entries are a prefix of this ledger. If a check fails, it returns an
-// error for which isForeign reports true, or errNotTakenOver.
+// error for which isForeign reports true, or errNotTakenOver. The owner's leader first repairs a
+// corrupt `latest`.
 func (j *ownerChecker) check(ctx context.Context) (archive.Latest, error) {
 	if owner := j.host.Ownership; owner != nil {
 		if err := owner.Check(ctx); err != nil {
 			return archive.Latest{}, err
 		}
 	}
-	now, err := j.readLatest(ctx)
-	if err != nil {
-		return archive.Latest{}, err
+
+	now, err := j.checkLatest(ctx)
+	if !mayBeCorruptLatest(err) || !j.isLeader() {
+		return now, err
 	}
-	if now.Version == 0 { // nothing is published
-		return now, nil
+	wasCorrupt, repairErr := j.repairLatest(ctx, now)
+	if !wasCorrupt || repairErr != nil {
+		return now, cmp.Or(repairErr, err)
+	}
+	return j.checkLatest(ctx)
+}
+
+// checkLatest is the part of check that concerns `latest`. With an error, it returns what it has read.
+func (j *ownerChecker) checkLatest(ctx context.Context) (archive.Latest, error) {
+	now, err := j.readLatest(ctx)
+	if err != nil || now.Version == 0 { // Version 0 means that nothing is published.
+		return now, err
 	}
 	if !now.Owner.Allows(j.host.ClusterID) {
 		now, err = j.takeOver(ctx, now)
 		if err != nil {
-			return archive.Latest{}, err
+			return now, err
 		}
 	}
 	if seen := j.checkedLatest.Load(); seen != nil && *seen == now {

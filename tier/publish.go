@@ -10,6 +10,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -47,11 +48,22 @@ type published struct {
 	at       time.Time
 	term     uint64          // term in which this leader published or read it
 	manifest string          // manifest object name; empty if nothing is published
+	digest   manifestDigest  // of that object
 	objects  map[string]bool // segment object names
 	level    uint16          // the feature level at the seal point
 	keys     []byte          // the encoded access keys
 	// windowParts holds the object names of a split idempotency window, which only a backup has.
 	windowParts []string
+}
+
+// A manifestDigest is what `latest` says about the content of its manifest.
+type manifestDigest struct {
+	bytes  uint64
+	sha256 merkle.Hash
+}
+
+func digestIn(latest archive.Latest) manifestDigest {
+	return manifestDigest{latest.ManifestBytes, latest.ManifestSHA256}
 }
 
 // A publicationInForce identifies the newest publication, for a job that deletes what it does not
@@ -191,6 +203,10 @@ func (j *publisher) publishNewest(ctx context.Context, was published, known bool
 	if err != nil {
 		return was, candidate, err
 	}
+	latest, err = j.repairDigest(ctx, latest, was)
+	if err != nil {
+		return was, candidate, err
+	}
 	hasChanged := !known || latest.Manifest != was.manifest
 	if hasChanged {
 		now, err := j.readPublished(ctx, latest)
@@ -248,8 +264,11 @@ func (j *publisher) publishNewest(ctx context.Context, was published, known bool
 		return was, candidate, err
 	}
 
-	sum := sha256.Sum256(state.Encode())
-	return newPublished(state, objstore.ManifestName(state.TreeSize, sum)), candidate, nil
+	encoded := state.Encode()
+	digest := manifestDigest{uint64(len(encoded)), sha256.Sum256(encoded)}
+	now := newPublished(state, objstore.ManifestName(state.TreeSize, digest.sha256))
+	now.digest = digest
+	return now, candidate, nil
 }
 
 // withKeyChanges adds the ledger's key changes to state. If the changes cannot be read, as when
@@ -301,6 +320,7 @@ func (j *publisher) readPublished(ctx context.Context, latest archive.Latest) (p
 		return published{}, err
 	}
 	out := newPublished(p.State, p.Name)
+	out.digest = digestIn(latest)
 	for _, part := range p.Window.Parts {
 		out.windowParts = append(out.windowParts, part.Name())
 	}

@@ -121,7 +121,7 @@ func ReadLatest(ctx context.Context, s objstore.Store) (Latest, error) {
 
 // readLatest is like ReadLatest but also returns the ETag.
 func readLatest(ctx context.Context, s objstore.Store) (Latest, string, error) {
-	const restore = "restore an earlier version of the object, or delete it so that the ledger publishes again"
+	const restore = "a running cluster that owns the archive publishes the object again; otherwise restore an earlier version of it"
 	b, o, err := objstore.ReadAll(ctx, s, objstore.LatestName, maxNoteBytes)
 	switch {
 	case errors.Is(err, objstore.ErrNotFound):

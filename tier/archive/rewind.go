@@ -93,11 +93,7 @@ func Rewind(ctx context.Context, s objstore.Store, h History) error {
 // rewindLatest replaces now with the newest publication that h continues, and returns that
 // publication or the zero Latest.
 func (h *History) rewindLatest(ctx context.Context, s objstore.Store, now Latest, etag string) (Latest, error) {
-	var names []string
-	err := forEachObject(ctx, s, objstore.ManifestPrefix, "", func(name string) error {
-		names = append(names, name)
-		return nil
-	})
+	names, err := listManifests(ctx, s)
 	if err != nil {
 		return Latest{}, err
 	}
@@ -121,6 +117,17 @@ func (h *History) rewindLatest(ctx context.Context, s objstore.Store, now Latest
 		return p, err
 	}
 	return Latest{}, s.Delete(ctx, objstore.LatestName)
+}
+
+// listManifests returns the names of the store's manifests, in the order of their tree sizes.
+func listManifests(ctx context.Context, s objstore.Store) (names []string, _ error) {
+	err := forEachObject(ctx, s, objstore.ManifestPrefix, "", func(name string) error {
+		if _, err := objstore.ParseManifestName(name); err == nil {
+			names = append(names, name)
+		}
+		return nil
+	})
+	return names, err
 }
 
 // continuedPublication returns the pointer to a manifest, if h continues it and its objects exist.
