@@ -194,8 +194,10 @@ func chooseProof(r proofRequest, scope accessScope, o proofOptions, declined pro
 		return using(noProof)
 	}
 
-	// The remaining proofs show other keys. An access key with prefixes may fetch only the segment
-	// proofs among them, and only if it has neighbor proofs. It may never fetch bundles.
+	// The remaining proofs show other keys. After a declined answer, an access key with prefixes
+	// continues only if it has neighbor proofs and the read can start with a segment proof. A key or
+	// a history can then still end at the bundles below. A read that no answer can hold continues
+	// with any access key, even to bundles: the server, not this choice, denies what it may not see.
 	mayFetchOthers := !scope.hasPrefixes || (scope.hasNeighborProofs && !needsBundles)
 	if declined.has(signedAnswer) && !mayFetchOthers {
 		return using(noProof)

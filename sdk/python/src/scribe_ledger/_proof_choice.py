@@ -125,7 +125,8 @@ def choose_proof(
         return None
     shows_other_tenants = scope.has_prefixes and (needs_bundles or not scope.has_neighbor_proofs)
     if "answer" in declined and shows_other_tenants:
-        # The remaining proofs show keys that this access key may not see.
+        # The remaining proofs show keys that this access key may not see. A read that no answer
+        # can hold continues with any access key: the server denies what that may not see.
         return None
     if needs_bundles:
         # Segments are sorted by key, so only the bundles show that no seq was left out.

@@ -112,7 +112,8 @@ export function chooseProof(
   // A comparison exists to check a proof against a member's own read, and has no substitute.
   if (read === "comparison") return undefined;
 
-  // The remaining proofs show keys that this access key may not see.
+  // The remaining proofs show keys that this access key may not see. A read that no answer can
+  // hold continues with any access key: the server denies what that may not see.
   const showsTooMuch = scope.hasPrefixes && (needsBundles || !scope.hasNeighborProofs);
   if (declined.includes("answer") && showsTooMuch) return undefined;
 
