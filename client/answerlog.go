@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"sync/atomic"
 
@@ -20,7 +19,7 @@ const minQuietSample = 0.001
 type answerLog struct {
 	file   string
 	sample float64
-	hint   func(string) // may be nil
+	warn   func(string)
 
 	hasKept, hasSkipped, hasWarned atomic.Bool
 }
@@ -32,7 +31,7 @@ func (c *Client) KeepAnswers(file string) error {
 	}
 	var next *answerLog
 	if file != "" {
-		next = &answerLog{file: file, sample: cmp.Or(c.opts.AnswerSample, 1), hint: c.opts.Hint}
+		next = &answerLog{file: file, sample: cmp.Or(c.opts.AnswerSample, 1), warn: c.warn}
 		// A write must not be the first call to find that the file is unusable.
 		if err := next.append(nil); err != nil {
 			return err
@@ -96,10 +95,5 @@ func (l *answerLog) warnIfEmpty(reason string) {
 	if l == nil || l.hasKept.Load() || l.hasWarned.Swap(true) {
 		return
 	}
-	text := "Options.AnswerLog has kept nothing: " + reason
-	if l.hint != nil {
-		l.hint(text)
-	} else {
-		slog.Warn(text)
-	}
+	l.warn("Options.AnswerLog has kept nothing: " + reason)
 }

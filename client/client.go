@@ -74,6 +74,9 @@ type Options struct {
 	// as the Where condition amount:>10. The query is still answered as written. Hint may be called
 	// concurrently, and once for each page. It also receives the number of values whose time a
 	// filter could not read: at the end of a list, and during a watch whenever that has doubled.
+	//
+	// Hint and Ignored are never called under a lock of the client, so they may use a Writer. A call
+	// that arises while the client holds a lock is made later, possibly on another goroutine.
 	Hint func(text string)
 
 	// --- Retrying and limiting calls ---

@@ -63,8 +63,9 @@ func (c *Client) beginWriteCall(ctx context.Context, key string, isGenerated boo
 	}
 	if !isGenerated {
 		c.keyStates.mu.Lock()
-		defer c.keyStates.mu.Unlock()
 		w.keyState, _ = c.keyStates.byKey.get(key)
+		c.keyStates.mu.Unlock()
+
 		w.isRepeat = w.first.repeatUntil.After(c.opts.Now())
 	}
 	return w

@@ -33,6 +33,7 @@ type provers struct {
 // connectProvers initializes c.provers.
 func (c *Client) connectProvers() {
 	limit := ageLimit{maxAge: c.opts.MaxAge, now: c.opts.Now}
+	c.shared.notifier = &c.notifier
 
 	c.checkpoints = checkpointAcceptor{
 		trustedKeys: &c.trustedKeys, endpoints: &c.dispatcher, shared: &c.shared, isArchive: c.opts.Archive,

@@ -23,6 +23,7 @@ type dispatcher struct {
 	probes     probeSet
 	surveys    flightGroup
 	liveness   liveness
+	notifier   notifier
 	// needsSignature, if set, reports whether a proof with an unsigned checkpoint would be
 	// rejected.
 	needsSignature func() bool

@@ -108,9 +108,15 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 		return nil, err
 	}
 
-	d.opts.reportIgnored(resp.Header.Get("X-Scribe-Ignored"))
 	r.trail.observe(resp.Header.Get("X-Scribe-List"))
-	d.opts.reportHint(resp.Header.Get("X-Scribe-Hint"))
+
+	ignored, hint := resp.Header.Get("X-Scribe-Ignored"), resp.Header.Get("X-Scribe-Hint")
+	if ignored != "" || hint != "" {
+		d.notifier.notify(func() {
+			d.opts.reportIgnored(ignored)
+			d.opts.reportHint(hint)
+		})
+	}
 	return resp, nil
 }
 

@@ -9,6 +9,9 @@ import (
 // A flightGroup deduplicates concurrent work, like singleflight, but runs the work in the first
 // caller's goroutine.
 type flightGroup struct {
+	// notifier, if set, treats the work like a lock, because other callers wait for it.
+	notifier *notifier
+
 	mu   sync.Mutex
 	runs map[string]*flight // by name
 }
@@ -21,6 +24,11 @@ type flight struct {
 // do calls get, or waits for a concurrent call with the same name and returns its error. If that
 // call was cancelled or timed out, do starts again.
 func (s *flightGroup) do(ctx context.Context, name string, get func() error) error {
+	if s.notifier != nil {
+		s.notifier.hold()
+		defer s.notifier.release()
+	}
+
 	for {
 		r, mine := s.joinOrStart(name)
 		if mine {

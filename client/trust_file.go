@@ -83,6 +83,9 @@ func (ca *checkpointAcceptor) loadState(f *stateFile) error {
 // saveState writes the client's state to f unless f already has it. If another process has changed
 // the file, it merges that state first.
 func (ca *checkpointAcceptor) saveState(ctx context.Context, via sender, f *stateFile) error {
+	ca.endpoints.notifier.hold()
+	defer ca.endpoints.notifier.release()
+
 	select {
 	case f.turn <- struct{}{}:
 		defer func() { <-f.turn }()

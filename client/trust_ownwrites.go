@@ -58,6 +58,11 @@ func (m *recentMap[K, V]) delete(key K) {
 
 // locked calls f with own.mu held, after discarding the writes to a former ledger.
 func (own *ownWrites) locked(f func()) {
+	var verifiers []string
+	if own.history.pinned().Origin == "" {
+		verifiers = own.verifiers() // It calls Options.Now, which must not run under the lock.
+	}
+
 	own.mu.Lock()
 	defer own.mu.Unlock()
 	pin, _ := own.history.currentPin()
@@ -68,7 +73,7 @@ func (own *ownWrites) locked(f func()) {
 	if pin.Origin != "" {
 		own.origins = append(own.origins[:0], pin.Origin)
 	} else if own.origins == nil {
-		for _, verifier := range own.verifiers() {
+		for _, verifier := range verifiers {
 			origin, _, _ := strings.Cut(verifier, "+")
 			own.origins = append(own.origins, origin)
 		}

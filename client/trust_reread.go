@@ -3,7 +3,6 @@ package client
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -44,6 +43,9 @@ type rereading struct {
 
 // reread takes over a replaced key file and an accepted loss. Unusable files change nothing.
 func (ca *checkpointAcceptor) reread() {
+	ca.endpoints.notifier.hold()
+	defer ca.endpoints.notifier.release()
+
 	begun := ca.rereading.begun.Load()
 	ca.rereading.mu.Lock()
 	defer ca.rereading.mu.Unlock()
@@ -105,7 +107,7 @@ func (ca *checkpointAcceptor) mergeOffline(f *stateFile, found trust.State) (isS
 		return false, nil
 	}
 	f.savedPin.Store(&found.Pin.Checkpoint)
-	ca.warn(fmt.Sprintf("the state file records an accepted loss; continuing with %s; the former pin was %q", origin, dropped))
+	ca.endpoints.warn(fmt.Sprintf("the state file records an accepted loss; continuing with %s; the former pin was %q", origin, dropped))
 	return true, nil
 }
 
@@ -122,15 +124,6 @@ func (ca *checkpointAcceptor) mergeStoredKeys(f *stateFile, found trust.State) {
 		// Only a retired key, which may have leaked, vouches for the further entries.
 		ca.history.reset(found.Pin)
 	}
-}
-
-// warn tells a person about an event that fails no call.
-func (ca *checkpointAcceptor) warn(text string) {
-	if hint := ca.endpoints.opts.Hint; hint != nil {
-		hint(text)
-		return
-	}
-	slog.Warn(text)
 }
 
 var errListedLostEntries = fmt.Errorf("%w: the list may have entries that were lost since; repeat it", ErrInconclusive)

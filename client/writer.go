@@ -33,6 +33,9 @@ type Written struct {
 // If a proxy rejects a request with status 413, the Writer halves its requests. An operation that is
 // too large by itself fails with that status.
 //
+// A slog.Handler may write to a Writer, also if it receives the client's own warnings. The
+// functions in Options that make a request, such as HTTPClient and Credentials, must not.
+//
 // Call Flush or [Client.Close] before the program exits.
 type Writer struct {
 	// UnlessErased rejects a put with CodeSubjectErased if it names a subject that was ever erased,
@@ -180,6 +183,10 @@ func (w *Writer) send(ctx context.Context) error {
 		w.timer.Stop()
 		w.timer = nil
 	}
+
+	w.c.notifier.hold()
+	defer w.c.notifier.releaseInBackground()
+
 	outcomes, err := w.buffer.sendAll(ctx, w.UnlessErased)
 	w.outcomes = append(w.outcomes, outcomes...)
 	return err
