@@ -1,3 +1,4 @@
+import logging
 import os
 import uuid
 from collections.abc import Iterator
@@ -8,12 +9,27 @@ import pytest
 from proxy import Proxy
 from rejections import record_rejections
 from scribe_ledger import Client, UnprovableError
+from scribe_ledger._fork import STATE_LOCK
 from scribe_ledger._proof_driver import Declined
 from scribe_ledger._state_prover import StateProver
 from scribe_ledger.testing import Node, run_node
 
 os.environ["AWS_EC2_METADATA_DISABLED"] = "true"  # for every process that a test starts
 record_rejections()
+
+
+@pytest.fixture(autouse=True)
+def reject_logging_under_the_state_lock() -> Iterator[None]:
+    """Check every warning that any test causes."""
+
+    def check(record: logging.LogRecord) -> bool:
+        assert not STATE_LOCK._is_owned(), record.getMessage()  # type: ignore[attr-defined]
+        return True
+
+    logger = logging.getLogger("scribe_ledger")
+    logger.addFilter(check)
+    yield
+    logger.removeFilter(check)
 
 
 @pytest.fixture(scope="session")

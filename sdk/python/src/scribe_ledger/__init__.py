@@ -15,6 +15,7 @@ from ._errors import (
     ClientTooOldError,
     ConditionFailedError,
     ConflictError,
+    DeadlineExceededError,
     ErasedError,
     ForbiddenError,
     ForkError,
@@ -38,6 +39,7 @@ from ._errors import (
 )
 from ._evidence import check_evidence, evidence_html, evidence_key, fingerprint
 from ._expiry import Expiry, ExpiryPreview, TenantExpiry
+from ._log_handler import LogHandler
 from ._offline import (
     check_checkpoint,
     check_consistency,
@@ -77,6 +79,7 @@ from ._results import (
 from ._statement import StatementLine
 from ._streams import ValueStream
 from ._tenants import Retention, Tenant, TenantClosure
+from ._time_limit import deadline
 from ._transaction import AsyncTransaction
 from ._transfer_records import Transfer
 from ._writer import AsyncWriter
@@ -96,6 +99,7 @@ __all__ = [
     "ConditionFailedError",
     "Confirmation",
     "ConflictError",
+    "DeadlineExceededError",
     "DeclineReason",
     "Delete",
     "Entry",
@@ -115,6 +119,7 @@ __all__ = [
     "IndexClaim",
     "IndexCoverage",
     "IndexField",
+    "LogHandler",
     "LostTailError",
     "Namesake",
     "Namesakes",
@@ -159,6 +164,7 @@ __all__ = [
     "check_policy",
     "check_proof",
     "check_range",
+    "deadline",
     "evidence_html",
     "evidence_key",
     "fingerprint",

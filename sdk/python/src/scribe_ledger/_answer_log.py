@@ -8,8 +8,8 @@ from pathlib import Path
 from ._encoding import FileName
 from ._errors import ScribeError
 from ._io import IO
+from ._log import warn
 from ._statefile import open_private
-from ._transport import LOG
 
 # Why a log stays empty.
 UNLIMITED = (
@@ -53,7 +53,7 @@ class AnswerLog:
     def warn_if_empty(self, reason: str) -> None:
         if not self._has_kept and not self._has_warned:
             self._has_warned = True
-            LOG.warning("answer_log has kept nothing: %s", reason)
+            warn(f"answer_log has kept nothing: {reason}")
 
     def _append(self, line: bytes) -> None:
         try:

@@ -18,11 +18,11 @@ from contextlib import suppress
 from functools import partial
 from typing import Generic, TypeVar
 
-from ._errors import ScribeError
+from ._errors import DeadlineExceededError, ScribeError
 from ._fork import STATE_LOCK
 from ._io import IO, Timer
 from ._list_wire import ListSize
-from ._time_limit import TimeLimit, TimeLimitReached
+from ._time_limit import TimeLimit, limit_wait
 from ._transport import Transport
 
 T = TypeVar("T")
@@ -87,7 +87,8 @@ class Combiner(Generic[T, R]):
     ) -> R | None:
         """Return the item's result from a shared request, or in a lone call that of `alone`.
 
-        Return None if the shared request has failed or is slow. It may still take effect.
+        Return None if the shared request has failed or is slow, or if the caller's deadline has
+        passed. The request may still take effect.
         """
         if not self._can_share:
             # Even a group of one is sent by another thread or task, outside the caller's context.
@@ -106,8 +107,13 @@ class Combiner(Generic[T, R]):
             return await self._run_alone(group, alone)
         try:
             if group is not last:
-                group.job = self._io.spawn(partial(self._dispatch, group, last))
-            await self._await_results(group)
+                # A task would inherit this call's deadline, which must not end the other calls.
+                with TimeLimit(math.inf).enforce():
+                    group.job = self._io.spawn(partial(self._dispatch, group, last))
+
+            # Only the caller can tell whether its deadline leaves a write's outcome unknown.
+            with suppress(DeadlineExceededError):
+                await self._await_results(group)
             return group.results.pop(ticket, None)
         finally:
             # A call that is cancelled before its group's request must not be sent.
@@ -145,7 +151,7 @@ class Combiner(Generic[T, R]):
     async def _await_results(self, group: _Group[T, R]) -> None:
         remaining = _MAX_SHARED_WAIT
         while remaining > 0:
-            if await group.done.wait(min(remaining, _MAX_SHARED_WAIT)):
+            if await group.done.wait(limit_wait(min(remaining, _MAX_SHARED_WAIT))):
                 return
             remaining = group.start + _MAX_SHARED_WAIT + group.extra_wait - time.monotonic()
         # The request has stalled, or its task or thread has never started.
@@ -169,7 +175,7 @@ class Combiner(Generic[T, R]):
         # After a failure, or if the client was closed, each member gets its own error alone.
         group.is_sending = True
         try:
-            with suppress(ScribeError, RuntimeError, TimeLimitReached), group.limit.enforce():
+            with suppress(ScribeError, RuntimeError), group.limit.enforce():
                 results = await self._send(list(items.values())) if items else []
                 group.results = dict(zip(items, results, strict=True))
         finally:

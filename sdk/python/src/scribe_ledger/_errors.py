@@ -100,6 +100,10 @@ class UnavailableError(ScribeError):
     """No endpoint served the request. A write was not applied."""
 
 
+class DeadlineExceededError(UnavailableError):
+    """The time of a `deadline` block has passed. A write was not applied."""
+
+
 class OutcomeUnknownError(ScribeError):
     """A write may have been applied. Repeating it with `idempotency_key` applies it at most once.
 

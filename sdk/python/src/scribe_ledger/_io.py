@@ -2,24 +2,28 @@
 
 All logic is written once, as coroutines. `AsyncIO` runs them on an event loop. The methods of
 `BlockingIO` block instead of suspending, so `run` completes such a coroutine in one step, without
-an event loop.
+an event loop. Within `run_blocking`, so do those of `AsyncIO`.
 
 Both use httpx transports directly, which follow no redirect and read no proxy variable.
 """
 
 import asyncio
 import importlib
+import math
 import os
 import socket
 import threading
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Iterator
 from contextlib import AbstractAsyncContextManager, suppress
+from contextvars import ContextVar
 from functools import lru_cache
 from typing import Any, Generic, NamedTuple, Protocol, TypeVar, cast
 
 import httpx
 
+from ._limited_streams import limit_streams
+from ._log import MutedHttpLogs
 from ._route import Route
 from ._time_limit import limit_wait
 
@@ -31,6 +35,9 @@ OnSocket = Callable[[Any], None] | None  # receives the socket that carries a re
 _MAX_IDLE = 128  # transports
 _MAX_WAITING = 128  # requests of an event loop that await their response headers
 _LOCK_WAIT = 60.0  # seconds
+_LOCK_POLL = 0.002  # seconds
+
+_is_blocking: ContextVar[bool] = ContextVar("scribe_is_blocking", default=False)
 
 
 class Exchange(NamedTuple):
@@ -64,10 +71,11 @@ class IO(Protocol):
 
     async def call_blocking(self, function: Callable[[], T]) -> T: ...
 
-    def call_later(self, seconds: float, job: Job) -> Timer: ...
-
     def spawn(self, job: Job) -> Timer:
         """Start a job. Cancelling it interrupts a task, but not a thread that has begun."""
+
+    async def call_at_loop_end(self, function: Callable[[], None]) -> None:
+        """Call a function when the caller's event loop ends, unless that loop has one already."""
 
     def create_lock(self) -> Lock: ...
 
@@ -85,6 +93,7 @@ class _Link(Generic[T]):
     def __init__(self, kind: Callable[..., T], route: Route) -> None:
         self.tls = route.credentials.tls
         self.transport = kind(verify=self.tls, proxy=route.proxy)
+        limit_streams(self.transport)
         self._sockets: dict[bytes, Any] = {}  # by host and port
 
     def track_socket(
@@ -129,6 +138,28 @@ class _ThreadLock:
         self._lock.release()
 
 
+class _TaskLock:
+    """Excludes threads, and the tasks of any event loop. A server can run one for each request."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        # It keeps the waiting tasks of a loop in order, and lets only the first of them poll.
+        self._queue_of = lru_cache(maxsize=1)(lambda _: asyncio.Lock())
+
+    async def __aenter__(self) -> None:
+        if _is_blocking.get():
+            while not self._lock.acquire(timeout=limit_wait(_LOCK_WAIT)):
+                pass  # The holder's progress may extend the time limit.
+            return
+
+        async with self._queue_of(asyncio.get_running_loop()):
+            while not self._lock.acquire(blocking=False):  # noqa: ASYNC110
+                await asyncio.sleep(limit_wait(_LOCK_POLL))
+
+    async def __aexit__(self, *_: object) -> None:
+        self._lock.release()
+
+
 def start_thread(function: Callable[[], None], name: str) -> bool:
     """Call a function in a daemon thread. Return False if the interpreter exits, so none starts."""
 
@@ -147,17 +178,17 @@ def start_thread(function: Callable[[], None], name: str) -> bool:
     return True
 
 
-class _ThreadTimer:
-    def __init__(self, seconds: float, job: Job) -> None:
-        self._cancelled = threading.Event()
-        start_thread(lambda: self._run(seconds, job), "scribe-timer")
+class _ThreadJob:
+    def __init__(self, job: Job) -> None:
+        self._is_cancelled = False
+        start_thread(lambda: self._run(job), "scribe-job")
 
-    def _run(self, seconds: float, job: Job) -> None:
-        if not self._cancelled.wait(seconds):
+    def _run(self, job: Job) -> None:
+        if not self._is_cancelled:
             run(job())
 
     def cancel(self) -> None:
-        self._cancelled.set()
+        self._is_cancelled = True
 
 
 class _ThreadEvent:
@@ -255,58 +286,74 @@ class _Pool(Generic[T]):
 class AsyncIO:
     def __init__(self, route: Route) -> None:
         self._credentials = route.credentials
+        self._blocking = BlockingIO(route)  # for `run_blocking`
+        self._loop_ends: dict[asyncio.AbstractEventLoop, AsyncGenerator[None, None]] = {}
         self._jobs: set[asyncio.Task[None]] = set()  # An event loop holds only weak references.
         self._pool = _Pool(lambda: _Link(httpx.AsyncHTTPTransport, route), asyncio.get_running_loop)
         # A semaphore works on only one event loop.
         self._slots_of = lru_cache(maxsize=1)(lambda _: asyncio.Semaphore(_MAX_WAITING))
 
-    async def wrap_body(self, chunks: Iterator[bytes]) -> AsyncIterator[bytes]:
-        for chunk in chunks:
-            yield chunk
+    def wrap_body(self, chunks: Iterator[bytes]) -> Iterator[bytes] | AsyncIterator[bytes]:
+        return chunks if _is_blocking.get() else _iterate_async(chunks)
 
     async def send(self, request: httpx.Request, on_socket: OnSocket = None) -> Exchange:
+        if _is_blocking.get():
+            return await self._blocking.send(request, on_socket)
+
+        slots = self._slots_of(asyncio.get_running_loop())
+        await _acquire_slot(slots)
+        try:
+            with MutedHttpLogs():
+                return await self._send(request, on_socket)
+        finally:
+            slots.release()
+
+    async def _send(self, request: httpx.Request, on_socket: OnSocket) -> Exchange:
         async def release() -> None:
             if not self._pool.release(link):
                 await link.transport.aclose()
 
-        async with self._slots_of(asyncio.get_running_loop()):
-            while (link := self._pool.acquire()).tls is not self._credentials.tls:
-                self._pool.discard(link)
-                await link.transport.aclose()
-            if on_socket:
-                track = link.track_socket(request, on_socket)
+        while (link := self._pool.acquire()).tls is not self._credentials.tls:
+            self._pool.discard(link)
+            await link.transport.aclose()
+        if on_socket:
+            track = link.track_socket(request, on_socket)
 
-                async def trace(event: str, info: dict[str, Any]) -> None:
-                    track(event, info)
+            async def trace(event: str, info: dict[str, Any]) -> None:
+                track(event, info)
 
-                request.extensions["trace"] = trace
-            try:
-                response = await link.transport.handle_async_request(request)
-            except BaseException:
-                await release()
-                raise
+            request.extensions["trace"] = trace
+        try:
+            response = await link.transport.handle_async_request(request)
+        except BaseException:
+            await release()
+            raise
         stream = cast(httpx.AsyncByteStream, response.stream)
         chunks = aiter(stream)
 
         async def read() -> bytes:
-            return await anext(chunks, b"")
+            with MutedHttpLogs():
+                return await anext(chunks, b"")
 
         async def close() -> None:
-            try:
-                await stream.aclose()
-            finally:
-                await release()
+            with MutedHttpLogs():
+                try:
+                    await stream.aclose()
+                finally:
+                    await release()
 
         return Exchange(response.status_code, response.headers, read, close)
 
     async def sleep(self, seconds: float) -> None:
-        await asyncio.sleep(seconds)
+        if _is_blocking.get():
+            await self._blocking.sleep(seconds)
+        else:
+            await asyncio.sleep(limit_wait(seconds))
 
     async def call_blocking(self, function: Callable[[], T]) -> T:
+        if _is_blocking.get():
+            return function()
         return await asyncio.to_thread(function)
-
-    def call_later(self, seconds: float, job: Job) -> Timer:
-        return asyncio.get_running_loop().call_later(seconds, self.spawn, job)
 
     def spawn(self, job: Job) -> Timer:
         task = asyncio.create_task(job())
@@ -314,8 +361,22 @@ class AsyncIO:
         task.add_done_callback(self._jobs.discard)
         return task
 
+    async def call_at_loop_end(self, function: Callable[[], None]) -> None:
+        loop = asyncio.get_running_loop()
+        if loop in self._loop_ends:
+            return
+
+        for other in self._loop_ends.copy():
+            if other.is_closed():
+                self._loop_ends.pop(other, None)
+
+        # A loop has no hook for its end, but `asyncio.run` closes its generators after its tasks.
+        generator = _call_when_closed(function)
+        self._loop_ends[loop] = generator
+        await anext(generator)
+
     def create_lock(self) -> Lock:
-        return asyncio.Lock()
+        return _TaskLock()
 
     def create_event(self) -> Event:
         return _TaskEvent()
@@ -324,8 +385,38 @@ class AsyncIO:
         return asyncio.get_running_loop()
 
     async def close(self) -> None:
-        for link in self._pool.drain():
-            await link.transport.aclose()
+        if generator := self._loop_ends.pop(asyncio.get_running_loop(), None):
+            await generator.aclose()
+
+        await self._blocking.close()
+        with MutedHttpLogs():
+            for link in self._pool.drain():
+                await link.transport.aclose()
+
+
+async def _call_when_closed(function: Callable[[], None]) -> AsyncGenerator[None, None]:
+    try:
+        yield
+    finally:
+        function()
+
+
+async def _iterate_async(chunks: Iterator[bytes]) -> AsyncIterator[bytes]:
+    for chunk in chunks:
+        yield chunk
+
+
+async def _acquire_slot(slots: asyncio.Semaphore) -> None:
+    seconds = limit_wait(math.inf) if slots.locked() else math.inf
+    if seconds == math.inf:
+        await slots.acquire()
+        return
+
+    try:
+        await asyncio.wait_for(slots.acquire(), seconds)
+    except asyncio.TimeoutError:
+        # Unlike other timeouts, this one shows that the request was not sent.
+        raise httpx.ConnectTimeout("no connection is free") from None
 
 
 def _load_lazy_modules() -> None:
@@ -356,6 +447,10 @@ class BlockingIO:
         return chunks
 
     async def send(self, request: httpx.Request, on_socket: OnSocket = None) -> Exchange:
+        with MutedHttpLogs():
+            return self._send(request, on_socket)
+
+    def _send(self, request: httpx.Request, on_socket: OnSocket) -> Exchange:
         def release() -> None:
             if not self._pool.release(link):
                 link.transport.close()
@@ -374,11 +469,13 @@ class BlockingIO:
         chunks = iter(stream)
 
         async def read() -> bytes:
-            return next(chunks, b"")
+            with MutedHttpLogs():
+                return next(chunks, b"")
 
         async def close() -> None:
-            stream.close()
-            release()
+            with MutedHttpLogs():
+                stream.close()
+                release()
 
         return Exchange(response.status_code, response.headers, read, close)
 
@@ -388,11 +485,11 @@ class BlockingIO:
     async def call_blocking(self, function: Callable[[], T]) -> T:
         return function()
 
-    def call_later(self, seconds: float, job: Job) -> Timer:
-        return _ThreadTimer(seconds, job)
-
     def spawn(self, job: Job) -> Timer:
-        return self.call_later(0, job)
+        return _ThreadJob(job)
+
+    async def call_at_loop_end(self, function: Callable[[], None]) -> None:
+        pass
 
     def create_lock(self) -> Lock:
         return _ThreadLock()
@@ -404,8 +501,9 @@ class BlockingIO:
         return os.getpid()
 
     async def close(self) -> None:
-        for link in self._pool.drain():
-            link.transport.close()
+        with MutedHttpLogs():
+            for link in self._pool.drain():
+                link.transport.close()
 
 
 def withhold_body() -> Iterator[bytes]:
@@ -423,3 +521,12 @@ def run(operation: Awaitable[T]) -> T:
     except StopIteration as stop:
         return cast(T, stop.value)
     raise RuntimeError("a blocking operation was suspended")
+
+
+def run_blocking(operation: Awaitable[T]) -> T:
+    """Complete a writer's operation of either layer in this thread, without an event loop."""
+    token = _is_blocking.set(True)
+    try:
+        return run(operation)
+    finally:
+        _is_blocking.reset(token)

@@ -19,6 +19,7 @@ from ._errors import (
     VerificationError,
     require,
 )
+from ._log import warn
 from ._proof_fetcher import ProofFetcher
 from ._proofs.envelope import SubjectClaim
 from ._proofs.erasure import check_erased, check_receipt
@@ -26,7 +27,7 @@ from ._proofs.expiry import is_expiry, was_erased
 from ._proofs.record import Record
 from ._results import Entry, Erasure, ErasureReceipt, Namesake, Namesakes, SubjectStatus
 from ._retired import repeat_if_retired
-from ._transport import LOG, Transport
+from ._transport import Transport
 from ._trust import Trust
 from ._wire import Request, parse_uint, parsing
 
@@ -90,10 +91,10 @@ class Subjects:
             remains = parse_remains(fields)
             left = _parse_namesakes(fields["left"]) if "left" in fields else None
         if left:
-            LOG.warning(
-                "the erasure of subject %s %s readable values of the same name; see `left`",
-                receipt.subject_id,
-                "leaves" if left.subjects else "may leave",
+            leaves = "leaves" if left.subjects else "may leave"
+            warn(
+                f"the erasure of subject {receipt.subject_id} {leaves} readable values of the same "
+                "name; see `left`"
             )
         reason = fields.get("pending_reason")
         return replace(

@@ -1,6 +1,5 @@
 """Sends requests to a ledger's endpoints, with retries. It knows nothing about proofs."""
 
-import logging
 import math
 import random
 import re
@@ -19,6 +18,7 @@ from ._cursor import current_trail
 from ._errors import (
     CannotSignError,
     ClosedError,
+    DeadlineExceededError,
     OutcomeUnknownError,
     ProtocolError,
     RollbackError,
@@ -35,9 +35,10 @@ from ._errors import (
 )
 from ._foreign import check_form
 from ._io import IO, Exchange, withhold_body
+from ._log import warn
 from ._route import Route
 from ._streams import Spool, Upload
-from ._time_limit import TimeLimit, limit_wait
+from ._time_limit import TimeLimit, is_past_deadline, limit_wait
 from ._watchdog import HangError, Watchdog
 from ._wire import TOO_LARGE, Request, Response, parse_digits, parse_problem, position_header
 
@@ -60,8 +61,6 @@ _OLDER_NODE_TIMES = (
 _REPLACED = "the node belongs to a cluster that a failover has replaced"
 _STORE_CODES = "cold_unavailable", "key_store_unavailable"
 _LAG_CODES = "bad_request", "no_route", "key_not_found", "version_not_found"
-
-LOG = logging.getLogger("scribe_ledger")
 
 # With TLS 1.3, a client learns that its certificate was rejected only after it has sent a request.
 _REJECTED_CERTIFICATE = re.compile(r"ALERT_(\w*CERTIFICATE|UNKNOWN_CA)")
@@ -136,7 +135,7 @@ class Transport:
         """Log a hint about a query, unless it is empty or repeats the previous one."""
         if hint and hint != self._last_hint:
             self._last_hint = hint
-            LOG.warning("hint: %s", hint)
+            warn(f"hint: {hint}")
 
     def retention_header(self) -> dict[str, str]:
         """Ask the ledger to remember a generated idempotency key as long as retries can last."""
@@ -254,6 +253,7 @@ class Transport:
                     self._preferred = index
                     raise failure
                 self.leave(index)
+                _check_deadline(failures)
             if all(map(_is_final_check, failures.values())):
                 break  # Only the operator can help, so another round would be in vain.
             if isinstance(failure, FailedCheckError):
@@ -269,12 +269,16 @@ class Transport:
             is_limited = isinstance(failure, ServerError) and failure.status == 429
             if is_limited and 0 < asked <= _MAX_RATE_LIMIT_WAIT - limited and self._attempts > 1:
                 limited += asked
-                await self.io.sleep(asked)
+                wait: float = asked
             elif (rounds := rounds + 1) < self._attempts:
-                await self.io.sleep(max(backoff(rounds - 1), min(asked, _MAX_BACKOFF)))
+                wait = max(backoff(rounds - 1), min(asked, _MAX_BACKOFF))
             else:
                 break
-        causes = "; ".join(f"{url}: {cause}" for url, cause in failures.items())
+
+            with suppress(DeadlineExceededError):  # The check adds the causes to this error.
+                await self.io.sleep(wait)
+            _check_deadline(failures)
+        causes = _describe_failures(failures)
         if keyless:
             raise CannotSignError(f"the read needs a member with the signing key: {causes}")
         # A member that is down must not hide that the others lack only a store.
@@ -343,7 +347,7 @@ class Transport:
 
     async def _attempt(self, endpoint: int, request: Request) -> Response:
         self.check_open()
-        timeout = limit_wait(self._timeout, parts=len(self.endpoints))
+        timeout = limit_wait(self._timeout)
         timeouts = dict.fromkeys(("connect", "read", "write", "pool"), timeout)
         if self.guard and self._generations[endpoint] < self._generation:
             # Such an endpoint gets no request for a checkpoint, which would cause this otherwise.
@@ -503,7 +507,8 @@ class Transport:
         if isinstance(error, HangError):
             return LinkError(str(error), sent="all" if error.was_sent else "nothing")
         if isinstance(error, httpx.TimeoutException):
-            text = f"no response within {self._timeout:g} s"
+            within = "the deadline" if is_past_deadline() else f"{self._timeout:g} s"
+            text = f"no response within {within}"
             is_connecting = isinstance(error, httpx.ConnectTimeout)
             return LinkError(text, sent="nothing" if is_connecting else "all")
 
@@ -517,6 +522,18 @@ class Transport:
     def check_open(self) -> None:
         if self._is_closed:
             raise ClosedError("the client is closed")
+
+
+def _check_deadline(failures: dict[httpx.URL, Exception]) -> None:
+    """Raise DeadlineExceededError, with the failures of the attempts, if no time remains."""
+    try:
+        limit_wait(0)
+    except DeadlineExceededError as error:
+        raise DeadlineExceededError(f"{error}: {_describe_failures(failures)}") from None
+
+
+def _describe_failures(failures: dict[httpx.URL, Exception]) -> str:
+    return "; ".join(f"{url}: {cause}" for url, cause in failures.items())
 
 
 def _is_behind(headers: httpx.Headers, size: int) -> bool:

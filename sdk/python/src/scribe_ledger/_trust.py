@@ -14,6 +14,7 @@ from ._errors import (
 )
 from ._fork import STATE_LOCK, SlowLock
 from ._given_keys import GivenKeys
+from ._log import deferring_warnings, warn
 from ._proof_fetcher import ProofFetcher
 from ._proofs.binary import Proof
 from ._proofs.keys import Keys
@@ -25,7 +26,7 @@ from ._results import Checkpoint
 from ._retired import repeat_if_retired
 from ._shared_hashes import SharedHashes
 from ._statefile import StateFile
-from ._transport import LOG, Transport, backoff
+from ._transport import Transport, backoff
 from ._trust_keys import TrustedKeys
 from ._trust_rules import Lineage, covers, is_newer, is_put_back, judge_stored_pin
 from ._trust_trees import Paths, check_across_origins, check_same_tree
@@ -155,7 +156,7 @@ class Trust:
     def reread(self) -> None:
         """Take over a replaced key file and an accepted loss. Unusable files change nothing."""
         begun = self._rereads
-        with self._reread_lock.current:
+        with deferring_warnings(), self._reread_lock.current:
             if self._rereads != begun:
                 return  # Another thread has read the files while this one waited.
             self._rereads += 1
@@ -399,10 +400,9 @@ class Trust:
             self._start_era(found.pin)
             self._accepted |= found.accepted
             self._saved = found
-        LOG.warning(
-            "the state file records an accepted loss; continuing with %s; the former pin was %r",
-            origin,
-            pin.note,
+        warn(
+            f"the state file records an accepted loss; continuing with {origin}; the former pin "
+            f"was {pin.note!r}"
         )
         return True
 

@@ -4,7 +4,7 @@ import json
 from collections import Counter
 
 from ._expression import Cause
-from ._transport import LOG
+from ._log import warn
 from ._wire import Response, parse_uint
 
 _ADVICE: dict[Cause, str] = {
@@ -62,7 +62,7 @@ class UnreadableValues:
 
     def _report(self, cause: Cause) -> None:
         if text := self._take_warning(cause):
-            LOG.warning("%s", text)
+            warn(text)
 
     def _take_warning(self, cause: Cause) -> str:
         """Return the warning about a count, or "" if that has not grown since its last warning."""

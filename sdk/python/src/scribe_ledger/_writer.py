@@ -9,18 +9,27 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable, Iterable
-from contextlib import AsyncExitStack
-from functools import cache
+from contextlib import AsyncExitStack, nullcontext
+from functools import cache, partial
 from types import TracebackType
 from typing import Any, NoReturn
 
 from ._encoding import Key, Value, decode_key
-from ._errors import OutcomeUnknownError, ScribeError, ServerError, UnavailableError
-from ._io import BlockingIO, Timer, run
+from ._errors import (
+    DeadlineExceededError,
+    OutcomeUnknownError,
+    ScribeError,
+    ServerError,
+    UnavailableError,
+    outcome_unknown,
+)
+from ._fork import STATE_LOCK
+from ._io import run_blocking, start_thread
+from ._log import deferring_warnings, is_in_log_handler, print_warning, warn
 from ._operations import NO_JSON, Delete, Operation, Put
 from ._results import Receipt
-from ._time_limit import TimeLimit, TimeLimitReached, refund_time
-from ._transport import LOG, Transport
+from ._time_limit import TimeLimit, refund_time
+from ._transport import Transport
 from ._write_buffer import Result, WriteBuffer
 from ._write_checks import Claim
 from ._writes import Writes
@@ -30,6 +39,7 @@ OnResult = Callable[[str, Receipt | ServerError], object]
 _MAX_VALUE_BYTES = 47 << 20  # In base64, it fits the 64 MiB of a line.
 # The final flush must report its failure within the 30 s after which process managers usually kill.
 _EXIT_SECONDS = 20.0
+_LOOP_END_SECONDS = 5.0  # The response of a web server may be waiting for that flush.
 _MAX_REPORTED_KEYS = 10
 
 # The writers that owe their caller a result or an error, with the process that they belong to.
@@ -45,8 +55,8 @@ class AsyncWriter:
     """Writes many operations in few requests. Each succeeds or fails independently, in order.
 
     An operation is durable after the next flush. That happens when the buffer is full, after the
-    flush interval, and when the `with` block, the client or the program ends. The results of a
-    flush in the background are reported by the writer's next call.
+    flush interval, and when the `with` block, the event loop, the client or the program ends. The
+    results of a flush in the background are reported by the writer's next call.
 
     If a call fails to flush, the writer keeps the operations, and applies none of them twice. It
     repeats them when it is used again, or by itself if that call was a write outside a `with`
@@ -54,8 +64,10 @@ class AsyncWriter:
     OutcomeUnknownError, even with `on_result`. So it does if the ledger may have forgotten the
     first attempt. The error lists such operations in `dropped`, and the writer sends the others.
 
-    A writer is for one thread or task at a time.
+    A writer is for one thread or task at a time. A logging handler may fill it.
     """
+
+    _buffer_kind = WriteBuffer
 
     def __init__(self, writes: Writes, on_result: OnResult | None, interval: float | None) -> None:
         if inspect.iscoroutinefunction(on_result):
@@ -63,16 +75,20 @@ class AsyncWriter:
         self._transport, self._on_result, self._interval = writes.transport, on_result, interval
         self._writes, self._has_ended = writes, False
         self._is_in_block = False
+        self._is_for_logging = False  # A logging handler has used the writer.
+        self._on_loop_end = partial(_flush_at_loop_end, self._transport)
         self._reset()
 
     def _reset(self) -> None:
         self._pid = os.getpid()
         self._lock = self._transport.io.create_lock()  # excludes the timer
-        self._buffer = WriteBuffer(self._writes)
+        self._buffer = self._buffer_kind(self._writes)
         self._results: deque[tuple[Operation, Result]] = deque()  # not reported yet
-        self._timer: Timer | None = None
+        # STATE_LOCK guards these two. Setting the event ends the timer's thread.
+        self._timer: threading.Event | None = None
         self._due: float | None = None  # the time of the next flush, if one is pending
         self._is_sending = False
+        self._has_failed = False  # A warning has reported the current outage.
 
     def _reset_after_fork(self) -> None:
         """Leave the buffered operations, the idempotency keys and the timer to the parent."""
@@ -141,45 +157,66 @@ class AsyncWriter:
 
     async def flush(self) -> None:
         """Return once every operation is durable or rejected, and report the results."""
+        # `logging.shutdown` flushes a handler after the final flush has given up.
+        limit = self._transport.exit_limit if is_exiting() else None
+        with limit.enforce() if limit else nullcontext():
+            await self._flush(keeps_retrying=False)
+
+    async def _flush(self, *, keeps_retrying: bool) -> None:
         self._reset_after_fork()
         try:
-            async with self._lock:
-                await self._send()
-        except Exception:
-            self._cancel_flush()  # The caller may now write the operations in another way.
-            _unfinished.pop(self, None)
+            await self._send()
+        except Exception as error:
+            if keeps_retrying and isinstance(error, ScribeError):
+                # The next writes are buffered again. The timer and its thread stay the same.
+                self._due = None
+                self._schedule_flush()
+            else:
+                self._cancel_flush()  # The caller may now write the operations in another way.
+                _unfinished.pop(self, None)
+
             if self._on_result:
                 self._report()
             raise
-        _unfinished.pop(self, None)
-        self._report()
+
+        try:
+            self._report()
+        finally:
+            self._forget_if_finished()
 
     async def _add(self, op: Operation) -> None:
         if self._has_ended:
             raise RuntimeError("the writer is closed, or its with block has ended")
         if len(op.value) > _MAX_VALUE_BYTES:
             raise ValueError("a writer accepts values of up to 47 MiB; use put_stream")
+
         self._reset_after_fork()
-        while True:
-            async with self._lock:
-                # The timer may have failed, or the caller may never yield to the event loop.
-                is_overdue = self._due is not None and time.monotonic() >= self._due
-                if not is_overdue and not self._results and self._buffer.can_add(op):
-                    if self._due is None:
-                        self._schedule_flush()
-                    self._buffer.add(op)
-                    break
+        await self._transport.io.call_at_loop_end(self._on_loop_end)
+        while not await self._add_if_ready(op):
             try:
-                await self.flush()
+                # Outside a block, the earlier operations may be those of callers who see no error.
+                await self._flush(keeps_retrying=not self._is_in_block)
             except ScribeError as error:
-                if self._buffer and not self._is_in_block:
-                    # The earlier operations may be those of other callers, who see no error.
-                    self._schedule_flush()
                 call = f"the {op.kind} of {decode_key(op.key)!r:.200}"
                 error.args = (f"{error}; {call} was not buffered, so repeat it",)
                 raise
+
         if self._pid in _exiting:
             await self._flush_or_print()
+
+    async def _add_if_ready(self, op: Operation) -> bool:
+        """Buffer an operation, unless a flush must come first. Report whether it is buffered."""
+        async with self._lock:
+            # The timer may have failed, or the process may not allow threads.
+            is_overdue = self._due is not None and time.monotonic() >= self._due
+            if is_overdue or self._results or not self._buffer.can_add(op):
+                return False
+
+            self._transport.check_open()
+            self._buffer.add(op)
+            if self._due is None:
+                self._schedule_flush()
+            return True
 
     async def _flush_at_end(self) -> None:
         """Flush for a block or a close, which an exit handler may have ended or called."""
@@ -196,16 +233,18 @@ class AsyncWriter:
         Until one succeeds, the flushes of a client share a time limit.
         """
         transport = self._transport
-        transport.exit_limit = limit = transport.exit_limit or TimeLimit(_EXIT_SECONDS)
+        # No thread can start at exit to detect a hung endpoint, so each gets a share of the time.
+        share = _EXIT_SECONDS / len(transport.endpoints)
+        limit = transport.exit_limit or TimeLimit(_EXIT_SECONDS, longest_wait=share)
+        transport.exit_limit = limit
         failure = None
         try:
             with limit.enforce():
                 await self.flush()
-        except TimeLimitReached:
-            _unfinished.pop(self, None)
-            failure = f"gave up after {_EXIT_SECONDS:g} s without progress"
         except Exception as error:
             failure = str(error)
+            if limit.is_reached and self._buffer:
+                failure = f"gave up after {_EXIT_SECONDS:g} s without progress"
         if failure is not None:
             self._print_failure(failure)
         if not self._buffer and not limit.is_reached:
@@ -213,69 +252,114 @@ class AsyncWriter:
         return failure is None
 
     def _print_failure(self, cause: str) -> None:
-        message = f"scribe_ledger: a writer failed at exit: {cause}"
+        message = f"a writer failed at exit: {cause}"
         if count := len(self._buffer):
             keys = [f"{decode_key(k)!r:.200}" for k in self._buffer.list_keys(_MAX_REPORTED_KEYS)]
             more = f" and {count - len(keys)} more" if count > len(keys) else ""
             message = (
-                f"scribe_ledger: a writer failed at exit with {count} unconfirmed writes: {cause}; "
+                f"a writer failed at exit with {count} unconfirmed writes: {cause}; "
                 f"their keys are {', '.join(keys)}{more}"
             )
         if dropped := _list_dropped(self._results.copy()):
             message += _describe_dropped(dropped)
-        print(message, file=sys.stderr, flush=True)
+        print_warning(message)
 
     def _schedule_flush(self) -> None:
-        self._transport.check_open()
-        _unfinished[self] = self._pid
+        """Arrange the flush of an operation that is already in the buffer."""
+        self._is_for_logging = self._is_for_logging or is_in_log_handler()
         _register_exit(self._pid)
-        self._due = time.monotonic() + (self._interval or math.inf)
-        self._start_timer()
+        with STATE_LOCK:
+            _unfinished[self] = self._pid
+            self._due = self._due or time.monotonic() + (self._interval or math.inf)
+            if self._timer or not self._interval:
+                return
+            cancelled = threading.Event()
+            self._timer = cancelled
 
-    def _start_timer(self) -> None:
-        if self._interval:
-            self._timer = self._transport.io.call_later(self._interval, self._flush_in_background)
+        # A task would end with its event loop, which may serve only one request of a web server.
+        start_thread(partial(self._run_timer, cancelled), "scribe-timer")
 
     def _cancel_flush(self) -> None:
-        self._due = None
-        if self._timer:
-            self._timer.cancel()
+        with STATE_LOCK:
+            self._due = None
+            if self._timer:
+                self._timer.set()
+            self._timer = None
 
-    async def _flush_in_background(self) -> None:
-        self._reset_after_fork()  # Under gevent, a child can inherit the parent's timer.
-        async with self._lock:
-            if self._due is None:
-                return
-            try:
-                await self._send()
-            except Exception as error:
-                LOG.warning("a writer cannot flush, and will try again: %s", error)
-                self._start_timer()
-                return
-            if not self._results:
+    def _run_timer(self, cancelled: threading.Event) -> None:
+        """Flush after each interval until the buffer is empty, so an outage needs one thread."""
+        pid = self._pid
+        # Under gevent, a child can inherit the parent's timer.
+        while not cancelled.wait(self._interval) and pid == os.getpid():
+            self._flush_unattended()
+
+    def _flush_unattended(self, seconds: float = math.inf) -> None:
+        """Send the buffer for no caller. The results wait for the writer's next call."""
+        try:
+            with TimeLimit(seconds).enforce():
+                run_blocking(self._send(only_if_scheduled=True))
+        except Exception as error:
+            # A handler may buffer the warnings, which must not pile up during an outage.
+            if not self._has_failed:
+                self._has_failed = True
+                self._warn(f"a writer cannot flush, and will try again: {error}")
+        else:
+            self._forget_if_finished()
+
+    def _forget_if_finished(self) -> None:
+        with STATE_LOCK:
+            if not self._buffer and not self._results:
                 _unfinished.pop(self, None)
 
-    async def _send(self) -> None:
+    def _warn(self, text: str) -> None:
+        if self._is_for_logging:
+            # A record would return to this writer, where no operator sees it during an outage.
+            print_warning(text)
+        else:
+            warn(text)
+
+    async def _send(self, *, only_if_scheduled: bool = False) -> None:
+        try:
+            with deferring_warnings(self._warn):
+                async with self._lock:
+                    if self._due is not None or not only_if_scheduled:
+                        await self._send_locked()
+        except DeadlineExceededError as error:
+            if self._is_sending:  # Another thread has the lock, and its request may succeed.
+                raise outcome_unknown(error, None) from error
+            raise
+
+    async def _send_locked(self) -> None:
         if self._is_sending:  # The caller is a signal handler.
             raise RuntimeError("the writer is already flushing")
+
+        # Operations that arrive meanwhile could otherwise keep the flush from ever ending.
+        unsent = len(self._buffer)
         try:
             self._is_sending = True
-            while self._buffer:
+            while unsent > 0:
                 sent = await self._buffer.send_next()
+                unsent -= len(sent)
                 self._results += (r for r in sent if self._on_result or not isinstance(r[1], Claim))
         finally:
             self._is_sending = False
-        self._cancel_flush()
+
+        self._has_failed = False
+        with STATE_LOCK:
+            if not self._buffer:
+                self._cancel_flush()
 
     def _report(self) -> None:
         """Report the results so far. An error discards the rest of them."""
-        results = [self._results.popleft() for _ in range(len(self._results))]
+        with STATE_LOCK:  # The timer of a LogHandler reports too.
+            results = [self._results.popleft() for _ in range(len(self._results))]
+
         errors: list[tuple[Operation, ScribeError]] = []
         for op, result in results:
             if self._on_result and not isinstance(result, OutcomeUnknownError):
                 reported = Receipt(result.seq, result.time) if isinstance(result, Claim) else result
                 # At exit, slow callbacks must not use up the time of the next writer's flush.
-                with refund_time():
+                with refund_time(self._transport.exit_limit):
                     self._on_result(decode_key(op.key), reported)
             elif not isinstance(result, Claim):
                 errors.append((op, result))
@@ -311,6 +395,19 @@ async def flush_writers(transport: Transport) -> None:
         for writer in reversed(_list_unfinished()):
             if writer._transport is transport:
                 flushes.push_async_callback(writer._flush_at_end)
+
+
+def _flush_at_loop_end(transport: Transport) -> None:
+    for writer in _list_unfinished():
+        # Otherwise each request of a web server would wait for an outage that is already reported.
+        is_retrying = writer._has_failed and writer._timer is not None
+        if writer._transport is transport and not is_retrying:
+            writer._flush_unattended(_LOOP_END_SECONDS)
+
+
+def is_exiting() -> bool:
+    """Report whether the final flush of this process has begun."""
+    return os.getpid() in _exiting
 
 
 def _list_unfinished() -> list[AsyncWriter]:
@@ -355,13 +452,8 @@ def _wrap_os_exit() -> None:
 @atexit.register  # If an exit handler makes the first write, _register_exit comes too late.
 def _flush_at_exit() -> None:
     _exiting.add(os.getpid())
-    writers = _list_unfinished()
-    # The event loops have ended, but the same coroutines run with blocking I/O.
-    for writer in [w for w in writers if not isinstance(w._transport.io, BlockingIO)]:
-        writer._transport.io = layer = BlockingIO(writer._transport.route)
-        writer._lock = layer.create_lock()
-    for writer in writers:
-        run(writer._flush_or_print())
+    for writer in _list_unfinished():
+        run_blocking(writer._flush_or_print())
 
 
 # The first write would be too late: `os._exit(work())` looks up the function before `work` runs.

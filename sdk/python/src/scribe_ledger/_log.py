@@ -1,0 +1,79 @@
+"""The package's only use of loggers. A handler may put each record into a writer.
+
+Such a handler takes the writer's lock while it holds its own. A record that is logged under a
+lock of the package could therefore deadlock, and one that a request causes would cause the next
+request, forever.
+"""
+
+import logging
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from types import FrameType
+
+LOGGER_NAME = "scribe_ledger"
+
+_LOGGER = logging.getLogger(LOGGER_NAME)
+_HTTP_LOGGER_NAMES = "httpcore.connection", "httpcore.http11", "httpcore.proxy"
+
+_deferred: ContextVar[list[str] | None] = ContextVar("scribe_deferred_warnings", default=None)
+_is_muted: ContextVar[bool] = ContextVar("scribe_is_muted", default=False)
+
+
+def warn(text: str) -> None:
+    """Log a warning, now or at the end of the enclosing `deferring_warnings` block."""
+    deferred = _deferred.get()
+    if deferred is None:
+        _LOGGER.warning("%s", text)
+    else:
+        deferred.append(text)
+
+
+def print_warning(text: str) -> None:
+    """Report a problem that must not reach a logging handler."""
+    print(f"{LOGGER_NAME}: {text}", file=sys.stderr, flush=True)
+
+
+@contextmanager
+def deferring_warnings(report: Callable[[str], None] = warn) -> Iterator[None]:
+    """Enclose a block that holds a lock and can warn. `report` gets the warnings afterwards."""
+    outer = _deferred.get()
+    deferred: list[str] = []
+    _deferred.set(deferred)
+    try:
+        yield
+    finally:
+        # `reset` would fail if the garbage collector closes the caller in another context.
+        _deferred.set(outer)
+        for text in deferred:
+            report(text)
+
+
+def is_in_log_handler() -> bool:
+    """Report whether a logging handler is among the callers."""
+    frame: FrameType | None = sys._getframe()
+    while frame and frame.f_code is not logging.Handler.handle.__code__:
+        frame = frame.f_back
+    return frame is not None
+
+
+class MutedHttpLogs:
+    """Within this block, httpcore logs nothing. The application's own requests are not affected."""
+
+    def __enter__(self) -> None:
+        _is_muted.set(True)
+
+    def __exit__(self, *_: object) -> None:
+        _is_muted.set(False)
+
+
+def _allow_muting(logger: logging.Logger) -> None:
+    # A filter would come too late: `isEnabledFor` can take the lock of the logging module, which
+    # `dictConfig` holds while it waits for a handler that waits for the writer.
+    is_enabled_for = logger.isEnabledFor
+    vars(logger)["isEnabledFor"] = lambda level: not _is_muted.get() and is_enabled_for(level)
+
+
+for _name in _HTTP_LOGGER_NAMES:
+    _allow_muting(logging.getLogger(_name))
