@@ -94,7 +94,7 @@ const GONE = 410;
 
 /** Reads without verifying. It still rejects a list that is out of order, which may never end. */
 export class PlainReader implements Reader {
-  constructor(private readonly transport: Transport) {}
+  constructor(readonly transport: Transport) {}
 
   async get(key: ByteString, target: Target, context: Context): Promise<Version | null> {
     const found = await this.fetchValue(key, target, context);

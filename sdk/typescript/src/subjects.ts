@@ -184,8 +184,7 @@ export class Subjects {
       receipt.left = parseNamesakes(fields.object("left"));
       const leaves = receipt.left.subjects.length ? "leaves" : "may leave";
       const text = `the erasure of subject ${receipt.subjectId} ${leaves} readable values of the same name; see "left"`;
-      if (this.transport.onHint) this.transport.onHint(text);
-      else console.warn(`scribe-ledger: ${text}`);
+      this.transport.warn(text);
     }
     return receipt;
   }

@@ -30,7 +30,7 @@ export class Transaction {
   readonly #reader: Reader;
   readonly #plain: PlainReader;
   readonly #context: Context;
-  readonly #mutex = new Mutex();
+  readonly #mutex: Mutex;
   readonly #reads = new Map<ByteString, Version | null>();
   readonly #ranges: KeyRange[] = [];
   readonly #writes = new WriteSet();
@@ -49,6 +49,7 @@ export class Transaction {
     this.#size = size;
     this.#reader = reader;
     this.#plain = plain;
+    this.#mutex = new Mutex(plain.transport.notifier);
     this.#context = context;
   }
 

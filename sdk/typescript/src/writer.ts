@@ -54,7 +54,9 @@ type WriterPutOptions = Omit<Condition, "ifUnchangedSince"> & SubjectOption;
  */
 export class Writer extends Closable {
   readonly #chunks: Chunk[] = [];
-  readonly #mutex = new Mutex();
+  readonly #mutex: Mutex;
+  /** The outcomes that have arrived under the mutex, where `onResult` must not run. */
+  readonly #outcomes: [Operation, Outcome | OutcomeUnknownError][] = [];
   readonly #sender: ChunkSender;
   readonly #options: WriterOptions;
   readonly #intervalMs: number;
@@ -83,6 +85,7 @@ export class Writer extends Closable {
       ms === Infinity || (ms > 0 && ms < 2 ** 31),
       "flushIntervalMs must be from 1 to 2147483647, or Infinity",
     );
+    this.#mutex = new Mutex(transport.notifier);
     this.#sender = new ChunkSender(transport, prover);
     this.#options = options;
     this.#intervalMs = ms;
@@ -228,23 +231,30 @@ export class Writer extends Closable {
   }
 
   /** Sends all but the last `keep` chunks. `onError` runs before the next drain can begin. */
-  #drain(
+  async #drain(
     keep: number,
     signal: AbortSignal | undefined,
     onError: (error: unknown) => void,
   ): Promise<void> {
     const drain = Symbol();
     if (keep === 0) this.#fullDrain = drain;
-    return this.#mutex.run(async () => {
+    const send = async () => {
       try {
         while (this.#chunks.length > keep) await this.#sendFirstChunk(signal);
-        if (this.#chunks.length === 0) this.#stopFlushing();
       } catch (error) {
         onError(error);
       } finally {
         if (this.#fullDrain === drain) this.#fullDrain = undefined;
       }
-    });
+    };
+    try {
+      await this.#mutex.run(send);
+    } finally {
+      for (const [op, outcome] of this.#outcomes.splice(0)) this.#report(op, outcome);
+      if (this.#chunks.length === 0) this.#stopFlushing();
+      // A failed flush has stopped the tracking, but the end of the program must still report this.
+      if (this.#rejection) trackWriter(this, this.#sender.transport);
+    }
   }
 
   async #sendFirstChunk(signal?: AbortSignal): Promise<void> {
@@ -255,7 +265,7 @@ export class Writer extends Closable {
     const items = chunk.items.splice(0, outcomes.length);
     if (chunk.items.length === 0) this.#chunks.shift();
     this.#failure = undefined;
-    items.forEach(({ op }, i) => this.#report(op, outcomes[i]));
+    items.forEach(({ op }, i) => this.#outcomes.push([op, outcomes[i]]));
   }
 
   #report(op: Operation, outcome: Outcome | OutcomeUnknownError): void {

@@ -1,4 +1,5 @@
 import { acquireLease } from "./lease.js";
+import type { Notifier } from "./notifier.js";
 
 /** Options that every call accepts. */
 export interface CallOptions {
@@ -58,6 +59,8 @@ export class Mutex {
   /** The function that wakes each task. The first task holds the mutex. */
   private readonly queue = new Set<() => void>();
 
+  constructor(private readonly notifier?: Notifier) {}
+
   /** Whether a task is running or waiting. */
   get isHeld(): boolean {
     return this.queue.size > 0;
@@ -68,7 +71,7 @@ export class Mutex {
       let wake!: () => void;
       const woken = new Promise<void>((resolve) => (wake = resolve));
       const endLease = acquireLease(() => this.leave(wake));
-      if (!this.isHeld) wake();
+      if (!this.isHeld) this.grant(wake);
       this.queue.add(wake);
       try {
         await abortable(woken, signal);
@@ -85,6 +88,11 @@ export class Mutex {
     if (this.isHeld) await this.run(() => Promise.resolve());
   }
 
+  private grant(wake: () => void): void {
+    this.notifier?.hold();
+    wake();
+  }
+
   private leave(wake: () => void): void {
     const [holder] = this.queue;
     this.queue.delete(wake);
@@ -93,7 +101,10 @@ export class Mutex {
       return;
     }
     const [next] = this.queue;
-    if (this.isHeld) next();
+    // A callback can start a task, which takes the mutex itself if none was waiting.
+    const hasWaiter = this.isHeld;
+    this.notifier?.release();
+    if (hasWaiter) this.grant(next);
   }
 }
 

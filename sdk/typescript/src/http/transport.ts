@@ -1,5 +1,6 @@
 import { type CallOptions, abortable, backoff, sleep } from "../base/async.js";
 import { type ByteString, type Data, toText } from "../base/bytes.js";
+import { Notifier } from "../base/notifier.js";
 import { isBrowser } from "../base/runtime.js";
 import {
   OutcomeUnknownError,
@@ -180,6 +181,7 @@ export class Transport {
   ) => Promise<Response>;
   readonly generations = new Generations();
   readonly onHint?: (text: string) => void;
+  readonly notifier = new Notifier();
   guard?: Guard;
   /** Whether an archive reader has responded to a linearizable request. */
   hasUsedArchive = false;
@@ -427,7 +429,7 @@ export class Transport {
       this.hasUsedArchive ||= isFromArchive(path, response);
       if (pinned) checkNotBehind(response, pinned);
       const hint = response.headers.get("x-scribe-hint");
-      if (hint) this.onHint?.(hint);
+      if (hint) this.notifier.notify(() => this.onHint?.(hint));
       if (isIgnored("unreadable_times", response.headers)) this.warnOfOlderTimes();
       context.trail?.observe(response.headers.get("x-scribe-list"));
       if (response.ok || response.status === request.readsStatus) return await read(exchange);
@@ -442,8 +444,13 @@ export class Transport {
   private warnOfOlderTimes(): void {
     if (this.hasWarnedOfOlderTimes) return;
     this.hasWarnedOfOlderTimes = true;
-    const warn = this.onHint ?? console.warn;
-    warn("the node skips times that are not RFC 3339 without counting them; upgrade it");
+    this.warn("the node skips times that are not RFC 3339 without counting them; upgrade it");
+  }
+
+  /** Passes a warning to `onHint` or the console, once the client holds no mutex. */
+  warn(text: string): void {
+    const { onHint } = this;
+    this.notifier.notify(() => (onHint ? onHint(text) : console.warn(`scribe-ledger: ${text}`)));
   }
 
   /** Returns how many seconds the ledger must remember a generated key to cover all retries. */

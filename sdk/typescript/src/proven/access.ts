@@ -39,7 +39,7 @@ export class Access {
   private grantEra = 0;
   /** A size at which a state proof was served. Earlier definitions of the key are outdated. */
   private unlimitedAt = 0n;
-  private readonly mutex = new Mutex();
+  private readonly mutex: Mutex;
 
   constructor(
     private readonly transport: Transport,
@@ -47,7 +47,9 @@ export class Access {
     readonly identity: () => Identity,
     readonly options: ProofOptions,
     private readonly log: AnswerLog,
-  ) {}
+  ) {
+    this.mutex = new Mutex(transport.notifier);
+  }
 
   /** The scope as of the last `load`. */
   get scope(): AccessScope {

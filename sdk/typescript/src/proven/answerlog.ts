@@ -17,13 +17,16 @@ const MIN_QUIET_SAMPLE = 0.001;
  * Without the option `answerLog`, its methods do nothing.
  */
 export class AnswerLog {
-  private readonly options: Pick<ClientOptions, "answerLog" | "answerSample" | "onHint">;
+  private readonly options: Pick<ClientOptions, "answerLog" | "answerSample">;
   private hasKept = false;
   private hasSkipped = false;
   private hasWarned = false;
 
-  constructor({ answerLog, answerSample, onHint }: ClientOptions) {
-    this.options = { answerLog, answerSample, onHint };
+  constructor(
+    { answerLog, answerSample }: ClientOptions,
+    private readonly warn: (text: string) => void,
+  ) {
+    this.options = { answerLog, answerSample };
   }
 
   /** Logs an answer if it is in the sample, which the server must not be able to predict. */
@@ -50,11 +53,8 @@ export class AnswerLog {
   }
 
   warnIfEmpty(reason: string): void {
-    const { answerLog, onHint } = this.options;
-    if (!answerLog || this.hasKept || this.hasWarned) return;
+    if (!this.options.answerLog || this.hasKept || this.hasWarned) return;
     this.hasWarned = true;
-    const text = `answerLog has kept nothing: ${reason}`;
-    if (onHint) onHint(text);
-    else console.warn(`scribe-ledger: ${text}`);
+    this.warn(`answerLog has kept nothing: ${reason}`);
   }
 }

@@ -46,7 +46,7 @@ export function newProver(
   transport.guard = trust;
   const known = new KnownEntries(trust, verifiers.map(originOf));
   const records = new RecordReader(transport);
-  const log = new AnswerLog(options);
+  const log = new AnswerLog(options, (text) => transport.warn(text));
   const consent = { signedAnswers: options.signedAnswers === true };
   const access = new Access(transport, trust, identity, consent, log);
   const freshness = new Freshness(trust, known, records, access, options.maxAgeMs);

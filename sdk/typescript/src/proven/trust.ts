@@ -66,7 +66,7 @@ export class Trust {
   /** The notes of recent checkpoints that have passed all steps under the current keys. */
   private readonly accepted = new RecentMap<string, true>(32);
   /** Held while the keys or the pin change. */
-  private readonly mutex = new Mutex();
+  private readonly mutex: Mutex;
   private readonly signers: Signers;
   private readonly stored?: StoredTrust;
 
@@ -77,6 +77,7 @@ export class Trust {
     private readonly policy?: Policy,
     private readonly source?: VerifierKeySource,
   ) {
+    this.mutex = new Mutex(transport.notifier);
     this.signers = new Signers(transport, given, () => this.accepted.clear());
     this.stored = store && new StoredTrust(store);
   }
@@ -402,8 +403,7 @@ export class Trust {
       // If the failovers have lost no pinned entry, a pin that contradicts the store shows a fork.
       if (leadsTo(this.signers.keys, pin.origin, origin, pin.size)) return false;
       this.startEra(state.pin);
-      const warn = this.transport.onHint ?? console.warn;
-      warn(
+      this.transport.warn(
         `the trust state records an accepted loss; continuing with ${origin}; the former pin was ${JSON.stringify(pin.note)}`,
       );
     }
