@@ -1,6 +1,7 @@
 """Writers inside logging handlers, and writers whose event loop ends."""
 
 import asyncio
+import gc
 import logging
 import re
 import socket
@@ -229,6 +230,7 @@ def test_requests_cause_no_records(node: Node, prefix: str) -> None:
 
 def test_flush_needs_no_lock_of_the_logging_module(node: Node, prefix: str) -> None:
     """`dictConfig` holds that lock while it waits for a handler, which may wait for the writer."""
+    gc.collect()  # Freeing the handler of an earlier test takes the lock too.
     logging.getLogger().setLevel(logging.WARNING)  # Each logger now has to look up its level.
     with Client(node.url) as client, ThreadPoolExecutor(1) as pool:
         writer = client.writer(flush_interval=None)
