@@ -1,14 +1,11 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
@@ -174,29 +171,4 @@ func (c *Client) changeJSON(ctx context.Context, method, target string, of, out 
 		r.body, r.header = body, map[string]string{"Content-Type": "application/json"}
 	}
 	return c.doJSON(ctx, r, out)
-}
-
-const whoamiPath = "/v1/whoami"
-
-// KeyPrefixes returns the prefixes to which the client's access key is limited, or none if it can read
-// the whole ledger. With Options.Verifiers, a limit is proven by the entry that defines the access key.
-func (c *Client) KeyPrefixes(ctx context.Context) ([]string, error) {
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: whoamiPath, limit: maxSmallResponse})
-	if err != nil {
-		return nil, err
-	}
-	var caller struct {
-		Prefixes []string `json:"prefixes"`
-	}
-	if err := json.Unmarshal(a.body, &caller); err != nil {
-		return nil, &ProtocolError{Path: whoamiPath, Problem: err.Error()}
-	}
-	if len(caller.Prefixes) == 0 || !c.verifiesReads() {
-		return caller.Prefixes, nil
-	}
-	own, err := c.access.prove(ctx, c.direct())
-	if err != nil || own.prefixes == nil {
-		return nil, cmp.Or(err, fmt.Errorf("%w: the server does not prove the prefixes of this client's access key", ErrUnprovable))
-	}
-	return slices.Clone(own.prefixes), nil
 }

@@ -70,7 +70,7 @@
 //   - Requirements for a response: [Client.SetPolicy], [Client.RequireSignedTime],
 //     [Client.AcceptSignedAnswers], [Client.AcceptUnsigned].
 //   - The client's own access key: [Client.KeyPrefixes], [Client.PinKeyName],
-//     [Client.CheckKeyName].
+//     [Client.CheckKeyName]. The prefix of all access keys: [Client.ReservedPrefix].
 //
 // To operate a cluster:
 //

@@ -26,6 +26,7 @@ type provenAccess struct {
 	resets            uint64           // of the history; a loss can include the entry that defines the access key
 	prefixes          stateproof.Scope // in any order; nil for all keys
 	hasNeighborProofs bool
+	reservedPrefix    string // set only with prefixes
 }
 
 func (a *provenAccess) scope() accessScope {
@@ -70,6 +71,7 @@ func (ap *accessProver) learn(ctx context.Context, via sender, current credentia
 	if key != nil && len(key.Prefixes) > 0 {
 		proven.prefixes = key.Prefixes
 		proven.hasNeighborProofs = key.NeighborProofs
+		proven.reservedPrefix = key.reservedPrefix
 	}
 	ap.known.Store(proven)
 	return nil
@@ -97,9 +99,15 @@ func (ap *accessProver) checkPrefixes(ctx context.Context, via sender, suffice f
 	return invalidProof("document", "the response is not for the prefixes of the access key")
 }
 
+// A provenKey is the definition of an access key, and the reserved prefix under which it is stored.
+type provenKey struct {
+	access.Key
+	reservedPrefix string
+}
+
 // fetchOwnKey returns the proven definition of the client's access key, or nil if the server proves none.
 // It follows "Access keys with prefixes" in docs/reference/proofs.md.
-func (ap *accessProver) fetchOwnKey(ctx context.Context, via sender) (*access.Key, error) {
+func (ap *accessProver) fetchOwnKey(ctx context.Context, via sender) (*provenKey, error) {
 	if len(via.d.sentSecrets()) == 0 && via.d.certificateName() == "" {
 		return nil, nil
 	}
@@ -158,7 +166,7 @@ func (ap *accessProver) fetchOwnKey(ctx context.Context, via sender) (*access.Ke
 	if !via.d.authenticatesAs(&key) {
 		return nil, nil
 	}
-	return &key, nil
+	return &provenKey{Key: key, reservedPrefix: strings.TrimSuffix(folder, access.KeysSubprefix)}, nil
 }
 
 // acceptPortable verifies a portable proof and accepts its checkpoint.

@@ -36,6 +36,9 @@ type WatchOptions struct {
 	// Interrupted, if set, is called with the reason for abandoning a node before the next one is
 	// tried.
 	Interrupted func(error)
+	// Connected, if set, is called whenever a node has accepted the watch, before that node's first
+	// entry. The access key's prefixes can differ from one connection to the next. Its error ends the watch.
+	Connected func() error
 	// After, if set, replaces From. It is the [Entry.Position] of the last entry that the caller has.
 	// If the ledger no longer has that entry, the watch ends with ErrWatchedLostTail.
 	After string
@@ -86,7 +89,7 @@ type watch struct {
 	generation  uint64              // of the cluster that was watched last
 	restores    uint64              // routing.restores when generation was set
 	cluster     string
-	callbackErr error            // of o.Erased or o.Expired
+	callbackErr error            // of o.Connected, o.Erased or o.Expired
 	unreadable  unreadableValues // as the nodes report them
 	buffered    []byte           // what has arrived after the current line; valid until the next line
 
@@ -299,6 +302,14 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 		w.begun, w.delivered = true, resumePoint{*w.o.From, w.o.After}
 	}
 	reportBeyondEnd(resp.Header, w.o.BeyondEnd)
+
+	if w.o.Connected != nil {
+		silent.Stop() // The caller's time is not the node's silence.
+		w.callbackErr = w.o.Connected()
+		if w.callbackErr != nil {
+			return w.callbackErr
+		}
+	}
 
 	// The watchdog derives the time for its probes from the context's deadline. An idle stream is
 	// normal for a watch, so a near deadline must not make the node look hung.

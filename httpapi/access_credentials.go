@@ -124,6 +124,7 @@ type callerJSON struct {
 	OpenTenants    bool        `json:"open_tenants,omitempty"`
 	Expires        time.Time   `json:"expires,omitzero"`
 	Permissions    []string    `json:"permissions"`
+	ReservedPrefix string      `json:"reserved_prefix,omitempty"`
 }
 
 // describeCaller serves GET /v1/whoami. The route is public, so that a client can learn whether it
@@ -152,6 +153,11 @@ func (h keysHandler) describeCaller(c *call) error {
 		caller.Tenant, caller.ManageSubjects = who.Tenant, who.ManageSubjects
 		caller.AppendOnly, caller.AllowAdds = who.AppendOnly, who.AllowAdds
 		caller.OpenTenants = who.OpenTenants
+		caller.ReservedPrefix = keys.Prefix()
+	}
+	if archive, ok := h.backend.(Archive); ok && !keys.Protected() {
+		// A command that reads a bucket ignores the access keys, but their entries are there.
+		caller.ReservedPrefix = archive.ReservedPrefix()
 	}
 	for _, p := range permissionNames {
 		if isArchive(h.backend) && p.permission == access.Write {

@@ -124,11 +124,11 @@ func TestWhoami(t *testing.T) {
 	check(`{"protected":false,"permissions":["inspect","inspect_neighbors","inspect_all","read_stored","read","write","operate","add_members","back_up","administer","provision","expire"]}`)
 	ring := protectModel(t, m)
 	check(`{"protected":true,"permissions":[]}`)
-	check(`{"protected":true,"name":"maintainer","role":"maintainer","permissions":["operate"]}`, bearer(ring["maintainer"]))
-	check(`{"protected":true,"name":"writer-own","role":"writer","prefixes":["own/"],"permissions":["inspect","read_stored","read","write"]}`,
+	check(`{"protected":true,"name":"maintainer","role":"maintainer","permissions":["operate"],"reserved_prefix":"scribe/audit/"}`, bearer(ring["maintainer"]))
+	check(`{"protected":true,"name":"writer-own","role":"writer","prefixes":["own/"],"permissions":["inspect","read_stored","read","write"],"reserved_prefix":"scribe/audit/"}`,
 		bearer(ring["writer-own"]))
-	check(`{"protected":true,"name":"confirmer","role":"confirmer","permissions":["inspect","inspect_neighbors","inspect_all","read_stored"]}`,
+	check(`{"protected":true,"name":"confirmer","role":"confirmer","permissions":["inspect","inspect_neighbors","inspect_all","read_stored"],"reserved_prefix":"scribe/audit/"}`,
 		bearer(ring["confirmer"]))
-	check(`{"protected":true,"name":"backup","role":"backup","permissions":["back_up"]}`, bearer(ring["backup"]))
+	check(`{"protected":true,"name":"backup","role":"backup","permissions":["back_up"],"reserved_prefix":"scribe/audit/"}`, bearer(ring["backup"]))
 	doRequest(api, "GET /v1/whoami", "", bearer("scribe_"+strings.Repeat("a", 52))).wantProblem(t, 401, codeUnauthenticated)
 }

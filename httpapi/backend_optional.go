@@ -21,7 +21,11 @@ import (
 // Assert a backend only to these, because only these are checked where backends are declared.
 
 // Archive is implemented by a Backend that has only the ledger's published data.
-type Archive interface{ Archived() }
+type Archive interface {
+	Archived()
+	// ReservedPrefix returns the ledger's reserved prefix, even if the Backend ignores the access keys.
+	ReservedPrefix() string
+}
 
 // Replica is an optional interface of a Backend that reports how stale its state is, if known.
 type Replica interface {

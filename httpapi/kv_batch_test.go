@@ -363,6 +363,8 @@ type archivedModel struct{ *model }
 
 func (archivedModel) Archived() {}
 
+func (archivedModel) ReservedPrefix() string { return "" }
+
 func TestArchiveRejectsChecksAsReadOnly(t *testing.T) {
 	r := newTestServer(t, func(o *Options) { o.Backend = Always(archivedModel{newHistory("a")}) })
 	r.do("POST", "/v1/batch", `{"ops":[{"op":"check","key":"k0","if_match":0}]}`, asJSON).wantProblem(t, 405, codeReadOnly)

@@ -3481,6 +3481,7 @@ components:
           type: array
           description: Any of inspect, inspect_neighbors, inspect_all, read_stored, read, write, operate, add_members, back_up, administer, provision and expire. With read_stored but not read, the caller cannot decrypt values that have a subject.
           items: {type: string}
+        reserved_prefix: {type: string, description: The prefix of the ledger's own entries. Absent for an anonymous caller.}
     AccessKeys:
       type: object
       required: [keys]

@@ -194,4 +194,4 @@ func newChange(prefix string, revision uint64, k *Key) (Change, error) {
 	return Change{Prefix: prefix, Basis: revision, Key: entryKey(prefix, k.Name), Value: value}, err
 }
 
-func entryKey(prefix, name string) []byte { return []byte(prefix + keysSubprefix + name) }
+func entryKey(prefix, name string) []byte { return []byte(prefix + KeysSubprefix + name) }

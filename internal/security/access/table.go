@@ -11,8 +11,8 @@ import (
 // DefaultPrefix is the default prefix of the ledger's own entries: access keys and the audit trail.
 const DefaultPrefix = "scribe/audit/"
 
-// keysSubprefix follows the reserved prefix in the entries of access keys.
-const keysSubprefix = "keys/"
+// KeysSubprefix follows the reserved prefix in the entries of access keys.
+const KeysSubprefix = "keys/"
 
 // Table is the set of a ledger's access keys as of one entry.
 type Table struct {
@@ -144,7 +144,7 @@ func IsKeyEntry(prefix string, key []byte) bool {
 }
 
 func nameOf(prefix string, key []byte) (string, bool) {
-	return strings.CutPrefix(string(key), prefix+keysSubprefix)
+	return strings.CutPrefix(string(key), prefix+KeysSubprefix)
 }
 
 // With returns the table that results from applying the access key entry at seq. The entry is a put

@@ -148,7 +148,7 @@ func (t *Table) recordChange(tenant *Tenant) (Change, error) {
 // ParseTenantRecord returns the record in an entry of the table, or nil if the entry is another's.
 func ParseTenantRecord(key string, value []byte) *Tenant {
 	r := new(Tenant)
-	if json.Unmarshal(value, r) != nil || !strings.HasSuffix(key, keysSubprefix+recordPrefix+r.Name) {
+	if json.Unmarshal(value, r) != nil || !strings.HasSuffix(key, KeysSubprefix+recordPrefix+r.Name) {
 		return nil
 	}
 	return r

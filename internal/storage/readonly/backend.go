@@ -379,6 +379,9 @@ func (a *Archive) LastAccess() *access.Table {
 	return a.current.Load().ledger.Access()
 }
 
+// ReservedPrefix returns the reserved prefix of the current publication, also with Options.Open.
+func (a *Archive) ReservedPrefix() string { return a.current.Load().ledger.Access().Prefix() }
+
 // AwaitLeader returns immediately.
 func (a *Archive) AwaitLeader(context.Context) {}
 
