@@ -69,8 +69,8 @@ var flagGroups = map[string][]flagGroup{
 		trustGroup,
 	},
 	"scribe forward": {
-		{"Receiver", "to to-ca-file header-file"},
-		{"Progress", "position after metrics"},
+		{"Receiver", "to to-timeout to-ca-file header-file"},
+		{"Progress", "position after skip metrics"},
 		{"Selection", "prefix subject-values"},
 		trustGroup,
 	},

@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
@@ -39,8 +38,7 @@ type connector struct {
 	keyFrom       string
 	keyInClear    bool
 
-	resolved          *target       // cached by resolveTarget
-	credentialChanges atomic.Uint64 // the replaced access keys and certificates that a client has adopted
+	resolved *target // cached by resolveTarget
 }
 
 // target holds the resolved connection settings. Flags take precedence over environment variables,
@@ -246,13 +244,11 @@ func (cn *connector) newClient(o client.Options) (*client.Client, error) {
 	return c, nil
 }
 
-// noteCredentialChange counts a change of the credentials' files, or warns that it has left them unusable.
+// noteCredentialChange warns if a change of the credentials' files has left them unusable.
 func (cn *connector) noteCredentialChange(err error) {
 	if err != nil {
 		fmt.Fprintf(cn.env.stderr, "scribe: warning: keeping the current credentials: %s\n", humanize.Line(err.Error()))
-		return
 	}
-	cn.credentialChanges.Add(1)
 }
 
 // selectLogin returns the context named by --context or its environment variable. Without a

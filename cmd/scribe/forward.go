@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"path/filepath"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -27,6 +28,7 @@ type forwardCmd struct {
 
 	opts       forward.Options
 	url        string
+	timeout    time.Duration
 	caFile     string
 	headerFile string
 	metrics    string
@@ -46,6 +48,9 @@ It saves its position only after the receiver has responded with 2xx, and repeat
 a batch until then. It waits for a ledger or a receiver that is down, and fails if
 a restore or failover has lost an entry that it has forwarded.
 
+After a 400, 413 or 422, it delivers the lines before the rejected one, logs that
+line's id, and keeps repeating that line. To omit it, start again with --skip ID.
+
 It sends no subject's name, and omits values that have a subject unless
 --subject-values is given. It logs to standard error. After SIGTERM, it finishes
 the request in progress and exits.`,
@@ -62,6 +67,8 @@ the request in progress and exits.`,
 	flags.StringVar(&fc.url, "to", "", "`URL` of the receiver (required)")
 	flags.StringVar(&fc.opts.PositionFile, "position", "", "keep the position of the last accepted line in `FILE` (required)")
 	flags.Var(positionFlag{&fc.opts.After}, "after", "if there is no position file yet, begin after this `POSITION` (default start)")
+	flags.Var(positionFlag{&fc.opts.Skip}, "skip", "omit the line with this `ID` if the receiver does not accept it")
+	flags.DurationVar(&fc.timeout, "to-timeout", forward.DefaultTimeout, "how long to wait for the receiver's response, plus 10s for each MB")
 	flags.BoolVar(&fc.opts.SubjectValues, "subject-values", false, "also send values that have a subject, which the receiver must then erase")
 	flags.StringVar(&fc.headerFile, "header-file", "", "send the headers in `FILE`, one \"Name: value\" per line; changes take effect")
 	flags.StringVar(&fc.caFile, "to-ca-file", "", "PEM `FILE` with the CA of the receiver's certificate (default the system CAs)")
@@ -107,6 +114,10 @@ func (fc *forwardCmd) checkFlags() error {
 		return &usageError{"forward requires --to and --position"}
 	}
 
+	if fc.timeout <= 0 {
+		return &usageError{"--to-timeout must be positive, such as 6m"}
+	}
+
 	// The client would wait for the lock that the forwarder holds.
 	if filepath.Clean(fc.opts.PositionFile) == filepath.Clean(fc.trust.state) {
 		return &usageError{"--position and --state must name different files"}
@@ -119,7 +130,7 @@ func (fc *forwardCmd) checkFlags() error {
 }
 
 func (fc *forwardCmd) newReceiver() (_ *forward.Receiver, err error) {
-	o := forward.ReceiverOptions{URL: fc.url}
+	o := forward.ReceiverOptions{URL: fc.url, Timeout: fc.timeout}
 	if fc.caFile != "" {
 		o.TLS, err = certs.ClientConfig(certs.Files{CA: fc.caFile})
 		if err != nil {
@@ -173,7 +184,6 @@ func (fc *forwardCmd) forward(ctx context.Context, c *client.Client) error {
 
 	fc.opts.Metrics = registry
 	fc.opts.SignedAnswers = fc.trust.acceptsSigned
-	fc.opts.CredentialChanges = fc.conn.credentialChanges.Load
 	fc.opts.IsUnavailable = func(err error) bool { return detailedExitCode(err) == exitUnavailable }
 	forwarder, err := forward.Open(c, fc.opts)
 	if err != nil {

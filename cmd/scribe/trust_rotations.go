@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/history"
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 	"github.com/scribe-ledger/scribe/internal/base/userfile"
-	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -99,11 +99,7 @@ func findRotations(ctx context.Context, c *client.Client, s trust.State, known [
 	if len(missing) == 0 {
 		return nil
 	}
-	o := client.HistoryOptions{Limit: trust.MaxChanges, Values: true, InclusionOnly: true}
-	for e, err := range c.History(ctx, access.DefaultPrefix+"ledger-keys", o) {
-		if err != nil {
-			break
-		}
+	for _, e := range readKeyChangeEntries(ctx, c) {
 		change, ok := missing[string(e.Value)]
 		if !ok {
 			continue
@@ -117,6 +113,25 @@ func findRotations(ctx context.Context, c *client.Client, s trust.State, known [
 		}
 	}
 	return found
+}
+
+// readKeyChangeEntries returns those entries of the signing key's changes that c can read.
+func readKeyChangeEntries(ctx context.Context, c *client.Client) (entries []*client.Entry) {
+	own, err := history.FindOwnRecords(ctx, c)
+	if err != nil {
+		return nil
+	}
+
+	o := client.HistoryOptions{Limit: trust.MaxChanges, Values: true, InclusionOnly: true}
+	for _, key := range own.SignersKeys() {
+		for e, err := range c.History(ctx, key, o) {
+			if err != nil {
+				break
+			}
+			entries = append(entries, e)
+		}
+	}
+	return entries
 }
 
 // endOfOverlap returns the time until which a change lets an earlier key sign on its own.

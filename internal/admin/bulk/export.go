@@ -7,14 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/bulk/datafile"
 	"github.com/scribe-ledger/scribe/internal/admin/history"
 	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/internal/base/userfile"
-	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 // ExportOptions configures an export.
@@ -45,6 +43,11 @@ func (e *MissingKeysError) Error() string {
 // explicitly overrides this. It also skips erased and lost values. If it skips a value whose key is
 // missing otherwise, it returns a *MissingKeysError at the end.
 func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each func(*item) error) error {
+	ownRecords, err := history.FindOwnRecords(ctx, c)
+	if err != nil {
+		return err
+	}
+
 	step := o.beginStage("reading", -1)
 	var own, erased, expired, lost, missing int
 	isVerified := len(c.Verifiers()) > 0
@@ -59,7 +62,7 @@ func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each fun
 			return err
 		case isVerified && e.Proven.Guarantee != client.Current:
 			return fmt.Errorf("%w: this access key cannot prove that the export is complete; rotate it with scribe key rotate", client.ErrUnprovable)
-		case strings.HasPrefix(e.Key, access.DefaultPrefix) && !strings.HasPrefix(o.Range.Prefix, access.DefaultPrefix):
+		case ownRecords.IsOmitted(e, o.Range.Prefix):
 			own++
 			continue
 		case e.Expired:
@@ -96,7 +99,7 @@ func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each fun
 		o.notef("keys whose values are recorded as lost were skipped (%d)", lost)
 	}
 	if own > 0 {
-		o.notef("keys under the ledger's reserved prefix %s were skipped (%d); specify that prefix to export them", access.DefaultPrefix, own)
+		o.notef("keys under the ledger's reserved prefix %s were skipped (%d); specify that prefix to export them", ownRecords.Prefix(), own)
 	}
 	if missing > 0 {
 		return errors.Join(&MissingKeysError{missing}, incomplete)

@@ -6,6 +6,9 @@
 // line. Concurrent requests would be faster, but a later batch could overtake a rejected one, and
 // the saved position would then skip the rejected lines.
 //
+// If the receiver rejects the content of a batch, the forwarder halves its batches until one line is
+// rejected alone. Only the operator can have that line skipped.
+//
 // The position file is the only state. Whenever a watch ends, the lines that are still queued are
 // dropped, and the next watch starts at the saved position.
 //

@@ -1,11 +1,8 @@
 package forward
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
-	"time"
+	"runtime/debug"
 
 	"golang.org/x/sync/semaphore"
 
@@ -20,38 +17,15 @@ const (
 	maxQueuedBytes = 4 * maxBatchBytes
 )
 
-// A line is an encoded event.
-type line struct {
-	text     []byte // ends with a newline
-	position string
-	time     time.Time // of the entry
-}
-
-// weight returns the line's share of maxQueuedBytes.
-func (l line) weight() int64 { return min(int64(len(l.text)), maxQueuedBytes) }
-
-// An event is what the receiver gets. A Row has neither the name nor the salt of a subject, which
-// would outlive an erasure at the receiver.
-type event struct {
-	ID string `json:"id"`
-	history.Row
-	Completeness string `json:"completeness"`
-}
-
 // feedOptions selects the events of a feed.
 type feedOptions struct {
 	history.Options
+	own         history.OwnRecords
 	after       string
 	isSigned    bool // the client accepts signed answers, so an erasure may rest on one
 	interrupted func(error)
-
-	// isCredentialReplaced reports whether the client has another access key or certificate than the one
-	// whose prefixes were checked.
-	isCredentialReplaced func() bool
+	connected   func(context.Context) error
 }
-
-// errCredentialReplaced ends a feed, so that the next one checks the prefixes of the new credential.
-var errCredentialReplaced = errors.New("the credential was replaced")
 
 // A feed turns one watch into lines, in a goroutine of its own.
 type feed struct {
@@ -81,23 +55,9 @@ func startFeed(ctx context.Context, c *client.Client, o feedOptions) *feed {
 
 // watch queues lines until it fails. It never returns nil.
 func (f *feed) watch(ctx context.Context, c *client.Client, o feedOptions) error {
-	var buffer bytes.Buffer
-	encoder := json.NewEncoder(&buffer)
-	encoder.SetEscapeHTML(false)
-
-	queueRow := func(id string, row history.Row, isSigned bool) error {
-		// With fewer prefixes, this line would move the position past lines that the watch has omitted.
-		if o.isCredentialReplaced() {
-			return errCredentialReplaced
-		}
-
-		buffer.Reset()
-		if err := encoder.Encode(&event{ID: id, Row: row, Completeness: completenessOf(isSigned)}); err != nil {
-			return err
-		}
-		return f.queue(ctx, line{text: bytes.Clone(buffer.Bytes()), position: id, time: row.Time})
+	queueErasure := func(e client.Erasure) error {
+		return f.queueEvent(ctx, newEvent(e.Position, history.ErasureRow(e), o.isSigned))
 	}
-	queueErasure := func(e client.Erasure) error { return queueRow(e.Position, history.ErasureRow(e), o.isSigned) }
 
 	options := client.WatchOptions{
 		After:       o.after,
@@ -105,31 +65,59 @@ func (f *feed) watch(ctx context.Context, c *client.Client, o feedOptions) error
 		Erased:      queueErasure,
 		Expired:     queueErasure,
 		Interrupted: o.interrupted,
+		Connected:   func() error { return o.connected(ctx) },
 	}
 	for e, err := range c.Watch(ctx, options) {
 		if err != nil {
 			return err
 		}
-		if o.IsInternal(e) {
+		if o.IsInternal(e, o.own) {
 			continue
 		}
 
-		row, err := o.EntryRow(e)
-		if err != nil {
-			return err
+		queueEntry := f.queueEntry
+		if len(e.Value) >= maxQueuedBytes {
+			queueEntry = f.queueLargeEntry
 		}
-		if err := queueRow(e.Position(), row, e.Proven.Signed); err != nil {
+		if err := queueEntry(ctx, e, &o.Options); err != nil {
 			return err
 		}
 	}
 	return context.Canceled // A watch without Until ends only with an error, or with its context.
 }
 
-func completenessOf(isSigned bool) string {
-	if isSigned {
-		return "signed"
+func (f *feed) queueEntry(ctx context.Context, e *client.Entry, o *history.Options) error {
+	row, err := o.EntryRow(e)
+	if err != nil {
+		return err
 	}
-	return "proven"
+	return f.queueEvent(ctx, newEvent(e.Position(), row, e.Proven.Signed))
+}
+
+// queueLargeEntry is like queueEntry, but returns only when the queue is empty, so that the copies of two
+// large values are never in memory together. Decoding and encoding each leave copies, which the collector
+// would by itself free only when the heap has doubled.
+func (f *feed) queueLargeEntry(ctx context.Context, e *client.Entry, o *history.Options) error {
+	debug.FreeOSMemory()
+	if err := f.queueEntry(ctx, e, o); err != nil {
+		return err
+	}
+
+	if err := f.space.Acquire(ctx, maxQueuedBytes); err != nil {
+		return err
+	}
+	f.space.Release(maxQueuedBytes)
+
+	debug.FreeOSMemory()
+	return nil
+}
+
+func (f *feed) queueEvent(ctx context.Context, e event) error {
+	l, err := encodeLine(e)
+	if err != nil {
+		return err
+	}
+	return f.queue(ctx, l)
 }
 
 // queue waits until there is space for l, and adds it to the queue.

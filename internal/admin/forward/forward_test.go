@@ -1,7 +1,11 @@
 package forward
 
 import (
+	"bytes"
 	"encoding/json"
+	"io"
+	"reflect"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +13,8 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/history"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
@@ -19,9 +25,8 @@ func newTestFeed() *feed {
 // queueForever queues lines of one size until the test ends, and returns the number that it has queued.
 func queueForever(t *testing.T, f *feed, size int) *int {
 	queued := new(int)
-	text := make([]byte, size)
 	go func() {
-		for f.queue(t.Context(), line{text: text}) == nil {
+		for f.queue(t.Context(), line{size: size, position: "1-00"}) == nil {
 			*queued++
 		}
 	}()
@@ -40,11 +45,29 @@ func TestFeedReadsAheadWithinLimits(t *testing.T) {
 	}
 }
 
+func TestNothingIsReadWhileLargeLineWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, done := newTestFeed(), make(chan error, 1)
+		e := &client.Entry{Op: client.OpPut, HasValue: true, Value: bytes.Repeat([]byte("v"), maxQueuedBytes)}
+		go func() { done <- f.queueLargeEntry(t.Context(), e, new(history.Options)) }()
+
+		queued := <-f.lines
+		synctest.Wait()
+		if len(done) > 0 {
+			t.Error("the watch continues before the receiver has accepted the line")
+		}
+
+		f.release([]line{queued})
+		testkit.NoError(t, <-done)
+	})
+}
+
 func TestHalvedBatchGrowsAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newTestFeed()
 		queueForever(t, f, 100)
-		b := newBatcher(f)
+		b := newBatcher("")
+		b.restart(f)
 		wantBatches := func(batches, lines int) {
 			t.Helper()
 			for range batches {
@@ -62,7 +85,47 @@ func TestHalvedBatchGrowsAgain(t *testing.T) {
 		wantBatches(batchesBeforeGrowth, maxBatchLines/4)
 		wantBatches(batchesBeforeGrowth, maxBatchLines/2)
 		wantBatches(2*batchesBeforeGrowth, maxBatchLines)
+
+		b.halve(b.next())
+		b.resetLimit()
+		wantBatches(1, maxBatchLines)
 	})
+}
+
+func TestLargeValueIsEncodedLikeSmallOne(t *testing.T) {
+	for _, size := range []int{0, chunkBytes, chunkBytes + 1, 3*chunkBytes + 2} {
+		// The chunks end inside characters.
+		text := strings.Repeat("a", size%7) + strings.Repeat("€\"\n\x01<", size/7)
+		for _, row := range []history.Row{{Value: &text}, {ValueBytes: []byte("\xff" + text)}} {
+			want := newEvent("1-00", row, true)
+			l, err := encodeLine(want)
+			testkit.NoError(t, err)
+
+			encoded := bytes.Join(l.chunks, nil)
+			var got event
+			testkit.NoError(t, json.Unmarshal(encoded, &got))
+			if !reflect.DeepEqual(got, want) || l.size != len(encoded) || bytes.IndexByte(encoded, '\n') != l.size-1 {
+				t.Errorf("a value of %d bytes is encoded as %.200q, with the size %d", size, encoded, l.size)
+			}
+		}
+	}
+}
+
+func TestLargeLineIsAllocatedOnce(t *testing.T) {
+	const size = 16 << 20
+	e := event{Row: history.Row{Value: new(strings.Repeat("v", size))}}
+
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	l, err := encodeLine(e)
+	testkit.NoError(t, err)
+	_, err = io.Copy(io.Discard, newBodyOpener([]line{l})())
+	testkit.NoError(t, err)
+	runtime.ReadMemStats(&after)
+
+	if got := after.TotalAlloc - before.TotalAlloc; got > size*3/2 {
+		t.Errorf("encoding and sending %d bytes has allocated %d", size, got)
+	}
 }
 
 func TestSelection(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,6 +36,7 @@ type Options struct {
 	Prefix        string
 	SubjectValues bool   // send the plaintext of values that have a subject
 	After         string // where to begin without a position file; the default is the start
+	Skip          string // the id of a line to omit if the receiver does not accept it
 	SignedAnswers bool   // as in the client's options
 
 	PositionFile string
@@ -44,8 +45,6 @@ type Options struct {
 	Metrics      prometheus.Registerer
 	// IsUnavailable reports whether an error of the client means that no node can respond for now.
 	IsUnavailable func(error) bool
-	// CredentialChanges counts how often the client's access key or certificate has been replaced.
-	CredentialChanges func() uint64
 }
 
 // A Forwarder sends the entries of one ledger to one receiver. It is not safe for concurrent use.
@@ -54,9 +53,13 @@ type Forwarder struct {
 	client  *client.Client
 	file    *positionFile
 	monitor *monitor
+	batches *batcher
 
 	saved   savedPosition // as in the file, or as it will first be saved
 	hasFile bool
+
+	failures       int  // requests since the last accepted one, apart from those that were divided
+	isLineRejected bool // the receiver has rejected the next line alone
 }
 
 // Open locks and reads the position file. It contacts neither the ledger nor the receiver. c must have
@@ -75,14 +78,27 @@ func Open(c *client.Client, o Options) (*Forwarder, error) {
 		return nil, errors.Join(err, file.lock.Close())
 	}
 
-	f := &Forwarder{opts: o, client: c, file: file, monitor: newMonitor(o.Logger, o.Metrics)}
+	f := &Forwarder{opts: o, client: c, file: file, monitor: newMonitor(o.Logger, o.Metrics), batches: newBatcher(o.Skip)}
 	f.hasFile = saved != nil
 	if f.hasFile {
 		f.saved = *saved
 	} else {
 		f.saved = savedPosition{Version: positionVersion, Position: cmp.Or(o.After, position.Position{}.String())}
 	}
+
+	// Without this check, a supervisor's restarts would send the same batch again and again.
+	if err := f.checkSavable(); err != nil {
+		return nil, errors.Join(err, file.lock.Close())
+	}
 	return f, nil
+}
+
+// checkSavable returns an error if the position cannot be saved. It changes no position.
+func (f *Forwarder) checkSavable() error {
+	if f.hasFile {
+		return f.file.save(f.saved)
+	}
+	return f.file.checkCreatable(f.saved)
 }
 
 // Close releases the position file.
@@ -105,7 +121,10 @@ func (f *Forwarder) Run(ctx context.Context) error {
 	for failures := 1; ; failures++ {
 		err := f.follow(ctx)
 		switch {
-		case ctx.Err() != nil && !client.Refused(err):
+		case client.Refused(err) && ctx.Err() != nil, errors.Is(err, errUnsaved):
+			// A stop must not hide these.
+			return err
+		case ctx.Err() != nil:
 			f.opts.Logger.Info("stopped", "after", f.saved.Position)
 			return nil
 		case errors.Is(err, client.ErrWatchedLostTail) && suspect == f.saved.Position:
@@ -115,8 +134,8 @@ func (f *Forwarder) Run(ctx context.Context) error {
 			// watch from there shows whether they do.
 			suspect = f.saved.Position
 			f.opts.Logger.Warn("the ledger lacks an entry that was read; checking the saved position", "after", suspect)
-		case errors.Is(err, errCredentialReplaced):
-			// The next watch begins by checking what the new credential selects.
+		case errors.Is(err, errAccessChanged), errors.Is(err, errValuesOutdated):
+			// The next watch checks the access key, and reads the values again.
 		case f.opts.IsUnavailable(err):
 			f.monitor.reportUnavailable(err)
 			_ = backoff.Sleep(ctx, retryDelay(failures)) // The next watch notices a done context.
@@ -126,75 +145,60 @@ func (f *Forwarder) Run(ctx context.Context) error {
 	}
 }
 
-// follow delivers the lines of one watch from the saved position, and returns the error that has ended it.
-func (f *Forwarder) follow(ctx context.Context) error {
-	checked := f.opts.CredentialChanges()
+// A coverage is what the ledger lets the forwarder read, and what the forwarder omits of that.
+type coverage struct {
+	scope []string // the prefixes of the access key
+	own   history.OwnRecords
+}
+
+// errAccessChanged ends a watch whose new connection has another coverage than its first.
+var errAccessChanged = errors.New("the access key's prefixes or the reserved prefix have changed")
+
+func (f *Forwarder) readCoverage(ctx context.Context) (coverage, error) {
 	scope, err := f.client.KeyPrefixes(ctx)
+	if err != nil {
+		return coverage{}, err
+	}
+
+	own, err := history.FindOwnRecords(ctx, f.client)
+	return coverage{scope: scope, own: own}, err
+}
+
+// checkCoverage returns errAccessChanged unless the coverage is still want. With fewer prefixes, the
+// next line would move the position past the lines that the watch has omitted.
+func (f *Forwarder) checkCoverage(ctx context.Context, want coverage) error {
+	got, err := f.readCoverage(ctx)
 	if err != nil {
 		return err
 	}
-	if err := f.adoptSelection(scope); err != nil {
+	if !slices.Equal(got.scope, want.scope) || got.own != want.own {
+		return errAccessChanged
+	}
+	return nil
+}
+
+// follow delivers the lines of one watch from the saved position, and returns the error that has ended it.
+func (f *Forwarder) follow(ctx context.Context) error {
+	covered, err := f.readCoverage(ctx)
+	if err != nil {
+		return err
+	}
+	if err := f.adoptSelection(covered.scope); err != nil {
 		return err
 	}
 
 	feed := startFeed(ctx, f.client, feedOptions{
 		Options:     history.Options{Prefix: f.opts.Prefix, SubjectValues: f.opts.SubjectValues},
+		own:         covered.own,
 		after:       f.saved.Position,
-		isSigned:    f.opts.SignedAnswers || len(scope) > 0,
+		isSigned:    f.opts.SignedAnswers || len(covered.scope) > 0,
 		interrupted: f.monitor.reportUnavailable,
-
-		isCredentialReplaced: func() bool { return f.opts.CredentialChanges() != checked },
+		// A node ends a connection when the access key's rights change, so no change escapes this check.
+		connected: func(ctx context.Context) error { return f.checkCoverage(ctx, covered) },
 	})
 	defer feed.stop()
 
-	// A request that has begun is finished, so that a planned stop sends no line twice.
-	draining, cancel := withGrace(ctx, DrainTime)
-	defer cancel()
-
-	batches := newBatcher(feed)
-	for failures := 0; ; {
-		batch := batches.next()
-
-		// After most failures of the watch, the verified lines before it are still delivered. Lost
-		// entries are not the ledger's any more, and a signal must not wait for the whole queue.
-		mustStop := ctx.Err() != nil || errors.Is(feed.failure(), client.ErrWatchedLostTail)
-		if batch == nil || mustStop {
-			return cmp.Or(feed.failure(), ctx.Err())
-		}
-
-		f.monitor.oldest.Store(new(batch[0].time))
-		err := f.opts.Receiver.post(draining, batch)
-		response, _ := errors.AsType[*statusError](err)
-		isDivisible := len(batch) > 1 && response != nil && response.status == http.StatusRequestEntityTooLarge
-
-		switch {
-		case err == nil:
-			if failures > 0 {
-				f.opts.Logger.Info("the receiver accepts lines again", "failures", failures)
-			}
-			failures = 0
-
-			if err := f.savePosition(ctx, batch); err != nil {
-				return err
-			}
-			batches.accept(batch)
-			if batches.isEmpty() {
-				f.monitor.oldest.Store(nil)
-			}
-		case isDivisible:
-			batches.halve(batch)
-		default:
-			failures++
-			f.monitor.reportUndelivered(batch, err)
-
-			// A receiver that is down must not keep the operator from learning of a failed proof.
-			select {
-			case <-time.After(delayAfter(response, failures)):
-			case <-feed.ended:
-				return feed.err
-			}
-		}
-	}
+	return f.deliver(ctx, feed)
 }
 
 // adoptSelection records what the forwarder selects with an access key that has the prefixes in scope.
@@ -212,29 +216,6 @@ func (f *Forwarder) adoptSelection(scope []string) error {
 
 	f.saved.selection = wanted
 	return nil
-}
-
-// savePosition saves the position after a batch that the receiver has accepted. It waits for a disk that
-// is full, because a restart would send the batch again, and again after each further restart.
-func (f *Forwarder) savePosition(ctx context.Context, batch []line) error {
-	f.monitor.lines.Add(float64(len(batch)))
-
-	reached := f.saved
-	reached.Position = batch[len(batch)-1].position
-	reached.Ledger = f.ledgerName()
-
-	for failures := 1; ; failures++ {
-		err := f.file.save(reached)
-		if err == nil {
-			f.saved, f.hasFile = reached, true
-			return nil
-		}
-
-		f.monitor.reportUnsaved(err)
-		if err := backoff.Sleep(ctx, retryDelay(failures)); err != nil {
-			return err
-		}
-	}
 }
 
 // ledgerName returns the ledger's origin without the parts that restores and failovers have added.
@@ -262,26 +243,4 @@ func (f *Forwarder) lostPositionError() error {
 
 func retryDelay(failures int) time.Duration {
 	return backoff.Delay(minRetryDelay, maxRetryDelay, failures, rand.Float64())
-}
-
-// delayAfter returns the wait before a request is repeated. response is nil if there was none.
-func delayAfter(response *statusError, failures int) time.Duration {
-	if response == nil {
-		return retryDelay(failures)
-	}
-	return max(retryDelay(failures), response.retryAfter)
-}
-
-// withGrace returns a context that is done some time after parent.
-func withGrace(parent context.Context, grace time.Duration) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
-	stop := context.AfterFunc(parent, func() {
-		_ = backoff.Sleep(ctx, grace) // It fails only if ctx is done already.
-		cancel()
-	})
-
-	return ctx, func() {
-		stop()
-		cancel()
-	}
 }

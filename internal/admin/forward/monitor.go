@@ -16,10 +16,9 @@ const (
 	causeLedger   = "ledger"
 	causeReceiver = "receiver"
 	causeRejected = "rejected"
-	causePosition = "position"
 )
 
-// logInterval is the least time between two log lines about failures with the same cause.
+// logInterval is the least time between two log lines about the same failure.
 const logInterval = 10 * time.Second
 
 // A monitor shows an operator how far a forwarder is behind, and why. It is safe for concurrent use.
@@ -30,11 +29,17 @@ type monitor struct {
 	oldest   atomic.Pointer[time.Time] // of the oldest line that waits; nil if there is none
 
 	mu     sync.Mutex
-	logged map[string]time.Time // when each cause was last logged
+	logged map[string]report // the last one of each cause that was logged
+}
+
+// A report is a log line about a failure.
+type report struct {
+	message string
+	time    time.Time
 }
 
 func newMonitor(logger *slog.Logger, registry prometheus.Registerer) *monitor {
-	m := &monitor{logger: logger, logged: make(map[string]time.Time)}
+	m := &monitor{logger: logger, logged: make(map[string]report)}
 
 	m.lines = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "scribe_forward_lines_total",
@@ -43,10 +48,9 @@ func newMonitor(logger *slog.Logger, registry prometheus.Registerer) *monitor {
 	m.failures = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "scribe_forward_failures_total",
 		Help: "Attempts that will be repeated, by cause: ledger (it could not be read and verified), " +
-			"receiver (it was unavailable), rejected (the receiver rejected a batch) or position (it " +
-			"could not be saved).",
+			"receiver (it was unavailable) or rejected (the receiver rejected a request).",
 	}, []string{"cause"})
-	for _, cause := range []string{causeLedger, causeReceiver, causeRejected, causePosition} {
+	for _, cause := range []string{causeLedger, causeReceiver, causeRejected} {
 		m.failures.WithLabelValues(cause)
 	}
 	delay := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
@@ -71,10 +75,6 @@ func (m *monitor) reportUnavailable(err error) {
 	m.reportFailure(slog.LevelWarn, causeLedger, "cannot read and verify entries for now", "error", err)
 }
 
-func (m *monitor) reportUnsaved(err error) {
-	m.reportFailure(slog.LevelError, causePosition, "cannot save the position; forwarding waits until it can", "error", err)
-}
-
 // reportUndelivered reports a batch that the receiver has not accepted.
 func (m *monitor) reportUndelivered(batch []line, err error) {
 	details := []any{"error", err, "first_id", batch[0].position, "lines", len(batch), "bytes", sizeOf(batch)}
@@ -83,21 +83,29 @@ func (m *monitor) reportUndelivered(batch []line, err error) {
 		details = append(details, "status", response.status)
 	}
 
-	if isResponse && response.isPermanent() {
-		m.reportFailure(slog.LevelError, causeRejected, "the receiver rejects a batch, which is repeated until it is accepted", details...)
-		return
+	switch {
+	case isAboutContent(err):
+		// A longer batch is divided, and is not reported.
+		id := batch[0].position
+		m.reportFailure(slog.LevelError, causeRejected, "the receiver rejects the line "+id+", which is repeated until it is accepted; "+
+			"change the receiver, or start again with --skip "+id+" to omit that line", append(details, "rejected_id", id)...)
+	case isResponse && response.isPermanent():
+		m.reportFailure(slog.LevelError, causeRejected, "the receiver rejects the request, which is repeated until it is accepted; "+
+			"check --to, --header-file and the receiver's settings", details...)
+	default:
+		m.reportFailure(slog.LevelWarn, causeReceiver, "the receiver is unavailable", details...)
 	}
-	m.reportFailure(slog.LevelWarn, causeReceiver, "the receiver is unavailable", details...)
 }
 
-// reportFailure counts an attempt that will be repeated, and logs it unless its cause was logged recently.
+// reportFailure counts an attempt that will be repeated, and logs it unless it repeats a recent report.
 func (m *monitor) reportFailure(level slog.Level, cause, message string, details ...any) {
 	m.failures.WithLabelValues(cause).Inc()
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if time.Since(m.logged[cause]) >= logInterval {
-		m.logged[cause] = time.Now()
+	last := m.logged[cause]
+	if last.message != message || time.Since(last.time) >= logInterval {
+		m.logged[cause] = report{message: message, time: time.Now()}
 		m.logger.Log(context.Background(), level, message, details...)
 	}
 }

@@ -82,6 +82,8 @@ type savedPosition struct {
 	selection
 }
 
+func (s savedPosition) writeTo(w io.Writer) error { return json.NewEncoder(w).Encode(s) }
+
 // A positionFile is a position file whose lock this process holds.
 type positionFile struct {
 	name   string
@@ -102,7 +104,7 @@ func lockPositionFile(name string) (*positionFile, error) {
 		return nil, fmt.Errorf("another process is using the position file %s; give each forwarder a file of its own", name)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("locking the position file %s: %w", name, err)
+		return nil, fmt.Errorf("locking the position file %s: %w; %s", name, err, unsavedAdvice)
 	}
 
 	return &positionFile{name: name, target: target, lock: lock}, nil
@@ -159,7 +161,31 @@ func parsePosition(content []byte) (*savedPosition, error) {
 	return &saved, nil
 }
 
+// errUnsaved indicates that the position file cannot be written.
+var errUnsaved = errors.New("cannot save the position")
+
 // save replaces the file atomically and durably.
 func (f *positionFile) save(saved savedPosition) error {
-	return f.target.ReplaceLocked(func(w io.Writer) error { return json.NewEncoder(w).Encode(saved) })
+	return f.explainUnsaved(f.target.ReplaceLocked(saved.writeTo))
+}
+
+// checkCreatable returns an error if save could not write the file. It leaves no file.
+func (f *positionFile) checkCreatable(saved savedPosition) error {
+	draft, err := f.target.NewLockedDraft()
+	if err != nil {
+		return f.explainUnsaved(err)
+	}
+
+	err = saved.writeTo(draft)
+	return f.explainUnsaved(errors.Join(err, draft.Discard()))
+}
+
+// unsavedAdvice is the remedy for a position file that cannot be written.
+const unsavedAdvice = "free space in its directory or make that directory writable, and start the forwarder again"
+
+func (f *positionFile) explainUnsaved(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%w in %s: %w; %s", errUnsaved, f.name, err, unsavedAdvice)
 }

@@ -1,15 +1,16 @@
 package forward
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -20,8 +21,9 @@ import (
 )
 
 const (
-	// A request may take requestTimeout, and a second more for each slowestRate bytes.
-	requestTimeout = time.Minute
+	// DefaultTimeout is the default of ReceiverOptions.Timeout.
+	DefaultTimeout = time.Minute
+	// A request may take a second longer than its timeout for each slowestRate bytes.
 	slowestRate    = 100 << 10
 	connectTimeout = 10 * time.Second
 	// maxResponseBytes is how much of a response is read, so that its connection can be reused.
@@ -30,8 +32,9 @@ const (
 
 // ReceiverOptions describes the endpoint that gets the lines.
 type ReceiverOptions struct {
-	URL string
-	TLS *tls.Config // nil trusts the system's CAs
+	URL     string
+	TLS     *tls.Config   // nil trusts the system's CAs
+	Timeout time.Duration // of a small request; 0 means DefaultTimeout
 	// Header, if not nil, returns further headers for each request. With reread, it bypasses any cache.
 	Header func(reread bool) http.Header
 }
@@ -39,9 +42,10 @@ type ReceiverOptions struct {
 // A Receiver is the endpoint that gets the lines. It has an HTTP client of its own, so that it never
 // gets the access key or the client certificate for the ledger.
 type Receiver struct {
-	url    string
-	header func(reread bool) http.Header
-	client *http.Client
+	url     string
+	timeout time.Duration
+	header  func(reread bool) http.Header
+	client  *http.Client
 
 	wasRejected bool // the last request has got a rejection, perhaps for an outdated token
 }
@@ -71,7 +75,12 @@ func NewReceiver(o ReceiverOptions) (*Receiver, error) {
 	// A followed redirect would become a GET, whose 200 would pass for the acceptance of the lines.
 	keepRedirect := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
-	return &Receiver{url: o.URL, header: o.Header, client: &http.Client{Transport: transport, CheckRedirect: keepRedirect}}, nil
+	return &Receiver{
+		url:     o.URL,
+		timeout: cmp.Or(o.Timeout, DefaultTimeout),
+		header:  o.Header,
+		client:  &http.Client{Transport: transport, CheckRedirect: keepRedirect},
+	}, nil
 }
 
 // A statusError is a response other than 2xx.
@@ -93,22 +102,29 @@ func (e *statusError) isPermanent() bool {
 	return e.status < http.StatusInternalServerError
 }
 
+// isAboutContent reports whether a receiver has responded that a line or the size of a request is at
+// fault. Any other failure would be the same with other lines.
+func isAboutContent(err error) bool {
+	response, isResponse := errors.AsType[*statusError](err)
+	statuses := []int{http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity}
+	return isResponse && slices.Contains(statuses, response.status)
+}
+
 // post sends one request, and returns nil if the receiver has accepted all of its lines.
 func (r *Receiver) post(ctx context.Context, batch []line) error {
-	// The transport may still read the body after an early response, so each request has its own.
-	body := make([]byte, 0, sizeOf(batch))
-	for _, l := range batch {
-		body = append(body, l.text...)
-	}
-
-	timeout := requestTimeout + time.Duration(len(body)/slowestRate)*time.Second
-	ctx, cancel := dial.WithTimeoutCause(ctx, timeout, fmt.Errorf("the receiver has not responded within %v", timeout))
+	size := sizeOf(batch)
+	timeout := r.timeout + time.Duration(size/slowestRate)*time.Second
+	ctx, cancel := dial.WithTimeoutCause(ctx, timeout,
+		fmt.Errorf("the receiver has not responded within %v; raise --to-timeout if it needs longer", timeout))
 	defer cancel()
 
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, r.url, bytes.NewReader(body))
+	openBody := newBodyOpener(batch)
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, r.url, openBody())
 	if err != nil {
 		return withoutURL(err)
 	}
+	request.ContentLength = int64(size)
+	request.GetBody = func() (io.ReadCloser, error) { return openBody(), nil }
 	request.Header.Set("Content-Type", "application/x-ndjson")
 	request.Header.Set("User-Agent", "scribe/"+strings.TrimPrefix(release.Version(), "v"))
 	if r.header != nil {
@@ -129,6 +145,17 @@ func (r *Receiver) post(ctx context.Context, batch []line) error {
 		return &statusError{status: response.StatusCode, retryAfter: backoff.RetryAfter(response.Header, time.Now())}
 	}
 	return nil
+}
+
+// newBodyOpener returns a function that opens the text of a batch, which it does not copy.
+func newBodyOpener(batch []line) func() io.ReadCloser {
+	// The transport may still read a body after an early response, when batch holds other lines.
+	var chunks net.Buffers
+	for _, l := range batch {
+		chunks = append(chunks, l.chunks...)
+	}
+
+	return func() io.ReadCloser { return io.NopCloser(new(slices.Clone(chunks))) }
 }
 
 // withoutURL removes the URL, which can hold a token, from an error of package http.

@@ -47,6 +47,7 @@ type Reader struct {
 	Subjects SubjectSet
 
 	c        *client.Client
+	own      OwnRecords
 	erasures *erasureFeed // nil until it is needed
 	omitted  int          // values that were left out because they have a subject
 }
@@ -57,6 +58,13 @@ func NewReader(ctx context.Context, c *client.Client, o Options) (_ *Reader, err
 	if r.Checkpoint, err = c.CurrentCheckpoint(ctx); err != nil {
 		return nil, fmt.Errorf("reading the ledger's checkpoint: %w", err)
 	}
+
+	// The checkpoint is older, so it covers no record under a prefix that is reserved later.
+	r.own, err = FindOwnRecords(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+
 	r.Scope, err = c.KeyPrefixes(ctx)
 	return r, err
 }
@@ -92,7 +100,7 @@ func (r *Reader) ForEach(ctx context.Context, handle func(Row) error) error {
 
 // handleEntry handles the erasures before e, and then e.
 func (r *Reader) handleEntry(ctx context.Context, e *client.Entry, handle func(Row) error) error {
-	if r.IsInternal(e) {
+	if r.IsInternal(e, r.own) {
 		return nil
 	}
 	if e.Batch.FirstSeq+e.Batch.Count > r.Checkpoint.Size {

@@ -8,7 +8,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 )
@@ -44,11 +43,10 @@ func (r *Row) Size() int64 {
 	return int64(n)
 }
 
-// IsInternal reports whether e is one of the ledger's own entries, which have no row. The records of
-// access keys have rows only if the prefix selects them explicitly.
-func (o *Options) IsInternal(e *client.Entry) bool {
-	return e.Op == client.OpSegment || system.IsPrincipal(e.Principal) || e.Principal == system.FilterPrincipal ||
-		(strings.HasPrefix(e.Key, access.DefaultPrefix) && !strings.HasPrefix(o.Prefix, access.DefaultPrefix))
+// IsInternal reports whether e is one of the ledger's own entries, and has no row.
+func (o *Options) IsInternal(e *client.Entry, own OwnRecords) bool {
+	isStructural := e.Op == client.OpSegment || system.IsPrincipal(e.Principal) || e.Principal == system.FilterPrincipal
+	return isStructural || own.IsOmitted(e, o.Prefix)
 }
 
 // EntryRow converts a put or delete. Without o.SubjectValues, e may have been listed as it is stored.

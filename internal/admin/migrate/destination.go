@@ -10,13 +10,11 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/history"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/tlog"
 )
-
-const auditPrefix = access.DefaultPrefix
 
 // A record is the value that follows the changes of a transaction in the ledger. A record without
 // changes states that the source changed nothing else up to its revision.
@@ -42,9 +40,10 @@ type recordedChange struct {
 // A destination is the part of a ledger that belongs to a migration.
 type destination struct {
 	c       *client.Client
-	prefix  string // prepended to the source's keys
-	keys    string // prefix of all imported keys
-	records string // prefix of the records' keys
+	prefix  string             // prepended to the source's keys
+	keys    string             // prefix of all imported keys
+	records string             // prefix of the records' keys
+	own     history.OwnRecords // set by migration.inspect
 }
 
 func newDestination(c *client.Client, prefix, sourcePrefix string) destination {
@@ -58,7 +57,7 @@ func (d destination) recordKey(revision int64) string {
 
 // isReserved reports whether a key belongs to the ledger itself or to the records.
 func (d destination) isReserved(key string) bool {
-	return strings.HasPrefix(key, d.records) || strings.HasPrefix(key, auditPrefix) || strings.HasPrefix(key, system.Root)
+	return strings.HasPrefix(key, d.records) || d.own.CanHaveKey(key) || strings.HasPrefix(key, system.Root)
 }
 
 // checkKeys returns an error if the ledger cannot store a key of t.

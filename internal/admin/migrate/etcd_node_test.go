@@ -13,6 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/embedded/embeddedtest"
 	"github.com/scribe-ledger/scribe/internal/admin/migrate"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
@@ -267,3 +268,20 @@ func TestEtcdCredentials(t *testing.T) {
 }
 
 func hasText(err error, text string) bool { return err != nil && strings.Contains(err.Error(), text) }
+
+func TestMigrationBesideAnotherReservedPrefix(t *testing.T) {
+	f := newFixture(t)
+	node := nodetest.Start(t, nodetest.ServerOptions{})
+	admin := client.NewAccessKey{AccessKey: client.AccessKey{Name: "root", Role: "admin"}, Secret: client.DrawSecret(), ReservedPrefix: "_ledger/"}
+	_, err := node.Client.AddKey(t.Context(), admin)
+	testkit.NoError(t, err)
+	f.c, err = client.New([]string{node.URL}, client.Options{Key: admin.Secret})
+	testkit.NoError(t, err)
+
+	f.opts.Prefix = ""
+	f.etcd.commit("scribe/audit/1=x")
+	f.wantWritten(f.source(), 5)
+
+	f.etcd.commit("_ledger/1=x")
+	f.wantRefused(f.source(), "which is reserved")
+}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/bulk/spool"
+	"github.com/scribe-ledger/scribe/internal/admin/history"
 )
 
 // maxAttempts limits how often a migration starts over after a conflict or a compaction.
@@ -140,9 +141,16 @@ func (m *migration) attempt(ctx context.Context) (Result, error) {
 // inspect sets the extent and returns the ledger's size. The extent is read last,
 // so that it includes every revision that a concurrent run has written below that size.
 func (m *migration) inspect(ctx context.Context) (size uint64, err error) {
-	if size, err = m.dest.readSize(ctx); err == nil {
-		m.extent, err = m.source.inspect(ctx)
+	size, err = m.dest.readSize(ctx)
+	if err != nil {
+		return 0, err
 	}
+	m.dest.own, err = history.FindOwnRecords(ctx, m.dest.c)
+	if err != nil {
+		return 0, err
+	}
+
+	m.extent, err = m.source.inspect(ctx)
 	return size, err
 }
 

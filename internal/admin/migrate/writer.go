@@ -139,6 +139,7 @@ func (w *writer) flush(ctx context.Context) error {
 // ledger had size entries.
 func (d destination) unchangedSince(size uint64) []client.BatchOp {
 	records := client.CheckPrefix(d.records, size)
+	auditPrefix := d.own.Prefix()
 	if !strings.HasPrefix(auditPrefix, d.keys) || d.keys == auditPrefix {
 		return []client.BatchOp{records, client.CheckPrefix(d.keys, size)}
 	}

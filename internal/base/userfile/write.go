@@ -65,15 +65,20 @@ func (t Target) Replace(mode fs.FileMode, content Content) error {
 // ReplaceLocked is Replace for a private file whose lock the caller holds. The draft is always
 // FILE.tmp, so the next call removes one that a crash has left.
 func (t Target) ReplaceLocked(content Content) error {
-	path := t.Path + ".tmp"
-	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	d, err := t.createFile(path, Private)
+	d, err := t.NewLockedDraft()
 	if err != nil {
 		return err
 	}
 	return d.complete(content, t)
+}
+
+// NewLockedDraft creates the draft that ReplaceLocked uses. The caller must hold the file's lock.
+func (t Target) NewLockedDraft() (*Draft, error) {
+	path := t.Path + ".tmp"
+	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	return t.createFile(path, Private)
 }
 
 // Create durably writes a private file that must not exist, or writes to a stream. It removes an

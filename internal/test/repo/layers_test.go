@@ -146,7 +146,7 @@ var layers = []map[string]string{
 			objstore ownership quota raft segfile sstable threshold tlog vfs wire`,
 	},
 	{
-		"internal/admin/history":    "access client erasure system",
+		"internal/admin/history":    "access client command erasure sign system",
 		"internal/cluster/keystore": "command condition erasure identity keybackup ledger membership nodeapi objstore ownership raft stepwise subject vfs",
 		"internal/cluster/regions":  "humanize membership nodeapi raft transport wire",
 	},
@@ -166,15 +166,15 @@ var layers = []map[string]string{
 		"internal/admin/auditfeed": "client merkle sstable tlog",
 		"internal/admin/calljson":  "client humanize integer opfield",
 		"internal/admin/books":     "client humanize integer position transfer",
-		"internal/admin/bulk":      "access client datafile erasure history integer tlog userfile",
+		"internal/admin/bulk":      "client datafile erasure history integer tlog userfile",
 		"internal/admin/failback":  "client dial identity merkle raft recovery transport",
-		"internal/admin/forward":   "backoff client dial history plaintext position release sign userfile vfs",
+		"internal/admin/forward":   "backoff client dial history jsonenc plaintext position release sign userfile vfs",
 		"internal/admin/fsck": `access archive bootstrap command discovery erasure humanize identity index keybackup ledger
 			manifest merkle objstore ownership raft signer sstable subject thintail tlog vfs wal`,
 		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger
 			manifest objstore raft segfile sstable thintail tlog vfs wal`,
 		"internal/admin/lake":      "client history objstore spool tlog vfs",
-		"internal/admin/migrate":   "access client dial humanize spool system tlog",
+		"internal/admin/migrate":   "access client dial history humanize spool system tlog",
 		"internal/admin/reconcile": "access client command erasure index integer manifest merkle percent recovery system tlog transfer userfile",
 		"internal/storage/readonly": `access archive clock condition erasure index ledger merkle metricset
 			nodeapi objstore quota raft sign stateproof subject tier tlog vfs`,

@@ -8,8 +8,10 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
@@ -78,6 +80,49 @@ func TestReplacedKeyMustSelectTheSameKeys(t *testing.T) {
 
 	writeFile(t, keyFile, l.Add("narrow", "--role", "reader", "--prefix", "acme/eu/"))
 	l.MustRun("key", "revoke", "same")
+	l.put(1, "acme/us/3", "acme/eu/4")
+	wantExit(t, forwarder, 1, `select the keys under "acme/eu/"`)
+
+	l.startForwarder(r, "--access-key-file", l.File("alice"))
+	r.wantKeys("acme/eu/1", "acme/us/2", "acme/us/3", "acme/eu/4")
+}
+
+func TestRedefinedKeyIsCheckedOnNewConnection(t *testing.T) {
+	t.Parallel()
+	l, r := startLedger(t), startReceiver(t)
+
+	var isDown atomic.Bool
+	proxy := testkit.NewProxy(&url.URL{Scheme: "http", Host: l.node.Addr})
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		if isDown.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		proxy.ServeHTTP(w, request)
+	}))
+	t.Cleanup(server.Close)
+
+	// The forwarder sees neither the revocation nor a change of its key file.
+	redefine := func(prefixes ...string) {
+		isDown.Store(true)
+		defer isDown.Store(false)
+		server.CloseClientConnections()
+
+		l.MustRun("key", "revoke", "siem")
+		key := client.AccessKey{Name: "siem", Role: "reader", Prefixes: prefixes}
+		_, err := l.admin.AddKey(t.Context(), client.NewAccessKey{AccessKey: key, Secret: l.Secret("siem")})
+		testkit.NoError(t, err)
+	}
+
+	forwarder := l.startForwarder(r, "--endpoint", server.URL)
+	l.put(1, "acme/eu/1")
+	r.wantKeys("acme/eu/1")
+
+	redefine("acme/", "other/")
+	l.put(1, "acme/us/2")
+	r.wantKeys("acme/eu/1", "acme/us/2")
+
+	redefine("acme/eu/")
 	l.put(1, "acme/us/3", "acme/eu/4")
 	wantExit(t, forwarder, 1, `select the keys under "acme/eu/"`)
 

@@ -203,7 +203,11 @@ func numberedKeys(prefix string, n int) (keys []string) {
 func (l *ledger) command(r *receiver, flags ...string) *exec.Cmd {
 	args := []string{"forward", "--prefix", "acme/", "--to", r.URL, "--position", l.position, "--metrics", "127.0.0.1:0",
 		"--endpoint", l.node.URL(""), "--verifier-key", l.verifier, "--access-key-file", l.File("siem")}
-	cmd := exec.Command(filepath.Join(e2e.BinDir(), "scribe"), append(args, flags...)...)
+	return scribeCommand(append(args, flags...)...)
+}
+
+func scribeCommand(args ...string) *exec.Cmd {
+	cmd := exec.Command(filepath.Join(e2e.BinDir(), "scribe"), args...)
 	cmd.Env = e2e.CleanEnv()
 	return cmd
 }

@@ -54,6 +54,8 @@ func TestBadInputLosesNothing(t *testing.T) {
 		{[]string{"--access-key-file", l.File("stranger")}, 1, `can read no key under "acme/"`},
 		{[]string{"--to", "127.0.0.1:4195"}, 2, "expected an http:// or https:// URL"},
 		{[]string{"--to", "http://127.0.0.1:65536"}, 2, "the port exceeds"},
+		{[]string{"--to-timeout", "0s"}, 2, "--to-timeout must be positive"},
+		{[]string{"--skip", "1"}, 2, "expected an entry's seq"},
 		{[]string{"--to="}, 2, "--to is empty"},
 		{[]string{"--to-ca-file", l.verifier}, 1, "--to-ca-file"},
 		{[]string{"--header-file", l.File("alice")}, 1, "line 1 is not a header"},
@@ -96,20 +98,31 @@ func TestAfterAppliesOnlyWithoutFile(t *testing.T) {
 	second.wantKeys("acme/2", "acme/3")
 }
 
-func TestUnsavedPositionHoldsBackLaterLines(t *testing.T) {
+func TestUnsavedPositionStopsForwarder(t *testing.T) {
 	t.Parallel()
 	l, r := startLedger(t), startReceiver(t)
-	forwarder := l.startForwarder(r)
+	const message, remedy = "cannot save the position", "make that directory writable"
 
 	// A directory with the draft's name fails every save, also for root.
 	obstacle := l.position + ".tmp"
-	testkit.NoError(t, os.MkdirAll(filepath.Join(obstacle, "child"), 0o700))
+	block := func() { testkit.NoError(t, os.MkdirAll(filepath.Join(obstacle, "child"), 0o700)) }
 	l.put(1, "acme/1")
-	forwarder.AwaitLine("cannot save the position")
-	l.put(1, "acme/2")
-	awaitMetric(t, forwarder, `scribe_forward_failures_total{cause="position"}`, func(n float64) bool { return n >= 3 })
-	r.wantKeys("acme/1")
+	block()
+	wantExit(t, l.startForwarder(r), 1, message, remedy)
 
 	testkit.NoError(t, os.RemoveAll(obstacle))
+	forwarder := l.startForwarder(r)
+	r.wantKeys("acme/1")
+	awaitMetric(t, forwarder, "scribe_forward_lines_total", isPositive)
+	awaitMetric(t, forwarder, "scribe_forward_delay_seconds", isZero)
+	block()
+	l.put(1, "acme/2")
+	wantExit(t, forwarder, 1, message, remedy)
+
+	// A supervisor's restart does not repeat the batch until the cause is gone.
+	wantExit(t, l.startForwarder(r), 1, message, remedy)
 	r.wantKeys("acme/1", "acme/2")
+	testkit.NoError(t, os.RemoveAll(obstacle))
+	l.startForwarder(r)
+	r.wantKeys("acme/1", "acme/2", "acme/2")
 }

@@ -42,13 +42,15 @@ func TestUnacceptedBatchIsRepeated(t *testing.T) {
 		respond       responder
 		level, metric string
 		status        int64
+		blamesLine    bool
 	}{
-		"no response": {hangUp, "WARN", isUnavailable, 0},
-		"503":         {respondWith(503), "WARN", isUnavailable, 503},
-		"429":         {respondWith(429), "WARN", isUnavailable, 429},
-		"400":         {respondWith(400), "ERROR", isRejected, 400},
-		"always 413":  {respondWith(413), "ERROR", isRejected, 413},
-		"redirect":    {redirect, "ERROR", isRejected, 302},
+		"no response": {hangUp, "WARN", isUnavailable, 0, false},
+		"503":         {respondWith(503), "WARN", isUnavailable, 503, false},
+		"429":         {respondWith(429), "WARN", isUnavailable, 429, false},
+		"400":         {respondWith(400), "ERROR", isRejected, 400, true},
+		"403":         {respondWith(403), "ERROR", isRejected, 403, false},
+		"always 413":  {respondWith(413), "ERROR", isRejected, 413, true},
+		"redirect":    {redirect, "ERROR", isRejected, 302, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, position := startReceiver(t), filepath.Join(t.TempDir(), "position")
@@ -58,6 +60,9 @@ func TestUnacceptedBatchIsRepeated(t *testing.T) {
 			report := gjson.Parse(forwarder.AwaitLine("first_id"))
 			if report.Get("level").String() != c.level || report.Get("status").Int() != c.status {
 				t.Errorf("got the report %s, want %s with status %d", report.Raw, c.level, c.status)
+			}
+			if report.Get("rejected_id").Exists() != c.blamesLine || strings.Contains(report.Raw, "--skip") != c.blamesLine {
+				t.Errorf("got the report %s, want one that blames a line: %v", report.Raw, c.blamesLine)
 			}
 			awaitMetric(t, forwarder, c.metric, isPositive)
 			awaitMetric(t, forwarder, "scribe_forward_delay_seconds", isPositive)
