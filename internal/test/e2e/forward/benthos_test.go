@@ -3,7 +3,10 @@
 package forward
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -76,7 +79,8 @@ func (p *pipeline) start(line string) *e2e.Process {
 	return e2e.LaunchProgram(p.t, p.command("exec "+strings.TrimSuffix(line, "&")))
 }
 
-// A cluster is three nodes as in production, whose older segments are only in S3.
+// A cluster is three nodes as in production, whose older segments are only in S3. Its reserved prefix
+// is not the default.
 type cluster struct {
 	*e2e.Production
 	t       *testing.T
@@ -93,7 +97,7 @@ func startCluster(t *testing.T) *cluster {
 		o := c.NodeOptions(id)
 		o.Dir = t.TempDir()
 		o.Args = append(o.Args, c.InitialCluster()...)
-		o.Env = append(o.Env, "SCRIBE_TIER_POLICY_MIN_AGE=0s")
+		o.Env = append(o.Env, "SCRIBE_TIER_POLICY_MIN_AGE=0s", "SCRIBE_ACCESS_RESERVED_PREFIX="+otherReserved)
 
 		c.options = append(c.options, o)
 		c.nodes = append(c.nodes, e2e.Launch(t, o))
@@ -150,8 +154,30 @@ func writeRound(t *testing.T, tenant *client.Client, round int) {
 	}
 }
 
+// startSIEM starts a receiver for the output of to-siem.yaml, which must send each event alone.
+func startSIEM(t *testing.T) *receiver {
+	r := newReceiver(t)
+	r.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		body, err := io.ReadAll(request.Body)
+		if err != nil {
+			w.WriteHeader(http.StatusBadRequest) // Benthos was killed.
+			return
+		}
+		if !json.Valid(body) {
+			t.Errorf("an event is not one entry: %.200q", body)
+		}
+
+		request.Body = io.NopCloser(bytes.NewReader(body))
+		request.Header.Set("Content-Type", "application/x-ndjson")
+		r.ServeHTTP(w, request)
+	})
+
+	r.Start()
+	return r
+}
+
 func TestBenthosGetsEveryLine(t *testing.T) {
-	c, siem := startCluster(t), startReceiver(t)
+	c, siem, mirror := startCluster(t), startSIEM(t), startReceiver(t)
 	ports := e2e.FreePorts(t, 2)
 	p := &pipeline{t: t, dir: c.File(""), addresses: strings.NewReplacer(
 		"127.0.0.1:4195", ports[0], "127.0.0.1:9102", ports[1], "http://127.0.0.1:8088", siem.URL)}
@@ -168,6 +194,20 @@ func TestBenthosGetsEveryLine(t *testing.T) {
 	p.run("scribe seal && scribe tier evict")
 	benthos, forwarder := p.start(commands[2]), p.start(commands[3])
 
+	// A second forwarder sends the whole ledger, in which an application uses the default reserved prefix.
+	p.run("scribe key add mirror --role reader --to mirror.key")
+	mirrorCommand := "scribe forward --position all.position --verifier-key ledger.pub --access-key-file mirror.key --to " + mirror.URL
+	mirrorForwarder := p.start(mirrorCommand)
+
+	// replaceKey gives the forwarder a new access key, and revokes the former one.
+	keyName := "siem"
+	replaceKey := func(prefix string) {
+		former := keyName
+		keyName += "x"
+		p.run(fmt.Sprintf("scribe key add %s --role reader --prefix %s --to next.key && mv next.key siem.key && scribe key revoke %s",
+			keyName, prefix, former))
+	}
+
 	// Each fault strikes while the SIEM holds a request, so a batch is in flight. That request then fails.
 	var fault atomic.Pointer[func()]
 	siem.setResponder(func(w http.ResponseWriter, _ *http.Request, _ []byte) bool {
@@ -182,7 +222,10 @@ func TestBenthosGetsEveryLine(t *testing.T) {
 		func() {
 			forwarder.Kill()
 			forwarder = p.start(commands[3])
+			mirrorForwarder.Kill()
+			mirrorForwarder = p.start(mirrorCommand)
 		},
+		func() { replaceKey("acme/") },
 		func() {
 			benthos.Kill()
 			benthos = p.start(commands[2])
@@ -195,6 +238,7 @@ func TestBenthosGetsEveryLine(t *testing.T) {
 			close(isHeld)
 			<-release
 		}))
+		p.run(fmt.Sprintf("scribe put scribe/audit/login-%d 1", round))
 		writeRound(t, tenant, round)
 
 		select {
@@ -211,22 +255,39 @@ func TestBenthosGetsEveryLine(t *testing.T) {
 		}
 	}
 
+	// An access key with fewer prefixes stops the forwarder before its position passes a hidden entry.
+	replaceKey("acme/events/")
+	p.run("scribe put acme/hidden 1 && scribe put acme/events/visible 1")
+	testkit.Eventually(t, patience, func() string {
+		if !strings.Contains(forwarder.Log.String(), "restore the earlier selection") {
+			return "the forwarder continues with fewer prefixes"
+		}
+		return ""
+	})
+	wantExit(t, forwarder, 1, `select the keys under "acme/events/"`)
+	replaceKey("acme/")
+	forwarder = p.start(commands[3])
+
 	// The SIEM refuses a batch for longer than Benthos retries, so the refusal reaches the forwarder.
-	want := listIDs(t, tenant)
+	want := listIDs(t, tenant, "acme/")
 	awaitIDs(t, siem, want)
 	siem.setResponder(respondWith(http.StatusBadRequest))
 	p.run("scribe put acme/refused 1")
 	forwarder.AwaitLine(`"status":502`)
 	siem.setResponder(nil)
 
-	want = listIDs(t, tenant)
+	want = listIDs(t, tenant, "acme/")
 	awaitIDs(t, siem, want)
 	checkReceivedLines(t, siem.received(), want)
+
+	all := listIDs(t, c.connect("admin"), "acme/", "scribe/audit/")
+	awaitIDs(t, mirror, all)
+	checkReceivedLines(t, mirror.received(), all)
 
 	// A restore loses an entry that the SIEM has.
 	c.awaitHealth(1, 2, 3)
 	p.run("scribe backup " + c.Backup + " && scribe put acme/lost 1")
-	awaitIDs(t, siem, listIDs(t, tenant))
+	awaitIDs(t, siem, listIDs(t, tenant, "acme/"))
 	for _, node := range c.nodes {
 		node.Kill()
 	}
@@ -242,18 +303,36 @@ func TestBenthosGetsEveryLine(t *testing.T) {
 	wantExit(t, forwarder, 1, "a restore or failover has lost entries that were forwarded")
 }
 
-// listIDs returns the positions of a tenant's entries, from a list and not from a watch.
-func listIDs(t *testing.T, tenant *client.Client) (ids []string) {
-	for e, err := range tenant.Entries(t.Context(), client.EntriesOptions{Prefix: "acme/", KeysOnly: true}) {
+// listIDs returns the positions of the entries under the prefixes, from a list and not from a watch.
+func listIDs(t *testing.T, c *client.Client, prefixes ...string) (ids []string) {
+	for e, err := range c.Entries(t.Context(), client.EntriesOptions{KeysOnly: true}) {
 		testkit.NoError(t, err)
-		ids = append(ids, e.Position())
+		if slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(e.Key, prefix) }) {
+			ids = append(ids, e.Position())
+		}
 	}
 	return ids
+}
+
+func (r *receiver) countLines() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.lines)
 }
 
 // awaitIDs waits until the receiver has the last of the ids.
 func awaitIDs(t *testing.T, r *receiver, ids []string) {
 	t.Helper()
+	// Each event is a request, so the time limit is for one round's lines.
+	for count := entriesPerRound; count < len(ids); count += entriesPerRound {
+		testkit.Eventually(t, patience, func() string {
+			if got := r.countLines(); got < count {
+				return fmt.Sprintf("the receiver has %d of %d lines", got, len(ids))
+			}
+			return ""
+		})
+	}
+
 	last := ids[len(ids)-1]
 	testkit.Eventually(t, patience, func() string {
 		lines := r.received()
@@ -302,24 +381,35 @@ func checkReceivedLines(t *testing.T, lines []gjson.Result, want []string) {
 func TestBenthosWritesLogs(t *testing.T) {
 	l := startLedger(t)
 
-	// The response to the first batch is lost, so Benthos repeats that batch.
-	var responses atomic.Int64
+	// The response to the first batch is lost. The outage that follows outlasts the three retries of an
+	// output, after which Benthos would build that batch again.
+	const failedRequests = 6
+	var requests atomic.Int64
 	proxy := testkit.NewProxy(&url.URL{Scheme: "http", Host: l.node.Addr})
-	proxy.ModifyResponse = func(response *http.Response) error {
-		if responses.Add(1) == 1 {
-			response.StatusCode = http.StatusBadGateway
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		n := requests.Add(1)
+		if n > failedRequests {
+			proxy.ServeHTTP(w, r)
+			return
 		}
-		return nil
-	}
-	server := httptest.NewServer(proxy)
+
+		if n == 1 {
+			proxy.ServeHTTP(httptest.NewRecorder(), r)
+		}
+		w.WriteHeader(http.StatusBadGateway)
+	}))
 	defer server.Close()
 
 	p := &pipeline{t: t, dir: l.Dir, addresses: strings.NewReplacer("http://127.0.0.1:8001", server.URL, "admin.key", "alice.key")}
 	p.env = append(e2e.CleanEnv(), "SCRIBE_ENDPOINT="+l.node.URL(""))
 	p.saveConfig("to-scribe.yaml")
 
+	// The long lines exceed Benthos's default buffer, and together the size of one batch.
+	unusual := []string{`{"json":true}`, "Latin-1: \xe9", "", strings.Repeat("x", 70_000)}
+	long := slices.Repeat([]string{strings.Repeat("x", 5<<20)}, 11)
+
 	// Whole batches of equal events are no repetitions.
-	events := slices.Concat(numberedKeys("event ", 600), []string{`{"json":true}`, "Latin-1: \xe9"}, slices.Repeat([]string{"GET /health"}, 1500))
+	events := slices.Concat(numberedKeys("event ", 600), unusual, long, slices.Repeat([]string{"GET /health"}, 1500))
 	writeFile(t, filepath.Join(p.dir, "events.log"), strings.Join(events, "\n")+"\n")
 	for _, line := range e2e.Commands(t, guide, "ship") {
 		p.run(line)
