@@ -1,12 +1,15 @@
 package httpapi
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"math"
 	"net/http"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
+	"github.com/scribe-ledger/scribe/internal/server/privacy"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -69,11 +72,30 @@ func (h kvHandler) findFirstAccessKey(keys *access.Table, e *ledger.Entry) (*led
 			return nil, err
 		}
 		if creator == nil || creator.Seq >= e.Seq {
-			return nil, errors.New("the ledger has no entry for the access key " + e.Principal)
+			// A node has written e, as it does for a recovered admin key.
+			return h.searchFirstAccessKey(keys)
 		}
 		e = creator
 	}
 	return e, nil
+}
+
+// searchFirstAccessKey returns the key and seq of the oldest entry among the access keys. Unlike
+// findFirstAccessKey, it may have to read every segment before that entry.
+func (h kvHandler) searchFirstAccessKey(keys *access.Table) (*ledger.Entry, error) {
+	only := privacy.SelectPrefixes(string(keys.EntryKey("")))
+	it, err := h.backend.Entries(ledger.EntriesOptions{Only: only, KeysOnly: true})
+	if err != nil {
+		return nil, err
+	}
+	defer it.Close()
+	if !it.Next() {
+		return nil, cmp.Or(it.Err(), errors.New("the ledger has no entry for its first access key"))
+	}
+
+	first := &ledger.Entry{}
+	first.Key, first.Seq = bytes.Clone(it.Entry().Key), it.Entry().Seq
+	return first, nil
 }
 
 // oldestVersion returns the key, seq and principal of the oldest version of key, or nil.
