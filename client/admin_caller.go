@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -76,9 +75,9 @@ func (c *Client) ReservedPrefix(ctx context.Context) (string, error) {
 	}
 
 	prefix := claim.ReservedPrefix
-	if claim.IsProtected {
-		// A node before 0.10.0 does not report the prefix.
-		prefix = cmp.Or(prefix, access.DefaultPrefix)
+	if claim.IsProtected && prefix == "" {
+		// A guess could drop an application's entries, and pass on those of the access keys.
+		return "", &ProtocolError{Path: whoamiPath, Problem: "the node does not report its reserved prefix; upgrade it"}
 	}
 	if prefix == "" || !c.verifiesReads() {
 		return prefix, nil
@@ -114,8 +113,8 @@ func (c *Client) proveReservedPrefix(ctx context.Context, prefix string) error {
 	}
 
 	if first == nil || first.Principal != "" {
-		return fmt.Errorf("%w: the ledger's first access key is not under %q, so its reserved prefix is unknown; "+
-			"upgrade the node if it is older than 0.10.0", ErrUnprovable, prefix)
+		return fmt.Errorf("%w: the ledger's first access key is not under %q, so its reserved prefix is unknown",
+			ErrUnprovable, prefix)
 	}
 	return nil
 }

@@ -19,6 +19,8 @@ export type Permission =
 /** The response of /v1/whoami. It has no name if the caller is anonymous. */
 export interface Identity {
   protected: boolean;
+  /** Absent if the ledger is not protected. */
+  reserved_prefix?: string;
   name?: string;
   role?: string;
   /** Absent if all keys are allowed. */

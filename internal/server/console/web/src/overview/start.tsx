@@ -6,7 +6,6 @@ import { Card, Command } from "../ui/index.js";
 
 /** Protecting a ledger writes a few entries. Beyond this many, it is not new. */
 const MAX_OWN_ENTRIES = 200;
-const OWN_PREFIX = "scribe/audit/";
 
 /** Reports whether the ledger has no entries, apart from those about its access keys. */
 export function useIsEmpty(status: Status | undefined): boolean {
@@ -20,7 +19,8 @@ export function useIsEmpty(status: Status | undefined): boolean {
       const { entries } = await request<{ entries: { op: string; key?: string }[] }>(path, {
         signal,
       });
-      return entries.every(({ op, key }) => op === "segment" || key?.startsWith(OWN_PREFIX));
+      const isReserved = (key = "") => key.startsWith(identity.reserved_prefix ?? "");
+      return entries.every(({ op, key }) => op === "segment" || isReserved(key));
     },
     [isUnclear && size],
   );
