@@ -10,6 +10,7 @@ import (
 	"weak"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 )
 
 // States of a lease.
@@ -37,6 +38,7 @@ type leaseTerm struct {
 	ended      atomic.Pointer[problem] // why the monitor ended the lease; nil if it has not
 	reading    atomic.Bool             // the handler may be blocked in a read of the body
 	responding atomic.Bool             // the status has been sent
+	hasWaited  atomic.Bool             // see requestInfo.beginWait
 
 	// Guarded by lease.mu.
 	ctx      context.Context // nil until a handler needs it
@@ -118,6 +120,20 @@ func (l *lease) enforce(view *keyView) {
 	}
 }
 
+// watchClient makes a read that has waited notice when its client has gone. This is the only place
+// that does so, for all routes. A read that ends before its second scan is never watched, and
+// neither is a write, because nothing may cancel it.
+func (l *lease) watchClient() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.state.Load() != leaseWatched {
+		return
+	}
+	if req := l.auth.req; l.hasWaited.Load() && !req.route.writes {
+		httpserver.WatchClient(req.conn, req.Request)
+	}
+}
+
 // verify returns an error unless the keys in view give the caller the rights that it was admitted
 // with.
 func (l *lease) verify(view *keyView) error {
@@ -166,8 +182,8 @@ const (
 )
 
 // leaseMonitor authorizes all running requests again at short intervals, whatever their route and
-// wherever they are blocked. Its timer runs only while there are requests. It is safe for
-// concurrent use.
+// wherever they are blocked. It also watches the clients of the reads that wait. Its timer runs
+// only while there are requests. It is safe for concurrent use.
 type leaseMonitor struct {
 	backend func() Backend
 	armed   atomic.Bool // a scan is scheduled
@@ -226,6 +242,7 @@ func (m *leaseMonitor) scan() {
 				view = m.readKeys()
 			}
 			l.enforce(view)
+			l.watchClient()
 		}
 		return false
 	})

@@ -28,6 +28,9 @@ func (a *API) IsWaitingForColdShare(name string) bool {
 	return a.coldReads.IsWaiting(a.callers.Named(name))
 }
 
+// InFlight returns the number of requests that are being served.
+func (a *API) InFlight() int { return int(a.inFlight.Load()) }
+
 // IsColdShareUnused reports whether no request of an access key holds any of its share of cold reads.
 func (a *API) IsColdShareUnused(name string) bool {
 	origin := quota.Origin{Caller: a.callers.Named(name)}

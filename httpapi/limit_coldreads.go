@@ -19,7 +19,8 @@ import (
 //
 // A read route gets a backend that passes the request's coldGate just before each request to the store.
 // No handler therefore has to predict whether it needs the store, or to check whether its client is still
-// there. A write route gets the plain backend, because nothing may cancel a write.
+// there (see lease.watchClient). A write route gets the plain backend, because nothing may cancel
+// a write.
 
 // coldReadsPerCaller is seven eighths of the default of objstore.RangesOptions.InFlight.
 const coldReadsPerCaller = 56
@@ -41,6 +42,7 @@ type coldGate struct {
 	hasRead     bool  // the request has reached the store
 	isExempt    bool  // the response has outlasted a wait, and continues without a slot
 	isSuspended bool  // see suspend
+	isSending   bool  // see beginSending
 	mustUnwind  bool  // see readReserved
 	failure     error // of a wait; a read that ignores an error must not wait a second time
 }
@@ -94,14 +96,15 @@ func (g *coldGate) Context() context.Context { return g.req.Request.Context() }
 func (g *coldGate) Admit() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !g.hasRead && g.req.route.brief {
-		g.req.liftHeaderDeadline() // Its expiry during a slow read would look like a disconnect.
+	if !g.hasRead {
+		g.req.beginWait()
 	}
 	g.hasRead = true
 
 	err := g.acquireIfBusy()
-	if g.Context().Err() != nil { // checked after the wait, during which the client can leave too
-		return errDisconnected
+	// This follows the wait, during which the client can leave too.
+	if g.Context().Err() != nil && !g.isSending {
+		return errClientClosed
 	}
 	return err
 }
@@ -168,6 +171,15 @@ func (g *coldGate) suspend() (resume func()) {
 		defer g.mu.Unlock()
 		g.isSuspended = false
 	}
+}
+
+// beginSending lets a response that sends all that it reads continue after its client has closed
+// the connection. A client that has only closed its sending side can no longer be given a status,
+// and would lose the rest. If the client has gone, the next writes fail.
+func (g *coldGate) beginSending() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.isSending = true
 }
 
 // freeSlot returns the slot, if any, to the pool. The caller must hold mu.

@@ -4,7 +4,9 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"iter"
 	"maps"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"slices"
@@ -259,16 +261,34 @@ type runningRequest struct {
 	isDone     atomic.Bool
 }
 
-// start resets the counters and sends the request.
-func (r coldRequest) start() *runningRequest {
+// A closableRecorder fails writes once its client has gone, as a connection does.
+type closableRecorder struct {
+	*httptest.ResponseRecorder
+	client context.Context
+}
+
+func (r closableRecorder) Write(p []byte) (int, error) {
+	if err := r.client.Err(); err != nil {
+		return 0, err
+	}
+	return r.ResponseRecorder.Write(p)
+}
+
+// build returns the request, as a server receives it.
+func (r coldRequest) build() *http.Request {
 	var headers []string
 	if strings.HasPrefix(r.text, "POST /v1/proof/answer") {
 		headers = append(headers, "Content-Type: "+stateproof.AnswerMediaType)
 	} else if strings.HasPrefix(r.text, "POST /v1/proof/") {
 		headers = append(headers, "Content-Type: "+stateproof.MediaType)
 	}
+	return nodetest.NewServerRequest(r.t, "http://localhost", r.secret, r.text, headers...)
+}
+
+// start resets the counters and sends the request.
+func (r coldRequest) start() *runningRequest {
 	ctx, disconnect := context.WithCancel(r.t.Context())
-	request := nodetest.NewServerRequest(r.t, "http://localhost", r.secret, r.text, headers...).WithContext(ctx)
+	request := r.build().WithContext(ctx)
 	running := &runningRequest{response: httptest.NewRecorder(), disconnect: disconnect}
 
 	r.store.reads.Store(0)
@@ -276,7 +296,7 @@ func (r coldRequest) start() *runningRequest {
 	go func() {
 		defer running.isDone.Store(true)
 		defer func() { _ = recover() }() // http.ErrAbortHandler
-		r.api.ServeHTTP(running.response, request)
+		r.api.ServeHTTP(closableRecorder{running.response, ctx}, request)
 	}()
 	return running
 }
@@ -366,20 +386,32 @@ func (r coldRequest) checkCached() {
 	}
 }
 
-// run checks the requests that pick selects from each route.
-func (f *coldFixture) run(t *testing.T, backend httpapi.Backend, pick func(routeReads) []string, check func(coldRequest)) {
-	api, table := httpapi.New(httpapi.Options{Backend: httpapi.Always(backend)}), f.reads()
-	for _, pattern := range slices.Sorted(maps.Keys(table)) {
-		start, _, _ := strings.Cut(strings.ReplaceAll(pattern, ":", "*"), "*")
-		for i, rest := range pick(table[pattern]) {
-			t.Run(fmt.Sprint(pattern, " ", i), func(t *testing.T) {
+// requests yields the requests that pick selects from each route, with their names.
+func (f *coldFixture) requests(t *testing.T, api *httpapi.API, pick func(routeReads) []string) iter.Seq2[string, coldRequest] {
+	return func(yield func(string, coldRequest) bool) {
+		table := f.reads()
+		for _, pattern := range slices.Sorted(maps.Keys(table)) {
+			start, _, _ := strings.Cut(strings.ReplaceAll(pattern, ":", "*"), "*")
+			for i, rest := range pick(table[pattern]) {
 				r := coldRequest{f, t, api, start + rest, "root", f.root.secret}
 				if table[pattern].isTenants {
 					r.name, r.secret = "app", f.tenant.secret
 				}
-				check(r)
-			})
+				if !yield(fmt.Sprint(pattern, " ", i), r) {
+					return
+				}
+			}
 		}
+	}
+}
+
+// run checks the requests that pick selects from each route.
+func (f *coldFixture) run(t *testing.T, backend httpapi.Backend, pick func(routeReads) []string, check func(coldRequest)) {
+	for name, r := range f.requests(t, httpapi.New(httpapi.Options{Backend: httpapi.Always(backend)}), pick) {
+		t.Run(name, func(t *testing.T) {
+			r.t = t
+			check(r)
+		})
 	}
 }
 
@@ -414,7 +446,9 @@ func TestEveryReadRouteAgainstASlowStore(t *testing.T) {
 	})
 	t.Run("cold", func(t *testing.T) {
 		f := startColdFixture(t, -1, false)
-		f.run(t, busyNode{wiring.NewBackend(f.root.node), &f.admissions}, cold, coldRequest.checkCold)
+		backend := busyNode{wiring.NewBackend(f.root.node), &f.admissions}
+		f.run(t, backend, cold, coldRequest.checkCold)
+		f.checkConnections(t, backend, cold)
 	})
 	t.Run("archive", func(t *testing.T) {
 		f := startColdFixture(t, -1, true)
@@ -430,6 +464,7 @@ func TestEveryReadRouteAgainstASlowStore(t *testing.T) {
 			return r.cold
 		}
 		f.run(t, busyArchive{archive, &f.admissions}, served, coldRequest.checkCold)
+		f.checkConnections(t, busyArchive{archive, &f.admissions}, served)
 	})
 }
 

@@ -84,9 +84,16 @@ func (ri *requestInfo) parseQuery() (query, error) {
 	return q, err
 }
 
+// beginWait prepares for a wait of unknown length, such as for the object store or the key store.
+// If a read then takes long, lease.watchClient watches its connection.
+func (ri *requestInfo) beginWait() {
+	ri.liftHeaderDeadline() // Its expiry would look like a disconnect.
+	ri.lease.hasWaited.Store(true)
+}
+
 // waitContext returns a context that ends with Context, or when RequestTimeout expires.
 func (ri *requestInfo) waitContext() (context.Context, context.CancelFunc) {
-	ri.liftHeaderDeadline() // the wait may outlast the header deadline
+	ri.beginWait()
 	return context.WithTimeout(ri.withOrigin(ri.Context()), ri.opt.RequestTimeout)
 }
 

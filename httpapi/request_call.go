@@ -287,6 +287,12 @@ func reuseBuffer(b []byte) []byte {
 	return b[:0]
 }
 
+// errClientClosed ends a read whose client has closed the connection. It is sent as a response,
+// because a client that has only closed its sending side looks the same, and is still waiting.
+var errClientClosed = &problem{status: http.StatusServiceUnavailable, code: codeNotReady,
+	detail: "the read was stopped because the client has closed its side of the connection; keep the " +
+		"connection open until the response has arrived"}
+
 // fail sends err as a problem, or aborts the connection if the response has already started.
 func (c *call) fail(err error) {
 	if errors.Is(err, errDisconnected) { // not a failure of the node
@@ -302,8 +308,13 @@ func (c *call) fail(err error) {
 
 // explain returns the reason why the call's lease was ended, in place of p, which is then only a
 // consequence. It returns p itself if the lease is intact, or if the request may have taken effect.
-// It also completes a 412 that a weak tag has caused.
+// It also names the client as the cause of a canceled read, and completes a 412 that a weak tag has
+// caused.
 func (c *call) explain(p *problem) *problem {
+	isCanceledRead := !c.req.route.writes && p.status == http.StatusServiceUnavailable && errors.Is(p, context.Canceled)
+	if isCanceledRead && c.req.Request.Context().Err() != nil {
+		p = errClientClosed
+	}
 	if p.code == codePrecondition && strings.Contains(c.req.Header.Get("If-Match"), "W/") {
 		p.detail += "; If-Match has a weak tag, as a compressing proxy makes it, which never matches: remove its W/"
 	}
@@ -317,6 +328,8 @@ func (c *call) explain(p *problem) *problem {
 // logFailure logs p unless it is a client error.
 func (c *call) logFailure(p *problem, err error) {
 	switch {
+	case p == errClientClosed:
+		// Its status does not indicate a failure of the node.
 	case p.status == http.StatusInternalServerError:
 		c.logger().Error("request failed", "code", p.code, "err", err)
 	case p.status > http.StatusInternalServerError && c.req.route.class != classHealth:

@@ -38,6 +38,7 @@ type watchStream struct {
 	failedBarriers int                            // consecutive heartbeats at which the read barrier failed
 }
 
+// errDisconnected means that a write to the client has failed.
 var errDisconnected = errors.New("the client disconnected")
 
 // serveWatch serves /v1/watch.
@@ -70,7 +71,7 @@ func (h streamHandler) serveWatch(c *call) error {
 	} else if w.next <= h.backend.NextSeq() {
 		w.addResumeID(w.start)
 	}
-	if err := w.followEntries(); !errors.Is(err, errDisconnected) && c.req.Request.Context().Err() == nil {
+	if err := w.followEntries(); !errors.Is(err, errDisconnected) {
 		w.sendEnd(err)
 	}
 	c.resp.extendWriteDeadline() // for the final write by net/http

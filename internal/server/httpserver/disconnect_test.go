@@ -6,6 +6,8 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -65,7 +67,60 @@ func TestIdleTimeoutAppliesAfterSlowPost(t *testing.T) {
 	})
 }
 
-// The watcher's interrupted read must leave a real TLS connection usable.
+// onWatchedPaths is like onBothPaths, with a handler that asks for a watch after a second.
+func onWatchedPaths(t *testing.T, test func(p fixture)) {
+	onBothPaths(t, func(p fixture) {
+		sleep := p.handler
+		p.handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // as the API does for net/http
+			time.Sleep(time.Second)
+			WatchClient(w, r)
+			sleep.ServeHTTP(w, r)
+		})
+		test(p)
+	})
+}
+
+func TestDisconnectCancelsWatchedGet(t *testing.T) {
+	onWatchedPaths(t, func(p fixture) {
+		for _, pipelined := range []int{0, 1, 200} {
+			c := p.pipes.Dial()
+			_, _ = io.WriteString(c, head("GET "+p.path+"?1h"))
+			_, _ = io.WriteString(c, strings.Repeat(head("GET "+p.path), pipelined))
+			time.Sleep(time.Minute) // longer than the deadline for receiving a request
+			c.Close()
+			synctest.Wait()
+			if !p.slots.isEmpty() {
+				p.Fatalf("the handler still runs for a client that left after %d more requests", pipelined)
+			}
+		}
+	})
+}
+
+func TestWatchKeepsPipelinedRequestsWithinItsLimit(t *testing.T) {
+	onWatchedPaths(t, func(p fixture) {
+		c, next := p.pipes.Dial(), head("GET "+p.path, "Padding: "+strings.Repeat("x", 1000))
+		count := 2 * maxReadAhead / len(next)
+		_, _ = io.WriteString(c, head("GET "+p.path+"?5s"))
+		var isSent atomic.Bool
+		go func() {
+			_, _ = io.WriteString(c, strings.Repeat(next, count))
+			isSent.Store(true)
+		}()
+
+		time.Sleep(4 * time.Second)
+		if isSent.Load() {
+			p.Error("the watch has buffered more than its limit")
+		}
+		for i := range 1 + count {
+			if got := readStatus(c); got != "200" {
+				p.Fatalf("request %d: %s", i, got)
+			}
+		}
+	})
+}
+
+// The watcher's pending read must leave a real TLS connection usable.
 func TestWatchedTLSConnection(t *testing.T) {
 	issuer := httptest.NewTLSServer(nil)
 	defer issuer.Close()

@@ -19,11 +19,11 @@
 //     expired, and the connection is closed within a second (expiry.go).
 //
 // Serve accepts connections on the calling goroutine. Each connection has one goroutine, which
-// exits when net/http takes over, and a second one during a slow POST.
+// exits when net/http takes over, and a second one while it is watched for a disconnect.
 //
 // Handlers for the paths selected by Options.Common are restricted. They must not retain the
 // request, its header map or the writer after returning (strings may be retained). They must set
 // Content-Type for a body, and Content-Length if it exceeds 2 KiB. They cannot flush, hijack, or
-// send 1xx responses or trailers. Their context is canceled when the server closes. That of a POST
-// is also canceled when the client disconnects (disconnect.go).
+// send 1xx responses or trailers. Their context is canceled when the server closes. It is also
+// canceled when the client disconnects during a POST, or after a call of [WatchClient].
 package httpserver

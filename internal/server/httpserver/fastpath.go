@@ -21,7 +21,7 @@ const remainderTimeout = 100 * time.Millisecond
 type fastPath struct {
 	server *Server
 	conn   *conn
-	stream net.Conn // conn, or TLS over it
+	stream *replayConn // over conn, or over TLS over it
 
 	buf     []byte // read buffer
 	unread  []byte // the part of buf that has been read but not processed
@@ -33,19 +33,20 @@ type fastPath struct {
 	watcher  disconnectWatcher
 }
 
-func newFastPath(s *Server, c *conn, stream net.Conn, state *tls.ConnectionState) *fastPath {
+func newFastPath(s *Server, c *conn, beneath net.Conn, state *tls.ConnectionState) *fastPath {
+	stream := newReplayConn(beneath, nil)
 	l := &fastPath{server: s, conn: c, stream: stream, buf: make([]byte, 1<<10), reading: deadline{set: stream.SetReadDeadline}}
 	connected, cancel := context.WithCancel(s.alive)
-	l.watcher = disconnectWatcher{stream: stream, cancel: cancel}
+	stream.cancel, l.watcher.input = cancel, stream
 	l.request.Request = (&http.Request{Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Header: http.Header{},
 		RemoteAddr: c.RemoteAddr().String(), TLS: state}).WithContext(connected)
-	l.response = response{to: stream, conn: c, header: http.Header{}, writing: deadline{set: stream.SetWriteDeadline}}
+	l.response = response{to: beneath, conn: c, watcher: &l.watcher, header: http.Header{}, writing: deadline{set: stream.SetWriteDeadline}}
 	return l
 }
 
 // run serves requests until the connection is closed or handed over.
 func (l *fastPath) run() {
-	defer l.watcher.cancel()
+	defer l.stream.cancel()
 	for ; l.awaitRequest(); l.used = true {
 		if !l.readRequest() {
 			l.handOver()
@@ -65,6 +66,10 @@ func (l *fastPath) awaitRequest() bool {
 	timeout, minBytes := l.server.fallback.ReadTimeout, 1
 	if l.used {
 		timeout, minBytes = l.server.fallback.IdleTimeout, 4
+	}
+	if l.watcher.hasClearedDeadline.Load() {
+		l.watcher.hasClearedDeadline.Store(false)
+		l.reading = deadline{set: l.reading.set}
 	}
 	l.reading.setAfter(timeout)
 	for len(l.unread) < minBytes {
@@ -131,26 +136,17 @@ func (l *fastPath) serveRequest() (keepAlive bool) {
 	}
 	if r.Method == http.MethodPost {
 		// A POST can start a scan or wait for memory. The other methods concern a single key.
-		l.watcher.start()
-		defer l.stopWatching()
+		l.watcher.startTimer()
+		defer l.watcher.stopTimer()
 	}
 	s.handler.ServeHTTP(w, r)
 	return w.finish()
 }
 
-// stopWatching takes the connection back from the watcher.
-func (l *fastPath) stopWatching() {
-	next, hasChangedDeadline := l.watcher.stop()
-	l.unread = append(l.unread, next...)
-	if hasChangedDeadline {
-		l.reading = deadline{set: l.stream.SetReadDeadline}
-	}
-}
-
 // handOver passes the connection to net/http, which rereads the unprocessed bytes.
 func (l *fastPath) handOver() {
 	_ = l.stream.SetDeadline(time.Time{})
-	s, rest := l.server, &replayConn{l.stream, l.unread}
+	s, rest := l.server, newReplayConn(l.stream, l.unread)
 	s.slots.markReceiving(l.conn)
 	switch {
 	case l.request.TLS != nil:

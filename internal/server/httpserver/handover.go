@@ -10,6 +10,9 @@ import (
 // connKey is the context key for the *conn of a net/http request.
 type connKey struct{}
 
+// inputKey is the context key for the *replayConn of a net/http request. HTTP/2 over TLS has none.
+type inputKey struct{}
+
 // fallbackServer is a net/http server that receives connections from the fast path.
 type fallbackServer struct {
 	*http.Server
@@ -19,15 +22,28 @@ type fallbackServer struct {
 // newFallback wraps server so that it keeps the connection slots up to date.
 func (s *Server) newFallback(server *http.Server) fallbackServer {
 	server.Handler = http.HandlerFunc(s.serveFallback)
-	server.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
-		return context.WithValue(ctx, connKey{}, unwrapConn(c))
-	}
+	server.ConnContext = connContext
 	server.ConnState = func(c net.Conn, state http.ConnState) {
 		if state == http.StateIdle {
 			s.slots.markIdle(unwrapConn(c))
 		}
 	}
 	return fallbackServer{server, newHandoverListener()}
+}
+
+// connContext returns the parent of the contexts of all requests on a fallback server's connection.
+func connContext(ctx context.Context, c net.Conn) context.Context {
+	ctx = context.WithValue(ctx, connKey{}, unwrapConn(c))
+	if secure, ok := c.(tlsReplayConn); ok {
+		c = secure.replayConn
+	}
+	input, ok := c.(*replayConn)
+	if !ok {
+		return ctx
+	}
+
+	ctx, input.cancel = context.WithCancel(ctx)
+	return context.WithValue(ctx, inputKey{}, input)
 }
 
 // preface is the start of the HTTP/2 client connection preface (RFC 9113 §3.4).
@@ -127,27 +143,6 @@ func (h *handoverListener) Accept() (net.Conn, error) {
 		return nil, net.ErrClosed
 	}
 }
-
-// replayConn returns already buffered bytes before reading from the connection.
-type replayConn struct {
-	net.Conn
-	buffered []byte
-}
-
-func (r *replayConn) Read(b []byte) (int, error) {
-	if len(r.buffered) == 0 {
-		return r.Conn.Read(b)
-	}
-	n := copy(b, r.buffered)
-	r.buffered = r.buffered[n:]
-	if len(r.buffered) == 0 {
-		r.buffered = nil
-	}
-	return n, nil
-}
-
-func (r *replayConn) NetConn() net.Conn { return r.Conn }
-func (r *replayConn) CloseWrite() error { return closeWrite(r.Conn) }
 
 // tlsReplayConn is a replayConn over TLS. net/http sets Request.TLS from its ConnectionState.
 type tlsReplayConn struct {

@@ -19,6 +19,7 @@ const gatherBytes = 32 << 10
 type response struct {
 	to      io.Writer
 	conn    *conn
+	watcher *disconnectWatcher
 	header  http.Header
 	writing deadline
 	fields  []field // the headers of the response, sorted by name
