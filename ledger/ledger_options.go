@@ -23,9 +23,12 @@ type Options struct {
 	ClusterID string // a manifest from another cluster is rejected
 
 	Origin string // first line of checkpoints; default "scribe/" + ClusterID
-	// limit for all memtables, whatever the leader's seal size (see Overfull, OverdueSeal); default
-	// none
+	// limit for all memtables while the flusher works, whatever the leader's seal size (see
+	// Overfull, OverdueSeal); default none
 	MemtableBytes int64
+	// limit for all memtables even if the flusher fails (see IsAtMemoryLimit, Backlog); default
+	// none
+	MaxMemtableBytes int64
 	// index and filter bytes kept in memory per segment; default as in package sstable
 	ResidentBytes int64
 	// TotalResidentBytes limits the index and filter bytes that all segments keep in memory together.

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"math"
 	"time"
 )
 
@@ -70,10 +71,14 @@ func (l *Ledger) UnflushedBytes() int64 {
 
 // Backlog reports whether writes must wait for the flusher. They must wait if there are too many
 // sealed memtables. They must also wait if the active memtable could not be sealed and has reached
-// twice its limit. cause is the flusher's error, or nil if the flusher is only slow.
+// twice its limit, or if the memtables are near MaxMemtableBytes. cause is the flusher's error, or
+// nil if the flusher is only slow.
 func (l *Ledger) Backlog() (full bool, cause error) {
 	v := l.peekView()
-	if len(v.sealed) < l.opts.MaxSealed && v.active.Bytes() < 2*l.opts.SealBytes {
+	// The last third is for the writes that are already in the log. A leader that cannot flush thus
+	// rejects writes before it has to stop applying, and keeps serving reads.
+	isNearLimit := len(v.sealed) > 0 && l.MemtableCapacity() < l.opts.MaxMemtableBytes/3
+	if len(v.sealed) < l.opts.MaxSealed && v.active.Bytes() < 2*l.opts.SealBytes && !isNearLimit {
 		return false, nil
 	}
 	return true, l.flusher.lastError()
@@ -85,9 +90,28 @@ func (l *Ledger) Overfull() bool {
 	return l.opts.MemtableBytes > 0 && l.memoryBytes() > l.opts.MemtableBytes && l.IsFlushing()
 }
 
-// IsFlushing reports whether the flusher can make progress on the oldest memtable without another
-// log entry. It returns false while the flusher is failing, so that applying and reads continue.
-func (l *Ledger) IsFlushing() bool {
+// MemtableCapacity returns the bytes that the memtables can take before they reach
+// MaxMemtableBytes. The result is negative if they are beyond that limit.
+func (l *Ledger) MemtableCapacity() int64 {
+	if l.opts.MaxMemtableBytes == 0 {
+		return math.MaxInt64
+	}
+	return l.opts.MaxMemtableBytes - l.memoryBytes()
+}
+
+// IsAtMemoryLimit reports whether the apply loop must stop until a flush has freed memory, however
+// long that takes. It returns false while only a later entry, a seal or a segment's record, can
+// free memory, because stopping would then be permanent. The leader's Backlog bounds the writes
+// before that entry.
+func (l *Ledger) IsAtMemoryLimit() bool { return l.MemtableCapacity() <= 0 && l.hasFlushWork() }
+
+// IsFlushing reports whether the flusher has work and is not failing. While it fails, applying and
+// reads continue until IsAtMemoryLimit.
+func (l *Ledger) IsFlushing() bool { return l.hasFlushWork() && l.flusher.lastError() == nil }
+
+// hasFlushWork reports whether the flusher can work on the oldest memtable without another log
+// entry.
+func (l *Ledger) hasFlushWork() bool {
 	sealed := l.peekView().sealed
 	if len(sealed) == 0 {
 		return false
@@ -95,7 +119,7 @@ func (l *Ledger) IsFlushing() bool {
 	l.progress.mu.Lock()
 	defer l.progress.mu.Unlock()
 	oldest := sealed[len(sealed)-1]
-	return l.flusher.err == nil && (oldest.built == nil || oldest.recorded != nil)
+	return oldest.built == nil || oldest.recorded != nil
 }
 
 // OverdueSeal reports whether MemtableBytes is set and the active memtable has reached twice

@@ -48,7 +48,8 @@ type Host struct {
 	ReleaseSpace func() bool
 	// HasQuota reports whether the node has less space than its file system reports. It may be nil.
 	HasQuota func() bool
-	// IsLogBlocked reports whether the log is waiting for disk space. It may be nil.
+	// IsLogBlocked reports whether the member applies no further entries, because its log waits for
+	// disk space or its memtables for a flush. It may be nil.
 	IsLogBlocked func() bool
 	// AreUploadsUrgent reports, on the leader, whether another member needs objects so that it can
 	// evict files (Daemon.NeedsUploads). It may be nil.

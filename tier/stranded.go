@@ -16,8 +16,9 @@ import (
 
 // A member normally evicts a file once the log has recorded its object. A member whose disk has no space
 // for the log or for a snapshot cannot learn of that record before it has evicted something, as after an
-// outage of the store. If the cluster needs that member for its quorum, nothing is recorded at all. Such
-// a member is stranded. This file provides objects without the log.
+// outage of the store. Neither can a member that has stopped applying because it has no space to
+// flush. If the cluster needs that member for its quorum, nothing is recorded at all. Such a member
+// is stranded. This file provides objects without the log.
 //
 // The sweep keeps an object that is not recorded as it keeps the input of a compaction (deletion.go): until
 // the archive has a recorded object with the same entries, and every member's log has that record.

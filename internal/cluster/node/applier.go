@@ -23,6 +23,9 @@ const (
 	// minRowsPerStep is the row memory that a step may add to full memtables that only a later entry
 	// can free.
 	minRowsPerStep = 1 << 20
+	// maxExpansion is how many times its size a command can take in a memtable, as a batch of short
+	// keys without values does.
+	maxExpansion = 32
 )
 
 var errMemtablesFull = fmt.Errorf("%w: the memtables are full", ErrBlocked)
@@ -51,6 +54,7 @@ type applier struct {
 	lifecycle  *lifecycle
 	clock      *clusterClock
 	health     *health
+	impairment *impairmentMonitor
 	queue      *proposalQueue
 	submitter  *submitter
 	reads      *readIndexer
@@ -101,15 +105,18 @@ func (a *applier) step() (worked bool, err error) {
 		return false, err
 	}
 	a.requestSealIfOverdue()
-	if a.ledger.Overfull() {
+	if a.mustWaitForFlush() {
 		return false, errMemtablesFull
 	}
-	b, ok := a.applyQueue.pop()
+
+	// The limit is checked between steps, so one step must not go far beyond it.
+	maxBytes := a.ledger.MemtableCapacity() / maxExpansion
+	b, ok := a.applyQueue.pop(maxBytes)
 	if !ok {
 		return false, nil
 	}
 	if a.waiters.isEmpty() {
-		a.applyQueue.coalesce(&b) // no waiter is delayed by a larger batch
+		a.applyQueue.coalesce(&b, maxBytes) // no waiter is delayed by a larger batch
 	}
 	if b.install == nil && !a.fitRows(&b) {
 		return false, errMemtablesFull
@@ -140,12 +147,24 @@ func (a *applier) step() (worked bool, err error) {
 	return true, err
 }
 
+// mustWaitForFlush reports whether the memtables are too full for the next entries. Those stay in
+// the log: the core dispatches only MaxApplyingBytes, and reads the others from disk later.
+func (a *applier) mustWaitForFlush() bool {
+	if a.ledger.IsAtMemoryLimit() {
+		// A snapshot replaces the memtables, and the log writer waits for its installation.
+		return !a.applyQueue.skipToSnapshot()
+	}
+	// Below the limit, a pause is worth its delay of reads only if the flush is about to complete.
+	return a.ledger.Overfull() && !a.impairment.isFlushStalled.Load()
+}
+
 // fitRows returns to the queue those entries of b whose index rows the memtables have no capacity
 // for, and reports whether b is left with any. The leader admits rows only as fast as its own flusher
 // frees memory, which does not protect a member that is slower or is replaying its log. The first
 // entry waits only while that frees memory.
 func (a *applier) fitRows(b *applyBatch) bool {
-	capacity, isFlushing := a.ledger.RowCapacity(), a.ledger.IsFlushing()
+	capacity := a.ledger.RowCapacity()
+	isFlushing := a.ledger.IsFlushing() && !a.impairment.isFlushStalled.Load()
 	if !isFlushing {
 		capacity = max(capacity, minRowsPerStep)
 	}

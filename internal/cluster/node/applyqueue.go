@@ -27,28 +27,44 @@ func (q *applyQueue) push(b applyBatch) {
 	q.mu.Unlock()
 }
 
-func (q *applyQueue) pop() (b applyBatch, ok bool) {
+// pop removes the first batch. If its commands exceed maxBytes, it removes only the entries that
+// fit, but at least one.
+func (q *applyQueue) pop(maxBytes int64) (b applyBatch, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.batches) == 0 {
 		return b, false
 	}
 	b = q.batches[0]
+	for i := range b.entries {
+		maxBytes -= commandBytes(b.entries[i : i+1])
+		if maxBytes < 0 && i > 0 {
+			q.batches[0] = applyBatch{entries: b.entries[i:]}
+			b.entries = b.entries[:i]
+			return b, true
+		}
+	}
+
 	q.batches[0] = applyBatch{}
 	q.batches = q.batches[1:]
 	return b, true
 }
 
-// coalesce moves the entries of the queued batches, up to the next snapshot, into b. One large
-// batch is cheaper to apply than many small ones.
-func (q *applyQueue) coalesce(b *applyBatch) {
+// coalesce moves the entries of the queued batches, up to the next snapshot, into b, as long as
+// the commands of b fit in maxBytes. One large batch is cheaper to apply than many small ones.
+func (q *applyQueue) coalesce(b *applyBatch, maxBytes int64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if b.install != nil || len(q.batches) == 0 {
 		return
 	}
 	parts := [][]raft.Entry{b.entries}
+	size := commandBytes(b.entries)
 	for len(q.batches) > 0 && q.batches[0].install == nil {
+		size += commandBytes(q.batches[0].entries)
+		if size > maxBytes {
+			break
+		}
 		parts = append(parts, q.batches[0].entries)
 		q.batches[0] = applyBatch{}
 		q.batches = q.batches[1:]

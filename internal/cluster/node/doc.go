@@ -121,6 +121,8 @@
 //   - A full disk is not fatal. New writes are rejected before they enter the log, entries already
 //     in the log wait for space, a follower drops the entries that do not fit, and a leader transfers
 //     leadership to a member that has space.
+//   - A member that cannot flush applies entries until its memtables reach their limit. It then is
+//     not ready, but still votes and appends. It never stops before an entry that its flusher needs.
 //   - The raft loop never waits for a sync, so it can hand over while the disk is stalled.
 //   - Only the tier daemon, the scrubber, the fetcher, the signer and readers of the ledger,
 //     including the apply loop, access the object store. The raft loop and the log writer never do,

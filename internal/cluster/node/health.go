@@ -34,6 +34,9 @@ type health struct {
 	removed    atomic.Bool            // this node is no longer a member
 	rejection  atomic.Pointer[string] // why the cluster rejects this node; nil if it does not
 	isBypassed atomic.Bool            // its disk has stalled, and a healthy majority serves without it
+	// isOutOfMemory indicates that the apply loop has stopped, because the member cannot flush and
+	// its memtables are at their limit.
+	isOutOfMemory atomic.Bool
 
 	localReadsMu sync.Mutex  // held while localReads is computed
 	localReads   atomic.Bool // reads of the applied state are linearizable without ReadIndex
@@ -64,10 +67,15 @@ func (h *health) fault() condition.Report {
 
 // obstacle returns the reason why this node rejects writes and linearizable reads, or "".
 func (h *health) obstacle() string {
-	if fault := h.fault().Message; fault != "" || !h.isBypassed.Load() {
+	switch fault := h.fault().Message; {
+	case fault != "":
 		return fault
+	case h.isBypassed.Load():
+		return bypassedReason
+	case h.isOutOfMemory.Load():
+		return outOfMemoryReason
 	}
-	return bypassedReason
+	return ""
 }
 
 // checkDaemonsAvailable returns a *nodeapi.Unavailable if the signer and the tier daemon are not
@@ -106,7 +114,7 @@ func (h *health) setReady() {
 // isReady reports whether the node has caught up since it started and can still serve requests.
 func (h *health) isReady() bool {
 	if h.canReadLocally() {
-		return !h.failover.Halted()
+		return !h.failover.Halted() && !h.isOutOfMemory.Load()
 	}
 	st := h.status.Load()
 	applied := h.applied.index.Load()

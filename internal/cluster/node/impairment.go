@@ -7,6 +7,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -19,11 +20,14 @@ const (
 	flushWaitTime = 20 * time.Second
 )
 
+// outOfMemoryReason is for clients, so it does not name the directory.
+const outOfMemoryReason = "it cannot write segments and has reached its memory limit; use another node"
+
 // impairmentMonitor decides whether this member is impaired: it responds, but cannot extend its log, apply
 // it or flush. A member that makes any progress is only slow. Stalled syncs are measured by syncTimer.
 // Times are counted in ticks, so that a paused process does not blame itself.
 //
-// It runs on the raft loop, except for warning.
+// It runs on the raft loop, except for warning and its atomic fields.
 type impairmentMonitor struct {
 	opts        *Options
 	ledger      *ledger.Ledger
@@ -33,6 +37,8 @@ type impairmentMonitor struct {
 	syncs       *syncTimer
 	disk        *diskMonitor
 	descriptors *descriptorMonitor
+	health      *health
+	reads       *readIndexer
 
 	applyWait, flushWait, flushFailure waitTimer
 
@@ -40,6 +46,8 @@ type impairmentMonitor struct {
 	handoverReason string
 
 	report atomic.Pointer[condition.Report] // see warning
+	// isFlushStalled indicates that work has waited for one segment for impairmentTime.
+	isFlushStalled atomic.Bool
 }
 
 // A waitTimer measures for how long some work has been pending at the same position.
@@ -59,6 +67,11 @@ func (t *waitTimer) tick(interval time.Duration, isPending bool, position uint64
 func (m *impairmentMonitor) tick() {
 	m.measureWaits()
 	m.report.Store(m.describeWait())
+	if m.health.isOutOfMemory.Load() {
+		// These reads wait for entries that will not be applied soon.
+		m.reads.rejectConfirmed(&nodeapi.Unavailable{Reason: nodeapi.NotReady,
+			Detail: "this node cannot serve reads: " + outOfMemoryReason})
+	}
 
 	shortage := m.describeShortage()
 	m.syncs.setImpaired(shortage != "" || m.describeImpairment(0) != "")
@@ -75,7 +88,7 @@ func (m *impairmentMonitor) measureWaits() {
 	st, interval := m.status.Load(), m.opts.Heartbeat
 	applied := m.applied.index.Load()
 	installed, flushErr := m.ledger.Installed()
-	isFlushing := m.ledger.IsFlushing()
+	isFlushing, isFailing := m.ledger.IsFlushing(), flushErr != nil
 	hasBacklog, _ := m.ledger.Backlog()
 	// A member applies only what is durable on its own disk.
 	hasUnapplied := applied < min(st.Commit, st.Durable)
@@ -83,7 +96,13 @@ func (m *impairmentMonitor) measureWaits() {
 	// The apply loop may pause for a flush in progress, which is ordinary under load.
 	m.applyWait.tick(interval, hasUnapplied && !isFlushing, max(applied+1, m.ledger.ApplyingIndex()))
 	m.flushWait.tick(interval, isFlushing && (hasBacklog || hasUnapplied), installed)
-	m.flushFailure.tick(interval, flushErr != nil, installed)
+	m.flushFailure.tick(interval, isFailing, installed)
+
+	isFlushStalled := m.flushWait.elapsed >= impairmentTime
+	m.isFlushStalled.Store(isFlushStalled)
+	// A member that only waits at its limit for a working flusher stays ready.
+	cannotFlush := isFailing || isFlushStalled
+	m.health.isOutOfMemory.Store(cannotFlush && hasUnapplied && m.ledger.IsAtMemoryLimit())
 }
 
 // describeShortage names the resource that the log or the flusher lacks, or returns "".
@@ -113,6 +132,8 @@ func (m *impairmentMonitor) describeImpairment(delay time.Duration) string {
 func (m *impairmentMonitor) describeWait() *condition.Report {
 	isApplyWaiting := m.applyWait.elapsed >= impairmentTime
 	switch {
+	case m.health.isOutOfMemory.Load():
+		return m.describeMemoryLimit()
 	case isApplyWaiting && m.steps.installing.Load():
 		return nil // The member is catching up, and reports that.
 	case isApplyWaiting && m.ledger.ApplyMayWait():
@@ -127,6 +148,20 @@ func (m *impairmentMonitor) describeWait() *condition.Report {
 			"this node cannot write segments: a flush does not complete; check the disk of %s", m.opts.Dir)}
 	}
 	return nil
+}
+
+// describeMemoryLimit returns the warning of a member that has stopped applying. Its code is that
+// of the reason why the member cannot flush.
+func (m *impairmentMonitor) describeMemoryLimit() *condition.Report {
+	code, cause := condition.DiskStalled, "a flush does not complete"
+	if _, err := m.ledger.Installed(); err != nil {
+		code, cause = condition.Of(err, condition.DiskError), err.Error()
+	} else if m.disk.space.low.Load() {
+		code, cause = condition.DiskFull, "the disk is full"
+	}
+	return &condition.Report{Code: code, Message: fmt.Sprintf(
+		"this node has stopped applying its log at its memory limit, because segments cannot be written: %s; "+
+			"check the disk of %s, and the node then catches up by itself", cause, m.opts.Dir)}
 }
 
 // warning describes a wait of the apply loop or the flusher, or returns the zero Report. Failures and

@@ -32,18 +32,23 @@ const segmentWrites = "segment writes"
 func newImpairableCluster(t *testing.T, size int) (*nodetest.Cluster, *node.Node) {
 	c, _ := newLedCluster(t, size, membership.Policy{})
 	for _, m := range c.Machines {
-		m.Hook = func(op vfs.Op) vfs.Decision {
-			if m.Suspended[segmentWrites] && op.Kind == vfs.OpCreate && strings.Contains(op.Name, "/segments/") {
-				return vfs.Decision{Err: syscall.EROFS}
-			}
-			return vfs.Decision{}
-		}
+		hookSegmentWrites(m)
 		c.Kill(m.ID)
 		c.Restart(m.ID)
 	}
 	leader := makeLeader(c, 1)
 	c.Tick(20)
 	return c, leader
+}
+
+// hookSegmentWrites makes the machine's next process obey the suspension of segmentWrites.
+func hookSegmentWrites(m *nodetest.Machine) {
+	m.Hook = func(op vfs.Op) vfs.Decision {
+		if m.Suspended[segmentWrites] && op.Kind == vfs.OpCreate && strings.Contains(op.Name, "/segments/") {
+			return vfs.Decision{Err: syscall.EROFS}
+		}
+		return vfs.Decision{}
+	}
 }
 
 func sealMemtables(c *nodetest.Cluster) {

@@ -100,8 +100,13 @@ func (r *statusReporter) nodeStatus() nodeapi.Status {
 		keyWarnings, lesser = nil, append(keyWarnings, lesser...)
 	}
 	stall := stallWarning(r.opts.Dir, r.leaderStatus.diskOf(r.opts.NodeID).diskSpeed)
-	warnings := slices.Concat([]condition.Report{otherLedger, r.failover.VoidRecovery(), stall}, r.admission.warnings(),
-		[]condition.Report{r.impairment.warning()}, keyWarnings, r.keyStore.Warnings(out.Ready), []condition.Report{r.backfiller.warning()})
+	diskWarnings := append(r.admission.warnings(), r.impairment.warning())
+	if r.health.isOutOfMemory.Load() {
+		// The first warning is taken for the reason why the node is not ready.
+		diskWarnings = append([]condition.Report{r.impairment.warning()}, r.admission.warnings()...)
+	}
+	warnings := slices.Concat([]condition.Report{otherLedger, r.failover.VoidRecovery(), stall}, diskWarnings,
+		keyWarnings, r.keyStore.Warnings(out.Ready), []condition.Report{r.backfiller.warning()})
 	warning := cmp.Or(warnings...)
 	out.Problems = condition.Present(slices.Concat(warnings, r.tier.Problems(), r.owners.failures(), lesser)...)
 	out.FaultCode, out.Fault = fault.Code, fault.Message

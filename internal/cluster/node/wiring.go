@@ -62,10 +62,6 @@ func (n *Node) createComponents() {
 		opts: &n.opts, status: &n.status, space: &n.space, net: n.net, raft: n.raft, disk: n.disk,
 		ledger: n.ledger, tier: n.tier, syncs: &n.syncs, lifecycle: n.lifecycle,
 	}
-	n.impairment = &impairmentMonitor{
-		opts: &n.opts, ledger: n.ledger, status: &n.status, applied: &n.applied, steps: &n.steps,
-		syncs: &n.syncs, disk: n.disk, descriptors: n.descriptors,
-	}
 	n.admission = &admission{
 		log: n.log, ledger: n.ledger, status: &n.status, failover: n.failover,
 		descriptors: n.descriptors, disk: n.disk, memberDisks: n.memberDisks,
@@ -139,6 +135,10 @@ func (n *Node) createComponents() {
 		opts: &n.opts, ledger: n.ledger, status: &n.status, metrics: n.metrics, submitter: n.submitter,
 		keys: n.subjects, keyStore: n.keyStore, wakeup: make(chan struct{}, 1), failures: make(map[uint32]backfillFailure),
 	}
+	n.impairment = &impairmentMonitor{
+		opts: &n.opts, ledger: n.ledger, status: &n.status, applied: &n.applied, steps: &n.steps,
+		syncs: &n.syncs, disk: n.disk, descriptors: n.descriptors, health: n.health, reads: n.reads,
+	}
 	n.reporter = &statusReporter{
 		opts: &n.opts, log: n.log, ledger: n.ledger, status: &n.status, applied: &n.applied,
 		detector: &n.detector, copier: n.copier, tier: n.tier, failover: n.failover,
@@ -171,7 +171,7 @@ func (n *Node) createComponents() {
 	n.applier = &applier{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, applied: &n.applied, steps: &n.steps,
 		waiters: &n.waiters, applyQueue: &n.applyQueue, responses: n.responses, signer: n.signer,
-		failover: n.failover, lifecycle: n.lifecycle, clock: n.clock, health: n.health,
+		failover: n.failover, lifecycle: n.lifecycle, clock: n.clock, health: n.health, impairment: n.impairment,
 		queue: n.queue, submitter: n.submitter, reads: n.reads, writer: n.writer,
 		installer: n.installer, backfiller: n.backfiller, subjects: n.subjects, inbox: n.inbox, fail: n.fail,
 		recovered: newRecoveredEnd(n.identity, n.Ledger),
@@ -308,7 +308,7 @@ func (n *Node) openTier() {
 		Fail:           n.fail,
 	}
 	n.tierHost.AreUploadsUrgent = func() bool { return n.memberDisks.areUploadsUrgent.Load() }
-	n.tierHost.IsLogBlocked = func() bool { return n.disk.awaitedBytes() > 0 }
+	n.tierHost.IsLogBlocked = func() bool { return n.disk.awaitedBytes() > 0 || n.health.isOutOfMemory.Load() }
 	scrub := tier.ScrubOptions{BytesPerSecond: o.ScrubBytesPerSecond, Interval: o.ScrubInterval,
 		ObjectsInterval: o.ScrubObjectsInterval}
 	if o.Tier != nil {

@@ -42,6 +42,15 @@ func (m Memory) Scale(size int64) int64 {
 // the sizes that Scale reduces, it also grows with the memory, because the need grows with the ledger.
 func (m Memory) SegmentIndexBytes() int64 { return cmp.Or(m.Bytes, fullMemory) / 8 }
 
+// MaxMemtableBytes returns the memory that the memtables may take while they cannot be flushed.
+// That is three eighths of the memory, which leaves the rest for the caches, the queues and the
+// collector. A large sealBytes raises it up to five eighths, so that it does not delay writes while
+// flushes work.
+func (m Memory) MaxMemtableBytes(sealBytes int64) int64 {
+	eighth := cmp.Or(m.Bytes, fullMemory) / 8
+	return min(max(3*eighth, 6*min(sealBytes, eighth)), 5*eighth)
+}
+
 // fitMemory determines the available memory and scales down the sizes that were not set explicitly.
 func (l *loader) fitMemory() {
 	c, limits := l.c, &l.c.Limits

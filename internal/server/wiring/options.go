@@ -39,6 +39,7 @@ func NodeOptions(fsys vfs.FS, c config.Config) node.Options {
 		Failover:               failover.Options{FenceAfter: c.Regions.FenceAfter},
 	}
 	opts.Ledger.TotalResidentBytes = c.Memory.SegmentIndexBytes()
+	opts.Ledger.MaxMemtableBytes = c.Memory.MaxMemtableBytes(c.Storage.SealBytes)
 	scaleNodeLimits(&opts, c.Memory)
 	opts.ElectionTicks, opts.ElectionMaxTicks = electionTicks(c.Raft)
 	for _, p := range c.Cluster.InitialMembers() {
