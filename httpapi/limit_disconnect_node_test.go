@@ -10,12 +10,15 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
@@ -274,6 +277,23 @@ func TestHalfClosedClientGetsTheRestOfAValue(t *testing.T) {
 	api.ServeHTTP(notifyingRecorder{response, closeSendingSide}, request.WithContext(ctx))
 	if response.Code != 200 || response.Body.Len() < 600<<10 {
 		t.Errorf("status %d, with %d bytes", response.Code, response.Body.Len())
+	}
+}
+
+func TestAbandonedReadCountsAsAborted(t *testing.T) {
+	f := startColdFixture(t, -1, false)
+	registry := prometheus.NewRegistry()
+	api := httpapi.New(httpapi.Options{Backend: httpapi.Always(wiring.NewBackend(f.root.node)), Registerer: registry, Gatherer: registry})
+	closed, closeSendingSide := context.WithCancel(t.Context())
+	closeSendingSide()
+
+	read := nodetest.NewServerRequest(t, "http://localhost", f.root.secret, "GET /v1/kv/t/old/large")
+	api.ServeHTTP(httptest.NewRecorder(), read.WithContext(closed))
+
+	metrics := httptest.NewRecorder()
+	api.ServeHTTP(metrics, nodetest.NewServerRequest(t, "http://localhost", f.root.secret, "GET /metrics/prometheus"))
+	if !regexp.MustCompile(`code="aborted",method="GET".* 1\n`).Match(metrics.Body.Bytes()) {
+		t.Errorf("no request was counted as aborted:\n%s", metrics.Body)
 	}
 }
 

@@ -43,8 +43,9 @@ type call struct {
 	ownOrigin     *ownOrigin
 	writerHistory *privacy.WriterHistory
 
-	rejected bool // the request was not admitted, and its handler did not run
-	yielded  bool // the connection was marked as evictable
+	rejected  bool // the request was not admitted, and its handler did not run
+	abandoned bool // the read was stopped with errClientClosed
+	yielded   bool // the connection was marked as evictable
 
 	req      requestInfo
 	auth     authorization
@@ -267,7 +268,11 @@ func (a *API) finishCall(c *call) {
 	if elapsed > a.opt.HeaderTimeout/2 && c.req.hasHTTP1Body() && !c.body.opened && !c.body.unread {
 		c.req.extendReadDeadline() // net/http discards the body that a slow handler ignored
 	}
-	c.req.route.metrics.observe(c.resp.status, elapsed)
+	countedStatus := c.resp.status
+	if c.abandoned {
+		countedStatus = 0 // As a 503, it would let an impatient client fire the alert on failing requests.
+	}
+	c.req.route.metrics.observe(countedStatus, elapsed)
 	if a.opt.Logger.Enabled(c.req.Request.Context(), slog.LevelDebug) {
 		c.traceLogger().Debug("request", "status", c.resp.status, "took", elapsed)
 	}
@@ -299,6 +304,7 @@ func (c *call) fail(err error) {
 		panic(http.ErrAbortHandler)
 	}
 	p := c.explain(problemOf(err, c.req.route.writes, c.req.route.batch))
+	c.abandoned = p == errClientClosed
 	c.logFailure(p, err)
 	if c.resp.status != 0 {
 		panic(http.ErrAbortHandler)
