@@ -20,7 +20,10 @@ func rangeOf(p *ledger.Placed) manifest.Range {
 	return manifest.Range{FirstSeq: p.FirstSeq, LastSeq: p.LastSeq}
 }
 
-// classifySegments applies Options.Region to each segment that has an object but no verdict yet.
+// classifySegments replaces the verdicts with those of Options.Region for the current segments. A
+// segment keeps its earlier verdict, or else gets the one that its key range implies, with or without
+// an object. If the range does not decide, and the segment has an object, it searches the segment's
+// keys. It searches evicted segments only during the first classifyTimeLimit.
 func (j *placer) classifySegments(ctx context.Context) {
 	j.mu.Lock()
 	rule, known := j.opts.Region, j.verdicts
