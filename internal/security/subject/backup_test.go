@@ -95,6 +95,57 @@ func TestKeysBeyondTheDigestsAreSentAgain(t *testing.T) {
 	backUp(3, 3, 0, 5) // its digest takes the place of a key's
 }
 
+// A later backup removes an erased key and replaces the keyring, after a reader has listed the copy.
+func TestCopyFollowsALaterBackup(t *testing.T) {
+	m := newMember(t, newMemLedger(), objstore.NewMem(objstore.MemOptions{}))
+	writer, err := OpenCopy(t.Context(), objstore.NewMem(objstore.MemOptions{}))
+	testkit.NoError(t, err)
+	backUp := func() {
+		for o, err := range m.Backup(t.Context()) {
+			testkit.NoError(t, err)
+			_, err = writer.Add(t.Context(), []Object{o})
+			testkit.NoError(t, err)
+		}
+		testkit.NoError(t, writer.Commit(t.Context()))
+	}
+	erased := m.write("erased", "value")
+	m.write("kept", "value")
+	backUp()
+	reader, err := OpenCopy(t.Context(), writer.Store())
+	testkit.NoError(t, err)
+	unlucky, err := OpenCopy(t.Context(), writer.Store())
+	testkit.NoError(t, err)
+
+	m.erase(erased)
+	backUp()
+	rotated := Object{Name: keyringPrefix + "00000002", Content: make([]byte, keyringBaseBytes+2*len(secret{}))}
+	_, err = writer.Add(t.Context(), []Object{rotated})
+	testkit.NoError(t, err)
+	testkit.NoError(t, writer.Commit(t.Context()))
+
+	var names []string
+	for o, err := range reader.Objects(t.Context()) {
+		testkit.NoError(t, err)
+		names = append(names, o.Name)
+	}
+	if len(names) != 3 || names[0] != rotated.Name || reader.Len() != 1 || len(reader.Erasures()) != 1 {
+		t.Errorf("got %q, want the new keyring, a key and a tombstone", names)
+	}
+
+	// An object without a tombstone or a replacement is lost.
+	testkit.NoError(t, writer.Store().Delete(t.Context(), names[0]))
+	testkit.NoError(t, writer.Store().Delete(t.Context(), names[1]))
+	lost := 0
+	for _, err := range unlucky.Objects(t.Context()) {
+		if IsLost(err) {
+			lost++
+		}
+	}
+	if lost != 2 {
+		t.Errorf("%d objects are lost, want the keyring and a key", lost)
+	}
+}
+
 func TestBackupKeepsAHeldKeyThatAnotherClusterHasDestroyed(t *testing.T) {
 	l, objects := newMemLedger(), newMemStore()
 	m := newMember(t, l, objects)

@@ -261,7 +261,8 @@ func (c *Copy) DropTombstones(ctx context.Context) error {
 
 // Objects yields the newest keyring, the keys that are not erased, and the tombstones. c must have a
 // keyring. An object that is missing or corrupt is yielded with an error for which IsLost holds, and
-// then no longer counts as a part of c.
+// then no longer counts as a part of c. If a later backup has erased a key or replaced the keyring since c
+// was listed, Objects yields the tombstone or the new keyring instead.
 func (c *Copy) Objects(ctx context.Context) iter.Seq2[Object, error] {
 	return c.SelectObjects(ctx, func(erasure.KeyID) bool { return true })
 }
@@ -276,8 +277,15 @@ func (c *Copy) SelectObjects(ctx context.Context, isSelected func(erasure.KeyID)
 			}
 		}
 		for o, err := range c.store.readAll(ctx, names) {
-			if id, _, ok := parseObject(o.Name); ok && IsLost(err) {
+			if errors.Is(err, objstore.ErrNotFound) {
+				o, err = c.findReplacement(ctx, o, err)
+			}
+			id, isTombstone, ok := parseObject(o.Name)
+			if ok && IsLost(err) {
 				delete(c.keys, id)
+			}
+			if isTombstone {
+				continue // The tombstones follow the keys.
 			}
 			if !yield(o, err) {
 				return
@@ -289,6 +297,33 @@ func (c *Copy) SelectObjects(ctx context.Context, isSelected func(erasure.KeyID)
 			}
 		}
 	}
+}
+
+// findReplacement returns the newer keyring or the tombstone for whose sake a later backup has deleted o.
+// Commit writes those before it deletes, so without one o is lost, and the error is missing.
+func (c *Copy) findReplacement(ctx context.Context, o Object, missing error) (Object, error) {
+	if o.IsKeyring() {
+		name, content, err := c.store.newestKeyring(ctx)
+		if err != nil && !errors.Is(err, errNoKeyring) {
+			return o, err
+		}
+		if name <= o.Name {
+			return o, missing
+		}
+		return Object{Name: name, Content: content}, nil
+	}
+
+	id, _, _ := parseObject(o.Name) // The name is that of a listed key.
+	now, err := c.store.inventory(ctx, id.Subject)
+	if err != nil {
+		return o, err
+	}
+	if now.destroyed < id.Generation {
+		return o, missing
+	}
+	c.tombstones[id.Subject] = now.destroyed
+	delete(c.keys, id)
+	return Tombstone(id.Subject, now.destroyed), nil
 }
 
 // IsLost reports whether err means that an object is missing or corrupt.
